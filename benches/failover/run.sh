@@ -1,6 +1,6 @@
 #!/bin/bash
 # run.sh [SYSTEM...]: what a client sees when the primary is lost, on our own cluster: PostgreSQL guarded and with Patroni, Redis guarded and with Sentinel, all at
-# the same time and with a patience of 20 s. Each line is the median of ROUNDS (5), with the lowest and the highest, of INCIDENTS:
+# the same time and with a patience of 20 s. Both PostgreSQLs have none with a server that has crashed (`recovery`, `primary_start_timeout`). Each line is the median of ROUNDS (5), with the lowest and the highest, of INCIDENTS:
 #   killed  the server is killed at each start
 #   power   its node has no power
 #   cut     its node is cut off, and is back after CUT (120) seconds
@@ -56,7 +56,7 @@ first_pod() {
   local example=examples/${system/redis/redis-failover} manifest=benches/failover/$system.yaml
   if [ -d "$example" ]; then
     "$guardian" enable "$prefix-$system" > /dev/null
-    within 60 sh -c "sed 's/after: 30s/after: 20s/' $example/policy.yaml | kubectl --namespace $prefix-$system apply -f -"
+    within 60 sh -c "sed 's/after: 30s/after: 20s/; s/^\( *\)loss: none/&\n\1recovery: 0s/' $example/policy.yaml | kubectl --namespace $prefix-$system apply -f -"
     manifest=$example/statefulset.yaml
   fi
   sed 's/^  replicas: 3/  replicas: 1/' "$manifest" | k apply -f - > /dev/null

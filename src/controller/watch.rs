@@ -326,7 +326,9 @@ impl Cluster {
         }
         self.own_failures.see(pod.set(), pod.own_failures());
         let Some(mut now) = pod.departing(gone) else { return };
-        now.node_lost = self.node(pod).is_some_and(|node| node.silent_since().is_some());
+        let node = self.node(pod);
+        now.node_lost = node.as_ref().is_some_and(|node| node.silent_since().is_some());
+        now.has_stopped |= node.is_some_and(|node| node.is_off());
         let name = (pod.metadata.namespace.clone().unwrap_or_default(), pod.metadata.name.clone().unwrap_or_default());
         self.departed.lock().see(name, now);
     }

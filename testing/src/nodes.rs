@@ -36,6 +36,12 @@ impl Stage {
         self.edit(&pod_key(ordinal), |pod| pod["metadata"]["deletionTimestamp"] = json!(now));
     }
 
+    /// An administrator declares that the machine is off.
+    pub fn taint_out_of_service(&self, ordinal: u32) {
+        let taint = json!({"key": "node.kubernetes.io/out-of-service", "value": "nodeshutdown", "effect": "NoExecute"});
+        self.edit(&node_key(ordinal), |node| node["spec"]["taints"] = json!([taint]));
+    }
+
     /// The machine is shut down: the kubelet reports it, and stops all pods without deleting them.
     pub fn shut_down_node(&self, ordinal: u32) {
         self.edit(&node_key(ordinal), |node| {

@@ -182,6 +182,23 @@ fn the_page_of_a_cluster_that_waits_says_first_for_whom_and_has_the_command_that
     assert_eq!(browser.console(), Vec::<String>::new());
 }
 
+#[test]
+fn a_failover_is_shown_while_it_happens_with_the_command_that_a_person_has() {
+    let scene = Scene::new();
+    let dashboard = scene.dashboard(&[]);
+    let browser = at(&format!("{}sets/shop/redis", dashboard.address));
+    for (stage, says, then) in [
+        ("ask", "the other pods are asked", "kubectl -n shop annotate statefulset redis stateful-guardian.io/hold="),
+        ("prove", "have to prove that it cannot write", "kubectl taint node node-1 node.kubernetes.io/out-of-service"),
+    ] {
+        scene.failover(stage);
+        browser.until(&format!("document.querySelector('.says')?.textContent.includes('{says}')"));
+        browser.until(&format!("document.querySelector('.then')?.textContent.includes('{then}')"));
+    }
+    browser.until("document.querySelector('#pods').textContent.includes('has let go of the primary')");
+    assert_eq!(browser.console(), Vec::<String>::new());
+}
+
 /// Takes the screenshots for the README and docs/commands.md, and writes them to the directory SCREENSHOTS. Those in docs are reduced to 96 colours.
 #[test]
 fn pictures() {

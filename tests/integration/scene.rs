@@ -247,6 +247,18 @@ impl Scene {
         self.state("galera", &fields, &records);
     }
 
+    /// The primary redis-0 is lost, and its failover is at this stage. From `stop` on, its pod is being deleted.
+    pub(crate) fn failover(&self, stage: &str) {
+        if stage != "ask" {
+            let (pod, at) = (Resource::new("v1", "pods").named("shop", "redis-0"), self.ago(0.1).strftime("%Y-%m-%dT%H:%M:%SZ"));
+            assert!(self.api.world(|world| world.edit(&pod, |pod| pod["metadata"]["deletionTimestamp"] = at.to_string().into())));
+        }
+        let answer = json!({"containerId": "c1", "position": {"lineage": "a", "number": 9}});
+        let failover = json!({"role": "primary", "lost": 0, "version": 2, "stage": stage, "answers": {"1": answer}});
+        let holder = json!({"ordinal": 0, "version": 1, "at": self.ago(90.0)});
+        self.state("redis", &json!({"holders": {"primary": holder}, "outage": {"since": self.ago(0.6), "failover": failover}}), &[]);
+    }
+
     fn ledgers(&self) {
         let oom = "killed at its memory limit (exit code 137)";
         let done = "rejoin succeeded after 1.4 s";

@@ -28,7 +28,7 @@ use super::{restart, roles};
 use crate::ledger::names::{FAILOVER, FENCE};
 use crate::ledger::{Answer, Episode, Failover, Outage, Record, Setback, Stage, Verdict};
 use crate::policy::{Loss, Policy, TakeOver};
-use crate::{reason, role};
+use crate::{probe, reason, role};
 use poll::Poll;
 pub use stop::GRACE as STOP_GRACE;
 
@@ -59,8 +59,13 @@ fn advance(current: &OpenEpisode<'_>) -> Option<Next> {
     if is_fence {
         return Some(answered(current, over));
     }
-    let has_succeeded = over.record.verdict == Verdict::Succeeded;
-    Some(current.end(over.record, Effect::TookOver { has_succeeded, at: view.now }))
+    let mut record = over.record;
+    let has_succeeded = record.verdict == Verdict::Succeeded;
+    // Only the database can say in its own numbers what is lost.
+    if let Some(RunEnd::Outcome(outcome)) = current.run().and_then(|(id, _)| view.observed.ends.get(id)).filter(|_| has_succeeded) {
+        record.message.push_str(&probe::last_words(&outcome.stdout.text));
+    }
+    Some(current.end(record, Effect::TookOver { has_succeeded, at: view.now }))
 }
 
 /// Notes what `fence` has said.
@@ -191,6 +196,10 @@ impl Going<'_> {
         let refusal = failover.failures.iter().find(|(_, failure)| failure.is_refusal);
         if failover.stage == Stage::Prove && is_stopped && refusal.is_some() {
             return self.enter(Stage::Ask, Self::anew);
+        }
+        let lacks_proof = failover.stage == Stage::Prove && !is_stopped && (refusal.is_some() || !poll.is_whole());
+        if let Some(next) = failover.stop_asked.filter(|_| lacks_proof).and_then(|asked| self.waits_for_kubelet(asked)) {
+            return next;
         }
         if let Some(next) = poll.waits_for_candidate() {
             return next;

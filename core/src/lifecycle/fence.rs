@@ -33,7 +33,7 @@ const LOOK: SignedDuration = SignedDuration::from_secs(15);
 /// Pause before a hook that proved nothing runs again: storage and lock services take minutes to release a client that is gone.
 const AGAIN: SignedDuration = SignedDuration::from_mins(5);
 /// Tells Kubernetes that the machine is off: its pods are removed, and their volumes detached.
-const OUT_OF_SERVICE: &str = "node.kubernetes.io/out-of-service=nodeshutdown:NoExecute";
+pub const OUT_OF_SERVICE: &str = "node.kubernetes.io/out-of-service=nodeshutdown:NoExecute";
 /// After this time, Kubernetes detaches a volume from a node that does not respond (`maxWaitForUnmountDuration` of the attach/detach controller).
 const FORCED_DETACH: SignedDuration = SignedDuration::from_mins(6);
 /// How long a pod may take to start before its volume is suspected.

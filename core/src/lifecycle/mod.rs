@@ -99,6 +99,7 @@ pub use decide::decide;
 pub use effect::Effect;
 pub use facts::{Cluster, Data, facts, is_new, question, start_reason};
 pub use failover::STOP_GRACE;
+pub use fence::OUT_OF_SERVICE;
 pub use gauge::{Gauge, Measured};
 pub use hand_over::setback;
 pub use members::members;

@@ -289,7 +289,7 @@ pub struct Departed {
     pub revision: String,
     /// Whether all its containers had ended for good before it was deleted: `status.phase` was `Succeeded` or `Failed`.
     pub ended: bool,
-    /// Whether its kubelet has reported that none of its containers runs, or will run again.
+    /// Whether its kubelet has reported that none of its containers runs or will run again, or its node has the taint `out-of-service`.
     pub has_stopped: bool,
 }
 

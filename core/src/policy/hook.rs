@@ -48,7 +48,7 @@ pub struct Hook {
 pub struct FailoverTerms {
     /// How long the primary may be silent.
     pub after: Duration,
-    /// The same while its container runs again.
+    /// The same while its container runs again. If it is shorter, also while that does not run.
     pub recovery: Duration,
     /// So many replicas have each write that is acknowledged.
     pub acks: usize,

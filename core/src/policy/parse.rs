@@ -12,7 +12,6 @@ mod scalars;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use std::time::Duration;
 
 pub use scalars::duration;
 use serde_saphyr::Location;
@@ -222,10 +221,7 @@ impl Check<'_> {
             min_replicas: protect.min_replicas.map(|n| self.at_least_one("protect.minReplicas".to_owned(), &n)),
             deletion: protect.deletion.unwrap_or_default(),
             spread: protect.spread.map(|s| self.spread(s)).unwrap_or_default(),
-            evictions_wait: match protect.evictions_wait {
-                Some(none) if duration(&none.value.0) == Some(Duration::ZERO) => Duration::ZERO,
-                wait => self.duration("protect.evictionsWait".to_owned(), wait, EVICTIONS_WAIT, MAX_TIMEOUT),
-            },
+            evictions_wait: self.duration_or_none("protect.evictionsWait".to_owned(), protect.evictions_wait, EVICTIONS_WAIT, MAX_TIMEOUT),
         }
     }
 

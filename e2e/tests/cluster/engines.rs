@@ -256,6 +256,9 @@ impl<'a> Cluster<'a> {
             ScaledInAndOut => {
                 let policy = manifest(&format!("../{}/policy.yaml", engine.example))?;
                 let fewest = if policy.contains("minReplicas: 2") { 2 } else { 1 };
+                if fewest > 1 && self.scale(1).await.is_ok() {
+                    return Err(Failure::Unexpected("one pod alone is left, which acknowledges no write".to_owned()));
+                }
                 self.scale(fewest).await?;
                 self.is_whole(fewest).await?;
                 self.scale(3).await

@@ -38,6 +38,13 @@ pub(crate) struct Node {
 #[serde(default)]
 struct NodeSpec {
     unschedulable: bool,
+    taints: Vec<Taint>,
+}
+
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(default)]
+struct Taint {
+    key: String,
 }
 
 #[derive(Clone, Debug, Default, Deserialize)]
@@ -130,6 +137,11 @@ impl Node {
     pub(crate) fn silent_since(&self) -> Option<Timestamp> {
         let silent = self.status.conditions.iter().find(|c| c.kind == "Ready" && c.status == "Unknown")?;
         Some(silent.last_transition_time.unwrap_or(Timestamp::UNIX_EPOCH))
+    }
+
+    /// Whether an administrator has declared that the machine is off. A node that responds is not, whatever its taints say.
+    pub(crate) fn is_off(&self) -> bool {
+        self.silent_since().is_some() && self.spec.taints.iter().any(|taint| taint.key == "node.kubernetes.io/out-of-service")
     }
 
     /// As the core sees it.

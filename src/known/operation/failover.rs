@@ -3,9 +3,11 @@
 use std::collections::BTreeMap;
 
 use guardian_core::ledger::{Failover, Stage};
-use guardian_core::reason;
+use guardian_core::lifecycle::OUT_OF_SERVICE;
+use guardian_core::{names, reason};
 
 use super::{Operation, Phase};
+use crate::known::pod::Pod;
 use crate::known::set::Set;
 
 const FAILOVER: &str = "failover";
@@ -25,7 +27,25 @@ impl Set {
             then: String::new(),
             pods: outage.failover.as_ref().map(parts).unwrap_or_default(),
         };
-        Some(operation.held(self.hold_of(FAILOVER)))
+        let operation = operation.held(self.hold_of(FAILOVER));
+        Some(if operation.then.is_empty() { Operation { then: self.command(operation.phase), ..operation } } else { operation })
+    }
+
+    /// What a person can do: say that the primary has stopped, or keep the guardian from replacing it.
+    fn command(&self, phase: Phase) -> String {
+        let state = self.ledger().map(|ledger| &ledger.state);
+        let is_primary = |pod: &&Pod| state.is_some_and(|it| it.holders.values().any(|role| self.pod_name(role.ordinal) == pod.name));
+        let stops = self.pods.iter().filter(is_primary).find(|pod| pod.stopping);
+        match stops.and_then(|pod| pod.node.as_ref()) {
+            Some(node) => format!("if you know that its machine is off, run `kubectl taint node {node} {OUT_OF_SERVICE}`"),
+            None if phase == Phase::Going => format!(
+                "to decide it yourself, run `kubectl -n {} annotate statefulset {} {}=failover`",
+                self.namespace.name,
+                self.object.name,
+                names::HOLD
+            ),
+            None => String::new(),
+        }
     }
 
     fn stage(&self, failover: &Failover) -> String {

@@ -10,8 +10,8 @@ hooks:
   failover: {command: [take-over], after: 10s}
 ";
 
-/// The primary crashes, and does not come back. Then the second replica, whose data is newer, takes over.
-async fn replaced(stage: &Stage) {
+/// A primary and two replicas, of which the second one has the newer data.
+async fn cluster(stage: &Stage) {
     stage.enable();
     stage.apply_policy(POLICY);
     stage.apply_set_with_claims(3);
@@ -23,6 +23,11 @@ async fn replaced(stage: &Stage) {
     }
     stage.until("the roles are known", |stage| stage.is_settled() && stage.roles() == ["primary", "replica", "replica"]).await;
     stage.until("the primary is known", |stage| stage.state().pointer("/holders/primary").is_some()).await;
+}
+
+/// The primary crashes, and does not come back. Then the second replica takes over.
+async fn replaced(stage: &Stage) {
+    cluster(stage).await;
     stage.stop_container(0, "Error", 1);
     stage.until("the primary is deleted", |stage| !stage.has_pod(0)).await;
     stage.new_pod_in_init(0, &["--wait", "45s", "--gate"]);
@@ -59,6 +64,24 @@ fn the_hooks_of_a_failover_are_told_about_the_lost_primary_and_the_next_version(
         ]
     );
     assert_eq!(stage.roles(), ["", "replica", "primary"]);
+}
+
+#[test]
+fn a_node_that_is_declared_to_be_off_needs_no_other_proof() {
+    for is_declared in [true, false] {
+        let stage = play(async |stage| {
+            cluster(&stage).await;
+            stage.spread(3);
+            if is_declared {
+                stage.taint_out_of_service(0);
+            }
+            stage.runner.probe("redis-0", Answer::exit(1));
+            stage.lose_node(0);
+            stage.until("a replica takes over", |stage| stage.hooks().iter().any(|hook| hook.starts_with("failover"))).await;
+        });
+        let proves = stage.runner.started().iter().any(|order| order.request.env["GUARDIAN_REASON"] == "NodeLost");
+        assert_eq!(proves, !is_declared, "{:#?}", stage.history());
+    }
 }
 
 #[test]

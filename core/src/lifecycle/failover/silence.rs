@@ -105,15 +105,18 @@ fn is_at_rest(view: &View<'_>) -> bool {
 fn due(view: &View<'_>, rules: TakeOver<'_>, holder: &Holder, since: Timestamp) -> Timestamp {
     let hand_overs = view.ledger.runs.values().filter(|run| run.hook == SWITCHOVER).map(|run| later(run.claimed, HAND_OVER));
     // Without its data, it cannot come back.
-    let after = roles::has_data(view.observed, holder).then(|| later(since, signed(rules.after)));
+    let has_data = roles::has_data(view.observed, holder);
     let is_heard_of = |pod: &&Pod| pod.node.as_ref().is_none_or(|node| node.silent_since.is_none());
-    let pod = view.observed.pods.get(&holder.ordinal).filter(is_heard_of).filter(|_| after.is_some());
+    let pod = view.observed.pods.get(&holder.ordinal).filter(is_heard_of).filter(|_| has_data);
     let container = pod.and_then(|pod| pod.containers.get(view.start_container(pod)));
     let runs = container.and_then(|container| container.running_since);
     let stops = pod.and_then(|pod| pod.deleted).filter(|_| runs.is_some());
     let is_since = |began: Option<Timestamp>| began.is_some_and(|began| later(began, ROUNDING) > since);
     let has_ended_twice = is_since(container.and_then(|container| container.last.as_ref()?.began));
     let recovers = (is_since(runs) && !has_ended_twice).then(|| later(since, signed(rules.recovery)));
+    let has_ended = pod.is_some_and(|pod| !pod.terminating()) && container.is_some() && (runs.is_none() || is_since(runs));
+    let patience = if has_ended { rules.after.min(rules.recovery) } else { rules.after };
+    let after = has_data.then(|| later(since, signed(patience)));
     hand_overs.chain(after).chain(stops).chain(recovers).max().unwrap_or(since)
 }
 

@@ -1,12 +1,13 @@
-//! Stops the pods that may run as a primary. Only their kubelet can say that they have: neither the passage of time nor a deleted object does.
+//! Stops the pods that may run as a primary. Only their kubelet or the taint `out-of-service` can say that they have: neither the passage of time nor a deleted object does.
 
-use jiff::SignedDuration;
+use jiff::{SignedDuration, Timestamp};
 
 use super::Going;
 use crate::ledger::{Failover, Stage};
 use crate::lifecycle::observed::Pod;
 use crate::lifecycle::step::Step;
 use crate::lifecycle::view::{Next, later, step};
+use crate::policy::Loss;
 
 /// The grace period of a pod that is stopped, so that open sessions commit nothing more. With 0, the API server would not wait for the kubelet.
 pub const GRACE: SignedDuration = SignedDuration::from_secs(1);
@@ -37,7 +38,7 @@ impl Going<'_> {
         let goes_at_once = |pod: &Pod| pod.deleted.is_some_and(|deadline| deadline <= later(view.now, GRACE * 2));
         let Some(pod) = pods.iter().find(|pod| !goes_at_once(pod) || pod.role.as_ref() == Some(&failover.role)) else {
             let asked = failover.stop_asked.map_or(failover.since, |asked| asked.max(failover.since));
-            return view.waits_until(Some(later(asked, CONFIRMED_WITHIN))).map(|until| Next::Wait { until });
+            return self.waits_for_kubelet(asked).filter(|_| !self.is_proved_meanwhile());
         };
         let given_up = later(failover.since, REFUSED_FOR);
         if view.now >= given_up && failover.candidates.is_empty() {
@@ -54,5 +55,21 @@ impl Going<'_> {
                 at: view.now,
             }),
         })
+    }
+
+    /// The time that a kubelet has to confirm a stop which was requested then.
+    pub(super) fn waits_for_kubelet(&self, asked: Timestamp) -> Option<Next> {
+        self.view.waits_until(Some(later(asked, CONFIRMED_WITHIN))).map(|until| Next::Wait { until })
+    }
+
+    /// Whether the other pods give their proof while the kubelet has its time. It will hardly answer if no exec reaches a container that is said to run.
+    fn is_proved_meanwhile(&self) -> bool {
+        let Self { view, failover, rules, .. } = *self;
+        let silence = view.observed.roles.get(&failover.lost).and_then(|report| report.silence.as_ref());
+        let pod = view.observed.pods.get(&failover.lost);
+        let container = pod.and_then(|pod| pod.containers.get(view.start_container(pod)));
+        let is_out_of_reach =
+            silence.is_some_and(|silence| !silence.is_own) && container.is_some_and(|it| it.running_since.is_some());
+        is_out_of_reach && failover.candidates.is_empty() && rules.loss != Loss::Unbounded
     }
 }

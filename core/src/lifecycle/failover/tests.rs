@@ -40,7 +40,14 @@ impl Example {
             .insert(ordinal, RoleReport { since: self.now, claim: Some((claim, self.now)), steady: self.now, silence: None });
     }
 
+    /// Its role command fails.
     fn falls_silent(&mut self, ordinal: u32) {
+        self.observed.roles.get_mut(&ordinal).unwrap().silence = Some(Silence { since: self.now, why: None, is_own: true });
+        self.settle();
+    }
+
+    /// No exec reaches it.
+    fn is_cut_off(&mut self, ordinal: u32) {
         self.observed.roles.get_mut(&ordinal).unwrap().silence = Some(Silence { since: self.now, why: None, is_own: false });
         self.settle();
     }
@@ -111,6 +118,8 @@ fn the_replica_with_the_newest_data_takes_over_once_the_primary_has_stopped_and_
     example.container(0).running_since = None;
     assert_eq!(example.after(1)[2..], ["failover redis-2", "rejoin redis-1"]);
     assert_eq!(entry(&example.observed, example.policy.as_ref(), &example.ledger.state, 0), MayStart::Now);
+    let own_words = example.ledger.records().find(|record| record.message.contains("failover succeeded")).unwrap();
+    assert!(own_words.message.ends_with(", last output: one 0"), "{own_words:?}");
     let said = "redis-2 has taken over from redis-0, 31 s after that was last heard, with every acknowledged write";
     assert_eq!((example.last_record().verdict, example.last_record().message.as_str()), (Verdict::Succeeded, said));
 }
@@ -135,6 +144,39 @@ fn what_explains_the_silence_does_so_for_a_limited_time() {
         let is_asked = |runs: Vec<String>| runs.iter().any(|run| run.starts_with("fence"));
         assert!(seconds == 0 || !is_asked(example.after(seconds - 1)), "{what}");
         assert!(is_asked(example.after(1)), "{what}");
+    }
+}
+
+#[test]
+fn without_time_to_recover_a_primary_that_has_crashed_is_replaced_at_once_and_a_silent_one_is_not() {
+    type Happens = fn(&mut Example);
+    let rows: [(Happens, bool); 3] =
+        [(|example| example.stop(0, "Error", 1), true), (|example| example.crash(0), true), (|_| {}, false)];
+    for (n, (happens, is_asked)) in rows.into_iter().enumerate() {
+        let mut example = cluster(3, "after: 30s, recovery: 0s");
+        happens(&mut example);
+        example.falls_silent(0);
+        assert_eq!(example.after(0).iter().any(|run| run.starts_with("fence")), is_asked, "{n}");
+    }
+}
+
+#[test]
+fn a_kubelet_that_cannot_be_reached_is_waited_for_only_if_the_other_pods_prove_nothing() {
+    for proof in [OK, EXIT_1] {
+        let mut example = cluster(3, "loss: lag");
+        example.is_cut_off(0);
+        example.after(30);
+        example.answers(&[(1, 9), (2, 9)]);
+        assert_eq!(example.after(0).len(), 4, "they are asked for their proof at once");
+        if proof == OK {
+            example.answers(&[(1, 9), (2, 9)]);
+        } else {
+            example.end_all(&proof);
+            example.after(4);
+            example.has_stopped(0);
+            example.answers(&[(1, 9), (2, 9)]);
+        }
+        assert!(example.after(0).contains(&"failover redis-1".to_owned()), "{proof:?}: {:?}", example.runs());
     }
 }
 

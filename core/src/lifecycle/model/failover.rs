@@ -3,8 +3,7 @@
 //! The controller decides at once on what it sees. What it asks for arrives in any order, and faults come between any two steps. A second controller, or a watch
 //! that is behind, is a pass on an earlier sight of the pods. Time passes when nothing else has to happen.
 //!
-//! Not modelled: lost volumes, `position`, drains and updates, more than three pods, a `fence` that arrives after it was given up, and a database that fails
-//! over by itself, unless it does so as the person here does.
+//! Not modelled: lost volumes, `position`, the `switchover` before a drain, more than three pods, and a `fence` that arrives after it was given up.
 
 mod controller;
 mod database;
@@ -45,6 +44,8 @@ enum Broken {
     Opening,
     /// A pod counts as stopped once its object is gone.
     Proof,
+    /// Replicas find the lost primary as if it still had its label.
+    Label,
 }
 
 /// What can go wrong.
@@ -62,6 +63,10 @@ enum Fault {
     Killed,
     /// A person promotes a replica that has every write.
     Promotes(usize),
+    /// The database fails over by itself, at any time at which no replica hears the primary.
+    Elects(usize),
+    /// A drain or an update deletes the pod.
+    Deleted(usize),
     /// The controller dies, and the next one knows only the ledger.
     Dies,
     /// A controller keeps its present sight of the pods, and decides on it later.
@@ -324,6 +329,12 @@ impl Failing {
                     database.runs(n) && database.servers[n].log == database.acknowledged && database.is_unrivalled(n, version);
                 (is_right && database.promotions == 0).then(|| database.promote(n, version))?;
             }
+            Fault::Elects(n) => world.database.elect(n)?,
+            Fault::Deleted(n) => {
+                let deleted = &mut world.sight.objects[n].deleted;
+                *deleted = deleted.is_none().then_some(Some(world.now + 30))?;
+                world.was_lost |= n == 0;
+            }
             Fault::Dies => {
                 world.sight.reports = [Report::default(); PODS];
                 world.sight.objects.iter_mut().for_each(|object| object.before = None);
@@ -405,7 +416,7 @@ impl World {
     }
 
     /// What follows at once from a change: kubelets that can do so report, and replicas connect.
-    fn synchronise(&mut self) {
+    fn synchronise(&mut self, broken: Option<Broken>) {
         for n in (0..PODS).filter(|n| self.is_reached(*n)).collect::<Vec<_>>() {
             let (object, server) = (&mut self.sight.objects[n], &mut self.database.servers[n]);
             if server.status.generation != object.status.generation {
@@ -413,7 +424,8 @@ impl World {
             }
             object.status = server.status;
         }
-        let labelled: Vec<usize> = (0..PODS).filter(|n| self.sight.objects[*n].label == Some(true)).collect();
+        let is_found = |n: &usize| self.sight.objects[*n].label == Some(true) || *n == 0 && broken == Some(Broken::Label);
+        let labelled: Vec<usize> = (0..PODS).filter(is_found).collect();
         self.database.connect(&labelled);
         self.was_lost |= (1..PODS).all(|n| !self.database.hears(n, 0) || !self.is_reached(n));
     }
@@ -471,7 +483,7 @@ impl Model for Failing {
                 self.pass(&mut world, &frozen);
             }
         }
-        world.synchronise();
+        world.synchronise(self.broken);
         self.settle(&mut world);
         Some(world)
     }

@@ -42,7 +42,7 @@ impl Check<'_> {
         }
         let terms = FailoverTerms {
             after: self.duration(format!("{PATH}.after"), failover.after, AFTER, MAX_TIMEOUT),
-            recovery: self.duration(format!("{PATH}.recovery"), failover.recovery, RECOVERY, MAX_TIMEOUT),
+            recovery: self.duration_or_none(format!("{PATH}.recovery"), failover.recovery, RECOVERY, MAX_TIMEOUT),
             acks: failover.acks.map_or(1, |acks| acks.value),
             loss: failover.loss.unwrap_or_default(),
         };

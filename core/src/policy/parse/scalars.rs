@@ -33,6 +33,14 @@ impl Check<'_> {
         default
     }
 
+    /// The same where `0s` means that nothing is waited for.
+    pub(super) fn duration_or_none(&mut self, path: String, text: Option<Spanned<Time>>, default: Duration, most: Duration) -> Duration {
+        match text {
+            Some(none) if duration(&none.value.0) == Some(Duration::ZERO) => Duration::ZERO,
+            text => self.duration(path, text, default, most),
+        }
+    }
+
     pub(super) fn label(&mut self, path: String, name: Spanned<String>) -> String {
         self.name(path, name, "", 63)
     }

@@ -130,7 +130,7 @@ hook! {
     Failover {
         /// How long the primary may be silent. Default: 30s
         after: Spanned<Time>,
-        /// The same while its container runs again, for the first time. Default: 5m
+        /// The same after a first crash; `0s` replaces a crashed primary at once. Default: 5m
         recovery: Spanned<Time>,
         /// Number of replicas that have each acknowledged write. Default: 1
         #[schemars(range(min = 1))]

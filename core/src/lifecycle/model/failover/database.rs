@@ -140,6 +140,16 @@ impl Database {
         self.promotions += 1;
     }
 
+    /// Its own failover, if all replicas agree: they follow one that has every write.
+    pub(super) fn elect(&mut self, n: usize) -> Option<()> {
+        let agrees = |other: usize| !self.hears(other, 0) && self.servers[other].promotes.is_none() && (other == n || self.hears(n, other));
+        let is_right = self.runs(n) && self.servers[n].log == self.acknowledged && self.promotions == 0;
+        (is_right && (1..PODS).all(agrees)).then_some(())?;
+        self.promote(n, 2);
+        (1..PODS).filter(|other| *other != n).for_each(|other| self.servers[other].upstream = Some(n));
+        Some(())
+    }
+
     pub(super) fn stop(&mut self, n: usize, is: Condition) {
         (self.servers[n].status.is, self.servers[n].promotes) = (is, None);
     }

@@ -16,20 +16,6 @@ const REPLICA_CUT: Fault = Fault::Cut { nodes: 0b010, from_api: true, from_other
 
 /// How the primary is lost, or seems to be.
 const FIRST: [Fault; 6] = [CRASH, POWER_CUT, KUBELET, SHARED_NODE, ISOLATED, Fault::Mutes(0)];
-/// What comes while it is replaced.
-const SECOND: [Fault; 11] = [
-    Fault::Killed,
-    Fault::Vanishes(0),
-    Fault::Promotes(2),
-    Fault::Dies,
-    Fault::Crashes(1),
-    Fault::Crashes(2),
-    REPLICA_CUT,
-    POWER_CUT,
-    Fault::Mutes(1),
-    Fault::Delay,
-    Fault::Freezes,
-];
 
 /// Explores the whole model, expects no violation, and prints in one line what was explored.
 fn explore(name: &str, model: Failing) {
@@ -66,12 +52,32 @@ fn without_synchronous_replication_a_pod_takes_over_only_from_one_that_has_stopp
     explore("asynchronous", Failing::new(false, vec![vec![CRASH, POWER_CUT]], None));
 }
 
-#[test]
-#[ignore = "takes minutes: `make model`"]
-fn the_same_with_another_fault_in_the_middle() {
-    for second in SECOND {
-        explore(&format!("a lost primary, then {second:?}"), Failing::new(true, vec![FIRST.to_vec(), vec![second]], None));
-    }
+/// A test for each fault that comes while the primary is replaced, so that they share the processors.
+macro_rules! in_the_middle {
+    ($($name:ident: $second:expr,)*) => {$(
+        #[test]
+        #[ignore = "takes minutes: `make model`"]
+        fn $name() {
+            explore(&format!("a lost primary, then {:?}", $second), Failing::new(true, vec![FIRST.to_vec(), vec![$second]], None));
+        }
+    )*};
+}
+
+in_the_middle! {
+    also_if_the_script_is_killed: Fault::Killed,
+    also_if_the_object_of_its_pod_vanishes: Fault::Vanishes(0),
+    also_if_a_person_promotes_a_replica: Fault::Promotes(2),
+    also_if_the_database_fails_over_by_itself: Fault::Elects(2),
+    also_if_its_pod_is_drained_or_updated: Fault::Deleted(0),
+    also_if_a_replica_is_drained_or_updated: Fault::Deleted(1),
+    also_if_the_controller_dies: Fault::Dies,
+    also_if_the_candidate_crashes: Fault::Crashes(1),
+    also_if_the_other_replica_crashes: Fault::Crashes(2),
+    also_if_a_replica_is_cut_off: REPLICA_CUT,
+    also_if_its_node_is_lost_later: POWER_CUT,
+    also_if_a_replica_is_silent: Fault::Mutes(1),
+    also_if_requests_come_late: Fault::Delay,
+    also_if_a_second_controller_has_a_stale_view: Fault::Freezes,
 }
 
 #[test]
@@ -84,6 +90,7 @@ fn each_sentence_that_is_taken_out_is_found() {
         (Broken::Gate, false, vec![vec![CRASH]], ONE),
         (Broken::Opening, true, vec![vec![CRASH], vec![Fault::Crashes(1)]], ENDS),
         (Broken::Proof, false, vec![vec![POWER_CUT]], ONE),
+        (Broken::Label, true, vec![vec![POWER_CUT]], ONE),
     ];
     for (broken, is_synchronous, faults, property) in rows {
         let checker = Failing::new(is_synchronous, faults, Some(broken)).checker();
