@@ -24,7 +24,7 @@ BIN=${BIN:-$CLUSTER_CACHE/$K8S_VERSION-$(inputs '\(compiled\|kubernetes\)' "$HER
 ADDONS=${ADDONS:-$CLUSTER_CACHE/addons-$(inputs addons "$HERE"/addons/go.* "$HERE"/addons/*/*.go)}
 EXTRAS=${EXTRAS:-$CLUSTER_CACHE/extras-$(inputs extras "$HERE"/addons/go.*)}
 IMAGES=${IMAGES:-$CLUSTER_CACHE/images-$(cat "$HERE"/{archive,images}.sh | digest)}
-DATABASES=$CLUSTER_CACHE/databases-$(cat "$HERE"/{archive,databases}.sh | digest)
+DATABASES=$CLUSTER_CACHE/databases-$(shopt -s nullglob; cat "$HERE"/{archive,databases}.sh "$HERE"/../../examples/*/image.sh | digest)
 
 PKI=$STATE/pki
 BRIDGE=$CLUSTER-br

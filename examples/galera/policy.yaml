@@ -27,7 +27,8 @@ data:
         script: position.sh
         # The server's recovery takes long after a crash in a large transaction, and begins again if it is cut off.
         timeout: 2h
-        alive: {command: [mariadb, --host=galera-client, --user=app, --connect-timeout=3, --execute=select 1]}
+        alive:
+          command: [sh, -c, 'exec mariadb --host="${CLIENT_SERVICE:=galera-client}" --user=app --connect-timeout=3 --execute="select 1"']
       restart:
         script: first.sh
       fence:
@@ -40,7 +41,7 @@ data:
     #!/bin/sh
     # Creates the database in the first pod of a new cluster. Galera copies it to the others when they start.
     set -eu
-    data=/var/lib/mysql/data
+    data=${DATA_FOLDER:=/var/lib/mysql/data}
     if [ "$GUARDIAN_CLUSTER" = new ] && [ "$GUARDIAN_ORDINAL" = 0 ]; then
       touch /run/mysqld/first
       if [ -d $data ]; then exit 0; fi
@@ -57,13 +58,13 @@ data:
     fi
     if [ -d $data ]; then exit 0; fi
     # Without a cluster to copy from, its server would only fail, and count as a member.
-    until mariadb --host=galera-client --user=app --connect-timeout=3 --execute='select 1'; do sleep 1; done
+    until mariadb --host="${CLIENT_SERVICE:=galera-client}" --user=app --connect-timeout=3 --execute='select 1'; do sleep 1; done
     mkdir $data
   position.sh: |
     #!/bin/sh
     # Galera's history and the number of its last transaction here, from the server's own recovery.
     set -eu
-    data=/var/lib/mysql/data
+    data=${DATA_FOLDER:=/var/lib/mysql/data}
     # Half a copy of another member's data counts as none.
     if [ ! -d $data/mysql ] || [ -e $data/sst_in_progress ]; then echo none; exit; fi
     # Galera writes this if it finds the data to be inconsistent, and during each `alter table`. Of equals, another one is better.
@@ -76,7 +77,7 @@ data:
     #!/bin/sh
     # Has the server of this pod start the cluster.
     set -eu
-    state=/var/lib/mysql/data/grastate.dat
+    state=${DATA_FOLDER:=/var/lib/mysql/data}/grastate.dat
     # Whoever was left out may have more of the same history, and would keep it when it is back. Without this file, a new history begins, so it has to
     # copy everything.
     if [ -n "${GUARDIAN_WITHOUT:-}" ]; then rm -f $state; fi

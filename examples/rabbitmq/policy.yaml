@@ -62,7 +62,7 @@ data:
     data=$RABBITMQ_MNESIA_BASE
     answers() { timeout 3 bash -c "exec 3<> /dev/tcp/$1/5672" 2> /dev/null; }
     # With a volume that was restored from a snapshot, it would have forgotten what it has acknowledged.
-    is_outdated() { [ "$GUARDIAN_DATA/$GUARDIAN_CLUSTER" = copy/exists ] && answers rabbitmq-client; }
+    is_outdated() { [ "$GUARDIAN_DATA/$GUARDIAN_CLUSTER" = copy/exists ] && answers "${CLIENT_SERVICE:=rabbitmq-client}"; }
     if [ "$GUARDIAN_DATA" = left ] || is_outdated; then rm -rf "$data"; fi
     if [ "$GUARDIAN_DATA/$GUARDIAN_CLUSTER" = copy/unknown ] && [ ! -e "$data/$RABBITMQ_NODENAME" ]; then
       echo "this is a copy of the data of $(ls "$data"): RabbitMQ reads it only under that name, so restore it in another cluster" >&2
@@ -107,7 +107,7 @@ data:
     #!/bin/bash
     # Whether this pod may start before it is told. With Khepri, as in all clusters since 4.3, members start together, and find the newest data themselves.
     data=$RABBITMQ_MNESIA_BASE/$RABBITMQ_NODENAME
-    [ -d "$data" ] && [ ! -e "$data/schema.DAT" ] || timeout 3 bash -c 'exec 3<> /dev/tcp/rabbitmq-client/5672'
+    [ -d "$data" ] && [ ! -e "$data/schema.DAT" ] || timeout 3 bash -c "exec 3<> /dev/tcp/${CLIENT_SERVICE:=rabbitmq-client}/5672"
   position.sh: |
     #!/bin/sh
     # Who stopped last knows of everything that was declared, and saw the fewest members run.

@@ -136,9 +136,10 @@ data:
     # Runs before the server starts. If this pod was the primary and has a new volume, its replicas would copy the nothing that is there as soon as it
     # answers. So they follow the pod that has been promoted meanwhile or, if there is none, the one of them with the newest data.
     set -eu
+    : "${DATA_FOLDER:=/data}"
     # One that was restored from a snapshot is older than what they have.
     if [ "$GUARDIAN_DATA/$GUARDIAN_CLUSTER" != copy/exists ]; then
-      [ ! -e /data/dump.rdb ] && [ ! -e /data/appendonlydir ] || exit 0
+      [ ! -e $DATA_FOLDER/dump.rdb ] && [ ! -e $DATA_FOLDER/appendonlydir ] || exit 0
     fi
     ask() { host=$1.$GUARDIAN_SERVICE; shift; timeout 5 redis-cli -e -h "$host" "$@" 2> /dev/null; }
     primary= replicas= best= most=-1 newest=0

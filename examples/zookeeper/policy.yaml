@@ -66,6 +66,7 @@ data:
     #!/bin/bash
     # Writes the configuration. It names the list of members, which ZooKeeper keeps up to date.
     set -eu
+    : "${CLIENT_SERVICE:=zookeeper-client}"
     data=/data/zookeeper id=$((GUARDIAN_ORDINAL + 1)) self=$GUARDIAN_POD.$GUARDIAN_SERVICE:2888:3888
     list=$(grep -s ^dynamicConfigFile= $data/zoo.cfg | cut -d= -f2)
     case $GUARDIAN_DATA in member) has_data=true;; unknown) has_data=$([ ! -d $data/version-2 ] || echo true);; *) has_data=;; esac
@@ -74,7 +75,7 @@ data:
       exit 1
     fi
     # With a volume that was restored from a snapshot, it would have forgotten what it has acknowledged.
-    is_outdated() { [ "$GUARDIAN_DATA/$GUARDIAN_CLUSTER" = copy/exists ] && (exec 3<> /dev/tcp/zookeeper-client/2181) 2> /dev/null; }
+    is_outdated() { [ "$GUARDIAN_DATA/$GUARDIAN_CLUSTER" = copy/exists ] && (exec 3<> /dev/tcp/$CLIENT_SERVICE/2181) 2> /dev/null; }
     if [ "$GUARDIAN_DATA" = left ] || is_outdated || ! grep -qs "^server.$id=$self:participant" "$list"; then
       list=$data/first
       # The list of a restored copy names the members of the original, which it would join. So its first pod makes a cluster of its own, too.
@@ -82,10 +83,10 @@ data:
         members="server.$id=$self:participant;2181"
         rm -f $data/zoo.cfg.dynamic*
       else
-        until (exec 3<> /dev/tcp/zookeeper-client/2181) 2> /dev/null; do sleep 1; done
+        until (exec 3<> /dev/tcp/$CLIENT_SERVICE/2181) 2> /dev/null; do sleep 1; done
         # A member whose volume is lost never comes back. An empty one that is taken for it could outvote what it has acknowledged.
-        until others=$(zkCli.sh -server zookeeper-client config | grep ^server) && ! grep "^server.$id=" <<< "$others"; do
-          zkCli.sh -server zookeeper-client reconfig -remove $id || sleep 1
+        until others=$(zkCli.sh -server $CLIENT_SERVICE config | grep ^server) && ! grep "^server.$id=" <<< "$others"; do
+          zkCli.sh -server $CLIENT_SERVICE reconfig -remove $id || sleep 1
         done
         # With this list it finds the others, and cannot elect anybody. It copies their data from the beginning.
         members=$others$'\n'"server.$id=$self:observer;2181"
@@ -103,13 +104,14 @@ data:
     #!/bin/bash
     # Gives this pod a vote as soon as it has copied the data, because only then it serves clients.
     set -eu
+    : "${CLIENT_SERVICE:=zookeeper-client}"
     member=server.$((GUARDIAN_ORDINAL + 1))=$GUARDIAN_POD.$GUARDIAN_SERVICE:2888:3888:participant
     # After a restart, it may have its vote already. It may also be the only one left, and go-on-alone.sh does not run beside this.
     list=$(sed -n 's/^dynamicConfigFile=//p' /data/zookeeper/zoo.cfg)
     if [ "$GUARDIAN_HOOK" = rejoin ] && grep -F "$member" "$list"; then exit 0; fi
     until (exec 3<> /dev/tcp/127.0.0.1/2181 && echo srvr >&3 && grep -q ^Mode <&3); do sleep 1; done
-    until zkCli.sh -server zookeeper-client config | grep -F "$member"; do
-      zkCli.sh -server zookeeper-client reconfig -add "$member;2181" || sleep 1
+    until zkCli.sh -server $CLIENT_SERVICE config | grep -F "$member"; do
+      zkCli.sh -server $CLIENT_SERVICE reconfig -add "$member;2181" || sleep 1
     done
   remove.sh: |
     #!/bin/bash

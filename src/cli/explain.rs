@@ -1,5 +1,7 @@
 //! `guardian explain`: what would be written into a StatefulSet and why, field by field.
 
+mod full;
+
 use std::io::{self, Write};
 use std::path::PathBuf;
 
@@ -26,7 +28,8 @@ use crate::{known, limits};
 #[command(group = clap::ArgGroup::new("what").args(["set", "files"]).required(true), after_help = "Examples:
   guardian explain -f examples/redis
   guardian explain -f statefulset.yaml --policy policy.yaml -o json
-  guardian explain -n shop redis")]
+  guardian explain -n shop redis
+  guardian explain --full -f policy.yaml")]
 pub(super) struct Args {
     /// Name of a StatefulSet in the cluster
     #[arg(value_parser = cluster::set_name)]
@@ -40,6 +43,9 @@ pub(super) struct Args {
     /// File with the policy ConfigMap (default: policies among the manifests)
     #[arg(long, value_name = "PATH", requires = "files", conflicts_with = "set")]
     policy: Vec<PathBuf>,
+    /// Print the policy instead, with all that its `from` stands for: a ConfigMap that can take its place
+    #[arg(long)]
+    full: bool,
     /// Output format
     #[arg(short = 'o', long, value_enum, default_value_t = Output::Table)]
     output: Output,
@@ -63,6 +69,9 @@ struct Explained {
 }
 
 pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
+    if args.full {
+        return full::print(args, connection);
+    }
     let explained = match &args.set {
         None => from_files(args)?,
         Some(set) => vec![cluster::run(connection, async |cluster| from_cluster(args, set, &cluster).await)?],

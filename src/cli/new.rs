@@ -3,23 +3,28 @@
 mod adapt;
 mod failover;
 mod services;
+mod short;
 
+use std::collections::BTreeMap;
 use std::io::{self, Write as _};
 use std::path::PathBuf;
 
-use clap::builder::PossibleValue;
-use guardian_core::kubernetes;
+use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
+use guardian_core::policy::Engine;
+use guardian_core::{kubernetes, names};
+use k8s_openapi::api::core::v1::ConfigMap;
+use kube::api::{ObjectMeta, PostParams};
 use serde_json::Value;
 
-use super::cluster;
+use super::cluster::{self, Cluster};
 use super::connection::Connection;
 use super::failure::Failure;
 use super::manifests::{self, Document, is_set, the_set};
 
 /// Write a first policy for a StatefulSet, from the example for its database
 ///
-/// Labels, container, ports and volumes in it are those of the StatefulSet. Its first lines list what you have to decide. Without a StatefulSet, it is
-/// the policy of the example.
+/// It names a policy that comes with the guardian, and has the labels, container, Services and volume of the StatefulSet. Its first lines list what you
+/// have to decide. Without a StatefulSet, it is for that of the example.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   guardian new --for redis -f statefulset.yaml > policy.yaml
@@ -27,8 +32,11 @@ use super::manifests::{self, Document, is_set, the_set};
   guardian new --for etcd -n shop etcd")]
 pub(super) struct Args {
     /// Database
-    #[arg(long = "for", value_name = "DATABASE")]
-    database: Example,
+    #[arg(long = "for", value_name = "DATABASE", value_parser = engines())]
+    database: &'static Engine,
+    /// Write all hooks and scripts, to keep and change them yourself
+    #[arg(long)]
+    full: bool,
     /// Name of a StatefulSet: of those in the manifests, otherwise in the cluster
     #[arg(value_parser = cluster::set_name)]
     set: Option<String>,
@@ -40,46 +48,9 @@ pub(super) struct Args {
     files: Vec<PathBuf>,
 }
 
-/// A folder in `examples/`.
-#[derive(Clone, Copy, Debug)]
-struct Example {
-    name: &'static str,
-    help: &'static str,
-    policy: &'static str,
-    set: &'static str,
-}
-
-macro_rules! example {
-    ($name:literal, $help:literal) => {
-        Example {
-            name: $name,
-            help: $help,
-            policy: include_str!(concat!("../../examples/", $name, "/policy.yaml")),
-            set: include_str!(concat!("../../examples/", $name, "/statefulset.yaml")),
-        }
-    };
-}
-
-impl clap::ValueEnum for Example {
-    fn value_variants<'a>() -> &'a [Self] {
-        const EXAMPLES: &[Example] = &[
-            example!("etcd", "etcd, whose members come and go"),
-            example!("galera", "MariaDB with Galera, which starts again after all members were lost"),
-            example!(
-                "postgres",
-                "PostgreSQL with streaming replication, one of whose replicas takes over when the primary goes or is lost"
-            ),
-            example!("rabbitmq", "RabbitMQ with quorum queues, whose members come and go"),
-            example!("redis", "Redis with replicas"),
-            example!("redis-failover", "Redis with replicas, one of which takes over when the primary goes or is lost"),
-            example!("zookeeper", "ZooKeeper, whose members come and go"),
-        ];
-        EXAMPLES
-    }
-
-    fn to_possible_value(&self) -> Option<PossibleValue> {
-        Some(PossibleValue::new(self.name).help(self.help))
-    }
+fn engines() -> impl TypedValueParser<Value = &'static Engine> {
+    let names = Engine::all().iter().map(|engine| PossibleValue::new(engine.name).help(engine.card.about.as_str()));
+    PossibleValuesParser::new(names).try_map(|name| Engine::find(&name).ok_or("there is no such database"))
 }
 
 /// A StatefulSet, and the objects of its namespace as far as they are known.
@@ -108,23 +79,37 @@ impl<'v> Objects<'v> {
 }
 
 pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
+    let engine = args.database;
+    let documents = manifests::documents(engine.name, engine.set.as_bytes())?;
+    let example = Objects::of(None, &documents)?;
+    let written = |objects: &Objects<'_>| match args.full {
+        true => Ok((adapt::adapt(engine.example(), &example, objects), None)),
+        false => short::short(engine, &example, objects).map(|(manifest, data)| (manifest, Some(data))),
+    };
     let policy = match &args.set {
-        _ if !args.files.is_empty() => {
-            let documents = manifests::read(&args.files)?;
-            written(args.database, &Objects::of(args.set.as_deref(), &documents)?)?
-        }
-        Some(name) => {
-            let set = cluster::run(connection, async |cluster| {
-                cluster.set(&cluster.namespace_or_default(args.namespace.as_deref()), name).await
-            })?;
-            written(args.database, &Objects { set: &set, all: Vec::new() })?
-        }
-        None => args.database.policy.to_owned(),
+        _ if !args.files.is_empty() => written(&Objects::of(args.set.as_deref(), &manifests::read(&args.files)?)?)?.0,
+        Some(name) => cluster::run(connection, async |cluster| {
+            let namespace = cluster.namespace_or_default(args.namespace.as_deref());
+            let (manifest, data) = written(&Objects { set: &cluster.set(&namespace, name).await?, all: Vec::new() })?;
+            if let Some(data) = data
+                && is_too_old(&cluster, &namespace, data).await
+            {
+                say!("Warning: the guardian in this cluster is too old for `from: {}`: upgrade it, or use --full", engine.newest());
+            }
+            Ok(manifest)
+        })?,
+        None if args.full => engine.example().to_owned(),
+        None => written(&example)?.0,
     };
     Ok(io::stdout().lock().write_all(policy.as_bytes())?)
 }
 
-fn written(example: Example, objects: &Objects<'_>) -> Result<String, Failure> {
-    let theirs = manifests::documents(example.name, example.set.as_bytes())?;
-    Ok(adapt::adapt(example.policy, &Objects::of(None, &theirs)?, objects))
+/// Whether the webhook rejects the `from` of a policy, in a dry run.
+async fn is_too_old(cluster: &Cluster, namespace: &str, data: BTreeMap<String, String>) -> bool {
+    let labels = BTreeMap::from([(names::POLICY.to_owned(), "true".to_owned())]);
+    let metadata = ObjectMeta { generate_name: Some("guardian-new-".to_owned()), labels: Some(labels), ..ObjectMeta::default() };
+    let map = ConfigMap { metadata, data: Some(data), ..ConfigMap::default() };
+    let (api, post) = (cluster.api::<ConfigMap>(namespace), PostParams { dry_run: true, ..PostParams::default() });
+    let answer = cluster::call("submit the policy as a dry run", api.create(&post, &map)).await;
+    answer.is_err_and(|error| error.to_string().contains(" from: "))
 }

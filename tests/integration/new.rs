@@ -2,21 +2,26 @@
 
 use std::fs;
 
+use guardian_core::policy::Engine;
+use serde_json::Value;
+
 use super::command::guardian;
 
-const EXAMPLES: [&str; 7] = ["etcd", "galera", "postgres", "rabbitmq", "redis", "redis-failover", "zookeeper"];
+fn examples() -> Vec<&'static str> {
+    Engine::all().iter().map(|engine| engine.name).collect()
+}
 
 #[test]
 fn the_policy_for_the_set_of_an_example_is_that_of_the_example() {
-    for example in EXAMPLES {
-        let written = guardian(&["new", "--for", example, "-f", &format!("examples/{example}/statefulset.yaml")], "");
+    for example in examples() {
+        let written = guardian(&["new", "--full", "--for", example, "-f", &format!("examples/{example}/statefulset.yaml")], "");
         assert_eq!(written.code, Some(0), "{}", written.stderr);
         let policy = fs::read_to_string(format!("examples/{example}/policy.yaml")).expect("a policy");
         let decisions = "#\n# Decide before you apply it:\n\
             # - the cluster needs a PriorityClass stateful-critical, or `priorityClassName` has to go\n";
         let written = written.stdout.replace("redis-sts-policy", "redis-policy").replace(decisions, "");
         assert_eq!(written, policy, "{example}");
-        assert_eq!(guardian(&["new", "--for", example], "").stdout, policy, "{example} without a StatefulSet");
+        assert_eq!(guardian(&["new", "--full", "--for", example], "").stdout, policy, "{example} without a StatefulSet");
     }
 }
 
@@ -50,9 +55,9 @@ spec:
 fn a_policy_for_another_set_has_its_names_and_says_what_to_decide() {
     let folder = tempfile::tempdir().expect("a folder");
     let file = |name: &str| folder.path().join(name).display().to_string();
-    for example in EXAMPLES {
+    for example in examples() {
         let set = OTHER.replace("IMAGE", example.trim_end_matches("-failover"));
-        let written = guardian(&["new", "--for", example, "-f", "-"], &set);
+        let written = guardian(&["new", "--full", "--for", example, "-f", "-"], &set);
         assert_eq!(written.code, Some(0), "{}", written.stderr);
         fs::write(file("set.yaml"), &set).expect("a file");
         fs::write(file("policy.yaml"), &written.stdout).expect("a file");
@@ -66,13 +71,13 @@ fn a_policy_for_another_set_has_its_names_and_says_what_to_decide() {
             assert!(written.stdout.contains(words), "{example}: {words}\n{}", written.stdout);
         }
     }
-    let redis = guardian(&["new", "--for", "redis-failover", "-f", "-"], &OTHER.replace("IMAGE", "redis")).stdout;
-    for words in ["[ ! -e /storage/it/dump.rdb ]", "$GUARDIAN_SERVICE\" 6380", "# - the port is 6380 here"] {
+    let redis = guardian(&["new", "--full", "--for", "redis-failover", "-f", "-"], &OTHER.replace("IMAGE", "redis")).stdout;
+    for words in ["${DATA_FOLDER:=/storage/it}", "$GUARDIAN_SERVICE\" 6380", "# - the port is 6380 here"] {
         assert!(redis.contains(words), "{words}\n{redis}");
     }
     let needs = "they need the argument --min-replicas-to-write and `podManagementPolicy: Parallel`\n";
     assert!(redis.contains(needs) && redis.contains("      # failover:\n      #   script: take-over.sh\n"), "{redis}");
-    let etcd = guardian(&["new", "--for", "etcd", "-f", "-"], OTHER).stdout;
+    let etcd = guardian(&["new", "--full", "--for", "etcd", "-f", "-"], OTHER).stdout;
     assert!(etcd.contains("variables that the container does not set: ETCD_ADVERTISE_CLIENT_URLS, ETCD_DATA_DIR, "), "{etcd}");
     assert!(etcd.contains("# - the scripts need `podManagementPolicy: Parallel`"), "{etcd}");
 }
@@ -83,7 +88,7 @@ fn written(example: &str, changes: &[(&str, &str)]) -> String {
         assert!(set.contains(from), "{from}");
         set.replace(from, to)
     };
-    let done = guardian(&["new", "--for", example, "cache", "-f", "-"], &changes.iter().fold(OTHER.to_owned(), change));
+    let done = guardian(&["new", "--full", "--for", example, "cache", "-f", "-"], &changes.iter().fold(OTHER.to_owned(), change));
     assert_eq!(done.code, Some(0), "{}", done.stderr);
     done.stdout
 }
@@ -127,11 +132,11 @@ fn a_service_that_leads_to_these_pods_alone_is_used() {
     ];
     let manifests = format!("{OTHER}{}", services.concat());
     for (example, name) in [("postgres", "cache-rw"), ("galera", "cache-any")] {
-        let policy = guardian(&["new", "--for", example, "-f", "-"], &manifests).stdout;
-        assert!(policy.contains(&format!("host={name} ")) && !policy.contains("the scripts use the Service"), "{policy}");
+        let policy = guardian(&["new", "--full", "--for", example, "-f", "-"], &manifests).stdout;
+        assert!(policy.contains(&format!("_SERVICE:={name}}}")) && !policy.contains("the scripts use the Service"), "{policy}");
     }
     let queue = OTHER.replace("name: cache\n  namespace", "name: queue\n  namespace");
-    let policy = guardian(&["new", "--for", "postgres", "cache", "-f", "-"], &format!("{manifests}---{queue}")).stdout;
+    let policy = guardian(&["new", "--full", "--for", "postgres", "cache", "-f", "-"], &format!("{manifests}---{queue}")).stdout;
     assert!(policy.contains("the scripts use the Service cache-primary"), "cache-rw leads to both databases: {policy}");
 }
 
@@ -141,7 +146,7 @@ fn the_first_claim_is_the_data_whatever_is_mounted_first() {
     let claims = "    spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}\n";
     let policy = written("redis", &[(MOUNT, mounts), (claims, &format!("{claims}  - metadata: {{name: logs}}\n{claims}"))]);
     for words in [
-        "[ ! -e /storage/it/dump.rdb ]",
+        "${DATA_FOLDER:=/storage/it}",
         "# - the data is taken to be on storage, the first of the volumeClaimTemplates, not on logs\n",
     ] {
         assert!(policy.contains(words), "{words}\n{policy}");
@@ -202,7 +207,7 @@ fn another_set_with_the_same_labels_is_to_be_told_apart() {
     let queue = OTHER.replace("name: cache\n  namespace", "name: queue\n  namespace");
     let told =
         "# - the policy also selects the StatefulSet queue: give this one and its pods a label of their own, and select that\n";
-    let policy = |other: &str| guardian(&["new", "--for", "redis", "cache", "-f", "-"], &format!("{OTHER}---{other}")).stdout;
+    let policy = |other: &str| guardian(&["new", "--full", "--for", "redis", "cache", "-f", "-"], &format!("{OTHER}---{other}")).stdout;
     assert!(policy(&queue).contains(told), "{}", policy(&queue));
     for other in [queue.replace("namespace: shop", "namespace: till"), queue.replace("name: cache", "name: queue")] {
         assert!(!policy(&other).contains("also selects"), "{other}");
@@ -212,10 +217,53 @@ fn another_set_with_the_same_labels_is_to_be_told_apart() {
 #[test]
 fn who_is_unclear_is_told_what_there_is() {
     let both = format!("{OTHER}---{}", OTHER.replace("name: cache\n  namespace", "name: queue\n  namespace"));
-    let several = guardian(&["new", "--for", "redis", "-f", "-"], &both);
+    let several = guardian(&["new", "--full", "--for", "redis", "-f", "-"], &both);
     assert_eq!((several.code, several.stdout.as_str()), (Some(2), ""));
     assert!(several.stderr.contains("select cache or queue"), "{}", several.stderr);
-    assert_eq!(guardian(&["new", "--for", "redis", "queue", "-f", "-"], &both).code, Some(0));
-    let unknown = guardian(&["new", "--for", "oracle"], "");
-    assert!(unknown.code == Some(2) && unknown.stderr.contains(&EXAMPLES.join(", ")), "{}", unknown.stderr);
+    assert_eq!(guardian(&["new", "--full", "--for", "redis", "queue", "-f", "-"], &both).code, Some(0));
+    let unknown = guardian(&["new", "--full", "--for", "oracle"], "");
+    assert!(unknown.code == Some(2) && unknown.stderr.contains(&examples().join(", ")), "{}", unknown.stderr);
+}
+
+/// The key `policy.yaml` of a manifest.
+fn policy_of(manifest: &str) -> String {
+    let map: Value = serde_saphyr::from_str(manifest).expect("YAML");
+    map["data"]["policy.yaml"].as_str().expect("a policy").to_owned()
+}
+
+#[test]
+fn the_short_form_for_each_example_leaves_nothing_to_decide_and_is_what_explain_prints() {
+    for example in examples() {
+        let set = fs::read_to_string(format!("examples/{example}/statefulset.yaml")).expect("a StatefulSet");
+        let short = guardian(&["new", "--for", example, "-f", "-"], &set).stdout;
+        assert!(!short.contains("Decide") && policy_of(&short).lines().count() <= 7, "{short}");
+        assert_eq!(guardian(&["new", "--for", example], "").stdout, short);
+        let long = guardian(&["explain", "--full", "-f", "-"], &short).stdout;
+        assert!(policy_of(&long).contains("\nhooks:\n") && long.contains("#!/bin/"), "{long}");
+        let [of_short, of_long] = [&short, &long].map(|policy| {
+            let manifests = format!("{policy}---\n{set}");
+            let lint = guardian(&["lint", "-f", "-"], &manifests);
+            assert!(lint.code == Some(0) && !lint.stdout.contains("engine-"), "{example}: {}", lint.stdout);
+            guardian(&["explain", "-f", "-"], &manifests).stdout
+        });
+        assert!(of_short == of_long && of_short.contains("-policy, revision "), "{example}: {of_short}\n{of_long}");
+    }
+}
+
+#[test]
+fn the_short_form_for_another_set_has_its_values_and_says_what_that_lacks() {
+    let postgres = guardian(&["new", "--for", "postgres", "-f", "-"], OTHER).stdout;
+    let own = "from: postgres@1\nselector:\n  matchLabels:\n    app.kubernetes.io/name: cache\n    tier: \"1\"\ncontainer: server\n\
+               with: {primaryService: cache-primary}\nwithout: [fence, failover]\n";
+    assert!(policy_of(&postgres).ends_with(own), "{postgres}");
+    for words in ["the scripts use the Service cache-primary: create it", "lacks the variable PGDATA: set it to", "a dead primary stays dead"] {
+        assert!(postgres.contains(words), "{words}\n{postgres}");
+    }
+    let redis = guardian(&["new", "--for", "redis", "-f", "-"], OTHER).stdout;
+    assert!(redis.contains("with: {dataFolder: /storage/it}") && redis.contains("lacks the port 6379"), "{redis}");
+    let service = "apiVersion: v1\nkind: Service\nmetadata: {name: NAME, namespace: shop}\nspec: {selector: {tier: '1'}}\n";
+    for (name, said) in [("cache-primary", "needs the Service cache-primary with the selector"), ("other", "lacks the Service cache-primary")] {
+        let lint = guardian(&["lint", "-f", "-"], &format!("{postgres}---{OTHER}---\n{}", service.replace("NAME", name))).stdout;
+        assert!(lint.contains(said), "{said}\n{lint}");
+    }
 }

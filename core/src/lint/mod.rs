@@ -11,11 +11,13 @@
 //! | `policies`, `variables` | the policies themselves |
 //! | `readable`, `template` | whether the webhook can read a StatefulSet, and write into its pods |
 //! | `ordering`, `stopping` | how pods start and stop |
+//! | `engine` | what a policy with `from` expects of the StatefulSet |
 //! | `failover` | whether a replica could take over |
 //! | `data`, `network`, `availability` | volumes, Services, and how many pods may be away |
 
 mod availability;
 mod data;
+mod engine;
 mod failover;
 mod network;
 mod objects;
@@ -43,6 +45,7 @@ pub fn check(objects: &Objects<'_>) -> Vec<Finding> {
         }
         findings.extend(policies::not_guarded(&guarded, objects));
         findings.extend(policies::opt_out_in_vain(&guarded));
+        findings.extend(engine::check(&guarded, objects));
         findings.extend(ordering::check(&guarded));
         findings.extend(network::check(&guarded, objects));
         findings.extend(data::check(&guarded));

@@ -2,7 +2,7 @@
 
 use super::objects::{Finding, Guarded, Objects, Subject};
 use super::rule::{DOUBTFUL_POLICY, NOT_GUARDED, OPT_OUT_IN_VAIN, POLICY_SELECTS_NOTHING, POLICY_WITHOUT_SELECTOR};
-use super::{data, network, variables};
+use super::{data, engine, network, variables};
 use crate::kubernetes::{image_name, texts};
 use crate::names;
 use crate::policy::{Collect, Labels, Policy, Program, Selector, opt_out};
@@ -12,6 +12,7 @@ pub(super) fn check(objects: &Objects<'_>) -> Vec<Finding> {
     for (at, policy) in objects.policies.iter().enumerate() {
         let subject = Subject::Policy(at);
         findings.extend(doubtful(policy, subject));
+        findings.extend(engine::changed(policy, subject));
         findings.extend(data::first_pod_leads(policy, subject, objects));
         findings.extend(data::join_too_late(policy, subject));
         findings.extend(data::reinit_without_role(policy, subject));

@@ -81,6 +81,12 @@ rules! {
     DOUBTFUL_POLICY "doubtful-policy" Warning
         "This part of the policy is valid, but hardly means what its author wants."
         "Write it as the message says."
+    ENGINE_NEEDS "engine-needs" Warning
+        "The scripts that `from` names fail without this, unless the image provides it."
+        "Change the StatefulSet or `with` as reported. For scripts of your own, run `guardian new --full`."
+    ENGINE_CHANGED "engine-changed" Note
+        "A correction of the policy that `from` names does not reach this one."
+        "Name the newest version in `from`, and keep only those scripts that you need."
     BARE_POLICY "bare-policy" Error
         "GuardianPolicy is not a resource of the cluster, so the API server rejects this document: a policy is stored in a \
          ConfigMap."

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use super::approval::Approvals;
 use super::limits::MAX_WAITING_BYTES;
-use super::parse::{digest, size};
+use super::parse::digest;
 use super::problem::{Invalid, PolicyError, Problem};
 use super::{Policy, parse};
 
@@ -30,8 +30,6 @@ pub struct Revisions {
     pub stored: Result<Arc<Policy>, String>,
     /// The revision in force.
     pub in_force: Option<Arc<Policy>>,
-    /// Bytes of the stored revision.
-    size: usize,
 }
 
 impl Revisions {
@@ -60,14 +58,13 @@ impl Policies {
             return Ok(());
         }
         let before = self.stored.get_mut(namespace).and_then(|of_namespace| of_namespace.remove(name));
-        let size = size(data);
         let parsed = parse(name, data).and_then(|policy| {
             let waits = self.approvals.is_some() && !self.is_approved(namespace, &policy.digest);
-            let fits = !waits || self.waiting_bytes() + size <= MAX_WAITING_BYTES;
+            let fits = !waits || self.waiting_bytes() + policy.size <= MAX_WAITING_BYTES;
             if fits { Ok(policy) } else { Err(PolicyError::of_map(Problem::TooManyWaiting).into()) }
         });
         let stored = parsed.as_ref().map(|policy| Arc::new(policy.clone())).map_err(ToString::to_string);
-        let mut revisions = Revisions { stored, in_force: before.and_then(|before| before.in_force), size };
+        let mut revisions = Revisions { stored, in_force: before.and_then(|before| before.in_force) };
         revisions.settle(namespace, self.approvals.as_ref());
         self.stored.entry(namespace.to_owned()).or_default().insert(name.to_owned(), revisions);
         parsed.map(drop)
@@ -173,7 +170,7 @@ impl Policies {
     }
 
     fn waiting_bytes(&self) -> usize {
-        self.stored.values().flat_map(BTreeMap::values).filter(|r| r.waiting().is_some()).map(|r| r.size).sum()
+        self.stored.values().flat_map(BTreeMap::values).filter_map(Revisions::waiting).map(|policy| policy.size).sum()
     }
 
     fn select(&self, which: impl Fn(&Revisions) -> Option<&Arc<Policy>>) -> ByNamespace {
@@ -297,7 +294,7 @@ mod tests {
             data
         };
         let kept = (0..100).filter(|n| policies.put("elsewhere", &n.to_string(), &large(*n)).is_ok()).count();
-        assert_eq!(kept, MAX_WAITING_BYTES / size(&large(0)));
+        assert_eq!(kept, MAX_WAITING_BYTES / parse("redis", &large(0)).unwrap().size);
 
         let full = policies.put("shop", "redis", &large(0)).unwrap_err().to_string();
         assert!(full.contains("not approved") && full.contains("16 MiB"), "{full}");

@@ -8,12 +8,15 @@
 //! | `hook`, `rule`, `parts`, `selector` | one hook or task, one rule, everything else that a policy consists of, and which StatefulSets it selects |
 //! | `limits`, `problem` | limits and defaults, and everything that can be wrong, with the messages |
 //! | `yaml`, `schema`, `parse` | text to typed document, the types of that document with their JSON Schema, document to [`Policy`] |
+//! | `engine`, `from` | the policies that come with the guardian, and how one that names them is written out |
 //! | `approval`, `in_force` | which contents are approved, and which revision of each policy is in force |
 //! | `opt_out` | how a StatefulSet is excluded |
 //! | `programs`, `template_revision` | all programs of a policy, and a digest of what it writes into pod templates |
 //! | `reference` | the test that writes the schema and the tables of `docs/policy.md` |
 
 mod approval;
+mod engine;
+mod from;
 mod hook;
 mod hooks;
 mod in_force;
@@ -38,13 +41,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 pub use approval::{Approval, Approvals, Full};
+pub use engine::{Card, Engine, Kind, Need, Setting, Version};
+pub use from::Origin;
 pub use guardian_hook::metric::MetricKind;
 pub use guardian_hook::protocol::Program;
 pub use hook::{FailoverTerms, FreezeHold, Hook, Loss, OnFailure, Probe, Schedule, Target, Task, When};
 pub use hooks::{HookKind, Hooks, StartedBy};
 pub use in_force::{ByNamespace, Policies, Revisions};
 pub use limits::*;
-pub use parse::{digest, duration, parse};
+pub use parse::{digest, duration, parse, written_out};
 pub use parts::{
     Collect, Deletion, InitOrder, Inject, Metric, OwnPreStop, Protect, Quorum, ReadyAfter, Role, Traffic, Update, Window,
 };
@@ -78,6 +83,10 @@ pub struct Policy {
     pub digest: String,
     /// The first 16 digits of the digest: enough to distinguish revisions of a policy, and short enough to read.
     pub revision: String,
+    /// Bytes of all keys and values, written out.
+    pub size: usize,
+    /// What it is made from, if it says `from`.
+    pub origin: Option<Origin>,
     /// Selects the StatefulSets of its namespace that it guards.
     pub selector: Selector,
     /// The container in which hooks run; `None` for the first one of the template.

@@ -14,8 +14,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 pub use scalars::duration;
+pub(super) use scalars::is_dns_label;
 use serde_saphyr::Location;
 
+use super::from::WrittenOut;
 use super::hook::{Hook, When};
 use super::hooks::{Hooks, WrittenHooks};
 use super::limits::{API_VERSION, EVICTIONS_WAIT, KIND, MAX_POLICY_BYTES, MAX_TIMEOUT, READY_WITHIN};
@@ -34,6 +36,30 @@ use crate::sha256;
 /// Every problem found, with its position. A text that is not valid YAML or has unknown keys or wrong types
 /// gives exactly one.
 pub fn parse(name: &str, data: &BTreeMap<String, String>) -> Result<Policy, Invalid> {
+    let Some(long) = long_form(data)? else { return parse_long(name, data) };
+    let mut parsed = parse_long(name, &long.data);
+    let errors = match &mut parsed {
+        Ok(policy) => &mut policy.doubts,
+        Err(Invalid(errors)) => errors,
+    };
+    errors.iter_mut().for_each(|error| long.relocate(error));
+    errors.sort_by_key(|error| error.place);
+    parsed.map(|policy| Policy { origin: Some(long.origin), ..policy })
+}
+
+/// The `data` of a policy ConfigMap, with all that its `from` stands for.
+///
+/// # Errors
+/// If `from`, `with` or `without` is wrong.
+pub fn written_out(data: &BTreeMap<String, String>) -> Result<BTreeMap<String, String>, Invalid> {
+    Ok(long_form(data)?.map_or_else(|| data.clone(), |long| long.data))
+}
+
+fn long_form(data: &BTreeMap<String, String>) -> Result<Option<WrittenOut>, PolicyError> {
+    if size(data) > MAX_POLICY_BYTES { Ok(None) } else { WrittenOut::of(data) }
+}
+
+fn parse_long(name: &str, data: &BTreeMap<String, String>) -> Result<Policy, Invalid> {
     let size = size(data);
     if size > MAX_POLICY_BYTES {
         return Err(PolicyError::of_map(Problem::TooLarge { size }).into());
@@ -54,7 +80,7 @@ pub fn parse(name: &str, data: &BTreeMap<String, String>) -> Result<Policy, Inva
 }
 
 /// Bytes of all keys and values.
-pub(super) fn size(data: &BTreeMap<String, String>) -> usize {
+fn size(data: &BTreeMap<String, String>) -> usize {
     data.iter().map(|(key, value)| key.len() + value.len()).sum()
 }
 
@@ -103,13 +129,24 @@ impl Check<'_> {
             self.needs("readyWithin", within.referenced, ready_after.is_some(), "readyWithin", "`readyAfter`");
         }
         let unblocks = document.update.as_ref().is_some_and(|update| matches!(update.strategy, schema::Strategy::Unblock));
-        let digest = digest(self.data);
+        match &document.from {
+            // It is left only in a text that could not be written out.
+            Some(from) => self.error("from", from.referenced, Problem::TooComplex),
+            None => {
+                for (key, at) in [("with", Spanned::place(&document.with)), ("without", Spanned::place(&document.without))] {
+                    at.into_iter().for_each(|at| self.needs(key, at, false, key, "`from`"));
+                }
+            }
+        }
+        let digest = digest_of_long(self.data);
         self.snapshots_by_rules(&document);
         self.metrics = self.metrics(document.metrics);
         let mut policy = Policy {
             name: name.to_owned(),
             revision: digest.chars().take(16).collect(),
             digest,
+            size: size(self.data),
+            origin: None,
             selector: document.selector.map(|s| self.selector(s)).unwrap_or_default(),
             container: document.container.map(|c| self.label("container".to_owned(), c)),
             protect: self.protect(document.protect),
@@ -259,10 +296,14 @@ impl Check<'_> {
     }
 }
 
-/// Digest of the `data` of a policy ConfigMap, valid or not, as 64 hexadecimal digits. Keys and values are separated by bytes that never
-/// occur in UTF-8, so different contents have different digests.
+/// Digest of the `data` of a policy ConfigMap, valid or not, as 64 hexadecimal digits. With `from`, it is that of the [long form](written_out).
 #[must_use]
 pub fn digest(data: &BTreeMap<String, String>) -> String {
+    digest_of_long(long_form(data).ok().flatten().as_ref().map_or(data, |long| &long.data))
+}
+
+/// Keys and values are separated by bytes that never occur in UTF-8, so different contents have different digests.
+fn digest_of_long(data: &BTreeMap<String, String>) -> String {
     sha256::digits(data.iter().flat_map(|(key, value)| [key.as_bytes(), &[0xff], value.as_bytes(), &[0xfe]]), 32)
 }
 
@@ -295,7 +336,8 @@ mod tests {
     fn the_policy_with_every_key_lacks_none() {
         let whole: Value = serde_saphyr::from_str(include_str!("testdata/whole.yaml")).unwrap();
         let schema = json_schema();
-        let mut keys = BTreeSet::new();
+        // These are written out before the text is read.
+        let mut keys = BTreeSet::from([".from", ".with", ".without"].map(str::to_owned));
         used(&whole, &schema, "", &schema, &mut keys);
         let hook = schema["$defs"]["Hook"]["properties"].as_object().unwrap();
         let missing = |(name, of): (&str, &Value)| {

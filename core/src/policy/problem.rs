@@ -74,6 +74,12 @@ pub enum Problem {
     NoSuch { list: &'static str, name: String, nearest: Option<String> },
     #[error("the {what} {} exists twice: remove one, or rename it", quote(name))]
     Twice { what: &'static str, name: String },
+    #[error("there is no value: write one, or take a part of `from` out with `without`")]
+    NoValue,
+    #[error("`{key}` is missing: write {wanted}")]
+    NoSetting { key: String, wanted: String },
+    #[error("{} is not possible: write {wanted}", quote(found))]
+    NotASetting { found: String, wanted: String },
     #[error("the list is empty: add an item, or remove the key")]
     EmptyList,
     #[error("0 has no effect here: use at least 1")]

@@ -36,6 +36,12 @@ pub(super) struct Document {
     /// `GuardianPolicy`
     #[schemars(extend("const" = KIND))]
     pub(super) kind: Spanned<String>,
+    /// A [policy that comes with the guardian](databases.md#policies-that-come-with-the-guardian), such as `postgres@1`
+    pub(super) from: Option<Spanned<String>>,
+    /// Its values
+    pub(super) with: Option<Spanned<BTreeMap<String, String>>>,
+    /// Parts of it to leave out
+    pub(super) without: Option<Spanned<Vec<String>>>,
     /// StatefulSets that it guards, by their own labels: `matchLabels`, `matchExpressions`. Default: all
     pub(super) selector: Option<LabelSelector>,
     /// Container in which commands run. Default: the first one of the pod template

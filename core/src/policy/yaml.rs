@@ -10,7 +10,7 @@ use super::schema::Document;
 /// millisecond.
 const MAX_ALIAS_EVENTS: usize = 10_000;
 /// Deepest nesting; the language needs six levels. The parser is recursive, and its stack is limited.
-const MAX_DEPTH: usize = 64;
+pub(super) const MAX_DEPTH: usize = 64;
 /// Maximum number of characters of a path segment in a message. Keys of the language have at most 17; labels and variables rarely have more than 60.
 const MAX_STEP: usize = 60;
 

@@ -139,11 +139,26 @@ async fn upgraded_and_rolled_back(ns: &Namespace, released: &[Version], present:
     for version in released {
         says_at_least_as_much(ns, present, version).await?;
     }
-    for version in released.iter().rev() {
+    for (back, version) in released.iter().rev().enumerate() {
         replaced(ns, version, &sets).await?;
+        if back == 0 {
+            reads_from_only_if_it_is_written_out(ns).await?;
+        }
         every_hook_runs_in(ns, &mut sets).await?;
     }
     replaced(ns, present, &sets).await
+}
+
+/// The released webhook does not know `from`. `guardian new` says so, and `guardian explain --full` writes what it accepts.
+async fn reads_from_only_if_it_is_written_out(ns: &Namespace) -> Outcome {
+    let short = guardian(&["new", "--for", "redis", "-n", &ns.name, "made-0"]).await?.ok()?;
+    if !short.stderr.contains("too old for `from: redis@1`") {
+        return Err(Failure::Unexpected(format!("guardian new says: {}", short.stderr)));
+    }
+    let file = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("{}.yaml", ns.name));
+    std::fs::write(&file, &short.stdout).map_err(|error| Failure::Unexpected(error.to_string()))?;
+    let long = guardian(&["explain", "--full", "-f", &file.display().to_string()]).await?.ok()?.stdout;
+    ns.kubectl.with_input(&["apply", "--dry-run=server", "-f", "-"], &long).await?.ok().map(drop)
 }
 
 async fn every_hook_runs_in(ns: &Namespace, sets: &mut [Made]) -> Outcome {

@@ -66,14 +66,14 @@ enum Restored {
 
 /// Each engine has a test for each list of incidents, because together they would take too long.
 macro_rules! engines {
-    ($($module:ident: $example:literal, $other_image:literal, $restored:ident, without [$($incident:ident $(($argument:expr))?),*];)*) => {$(
+    ($($module:ident: $example:literal, $other_image:literal, $restored:ident, without [$($incident:ident $(($argument:expr))?),*] $(, $copied:ident)?;)*) => {$(
         mod $module {
             use super::{Engine, LOSSES, OUTAGES, Outcome, RESTARTS, Restored, survives};
 
             pub(super) const ENGINE: Engine = Engine {
                 example: $example,
                 other_image: $other_image,
-                commands: include_str!(concat!("engines/", $example, ".sh")),
+                commands: include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/../examples/", $example, "/test.sh")),
                 restored: Restored::$restored,
                 without: &[$(super::Incident::$incident $(($argument))?),*],
             };
@@ -92,40 +92,19 @@ macro_rules! engines {
             async fn loses_no_write_when_volumes_are_lost() -> Outcome {
                 survives(&ENGINE, "losses", &LOSSES).await
             }
+
+            $(mod $copied {
+                #[tokio::test]
+                async fn loses_no_write_and_leaves_the_original_alone() -> super::Outcome {
+                    super::super::is_copied(&super::ENGINE).await
+                }
+            })?
         }
     )*};
 }
 
-// Another database joins with a folder in `examples/`, its commands in `engines/`, and a row.
-engines! {
-    etcd: "etcd", "etcd:3", OnceAdopted, without [];
-    // Members copy all data whenever they join, which takes long. The other losses include these.
-    galera: "galera", "mariadb:10", ByItself, without [AllDeleted, VolumesLost(&[2])];
-    postgres: "postgres", "postgres:15-bookworm", ByItself, without [];
-    // A queue whose replicas have lost most of their volumes is lost.
-    rabbitmq: "rabbitmq", "rabbitmq:3-management", OnceAdopted, without [VolumesLost(&[0, 2])];
-    // The primary acknowledges what no replica has yet. So its volume must not be lost.
-    redis: "redis-failover", "redis:7", OnceAdopted, without [AllDeletedAndVolumeLost(0), VolumesLost(&[0, 2])];
-    zookeeper: "zookeeper", "zookeeper:3.8-jre-17", OnceAdopted, without [];
-}
-
-macro_rules! copies {
-    ($($module:ident)*) => {
-        mod copies {$(
-            mod $module {
-                use super::super::{Outcome, $module::ENGINE, is_copied};
-
-                #[tokio::test]
-                async fn loses_no_write_in_a_restored_copy_which_leaves_the_original_alone() -> Outcome {
-                    is_copied(&ENGINE).await
-                }
-            }
-        )*}
-    };
-}
-
-// The data of RabbitMQ belongs to the names of its nodes, which a copy would have to have, too.
-copies! { etcd galera postgres redis zookeeper }
+// The line `# row:` of each `examples/*/test.sh`, as `build.rs` collects them. `copied`: a snapshot of it can be restored under another name.
+include!(concat!(env!("OUT_DIR"), "/engines.rs"));
 
 #[tokio::test]
 async fn postgres_loses_no_write_when_a_replica_takes_over_from_a_primary_that_hangs() -> Outcome {
@@ -135,7 +114,7 @@ async fn postgres_loses_no_write_when_a_replica_takes_over_from_a_primary_that_h
 /// Its replicas have each write a moment after the client has its answer, and the next write comes 0.1 s later.
 #[tokio::test]
 async fn redis_loses_no_write_when_a_replica_takes_over_from_a_primary_that_hangs() -> Outcome {
-    survives(&redis::ENGINE, "failover", &[Hangs(0)]).await
+    survives(&redis_failover::ENGINE, "failover", &[Hangs(0)]).await
 }
 
 /// Longer than other tests: a new member copies all data, and three members come back one after the other.
@@ -198,7 +177,9 @@ struct Cluster<'a> {
 impl<'a> Cluster<'a> {
     async fn start(ns: &'a Namespace, engine: &'a Engine) -> Outcome<Self> {
         let folder = |file: &str| example(&format!("../{}/{file}.yaml", engine.example));
-        ns.kubectl.apply(&folder("policy")).await?;
+        // The short form, as users get it.
+        let policy = guardian(&["new", "--for", engine.example]).await?.ok()?.stdout;
+        ns.kubectl.with_input(&["apply", "-f", "-"], &policy).await?.ok()?;
         ns.kubectl.apply(&folder("statefulset")).await?;
         let sets = ns.api::<StatefulSet>().list(&ListParams::default()).await?.items;
         let containers = |set: &StatefulSet| set.spec.as_ref()?.template.spec.as_ref()?.containers.first().cloned();

@@ -88,7 +88,17 @@ async fn approved(cluster: &Cluster, installation: &str, namespaces: &[Namespace
         checks.push(match cluster.policies(namespace, Some(&approvals)).await {
             Err(error) => Check::unread(name, namespace, &error),
             Ok(policies) => match policies.facts.waiting.get(namespace) {
-                None => Check::ok(name, namespace, "all are approved"),
+                None => {
+                    let in_force = policies.facts.policies.get(namespace).into_iter().flatten();
+                    let short: Vec<&str> = in_force.filter(|(_, it)| it.origin.is_some()).map(|(name, _)| name.as_str()).collect();
+                    let older = (!short.is_empty()).then(|| {
+                        format!(
+                            ". A guardian without `from` cannot read {}: before a downgrade, apply what `guardian explain --full` prints",
+                            short.join(", ")
+                        )
+                    });
+                    Check::ok(name, namespace, format!("all are approved{}", older.unwrap_or_default()))
+                }
                 Some(waiting) => {
                     let names = waiting.keys().map(String::as_str).collect::<Vec<_>>().join(" ");
                     let message = format!("not approved, so not in force as stored: {names}");

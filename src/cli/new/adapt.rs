@@ -12,56 +12,98 @@ use super::{Objects, failover};
 /// Labels that change with a new version of a chart, or that all its StatefulSets have.
 const PASSING: [&str; 5] = ["helm.sh/chart", "app.kubernetes.io/version", "app.kubernetes.io/managed-by", "chart", "heritage"];
 
+/// What a StatefulSet has in place of what a policy knows of its example.
+pub(super) struct Fit<'s> {
+    theirs: Server<'s>,
+    ours: Server<'s>,
+    ports: BTreeMap<u64, u64>,
+    services: Vec<Service<'s>>,
+    pub(super) labels: Map<String, Value>,
+}
+
+impl<'s> Fit<'s> {
+    pub(super) fn of(policy: &str, example: &Objects<'s>, objects: &Objects<'s>) -> Self {
+        let theirs = Server::of(example.set, None);
+        let ours = Server::of(objects.set, Some(&theirs));
+        let ports = theirs.ports.iter().filter_map(|port| Some((port.number, ours.port(port, &theirs)?)));
+        let ports: BTreeMap<u64, u64> = ports.collect();
+        let mut services = services::of(example, objects, theirs.name, |port| ports.get(&port).copied().unwrap_or(port));
+        services.retain(|service| has_word(policy, service.theirs));
+        Self { theirs, ours, ports, services, labels: labels(objects.set) }
+    }
+
+    /// A text with the ports, the volume and the Services of this StatefulSet.
+    pub(super) fn here(&self, text: &str) -> String {
+        let volume = self.theirs.volumes.first().zip(self.ours.volumes.first());
+        let volume = volume.map(|(from, to)| (from.path.to_owned(), to.path.trim_end_matches('/').to_owned()));
+        let called = self.services.iter().map(|service| (service.theirs.to_owned(), service.ours.clone()));
+        let ports = self.ports.iter().map(|(from, to)| (from.to_string(), to.to_string()));
+        replaced(text, &ports.chain(volume).chain(called).collect::<Vec<_>>())
+    }
+
+    /// The container of the database, if there are others.
+    pub(super) fn container(&self) -> Option<&str> {
+        (!self.ours.others.is_empty()).then_some(self.ours.name)
+    }
+
+    /// What a person has to decide, whatever the scripts are.
+    pub(super) fn about_the_set(&self, objects: &Objects<'_>) -> Vec<String> {
+        let (ours, mut all) = (&self.ours, Vec::new());
+        let others = ours.others.join(", ");
+        all.extend(self.container().map(|name| format!("the database is taken to run in the container {name}, not in {others}")));
+        match ours.volumes.as_slice() {
+            [] => all.push("the StatefulSet has no volume of its own, so each new pod comes without data".to_owned()),
+            [_] => {}
+            [data, others @ ..] => {
+                let others = others.iter().map(|volume| volume.name).collect::<Vec<_>>().join(", ");
+                all.push(format!("the data is taken to be on {}, the first of the volumeClaimTemplates, not on {others}", data.name));
+            }
+        }
+        all.extend(shared(&self.labels, objects));
+        for Service { ours, missing, .. } in &self.services {
+            all.extend(missing.iter().map(|like| format!("the scripts use the Service {ours}: create it with {like}")));
+        }
+        all
+    }
+}
+
+/// The comments with what a person has to decide.
+pub(super) fn head(decisions: &[String]) -> String {
+    let title = (!decisions.is_empty()).then(|| "#\n# Decide before you apply it:\n".to_owned());
+    title.into_iter().chain(decisions.iter().map(|decision| format!("# - {decision}\n"))).collect()
+}
+
+/// The lines with the name and the namespace of the policy for a StatefulSet.
+pub(super) fn metadata(set: &Value) -> String {
+    let namespace = set.pointer("/metadata/namespace").and_then(Value::as_str).map(|name| format!("  namespace: {name}\n"));
+    format!("  name: {}-policy\n{}", kubernetes::name(set), namespace.unwrap_or_default())
+}
+
 /// `policy` was made for the StatefulSet of `example`, and becomes one for that of `objects`. Comments in front say what a person has to decide.
 pub(super) fn adapt(policy: &str, example: &Objects<'_>, objects: &Objects<'_>) -> String {
-    let theirs = Server::of(example.set, None);
-    let ours = Server::of(objects.set, Some(&theirs));
-    let ports = theirs.ports.iter().filter_map(|port| Some((port.number, ours.port(port, &theirs)?)));
-    let ports: BTreeMap<u64, u64> = ports.collect();
-    let port_here = |port| ports.get(&port).copied().unwrap_or(port);
-    let mut services = services::of(example, objects, theirs.name, port_here);
-    services.retain(|service| has_word(policy, service.theirs));
-
-    let labels = labels(objects.set);
+    let fit = Fit::of(policy, example, objects);
+    let Fit { theirs, ours, labels, .. } = &fit;
     let lacks = failover::lacks(policy, example.set, objects.set);
     let policy = &if lacks.is_some() { failover::commented_out(policy) } else { policy.to_owned() };
-    let mut decisions = decisions(policy, &theirs, &ours);
-    decisions.extend(lacks);
-    decisions.extend(paths(policy, (example.set, &theirs), (objects.set, &ours)));
-    decisions.extend(shared(&labels, objects));
-    for Service { ours, missing, .. } in &services {
-        decisions.extend(missing.iter().map(|like| format!("the scripts use the Service {ours}: create it with {like}")));
-    }
+    let mut all = fit.about_the_set(objects);
+    all.extend(decisions(policy, theirs, ours));
+    all.extend(lacks);
+    all.extend(paths(policy, (example.set, theirs), (objects.set, ours)));
 
     let (before, name) = (kubernetes::name(example.set), kubernetes::name(objects.set));
     let named = ["StatefulSet", "guardian run"].map(|words| (format!("{words} {before}"), format!("{words} {name}")));
-    let volume = theirs.volumes.first().zip(ours.volumes.first()).map(|(from, to)| (from.path.to_owned(), to.path.to_owned()));
-    let called = services.into_iter().map(|service| (service.theirs.to_owned(), service.ours));
-    let ports = ports.iter().map(|(from, to)| (from.to_string(), to.to_string()));
-    let policy = replaced(policy, &ports.chain(volume).chain(called).chain(named).collect::<Vec<_>>());
+    let policy = replaced(&fit.here(policy), &named);
     let (about, rest) = policy.split_once("apiVersion:").unwrap_or(("", &policy));
-    let mut out = about.to_owned();
-    if !decisions.is_empty() {
-        out.push_str("#\n# Decide before you apply it:\n");
-    }
-    for decision in decisions {
-        let _ = writeln!(out, "# - {decision}");
-    }
-    out.push_str("apiVersion:");
+    let mut out = format!("{about}{}apiVersion:", head(&all));
     let mut selected = false;
     for line in rest.split_inclusive('\n') {
         let depth = line.len() - line.trim_start().len();
         match line.trim() {
-            text if depth == 2 && text.starts_with("name:") => {
-                let _ = writeln!(out, "  name: {name}-policy");
-                if let Some(namespace) = objects.set.pointer("/metadata/namespace").and_then(Value::as_str) {
-                    let _ = writeln!(out, "  namespace: {namespace}");
-                }
-            }
+            text if depth == 2 && text.starts_with("name:") => out.push_str(&metadata(objects.set)),
             // The selector, and the container after it, are written anew.
             "selector:" if depth == 4 => {
                 selected = true;
-                out.push_str(&selector(&labels));
+                out.push_str(&selector(labels));
                 if theirs.is_named(&policy) || !ours.others.is_empty() {
                     let _ = writeln!(out, "    container: {}", ours.name);
                 }
@@ -98,7 +140,7 @@ fn shared(labels: &Map<String, Value>, objects: &Objects<'_>) -> Option<String> 
     })
 }
 
-fn selector(labels: &Map<String, Value>) -> String {
+pub(super) fn selector(labels: &Map<String, Value>) -> String {
     let mut out = String::new();
     if !labels.is_empty() {
         out.push_str("    selector:\n      matchLabels:\n");
@@ -214,18 +256,6 @@ fn volumes<'s>(set: &'s Value, container: &'s Value) -> Vec<Volume<'s>> {
 /// What a person has to decide about the server.
 fn decisions(policy: &str, theirs: &Server<'_>, ours: &Server<'_>) -> Vec<String> {
     let mut all = Vec::new();
-    if !ours.others.is_empty() {
-        let others = ours.others.join(", ");
-        all.push(format!("the database is taken to run in the container {}, not in {others}", ours.name));
-    }
-    match ours.volumes.as_slice() {
-        [] => all.push("the StatefulSet has no volume of its own, so each new pod comes without data".to_owned()),
-        [_] => {}
-        [data, others @ ..] => {
-            let others = others.iter().map(|volume| volume.name).collect::<Vec<_>>().join(", ");
-            all.push(format!("the data is taken to be on {}, the first of the volumeClaimTemplates, not on {others}", data.name));
-        }
-    }
     for (n, port) in theirs.ports.iter().enumerate() {
         let number = port.number;
         match ours.port(port, theirs) {

@@ -13,7 +13,7 @@ pub(super) fn lacks(policy: &str, example: &Value, set: &Value) -> Option<String
     let mut lacks: Vec<String> = settings.map(|setting| format!("the argument --{setting}")).collect();
     lacks.extend((text(set, "/spec/podManagementPolicy") != "Parallel").then(|| "`podManagementPolicy: Parallel`".to_owned()));
     (policy.contains("\n      failover:\n") && !lacks.is_empty()).then(|| {
-        format!("`fence` and `failover` are commented out, so a dead primary stays dead: they need {}", lacks.join(" and "))
+        format!("`fence` and `failover` are left out, so a dead primary stays dead: they need {}", lacks.join(" and "))
     })
 }
 

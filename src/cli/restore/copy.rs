@@ -216,6 +216,12 @@ impl<'a> Copy<'a> {
             .map_err(|error| unreadable(&error))?;
         json_patch::merge(&mut policy, &json!({"selector": null}));
         json_patch::merge(&mut policy, &json!({"selector": {"matchLabels": self.labels}}));
+        // Here, also a single word is the name of a Service.
+        for value in policy.get_mut("with").and_then(Value::as_object_mut).into_iter().flat_map(|with| with.values_mut()) {
+            if let Some(service) = value.as_str().filter(|name| self.names.services.contains(*name)) {
+                *value = self.names.service(service).into();
+            }
+        }
         // A nightly backup of the copy could replace that of the original.
         if let Some(tasks) = policy.get_mut("tasks").and_then(Value::as_object_mut) {
             tasks.retain(|_, task| task.get("snapshot") != Some(&json!(true)));

@@ -79,8 +79,13 @@ async fn copy(tree: &Path) -> Result<(), BuildError> {
     let _ = std::fs::remove_dir_all(tree); // it is missing before the first time
     let files = ["ls-files", "--cached", "--others", "--exclude-standard"];
     let files = Command::new("git").args(files).output().await.map_err(|source| BuildError::Run("git", source))?;
-    for file in String::from_utf8_lossy(&files.stdout).lines().filter(|file| Path::new(file).is_file()) {
+    let files = String::from_utf8_lossy(&files.stdout);
+    for file in files.lines().filter(|file| Path::new(file).is_file()) {
         write(&tree.join(file), &std::fs::read(file).map_err(|source| BuildError::File { path: file.into(), source })?)?;
+    }
+    for link in files.lines().filter(|file| Path::new(file).is_dir()) {
+        let made = std::fs::read_link(link).and_then(|target| std::os::unix::fs::symlink(target, tree.join(link)));
+        made.map_err(|source| BuildError::File { path: link.into(), source })?;
     }
     Ok(())
 }

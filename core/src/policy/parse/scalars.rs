@@ -242,7 +242,7 @@ pub(super) fn is_qualified_name(text: &str) -> bool {
 }
 
 /// Whether this is a part of a DNS name, of any length.
-fn is_dns_label(part: &str) -> bool {
+pub(in crate::policy) fn is_dns_label(part: &str) -> bool {
     let inner = part.bytes().all(|b| b.is_ascii_lowercase() || b.is_ascii_digit() || b == b'-');
     !part.is_empty() && inner && !part.starts_with('-') && !part.ends_with('-')
 }

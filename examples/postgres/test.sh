@@ -1,3 +1,5 @@
+# For e2e/tests/cluster/engines.rs, which explains the row and the functions.
+# row: "postgres:15-bookworm", ByItself, without [], copied
 ask() { PGPASSWORD=change-me PGCONNECT_TIMEOUT=2 timeout 5 psql -h postgres-primary -U postgres -qc "$1"; }
 put() {
   ask "insert into written values ($1) on conflict do nothing" || { ask 'create table if not exists written (n bigint primary key)'; false; }

@@ -1,3 +1,6 @@
+# For e2e/tests/cluster/engines.rs, which explains the row and the functions.
+# A queue whose replicas have lost most of their volumes is lost. The data belongs to the names of the nodes, which a copy would have to have, too.
+# row: "rabbitmq:3-management", OnceAdopted, without [VolumesLost(&[0, 2])]
 post() {
   timeout 5 wget -qO- --header "Authorization: Basic $(printf app:change-me | base64)" --header 'Content-Type: application/json' \
     --post-data "$2" "http://rabbitmq-client:15672/api/$1"

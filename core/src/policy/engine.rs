@@ -1,0 +1,162 @@
+//! The policies that come with the guardian. An engine is a folder of `examples/`, and nothing else:
+//!
+//! | file | what |
+//! |---|---|
+//! | `ENGINE` | a [`Card`], as YAML. Without an extension, `kubectl apply -f FOLDER` leaves it alone |
+//! | `policy.yaml`, `statefulset.yaml` | the newest version of its policy, and a StatefulSet for it |
+//! | `policy.yaml@N` | each earlier version. A released one never changes, because approvals and pod templates depend on its text |
+//! | `image.sh`, `test.sh` | its image for the test cluster, and how the cluster tests write to it |
+
+use std::collections::BTreeMap;
+use std::sync::{LazyLock, OnceLock};
+
+use serde::Deserialize;
+
+/// The files of an engine, as `build.rs` lists them.
+struct Folder {
+    name: &'static str,
+    card: &'static str,
+    set: &'static str,
+    policies: &'static [&'static str],
+}
+
+const FOLDERS: &[Folder] = include!(concat!(env!("OUT_DIR"), "/engines.rs"));
+
+/// A database for which the guardian has a policy.
+#[derive(Debug)]
+pub struct Engine {
+    /// The name of its folder.
+    pub name: &'static str,
+    /// What it says about itself.
+    pub card: Card,
+    /// The manifests of its example.
+    pub set: &'static str,
+    /// The manifest of each version of its policy, and its `data` once that was needed.
+    policies: Vec<(&'static str, OnceLock<BTreeMap<String, String>>)>,
+}
+
+/// The file `ENGINE`.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Card {
+    /// One line for `guardian new --help`.
+    pub about: String,
+    /// Those of its policy, from 1 on.
+    pub versions: Vec<Version>,
+    /// What a policy may say in `with`.
+    #[serde(default)]
+    pub with: BTreeMap<String, Setting>,
+    /// What its scripts expect of a StatefulSet.
+    #[serde(default)]
+    pub needs: Vec<Need>,
+}
+
+/// A version of an engine's policy.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Version {
+    /// The [revision](super::Policy::revision) of a policy with only `from` and the example's values.
+    pub revision: String,
+    /// What was wrong with the one before it.
+    #[serde(default)]
+    pub corrects: String,
+}
+
+/// A key of `with`.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Setting {
+    /// The variable in which commands get the value.
+    pub variable: String,
+    /// Its type.
+    pub is: Kind,
+    /// Its value in the example.
+    pub example: String,
+    /// For a Service: the role that it selects.
+    pub role: Option<String>,
+}
+
+/// The type of a value in `with`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+pub enum Kind {
+    /// The name of a Service. It is required: the example's could be that of another database.
+    Service,
+    /// The folder of the data. The default is that of the example.
+    Folder,
+}
+
+/// Something that a StatefulSet has to have: one of `variable`, `port`, `mount` and `word`.
+#[derive(Debug, Default, Deserialize)]
+#[serde(deny_unknown_fields, default)]
+pub struct Need {
+    /// A variable of the container.
+    pub variable: Option<String>,
+    /// A port of the container, if it lists any.
+    pub port: Option<u64>,
+    /// A path at which the container mounts a volume.
+    pub mount: Option<String>,
+    /// A word anywhere in its `spec`.
+    pub word: Option<String>,
+    /// Only if the `spec` has one of these words.
+    #[serde(rename = "if")]
+    pub given: Vec<String>,
+    /// What to write.
+    pub write: String,
+}
+
+impl Engine {
+    /// All of them, by name.
+    #[must_use]
+    pub fn all() -> &'static [Self] {
+        // A test shows that each card can be read.
+        static ALL: LazyLock<Vec<Engine>> = LazyLock::new(|| FOLDERS.iter().filter_map(Engine::read).collect());
+        &ALL
+    }
+
+    /// The one with this name.
+    #[must_use]
+    pub fn find(name: &str) -> Option<&'static Self> {
+        Self::all().iter().find(|engine| engine.name == name)
+    }
+
+    fn read(folder: &Folder) -> Option<Self> {
+        let policies = folder.policies.iter().map(|text| (*text, OnceLock::new())).collect();
+        Some(Self { name: folder.name, card: serde_saphyr::from_str(folder.card).ok()?, set: folder.set, policies })
+    }
+
+    /// Its newest version, as `from` names it.
+    #[must_use]
+    pub fn newest(&self) -> String {
+        format!("{}@{}", self.name, self.policies.len())
+    }
+
+    /// The manifest of that.
+    #[must_use]
+    pub fn example(&self) -> &'static str {
+        self.policies.last().map_or("", |(text, _)| text)
+    }
+
+    /// The `data` of the ConfigMap of a version.
+    pub(super) fn data(&self, version: usize) -> Option<&BTreeMap<String, String>> {
+        #[derive(Default, Deserialize)]
+        struct ConfigMap {
+            data: BTreeMap<String, String>,
+        }
+        let (text, data) = self.policies.get(version.checked_sub(1)?)?;
+        Some(data.get_or_init(|| serde_saphyr::from_str::<ConfigMap>(text).unwrap_or_default().data))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_card_can_be_read_and_has_each_version() {
+        for folder in FOLDERS {
+            let card: Card = serde_saphyr::from_str(folder.card).unwrap_or_else(|error| panic!("{}: {error}", folder.name));
+            assert_eq!(card.versions.len(), folder.policies.len(), "{}", folder.name);
+            assert!(card.versions.iter().skip(1).all(|version| !version.corrects.is_empty()), "{}", folder.name);
+        }
+    }
+}
