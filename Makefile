@@ -46,20 +46,20 @@ monitoring: ## The alerts in promtool, which is fetched where it is missing
 kubectl-tables: ## Are the tables in tests/kubectl what kubectl reads? The tests compare the guardian with them
 	cd tests/kubectl && go run . check
 
-properties = admission::tests::properties lifecycle::property role::tests::whatever rehearse::tests::whatever metric::tests::served::whatever
+properties = admission::tests::properties lifecycle::tests::property role::tests::whatever rehearse::tests::whatever metric::tests::served::whatever
 # Optimised, and in a target directory of its own: with a debug build, so many cases take hours.
 properties: ## The properties over 100,000 cases each, other ones each time (`make unit`: a few thousand, always the same)
 	export PROPTEST_RNG_SEED=$$RANDOM$$RANDOM && echo "PROPTEST_RNG_SEED=$$PROPTEST_RNG_SEED" && \
 	CARGO_PROFILE_DEV_OPT_LEVEL=2 PROPTEST_CASES=100000 cargo test -p guardian-core --locked --lib --target-dir $(built)/properties -- $(properties)
 
 model: ## Every order in which some faults can come to a small set, explored (`make unit`: fewer of them)
-	CARGO_PROFILE_DEV_OPT_LEVEL=2 cargo test -p guardian-core --locked --lib --target-dir $(built)/model -- lifecycle::model --ignored --nocapture
+	CARGO_PROFILE_DEV_OPT_LEVEL=2 cargo test -p guardian-core --locked --lib --target-dir $(built)/model -- lifecycle::tests::model --ignored --nocapture
 
 # Without the tests that take many seconds each, and with fewer cases of the properties: a mutant that only they would reveal survives.
 mutants: ## Small changes of the core that no test notices: make mutants MUTANTS="--file 'core/src/lifecycle/*'"
 	@e2e/tools.sh $(cache)/tools cargo-mutants
 	PROPTEST_CASES=100 nice -n 19 cargo run --quiet --locked --package guardian-mutants -- \
-	  --skip lifecycle::model --skip a_million_keys --skip of_five_hundred_sets -- --package guardian-core $(MUTANTS)
+	  --skip lifecycle::tests::model --skip a_million_keys --skip of_five_hundred_sets -- --package guardian-core $(MUTANTS)
 
 fuzz: ## Each fuzz target for SECONDS (60), all at once
 	fuzz/run.sh -- -max_total_time=$(or $(SECONDS),60)

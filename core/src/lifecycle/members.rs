@@ -96,7 +96,7 @@ mod tests {
     use serde_json::{Value, json};
 
     use super::*;
-    use crate::lifecycle::example::Example;
+    use crate::lifecycle::tests::example::Example;
 
     fn seen(example: &Example) -> Value {
         serde_json::from_str(&members(&example.observed, example.policy.as_ref().unwrap())).unwrap()

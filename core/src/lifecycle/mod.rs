@@ -28,8 +28,7 @@
 //!    and `leave` has everything that can belong to one; `attempt` has the runs of hooks with their claims, retries and lost answers.
 //! 2. Its line in `SCENARIOS` in `decide`, whose place is its priority: if two scenarios want the same pod, the first one gets it.
 //! 3. If it has to know something new, a field of [`Observed`], which `src/controller/watch.rs` fills.
-//! 4. If Kubernetes has to wait for it, the webhook delays the request and records it in a Lease: `admission/hand_over.rs` for evictions,
-//!    `admission/scale_in.rs` and `scale_in` for replicas.
+//! 4. If Kubernetes has to wait for it, the webhook delays the request and records it in a Lease: a file in `admission/delay`.
 //! 5. Tests in its file, then a story in `testing/tests/in_memory` that `sweep` repeats with a fault at each call.
 //!
 //! # Adding an action
@@ -84,11 +83,7 @@ mod view;
 mod window;
 
 #[cfg(test)]
-mod example;
-#[cfg(test)]
-mod model;
-#[cfg(test)]
-mod property;
+mod tests;
 
 pub use around::{Budget, BudgetChange, Limit, Reselect, Serve, Service, ShedRequest};
 pub use attempt::{in_words, refusal};

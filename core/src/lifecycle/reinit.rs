@@ -53,7 +53,7 @@ pub(super) fn obstacle(view: &View<'_>, ordinal: u32) -> Option<&'static str> {
 mod tests {
     use guardian_hook::protocol::RunResult;
 
-    use super::super::example::{EXIT_1, Example, OK, policy_with};
+    use crate::lifecycle::tests::example::{EXIT_1, Example, OK, policy_with};
     use crate::ledger::Holder;
     use crate::reason::Hold;
 

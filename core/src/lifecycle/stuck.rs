@@ -90,7 +90,7 @@ impl Observed {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::lifecycle::example::Example;
+    use crate::lifecycle::tests::example::Example;
     use crate::lifecycle::{Node, Pending};
     use crate::pending::Obstacle;
 

@@ -12,7 +12,6 @@
 //! | `approval`, `in_force` | which contents are approved, and which revision of each policy is in force |
 //! | `opt_out` | how a StatefulSet is excluded |
 //! | `programs`, `template_revision` | all programs of a policy, and a digest of what it writes into pod templates |
-//! | `reference` | the test that writes the schema and the tables of `docs/policy.md` |
 
 mod approval;
 mod engine;
@@ -26,8 +25,6 @@ mod parse;
 mod parts;
 mod problem;
 mod programs;
-#[cfg(test)]
-mod reference;
 mod rule;
 mod schema;
 mod selector;

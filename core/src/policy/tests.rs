@@ -2,6 +2,7 @@
 
 mod bad;
 mod doubts;
+mod reference;
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};

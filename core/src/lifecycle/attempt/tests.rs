@@ -1,7 +1,7 @@
 use guardian_hook::protocol::{Refusal, RunResult};
 use jiff::SignedDuration;
 
-use super::super::example::{EXIT_1, Example, OK, outcome, policy_with};
+use crate::lifecycle::tests::example::{EXIT_1, Example, OK, outcome, policy_with};
 use super::super::{Loss, RunEnd, Step};
 use crate::ledger::Verdict;
 use crate::reason::Hold;

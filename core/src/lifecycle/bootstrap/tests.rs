@@ -1,7 +1,7 @@
 use guardian_hook::protocol::RunResult;
 use jiff::SignedDuration;
 
-use super::super::example::{EXIT_1, Example, OK};
+use crate::lifecycle::tests::example::{EXIT_1, Example, OK};
 use super::super::{Loss, RunEnd, Volume};
 use crate::ledger::{Adopted, Ledger, Scope, Verdict};
 use crate::policy::{Target, When};

@@ -1,6 +1,6 @@
 use jiff::SignedDuration;
 
-use super::super::example::{Example, policy};
+use crate::lifecycle::tests::example::{Example, policy};
 use super::{Budget, BudgetChange, Limit, quorum};
 use crate::lifecycle::Node;
 use crate::names;

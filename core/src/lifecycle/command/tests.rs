@@ -1,7 +1,7 @@
 use guardian_hook::protocol::{EMPTY_COMMAND, RunResult};
 
 use super::*;
-use crate::lifecycle::example::{EXIT_1, Example, OK, outcome, policy_of};
+use crate::lifecycle::tests::example::{EXIT_1, Example, OK, outcome, policy_of};
 use crate::lifecycle::{Loss, RunEnd};
 
 const POLICY: &str = "role: {command: [role]}\n\

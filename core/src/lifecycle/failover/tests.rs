@@ -1,6 +1,6 @@
 use jiff::SignedDuration;
 
-use super::super::example::{EXIT_1, Example, OK, outcome, policy_of};
+use crate::lifecycle::tests::example::{EXIT_1, Example, OK, outcome, policy_of};
 use super::super::{Departed, MayStart, RunEnd, Step, command, entry};
 use crate::ledger::Verdict;
 use crate::reason::Hold;

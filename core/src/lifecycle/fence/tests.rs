@@ -2,7 +2,7 @@ use guardian_hook::protocol::RunResult;
 
 use super::*;
 use crate::ledger::Record;
-use crate::lifecycle::example::{EXIT_1, Example, OK, outcome, policy_with};
+use crate::lifecycle::tests::example::{EXIT_1, Example, OK, outcome, policy_with};
 use crate::lifecycle::{Loss, Node, RunEnd};
 
 /// Three pods on three nodes. The node of the first does not respond, and its pod should have stopped a minute ago.

@@ -1,4 +1,4 @@
-use crate::lifecycle::example::{EXIT_1, Example, OK, policy_with};
+use crate::lifecycle::tests::example::{EXIT_1, Example, OK, policy_with};
 use crate::role::{Claim, RoleReport};
 
 /// Three pods that report these roles and have them as labels.

@@ -3,7 +3,7 @@ use jiff::SignedDuration;
 
 use super::*;
 use crate::ledger::Record;
-use crate::lifecycle::example::{EXIT_1, Example, OK, outcome, policy_of};
+use crate::lifecycle::tests::example::{EXIT_1, Example, OK, outcome, policy_of};
 use crate::lifecycle::{Change, Loss};
 use crate::policy::Policy;
 

@@ -1,7 +1,7 @@
 use guardian_hook::protocol::RunResult;
 use jiff::SignedDuration;
 
-use super::super::example::{EXIT_1, Example, OK, outcome, policy_with};
+use crate::lifecycle::tests::example::{EXIT_1, Example, OK, outcome, policy_with};
 use super::*;
 use crate::lifecycle::{Container, RunEnd, Step};
 use crate::policy::Update;

@@ -1,6 +1,6 @@
 use jiff::{SignedDuration, Timestamp};
 
-use super::super::example::{EXIT_1, Example};
+use crate::lifecycle::tests::example::{EXIT_1, Example};
 use super::super::toggles::{MANY, SETTLED, Toggles};
 use super::super::view::View;
 use crate::policy::OnFailure;

@@ -1,6 +1,6 @@
 use guardian_hook::protocol::RunResult;
 
-use super::super::example::{EXIT_1, Example, OK, outcome};
+use crate::lifecycle::tests::example::{EXIT_1, Example, OK, outcome};
 use super::super::{Node, repeats};
 use crate::policy::{OnFailure, Quorum};
 use crate::reason::Hold;

@@ -1,6 +1,6 @@
 use std::collections::BTreeMap;
 
-use super::super::example::{Example, policy_of};
+use crate::lifecycle::tests::example::{Example, policy_of};
 use super::super::gauge::Gauge;
 use super::super::resources::{Amounts, Resizing};
 use super::super::rules::rule_key;

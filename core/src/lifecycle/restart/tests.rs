@@ -2,7 +2,7 @@ use std::collections::BTreeSet;
 
 use guardian_hook::protocol::RunResult;
 
-use super::super::example::{Example, outcome, policy_with};
+use crate::lifecycle::tests::example::{Example, outcome, policy_with};
 use super::super::observed::Container;
 use super::*;
 use crate::policy::Update;

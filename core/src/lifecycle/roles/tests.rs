@@ -1,5 +1,5 @@
 use super::*;
-use crate::lifecycle::example::{EXIT_1, Example, OK, policy_of};
+use crate::lifecycle::tests::example::{EXIT_1, Example, OK, policy_of};
 use crate::reason;
 use crate::role::{Claim, RoleReport, Silence};
 

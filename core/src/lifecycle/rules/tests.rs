@@ -4,7 +4,7 @@ use guardian_hook::protocol::RunResult;
 use jiff::SignedDuration;
 
 use super::super::ShedRequest;
-use super::super::example::{EXIT_1, Example, OK, outcome, policy_of};
+use crate::lifecycle::tests::example::{EXIT_1, Example, OK, outcome, policy_of};
 use super::super::gauge::{Gauge, Measured};
 use super::{rule_key as key, shown};
 use crate::ledger::Verdict;

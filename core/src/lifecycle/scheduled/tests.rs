@@ -1,7 +1,7 @@
 use guardian_hook::protocol::RunResult;
 
 use super::*;
-use crate::lifecycle::example::{Example, outcome, policy_of};
+use crate::lifecycle::tests::example::{Example, outcome, policy_of};
 use crate::policy::Policy;
 
 /// The example starts at 08:00 UTC, on a Friday.

@@ -2,7 +2,7 @@ use std::collections::BTreeMap;
 
 use guardian_hook::protocol::RunResult;
 
-use super::super::example::{EXIT_1, Example, OK, outcome, policy_with};
+use crate::lifecycle::tests::example::{EXIT_1, Example, OK, outcome, policy_with};
 use crate::ledger::Verdict;
 use crate::lifecycle::Step;
 use crate::policy::Target;

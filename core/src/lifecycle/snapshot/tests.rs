@@ -2,7 +2,7 @@
 
 use guardian_hook::protocol::RunResult;
 
-use super::super::example::{Example, outcome, policy_with};
+use crate::lifecycle::tests::example::{Example, outcome, policy_with};
 use super::*;
 use crate::reason;
 

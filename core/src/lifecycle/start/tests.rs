@@ -1,4 +1,4 @@
-use super::super::example::{EXIT_1, Example, OK, outcome};
+use crate::lifecycle::tests::example::{EXIT_1, Example, OK, outcome};
 use super::super::{Decision, Departed, Step};
 use crate::ledger::{Scope, Verdict};
 use crate::policy::{Hook, Target, When};

@@ -1,4 +1,4 @@
-use super::super::example::{Example, OK, policy_of};
+use crate::lifecycle::tests::example::{Example, OK, policy_of};
 use super::super::{Reselect, Serve, Service, ShedRequest, Toggles};
 use crate::policy::Policy;
 use crate::reason::Hold;

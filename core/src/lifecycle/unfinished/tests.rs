@@ -1,6 +1,6 @@
 use guardian_hook::protocol::RunResult;
 
-use super::super::example::{EXIT_1, Example, OK, outcome, policy_with};
+use crate::lifecycle::tests::example::{EXIT_1, Example, OK, outcome, policy_with};
 use crate::ledger::{Adopted, Verdict};
 use crate::policy::OnFailure;
 use crate::reason::Hold;

@@ -1,7 +1,7 @@
 use guardian_hook::protocol::RunResult;
 use jiff::SignedDuration;
 
-use super::super::example::{EXIT_1, Example, OK, policy_of, policy_with};
+use crate::lifecycle::tests::example::{EXIT_1, Example, OK, policy_of, policy_with};
 use crate::ledger::Verdict;
 use crate::lifecycle::{Container, HandOver, Step, Toggles};
 use crate::policy::{Target, Update, Window};

@@ -2,7 +2,7 @@ use guardian_hook::protocol::RunResult;
 use jiff::SignedDuration;
 
 use crate::ledger::{MAX_RECORDS, Verdict};
-use crate::lifecycle::example::{EXIT_1, Example, OK, policy_with};
+use crate::lifecycle::tests::example::{EXIT_1, Example, OK, policy_with};
 use crate::reason::Hold;
 
 /// Lets this time pass, in which every hook ends like this at once. Returns the seconds between two runs.

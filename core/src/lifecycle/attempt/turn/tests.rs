@@ -1,4 +1,4 @@
-use crate::lifecycle::example::{EXIT_1, Example, OK, policy_with};
+use crate::lifecycle::tests::example::{EXIT_1, Example, OK, policy_with};
 use crate::reason::Hold;
 
 /// A member with two more that have just been added.

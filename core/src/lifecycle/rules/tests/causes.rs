@@ -2,7 +2,7 @@
 
 use jiff::SignedDuration;
 
-use super::super::super::example::{EXIT_1, Example, OK, outcome, policy_of};
+use crate::lifecycle::tests::example::{EXIT_1, Example, OK, outcome, policy_of};
 use super::super::super::gauge::Gauge;
 use super::super::rule_key as key;
 use super::example;

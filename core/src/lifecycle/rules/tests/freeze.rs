@@ -2,7 +2,7 @@
 
 use guardian_hook::protocol::RunResult;
 
-use super::super::super::example::{Example, outcome};
+use crate::lifecycle::tests::example::{Example, outcome};
 use super::super::super::observed::HandOver;
 use super::super::thaws;
 use super::example;

@@ -1,5 +1,5 @@
 use super::super::tests::{change, example, never_worked, roll, settings};
-use crate::lifecycle::example::{Example, OK};
+use crate::lifecycle::tests::example::{Example, OK};
 use crate::policy::{Update, Window};
 use crate::reason::Hold;
 

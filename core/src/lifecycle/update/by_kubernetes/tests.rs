@@ -1,5 +1,5 @@
 use super::super::tests::{change, example, never_worked, roll};
-use crate::lifecycle::example::{Example, OK};
+use crate::lifecycle::tests::example::{Example, OK};
 use crate::reason::Hold;
 
 fn unblocked(hooks: &str) -> Example {

@@ -1,5 +1,5 @@
 use super::super::tests::{change, example, roll};
-use crate::lifecycle::example::{Example, OK};
+use crate::lifecycle::tests::example::{Example, OK};
 use crate::reason::Hold;
 
 /// A pod has run for five minutes, and is not ready.

@@ -2,7 +2,7 @@ use jiff::SignedDuration;
 
 use super::super::tests::{change, example, roll};
 use crate::lifecycle::Budget;
-use crate::lifecycle::example::{EXIT_1, Example, OK};
+use crate::lifecycle::tests::example::{EXIT_1, Example, OK};
 use crate::reason::Hold;
 
 const HOOKS: &str = "beforeUpdate: {command: [before]}, afterUpdate: {command: [after]}";

@@ -1,5 +1,5 @@
 use super::super::tests::{change, example};
-use crate::lifecycle::example::Example;
+use crate::lifecycle::tests::example::Example;
 use crate::names;
 use crate::policy::Update;
 

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use stateright::Model as _;
 
-use super::super::{MayStart, entry, facts};
+use crate::lifecycle::{MayStart, entry, facts};
 use super::world::{Condition, End, Guardian, Id, Member, PODS, Place, World};
 use super::{Broken, Guarding};
 

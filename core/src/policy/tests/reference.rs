@@ -1,14 +1,14 @@
 //! Files that are generated from the types of the policy language: `docs/policy.schema.json` for editors, and the tables in
 //! `docs/policy.md`.
 //!
-//! `UPDATE_GOLDENS=1 cargo test -p guardian-core --lib policy::reference` regenerates both.
+//! `UPDATE_GOLDENS=1 cargo test -p guardian-core --lib policy::tests::reference` regenerates both.
 
 use std::collections::BTreeMap;
 
 use serde_json::{Map, Value};
 
-use super::hooks::{HOOKS, HookKind};
-use super::json_schema;
+use crate::policy::hooks::{HOOKS, HookKind};
+use crate::policy::json_schema;
 
 const SCHEMA: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/policy.schema.json");
 const PAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/policy.md");

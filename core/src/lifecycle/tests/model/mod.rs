@@ -28,7 +28,7 @@ use jiff::{SignedDuration, Timestamp};
 use stateright::{Model, Property};
 
 use super::example::{Example, outcome};
-use super::{Container, Decision, Loss, Observed, Pod, RunEnd, ScaleIn, Step, Terminated, Volume, decide, quorum};
+use crate::lifecycle::{Container, Decision, Loss, Observed, Pod, RunEnd, ScaleIn, Step, Terminated, Volume, decide, quorum};
 use crate::ledger::Ledger;
 use crate::policy::Policy;
 use crate::reason;

@@ -6,7 +6,7 @@ use stateright::{Checker, CheckerBuilder, HasDiscoveries, Model as _};
 use super::happens::{Action, Faults};
 use super::world::{Book, Condition};
 use super::{ALONE, ANSWERED, Broken, CLAIMED, Guarding, JOINED, LEFT, NEWEST, ONCE, ONE_SEED, OVER, QUORUM, SEEDED};
-use crate::lifecycle::example::policy_with;
+use crate::lifecycle::tests::example::policy_with;
 use crate::policy::Quorum;
 
 const REJOIN: &str = "rejoin: {command: [rejoin], timeout: 30s, retries: 1, backoff: 5s}";

@@ -5,51 +5,51 @@ use std::collections::BTreeMap;
 use guardian_hook::protocol::{Outcome, RunResult, Tail, valid_run_id};
 use jiff::{SignedDuration, Timestamp};
 
-use super::{Container, Decision, Departed, Observed, Pod, RunEnd, ScaleIn, Set, Step, Terminated, Volume, command, decide};
+use crate::lifecycle::{Container, Decision, Departed, Observed, Pod, RunEnd, ScaleIn, Set, Step, Terminated, Volume, command, decide};
 use crate::ledger::{Ledger, Record};
 use crate::names::{POLICY_KEY, SCALE_IN_PREFIX};
 use crate::policy::{self, API_VERSION, KIND, Policy};
 use crate::quantity;
 use crate::reason;
 
-pub(super) const OK: RunResult = RunResult::Exited { code: 0 };
-pub(super) const EXIT_1: RunResult = RunResult::Exited { code: 1 };
+pub(in crate::lifecycle) const OK: RunResult = RunResult::Exited { code: 0 };
+pub(in crate::lifecycle) const EXIT_1: RunResult = RunResult::Exited { code: 1 };
 
 /// A StatefulSet, its ledger and the time, which only the tests change.
 #[derive(Clone)]
-pub(super) struct Example {
-    pub(super) observed: Observed,
-    pub(super) policy: Option<Policy>,
-    pub(super) ledger: Ledger,
-    pub(super) now: Timestamp,
+pub(in crate::lifecycle) struct Example {
+    pub(in crate::lifecycle) observed: Observed,
+    pub(in crate::lifecycle) policy: Option<Policy>,
+    pub(in crate::lifecycle) ledger: Ledger,
+    pub(in crate::lifecycle) now: Timestamp,
     /// Every claimed run, in order.
-    pub(super) claimed: Vec<String>,
+    pub(in crate::lifecycle) claimed: Vec<String>,
     /// Hook of each of them, and the pod in which it runs.
-    pub(super) told_runs: Vec<(String, String)>,
+    pub(in crate::lifecycle) told_runs: Vec<(String, String)>,
     /// Every pod that was evicted, in order.
-    pub(super) evicted: Vec<String>,
+    pub(in crate::lifecycle) evicted: Vec<String>,
     /// Every limit that was requested, in order.
-    pub(super) resized: Vec<String>,
+    pub(in crate::lifecycle) resized: Vec<String>,
     born: u32,
 }
 
-pub(super) fn policy() -> Policy {
+pub(in crate::lifecycle) fn policy() -> Policy {
     policy_with("rejoin: {command: [rejoin], timeout: 30s, retries: 2, backoff: 5s}")
 }
 
 /// A policy with these hooks, in YAML.
-pub(super) fn policy_with(hooks: &str) -> Policy {
+pub(in crate::lifecycle) fn policy_with(hooks: &str) -> Policy {
     policy_of(&format!("hooks: {{{hooks}}}"))
 }
 
 /// A policy with this text.
-pub(super) fn policy_of(text: &str) -> Policy {
+pub(in crate::lifecycle) fn policy_of(text: &str) -> Policy {
     let text = format!("apiVersion: {API_VERSION}\nkind: {KIND}\n{text}");
     let parsed = policy::parse("redis", &BTreeMap::from([(POLICY_KEY.to_owned(), text)])).unwrap();
     Policy { revision: "0123456789abcdef".into(), ..parsed }
 }
 
-pub(super) fn outcome(result: RunResult) -> RunEnd {
+pub(in crate::lifecycle) fn outcome(result: RunResult) -> RunEnd {
     let stderr = Tail { text: "connecting\nno route to \u{1b}[31mpeer\n\n".into(), dropped: 0 };
     RunEnd::Outcome(Box::new(Outcome { duration_ms: 1234, stderr, ..Outcome::of("", result) }))
 }
@@ -61,7 +61,7 @@ fn born() -> Timestamp {
 
 impl Example {
     /// `replicas` running pods whose starts are all answered.
-    pub(super) fn at_rest(replicas: u32) -> Self {
+    pub(in crate::lifecycle) fn at_rest(replicas: u32) -> Self {
         let set = Set {
             name: "redis".into(),
             uid: "set".into(),
@@ -99,7 +99,7 @@ impl Example {
     }
 
     /// Replaces the pod of this ordinal by a new one.
-    pub(super) fn new_pod(&mut self, ordinal: u32) {
+    pub(in crate::lifecycle) fn new_pod(&mut self, ordinal: u32) {
         let (uid, id) = (self.next_id(), self.next_id());
         let container = Container { id, running_since: Some(self.now), ..Container::default() };
         let pod = Pod {
@@ -120,12 +120,12 @@ impl Example {
         }
     }
 
-    pub(super) fn container(&mut self, ordinal: u32) -> &mut Container {
+    pub(in crate::lifecycle) fn container(&mut self, ordinal: u32) -> &mut Container {
         self.observed.pods.get_mut(&ordinal).unwrap().containers.get_mut("redis").unwrap()
     }
 
     /// Replaces the volume of this ordinal by one that is created now.
-    pub(super) fn new_volume(&mut self, ordinal: u32) {
+    pub(in crate::lifecycle) fn new_volume(&mut self, ordinal: u32) {
         let (uid, created) = (self.next_id(), self.now);
         let volume =
             Volume { claim: format!("data-redis-{ordinal}"), uid, created, is_copy: false, is_reused: false, is_member: false };
@@ -133,7 +133,7 @@ impl Example {
     }
 
     /// Marks the volumes as decided.
-    pub(super) fn mark_volumes(&mut self) {
+    pub(in crate::lifecycle) fn mark_volumes(&mut self) {
         let marks = self.decide().upkeep.marks;
         for volume in self.observed.volumes.values_mut().filter(|volume| marks.contains(volume)) {
             volume.is_member = true;
@@ -141,7 +141,7 @@ impl Example {
     }
 
     /// Deletes the StatefulSet with its pods, and creates it again with the same name. Its volumes stay.
-    pub(super) fn made_again(&mut self, uid: &str) {
+    pub(in crate::lifecycle) fn made_again(&mut self, uid: &str) {
         self.later(3600);
         self.observed.set.uid = uid.into();
         self.observed.set.created = self.now;
@@ -149,48 +149,48 @@ impl Example {
     }
 
     /// Ends its container without starting it again.
-    pub(super) fn stop(&mut self, ordinal: u32, reason: &str, exit_code: i32) {
+    pub(in crate::lifecycle) fn stop(&mut self, ordinal: u32, reason: &str, exit_code: i32) {
         let container = self.container(ordinal);
         container.running_since = None;
         container.last = Some(Terminated { reason: reason.into(), exit_code, ..Terminated::default() });
     }
 
     /// Starts its container again.
-    pub(super) fn run_again(&mut self, ordinal: u32) {
+    pub(in crate::lifecycle) fn run_again(&mut self, ordinal: u32) {
         let (id, now) = (self.next_id(), self.now);
         let container = self.container(ordinal);
         (container.id, container.running_since) = (id, Some(now));
         container.restarts += 1;
     }
 
-    pub(super) fn crash(&mut self, ordinal: u32) {
+    pub(in crate::lifecycle) fn crash(&mut self, ordinal: u32) {
         self.stop(ordinal, "Error", 137);
         self.run_again(ordinal);
     }
 
-    pub(super) fn later(&mut self, seconds: i64) {
+    pub(in crate::lifecycle) fn later(&mut self, seconds: i64) {
         self.now += SignedDuration::from_secs(seconds);
     }
 
     /// Ends the run with this id.
-    pub(super) fn end(&mut self, run: &str, end: RunEnd) {
+    pub(in crate::lifecycle) fn end(&mut self, run: &str, end: RunEnd) {
         assert!(self.observed.running.remove(run), "{run} is not running");
         self.observed.ends.insert(run.into(), end);
     }
 
     /// Ends everything that runs.
-    pub(super) fn end_all(&mut self, result: &RunResult) {
+    pub(in crate::lifecycle) fn end_all(&mut self, result: &RunResult) {
         for run in self.observed.running.clone() {
             self.end(&run, outcome(result.clone()));
         }
     }
 
-    pub(super) fn decide(&self) -> Decision {
+    pub(in crate::lifecycle) fn decide(&self) -> Decision {
         decide(&self.observed, self.policy.as_ref(), &self.ledger.state, self.now)
     }
 
     /// Decides, writes the ledger and hands over the runs, as the controller does.
-    pub(super) fn pass(&mut self) -> Decision {
+    pub(in crate::lifecycle) fn pass(&mut self) -> Decision {
         let decision = self.decide();
         decision.write(&self.observed, &mut self.ledger);
         for step in &decision.steps {
@@ -226,7 +226,7 @@ impl Example {
 
     /// Ends the current runs with this result, and those that follow, until no more are started. A hook that has failed for the last time that its `retries`
     /// allow is not waited for. Returns hook and pod of every run so far.
-    pub(super) fn play(&mut self, result: &RunResult) -> Vec<String> {
+    pub(in crate::lifecycle) fn play(&mut self, result: &RunResult) -> Vec<String> {
         for _ in 0..20 {
             self.pass();
             if *result != OK && self.ledger.state.episodes.is_empty() && self.has_failed() {
@@ -245,14 +245,14 @@ impl Example {
     }
 
     /// A user scales in, and the webhook delays it.
-    pub(super) fn ask_replicas(&mut self, replicas: usize) {
+    pub(in crate::lifecycle) fn ask_replicas(&mut self, replicas: usize) {
         let (lease, uid, version) = (format!("{SCALE_IN_PREFIX}set"), format!("lease-{}", self.now), "1".into());
         let from = Some(self.observed.set.ordinals.len());
         self.observed.scale_in = Some(ScaleIn { lease, uid, version, replicas, from, refused: false, began: self.now });
     }
 
     /// Makes passes until nothing more is decided. Hooks end like this, and the API server does what it is asked to.
-    pub(super) fn scale(&mut self, result: &RunResult) {
+    pub(in crate::lifecycle) fn scale(&mut self, result: &RunResult) {
         for _ in 0..30 {
             let decision = self.pass();
             if *result != OK && self.ledger.state.episodes.is_empty() && self.has_failed() {
@@ -273,7 +273,7 @@ impl Example {
     }
 
     /// A user runs a hook or task by hand in the pod of this ordinal. Returns the id of the run.
-    pub(super) fn by_hand(&mut self, name: &str, ordinal: u32) -> String {
+    pub(in crate::lifecycle) fn by_hand(&mut self, name: &str, ordinal: u32) -> String {
         let policy = self.policy.clone().unwrap();
         let command = command::find(&policy, name).unwrap();
         let asked = command::Asked { command: &command, who: "ann", timeout: None, now: self.now };
@@ -283,17 +283,17 @@ impl Example {
     }
 
     /// Hook and pod of every run so far.
-    pub(super) fn runs(&self) -> Vec<String> {
+    pub(in crate::lifecycle) fn runs(&self) -> Vec<String> {
         self.told_runs.iter().map(|(hook, pod)| format!("{hook} {pod}")).collect()
     }
 
     /// Why something is held now.
-    pub(super) fn held_by(&self) -> Vec<reason::Hold> {
+    pub(in crate::lifecycle) fn held_by(&self) -> Vec<reason::Hold> {
         self.decide().holds.iter().map(|held| held.reason).collect()
     }
 
     /// Asserts that everything is answered, nothing is open, and nothing more is decided. Hooks may have failed for good.
-    pub(super) fn assert_at_rest(&self) {
+    pub(in crate::lifecycle) fn assert_at_rest(&self) {
         let state = &self.ledger.state;
         assert_eq!((state.episodes.len(), state.runs.len()), (0, 0), "{state:?}");
         for (ordinal, pod) in self.observed.pods.iter().filter(|(_, pod)| pod.takes_hooks("redis")) {
@@ -306,14 +306,14 @@ impl Example {
     }
 
     /// The same, except that volumes still have to be marked.
-    pub(super) fn assert_at_rest_but_for_marks(&mut self) {
+    pub(in crate::lifecycle) fn assert_at_rest_but_for_marks(&mut self) {
         let volumes = self.observed.volumes.clone();
         self.mark_volumes();
         self.assert_at_rest();
         self.observed.volumes = volumes;
     }
 
-    pub(super) fn last_record(&self) -> Record {
+    pub(in crate::lifecycle) fn last_record(&self) -> Record {
         self.ledger.records().last().unwrap()
     }
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
-use super::super::{Decision, Loss};
+use crate::lifecycle::{Decision, Loss};
 use super::happens::Faults;
 use super::outage::{Data, Told, Wrong};
 use crate::ledger::{Scope, State};

@@ -15,7 +15,7 @@ use stateright::{Model, Property};
 
 use super::world::Book;
 use crate::ledger::{Ledger, Stage};
-use crate::lifecycle::example::{Example, policy_of};
+use crate::lifecycle::tests::example::{Example, policy_of};
 use crate::lifecycle::{Decision, MayStart, Observed, Step, decide, entry};
 use crate::policy::Policy;
 use crate::reason::Hold;

@@ -7,7 +7,7 @@ use jiff::{SignedDuration, Timestamp};
 
 use super::database::{Condition, PODS, Status};
 use crate::ledger::State;
-use crate::lifecycle::example::outcome;
+use crate::lifecycle::tests::example::outcome;
 use crate::lifecycle::{Container, Departed, Loss, Node, Observed, Pod, RunEnd, Terminated, Volume};
 use crate::role::{Claim, RoleReport, Silence};
 

@@ -7,7 +7,7 @@ use jiff::{SignedDuration, Timestamp};
 use proptest::prelude::*;
 
 use super::example::{Example, outcome};
-use super::{Loss, RunEnd, command};
+use crate::lifecycle::{Loss, RunEnd, command};
 
 #[derive(Clone, Debug)]
 enum Event {
