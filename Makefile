@@ -26,8 +26,10 @@ lint: tools ## Format, lints, dependencies, lock files, one crypto provider
 	@! cargo tree --workspace --locked --edges normal,build --prefix none | grep -E '^(aws-lc-|openssl |openssl-sys|native-tls)' || { echo "a second crypto provider"; exit 1; }
 
 # Without a plugin of cargo. The sweeps repeat a story with a fault at each call, and the properties draw thousands of cases.
+# Many tests wait for a process, so there are more threads than processors. The largest model takes half a minute, and is left to `make unit`.
 test: ## Build, and test without a cluster, with fewer cases of what takes long: any Linux, as an ordinary user
-	SWEEP_ONE_IN=30 PROPTEST_CASES=50 cargo test --workspace --exclude guardian-e2e --locked --lib --bins --test '*' -- --skip in_a_browser --skip in_lua
+	SWEEP_ONE_IN=30 PROPTEST_CASES=50 cargo test --workspace --exclude guardian-e2e --locked --lib --bins --test '*' -- \
+	  --test-threads $$(($$(nproc) * 2)) --skip in_a_browser --skip in_lua --skip whatever_the_order_nothing_is_started_twice
 
 # One in three tests waits for a process, so there are more threads than processors.
 unit: tools ## Every test that needs no cluster and no browser

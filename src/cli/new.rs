@@ -94,7 +94,10 @@ pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
             if let Some(data) = data
                 && is_too_old(&cluster, &namespace, data).await
             {
-                say!("Warning: the guardian in this cluster is too old for `from: {}`: upgrade it, or use --full", engine.newest());
+                say!(
+                    "Warning: the guardian in this cluster is too old for `from: {}`: upgrade it, or use --full",
+                    engine.newest()
+                );
             }
             Ok(manifest)
         })?,

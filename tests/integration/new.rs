@@ -207,7 +207,8 @@ fn another_set_with_the_same_labels_is_to_be_told_apart() {
     let queue = OTHER.replace("name: cache\n  namespace", "name: queue\n  namespace");
     let told =
         "# - the policy also selects the StatefulSet queue: give this one and its pods a label of their own, and select that\n";
-    let policy = |other: &str| guardian(&["new", "--full", "--for", "redis", "cache", "-f", "-"], &format!("{OTHER}---{other}")).stdout;
+    let policy =
+        |other: &str| guardian(&["new", "--full", "--for", "redis", "cache", "-f", "-"], &format!("{OTHER}---{other}")).stdout;
     assert!(policy(&queue).contains(told), "{}", policy(&queue));
     for other in [queue.replace("namespace: shop", "namespace: till"), queue.replace("name: cache", "name: queue")] {
         assert!(!policy(&other).contains("also selects"), "{other}");
@@ -256,13 +257,19 @@ fn the_short_form_for_another_set_has_its_values_and_says_what_that_lacks() {
     let own = "from: postgres@1\nselector:\n  matchLabels:\n    app.kubernetes.io/name: cache\n    tier: \"1\"\ncontainer: server\n\
                with: {primaryService: cache-primary}\nwithout: [fence, failover]\n";
     assert!(policy_of(&postgres).ends_with(own), "{postgres}");
-    for words in ["the scripts use the Service cache-primary: create it", "lacks the variable PGDATA: set it to", "a dead primary stays dead"] {
+    for words in [
+        "the scripts use the Service cache-primary: create it",
+        "lacks the variable PGDATA: set it to",
+        "a dead primary stays dead",
+    ] {
         assert!(postgres.contains(words), "{words}\n{postgres}");
     }
     let redis = guardian(&["new", "--for", "redis", "-f", "-"], OTHER).stdout;
     assert!(redis.contains("with: {dataFolder: /storage/it}") && redis.contains("lacks the port 6379"), "{redis}");
     let service = "apiVersion: v1\nkind: Service\nmetadata: {name: NAME, namespace: shop}\nspec: {selector: {tier: '1'}}\n";
-    for (name, said) in [("cache-primary", "needs the Service cache-primary with the selector"), ("other", "lacks the Service cache-primary")] {
+    for (name, said) in
+        [("cache-primary", "needs the Service cache-primary with the selector"), ("other", "lacks the Service cache-primary")]
+    {
         let lint = guardian(&["lint", "-f", "-"], &format!("{postgres}---{OTHER}---\n{}", service.replace("NAME", name))).stdout;
         assert!(lint.contains(said), "{said}\n{lint}");
     }

@@ -256,7 +256,11 @@ impl Scene {
         let answer = json!({"containerId": "c1", "position": {"lineage": "a", "number": 9}});
         let failover = json!({"role": "primary", "lost": 0, "version": 2, "stage": stage, "answers": {"1": answer}});
         let holder = json!({"ordinal": 0, "version": 1, "at": self.ago(90.0)});
-        self.state("redis", &json!({"holders": {"primary": holder}, "outage": {"since": self.ago(0.6), "failover": failover}}), &[]);
+        self.state(
+            "redis",
+            &json!({"holders": {"primary": holder}, "outage": {"since": self.ago(0.6), "failover": failover}}),
+            &[],
+        );
     }
 
     fn ledgers(&self) {

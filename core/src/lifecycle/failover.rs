@@ -62,7 +62,8 @@ fn advance(current: &OpenEpisode<'_>) -> Option<Next> {
     let mut record = over.record;
     let has_succeeded = record.verdict == Verdict::Succeeded;
     // Only the database can say in its own numbers what is lost.
-    if let Some(RunEnd::Outcome(outcome)) = current.run().and_then(|(id, _)| view.observed.ends.get(id)).filter(|_| has_succeeded) {
+    if let Some(RunEnd::Outcome(outcome)) = current.run().and_then(|(id, _)| view.observed.ends.get(id)).filter(|_| has_succeeded)
+    {
         record.message.push_str(&probe::last_words(&outcome.stdout.text));
     }
     Some(current.end(record, Effect::TookOver { has_succeeded, at: view.now }))

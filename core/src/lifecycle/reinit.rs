@@ -53,8 +53,8 @@ pub(super) fn obstacle(view: &View<'_>, ordinal: u32) -> Option<&'static str> {
 mod tests {
     use guardian_hook::protocol::RunResult;
 
-    use crate::lifecycle::tests::example::{EXIT_1, Example, OK, policy_with};
     use crate::ledger::Holder;
+    use crate::lifecycle::tests::example::{EXIT_1, Example, OK, policy_with};
     use crate::reason::Hold;
 
     /// Three pods, whose `rejoin` is followed by `reinit`.

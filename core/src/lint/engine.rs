@@ -12,7 +12,8 @@ use crate::policy::{Engine, Kind, Need, Policy, Setting};
 pub(super) fn changed(policy: &Policy, subject: Subject) -> Vec<Finding> {
     let Some(origin) = &policy.origin else { return Vec::new() };
     let (engine, version) = (origin.engine, origin.version);
-    let replaced = origin.replaced.iter().map(|script| format!("runs its own command in place of {script} of {engine}@{version}"));
+    let replaced =
+        origin.replaced.iter().map(|script| format!("runs its own command in place of {script} of {engine}@{version}"));
     let all = replaced.chain(origin.corrections());
     all.map(|what| Finding::new(ENGINE_CHANGED, subject, &[], format!("policy {} {what}", policy.name))).collect()
 }
@@ -27,7 +28,9 @@ pub(super) fn check(set: &Guarded<'_>, objects: &Objects<'_>) -> Vec<Finding> {
         (Kind::Service, value) => service(set, objects, setting, value?),
         (Kind::Folder, value) => folder(set, container, key, value.unwrap_or(&setting.example)),
     });
-    let found = |what| set.find(ENGINE_NEEDS, &["spec"], format!("for {}@{}, StatefulSet {} {what}", engine.name, origin.version, set.name));
+    let found = |what| {
+        set.find(ENGINE_NEEDS, &["spec"], format!("for {}@{}, StatefulSet {} {what}", engine.name, origin.version, set.name))
+    };
     needs.chain(values).map(found).collect()
 }
 
@@ -65,5 +68,7 @@ fn folder(set: &Guarded<'_>, container: &Value, key: &str, path: &str) -> Option
     let claim = list(set.set, "/spec/volumeClaimTemplates").first().map(name)?;
     let mount = text(list(container, "/volumeMounts").iter().find(|mount| name_of(mount) == claim)?, "/mountPath");
     let is_there = format!("{path}/").starts_with(&format!("{}/", mount.trim_end_matches('/')));
-    (!is_there).then(|| format!("has its volume at {mount}, but the scripts look in {path}: write the folder of the data as `with.{key}`"))
+    (!is_there).then(|| {
+        format!("has its volume at {mount}, but the scripts look in {path}: write the folder of the data as `with.{key}`")
+    })
 }

@@ -63,12 +63,14 @@ impl WrittenOut {
         let (with, before) = (own.remove("with"), named_scripts(&policy));
         merge(&mut policy, own, true);
         let after = named_scripts(&policy);
-        let mut all: Data = scripts.iter().filter(|(name, _)| after.contains(*name)).map(|(a, b)| (a.clone(), b.clone())).collect();
+        let mut all: Data =
+            scripts.iter().filter(|(name, _)| after.contains(*name)).map(|(a, b)| (a.clone(), b.clone())).collect();
         let replaced = before.into_iter().filter(|name| !after.contains(name) || data.contains_key(name)).collect();
         all.extend(data.clone());
         let with = values(engine, with.as_ref())?;
         for (key, setting) in &engine.card.with {
-            if give(&mut policy, &all, &setting.variable, with.get(key)) && setting.is == Kind::Service && !with.contains_key(key) {
+            if give(&mut policy, &all, &setting.variable, with.get(key)) && setting.is == Kind::Service && !with.contains_key(key)
+            {
                 let problem = Problem::NoSetting { key: key.clone(), wanted: setting.wanted() };
                 return Err(error(from.place, "with", problem));
             }
@@ -107,7 +109,9 @@ impl Setting {
             Kind::Service => value.len() <= 63 && is_dns_label(value),
             Kind::Folder => {
                 let is_name = |part: &str| part.chars().all(|c| c.is_ascii_alphanumeric() || "-_.".contains(c));
-                value.strip_prefix('/').is_some_and(|path| path.split('/').all(|part| is_name(part) && !["", ".", ".."].contains(&part)))
+                value
+                    .strip_prefix('/')
+                    .is_some_and(|path| path.split('/').all(|part| is_name(part) && !["", ".", ".."].contains(&part)))
             }
         }
     }
@@ -155,7 +159,8 @@ fn leave_out(policy: &mut Node, without: &Node) -> Result<(), PolicyError> {
         let path = node.text().unwrap_or_default();
         if take(policy, &format!("hooks.{path}")).or_else(|| take(policy, path)).is_none() {
             let within = |(section, node): (&str, &Node)| -> Vec<String> {
-                let path = |(name, _): (&str, &Node)| if section == "hooks" { name.to_owned() } else { format!("{section}.{name}") };
+                let path =
+                    |(name, _): (&str, &Node)| if section == "hooks" { name.to_owned() } else { format!("{section}.{name}") };
                 node.parts().into_iter().map(path).collect()
             };
             let known: Vec<String> = policy.parts().into_iter().flat_map(within).collect();
@@ -221,12 +226,18 @@ fn values(engine: &Engine, with: Option<&Node>) -> Result<BTreeMap<String, Strin
         let known = || engine.card.with.keys().map(String::as_str);
         match engine.card.with.get(name) {
             Some(setting) if setting.allows(text) => Ok((name.to_owned(), text.to_owned())),
-            Some(setting) => {
-                Err(error(value.place, &format!("with.{name}"), Problem::NotASetting { found: text.to_owned(), wanted: setting.wanted() }))
-            }
+            Some(setting) => Err(error(
+                value.place,
+                &format!("with.{name}"),
+                Problem::NotASetting { found: text.to_owned(), wanted: setting.wanted() },
+            )),
             None => {
                 let possible = known().map(str::to_owned).reduce(|all, one| format!("{all}, {one}")).unwrap_or("none".to_owned());
-                Err(error(key.place, "with", Problem::UnknownKey { key: name.to_owned(), nearest: nearest(name, known()), possible }))
+                Err(error(
+                    key.place,
+                    "with",
+                    Problem::UnknownKey { key: name.to_owned(), nearest: nearest(name, known()), possible },
+                ))
             }
         }
     };

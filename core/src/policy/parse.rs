@@ -258,7 +258,12 @@ impl Check<'_> {
             min_replicas: protect.min_replicas.map(|n| self.at_least_one("protect.minReplicas".to_owned(), &n)),
             deletion: protect.deletion.unwrap_or_default(),
             spread: protect.spread.map(|s| self.spread(s)).unwrap_or_default(),
-            evictions_wait: self.duration_or_none("protect.evictionsWait".to_owned(), protect.evictions_wait, EVICTIONS_WAIT, MAX_TIMEOUT),
+            evictions_wait: self.duration_or_none(
+                "protect.evictionsWait".to_owned(),
+                protect.evictions_wait,
+                EVICTIONS_WAIT,
+                MAX_TIMEOUT,
+            ),
         }
     }
 

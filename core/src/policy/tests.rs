@@ -76,7 +76,7 @@ fn a_byte_order_mark_and_document_marks_do_no_harm() {
     for text in [format!("\u{feff}{HEAD}"), format!("---\n{HEAD}...\n"), HEAD.replace('\n', "\r\n")] {
         let policy = accepted(&text);
         let (digest, revision) = (plain.digest.clone(), plain.revision.clone());
-        assert_eq!(Policy { digest, revision, ..policy }, plain);
+        assert_eq!(Policy { digest, revision, size: plain.size, ..policy }, plain);
     }
 }
 

@@ -28,7 +28,10 @@ pub(super) fn print(args: &Args, connection: &Connection) -> Result<(), Failure>
     }
     let maps = maps.iter().map(written_out).collect::<Result<Vec<_>, _>>()?;
     let texts = maps.iter().map(diff::yaml).collect::<Result<Vec<_>, _>>().map_err(|error| error.to_string())?;
-    Ok(args.output.print(|out| out.write_all(texts.join("---\n").as_bytes()), || json!({"apiVersion": "v1", "kind": "List", "items": maps}))?)
+    Ok(args.output.print(
+        |out| out.write_all(texts.join("---\n").as_bytes()),
+        || json!({"apiVersion": "v1", "kind": "List", "items": maps}),
+    )?)
 }
 
 /// The stored policy that selects a StatefulSet, approved or not.
@@ -37,7 +40,11 @@ async fn of_set(cluster: &Cluster, args: &Args, set: &str) -> Result<Vec<Value>,
     let (set, maps) = (cluster.set(&namespace, set).await?, cluster.policy_maps(&namespace).await?);
     let policies: Vec<Policy> = maps.iter().filter_map(|map| policy::parse(&map.name_any(), map.data.as_ref()?).ok()).collect();
     let chosen = Policy::choose(&policies, &texts(&set, "/metadata/labels"), &texts(&set, "/metadata/annotations"));
-    Ok(maps.iter().filter(|map| chosen.as_ref().is_some_and(|(policy, _)| policy.name == map.name_any())).map(|map| json!(map)).collect())
+    Ok(maps
+        .iter()
+        .filter(|map| chosen.as_ref().is_some_and(|(policy, _)| policy.name == map.name_any()))
+        .map(|map| json!(map))
+        .collect())
 }
 
 fn written_out(map: &Value) -> Result<Value, Failure> {

@@ -56,7 +56,10 @@ impl<'s> Fit<'s> {
             [_] => {}
             [data, others @ ..] => {
                 let others = others.iter().map(|volume| volume.name).collect::<Vec<_>>().join(", ");
-                all.push(format!("the data is taken to be on {}, the first of the volumeClaimTemplates, not on {others}", data.name));
+                all.push(format!(
+                    "the data is taken to be on {}, the first of the volumeClaimTemplates, not on {others}",
+                    data.name
+                ));
             }
         }
         all.extend(shared(&self.labels, objects));

@@ -12,9 +12,8 @@ pub(super) fn lacks(policy: &str, example: &Value, set: &Value) -> Option<String
     let settings = SETTINGS.iter().filter(|setting| theirs.contains(*setting) && !ours.contains(*setting));
     let mut lacks: Vec<String> = settings.map(|setting| format!("the argument --{setting}")).collect();
     lacks.extend((text(set, "/spec/podManagementPolicy") != "Parallel").then(|| "`podManagementPolicy: Parallel`".to_owned()));
-    (policy.contains("\n      failover:\n") && !lacks.is_empty()).then(|| {
-        format!("`fence` and `failover` are left out, so a dead primary stays dead: they need {}", lacks.join(" and "))
-    })
+    (policy.contains("\n      failover:\n") && !lacks.is_empty())
+        .then(|| format!("`fence` and `failover` are left out, so a dead primary stays dead: they need {}", lacks.join(" and ")))
 }
 
 /// The policy with its hooks `fence` and `failover` as comments.

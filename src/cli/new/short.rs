@@ -11,12 +11,16 @@ use super::{Objects, failover};
 use crate::cli::failure::Failure;
 
 /// The manifest, and the `data` in it. Comments in front say what a person has to decide.
-pub(super) fn short(engine: &Engine, example: &Objects<'_>, objects: &Objects<'_>) -> Result<(String, BTreeMap<String, String>), Failure> {
+pub(super) fn short(
+    engine: &Engine,
+    example: &Objects<'_>,
+    objects: &Objects<'_>,
+) -> Result<(String, BTreeMap<String, String>), Failure> {
     let fit = Fit::of(engine.example(), example, objects);
     let mut decisions = fit.about_the_set(objects);
     let mut text = format!("apiVersion: {API_VERSION}\nkind: {KIND}\nfrom: {}\n", engine.newest());
-    selector(&fit.labels).lines().for_each(|line| drop(writeln!(text, "{}", line.strip_prefix("    ").unwrap_or(line))));
-    fit.container().into_iter().for_each(|name| drop(writeln!(text, "container: {name}")));
+    text.extend(selector(&fit.labels).split_inclusive('\n').map(|line| line.strip_prefix("    ").unwrap_or(line)));
+    text.extend(fit.container().map(|name| format!("container: {name}\n")));
     let values = engine.card.with.iter().filter_map(|(key, setting)| {
         let value = fit.here(&setting.example);
         (setting.is == Kind::Service || value != setting.example).then(|| format!("{key}: {value}"))
@@ -30,9 +34,8 @@ pub(super) fn short(engine: &Engine, example: &Objects<'_>, objects: &Objects<'_
         decisions.push(lacks);
     }
     let data = BTreeMap::from([(names::POLICY_KEY.to_owned(), text.clone())]);
-    let policy = policy::parse(kubernetes::name(objects.set), &data).map_err(|invalid| {
-        format!("the short form does not suit this StatefulSet, so use --full: {invalid}")
-    })?;
+    let policy = policy::parse(kubernetes::name(objects.set), &data)
+        .map_err(|invalid| format!("the short form does not suit this StatefulSet, so use --full: {invalid}"))?;
     let found = lint::check(&lint::Objects { policies: vec![&policy], sets: vec![objects.set], ..lint::Objects::default() });
     decisions.extend(found.into_iter().filter(|finding| finding.rule == lint::rule::ENGINE_NEEDS).map(|finding| finding.message));
     let about = engine.example().lines().skip(1).take_while(|line| line.starts_with('#')).map(|line| format!("{line}\n"));

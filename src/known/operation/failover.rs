@@ -1,6 +1,7 @@
 //! A primary that is silent, and its failover.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use guardian_core::ledger::{Failover, Stage};
 use guardian_core::lifecycle::OUT_OF_SERVICE;
@@ -28,13 +29,14 @@ impl Set {
             pods: outage.failover.as_ref().map(parts).unwrap_or_default(),
         };
         let operation = operation.held(self.hold_of(FAILOVER));
-        Some(if operation.then.is_empty() { Operation { then: self.command(operation.phase), ..operation } } else { operation })
+        Some(if operation.then.is_empty() { Operation { then: self.way_out(operation.phase), ..operation } } else { operation })
     }
 
     /// What a person can do: say that the primary has stopped, or keep the guardian from replacing it.
-    fn command(&self, phase: Phase) -> String {
+    fn way_out(&self, phase: Phase) -> String {
         let state = self.ledger().map(|ledger| &ledger.state);
-        let is_primary = |pod: &&Pod| state.is_some_and(|it| it.holders.values().any(|role| self.pod_name(role.ordinal) == pod.name));
+        let is_primary =
+            |pod: &&Arc<Pod>| state.is_some_and(|it| it.holders.values().any(|role| self.pod_name(role.ordinal) == pod.name));
         let stops = self.pods.iter().filter(is_primary).find(|pod| pod.stopping);
         match stops.and_then(|pod| pod.node.as_ref()) {
             Some(node) => format!("if you know that its machine is off, run `kubectl taint node {node} {OUT_OF_SERVICE}`"),

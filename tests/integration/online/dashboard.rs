@@ -206,3 +206,14 @@ fn the_start_page_says_for_whom_a_cluster_waits() {
     let page = http::get(&scene.dashboard(&[]).address).body;
     assert!(page.contains("waits for galera-1, which may have the newest data"), "{page}");
 }
+
+#[test]
+fn status_says_what_a_failover_waits_for_and_the_command_that_a_person_has() {
+    let scene = Scene::new();
+    scene.failover("stop");
+    let status = scene.run(&["status", "-n", "shop", "redis"]).stdout;
+    for words in ["its kubelet has to confirm that it has stopped", "kubectl taint node node-1 node.kubernetes.io/out-of-service"]
+    {
+        assert!(status.contains(words), "{words}\n{status}");
+    }
+}

@@ -1,9 +1,9 @@
 use guardian_hook::protocol::{Refusal, RunResult};
 use jiff::SignedDuration;
 
-use crate::lifecycle::tests::example::{EXIT_1, Example, OK, outcome, policy_with};
 use super::super::{Loss, RunEnd, Step};
 use crate::ledger::Verdict;
+use crate::lifecycle::tests::example::{EXIT_1, Example, OK, outcome, policy_with};
 use crate::reason::Hold;
 
 fn lost(example: &Example, loss: Loss) -> RunEnd {

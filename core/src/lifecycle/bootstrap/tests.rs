@@ -1,9 +1,9 @@
 use guardian_hook::protocol::RunResult;
 use jiff::SignedDuration;
 
-use crate::lifecycle::tests::example::{EXIT_1, Example, OK};
 use super::super::{Loss, RunEnd, Volume};
 use crate::ledger::{Adopted, Ledger, Scope, Verdict};
+use crate::lifecycle::tests::example::{EXIT_1, Example, OK};
 use crate::policy::{Target, When};
 use crate::reason::Hold;
 

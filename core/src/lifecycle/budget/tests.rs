@@ -1,8 +1,8 @@
 use jiff::SignedDuration;
 
-use crate::lifecycle::tests::example::{Example, policy};
 use super::{Budget, BudgetChange, Limit, quorum};
 use crate::lifecycle::Node;
+use crate::lifecycle::tests::example::{Example, policy};
 use crate::names;
 use crate::policy::{Policy, Quorum, Requirement};
 use crate::reason::Hold;

@@ -1,8 +1,8 @@
 use std::collections::BTreeMap;
 
 use super::super::Departed;
-use crate::lifecycle::tests::example::{Example, OK, policy_with};
 use super::*;
+use crate::lifecycle::tests::example::{Example, OK, policy_with};
 
 /// A StatefulSet of this size with volumes, whose policy has these hooks. Its pods do not exist yet.
 fn applied(replicas: u32, hooks: &str) -> Example {

@@ -1,8 +1,8 @@
 use jiff::SignedDuration;
 
-use crate::lifecycle::tests::example::{EXIT_1, Example, OK, outcome, policy_of};
 use super::super::{Departed, MayStart, RunEnd, Step, command, entry};
 use crate::ledger::Verdict;
+use crate::lifecycle::tests::example::{EXIT_1, Example, OK, outcome, policy_of};
 use crate::reason::Hold;
 use crate::role::{Claim, RoleReport, Silence};
 

@@ -1,8 +1,8 @@
 use guardian_hook::protocol::RunResult;
 use jiff::SignedDuration;
 
-use crate::lifecycle::tests::example::{EXIT_1, Example, OK, outcome, policy_with};
 use super::*;
+use crate::lifecycle::tests::example::{EXIT_1, Example, OK, outcome, policy_with};
 use crate::lifecycle::{Container, RunEnd, Step};
 use crate::policy::Update;
 use crate::reason::Hold;

@@ -1,8 +1,8 @@
 use jiff::{SignedDuration, Timestamp};
 
-use crate::lifecycle::tests::example::{EXIT_1, Example};
 use super::super::toggles::{MANY, SETTLED, Toggles};
 use super::super::view::View;
+use crate::lifecycle::tests::example::{EXIT_1, Example};
 use crate::policy::OnFailure;
 use crate::reason::Hold;
 

@@ -1,7 +1,7 @@
 use guardian_hook::protocol::RunResult;
 
-use crate::lifecycle::tests::example::{EXIT_1, Example, OK, outcome};
 use super::super::{Node, repeats};
+use crate::lifecycle::tests::example::{EXIT_1, Example, OK, outcome};
 use crate::policy::{OnFailure, Quorum};
 use crate::reason::Hold;
 

@@ -1,11 +1,11 @@
 use std::collections::BTreeMap;
 
-use crate::lifecycle::tests::example::{Example, policy_of};
 use super::super::gauge::Gauge;
 use super::super::resources::{Amounts, Resizing};
 use super::super::rules::rule_key;
 use super::*;
 use crate::ledger::Episode;
+use crate::lifecycle::tests::example::{Example, policy_of};
 use crate::reason;
 
 const MI: u64 = 1 << 20;

@@ -2,9 +2,9 @@ use std::collections::BTreeSet;
 
 use guardian_hook::protocol::RunResult;
 
-use crate::lifecycle::tests::example::{Example, outcome, policy_with};
 use super::super::observed::Container;
 use super::*;
+use crate::lifecycle::tests::example::{Example, outcome, policy_with};
 use crate::policy::Update;
 use crate::reason::Hold;
 

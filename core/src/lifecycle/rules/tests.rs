@@ -4,10 +4,10 @@ use guardian_hook::protocol::RunResult;
 use jiff::SignedDuration;
 
 use super::super::ShedRequest;
-use crate::lifecycle::tests::example::{EXIT_1, Example, OK, outcome, policy_of};
 use super::super::gauge::{Gauge, Measured};
 use super::{rule_key as key, shown};
 use crate::ledger::Verdict;
+use crate::lifecycle::tests::example::{EXIT_1, Example, OK, outcome, policy_of};
 use crate::policy::{Condition, Rule};
 use crate::reason::Hold;
 

@@ -2,9 +2,9 @@ use std::collections::BTreeMap;
 
 use guardian_hook::protocol::RunResult;
 
-use crate::lifecycle::tests::example::{EXIT_1, Example, OK, outcome, policy_with};
 use crate::ledger::Verdict;
 use crate::lifecycle::Step;
+use crate::lifecycle::tests::example::{EXIT_1, Example, OK, outcome, policy_with};
 use crate::policy::Target;
 use crate::reason::Hold;
 

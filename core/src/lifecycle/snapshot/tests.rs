@@ -2,8 +2,8 @@
 
 use guardian_hook::protocol::RunResult;
 
-use crate::lifecycle::tests::example::{Example, outcome, policy_with};
 use super::*;
+use crate::lifecycle::tests::example::{Example, outcome, policy_with};
 use crate::reason;
 
 const HOLD: &str = "freeze: {command: [lock], hold: true, max: 20s}";

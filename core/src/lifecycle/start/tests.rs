@@ -1,6 +1,6 @@
-use crate::lifecycle::tests::example::{EXIT_1, Example, OK, outcome};
 use super::super::{Decision, Departed, Step};
 use crate::ledger::{Scope, Verdict};
+use crate::lifecycle::tests::example::{EXIT_1, Example, OK, outcome};
 use crate::policy::{Hook, Target, When};
 use crate::reason::Hold;
 

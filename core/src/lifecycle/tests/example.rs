@@ -5,8 +5,10 @@ use std::collections::BTreeMap;
 use guardian_hook::protocol::{Outcome, RunResult, Tail, valid_run_id};
 use jiff::{SignedDuration, Timestamp};
 
-use crate::lifecycle::{Container, Decision, Departed, Observed, Pod, RunEnd, ScaleIn, Set, Step, Terminated, Volume, command, decide};
 use crate::ledger::{Ledger, Record};
+use crate::lifecycle::{
+    Container, Decision, Departed, Observed, Pod, RunEnd, ScaleIn, Set, Step, Terminated, Volume, command, decide,
+};
 use crate::names::{POLICY_KEY, SCALE_IN_PREFIX};
 use crate::policy::{self, API_VERSION, KIND, Policy};
 use crate::quantity;

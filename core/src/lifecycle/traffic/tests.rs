@@ -1,5 +1,5 @@
-use crate::lifecycle::tests::example::{Example, OK, policy_of};
 use super::super::{Reselect, Serve, Service, ShedRequest, Toggles};
+use crate::lifecycle::tests::example::{Example, OK, policy_of};
 use crate::policy::Policy;
 use crate::reason::Hold;
 

@@ -1,7 +1,7 @@
 use guardian_hook::protocol::RunResult;
 
-use crate::lifecycle::tests::example::{EXIT_1, Example, OK, outcome, policy_with};
 use crate::ledger::{Adopted, Verdict};
+use crate::lifecycle::tests::example::{EXIT_1, Example, OK, outcome, policy_with};
 use crate::policy::OnFailure;
 use crate::reason::Hold;
 

@@ -1,8 +1,8 @@
 use guardian_hook::protocol::RunResult;
 use jiff::SignedDuration;
 
-use crate::lifecycle::tests::example::{EXIT_1, Example, OK, policy_of, policy_with};
 use crate::ledger::Verdict;
+use crate::lifecycle::tests::example::{EXIT_1, Example, OK, policy_of, policy_with};
 use crate::lifecycle::{Container, HandOver, Step, Toggles};
 use crate::policy::{Target, Update, Window};
 use crate::reason::Hold;

@@ -297,7 +297,7 @@
 - {case: a failover beside Patroni, policy: *failover, set: {container.image: 'zalando/spilo-16:3.2'}, finds: [second-failover Set(0)]}
 - {case: a failover of Galera, policy: *failover, set: {container.image: mariadb, container.args: [--wsrep-on]}, finds: [second-failover Set(0)]}
 - {case: what an engine needs, policy: {from: redis@1}}
-- {case: a password that its client does not know, policy: {from: redis@1}, set: {container.args: [--requirepass, a]}, finds: [engine-needs Set(0) spec]}
+- {case: a password that its client does not know, policy: {from: redis@1}, set: {container.args: [--requirepass, a, --masterauth, a]}, finds: [engine-needs Set(0) spec]}
 - {case: another port, policy: {from: redis@1}, set: {container.ports: [{containerPort: 6380}]}, finds: [engine-needs Set(0) spec]}
 - {case: data outside of the volume, policy: {from: redis@1, with: {dataFolder: /database}}, finds: [engine-needs Set(0) spec]}
 - {case: a script that is replaced, policy: {from: redis@1, hooks: {bootstrap: {command: [mine]}}}, finds: [engine-changed Policy(0)]}

@@ -6,7 +6,10 @@ use crate::policy::{Approvals, Engine, MAX_WAITING_BYTES, Policies, Policy, Prog
 
 /// A policy whose third line is the first of `body`.
 fn data(body: &str) -> BTreeMap<String, String> {
-    BTreeMap::from([(POLICY_KEY.to_owned(), format!("apiVersion: stateful-guardian.io/v1alpha1\nkind: GuardianPolicy\n{body}\n"))])
+    BTreeMap::from([(
+        POLICY_KEY.to_owned(),
+        format!("apiVersion: stateful-guardian.io/v1alpha1\nkind: GuardianPolicy\n{body}\n"),
+    )])
 }
 
 const POSTGRES: &str = "from: postgres@1\nwith: {primaryService: db-rw}";
@@ -84,7 +87,8 @@ fn without_takes_parts_out_with_their_scripts() {
 #[test]
 fn values_reach_the_commands_that_name_them_as_variables() {
     let policy = postgres("");
-    let given = policy.hooks.all().into_iter().filter(|(_, hook)| hook.env.get("PRIMARY_SERVICE").is_some_and(|it| it == "db-rw"));
+    let given =
+        policy.hooks.all().into_iter().filter(|(_, hook)| hook.env.get("PRIMARY_SERVICE").is_some_and(|it| it == "db-rw"));
     assert_eq!(given.map(|(name, _)| name).collect::<Vec<_>>(), ["init", "position", "preStop", "rejoin", "switchover"]);
     assert!(policy.programs().iter().all(|(_, program)| !format!("{program:?}").contains("db-rw")));
 }
@@ -94,7 +98,8 @@ fn the_users_text_stays_as_it_is_however_it_is_written() {
     let task = r#"tasks: {a: &a {command: [1.10, 0x10, 1e3, "null", '', a b, "x: #y\n\t\u0085é'\"\\", -c], env: {A: 007}}, b: {<<: *a, timeout: 1m}}"#;
     let alone = parse("db", &data(task)).unwrap().tasks;
     assert_eq!(postgres(task).tasks, alone);
-    let saved = BTreeMap::from([(POLICY_KEY.to_owned(), format!("\u{feff}---\n{}", data(POSTGRES)[POLICY_KEY]).replace('\n', "\r\n"))]);
+    let saved =
+        BTreeMap::from([(POLICY_KEY.to_owned(), format!("\u{feff}---\n{}", data(POSTGRES)[POLICY_KEY]).replace('\n', "\r\n"))]);
     let json = r#"{"apiVersion": "stateful-guardian.io/v1alpha1", "kind": "GuardianPolicy", "from": "etcd@1"}"#;
     assert_eq!(digest(&saved), digest(&data(POSTGRES)));
     assert!(parse("db", &BTreeMap::from([(POLICY_KEY.to_owned(), json.to_owned())])).unwrap().hooks.leave.is_some());
@@ -107,8 +112,14 @@ fn each_error_is_at_what_the_user_has_written() {
     for (body, said) in [
         ("from: postgres".to_owned(), "3:7: from: `postgres` is not one of the values that are possible here: etcd@1, "),
         ("from: postgres@99".to_owned(), "3:7: from: `postgres@99` is not one"),
-        ("from: postgres@1".to_owned(), "3:7: with: `primaryService` is missing: write the name of a Service that selects the role primary"),
-        ("from: postgres@1\nwith: {primaryServce: a}".to_owned(), "4:8: with: unknown key `primaryServce`: did you mean `primaryService`?"),
+        (
+            "from: postgres@1".to_owned(),
+            "3:7: with: `primaryService` is missing: write the name of a Service that selects the role primary",
+        ),
+        (
+            "from: postgres@1\nwith: {primaryServce: a}".to_owned(),
+            "4:8: with: unknown key `primaryServce`: did you mean `primaryService`?",
+        ),
         ("from: postgres@1\nwith: {primaryService: a; rm}".to_owned(), "4:24: with.primaryService: `a; rm` is not possible"),
         ("from: redis@1\nwith: {dataFolder: /a/../b}".to_owned(), "4:20: with.dataFolder: `/a/../b` is not possible"),
         (with("hooks: {fence: ~}"), "5:16: hooks.fence: there is no value"),

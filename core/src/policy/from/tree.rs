@@ -137,7 +137,9 @@ impl Node {
                 let escaped = |c: char| match c {
                     '"' | '\\' => format!("\\{c}"),
                     '\n' => "\\n".to_owned(),
-                    c if c.is_control() || matches!(c, '\u{2028}' | '\u{2029}' | '\u{feff}') => format!("\\u{:04x}", u32::from(c)),
+                    c if c.is_control() || matches!(c, '\u{2028}' | '\u{2029}' | '\u{feff}') => {
+                        format!("\\u{:04x}", u32::from(c))
+                    }
                     c => c.to_string(),
                 };
                 Some(format!("\"{}\"", text.chars().map(escaped).collect::<String>()))
@@ -202,7 +204,9 @@ fn members(items: Vec<Node>) -> Option<Vec<(Node, Node)>> {
     let (mut items, mut members, mut merged, mut keys) = (items.into_iter(), Vec::new(), Vec::new(), BTreeSet::new());
     while let Some((key, value)) = items.next().zip(items.next()) {
         match (&key.content, value.content) {
-            (Content::Text(text, true), Content::List(maps)) if text == "<<" => merged.extend(maps.into_iter().map(|map| map.content)),
+            (Content::Text(text, true), Content::List(maps)) if text == "<<" => {
+                merged.extend(maps.into_iter().map(|map| map.content));
+            }
             (Content::Text(text, true), map) if text == "<<" => merged.push(map),
             (_, content) => {
                 keys.insert(key.text()?.to_owned()).then_some(())?;

@@ -34,7 +34,13 @@ impl Check<'_> {
     }
 
     /// The same where `0s` means that nothing is waited for.
-    pub(super) fn duration_or_none(&mut self, path: String, text: Option<Spanned<Time>>, default: Duration, most: Duration) -> Duration {
+    pub(super) fn duration_or_none(
+        &mut self,
+        path: String,
+        text: Option<Spanned<Time>>,
+        default: Duration,
+        most: Duration,
+    ) -> Duration {
         match text {
             Some(none) if duration(&none.value.0) == Some(Duration::ZERO) => Duration::ZERO,
             text => self.duration(path, text, default, most),

@@ -2,10 +2,10 @@
 
 use jiff::SignedDuration;
 
-use crate::lifecycle::tests::example::{EXIT_1, Example, OK, outcome, policy_of};
 use super::super::super::gauge::Gauge;
 use super::super::rule_key as key;
 use super::example;
+use crate::lifecycle::tests::example::{EXIT_1, Example, OK, outcome, policy_of};
 use crate::reason::Hold;
 
 const CRASHES: &str = "\

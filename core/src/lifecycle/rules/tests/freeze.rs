@@ -2,11 +2,11 @@
 
 use guardian_hook::protocol::RunResult;
 
-use crate::lifecycle::tests::example::{Example, outcome};
 use super::super::super::observed::HandOver;
 use super::super::thaws;
 use super::example;
 use crate::ledger::Verdict;
+use crate::lifecycle::tests::example::{Example, outcome};
 
 const FULL: &str = "\
 hooks:

@@ -28,8 +28,8 @@ use jiff::{SignedDuration, Timestamp};
 use stateright::{Model, Property};
 
 use super::example::{Example, outcome};
-use crate::lifecycle::{Container, Decision, Loss, Observed, Pod, RunEnd, ScaleIn, Step, Terminated, Volume, decide, quorum};
 use crate::ledger::Ledger;
+use crate::lifecycle::{Container, Decision, Loss, Observed, Pod, RunEnd, ScaleIn, Step, Terminated, Volume, decide, quorum};
 use crate::policy::Policy;
 use crate::reason;
 use happens::{Action, Faults};

@@ -4,9 +4,9 @@ use std::sync::Arc;
 
 use stateright::Model as _;
 
-use crate::lifecycle::{MayStart, entry, facts};
 use super::world::{Condition, End, Guardian, Id, Member, PODS, Place, World};
 use super::{Broken, Guarding};
+use crate::lifecycle::{MayStart, entry, facts};
 
 /// How new the data of each pod is at first.
 pub(super) const POSITIONS: [u8; PODS] = [7, 9, 8];

@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
-use crate::lifecycle::{Decision, Loss};
 use super::happens::Faults;
 use super::outage::{Data, Told, Wrong};
 use crate::ledger::{Scope, State};
+use crate::lifecycle::{Decision, Loss};
 
 /// Pods of the StatefulSet. With three, a majority is not all of them.
 pub(super) const PODS: usize = 3;

@@ -142,7 +142,9 @@ impl Database {
 
     /// Its own failover, if all replicas agree: they follow one that has every write.
     pub(super) fn elect(&mut self, n: usize) -> Option<()> {
-        let agrees = |other: usize| !self.hears(other, 0) && self.servers[other].promotes.is_none() && (other == n || self.hears(n, other));
+        let agrees = |other: usize| {
+            !self.hears(other, 0) && self.servers[other].promotes.is_none() && (other == n || self.hears(n, other))
+        };
         let is_right = self.runs(n) && self.servers[n].log == self.acknowledged && self.promotions == 0;
         (is_right && (1..PODS).all(agrees)).then_some(())?;
         self.promote(n, 2);

@@ -39,7 +39,9 @@ fn told(actions: &[Action]) -> String {
 
 #[test]
 fn however_the_primary_is_lost_one_pod_takes_over_with_every_write_or_none_does() {
-    explore("a lost primary", Failing::new(true, vec![FIRST.to_vec()], None));
+    // As the sweeps do in `make test`.
+    let faults = if std::env::var_os("SWEEP_ONE_IN").is_some() { &FIRST[..1] } else { &FIRST };
+    explore("a lost primary", Failing::new(true, vec![faults.to_vec()], None));
 }
 
 #[test]
