@@ -55,6 +55,12 @@ pub fn texts(object: &Value, pointer: &str) -> BTreeMap<String, String> {
     members.filter_map(|(key, value)| Some((key.clone(), value.as_str()?.to_owned()))).collect()
 }
 
+/// Whether a text can be one part of a DNS name, apart from its length.
+pub(crate) fn is_dns_label(part: &str) -> bool {
+    let inner = part.bytes().all(|b| b.is_ascii_lowercase() || b.is_ascii_digit() || b == b'-');
+    !part.is_empty() && inner && !part.starts_with('-') && !part.ends_with('-')
+}
+
 /// The ordinal of a pod of this StatefulSet; `None` if the name is that of another pod.
 #[must_use]
 pub fn ordinal(set: &str, pod: &str) -> Option<u32> {

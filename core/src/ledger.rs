@@ -43,7 +43,7 @@ pub use failover::{Candidate, Failover, Outage, Setback, Stage};
 pub use former::DepartedMember;
 pub use history::{MAX_RECORD, MAX_RECORDS, Record, Verdict, failures};
 pub use holder::Holder;
-pub use lasting::{Failure, Failures, Hold, MAX_FAILURES, Released, Shed, TriggeredRule};
+pub use lasting::{Failure, Failures, Hold, Released, Shed, TriggeredRule};
 pub use overdue::Overdue;
 pub use resize::Resize;
 pub use restart::{Answer, LetIn, Position, Restart};

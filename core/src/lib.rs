@@ -12,7 +12,7 @@
 //! | `cause`, `stop`, `role`, `metric`, `probe` | why pods start and stop, which role each has, and what commands in them measure |
 //! | `guard_status`, `pending`, `reason` | what people are told: how a StatefulSet is guarded, what waits, and why |
 //! | `lint`, `rehearse` | findings in policies and manifests, and the simulation of a failure |
-//! | `names`, `quantity`, `retention`, `sha256` | names and quantities of Kubernetes, data that it deletes, and digests |
+//! | `kubernetes`, `names`, `quantity`, `retention`, `sha256` | objects, names and quantities of Kubernetes, data that it deletes, and digests |
 
 pub mod admission;
 pub mod cause;

@@ -17,7 +17,7 @@ use crate::dashboard::{self, Config, Scope, Secret};
 /// Show `status` and `history` as a live web page on this machine
 ///
 /// The page is read-only and uses your own permissions; what you may not read is missing, with a notice. It is served on 127.0.0.1 only, until Ctrl-C.
-/// The printed address contains a secret: whoever has it sees what you see.
+/// The printed address contains a secret: everyone with it sees what you see.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   guardian dashboard -n shop

@@ -35,7 +35,7 @@ const ATTEMPTS: u32 = 50;
 /// Creates a RoleBinding with the controller's permissions (you need `bind` on the ClusterRole guardian-namespace), labels the namespace for the
 /// webhooks, and waits until the API server has noticed the label. Running pods are not touched.
 ///
-/// Existing policies do nothing until somebody who may run commands in the namespace's pods approves them. They are listed, and on a terminal you are
+/// Existing policies do nothing until a user who may run commands in the namespace's pods approves them. They are listed, and on a terminal you are
 /// asked for each.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:\n  guardian enable shop\n  guardian enable shop --approve\n  guardian enable shop --dry-run")]

@@ -14,18 +14,7 @@ use crate::errors;
 
 /// A decision that the user has made with a command, for the history.
 pub(super) fn decision(command: &str, reason: &impl ToString, verdict: Verdict, message: String) -> Record {
-    Record {
-        at: process::now(),
-        hook: command.to_owned(),
-        reason: reason.to_string(),
-        verdict,
-        pod: String::new(),
-        pod_uid: String::new(),
-        run: None,
-        attempt: None,
-        message,
-        rest: BTreeMap::new(),
-    }
+    Record::new(command, reason, verdict, message, process::now())
 }
 
 /// Namespace, name and UID of a StatefulSet.

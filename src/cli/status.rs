@@ -23,7 +23,7 @@ use crate::known::{self, Member, Namespace, Run, Set, StoredLedger, Task};
 /// Show the state of StatefulSets and their pods
 ///
 /// `Pending`: the policy or the guardian has changed, which takes effect with the next template change. `Unguarded`: a policy selects the
-/// StatefulSet, but nothing is written into it. `AwaitsApproval`: its policy does nothing until somebody approves it. With the name of a StatefulSet,
+/// StatefulSet, but nothing is written into it. `AwaitsApproval`: its policy does nothing until it is approved. With the name of a StatefulSet,
 /// a restart of the whole cluster, a shutdown or an update is shown too, with the command that helps, and its pods, tasks and latest snapshot.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:

@@ -269,13 +269,13 @@ async fn ask(
 ) -> Result<Option<RunnerOutput>, ExecError> {
     let times = || queries.request.probes.iter().map(|probe| Duration::from_millis(probe.timeout_ms));
     let limit = CONNECT + times().sum::<Duration>() + SLACK;
-    // Without the slack: a failover waits until a pod behind a cut network counts as silent.
-    let silence = CONNECT + times().max().unwrap_or(SLACK);
-    let (answered, mut answers) = watch::channel(());
+    // Each answer has only its own time, without the slack: a failover waits until a pod behind a cut network counts as silent.
+    let silence = |answered: usize| CONNECT + times().nth(answered).or(times().max()).unwrap_or(SLACK);
+    let (answered, mut answers) = watch::channel(0);
     let all = Notify::new();
     let mut listener = |line: &[u8]| {
-        answered.send_replace(());
         if let Ok(line) = serde_json::from_slice(line) {
+            answered.send_modify(|count| *count += usize::from(matches!(line, Collected::Probe(_))));
             // The runner reports the resource usage last.
             let is_last = matches!(line, Collected::Usage(_));
             heard(line);
@@ -286,10 +286,17 @@ async fn ask(
         true
     };
     let output = timeout(limit, session.converse(message, &mut listener, all.notified()));
-    let overdue = async { while let Ok(Ok(())) = timeout(silence, answers.changed()).await {} };
+    let overdue = async {
+        loop {
+            let silence = silence(*answers.borrow_and_update());
+            if !matches!(timeout(silence, answers.changed()).await, Ok(Ok(()))) {
+                return silence;
+            }
+        }
+    };
     tokio::select! {
         output = output => output.unwrap_or(Err(ExecError::Silent(limit))),
-        () = overdue => Err(ExecError::Silent(silence)),
+        silence = overdue => Err(ExecError::Silent(silence)),
     }
 }
 

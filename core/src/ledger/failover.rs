@@ -119,10 +119,13 @@ impl Outage {
         *self == Self::default()
     }
 
-    /// The ordinal of the lost primary, once all others have let go of it: from then on it has no role label, whatever it claims.
+    /// The ordinal of the lost primary, once all others have let go of it or it has stopped: from then on it has no role label, whatever it claims.
     #[must_use]
     pub fn deposed(&self) -> Option<u32> {
-        self.failover.as_ref().filter(|open| open.stage != Stage::Ask || !open.candidates.is_empty()).map(|open| open.lost)
+        self.failover
+            .as_ref()
+            .filter(|open| open.stage != Stage::Ask || !open.candidates.is_empty() || open.running.is_empty())
+            .map(|open| open.lost)
     }
 
     /// Whether the failover stops this pod. Its `preStop` must not hand the role to yet another one.

@@ -16,9 +16,6 @@ const MAX_HOLDS: usize = 20;
 /// hook, and half a command would be about another StatefulSet.
 const MAX_WHY: usize = 1024;
 
-/// Maximum number of failures that are kept for an ordinal: no rule by cause needs more. With their reasons they take 0.3 KiB.
-pub const MAX_FAILURES: usize = 5;
-
 /// The failures of the pods of an ordinal, if a rule counts them.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]

@@ -140,10 +140,12 @@ impl Going<'_> {
         if open.iter().any(|current| current.episode.hook == FAILOVER) {
             return Vec::new();
         }
-        if roles::claimants(view, &failover.role)
-            .any(|(ordinal, version)| ordinal != failover.lost && version >= failover.version)
-        {
-            return self.has_moved().into_iter().collect();
+        let is_next = |(ordinal, version): (u32, u64)| ordinal != failover.lost && version >= failover.version;
+        let is_claimed = roles::claimants(view, &failover.role).any(is_next);
+        // A successor that has fallen silent since is a lost primary of its own.
+        let holder = view.ledger.holders.get(&failover.role).and_then(|holder| Some((holder.ordinal, holder.version?)));
+        if is_claimed || holder.is_some_and(is_next) {
+            return self.has_moved(is_claimed).into_iter().collect();
         }
         if view.policy.is_some_and(|policy| policy.hooks.position.is_some()) && !restart::has_peer(view) {
             return vec![self.in_vain("no pod runs any more, so the one with the newest data starts the cluster again", false)];
@@ -256,11 +258,13 @@ impl Going<'_> {
         })
     }
 
-    /// Another pod claims the role. Once it has its label, the others can follow it.
-    fn has_moved(&self) -> Option<Next> {
+    /// Another pod has claimed the role. If it still does, it gets its label first, so that the others can follow it.
+    fn has_moved(&self, is_claimed: bool) -> Option<Next> {
         let Self { view, failover, rules, .. } = *self;
         let winner = view.ledger.holders.get(&failover.role).map(|holder| holder.ordinal).filter(|n| *n != failover.lost)?;
-        view.observed.pods.get(&winner).filter(|pod| pod.role.as_ref() == Some(&failover.role))?;
+        if is_claimed {
+            view.observed.pods.get(&winner).filter(|pod| pod.role.as_ref() == Some(&failover.role))?;
+        }
         let mut outage = Outage { since: None, failover: None, in_vain: None, ..view.ledger.outage.clone() };
         outage.cut_off.remove(&winner);
         let [lost, new] = [failover.lost, winner].map(|ordinal| view.observed.pod_name(ordinal));

@@ -43,6 +43,8 @@ pub(super) fn correct(view: &View<'_>, decision: &mut Decision) {
     remember(view, policy, &assignment.changes, decision);
     let changes = assignment.changes.into_iter().filter_map(|(ordinal, role)| Some(relabel(observed.pods.get(&ordinal)?, role)));
     decision.upkeep.roles = changes.collect();
+    // The former primary loses its label first, so that no Service leads to two.
+    decision.upkeep.roles.sort_by_key(|change| change.role.as_deref().is_some_and(|role| names(policy).contains(&role)));
     decision.early_claims = assignment.early.iter().filter_map(|n| Some(observed.pods.get(n)?.uid.clone())).collect();
     assignment.holds.into_iter().for_each(|(reason, why)| decision.hold(NAME, reason, why));
     assignment.wake.into_iter().for_each(|at| decision.look_again(at));

@@ -5,9 +5,9 @@ mod tree;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::engine::{Engine, Kind, Setting};
-use super::parse::is_dns_label;
 use super::problem::{PolicyError, Problem};
 use super::yaml::nearest;
+use crate::kubernetes::is_dns_label;
 use crate::names::POLICY_KEY;
 use tree::{Content, Node, Place};
 

@@ -25,6 +25,8 @@ pub const MAX_RULES: usize = 200;
 /// ([`MAX_PROBES`](guardian_hook::protocol::MAX_PROBES), 64), and their outputs take at most 1.6 MiB: see
 /// [`metric::MAX_OUTPUT`](crate::metric::MAX_OUTPUT).
 pub const MAX_METRICS: usize = 50;
+/// Maximum number of failures that are kept for an ordinal: no rule by cause needs more. With their reasons they take 0.3 KiB.
+pub const MAX_FAILURES: usize = 5;
 /// Default timeout of a hook.
 pub const DEFAULT_TIMEOUT: Duration = Duration::from_secs(30);
 /// How long a pod waits by default for its `join` or `rejoin` after the start of its container; then it becomes ready without it. The controller reacts

@@ -1,6 +1,6 @@
 //! Parses the data of a ConfigMap into a [`Policy`], or lists everything that is wrong with it.
 //!
-//! `hooks`, `rules` and `runtime` (role, metrics, traffic, updates) check those parts; `program`, `cron` and `scalars` the values in them.
+//! `hooks`, `failover`, `rules` and `runtime` (role, metrics, traffic, updates) check those parts; `program`, `cron` and `scalars` the values in them.
 
 mod cron;
 mod failover;
@@ -14,7 +14,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 pub use scalars::duration;
-pub(super) use scalars::is_dns_label;
 use serde_saphyr::Location;
 
 use super::from::WrittenOut;

@@ -3,8 +3,7 @@
 use std::fmt;
 use std::time::Duration;
 
-use super::limits::{MAX_METRICS, MAX_POLICY_BYTES, MAX_RETRIES, MAX_RULES, MAX_SCRIPT_BYTES, MAX_WAITING_BYTES};
-use crate::ledger::MAX_FAILURES;
+use super::limits::{MAX_FAILURES, MAX_METRICS, MAX_POLICY_BYTES, MAX_RETRIES, MAX_RULES, MAX_SCRIPT_BYTES, MAX_WAITING_BYTES};
 use crate::names::POLICY_KEY;
 use crate::reason::Start;
 

@@ -121,8 +121,13 @@ impl Actions {
             refused.holds.extend(set::mark(&self.client, observed, volume).await.err().and_then(|error| held("mark", &error)));
         }
         refused.again = (!refused.holds.is_empty()).then_some(DENIED_PAUSE);
+        let mut not_given_up: Vec<&String> = Vec::new();
         for change in &upkeep.roles {
+            if change.role.as_ref().is_some_and(|role| not_given_up.contains(&role)) {
+                continue;
+            }
             let Err(error) = pods::label_role(&pods, change).await else { continue };
+            not_given_up.extend(observed.pods.values().find(|pod| pod.uid == change.pod_uid).and_then(|pod| pod.role.as_ref()));
             tracing::warn!(
                 namespace = observed.namespace,
                 pod = change.pod,

@@ -106,6 +106,23 @@ async fn a_connection_without_answers_is_given_up() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_role_that_does_not_come_is_missed_after_its_own_time_and_a_metric_behind_it_has_all_of_its_own() {
+    let mut queries = queries("redis-0", 15_000);
+    queries.request.probes[1].timeout_ms = 60_000;
+    for (is_answered, seconds) in [(false, 5), (true, 60)] {
+        let (mut session, mut runner) = connection();
+        if is_answered {
+            let (result, stdout, stderr) = (RunResult::Exited { code: 0 }, Tail::default(), Tail::default());
+            runner
+                .say(&Collected::Probe(Sample { name: "role".into(), result, duration_ms: 1, stdout, stderr, age_ms: None }))
+                .await;
+        }
+        let (_, said) = ask_once(&mut session, &queries).await;
+        assert!(matches!(said, Err(ExecError::Silent(after)) if after == CONNECT + Duration::from_secs(seconds)), "{seconds}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_connection_is_kept_as_long_as_its_runner_waits() {
     let connections = OpenConnections::default();
     let of = |pod: &str| Place::of(&queries(pod, 0));

@@ -125,6 +125,31 @@ fn the_replica_with_the_newest_data_takes_over_once_the_primary_has_stopped_and_
 }
 
 #[test]
+fn a_successor_that_falls_silent_before_the_failover_is_closed_is_followed_all_the_same() {
+    let mut example = cluster(3, "after: 30s");
+    example.falls_silent(0);
+    example.after(30);
+    example.answers(&[(1, 9), (2, 8)]);
+    example.has_stopped(0);
+    example.answers(&[(1, 0)]);
+    example.claims(1, Some(8));
+    example.pass();
+    example.falls_silent(1);
+    assert_eq!(example.after(20).last().map(String::as_str), Some("rejoin redis-2"));
+    assert!(!example.is_stopped(1) && example.ledger.state.outage.failover.is_none());
+}
+
+#[test]
+fn the_former_primary_loses_its_label_before_the_next_one_gets_it() {
+    let mut example = cluster(3, "after: 30s");
+    example.claims(2, Some(8));
+    example.settle();
+    example.claims(0, Some(9));
+    let changes: Vec<String> = example.decide().upkeep.roles.into_iter().map(|change| change.pod).collect();
+    assert_eq!(changes, ["redis-2", "redis-0"]);
+}
+
+#[test]
 fn what_explains_the_silence_does_so_for_a_limited_time() {
     type Explains = fn(&mut Example);
     let rows: [(&str, Explains, i64); 4] = [

@@ -32,7 +32,7 @@ fn changes(example: &Example) -> Vec<String> {
 fn labels_follow_what_the_pods_say_and_then_nothing_is_to_be_done() {
     let mut example = example(["primary 2", "replica", "primary 1"]);
     label(&mut example, ["", "primary", "primary"]);
-    assert_eq!(changes(&example), ["redis-0 primary", "redis-1 replica", "redis-2 -"]);
+    assert_eq!(changes(&example), ["redis-1 replica", "redis-2 -", "redis-0 primary"]);
     label(&mut example, ["primary", "replica", ""]);
     assert_eq!(changes(&example), [""; 0]);
 }
@@ -215,7 +215,7 @@ fn a_set_on_hold_or_without_a_policy_keeps_its_labels_and_one_without_a_role_los
     example.policy = Some(policy_of(""));
     assert_eq!(changes(&example), ["redis-0 -"]);
     example.policy = policy_with;
-    assert_eq!(changes(&example), ["redis-0 primary", "redis-1 replica", "redis-2 replica"]);
+    assert_eq!(changes(&example), ["redis-1 replica", "redis-2 replica", "redis-0 primary"]);
 }
 
 #[test]

@@ -11,8 +11,8 @@ use super::super::gauge::Gauge;
 use super::super::observed::Pod;
 use super::super::start;
 use super::super::view::{Next, View, earlier, note};
-use crate::ledger::{Failure, Failures, MAX_FAILURES};
-use crate::policy::{Condition, Rule};
+use crate::ledger::{Failure, Failures};
+use crate::policy::{Condition, MAX_FAILURES, Rule};
 use crate::reason;
 
 /// Counts the failures that are not counted yet. Does nothing if no rule needs them.

@@ -28,6 +28,9 @@ fn a_released_version_never_changes() {
             let policy = parse("db", &data(&format!("from: {from}\nwith: {{{}}}", with.join(", "))));
             let policy = policy.unwrap_or_else(|invalid| panic!("{from}: {invalid}"));
             assert_eq!(policy.warnings().collect::<Vec<_>>(), [""; 0], "{from}");
+            let first = parse("db", &data(&format!("from: {}@1\nwith: {{{}}}", engine.name, with.join(", ")))).unwrap();
+            let together = "its other hooks change at once, so those in the pod template must stay as they are";
+            assert_eq!(policy.revision_in_templates(), first.revision_in_templates(), "{from}: {together}");
             changed.extend((policy.revision != card.revision).then(|| format!("{from} {}", policy.revision)));
         }
     }

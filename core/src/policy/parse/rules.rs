@@ -7,8 +7,7 @@ use guardian_hook::metric::MetricKind;
 use serde_saphyr::Location;
 
 use super::{Check, scalars};
-use crate::ledger::MAX_FAILURES;
-use crate::policy::limits::{MAX_RULES, MAX_TIMEOUT};
+use crate::policy::limits::{MAX_FAILURES, MAX_RULES, MAX_TIMEOUT};
 use crate::policy::problem::Problem;
 use crate::policy::rule::{Action, Amount, Budget, Condition, Growth, Resource, Rule, Stride, Threshold, Until, Usage};
 use crate::policy::schema::value::{Scalar, Spanned, Time};

@@ -6,6 +6,7 @@ use guardian_hook::protocol::duration_ms;
 use jiff::tz::TimeZone;
 
 use super::Check;
+use crate::kubernetes::is_dns_label;
 use crate::policy::hook::Target;
 use crate::policy::parts::{InitOrder, Quorum, Window};
 use crate::policy::problem::Problem;
@@ -245,10 +246,4 @@ fn week_days(text: &str) -> Option<Vec<u8>> {
 pub(super) fn is_qualified_name(text: &str) -> bool {
     let (prefix, name) = text.split_once('/').map_or((None, text), |(prefix, name)| (Some(prefix), name));
     is_label_value(name) && prefix.is_none_or(|p| p.len() <= 253 && p.split('.').all(is_dns_label))
-}
-
-/// Whether this is a part of a DNS name, of any length.
-pub(in crate::policy) fn is_dns_label(part: &str) -> bool {
-    let inner = part.bytes().all(|b| b.is_ascii_lowercase() || b.is_ascii_digit() || b == b'-');
-    !part.is_empty() && inner && !part.starts_with('-') && !part.ends_with('-')
 }

@@ -7,6 +7,7 @@
 
 mod controller;
 mod database;
+mod faults;
 mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -21,59 +22,7 @@ use crate::policy::Policy;
 use crate::reason::Hold;
 use controller::{End, Frame, Hook, Message, Object, Report, Request, Sight, place};
 use database::{Condition, Database, PODS, Status};
-
-/// Seconds that are explored after the last fault: enough for a failover that is in vain, and for the next one.
-const HORIZON: u32 = 90;
-/// Seconds after which a pod starts that no controller has reached.
-const ALONE: u32 = 45;
-
-/// A sentence of the design that is taken out, to show that the checker notices.
-#[derive(Clone, Copy, Debug, PartialEq)]
-enum Broken {
-    /// The answer of one replica is enough.
-    Everybody,
-    /// `fence` does not ask whether the primary answers.
-    Question,
-    /// `fence` says how new the data is, and the replica goes on following.
-    CutOff,
-    /// A candidate that has failed is taken for a replica.
-    Disproof,
-    /// The next pod of the primary starts at once.
-    Gate,
-    /// It is not let in after a failover without a winner.
-    Opening,
-    /// A pod counts as stopped once its object is gone.
-    Proof,
-    /// Replicas find the lost primary as if it still had its label.
-    Label,
-}
-
-/// What can go wrong.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-enum Fault {
-    /// The container ends. It may start again, as what it was.
-    Crashes(usize),
-    /// These nodes, one bit each, are cut off from the API server, from the other nodes, or from both. They may come back.
-    Cut { nodes: u8, from_api: bool, from_others: bool },
-    /// The role command fails, while the server works.
-    Mutes(usize),
-    /// The object of a pod is deleted while its kubelet cannot be reached.
-    Vanishes(usize),
-    /// `failover` is killed, and takes effect later.
-    Killed,
-    /// A person promotes a replica that has every write.
-    Promotes(usize),
-    /// The database fails over by itself, at any time at which no replica hears the primary.
-    Elects(usize),
-    /// A drain or an update deletes the pod.
-    Deleted(usize),
-    /// The controller dies, and the next one knows only the ledger.
-    Dies,
-    /// A controller keeps its present sight of the pods, and decides on it later.
-    Freezes,
-    /// No request arrives for so long that pods start by themselves.
-    Delay,
-}
+use faults::{Broken, Fault};
 
 #[derive(Clone, Debug, PartialEq)]
 enum Action {
@@ -90,6 +39,8 @@ enum Action {
     Writes(usize),
     Restarts(usize),
     TakesEffect(usize),
+    /// Only with [`Broken::Meanwhile`].
+    Rejoins(usize),
     Heals,
     Thaws,
 }
@@ -228,6 +179,7 @@ impl Failing {
             let is_closed = entry(observed, Some(&self.policy), &world.book.state, n as u32) == MayStart::AfterFailover;
             let is_closed = match self.broken {
                 Some(Broken::Gate) => false,
+                Some(Broken::Waiting) => world.book.state.outage.failover.is_some(),
                 Some(Broken::Opening) => is_closed || world.book.state.outage.in_vain.is_some(),
                 _ => is_closed,
             };
@@ -295,61 +247,13 @@ impl Failing {
                     *is_closed = true;
                 }
             }
-            Request::Start { is_closed: false } => world.start(n),
-        }
-    }
-
-    fn suffer(&self, world: &mut World, fault: Fault) -> Option<()> {
-        match fault {
-            Fault::Crashes(n) => world.database.runs(n).then(|| world.database.stop(n, Condition::Crashed))?,
-            Fault::Cut { nodes, from_api, from_others } => {
-                for n in (0..PODS).filter(|n| nodes >> n & 1 == 1) {
-                    let unreached = &mut world.sight.objects[n].unreached;
-                    *unreached = unreached.or(from_api.then_some(world.now));
-                    world.database.servers[n].is_apart |= from_others;
+            Request::Start { is_closed: false } => {
+                world.start(n);
+                if self.broken == Some(Broken::Comeback) && n == 0 {
+                    world.database.promote(0, 9);
                 }
             }
-            Fault::Mutes(n) => world.mute[n] = true,
-            Fault::Vanishes(n) => world.sight.objects[n].unreached.map(|_| world.replace(n))?,
-            Fault::Killed => {
-                let (message, id, version) = world.underway.iter().find_map(|message| match &message.asks {
-                    Request::Run(id, Hook::Failover { version }) if world.can_arrive(message) => {
-                        Some((message.clone(), id.clone(), *version))
-                    }
-                    _ => None,
-                })?;
-                world.underway.remove(&message);
-                world.ends.insert(id, End::Killed);
-                world.database.servers[message.to.0].promotes = Some(version);
-            }
-            Fault::Promotes(n) => {
-                let failover = world.book.state.outage.failover.as_ref().filter(|failover| failover.stage != Stage::Ask)?;
-                let (version, database) = (failover.version as u8, &mut world.database);
-                let is_right =
-                    database.runs(n) && database.servers[n].log == database.acknowledged && database.is_unrivalled(n, version);
-                (is_right && database.promotions == 0).then(|| database.promote(n, version))?;
-            }
-            Fault::Elects(n) => world.database.elect(n)?,
-            Fault::Deleted(n) => {
-                let deleted = &mut world.sight.objects[n].deleted;
-                *deleted = deleted.is_none().then_some(Some(world.now + 30))?;
-                world.was_lost |= n == 0;
-            }
-            Fault::Dies => {
-                world.sight.reports = [Report::default(); PODS];
-                world.sight.objects.iter_mut().for_each(|object| object.before = None);
-                world.told.clear();
-            }
-            Fault::Freezes => world.frozen = Some(world.sight),
-            Fault::Delay => {
-                (!world.underway.is_empty()).then_some(())?;
-                world.now += ALONE;
-                let untold = |n: &usize| world.database.servers[*n].status.is == Condition::Prepares { is_closed: false };
-                (0..PODS).filter(untold).collect::<Vec<_>>().into_iter().for_each(|n| world.start(n));
-            }
         }
-        (world.faults, world.until) = (world.faults + 1, world.now + HORIZON);
-        Some(())
     }
 
     /// Whether there is a primary that the others follow as far as they can, or a hold says why not; and no pod waits for a failover that is over.
@@ -367,9 +271,12 @@ impl Failing {
             |primary: usize, n: usize| !database.runs(n) || !database.hears(n, primary) || !world.is_reached(n) || world.mute[n];
         let leads = |primary: usize| (0..PODS).all(|n| is_told(primary, n) || database.servers[n].upstream == Some(primary));
         // At the horizon, the next try may just be in progress.
-        let says_why =
-            outage.in_vain.is_some() || self.settle(&mut later).holds.iter().any(|held| held.reason == Hold::NoFailover);
-        says_why || outage.failover.is_none() && database.primaries().any(leads)
+        let says_why = outage.in_vain.is_some()
+            || self.settle(&mut later).holds.iter().any(|held| [Hold::NoFailover, Hold::RoleOutdated].contains(&held.reason));
+        // A server that recovers, and a hook in a pod that is lost, have more time than is explored.
+        later.until += 300;
+        let is_whole = outage.failover.is_none() && database.primaries().any(leads);
+        says_why || is_whole || outage.since.is_some() && self.wait(&mut later).is_some()
     }
 }
 
@@ -383,6 +290,12 @@ impl World {
         match message.asks {
             Request::Run(..) => self.is_reached(n) && self.database.runs(n),
             Request::Start { .. } => self.is_reached(n),
+            // The controller gives it only once it has taken it from the former primary.
+            Request::Label(Some(true)) => !self.underway.iter().any(|other| {
+                let object = &self.sight.objects[other.to.0];
+                let takes = matches!(other.asks, Request::Label(None | Some(false)));
+                takes && object.label == Some(true) && object.status.generation == other.to.1
+            }),
             Request::Label(_) | Request::Stop(_) | Request::Release => true,
         }
     }
@@ -401,6 +314,7 @@ impl World {
         let (status, now) = (&mut self.database.servers[n].status, self.now);
         if matches!(status.is, Condition::Prepares { .. }) {
             (status.is, status.started) = (Condition::Runs, [now; 2]);
+            self.database.servers[n].is_cut_off = false;
             self.database.rejoin(n);
         }
     }
@@ -451,6 +365,7 @@ impl Model for Failing {
             next.extend(writes.then_some(Action::Writes(n)));
             next.extend((server.status.is == Condition::Crashed).then_some(Action::Restarts(n)));
             next.extend(server.promotes.map(|_| Action::TakesEffect(n)));
+            next.extend((self.broken == Some(Broken::Meanwhile) && server.is_cut_off).then_some(Action::Rejoins(n)));
         }
         let is_cut = (0..PODS).any(|n| !world.is_reached(n) || database.servers[n].is_apart);
         next.extend(is_cut.then_some(Action::Heals));
@@ -460,7 +375,7 @@ impl Model for Failing {
     fn next_state(&self, world: &World, action: Action) -> Option<World> {
         let mut world = world.clone();
         match action {
-            Action::Fault(fault) => self.suffer(&mut world, fault)?,
+            Action::Fault(fault) => fault.strike(&mut world)?,
             Action::Arrives(message) => self.arrives(&mut world, &message),
             Action::Asked(n) => world.sight.reports[n] = world.answer(n),
             Action::Stops(n) => world.database.stop(n, Condition::Stopped),
@@ -473,6 +388,7 @@ impl Model for Failing {
                     (Condition::Runs, status.restarts + 1, [world.now, status.started[0]]);
             }
             Action::TakesEffect(n) => world.database.promote(n, world.database.servers[n].promotes?),
+            Action::Rejoins(n) => world.database.rejoin(n),
             Action::Heals => {
                 world.sight.objects.iter_mut().for_each(|object| object.unreached = None);
                 world.database.servers.iter_mut().for_each(|server| server.is_apart = false);
@@ -501,6 +417,10 @@ impl Model for Failing {
             Property::always(HEARD, |_, world: &World| world.was_lost || world.sight.objects[0].deleted.is_none()),
             Property::always(FEW, |_, world: &World| world.database.promotions <= world.faults),
             Property::always(ENDS, |model: &Self, world: &World| model.is_in_order(world)),
+            Property::always(BACK, |_, world: &World| {
+                let is_closed = |n: usize| world.database.servers[n].status.is == Condition::Prepares { is_closed: true };
+                world.book.state.outage.failover.iter().all(|open| (1..PODS).all(|n| n == open.lost as usize || !is_closed(n)))
+            }),
             // Checks the model itself.
             Property::sometimes(TAKES_OVER, |_, world: &World| world.database.writers().any(|n| n != 0)),
         ]
@@ -512,4 +432,5 @@ const KEPT: &str = "a server that has writes acknowledged has all earlier ones";
 const HEARD: &str = "no primary is stopped that another pod has always heard";
 const FEW: &str = "no more pods take over than faults have come";
 const ENDS: &str = "in the end the pods follow a primary or a hold says why not, and none waits for a failover that is over";
+const BACK: &str = "a replica that is away can come back and be asked";
 const TAKES_OVER: &str = "another pod has writes acknowledged";

@@ -121,7 +121,7 @@ impl Frame {
             let (claim, uid) = (format!("data-{ordinal}"), format!("v{ordinal}"));
             let volume = Volume { claim, uid, created: self.time(0), is_copy: false, is_reused: false, is_member: true };
             observed.volumes.insert(ordinal, volume);
-            observed.roles.insert(ordinal, self.report(report, now));
+            observed.roles.insert(ordinal, self.report(report, object, now));
             observed.pods.insert(ordinal, pod);
         }
         observed
@@ -158,7 +158,8 @@ impl Frame {
         }
     }
 
-    fn report(&self, report: &Report, now: u32) -> RoleReport {
+    fn report(&self, report: &Report, object: &Object, now: u32) -> RoleReport {
+        let is_own = object.unreached.is_none() && object.status.is == Condition::Runs;
         let claim = |(version, _): (u8, u32)| Claim {
             role: role(version > 0).to_owned(),
             version: (version > 0).then_some(version.into()),
@@ -167,7 +168,7 @@ impl Frame {
             since: self.time(report.silent.unwrap_or_default()),
             claim: report.claim.map(|said| (claim(said), self.time(report.silent.unwrap_or(now)))),
             steady: self.time(report.claim.map_or(0, |(_, since)| since)),
-            silence: report.silent.map(|since| Silence { since: self.time(since), why: None, is_own: false }),
+            silence: report.silent.map(|since| Silence { since: self.time(since), why: None, is_own }),
         }
     }
 

@@ -40,6 +40,8 @@ pub(super) struct Server {
     pub(super) upstream: Option<usize>,
     /// Whether it looks for no primary any more.
     pub(super) is_cut_off: bool,
+    /// The primary whose label it waits for before it does.
+    awaits: Option<usize>,
     /// The version that it gets any moment, because a script that was killed has asked for that.
     pub(super) promotes: Option<u8>,
     /// Whether the others cannot reach it, except for those of which this is true as well.
@@ -60,8 +62,16 @@ impl Database {
     /// Pod 0 is the primary.
     pub(super) fn new(is_synchronous: bool) -> Self {
         let status = Status { generation: 0, restarts: 0, is: Condition::Runs, started: [0; 2] };
-        let replica =
-            Server { status, version: 0, log: 0, upstream: Some(0), is_cut_off: false, promotes: None, is_apart: false };
+        let replica = Server {
+            status,
+            version: 0,
+            log: 0,
+            upstream: Some(0),
+            is_cut_off: false,
+            awaits: None,
+            promotes: None,
+            is_apart: false,
+        };
         let servers = [Server { version: 1, upstream: None, ..replica }, replica, replica];
         Self { servers, is_synchronous, acknowledged: 0, promotions: 0 }
     }
@@ -90,6 +100,11 @@ impl Database {
     /// Connections end, and replicas find the server that has the label of the primary.
     pub(super) fn connect(&mut self, labelled: &[usize]) {
         for n in 0..PODS {
+            let version = |other: usize| if self.hears(n, other) { self.servers[other].version } else { 0 };
+            let found = labelled.iter().map(|other| version(*other)).max().unwrap_or(0);
+            if self.servers[n].awaits.is_some_and(|newest| found >= version(newest)) {
+                (self.servers[n].is_cut_off, self.servers[n].awaits) = (false, None);
+            }
             let server = self.servers[n];
             let is_primary = |other: &usize| self.hears(n, *other) && self.servers[*other].version > 0;
             let looks = self.runs(n) && server.version == 0 && !server.is_cut_off;
@@ -112,10 +127,13 @@ impl Database {
 
     /// `init` and `rejoin`: the server follows the newest primary that it hears, unless it is a newer one.
     pub(super) fn rejoin(&mut self, n: usize) {
-        let is_outdated = (0..PODS).any(|other| self.hears(n, other) && self.servers[other].version > self.servers[n].version);
+        let is_newer = |other: &usize| self.hears(n, *other) && self.servers[*other].version > self.servers[n].version;
+        let newest = (0..PODS).filter(is_newer).max_by_key(|other| self.servers[*other].version);
         let server = &mut self.servers[n];
-        (server.is_cut_off, server.upstream) = (false, None);
-        if is_outdated {
+        server.awaits = newest.filter(|_| server.is_cut_off);
+        server.is_cut_off = server.awaits.is_some();
+        server.upstream = server.upstream.filter(|upstream| Some(*upstream) == newest);
+        if newest.is_some() {
             server.version = 0;
         }
     }
@@ -126,7 +144,7 @@ impl Database {
         if is_heard || self.servers[n].version > 0 || is_proof && !self.is_synchronous {
             return None;
         }
-        self.servers[n].is_cut_off = broken != Some(Broken::CutOff);
+        (self.servers[n].is_cut_off, self.servers[n].awaits) = (broken != Some(Broken::CutOff), None);
         Some(self.servers[n].log.count_ones())
     }
 

@@ -3,7 +3,7 @@ use std::time::Instant;
 
 use stateright::{Checker as _, HasDiscoveries, Model as _};
 
-use super::{Action, Broken, ENDS, FEW, Failing, Fault, HEARD, KEPT, ONE, TAKES_OVER};
+use super::{Action, BACK, Broken, ENDS, FEW, Failing, Fault, HEARD, KEPT, ONE, TAKES_OVER};
 
 const CRASH: Fault = Fault::Crashes(0);
 const POWER_CUT: Fault = Fault::Cut { nodes: 0b001, from_api: true, from_others: true };
@@ -22,7 +22,7 @@ fn explore(name: &str, model: Failing) {
     let began = Instant::now();
     let checker = model.checker().finish_when(HasDiscoveries::AnyFailures).spawn_bfs().join();
     let mut found = checker.discoveries();
-    for property in [ONE, KEPT, HEARD, FEW, ENDS] {
+    for property in [ONE, KEPT, HEARD, FEW, ENDS, BACK] {
         if let Some(path) = found.remove(property) {
             let last = path.last_state().clone();
             panic!("{name}: not {property:?}: {}\n{last:?}", told(&path.into_actions()));
@@ -33,14 +33,18 @@ fn explore(name: &str, model: Failing) {
     println!("| {name} | {states} | {steps} | {depth} | {:.1} s |", began.elapsed().as_secs_f32());
 }
 
+/// Whether fewer cases are wanted, as of the sweeps in `make test`.
+fn is_quick() -> bool {
+    std::env::var_os("SWEEP_ONE_IN").is_some()
+}
+
 fn told(actions: &[Action]) -> String {
     actions.iter().map(|action| format!("\n  {action:?}")).collect()
 }
 
 #[test]
 fn however_the_primary_is_lost_one_pod_takes_over_with_every_write_or_none_does() {
-    // As the sweeps do in `make test`.
-    let faults = if std::env::var_os("SWEEP_ONE_IN").is_some() { &FIRST[..1] } else { &FIRST };
+    let faults = if is_quick() { &FIRST[..1] } else { &FIRST };
     explore("a lost primary", Failing::new(true, vec![faults.to_vec()], None));
 }
 
@@ -87,14 +91,17 @@ fn each_sentence_that_is_taken_out_is_found() {
     let rows = [
         (Broken::Everybody, true, vec![vec![SHARED_NODE]], ONE),
         (Broken::Question, true, vec![vec![KUBELET]], HEARD),
-        (Broken::CutOff, true, vec![vec![POWER_CUT]], KEPT),
+        (Broken::CutOff, true, vec![vec![ISOLATED], vec![Fault::Mutes(0)]], KEPT),
         (Broken::Disproof, true, vec![vec![CRASH], vec![Fault::Killed]], ONE),
         (Broken::Gate, false, vec![vec![CRASH]], ONE),
         (Broken::Opening, true, vec![vec![CRASH], vec![Fault::Crashes(1)]], ENDS),
         (Broken::Proof, false, vec![vec![POWER_CUT]], ONE),
         (Broken::Label, true, vec![vec![POWER_CUT]], ONE),
+        (Broken::Meanwhile, true, vec![vec![ISOLATED], vec![Fault::Mutes(0)]], KEPT),
+        (Broken::Comeback, true, vec![vec![CRASH]], FEW),
+        (Broken::Waiting, true, vec![vec![CRASH], vec![Fault::Killed]], BACK),
     ];
-    for (broken, is_synchronous, faults, property) in rows {
+    for (broken, is_synchronous, faults, property) in rows.into_iter().filter(|row| row.2.len() == 1 || !is_quick()) {
         let checker = Failing::new(is_synchronous, faults, Some(broken)).checker();
         let checker = checker.finish_when(HasDiscoveries::AnyOf(BTreeSet::from([property]))).spawn_dfs().join();
         assert!(
