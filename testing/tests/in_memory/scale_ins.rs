@@ -10,12 +10,16 @@ hooks:
 
 /// Four members; then the webhook delays a scale-in to this number.
 async fn asked(stage: &Stage, replicas: u32) {
+    four_members(stage).await;
+    stage.ask_scale_in(Some(replicas));
+}
+
+async fn four_members(stage: &Stage) {
     stage.enable();
     stage.apply_policy("");
     stage.apply_set(4);
     stage.until_settled().await;
     stage.apply_policy(POLICY);
-    stage.ask_scale_in(Some(replicas));
 }
 
 /// The StatefulSet controller removes the last pod once there is one replica less.
@@ -78,7 +82,10 @@ fn a_member_that_has_left_joins_again_if_its_pod_is_still_there_when_somebody_sc
 
 /// One member leaves.
 async fn scaled_in(stage: &Stage) {
-    asked(stage, 3).await;
+    four_members(stage).await;
+    // A second controller that still has the policy without the hook would skip the attempt of the first, and the hook would run again.
+    seconds(1).await;
+    stage.ask_scale_in(Some(3));
     removed(stage, 3).await;
     stage.until_settled().await;
     seconds(30).await;
