@@ -166,6 +166,8 @@ pub struct Last {
     pub ordinal: Option<u32>,
     /// The version of its last claim.
     pub version: Option<u64>,
+    /// When that was written down, maybe by another controller.
+    pub at: Timestamp,
 }
 
 /// How long a pod that is asked at this interval can be silent before that counts, and not ready before its label goes: three intervals, but at least
@@ -290,7 +292,10 @@ impl<'a> RoleElection<'a> {
         let Some(ordinal) = last.ordinal.filter(|_| last.version.is_some() && claim.version <= last.version) else {
             return false;
         };
-        !heard.get(&ordinal).is_some_and(|own| own.role == claim.role || !self.joins(ordinal))
+        // A controller that was paused may still have the answer of that pod from before it took over.
+        let said = self.pods.get(&ordinal).and_then(|pod| pod.report?.claim.as_ref());
+        let is_stale = claim.version < last.version && said.is_some_and(|(_, at)| *at <= last.at);
+        !heard.get(&ordinal).is_some_and(|own| own.role == claim.role || !self.joins(ordinal) && !is_stale)
     }
 
     /// Reports a claim that stays without effect because the pod that had the role last is away.

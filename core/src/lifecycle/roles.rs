@@ -174,7 +174,7 @@ fn last(observed: &Observed, holder: &Holder) -> Option<Last> {
     let set = &observed.set;
     let is_same = set.ordinals.len() == 1 || has_data(observed, holder);
     let ordinal = Some(holder.ordinal).filter(|_| is_same);
-    set.ordinals.contains(&holder.ordinal).then_some(Last { ordinal, version: holder.version })
+    set.ordinals.contains(&holder.ordinal).then_some(Last { ordinal, version: holder.version, at: holder.at })
 }
 
 /// Whether the data that the holder had is still there.

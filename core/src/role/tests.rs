@@ -191,7 +191,7 @@ fn a_silent_primary_loses_its_label_to_a_successor_and_when_it_is_not_ready() {
 
 /// Pod 0 had the role primary last, with this version.
 fn had(version: Option<u64>) -> Single<'static> {
-    Single { names: vec!["primary"], last: [("primary", Last { ordinal: Some(0), version })].into() }
+    Single { names: vec!["primary"], last: [("primary", Last { ordinal: Some(0), version, at: at(10) })].into() }
 }
 
 /// Pod 0 had the role primary last, with version 3 or without one. Pod 1 claims it; pod 0 says nothing, or this.
@@ -224,6 +224,18 @@ fn nobody_takes_the_role_of_a_primary_that_is_away_without_a_higher_version() {
         let case = format!("{claims} {joins} {first:?}");
         assert_eq!((assignment.changes.get(&1).and_then(Option::as_deref), told.join("; ").as_str()), (label, holds), "{case}");
         assert_eq!(assignment.early == [1], joins && label.is_none(), "{case}");
+    }
+}
+
+#[test]
+fn an_answer_from_before_the_primary_took_over_does_not_give_the_role_back_to_the_former_one() {
+    for (answered, label) in [(9, None), (10, None), (11, Some("primary"))] {
+        let said =
+            |words| RoleReport { claim: Some((Claim::parse(words).unwrap(), at(answered))), ..report(&("", words, 0, None)) };
+        let reports = [said("replica"), said("primary 2")];
+        let pods = [(0, candidate("redis-0", None, Some(&reports[0]))), (1, candidate("redis-1", None, Some(&reports[1])))];
+        let assignment = rule(&pods.into(), &had(Some(3)), EVERY, at(12));
+        assert_eq!(assignment.changes.get(&1).and_then(Option::as_deref), label, "{answered}");
     }
 }
 

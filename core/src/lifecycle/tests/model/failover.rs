@@ -86,7 +86,11 @@ impl Failing {
         (set.set.has_volumes, set.set.ordered) = (true, false);
         let database = Database::new(is_synchronous);
         let object = |status| Object { status, deleted: None, label: None, before: None, unreached: None };
-        let sight = Sight { objects: database.servers.map(|server| object(server.status)), reports: [Report::default(); PODS] };
+        let sight = Sight {
+            objects: database.servers.map(|server| object(server.status)),
+            reports: [Report::default(); PODS],
+            paused: None,
+        };
         let book = Book::new(&Ledger::new(&set.set.uid).state);
         let (underway, ends, told) = Default::default();
         let first = World {
@@ -194,8 +198,10 @@ impl Failing {
     fn progress(&self, world: &World) -> Vec<Action> {
         let mut next: Vec<Action> =
             world.underway.iter().filter(|it| world.can_arrive(it)).cloned().map(Action::Arrives).collect();
+        // A pass waits until its labels are written, so the next one, with other answers, comes after the label of a primary.
+        let listens = !world.underway.iter().any(|message| message.asks == Request::Label(Some(true)));
         for (n, object) in world.sight.objects.iter().enumerate() {
-            next.extend((world.answer(n) != world.sight.reports[n]).then_some(Action::Asked(n)));
+            next.extend((listens && world.answer(n) != world.sight.reports[n]).then_some(Action::Asked(n)));
             match object.status.is {
                 _ if object.deleted.is_none() || object.unreached.is_some() => {}
                 Condition::Stopped => next.push(Action::Replaced(n)),
@@ -369,7 +375,7 @@ impl Model for Failing {
         }
         let is_cut = (0..PODS).any(|n| !world.is_reached(n) || database.servers[n].is_apart);
         next.extend(is_cut.then_some(Action::Heals));
-        next.extend(world.frozen.filter(|frozen| *frozen != world.sight).map(|_| Action::Thaws));
+        next.extend(world.frozen.filter(|frozen| Sight { paused: None, ..*frozen } != world.sight).map(|_| Action::Thaws));
     }
 
     fn next_state(&self, world: &World, action: Action) -> Option<World> {

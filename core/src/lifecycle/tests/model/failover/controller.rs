@@ -41,6 +41,8 @@ pub(super) struct Report {
 pub(super) struct Sight {
     pub(super) objects: [Object; PODS],
     pub(super) reports: [Report; PODS],
+    /// When a controller was paused with it.
+    pub(super) paused: Option<u32>,
 }
 
 /// A request that is on its way, to the pod of this ordinal and generation.
@@ -121,7 +123,7 @@ impl Frame {
             let (claim, uid) = (format!("data-{ordinal}"), format!("v{ordinal}"));
             let volume = Volume { claim, uid, created: self.time(0), is_copy: false, is_reused: false, is_member: true };
             observed.volumes.insert(ordinal, volume);
-            observed.roles.insert(ordinal, self.report(report, object, now));
+            observed.roles.insert(ordinal, self.report(report, object, sight.paused.unwrap_or(now)));
             observed.pods.insert(ordinal, pod);
         }
         observed

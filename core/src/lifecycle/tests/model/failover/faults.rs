@@ -1,7 +1,7 @@
 //! What can go wrong, and the precautions that can be taken out.
 
 use super::World;
-use super::controller::{End, Hook, Report, Request};
+use super::controller::{End, Hook, Report, Request, Sight};
 use super::database::{Condition, PODS};
 use crate::ledger::Stage;
 
@@ -110,7 +110,7 @@ impl Fault {
                 world.sight.objects.iter_mut().for_each(|object| object.before = None);
                 world.told.clear();
             }
-            Self::Freezes => world.frozen = Some(world.sight),
+            Self::Freezes => world.frozen = Some(Sight { paused: Some(world.now), ..world.sight }),
             Self::Delay => {
                 (!world.underway.is_empty()).then_some(())?;
                 world.now += ALONE;
