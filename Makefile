@@ -6,7 +6,7 @@ export PATH := $(cache)/tools/bin:$(PATH)
 
 include e2e/cluster.mk
 
-.PHONY: help build fetch fmt lint deny unit kubectl-tables browser monitoring properties model mutants fuzz fuzz-short rotation upgrade test test-all test-vm test-long rabbitmq e2e release release-test demo demo-down tools bench bench-build bench-create bench-stop bench-scale bench-restart bench-update bench-failover bench-collect bench-fleet bench-instructions bench-instructions-update
+.PHONY: help build fetch fmt lint deny unit kubectl-tables browser monitoring properties model mutants fuzz fuzz-short rotation upgrade test test-all test-vm test-long engines e2e release release-test demo demo-down tools bench bench-build bench-create bench-stop bench-scale bench-restart bench-update bench-failover bench-collect bench-fleet bench-instructions bench-instructions-update
 
 help: ## This list
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  make %-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -85,10 +85,10 @@ test-vm: ## What only a machine of its own can show, in virtual ones: cgroup v2,
 	@e2e/vm/test.sh $(built)/image
 	@e2e/vm/cluster.sh
 
-rabbitmq: ## RabbitMQ in everything that happens to its members, which takes too long for `make e2e`
-	RUN=rabbitmq e2e/run.sh
+engines: ## The databases that take too long for `make e2e`, in everything that happens to their members: make engines ENGINES=mysql
+	RUN=engines e2e/run.sh
 
-test-long: bench-instructions fuzz properties model rotation rabbitmq release release-test ## What takes long besides, before a release
+test-long: bench-instructions fuzz properties model rotation engines release release-test ## What takes long besides, before a release
 
 # In the background, because it uses the network while the other targets use the processors. The versions of Kubernetes are compiled before a
 # cluster is up, because a compilation takes half of the processors from it, whatever its priority: the nodes are in cgroups of their own.

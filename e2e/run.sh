@@ -3,16 +3,17 @@
 # Otherwise they run on our own cluster, which is started and, if it was not up before, taken down again. The tutorial's tests and the rotation
 # of certificates, which mostly waits, run on the oldest supported Kubernetes, beside those tests that need a cluster for themselves: these mostly
 # wait, too. The upgrade from the released versions follows there. RUN=newest or RUN=oldest runs only one of the two, RUN=rotation only the rotation,
-# RUN=upgrade only the upgrade. RUN=rabbitmq runs what RabbitMQ survives, which nothing else includes: its servers start
-# slowly, so that takes half an hour on two busy cores.
+# RUN=upgrade only the upgrade. RUN=engines runs what the databases in ENGINES survive; by default those that `examples/*/test.sh` marks as slow,
+# which nothing else includes.
 set -euo pipefail; cd "$(dirname "$0")/.."
 oldest=1.34.3 target=${CARGO_TARGET_DIR:-$PWD/target}
 # Names the whole workspace although only the tests of one package run, so that the features, and thus the compiled code, are those of `make unit`.
 test_run() { cargo nextest run --locked --workspace --profile cluster -E "package(guardian-e2e) and ($1)" "${@:2}"; }
 alone="binary(alone) - test(alone_an_upgrade)" rotation="test(alone_certificates_are_rotated)" upgrade="test(alone_an_upgrade)"
-rabbitmq="test(engines::rabbitmq::)"
+slow=$(cd examples && grep -l '^# slow' ./*/test.sh | cut -d/ -f2)
+of_engines() { local all="$*"; all=${all//-/_}; echo "test(/^engines::(${all// /|})::/)"; }
 turn=/dev/null                                       # the oldest Kubernetes starts when a line is written here
-all() { test_run "not binary(alone) - $rabbitmq" && echo > "$turn" && test_run "$alone" --test-threads 1; }
+all() { test_run "not binary(alone) - $(of_engines $slow)" && echo > "$turn" && test_run "$alone" --test-threads 1; }
 newest() { e2e/cluster/databases.sh && all && demo; }
 # The first command of the README, as on the cluster of a user, where the guardian is installed already, and stays. With its kubeconfig in another
 # file, the demonstration does not take the cluster for its own.
@@ -23,7 +24,7 @@ demo() {
     e2e/demo/down.sh && kubectl -n stateful-guardian rollout status deployment guardian-webhook --timeout=10s
 }
 rotation() { test_run "$rotation"; }
-rabbitmq() { e2e/cluster/databases.sh && test_run "$rabbitmq"; }
+engines() { e2e/cluster/databases.sh ${ENGINES:-$slow} && test_run "$(of_engines ${ENGINES:-$slow})" --no-capture; }
 upgrade() { e2e/cluster/image-load.sh $(printf '%s/stateful-guardian.tar ' $GUARDIAN_RELEASED) && test_run "$upgrade" --test-threads 1; }
 thin_path() {
   test_run "test(tutorial::) or $rotation"
@@ -100,9 +101,9 @@ export GUARDIAN_RELEASED
 case ${RUN:-both} in
   newest) on_our_cluster newest;;
   rotation) on_our_cluster rotation;;
-  rabbitmq) on_our_cluster rabbitmq;;
+  engines) on_our_cluster engines;;
   upgrade) on_our_cluster upgrade;;
   oldest) on_the_oldest;;
   both) both;;
-  *) echo "run.sh: RUN=$RUN: newest, oldest, rotation, rabbitmq or upgrade" >&2; exit 2;;
+  *) echo "run.sh: RUN=$RUN: newest, oldest, rotation, engines or upgrade" >&2; exit 2;;
 esac

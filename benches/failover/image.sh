@@ -1,11 +1,11 @@
 #!/bin/bash
 # image.sh: loads an image with Patroni from PyPI into every node. Its PostgreSQL is the one that the guarded pods run.
 set -euo pipefail; . "$(dirname "$0")/../../e2e/cluster/env.sh"; . "$HERE/archive.sh"
-version=4.0.6; made=$DATABASES-patroni-$version
+version=4.0.6; made=$(database postgres)-patroni-$version
 images() (
   into "$made" 800
   P=$T/patroni packages=$T/python.d; mkdir "$P"
-  tar -xOf "$DATABASES/postgres.tar" layer.tar | tar -x -C "$P"
+  tar -xOf "$(database postgres)/postgres.tar" layer.tar | tar -x -C "$P"
   unpack "$packages" python3.11-minimal libpython3.11-{minimal,stdlib} lib{expat1,ffi8}
   cp -r "$packages/usr/lib/python3.11" "$P/usr/lib"; install "$packages/usr/bin/python3.11" "$P/usr/bin/python3"
   # Without what only patronictl needs, of which one has no wheel.

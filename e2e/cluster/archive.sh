@@ -21,7 +21,7 @@ program() {                                          # rootfs, program, where to
   libraries "$1" "$f"
 }
 libraries() {                                        # rootfs, program: its libraries may be among unpacked $packages
-  local l; ldd "$2" | grep -oE '/[^ ]+' | sort -u | while read -r l; do
+  local l; ldd "$2" | grep -oE '/[^ ]+' | sort -u | xargs -r realpath -s | while read -r l; do
     [ -e "$1${l#"${packages-}"}" ] || install -D -m755 "$(readlink -f "$l")" "$1${l#"${packages-}"}"
   done
 }
@@ -44,4 +44,17 @@ unpack() {                                           # directory, packages...
   download() { (cd "$d" && apt-get download -q -o APT::Sandbox::User=root "$@") > "$T/log" 2>&1; }
   download "$@" || { apt-get update -q > /dev/null && download "$@"; } || { cat "$T/log" >&2; die "$1 cannot be downloaded"; }
   for p in "$d"/*.deb; do dpkg-deb --extract "$p" "$d"; done
+}
+# For what Debian does not have. These programs find their libraries in ../lib, so they belong in /bin.
+forge() {                                            # directory, packages of conda-forge...
+  command -v micromamba > /dev/null || die "micromamba is missing, which fetches ${*:2} from conda-forge: see https://mamba.readthedocs.io"
+  HOME=$T micromamba create --yes --quiet --prefix "$1" --override-channels --channel conda-forge "${@:2}" > "$T/log" 2>&1 || die "$(cat "$T/log")"
+}
+java_runtime() {                                     # rootfs: with bash. Sets $java to a command that starts fast
+  local packages=$T/java.d jre=/usr/lib/jvm/java-17-openjdk-amd64 p
+  unpack "$packages" openjdk-17-jre-headless
+  mkdir -p "$1/usr/lib/jvm"; mv "$packages$jre" "$1/usr/lib/jvm"; cp -r "$packages/etc/java-17-openjdk" "$1/etc"
+  for p in "$1$jre"/bin/java "$1$jre"/lib/{server/libjvm,libjli,libnet,libnio}.so; do LD_LIBRARY_PATH=$1$jre/lib libraries "$1" "$p"; done
+  program "$1" bash bin/bash
+  java="$jre/bin/java -XX:TieredStopAtLevel=1 -XX:+UseSerialGC"
 }

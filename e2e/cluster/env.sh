@@ -24,7 +24,8 @@ BIN=${BIN:-$CLUSTER_CACHE/$K8S_VERSION-$(inputs '\(compiled\|kubernetes\)' "$HER
 ADDONS=${ADDONS:-$CLUSTER_CACHE/addons-$(inputs addons "$HERE"/addons/go.* "$HERE"/addons/*/*.go)}
 EXTRAS=${EXTRAS:-$CLUSTER_CACHE/extras-$(inputs extras "$HERE"/addons/go.*)}
 IMAGES=${IMAGES:-$CLUSTER_CACHE/images-$(cat "$HERE"/{archive,images}.sh | digest)}
-DATABASES=$CLUSTER_CACHE/databases-$(shopt -s nullglob; cat "$HERE"/{archive,databases}.sh "$HERE"/../../examples/*/image.sh | digest)
+FOLDERS=$HERE/../../examples
+database() { echo "$CLUSTER_CACHE/database-$1-$(cat "$HERE/archive.sh" "$FOLDERS/$1/image.sh" | digest)"; }   # engine: the folder of its image
 
 PKI=$STATE/pki
 BRIDGE=$CLUSTER-br

@@ -1,5 +1,6 @@
 # For e2e/tests/cluster/engines.rs, which explains the row and the functions.
 # A queue whose replicas have lost most of their volumes is lost. The data belongs to the names of the nodes, which a copy would have to have, too.
+# slow: its servers take long to start.
 # row: "rabbitmq:3-management", OnceAdopted, without [VolumesLost(&[0, 2])]
 post() {
   timeout 5 wget -qO- --header "Authorization: Basic $(printf app:change-me | base64)" --header 'Content-Type: application/json' \

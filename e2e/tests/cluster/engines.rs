@@ -2,11 +2,12 @@
 //! every member has all of them, and the members are the pods.
 
 use std::collections::BTreeSet;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use guardian_e2e::{Failure, Namespace, Outcome, Signal, eventually, example, guardian, installation, manifest, namespace};
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::Pod;
+use k8s_openapi::jiff::Timestamp;
 use kube::ResourceExt;
 use kube::api::ListParams;
 use serde_json::{Value, json};
@@ -22,7 +23,7 @@ enum Incident {
     Hangs(u32),
     AllDeleted,
     ImageChanged,
-    /// To the fewest members that the policy allows.
+    /// To the fewest members that the policy allows. If these are three, to four and back.
     ScaledInAndOut,
     ShutDownAndStarted,
     /// The volumes of these members are lost, and their pods are deleted.
@@ -48,12 +49,18 @@ struct Engine {
     example: &'static str,
     /// Another name of its image.
     other_image: &'static str,
-    /// Functions for a shell in its image. `put N` writes a number, from any pod, and succeeds once the write is acknowledged; the first ones may fail to create
-    /// what they write to. `numbers` prints all that a member has, and `members` the names of the members that vote, one a line.
-    commands: &'static str,
     restored: Restored,
     /// What is left out.
     without: &'static [Incident],
+}
+
+impl Engine {
+    /// Its `test.sh`: functions for a shell in its image. `put N` writes a number, from any pod, and succeeds once the write is acknowledged; the first ones may
+    /// fail to create what they write to. `numbers` prints all that a member has, and `members` the names of the members that vote, one a line.
+    /// `use_new_member` gives data to a fourth member.
+    fn commands(&self) -> Outcome<String> {
+        manifest(&format!("../{}/test.sh", self.example))
+    }
 }
 
 /// How pods start on restored volumes.
@@ -73,7 +80,6 @@ macro_rules! engines {
             pub(super) const ENGINE: Engine = Engine {
                 example: $example,
                 other_image: $other_image,
-                commands: include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/../examples/", $example, "/test.sh")),
                 restored: Restored::$restored,
                 without: &[$(super::Incident::$incident $(($argument))?),*],
             };
@@ -104,6 +110,7 @@ macro_rules! engines {
 }
 
 // The line `# row:` of each `examples/*/test.sh`, as `build.rs` collects them. `copied`: a snapshot of it can be restored under another name.
+// With a line `# slow:`, its tests are left to `make engines`.
 include!(concat!(env!("OUT_DIR"), "/engines.rs"));
 
 #[tokio::test]
@@ -120,14 +127,18 @@ async fn redis_loses_no_write_when_a_replica_takes_over_from_a_primary_that_hang
 /// Longer than other tests: a new member copies all data, and three members come back one after the other.
 const WITHIN: Duration = Duration::from_secs(580);
 
+#[expect(clippy::print_stdout, reason = "the table of `make engines`")]
 async fn survives(engine: &Engine, what: &str, incidents: &[Incident]) -> Outcome {
     let name = format!("{}-{what}", engine.example);
     namespace::enabled_within(&name, WITHIN, async |ns| {
         let cluster = Cluster::start(ns, engine).await?;
         for incident in incidents.iter().filter(|incident| !engine.without.contains(incident)) {
-            cluster.suffer(*incident).await?;
+            let (before, began) = (cluster.acknowledged().await?, Instant::now());
             let told = |failure| Failure::Unexpected(format!("after {incident:?}: {failure}"));
+            cluster.suffer(*incident).await.map_err(told)?;
             cluster.is_whole(3).await.map_err(told)?;
+            let (took, pause) = (began.elapsed().as_secs(), cluster.longest_pause(before).await?);
+            println!("| {} | {incident:?} | whole after {took} s | {pause:.1} s without a write |", engine.example);
         }
         Ok(())
     })
@@ -196,7 +207,7 @@ impl<'a> Cluster<'a> {
                 "containers": [{
                     "name": "writer",
                     "image": container.image,
-                    "command": ["sh", "-c", format!("{}{write}", engine.commands)],
+                    "command": ["sh", "-c", format!("{}{write}", engine.commands()?)],
                 }],
             },
         });
@@ -236,6 +247,12 @@ impl<'a> Cluster<'a> {
             }
             ScaledInAndOut => {
                 let policy = manifest(&format!("../{}/policy.yaml", engine.example))?;
+                if policy.contains("minReplicas: 3") {
+                    self.scale(4).await?;
+                    self.has(4).await?;
+                    self.ask(&self.pod(0), "use_new_member").await?;
+                    return self.scale(3).await;
+                }
                 let fewest = if policy.contains("minReplicas: 2") { 2 } else { 1 };
                 if fewest > 1 && self.scale(1).await.is_ok() {
                     return Err(Failure::Unexpected("one pod alone is left, which acknowledges no write".to_owned()));
@@ -369,8 +386,16 @@ impl<'a> Cluster<'a> {
         log.trim().parse().map_err(|_| Failure::Unexpected(format!("the writer says: {log}")))
     }
 
+    /// The longest time between two acknowledged writes from this number on, in seconds.
+    async fn longest_pause(&self, from: u64) -> Outcome<f64> {
+        let log = self.ns.kubectl.run(&["logs", "writer", "--timestamps"]).await?.ok()?.stdout;
+        let lines = log.lines().filter_map(|line| line.split_once(' ')).skip_while(|(_, number)| number.parse() != Ok(from));
+        let times: Vec<Timestamp> = lines.flat_map(|(time, _)| time.parse()).collect();
+        Ok(times.iter().zip(times.iter().skip(1)).map(|(one, next)| next.duration_since(*one).as_secs_f64()).fold(0.0, f64::max))
+    }
+
     async fn ask(&self, pod: &str, command: &str) -> Outcome<Vec<String>> {
-        let script = format!("{}{command}", self.engine.commands);
+        let script = format!("{}{command}", self.engine.commands()?);
         let said = self.ns.kubectl.run(&["exec", pod, "-c", &self.container, "--", "sh", "-c", &script]).await?.ok()?.stdout;
         Ok(said.lines().map(str::to_owned).collect())
     }
