@@ -8,7 +8,7 @@ use crate::kubernetes::{list, text};
 use crate::policy::{Loss, Policy, TakeOver};
 
 /// Words in an image or its arguments, and what chooses the primary there.
-const DECIDES: [(&str, &str); 10] = [
+const DECIDES: [(&str, &str); 11] = [
     ("patroni", "Patroni"),
     ("spilo", "Patroni"),
     ("sentinel", "Sentinel"),
@@ -16,6 +16,7 @@ const DECIDES: [(&str, &str); 10] = [
     ("group_replication", "group replication"),
     ("--replset", "MongoDB"),
     ("wsrep_", "Galera"),
+    ("kafka", "Kafka"),
     ("etcd", "etcd"),
     ("zookeeper", "ZooKeeper"),
     ("rabbitmq", "RabbitMQ"),
