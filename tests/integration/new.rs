@@ -274,3 +274,21 @@ fn the_short_form_for_another_set_has_its_values_and_says_what_that_lacks() {
         assert!(lint.contains(said), "{said}\n{lint}");
     }
 }
+
+#[test]
+fn for_a_set_that_others_have_written_the_short_form_has_its_values_and_lint_says_what_to_change() {
+    let all = fs::read_to_string("tests/testdata/foreign.yaml").expect("StatefulSets");
+    let mut engines = Vec::new();
+    for set in all.split("\n---\n").skip(1) {
+        let said = |key: &'static str| set.lines().filter_map(move |line| line.strip_prefix(key));
+        let engine = said("# for: ").next().expect("an engine");
+        let policy = guardian(&["new", "--for", engine, "-f", "-"], set).stdout;
+        assert!(said("# with: ").all(|values| policy.contains(values)), "{set}\n{policy}");
+        let lint = guardian(&["lint", "-f", "-"], &format!("{policy}---\n{set}\n")).stdout;
+        let found: Vec<&str> = lint.lines().filter(|line| line.contains(&format!("for {engine}@"))).collect();
+        let is_said = said("# lint: ").all(|words| found.iter().any(|line| line.contains(words)));
+        assert!(is_said && found.len() == said("# lint: ").count(), "{set}\n{lint}");
+        engines.push(engine);
+    }
+    assert_eq!(examples().into_iter().filter(|engine| !engines.contains(engine)).collect::<Vec<_>>(), [""; 0]);
+}

@@ -48,6 +48,7 @@ fn lacks(need: &Need, container: &Value, spec: &str) -> Option<String> {
         .or(port.map(|port| format!("lacks the port {port}")))
         .or(mount.map(|path| format!("lacks a volume at {path}")))
         .or(word.map(|word| format!("lacks `{word}`")))
+        .or(need.not.as_ref().filter(|word| spec.contains(*word)).map(|word| format!("has `{word}`")))
 }
 
 /// A Service that is not among the files may be in the cluster, unless others are there.

@@ -85,7 +85,7 @@ pub enum Kind {
     Folder,
 }
 
-/// Something that a StatefulSet has to have: one of `variable`, `port`, `mount` and `word`.
+/// Something that a StatefulSet has to have: one of `variable`, `port`, `mount`, `word` and `not`.
 #[derive(Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Need {
@@ -97,6 +97,8 @@ pub struct Need {
     pub mount: Option<String>,
     /// A word anywhere in its `spec`.
     pub word: Option<String>,
+    /// A word that is nowhere in it.
+    pub not: Option<String>,
     /// Only if the `spec` has one of these words.
     #[serde(rename = "if")]
     pub given: Vec<String>,
