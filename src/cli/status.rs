@@ -111,6 +111,7 @@ pub(super) async fn read(
         let mut refusals = cluster.refusals(&namespace.name).await;
         here.iter_mut().for_each(|set| set.refused = refusals.remove(&set.object.name));
     }
+    problems.extend(policies.corrections(&namespace.name));
     problems.extend(policies.problems);
     Ok((here, problems))
 }

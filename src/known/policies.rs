@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use guardian_core::admission::ClusterFacts;
-use guardian_core::policy::{self, Approvals, Target};
+use guardian_core::policy::{self, Approvals, Origin, Target};
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt as _;
 
@@ -51,6 +51,13 @@ impl Policies {
         Self { facts, problems }
     }
 
+    /// What newer versions of their engines correct in the policies in force.
+    pub(crate) fn corrections(&self, namespace: &str) -> Vec<String> {
+        let policies = self.facts.policies.get(namespace).into_iter().flat_map(BTreeMap::values);
+        let all = policies.flat_map(|policy| policy.origin.iter().flat_map(Origin::corrections).map(move |what| (policy, what)));
+        all.map(|(policy, what)| format!("policy {} of {namespace} {what}", policy.name)).collect()
+    }
+
     /// The pods that the policy in force updates first, and those that it updates last: the primary, if it names none. `None` if it does not update pods.
     pub(super) fn updated(&self, namespace: &str, policy: &str) -> Option<(Option<Target>, Vec<Target>)> {
         let update = self.facts.policies.get(namespace)?.get(policy)?.update.as_ref()?;
@@ -62,5 +69,28 @@ impl Policies {
     /// The role that the policy in force moves before an eviction, so that one pod always has it.
     pub(super) fn moved_role(&self, namespace: &str, policy: &str) -> Option<&str> {
         self.facts.policies.get(namespace)?.get(policy)?.hooks.switchover.as_ref()?.role()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use super::*;
+
+    #[test]
+    fn a_policy_of_an_earlier_version_is_told_what_it_lacks() {
+        let text = format!("apiVersion: {}\nkind: {}\nfrom: etcd@1", policy::API_VERSION, policy::KIND);
+        let mut parsed = policy::parse("db", &BTreeMap::from([("policy.yaml".to_owned(), text)])).unwrap();
+        let told = |policy: &policy::Policy| {
+            let mut policies = Policies::of("shop", [], None, None);
+            policies.facts.policies.insert("shop".into(), BTreeMap::from([("db".into(), Arc::new(policy.clone()))]));
+            policies.corrections("shop")
+        };
+        let newest = policy::Engine::find("etcd").unwrap().card.versions.len();
+        parsed.origin.as_mut().unwrap().version = newest;
+        assert_eq!(told(&parsed), [""; 0]);
+        parsed.origin.as_mut().unwrap().version = newest - 1;
+        assert!(told(&parsed).concat().starts_with(&format!("policy db of shop lacks what etcd@{newest} corrects: ")));
     }
 }
