@@ -83,15 +83,7 @@ in_the_middle! {
     also_if_its_node_is_lost_later: POWER_CUT,
     also_if_a_replica_is_silent: Fault::Mutes(1),
     also_if_requests_come_late: Fault::Delay,
-}
-
-/// Each view can be kept, and used at each later time, so this multiplies the states. It is explored for one loss after the other.
-#[test]
-#[ignore = "takes minutes: `make model`"]
-fn also_if_a_second_controller_has_a_stale_view() {
-    for first in FIRST {
-        explore(&format!("{first:?}, then a stale view"), Failing::new(true, vec![vec![first], vec![Fault::Freezes]], None));
-    }
+    also_if_a_second_controller_has_a_stale_view: Fault::Freezes,
 }
 
 #[test]
