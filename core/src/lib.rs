@@ -11,7 +11,7 @@
 //! | `lifecycle`, `ledger` | what a StatefulSet needs next, and what was done before |
 //! | `cause`, `stop`, `role`, `metric`, `probe` | why pods start and stop, which role each has, and what commands in them measure |
 //! | `guard_status`, `pending`, `reason` | what people are told: how a StatefulSet is guarded, what waits, and why |
-//! | `lint`, `rehearse` | findings in policies and manifests, and the simulation of a failure |
+//! | `lint`, `rehearse`, `simulated` | findings in policies and manifests, the simulation of a failure, and the cluster that it shares with the tests |
 //! | `kubernetes`, `names`, `quantity`, `retention`, `sha256` | objects, names and quantities of Kubernetes, data that it deletes, and digests |
 
 pub mod admission;
@@ -32,4 +32,5 @@ pub mod rehearse;
 pub mod retention;
 pub mod role;
 mod sha256;
+mod simulated;
 pub mod stop;

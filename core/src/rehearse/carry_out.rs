@@ -9,7 +9,7 @@ use super::line::{Line, What, seconds};
 use super::script::{self, took};
 use super::world::{Id, World};
 use crate::ledger::{self, Resize, Run};
-use crate::lifecycle::{Budget, BudgetChange, Decision, Limit, Loss, RunEnd, Step, Upkeep, budget_name, decide, thaws};
+use crate::lifecycle::{BudgetChange, Decision, Loss, RunEnd, Step, Upkeep, budget_name, thaws};
 use crate::{quantity, reason};
 
 /// How long an exec into a pod that cannot be reached takes until it counts as lost.
@@ -21,14 +21,13 @@ impl World<'_> {
         loop {
             self.passes += 1;
             self.measure();
-            let decision = decide(&self.observed, Some(self.policy), &self.ledger.state, self.now);
-            decision.write(&self.observed, &mut self.ledger);
+            let decision = self.observed.pass(Some(self.policy), &mut self.ledger, self.now);
             decision.steps.iter().for_each(|step| self.tell_step(step));
-            self.keep_open_runs();
             self.thaw();
             decision.steps.iter().for_each(|step| self.carry_out(step));
-            let kept = self.keep(&decision.upkeep);
-            if decision.steps.is_empty() && !kept || self.passes >= MAX_PASSES {
+            self.observed.keep(&decision.upkeep);
+            self.tell_upkeep(&decision.upkeep);
+            if decision.steps.is_empty() && decision.upkeep == Upkeep::default() || self.passes >= MAX_PASSES {
                 self.transcript.hold(self.now, &decision.holds);
                 return decision;
             }
@@ -68,13 +67,6 @@ impl World<'_> {
         self.line(line);
     }
 
-    /// Forgets runs that are no longer in the ledger.
-    fn keep_open_runs(&mut self) {
-        let open = &self.ledger.state.runs;
-        self.observed.running.retain(|id| open.contains_key(id));
-        self.observed.ends.retain(|id, _| open.contains_key(id));
-    }
-
     /// Ends the freezes whose time is over.
     fn thaw(&mut self) {
         let state = &self.ledger.state;
@@ -98,8 +90,7 @@ impl World<'_> {
             }
             Step::Stop { pod_uid, .. } => self.find(pod_uid).into_iter().for_each(|id| self.goes(id.ordinal, None)),
             Step::Lower { to, .. } => {
-                let start = self.observed.set.ordinals.start;
-                self.observed.set.ordinals = start..start.saturating_add(u32::try_from(*to).unwrap_or(u32::MAX));
+                self.observed.scale(*to);
                 self.observed.set.unchanged = false;
                 self.tell(What::Cluster, None, format!("the StatefulSet is scaled to {to}"));
             }
@@ -122,27 +113,15 @@ impl World<'_> {
         }
     }
 
-    /// Resizes a container: the node has room for every request.
     fn resize(&mut self, pod_uid: &str, resize: &Resize) {
-        let Some(pod) = self.observed.pods.values_mut().find(|pod| pod.uid == pod_uid) else { return };
-        let name = pod.name.clone();
-        let Some(container) = pod.containers.get_mut(&resize.container) else { return };
-        let resources = &mut container.resources;
-        let mut told = Vec::new();
-        for (of, limit) in &resize.limits {
-            *resources.limits.get_mut(*of) = Some(*limit);
-            *resources.given.get_mut(*of) = Some(*limit);
-            told.push(format!("{} of {}", quantity::text(*limit, *of), of.as_str()));
-        }
-        for (of, request) in &resize.requests {
-            *resources.requests.get_mut(*of) = Some(*request);
-        }
+        let Some(name) = self.observed.resize(pod_uid, resize) else { return };
+        let told: Vec<String> =
+            resize.limits.iter().map(|(of, limit)| format!("{} of {}", quantity::text(*limit, *of), of.as_str())).collect();
         self.tell(What::Cluster, Some(&name), format!("container {} may now use {}", resize.container, told.join(" and ")));
     }
 
     /// Hands a run to a runner.
     fn start(&mut self, run_id: &str, run: &Run) {
-        self.observed.running.insert(run_id.to_owned());
         let timeout = std::time::Duration::from_millis(run.timeout_ms);
         let (pause, end) = if self.reaches(run) {
             let mut outcome = self.script.play(&run.hook, timeout);
@@ -168,8 +147,6 @@ impl World<'_> {
 
     /// Asks a runner again about a run whose connection was lost. Its process has ended with its container.
     fn attach(&mut self, run_id: &str) {
-        self.observed.ends.remove(run_id);
-        self.observed.running.insert(run_id.to_owned());
         let reached = self.ledger.state.runs.get(run_id).is_some_and(|run| self.reaches(run));
         let (pause, end) = if reached { (SignedDuration::ZERO, Self::interrupted()) } else { (UNREACHED, self.unreached()) };
         self.run_ends_after(pause, run_id, end);
@@ -185,73 +162,41 @@ impl World<'_> {
         RunEnd::Lost { since: self.now, at, loss: Loss::NoConnection, why: "the pod cannot be reached".to_owned() }
     }
 
-    /// Applies the corrections, and returns whether there were any.
-    fn keep(&mut self, upkeep: &Upkeep) -> bool {
+    fn tell_upkeep(&mut self, upkeep: &Upkeep) {
         for mark in &upkeep.marks {
-            let Some((ordinal, volume)) = self.observed.volumes.iter_mut().find(|(_, volume)| volume.uid == mark.uid) else {
-                continue;
-            };
-            volume.is_member = true;
-            let name = format!("{}-{ordinal}", self.observed.set.name);
-            self.tell(What::Level, Some(&name), format!("PVC {} is marked as holding the data of a member", mark.claim));
+            let pod =
+                self.observed.volumes.iter().find(|(_, volume)| volume.uid == mark.uid).map(|(ordinal, _)| self.name(*ordinal));
+            self.tell(What::Level, pod.as_deref(), format!("PVC {} is marked as holding the data of a member", mark.claim));
         }
         for change in &upkeep.roles {
-            if let Some(pod) = self.observed.pods.values_mut().find(|pod| pod.uid == change.pod_uid) {
-                pod.role.clone_from(&change.role);
-            }
-            let told = change
-                .role
-                .as_ref()
-                .map_or("its role label is removed".to_owned(), |role| format!("is labelled with the role {role}"));
-            self.tell(What::Level, Some(&change.pod), told);
+            let told = change.role.as_ref().map(|role| format!("is labelled with the role {role}"));
+            self.tell(What::Level, Some(&change.pod), told.unwrap_or("its role label is removed".to_owned()));
         }
-        upkeep.budget.iter().for_each(|change| self.keep_budget(change));
+        if let Some(change) = &upkeep.budget {
+            let told = match change {
+                BudgetChange::Remove(_) => "deleted".to_owned(),
+                BudgetChange::Make(limit) | BudgetChange::Set(_, limit) => {
+                    format!("set to maxUnavailable: {}", limit.max_unavailable)
+                }
+            };
+            self.tell(What::Level, None, format!("PodDisruptionBudget {} is {told}", budget_name(&self.observed.set.name)));
+        }
         for change in &upkeep.serving {
-            if let Some(pod) = self.observed.pods.values_mut().find(|pod| pod.uid == change.pod_uid) {
-                pod.serving = Some(change.serving);
-            }
             let told = if change.serving { "Services send to it again" } else { "Services send no new connections to it" };
             self.tell(What::Level, Some(&change.pod), told.to_owned());
         }
         for change in &upkeep.selectors {
-            if let Some(service) = self.observed.services.iter_mut().find(|service| service.uid == change.service.uid) {
-                service.asks = change.asks;
-            }
             let to = if change.asks { "only to serving pods" } else { "to all ready pods of the StatefulSet" };
             self.tell(What::Level, None, format!("Service {} sends {to}", change.service.name));
         }
         if let Some(over) = &upkeep.scale_in {
-            self.observed.scale_in = None;
             let what = if over.is_shutdown() { "shutdown" } else { "scale-in" };
             self.tell(What::Level, None, format!("the {what} is complete"));
         }
         for over in &upkeep.hand_overs {
-            self.observed.hand_overs.retain(|other| other.uid != over.uid);
-            let is_replaced = !self.observed.pods.values().any(|pod| pod.uid == over.pod_uid);
-            let told = if is_replaced { "the pod has been replaced" } else { "its role has moved" };
+            let told = if self.find(&over.pod_uid).is_none() { "the pod has been replaced" } else { "its role has moved" };
             self.tell(What::Level, Some(&over.pod), format!("{told}: its eviction no longer has to wait"));
         }
-        *upkeep != Upkeep::default()
-    }
-
-    fn keep_budget(&mut self, change: &BudgetChange) {
-        let name = budget_name(&self.observed.set.name);
-        self.observed.budgets.retain(|budget| !budget.is_ours);
-        let told = match change {
-            BudgetChange::Remove(_) => format!("PodDisruptionBudget {name} is deleted"),
-            BudgetChange::Make(limit) | BudgetChange::Set(_, limit) => {
-                let (uid, version, Limit { max_unavailable, part }) = (name.clone(), "1".to_owned(), limit.clone());
-                let max_unavailable = Some(max_unavailable);
-                let name = name.clone();
-                self.observed.budgets.push(Budget { name, uid, version, is_ours: true, max_unavailable, part, full_since: None });
-                format!(
-                    "PodDisruptionBudget {} is set to maxUnavailable: {}",
-                    budget_name(&self.observed.set.name),
-                    limit.max_unavailable
-                )
-            }
-        };
-        self.tell(What::Level, None, told);
     }
 
     /// Whether anything is in progress that ends, or is undone, by itself.

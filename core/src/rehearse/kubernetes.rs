@@ -11,7 +11,7 @@ use super::line::{What, seconds};
 use super::script::took;
 use super::world::{End, Id, World};
 use crate::lifecycle::{
-    Container, Departed, MayStart, Node, Pod, Resources, STOP_GRACE, ScaleIn, Volume, entry, facts, in_words, start_reason,
+    Container, Departed, MayStart, Node, Pod, Resources, STOP_GRACE, ScaleIn, entry, facts, in_words, start_reason,
 };
 use crate::policy::OnFailure;
 use crate::stop::{self, Leaving, Owner};
@@ -67,26 +67,19 @@ impl World<'_> {
     fn make(&mut self, ordinal: u32) {
         let (name, uid, created) = (self.name(ordinal), self.next_id(), self.now);
         if let Some(template) = self.subject.claim.clone().filter(|_| !self.observed.volumes.contains_key(&ordinal)) {
-            let claim = format!("{template}-{name}");
-            let volume = Volume { claim, uid: self.next_id(), created, is_copy: false, is_reused: false, is_member: false };
-            self.observed.volumes.insert(ordinal, volume);
+            let uid = self.next_id();
+            self.observed.volumes.insert(ordinal, self.observed.new_volume(&template, ordinal, uid, created));
         }
         let made = |resources: &Resources| Container { resources: resources.clone(), ..Container::default() };
         let containers: BTreeMap<String, Container> =
             self.subject.resources.iter().map(|(name, resources)| (name.clone(), made(resources))).collect();
         let pod = Pod {
-            name: name.clone(),
-            uid: uid.clone(),
-            version: "1".to_owned(),
-            created,
-            revision: self.revision(),
-            subdomain: self.observed.set.service.clone(),
             node: Some(Node { name: format!("node-of-{name}"), boot: "1".to_owned(), silent_since: None, cordoned: false }),
             serving: self.observed.set.serves.then_some(true),
             first_container: self.subject.containers.first().cloned().unwrap_or_default(),
             containers,
             is_gated: self.policy.hooks.failover.is_some(),
-            ..Pod::default()
+            ..self.observed.new_pod(ordinal, uid.clone(), self.revision(), created)
         };
         self.observed.pods.insert(ordinal, pod);
         self.tell(What::Cluster, Some(&name), "the pod is created".to_owned());

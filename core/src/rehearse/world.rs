@@ -183,9 +183,8 @@ impl<'p> World<'p> {
         let Some(pod) = self.pod(id) else { return };
         pod.ready = false;
         if let Some(status) = pod.containers.get_mut(container) {
-            let (began, End { reason, exit_code, by_probe }) = (status.running_since.take(), how);
-            status.last =
-                Some(Terminated { reason: reason.to_owned(), exit_code, signal: None, began, by_probe, is_unclear: false });
+            let (began, End { reason, exit_code, by_probe }) = (status.running_since, how);
+            status.end(Terminated { reason: reason.to_owned(), exit_code, began, by_probe, ..Terminated::default() });
         }
         self.lose_runs(id, "its container has ended");
         self.silent(id.ordinal, now, None);
@@ -197,8 +196,7 @@ impl<'p> World<'p> {
         let mut there: Vec<String> = self.observed.running.iter().cloned().collect();
         there.retain(|run| runs.get(run).is_some_and(|run| run.pod_uid == id.uid));
         for run in there {
-            self.observed.running.remove(&run);
-            self.observed.ends.insert(run, RunEnd::Lost { since: now, at: now, loss: Loss::NoAnswer, why: why.to_owned() });
+            self.observed.end_run(&run, RunEnd::Lost { since: now, at: now, loss: Loss::NoAnswer, why: why.to_owned() });
         }
     }
 
@@ -231,8 +229,7 @@ impl<'p> World<'p> {
         let name = pod.name.clone();
         pod.ip.get_or_insert(address);
         for (status, id) in pod.containers.values_mut().filter(|status| status.running_since.is_none()).zip(ids) {
-            let restarts = status.restarts + u32::from(!status.id.is_empty());
-            (status.id, status.running_since, status.restarts) = (id, Some(now), restarts);
+            status.run(id, now);
         }
         let container = pod.containers.get(&main).map(|status| status.id.clone()).unwrap_or_default();
         self.tell(What::Cluster, Some(&name), format!("container {main} starts"));
@@ -272,12 +269,9 @@ impl<'p> World<'p> {
     }
 
     fn run_ended(&mut self, run_id: &str, end: RunEnd) {
-        if !self.observed.running.remove(run_id) {
-            return;
-        }
-        let Some(run) = self.ledger.state.runs.get(run_id).cloned() else { return };
         let went_well = matches!(&end, RunEnd::Outcome(outcome) if outcome.result == RunResult::Exited { code: 0 });
-        self.observed.ends.insert(run_id.to_owned(), end);
+        let was_running = self.observed.end_run(run_id, end);
+        let Some(run) = self.ledger.state.runs.get(run_id).filter(|_| was_running).cloned() else { return };
         let Some(id) = self.find(&run.pod_uid).filter(|_| went_well) else { return };
         match HookKind::find(&run.hook) {
             Some(terms) if terms.joins() => {

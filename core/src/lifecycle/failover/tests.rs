@@ -55,10 +55,8 @@ impl Example {
     /// Passes until nothing more is decided. Labels change, and pods are marked for deletion, as requested.
     fn settle(&mut self) {
         for _ in 0..10 {
-            let (decision, now) = (self.pass(), self.now);
+            let (decision, now) = (self.label(), self.now);
             for pod in self.observed.pods.values_mut() {
-                let change = decision.upkeep.roles.iter().find(|change| change.pod_uid == pod.uid);
-                pod.role = change.map_or(pod.role.take(), |change| change.role.clone());
                 let is_stopped =
                     decision.steps.iter().any(|step| matches!(step, Step::Stop { pod_uid, .. } if *pod_uid == pod.uid));
                 pod.deleted = pod.deleted.or(is_stopped.then(|| now + SignedDuration::from_secs(1)));

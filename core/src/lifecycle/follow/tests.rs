@@ -24,10 +24,7 @@ fn say(example: &mut Example, ordinal: u32, word: &str) {
 /// Makes passes until the labels are as decided and all hooks have ended well.
 fn settle(example: &mut Example) {
     for _ in 0..5 {
-        for change in example.pass().upkeep.roles {
-            let pod = example.observed.pods.values_mut().find(|pod| pod.uid == change.pod_uid);
-            pod.unwrap().role = change.role;
-        }
+        example.label();
         example.end_all(&OK);
         example.later(1);
     }
@@ -93,9 +90,7 @@ fn a_switchover_that_still_runs_is_not_disturbed() {
     example.observed.running.insert(run.clone());
     say(&mut example, 0, "replica");
     say(&mut example, 1, "primary 2");
-    for change in example.pass().upkeep.roles {
-        example.observed.pods.values_mut().find(|pod| pod.uid == change.pod_uid).unwrap().role = change.role;
-    }
+    example.label();
     example.pass();
     assert_eq!(runs(&mut example), [""; 0]);
     example.end_all(&OK);
@@ -131,9 +126,7 @@ fn a_pod_that_cannot_follow_is_held_like_one_that_has_started() {
     let mut example = example("rejoin", ["primary 1", "replica", "replica"]);
     say(&mut example, 0, "replica");
     say(&mut example, 1, "primary 2");
-    for change in example.pass().upkeep.roles {
-        example.observed.pods.values_mut().find(|pod| pod.uid == change.pod_uid).unwrap().role = change.role;
-    }
+    example.label();
     example.play(&EXIT_1);
     assert!(example.held_by().contains(&crate::reason::Hold::HookFailed), "{:?}", example.held_by());
 }
@@ -149,9 +142,7 @@ fn replicas_follow_one_at_a_time_if_their_hook_takes_turns() {
     runs(&mut example);
     say(&mut example, 0, "replica");
     say(&mut example, 1, "primary 2");
-    for change in example.pass().upkeep.roles {
-        example.observed.pods.values_mut().find(|pod| pod.uid == change.pod_uid).unwrap().role = change.role;
-    }
+    example.label();
     (0..3).for_each(|_| drop(example.pass()));
     assert_eq!(runs(&mut example), ["rejoin redis-2"]);
     settle(&mut example);

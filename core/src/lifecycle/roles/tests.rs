@@ -46,10 +46,7 @@ fn say(example: &mut Example, ordinal: u32, word: &str) {
 /// Decides, and sets the labels as decided. Returns them, with the primary that a `rejoin` is told.
 fn settle(example: &mut Example) -> (Vec<String>, Option<u32>) {
     for _ in 0..3 {
-        for change in example.pass().upkeep.roles {
-            let pod = example.observed.pods.values_mut().find(|pod| pod.uid == change.pod_uid);
-            pod.unwrap().role = change.role;
-        }
+        example.label();
     }
     let labels = example.observed.pods.values().map(|pod| pod.role.clone().unwrap_or_else(|| "-".into())).collect();
     (labels, last_primary(&example.observed, example.policy.as_ref().unwrap(), &example.ledger.state))

@@ -7,7 +7,7 @@ use jiff::{SignedDuration, Timestamp};
 
 use crate::ledger::{Ledger, Record};
 use crate::lifecycle::{
-    Container, Decision, Departed, Observed, Pod, RunEnd, ScaleIn, Set, Step, Terminated, Volume, command, decide,
+    Container, Decision, Departed, Observed, Pod, RunEnd, ScaleIn, Set, Step, Terminated, Upkeep, command, decide,
 };
 use crate::names::{POLICY_KEY, SCALE_IN_PREFIX};
 use crate::policy::{self, API_VERSION, KIND, Policy};
@@ -105,17 +105,11 @@ impl Example {
         let (uid, id) = (self.next_id(), self.next_id());
         let container = Container { id, running_since: Some(self.now), ..Container::default() };
         let pod = Pod {
-            name: format!("redis-{ordinal}"),
-            uid,
-            version: "1".into(),
-            created: self.now,
-            revision: "r1".into(),
-            subdomain: self.observed.set.service.clone(),
             ip: Some(format!("10.0.0.{}", self.born)),
             ready: true,
             first_container: "redis".into(),
             containers: BTreeMap::from([("redis".into(), container)]),
-            ..Pod::default()
+            ..self.observed.new_pod(ordinal, uid, "r1".into(), self.now)
         };
         if let Some(old) = self.observed.pods.insert(ordinal, pod) {
             self.observed.departed.insert(ordinal, Departed { uid: old.uid, ..Departed::default() });
@@ -128,18 +122,20 @@ impl Example {
 
     /// Replaces the volume of this ordinal by one that is created now.
     pub(in crate::lifecycle) fn new_volume(&mut self, ordinal: u32) {
-        let (uid, created) = (self.next_id(), self.now);
-        let volume =
-            Volume { claim: format!("data-redis-{ordinal}"), uid, created, is_copy: false, is_reused: false, is_member: false };
-        self.observed.volumes.insert(ordinal, volume);
+        let uid = self.next_id();
+        self.observed.volumes.insert(ordinal, self.observed.new_volume("data", ordinal, uid, self.now));
     }
 
     /// Marks the volumes as decided.
     pub(in crate::lifecycle) fn mark_volumes(&mut self) {
-        let marks = self.decide().upkeep.marks;
-        for volume in self.observed.volumes.values_mut().filter(|volume| marks.contains(volume)) {
-            volume.is_member = true;
-        }
+        self.observed.keep(&Upkeep { marks: self.decide().upkeep.marks, ..Upkeep::default() });
+    }
+
+    /// Makes a pass, and sets the role labels as decided.
+    pub(in crate::lifecycle) fn label(&mut self) -> Decision {
+        let decision = self.pass();
+        self.observed.keep(&Upkeep { roles: decision.upkeep.roles.clone(), ..Upkeep::default() });
+        decision
     }
 
     /// Deletes the StatefulSet with its pods, and creates it again with the same name. Its volumes stay.
@@ -152,17 +148,13 @@ impl Example {
 
     /// Ends its container without starting it again.
     pub(in crate::lifecycle) fn stop(&mut self, ordinal: u32, reason: &str, exit_code: i32) {
-        let container = self.container(ordinal);
-        container.running_since = None;
-        container.last = Some(Terminated { reason: reason.into(), exit_code, ..Terminated::default() });
+        self.container(ordinal).end(Terminated { reason: reason.into(), exit_code, ..Terminated::default() });
     }
 
     /// Starts its container again.
     pub(in crate::lifecycle) fn run_again(&mut self, ordinal: u32) {
         let (id, now) = (self.next_id(), self.now);
-        let container = self.container(ordinal);
-        (container.id, container.running_since) = (id, Some(now));
-        container.restarts += 1;
+        self.container(ordinal).run(id, now);
     }
 
     pub(in crate::lifecycle) fn crash(&mut self, ordinal: u32) {
@@ -176,8 +168,7 @@ impl Example {
 
     /// Ends the run with this id.
     pub(in crate::lifecycle) fn end(&mut self, run: &str, end: RunEnd) {
-        assert!(self.observed.running.remove(run), "{run} is not running");
-        self.observed.ends.insert(run.into(), end);
+        assert!(self.observed.end_run(run, end), "{run} is not running");
     }
 
     /// Ends everything that runs.
@@ -191,10 +182,9 @@ impl Example {
         decide(&self.observed, self.policy.as_ref(), &self.ledger.state, self.now)
     }
 
-    /// Decides, writes the ledger and hands over the runs, as the controller does.
+    /// Makes a pass, and notes what it does.
     pub(in crate::lifecycle) fn pass(&mut self) -> Decision {
-        let decision = self.decide();
-        decision.write(&self.observed, &mut self.ledger);
+        let decision = self.observed.pass(self.policy.as_ref(), &mut self.ledger, self.now);
         for step in &decision.steps {
             if let Step::Recreate { pod, .. } = step {
                 self.evicted.push(pod.clone());
@@ -217,12 +207,7 @@ impl Example {
                     self.claimed.push(run.into());
                 }
             }
-            self.observed.running.insert(run.into());
-            self.observed.ends.remove(run);
         }
-        let open = &self.ledger.state.runs;
-        self.observed.ends.retain(|id, _| open.contains_key(id));
-        self.observed.running.retain(|id| open.contains_key(id));
         decision
     }
 
@@ -262,14 +247,11 @@ impl Example {
             }
             self.end_all(result);
             if let Some(Step::Lower { from, to, .. }) = decision.steps.iter().find(|step| matches!(step, Step::Lower { .. })) {
-                let ordinals = &mut self.observed.set.ordinals;
-                assert_eq!(ordinals.len(), *from);
-                ordinals.end = u32::try_from(*to).unwrap();
-                self.observed.pods.retain(|ordinal, _| ordinals.contains(ordinal));
+                assert_eq!(self.observed.set.ordinals.len(), *from);
+                self.observed.scale(*to);
+                self.observed.pods.retain(|ordinal, _| self.observed.set.ordinals.contains(ordinal));
             }
-            if decision.upkeep.scale_in.is_some() {
-                self.observed.scale_in = None;
-            }
+            self.observed.keep(&Upkeep { scale_in: decision.upkeep.scale_in, ..Upkeep::default() });
             self.later(5);
         }
     }

@@ -1,4 +1,4 @@
-use super::super::{Reselect, Serve, Service, ShedRequest, Toggles};
+use super::super::{Reselect, Serve, Service, ShedRequest, Toggles, Upkeep};
 use crate::lifecycle::tests::example::{Example, OK, policy_of};
 use crate::policy::Policy;
 use crate::reason::Hold;
@@ -38,11 +38,7 @@ impl Example {
 
     /// Applies the labels that were decided.
     fn relabel(&mut self) {
-        for change in self.decide().upkeep.serving {
-            let pod = self.observed.pods.values_mut().find(|pod| pod.uid == change.pod_uid).unwrap();
-            pod.serving = Some(change.serving);
-            pod.shed = pod.shed.take().filter(|_| !change.serving);
-        }
+        self.observed.keep(&Upkeep { serving: self.decide().upkeep.serving, ..Upkeep::default() });
     }
 
     fn serving(&self) -> Vec<Option<bool>> {
