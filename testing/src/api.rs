@@ -22,7 +22,7 @@ use tokio::time::Instant;
 use crate::exec::Scene;
 use crate::fault::Fault;
 use crate::resizes::resize;
-use crate::sim::{Change, EventKind, Key, Refused, Resource, World, has_labels};
+use crate::sim::{EventKind, Key, Refused, Resource, World, has_labels};
 
 /// The server. Clones share the same state.
 #[derive(Clone)]
@@ -336,19 +336,21 @@ impl Api {
                     return None;
                 }
                 w.versions.borrow_and_update();
-                let changes = w.api.lock().world.changes_since(w.seen).map(<[Change]>::to_vec);
-                let changes = match changes {
-                    Ok(changes) => changes,
+                let news = w.api.lock().world.changes_since(w.seen).map(|changes| {
+                    let events = changes.iter().filter_map(|c| c.event(&w.asked.resource, &w.asked.namespace, &w.asked.labels));
+                    let events = events.filter(|e| w.asked.selects(&e.object));
+                    let text: String = events.map(|e| line(EventKind::as_str(e.kind), &e.object)).collect();
+                    (changes.last().map_or(w.seen, |change| change.version), text)
+                });
+                let text;
+                (w.seen, text) = match news {
+                    Ok(news) => news,
                     Err(gone) => {
                         w.over = true;
                         let object = status(gone.code, gone.reason, &gone.message);
                         return Some((line("ERROR", &object), w));
                     }
                 };
-                w.seen = changes.last().map_or(w.seen, |change| change.version);
-                let events = changes.iter().filter_map(|c| c.event(&w.asked.resource, &w.asked.namespace, &w.asked.labels));
-                let events = events.filter(|e| w.asked.selects(&e.object));
-                let text: String = events.map(|e| line(EventKind::as_str(e.kind), &e.object)).collect();
                 if !text.is_empty() {
                     return Some((text, w));
                 }
