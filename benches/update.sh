@@ -13,7 +13,7 @@ k() { kubectl --namespace "$ns" "$@"; }
 commands() {                                         # example
   case $1 in
     redis-failover) echo 'put() { timeout 5 redis-cli -h redis-primary set written "$1" | grep OK; }';;
-    *) cat "e2e/tests/cluster/engines/$1.sh";;
+    *) cat "examples/$1/test.sh";;
   esac
 }
 settled() {                                          # StatefulSet
@@ -65,7 +65,7 @@ for example in "$@"; do
     image=$(k get statefulset "$set" -o jsonpath='{.spec.template.spec.containers[0].image}')
     k run writer --image="$image" --restart=Never --command -- sh -c \
       "$commands
-      n=0; while :; do if put \$n > /dev/null 2>&1; then echo written; else echo failed; fi; n=\$((n + 1)); sleep 0.05; done" > /dev/null
+      n=0; while :; do if put \$n > /dev/null 2>&1; then echo written; n=\$((n + 1)); else echo failed; fi; sleep 0.05; done" > /dev/null
     settled "$set"
     until k logs writer --tail=1 2> /dev/null | grep -q written; do sleep 0.5; done
     for incident in $incidents; do
