@@ -1,17 +1,20 @@
 #!/bin/bash
 # databases.sh [ENGINE...]: loads these databases of examples/ into every running node, for their tests and benchmarks; by default those whose tests are not
 # marked as slow. Their images are made first if they are missing.
-set -euo pipefail; . "$(dirname "$0")/env.sh"; . "$HERE/archive.sh"
+# With NEWEST=1, they have the same names and the newest version that a registry had when they were made, where the folder has a script for that.
+set -euo pipefail; . "$(dirname "$0")/env.sh"; . "$HERE/archive.sh"; . "$HERE/unstable.sh"
 [ $# -gt 0 ] || set -- $(cd "$FOLDERS" && grep -L '^# slow' ./*/test.sh | cut -d/ -f2)
-image() (                                            # engine
-  into "$(database "$1")" 1500
-  . "$FOLDERS/$1/image.sh"
-  mv "$T/done" "$(database "$1")"
+image() (                                            # engine, script
+  into "$(database "$@")" 1500
+  . "$FOLDERS/$1/$2"
+  mv "$T/done" "$(database "$@")"
 )
 archives=()
 for engine in "$@"; do
   [ -d "$FOLDERS/$engine" ] || die "there is no examples/$engine"
+  script=image.sh
+  if [ -n "${NEWEST:-}" ] && [ -e "$FOLDERS/$engine/newest.sh" ]; then script=newest.sh; fi
   # Every node has Redis.
-  if [ -e "$FOLDERS/$engine/image.sh" ]; then image "$engine"; archives+=("$(database "$engine")"/*.tar); fi
+  if [ -e "$FOLDERS/$engine/$script" ]; then image "$engine" $script; archives+=("$(database "$engine" $script)"/*.tar); fi
 done
 [ ${#archives[@]} = 0 ] || exec "$HERE/image-load.sh" "${archives[@]}"

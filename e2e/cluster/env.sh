@@ -25,7 +25,7 @@ ADDONS=${ADDONS:-$CLUSTER_CACHE/addons-$(inputs addons "$HERE"/addons/go.* "$HER
 EXTRAS=${EXTRAS:-$CLUSTER_CACHE/extras-$(inputs extras "$HERE"/addons/go.*)}
 IMAGES=${IMAGES:-$CLUSTER_CACHE/images-$(cat "$HERE"/{archive,images}.sh | digest)}
 FOLDERS=$HERE/../../examples
-database() { echo "$CLUSTER_CACHE/database-$1-$(cat "$HERE/archive.sh" "$FOLDERS/$1/image.sh" | digest)"; }   # engine: the folder of its image
+database() { echo "$CLUSTER_CACHE/database-$1-$(cat "$HERE/archive.sh" "$FOLDERS/$1/${2:-image.sh}" | digest)"; }   # engine, script: the folder of its image
 
 PKI=$STATE/pki
 BRIDGE=$CLUSTER-br

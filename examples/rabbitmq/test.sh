@@ -20,7 +20,7 @@ numbers() {
     {ok, Channel} = amqp_connection:open_channel(Connection),
     amqp_channel:call(Channel, Method(["qos", 0, 65535, false])),
     amqp_channel:subscribe(Channel, Method(["consume", 0, <<"written">>, <<>>, false, false, false, false, []]), self()),
-    {ok, {_, Total}, _} = ra:leader_query({list_to_atom("%2F_written"), node()}, fun rabbit_fifo:query_messages_total/1),
+    {ok, {_, Total}, _} = ra:leader_query({list_to_atom("%2F_written"), node()}, {rabbit_fifo, query_messages_total, []}),
     Numbers = [receive {_, {amqp_msg, _, Number}} -> [Number, 10] end || _ <- lists:seq(1, Total)],
     amqp_connection:close(Connection),
     io:put_chars(Numbers).'

@@ -5,7 +5,7 @@
 //! | `ENGINE` | a [`Card`], as YAML. Without an extension, `kubectl apply -f FOLDER` leaves it alone |
 //! | `policy.yaml`, `statefulset.yaml` | the newest version of its policy, and a StatefulSet for it |
 //! | `policy.yaml@N` | each earlier version. A released one never changes, because approvals and pod templates depend on its text |
-//! | `image.sh`, `test.sh` | its image for the test cluster, and how the cluster tests write to it |
+//! | `image.sh`, `newest.sh`, `test.sh` | its image for the test cluster, that of its newest version, and how the cluster tests write to it |
 
 use std::collections::BTreeMap;
 use std::sync::{LazyLock, OnceLock};
