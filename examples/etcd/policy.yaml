@@ -1,4 +1,4 @@
-# Policy for the StatefulSet etcd, with etcd 3.4 to 3.6. Apply it before the StatefulSet.
+# Policy for the StatefulSet etcd, with etcd 3.4 to 3.7. Apply it before the StatefulSet.
 # Each pod is added to the cluster before its etcd starts, and leaves it before a scale-in removes the pod.
 apiVersion: v1
 kind: ConfigMap

@@ -1,6 +1,7 @@
 # Policy for the StatefulSet mysql, with MySQL 8.4. Apply it before the StatefulSet.
-# It is for a group with one primary. New members clone another one. When the group is gone, the member with all of its transactions starts it, once every pod
-# has answered. To go on without a pod, and without what only that one has, run `touch /tmp/start-group` in the others.
+# It is for a group with one primary. New members clone another one, and then restart once, which `guardian status` shows as a failure.
+# When the group is gone, the member with all of its transactions starts it, once every pod has answered.
+# To go on without a pod, and without what only that one has, run `touch /tmp/start-group` in the others.
 apiVersion: v1
 kind: ConfigMap
 metadata:

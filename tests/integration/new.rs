@@ -252,6 +252,17 @@ fn the_short_form_for_each_example_leaves_nothing_to_decide_and_is_what_explain_
 }
 
 #[test]
+fn each_policy_begins_with_the_versions_that_it_is_meant_for() {
+    for example in examples() {
+        let [short, long] = [&[][..], &["--full"]].map(|form| guardian(&[&["new", "--for", example], form].concat(), "").stdout);
+        let first = long.lines().next().unwrap_or_default();
+        let versions = first.split_once(", with ").and_then(|(_, rest)| rest.strip_suffix(". Apply it before the StatefulSet."));
+        assert!(versions.is_some_and(|versions| versions.contains(char::is_numeric)), "{example}: {first}");
+        assert_eq!(short.lines().next(), Some(first));
+    }
+}
+
+#[test]
 fn the_short_form_for_another_set_has_its_values_and_says_what_that_lacks() {
     let postgres = guardian(&["new", "--for", "postgres", "-f", "-"], OTHER).stdout;
     let own = "from: postgres@1\nselector:\n  matchLabels:\n    app.kubernetes.io/name: cache\n    tier: \"1\"\ncontainer: server\n\

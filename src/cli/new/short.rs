@@ -39,8 +39,9 @@ pub(super) fn short(
     let found = lint::check(&lint::Objects { policies: vec![&policy], sets: vec![objects.set], ..lint::Objects::default() });
     decisions.extend(found.into_iter().filter(|finding| finding.rule == lint::rule::ENGINE_NEEDS).map(|finding| finding.message));
     let about = engine.example().lines().skip(1).take_while(|line| line.starts_with('#')).map(|line| format!("{line}\n"));
+    let versions = engine.example().lines().next().and_then(|line| line.split_once(", with ")).map_or("", |(_, rest)| rest);
     let mut out = format!(
-        "# Policy for the StatefulSet {}. Apply it before the StatefulSet. `guardian explain --full` prints all that it stands for.\n",
+        "# Policy for the StatefulSet {}, with {versions}\n# `guardian explain --full` prints all that it stands for.\n",
         kubernetes::name(objects.set)
     );
     out.extend(about);
