@@ -149,11 +149,15 @@ async fn upgraded_and_rolled_back(ns: &Namespace, released: &[Version], present:
     replaced(ns, present, &sets).await
 }
 
-/// The released webhook does not know `from`. `guardian new` says so, and `guardian explain --full` writes what it accepts.
+/// The released webhook refuses `from`. `guardian new` says so, and `guardian explain --full` writes what it accepts.
 async fn reads_from_only_if_it_is_written_out(ns: &Namespace) -> Outcome {
     let short = guardian(&["new", "--for", "redis", "-n", &ns.name, "made-0"]).await?.ok()?;
     if !short.stderr.contains("too old for `from: redis@1`") {
         return Err(Failure::Unexpected(format!("guardian new says: {}", short.stderr)));
+    }
+    let refused = ns.kubectl.with_input(&["apply", "--dry-run=server", "-f", "-"], &short.stdout).await?;
+    if !refused.stderr.contains("unknown key `from`") {
+        return Err(Failure::Unexpected(format!("the released webhook says: {}", refused.stderr)));
     }
     let file = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("{}.yaml", ns.name));
     std::fs::write(&file, &short.stdout).map_err(|error| Failure::Unexpected(error.to_string()))?;
