@@ -6,7 +6,7 @@ export PATH := $(cache)/tools/bin:$(PATH)
 
 include e2e/cluster.mk
 
-.PHONY: help build fetch fmt lint deny unit kubectl-tables browser monitoring properties model mutants fuzz fuzz-short rotation upgrade test test-all test-vm test-long engines e2e release release-test demo demo-down tools bench bench-build bench-create bench-stop bench-scale bench-restart bench-update bench-failover bench-collect bench-fleet bench-instructions bench-instructions-update
+.PHONY: help build fetch fmt lint deny unit kubectl-tables browser monitoring properties model mutants fuzz fuzz-short rotation upgrade test test-inside test-outside test-all test-vm test-long engines e2e release release-test demo demo-down tools bench bench-build bench-create bench-stop bench-scale bench-restart bench-update bench-failover bench-collect bench-fleet bench-instructions bench-instructions-update
 
 help: ## This list
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  make %-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -25,11 +25,19 @@ lint: tools ## Format, lints, dependencies, lock files, one crypto provider
 	cargo metadata --locked --format-version 1 --manifest-path fuzz/Cargo.toml > /dev/null # a workspace of its own
 	@! cargo tree --workspace --locked --edges normal,build --prefix none | grep -E '^(aws-lc-|openssl |openssl-sys|native-tls)' || { echo "a second crypto provider"; exit 1; }
 
-# Without a plugin of cargo. The sweeps repeat a story with a fault at each call, and the properties draw thousands of cases.
-# Many tests wait for a process, so there are more threads than processors. The largest model takes half a minute, and is left to `make unit`.
+# Without a plugin of cargo. The sweeps repeat a story with a fault at each call, and the properties draw thousands of cases. The two largest models take half
+# a minute each, and are left to `make unit`. Many tests wait for a process, so there are more threads than processors, and two programs at a time.
+quick = SWEEP_ONE_IN=30 PROPTEST_CASES=50 cargo test --workspace --exclude guardian-e2e --locked
+fewer = -- --test-threads $$(($$(nproc) * 2)) --skip in_a_browser --skip in_lua --skip whatever_the_order_nothing_is_started_twice --skip whoever_wrote_it_meanwhile
 test: ## Build, and test without a cluster, with fewer cases of what takes long: any Linux, as an ordinary user
-	SWEEP_ONE_IN=30 PROPTEST_CASES=50 cargo test --workspace --exclude guardian-e2e --locked --lib --bins --test '*' -- \
-	  --test-threads $$(($$(nproc) * 2)) --skip in_a_browser --skip in_lua --skip whatever_the_order_nothing_is_started_twice
+	$(quick) --lib --bins --test '*' --no-run
+	@$(MAKE) --no-print-directory --jobs 2 --output-sync test-inside test-outside
+
+test-inside:
+	$(quick) --lib --bins $(fewer)
+
+test-outside:
+	$(quick) --test '*' $(fewer)
 
 # One in three tests waits for a process, so there are more threads than processors.
 unit: tools ## Every test that needs no cluster and no browser
@@ -85,7 +93,7 @@ test-vm: ## What only a machine of its own can show, in virtual ones: cgroup v2,
 	@e2e/vm/test.sh $(built)/image
 	@e2e/vm/cluster.sh
 
-engines: ## The databases that take too long for `make e2e`, in everything that happens to their members: make engines ENGINES=mysql
+engines: ## The databases that take too long for `make e2e`, in everything that happens to their members: make engines ENGINES=mysql, NEWEST=1 for their newest versions
 	RUN=engines e2e/run.sh
 
 test-long: bench-instructions fuzz properties model rotation engines release release-test ## What takes long besides, before a release

@@ -26,6 +26,7 @@ pub mod sim;
 mod snapshots;
 mod stage;
 mod sweep;
+mod thoroughness;
 mod traffic;
 mod workload;
 
@@ -35,5 +36,6 @@ pub use fault::Fault;
 pub use runner::{Answer, Round, Runner};
 pub use serve::Served;
 pub use stage::{POLICY, Stage, play, seconds};
-pub use sweep::{ANY_FAULT, KILLED, SILENCE, Wrong, each_call, sweep};
+pub use sweep::{ANY_FAULT, KILLED, Wrong, each_call, sweep};
+pub use thoroughness::{SILENCE, one_in};
 pub use workload::approval;

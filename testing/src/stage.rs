@@ -205,9 +205,9 @@ impl Stage {
         self.until("every start is answered", Self::is_settled).await;
     }
 
-    /// Checks that for half an hour, which is longer than any pause of the controller, nothing is started, and nothing except Leases is written.
+    /// Checks that for a long time nothing is started, and nothing except Leases is written.
     pub async fn assert_silence(&self) {
-        self.assert_silence_for(Duration::from_secs(1800)).await;
+        self.assert_silence_for(crate::thoroughness::last_silence()).await;
     }
 
     /// Like [`assert_silence`](Self::assert_silence) for any duration. Rejected calls do not count, and neither do execs within the first

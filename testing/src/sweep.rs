@@ -1,14 +1,11 @@
 //! Repeats a scenario with a fault at a different call each time.
 
 use std::fmt;
-use std::time::Duration;
 
 use crate::api::Call;
 use crate::fault::Fault;
 use crate::stage::Stage;
-
-/// How long nothing may happen after each of the hundreds of repetitions: longer than any pause after one failed call.
-pub const SILENCE: Duration = Duration::from_secs(120);
+use crate::thoroughness::{SILENCE, one_in};
 
 /// The controller is killed before or after a call.
 pub const KILLED: [Fault; 2] = [Fault::CrashBefore, Fault::CrashAfter];
@@ -58,12 +55,6 @@ fn assert_told(stage: &Stage, told: &[&str], when: &dyn fmt::Display) {
         let (reasons, rest) = expected.split_once(' ').expect("reason and rest");
         assert!(reasons.split('|').any(|reason| *is == format!("{reason} {rest}")), "{is}: {}", context());
     }
-}
-
-/// One in how many calls has a fault: each, unless `SWEEP_ONE_IN` says otherwise, for a quick answer. It is another one for each kind of fault.
-fn one_in() -> usize {
-    let asked = std::env::var("SWEEP_ONE_IN").ok();
-    asked.map_or(1, |asked| asked.parse().ok().filter(|n| *n > 0).expect("SWEEP_ONE_IN is a whole number above 0"))
 }
 
 /// Runs a scenario once without faults, then once for each call and fault. `ends` checks the result of each repetition.

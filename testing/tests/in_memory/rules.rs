@@ -3,7 +3,7 @@
 use guardian_core::names;
 use guardian_hook::protocol::Usage;
 use guardian_testing::sim::Resource;
-use guardian_testing::{Answer, Fault, KILLED, SILENCE, Stage, Wrong, each_call, play, seconds};
+use guardian_testing::{Answer, Fault, KILLED, SILENCE, Stage, Wrong, each_call, one_in, play, seconds};
 use serde_json::Value;
 use tokio::time::sleep;
 
@@ -136,7 +136,7 @@ async fn a_controller_killed_at_any_call_takes_each_action_once_and_undoes_it() 
     let calls = straight.api.calls();
     // Metrics are measured hundreds of times, and this writes nothing.
     let acts = calls.iter().enumerate().filter(|(_, call)| !matches!(call.kind.as_str(), "COLLECT" | "PUT leases"));
-    for (number, call) in acts {
+    for (number, call) in acts.step_by(one_in()) {
         let stage = Stage::new();
         let script = async {
             crowded(&stage).await;
