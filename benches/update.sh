@@ -1,7 +1,8 @@
 #!/bin/bash
 # update.sh [EXAMPLE...]: what a client sees while the databases of examples/ are updated, while the node of the primary is drained, and while its server is
 # killed, on the cluster of KUBECONFIG: first with the StatefulSet's own update strategy, then guarded. Somebody writes all the time, one write after the other,
-# each for at most 5 s. Prints the longest time without a successful write, and how many writes have failed. GUARDIAN is the binary that opts the namespaces in.
+# each for at most 5 s. Prints the longest time without a successful write, and how many writes have failed; for MongoDB, whose client writes in the
+# background, that number means nothing. GUARDIAN is the binary that opts the namespaces in.
 # Each line is the median of ROUNDS (3), of INCIDENTS (update drain crash).
 set -euo pipefail; cd "$(dirname "$0")/.."
 [ $# -gt 0 ] || set -- redis-failover postgres etcd galera
