@@ -27,7 +27,7 @@ lint: tools ## Format, lints, dependencies, lock files, one crypto provider
 
 # Without a plugin of cargo. The sweeps repeat a story with a fault at each call, and the properties draw thousands of cases. The two largest models take half
 # a minute each, and are left to `make unit`. Many tests wait for a process, so there are more threads than processors, and two programs at a time.
-quick = SWEEP_ONE_IN=30 PROPTEST_CASES=50 cargo test --workspace --exclude guardian-e2e --locked
+quick = MAKEFLAGS= SWEEP_ONE_IN=30 PROPTEST_CASES=50 cargo test --workspace --exclude guardian-e2e --locked
 fewer = -- --test-threads $$(($$(nproc) * 2)) --skip in_a_browser --skip in_lua --skip whatever_the_order_nothing_is_started_twice --skip whoever_wrote_it_meanwhile
 test: ## Build, and test without a cluster, with fewer cases of what takes long: any Linux, as an ordinary user
 	$(quick) --lib --bins --test '*' --no-run

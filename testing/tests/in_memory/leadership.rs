@@ -52,7 +52,7 @@ async fn of_two_candidates_one_leads_and_the_other_only_looks_at_the_lease() {
             let leader = led(&stage).await;
             hook_under_way(&stage).await;
             stage.until_settled().await;
-            stage.assert_silence().await;
+            stage.assert_silence_for(std::time::Duration::from_secs(1800)).await;
             assert_eq!(stage.leader(), leader, "{clocks:?}");
             let calls = stage.api.calls();
             let of_other: Vec<_> =

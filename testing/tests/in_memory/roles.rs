@@ -28,7 +28,7 @@ fn pods_are_labelled_with_what_they_print_and_then_left_alone() {
     let stage = play(async |stage| {
         labelled(&stage, "primary 7\n", "replica\n").await;
         let before = stage.runner.asked().len();
-        stage.assert_silence().await;
+        stage.assert_silence_for(Duration::from_secs(1800)).await;
         let asked = stage.runner.asked().len() - before;
         assert!((718..=722).contains(&asked), "two pods every 5 s for half an hour: {asked}");
     });
