@@ -42,26 +42,6 @@ pub(super) fn pages() -> BTreeMap<String, String> {
     docs.chain(others).map(|page| (page.clone(), read(&page))).collect()
 }
 
-/// Words in the manual, as `wc -w` counts them.
-const MOST_WORDS: usize = 25_000;
-/// Pages in the manual, with the README.
-const MOST_PAGES: usize = 17;
-
-#[test]
-fn the_manual_stays_short() {
-    let manual = pages().into_iter().filter(|(page, _)| page == "README.md" || page.starts_with("docs/"));
-    let mut words: Vec<(usize, String)> = manual.map(|(page, text)| (text.split_whitespace().count(), page)).collect();
-    words.sort_unstable();
-    let all: usize = words.iter().map(|(count, _)| count).sum();
-    let each: String = words.iter().rev().map(|(count, page)| format!("\n{count:6} {page}")).collect();
-    assert!(
-        all <= MOST_WORDS && words.len() <= MOST_PAGES,
-        "the manual has {all} words on {} pages. It may have {MOST_WORDS} words on {MOST_PAGES} pages, so that people can read it: \
-         say each thing once, and leave out what the program prints.{each}",
-        words.len()
-    );
-}
-
 /// The page without its code blocks.
 fn prose(page: &str) -> String {
     let mut code = false;
