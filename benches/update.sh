@@ -14,7 +14,7 @@ k() { kubectl --namespace "$ns" "$@"; }
 commands() {                                         # example
   case $1 in
     redis-failover) echo 'put() { timeout 5 redis-cli -h redis-primary set written "$1" | grep OK; }';;
-    *) cat "examples/$1/test.sh";;
+    *) cat "engines/$1/tests/workload.sh";;
   esac
 }
 settled() {                                          # StatefulSet

@@ -1,4 +1,5 @@
-//! Lists the engines: each folder of `examples/` with a file `ENGINE`. `engines` links to it, so that the packaged crate has them.
+//! Compiles the built-in policies into the crate. The links `engines` and `examples` lead to the folders of the repository, so that
+//! the packaged crate has their files.
 
 use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
@@ -6,22 +7,25 @@ use std::{env, fs, io};
 
 fn main() -> io::Result<()> {
     let folder = |name| env::var_os(name).map(PathBuf::from).unwrap_or_default();
-    println!("cargo::rerun-if-changed=engines");
-    let mut engines: Vec<PathBuf> =
-        fs::read_dir(folder("CARGO_MANIFEST_DIR").join("engines"))?.map(|entry| Ok(entry?.path())).collect::<io::Result<_>>()?;
-    engines.retain(|engine| engine.join("ENGINE").exists());
-    engines.sort();
+    let root = folder("CARGO_MANIFEST_DIR");
+    // A new engine or version adds a file to `examples`. Watching `engines` would rebuild the crate for each edited test helper.
+    println!("cargo::rerun-if-changed=examples");
+    let mut names: Vec<_> = fs::read_dir(root.join("examples"))?.map(|entry| Ok(entry?.file_name())).collect::<io::Result<_>>()?;
+    names.sort();
     let mut code = String::new();
-    for engine in engines {
+    for name in names {
+        let (card, example) = (root.join("engines").join(&name).join("engine.yaml"), root.join("examples").join(&name));
+        if !card.exists() {
+            continue;
+        }
         let text = |file: &Path| format!("include_str!({file:?})");
-        let older = (1..).map(|version| engine.join(format!("policy.yaml@{version}"))).take_while(|file| file.exists());
-        let policies: Vec<String> = older.chain([engine.join("policy.yaml")]).map(|file| text(&file)).collect();
+        let older = (1..).map(|version| example.join(format!("policy.yaml@{version}"))).take_while(|file| file.exists());
+        let policies: Vec<String> = older.chain([example.join("policy.yaml")]).map(|file| text(&file)).collect();
         let _ = writeln!(
             code,
-            "Folder {{ name: {:?}, card: {}, set: {}, policies: &[{}] }},",
-            engine.file_name().unwrap_or_default(),
-            text(&engine.join("ENGINE")),
-            text(&engine.join("statefulset.yaml")),
+            "Folder {{ name: {name:?}, card: {}, set: {}, policies: &[{}] }},",
+            text(&card),
+            text(&example.join("statefulset.yaml")),
             policies.join(", ")
         );
     }

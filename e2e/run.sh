@@ -10,7 +10,7 @@ oldest=1.34.3 target=${CARGO_TARGET_DIR:-$PWD/target}
 # Names the whole workspace although only the tests of one package run, so that the features, and thus the compiled code, are those of `make unit`.
 test_run() { cargo nextest run --locked --workspace --profile cluster -E "package(guardian-e2e) and ($1)" "${@:2}"; }
 alone="binary(alone) - test(alone_an_upgrade)" rotation="test(alone_certificates_are_rotated)" upgrade="test(alone_an_upgrade)"
-slow=$(cd examples && grep -l '^# slow' ./*/test.sh | cut -d/ -f2)
+slow=$(cd engines && grep -l '^# slow' ./*/tests/workload.sh | cut -d/ -f2)
 of_engines() { local all="$*"; all=${all//-/_}; echo "test(/^engines::(${all// /|})::/)"; }
 turn=/dev/null                                       # the oldest Kubernetes starts when a line is written here
 all() { test_run "not binary(alone) - $(of_engines $slow)" && echo > "$turn" && test_run "$alone" --test-threads 1; }

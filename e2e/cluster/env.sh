@@ -24,8 +24,8 @@ BIN=${BIN:-$CLUSTER_CACHE/$K8S_VERSION-$(inputs '\(compiled\|kubernetes\)' "$HER
 ADDONS=${ADDONS:-$CLUSTER_CACHE/addons-$(inputs addons "$HERE"/addons/go.* "$HERE"/addons/*/*.go)}
 EXTRAS=${EXTRAS:-$CLUSTER_CACHE/extras-$(inputs extras "$HERE"/addons/go.*)}
 IMAGES=${IMAGES:-$CLUSTER_CACHE/images-$(cat "$HERE"/{archive,images}.sh | digest)}
-FOLDERS=$HERE/../../examples
-database() { echo "$CLUSTER_CACHE/database-$1-$(cat "$HERE/archive.sh" "$FOLDERS/$1/${2:-image.sh}" | digest)"; }   # engine, script: the folder of its image
+FOLDERS=$HERE/../../engines
+database() { echo "$CLUSTER_CACHE/database-$1-$(cat "$HERE/archive.sh" "$FOLDERS/$1/tests/${2:-image.sh}" | digest)"; }   # engine, script: the folder of its image
 
 PKI=$STATE/pki
 BRIDGE=$CLUSTER-br

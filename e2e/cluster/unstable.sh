@@ -1,4 +1,4 @@
-# For the scripts examples/*/newest.sh: a whole system from Debian's unstable suite, with dash and GNU's tools, as most public images have.
+# For the scripts engines/*/tests/newest.sh: a whole system from Debian's unstable suite, with dash and GNU's tools, as most public images have.
 # The packages come from this machine's mirror, and are only unpacked.
 unstable() {                                         # rootfs, user, its number, packages...
   local root=$1 user=$2 id=$3 state=$T/apt apt=() mirror p; shift 3

@@ -59,7 +59,7 @@ impl Engine {
     /// fail to create what they write to. `numbers` prints all that a member has, and `members` the names of the members that vote, one a line.
     /// `use_new_member` gives data to a fourth member.
     fn commands(&self) -> Outcome<String> {
-        manifest(&format!("../{}/test.sh", self.example))
+        manifest(&format!("../../engines/{}/tests/workload.sh", self.example))
     }
 }
 
