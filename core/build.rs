@@ -10,7 +10,8 @@ fn main() -> io::Result<()> {
     let root = folder("CARGO_MANIFEST_DIR");
     // A new engine or version adds a file to `examples`. Watching `engines` would rebuild the crate for each edited test helper.
     println!("cargo::rerun-if-changed=examples");
-    let mut names: Vec<_> = fs::read_dir(root.join("examples"))?.map(|entry| Ok(entry?.file_name())).collect::<io::Result<_>>()?;
+    let mut names: Vec<_> =
+        fs::read_dir(root.join("examples"))?.map(|entry| Ok(entry?.file_name())).collect::<io::Result<_>>()?;
     names.sort();
     let mut code = String::new();
     for name in names {

@@ -1,6 +1,19 @@
 about: etcd, whose members come and go
+supports: etcd 3.4 to 3.7
+notes: |
+  Each pod is added to the cluster before its etcd starts, and leaves it before a scale-in removes the pod.
+manifest:
+  name: etcd-policy
+  statefulSet: etcd
+  scripts:
+  - scripts/add.sh
+  - scripts/promote.sh
+  - scripts/remove.sh
+  - scripts/has-leader.sh
+  - scripts/go-on-alone.sh
 versions:
 - revision: "065e27bb5ce65b6e"
+  released: ade2194aa65a157e92a3ee994ed757cf659bdf78c71fb89b4dad8f568b441f77
 needs:
 - {variable: POD_NAME, write: set it from metadata.name}
 - {variable: ETCD_NAME, write: set it to $(POD_NAME)}

@@ -1,6 +1,19 @@
 about: MariaDB with Galera, which starts again after all members were lost
+supports: MariaDB 10.11 to 11.8
+notes: |
+  When all members were lost, the one with the newest data starts the cluster, and the others follow. That needs a StatefulSet whose command looks for the
+  file /run/mysqld/first, as in examples/galera.
+manifest:
+  name: galera-policy
+  statefulSet: galera
+  scripts:
+  - scripts/create.sh
+  - scripts/position.sh
+  - scripts/first.sh
+  - scripts/fence.sh
 versions:
 - revision: "8bf5c51c099e2143"
+  released: 935796f1e56054fd3103bd1f317cf0e45f12602f063c8ddb6ae33a58417a75a1
 with:
   clientService: {variable: CLIENT_SERVICE, is: Service, example: galera-client}
   dataFolder: {variable: DATA_FOLDER, is: Folder, example: /var/lib/mysql/data}

@@ -1,6 +1,16 @@
 about: Kafka in KRaft mode, whose brokers stop only while all partitions have their replicas
+supports: Kafka 3.9
+notes: |
+  The node.id of a pod has to be its ordinal. The first three pods are brokers and controllers, and stay; further ones are brokers only.
+  The next broker is updated or drained when no partition lacks a replica. Before a scale-in, partitions are moved away; after a scale-out, move some yourself.
+manifest:
+  name: kafka-policy
+  statefulSet: kafka
+  scripts:
+  - scripts/broker.sh
 versions:
 - revision: "d7ff43a8908d8f13"
+  released: 858a0e0dac47a49f5d493496eec17e584708649fd4e0cc06ddcb992b5388022d
 with:
   dataFolder: {variable: DATA_FOLDER, is: Folder, example: /var/lib/kafka/data/logs}
 needs:

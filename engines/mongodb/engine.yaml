@@ -1,6 +1,18 @@
 about: MongoDB as a replica set, whose members come and go
+supports: MongoDB 7.0
+notes: |
+  It is for a replica set without shards or arbiters, with at most seven members. The primary steps down before its pod goes.
+  A member that is too far behind never ends its `rejoin`: delete its PVC and its pod, and it copies everything.
+manifest:
+  name: mongodb-policy
+  statefulSet: mongodb
+  scripts:
+  - scripts/hello.sh
+  - scripts/forget.sh
+  - scripts/member.sh
 versions:
 - revision: "73ae29aa15edf1ed"
+  released: 4d56dde639605981e16f0c96c45e18d0c97358216cfbc27c732286444ef08a78
 with:
   dataFolder: {variable: DATA_FOLDER, is: Folder, example: /data/db}
 needs:

@@ -1,6 +1,19 @@
 about: MySQL with group replication, which starts again after all members were lost
+supports: MySQL 8.4
+notes: |
+  It is for a group with one primary. New members clone another one, and then restart once, which `guardian status` shows as a failure.
+  When the group is gone, the member with all of its transactions starts it, once every pod has answered.
+  To go on without a pod, and without what only that one has, run `touch /tmp/start-group` in the others.
+manifest:
+  name: mysql-policy
+  statefulSet: mysql
+  scripts:
+  - scripts/create.sh
+  - scripts/close.sh
+  - scripts/group.sh
 versions:
 - revision: "35cac08c24417520"
+  released: 09bc390d74801e0c742000b166862046163ed3803436631329daf19274f631d5
 with:
   dataFolder: {variable: DATA_FOLDER, is: Folder, example: /var/lib/mysql/data}
 needs:

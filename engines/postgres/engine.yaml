@@ -1,6 +1,28 @@
 about: PostgreSQL with streaming replication, one of whose replicas takes over when the primary goes or is lost
+supports: PostgreSQL 15 to 18 and streaming replication
+notes: |
+  Replicas follow the Service postgres-primary. The primary hands over before its pod is evicted, updated or deleted, and follows when it is back. If it
+  is silent for 30 s, the replica with the newest data takes over, and no acknowledged write is lost. That needs the argument `synchronous_standby_names` with
+  the names of all pods, so writes wait while no replica runs, and no pod takes over while one replica is away. To do without, write `loss: lag`: then a
+  replica takes over only from a primary that can be stopped, and without its last writes.
+  A database that runs already needs data checksums or `wal_log_hints = on`: without them, a replica copies everything each time that it starts. Before its
+  pods restart for the first time, label that of the primary, so that the others find it: `kubectl label pod POD stateful-guardian.io/role=primary`.
+manifest:
+  name: postgres-policy
+  statefulSet: postgres
+  scripts:
+  - scripts/role.sh
+  - scripts/follow.sh
+  - scripts/position.sh
+  - scripts/first.sh
+  - scripts/replaced.sh
+  - scripts/follows.sh
+  - scripts/hand-over.sh
+  - scripts/let-go.sh
+  - scripts/take-over.sh
 versions:
 - revision: "606099a0013e4310"
+  released: 3c861214ffb5d76371d0a77327bfa0f578a01bf7827cb9762457dc7dc82362b4
 with:
   primaryService: {variable: PRIMARY_SERVICE, is: Service, role: primary, example: postgres-primary}
 needs:

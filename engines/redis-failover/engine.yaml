@@ -1,6 +1,23 @@
 about: Redis with replicas, one of which takes over when the primary goes or is lost
+supports: Redis 7 or 8 and a failover
+notes: |
+  Before the pod of the primary is drained, updated or scaled away, another one takes over, and pods that come back follow the
+  current primary. If it is silent for 30 s, the replica with the newest data takes over. Replication is asynchronous, so what no replica had is lost: with the
+  arguments `--min-replicas-to-write 1 --min-replicas-max-lag 3`, the writes of up to 5 s. Without them, no pod takes over from a primary on a lost node.
+manifest:
+  name: redis-policy
+  statefulSet: redis-sts
+  scripts:
+  - ../redis/scripts/role.sh
+  - scripts/bootstrap.sh
+  - ../redis/scripts/follow.sh
+  - scripts/new-volume.sh
+  - scripts/switchover.sh
+  - scripts/let-go.sh
+  - scripts/take-over.sh
 versions:
 - revision: "1bd8914867274c83"
+  released: cc26bf1cb6a8463ec9b4f44f9bad5d468d7d56b9c8ab609eec5667ad5d7c82e3
 with:
   dataFolder: {variable: DATA_FOLDER, is: Folder, example: /data}
 needs:

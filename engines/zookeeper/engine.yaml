@@ -1,6 +1,22 @@
 about: ZooKeeper, whose members come and go
+supports: ZooKeeper 3.8 and 3.9
+notes: |
+  It is for a new ensemble: members that were set up in another way do not start with it.
+  Each pod copies the data of the others before it gets a vote, and loses the vote before a scale-in removes the pod.
+  ZooKeeper has to start with the configuration that configure.sh writes from /config/zoo.cfg, as in examples/zookeeper.
+manifest:
+  name: zookeeper-policy
+  statefulSet: zookeeper
+  scripts:
+  - scripts/configure.sh
+  - scripts/vote.sh
+  - scripts/remove.sh
+  - scripts/role.sh
+  - scripts/serves.sh
+  - scripts/go-on-alone.sh
 versions:
 - revision: "efa8b482ee14f04a"
+  released: 7e27638f7c801b3d0bc73665635f0d1e04e21fe9c17442161b4d7e4b7c8a519d
 with:
   clientService: {variable: CLIENT_SERVICE, is: Service, example: zookeeper-client}
 needs:

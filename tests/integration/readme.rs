@@ -1,6 +1,5 @@
 //! Checks that the examples are what the first pages show of them.
 
-use std::collections::BTreeMap;
 use std::path::Path;
 
 use serde_json::Value;
@@ -29,21 +28,5 @@ fn the_policies_on_the_first_pages_are_the_examples() {
             let shown: Value = serde_saphyr::from_str(block).expect("YAML");
             assert!(within(&shown, &example), "examples/redis/policy.yaml does not have what {page} shows:\n{block}");
         }
-    }
-}
-
-/// The scripts of a policy, by the name of their key.
-fn scripts(path: &str) -> BTreeMap<String, String> {
-    let map: Value = serde_saphyr::from_str(&read(path)).expect("a ConfigMap");
-    let data = map["data"].as_object().expect("data").iter();
-    let scripts = data.filter(|(key, _)| key.ends_with(".sh"));
-    scripts.map(|(key, text)| (key.clone(), text.as_str().expect("a text").to_owned())).collect()
-}
-
-#[test]
-fn both_examples_follow_the_primary_in_the_same_way() {
-    let (first, failover) = (scripts("examples/redis/policy.yaml"), scripts("examples/redis-failover/policy.yaml"));
-    for key in ["role.sh", "follow.sh"] {
-        assert!(first.contains_key(key) && first.get(key) == failover.get(key), "{key}");
     }
 }

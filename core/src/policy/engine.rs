@@ -1,16 +1,17 @@
-//! The policies that come with the guardian. An engine is a folder of `examples/`, and nothing else:
+//! The built-in policies. Each is called an engine, and `build.rs` compiles these of its files into the crate:
 //!
 //! | file | what |
 //! |---|---|
-//! | `ENGINE` | a [`Card`], as YAML. Without an extension, `kubectl apply -f FOLDER` leaves it alone |
-//! | `policy.yaml`, `statefulset.yaml` | the newest version of its policy, and a StatefulSet for it |
-//! | `policy.yaml@N` | each earlier version. A released one never changes, because approvals and pod templates depend on its text |
-//! | `image.sh`, `newest.sh`, `test.sh` | its image for the test cluster, that of its newest version, and how the cluster tests write to it |
+//! | `engines/NAME/engine.yaml` | its [`Card`] |
+//! | `examples/NAME/policy.yaml` | the newest version of its policy, which is generated from the sources in `engines/NAME` |
+//! | `examples/NAME/policy.yaml@N` | each earlier version. A released one never changes: approvals and pod templates depend on its text |
+//! | `examples/NAME/statefulset.yaml` | a StatefulSet for it |
 
 use std::collections::BTreeMap;
 use std::sync::{LazyLock, OnceLock};
 
 use serde::Deserialize;
+use serde::de::IgnoredAny;
 
 /// The files of an engine, as `build.rs` lists them.
 struct Folder {
@@ -35,13 +36,20 @@ pub struct Engine {
     policies: Vec<(&'static str, OnceLock<BTreeMap<String, String>>)>,
 }
 
-/// The file `ENGINE`.
+/// The file `engine.yaml`.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Card {
     /// One line for `guardian new --help`.
     pub about: String,
-    /// Those of its policy, from 1 on.
+    /// The versions and the setup of the database that the policy is meant for.
+    pub supports: String,
+    /// What a user has to know before applying the policy. `guardian new` prints these lines as comments.
+    pub notes: String,
+    /// Only the generator of the manifests reads this key.
+    #[serde(rename = "manifest")]
+    _manifest: IgnoredAny,
+    /// The versions of its policy, from 1 on.
     pub versions: Vec<Version>,
     /// What a policy may say in `with`.
     #[serde(default)]
@@ -57,6 +65,8 @@ pub struct Card {
 pub struct Version {
     /// The [revision](super::Policy::revision) of a policy with only `from` and the example's values.
     pub revision: String,
+    /// The SHA-256 of its manifest, once it is released. The generator refuses to change that manifest.
+    pub released: Option<String>,
     /// What was wrong with the one before it.
     #[serde(default)]
     pub corrects: String,

@@ -38,13 +38,13 @@ pub(super) fn short(
         .map_err(|invalid| format!("the short form does not suit this StatefulSet, so use --full: {invalid}"))?;
     let found = lint::check(&lint::Objects { policies: vec![&policy], sets: vec![objects.set], ..lint::Objects::default() });
     decisions.extend(found.into_iter().filter(|finding| finding.rule == lint::rule::ENGINE_NEEDS).map(|finding| finding.message));
-    let about = engine.example().lines().skip(1).take_while(|line| line.starts_with('#')).map(|line| format!("{line}\n"));
-    let versions = engine.example().lines().next().and_then(|line| line.split_once(", with ")).map_or("", |(_, rest)| rest);
     let mut out = format!(
-        "# Policy for the StatefulSet {}, with {versions}\n# `guardian explain --full` prints all that it stands for.\n",
-        kubernetes::name(objects.set)
+        "# Policy for the StatefulSet {}, with {}. Apply it before the StatefulSet.\n\
+         # `guardian explain --full` prints all that it stands for.\n",
+        kubernetes::name(objects.set),
+        engine.card.supports
     );
-    out.extend(about);
+    out.extend(engine.card.notes.lines().map(|line| format!("# {line}\n")));
     out.push_str(&head(&decisions));
     let _ = write!(out, "apiVersion: v1\nkind: ConfigMap\nmetadata:\n{}", metadata(objects.set));
     let _ = writeln!(out, "  labels:\n    {}: \"true\"\ndata:\n  {}: |", names::POLICY, names::POLICY_KEY);

@@ -34,7 +34,7 @@ fn a_released_version_never_changes() {
             changed.extend((policy.revision != card.revision).then(|| format!("{from} {}", policy.revision)));
         }
     }
-    assert_eq!(changed, [""; 0], "keep the released text as policy.yaml@N, and add a version to the file ENGINE");
+    assert_eq!(changed, [""; 0], "write the revision into `versions` of engine.yaml. A released version needs a new entry");
 }
 
 #[test]

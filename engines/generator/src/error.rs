@@ -1,0 +1,26 @@
+//! Why a manifest cannot be generated.
+
+use std::path::{Path, PathBuf};
+use std::{fs, io};
+
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum Error {
+    #[error("{0}: {1}")]
+    File(PathBuf, io::Error),
+    #[error("{0}: {1}")]
+    Card(PathBuf, String),
+    #[error("{0} includes itself, directly or through another file")]
+    IncludesItself(PathBuf),
+    #[error(
+        "{name}@{version} is released, and its sources no longer give the released text. Undo the change, or add an entry to \
+         `versions` in engines/{name}/engine.yaml"
+    )]
+    SourcesOfReleased { name: String, version: usize },
+    #[error("{0} does not have the text that was released: restore it from git")]
+    TextOfReleased(PathBuf),
+}
+
+/// Reads a text file, and names it in the error.
+pub(crate) fn read(path: &Path) -> Result<String, Error> {
+    fs::read_to_string(path).map_err(|error| Error::File(path.to_owned(), error))
+}

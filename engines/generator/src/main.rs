@@ -1,0 +1,58 @@
+//! Writes `examples/NAME/policy.yaml` from the sources in `engines/NAME/`. `make examples` runs it, and `engines/README.md` describes
+//! the sources.
+//!
+//! The output is committed, because users read it before they approve it, and because the core compiles it in. For the latter reason,
+//! this program cannot depend on the core.
+
+#![expect(clippy::print_stdout, clippy::print_stderr, reason = "it is a command")]
+
+mod engine;
+mod error;
+mod script;
+#[cfg(test)]
+mod tests;
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::ExitCode;
+
+use engine::{Engine, Output};
+use error::Error;
+
+fn main() -> ExitCode {
+    match generate(&repository()) {
+        Ok(written) => {
+            for file in written {
+                println!("wrote {}", file.display());
+            }
+            ExitCode::SUCCESS
+        }
+        Err(error) => {
+            eprintln!("error: {error}");
+            ExitCode::FAILURE
+        }
+    }
+}
+
+fn repository() -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).map(Path::to_owned).unwrap_or_default()
+}
+
+/// The manifests that are missing or differ from their sources.
+fn outdated(repository: &Path) -> Result<Vec<Output>, Error> {
+    let mut outputs = Vec::new();
+    for engine in Engine::all(repository)? {
+        outputs.extend(engine.outputs()?);
+    }
+    outputs.retain(|output| !fs::read_to_string(&output.path).is_ok_and(|text| text == output.text));
+    Ok(outputs)
+}
+
+/// Writes the outdated manifests, and returns their paths. An error in any engine's sources leaves all manifests as they are.
+fn generate(repository: &Path) -> Result<Vec<PathBuf>, Error> {
+    let write = |Output { path, text }| match fs::write(&path, text) {
+        Ok(()) => Ok(path),
+        Err(error) => Err(Error::File(path, error)),
+    };
+    outdated(repository)?.into_iter().map(write).collect()
+}

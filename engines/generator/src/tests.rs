@@ -1,0 +1,125 @@
+use std::collections::BTreeMap;
+use std::fs;
+use std::process::Command;
+
+use tempfile::TempDir;
+
+use crate::engine::checksum;
+use crate::{generate, outdated, repository};
+
+#[test]
+fn the_committed_manifests_are_what_their_sources_give() {
+    let outdated = outdated(&repository()).unwrap_or_else(|error| panic!("{error}"));
+    let paths: Vec<_> = outdated.iter().map(|output| &output.path).collect();
+    assert!(paths.is_empty(), "edit the sources in engines/, and run `make examples`: {paths:?}");
+}
+
+/// A repository with one engine, `db`, which has the scripts `start.sh` and `stop.sh`.
+struct Repository(TempDir);
+
+impl Repository {
+    fn new() -> Self {
+        let repository = Self(tempfile::tempdir().unwrap());
+        for folder in ["engines/db/scripts", "examples/db"] {
+            fs::create_dir_all(repository.0.path().join(folder)).unwrap();
+        }
+        repository.set_versions("[{}]");
+        repository.write("engines/db/policy.yaml", "hooks: {}\n");
+        repository.write("engines/db/scripts/start.sh", "#!/bin/sh\necho start\n");
+        repository.write("engines/db/scripts/stop.sh", "#!/bin/sh\necho stop\n");
+        repository
+    }
+
+    /// A repository in which version 1 is released. Also returns the released manifest.
+    fn released() -> (Self, String) {
+        let repository = Self::new();
+        repository.generate().unwrap();
+        let manifest = repository.read("examples/db/policy.yaml");
+        repository.set_versions(&format!("[{{released: '{}'}}]", checksum(&manifest)));
+        (repository, manifest)
+    }
+
+    fn set_versions(&self, versions: &str) {
+        let manifest = "{name: db-policy, statefulSet: db, scripts: [scripts/start.sh, scripts/stop.sh]}";
+        self.write(
+            "engines/db/engine.yaml",
+            &format!("supports: DB 1\nnotes: A note.\nmanifest: {manifest}\nversions: {versions}\n"),
+        );
+    }
+
+    fn write(&self, path: &str, text: &str) {
+        fs::write(self.0.path().join(path), text).unwrap();
+    }
+
+    fn read(&self, path: &str) -> String {
+        fs::read_to_string(self.0.path().join(path)).unwrap()
+    }
+
+    /// The number of files that were written, or the error's message.
+    fn generate(&self) -> Result<usize, String> {
+        generate(self.0.path()).map(|written| written.len()).map_err(|error| error.to_string())
+    }
+
+    /// A script as a YAML reader finds it in the newest manifest.
+    fn script(&self, key: &str) -> String {
+        #[derive(serde::Deserialize)]
+        struct ConfigMap {
+            data: BTreeMap<String, String>,
+        }
+        serde_saphyr::from_str::<ConfigMap>(&self.read("examples/db/policy.yaml")).unwrap().data[key].clone()
+    }
+}
+
+#[test]
+fn scripts_that_include_one_client_file_run_without_it() {
+    let repository = Repository::new();
+    repository.write("engines/db/scripts/client.sh", "#!/bin/sh\n. ./port.sh\nsql() { echo \"$1 on $port\"; }\n");
+    repository.write("engines/db/scripts/port.sh", "# shellcheck shell=sh\nport=5432");
+    repository.write("engines/db/scripts/start.sh", "#!/bin/sh\n. ./client.sh\nsql start\n");
+    repository.write("engines/db/scripts/stop.sh", "#!/bin/sh\n. ../scripts/client.sh\nsql stop\n");
+    repository.generate().unwrap();
+    assert_eq!(repository.script("start.sh"), "#!/bin/sh\nport=5432\nsql() { echo \"$1 on $port\"; }\nsql start\n");
+    let output = Command::new("sh").args(["-c", &repository.script("stop.sh")]).output().unwrap();
+    assert_eq!(String::from_utf8_lossy(&output.stdout), "stop on 5432\n");
+}
+
+#[test]
+fn a_script_keeps_its_text_except_for_the_directives_of_shellcheck() {
+    let repository = Repository::new();
+    let kept = "#!/bin/sh\n. /etc/profile\n\ncat <<EOF\n\tkey: 'value' # shellcheck \nEOF\n";
+    repository.write("engines/db/scripts/start.sh", &format!("{kept}  # shellcheck disable=SC2086\n").replace('\n', "\r\n"));
+    repository.generate().unwrap();
+    assert_eq!(repository.script("start.sh"), kept);
+}
+
+#[test]
+fn an_included_file_that_is_missing_or_includes_itself_is_named() {
+    let repository = Repository::new();
+    repository.write("engines/db/scripts/start.sh", "#!/bin/sh\n. ./client.sh\n");
+    assert!(repository.generate().unwrap_err().contains("client.sh: No such file"));
+    repository.write("engines/db/scripts/client.sh", ". ./start.sh\n");
+    assert!(repository.generate().unwrap_err().contains("start.sh includes itself"));
+}
+
+#[test]
+fn a_change_to_a_released_version_is_refused() {
+    let (repository, released) = Repository::released();
+    assert_eq!(repository.generate(), Ok(0));
+    repository.write("engines/db/scripts/stop.sh", "#!/bin/sh\necho corrected\n");
+    assert!(repository.generate().unwrap_err().starts_with("db@1 is released"));
+    assert_eq!(repository.read("examples/db/policy.yaml"), released);
+}
+
+#[test]
+fn a_new_version_freezes_the_one_before_it() {
+    let (repository, released) = Repository::released();
+    repository.set_versions(&format!("[{{released: '{}'}}, {{}}]", checksum(&released)));
+    for word in ["corrected", "corrected again"] {
+        repository.write("engines/db/scripts/stop.sh", &format!("#!/bin/sh\necho {word}\n"));
+        repository.generate().unwrap();
+        assert_eq!(repository.script("stop.sh"), format!("#!/bin/sh\necho {word}\n"));
+        assert_eq!(repository.read("examples/db/policy.yaml@1"), released);
+    }
+    repository.write("examples/db/policy.yaml@1", &released.replace("stop\n", "halt\n"));
+    assert!(repository.generate().unwrap_err().contains("policy.yaml@1 does not have the text that was released"));
+}

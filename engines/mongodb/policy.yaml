@@ -1,0 +1,23 @@
+apiVersion: stateful-guardian.io/v1alpha1
+kind: GuardianPolicy
+selector:
+  matchLabels:
+    app: mongodb
+protect:
+  quorum: majority
+  disruptionBudget: true
+update: {strategy: guarded}
+role: {script: hello.sh, every: 3s}
+hooks:
+  init: {script: forget.sh, timeout: 2m, onFailure: block}
+  bootstrap: {script: member.sh, timeout: 2m, retries: 5}
+  # A replica set accepts one change of its members at a time.
+  join: {script: member.sh, timeout: 12h, retries: 5, backoff: 2s, parallel: false}
+  rejoin: {script: member.sh, timeout: 1h, retries: 5, backoff: 2s}
+  switchover: {script: member.sh, target: "role:primary", timeout: 60s}
+  leave: {script: member.sh, target: any, timeout: 2m, retries: 10, backoff: 2s}
+metrics:
+- name: mongodb_last_write_timestamp_seconds
+  type: gauge
+  help: "Time of the last write that the member has; the lag is the difference from the primary's"
+  script: hello.sh

@@ -1,0 +1,24 @@
+apiVersion: stateful-guardian.io/v1alpha1
+kind: GuardianPolicy
+selector:
+  matchLabels:
+    app: mysql
+protect:
+  quorum: majority
+  disruptionBudget: true
+update: {strategy: guarded}
+role: {script: group.sh, every: 2s}
+hooks:
+  init: {script: create.sh, timeout: 10m, onFailure: block}
+  bootstrap: {script: group.sh, when: running, timeout: 5m, retries: 5}
+  # A clone ends the server, and this runs again when it has restarted.
+  join: {script: group.sh, timeout: 12h, retries: 5, backoff: 2s}
+  rejoin: {script: group.sh, timeout: 12h, retries: 5, backoff: 2s}
+  switchover: {script: group.sh, target: "role:primary", timeout: 60s}
+  leave: {script: group.sh, timeout: 2m, retries: 5}
+  preStop: {script: close.sh}
+metrics:
+- name: mysql_group_transactions_behind
+  type: gauge
+  help: "Transactions of the group that the member has not applied yet"
+  script: group.sh

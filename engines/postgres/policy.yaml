@@ -1,0 +1,61 @@
+apiVersion: stateful-guardian.io/v1alpha1
+kind: GuardianPolicy
+selector:
+  matchLabels:
+    app: postgres
+protect:
+  quorum: majority
+  disruptionBudget: true
+  # A primary alone acknowledges no write.
+  minReplicas: 2
+role:
+  script: role.sh
+  every: 2s
+  # After a promotion, also by hand, the others follow, and the former primary is recreated: see replaced.sh.
+  outdated: rejoin
+update: {strategy: guarded}
+hooks:
+  init:
+    script: follow.sh
+    # A copy that is cut off begins again, so it has to be longer than a copy of all data takes.
+    timeout: 12h
+    onFailure: block
+  position:
+    script: position.sh
+    # It reads what has been written since the last checkpoint.
+    timeout: 1h
+    alive: {command: [sh, -c, 'exec pg_isready -q -h "${PRIMARY_SERVICE:=postgres-primary}"']}
+  restart:
+    script: first.sh
+  rejoin:
+    script: replaced.sh
+    # PostgreSQL may have to recover first, and would begin again if its pod were recreated.
+    timeout: 12h
+    onFailure: recreate
+  switchover:
+    script: hand-over.sh
+    target: "role:primary"
+    timeout: 90s
+    retries: 5
+    backoff: 1s
+  preStop:
+    script: hand-over.sh
+    timeout: 90s
+  fence:
+    script: let-go.sh
+    target: all
+  failover:
+    script: take-over.sh
+    after: 30s
+    loss: none
+metrics:
+- name: postgres_follows
+  type: gauge
+  help: "1 if this is the primary, or a replica that is connected to it"
+  every: 10s
+  script: follows.sh
+# A replica that was ahead of a promoted one cannot follow it. When it is recreated, follow.sh takes back what only it has.
+rules:
+- name: lost-its-primary
+  when: {metric: postgres_follows, below: 1, for: 1m}
+  do: [recreate]

@@ -1,0 +1,59 @@
+apiVersion: stateful-guardian.io/v1alpha1
+kind: GuardianPolicy
+selector:
+  matchLabels:
+    app: redis
+container: redis
+protect:
+  quorum: majority
+  disruptionBudget: true
+  # A primary alone accepts no write.
+  minReplicas: 2
+role:
+  script: role.sh
+  every: 2s
+  # After each change of the primary, also by hand, the others follow it, and so does the former one.
+  outdated: rejoin
+update: {strategy: guarded}
+hooks:
+  init:
+    script: new-volume.sh
+    timeout: 60s
+    onFailure: block
+  bootstrap:
+    script: bootstrap.sh
+    timeout: 2m
+  # The timeout includes the time in which Redis loads its data.
+  join:
+    script: follow.sh
+    timeout: 10m
+    retries: 3
+    backoff: 2s
+  rejoin:
+    script: follow.sh
+    timeout: 10m
+    retries: 5
+    backoff: 2s
+  # An eviction waits 100 s for it, whatever is left to try.
+  switchover:
+    script: switchover.sh
+    target: "role:primary"
+    timeout: 90s
+    retries: 5
+    backoff: 1s
+  # A scale-in removes the last pods, whatever their role.
+  leave:
+    script: switchover.sh
+    timeout: 90s
+    retries: 5
+    backoff: 1s
+  preStop:
+    command: [redis-cli, save]
+    timeout: 30s
+  fence:
+    script: let-go.sh
+    target: all
+  failover:
+    script: take-over.sh
+    after: 30s
+    loss: lag

@@ -1,0 +1,42 @@
+apiVersion: stateful-guardian.io/v1alpha1
+kind: GuardianPolicy
+selector:
+  matchLabels:
+    app: redis
+container: redis
+protect:
+  priorityClassName: stateful-critical
+role:
+  script: role.sh
+  every: 2s
+  outdated: rejoin
+hooks:
+  init:
+    script: new-volume.sh
+    timeout: 60s
+    onFailure: block
+  bootstrap:
+    script: bootstrap.sh
+  join:
+    script: follow.sh
+    timeout: 60s
+    retries: 3
+    backoff: 2s
+  rejoin:
+    script: follow.sh
+    timeout: 60s
+    retries: 3
+    backoff: 2s
+  preStop:
+    command: [redis-cli, save]
+    timeout: 30s
+metrics:
+- name: redis_connected_clients
+  type: gauge
+  help: Clients that are connected
+  script: clients.sh
+- name: redis_keys
+  type: gauge
+  help: Keys, by database
+  script: keys.sh
+  labels: [db]
