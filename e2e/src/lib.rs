@@ -6,12 +6,15 @@
 //! A test is a function that runs in a [`namespace`] of its own, so tests can run concurrently. Its steps are those of a user or of an
 //! incident: `kubectl apply`, `kubectl delete pod`, a killed server. It then watches for the expected result, and checks the
 //! guardian's records to see that nothing else happened. A failed test prints what happened in its namespace, and the guardian's logs.
+//!
+//! Only a test that has timed out is retried: see `e2e/nextest.sh`. A [`Violation`] ends any test at once.
 
 #![expect(
     clippy::indexing_slicing,
     reason = "a `Value` has null where there is nothing, and a panic fails a test, which is what it is for"
 )]
 
+pub mod database;
 mod failure;
 mod fixtures;
 mod kill;
@@ -23,6 +26,7 @@ pub mod page;
 mod prometheus;
 mod report;
 mod sets;
+mod violation;
 mod wait;
 
 pub use failure::{Failure, Outcome};
@@ -33,6 +37,7 @@ pub use namespace::Namespace;
 pub use observe::{container_id, is_ready, node, restarts, uid};
 pub use prometheus::{Prometheus, monitoring};
 pub use sets::{is_guarded, record};
+pub use violation::Violation;
 pub use wait::{eventually, until, until_any, until_gone};
 
 use std::env;

@@ -1,6 +1,8 @@
 //! A namespace for one test.
 
+use std::collections::BTreeSet;
 use std::panic::{AssertUnwindSafe, resume_unwind};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use futures::FutureExt as _;
@@ -10,6 +12,7 @@ use k8s_openapi::api::core::v1::{self, Pod};
 use kube::api::{DeleteParams, PostParams};
 use kube::{Api, Client, Resource, ResourceExt as _};
 use serde_json::{Map, Value, json};
+use tokio::sync::Mutex;
 
 use crate::report::report;
 use crate::{Failure, Kubectl, Outcome, TEST, guardian, installation, is_ready, until};
@@ -27,6 +30,8 @@ pub struct Namespace {
     pub(crate) made: Instant,
     /// How long its test may take.
     within: Duration,
+    /// The UIDs of the PersistentVolumeClaims that the test has deleted on purpose.
+    pub(crate) volumes_to_lose: Arc<Mutex<BTreeSet<String>>>,
 }
 
 /// Runs `body` in a new namespace in which the guardian is enabled.
@@ -83,7 +88,8 @@ impl Namespace {
         let wanted = serde_json::from_value(json!({"metadata": {"generateName": format!("e2e-{name}-"), "labels": labels}}))?;
         let made = Api::<v1::Namespace>::all(client.clone()).create(&PostParams::default(), &wanted).await?;
         let name = made.name_any();
-        Ok(Self { client, kubectl: Kubectl { namespace: name.clone() }, name, made: Instant::now(), within: TEST })
+        let kubectl = Kubectl { namespace: name.clone() };
+        Ok(Self { client, kubectl, name, made: Instant::now(), within: TEST, volumes_to_lose: Arc::default() })
     }
 
     async fn run_enabled(&self, body: impl AsyncFnOnce(&Self) -> Outcome) -> Outcome {
@@ -95,7 +101,14 @@ impl Namespace {
     }
 
     async fn run(&self, body: impl AsyncFnOnce(&Self) -> Outcome) -> Outcome {
-        let end = tokio::time::timeout(self.within, AssertUnwindSafe(body(self)).catch_unwind()).await;
+        let watched = async {
+            tokio::select! {
+                biased;
+                violation = self.first_violation() => Err(violation.into()),
+                outcome = body(self) => outcome,
+            }
+        };
+        let end = tokio::time::timeout(self.within, AssertUnwindSafe(watched).catch_unwind()).await;
         match &end {
             Ok(Ok(Ok(()))) => {}
             Ok(Ok(Err(failure))) => report(self, &failure.to_string()).await,

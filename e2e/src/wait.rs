@@ -83,12 +83,13 @@ where
 /// Repeats `look` until it succeeds. This is for state that no watchable object has, such as what an application reports about itself.
 ///
 /// # Errors
-/// The last failure, if `look` does not succeed within [`WAIT`].
+/// The last failure, if `look` does not succeed within [`WAIT`]. A violation is returned at once.
 pub async fn eventually<T>(what: &str, mut look: impl AsyncFnMut() -> Outcome<T>) -> Outcome<T> {
     let end = Instant::now() + WAIT;
     loop {
         match look().await {
             Ok(found) => return Ok(found),
+            Err(failure) if failure.is_violation() => return Err(failure),
             Err(failure) if Instant::now() >= end => {
                 return Err(Failure::NotInTime { what: what.to_owned(), within: WAIT, last: failure.to_string() });
             }

@@ -30,8 +30,7 @@ async fn from(installed: &[Version]) -> Outcome {
     let done = namespace::not_enabled_within("chart", ALL, async |ns| lives(ns, installed).await).await;
     // Fails if the test has uninstalled it, or never installed it.
     release("uninstall", &[], &Value::Null).await.ok();
-    Version::present().install().await?; // for the tests after this one
-    done
+    done.and(Version::present().install().await) // for the tests after this one
 }
 
 async fn lives(ns: &Namespace, installed: &[Version]) -> Outcome {

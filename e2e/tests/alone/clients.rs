@@ -1,6 +1,6 @@
 //! Client certificates: the webhook serves only API servers that present the right one.
 //!
-//! In most managed clusters, API servers present none to webhooks, so `e2e/run.sh` skips these tests on other clusters than our own.
+//! In most managed clusters, API servers present none to webhooks, so `e2e/suite.sh` skips these tests on other clusters than our own.
 //! Ours presents one with the name below, signed by the cluster's CA.
 
 use guardian_e2e::{Failure, Kubectl, Namespace, Outcome, application, eventually, installation, is_guarded, namespace, policy};

@@ -7,12 +7,14 @@ mod clients;
 mod drain;
 mod evicted;
 mod large;
+mod lost_primary;
 mod nodes;
 mod pages;
 mod pinning;
 mod priority;
 mod rotation;
 mod upgrade;
+mod upgrade_with_from;
 mod writes;
 
 use std::time::Duration;

@@ -32,11 +32,9 @@ async fn alone_node_a_pod_of_a_partitioned_node_is_replaced_once_a_peer_has_fenc
         }
         let lost = on_a_worker(ns).await?;
         let (name, silent) = (lost.name_any(), node(&lost));
-        script("node-freeze.sh", &silent).await?;
+        cut_off(&silent).await?;
         let replaced = replaced(ns, &lost).await;
-        script("node-thaw.sh", &silent).await?;
-        let nodes: Api<Node> = Api::all(ns.client.clone());
-        until(&nodes, &silent, "it is heard of again", is_heard_of).await?;
+        reconnect(ns, &silent).await?;
         replaced?;
         let history = guardian(&["history", "-n", &ns.name, "app"]).await?.ok()?.stdout;
         for word in ["fence", "release", "NodeLost", &name] {
@@ -101,6 +99,17 @@ async fn on_a_worker(ns: &Namespace) -> Outcome<Pod> {
     let pods = ns.api::<Pod>().list(&kube::api::ListParams::default().labels(names::GUARDED)).await?;
     let mut away = pods.items.into_iter().filter(|pod| number(&node(pod)) != "0");
     away.next().ok_or_else(|| Failure::Unexpected("all pods are on the first node".to_owned()))
+}
+
+/// Unplugs a node from the network. Its containers keep running.
+pub(crate) async fn cut_off(node: &str) -> Outcome {
+    script("node-freeze.sh", node).await
+}
+
+/// Plugs a node in again, and waits until it is Ready.
+pub(crate) async fn reconnect(ns: &Namespace, node: &str) -> Outcome {
+    script("node-thaw.sh", node).await?;
+    until(&Api::<Node>::all(ns.client.clone()), node, "it is heard of again", is_heard_of).await.map(drop)
 }
 
 fn is_heard_of(node: &Node) -> Result<(), String> {

@@ -80,6 +80,10 @@ async fn alone_every_command_on_a_page_works_as_written() -> Outcome {
                 if !ELSEWHERE.iter().any(|begin| line.starts_with(begin))
                     && let Err(error) = reader.types(&line).await
                 {
+                    // The commands after a timeout would wait for the same thing.
+                    if error.is_timeout() && failed.is_empty() {
+                        return Err(error.during(format!("{page}: {line}")));
+                    }
                     failed.push(format!("{page}: {error}"));
                 }
             }

@@ -26,8 +26,8 @@ use crate::{ALONE, every_webhook_writes, policy_text};
 /// while the readiness of all other pods has changed within two minutes.
 const PODS: u32 = 4;
 const PARTS: [&str; 3] = ["guardian-certs", "guardian-webhook", "guardian-controller"];
-/// Six installations, with all hooks in up to three sets after most of them: less than five minutes, but several times that on a busy machine.
-const ALL: Duration = Duration::from_mins(15);
+/// Eight installations, with all hooks in up to four sets after most of them: about seven minutes, but several times that on a busy machine.
+const ALL: Duration = Duration::from_mins(20);
 
 /// Each hook tells its name and reason, except `init`, which has none. The role is a file, so that the test decides when it moves.
 const POLICY: &str = r#"members: true
@@ -67,7 +67,12 @@ impl Version {
         Self { overlay, program: None, image: "localhost/stateful-guardian:dev".to_owned() }
     }
 
-    async fn run(&self, arguments: &[&str]) -> Outcome<String> {
+    /// The releases before `aa0d1973` have no built-in policies.
+    fn knows_from(&self) -> bool {
+        !["released-3e0d602", "released-c257024"].iter().any(|tag| self.image.ends_with(tag))
+    }
+
+    pub(crate) async fn run(&self, arguments: &[&str]) -> Outcome<String> {
         let done = match &self.program {
             Some(program) => guardian_at(program, arguments).await?,
             None => guardian(arguments).await?,
@@ -112,8 +117,7 @@ async fn alone_an_upgrade_and_its_rollback_restart_no_pod_and_lose_nothing() -> 
     let (released, present) = (Version::released()?, Version::present());
     let there_and_back =
         namespace::not_enabled_within("upgrade", ALL, async |ns| upgraded_and_rolled_back(ns, &released, &present).await).await;
-    present.install().await?; // for the tests after this one
-    there_and_back
+    there_and_back.and(present.install().await) // for the tests after this one
 }
 
 /// A set, and the version of its latest primary.
@@ -139,9 +143,9 @@ async fn upgraded_and_rolled_back(ns: &Namespace, released: &[Version], present:
     for version in released {
         says_at_least_as_much(ns, present, version).await?;
     }
-    for (back, version) in released.iter().rev().enumerate() {
+    for version in released.iter().rev() {
         replaced(ns, version, &sets).await?;
-        if back == 0 {
+        if !version.knows_from() {
             reads_from_only_if_it_is_written_out(ns).await?;
         }
         every_hook_runs_in(ns, &mut sets).await?;
@@ -149,7 +153,7 @@ async fn upgraded_and_rolled_back(ns: &Namespace, released: &[Version], present:
     replaced(ns, present, &sets).await
 }
 
-/// The released webhook refuses `from`. `guardian new` says so, and `guardian explain --full` writes what it accepts.
+/// A webhook without built-in policies refuses `from`. `guardian new` says so, and `guardian explain --full` writes what it accepts.
 async fn reads_from_only_if_it_is_written_out(ns: &Namespace) -> Outcome {
     let short = guardian(&["new", "--for", "redis", "-n", &ns.name, "made-0"]).await?.ok()?;
     if !short.stderr.contains("too old for `from: redis@1`") {
@@ -183,21 +187,18 @@ async fn created(ns: &Namespace, set: &str) -> Outcome {
 
 /// Installs another version, and applies the sets again, as a pipeline does. Both leave everything as it is.
 async fn replaced(ns: &Namespace, by: &Version, sets: &[Made]) -> Outcome {
-    let before = State::of(ns, sets).await?;
+    let names: Vec<&str> = sets.iter().map(|(set, _)| set.as_str()).collect();
+    let before = State::of(ns, &names).await?;
     by.install().await?;
     every_webhook_writes(ns, &by.image).await?;
     let again: Vec<Value> = sets.iter().map(|(set, _)| application(set, PODS)).collect();
     ns.kubectl.apply_objects(&again).await?;
-    let after = State::of(ns, sets).await?;
-    assert_eq!((&after.pods, &after.templates, &after.members), (&before.pods, &before.templates, &before.members));
-    for (set, lines) in &before.histories {
-        assert!(after.histories[set].is_superset(lines), "{set} has lost a part of its history");
-    }
+    before.assert_is_kept_in(&State::of(ns, &names).await?);
     Ok(())
 }
 
 /// What has to stay when the guardian changes.
-struct State {
+pub(crate) struct State {
     /// The UID and the container of each pod.
     pods: BTreeMap<String, [String; 2]>,
     templates: BTreeMap<String, Value>,
@@ -207,13 +208,20 @@ struct State {
 }
 
 impl State {
-    async fn of(ns: &Namespace, sets: &[Made]) -> Outcome<Self> {
+    pub(crate) fn assert_is_kept_in(&self, after: &Self) {
+        assert_eq!((&after.pods, &after.templates, &after.members), (&self.pods, &self.templates, &self.members));
+        for (set, lines) in &self.histories {
+            assert!(after.histories[set].is_superset(lines), "{set} has lost a part of its history");
+        }
+    }
+
+    pub(crate) async fn of(ns: &Namespace, sets: &[&str]) -> Outcome<Self> {
         let (mut templates, mut histories) = (BTreeMap::new(), BTreeMap::new());
-        for (set, _) in sets {
-            templates.insert(set.clone(), ns.kubectl.get("statefulset", set).await?["spec"]["template"].take());
+        for &set in sets {
+            templates.insert(set.to_owned(), ns.kubectl.get("statefulset", set).await?["spec"]["template"].take());
             let data = ns.api::<ConfigMap>().get(&ledger::name_for(set)).await?.data.unwrap_or_default();
             Ledger::read(&data).map_err(|error| Failure::Unexpected(error.to_string()))?;
-            histories.insert(set.clone(), data[HISTORY_KEY].lines().map(str::to_owned).collect());
+            histories.insert(set.to_owned(), data[HISTORY_KEY].lines().map(str::to_owned).collect());
         }
         let pods = ns.api::<Pod>().list(&ListParams::default()).await?.items;
         let volumes = ns.api::<PersistentVolumeClaim>().list(&ListParams::default()).await?.items;

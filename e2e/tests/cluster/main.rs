@@ -35,4 +35,5 @@ mod templates;
 mod traffic;
 mod tutorial;
 mod updates;
+mod violations;
 mod words;

@@ -107,7 +107,7 @@ async fn a_primary_that_has_lost_its_volume_copies_from_the_replica_that_took_ov
             redis(ns, SECOND, &["get", "greeting"]).await.and_then(|said| expect(&said, "hello"))
         })
         .await?;
-        ns.kubectl.run(&["delete", "persistentvolumeclaim", "data-redis-sts-0", "--wait=false"]).await?.ok()?;
+        ns.delete_volume("data-redis-sts-0").await?;
         ns.kubectl.run(&["delete", "pod", FIRST, "--wait=false"]).await?.ok()?;
         ns.replaced(&before).await?;
         replicates(ns, FIRST, SECOND).await?;

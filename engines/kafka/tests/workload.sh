@@ -1,6 +1,4 @@
-# For e2e/tests/cluster/engines.rs, which explains the row and the functions.
-# slow: its servers need Java, and pods that are deleted together stop one after the other. The data of a copy belongs to the controllers of the original.
-# row: "apache/kafka:3", ByItself, without []
+# How the cluster tests write to this database and read from it. engines/README.md explains the functions.
 int() { printf '\\x%02x\\x%02x\\x%02x\\x%02x' $(($1 >> 24 & 255)) $(($1 >> 16 & 255)) $(($1 >> 8 & 255)) $(($1 & 255)); }
 # Kafka's producer would take seconds for each number, so this speaks its protocol. Prints so many bytes of the answer.
 send() { timeout 3 bash -c 'exec 3<> /dev/tcp/$0/9092; printf "$1" >&3; dd bs=1 count=$2 <&3 | od -An -v -tx1 | xargs' "$@" 2> /dev/null; }

@@ -1,6 +1,4 @@
-# For e2e/tests/cluster/engines.rs, which explains the row and the functions.
-# slow: each hook starts mongosh. A copy under another name needs a new list of members, which the policy does not write.
-# row: "mongo:7", OnceAdopted, without []
+# How the cluster tests write to this database and read from it. engines/README.md explains the functions.
 ask() { mongosh --quiet --norc "mongodb://root:change-me@$1/app?authSource=admin&serverSelectionTimeoutMS=3000&$2" --eval "$3"; }
 # One mongosh writes all numbers, because it takes so long to start. After six failures in a row, another one begins.
 put() {
@@ -30,3 +28,4 @@ numbers() {
     db.written.distinct("_id").join("\n")'
 }
 members() { ask 127.0.0.1 directConnection=true 'rs.status().members.filter(m => m.state < 3).map(m => m.name.split(".")[0]).join("\n")'; }
+accepts_writes() { ask 127.0.0.1 directConnection=true 'db.hello().isWritablePrimary' | grep -qx true; }

@@ -1,7 +1,4 @@
-# For e2e/tests/cluster/engines.rs, which explains the row and the functions.
-# A queue whose replicas have lost most of their volumes is lost. The data belongs to the names of the nodes, which a copy would have to have, too.
-# slow: its servers take long to start.
-# row: "rabbitmq:3-management", OnceAdopted, without [VolumesLost(&[0, 2])]
+# How the cluster tests write to this database and read from it. engines/README.md explains the functions.
 post() {
   timeout 5 wget -qO- --header "Authorization: Basic $(printf app:change-me | base64)" --header 'Content-Type: application/json' \
     --post-data "$2" "http://rabbitmq-client:15672/api/$1"

@@ -1,6 +1,4 @@
-# For e2e/tests/cluster/engines.rs, which explains the row and the functions.
-# The primary acknowledges what no replica has yet. So its volume must not be lost.
-# row: "redis:7", OnceAdopted, without [AllDeletedAndVolumeLost(0), VolumesLost(&[0, 2])], copied
+# How the cluster tests write to this database and read from it. engines/README.md explains the functions.
 # By default, Redis acknowledges writes up to two seconds before they are in its log, and a primary that is killed loses them.
 put() { printf 'config set appendfsync always\nsadd written %s\n' "$1" | timeout 5 redis-cli -e -h redis-primary | grep '^[01]$'; }
 numbers() { redis-cli -e smembers written; }
@@ -14,3 +12,4 @@ members() {
     fi
   done
 }
+accepts_writes() { timeout 5 redis-cli role | grep -qx master; }

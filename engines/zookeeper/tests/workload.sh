@@ -1,5 +1,4 @@
-# For e2e/tests/cluster/engines.rs, which explains the row and the functions.
-# row: "zookeeper:3.8-jre-17", OnceAdopted, without [], copied
+# How the cluster tests write to this database and read from it. engines/README.md explains the functions.
 int() { printf '\\x%02x\\x%02x\\x%02x\\x%02x' $(($1 >> 24 & 255)) $(($1 >> 16 & 255)) $(($1 >> 8 & 255)) $(($1 & 255)); }
 text() { int ${#1}; printf %s "$1"; }
 # zkCli.sh would take seconds for each number, so this speaks ZooKeeper's protocol: a session, and a node in it.

@@ -1,0 +1,91 @@
+//! What must never happen in any test. A violation ends the test at once, and the test is not retried.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::pin::pin;
+
+use futures::StreamExt as _;
+use futures::future::{pending, select};
+use guardian_core::names;
+use k8s_openapi::api::core::v1::{PersistentVolumeClaim, Pod};
+use kube::ResourceExt as _;
+use kube::runtime::watcher::{Config, Event};
+use kube::runtime::{WatchStreamExt as _, watcher};
+
+use crate::{Namespace, Outcome};
+
+/// Harm to a database. It may depend on a race, so a second run that passes would prove nothing.
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+pub enum Violation {
+    /// A member lacks writes that the database has acknowledged.
+    #[error("LOST WRITE: {member} lacks {} acknowledged writes: {lost:?}", lost.len())]
+    LostWrite {
+        /// The pod that was asked.
+        member: String,
+        /// The numbers that it lacks.
+        lost: Vec<u64>,
+    },
+    /// These pods of one StatefulSet were primaries at the same time.
+    #[error("TWO PRIMARIES: {}", .0.join(" and "))]
+    TwoPrimaries(Vec<String>),
+    /// This PersistentVolumeClaim was deleted, and not by [`Namespace::delete_volume`].
+    #[error("DELETED VOLUME: {0}")]
+    DeletedVolume(String),
+}
+
+impl Namespace {
+    /// Begins the deletion of a PersistentVolumeClaim. Any other deletion of one is a [`Violation`].
+    ///
+    /// # Errors
+    /// If there is no such claim.
+    pub async fn delete_volume(&self, claim: &str) -> Outcome {
+        let uid = self.api::<PersistentVolumeClaim>().get(claim).await?.uid();
+        self.volumes_to_lose.lock().await.extend(uid);
+        self.kubectl.run(&["delete", "persistentvolumeclaim", claim, "--wait=false"]).await?.ok().map(drop)
+    }
+
+    /// Watches the namespace, and returns only when it sees a violation.
+    pub(crate) async fn first_violation(&self) -> Violation {
+        select(pin!(self.deleted_volume()), pin!(self.two_primaries())).await.factor_first().0
+    }
+
+    async fn deleted_volume(&self) -> Violation {
+        let mut claims = pin!(watcher(self.api::<PersistentVolumeClaim>(), Config::default()).default_backoff());
+        while let Some(event) = claims.next().await {
+            let claim = match event {
+                Ok(Event::Delete(claim)) => claim,
+                Ok(Event::Apply(claim) | Event::InitApply(claim)) if claim.metadata.deletion_timestamp.is_some() => claim,
+                _ => continue,
+            };
+            if !self.volumes_to_lose.lock().await.contains(&claim.uid().unwrap_or_default()) {
+                return Violation::DeletedVolume(claim.name_any());
+            }
+        }
+        pending().await
+    }
+
+    /// A Service for writers selects the label, so two pods with it would both get writes.
+    async fn two_primaries(&self) -> Violation {
+        let labelled = Config::default().labels(&format!("{}=primary", names::ROLE));
+        let mut pods = pin!(watcher(self.api::<Pod>(), labelled).default_backoff());
+        let mut primaries_by_set: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
+        let set_of = |pod: &Pod| pod.metadata.generate_name.clone().unwrap_or_default();
+        while let Some(event) = pods.next().await {
+            match event {
+                Ok(Event::Init) => primaries_by_set.clear(),
+                // A pod that loses the label leaves the watch, too.
+                Ok(Event::Delete(pod)) => {
+                    primaries_by_set.entry(set_of(&pod)).or_default().remove(&pod.name_any());
+                }
+                Ok(Event::Apply(pod) | Event::InitApply(pod)) => {
+                    let primaries = primaries_by_set.entry(set_of(&pod)).or_default();
+                    primaries.insert(pod.name_any());
+                    if primaries.len() > 1 {
+                        return Violation::TwoPrimaries(primaries.iter().cloned().collect());
+                    }
+                }
+                Ok(Event::InitDone) | Err(_) => {}
+            }
+        }
+        pending().await
+    }
+}

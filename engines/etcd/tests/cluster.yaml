@@ -1,0 +1,3 @@
+otherImage: "etcd:3"
+restored: OnceAdopted
+canBeCopied: true

@@ -1,0 +1,4 @@
+otherImage: "mysql:8"
+restored: OnceAdopted
+singlePrimary: true
+canBeCopied: false

@@ -1,0 +1,4 @@
+otherImage: "postgres:15-bookworm"
+restored: ByItself
+singlePrimary: true
+canBeCopied: true

@@ -1,0 +1,3 @@
+otherImage: "zookeeper:3.8-jre-17"
+restored: OnceAdopted
+canBeCopied: true
