@@ -1,4 +1,4 @@
-# All commands of the project; CI calls only these. `make help` lists them.
+# All commands of the project. `make help` lists them, and .ci/stages.sh says which of them CI runs.
 SHELL := /bin/bash
 .DEFAULT_GOAL := help
 cache := $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/stateful-guardian
@@ -6,7 +6,7 @@ export PATH := $(cache)/tools/bin:$(PATH)
 
 include e2e/cluster.mk
 
-.PHONY: help build fetch fmt lint deny unit kubectl-tables browser monitoring properties model mutants fuzz fuzz-short rotation upgrade test test-inside test-outside test-all test-vm test-long engines e2e release release-test demo demo-down tools bench bench-build bench-create bench-stop bench-scale bench-restart bench-update bench-failover bench-collect bench-fleet bench-instructions bench-instructions-update
+.PHONY: help build examples fetch fmt lint check stages scripts unit kubectl-tables browser monitoring properties model mutants fuzz fuzz-short rotation upgrade test test-inside test-outside test-all test-vm test-long engines e2e release release-test demo demo-down tools bench bench-build bench-create bench-stop bench-scale bench-restart bench-update bench-failover bench-collect bench-fleet bench-instructions bench-instructions-update
 
 help: ## This list
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  make %-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -18,8 +18,18 @@ build: ## All binaries, for development; the command is target/guardian
 fmt: ## Format the code
 	cargo fmt --all
 
-lint: tools ## Format, lints, dependencies, lock files, one crypto provider
+examples: ## Write examples/*/policy.yaml from the sources in engines/
+	cargo run --quiet --locked --package guardian-generator
+
+check: ## What to run before a change lands, in 15 minutes: lints, tests, and on a cluster what the change touches. Debian 12, as root
+	@.ci/run-stages.sh check
+
+stages: ## The named stages of .ci/stages.sh: make stages STAGES="lint kafka"
+	@.ci/run-stages.sh $(STAGES)
+
+lint: tools ## Format, clippy, ShellCheck, dependencies, lock files, one crypto provider
 	cargo fmt --all --check
+	.ci/shellcheck.sh
 	cargo clippy --workspace --all-targets --locked -- -D warnings
 	cargo deny --locked check --hide-inclusion-graph bans licenses sources
 	cargo metadata --locked --format-version 1 --manifest-path fuzz/Cargo.toml > /dev/null # a workspace of its own
@@ -27,8 +37,8 @@ lint: tools ## Format, lints, dependencies, lock files, one crypto provider
 
 # Without a plugin of cargo. The sweeps repeat a story with a fault at each call, and the properties draw thousands of cases. The two largest models take half
 # a minute each, and are left to `make unit`. Many tests wait for a process, so there are more threads than processors, and two programs at a time.
-quick = MAKEFLAGS= SWEEP_ONE_IN=30 PROPTEST_CASES=50 cargo test --workspace --exclude guardian-e2e --locked
-fewer = -- --test-threads $$(($$(nproc) * 2)) --skip in_a_browser --skip in_lua --skip whatever_the_order_nothing_is_started_twice --skip whoever_wrote_it_meanwhile
+quick = MAKEFLAGS= SWEEP_ONE_IN=30 PROPTEST_CASES=50 cargo test --workspace --exclude guardian-e2e --exclude guardian-script-tests --locked
+fewer = -- --test-threads $$(($$(nproc) * 2)) --skip in_a_browser --skip in_lua --skip with_jq --skip whatever_the_order_nothing_is_started_twice --skip whoever_wrote_it_meanwhile
 test: ## Build, and test without a cluster, with fewer cases of what takes long: any Linux, as an ordinary user
 	$(quick) --lib --bins --test '*' --no-run
 	@$(MAKE) --no-print-directory --jobs 2 --output-sync test-inside test-outside
@@ -41,8 +51,13 @@ test-outside:
 
 # One in three tests waits for a process, so there are more threads than processors.
 unit: tools ## Every test that needs no cluster and no browser
-	e2e/cluster/install.sh lua5.1
-	cargo nextest run --workspace --locked --test-threads $$(($$(nproc) * 3 / 2)) -E 'not package(guardian-e2e) and not binary(browser)'
+	e2e/cluster/install.sh lua5.1 jq
+	cargo nextest run --workspace --locked --test-threads $$(($$(nproc) * 3 / 2)) \
+	  -E 'not (package(guardian-e2e) and kind(test)) and not package(guardian-script-tests) and not binary(browser)'
+
+scripts: tools ## The scripts of the built-in policies, under dash and BusyBox, which are installed where they are missing
+	e2e/cluster/install.sh dash busybox-static
+	cargo nextest run --workspace --locked -E 'package(guardian-generator) or package(guardian-script-tests)'
 
 browser: tools ## The dashboard in a Chromium, which is installed where it is missing
 	e2e/browser/install.sh
@@ -77,26 +92,27 @@ fuzz: ## Each fuzz target for SECONDS (60), all at once
 fuzz-short: ## Each fuzz target for a number of inputs
 	fuzz/run.sh -- -runs=20000
 
-e2e: ## The cluster tests, on the cluster of KUBECONFIG, or on our own, which is brought up
-	e2e/run.sh
+e2e: tools ## The cluster tests without the databases, on our own cluster. With KUBECONFIG, those that work on any cluster
+	@$(if $(KUBECONFIG),e2e/suite.sh portable,.ci/run-stages.sh smoke runner-size admission commands metrics lifecycle lost-node alone)
 
-test-all: fetch monitoring lint unit kubectl-tables browser cluster-test e2e ## Everything that must pass before a release, on real clusters: Debian 12, as root
+test-all: ## Every stage, with all databases, on real clusters: Debian 12, as root
+	@.ci/run-stages.sh all
 
-rotation: ## CA and leaf replaced as fast as the rules allow, for two minutes under load (`make e2e`: 20 s)
-	GUARDIAN_ROTATION_SECONDS=120 RUN=rotation e2e/run.sh
+rotation: ## CA and leaf replaced as fast as the rules allow, for two minutes under load (`make test-all`: 20 s)
+	@GUARDIAN_ROTATION_SECONDS=120 .ci/run-stages.sh rotation
 
-upgrade: ## Only the upgrade from the released versions to this one and back, under running databases
-	RUN=upgrade e2e/run.sh
+upgrade: ## The upgrades from all released versions to this one and back, under running databases
+	@.ci/run-stages.sh upgrade old-upgrades
 
 test-vm: ## What only a machine of its own can show, in virtual ones: cgroup v2, a node that is rebooted or shut down
 	@$(MAKE) --no-print-directory image PROFILE=dev
 	@e2e/vm/test.sh $(built)/image
 	@e2e/vm/cluster.sh
 
-engines: ## The databases that take too long for `make e2e`, in everything that happens to their members: make engines ENGINES=mysql, NEWEST=1 for their newest versions
-	RUN=engines e2e/run.sh
+engines: ## Each database in everything that happens to its members: make engines ENGINES=mysql, NEWEST=1 for the newest versions
+	@.ci/run-stages.sh $(or $(ENGINES),$(patsubst engines/%/tests/cluster.yaml,%,$(wildcard engines/*/tests/cluster.yaml)))
 
-test-long: bench-instructions fuzz properties model rotation engines release release-test ## What takes long besides, before a release
+test-long: bench-instructions fuzz properties model rotation release release-test ## What takes long besides, before a release
 
 # In the background, because it uses the network while the other targets use the processors. The versions of Kubernetes are compiled before a
 # cluster is up, because a compilation takes half of the processors from it, whatever its priority: the nodes are in cgroups of their own.

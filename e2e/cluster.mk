@@ -38,5 +38,5 @@ bin:
 image-load: image ## Load the image into every node of the test cluster
 	@$(cluster)/image-load.sh $(built)/image/stateful-guardian.tar
 
-databases-load: ## Load databases of examples/ into every node of the test cluster, for the benchmarks: make databases-load ENGINES="etcd rabbitmq"
+databases-load: ## Load databases of engines/ into every node of the test cluster, for the benchmarks: make databases-load ENGINES="etcd rabbitmq"
 	@$(cluster)/databases.sh $(ENGINES)

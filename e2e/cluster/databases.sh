@@ -1,9 +1,9 @@
 #!/bin/bash
-# databases.sh [ENGINE...]: loads these databases of engines/ into every running node, for their tests and benchmarks; by default those whose tests are not
-# marked as slow. Their images are made first if they are missing.
+# databases.sh [ENGINE...]: loads these databases of engines/ into every running node, for their tests and benchmarks; by default those that the
+# benchmarks use. Their images are made first if they are missing.
 # With NEWEST=1, they have the same names and the newest version that a registry had when they were made, where the folder has a script for that.
 set -euo pipefail; . "$(dirname "$0")/env.sh"; . "$HERE/archive.sh"; . "$HERE/unstable.sh"
-[ $# -gt 0 ] || set -- $(cd "$FOLDERS" && grep -L '^# slow' ./*/tests/workload.sh | cut -d/ -f2)
+[ $# -gt 0 ] || set -- etcd galera postgres redis-failover zookeeper
 image() (                                            # engine, script
   into "$(database "$@")" 1500
   . "$FOLDERS/$1/tests/$2"

@@ -27,3 +27,4 @@ mod readme;
 mod rehearse;
 mod released;
 mod scene;
+mod stages;

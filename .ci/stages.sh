@@ -1,0 +1,54 @@
+# shellcheck shell=bash
+# Every stage of the tests. `make test-all` runs all of them in this order. The columns are:
+#
+#   name      for `make stages STAGES=NAME`
+#   seconds   its usual time on two cores with warm caches, which decides whether it fits into a run
+#   check     when `make check` runs it: `always`, `never`, or when its files have `changed`
+#   ci        when .ci/run runs it. `in-turn` is like `changed`, and if none of these stages runs for that reason, one runs anyway
+#   command   e2e/suite.sh gets a cluster with this tree's guardian
+#   files     patterns for git
+
+# Downloads and compiles the programs of the test cluster in the background, with the processor time that the first stages leave.
+prefetch() { make --no-print-directory fetch; }
+
+product='core src hook webhook-certs manifests Cargo.lock'
+harness='e2e/src e2e/suite.sh'
+databases='e2e/src/database e2e/tests/cluster/engines.rs'
+
+stage test             0 always  always  'make test'
+stage lint             0 always  always  'make lint'
+stage scripts          0 always  always  'make scripts'
+stage unit           300 never   always  'make unit'
+stage monitoring      10 changed always  'make monitoring' manifests/monitoring e2e/monitoring
+stage kubectl-tables  10 changed changed 'make kubectl-tables' tests/kubectl
+stage browser         60 changed changed 'make browser' src/dashboard src/known 'tests/browser*' e2e/browser
+stage cluster-scripts 300 never  changed 'make cluster-test' e2e/cluster Containerfile
+
+stage smoke            0 always  always  'e2e/suite.sh smoke'
+stage runner-size     10 changed always  'e2e/suite.sh runner-size' hook Cargo.lock
+stage admission      120 changed always  'e2e/suite.sh admission' "$harness" e2e/tests/cluster \
+  core/src/admission core/src/policy 'src/webhook*' src/server src/cluster webhook-certs manifests
+stage commands       120 changed always  'e2e/suite.sh commands' "$harness" e2e/tests/cluster src/cli src/known docs
+stage metrics        120 changed always  'e2e/suite.sh metrics' "$harness" e2e/tests/cluster \
+  'core/src/metric*' 'core/src/lifecycle/scenarios/rules*' 'src/controller/collect*' 'src/controller/metrics*' hook manifests/monitoring
+stage lifecycle      240 changed always  'e2e/suite.sh lifecycle' "$harness" e2e/tests/cluster "$product" examples/redis
+stage lost-node      180 changed always  'e2e/suite.sh lost-node' e2e/tests/alone/lost_primary.rs examples/postgres \
+  'core/src/lifecycle/scenarios/failover*' core/src/ledger/failover.rs
+stage alone          700 never   always  'e2e/suite.sh alone'
+stage upgrade        180 never   always  'e2e/suite.sh upgrade'
+stage oldest         120 never   always  'e2e/suite.sh oldest'
+stage demo            60 changed changed 'e2e/suite.sh demo' 'e2e/demo*' examples/redis manifests
+stage rotation        60 changed changed 'e2e/suite.sh rotation' webhook-certs src/cli/certs.rs src/server/tls.rs \
+  manifests/base/certs.yaml e2e/tests/alone/rotation.rs
+stage old-upgrades   900 never   never   'e2e/suite.sh old-upgrades'
+
+database() { stage "$1" "$2" changed "$3" "e2e/suite.sh engine $1" "examples/$1" "engines/$1" ":!engines/$1/*.rs" "$databases"; }
+database postgres       240 changed
+database redis-failover 240 changed
+database etcd           240 changed
+database galera         240 changed
+database zookeeper      240 changed
+database kafka          600 in-turn
+database mongodb        600 in-turn
+database mysql          600 in-turn
+database rabbitmq       600 in-turn

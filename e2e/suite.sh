@@ -1,0 +1,92 @@
+#!/bin/bash
+# suite.sh NAME: runs one suite of the cluster tests on our own cluster, after prepare.sh. Together, the suites have every test;
+# .ci/stages.sh says when each one runs.
+#
+# suite.sh portable: runs the tests that work on any cluster, on that of KUBECONFIG. This tree's guardian must be installed there.
+set -euo pipefail
+cd "$(dirname "$0")/.."
+target=${CARGO_TARGET_DIR:-$PWD/target}
+GUARDIAN_BIN=$(make -s -f e2e/cluster.mk bin)/debug/guardian
+export GUARDIAN_BIN GUARDIAN_NODES=$PWD/e2e/cluster
+
+modules() { local IFS='|' && echo "(binary(cluster) and test(/^($*)::/))"; }
+smoke='(test(admission::a_second_apply) or test(tutorial::a_killed_redis_server) or test(engines::postgres_loses_no_write))'
+admission=$(modules admission approval chart guards namespaces offline policies security templates words)
+commands=$(modules cli pages run snapshots)
+metrics=$(modules agents clients metrics prometheus rules)
+# A new module of tests belongs to this suite.
+lifecycle="(binary(cluster) - $(modules engines) - $admission - $commands - $metrics)"
+lost_node='test(lost_primary::)'
+rotation='test(alone_certificates_are_rotated)'
+upgrade='test(upgrade_with_from::)'
+upgrades='test(alone_an_upgrade)'
+alone="(binary(alone) - $lost_node - $rotation - $upgrades)"
+
+one_at_a_time() { e2e/nextest.sh "$1" --test-threads 1; }
+
+engine() { # name
+  local tests="test(engines::${1//-/_}::)"
+  [ "$1" != redis-failover ] || tests+=' or test(engines::redis_loses_no_write)'
+  e2e/cluster/databases.sh "$1"
+  # The output is a table of the incidents.
+  e2e/nextest.sh "$tests" --success-output final
+}
+
+upgrade_from() { # filter, arguments of released.sh...
+  local release
+  GUARDIAN_RELEASED=$(e2e/released.sh "${@:2}")
+  export GUARDIAN_RELEASED
+  while read -r release; do e2e/cluster/image-load.sh "$release/stateful-guardian.tar"; done <<< "$GUARDIAN_RELEASED"
+  e2e/cluster/databases.sh postgres
+  one_at_a_time "$1"
+}
+
+# The README's first command, as on the cluster of a user, where the guardian is installed already, and stays. With its kubeconfig
+# in another file, the demonstration does not take the cluster for its own.
+demo() {
+  local users=${KUBECONFIG%/*}/user.kubeconfig context
+  export DEMO=${KUBECONFIG%/*}/demo # A developer may have another demonstration running.
+  cp "$KUBECONFIG" "$users"
+  context=$(kubectl config current-context)
+  KUBECONFIG=$users CONTEXT=$context GUARDIAN=$GUARDIAN_BIN e2e/demo.sh < /dev/null
+  e2e/demo/down.sh
+  kubectl -n stateful-guardian rollout status deployment guardian-webhook --timeout=10s
+}
+
+# The tutorial on the oldest supported Kubernetes. That cluster runs beside the usual one, so all its settings differ.
+oldest() {
+  export K8S_VERSION=1.34.3 STATE=$PWD/.cluster-1.34.3 CLUSTER=oldest NET=10.98.0 POD_NET=10.243 SVC_NET=10.95
+  trap e2e/cluster/down.sh EXIT
+  e2e/cluster/up.sh
+  . e2e/our-cluster.sh
+  e2e/cluster/image-load.sh "$target/image/stateful-guardian.tar"
+  e2e/install.sh
+  e2e/nextest.sh "$(modules tutorial)"
+}
+
+# It is unknown whether the API servers of another cluster present a client certificate to webhooks, or how to cut off its nodes.
+portable() {
+  e2e/monitoring/install.sh
+  e2e/helm/install.sh
+  e2e/nextest.sh "binary(cluster) - $(modules 'engines::(kafka|mongodb|mysql|rabbitmq)')"
+  one_at_a_time "($alone or $rotation) - test(alone_client_certificates) - test(alone_node)"
+}
+
+[ "${1:-}" = portable ] || . e2e/our-cluster.sh
+case ${1:-} in
+  smoke) e2e/cluster/databases.sh postgres && e2e/nextest.sh "$smoke" ;;
+  # The limits for the size and memory of the released runner, which do not apply to ordinary builds.
+  runner-size) GUARDIAN_HOOK_BINARY=$target/image/guardian-hook cargo nextest run --locked --workspace -E 'package(guardian-hook) and binary(size)' ;;
+  admission) e2e/nextest.sh "$admission - $smoke" ;;
+  commands) e2e/nextest.sh "$commands" ;;
+  metrics) e2e/nextest.sh "$metrics" ;;
+  lifecycle) e2e/cluster/databases.sh postgres galera && e2e/nextest.sh "$lifecycle - $smoke" ;;
+  lost-node) e2e/cluster/databases.sh postgres && one_at_a_time "$lost_node" ;;
+  alone) one_at_a_time "$alone" ;;
+  rotation) one_at_a_time "$rotation" ;;
+  upgrade) upgrade_from "$upgrade" --last ;;
+  old-upgrades) upgrade_from "$upgrades - $upgrade" ;;
+  engine) engine "${2:?the name of a folder in engines/}" ;;
+  demo | oldest | portable) "$1" ;;
+  *) echo "suite.sh: there is no suite '${1:-}'. .ci/stages.sh lists them" >&2 && exit 2 ;;
+esac
