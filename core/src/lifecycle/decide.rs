@@ -2,18 +2,19 @@
 
 use jiff::Timestamp;
 
-use super::attempt::turn;
-use super::change::Change;
-use super::data_origin::{self, LedgerOwner};
+use super::driver::attempt::turn;
+use super::driver::change::Change;
+use super::driver::data_origin::{self, LedgerOwner};
+use super::driver::scenario::Scenario;
+use super::driver::scope_locks::ScopeLocks;
+use super::driver::step::Step;
+use super::driver::view::{Decision, Next, Upkeep, View};
 use super::observed::Observed;
-use super::scenario::Scenario;
-use super::scope_locks::ScopeLocks;
-use super::step::Step;
-use super::view::{Decision, Next, Upkeep, View};
-use super::{
-    bootstrap, budget, command, failover, fence, follow, hand_over, leave, readiness, restart, roles, rules, scale_in, scheduled,
-    shutdown, snapshot, start, stuck, traffic, update, upkeep,
+use super::scenarios::{
+    bootstrap, command, failover, fence, follow, hand_over, leave, restart, rules, scale_in, scheduled, shutdown, snapshot,
+    start, traffic, update,
 };
+use super::upkeep::{self, budget, readiness, roles, stuck};
 use crate::ledger::State;
 use crate::policy::Policy;
 use crate::reason;

@@ -3,10 +3,10 @@
 
 use jiff::SignedDuration;
 
-use super::data_origin::{self, DataOrigin};
+use super::driver::data_origin::{self, DataOrigin};
+use super::driver::view::View;
 use super::observed::{Observed, Pod, Volume};
-use super::view::View;
-use super::{bootstrap, start};
+use super::scenarios::{bootstrap, start};
 use crate::cause::Cause;
 use crate::ledger::{Adopted, Start, State};
 use crate::policy::Policy;

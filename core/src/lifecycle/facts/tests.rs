@@ -1,7 +1,7 @@
 use std::collections::BTreeMap;
 
-use super::super::Departed;
 use super::*;
+use crate::lifecycle::Departed;
 use crate::lifecycle::tests::example::{Example, OK, policy_with};
 
 /// A StatefulSet of this size with volumes, whose policy has these hooks. Its pods do not exist yet.

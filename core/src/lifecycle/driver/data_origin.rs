@@ -1,0 +1,169 @@
+//! Whether the data of a pod is new, or belongs to a member of a cluster that existed before. This depends on its volume: a StatefulSet that is
+//! deleted and recreated on its old volumes continues where it was. `bootstrap` and `join` are for new data only.
+//!
+//! Three sources say what a volume contains: the ledger, which has no owner and outlives the StatefulSet; the mark on the PVC, which outlives the
+//! ledger; and the answer of a person (`guardian adopt`). Without them, only its age is known, and whether it was restored or cloned. Never guess
+//! with data: if another pod may have used the volume, its history is unknown.
+
+use jiff::SignedDuration;
+
+use super::view::View;
+use crate::ledger::{Adopted, Start, Unfinished};
+use crate::lifecycle::observed::Pod;
+
+/// How long after its PVC a pod may have been created and still count as the first one on it. The StatefulSet controller creates the PVC and then
+/// the pod, in the same second; a quota or an unavailable admission webhook may delay the pod by a few retries.
+const FIRST_POD_WITHIN: SignedDuration = SignedDuration::from_secs(60);
+/// The same if the StatefulSet has been changed since it was created: it may have had other pods, and no pod is stopped, deleted and
+/// recreated faster than this.
+const FIRST_POD_OF_CHANGED_SET_WITHIN: SignedDuration = SignedDuration::from_secs(1);
+
+/// Whose data a pod has.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum DataOrigin {
+    /// A member's: the pod continues where it was.
+    GoesOn,
+    /// It has none yet: the volume is new.
+    New,
+    /// Half a copy, none, or that of a member that has left: `join` or `reinit` is due and has not succeeded there.
+    Joining,
+    /// The pod is running, but its PVC has not been observed yet. It will be.
+    Unseen,
+    /// Unknown, with a sentence that says why.
+    Unknown(String),
+}
+
+/// Determines whose data the pod of an ordinal has. If nothing depends on that, it goes on whenever there was a pod before it.
+pub(crate) fn of(view: &View<'_>, ordinal: u32, pod: &Pod) -> DataOrigin {
+    if !view.ledger.answered.contains_key(&ordinal) && !matters(view) && has_predecessor(view, ordinal, pod) {
+        return DataOrigin::GoesOn;
+    }
+    of_data(view, ordinal, pod)
+}
+
+/// Determines whose data the pod of an ordinal has.
+pub(crate) fn of_data(view: &View<'_>, ordinal: u32, pod: &Pod) -> DataOrigin {
+    let (set, ledger) = (&view.observed.set, view.ledger);
+    if is_joining(view, ordinal) {
+        return DataOrigin::Joining;
+    }
+    let is_whole = |answered: &&Start| !answered.lacks_join() || has_taken_over(view, ordinal);
+    let answered = ledger.answered.get(&ordinal).filter(is_whole);
+    if !set.has_volumes {
+        return of_a_set_without_volumes(view, answered, pod);
+    }
+    let Some(volume) = view.observed.volumes.get(&ordinal) else {
+        return DataOrigin::Unseen;
+    };
+    let is_known = answered.is_some_and(|a| match &a.volume {
+        Some(uid) => *uid == volume.uid,
+        // Answered before volumes were recorded, or while the StatefulSet had none.
+        None => ledger.set_uid == set.uid,
+    });
+    let within = if set.unchanged { FIRST_POD_WITHIN } else { FIRST_POD_OF_CHANGED_SET_WITHIN };
+    match ledger.volumes.get(&volume.uid) {
+        _ if is_known || volume.is_member => DataOrigin::GoesOn,
+        Some(Adopted::Member) => DataOrigin::GoesOn,
+        Some(Adopted::New) => DataOrigin::New,
+        None if volume.is_copy => DataOrigin::Unknown(format!("PVC {} was restored or cloned", volume.claim)),
+        None if volume.is_reused => {
+            DataOrigin::Unknown(format!("the volume of PVC {} existed before, and may have data", volume.claim))
+        }
+        None if volume.created < set.created => {
+            DataOrigin::Unknown(format!("PVC {} is older than the StatefulSet", volume.claim))
+        }
+        None if pod.created.duration_since(volume.created) > within => {
+            DataOrigin::Unknown(format!("PVC {} is older than pod {}, so another pod may have used it", volume.claim, pod.name))
+        }
+        None => DataOrigin::New,
+    }
+}
+
+/// Whether `join` or `reinit` is due on the data of an ordinal, and has not succeeded there. A mark is newer than a `join` that failed, and the answer of a
+/// person is newer than both.
+pub(crate) fn is_joining(view: &View<'_>, ordinal: u32) -> bool {
+    let (set, ledger) = (&view.observed.set, view.ledger);
+    let volume = view.observed.volumes.get(&ordinal);
+    let can_join = || view.policy.is_some_and(|policy| policy.hooks.join.is_some());
+    if ledger.has_left(ordinal, volume.map(|volume| volume.uid.as_str())) && can_join() {
+        return true;
+    }
+    let data = volume.map_or(&set.uid, |volume| &volume.uid);
+    let is_on_it = |answered: &&Start| answered.volume.as_ref() == volume.map(|volume| &volume.uid);
+    let unfinished = ledger.answered.get(&ordinal).filter(is_on_it).and_then(|answered| answered.unfinished.as_ref());
+    unfinished.is_some_and(|unfinished| {
+        unfinished.is_half_a_copy() && (unfinished.has_wiped() || volume.is_none_or(|volume| !volume.is_member))
+    }) && !ledger.volumes.contains_key(data)
+        && !has_taken_over(view, ordinal)
+}
+
+/// Whether a pod has got a role since its `reinit` failed that only one pod has, such as that of the primary. Then the others copy from it.
+fn has_taken_over(view: &View<'_>, ordinal: u32) -> bool {
+    let volume = view.observed.volumes.get(&ordinal).map(|volume| &volume.uid);
+    let has_wiped =
+        view.ledger.answered.get(&ordinal).and_then(|start| start.unfinished.as_ref()).is_some_and(Unfinished::has_wiped);
+    has_wiped && view.ledger.holders.values().any(|holder| holder.ordinal == ordinal && holder.volume.as_ref() == volume)
+}
+
+/// Whether this process has seen an earlier pod with the same data. If the ledger was lost, nothing else says so.
+fn has_predecessor(view: &View<'_>, ordinal: u32, pod: &Pod) -> bool {
+    let created = view.observed.set.created;
+    let since = view.observed.volumes.get(&ordinal).map_or(created, |volume| volume.created.max(created));
+    let departed = view.observed.departed.get(&ordinal).filter(|departed| departed.uid != pod.uid);
+    departed.is_some_and(|departed| departed.created >= Some(since))
+}
+
+/// Without volumes, data exists as long as there are members that copy it from each other: in one StatefulSet, or in pods that outlive
+/// theirs (`--cascade=orphan`).
+fn of_a_set_without_volumes(view: &View<'_>, answered: Option<&Start>, pod: &Pod) -> DataOrigin {
+    let (set, ledger) = (&view.observed.set, view.ledger);
+    match ledger.volumes.get(&set.uid) {
+        _ if answered.is_some_and(|start| start.pod_uid == pod.uid || ledger.set_uid == set.uid) => DataOrigin::GoesOn,
+        Some(Adopted::Member) => DataOrigin::GoesOn,
+        Some(Adopted::New) => DataOrigin::New,
+        None if set.unchanged || ledger.bootstrapped && ledger.set_uid == set.uid => DataOrigin::New,
+        None => DataOrigin::Unknown(
+            "the StatefulSet has been changed since it was created, so it may have run before the guardian saw it".to_owned(),
+        ),
+    }
+}
+
+/// Whether the ledger applies to the current StatefulSet. It may be the ledger of an older one with the same name.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum LedgerOwner {
+    /// It applies: the StatefulSet is the same, or has data of the older one.
+    Holds,
+    /// It does not apply: none of the older data is left.
+    Lost,
+    /// Unclear: no pod shows it yet, or a person has to say.
+    Unclear,
+}
+
+/// Determines whether the ledger applies to this StatefulSet.
+pub(crate) fn owner(view: &View<'_>) -> LedgerOwner {
+    let observed = view.observed;
+    if view.ledger.set_uid == observed.set.uid {
+        return LedgerOwner::Holds;
+    }
+    let origins: Vec<DataOrigin> = observed.staying().map(|(ordinal, pod)| of(view, ordinal, pod)).collect();
+    let is_asked = origins.iter().any(|origin| matches!(origin, DataOrigin::Unknown(_)));
+    if origins.contains(&DataOrigin::GoesOn) || origins.contains(&DataOrigin::Joining) || is_asked && !matters(view) {
+        LedgerOwner::Holds
+    } else if origins.is_empty() || origins.contains(&DataOrigin::Unseen) || is_asked {
+        LedgerOwner::Unclear
+    } else {
+        LedgerOwner::Lost
+    }
+}
+
+/// Why a person has to say whether the ledger applies to this StatefulSet.
+pub(crate) fn unclear(view: &View<'_>) -> Option<String> {
+    let origins = || view.observed.staying().map(|(ordinal, pod)| of(view, ordinal, pod));
+    let why = || origins().find_map(|origin| if let DataOrigin::Unknown(why) = origin { Some(why) } else { None });
+    (owner(view) == LedgerOwner::Unclear).then(why).flatten()
+}
+
+/// Whether a hook depends on whose data a pod has. If not, no person is asked.
+pub(crate) fn matters(view: &View<'_>) -> bool {
+    view.policy.is_some_and(|policy| policy.hooks.bootstrap.is_some() || policy.hooks.join.is_some())
+}

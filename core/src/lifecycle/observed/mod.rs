@@ -1,0 +1,19 @@
+//! The input of a decision: what the controller has observed of one StatefulSet. This folder imports none of the others.
+//!
+//! | module | what it describes |
+//! |---|---|
+//! | `stateful_set` | the StatefulSet with its pods, nodes, volumes and running hooks |
+//! | `around` | its PodDisruptionBudgets and Services, and the changes that they need |
+//! | `gauge` | the values that rules measure in a pod |
+//! | `resources` | the requests and limits of containers |
+//! | `toggles` | how often the readiness of a pod has changed |
+
+pub(super) mod around;
+pub(super) mod gauge;
+pub(super) mod resources;
+mod stateful_set;
+pub(super) mod toggles;
+
+pub use stateful_set::{
+    Container, Departed, HandOver, Loss, Node, Observed, Pending, Pod, RunEnd, ScaleIn, Set, Taken, Terminated, Volume,
+};

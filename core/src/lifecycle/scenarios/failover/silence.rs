@@ -1,0 +1,157 @@
+//! When a failover begins, and whether one could.
+
+use std::collections::BTreeMap;
+
+use jiff::{SignedDuration, Timestamp};
+
+use super::poll::Poll;
+use super::{record, write};
+use crate::ledger::names::SWITCHOVER;
+use crate::ledger::{Failover, Holder, Outage, Verdict};
+use crate::lifecycle::driver::view::{Next, View, later, signed};
+use crate::lifecycle::observed::{Pod, ScaleIn};
+use crate::lifecycle::scenarios::scale_in;
+use crate::lifecycle::upkeep::roles;
+use crate::policy::TakeOver;
+use crate::reason::Hold;
+
+/// How long a `switchover` explains that no pod is the primary: as long as an eviction waits for it.
+const HAND_OVER: SignedDuration = SignedDuration::from_secs(100);
+/// Longest pause before another failover, if the last one was in vain.
+const LONGEST_PAUSE: SignedDuration = SignedDuration::from_mins(2);
+/// How long a replica may be away before that is reported: a restart takes less.
+const RESTART: SignedDuration = SignedDuration::from_secs(20);
+/// How much longer than its timeout a question to a pod on a lost node takes to fail.
+const NO_CONNECTION: SignedDuration = SignedDuration::from_secs(10);
+/// Kubernetes cuts the times of containers to whole seconds.
+const ROUNDING: SignedDuration = SignedDuration::from_secs(1);
+
+/// Notes since when the primary is silent, and opens a failover once that is due and can work.
+pub(super) fn next(view: &View<'_>, rules: TakeOver<'_>) -> Option<Next> {
+    let outage = &view.ledger.outage;
+    let is_there = |uid: &&String| view.observed.pods.values().any(|pod| pod.uid == **uid);
+    let calm =
+        Outage { since: None, in_vain: None, fenced: outage.fenced.iter().filter(is_there).cloned().collect(), ..outage.clone() };
+    let primary = roles::holder(view).filter(|_| !is_at_rest(view));
+    let Some((role, holder)) = primary else { return (calm != *outage).then(|| write(calm, None)) };
+    if is_heard(view, role, holder.ordinal) {
+        return if calm == *outage { warning(view, rules, holder) } else { Some(write(calm, None)) };
+    }
+    let heard = last_heard(view, rules, holder)?;
+    let Some(since) = outage.since else { return Some(write(Outage { since: Some(heard), ..outage.clone() }, None)) };
+    if let Some(until) = Some(due(view, rules, holder, since)).filter(|due| view.now < *due) {
+        return Some(Next::Wait { until });
+    }
+    // It has moved, and the ledger is about to say so.
+    if roles::claimants(view, role).any(|(ordinal, version)| ordinal != holder.ordinal && Some(version) > holder.version) {
+        return None;
+    }
+    let lost = format!("the primary {} has not been heard since {}", view.observed.pod_name(holder.ordinal), seconds(since));
+    let hold = |until, why: &str| {
+        let why = format!(
+            "{lost}, and no pod takes over: {why}. To decide it yourself, promote a replica with the database's own command"
+        );
+        Some(Next::Hold { until, reason: Hold::NoFailover, why })
+    };
+    if let Some(why) = obstacle(view, rules, holder) {
+        return hold(None, &why);
+    }
+    if let Some(in_vain) = &outage.in_vain {
+        let pause = (in_vain.at.duration_since(since) / 2).min(LONGEST_PAUSE).max(signed(rules.after));
+        if let Some(until) = view.waits_until(Some(later(in_vain.at, pause))) {
+            return hold(Some(until), &in_vain.why);
+        }
+    }
+    let failover = open(view, role, holder);
+    let is_news = outage.in_vain.as_ref().is_none_or(|in_vain| !in_vain.is_refusal);
+    let message = format!("{lost}: the other pods are asked");
+    let record = is_news.then(|| record(view, &failover, holder.ordinal, Verdict::Noted, &message));
+    Some(write(Outage { failover: Some(failover), ..outage.clone() }, record))
+}
+
+fn open(view: &View<'_>, role: &str, holder: &Holder) -> Failover {
+    let lost = holder.ordinal;
+    let reports = view.observed.roles.values().filter_map(|report| report.claim.as_ref());
+    let heard = reports.filter(|(claim, _)| claim.role == role).filter_map(|(claim, _)| claim.version);
+    let version = heard.chain(holder.version).max().unwrap_or_default().saturating_add(1);
+    // The one that was the primary may run although its object is gone, and the next one may just have been let in.
+    let before = view.ledger.answered.get(&lost).map(|start| &start.pod_uid);
+    let pods = before.into_iter().chain(view.observed.pods.get(&lost).map(|pod| &pod.uid));
+    let running: BTreeMap<String, u32> = pods.map(|uid| (uid.clone(), lost)).collect();
+    Failover { role: role.to_owned(), lost, version, opened: view.now, since: view.now, running, ..Failover::default() }
+}
+
+/// Whether the latest answer of a pod claims the role.
+pub(super) fn is_heard(view: &View<'_>, role: &str, ordinal: u32) -> bool {
+    let report = view.observed.roles.get(&ordinal).filter(|report| report.silence.is_none());
+    report.and_then(|report| report.claim.as_ref()).is_some_and(|(claim, _)| claim.role == role)
+}
+
+/// When the primary has last claimed its role. `None` if this controller has not asked it yet.
+fn last_heard(view: &View<'_>, rules: TakeOver<'_>, holder: &Holder) -> Option<Timestamp> {
+    let Some(report) = view.observed.roles.get(&holder.ordinal) else { return Some(view.now) };
+    let Some(silence) = &report.silence else { return report.claim.as_ref().map(|_| report.steady) };
+    // The time in which a controller that was frozen has asked nothing is no silence.
+    let asked = later(silence.since, -signed(rules.role.every.saturating_add(rules.role.probe.timeout)) - NO_CONNECTION);
+    Some(report.claim.as_ref().map_or(report.since, |(_, at)| *at).max(asked))
+}
+
+/// Whether no pod is meant to be the primary, or another scenario finds it.
+fn is_at_rest(view: &View<'_>) -> bool {
+    let shuts_down = scale_in::asked(view).is_some_and(ScaleIn::is_shutdown);
+    shuts_down || view.ledger.shutdown.is_some() || view.ledger.restart.is_some()
+}
+
+/// When nothing explains the silence any more.
+fn due(view: &View<'_>, rules: TakeOver<'_>, holder: &Holder, since: Timestamp) -> Timestamp {
+    let hand_overs = view.ledger.runs.values().filter(|run| run.hook == SWITCHOVER).map(|run| later(run.claimed, HAND_OVER));
+    // Without its data, it cannot come back.
+    let has_data = roles::has_data(view.observed, holder);
+    let is_heard_of = |pod: &&Pod| pod.node.as_ref().is_none_or(|node| node.silent_since.is_none());
+    let pod = view.observed.pods.get(&holder.ordinal).filter(is_heard_of).filter(|_| has_data);
+    let container = pod.and_then(|pod| pod.containers.get(view.start_container(pod)));
+    let runs = container.and_then(|container| container.running_since);
+    let stops = pod.and_then(|pod| pod.deleted).filter(|_| runs.is_some());
+    let is_since = |began: Option<Timestamp>| began.is_some_and(|began| later(began, ROUNDING) > since);
+    let has_ended_twice = is_since(container.and_then(|container| container.last.as_ref()?.began));
+    let recovers = (is_since(runs) && !has_ended_twice).then(|| later(since, signed(rules.recovery)));
+    let has_ended = pod.is_some_and(|pod| !pod.terminating()) && container.is_some() && (runs.is_none() || is_since(runs));
+    let patience = if has_ended { rules.after.min(rules.recovery) } else { rules.after };
+    let after = has_data.then(|| later(since, signed(patience)));
+    hand_overs.chain(after).chain(stops).chain(recovers).max().unwrap_or(since)
+}
+
+/// Why no pod could take over from this one.
+fn obstacle(view: &View<'_>, rules: TakeOver<'_>, holder: &Holder) -> Option<String> {
+    if holder.version.is_none() {
+        return Some("the command `role` prints no version, by which the next primary could be told from this one".to_owned());
+    }
+    if view.observed.set.ordered {
+        return Some("podManagementPolicy is not Parallel, so a pod that waits would keep others from being created".to_owned());
+    }
+    if let Some((_, pod)) = view.observed.staying().find(|(_, pod)| !pod.is_gated) {
+        return Some(format!("pod {} is older than the hook, and would not wait for a failover: restart the pods", pod.name));
+    }
+    let failover = Failover { lost: holder.ordinal, ..Failover::default() };
+    Poll::of(view, rules, &failover, &[]).obstacle()
+}
+
+/// Says before it is needed that a failover would not work.
+fn warning(view: &View<'_>, rules: TakeOver<'_>, holder: &Holder) -> Option<Next> {
+    let why = obstacle(view, rules, holder)?;
+    let changes = view.observed.set.ordinals.clone().filter(|ordinal| *ordinal != holder.ordinal).filter_map(|ordinal| {
+        let Some(pod) = view.observed.pods.get(&ordinal).filter(|pod| !pod.terminating()) else {
+            return view.observed.pods.get(&ordinal).and_then(|pod| pod.stopping_since).or(Some(view.now));
+        };
+        let report = view.observed.roles.get(&ordinal);
+        report.map(|report| report.silence.as_ref().map_or(report.steady, |silence| silence.since)).max(Some(pod.created))
+    });
+    Some(match view.waits_until(changes.max().map(|at| later(at, RESTART))) {
+        Some(until) => Next::Wait { until },
+        None => Next::hold(Hold::FailoverUnready, format!("if the primary were lost now, no pod would take over: {why}")),
+    })
+}
+
+fn seconds(at: Timestamp) -> impl std::fmt::Display {
+    at.strftime("%Y-%m-%dT%H:%M:%SZ")
+}

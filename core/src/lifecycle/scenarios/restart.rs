@@ -1,0 +1,281 @@
+//! Starts a cluster again after all of its members may have been lost, with the newest data that any of them has.
+//!
+//! With a `position` hook, each pod waits in its init container, with its volumes mounted, until it is let in. While another pod runs, that is at once.
+//! Otherwise every member with data is asked how new it is. Only when all of them have answered, the one with the newest data runs `restart` and starts;
+//! the others follow one by one.
+//!
+//! An answer counts as long as the same run of the init container waits, because nothing can have changed the data since. So a pod that has
+//! died has to answer again before one is chosen, and none is chosen while a member with data may be running.
+
+mod members;
+
+use jiff::SignedDuration;
+
+use super::bootstrap;
+use crate::ledger::names::{RECREATE, RESTART};
+use crate::ledger::{Answer, Episode, LetIn, Position, Record, State, Verdict};
+use crate::lifecycle::driver::attempt::{self, HookEnd, HookState};
+use crate::lifecycle::driver::change::Change;
+use crate::lifecycle::driver::data_origin;
+use crate::lifecycle::driver::effect::Effect;
+use crate::lifecycle::driver::scenario::{OpenEpisode, Scenario};
+use crate::lifecycle::driver::step::Step;
+use crate::lifecycle::driver::view::{Next, View, later, note, step};
+use crate::lifecycle::observed::{Observed, Pod, RunEnd};
+use crate::names::INIT_HOOK;
+use crate::policy::{Hook, Policy};
+use crate::reason;
+use members::{Members, is_left_out, unheard, unseen, waiting};
+pub(super) use members::{has_data, has_peer, in_words, scaled_in};
+
+// The pod waits in its init container, and what was in progress before cannot go on until it has started.
+pub(crate) const SCENARIO: Scenario =
+    Scenario { advance, begin, shares_pod: |_, open, _| open.scenario != NAME && open.hook != RECREATE, ..Scenario::of(NAME) };
+
+/// Name of the scenario, and of the hook that runs in the member that starts first.
+const NAME: &str = RESTART;
+const POSITION: &str = "position";
+
+/// How long the others wait for a pod that was let in to be ready. Then the next one follows all the same.
+const PATIENCE: SignedDuration = SignedDuration::from_mins(10);
+/// How long pods wait before a hold says for which others: usually all are back by then.
+const QUIET: SignedDuration = SignedDuration::from_secs(20);
+/// How long pods that have data and are not seen may take to appear, or to answer, before the others are asked.
+const UNSEEN: SignedDuration = SignedDuration::from_secs(3);
+/// Longest pause before a hook that has failed runs again, because nothing works until it succeeds.
+const LONGEST_PAUSE: SignedDuration = SignedDuration::from_mins(2);
+/// Maximum bytes that `position` may print: with UUIDs, some 20 lineages.
+const MAX_POSITION: usize = 1000;
+
+/// Whether a pod that waits in its init container may start.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum MayStart {
+    /// It may.
+    Now,
+    /// It may as long as the same run of its init container waits in which this run of a hook took place. Otherwise it was chosen for what is no longer so.
+    AfterRun(String),
+    /// As soon as one of the other pods has answered. Kubernetes reports pods as running for a while after their node has lost its
+    /// power, and pods that are older than the guardian run without being observed.
+    AfterPeerAnswers,
+    /// Not yet.
+    No,
+    /// Not before a failover has ended. It is told so, because it would start by itself after a while.
+    AfterFailover,
+}
+
+/// Whether the pod of an ordinal may start, if it waits in its init container.
+#[must_use]
+pub fn entry(observed: &Observed, policy: Option<&Policy>, ledger: &State, ordinal: u32) -> MayStart {
+    let view = View::timeless(observed, policy, ledger);
+    // The primary could accept writes again, and a pod without data could copy from the wrong one.
+    if ledger.outage.failover.as_ref().is_some_and(|failover| ordinal == failover.lost || !has_data(&view, ordinal)) {
+        return if observed.pods.get(&ordinal).is_some_and(|pod| pod.is_gated) { MayStart::AfterFailover } else { MayStart::No };
+    }
+    let run = observed.pods.get(&ordinal).and_then(|pod| pod.init.as_ref());
+    let (Some(run), Some(_)) = (run, view.policy.and_then(|policy| policy.hooks.position.as_ref())) else { return MayStart::Now };
+    let is_let_in = |let_in: &Option<LetIn>| let_in.as_ref().is_some_and(|let_in| let_in.container_id == run.id);
+    match &ledger.restart {
+        // Once others have followed, a controller that still sees the first one wait has an outdated view.
+        Some(restart) if restart.follower.is_none() && is_let_in(&restart.seed) => {
+            restart.seed.as_ref().and_then(|seed| seed.run_id.clone()).map_or(MayStart::Now, MayStart::AfterRun)
+        }
+        Some(restart) if restart.seed.is_some() && !is_let_in(&restart.follower) => MayStart::No,
+        _ if has_peer(&view) || unseen(&view).next().is_some() => MayStart::AfterPeerAnswers,
+        _ if observed.set.ordinals.clone().any(|ordinal| has_data(&view, ordinal)) || !unheard(&view).is_empty() => MayStart::No,
+        _ => MayStart::Now,
+    }
+}
+
+/// Whether a pod waits for its cluster and has said how new its data is, or can still do so. Another one may need a new template for that.
+pub(super) fn is_waiting(view: &View<'_>, ordinal: u32) -> bool {
+    let has_failed = || SCENARIO.open(view).any(|current| current.ordinal == ordinal && fails(current.episode));
+    waiting(view).any(|(other, _)| other == ordinal) && !has_failed()
+}
+
+/// Whether an episode waits for the next attempt of `position`.
+pub(super) fn fails(episode: &Episode) -> bool {
+    episode.scenario == NAME && episode.hook == POSITION && episode.next.is_some()
+}
+
+/// Whether a pod has been let in, and its application has not run yet.
+pub(super) fn is_let_in(view: &View<'_>, ordinal: u32) -> bool {
+    let restart = view.ledger.restart.as_ref();
+    let mut chosen = restart.into_iter().flat_map(|restart| restart.seed.iter().chain(&restart.follower));
+    let has_not_run = |pod: &Pod| pod.containers.values().all(|container| container.id.is_empty());
+    chosen.any(|chosen| chosen.ordinal == ordinal) && view.observed.pods.get(&ordinal).is_some_and(has_not_run)
+}
+
+/// Whether no pod starts because the StatefulSet is on hold.
+pub(crate) fn is_held_up(view: &View<'_>) -> bool {
+    let has_position = view.policy.is_some_and(|policy| policy.hooks.position.is_some());
+    has_position && !has_peer(view) && waiting(view).next().is_some()
+}
+
+fn begin(view: &View<'_>, open: &[OpenEpisode<'_>], all: &mut Vec<Next>) {
+    if has_peer(view) {
+        return all.extend(follow(view));
+    }
+    let Some(position) = view.policy.and_then(|policy| policy.hooks.position.as_ref()) else { return };
+    let Some(since) = waiting(view).filter_map(|(_, run)| run.running_since).min() else { return };
+    if unseen(view).next().is_some()
+        && let Some(until) = view.waits_until(Some(later(since, UNSEEN)))
+    {
+        return all.push(Next::Wait { until });
+    }
+    // Nothing can be written before this is known, and no other scenario asks before their first start.
+    if let Some(why) = data_origin::unclear(view) {
+        return all.push(view.ask_person(reason::Hold::UnknownHistory, bootstrap::adopt(view, &why)));
+    }
+    let members = Members::of(view, open);
+    let unasked = waiting(view).filter(|(ordinal, _)| members.unasked.contains(ordinal));
+    all.extend(unasked.filter_map(|(ordinal, _)| run(view, ordinal, (POSITION, position), "all members may have been lost")));
+    match members.choose(view) {
+        Ok(None) => {}
+        Ok(Some((ordinal, answer, why))) => all.extend(choose(view, ordinal, answer, &why)),
+        Err(why) => all.push(match view.waits_until(Some(later(since, QUIET))) {
+            Some(until) => Next::Wait { until },
+            None => Next::hold(reason::Hold::ClusterRestart, why),
+        }),
+    }
+}
+
+/// Lets the others in, one by one, once the first one is ready: those with data first. Once no pod waits, the restart is over.
+fn follow(view: &View<'_>) -> Option<Next> {
+    let restart = view.ledger.restart.as_ref()?;
+    let Some(last) = restart.follower.as_ref().or(restart.seed.as_ref()) else { return Some(note(Change::Restarted, None)) };
+    let is_back = waiting(view).any(|(ordinal, run)| ordinal == last.ordinal && run.id != last.container_id);
+    let is_starting = view.observed.pods.get(&last.ordinal).is_some_and(|pod| !pod.serves() && !pod.terminating());
+    if is_starting
+        && !is_back
+        && let Some(until) = view.waits_until(Some(later(last.at, PATIENCE)))
+    {
+        return Some(Next::Wait { until });
+    }
+    let others = waiting(view).filter(|(_, run)| run.id != last.container_id);
+    // A pod that has lost its data copies all of it, and one that is back again may die again: neither holds up the others.
+    match others.min_by_key(|(ordinal, _)| (*ordinal == last.ordinal, !has_data(view, *ordinal))) {
+        Some((ordinal, run)) => {
+            let who = LetIn { ordinal, container_id: run.id.clone(), at: view.now, run_id: None, ..LetIn::default() };
+            Some(note(Change::LetIn { who, is_seed: false }, None))
+        }
+        None => waiting(view).next().is_none().then(|| note(Change::Restarted, None)),
+    }
+}
+
+/// Runs a hook in the init container of a pod for the first time.
+fn run(view: &View<'_>, ordinal: u32, (name, hook): (&str, &Hook), why: &str) -> Option<Next> {
+    let pod = view.observed.pods.get(&ordinal)?;
+    let start = pod.start(INIT_HOOK)?;
+    let episode = Episode::about(&pod.name, ordinal, start, view.now).of(NAME, name);
+    let episode = episode.because(&reason::Start::ClusterRestart, why);
+    Some(attempt::claim_in(INIT_HOOK, view, (&episode.new_id(), &episode), hook, pod))
+}
+
+fn advance(current: &OpenEpisode<'_>) -> Option<Next> {
+    let (view, ordinal) = (current.view, current.ordinal);
+    let is_there = waiting(view).any(|(other, run)| other == ordinal && run.id == current.start.container_id);
+    if !is_there {
+        return Some(close(current, "the pod no longer waits in this run of its init container"));
+    }
+    if current.episode.hook == POSITION && has_peer(view) {
+        return Some(close(current, "another pod runs, so the cluster is up"));
+    }
+    if let Some((run_id, run)) = current.run() {
+        return Some(match current.settle(run_id, run)? {
+            HookState::Continues(next) => next,
+            HookState::Ended(over) => end(current, run_id, *over),
+        });
+    }
+    // While it was being prepared, no other pod was chosen.
+    if current.episode.hook == NAME && (is_left_out(view, ordinal) || !has_data(view, ordinal)) {
+        return Some(close(current, "the pod is left out, or has lost its data"));
+    }
+    if let Some(until) = view.waits_until(current.episode.next) {
+        return Some(Next::Wait { until });
+    }
+    let hook = view.policy.and_then(|policy| policy.run_by_controller(&current.episode.hook));
+    let (Some(hook), Some(pod)) = (hook, view.observed.pods.get(&ordinal)) else {
+        return Some(close(current, &view.nothing_to_run(&current.episode.hook)));
+    };
+    Some(attempt::claim_in(INIT_HOOK, view, (current.id, current.episode), hook, pod))
+}
+
+/// What follows the end of a hook. One that has failed is repeated until it succeeds: no other pod has the same data.
+fn end(current: &OpenEpisode<'_>, run_id: &str, HookEnd { mut record, unknown }: HookEnd) -> Next {
+    let view = current.view;
+    let answer = match (current.episode.hook.as_str(), record.verdict) {
+        (POSITION, Verdict::Succeeded) => said(view, run_id).map(Some),
+        (_, Verdict::Failed) => Err(String::new()),
+        _ => Ok(None),
+    };
+    let (effect, said) = match answer {
+        Ok(Some(position)) => {
+            let said = format!(", and says `{}`", in_words(position.as_ref()));
+            let container_id = current.start.container_id.clone();
+            (Effect::Position(Answer { container_id, run_id: Some(run_id.to_owned()), position, ..Answer::default() }), said)
+        }
+        Ok(None) => (settled(current), String::new()),
+        Err(why) => {
+            let hook = view.policy.and_then(|policy| policy.run_by_controller(&current.episode.hook));
+            let pause = hook.map_or(LONGEST_PAUSE, |hook| attempt::backoff(hook, current.episode.attempts).min(LONGEST_PAUSE));
+            record.message.push_str(&why);
+            record.verdict = Verdict::Retrying;
+            return step(Step::Retry { run_id: run_id.to_owned(), unknown, next: later(view.now, pause), record });
+        }
+    };
+    record.message.push_str(&said);
+    current.end(record, effect)
+}
+
+fn close(current: &OpenEpisode<'_>, why: &str) -> Next {
+    let record = current.record(current.run(), Verdict::Superseded, why);
+    current.end(record, settled(current))
+}
+
+fn settled(current: &OpenEpisode<'_>) -> Effect {
+    let is_first = current.episode.hook == NAME && !is_left_out(current.view, current.ordinal);
+    let run_id = current.run().map(|(run_id, _)| run_id.to_owned());
+    if is_first { Effect::Seed { at: current.view.now, run_id } } else { Effect::Nothing }
+}
+
+/// Reads what a hook has printed: a [`Position`], or `none`.
+pub(super) fn said(view: &View<'_>, run_id: &str) -> Result<Option<Position>, String> {
+    let Some(RunEnd::Outcome(outcome)) = view.observed.ends.get(run_id) else {
+        return Err(", and its output is lost".to_owned());
+    };
+    let text = outcome.stdout.text.trim();
+    if text.len() > MAX_POSITION {
+        return Err(format!(", but has printed more than {MAX_POSITION} bytes"));
+    }
+    match Position::parse(text) {
+        _ if text == "none" => Ok(None),
+        position @ Some(_) => Ok(position),
+        None => {
+            let start: String = text.chars().take(80).map(|c| if c.is_control() { ' ' } else { c }).collect();
+            Err(format!(", but has to print `LINEAGE INTEGER` or `none`, not {start:?}"))
+        }
+    }
+}
+
+/// Has a pod start the cluster: once its `restart` hook has run, if there is one.
+fn choose(view: &View<'_>, ordinal: u32, answer: &Answer, why: &str) -> Option<Next> {
+    match view.policy.and_then(|policy| policy.hooks.restart.as_ref()) {
+        Some(hook) => run(view, ordinal, (NAME, hook), why),
+        None => {
+            let (container_id, run_id) = (answer.container_id.clone(), answer.run_id.clone());
+            let who = LetIn { ordinal, container_id, at: view.now, run_id, ..LetIn::default() };
+            Some(note(Change::LetIn { who, is_seed: true }, chosen(view, ordinal, why)))
+        }
+    }
+}
+
+/// The record of who starts first, where no `restart` hook has one.
+fn chosen(view: &View<'_>, ordinal: u32, why: &str) -> Option<Record> {
+    let pod = view.observed.pods.get(&ordinal)?;
+    let message = format!("{why}: it starts first");
+    let record = Record::new(NAME, &reason::Start::ClusterRestart, Verdict::Succeeded, message, view.now);
+    Some(record.about(&pod.name, &pod.uid).of(format!("{NAME}-{}", pod.start(INIT_HOOK)?.short())))
+}
+
+#[cfg(test)]
+mod tests;

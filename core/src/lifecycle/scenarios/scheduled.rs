@@ -1,0 +1,192 @@
+//! Tasks that run on a schedule, in one pod after the other.
+//!
+//! The latest time of the schedule that has passed is what a task is due for: when the controller was away, or the last run outlasted the next
+//! time, the task runs once and not once for each time. It is never running twice.
+
+use jiff::{SignedDuration, Timestamp};
+use sha2::{Digest as _, Sha256};
+
+use super::command;
+use crate::ledger::names::COMMAND;
+use crate::ledger::{Episode, Record, Snapshot, TaskRun, Verdict};
+use crate::lifecycle::driver::attempt::{self, HookEnd};
+use crate::lifecycle::driver::change::Change;
+use crate::lifecycle::driver::effect::Effect;
+use crate::lifecycle::driver::scenario::{OpenEpisode, Scenario};
+use crate::lifecycle::driver::target;
+use crate::lifecycle::driver::view::{Next, View, later, note};
+use crate::lifecycle::observed::{Pod, RunEnd};
+use crate::policy::{Hook, Schedule, Target, Task};
+use crate::reason;
+
+pub(crate) const SCENARIO: Scenario = Scenario { begin, ..Scenario::of("schedule") };
+
+/// Stands for the ordinal that an event is about, which a schedule does not have.
+const NO_POD: u32 = u32::MAX;
+
+/// What a schedule says at a time.
+#[derive(Debug, PartialEq, Eq)]
+enum Due {
+    /// The task is due since this time.
+    Since(Timestamp),
+    /// The task is not due before this time.
+    At(Timestamp),
+}
+
+fn begin(view: &View<'_>, _: &[OpenEpisode<'_>], all: &mut Vec<Next>) {
+    all.extend(running(view).filter_map(|(task, current)| advance(task, &current)));
+    let Some(policy) = view.policy else { return };
+    let tasks = policy.tasks.iter().filter_map(|(name, task)| Some((name, task, task.schedule.as_ref()?)));
+    for (name, task, schedule) in tasks {
+        if !running(view).any(|(running, _)| running == name) {
+            all.extend(due(view, name, task, schedule));
+        }
+    }
+    let is_scheduled = |name: &String| policy.tasks.get(name).is_some_and(|task| task.schedule.is_some());
+    let gone = view.ledger.ticks.keys().filter(|name| !is_scheduled(name));
+    all.extend(gone.map(|name| note(Change::Tick { task: name.clone(), tick: None, snapshot: None }, None)));
+}
+
+/// The scheduled tasks that are running. Their episodes are those of commands, so that the released controllers, which know no schedules, settle them.
+fn running<'a>(view: &'a View<'a>) -> impl Iterator<Item = (&'a str, OpenEpisode<'a>)> {
+    let scheduled = command::SCENARIO.open(view).filter(|current| current.episode.tick.is_some());
+    scheduled.filter_map(|current| Some((current.episode.hook.strip_prefix("tasks.")?, current)))
+}
+
+fn advance(task: &str, current: &OpenEpisode<'_>) -> Option<Next> {
+    let last_words = current.run().and_then(|(id, _)| match current.view.observed.ends.get(id) {
+        Some(RunEnd::Outcome(outcome)) => Some(attempt::last_words(outcome)),
+        _ => None,
+    });
+    let tick = current.episode.tick.clone()?;
+    current.then(|HookEnd { mut record, .. }| {
+        let succeeded = record.verdict == Verdict::Succeeded;
+        if succeeded {
+            // What a backup says at its end is worth keeping.
+            record.message.push_str(&last_words.unwrap_or_default());
+        }
+        current.end(record, Effect::Tick { task: task.to_owned(), tick: tick.ran(succeeded, current.view.now) })
+    })
+}
+
+/// Starts a task that is due.
+fn due(view: &View<'_>, name: &str, task: &Task, schedule: &Schedule) -> Option<Next> {
+    let text = format!("{} {}", schedule.cron, schedule.time_zone);
+    let set = |tick, record| Some(note(Change::Tick { task: name.to_owned(), tick: Some(tick), snapshot: None }, record));
+    let is_known = |tick: &&TaskRun| tick.schedule == text && !view.is_far_ahead(tick.at);
+    let Some(known) = view.ledger.ticks.get(name).filter(is_known) else {
+        let succeeded = view.ledger.ticks.get(name).and_then(|tick| tick.succeeded);
+        return set(
+            TaskRun { schedule: text, at: view.now, left: Vec::new(), succeeded, failed: false, ..TaskRun::default() },
+            None,
+        );
+    };
+    let mut tick = known.clone();
+    if tick.left.is_empty() {
+        tick.at = match schedule.due(tick.at, view.now)? {
+            Due::Since(at) => at,
+            Due::At(until) => return Some(Next::Wait { until }),
+        };
+        tick.failed = false;
+        let is_late = |deadline| view.now > later(tick.at, SignedDuration::try_from(deadline).unwrap_or(SignedDuration::MAX));
+        if schedule.starting_deadline.is_some_and(is_late) {
+            let record = skipped(view, name, &tick, None, "it could not start before its startingDeadline");
+            return set(tick, Some(record));
+        }
+        tick.left = pods(view, &task.hook);
+        if tick.left.is_empty() {
+            return waits(view, name, &task.hook, tick.at);
+        }
+    }
+    if task.snapshot {
+        return snapshot(view, name, tick);
+    }
+    let ordinal = tick.left.remove(0);
+    let pod = view.observed.pods.get(&ordinal).filter(|pod| view.takes(&task.hook, pod));
+    let Some((pod, start)) = pod.and_then(|pod| Some((pod, pod.start(view.container(&task.hook, pod))?))) else {
+        let record = skipped(view, name, &tick, Some(ordinal), "nothing can run in the pod now");
+        return set(tick.ran(false, view.now), Some(record));
+    };
+    let id = format!("{COMMAND}-{}", digits(&format!("{name} {} {}", pod.uid, tick.at)));
+    let episode = Episode::about(&pod.name, ordinal, start, view.now).of(COMMAND, &format!("tasks.{name}"));
+    let episode = episode.because(&reason::Start::Scheduled, format!("scheduled for {}", tick.at));
+    Some(attempt::claim(view, &id, &Episode { tick: Some(tick), ..episode }, &task.hook, pod))
+}
+
+/// Requests a snapshot of these pods, once the one in progress is over.
+fn snapshot(view: &View<'_>, name: &str, mut tick: TaskRun) -> Option<Next> {
+    if let Some(open) = view.ledger.snapshot.as_ref().filter(|snapshot| snapshot.is_open()) {
+        let why = format!("task {name} is due since {}, but snapshot {} is still in progress", tick.at, open.name);
+        return Some(Next::hold(reason::Hold::HeldBy, why));
+    }
+    let snapshot = Snapshot {
+        name: Snapshot::name_at(view.now),
+        asked: view.now,
+        why: format!("scheduled for {}", tick.at),
+        task: Some(name.to_owned()),
+        left: std::mem::take(&mut tick.left),
+        ..Snapshot::default()
+    };
+    Some(note(Change::Tick { task: name.to_owned(), tick: Some(tick), snapshot: Some(Box::new(snapshot)) }, None))
+}
+
+/// The ordinals of the pods in which a task runs now.
+fn pods(view: &View<'_>, hook: &Hook) -> Vec<u32> {
+    let observed = view.observed;
+    if hook.target == Some(Target::All) {
+        return observed.set.ordinals.clone().collect();
+    }
+    let mut able = target::pods(observed, hook.target.as_ref(), NO_POD).filter(|pod| view.takes(hook, pod));
+    able.next().and_then(|pod| observed.ordinal_of(pod)).into_iter().collect()
+}
+
+/// A task without a pod starts as soon as there is one. Without replicas, it is not expected to run.
+fn waits(view: &View<'_>, name: &str, hook: &Hook, since: Timestamp) -> Option<Next> {
+    let (reason, whom) = match &hook.target {
+        Some(Target::Role(role)) => (reason::Hold::RoleMissing, format!("no pod with the role {role}")),
+        _ => (reason::Hold::NoPod, "no pod".to_owned()),
+    };
+    let why = format!("task {name} is due since {since}, but there is {whom} in which it can run");
+    (!view.observed.set.ordinals.is_empty()).then_some(Next::hold(reason, why))
+}
+
+fn skipped(view: &View<'_>, name: &str, tick: &TaskRun, ordinal: Option<u32>, why: &str) -> Record {
+    let pod: Option<&Pod> = ordinal.and_then(|ordinal| view.observed.pods.get(&ordinal));
+    let pod_name = ordinal.map(|ordinal| view.observed.pod_name(ordinal)).unwrap_or_default();
+    let (hook, message) = (format!("tasks.{name}"), format!("scheduled for {}: {why}", tick.at));
+    let record = Record::new(&hook, &reason::Start::Scheduled, Verdict::Skipped, message, view.now);
+    let run = format!("{COMMAND}-{}", digits(&format!("{name} {ordinal:?} {}", tick.at)));
+    record.about(&pod_name, pod.map_or("", |pod| &pod.uid)).of(run)
+}
+
+/// Keeps the id of a run, which starts with the name of its task, below the 100 characters that a runner allows.
+fn digits(text: &str) -> String {
+    Sha256::digest(text).iter().take(8).map(|byte| format!("{byte:02x}")).collect()
+}
+
+impl TaskRun {
+    /// When its task is due next. `None` if there is no such time.
+    #[must_use]
+    pub fn next(&self, now: Timestamp) -> Option<Timestamp> {
+        let (cron, time_zone) = self.schedule.rsplit_once(' ')?;
+        let schedule = Schedule { cron: cron.to_owned(), time_zone: time_zone.to_owned(), starting_deadline: None };
+        let latest = match schedule.due(self.at.min(now), now)? {
+            Due::Since(at) => at,
+            Due::At(next) => return Some(next),
+        };
+        match schedule.due(latest, now)? {
+            Due::Since(at) | Due::At(at) => Some(at),
+        }
+    }
+}
+
+impl Schedule {
+    /// Whether a task is due that has seen to everything up to `after`. `None` if there is no such time.
+    fn due(&self, after: Timestamp, now: Timestamp) -> Option<Due> {
+        let (first, latest) = self.times(after, now)?;
+        Some(if now < first { Due::At(first) } else { Due::Since(latest) })
+    }
+}
+
+#[cfg(test)]
+mod tests;

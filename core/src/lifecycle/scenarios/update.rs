@@ -1,0 +1,136 @@
+//! Updates the pods of a StatefulSet one by one, the primary last, if the policy says so (`update.strategy: guarded`).
+//!
+//! A pod is due if its revision is not that of the template. It is evicted, so that budgets hold and its role is handed over first, and Kubernetes
+//! recreates it from the template. The next pod follows once this one is back: ready, with its `join` or `rejoin` done, and `afterUpdate` succeeded.
+//! Until then the webhook denies the deletions by which Kubernetes would do the same in its own order.
+//!
+//! | module | what it does |
+//! |---|---|
+//! | `order` | which pod is next |
+//! | `health` | which pods work, may recover, or are not back |
+//! | `waits` | why no pod may be updated now |
+//! | `at_once` | which pods are updated although others are not back |
+//! | `prepare` | begins to replace a pod |
+//! | `replace` | removes the old pod, or undoes what has been prepared in it |
+//! | `back` | waits for the new pod, and runs `afterUpdate` in it |
+//! | `told` | what the StatefulSet itself says about its update |
+//! | `by_kubernetes` | pods that keep Kubernetes from updating the others |
+
+mod at_once;
+mod back;
+mod by_kubernetes;
+mod health;
+mod order;
+mod prepare;
+mod replace;
+mod told;
+mod waits;
+
+use prepare::{AFTER, BEFORE, replaced};
+
+use super::{leave, restart, scale_in, shutdown};
+use crate::ledger::names::{RECREATE, UPDATE};
+use crate::ledger::{Episode, Start, Verdict};
+use crate::lifecycle::driver::attempt::HookEnd;
+use crate::lifecycle::driver::effect::Effect;
+use crate::lifecycle::driver::scenario::{OpenEpisode, Scenario, holds};
+use crate::lifecycle::driver::view::{Next, View};
+use crate::lifecycle::observed::{Observed, Pod};
+
+pub(crate) const SCENARIO: Scenario = Scenario { advance, begin, shares_pod, ..Scenario::of(UPDATE) };
+
+fn begin(view: &View<'_>, open: &[OpenEpisode<'_>], all: &mut Vec<Next>) {
+    all.extend(at_once::pods(view).filter(|(_, pod)| !holds(open, &pod.uid)).filter_map(|due| replaced(view, due)));
+    if open.is_empty() && all.is_empty() {
+        all.extend(next_pod(view));
+    }
+}
+
+/// What may wait for ever with the present template does not keep the pod from getting another one: `position` that fails, a `join` or `rejoin` in a container
+/// that has ended, or the next attempt of a task in a pod that is not ready.
+fn shares_pod(observed: &Observed, open: &Episode, _: &Episode) -> bool {
+    let pod = open.ordinal.and_then(|ordinal| observed.pods.get(&ordinal)).filter(|pod| !pod.ready);
+    let is_in_vain = |(start, pod): (&Start, &Pod)| {
+        let waits = open.hook.starts_with("tasks.") && open.next.is_some();
+        if open.is_start() { !pod.takes_hooks(&start.container) } else { waits }
+    };
+    restart::fails(open) || open.start.as_ref().zip(pod).filter(|(start, pod)| start.pod_uid == pod.uid).is_some_and(is_in_vain)
+}
+
+/// Begins with the next pod.
+fn next_pod(view: &View<'_>) -> Option<Next> {
+    // All may have been replaced, but what the last one needs after that has not succeeded.
+    let unfinished =
+        || waits::given_up(view).filter(|given_up| given_up.why.starts_with(AFTER)).map(|why| waits::stopped(view, why));
+    let Some(settings) = view.updates() else { return by_kubernetes::begin(view).or_else(unfinished) };
+    let Some((ordinal, pod)) = order::first(view, settings) else { return unfinished() };
+    let works = health::works(view, ordinal, pod);
+    if pod.terminating() || works && is_scaled_in(view) {
+        return None;
+    }
+    if view.observed.set.partition.is_none() {
+        return Some(waits::without_partition(view));
+    }
+    let held = waits::withheld(view, settings, !works && health::is_odd(view));
+    let held = held.or_else(|| waits::for_others(view, (ordinal, pod)).filter(|_| works));
+    held.or_else(|| replaced(view, (ordinal, pod)))
+}
+
+/// Whether a request to scale in is being carried out. One that is held may need another template: for a container that no pod has yet, or because its hook
+/// has failed.
+fn is_scaled_in(view: &View<'_>) -> bool {
+    scale_in::asked(view).is_some_and(|asked| {
+        let scenario: &'static Scenario = if asked.is_shutdown() { &shutdown::SCENARIO } else { &leave::SCENARIO };
+        let runs = scenario.open(view).any(|current| current.run().is_some());
+        runs || !scenario.next(view).iter().any(|next| matches!(next, Next::Hold { .. }))
+    })
+}
+
+fn advance(current: &OpenEpisode<'_>) -> Option<Next> {
+    let view = current.view;
+    let old = current.pod();
+    match current.episode.hook.as_str() {
+        RECREATE => return replace::advance(current),
+        AFTER if current.episode.attempts == 0 => return back::advance(current, old),
+        BEFORE if current.run().is_none() => {
+            if let Some(why) = old.filter(|_| view.policy.is_some()).and_then(|pod| replace::needless(current, pod)) {
+                return Some(replace::stays(current, &why));
+            }
+        }
+        _ => {}
+    }
+    current.then(|over| follow(current, over))
+}
+
+/// Decides what follows the end of a hook.
+fn follow(current: &OpenEpisode<'_>, over: HookEnd) -> Next {
+    let (view, HookEnd { mut record, unknown }) = (current.view, over);
+    let is_before = current.episode.hook == BEFORE;
+    if is_before && record.verdict == Verdict::Succeeded {
+        return replace::prepared(current, RECREATE, record, String::new());
+    }
+    // It is not run again in a pod that has the latest revision.
+    let needs_it = || {
+        let pod = view.observed.pods.get(&current.ordinal);
+        view.observed.set.ordinals.contains(&current.ordinal) && pod.is_none_or(|pod| !view.is_due(current.ordinal, pod))
+    };
+    let is_cut_off = current.episode.hook == AFTER && record.verdict == Verdict::Superseded && needs_it();
+    // The update has stopped before this hook, which only undoes what was prepared.
+    let stopped = current.start.unfinished.as_ref().map(|unfinished| unfinished.reason.clone()).filter(|why| !why.is_empty());
+    let why = if record.verdict == Verdict::Failed || is_cut_off {
+        record.message.push_str("; the update stops here");
+        Some(format!("{} in pod {}: {}", record.hook, record.pod, record.message))
+    } else {
+        stopped
+    };
+    // It may have switched something off before it failed.
+    let has_after = view.policy.is_some_and(|policy| policy.hooks.after_update.is_some());
+    if is_before && has_after && !unknown && matches!(record.verdict, Verdict::Failed | Verdict::Superseded) {
+        return replace::prepared(current, AFTER, record, why.unwrap_or_default());
+    }
+    let effect = why.map_or(Effect::Nothing, |why| view.gives_up(unknown, why, view.observed.set.revision.clone()));
+    current.end(record, effect)
+}
+
+#[cfg(test)]
+mod tests;

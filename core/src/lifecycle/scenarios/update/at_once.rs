@@ -1,0 +1,36 @@
+//! Pods that are updated although others are not back: because they have never run, or because the policy (`strategy: recreate`) or a
+//! user (`guardian update resume`) says so.
+
+use super::health;
+use super::order::due;
+use super::waits::withheld;
+use crate::lifecycle::driver::view::View;
+use crate::lifecycle::observed::Pod;
+
+/// All of them.
+pub(super) fn pods<'v>(view: &View<'v>) -> impl Iterator<Item = (u32, &'v Pod)> {
+    due(view).filter(|(ordinal, pod)| !pod.terminating() && is(view, *ordinal, pod))
+}
+
+/// Whether the pod is one of them.
+pub(super) fn is(view: &View<'_>, ordinal: u32, pod: &Pod) -> bool {
+    let (set, said) = (&view.observed.set, view.ledger.update.as_ref());
+    let Some(settings) = view.updates().filter(|_| set.partition.is_some()) else { return false };
+    if said.is_some_and(|said| said.paused) {
+        return false;
+    }
+    let asked = said.filter(|said| said.at_once.is_some() && said.at_once == set.revision);
+    let is_asked = asked.is_some_and(|said| said.first.is_none_or(|first| first == ordinal));
+    // While nothing has ever run, there is nothing that an update could wait for.
+    let may = || health::has_never_run(view) && !set.on_delete || withheld(view, settings, health::is_odd(view)).is_none();
+    let is_policy = settings.recreate && withheld(view, settings, false).is_none();
+    is_asked || is_policy || never_runs(view, ordinal, pod) && may()
+}
+
+/// Whether no pod of this ordinal has ever run, and this one does not. Then there is nothing to protect in it.
+pub(super) fn never_runs(view: &View<'_>, ordinal: u32, pod: &Pod) -> bool {
+    !pod.ready && !pod.is_up() && !view.ledger.answered.contains_key(&ordinal)
+}
+
+#[cfg(test)]
+mod tests;

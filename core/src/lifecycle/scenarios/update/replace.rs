@@ -1,0 +1,115 @@
+//! Removes the old pod, unless that has become unnecessary. Then `afterUpdate` switches on again what `beforeUpdate` has switched off there.
+
+use super::health::{lapse, recovers, works};
+use super::order::{self, first};
+use super::prepare::{AFTER, LAPSE, LEFT};
+use super::waits::{for_budget, withheld};
+use super::{at_once, by_kubernetes};
+use crate::admission::HAND_OVER;
+use crate::ledger::{Record, Unfinished, Verdict};
+use crate::lifecycle::driver::effect::Effect;
+use crate::lifecycle::driver::scenario::OpenEpisode;
+use crate::lifecycle::driver::step::Step;
+use crate::lifecycle::driver::view::{Next, View, later, step};
+use crate::lifecycle::observed::Pod;
+use crate::lifecycle::scenarios::{hand_over, recreate};
+
+pub(super) fn advance(current: &OpenEpisode<'_>) -> Option<Next> {
+    let (view, ordinal) = (current.view, current.ordinal);
+    if view.policy.is_some() && view.updates().is_none() && !is_prepared(current) {
+        return by_kubernetes::advance(current);
+    }
+    let Some(pod) = current.pod() else {
+        return Some(current.proceed(AFTER, current.record(None, Verdict::Noted, "the old pod is gone")));
+    };
+    if view.policy.is_none() || !recreate::is_idle(current) {
+        return recreate::advance(current, Effect::Nothing, Effect::Nothing);
+    }
+    if let Some(why) = needless(current, pod) {
+        return Some(stays(current, &why));
+    }
+    if at_once::is(view, ordinal, pod) {
+        return Some(recreate::evict(current, pod, true));
+    }
+    if let Some(until) = lapse(view, pod) {
+        return Some(Next::Wait { until });
+    }
+    if recovers(view, pod).is_some() {
+        return Some(stays(current, "the pod runs again, and may recover"));
+    }
+    match for_budget(view, (ordinal, pod)).filter(|_| pod.ready) {
+        Some(Next::Hold { why, .. }) => return Some(stays(current, &why)),
+        Some(waits) => return Some(waits),
+        None => {}
+    }
+    // With its role, so that a lower setting reaches the others through the primary.
+    if view.updates().is_some_and(|settings| order::is_first(view, settings, ordinal, pod)) {
+        return Some(recreate::evict(current, pod, true));
+    }
+    hands_over(current, pod).or_else(|| recreate::advance(current, Effect::Nothing, Effect::Nothing))
+}
+
+/// Whether `beforeUpdate` has run in the pod, and `afterUpdate` has to follow.
+fn is_prepared(current: &OpenEpisode<'_>) -> bool {
+    current.start.unfinished.is_some()
+}
+
+/// Goes on with this hook or action. As long as the pod stays, `afterUpdate` is due in it; `stops` says why the update does not go on after that.
+pub(super) fn prepared(current: &OpenEpisode<'_>, hook: &str, record: Record, stops: String) -> Next {
+    let has_hook = current.view.policy.is_some_and(|policy| policy.hooks.after_update.is_some());
+    let due = Unfinished { hook: AFTER.to_owned(), reason: stops, ..Unfinished::default() };
+    let unfinished = has_hook.then(|| Box::new(due));
+    step(Step::Proceed { episode_id: current.id.to_owned(), hook: hook.to_owned(), unfinished, record })
+}
+
+/// Leaves the pod as it is.
+pub(super) fn stays(current: &OpenEpisode<'_>, why: &str) -> Next {
+    let record = current.record(None, Verdict::Superseded, why);
+    let is_prepared = is_prepared(current) || current.episode.attempts > 0;
+    if is_prepared { prepared(current, AFTER, record, String::new()) } else { current.end(record, Effect::Nothing) }
+}
+
+/// Why the pod is not replaced after all, or not now.
+pub(super) fn needless(current: &OpenEpisode<'_>, pod: &Pod) -> Option<String> {
+    let (view, ordinal) = (current.view, current.ordinal);
+    let Some(settings) = view.updates() else { return Some(LEFT.to_owned()) };
+    if !view.is_due(ordinal, pod) {
+        return Some("the template has changed, and the pod has its revision".to_owned());
+    }
+    if at_once::is(view, ordinal, pod) {
+        return None;
+    }
+    let broken = |(ordinal, other): &(u32, &Pod)| other.uid != pod.uid && !works(view, *ordinal, other);
+    if let Some((_, other)) = first(view, settings).filter(|first| works(view, ordinal, pod) && broken(first)) {
+        return Some(format!("pod {} does not work, so it comes first", other.name));
+    }
+    // What `beforeUpdate` has prepared goes on when the window closes, or it might never get further.
+    let is_held = if is_prepared(current) || current.episode.attempts > 0 {
+        view.ledger.update.as_ref().is_some_and(|said| said.paused)
+    } else {
+        withheld(view, settings, !works(view, ordinal, pod)).is_some()
+    };
+    is_held.then(|| "the update has been held up before the pod was evicted".to_owned())
+}
+
+/// Waits until the role of the pod has been handed over, for which the webhook has refused its eviction. A drain goes on without that in the end, but an
+/// update has time, so it stops.
+fn hands_over(current: &OpenEpisode<'_>, pod: &Pod) -> Option<Next> {
+    let view: &View<'_> = current.view;
+    let asked = view.observed.hand_overs.iter().find(|asked| asked.pod_uid == pod.uid);
+    let asked = asked.filter(|_| pod.serves() && hand_over::has_role(view, pod))?;
+    let until = later(asked.began, HAND_OVER);
+    // With an old one, the pod would go without another attempt, so it is deleted first. That is an event.
+    if view.now < until || hand_over::is_older(asked, current.episode) {
+        return Some(Next::Wait { until: until.max(later(view.now, LAPSE)) });
+    }
+    let why = format!("pod {} could not hand over its role", pod.name);
+    let record = current.record(None, Verdict::Failed, &format!("{why}; the update stops here"));
+    if is_prepared(current) {
+        return Some(prepared(current, AFTER, record, why));
+    }
+    Some(current.end(record, view.gives_up(false, why, view.observed.set.revision.clone())))
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,30 @@
+//! State that is kept as it should be, independently of what is in progress. This folder imports no scenario.
+//!
+//! | module | what it does |
+//! |---|---|
+//! | this file | finds the PVCs that have to be marked as holding a member's data |
+//! | `roles` | keeps the role labels equal to what the pods report, and remembers the primary |
+//! | `budget` | derives the PodDisruptionBudget from the quorum |
+//! | `members` | lists the members for the programs in the pods |
+//! | `readiness`, `stuck` | report pods whose readiness flaps, and pods that do not start or stop |
+
+pub(super) mod budget;
+pub(super) mod members;
+pub(super) mod readiness;
+pub(super) mod roles;
+pub(super) mod stuck;
+
+use crate::lifecycle::driver::data_origin;
+use crate::lifecycle::driver::view::{Upkeep, View};
+use crate::policy::Policy;
+
+pub(super) fn of(view: &View<'_>) -> Upkeep {
+    let is_told = |policy: &Policy| policy.hooks.all().values().any(|hook| hook.mentions(&["GUARDIAN_DATA", "GUARDIAN_CLUSTER"]));
+    let matters = data_origin::matters(view) || view.policy.is_some_and(is_told);
+    let is_in = |ordinal: &u32, uid: &str| {
+        view.ledger.answered.get(ordinal).is_some_and(|start| start.volume.as_deref() == Some(uid) && !start.lacks_join())
+    };
+    let members = view.observed.volumes.iter().filter(|(ordinal, volume)| is_in(ordinal, &volume.uid));
+    let unmarked = members.map(|(_, volume)| volume).filter(|volume| matters && !volume.is_member);
+    Upkeep { marks: unmarked.cloned().collect(), ..Upkeep::default() }
+}
