@@ -4,12 +4,7 @@
 //! |---|---|
 //! | **webhook** | |
 //! | [`server`] | the HTTPS server, and the probe endpoints of webhook and controller |
-//! | [`webhook`] | answers admission reviews |
-//! | [`paths`] | the secret paths at which the API server calls the webhook |
-//! | [`configured`] | notices that the API server does not call the webhook any more |
-//! | [`store`] | what the webhook knows about the cluster |
-//! | `limits` | what the LimitRanges and ResourceQuotas of a namespace allow |
-//! | [`audit`] | the audit trail, one line per decision |
+//! | [`webhook`] | answers admission reviews; its folder has everything that only the webhook uses |
 //! | **controller** | |
 //! | [`controller`] | watches guarded pods, runs hooks, and records what happened |
 //! | **command line** | |
@@ -18,9 +13,9 @@
 //! | `known` | what is known about a StatefulSet, for `guardian status` and the dashboard |
 //! | **shared** | |
 //! | `cluster` | the way to the API server: requests, watches, policies and ledgers |
+//! | `limits` | what the LimitRanges and ResourceQuotas of a namespace allow |
 //! | `marks` | whose data a PVC holds, as the guardian has written on it |
 //! | `managers` | gives the fields of users' objects back to their managers |
-//! | `notices` | Events about the guardian's own installation |
 //! | `registered` | metrics that are exported |
 //! | `errors` | how errors are shown |
 //! | `mutex` | a mutex that is not poisoned |
@@ -28,10 +23,8 @@
 //! All decisions are made in `guardian_core`, which is pure. This crate collects the facts and carries out the
 //! decisions.
 
-pub mod audit;
 pub mod cli;
 mod cluster;
-pub mod configured;
 pub mod controller;
 mod dashboard;
 mod errors;
@@ -40,9 +33,6 @@ mod limits;
 mod managers;
 mod marks;
 mod mutex;
-mod notices;
-pub mod paths;
 mod registered;
 pub mod server;
-pub mod store;
 pub mod webhook;

@@ -1,6 +1,19 @@
 //! Answers admission reviews, from bytes to bytes.
+//!
+//! | module | what |
+//! |---|---|
+//! | [`paths`] | the secret paths at which the API server calls the webhook |
+//! | [`store`] | what the webhook knows about the cluster |
+//! | [`configured`] | notices that the API server does not call the webhook any more |
+//! | [`audit`] | the audit trail, one line per decision |
+//! | `notices` | Events about the guardian's own installation |
 
+pub mod audit;
+pub mod configured;
 mod denials;
+mod notices;
+pub mod paths;
+pub mod store;
 
 use std::sync::Arc;
 use std::time::Instant;
@@ -14,12 +27,12 @@ use prometheus::{HistogramVec, IntCounterVec, Registry};
 use tokio::sync::Mutex;
 use tokio::time;
 
-use crate::audit::{self, Audit};
-use crate::paths::{Kind, Paths, WebhookPath};
 use crate::registered::{counters, histograms};
 use crate::server::{Answer, Handler};
-use crate::store::{POLICY_REVIEW_LIMIT, REVIEW_LIMIT, Store};
+use audit::Audit;
 use denials::Denials;
+use paths::{Kind, Paths, WebhookPath};
+use store::{POLICY_REVIEW_LIMIT, REVIEW_LIMIT, Store};
 
 /// Larger reviews are handled one at a time, because the parsed tree of a template and its copy can take up to 48 MiB each: 120 MiB with 16 bytes for each
 /// value of the JSON. Three other threads take 5 MiB each, and the server 56 MiB, so 191 MiB of the 256 MiB of the pod. The rest is for policies.

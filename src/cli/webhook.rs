@@ -12,14 +12,14 @@ use tokio_util::sync::CancellationToken;
 use super::connection::Connection;
 use super::failure::Failure;
 use super::process::{self, Flags, Probes, Retries};
-use crate::audit::Audit;
-use crate::configured::Configured;
-use crate::paths::Paths;
 use crate::server::clients::Clients;
 use crate::server::tls::{self, Certificates, Oldest};
 use crate::server::{self, Bounds, probe::Probe};
-use crate::store::Store;
 use crate::webhook::Webhook;
+use crate::webhook::audit::Audit;
+use crate::webhook::configured::Configured;
+use crate::webhook::paths::Paths;
+use crate::webhook::store::Store;
 
 /// Time for which requests are still served after SIGTERM, because API servers send them until they have noticed that this endpoint is gone.
 const LINGER: Duration = Duration::from_secs(3);

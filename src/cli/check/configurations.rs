@@ -18,8 +18,8 @@ use serde_json::Value;
 use super::super::cluster::{Cluster, call};
 use super::super::failure::Failure;
 use super::result::Check;
-use crate::configured::POLICIES;
 use crate::known::Namespace;
+use crate::webhook::configured::POLICIES;
 
 const SHIPPED: &str = include_str!("../../../manifests/base/webhook-configurations.yaml");
 /// With this annotation, cert-manager writes the caBundle.

@@ -12,12 +12,12 @@ use hyper::body::Bytes;
 use jiff::Timestamp;
 use prometheus::Registry;
 use serde_json::{Value, json};
-use stateful_guardian::audit::Audit;
 use stateful_guardian::controller::Clock;
-use stateful_guardian::paths::{Kind, Paths, WebhookPath};
 use stateful_guardian::server::Handler as _;
-use stateful_guardian::store::Store;
 use stateful_guardian::webhook::Webhook;
+use stateful_guardian::webhook::audit::Audit;
+use stateful_guardian::webhook::paths::{Kind, Paths, WebhookPath};
+use stateful_guardian::webhook::store::Store;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, advance, sleep};
 

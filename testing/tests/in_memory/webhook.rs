@@ -26,14 +26,14 @@ use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, IsCa, KeyPair}
 use rustls::pki_types::ServerName;
 use rustls::{ClientConfig, RootCertStore};
 use serde_json::{Value, json};
-use stateful_guardian::audit::Audit;
-use stateful_guardian::configured::Configured;
 use stateful_guardian::controller::Clock;
-use stateful_guardian::paths::{Kind, Paths};
 use stateful_guardian::server::tls::{self, Certificates, Oldest};
 use stateful_guardian::server::{self, Bounds, Metrics};
-use stateful_guardian::store::Store;
 use stateful_guardian::webhook::Webhook;
+use stateful_guardian::webhook::audit::Audit;
+use stateful_guardian::webhook::configured::Configured;
+use stateful_guardian::webhook::paths::{Kind, Paths};
+use stateful_guardian::webhook::store::Store;
 use tokio::net::TcpStream;
 use tokio::task::JoinSet;
 use tokio_rustls::TlsConnector;

@@ -17,7 +17,7 @@ use tokio::time::{Instant, timeout_at};
 use super::Store;
 use crate::cluster::policies;
 use crate::errors;
-use crate::notices::Notices;
+use crate::webhook::notices::Notices;
 
 /// Attempts to record an approval. Each replica writes one at a time, so a conflict means that another replica has written one. With three
 /// replicas at the same time, the last one needs three attempts.

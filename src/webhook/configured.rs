@@ -10,9 +10,9 @@ use k8s_openapi::api::admissionregistration::v1::{MutatingWebhookConfiguration, 
 use kube::{Api, Client};
 use prometheus::{IntGaugeVec, Opts, Registry};
 
+use super::notices::Notices;
 use crate::cluster::bounded;
 use crate::errors;
-use crate::notices::Notices;
 use crate::registered::registered;
 
 /// Interval between looks, and before the first one: a new installation is complete by then.
