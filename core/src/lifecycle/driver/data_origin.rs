@@ -8,7 +8,8 @@
 use jiff::SignedDuration;
 
 use super::view::View;
-use crate::ledger::{Adopted, Start, Unfinished};
+use crate::ledger::names::REINIT;
+use crate::ledger::{Adopted, Episode, Start, Unfinished};
 use crate::lifecycle::observed::Pod;
 
 /// How long after its PVC a pod may have been created and still count as the first one on it. The StatefulSet controller creates the PVC and then
@@ -76,6 +77,32 @@ pub(crate) fn of_data(view: &View<'_>, ordinal: u32, pod: &Pod) -> DataOrigin {
             DataOrigin::Unknown(format!("PVC {} is older than pod {}, so another pod may have used it", volume.claim, pod.name))
         }
         None => DataOrigin::New,
+    }
+}
+
+/// Whether an ordinal may have the data of a member.
+pub(crate) fn may_have_member_data(view: &View<'_>, ordinal: u32) -> bool {
+    let (set, volume) = (&view.observed.set, view.observed.volumes.get(&ordinal));
+    let Some(pod) = view.observed.pods.get(&ordinal) else {
+        return match volume {
+            Some(volume) => !view.ledger.has_left(ordinal, Some(&volume.uid)),
+            // Its pod is about to be created.
+            None => !set.has_volumes && !set.ordered && view.ledger.answered.contains_key(&ordinal),
+        };
+    };
+    // What `reinit` has wiped is recorded only once the container has started again.
+    let is_wiped = |episode: &Episode| {
+        let is_of_pod = episode.start.as_ref().is_some_and(|start| start.pod_uid == pod.uid);
+        episode.hook == REINIT && episode.attempts > 0 && is_of_pod
+    };
+    if view.ledger.episodes.values().any(is_wiped) {
+        return false;
+    }
+    match of_data(view, ordinal, pod) {
+        // The guardian may not have seen that it has become a member.
+        DataOrigin::New => pod.has_run(),
+        DataOrigin::Joining => false,
+        DataOrigin::GoesOn | DataOrigin::Unseen | DataOrigin::Unknown(_) => true,
     }
 }
 

@@ -8,11 +8,13 @@
 //! | `scope_locks` | decides which episodes may run at the same time |
 //! | `attempt`, `target`, `repeats` | run one hook with its retries, choose its pod, and limit repeated repairs |
 //! | `data_origin` | tells whether the data of a pod is new or belongs to a member |
+//! | `position` | reads the replication position that a hook prints |
 
 pub(super) mod attempt;
 pub(super) mod change;
 pub(super) mod data_origin;
 pub(super) mod effect;
+pub(super) mod position;
 pub(super) mod repeats;
 pub(super) mod scenario;
 pub(super) mod scope_locks;

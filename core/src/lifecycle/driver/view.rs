@@ -171,8 +171,13 @@ impl View<'_> {
             Some(hook.target.as_ref().filter(|target| **target != Target::Itself).unwrap_or(&Target::Any)),
             about,
         );
-        let is_heard_of = |pod: &Pod| pod.node.as_ref().is_none_or(|node| node.silent_since.is_none());
-        peers.find(|pod| observed.ordinal_of(pod) != Some(about) && pod.serves() && is_heard_of(pod) && self.takes(hook, pod))
+        peers.find(|pod| observed.ordinal_of(pod) != Some(about) && pod.serves() && pod.is_heard_of() && self.takes(hook, pod))
+    }
+
+    /// Whether the application runs in any pod, as far as Kubernetes knows. The pod need not be ready: a database may become
+    /// ready only when the other members are back.
+    pub(crate) fn has_peer(&self) -> bool {
+        self.observed.pods.values().any(Pod::is_up)
     }
 
     /// Whether the pod should have stopped and its node does not respond. Then only a fence removes it, or its node when it comes back.

@@ -420,6 +420,17 @@ impl Pod {
         self.ready && !self.terminating()
     }
 
+    /// Whether the node of the pod responds. A pod whose node is unknown counts as responding.
+    pub(in crate::lifecycle) fn is_heard_of(&self) -> bool {
+        self.node.as_ref().is_none_or(|node| node.silent_since.is_none())
+    }
+
+    /// Whether the application runs, and its node responds.
+    #[must_use]
+    pub fn is_up(&self) -> bool {
+        self.is_heard_of() && self.init.is_none() && self.takes_hooks(&self.first_container)
+    }
+
     /// Whether a hook can run in this container now.
     #[must_use]
     pub fn takes_hooks(&self, container: &str) -> bool {

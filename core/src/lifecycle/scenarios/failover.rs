@@ -17,12 +17,12 @@ mod stop;
 
 use jiff::SignedDuration;
 
-use super::restart;
 use crate::ledger::names::{FAILOVER, FENCE};
 use crate::ledger::{Answer, Episode, Failover, Outage, Record, Setback, Stage, Verdict};
 use crate::lifecycle::driver::attempt::{self, HookEnd, HookState};
 use crate::lifecycle::driver::change::Change;
 use crate::lifecycle::driver::effect::Effect;
+use crate::lifecycle::driver::position;
 use crate::lifecycle::driver::scenario::{OpenEpisode, RunsIn, Scenario};
 use crate::lifecycle::driver::step::Step;
 use crate::lifecycle::driver::view::{MARGIN, Next, View, later, note, signed};
@@ -76,12 +76,12 @@ fn answered(current: &OpenEpisode<'_>, HookEnd { mut record, .. }: HookEnd) -> N
     let run_id = current.run().map(|(run_id, _)| run_id).unwrap_or_default();
     let is_refusal = matches!(view.observed.ends.get(run_id), Some(RunEnd::Outcome(outcome)) if attempt::says_no(outcome));
     let said = match record.verdict {
-        Verdict::Succeeded => restart::said(view, run_id),
+        Verdict::Succeeded => position::said(view, run_id),
         _ => Err(String::new()),
     };
     let answer = match said {
         Ok(position) => {
-            record.message.push_str(&format!(", and says `{}`", restart::in_words(position.as_ref())));
+            record.message.push_str(&format!(", and says `{}`", position::in_words(position.as_ref())));
             Ok(Answer { container_id: current.start.container_id.clone(), position, ..Answer::default() })
         }
         Err(why) => {
@@ -148,7 +148,7 @@ impl Going<'_> {
         if is_claimed || holder.is_some_and(is_next) {
             return self.has_moved(is_claimed).into_iter().collect();
         }
-        if view.policy.is_some_and(|policy| policy.hooks.position.is_some()) && !restart::has_peer(view) {
+        if view.policy.is_some_and(|policy| policy.hooks.position.is_some()) && !view.has_peer() {
             return vec![self.in_vain("no pod runs any more, so the one with the newest data starts the cluster again", false)];
         }
         let is_there = view.observed.pods.get(&failover.lost).is_some_and(|pod| !pod.terminating());

@@ -13,20 +13,21 @@ use jiff::SignedDuration;
 
 use super::bootstrap;
 use crate::ledger::names::{RECREATE, RESTART};
-use crate::ledger::{Answer, Episode, LetIn, Position, Record, State, Verdict};
+use crate::ledger::{Answer, Episode, LetIn, Record, State, Verdict};
 use crate::lifecycle::driver::attempt::{self, HookEnd, HookState};
 use crate::lifecycle::driver::change::Change;
-use crate::lifecycle::driver::data_origin;
+use crate::lifecycle::driver::data_origin::{self, may_have_member_data};
 use crate::lifecycle::driver::effect::Effect;
+use crate::lifecycle::driver::position;
 use crate::lifecycle::driver::scenario::{OpenEpisode, Scenario};
 use crate::lifecycle::driver::step::Step;
 use crate::lifecycle::driver::view::{Next, View, later, note, step};
-use crate::lifecycle::observed::{Observed, Pod, RunEnd};
+use crate::lifecycle::observed::{Observed, Pod};
 use crate::names::INIT_HOOK;
 use crate::policy::{Hook, Policy};
 use crate::reason;
+pub(super) use members::scaled_in;
 use members::{Members, is_left_out, unheard, unseen, waiting};
-pub(super) use members::{has_data, has_peer, in_words, scaled_in};
 
 // The pod waits in its init container, and what was in progress before cannot go on until it has started.
 pub(crate) const SCENARIO: Scenario =
@@ -44,8 +45,6 @@ const QUIET: SignedDuration = SignedDuration::from_secs(20);
 const UNSEEN: SignedDuration = SignedDuration::from_secs(3);
 /// Longest pause before a hook that has failed runs again, because nothing works until it succeeds.
 const LONGEST_PAUSE: SignedDuration = SignedDuration::from_mins(2);
-/// Maximum bytes that `position` may print: with UUIDs, some 20 lineages.
-const MAX_POSITION: usize = 1000;
 
 /// Whether a pod that waits in its init container may start.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -68,7 +67,7 @@ pub enum MayStart {
 pub fn entry(observed: &Observed, policy: Option<&Policy>, ledger: &State, ordinal: u32) -> MayStart {
     let view = View::timeless(observed, policy, ledger);
     // The primary could accept writes again, and a pod without data could copy from the wrong one.
-    if ledger.outage.failover.as_ref().is_some_and(|failover| ordinal == failover.lost || !has_data(&view, ordinal)) {
+    if ledger.outage.failover.as_ref().is_some_and(|failover| ordinal == failover.lost || !may_have_member_data(&view, ordinal)) {
         return if observed.pods.get(&ordinal).is_some_and(|pod| pod.is_gated) { MayStart::AfterFailover } else { MayStart::No };
     }
     let run = observed.pods.get(&ordinal).and_then(|pod| pod.init.as_ref());
@@ -80,8 +79,10 @@ pub fn entry(observed: &Observed, policy: Option<&Policy>, ledger: &State, ordin
             restart.seed.as_ref().and_then(|seed| seed.run_id.clone()).map_or(MayStart::Now, MayStart::AfterRun)
         }
         Some(restart) if restart.seed.is_some() && !is_let_in(&restart.follower) => MayStart::No,
-        _ if has_peer(&view) || unseen(&view).next().is_some() => MayStart::AfterPeerAnswers,
-        _ if observed.set.ordinals.clone().any(|ordinal| has_data(&view, ordinal)) || !unheard(&view).is_empty() => MayStart::No,
+        _ if view.has_peer() || unseen(&view).next().is_some() => MayStart::AfterPeerAnswers,
+        _ if observed.set.ordinals.clone().any(|ordinal| may_have_member_data(&view, ordinal)) || !unheard(&view).is_empty() => {
+            MayStart::No
+        }
         _ => MayStart::Now,
     }
 }
@@ -108,11 +109,11 @@ pub(super) fn is_let_in(view: &View<'_>, ordinal: u32) -> bool {
 /// Whether no pod starts because the StatefulSet is on hold.
 pub(crate) fn is_held_up(view: &View<'_>) -> bool {
     let has_position = view.policy.is_some_and(|policy| policy.hooks.position.is_some());
-    has_position && !has_peer(view) && waiting(view).next().is_some()
+    has_position && !view.has_peer() && waiting(view).next().is_some()
 }
 
 fn begin(view: &View<'_>, open: &[OpenEpisode<'_>], all: &mut Vec<Next>) {
-    if has_peer(view) {
+    if view.has_peer() {
         return all.extend(follow(view));
     }
     let Some(position) = view.policy.and_then(|policy| policy.hooks.position.as_ref()) else { return };
@@ -153,7 +154,7 @@ fn follow(view: &View<'_>) -> Option<Next> {
     }
     let others = waiting(view).filter(|(_, run)| run.id != last.container_id);
     // A pod that has lost its data copies all of it, and one that is back again may die again: neither holds up the others.
-    match others.min_by_key(|(ordinal, _)| (*ordinal == last.ordinal, !has_data(view, *ordinal))) {
+    match others.min_by_key(|(ordinal, _)| (*ordinal == last.ordinal, !may_have_member_data(view, *ordinal))) {
         Some((ordinal, run)) => {
             let who = LetIn { ordinal, container_id: run.id.clone(), at: view.now, run_id: None, ..LetIn::default() };
             Some(note(Change::LetIn { who, is_seed: false }, None))
@@ -177,7 +178,7 @@ fn advance(current: &OpenEpisode<'_>) -> Option<Next> {
     if !is_there {
         return Some(close(current, "the pod no longer waits in this run of its init container"));
     }
-    if current.episode.hook == POSITION && has_peer(view) {
+    if current.episode.hook == POSITION && view.has_peer() {
         return Some(close(current, "another pod runs, so the cluster is up"));
     }
     if let Some((run_id, run)) = current.run() {
@@ -187,7 +188,7 @@ fn advance(current: &OpenEpisode<'_>) -> Option<Next> {
         });
     }
     // While it was being prepared, no other pod was chosen.
-    if current.episode.hook == NAME && (is_left_out(view, ordinal) || !has_data(view, ordinal)) {
+    if current.episode.hook == NAME && (is_left_out(view, ordinal) || !may_have_member_data(view, ordinal)) {
         return Some(close(current, "the pod is left out, or has lost its data"));
     }
     if let Some(until) = view.waits_until(current.episode.next) {
@@ -204,13 +205,13 @@ fn advance(current: &OpenEpisode<'_>) -> Option<Next> {
 fn end(current: &OpenEpisode<'_>, run_id: &str, HookEnd { mut record, unknown }: HookEnd) -> Next {
     let view = current.view;
     let answer = match (current.episode.hook.as_str(), record.verdict) {
-        (POSITION, Verdict::Succeeded) => said(view, run_id).map(Some),
+        (POSITION, Verdict::Succeeded) => position::said(view, run_id).map(Some),
         (_, Verdict::Failed) => Err(String::new()),
         _ => Ok(None),
     };
     let (effect, said) = match answer {
         Ok(Some(position)) => {
-            let said = format!(", and says `{}`", in_words(position.as_ref()));
+            let said = format!(", and says `{}`", position::in_words(position.as_ref()));
             let container_id = current.start.container_id.clone();
             (Effect::Position(Answer { container_id, run_id: Some(run_id.to_owned()), position, ..Answer::default() }), said)
         }
@@ -236,25 +237,6 @@ fn settled(current: &OpenEpisode<'_>) -> Effect {
     let is_first = current.episode.hook == NAME && !is_left_out(current.view, current.ordinal);
     let run_id = current.run().map(|(run_id, _)| run_id.to_owned());
     if is_first { Effect::Seed { at: current.view.now, run_id } } else { Effect::Nothing }
-}
-
-/// Reads what a hook has printed: a [`Position`], or `none`.
-pub(super) fn said(view: &View<'_>, run_id: &str) -> Result<Option<Position>, String> {
-    let Some(RunEnd::Outcome(outcome)) = view.observed.ends.get(run_id) else {
-        return Err(", and its output is lost".to_owned());
-    };
-    let text = outcome.stdout.text.trim();
-    if text.len() > MAX_POSITION {
-        return Err(format!(", but has printed more than {MAX_POSITION} bytes"));
-    }
-    match Position::parse(text) {
-        _ if text == "none" => Ok(None),
-        position @ Some(_) => Ok(position),
-        None => {
-            let start: String = text.chars().take(80).map(|c| if c.is_control() { ' ' } else { c }).collect();
-            Err(format!(", but has to print `LINEAGE INTEGER` or `none`, not {start:?}"))
-        }
-    }
 }
 
 /// Has a pod start the cluster: once its `restart` hook has run, if there is one.

@@ -172,13 +172,13 @@ pub(crate) fn is_joining(view: &View<'_>, ordinal: u32, pod: &Pod) -> bool {
 /// What a holder in the ledger means now. `None` if the StatefulSet was scaled in below it.
 fn last(observed: &Observed, holder: &Holder) -> Option<Last> {
     let set = &observed.set;
-    let is_same = set.ordinals.len() == 1 || has_data(observed, holder);
+    let is_same = set.ordinals.len() == 1 || holder_has_volume(observed, holder);
     let ordinal = Some(holder.ordinal).filter(|_| is_same);
     set.ordinals.contains(&holder.ordinal).then_some(Last { ordinal, version: holder.version, at: holder.at })
 }
 
-/// Whether the data that the holder had is still there.
-pub(crate) fn has_data(observed: &Observed, holder: &Holder) -> bool {
+/// Whether the holder of a role still has the volume with which it held the role.
+pub(crate) fn holder_has_volume(observed: &Observed, holder: &Holder) -> bool {
     // The command line does not read the volumes.
     observed.volumes.is_empty() || holder.volume.as_ref() == observed.volumes.get(&holder.ordinal).map(|volume| &volume.uid)
 }
@@ -257,8 +257,10 @@ pub fn last_primary(observed: &Observed, policy: &Policy, ledger: &State) -> Opt
         roles.get(&ordinal).and_then(|report| report.claim.as_ref()).is_some_and(|(claim, _)| claim.role != role)
     };
     let last = |role: &str| {
-        let holder =
-            ledger.holders.get(role).filter(|holder| set.ordinals.contains(&holder.ordinal) && has_data(observed, holder))?;
+        let holder = ledger
+            .holders
+            .get(role)
+            .filter(|holder| set.ordinals.contains(&holder.ordinal) && holder_has_volume(observed, holder))?;
         let is_free = pods.values().all(|pod| pod.role.as_deref() != Some(role));
         let gave_up = is_settled(holder.ordinal) && claims_other(holder.ordinal, role);
         (is_free && !gave_up).then_some(holder.ordinal)

@@ -6,11 +6,11 @@ use std::collections::BTreeMap;
 use guardian_hook::protocol::JOINING;
 
 use crate::ledger::{Answer, Failover};
-use crate::lifecycle::driver::repeats;
+use crate::lifecycle::driver::data_origin::may_have_member_data;
 use crate::lifecycle::driver::scenario::{ASK_AGAIN, OpenEpisode};
 use crate::lifecycle::driver::view::{Next, View, later, signed};
+use crate::lifecycle::driver::{position, repeats};
 use crate::lifecycle::observed::Pod;
-use crate::lifecycle::scenarios::restart;
 use crate::lifecycle::upkeep::roles;
 use crate::policy::{Loss, TakeOver};
 use crate::reason::Hold;
@@ -40,7 +40,7 @@ impl<'a> Poll<'a> {
         let Self { view, failover, .. } = *self;
         let pod = view.observed.pods.get(&ordinal);
         // One that joins has no data of its own yet, but the primary may count on it.
-        if !restart::has_data(view, ordinal) && !pod.is_some_and(Pod::has_run) {
+        if !may_have_member_data(view, ordinal) && !pod.is_some_and(Pod::has_run) {
             return self.missing.extend(self.has_lost_writes(ordinal).then(|| (ordinal, "has lost its volume".to_owned())));
         }
         let start = pod.and_then(|pod| view.start(ordinal, pod));
@@ -62,8 +62,8 @@ impl<'a> Poll<'a> {
         let view = self.view;
         let was_member =
             view.ledger.answered.get(&ordinal).is_some_and(|start| !view.ledger.has_left(ordinal, start.volume.as_deref()));
-        let has_data = roles::holder(view).is_some_and(|(_, holder)| roles::has_data(view.observed, holder));
-        self.rules.loss == Loss::None && was_member && has_data
+        let primary_has_volume = roles::holder(view).is_some_and(|(_, holder)| roles::holder_has_volume(view.observed, holder));
+        self.rules.loss == Loss::None && was_member && primary_has_volume
     }
 
     /// Why a pod cannot be asked.
@@ -135,7 +135,7 @@ impl<'a> Poll<'a> {
         let newest = candidates.filter(|(_, own)| positions().all(|(other, theirs)| !counts(other) || own.includes(theirs)));
         newest.map(|(ordinal, _)| ordinal).max_by_key(|ordinal| Reverse(*ordinal)).ok_or_else(|| {
             let said = |(ordinal, answer): (&u32, &&Answer)| {
-                format!("{} says `{}`", self.view.observed.pod_name(*ordinal), restart::in_words(answer.position.as_ref()))
+                format!("{} says `{}`", self.view.observed.pod_name(*ordinal), position::in_words(answer.position.as_ref()))
             };
             let said: Vec<String> = self.answers.iter().map(said).collect();
             format!("none that may take over has all that the others have ({})", said.join(", "))
@@ -145,7 +145,7 @@ impl<'a> Poll<'a> {
     /// Until a former candidate has said anew that it is a replica, neither another one takes over nor is the old primary let in.
     pub(super) fn waits_for_candidate(&self) -> Option<Next> {
         let view = self.view;
-        let is_unsettled = |ordinal: &&u32| self.was_candidate(**ordinal) && restart::has_data(view, **ordinal);
+        let is_unsettled = |ordinal: &&u32| self.was_candidate(**ordinal) && may_have_member_data(view, **ordinal);
         let ordinal = self.missing.keys().find(is_unsettled)?;
         let why = format!(
             "the hook failover has not ended well in {}, which may have become the primary all the same. Nothing goes on until it is back and \

@@ -9,7 +9,7 @@ use super::{record, write};
 use crate::ledger::names::SWITCHOVER;
 use crate::ledger::{Failover, Holder, Outage, Verdict};
 use crate::lifecycle::driver::view::{Next, View, later, signed};
-use crate::lifecycle::observed::{Pod, ScaleIn};
+use crate::lifecycle::observed::ScaleIn;
 use crate::lifecycle::scenarios::scale_in;
 use crate::lifecycle::upkeep::roles;
 use crate::policy::TakeOver;
@@ -106,9 +106,8 @@ fn is_at_rest(view: &View<'_>) -> bool {
 fn due(view: &View<'_>, rules: TakeOver<'_>, holder: &Holder, since: Timestamp) -> Timestamp {
     let hand_overs = view.ledger.runs.values().filter(|run| run.hook == SWITCHOVER).map(|run| later(run.claimed, HAND_OVER));
     // Without its data, it cannot come back.
-    let has_data = roles::has_data(view.observed, holder);
-    let is_heard_of = |pod: &&Pod| pod.node.as_ref().is_none_or(|node| node.silent_since.is_none());
-    let pod = view.observed.pods.get(&holder.ordinal).filter(is_heard_of).filter(|_| has_data);
+    let has_data = roles::holder_has_volume(view.observed, holder);
+    let pod = view.observed.pods.get(&holder.ordinal).filter(|pod| pod.is_heard_of()).filter(|_| has_data);
     let container = pod.and_then(|pod| pod.containers.get(view.start_container(pod)));
     let runs = container.and_then(|container| container.running_since);
     let stops = pod.and_then(|pod| pod.deleted).filter(|_| runs.is_some());

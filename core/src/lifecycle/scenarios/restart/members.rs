@@ -3,9 +3,10 @@
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
-use crate::ledger::names::{REINIT, RESTART};
-use crate::ledger::{Answer, Episode, Position};
-use crate::lifecycle::driver::data_origin::{self, DataOrigin};
+use crate::ledger::Answer;
+use crate::ledger::names::RESTART;
+use crate::lifecycle::driver::data_origin::may_have_member_data;
+use crate::lifecycle::driver::position::in_words;
 use crate::lifecycle::driver::scenario::OpenEpisode;
 use crate::lifecycle::driver::view::View;
 use crate::lifecycle::observed::{Container, Observed, Pod};
@@ -17,54 +18,14 @@ pub(super) fn waiting<'v>(view: &'v View<'_>) -> impl Iterator<Item = (u32, &'v 
     view.observed.staying().filter_map(waits)
 }
 
-/// Whether the application runs in a pod, as far as Kubernetes knows. It need not be ready: a database may be so only when the others are back.
-pub(in crate::lifecycle) fn has_peer(view: &View<'_>) -> bool {
-    view.observed.pods.values().any(Pod::is_up)
-}
-
-impl Pod {
-    /// Whether the application runs, and its node responds.
-    #[must_use]
-    pub fn is_up(&self) -> bool {
-        let is_heard_of = self.node.as_ref().is_none_or(|node| node.silent_since.is_none());
-        is_heard_of && self.init.is_none() && self.takes_hooks(&self.first_container)
-    }
-}
-
 /// Whether a person has left out an ordinal (`guardian start --without`), because its pod cannot answer.
 pub(super) fn is_left_out(view: &View<'_>, ordinal: u32) -> bool {
     view.ledger.restart.as_ref().is_some_and(|restart| restart.without.contains(&ordinal))
 }
 
-/// Whether an ordinal may have the data of a member.
-pub(in crate::lifecycle) fn has_data(view: &View<'_>, ordinal: u32) -> bool {
-    let (set, volume) = (&view.observed.set, view.observed.volumes.get(&ordinal));
-    let Some(pod) = view.observed.pods.get(&ordinal) else {
-        return match volume {
-            Some(volume) => !view.ledger.has_left(ordinal, Some(&volume.uid)),
-            // Its pod is about to be created.
-            None => !set.has_volumes && !set.ordered && view.ledger.answered.contains_key(&ordinal),
-        };
-    };
-    // What `reinit` has wiped is recorded only once the container has started again.
-    let is_wiped = |episode: &Episode| {
-        let is_of_pod = episode.start.as_ref().is_some_and(|start| start.pod_uid == pod.uid);
-        episode.hook == REINIT && episode.attempts > 0 && is_of_pod
-    };
-    if view.ledger.episodes.values().any(is_wiped) {
-        return false;
-    }
-    match data_origin::of_data(view, ordinal, pod) {
-        // The guardian may not have seen that it has become a member.
-        DataOrigin::New => pod.has_run(),
-        DataOrigin::Joining => false,
-        DataOrigin::GoesOn | DataOrigin::Unseen | DataOrigin::Unknown(_) => true,
-    }
-}
-
 /// The ordinals with data whose pods are missing, or run without the guardian.
 pub(super) fn unseen(view: &View<'_>) -> impl Iterator<Item = u32> {
-    let is_unseen = |ordinal: &u32| !view.observed.pods.contains_key(ordinal) && has_data(view, *ordinal);
+    let is_unseen = |ordinal: &u32| !view.observed.pods.contains_key(ordinal) && may_have_member_data(view, *ordinal);
     view.observed.set.ordinals.clone().filter(is_unseen)
 }
 
@@ -78,7 +39,7 @@ pub(in crate::lifecycle) fn scaled_in(view: &View<'_>) -> Vec<u32> {
             start.volume.is_some() && !start.lacks_join() && !view.ledger.has_left(*ordinal, start.volume.as_deref())
         })
     };
-    if has_position && !has_peer(view) { removed.filter(is_member).collect() } else { Vec::new() }
+    if has_position && !view.has_peer() { removed.filter(is_member).collect() } else { Vec::new() }
 }
 
 /// Those of them that have not come back, and are not left out.
@@ -133,7 +94,7 @@ impl<'v> Members<'v> {
             }
             _ if is_left_out(view, ordinal) => {}
             _ if is_on_its_way => self.seed = Some(format!("{}-{ordinal} starts", view.observed.set.name)),
-            _ if !has_data(view, ordinal) => {}
+            _ if !may_have_member_data(view, ordinal) => {}
             (Some(current), _) => self.missing.push((ordinal, does(current))),
             (None, Some(answer)) => self.answers.push((ordinal, answer)),
             (None, None) if run.is_some() => drop(self.unasked.insert(ordinal)),
@@ -214,8 +175,4 @@ fn absence(view: &View<'_>, ordinal: u32) -> String {
         Some(_) => "does not run",
     }
     .to_owned()
-}
-
-pub(in crate::lifecycle) fn in_words(position: Option<&Position>) -> String {
-    position.map_or_else(|| "none".to_owned(), ToString::to_string)
 }

@@ -3,7 +3,7 @@ use std::collections::BTreeSet;
 use guardian_hook::protocol::RunResult;
 
 use super::*;
-use crate::lifecycle::observed::Container;
+use crate::lifecycle::observed::{Container, RunEnd};
 use crate::lifecycle::tests::example::{Example, outcome, policy_with};
 use crate::policy::Update;
 use crate::reason::Hold;
