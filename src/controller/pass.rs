@@ -34,9 +34,8 @@ impl Pass<'_> {
         let now = self.context.clock.now();
         let is_lost = self.context.ledgers.is_lost(self.key);
         // Another controller may have begun a failover, during which a pod must not be let in.
-        let has_failover = self.policy.is_some_and(|policy| policy.hooks.failover.is_some());
-        let lets_in =
-            has_failover && self.context.cluster.starting(self.key, self.observed).iter().any(|(_, pod)| pod.is_running);
+        let is_gated = self.policy.is_some_and(Policy::has_failover_gate);
+        let lets_in = is_gated && self.context.cluster.starting(self.key, self.observed).iter().any(|(_, pod)| pod.is_running);
         if let Some(remembered) = self.context.ledgers.remembered(self.key).filter(|_| !is_lost && !lets_in) {
             let decision = decide(self.observed, self.policy, &remembered, now);
             if decision.steps.is_empty() && !decision.asks_person() {

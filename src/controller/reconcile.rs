@@ -18,7 +18,6 @@ use futures::StreamExt as _;
 use futures::channel::mpsc;
 use guardian_core::ledger::{MAX_RECORDS, Record};
 use guardian_core::lifecycle::{Held, Observed, decide};
-use guardian_core::policy::Policy;
 use guardian_core::reason;
 use tokio::time::Instant;
 
@@ -161,8 +160,7 @@ async fn tell_at_once(context: &Context, key: &SetKey) {
     let Some(mut observed) = context.cluster.observe(&set, &context.runs) else { return };
     let guard = context.cluster.guard(&set);
     // With `position`, it matters who starts first; with `failover`, what the ledger says at this moment.
-    let is_free = |policy: &&Policy| policy.hooks.position.is_none() && policy.hooks.failover.is_none();
-    let Some(policy) = guard.policy().filter(is_free) else { return };
+    let Some(policy) = guard.policy().filter(|policy| !policy.has_start_gate()) else { return };
     // If it cannot be read, the reconciliation says why.
     let Ok(state) = context.ledgers.look(key, &observed.set.uid).await else { return };
     context.evidence.complete(&mut observed, Some(&state)).await;

@@ -4,6 +4,7 @@
 //! |---|---|
 //! | [`decide`](decide()) | the arbiter: makes one decision per StatefulSet and pass |
 //! | [`facts`](facts()) | tells the commands in a pod whose data it has, and whether there is a cluster |
+//! | [`start_gate`](entry()) | decides whether a pod must wait before it starts |
 //! | `scenarios/` | the events that the guardian acts on, such as a start, a failover, an update or a [`command`] |
 //! | `upkeep/` | what is corrected or reported in every pass, such as role labels and the PodDisruptionBudget |
 //! | `driver/` | what all scenarios share: it runs hooks, and turns their progress into the [`Step`]s of a [`Decision`] |
@@ -32,6 +33,7 @@ mod driver;
 mod facts;
 mod observed;
 mod scenarios;
+mod start_gate;
 mod upkeep;
 
 #[cfg(test)]
@@ -53,9 +55,9 @@ pub use scenarios::failover::STOP_GRACE;
 pub use scenarios::fence::OUT_OF_SERVICE;
 pub use scenarios::hand_over::setback;
 pub(crate) use scenarios::resize::obstacles;
-pub use scenarios::restart::{MayStart, entry};
 pub use scenarios::rules::{rule_key, thaws};
 pub use scenarios::{command, snapshot};
+pub use start_gate::{MayStart, entry};
 pub use upkeep::budget::budget_name;
 pub(crate) use upkeep::budget::quorum;
 pub use upkeep::members::members;

@@ -78,7 +78,7 @@ impl World<'_> {
             serving: self.observed.set.serves.then_some(true),
             first_container: self.subject.containers.first().cloned().unwrap_or_default(),
             containers,
-            is_gated: self.policy.hooks.failover.is_some(),
+            is_gated: self.policy.has_failover_gate(),
             ..self.observed.new_pod(ordinal, uid.clone(), self.revision(), created)
         };
         self.observed.pods.insert(ordinal, pod);
@@ -88,7 +88,7 @@ impl World<'_> {
 
     /// A pod waits in its init container until it may start, if the policy has a `position` or `failover` hook.
     fn wait(&mut self, pod: Id) {
-        if self.policy.hooks.position.is_none() && self.policy.hooks.failover.is_none() {
+        if !self.policy.has_start_gate() {
             return self.soon(move |world| world.init(pod, 0));
         }
         let (id, now, is_lost) = (self.next_id(), self.now, self.lost.contains(&pod.uid));

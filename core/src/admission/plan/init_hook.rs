@@ -17,8 +17,7 @@ const COPIED: [&str; 7] = ["image", "imagePullPolicy", "env", "envFrom", "workin
 
 /// Adds the init container if the policy has an `init`, `position` or `failover` hook. `place` of the user's init containers run before it.
 pub(super) fn change(cx: &Context<'_>, place: usize, draft: &mut Draft<'_>) -> Result<(), String> {
-    let hooks = &cx.policy.hooks;
-    let Some(hook) = hooks.init.as_ref().or(hooks.position.as_ref()).or(hooks.failover.as_ref()) else { return Ok(()) };
+    let Some(hook) = cx.policy.init_container_hook() else { return Ok(()) };
     let application = Some(cx.container(Some(hook))).filter(|found| !found.is_null()).unwrap_or_else(|| cx.container(None));
     let mut command = match cx.policy.hooks.start_wait() {
         Duration::ZERO => "init".to_owned(),
@@ -26,7 +25,7 @@ pub(super) fn change(cx: &Context<'_>, place: usize, draft: &mut Draft<'_>) -> R
         wait if wait.subsec_nanos() == 0 => format!(r#"init","--wait","{}s"#, wait.as_secs()),
         wait => format!(r#"init","--wait","{}ms"#, wait.as_millis()),
     };
-    if hooks.failover.is_some() {
+    if cx.policy.has_failover_gate() {
         command.extend([r#"",""#, GATE]);
     }
     let mounts = mounts(cx, place, application);

@@ -13,7 +13,7 @@ use jiff::SignedDuration;
 
 use super::bootstrap;
 use crate::ledger::names::{RECREATE, RESTART};
-use crate::ledger::{Answer, Episode, LetIn, Record, State, Verdict};
+use crate::ledger::{Answer, Episode, LetIn, Record, Verdict};
 use crate::lifecycle::driver::attempt::{self, HookEnd, HookState};
 use crate::lifecycle::driver::change::Change;
 use crate::lifecycle::driver::data_origin::{self, may_have_member_data};
@@ -22,12 +22,13 @@ use crate::lifecycle::driver::position;
 use crate::lifecycle::driver::scenario::{OpenEpisode, Scenario};
 use crate::lifecycle::driver::step::Step;
 use crate::lifecycle::driver::view::{Next, View, later, note, step};
-use crate::lifecycle::observed::{Observed, Pod};
+use crate::lifecycle::observed::Pod;
 use crate::names::INIT_HOOK;
-use crate::policy::{Hook, Policy};
+use crate::policy::Hook;
 use crate::reason;
 pub(super) use members::scaled_in;
-use members::{Members, is_left_out, unheard, unseen, waiting};
+use members::{Members, is_left_out, waiting};
+pub(in crate::lifecycle) use members::{unheard, unseen};
 
 // The pod waits in its init container, and what was in progress before cannot go on until it has started.
 pub(crate) const SCENARIO: Scenario =
@@ -45,47 +46,6 @@ const QUIET: SignedDuration = SignedDuration::from_secs(20);
 const UNSEEN: SignedDuration = SignedDuration::from_secs(3);
 /// Longest pause before a hook that has failed runs again, because nothing works until it succeeds.
 const LONGEST_PAUSE: SignedDuration = SignedDuration::from_mins(2);
-
-/// Whether a pod that waits in its init container may start.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum MayStart {
-    /// It may.
-    Now,
-    /// It may as long as the same run of its init container waits in which this run of a hook took place. Otherwise it was chosen for what is no longer so.
-    AfterRun(String),
-    /// As soon as one of the other pods has answered. Kubernetes reports pods as running for a while after their node has lost its
-    /// power, and pods that are older than the guardian run without being observed.
-    AfterPeerAnswers,
-    /// Not yet.
-    No,
-    /// Not before a failover has ended. It is told so, because it would start by itself after a while.
-    AfterFailover,
-}
-
-/// Whether the pod of an ordinal may start, if it waits in its init container.
-#[must_use]
-pub fn entry(observed: &Observed, policy: Option<&Policy>, ledger: &State, ordinal: u32) -> MayStart {
-    let view = View::timeless(observed, policy, ledger);
-    // The primary could accept writes again, and a pod without data could copy from the wrong one.
-    if ledger.outage.failover.as_ref().is_some_and(|failover| ordinal == failover.lost || !may_have_member_data(&view, ordinal)) {
-        return if observed.pods.get(&ordinal).is_some_and(|pod| pod.is_gated) { MayStart::AfterFailover } else { MayStart::No };
-    }
-    let run = observed.pods.get(&ordinal).and_then(|pod| pod.init.as_ref());
-    let (Some(run), Some(_)) = (run, view.policy.and_then(|policy| policy.hooks.position.as_ref())) else { return MayStart::Now };
-    let is_let_in = |let_in: &Option<LetIn>| let_in.as_ref().is_some_and(|let_in| let_in.container_id == run.id);
-    match &ledger.restart {
-        // Once others have followed, a controller that still sees the first one wait has an outdated view.
-        Some(restart) if restart.follower.is_none() && is_let_in(&restart.seed) => {
-            restart.seed.as_ref().and_then(|seed| seed.run_id.clone()).map_or(MayStart::Now, MayStart::AfterRun)
-        }
-        Some(restart) if restart.seed.is_some() && !is_let_in(&restart.follower) => MayStart::No,
-        _ if view.has_peer() || unseen(&view).next().is_some() => MayStart::AfterPeerAnswers,
-        _ if observed.set.ordinals.clone().any(|ordinal| may_have_member_data(&view, ordinal)) || !unheard(&view).is_empty() => {
-            MayStart::No
-        }
-        _ => MayStart::Now,
-    }
-}
 
 /// Whether a pod waits for its cluster and has said how new its data is, or can still do so. Another one may need a new template for that.
 pub(super) fn is_waiting(view: &View<'_>, ordinal: u32) -> bool {

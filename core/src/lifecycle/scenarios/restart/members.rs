@@ -24,7 +24,7 @@ pub(super) fn is_left_out(view: &View<'_>, ordinal: u32) -> bool {
 }
 
 /// The ordinals with data whose pods are missing, or run without the guardian.
-pub(super) fn unseen(view: &View<'_>) -> impl Iterator<Item = u32> {
+pub(in crate::lifecycle) fn unseen(view: &View<'_>) -> impl Iterator<Item = u32> {
     let is_unseen = |ordinal: &u32| !view.observed.pods.contains_key(ordinal) && may_have_member_data(view, *ordinal);
     view.observed.set.ordinals.clone().filter(is_unseen)
 }
@@ -43,7 +43,7 @@ pub(in crate::lifecycle) fn scaled_in(view: &View<'_>) -> Vec<u32> {
 }
 
 /// Those of them that have not come back, and are not left out.
-pub(super) fn unheard(view: &View<'_>) -> BTreeSet<u32> {
+pub(in crate::lifecycle) fn unheard(view: &View<'_>) -> BTreeSet<u32> {
     let before = view.ledger.restart.iter().flat_map(|restart| restart.scaled_in.iter().copied());
     let all = before.chain(scaled_in(view));
     all.filter(|ordinal| !view.observed.set.ordinals.contains(ordinal) && !is_left_out(view, *ordinal)).collect()

@@ -5,6 +5,7 @@ use guardian_hook::protocol::RunResult;
 use super::*;
 use crate::lifecycle::observed::{Container, RunEnd};
 use crate::lifecycle::tests::example::{Example, outcome, policy_with};
+use crate::lifecycle::{MayStart, entry};
 use crate::policy::Update;
 use crate::reason::Hold;
 
