@@ -1,4 +1,7 @@
 //! A primary that is silent, the failover that replaces it, and what is left to do afterwards.
+//!
+//! Every transition of this state is a method in this file. The methods that take `&mut self` record what a step has started or
+//! ended. The others return the next state, which the failover scenario proposes as a step.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,9 +20,9 @@ pub struct Outage {
     /// The failover that is in progress.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub failover: Option<Failover>,
-    /// Why the last one during this silence has ended without a new primary.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub in_vain: Option<Setback>,
+    /// Why the last failover during this silence was aborted without a new primary.
+    #[serde(rename = "inVain", skip_serializing_if = "Option::is_none")]
+    pub last_abort: Option<Setback>,
     /// The ordinals in which `fence` has run, and no `rejoin` since. `false`: it has refused, so it has hardly changed anything.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub cut_off: BTreeMap<u32, bool>,
@@ -53,7 +56,7 @@ pub struct Failover {
     /// The pods that may run as a primary, and are not known to have stopped: their ordinals by `metadata.uid`.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub running: BTreeMap<String, u32>,
-    /// How new the data of the pods is that have let go of the primary, by ordinal.
+    /// The replication position of each fenced replica, by ordinal.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub answers: BTreeMap<u32, Answer>,
     /// The pods whose `fence` has not succeeded, by ordinal.
@@ -132,5 +135,142 @@ impl Outage {
     #[must_use]
     pub fn stops(&self, pod_uid: &str) -> bool {
         self.failover.as_ref().is_some_and(|open| open.stage != Stage::Ask && open.running.contains_key(pod_uid))
+    }
+
+    /// Returns the state in which the primary has been silent since this time.
+    pub(crate) fn silent_since(&self, since: Timestamp) -> Self {
+        Self { since: Some(since), ..self.clone() }
+    }
+
+    /// Returns the state in which this failover is in progress.
+    pub(crate) fn with_failover(&self, failover: Failover) -> Self {
+        Self { failover: Some(failover), ..self.clone() }
+    }
+
+    /// Returns the state in which no primary is missing. Fenced replicas still have to rejoin.
+    pub(crate) fn resolved(&self) -> Self {
+        Self { since: None, failover: None, last_abort: None, ..self.clone() }
+    }
+
+    /// Returns the state in which `winner` is the new primary. If the failover has promoted it on the proof that the old
+    /// primary cannot write, the pods of the old primary that may still run count as fenced.
+    pub(crate) fn resolved_by(&self, winner: u32) -> Self {
+        let mut next = self.resolved();
+        next.cut_off.remove(&winner);
+        if let Some(failover) = &self.failover
+            && failover.candidate(winner).is_some_and(|candidate| candidate.was_proved)
+        {
+            let of_primary = failover.running.iter().filter(|(_, ordinal)| **ordinal == failover.lost);
+            next.fenced.extend(of_primary.map(|(uid, _)| uid.clone()));
+        }
+        next
+    }
+
+    /// Returns the state in which the failover has ended without a new primary. The old primary still counts as silent.
+    pub(crate) fn aborted(&self, why: Setback) -> Self {
+        Self { failover: None, last_abort: Some(why), ..self.clone() }
+    }
+
+    /// Returns the state in which the failover is dropped, because the policy no longer has one.
+    pub(crate) fn cancelled(&self) -> Self {
+        Self { failover: None, since: None, ..self.clone() }
+    }
+
+    /// Returns the state without the fenced primaries whose pods no longer exist.
+    pub(crate) fn without_deleted_pods(mut self, exists: impl Fn(&str) -> bool) -> Self {
+        self.fenced.retain(|uid| exists(uid));
+        self
+    }
+
+    /// Records the result of `fence` in a replica: its replication position, or why there is none. The replica has to rejoin
+    /// afterwards, even if the failover has ended in the meantime.
+    pub(crate) fn record_fence(&mut self, ordinal: u32, result: &Result<Answer, Setback>) {
+        let has_refused = result.as_ref().is_err_and(|failure| failure.is_refusal);
+        *self.cut_off.entry(ordinal).or_default() |= !has_refused;
+        let Some(failover) = &mut self.failover else { return };
+        match result {
+            Ok(answer) => {
+                failover.answers.insert(ordinal, answer.clone());
+            }
+            Err(failure) => {
+                failover.failures.insert(ordinal, failure.clone());
+            }
+        }
+    }
+
+    /// Records that the deletion of a pod that may run as a primary was requested.
+    pub(crate) const fn record_stop_request(&mut self, at: Timestamp) {
+        if let Some(failover) = &mut self.failover {
+            failover.stop_asked = Some(at);
+        }
+    }
+
+    /// Records that a pod is being promoted, and enters [`Stage::TakeOver`]. The pod is a candidate from the moment at which
+    /// its hook may start. Returns `false`, and changes nothing, if no failover is in progress.
+    pub(crate) fn record_promotion_start(&mut self, ordinal: u32, pod_uid: &str) -> bool {
+        let Some(failover) = &mut self.failover else { return false };
+        let was_proved = failover.stage == Stage::Prove;
+        failover.candidates.push(Candidate { ordinal, pod_uid: pod_uid.to_owned(), was_proved, ..Candidate::default() });
+        failover.stage = Stage::TakeOver;
+        true
+    }
+
+    /// Records how the hook `failover` has ended in the latest candidate. Its time to claim the role counts from `at`.
+    pub(crate) fn record_promotion_end(&mut self, has_succeeded: bool, at: Timestamp) {
+        let Some(failover) = &mut self.failover else { return };
+        failover.since = at;
+        if let Some(candidate) = failover.candidates.last_mut() {
+            candidate.has_succeeded = has_succeeded;
+        }
+    }
+
+    /// Records that `join` or `rejoin` starts in a pod, which is therefore no longer cut off from the primary.
+    pub(crate) fn record_join(&mut self, ordinal: u32) {
+        self.cut_off.remove(&ordinal);
+    }
+}
+
+impl Failover {
+    /// The latest attempt to promote the pod of this ordinal.
+    pub(crate) fn candidate(&self, ordinal: u32) -> Option<&Candidate> {
+        self.candidates.iter().rfind(|candidate| candidate.ordinal == ordinal)
+    }
+
+    /// Returns to [`Stage::Ask`], in which every replica has to report its replication position again.
+    pub(crate) fn ask_again(&self, now: Timestamp) -> Self {
+        self.enter(Stage::Ask, now).without_answers()
+    }
+
+    /// Enters [`Stage::Stop`] to stop the lost primary. The replication positions remain valid.
+    pub(crate) fn stop_primary(&self, now: Timestamp) -> Self {
+        self.enter(Stage::Stop, now)
+    }
+
+    /// Enters [`Stage::Prove`], in which every replica has to answer again.
+    pub(crate) fn ask_for_proof(&self, now: Timestamp) -> Self {
+        self.enter(Stage::Prove, now).without_answers()
+    }
+
+    /// Enters [`Stage::Stop`] to stop the latest candidate, which may still become a primary. Every replica has to answer again.
+    pub(crate) fn stop_candidate(&self, now: Timestamp) -> Self {
+        let mut next = self.enter(Stage::Stop, now).without_answers();
+        next.running.extend(self.candidates.last().map(|candidate| (candidate.pod_uid.clone(), candidate.ordinal)));
+        next
+    }
+
+    /// Replaces the pods that may run as a primary. A proof does not cover a pod that has appeared since, so such a pod leads
+    /// from [`Stage::Prove`] back to [`Stage::Stop`].
+    pub(crate) fn with_running(&self, running: BTreeMap<String, u32>) -> Self {
+        let has_new_pod = running.keys().any(|uid| !self.running.contains_key(uid));
+        let stage = if has_new_pod && self.stage == Stage::Prove { Stage::Stop } else { self.stage };
+        Self { running, stage, ..self.clone() }
+    }
+
+    fn enter(&self, stage: Stage, now: Timestamp) -> Self {
+        Self { stage, since: now, ..self.clone() }
+    }
+
+    fn without_answers(self) -> Self {
+        Self { answers: BTreeMap::new(), failures: BTreeMap::new(), ..self }
     }
 }

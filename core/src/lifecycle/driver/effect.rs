@@ -126,20 +126,8 @@ impl Effect {
                 }
             }
             Self::Position(answer) => episode.ordinal.into_iter().for_each(|ordinal| state.hear(ordinal, answer.clone())),
-            Self::Asked(answer) => {
-                let Some(ordinal) = episode.ordinal else { return };
-                *state.outage.cut_off.entry(ordinal).or_default() |= !answer.as_ref().is_err_and(|failure| failure.is_refusal);
-                match (&mut state.outage.failover, answer) {
-                    (Some(failover), Ok(answer)) => drop(failover.answers.insert(ordinal, answer.clone())),
-                    (Some(failover), Err(failure)) => drop(failover.failures.insert(ordinal, failure.clone())),
-                    (None, _) => {}
-                }
-            }
-            Self::TookOver { has_succeeded, at } => {
-                let Some(failover) = &mut state.outage.failover else { return };
-                failover.since = *at;
-                failover.candidates.last_mut().into_iter().for_each(|candidate| candidate.has_succeeded = *has_succeeded);
-            }
+            Self::Asked(answer) => episode.ordinal.into_iter().for_each(|ordinal| state.outage.record_fence(ordinal, answer)),
+            Self::TookOver { has_succeeded, at } => state.outage.record_promotion_end(*has_succeeded, *at),
             Self::Seed { at, run_id } => {
                 let (Some(ordinal), Some(start)) = (episode.ordinal, episode.start) else { return };
                 if verdict == Verdict::Succeeded {

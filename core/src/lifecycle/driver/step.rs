@@ -7,7 +7,7 @@ use super::change::{Change, RuleChange};
 use super::effect::{Effect, REMEMBERED};
 use super::repeats;
 use crate::ledger::names::{FAILOVER, LEAVE, REINIT};
-use crate::ledger::{Candidate, Episode, Ledger, Record, Released, Resize, Run, Stage, State, Unfinished, Verdict};
+use crate::ledger::{Episode, Ledger, Record, Released, Resize, Run, State, Unfinished, Verdict};
 
 /// One change of the ledger, and what to do once it is written.
 #[derive(Clone, Debug, PartialEq)]
@@ -206,7 +206,7 @@ impl Step {
                 state.episodes.insert(episode_id.clone(), (**episode).clone());
                 state.runs.insert(run_id.clone(), run.clone());
             }
-            Self::Stop { at, .. } => state.outage.failover.iter_mut().for_each(|failover| failover.stop_asked = Some(*at)),
+            Self::Stop { at, .. } => state.outage.record_stop_request(*at),
             Self::Open { episode_id, episode } => drop(state.episodes.insert(episode_id.clone(), (**episode).clone())),
             Self::Attach { .. } => {}
             Self::Note { change, .. } => change.apply(state),
@@ -262,16 +262,13 @@ impl Step {
     }
 }
 
-/// A pod that joins is not cut off any more, and one that takes over is a candidate from the moment at which its hook may start.
+/// Records the start of a hook that joins or promotes a pod. A promotion counts against the limit of that pod.
 fn note_for_failover(state: &mut State, episode: &Episode, run: &Run) {
     let Some(ordinal) = episode.ordinal else { return };
     if JOINING.contains(&run.hook.as_str()) {
-        state.outage.cut_off.remove(&ordinal);
+        state.outage.record_join(ordinal);
     }
-    if let Some(failover) = state.outage.failover.as_mut().filter(|_| run.hook == FAILOVER) {
-        let was_proved = failover.stage == Stage::Prove;
-        failover.candidates.push(Candidate { ordinal, pod_uid: run.pod_uid.clone(), was_proved, ..Candidate::default() });
-        failover.stage = Stage::TakeOver;
+    if run.hook == FAILOVER && state.outage.record_promotion_start(ordinal, &run.pod_uid) {
         state.spend(&repeats::took_over(&run.pod), repeats::TAKE_OVERS.every, run.claimed);
     }
 }

@@ -101,14 +101,14 @@ fn begin(view: &View<'_>, open: &[OpenEpisode<'_>], all: &mut Vec<Next>) {
     }
     let outage = &view.ledger.outage;
     match (view.policy.and_then(Policy::take_over), &outage.failover) {
-        (Some(rules), Some(failover)) => all.extend(Going { view, rules, failover, open }.next()),
+        (Some(rules), Some(failover)) => all.extend(ActiveFailover { view, rules, failover, open }.next()),
         (Some(rules), None) => all.extend(silence::next(view, rules)),
         (None, Some(failover)) if view.policy.is_some() && open.is_empty() => {
             let record = record(view, failover, failover.lost, Verdict::Skipped, &view.nothing_to_run(FAILOVER));
-            all.push(write(Outage { failover: None, since: None, ..outage.clone() }, Some(record)));
+            all.push(write(outage.cancelled(), Some(record)));
         }
         (None, None) if view.policy.is_some() && outage.since.is_some() => {
-            all.push(write(Outage { since: None, in_vain: None, ..outage.clone() }, None));
+            all.push(write(outage.resolved(), None));
         }
         (None, _) => {}
     }
@@ -128,14 +128,14 @@ fn record(view: &View<'_>, failover: &Failover, about: u32, verdict: Verdict, me
 
 /// A failover in progress.
 #[derive(Clone, Copy)]
-struct Going<'a> {
+struct ActiveFailover<'a> {
     view: &'a View<'a>,
     rules: TakeOver<'a>,
     failover: &'a Failover,
     open: &'a [OpenEpisode<'a>],
 }
 
-impl Going<'_> {
+impl ActiveFailover<'_> {
     fn next(&self) -> Vec<Next> {
         let Self { view, failover, open, .. } = *self;
         if open.iter().any(|current| current.episode.hook == FAILOVER) {
@@ -149,15 +149,12 @@ impl Going<'_> {
             return self.has_moved(is_claimed).into_iter().collect();
         }
         if view.policy.is_some_and(|policy| policy.hooks.position.is_some()) && !view.has_peer() {
-            return vec![self.in_vain("no pod runs any more, so the one with the newest data starts the cluster again", false)];
+            return vec![self.abort("no pod runs any more, so the one with the newest data starts the cluster again", false)];
         }
         let is_there = view.observed.pods.get(&failover.lost).is_some_and(|pod| !pod.terminating());
         if is_there && failover.candidates.is_empty() && silence::is_heard(view, &failover.role, failover.lost) {
             let record = record(view, failover, failover.lost, Verdict::Superseded, "the primary answers again");
-            return vec![write(
-                Outage { since: None, failover: None, in_vain: None, ..view.ledger.outage.clone() },
-                Some(record),
-            )];
+            return vec![write(view.ledger.outage.resolved(), Some(record))];
         }
         if let Some(next) = self.stop() {
             return vec![next];
@@ -199,9 +196,9 @@ impl Going<'_> {
         let is_stopped = failover.running.is_empty();
         let refusal = failover.failures.iter().find(|(_, failure)| failure.is_refusal);
         if failover.stage == Stage::Prove && is_stopped && refusal.is_some() {
-            return self.enter(Stage::Ask, Self::anew);
+            return self.write(failover.ask_again(view.now));
         }
-        let lacks_proof = failover.stage == Stage::Prove && !is_stopped && (refusal.is_some() || !poll.is_whole());
+        let lacks_proof = failover.stage == Stage::Prove && !is_stopped && (refusal.is_some() || !poll.has_quorum());
         if let Some(next) = failover.stop_asked.filter(|_| lacks_proof).and_then(|asked| self.waits_for_kubelet(asked)) {
             return next;
         }
@@ -214,27 +211,21 @@ impl Going<'_> {
                 Stage::Prove => format!("{lost} cannot be stopped, and {other} does not prove that it cannot write"),
                 _ => format!("the guardian cannot ask {lost}, but {other} still hears it"),
             };
-            return self.in_vain(&format!("{why} ({})", failure.why), failover.stage != Stage::Prove);
+            return self.abort(&format!("{why} ({})", failure.why), failover.stage != Stage::Prove);
         }
         let winner = match poll.winner() {
             Ok(winner) => winner,
-            Err(why) => return self.in_vain(&why, false),
+            Err(why) => return self.abort(&why, false),
         };
         match failover.stage {
-            Stage::Ask => self.enter(Stage::Stop, |_| {}),
-            Stage::Prove if !is_stopped && !poll.is_whole() => {
+            Stage::Ask => self.write(failover.stop_primary(view.now)),
+            Stage::Prove if !is_stopped && !poll.has_quorum() => {
                 let lost = view.observed.pod_name(failover.lost);
-                self.in_vain(&format!("{lost} cannot be stopped, and may still write, because {}", poll.missing()), false)
+                self.abort(&format!("{lost} cannot be stopped, and may still write, because {}", poll.missing()), false)
             }
-            Stage::Stop if !is_stopped && rules.loss != Loss::Unbounded => self.enter(Stage::Prove, Self::anew),
-            _ => self.run(winner, FAILOVER, reason::Start::Failover).unwrap_or_else(|| self.enter(Stage::Ask, Self::anew)),
+            Stage::Stop if !is_stopped && rules.loss != Loss::Unbounded => self.write(failover.ask_for_proof(view.now)),
+            _ => self.run(winner, FAILOVER, reason::Start::Failover).unwrap_or_else(|| self.write(failover.ask_again(view.now))),
         }
-    }
-
-    /// Every pod has to answer again.
-    fn anew(failover: &mut Failover) {
-        failover.answers.clear();
-        failover.failures.clear();
     }
 
     /// The candidate does not claim the role, but may still become the primary: a script that was killed may have asked for that. So it is stopped.
@@ -253,10 +244,7 @@ impl Going<'_> {
         if let Some(until) = view.waits_until(Some(later(failover.since.max(asked), patience))) {
             return Next::Wait { until };
         }
-        self.enter(Stage::Stop, |next| {
-            next.running.extend(candidate.map(|candidate| (candidate.pod_uid.clone(), candidate.ordinal)));
-            Self::anew(next);
-        })
+        self.write(failover.stop_candidate(view.now))
     }
 
     /// Another pod has claimed the role. If it still does, it gets its label first, so that the others can follow it.
@@ -266,15 +254,12 @@ impl Going<'_> {
         if is_claimed {
             view.observed.pods.get(&winner).filter(|pod| pod.role.as_ref() == Some(&failover.role))?;
         }
-        let mut outage = Outage { since: None, failover: None, in_vain: None, ..view.ledger.outage.clone() };
-        outage.cut_off.remove(&winner);
+        let outage = view.ledger.outage.resolved_by(winner);
         let [lost, new] = [failover.lost, winner].map(|ordinal| view.observed.pod_name(ordinal));
-        let Some(candidate) = failover.candidates.iter().rfind(|candidate| candidate.ordinal == winner) else {
+        if failover.candidate(winner).is_none() {
             let message = format!("{new} has taken over from {lost} without the guardian: a person or the database decides, too");
             return Some(write(outage, Some(record(view, failover, winner, Verdict::Superseded, &message))));
-        };
-        let fenced = failover.running.iter().filter(|(_, ordinal)| candidate.was_proved && **ordinal == failover.lost);
-        outage.fenced.extend(fenced.map(|(uid, _)| uid.clone()));
+        }
         let lasted = view.now.duration_since(view.ledger.outage.since.unwrap_or(failover.opened)).as_secs();
         let loss = match rules.loss {
             Loss::None => "with every acknowledged write",
@@ -287,25 +272,19 @@ impl Going<'_> {
     }
 
     /// Ends the failover without a new primary, so that the old one can come back.
-    fn in_vain(&self, why: &str, is_refusal: bool) -> Next {
+    fn abort(&self, why: &str, is_refusal: bool) -> Next {
         let Self { view, failover, .. } = *self;
-        let in_vain = Setback { at: view.now, why: why.to_owned(), is_refusal, ..Setback::default() };
+        let setback = Setback { at: view.now, why: why.to_owned(), is_refusal, ..Setback::default() };
         let outage = &view.ledger.outage;
         // The same refusal every few minutes would push everything else out of the history.
-        let is_news = !is_refusal || outage.in_vain.as_ref().is_none_or(|before| !before.is_refusal);
+        let is_news = !is_refusal || outage.last_abort.as_ref().is_none_or(|before| !before.is_refusal);
         let record =
             is_news.then(|| record(view, failover, failover.lost, Verdict::Skipped, &format!("no pod takes over: {why}")));
-        write(Outage { failover: None, in_vain: Some(in_vain), ..outage.clone() }, record)
-    }
-
-    fn enter(&self, stage: Stage, change: impl FnOnce(&mut Failover)) -> Next {
-        let mut failover = Failover { stage, since: self.view.now, ..self.failover.clone() };
-        change(&mut failover);
-        self.write(failover)
+        write(outage.aborted(setback), record)
     }
 
     fn write(&self, failover: Failover) -> Next {
-        write(Outage { failover: Some(failover), ..self.view.ledger.outage.clone() }, None)
+        write(self.view.ledger.outage.with_failover(failover), None)
     }
 }
 

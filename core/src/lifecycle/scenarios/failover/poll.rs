@@ -93,8 +93,9 @@ impl<'a> Poll<'a> {
         self.failover.candidates.iter().any(|candidate| candidate.ordinal == ordinal)
     }
 
-    /// Whether so few are missing that each write is in one of the others, and the primary can have no more of them acknowledged.
-    pub(super) fn is_whole(&self) -> bool {
+    /// Whether fewer than `acks` replicas are missing. Then a fenced replica has each acknowledged write, and the primary cannot
+    /// get another write acknowledged.
+    pub(super) fn has_quorum(&self) -> bool {
         self.missing.len() < self.rules.acks
     }
 
@@ -109,7 +110,7 @@ impl<'a> Poll<'a> {
         let mut there = self.answers.keys().chain(&self.unasked).copied().peekable();
         if there.peek().is_none() && self.missing.is_empty() {
             Some("no other pod has data".to_owned())
-        } else if there.peek().is_none() || self.rules.loss == Loss::None && !self.is_whole() {
+        } else if there.peek().is_none() || self.rules.loss == Loss::None && !self.has_quorum() {
             Some(format!("{}, and may have writes that no other replica has", self.missing()))
         } else if !there.any(|ordinal| self.may_take_over(ordinal)) {
             Some("each of the other pods has not rejoined yet, or has been chosen within the last hour".to_owned())

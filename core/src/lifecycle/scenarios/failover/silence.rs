@@ -7,7 +7,7 @@ use jiff::{SignedDuration, Timestamp};
 use super::poll::Poll;
 use super::{record, write};
 use crate::ledger::names::SWITCHOVER;
-use crate::ledger::{Failover, Holder, Outage, Verdict};
+use crate::ledger::{Failover, Holder, Verdict};
 use crate::lifecycle::driver::view::{Next, View, later, signed};
 use crate::lifecycle::observed::ScaleIn;
 use crate::lifecycle::scenarios::scale_in;
@@ -17,7 +17,7 @@ use crate::reason::Hold;
 
 /// How long a `switchover` explains that no pod is the primary: as long as an eviction waits for it.
 const HAND_OVER: SignedDuration = SignedDuration::from_secs(100);
-/// Longest pause before another failover, if the last one was in vain.
+/// Longest pause before another failover, if the last one was aborted.
 const LONGEST_PAUSE: SignedDuration = SignedDuration::from_mins(2);
 /// How long a replica may be away before that is reported: a restart takes less.
 const RESTART: SignedDuration = SignedDuration::from_secs(20);
@@ -29,16 +29,14 @@ const ROUNDING: SignedDuration = SignedDuration::from_secs(1);
 /// Notes since when the primary is silent, and opens a failover once that is due and can work.
 pub(super) fn next(view: &View<'_>, rules: TakeOver<'_>) -> Option<Next> {
     let outage = &view.ledger.outage;
-    let is_there = |uid: &&String| view.observed.pods.values().any(|pod| pod.uid == **uid);
-    let calm =
-        Outage { since: None, in_vain: None, fenced: outage.fenced.iter().filter(is_there).cloned().collect(), ..outage.clone() };
+    let calm = outage.resolved().without_deleted_pods(|uid| view.observed.pods.values().any(|pod| pod.uid == uid));
     let primary = roles::holder(view).filter(|_| !is_at_rest(view));
     let Some((role, holder)) = primary else { return (calm != *outage).then(|| write(calm, None)) };
     if is_heard(view, role, holder.ordinal) {
         return if calm == *outage { warning(view, rules, holder) } else { Some(write(calm, None)) };
     }
     let heard = last_heard(view, rules, holder)?;
-    let Some(since) = outage.since else { return Some(write(Outage { since: Some(heard), ..outage.clone() }, None)) };
+    let Some(since) = outage.since else { return Some(write(outage.silent_since(heard), None)) };
     if let Some(until) = Some(due(view, rules, holder, since)).filter(|due| view.now < *due) {
         return Some(Next::Wait { until });
     }
@@ -56,17 +54,17 @@ pub(super) fn next(view: &View<'_>, rules: TakeOver<'_>) -> Option<Next> {
     if let Some(why) = obstacle(view, rules, holder) {
         return hold(None, &why);
     }
-    if let Some(in_vain) = &outage.in_vain {
-        let pause = (in_vain.at.duration_since(since) / 2).min(LONGEST_PAUSE).max(signed(rules.after));
-        if let Some(until) = view.waits_until(Some(later(in_vain.at, pause))) {
-            return hold(Some(until), &in_vain.why);
+    if let Some(abort) = &outage.last_abort {
+        let pause = (abort.at.duration_since(since) / 2).min(LONGEST_PAUSE).max(signed(rules.after));
+        if let Some(until) = view.waits_until(Some(later(abort.at, pause))) {
+            return hold(Some(until), &abort.why);
         }
     }
     let failover = open(view, role, holder);
-    let is_news = outage.in_vain.as_ref().is_none_or(|in_vain| !in_vain.is_refusal);
+    let is_news = outage.last_abort.as_ref().is_none_or(|abort| !abort.is_refusal);
     let message = format!("{lost}: the other pods are asked");
     let record = is_news.then(|| record(view, &failover, holder.ordinal, Verdict::Noted, &message));
-    Some(write(Outage { failover: Some(failover), ..outage.clone() }, record))
+    Some(write(outage.with_failover(failover), record))
 }
 
 fn open(view: &View<'_>, role: &str, holder: &Holder) -> Failover {

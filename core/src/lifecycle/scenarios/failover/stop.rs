@@ -2,8 +2,8 @@
 
 use jiff::{SignedDuration, Timestamp};
 
-use super::Going;
-use crate::ledger::{Failover, Stage};
+use super::ActiveFailover;
+use crate::ledger::Stage;
 use crate::lifecycle::driver::step::Step;
 use crate::lifecycle::driver::view::{Next, later, step};
 use crate::lifecycle::observed::Pod;
@@ -16,7 +16,7 @@ const CONFIRMED_WITHIN: SignedDuration = SignedDuration::from_secs(5);
 /// How long the API server may refuse to take the label from a pod, or to delete it.
 const REFUSED_FOR: SignedDuration = SignedDuration::from_secs(30);
 
-impl Going<'_> {
+impl ActiveFailover<'_> {
     /// Keeps track of what may run, and stops it if the failover is at that. `None` if it can go on.
     pub(super) fn stop(&self) -> Option<Next> {
         let Self { view, failover, .. } = *self;
@@ -27,9 +27,7 @@ impl Going<'_> {
         running
             .retain(|uid, ordinal| !view.observed.departed.get(ordinal).is_some_and(|gone| gone.uid == *uid && gone.has_stopped));
         if running != failover.running {
-            let is_more = running.keys().any(|uid| !failover.running.contains_key(uid));
-            let stage = if is_more && failover.stage == Stage::Prove { Stage::Stop } else { failover.stage };
-            return Some(self.write(Failover { running, stage, ..failover.clone() }));
+            return Some(self.write(failover.with_running(running)));
         }
         if failover.stage != Stage::Stop || running.is_empty() {
             return None;
@@ -42,7 +40,7 @@ impl Going<'_> {
         };
         let given_up = later(failover.since, REFUSED_FOR);
         if view.now >= given_up && failover.candidates.is_empty() {
-            return Some(self.in_vain(&format!("the API server does not stop pod {}", pod.name), false));
+            return Some(self.abort(&format!("the API server does not stop pod {}", pod.name), false));
         }
         // As long as it has its label, a replica that starts could find it.
         let pause = if pod.role.as_ref() == Some(&failover.role) { Some(view.now) } else { failover.stop_asked };

@@ -184,7 +184,7 @@ impl Failing {
             let is_closed = match self.broken {
                 Some(Broken::Gate) => false,
                 Some(Broken::Waiting) => world.book.state.outage.failover.is_some(),
-                Some(Broken::Opening) => is_closed || world.book.state.outage.in_vain.is_some(),
+                Some(Broken::Opening) => is_closed || world.book.state.outage.last_abort.is_some(),
                 _ => is_closed,
             };
             let message = Message { to: (n, object.status.generation), asks: Request::Start { is_closed } };
@@ -277,7 +277,7 @@ impl Failing {
             |primary: usize, n: usize| !database.runs(n) || !database.hears(n, primary) || !world.is_reached(n) || world.mute[n];
         let leads = |primary: usize| (0..PODS).all(|n| is_told(primary, n) || database.servers[n].upstream == Some(primary));
         // At the horizon, the next try may just be in progress.
-        let says_why = outage.in_vain.is_some()
+        let says_why = outage.last_abort.is_some()
             || self.settle(&mut later).holds.iter().any(|held| [Hold::NoFailover, Hold::RoleOutdated].contains(&held.reason));
         // A server that recovers, and a hook in a pod that is lost, have more time than is explored.
         later.until += 300;
