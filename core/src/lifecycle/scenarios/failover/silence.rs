@@ -9,7 +9,7 @@ use super::{record, write};
 use crate::ledger::names::SWITCHOVER;
 use crate::ledger::{Failover, Holder, Verdict};
 use crate::lifecycle::driver::view::{Next, View, later, signed};
-use crate::lifecycle::observed::ScaleIn;
+use crate::lifecycle::observed::{Container, Pod, ScaleIn};
 use crate::lifecycle::scenarios::scale_in;
 use crate::lifecycle::upkeep::roles;
 use crate::policy::TakeOver;
@@ -100,22 +100,66 @@ fn is_at_rest(view: &View<'_>) -> bool {
     shuts_down || view.ledger.shutdown.is_some() || view.ledger.restart.is_some()
 }
 
-/// When nothing explains the silence any more.
+/// When nothing explains the silence any more: at the latest of the four deadlines that apply, or at once if none does.
 fn due(view: &View<'_>, rules: TakeOver<'_>, holder: &Holder, since: Timestamp) -> Timestamp {
-    let hand_overs = view.ledger.runs.values().filter(|run| run.hook == SWITCHOVER).map(|run| later(run.claimed, HAND_OVER));
-    // Without its data, it cannot come back.
-    let has_data = roles::holder_has_volume(view.observed, holder);
-    let pod = view.observed.pods.get(&holder.ordinal).filter(|pod| pod.is_heard_of()).filter(|_| has_data);
+    let switchover = switchover_deadline(view);
+    // A primary that has lost its volume cannot come back, so the failover does not wait for it.
+    if !roles::holder_has_volume(view.observed, holder) {
+        return switchover.unwrap_or(since);
+    }
+    let pod = view.observed.pods.get(&holder.ordinal).filter(|pod| pod.is_heard_of());
     let container = pod.and_then(|pod| pod.containers.get(view.start_container(pod)));
-    let runs = container.and_then(|container| container.running_since);
-    let stops = pod.and_then(|pod| pod.deleted).filter(|_| runs.is_some());
-    let is_since = |began: Option<Timestamp>| began.is_some_and(|began| later(began, ROUNDING) > since);
-    let has_ended_twice = is_since(container.and_then(|container| container.last.as_ref()?.began));
-    let recovers = (is_since(runs) && !has_ended_twice).then(|| later(since, signed(rules.recovery)));
-    let has_ended = pod.is_some_and(|pod| !pod.terminating()) && container.is_some() && (runs.is_none() || is_since(runs));
-    let patience = if has_ended { rules.after.min(rules.recovery) } else { rules.after };
-    let after = has_data.then(|| later(since, signed(patience)));
-    hand_overs.chain(after).chain(stops).chain(recovers).max().unwrap_or(since)
+    let primary = SilentPrimary { since, pod, container };
+    let others = [switchover, primary.shutdown_deadline(), primary.recovery_deadline(rules)];
+    others.into_iter().flatten().fold(primary.silence_deadline(rules), Timestamp::max)
+}
+
+/// Until when a running `switchover` explains that no pod is the primary.
+fn switchover_deadline(view: &View<'_>) -> Option<Timestamp> {
+    view.ledger.runs.values().filter(|run| run.hook == SWITCHOVER).map(|run| later(run.claimed, HAND_OVER)).max()
+}
+
+/// What Kubernetes reports about a primary that is silent and still has its volume.
+struct SilentPrimary<'a> {
+    /// When the primary last claimed its role.
+    since: Timestamp,
+    /// The pod of the primary. It is `None` if its node does not respond, because its status is outdated then.
+    pod: Option<&'a Pod>,
+    /// The database's container in that pod.
+    container: Option<&'a Container>,
+}
+
+impl SilentPrimary<'_> {
+    /// Until when the primary may be silent without a reason: for `after`. If its container has ended and `recovery` is shorter,
+    /// `recovery` applies.
+    fn silence_deadline(&self, rules: TakeOver<'_>) -> Timestamp {
+        let runs = self.running_since();
+        let stays = self.pod.is_some_and(|pod| !pod.terminating());
+        let has_ended = stays && self.container.is_some() && (runs.is_none() || self.is_during_silence(runs));
+        let patience = if has_ended { rules.after.min(rules.recovery) } else { rules.after };
+        later(self.since, signed(patience))
+    }
+
+    /// Until when a primary whose pod is being deleted may shut down: to the end of its grace period, while its container runs.
+    fn shutdown_deadline(&self) -> Option<Timestamp> {
+        self.running_since().and(self.pod?.deleted)
+    }
+
+    /// Until when a primary that has restarted may run its crash recovery. A second crash ends that wait.
+    fn recovery_deadline(&self, rules: TakeOver<'_>) -> Option<Timestamp> {
+        let has_restarted = self.is_during_silence(self.running_since());
+        let has_ended_twice = self.is_during_silence(self.container.and_then(|container| container.last.as_ref()?.began));
+        (has_restarted && !has_ended_twice).then(|| later(self.since, signed(rules.recovery)))
+    }
+
+    fn running_since(&self) -> Option<Timestamp> {
+        self.container?.running_since
+    }
+
+    /// Whether a container that started at this time did so after the primary was last heard.
+    fn is_during_silence(&self, started: Option<Timestamp>) -> bool {
+        started.is_some_and(|started| later(started, ROUNDING) > self.since)
+    }
 }
 
 /// Why no pod could take over from this one.
