@@ -81,7 +81,7 @@ model: ## Every order in which some faults can come to a small set, explored (`m
 	CARGO_PROFILE_DEV_OPT_LEVEL=2 cargo test -p guardian-core --locked --lib --target-dir $(built)/model -- lifecycle::tests::model --ignored --nocapture
 
 # Without the tests that take many seconds each, and with fewer cases of the properties: a mutant that only they would reveal survives.
-mutants: ## Small changes of the core that no test notices: make mutants MUTANTS="--file 'core/src/lifecycle/*'"
+mutants: ## Small changes of the core that no test notices: make mutants MUTANTS="--file 'core/src/lifecycle/**'"
 	@e2e/tools.sh $(cache)/tools cargo-mutants
 	PROPTEST_CASES=100 nice -n 19 cargo run --quiet --locked --package guardian-mutants -- \
 	  --skip lifecycle::tests::model --skip a_million_keys --skip of_five_hundred_sets -- --package guardian-core $(MUTANTS)

@@ -38,7 +38,7 @@ pub(super) fn pages() -> BTreeMap<String, String> {
     let docs = std::fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("docs")).expect("a folder");
     let names = docs.map(|entry| entry.expect("an entry").file_name().into_string().expect("UTF-8"));
     let docs = names.filter(|name| name.ends_with(".md")).map(|name| format!("docs/{name}"));
-    let others = ["README.md", "e2e/cluster/README.md"].map(str::to_owned);
+    let others = ["README.md", "e2e/cluster/README.md", "engines/README.md"].map(str::to_owned);
     docs.chain(others).map(|page| (page.clone(), read(&page))).collect()
 }
 
