@@ -1,4 +1,4 @@
-//! Clients can get the output of a run while it runs, and slow or disconnected readers do not affect the run.
+//! Clients can get the output of a run while it runs, and a reader that disconnects does not affect the run.
 
 #![expect(clippy::unwrap_used, clippy::panic, reason = "a helper that fails fails its test")]
 

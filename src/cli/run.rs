@@ -44,8 +44,9 @@ use wait::Signals;
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Exit codes: that of the command; 128 + N if signal N ended it; 124 if it reached its timeout;
 126 if it cannot be executed; 127 if it does not exist; 130 or 143 if `guardian run` itself was
-interrupted; 1 for other failures; 2 for usage errors. Messages of `guardian run` on standard
-error begin with `guardian:`. With -o json, `exit` is the exit code of the command.
+interrupted; 1 if its standard output is incomplete, and for other failures; 2 for usage errors.
+Messages of `guardian run` on standard error begin with `guardian:`. With -o json, `exit` is the
+exit code of the command.
 
 Examples:
   guardian run -n shop redis nightly
@@ -144,7 +145,7 @@ impl<'a> Caller<'a> {
                 self.view = look(&self.args.set, &self.cluster, &self.namespace).await?;
             }
             let ended = self.carry_out(*ordinal, ordinals.len() > 1, &mut signals).await?;
-            let goes_on = ended.exit() == Some(0);
+            let goes_on = ended.exit_code() == 0;
             done.push(ended);
             if !goes_on {
                 break;
@@ -162,8 +163,8 @@ impl<'a> Caller<'a> {
             End::Ended(outcome) => self.close(&run_id, outcome).await,
             End::Lost(_) | End::Interrupted(_) => Ok(false),
         };
-        printer.end(&end);
-        let done = Done { order, end };
+        let damage = printer.end(&end);
+        let done = Done { order, end, damage };
         report::complain(self, &done, &closed);
         Ok(done)
     }

@@ -10,7 +10,8 @@ use crate::admission::policy_text;
 
 const TASKS: &str = "hooks: {preStop: {command: ['true']}}\n\
     tasks: {meet: {script: meet.sh, timeout: 50s}, where: {script: where.sh, target: all}, fail: {command: [sh, -c, 'echo no >&2; exit 9']}, \
-    slow: {command: [sleep, '30'], timeout: 1s}, much: {command: [sh, -c, 'seq 1 200000'], target: 'ordinal:0'}}";
+    slow: {command: [sleep, '30'], timeout: 1s}, much: {command: [sh, -c, 'seq 1 200000'], target: 'ordinal:0'}, \
+    dump: {command: [head, -c, '30000000', /dev/zero], timeout: 3m}}";
 
 /// Records its start, prints a line, and runs until the test writes an exit code to `/data/go`.
 const MEET: &str = r#"#!/bin/sh
@@ -134,6 +135,23 @@ async fn each_end_is_told_by_its_exit_code_and_all_that_is_written_comes() -> Ou
         let expected = expected.map(|(pod, peer)| json!(format!("tasks.where in {pod}, peers {peer}.app.{}.svc\n", ns.name)));
         assert_eq!(said, expected.iter().collect::<Vec<_>>());
         assert_eq!(closed(ns).await?.len(), 5);
+        Ok(())
+    })
+    .await
+}
+
+/// The dump is larger than all buffers between the pod and the reader together.
+#[tokio::test]
+async fn a_reader_that_pauses_gets_every_byte_of_a_dump() -> Outcome {
+    namespace::enabled("run-pause", async |ns| {
+        ready(ns, 1).await?;
+        let mut child = guardian_started(&["run", "-n", &ns.name, "--installation", &installation(), "app", "dump"])?;
+        let mut output = child.stdout.take().ok_or_else(|| Failure::Unexpected("no output".to_owned()))?;
+        let unread = |error| Failure::Run("reading the dump".to_owned(), error);
+        let mut dump = vec![output.read_u8().await.map_err(unread)?];
+        tokio::time::sleep(std::time::Duration::from_secs(15)).await;
+        output.read_to_end(&mut dump).await.map_err(unread)?;
+        assert_eq!((dump.len(), child.wait().await.map_err(unread)?.code()), (30_000_000, Some(0)));
         Ok(())
     })
     .await

@@ -73,6 +73,8 @@ pub(super) fn start_or_attach(home: &Home, env: &Environment, request: &Request,
 fn start(home: &Home, env: &Environment, request: &Request, holds: bool, held: OwnedFd) -> u8 {
     // Only now: this id must not be forgotten before it is looked up.
     forget_old(home);
+    // A slow reader has as much time for the end of the output as the command had.
+    let deadline = if request.stream { monotonic_ms() + request.timeout_ms } else { 0 };
     let (unsent, outcome) = carry_out(home, env, request, holds);
     let answer = line(&outcome);
     drop(outcome);
@@ -82,9 +84,9 @@ fn start(home: &Home, env: &Environment, request: &Request, holds: bool, held: O
     }
     drop(held);
     // The outcome is recorded by now. If the reader is stuck in the middle of a line, it must not follow: clients get it when they ask again.
-    if stdio::try_print(&unsent).is_ok() {
+    if stdio::print_until(&unsent, deadline).is_ok() {
         drop(unsent);
-        stdio::print(&answer);
+        let _ = stdio::print_until(&answer, deadline);
     }
     0
 }

@@ -64,12 +64,12 @@ pub(super) fn line(message: &impl Serialize) -> Vec<u8> {
 
 /// Writes to standard output. It is not an error if the reader is gone.
 pub(super) fn print(bytes: &[u8]) {
-    let _ = try_print(bytes);
+    let _ = write_all(stdout(), bytes);
 }
 
-/// Writes to standard output, for output that others must follow only if it was read.
-pub(super) fn try_print(bytes: &[u8]) -> Result<(), Errno> {
-    write_all(stdout(), bytes)
+/// Writes to standard output, and waits for the reader until `deadline`, but for at least [`UNREAD_MS`].
+pub(super) fn print_until(bytes: &[u8], deadline: u64) -> Result<(), Errno> {
+    write_until(stdout(), bytes, deadline)
 }
 
 /// Writes a line to standard error.
@@ -88,8 +88,12 @@ pub(super) fn report_failure(env: &Environment, what: &str, said: [&Tail; 2]) {
 }
 
 /// Writes everything without blocking, within [`UNREAD_MS`].
-pub(super) fn write_all(fd: BorrowedFd<'_>, mut bytes: &[u8]) -> Result<(), Errno> {
-    let end = monotonic_ms() + UNREAD_MS;
+pub(super) fn write_all(fd: BorrowedFd<'_>, bytes: &[u8]) -> Result<(), Errno> {
+    write_until(fd, bytes, 0)
+}
+
+fn write_until(fd: BorrowedFd<'_>, mut bytes: &[u8], deadline: u64) -> Result<(), Errno> {
+    let end = deadline.max(monotonic_ms() + UNREAD_MS);
     while !bytes.is_empty() {
         let left = end.saturating_sub(monotonic_ms());
         match poll(&mut [PollFd::from_borrowed_fd(fd, PollFlags::OUT)], Some(&timespec(left))) {

@@ -1,7 +1,8 @@
-//! Sends output to the client while the process runs, in limited memory and without blocking the process for long.
+//! Sends output to the client while the process runs, in limited memory.
 //!
-//! A slow reader slows the process down, as in any pipeline, and gets everything. If it takes nothing for [`STUCK_MS`] or is gone, the process
-//! continues; output that does not fit is dropped and counted, and a line says where it is missing.
+//! A slow reader slows the process down, as in any pipeline, and gets everything. Only if the reader is gone does the process continue without it.
+//! A process that holds the data must not wait for long: if its reader takes nothing for [`STUCK_MS`], output that does not fit is dropped and
+//! counted, and a line says where it is missing.
 
 use alloc::vec::Vec;
 
@@ -19,7 +20,7 @@ const FULL: usize = 64 * 1024;
 /// most 278 KiB.
 const LAST: usize = 256 * 1024;
 
-/// How long a reader may take nothing before the process continues without it, in milliseconds.
+/// How long a reader may take nothing before a process that holds the data continues without it, in milliseconds.
 const STUCK_MS: u64 = 5_000;
 
 /// The line that says that something is held: output without any bytes.
@@ -33,15 +34,22 @@ pub(super) struct Stream {
     limit: usize,
     /// Since when the reader has taken nothing.
     waits_since: Option<u64>,
+    /// Whether output is dropped for a reader that is stuck.
+    may_drop: bool,
     /// Whether the reader is gone.
     gone: bool,
     dropped: [u64; 2],
 }
 
 impl Stream {
-    /// `lines` come first.
-    pub(super) fn new(lines: Vec<u8>) -> Self {
-        Self { lines, written: 0, limit: FULL, waits_since: None, gone: false, dropped: [0; 2] }
+    /// A stream that waits for its reader, however long that pauses.
+    pub(super) fn lossless() -> Self {
+        Self { lines: Vec::new(), written: 0, limit: FULL, waits_since: None, may_drop: false, gone: false, dropped: [0; 2] }
+    }
+
+    /// The stream of a process that holds the data. It begins with [`BEGUN`].
+    pub(super) fn of_hold() -> Self {
+        Self { lines: BEGUN.to_vec(), may_drop: true, ..Self::lossless() }
     }
 
     /// Makes room for the remaining output of a process that has ended. Not if the reader is stuck, because it misses some output already.
@@ -109,7 +117,7 @@ impl Stream {
     }
 
     fn is_stuck(&self) -> bool {
-        self.waits_since.is_some_and(|since| monotonic_ms().saturating_sub(since) >= STUCK_MS)
+        self.may_drop && self.waits_since.is_some_and(|since| monotonic_ms().saturating_sub(since) >= STUCK_MS)
     }
 
     fn took(&mut self, n: usize) {
@@ -147,7 +155,7 @@ mod tests {
 
     #[test]
     fn what_has_no_room_is_counted_and_told_where_it_is_missing() {
-        let mut stream = Stream::new(Vec::new());
+        let mut stream = Stream::lossless();
         let piece = [b'a'; 16 * 1024];
         while stream.has_room() {
             stream.push(false, &piece);
@@ -163,7 +171,7 @@ mod tests {
 
     #[test]
     fn the_last_of_both_pipes_has_room_behind_what_waits() {
-        let mut stream = Stream::new(Vec::new());
+        let mut stream = Stream::lossless();
         let piece = [0; 16 * 1024];
         while stream.has_room() {
             stream.push(false, &piece);
@@ -176,8 +184,19 @@ mod tests {
     }
 
     #[test]
+    fn only_a_process_that_holds_the_data_goes_on_without_a_reader_that_pauses() {
+        for (mut stream, goes_on) in [(Stream::lossless(), false), (Stream::of_hold(), true)] {
+            while stream.has_room() {
+                stream.push(false, &[0; 16 * 1024]);
+            }
+            stream.waits_since = Some(monotonic_ms().saturating_sub(STUCK_MS));
+            assert_eq!(stream.has_room(), goes_on);
+        }
+    }
+
+    #[test]
     fn whoever_is_gone_is_told_nothing() {
-        let mut stream = Stream::new(Vec::new());
+        let mut stream = Stream::lossless();
         stream.push(false, b"a");
         stream.give_up();
         stream.push(false, b"b");

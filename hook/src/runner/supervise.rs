@@ -1,4 +1,4 @@
-//! Runs a process: reads its output without ever blocking it, kills it at its timeout or when it takes the last memory, and leaves none of its
+//! Runs a process: reads its output, kills it at its timeout or when it takes the last memory, and leaves none of its
 //! descendants behind, except for [`daemons`](super::daemons).
 //!
 //! The runner is a child subreaper: a descendant that loses its parent becomes a child of the runner, even after `setsid`, instead of the
@@ -24,7 +24,7 @@ use super::process::{Reaped, TICK_MS, children, has_children, is_orphaned, reap}
 use super::signals::{catch_signals, take_termination};
 use super::spawn::Program;
 use super::stdio::{self, write_all};
-use super::stream::{BEGUN, Stream};
+use super::stream::Stream;
 use super::tail::TailBuffer;
 use crate::protocol::{RunResult, Tail};
 
@@ -35,8 +35,9 @@ const BLIND_TICK_MS: u64 = 10;
 /// dead disk), belongs to another user, or is one of thousands.
 const KILL_MS: u64 = 5_000;
 
-/// How long to read the remaining output, in milliseconds. A pipe holds at most 1 MiB, and only a surviving process could write more.
-const DRAIN_MS: u64 = 1_000;
+/// How many reads the remaining output of a pipe may take. A pipe holds at most 1 MiB, and only a surviving process could write more. A limit
+/// in time would lose the end of the output when the runner is throttled.
+const DRAIN_READS: usize = 128;
 
 /// How long a process may take to undo what it holds, in milliseconds.
 const UNDO_MS: u64 = 5_000;
@@ -133,8 +134,8 @@ fn start(program: &Program, output: Output) -> Result<Child, RunResult> {
     let pid = program.spawn(out_writer.as_fd(), err_writer.as_fd())?;
     let child = Child { passes: output == Output::Passed, ..Child::new(pid, [out, err], keeps) };
     Ok(match output {
-        Output::Streamed => child.streamed(Vec::new()),
-        Output::Held => child.streamed(BEGUN.to_vec()),
+        Output::Streamed => child.streamed(Stream::lossless()),
+        Output::Held => child.streamed(Stream::of_hold()),
         _ => child,
     })
 }
@@ -174,8 +175,8 @@ impl Child {
         }
     }
 
-    fn streamed(self, first: Vec<u8>) -> Self {
-        Self { piece: alloc::vec![0; STREAMED_PIECE], stream: Some(Stream::new(first)), ..self }
+    fn streamed(self, stream: Stream) -> Self {
+        Self { piece: alloc::vec![0; STREAMED_PIECE], stream: Some(stream), ..self }
     }
 
     /// Lets the process undo what it holds before it is killed.
@@ -282,10 +283,13 @@ impl Child {
 
     /// Reads the remaining output. Since all writers are dead, an empty pipe is finished, even if an unrelated process still has it open.
     fn drain(&mut self) {
-        let end = monotonic_ms() + DRAIN_MS;
         self.stream.as_mut().into_iter().for_each(Stream::takes_the_last);
         for which in 0..self.pipes.len() {
-            while self.read(which) && monotonic_ms() < end {}
+            for _ in 0..DRAIN_READS {
+                if !self.read(which) {
+                    break;
+                }
+            }
         }
     }
 }

@@ -3,7 +3,7 @@
 use std::io::{self, Write};
 use std::time::Instant;
 
-use guardian_hook::protocol::{Streamed, Tail};
+use guardian_hook::protocol::{Outcome, Streamed, Tail};
 
 use super::super::cluster::Progress;
 use super::report::End;
@@ -21,6 +21,10 @@ pub(super) struct Printer {
     seen: [u64; 2],
     has_streamed: bool,
     was_lost: bool,
+    /// Why standard output is not what the command has written.
+    damage: Option<String>,
+    /// Whether a write to standard output has failed. Nothing more is written then, so that the output has no hole.
+    is_closed: bool,
 }
 
 impl Printer {
@@ -37,6 +41,8 @@ impl Printer {
             seen: [0; 2],
             has_streamed: false,
             was_lost: false,
+            damage: None,
+            is_closed: false,
         }
     }
 
@@ -54,8 +60,10 @@ impl Printer {
         if let Streamed::Dropped { stdout, stderr } = streamed {
             self.missing([*stdout, *stderr], "it was not read in time");
         }
-        if let Some((is_stderr, bytes)) = streamed.bytes() {
-            self.pass_on(is_stderr, &bytes);
+        match streamed.bytes() {
+            Some((is_stderr, bytes)) => self.pass_on(is_stderr, &bytes),
+            None if matches!(streamed, Streamed::Stdout { .. }) => self.damaged("a part of it was garbled".to_owned()),
+            None => {}
         }
     }
 
@@ -68,10 +76,17 @@ impl Printer {
         }
     }
 
-    /// The run has ended. Output that did not arrive while it ran is taken from the outcome, as far as it is there.
-    pub(super) fn end(&mut self, end: &End) {
+    /// The run has ended. Returns why standard output is incomplete, if it is.
+    pub(super) fn end(mut self, end: &End) -> Option<String> {
         self.progress = None;
-        let End::Ended(outcome) = end else { return };
+        if let End::Ended(outcome) = end {
+            self.complete_from(outcome);
+        }
+        self.damage
+    }
+
+    /// Output that did not arrive while the command ran is taken from the outcome, as far as it is there.
+    fn complete_from(&mut self, outcome: &Outcome) {
         let tails = [&outcome.stdout, &outcome.stderr];
         let has_output = tails.iter().any(|tail| !tail.text.is_empty());
         if !self.is_on || !has_output || self.has_streamed && !self.was_lost {
@@ -82,11 +97,22 @@ impl Printer {
         }
         let [(lost_out, out), (lost_err, err)] = [rest(&outcome.stdout, self.seen[0]), rest(&outcome.stderr, self.seen[1])];
         self.missing([lost_out, lost_err], "only the last part is kept");
+        if outcome.stdout.text.contains(char::REPLACEMENT_CHARACTER) {
+            self.damaged("its end was kept as text, which has changed the bytes that are not UTF-8".to_owned());
+        }
         self.pass_on(false, out.as_bytes());
         self.pass_on(true, err.as_bytes());
     }
 
+    fn damaged(&mut self, why: String) {
+        self.damage.get_or_insert(why);
+    }
+
     fn missing(&mut self, bytes: [u64; 2], why: &str) {
+        let [stdout, _] = bytes;
+        if stdout > 0 {
+            self.damaged("bytes are missing".to_owned());
+        }
         for ((name, bytes), seen) in ["output", "error"].into_iter().zip(bytes).zip(&mut self.seen) {
             *seen += bytes;
             if bytes > 0 && self.is_on {
@@ -95,7 +121,7 @@ impl Printer {
         }
     }
 
-    /// Errors are ignored: if the reader goes away, the command is still waited for.
+    /// If the output cannot be written, the command is still waited for, so that its outcome is recorded.
     fn pass_on(&mut self, is_stderr: bool, bytes: &[u8]) {
         if bytes.is_empty() || !self.is_on {
             return;
@@ -103,7 +129,14 @@ impl Printer {
         self.progress = None;
         let [out, err] = &mut self.seen;
         *(if is_stderr { err } else { out }) += bytes.len() as u64;
-        let _ = if is_stderr { write(io::stderr(), bytes) } else { write(io::stdout(), bytes) };
+        if is_stderr {
+            let _ = write(io::stderr(), bytes);
+        } else if !self.is_closed
+            && let Err(error) = write(io::stdout(), bytes)
+        {
+            self.is_closed = true;
+            self.damaged(format!("it could not be written: {error}"));
+        }
     }
 }
 

@@ -16,6 +16,8 @@ use crate::controller::Order;
 pub(super) struct Done {
     pub(super) order: Order,
     pub(super) end: End,
+    /// Why the command's standard output has not arrived completely.
+    pub(super) damage: Option<String>,
 }
 
 /// How a run ended.
@@ -41,6 +43,7 @@ impl Done {
     pub(super) fn exit_code(&self) -> u8 {
         match self.end {
             End::Interrupted(signal) => 128 + signal,
+            _ if self.exit() == Some(0) && self.damage.is_some() => 1,
             _ => self.exit().unwrap_or(1),
         }
     }
@@ -83,6 +86,9 @@ pub(super) fn complain(caller: &Caller<'_>, done: &Done, closed: &Result<bool, F
             request.run_id,
             request.timeout_ms.div_ceil(1000)
         ),
+    }
+    if let Some(why) = &done.damage {
+        say!("guardian: the output of {} is incomplete, so discard it and run the command again: {why}", caller.command.name);
     }
     match closed {
         Ok(false) => {}

@@ -290,6 +290,37 @@ fn a_lost_connection_is_made_again_under_the_same_id_and_nothing_is_told_twice()
 }
 
 #[test]
+fn output_that_is_incomplete_is_an_error_although_the_command_has_succeeded() {
+    let succeeds = |says, tail| Scene { says, curtain: Curtain::Outcome(RunResult::Exited { code: 0 }, tail) };
+    let begun = || Streamed::of(false, b"begun");
+    let cases = [
+        (vec![succeeds(vec![begun(), Streamed::Dropped { stdout: 9, stderr: 0 }], "")], Some("bytes are missing")),
+        (vec![succeeds(vec![begun(), Streamed::Dropped { stdout: 0, stderr: 9 }], "")], None),
+        (vec![succeeds(vec![Streamed::Stdout { data: "?".to_owned() }], "")], Some("garbled")),
+        (vec![succeeds(Vec::new(), "from an older runner: \u{fffd}")], Some("not UTF-8")),
+        (vec![Scene { says: vec![begun()], curtain: Curtain::Cut }, succeeds(Vec::new(), "begun\u{fffd}")], Some("not UTF-8")),
+    ];
+    let world = world(1);
+    for (scenes, damage) in cases {
+        scenes.into_iter().for_each(|scene| world.api.plays(scene));
+        let done = world.guardian(&["run", "db", "nightly"]);
+        assert_eq!(done.code, Some(i32::from(damage.is_some())), "{}", done.stderr);
+        assert!(damage.is_none_or(|why| done.stderr.contains("is incomplete") && done.stderr.contains(why)), "{}", done.stderr);
+    }
+}
+
+#[test]
+fn a_full_disk_is_an_error_and_ends_a_run_in_all_pods() {
+    let world = world(2);
+    world.api.plays(Scene { says: vec![Streamed::of(false, b"dump")], ..ends(RunResult::Exited { code: 0 }) });
+    let full = std::fs::File::create("/dev/full").expect("a device of Linux");
+    let done = world.command(&["run", "db", "everywhere"]).stdin(Stdio::null()).stdout(full).output().expect("it runs");
+    let stderr = String::from_utf8_lossy(&done.stderr);
+    assert!(done.status.code() == Some(1) && stderr.contains("could not be written: No space left"), "{stderr}");
+    assert!(world.is_closed() && world.told().len() == 1, "{:?}", world.told());
+}
+
+#[test]
 fn whoever_may_not_exec_starts_nothing_and_holds_nothing() {
     let world = world(1);
     world.api.fail_next("EXEC", Fault::Status(403));
