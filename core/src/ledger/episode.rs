@@ -3,7 +3,7 @@
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
-use super::names::{COMMAND, FAILOVER, LEAVE, START, UPDATE};
+use super::names::{COMMAND, FAILOVER, LEAVE, REJOIN, START, UPDATE};
 use super::{Resize, Rest, Start, TaskRun, is_zero};
 
 /// Something that takes several passes, and holds a scope until it closes.
@@ -88,6 +88,13 @@ impl Episode {
     /// Whether it is a task or hook that the owner of the StatefulSet has run, by hand or on a schedule.
     pub(crate) fn is_command(&self) -> bool {
         self.scenario == COMMAND
+    }
+
+    /// Whether this episode may use a pod that `other` holds: the `rejoin` that undoes a `fence` does not wait for a task. Without that
+    /// replica, a new primary may acknowledge no write for as long as a backup takes.
+    pub(crate) fn runs_beside(&self, other: &Self) -> bool {
+        let ends_fence = self.is_start() && self.hook == REJOIN && self.reason == crate::reason::Start::Failover.as_str();
+        ends_fence && other.is_command() && other.hook.starts_with("tasks.")
     }
 
     /// Whether a person has started it. The controller never does that, but asks for its outcome.

@@ -84,6 +84,27 @@ fn a_node_that_is_declared_to_be_off_needs_no_other_proof() {
     }
 }
 
+/// With synchronous replication, the new primary acknowledges nothing until that replica follows it.
+#[test]
+fn a_fenced_replica_rejoins_and_retries_while_a_backup_runs_in_it() {
+    play(async |stage| {
+        cluster(&stage).await;
+        let backup = "tasks: {backup: {command: [backup], target: 'ordinal:1', schedule: '* * * * *', timeout: 1h}}\n";
+        stage.runner.answer([Answer::after(3000)]);
+        stage.apply_policy(&format!("{}{backup}", POLICY.replace("timeout: 30s", "timeout: 30s, retries: 2")));
+        stage.until("the backup runs", |stage| stage.hooks().contains(&"tasks.backup redis-1".to_owned())).await;
+        stage.stop_container(0, "Error", 1);
+        stage.until("the primary is deleted", |stage| !stage.has_pod(0)).await;
+        stage.until("a replica takes over", |stage| stage.hooks().iter().any(|hook| hook.starts_with("failover"))).await;
+        stage.runner.prints("redis-2", "primary 2");
+        stage.runner.answer([Answer::exit(1)]);
+        seconds(60).await;
+        let expected = ["tasks.backup redis-1", "failover redis-2", "rejoin redis-1", "rejoin redis-1"];
+        assert_eq!(decisive(&stage), expected, "{:#?}", stage.history());
+        assert_eq!(stage.state()["runs"].as_object().map(serde_json::Map::len), Some(1), "the backup still runs");
+    });
+}
+
 #[test]
 fn a_role_command_that_fails_everywhere_starts_no_failover() {
     play(async |stage| {

@@ -15,7 +15,8 @@ use crate::lifecycle::upkeep::roles;
 use crate::policy::Policy;
 use crate::reason;
 
-pub(crate) const SCENARIO: Scenario = Scenario { begin, ..Scenario::of("follow") };
+pub(crate) const SCENARIO: Scenario =
+    Scenario { begin, shares_pod: |_, open, new| new.runs_beside(open), ..Scenario::of("follow") };
 
 fn begin(view: &View<'_>, _: &[OpenEpisode<'_>], all: &mut Vec<Next>) {
     let outage = &view.ledger.outage;
@@ -68,13 +69,17 @@ fn outdated(view: &View<'_>, policy: &Policy) -> BTreeMap<u32, String> {
 fn rejoin(view: &View<'_>, ordinal: u32, reason: reason::Start, why: String) -> Option<Next> {
     let (pod, hook) = (view.observed.pods.get(&ordinal)?, view.policy?.hooks.rejoin.as_ref()?);
     let start = view.start(ordinal, pod)?;
-    // What is in progress there ends first, and the hook that is due at its start.
-    let holds = |episode: &Episode| matches!(&episode.scope, Scope::Pod(uid) if *uid == pod.uid) || episode.scope == Scope::Set;
-    let is_idle = !view.ledger.episodes.values().any(holds) && view.ledger.answered.get(&ordinal)?.is(&start);
+    let is_answered = view.ledger.answered.get(&ordinal)?.is(&start);
+    let episode = Episode::about(&pod.name, ordinal, start, view.now).of(START, REJOIN).because(&reason, why);
+    // The hook that is due at the pod's start ends first, and so does any other operation in the pod.
+    let holds = |open: &Episode| match &open.scope {
+        Scope::Pod(uid) => *uid == pod.uid && !episode.runs_beside(open),
+        Scope::Set => true,
+    };
+    let is_idle = is_answered && !view.ledger.episodes.values().any(holds);
     if !is_idle || data_origin::is_joining(view, ordinal) || !view.takes(hook, pod) {
         return None;
     }
-    let episode = Episode::about(&pod.name, ordinal, start, view.now).of(START, REJOIN).because(&reason, why);
     Some(attempt::first(view, &episode, hook, pod))
 }
 

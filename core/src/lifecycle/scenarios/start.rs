@@ -24,7 +24,13 @@ use crate::lifecycle::observed::{Departed, Pod};
 use crate::policy::{Hook, OnFailure};
 use crate::reason;
 
-pub(crate) const SCENARIO: Scenario = Scenario { advance, begin, waits_for_connection: true, ..Scenario::of(START) };
+pub(crate) const SCENARIO: Scenario = Scenario {
+    advance,
+    begin,
+    waits_for_connection: true,
+    shares_pod: |_, open, new| new.runs_beside(open),
+    ..Scenario::of(START)
+};
 
 const POST_MORTEM: &str = "postMortem";
 
