@@ -44,6 +44,8 @@ pub struct ClusterFacts {
     pub waits: BTreeMap<String, Option<Timestamp>>,
     /// When the guardian's controller last renewed its Lease, if that was looked up.
     pub controller: Option<Timestamp>,
+    /// Whether the API server was too slow or too busy to tell about the request's StatefulSet or the guardian's controller.
+    pub is_api_overloaded: bool,
     /// What became of the latest attempt of these hand-overs, by the name of their Lease; missing if none has failed.
     pub setbacks: BTreeMap<String, Setback>,
     /// The members of the request's StatefulSet, if they were looked up.

@@ -19,7 +19,7 @@ use crate::limits;
 
 impl Store {
     /// Asks the API server a question that a review has raised, and returns `facts` with the answer; `None` if it does not help or
-    /// is not there by `deadline`.
+    /// is not there by `deadline`. For the questions on which a guarded update depends, the facts say if the API server is overloaded.
     pub async fn ask(
         &self,
         question: &Question,
@@ -126,19 +126,21 @@ impl Store {
                 }
             }
         };
-        match timeout_at(deadline, answer).await {
-            Ok(Ok(true)) => Some(facts),
-            Ok(Ok(false)) => None,
+        let is_api_overloaded = match timeout_at(deadline, answer).await {
+            Ok(Ok(helps)) => return helps.then_some(facts),
             Ok(Err(error)) => {
                 let error: kube::Error = error;
                 tracing::warn!(namespace, ?question, %error, "the API server does not answer a question");
-                None
+                // A refusal, such as for a missing permission, would last, and must not stop updates for good.
+                !matches!(error, kube::Error::Api(status) if status.code < 500 && status.code != 429)
             }
             Err(_) => {
                 tracing::warn!(namespace, ?question, "no answer to a question in time");
-                None
+                true
             }
-        }
+        };
+        let decides_update = matches!(question, Question::Set(_) | Question::Controller);
+        (is_api_overloaded && decides_update).then_some(ClusterFacts { is_api_overloaded, ..facts })
     }
 
     /// The pods of a StatefulSet, and what its ledger says; `None` if it has none that can be read.

@@ -1,6 +1,8 @@
 //! Evictions of pods with a role, and scale-ins: what the webhook asks the API server, what it records, and how long it delays them.
 #![expect(clippy::expect_used, clippy::indexing_slicing, reason = "a test ends where it fails")]
 
+mod deletions;
+
 use std::sync::Arc;
 use std::time::Duration;
 

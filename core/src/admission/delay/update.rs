@@ -34,6 +34,9 @@ pub(in crate::admission) fn judge(review: &Review<'_>, facts: &ClusterFacts, now
     let namespace = review.namespace.as_ref();
     let (set, policy) = match facts.guarded_set(namespace, set_name) {
         Ok(found) => found,
+        Err(free) if free.question.is_some() && facts.is_api_overloaded && has_guarded_updates(facts, namespace) => {
+            return not_yet(name, &format!("StatefulSet {set_name}"));
+        }
         Err(free) => return *free,
     };
     // New pods would not have the guardian's part, so it could not wait for them.
@@ -43,6 +46,9 @@ pub(in crate::admission) fn judge(review: &Review<'_>, facts: &ClusterFacts, now
     let is_held = facts.is_held(namespace) || names::is_held(&set.annotations);
     let waits = update.approval || update.window.is_some() || is_held;
     let has_controller = facts.has_controller(now);
+    if !waits && has_controller.is_none() && facts.is_api_overloaded {
+        return not_yet(name, "the Lease of the guardian's controller");
+    }
     if !waits && has_controller != Some(true) {
         let question = has_controller.is_none().then_some(Question::Controller);
         return Verdict { question, ..Verdict::untouched(Reason::ControllerAway) };
@@ -55,6 +61,17 @@ pub(in crate::admission) fn judge(review: &Review<'_>, facts: &ClusterFacts, now
     // Kubernetes repeats a denied deletion ever later, so the policy that denies it has to be the present one.
     let question = (!facts.policies_asked).then_some(Question::Policies);
     Verdict { policy: Some(policy.version()), question, ..Verdict::deny(Reason::GuardedUpdate, 403, message) }
+}
+
+fn has_guarded_updates(facts: &ClusterFacts, namespace: &str) -> bool {
+    facts.policies.get(namespace).is_some_and(|policies| policies.values().any(|policy| policy.update.is_some()))
+}
+
+/// Denies a deletion that could not be checked. Kubernetes asks again, whereas one allowed deletion would stop a pod out of turn.
+fn not_yet(pod: &str, unread: &str) -> Verdict {
+    let message =
+        format!("pod {pod} may belong to a guarded update, and {unread} could not be read in time: Kubernetes will try again");
+    Verdict::deny(Reason::GuardedUpdate, 403, message)
 }
 
 /// Adds to the verdict about a StatefulSet when its pods follow, if the request changes their template and they do not follow at once.
