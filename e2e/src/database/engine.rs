@@ -26,9 +26,6 @@ pub struct Settings {
     pub other_image: String,
     /// How pods start on restored volumes.
     pub restored: Restored,
-    /// Whether a snapshot can be restored under another name. `build.rs` adds a test for that.
-    #[serde(default)]
-    pub can_be_copied: bool,
     /// Whether only one member may accept writes.
     #[serde(default)]
     pub single_primary: bool,

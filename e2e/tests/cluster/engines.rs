@@ -41,8 +41,21 @@ macro_rules! engines {
     )*};
 }
 
-// One row for each `engines/*/tests/cluster.yaml`, as `build.rs` collects them.
-include!(concat!(env!("OUT_DIR"), "/engines.rs"));
+// With `copied`, a snapshot of the database can be restored under another name.
+engines! {
+    etcd: "etcd", copied;
+    galera: "galera", copied;
+    // The data of a copy would belong to the controllers of the original.
+    kafka: "kafka";
+    // A copy would need a new list of members, which the policy does not write.
+    mongodb: "mongodb";
+    mysql: "mysql";
+    postgres: "postgres", copied;
+    // The data belongs to the names of the nodes, which a copy would have to have, too.
+    rabbitmq: "rabbitmq";
+    redis_failover: "redis-failover", copied;
+    zookeeper: "zookeeper", copied;
+}
 
 async fn restarts(engine: &str) -> Outcome {
     survives(engine, "restarts", &[Killed(0), Evicted(0), ScaledInAndOut]).await

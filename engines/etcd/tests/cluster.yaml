@@ -1,3 +1,2 @@
 otherImage: "etcd:3"
 restored: OnceAdopted
-canBeCopied: true

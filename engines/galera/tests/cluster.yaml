@@ -1,6 +1,5 @@
 otherImage: "mariadb:10"
 restored: ByItself
-canBeCopied: true
 # Members copy all data whenever they join, which takes long. The other losses include the incidents that are left out.
 without:
 - AllDeleted

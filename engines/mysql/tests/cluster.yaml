@@ -1,4 +1,3 @@
 otherImage: "mysql:8"
 restored: OnceAdopted
 singlePrimary: true
-canBeCopied: false

@@ -1,4 +1,3 @@
 otherImage: "postgres:15-bookworm"
 restored: ByItself
 singlePrimary: true
-canBeCopied: true

@@ -1,7 +1,6 @@
 otherImage: "redis:7"
 restored: OnceAdopted
 singlePrimary: true
-canBeCopied: true
 # The primary acknowledges writes that no replica has yet, so its volume must not be lost.
 without:
 - AllDeletedAndVolumeLost: 0

@@ -1,3 +1,2 @@
 otherImage: "zookeeper:3.8-jre-17"
 restored: OnceAdopted
-canBeCopied: true
