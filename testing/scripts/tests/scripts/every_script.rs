@@ -1,0 +1,25 @@
+//! Checks that apply to each script of each version of each policy.
+
+use guardian_script_tests::{policies, redirect, scripts, syntax_errors};
+
+fn every_script() -> Vec<(String, String)> {
+    let of_policy = |policy: String| scripts(&policy).into_iter().map(move |(name, text)| (format!("{policy}: {name}"), text));
+    let all: Vec<_> = policies().into_iter().flat_map(of_policy).collect();
+    assert!(all.len() >= 52, "the first versions of the policies have 52 scripts, but only {} were found", all.len());
+    all
+}
+
+#[test]
+fn has_valid_syntax_under_its_shells() {
+    for (name, text) in every_script() {
+        assert_eq!(syntax_errors(&text), [""; 0], "{name}");
+    }
+}
+
+#[test]
+fn names_only_absolute_paths_that_the_harness_redirects() {
+    for (name, text) in every_script() {
+        let redirected = redirect(&text, "/pod");
+        assert!(!redirected.lines().any(|line| line.contains("/dev/tcp/") && !line.trim_start().starts_with('#')), "{name}");
+    }
+}
