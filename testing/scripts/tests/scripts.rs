@@ -7,3 +7,6 @@
 mod every_script;
 #[path = "scripts/harness.rs"]
 mod harness;
+
+#[path = "../../../engines/postgres/tests/scripts.rs"]
+mod postgres;
