@@ -8,5 +8,7 @@ mod every_script;
 #[path = "scripts/harness.rs"]
 mod harness;
 
+#[path = "../../../engines/etcd/tests/scripts.rs"]
+mod etcd;
 #[path = "../../../engines/postgres/tests/scripts.rs"]
 mod postgres;

@@ -1,0 +1,270 @@
+//! Tests of etcd's scripts, with stubs for its programs. The file `/tmp/members` is the member list of the cluster.
+
+use guardian_script_tests::Script;
+
+const POLICY: &str = "etcd";
+const DATA: &str = "/var/lib/etcd/data";
+const DB: &str = "/var/lib/etcd/data/member/snap/db";
+const WAL: &str = "/var/lib/etcd/data/member/wal/0.wal";
+const MEMBERS: &str = "/tmp/members";
+
+const ETCD_0: &str = "a0, started, etcd-0, http://etcd-0.etcd:2380, http://etcd-0.etcd:2379, false";
+const ETCD_1: &str = "a1, started, etcd-1, http://etcd-1.etcd:2380, http://etcd-1.etcd:2379, false";
+const ETCD_10: &str = "a10, started, etcd-10, http://etcd-10.etcd:2380, http://etcd-10.etcd:2379, false";
+const LEARNER: &str = "b1, unstarted, , http://etcd-1.etcd:2380, , true";
+
+/// The cluster has a quorum while the file `/tmp/no-quorum` is missing.
+const ETCDCTL: &str = r#"
+    case $* in
+      'snapshot save '*) cp "$ETCD_DATA_DIR/member/snap/db" "$3"; exit;;
+      'snapshot restore '*)
+        source=$3
+        while [ "$1" != --data-dir ]; do shift; done
+        if [ -e "$2" ] || [ -e /tmp/restore-fails ]; then exit 1; fi
+        put "$2/member/snap/db" "restored: $(cat "$source")"
+        exit;;
+      'endpoint status')
+        if [ "$GUARDIAN_HOOK" = init ]; then await_server; exit; fi
+        if [ -e /tmp/learner ]; then learner=true; else learner=false; fi
+        echo "127.0.0.1:2379, a1, 3.4.23, 20 kB, false, $learner, 2, 9, 9, "
+        exit;;
+    esac
+    [ ! -e /tmp/no-quorum ] || exit 1
+    case $* in
+      'get '* | *move-leader*) ;;
+      'member list') cat /tmp/members;;
+      'member remove '*) sed -i "\\,^$3\\,,d" /tmp/members;;
+      'member add '*)
+        if grep -qF "${5#*=}" /tmp/members; then echo 'Peer URLs already exists' >&2; exit 1; fi
+        echo "b1, unstarted, , ${5#*=}, , true" >> /tmp/members
+        echo 'ETCD_INITIAL_CLUSTER_STATE="existing"';;
+      *'member promote a1') rm /tmp/learner;;
+      *) unexpected;;
+    esac"#;
+
+const ETCD: &str = r#"put "$ETCD_DATA_DIR/member/snap/db" "joined an $ETCD_INITIAL_CLUSTER_STATE cluster"; serve"#;
+const JOINED: &str = "joined an existing cluster";
+
+fn script(policy: &str, name: &str, hook: &str, ordinal: u32) -> Script {
+    let pod = format!("etcd-{ordinal}");
+    Script::of(policy, name, hook)
+        .ordinal(ordinal)
+        .folder("/var/lib/etcd")
+        .env("POD_NAME", &pod)
+        .env("ETCD_NAME", &pod)
+        .env("ETCD_DATA_DIR", DATA)
+        .env("ETCD_INITIAL_ADVERTISE_PEER_URLS", &format!("http://{pod}.etcd:2380"))
+        .file(MEMBERS, &[ETCD_0, ETCD_1, ETCD_10].join("\n"))
+        .stub("etcdctl", ETCDCTL)
+        .stub("etcd", ETCD)
+}
+
+fn init(policy: &str, ordinal: u32, volume: &str) -> Script {
+    script(policy, "add.sh", "init", ordinal).volume(volume)
+}
+
+/// Adds data whose member list names this host.
+fn with_data_of(host: &str, script: Script) -> Script {
+    script.file(DB, &format!("keys of http://{host}:2380")).file(WAL, "WAL")
+}
+
+fn init_with_data(policy: &str, volume: &str) -> Script {
+    with_data_of("etcd-1.etcd", init(policy, 1, volume))
+}
+
+fn init_with_foreign_data(ordinal: u32, volume: &str) -> Script {
+    with_data_of("original-0.original", init(POLICY, ordinal, volume))
+}
+
+#[test]
+fn a_member_keeps_its_data_and_its_place() {
+    for volume in ["member/exists", "unknown/unknown", "new/exists"] {
+        init_with_data(POLICY, volume).run().succeeds().keeps(DATA).keeps(MEMBERS).never_calls("member add");
+    }
+}
+
+#[test]
+fn the_data_of_a_member_that_has_left_is_replaced() {
+    let done = init_with_data(POLICY, "left/exists").file(MEMBERS, ETCD_0).run();
+    done.succeeds().deletes(WAL).has(DB, JOINED).has(MEMBERS, &[ETCD_0, LEARNER].join("\n"));
+}
+
+#[test]
+fn a_restored_volume_is_replaced_while_the_cluster_has_a_quorum() {
+    init_with_data(POLICY, "copy/exists").run().succeeds().deletes(WAL).has(DB, JOINED);
+}
+
+#[test]
+fn a_restored_volume_is_not_deleted_without_a_quorum() {
+    init_with_data(POLICY, "copy/exists").file("/tmp/no-quorum", "").run().keeps(DATA);
+}
+
+#[test]
+fn the_first_pod_of_a_copy_makes_a_cluster_of_its_own_from_the_data() {
+    let done = init_with_foreign_data(0, "copy/unknown").file("/var/lib/etcd/data.own.new/half", "half").run();
+    done.succeeds().has(DB, "restored: keys of http://original-0.original:2380").deletes(WAL).keeps(MEMBERS);
+    done.lacks("/var/lib/etcd/data.own")
+        .lacks("/var/lib/etcd/data.own.new")
+        .calls("--initial-cluster etcd-0=http://etcd-0.etcd:2380");
+}
+
+/// Since etcd 3.6, only `etcdutl` can restore a snapshot.
+#[test]
+fn etcdutl_restores_the_data_if_the_image_has_it() {
+    let done = init_with_foreign_data(0, "copy/unknown").stub("etcdutl", ETCDCTL).run();
+    done.succeeds().calls("etcdutl snapshot restore").never_calls("etcdctl snapshot");
+}
+
+#[test]
+fn a_failed_restore_leaves_the_data() {
+    init_with_foreign_data(0, "copy/unknown").file("/tmp/restore-fails", "").run().fails().keeps(DATA);
+}
+
+#[test]
+fn a_complete_restore_is_put_in_place_after_an_interruption() {
+    let restored = "restored for http://etcd-0.etcd:2380";
+    let done = init_with_foreign_data(0, "copy/unknown").file("/var/lib/etcd/data.own/member/snap/db", restored).run();
+    done.succeeds().has(DB, restored).deletes(WAL).never_calls("snapshot restore");
+}
+
+#[test]
+fn the_other_pods_of_a_copy_delete_the_data_and_join() {
+    init_with_foreign_data(1, "copy/unknown").run().succeeds().deletes(WAL).has(DB, JOINED).never_calls("snapshot restore");
+}
+
+#[test]
+fn the_data_of_another_cluster_stays_while_its_origin_is_unknown() {
+    for ordinal in [0, 1] {
+        init_with_foreign_data(ordinal, "unknown/unknown").run().fails().says("data of another cluster").keeps(DATA);
+    }
+}
+
+#[test]
+fn the_data_of_a_member_stays_whatever_names_it_contains() {
+    init_with_foreign_data(1, "member/exists").run().succeeds().keeps(DATA);
+}
+
+#[test]
+fn the_data_of_a_learner_that_the_cluster_does_not_list_is_replaced() {
+    init_with_data(POLICY, "new/exists").file(MEMBERS, ETCD_0).run().succeeds().deletes(WAL).has(DB, JOINED);
+}
+
+#[test]
+fn the_data_of_a_learner_stays_if_the_member_list_cannot_be_read() {
+    init_with_data(POLICY, "new/exists").file("/tmp/no-quorum", "").run().succeeds().keeps(DATA);
+}
+
+#[test]
+fn the_first_pod_of_a_new_cluster_lets_etcd_bootstrap() {
+    init(POLICY, 0, "new/new").run().succeeds().lacks(DATA).never_calls("etcdctl");
+}
+
+#[test]
+fn no_other_empty_pod_lets_etcd_bootstrap() {
+    for (ordinal, volume) in [(1, "new/new"), (0, "new/exists"), (0, "member/exists"), (0, "unknown/unknown")] {
+        init(POLICY, ordinal, volume).file("/tmp/no-quorum", "").run().keeps_waiting().lacks(DATA);
+    }
+}
+
+#[test]
+fn an_empty_pod_fails_while_its_peers_are_unknown() {
+    init(POLICY, 0, "unknown/unknown").env("GUARDIAN_PEERS", "").run().fails().says("not known yet").lacks(DATA).keeps(MEMBERS);
+}
+
+#[test]
+fn a_member_whose_volume_is_lost_is_replaced_by_a_learner() {
+    let done = init(POLICY, 1, "new/exists").file("/var/lib/etcd/data.new/half", "half").run();
+    done.succeeds().has(MEMBERS, &[ETCD_0, ETCD_10, LEARNER].join("\n")).calls("member add etcd-1 --learner");
+    done.has(DB, JOINED).lacks("/var/lib/etcd/data/half").lacks("/var/lib/etcd/data.new");
+}
+
+#[test]
+fn a_learner_that_crashes_leaves_no_data_directory() {
+    let etcd = r#"put "$ETCD_DATA_DIR/member/snap/db" half; echo 'cannot fetch cluster info'; crash"#;
+    init(POLICY, 1, "new/exists").stub("etcd", etcd).run().fails().says("cannot fetch cluster info").lacks(DATA);
+}
+
+#[test]
+fn a_learner_is_promoted() {
+    script(POLICY, "promote.sh", "join", 1).file("/tmp/learner", "").run().succeeds().deletes("/tmp/learner");
+}
+
+#[test]
+fn a_voting_member_is_not_promoted() {
+    script(POLICY, "promote.sh", "rejoin", 1).run().succeeds().never_calls("member promote");
+}
+
+fn leave() -> Script {
+    script(POLICY, "remove.sh", "leave", 0).env("GUARDIAN_ABOUT", "etcd-1")
+}
+
+#[test]
+fn only_the_member_that_leaves_is_removed_after_it_has_handed_over() {
+    leave().run().succeeds().has(MEMBERS, &[ETCD_0, ETCD_10].join("\n")).calls_in_order(&["move-leader", "member remove"]);
+}
+
+#[test]
+fn nobody_is_removed_if_the_member_has_left_already() {
+    leave().file(MEMBERS, &[ETCD_0, ETCD_10].join("\n")).run().succeeds().keeps(MEMBERS).never_calls("member remove");
+}
+
+#[test]
+fn leaving_fails_without_a_quorum() {
+    leave().file("/tmp/no-quorum", "").run().fails().keeps(MEMBERS);
+}
+
+fn go_on_alone() -> Script {
+    with_data_of("etcd-1.etcd", script(POLICY, "go-on-alone.sh", "go-on-alone", 1)).pods("GUARDIAN_NEW_PEERS", &[0, 2])
+}
+
+#[test]
+fn the_last_member_with_data_becomes_a_cluster_and_keeps_its_old_data_aside() {
+    let done = go_on_alone().file("/var/lib/etcd/alone/half", "half").run();
+    done.succeeds()
+        .has(DB, "restored: keys of http://etcd-1.etcd:2380")
+        .calls("--initial-cluster etcd-1=http://etcd-1.etcd:2380");
+    done.has("/var/lib/etcd/data.1700000000/member/wal/0.wal", "WAL").lacks("/var/lib/etcd/alone.db").calls("kill 1");
+}
+
+#[test]
+fn no_member_goes_on_alone_while_another_one_may_have_data() {
+    go_on_alone().pods("GUARDIAN_NEW_PEERS", &[0]).run().fails().keeps(DATA).never_calls("kill 1");
+    go_on_alone().pods("GUARDIAN_NEW_PEERS", &[]).pods("GUARDIAN_PEERS", &[]).run().fails().keeps(DATA);
+    go_on_alone().volume("unknown/unknown").run().fails().keeps(DATA);
+}
+
+#[test]
+fn the_last_member_keeps_its_data_in_place_if_the_restore_fails() {
+    go_on_alone().file("/tmp/restore-fails", "").run().fails().keeps(DATA).never_calls("kill 1");
+}
+
+mod known_faults {
+    use super::{DATA, DB, JOINED, WAL, init, init_with_data};
+
+    const POLICY: &str = "etcd@1";
+
+    /// The data should stay until a cluster with a quorum answers.
+    #[test]
+    fn the_data_of_a_member_that_has_left_is_deleted_without_a_quorum() {
+        init_with_data(POLICY, "left/exists").file("/tmp/no-quorum", "").run().keeps_waiting().lacks(DATA);
+    }
+
+    /// The data should stay until the first pod has restored its own, because the other volumes may be the only readable ones.
+    #[test]
+    fn the_other_pods_of_a_copy_delete_the_data_before_a_cluster_exists() {
+        let script = init(POLICY, 1, "copy/unknown").file(DB, "keys of the original").file("/tmp/no-quorum", "");
+        script.run().keeps_waiting().lacks(DATA);
+    }
+
+    /// The script should fail, because an error of `grep` does not show that the data belongs to another cluster.
+    #[test]
+    fn a_backend_file_that_cannot_be_read_counts_as_the_data_of_another_cluster() {
+        init(POLICY, 1, "copy/unknown").file(WAL, "WAL").run().succeeds().deletes(WAL).has(DB, JOINED);
+    }
+
+    /// The pod should wait for a quorum. With its old Raft log, it can vote for a member that lacks acknowledged writes.
+    #[test]
+    fn a_restored_volume_starts_with_its_vote_if_the_cluster_does_not_answer() {
+        init_with_data(POLICY, "copy/exists").file("/tmp/no-quorum", "").run().succeeds().keeps(DATA);
+    }
+}
