@@ -10,5 +10,7 @@ mod harness;
 
 #[path = "../../../engines/etcd/tests/scripts.rs"]
 mod etcd;
+#[path = "../../../engines/galera/tests/scripts.rs"]
+mod galera;
 #[path = "../../../engines/postgres/tests/scripts.rs"]
 mod postgres;
