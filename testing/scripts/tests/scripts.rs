@@ -12,5 +12,7 @@ mod harness;
 mod etcd;
 #[path = "../../../engines/galera/tests/scripts.rs"]
 mod galera;
+#[path = "../../../engines/kafka/tests/scripts.rs"]
+mod kafka;
 #[path = "../../../engines/postgres/tests/scripts.rs"]
 mod postgres;
