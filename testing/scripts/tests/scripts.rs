@@ -14,5 +14,7 @@ mod etcd;
 mod galera;
 #[path = "../../../engines/kafka/tests/scripts.rs"]
 mod kafka;
+#[path = "../../../engines/mongodb/tests/scripts.rs"]
+mod mongodb;
 #[path = "../../../engines/postgres/tests/scripts.rs"]
 mod postgres;
