@@ -16,5 +16,7 @@ mod galera;
 mod kafka;
 #[path = "../../../engines/mongodb/tests/scripts.rs"]
 mod mongodb;
+#[path = "../../../engines/mysql/tests/scripts.rs"]
+mod mysql;
 #[path = "../../../engines/postgres/tests/scripts.rs"]
 mod postgres;
