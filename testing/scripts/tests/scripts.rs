@@ -20,3 +20,5 @@ mod mongodb;
 mod mysql;
 #[path = "../../../engines/postgres/tests/scripts.rs"]
 mod postgres;
+#[path = "../../../engines/rabbitmq/tests/scripts.rs"]
+mod rabbitmq;
