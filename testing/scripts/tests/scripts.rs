@@ -22,3 +22,5 @@ mod mysql;
 mod postgres;
 #[path = "../../../engines/rabbitmq/tests/scripts.rs"]
 mod rabbitmq;
+#[path = "../../../engines/redis/tests/scripts.rs"]
+mod redis;

@@ -1,0 +1,157 @@
+//! Tests that hold for both Redis policies. Each of them includes this file, and names itself in `POLICY`.
+
+use guardian_script_tests::Script;
+
+use super::POLICY;
+use crate::redis::servers::{Servers as _, fact, host, script, server};
+
+fn rejoin(policy: &str) -> Script {
+    script(policy, "follow.sh", "rejoin").each_sleep_takes(40)
+}
+
+#[test]
+fn a_new_pod_copies_the_primary() {
+    rejoin(POLICY).master(0, 0, 1).empty(1).run().succeeds().has(&fact(1, "keys"), "of 0").keeps(&server(0));
+}
+
+#[test]
+fn a_former_primary_discards_its_data_for_that_of_a_later_epoch() {
+    let done = rejoin(POLICY).master(0, 0, 1).master(1, 1, 2).master(2, 2, 3).run();
+    done.succeeds().has(&fact(1, "keys"), "of 2").has(&fact(1, "master"), &host(2)).keeps(&server(2));
+}
+
+#[test]
+fn the_primary_of_the_latest_epoch_keeps_its_data() {
+    rejoin(POLICY).master(0, 0, 1).master(1, 1, 2).run().succeeds().keeps(&server(1)).lacks(&fact(1, "master"));
+}
+
+#[test]
+fn a_replica_that_the_data_names_as_the_primary_is_promoted() {
+    let done = rejoin(POLICY).master(1, 1, 2).file(&fact(1, "master"), "127.0.0.1").run();
+    done.succeeds().deletes(&fact(1, "master")).keeps(&fact(1, "keys"));
+}
+
+#[test]
+fn a_replica_does_not_copy_a_primary_that_has_lost_its_data() {
+    rejoin(POLICY).empty(0).master(1, 0, 1).run().fails().says("no pod with data is the primary").keeps(&server(1));
+}
+
+#[test]
+fn a_restored_copy_does_not_follow_the_original() {
+    let done = rejoin(POLICY).master(1, 0, 1).file(&fact(1, "primary"), "original-0").run();
+    done.fails().keeps(&server(1)).lacks(&fact(1, "master"));
+}
+
+#[test]
+fn a_promotion_by_hand_is_followed_and_written_into_the_data() {
+    let done = rejoin(POLICY).master(1, 1, 1).promoted(2, 1, 1).run();
+    done.succeeds().has(&fact(1, "keys"), "of 2").has(&fact(2, "primary"), "redis-sts-2").has(&fact(2, "epoch"), "2");
+}
+
+#[test]
+fn a_pod_that_restarted_right_after_its_promotion_stays_the_primary() {
+    let done = rejoin(POLICY).pods("GUARDIAN_PRIMARY", &[1]).master(0, 0, 1).master(1, 0, 1).run();
+    done.succeeds().keeps(&fact(1, "keys")).has(&fact(1, "primary"), "redis-sts-1").has(&fact(1, "epoch"), "2");
+}
+
+#[test]
+fn a_pod_that_restarted_right_after_its_promotion_yields_if_the_named_pod_has_taken_over() {
+    rejoin(POLICY)
+        .pods("GUARDIAN_PRIMARY", &[1])
+        .promoted(0, 0, 1)
+        .master(1, 0, 1)
+        .run()
+        .succeeds()
+        .has(&fact(1, "keys"), "of 0");
+}
+
+fn role() -> Script {
+    script(POLICY, "role.sh", "role")
+}
+
+#[test]
+fn a_master_is_the_primary_only_if_the_data_names_it_or_it_was_promoted() {
+    role().master(1, 1, 3).run().prints("primary 3").keeps(&server(1));
+    role().promoted(1, 0, 3).run().prints("primary 4");
+    role().master(1, 0, 3).run().prints("replica").keeps(&server(1));
+}
+
+#[test]
+fn a_primary_names_itself_again_after_flushall() {
+    let done = role().file(&fact(1, "flushed"), "").replica(0, 1, 1).run();
+    done.prints("primary 1700000000").has(&fact(1, "primary"), "redis-sts-1");
+}
+
+#[test]
+fn a_server_on_a_new_volume_does_not_name_itself_although_replicas_follow_it() {
+    role().empty(1).replica(0, 1, 1).run().prints("replica").lacks(&fact(1, "primary"));
+}
+
+/// The `init` hook on a new volume.
+pub(super) fn init(policy: &str) -> Script {
+    script(policy, "new-volume.sh", "init").volume("new/exists")
+}
+
+#[test]
+fn the_replicas_of_a_lost_primary_follow_its_successor() {
+    let done = init(POLICY).replica(0, 1, 1).promoted(2, 1, 1).run();
+    done.succeeds().has(&fact(0, "keys"), "of 2").has(&fact(0, "master"), &host(2)).keeps(&server(2));
+}
+
+#[test]
+fn the_replicas_of_a_restored_primary_follow_its_successor() {
+    let done = init(POLICY).volume("copy/exists").file("/data/dump.rdb", "old").replica(0, 1, 1).promoted(2, 1, 1).run();
+    done.succeeds().has(&fact(0, "master"), &host(2));
+}
+
+#[test]
+fn a_primary_that_has_its_data_keeps_its_replicas() {
+    for file in ["/data/dump.rdb", "/data/appendonlydir/1.aof"] {
+        let done = init(POLICY).volume("member/exists").file(file, "own").replica(0, 1, 1).replica(2, 1, 1).run();
+        done.succeeds().keeps("/data").keeps("/tmp/servers");
+    }
+}
+
+#[test]
+fn a_new_volume_of_a_replica_changes_nothing() {
+    init(POLICY).master(0, 0, 1).replica(2, 0, 1).run().succeeds().keeps("/tmp/servers").never_calls("replicaof");
+}
+
+#[test]
+fn an_empty_pod_does_not_start_while_a_ready_peer_is_silent() {
+    init(POLICY).replica(0, 1, 1).run().fails().says("redis-sts-2 does not answer").keeps("/tmp/servers");
+}
+
+mod known_faults {
+    use super::{POLICY, init, rejoin};
+    use crate::redis::servers::{Servers as _, fact, host};
+
+    fn first_version() -> String {
+        format!("{POLICY}@1")
+    }
+
+    /// The pod should wait until the primary has shown that it has data. If that returns empty, this copy is discarded.
+    #[test]
+    fn a_primary_that_does_not_answer_counts_as_one_with_data() {
+        rejoin(&first_version()).master(1, 0, 1).run().succeeds().has(&fact(1, "master"), &host(0));
+    }
+
+    /// The hook should end only at `master_link_status:up`.
+    #[test]
+    fn a_replica_has_joined_while_it_still_copies() {
+        rejoin(&first_version()).master(0, 0, 1).file(&fact(1, "slow"), "").run().succeeds().lacks(&fact(1, "keys"));
+    }
+
+    /// The pod should wait, because a replica that is only unreachable for a moment copies the empty data set afterwards.
+    #[test]
+    fn a_former_primary_starts_empty_if_no_peer_is_ready() {
+        init(&first_version()).pods("GUARDIAN_PRIMARY", &[1]).pods("GUARDIAN_READY_PEERS", &[]).run().succeeds();
+    }
+
+    /// The script should ask every pod in `GUARDIAN_PEERS`.
+    #[test]
+    fn a_former_primary_starts_empty_although_a_replica_with_an_ordinal_above_8_follows_it() {
+        let script = init(&first_version()).pods("GUARDIAN_PEERS", &[9]).pods("GUARDIAN_READY_PEERS", &[9]).replica(9, 1, 1);
+        script.run().succeeds().has(&fact(9, "master"), &host(1));
+    }
+}

@@ -1,0 +1,76 @@
+# shellcheck shell=dash
+# The body of a stub for redis-cli, which simulates a few servers.
+#
+# Each server is a folder in /tmp/servers with one file for each fact, and a pod without a folder does not answer. `keys` stands
+# for the data set, and `primary` and `epoch` are the fields of the hash `guardian` in it. `master` is the host that the server
+# replicates, `received` its total_net_repl_input_bytes, and `offset` its replication offset. As in Redis, REPLICAOF replaces the
+# data set as soon as the new master can be reached, except in a server with the file `slow`, whose transfer never ends.
+servers=/tmp/servers pod=$GUARDIAN_POD
+if [ "$1" = -e ]; then shift; fi
+if [ "$1" = -h ]; then
+  case $2 in 127.0.0.1) ;; 10.0.0.*) pod=$GUARDIAN_SET-${2##*.};; *) pod=${2%%.*};; esac
+  shift 2
+fi
+cd "$servers/$pod" 2> /dev/null || { echo "Could not connect to Redis at $pod" >&2; exit 1; }
+
+# load FACT... reads files into variables of the same names.
+load() {
+  for fact; do
+    if [ -e "$fact" ]; then read -r "${fact?}" < "$fact"; else eval "$fact="; fi
+  done
+}
+load primary epoch master received offset
+
+replicate() {
+  echo "$1" > master
+  source=$servers/${1%%.*}
+  [ -d "$source" ] || return 0
+  echo 100 > received
+  [ ! -e slow ] || return 0
+  rm -f keys primary epoch
+  for fact in keys primary epoch; do
+    if [ -e "$source/$fact" ]; then cp "$source/$fact" .; fi
+  done
+}
+
+info() {
+  printf 'total_net_repl_input_bytes:%s\r\n' "${received:-0}"
+  if [ -n "$master" ]; then
+    if [ -e slow ] || [ ! -d "$servers/${master%%.*}" ]; then link=down; else link=up; fi
+    printf 'role:slave\r\nmaster_host:%s\r\nmaster_link_status:%s\r\nslave_repl_offset:%s\r\n' "$master" $link "${offset:-0}"
+  else
+    replicas=0 lines=
+    for other in "$servers"/*; do
+      [ -e "$other/master" ] && read -r host < "$other/master" && [ "${host%%.*}" = "$pod" ] || continue
+      lines="${lines}slave$replicas:ip=10.0.0.${other##*-},port=6379,state=online\r\n" replicas=$((replicas + 1))
+    done
+    printf 'role:master\r\nconnected_slaves:%s\r\n%b' $replicas "$lines"
+  fi
+  printf 'master_failover_state:no-failover\r\nmaster_replid:history\r\nmaster_repl_offset:%s\r\n' "${offset:-0}"
+}
+
+case $* in
+  hset* | hincrby*) if [ -n "$master" ]; then echo 'READONLY You cannot write against a read only replica.' >&2; exit 1; fi;;
+esac
+case $* in
+  ping) echo PONG;;
+  save) touch saved;;
+  role) if [ -n "$master" ]; then echo slave; else echo master; fi;;
+  info | 'info replication') info;;
+  'info commandstats') if [ -e flushed ]; then echo cmdstat_flushall:calls=1; fi;;
+  'client info') echo "id=3 addr=10.0.0.9:40000 laddr=10.0.0.${pod##*-}:6379 fd=8";;
+  'config get min-replicas-to-write') printf '%s\n' "$3" "${MIN_REPLICAS:-1}";;
+  'config get min-replicas-max-lag') printf '%s\n' "$3" 3;;
+  'exists guardian') if [ -n "$primary" ]; then echo 1; else echo 0; fi;;
+  'hget guardian primary') echo "$primary";;
+  'hget guardian epoch') echo "$epoch";;
+  'hmget guardian primary epoch') printf '%s\n' "$primary" "$epoch";;
+  'hset guardian primary '*) echo "$4" > primary; if [ $# = 6 ]; then echo "$6" > epoch; fi;;
+  'hincrby guardian epoch 1') echo $((${epoch:-0} + 1)) > epoch;;
+  'replicaof no one') rm -f master;;
+  'replicaof '*) replicate "$2"; echo OK;;
+  'failover to '*)
+    successor=$GUARDIAN_SET-${3##*.}
+    if [ ! -e "$servers/$successor/slow" ]; then rm "$servers/$successor/master"; echo "$3" > master; fi;;
+  *) unexpected;;
+esac
