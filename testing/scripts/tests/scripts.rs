@@ -24,3 +24,5 @@ mod postgres;
 mod rabbitmq;
 #[path = "../../../engines/redis/tests/scripts.rs"]
 mod redis;
+#[path = "../../../engines/redis-failover/tests/scripts.rs"]
+mod redis_failover;

@@ -1,0 +1,152 @@
+//! Tests of the scripts of the policy `redis-failover`. No script deletes a file, but `REPLICAOF` discards a server's data set.
+
+#[expect(clippy::duplicate_mod, reason = "these tests run once for each of the two Redis policies")]
+#[path = "../../redis/tests/common.rs"]
+mod common;
+
+use common::init;
+use guardian_script_tests::Script;
+
+use crate::redis::servers::{Servers as _, fact, host, script, server};
+
+const POLICY: &str = "redis-failover";
+
+fn bootstrap(policy: &str) -> Script {
+    script(policy, "bootstrap.sh", "bootstrap").ordinal(0)
+}
+
+#[test]
+fn bootstrap_makes_the_peers_replicas_and_names_this_pod_as_the_primary() {
+    let done = bootstrap(POLICY).empty(0).empty(1).empty(2).run();
+    done.succeeds().has(&fact(1, "master"), &host(0)).has(&fact(2, "master"), &host(0));
+    done.has(&fact(0, "primary"), "redis-sts-0").has(&fact(0, "epoch"), "1").creates(&fact(0, "saved"));
+}
+
+#[test]
+fn bootstrap_changes_no_peer_before_its_own_server_answers() {
+    bootstrap(POLICY).empty(1).empty(2).run().keeps_waiting().lacks(&fact(1, "master"));
+}
+
+#[test]
+fn bootstrap_names_no_primary_before_every_peer_follows() {
+    bootstrap(POLICY).empty(0).empty(1).run().keeps_waiting().lacks(&fact(0, "primary"));
+}
+
+#[test]
+fn a_primary_that_has_lost_its_data_does_not_start_before_a_failover() {
+    init(POLICY).replica(0, 1, 1).replica(2, 1, 1).run().fails().says("has to take over first").keeps("/tmp/servers");
+}
+
+#[test]
+fn replicas_do_not_copy_a_primary_of_an_earlier_epoch() {
+    init(POLICY).master(0, 0, 1).replica(2, 1, 2).run().fails().keeps("/tmp/servers");
+}
+
+fn switchover() -> Script {
+    script(POLICY, "switchover.sh", "switchover")
+}
+
+#[test]
+fn a_switchover_promotes_a_replica_which_all_others_follow() {
+    let done = switchover().replica(0, 1, 1).master(1, 1, 1).replica(2, 1, 1).run();
+    done.succeeds().deletes(&fact(0, "master")).has(&fact(0, "primary"), "redis-sts-0").has(&fact(0, "epoch"), "2");
+    for other in [1, 2] {
+        done.has(&fact(other, "master"), "redis-sts-0.redis-service.shop.svc").has(&fact(other, "keys"), "of 0");
+    }
+}
+
+#[test]
+fn a_switchover_promotes_no_pod_that_does_not_replicate() {
+    switchover().empty(0).master(1, 1, 1).replica(2, 0, 1).run().keeps_waiting().keeps("/tmp/servers").never_calls("failover");
+}
+
+#[test]
+fn the_primary_keeps_its_data_and_its_replicas_if_redis_gives_up_the_failover() {
+    let done = switchover().replica(0, 1, 1).file(&fact(0, "slow"), "").master(1, 1, 1).replica(2, 1, 1).run();
+    done.fails().says("still the primary").keeps("/tmp/servers").lacks(&fact(1, "master"));
+}
+
+#[test]
+fn a_switchover_does_nothing_in_a_replica() {
+    switchover().master(0, 0, 1).replica(1, 0, 1).replica(2, 0, 1).run().succeeds().keeps("/tmp/servers");
+}
+
+#[test]
+fn a_pod_that_does_not_run_may_leave_unless_it_is_the_primary() {
+    let leave = || script(POLICY, "switchover.sh", "leave").env("GUARDIAN_ABOUT", "redis-sts-2");
+    leave().master(1, 1, 1).replica(0, 1, 1).run().succeeds().keeps("/tmp/servers");
+    leave().replica(1, 2, 1).run().fails().says("redis-sts-2 is the primary").keeps("/tmp/servers");
+}
+
+/// The `fence` hook about the primary redis-sts-0, whose node is lost.
+fn fence(policy: &str) -> Script {
+    script(policy, "let-go.sh", "fence")
+        .env("GUARDIAN_ABOUT", "redis-sts-0")
+        .env("GUARDIAN_NEW_IP", "10.0.0.0")
+        .env("GUARDIAN_REASON", "NodeLost")
+        .file("/proc/uptime", "1000.00 0.00")
+}
+
+#[test]
+fn a_replica_stops_following_a_silent_primary_and_waits_until_that_refuses_writes() {
+    let done = fence(POLICY).replica(1, 0, 1).file(&fact(1, "offset"), "42").run();
+    done.prints("history 42").has(&fact(1, "master"), "127.0.0.1").keeps(&fact(1, "keys")).calls("sleep 5");
+}
+
+#[test]
+fn a_replica_goes_on_following_a_primary_that_may_accept_writes() {
+    fence(POLICY).master(0, 0, 1).replica(1, 0, 1).run().fails().says("redis-sts-0 answers").keeps(&server(1));
+    fence(POLICY).replica(1, 0, 1).env("MIN_REPLICAS", "0").run().fails().says("may still accept writes").keeps(&server(1));
+}
+
+#[test]
+fn a_primary_is_not_made_a_replica_by_the_fence() {
+    fence(POLICY).promoted(1, 0, 1).run().fails().says("this pod is a primary").lacks(&fact(1, "master"));
+}
+
+fn failover() -> Script {
+    script(POLICY, "take-over.sh", "failover").env("GUARDIAN_ABOUT", "redis-sts-0").env("GUARDIAN_VERSION", "7").replica(1, 0, 1)
+}
+
+#[test]
+fn a_failover_promotes_the_chosen_replica_which_the_other_one_copies() {
+    let done = failover().replica(2, 0, 1).run();
+    done.succeeds().deletes(&fact(1, "master")).has(&fact(1, "primary"), "redis-sts-1").has(&fact(1, "epoch"), "7");
+    done.keeps(&fact(1, "keys")).has(&fact(2, "keys"), "of 1");
+}
+
+#[test]
+fn a_failover_changes_nothing_if_another_pod_was_promoted() {
+    failover().promoted(2, 0, 1).run().fails().says("was promoted meanwhile").keeps("/tmp/servers");
+}
+
+#[test]
+fn a_failover_overwrites_neither_the_former_primary_nor_a_server_that_is_no_replica() {
+    failover().replica(0, 2, 1).master(2, 0, 1).run().succeeds().keeps(&server(0)).keeps(&server(2));
+}
+
+mod known_faults {
+    use super::{bootstrap, fence};
+    use crate::redis::servers::{Servers as _, fact, host};
+
+    const POLICY: &str = "redis-failover@1";
+
+    /// The hook should fail if a peer has keys.
+    #[test]
+    fn bootstrap_discards_the_data_of_a_peer() {
+        bootstrap(POLICY).empty(0).master(1, 1, 5).empty(2).run().succeeds().deletes(&fact(1, "keys"));
+    }
+
+    /// The answer should be `none`, because an empty replica with a position can win the failover.
+    #[test]
+    fn a_replica_that_has_not_finished_its_first_copy_has_a_position() {
+        let copying = fence(POLICY).file(&fact(1, "master"), &host(0)).file(&fact(1, "received"), "1").file(&fact(1, "slow"), "");
+        copying.run().prints("history 0");
+    }
+
+    /// The answer should keep a staler replica from winning, because the complete data set of this one is then overwritten.
+    #[test]
+    fn a_replica_that_has_restarted_with_its_data_has_no_position() {
+        fence(POLICY).master(1, 0, 1).file(&fact(1, "master"), &host(0)).run().prints("none");
+    }
+}
