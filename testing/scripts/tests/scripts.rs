@@ -26,3 +26,5 @@ mod rabbitmq;
 mod redis;
 #[path = "../../../engines/redis-failover/tests/scripts.rs"]
 mod redis_failover;
+#[path = "../../../engines/zookeeper/tests/scripts.rs"]
+mod zookeeper;
