@@ -12,7 +12,6 @@ mod audit;
 mod command;
 mod connection;
 mod docs;
-mod examples;
 mod explain;
 mod http;
 mod imports;
