@@ -108,6 +108,12 @@ fn the_first_pod_of_a_copy_makes_a_cluster_of_its_own_from_the_data() {
         .calls("--initial-cluster etcd-0=http://etcd-0.etcd:2380");
 }
 
+#[test]
+fn the_first_pod_restores_foreign_data_only_if_no_cluster_exists() {
+    init_with_foreign_data(0, "new/new").run().succeeds().has(DB, "restored: keys of http://original-0.original:2380");
+    init_with_foreign_data(0, "new/exists").run().succeeds().has(DB, JOINED).never_calls("snapshot restore");
+}
+
 /// Since etcd 3.6, only `etcdutl` can restore a snapshot.
 #[test]
 fn etcdutl_restores_the_data_if_the_image_has_it() {
@@ -147,6 +153,13 @@ fn the_data_of_a_member_stays_whatever_names_it_contains() {
 #[test]
 fn the_data_of_a_learner_that_the_cluster_does_not_list_is_replaced() {
     init_with_data(POLICY, "new/exists").file(MEMBERS, ETCD_0).run().succeeds().deletes(WAL).has(DB, JOINED);
+}
+
+#[test]
+fn the_data_of_a_member_stays_although_the_peers_do_not_list_it() {
+    for volume in ["member/exists", "unknown/unknown"] {
+        init_with_data(POLICY, volume).file(MEMBERS, ETCD_0).run().succeeds().keeps(DATA);
+    }
 }
 
 #[test]

@@ -15,7 +15,7 @@ const PLAN: &str = "/tmp/executed.json";
 
 /// A hook in the broker with id 1. The image has bash and GNU coreutils, but the awk of BusyBox.
 fn script(policy: &str, hook: &str) -> Script {
-    Script::of(policy, "broker.sh", hook).applet("awk").folder("/var/lib/kafka/data")
+    Script::of(policy, "broker.sh", hook).applet("awk").folder("/var/lib/kafka/data").stub("kafka-cluster.sh", "unexpected")
 }
 
 /// A hook whose own broker gives these answers, one for each request.
@@ -194,7 +194,7 @@ fn the_replicas_of_a_leaving_broker_move_to_the_brokers_with_the_fewest() {
         r#"{"topic":"b","partition":1,"replicas":[2,0]}"#,
     ];
     let done = leave(POLICY, &[before, in_sync(&[0, 1, 2])]).run();
-    done.succeeds().has(PLAN, &format!(r#"{{"version":1,"partitions":[{}]}}"#, moves.join(","))).never_calls("unregister");
+    done.succeeds().has(PLAN, &format!(r#"{{"version":1,"partitions":[{}]}}"#, moves.join(",")));
 }
 
 #[test]
@@ -238,6 +238,12 @@ fn after_leave(tool: &str) -> Script {
 #[test]
 fn a_broker_that_is_gone_is_unregistered() {
     after_leave("").run().succeeds().calls("kafka-cluster.sh unregister --id 3 --bootstrap-server 127.0.0.1:9092");
+}
+
+#[test]
+fn a_broker_is_not_unregistered_while_its_pod_exists() {
+    leave(POLICY, &[in_sync(&[0, 1, 2])]).run().succeeds().never_calls("unregister");
+    asking("preStop", &[in_sync(&[0, 1, 2])]).env("GUARDIAN_REASON", "ScaleIn").run().succeeds().never_calls("unregister");
 }
 
 #[test]

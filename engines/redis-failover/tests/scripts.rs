@@ -56,8 +56,10 @@ fn a_switchover_promotes_a_replica_which_all_others_follow() {
 }
 
 #[test]
-fn a_switchover_promotes_no_pod_that_does_not_replicate() {
-    switchover().empty(0).master(1, 1, 1).replica(2, 0, 1).run().keeps_waiting().keeps("/tmp/servers").never_calls("failover");
+fn a_switchover_promotes_only_a_ready_pod_that_replicates() {
+    // The only replica is not ready, and the only ready peer is no replica.
+    let script = switchover().empty(0).master(1, 1, 1).replica(2, 1, 1).pods("GUARDIAN_READY_PEERS", &[0]);
+    script.run().keeps_waiting().keeps("/tmp/servers").never_calls("failover");
 }
 
 #[test]
