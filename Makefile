@@ -56,7 +56,7 @@ unit: tools ## Every test that needs no cluster and no browser
 	  -E 'not (package(guardian-e2e) and kind(test)) and not package(guardian-script-tests) and not binary(browser)'
 
 scripts: tools ## The scripts of the built-in policies, under dash and BusyBox, which are installed where they are missing
-	e2e/cluster/install.sh dash busybox-static
+	e2e/cluster/install.sh dash busybox-static $$(command -v node > /dev/null || echo nodejs)
 	cargo nextest run --workspace --locked -E 'package(guardian-generator) or package(guardian-script-tests)'
 
 browser: tools ## The dashboard in a Chromium, which is installed where it is missing
