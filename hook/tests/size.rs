@@ -13,7 +13,7 @@ use std::process::Stdio;
 
 use guardian_hook::metric::MetricKind;
 use guardian_hook::protocol::{
-    AGENDA, Agenda, Collect, Family, Outcome, PROTOCOL, Probe, Program, Repeated, Request, Streamed, frame,
+    AGENDA, Agenda, Collect, Family, Outcome, PROTOCOL, Probe, Program, Repeated, Request, RunResult, Streamed, frame,
 };
 use pod::{Pod, binary, script, until};
 
@@ -59,24 +59,18 @@ fn the_runner_is_small_on_disk_and_in_memory() {
     assert!(peak_kb <= max_kb, "{peak_kb} kB resident");
 }
 
-/// The runner waits 5 s for the reader, and then continues without it.
+/// The command waits for the reader, as in a pipeline, until its timeout ends it.
 #[test]
-fn a_reader_that_takes_nothing_costs_no_more_memory_and_is_told_how_much_it_missed() {
-    let (peak_kb, printed) = flood(&Request { stream: true, ..script("r", BOTH) });
+fn a_reader_that_takes_nothing_stops_the_command_and_costs_no_more_memory() {
+    let (peak_kb, printed) = flood(&Request { stream: true, timeout_ms: 7000, ..script("r", BOTH) });
     println!("guardian-hook: {peak_kb} kB resident at its peak, with a stuck reader");
     assert!(peak_kb <= most().1, "{peak_kb} kB resident");
     let lines: Vec<&[u8]> = printed.split(|b| *b == b'\n').filter(|line| !line.is_empty()).collect();
     let (last, lines) = lines.split_last().unwrap();
-    assert!(serde_json::from_slice::<Outcome>(last).is_ok(), "the outcome is the last");
-    let (mut seen, mut missed) = (0, 0);
-    for line in lines {
-        match serde_json::from_slice::<Streamed>(line).unwrap() {
-            Streamed::Dropped { stdout, stderr } => missed += stdout + stderr,
-            line => seen += line.bytes().unwrap().1.len() as u64,
-        }
-    }
-    assert_eq!(seen + missed, 2_000_000);
-    assert!(seen > 0 && missed > 1_000_000, "{seen} bytes seen, {missed} missed");
+    let outcome: Outcome = serde_json::from_slice(last).unwrap();
+    let seen: usize = lines.iter().map(|line| serde_json::from_slice::<Streamed>(line).unwrap().bytes().unwrap().1.len()).sum();
+    assert_eq!(outcome.result, RunResult::TimedOut);
+    assert_eq!(seen as u64, outcome.stdout.dropped + outcome.stdout.text.len() as u64, "all that the command has written");
 }
 
 /// Such a process stays in each pod whose probes run often.
