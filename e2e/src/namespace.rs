@@ -101,11 +101,12 @@ impl Namespace {
     }
 
     async fn run(&self, body: impl AsyncFnOnce(&Self) -> Outcome) -> Outcome {
+        // In a debug build, these futures are too large for the stack of a test.
         let watched = async {
             tokio::select! {
                 biased;
-                violation = self.first_violation() => Err(violation.into()),
-                outcome = body(self) => outcome,
+                violation = Box::pin(self.first_violation()) => Err(violation.into()),
+                outcome = Box::pin(body(self)) => outcome,
             }
         };
         let end = tokio::time::timeout(self.within, AssertUnwindSafe(watched).catch_unwind()).await;

@@ -40,7 +40,7 @@ impl Database<'_> {
     /// If it does not recover, or has lost a write.
     pub async fn survives(&self, incident: &Incident) -> Outcome {
         let recovered = async {
-            self.suffer(incident).await?;
+            Box::pin(self.suffer(incident)).await?;
             self.is_whole(3).await
         };
         recovered.await.map_err(|failure| failure.during(format!("after {incident:?}")))

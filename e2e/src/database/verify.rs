@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
+use std::pin::Pin;
 use std::time::Duration;
 
 use futures::future::join_all;
@@ -16,11 +17,11 @@ const REPLICATION_LAG: Duration = Duration::from_secs(10);
 
 impl Database<'_> {
     /// Runs the steps of a test within a time limit. After a timeout, it looks for the harm that may have caused it, because a
-    /// test that has only timed out is retried.
+    /// test that has only timed out is retried. The steps are boxed because they would not fit on the stack.
     ///
     /// # Errors
     /// A [`Violation`] if one is found, and otherwise the error of the steps.
-    pub async fn audited(&self, within: Duration, steps: impl Future<Output = Outcome>) -> Outcome {
+    pub async fn audited(&self, within: Duration, steps: Pin<Box<impl Future<Output = Outcome>>>) -> Outcome {
         let late = |_| Failure::NotInTime { what: "the test".to_owned(), within, last: "it was still running".to_owned() };
         match timeout(within, steps).await.map_err(late).flatten() {
             Err(failure) if failure.is_timeout() => Err(match self.find_violation().await {

@@ -30,7 +30,7 @@ async fn alone_node_postgres_loses_no_write_and_has_one_primary_when_the_node_of
         ns.kubectl.with_input(&["apply", "-f", "-"], &policy).await?.ok()?;
         ns.kubectl.apply_objects(&one_member_on_each_node()?).await?;
         let database = Database::found(ns, &engine, WriterSpec { node: Some(CONTROL_PLANE), ..WriterSpec::default() }).await?;
-        database.audited(WITHIN, loses_the_node_of_its_primary(ns, &database)).await
+        database.audited(WITHIN, Box::pin(loses_the_node_of_its_primary(ns, &database))).await
     })
     .await
 }

@@ -33,7 +33,7 @@ async fn alone_an_upgrade_from_the_last_release_restarts_no_pod_and_loses_no_wri
             }
             Ok(())
         };
-        database.audited(WITHIN, steps).await
+        database.audited(WITHIN, Box::pin(steps)).await
     });
     let there_and_back = there_and_back.await;
     there_and_back.and(present.install().await) // for the tests after this one

@@ -92,7 +92,7 @@ async fn with_database(engine: &Engine, what: &str, steps: impl AsyncFnOnce(&Nam
             database.is_whole(3).await?;
             steps(ns, &database).await
         };
-        database.audited(WITHIN, all).await
+        database.audited(WITHIN, Box::pin(all)).await
     })
     .await
 }

@@ -1,11 +1,11 @@
 //! Tests of the scripts of the policy `redis-failover`. No script deletes a file, but `REPLICAOF` discards a server's data set.
 
 #[expect(clippy::duplicate_mod, reason = "these tests run once for each of the two Redis policies")]
-#[path = "../../redis/tests/common.rs"]
-mod common;
+#[path = "../../redis/tests/replication.rs"]
+mod replication;
 
-use common::init;
 use guardian_script_tests::Script;
+use replication::init;
 
 use crate::redis::servers::{Servers as _, fact, host, script, server};
 

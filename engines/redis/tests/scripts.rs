@@ -1,9 +1,9 @@
 //! Tests of the scripts of the policy `redis`. No script deletes a file, but `REPLICAOF` discards the data set of a server.
 
-mod common;
+mod replication;
 pub(crate) mod servers;
 
-use common::init;
+use replication::init;
 use servers::{Servers as _, fact, host, script};
 
 const POLICY: &str = "redis";
