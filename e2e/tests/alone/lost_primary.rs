@@ -13,7 +13,7 @@ use kube::ResourceExt as _;
 use serde_json::{Value, json};
 
 use crate::nodes::{cut_off, reconnect};
-use crate::{ALONE, expect, guardian_pods, webhook_is_back};
+use crate::{ALONE, expect, guardian_pods, probe_policy, webhook_is_back};
 
 /// The node of the API server, which cannot be the one that is lost.
 const CONTROL_PLANE: &str = "node-0";
@@ -97,6 +97,7 @@ async fn primary_on_a_worker(database: &Database<'_>) -> Outcome<Pod> {
 /// The test is about the database. A guardian that loses a pod of its own at the same time would only make it slower.
 async fn move_the_guardian_away(ns: &Namespace, node: &str) -> Outcome {
     let kubectl = Kubectl { namespace: installation() };
+    ns.kubectl.apply_objects(&[probe_policy()]).await?;
     kubectl.run(&["cordon", node]).await?.ok()?;
     let moved = async {
         kubectl.run(&["delete", "pods", "--field-selector", &format!("spec.nodeName={node}")]).await?.ok()?;

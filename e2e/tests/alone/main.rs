@@ -233,6 +233,12 @@ async fn guardian_pods(ns: &Namespace, part: &str) -> Outcome<Vec<Pod>> {
     .await
 }
 
+/// A policy for only the StatefulSets with which [`webhook_is_back`] and [`every_webhook_writes`] probe the webhook.
+fn probe_policy() -> serde_json::Value {
+    let selector = "selector: {matchExpressions: [{key: app, operator: In, values: [app, app-0]}]}";
+    policy("probe", &policy_text(&format!("{selector}\nhooks: {{preStop: {{command: ['true']}}}}")), &[])
+}
+
 fn pre_stop_policy() -> serde_json::Value {
     policy("app", &policy_text("hooks: {preStop: {command: ['true']}}"), &[])
 }

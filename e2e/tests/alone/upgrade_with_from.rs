@@ -6,7 +6,7 @@ use guardian_e2e::database::{AUDIT, Database, Engine, Incident, WriterSpec};
 use guardian_e2e::{Failure, Namespace, Outcome, installation, namespace};
 
 use crate::upgrade::{State, Version};
-use crate::{ALONE, every_webhook_writes, expect};
+use crate::{ALONE, every_webhook_writes, expect, probe_policy};
 
 const WITHIN: Duration = Duration::from_mins(10);
 
@@ -21,6 +21,7 @@ async fn alone_an_upgrade_from_the_last_release_restarts_no_pod_and_loses_no_wri
         let policy = released.run(&["new", "--for", &engine.name]).await?;
         expect(policy.contains("from: postgres@"), &format!("the policy has no `from`: {policy}"))?;
         ns.kubectl.with_input(&["apply", "-f", "-"], &policy).await?.ok()?;
+        ns.kubectl.apply_objects(&[probe_policy()]).await?;
         every_webhook_writes(ns, &released.image).await?;
         ns.kubectl.apply(&engine.manifests()).await?;
         let database = Database::found(ns, &engine, WriterSpec::default()).await?;
