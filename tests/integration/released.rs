@@ -8,7 +8,7 @@ use std::sync::Arc;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use guardian_core::admission::{ClusterFacts, Review, Settings, judge};
-use guardian_core::ledger::Ledger;
+use guardian_core::ledger::{Ledger, Outage};
 use guardian_core::policy::{self, Approvals};
 use guardian_hook::protocol::Installed;
 use serde::de::DeserializeOwned;
@@ -18,7 +18,7 @@ use webhook_certs::{Content, Lives};
 use super::command::guardian;
 
 /// The commits that were released.
-const RELEASED: [&str; 2] = ["3e0d602", "c257024"];
+const RELEASED: [&str; 3] = ["3e0d602", "c257024", "aa0d1973"];
 
 fn read(path: &str) -> String {
     std::fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join(path)).expect("a file of the project")
@@ -61,6 +61,14 @@ fn a_ledger_is_read_whole_and_written_back_whole() {
         assert_eq!(lost(&state(&before), &state(&after), ""), Vec::<String>::new(), "{version}");
         assert_eq!(after["history"], before["history"], "{version}");
     }
+}
+
+/// The ledger of `aa0d1973` is from the middle of a failover, so it lacks the reason why one was aborted.
+#[test]
+fn the_reason_for_an_aborted_failover_keeps_its_stored_name() {
+    let stored = json!({"inVain": {"at": "2026-12-20T10:00:00Z", "why": "the primary answers"}});
+    let outage: Outage = serde_json::from_value(stored.clone()).expect("an outage");
+    assert_eq!(lost(&stored, &serde_json::to_value(outage).expect("JSON"), ""), Vec::<String>::new());
 }
 
 /// A policy that was accepted, with the digest under which it was approved.
