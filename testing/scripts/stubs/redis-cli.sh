@@ -41,7 +41,9 @@ info() {
   else
     replicas=0 lines=
     for other in "$servers"/*; do
-      [ -e "$other/master" ] && read -r host < "$other/master" && [ "${host%%.*}" = "$pod" ] || continue
+      [ -e "$other/master" ] || continue
+      read -r host < "$other/master" || continue
+      [ "${host%%.*}" = "$pod" ] || continue
       lines="${lines}slave$replicas:ip=10.0.0.${other##*-},port=6379,state=online\r\n" replicas=$((replicas + 1))
     done
     printf 'role:master\r\nconnected_slaves:%s\r\n%b' $replicas "$lines"
@@ -63,7 +65,7 @@ case $* in
   'config get min-replicas-max-lag') printf '%s\n' "$3" 3;;
   'exists guardian') if [ -n "$primary" ]; then echo 1; else echo 0; fi;;
   'hget guardian primary') echo "$primary";;
-  'hget guardian epoch') echo "$epoch";;
+  'hget guardian epoch') echo "${epoch-}";;
   'hmget guardian primary epoch') printf '%s\n' "$primary" "$epoch";;
   'hset guardian primary '*) echo "$4" > primary; if [ $# = 6 ]; then echo "$6" > epoch; fi;;
   'hincrby guardian epoch 1') echo $((${epoch:-0} + 1)) > epoch;;
