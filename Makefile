@@ -93,7 +93,7 @@ fuzz-short: ## Each fuzz target for a number of inputs
 	fuzz/run.sh -- -runs=20000
 
 e2e: tools ## The cluster tests without the databases, on our own cluster. With KUBECONFIG, those that work on any cluster
-	@$(if $(KUBECONFIG),e2e/suite.sh portable,.ci/run-stages.sh smoke runner-size admission commands metrics lifecycle lost-node alone)
+	@$(if $(KUBECONFIG),e2e/suite.sh portable,.ci/run-stages.sh smoke runner-size admission commands metrics lifecycle lost-node disruptions installation manual)
 
 test-all: ## Every stage, with all databases, on real clusters: Debian 12, as root
 	@.ci/run-stages.sh all

@@ -45,12 +45,13 @@ run_if_it_fits() { # stage, minutes, why it should run
 
 run_selection() { # check or ci
   local -n when=in_$1
-  local name mandatory=() changed=() unknown=() in_turn=() turn_is_taken=
+  local name mandatory=() changed=() unknown=() spare=() in_turn=() turn_is_taken=
   for name in "${stages[@]}"; do
     [ "${when[$name]}" != in-turn ] || in_turn+=("$name")
     case ${when[$name]}/$(state_of "$name") in
       always/*) mandatory+=("$name") ;;
       never/*) left_out[$name]="it is not part of this run" ;;
+      usually/unchanged) spare+=("$name") ;;
       */unchanged) left_out[$name]="its files have not changed" ;;
       */changed) changed+=("$name") ;;
       */unknown) unknown+=("$name") ;;
@@ -63,6 +64,7 @@ run_selection() { # check or ci
     run_if_it_fits "$(whose_turn "${in_turn[@]}")" "${minutes_if_changed[$1]}" "it is its turn"
   fi
   for name in $(newest_first "${unknown[@]}"); do run_if_it_fits "$name" "${minutes_if_unknown[$1]}" "its files may have changed"; done
+  for name in "${spare[@]}"; do run_if_it_fits "$name" "${minutes_if_unknown[$1]}" "it usually runs"; done
 }
 
 summary() {

@@ -4,7 +4,8 @@
 #   name      for `make stages STAGES=NAME`
 #   seconds   its usual time on two cores with warm caches, which decides whether it fits into a run
 #   check     when `make check` runs it: `always`, `never`, or when its files have `changed`
-#   ci        when .ci/run runs it. `in-turn` is like `changed`, and if none of these stages runs for that reason, one runs anyway
+#   ci        when .ci/run runs it. Two more values are like `changed`: a stage with `usually` also runs if time is left, and of
+#             the stages with `in-turn`, at least one runs
 #   command   e2e/suite.sh gets a cluster with this tree's guardian
 #   files     patterns for git
 
@@ -26,17 +27,19 @@ stage cluster-scripts 300 never  changed 'make cluster-test' e2e/cluster Contain
 
 stage smoke            0 always  always  'e2e/suite.sh smoke'
 stage runner-size     10 changed always  'e2e/suite.sh runner-size' hook Cargo.lock
-stage admission      120 changed always  'e2e/suite.sh admission' "$harness" e2e/tests/cluster \
+stage admission      120 changed usually 'e2e/suite.sh admission' "$harness" e2e/tests/cluster \
   core/src/admission core/src/policy 'src/webhook*' src/server src/cluster webhook-certs manifests
-stage commands       120 changed always  'e2e/suite.sh commands' "$harness" e2e/tests/cluster src/cli src/known docs
-stage metrics        120 changed always  'e2e/suite.sh metrics' "$harness" e2e/tests/cluster \
+stage commands       120 changed usually 'e2e/suite.sh commands' "$harness" e2e/tests/cluster src/cli src/known docs
+stage metrics        120 changed usually 'e2e/suite.sh metrics' "$harness" e2e/tests/cluster \
   'core/src/metric*' 'core/src/lifecycle/scenarios/rules*' 'src/controller/collect*' 'src/controller/metrics*' hook manifests/monitoring
 stage lifecycle      240 changed always  'e2e/suite.sh lifecycle' "$harness" e2e/tests/cluster "$product" examples/redis
 stage lost-node      180 changed always  'e2e/suite.sh lost-node' e2e/tests/alone/lost_primary.rs examples/postgres \
   'core/src/lifecycle/scenarios/failover*' core/src/ledger/failover.rs
-stage alone          700 never   always  'e2e/suite.sh alone'
+stage disruptions      0 never   always  'e2e/suite.sh disruptions'
+stage installation   360 never   usually 'e2e/suite.sh installation' "$harness" e2e/tests/alone core/src/admission src/server manifests
+stage manual         180 changed usually 'e2e/suite.sh manual' "$harness" e2e/tests/alone/pages.rs docs src/cli
 stage upgrade        180 never   always  'e2e/suite.sh upgrade'
-stage oldest         120 never   always  'e2e/suite.sh oldest'
+stage oldest         120 never   usually 'e2e/suite.sh oldest' manifests core/src/admission src/cluster Cargo.lock
 stage demo            60 changed changed 'e2e/suite.sh demo' 'e2e/demo*' examples/redis manifests
 stage rotation        60 changed changed 'e2e/suite.sh rotation' webhook-certs src/cli/certs.rs src/server/tls.rs \
   manifests/base/certs.yaml e2e/tests/alone/rotation.rs

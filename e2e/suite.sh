@@ -20,7 +20,10 @@ lost_node='test(lost_primary::)'
 rotation='test(alone_certificates_are_rotated)'
 upgrade='test(upgrade_with_from::)'
 upgrades='test(alone_an_upgrade)'
-alone="(binary(alone) - $lost_node - $rotation - $upgrades)"
+installation="(binary(alone) and test(/^(chart|clients|large|pinning|priority)::/) - $upgrades)"
+manual='(binary(alone) and test(/^pages::/))'
+# A new test that needs the cluster for itself belongs to this suite.
+disruptions="(binary(alone) - $lost_node - $rotation - $upgrades - $installation - $manual)"
 
 one_at_a_time() { e2e/nextest.sh "$1" --test-threads 1; }
 
@@ -69,7 +72,7 @@ portable() {
   e2e/monitoring/install.sh
   e2e/helm/install.sh
   e2e/nextest.sh "binary(cluster) - $(modules 'engines::(kafka|mongodb|mysql|rabbitmq)')"
-  one_at_a_time "($alone or $rotation) - test(alone_client_certificates) - test(alone_node)"
+  one_at_a_time "binary(alone) - $upgrades - test(alone_client_certificates) - test(alone_node)"
 }
 
 [ "${1:-}" = portable ] || . e2e/our-cluster.sh
@@ -82,7 +85,9 @@ case ${1:-} in
   metrics) e2e/nextest.sh "$metrics" ;;
   lifecycle) e2e/cluster/databases.sh postgres galera && e2e/nextest.sh "$lifecycle - $smoke" ;;
   lost-node) e2e/cluster/databases.sh postgres && one_at_a_time "$lost_node" ;;
-  alone) one_at_a_time "$alone" ;;
+  disruptions) one_at_a_time "$disruptions" ;;
+  installation) one_at_a_time "$installation" ;;
+  manual) one_at_a_time "$manual" ;;
   rotation) one_at_a_time "$rotation" ;;
   upgrade) upgrade_from "$upgrade" --last ;;
   old-upgrades) upgrade_from "$upgrades - $upgrade" ;;

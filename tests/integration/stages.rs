@@ -150,6 +150,17 @@ fn ci_runs_the_slow_databases_in_turn_unless_one_has_changed() {
 }
 
 #[test]
+fn a_stage_that_usually_runs_gives_way_unless_its_files_have_changed() {
+    let machine = Machine::up_to_date();
+    machine.write(".ci/stages.sh", &TABLE.replace("changed changed", "changed usually"));
+    let run = machine.stages("ci");
+    assert!(run.stages().contains(&"docs"), "{}", run.0);
+    assert_eq!(run.why_left_out("large"), "it usually runs, but it does not fit into 45 minutes");
+    machine.write("large/file", "2");
+    assert!(machine.stages("ci").stages().contains(&"large"));
+}
+
+#[test]
 fn an_unknown_stage_or_base_is_refused_before_anything_runs() {
     let machine = Machine::new();
     for (script, said) in
