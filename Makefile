@@ -50,10 +50,10 @@ test-outside:
 	$(quick) --test '*' $(fewer)
 
 # One in three tests waits for a process, so there are more threads than processors.
-unit: tools ## Every test that needs no cluster and no browser
+unit: tools ## Every test that needs no cluster and no browser, with all its cases. ONLY is a filter of nextest
 	e2e/cluster/install.sh lua5.1 jq
 	cargo nextest run --workspace --locked --test-threads $$(($$(nproc) * 3 / 2)) \
-	  -E 'not (package(guardian-e2e) and kind(test)) and not package(guardian-script-tests) and not binary(browser)'
+	  -E '($(or $(ONLY),all())) - (package(guardian-e2e) and kind(test)) - package(guardian-script-tests) - binary(browser)'
 
 scripts: tools ## The scripts of the built-in policies, under dash and BusyBox, which are installed where they are missing
 	e2e/cluster/install.sh dash busybox-static $$(command -v node > /dev/null || echo nodejs)

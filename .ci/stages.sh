@@ -2,7 +2,7 @@
 # Every stage of the tests. `make test-all` runs all of them in this order. The columns are:
 #
 #   name      for `make stages STAGES=NAME`
-#   seconds   its usual time on two cores with warm caches, which decides whether it fits into a run
+#   seconds   its usual time on two cores with warm caches, which decides whether it fits into a run. 0 if it always runs
 #   check     when `make check` runs it: `always`, `never`, or when its files have `changed`
 #   ci        when .ci/run runs it. Two more values are like `changed`: a stage with `usually` also runs if time is left, and of
 #             the stages with `in-turn`, at least one runs
@@ -19,8 +19,13 @@ databases='e2e/src/database e2e/tests/cluster/engines.rs'
 stage test             0 always  always  'make test'
 stage lint             0 always  always  'make lint'
 stage scripts          0 always  always  'make scripts'
-stage unit           300 never   always  'make unit'
-stage monitoring      10 changed always  'make monitoring' manifests/monitoring e2e/monitoring
+# `make test` runs these tests with fewer cases, or leaves them out because they need further programs.
+stage tool-tests       0 always  always  "make unit ONLY='test(in_lua) or test(with_jq) or package(guardian-e2e)'"
+stage model          130 changed usually "make unit ONLY='test(/^lifecycle::tests::/)'" core/src/lifecycle 'core/src/ledger*'
+stage sweeps         400 never   usually "make unit ONLY='package(guardian-testing)'" core/src/lifecycle 'core/src/ledger*' \
+  src/controller testing/src testing/tests
+stage properties     180 changed usually "make unit ONLY='package(guardian-core) - test(/^lifecycle::tests::/)'" core ':!core/src/lifecycle'
+stage monitoring      80 changed usually 'make monitoring' manifests/monitoring e2e/monitoring
 stage kubectl-tables  10 changed changed 'make kubectl-tables' tests/kubectl
 stage browser         60 changed changed 'make browser' src/dashboard src/known 'tests/browser*' e2e/browser
 stage cluster-scripts 300 never  changed 'make cluster-test' e2e/cluster Containerfile
@@ -32,13 +37,13 @@ stage admission      120 changed usually 'e2e/suite.sh admission' "$harness" e2e
 stage commands       120 changed usually 'e2e/suite.sh commands' "$harness" e2e/tests/cluster src/cli src/known docs
 stage metrics        120 changed usually 'e2e/suite.sh metrics' "$harness" e2e/tests/cluster \
   'core/src/metric*' 'core/src/lifecycle/scenarios/rules*' 'src/controller/collect*' 'src/controller/metrics*' hook manifests/monitoring
-stage lifecycle      240 changed always  'e2e/suite.sh lifecycle' "$harness" e2e/tests/cluster "$product" examples/redis
-stage lost-node      180 changed always  'e2e/suite.sh lost-node' e2e/tests/alone/lost_primary.rs examples/postgres \
+stage lifecycle      300 changed always  'e2e/suite.sh lifecycle' "$harness" e2e/tests/cluster "$product" examples/redis
+stage lost-node      130 changed always  'e2e/suite.sh lost-node' e2e/tests/alone/lost_primary.rs examples/postgres \
   'core/src/lifecycle/scenarios/failover*' core/src/ledger/failover.rs
 stage disruptions      0 never   always  'e2e/suite.sh disruptions'
-stage installation   360 never   usually 'e2e/suite.sh installation' "$harness" e2e/tests/alone core/src/admission src/server manifests
+stage installation   420 never   usually 'e2e/suite.sh installation' "$harness" e2e/tests/alone core/src/admission src/server manifests
 stage manual         180 changed usually 'e2e/suite.sh manual' "$harness" e2e/tests/alone/pages.rs docs src/cli
-stage upgrade        180 never   always  'e2e/suite.sh upgrade'
+stage upgrade          0 never   always  'e2e/suite.sh upgrade'
 stage oldest         120 never   usually 'e2e/suite.sh oldest' manifests core/src/admission src/cluster Cargo.lock
 stage demo            60 changed changed 'e2e/suite.sh demo' 'e2e/demo*' examples/redis manifests
 stage rotation        60 changed changed 'e2e/suite.sh rotation' webhook-certs src/cli/certs.rs src/server/tls.rs \
@@ -46,11 +51,11 @@ stage rotation        60 changed changed 'e2e/suite.sh rotation' webhook-certs s
 stage old-upgrades   900 never   never   'e2e/suite.sh old-upgrades'
 
 database() { stage "$1" "$2" changed "$3" "e2e/suite.sh engine $1" "examples/$1" "engines/$1" ":!engines/$1/*.rs" "$databases"; }
-database postgres       240 changed
-database redis-failover 240 changed
-database etcd           240 changed
-database galera         240 changed
-database zookeeper      240 changed
+database postgres       300 changed
+database redis-failover 300 changed
+database etcd           300 changed
+database galera         300 changed
+database zookeeper      300 changed
 database kafka          600 in-turn
 database mongodb        600 in-turn
 database mysql          600 in-turn
