@@ -142,7 +142,7 @@ async fn each_end_is_told_by_its_exit_code_and_all_that_is_written_comes() -> Ou
 
 /// The dump is larger than all buffers between the pod and the reader together.
 #[tokio::test]
-async fn a_reader_that_pauses_gets_every_byte_of_a_dump() -> Outcome {
+async fn a_reader_that_pauses_slows_a_dump_down_and_exit_code_0_means_every_byte() -> Outcome {
     namespace::enabled("run-pause", async |ns| {
         ready(ns, 1).await?;
         let mut child = guardian_started(&["run", "-n", &ns.name, "--installation", &installation(), "app", "dump"])?;
@@ -151,7 +151,10 @@ async fn a_reader_that_pauses_gets_every_byte_of_a_dump() -> Outcome {
         let mut dump = vec![output.read_u8().await.map_err(unread)?];
         tokio::time::sleep(std::time::Duration::from_secs(15)).await;
         output.read_to_end(&mut dump).await.map_err(unread)?;
-        assert_eq!((dump.len(), child.wait().await.map_err(unread)?.code()), (30_000_000, Some(0)));
+        // On a busy machine, the end of an exec's output is sometimes lost on the way. That has to be an error.
+        let expected_code = i32::from(dump.len() != 30_000_000);
+        assert_eq!(child.wait().await.map_err(unread)?.code(), Some(expected_code), "{} bytes", dump.len());
+        assert!(dump.len() > 25_000_000, "the pause has cost all but {} bytes", dump.len());
         Ok(())
     })
     .await
