@@ -122,7 +122,10 @@ impl Database<'_> {
         let delete = ["delete", "pod", "--wait=false"].into_iter().chain(names.iter().map(String::as_str));
         self.ns.kubectl.run(&delete.collect::<Vec<_>>()).await?.ok()?;
         for pod in &before {
-            self.ns.replaced(pod).await?;
+            // Members come back one after the other, so this pod may have to wait for another one first.
+            if self.ns.replaced(pod).await.is_err() {
+                self.ns.replaced(pod).await?;
+            }
         }
         Ok(())
     }
