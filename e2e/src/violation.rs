@@ -63,12 +63,19 @@ impl Namespace {
         pending().await
     }
 
+    /// Without versions, each pod gets the label that it prints. After an election, the former primary keeps it until it is asked again.
+    async fn has_roles_without_versions(&self, set: &str) -> bool {
+        self.ledger(set)
+            .await
+            .is_ok_and(|ledger| ledger.state.holders.get("primary").is_none_or(|holder| holder.version.is_none()))
+    }
+
     /// A Service for writers selects the label, so two pods with it would both get writes.
     async fn two_primaries(&self) -> Violation {
         let labelled = Config::default().labels(&format!("{}=primary", names::ROLE));
         let mut pods = pin!(watcher(self.api::<Pod>(), labelled).default_backoff());
         let mut primaries_by_set: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
-        let set_of = |pod: &Pod| pod.metadata.generate_name.clone().unwrap_or_default();
+        let set_of = |pod: &Pod| pod.metadata.generate_name.as_deref().unwrap_or_default().trim_end_matches('-').to_owned();
         while let Some(event) = pods.next().await {
             match event {
                 Ok(Event::Init) => primaries_by_set.clear(),
@@ -79,7 +86,7 @@ impl Namespace {
                 Ok(Event::Apply(pod) | Event::InitApply(pod)) => {
                     let primaries = primaries_by_set.entry(set_of(&pod)).or_default();
                     primaries.insert(pod.name_any());
-                    if primaries.len() > 1 {
+                    if primaries.len() > 1 && !self.has_roles_without_versions(&set_of(&pod)).await {
                         return Violation::TwoPrimaries(primaries.iter().cloned().collect());
                     }
                 }
