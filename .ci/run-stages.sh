@@ -40,7 +40,8 @@ run() { # stage
 }
 
 run_if_it_fits() { # stage, minutes, why it should run
-  if ((SECONDS + seconds[$1] <= $2 * 60)); then run "$1"; else left_out[$1]="$3, but it does not fit into $2 minutes"; fi
+  # One minute is kept for a stage that is slower than usual, and for taking the cluster down.
+  if ((SECONDS + seconds[$1] <= ($2 - 1) * 60)); then run "$1"; else left_out[$1]="$3, but it does not fit into $2 minutes"; fi
 }
 
 run_selection() { # check or ci
