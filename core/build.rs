@@ -6,20 +6,18 @@ use std::path::{Path, PathBuf};
 use std::{env, fs, io};
 
 fn main() -> io::Result<()> {
-    let folder = |name| env::var_os(name).map(PathBuf::from).unwrap_or_default();
-    let root = folder("CARGO_MANIFEST_DIR");
     // A new engine or version adds a file to `examples`. Watching `engines` would rebuild the crate for each edited test helper.
     println!("cargo::rerun-if-changed=examples");
-    let mut names: Vec<_> =
-        fs::read_dir(root.join("examples"))?.map(|entry| Ok(entry?.file_name())).collect::<io::Result<_>>()?;
+    let mut names: Vec<_> = fs::read_dir("examples")?.map(|entry| Ok(entry?.file_name())).collect::<io::Result<_>>()?;
     names.sort();
     let mut code = String::new();
     for name in names {
-        let (card, example) = (root.join("engines").join(&name).join("engine.yaml"), root.join("examples").join(&name));
+        let (card, example) = (Path::new("engines").join(&name).join("engine.yaml"), Path::new("examples").join(&name));
         if !card.exists() {
             continue;
         }
-        let text = |file: &Path| format!("include_str!({file:?})");
+        // The paths are relative, because checkouts that share a target directory also share the output of this script.
+        let text = |file: &Path| format!(r#"include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/", {file:?}))"#);
         let older = (1..).map(|version| example.join(format!("policy.yaml@{version}"))).take_while(|file| file.exists());
         let policies: Vec<String> = older.chain([example.join("policy.yaml")]).map(|file| text(&file)).collect();
         let _ = writeln!(
@@ -30,5 +28,6 @@ fn main() -> io::Result<()> {
             policies.join(", ")
         );
     }
-    fs::write(folder("OUT_DIR").join("engines.rs"), format!("&[\n{code}]"))
+    let output = env::var_os("OUT_DIR").map(PathBuf::from).unwrap_or_default();
+    fs::write(output.join("engines.rs"), format!("&[\n{code}]"))
 }
