@@ -84,8 +84,13 @@ const MAX_WORDS: usize = 256;
 
 /// The last line that is not blank, without control characters, as the end of a sentence.
 pub(crate) fn last_words(output: &str) -> String {
-    let Some(line) = output.lines().rfind(|line| !line.trim().is_empty()) else { return String::new() };
+    last_line(output).map(|line| format!(", last output: {line}")).unwrap_or_default()
+}
+
+/// The last line that is not blank, shortened and without control characters.
+pub(crate) fn last_line(output: &str) -> Option<String> {
+    let line = output.lines().rfind(|line| !line.trim().is_empty())?;
     let mut line: String = line.chars().map(|c| if c.is_control() { ' ' } else { c }).collect();
     line.truncate(line.floor_char_boundary(MAX_WORDS));
-    format!(", last output: {}", line.trim())
+    Some(line.trim().to_owned())
 }

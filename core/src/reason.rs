@@ -167,6 +167,8 @@ reasons! {
         RoleContested,
         /// A pod still claims a role that another pod has with a higher version.
         RoleOutdated,
+        /// The database does not accept writes.
+        NoWrites,
         /// The primary is lost, and no pod can take over.
         NoFailover,
         /// If the primary were lost now, no pod could take over.
@@ -243,7 +245,7 @@ impl Held {
 
 /// The same of the reason and the sentence of a hold.
 pub(crate) fn subject<'t>(reason: &str, why: &'t str) -> &'t str {
-    let changes = [Hold::PodPending, Hold::PodTerminating].iter().any(|of_pod| of_pod.as_str() == reason);
+    let changes = [Hold::PodPending, Hold::PodTerminating, Hold::NoWrites].iter().any(|hold| hold.as_str() == reason);
     why.split_once(": ").filter(|_| changes).map_or(why, |(subject, _)| subject)
 }
 

@@ -59,7 +59,16 @@ impl Observed {
         let (BudgetChange::Make(limit) | BudgetChange::Set(_, limit)) = change else { return };
         let (name, Limit { max_unavailable, part }) = (budget_name(&self.set.name), limit.clone());
         let (uid, version, max_unavailable) = (name.clone(), "1".to_owned(), Some(max_unavailable));
-        self.budgets.push(Budget { name, uid, version, is_ours: true, max_unavailable, part, full_since: None });
+        self.budgets.push(Budget {
+            name,
+            uid,
+            version,
+            is_ours: true,
+            is_orphan: false,
+            max_unavailable,
+            part,
+            full_since: None,
+        });
     }
 
     /// Sets the replicas of the StatefulSet. Its pods stay.

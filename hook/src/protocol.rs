@@ -72,11 +72,12 @@ pub const MAX_PUT: usize = 120 * 1024;
 pub const NO_SUCH_COMMAND: &str = "no such command";
 
 /// Variables that only the controller knows, with their values if it has not brought them in time. Every `init` and `preStop` has them.
-pub const FACTS: [(&str, &str); 9] = [
+pub const FACTS: [(&str, &str); 10] = [
     ("GUARDIAN_REASON", "Unknown"),
     ("GUARDIAN_DATA", "unknown"),
     ("GUARDIAN_CLUSTER", "unknown"),
     ("GUARDIAN_REPLICAS", ""),
+    ("GUARDIAN_FIRST_ORDINAL", ""),
     ("GUARDIAN_PEERS", ""),
     ("GUARDIAN_READY_PEERS", ""),
     ("GUARDIAN_NEW_PEERS", ""),

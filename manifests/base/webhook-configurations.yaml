@@ -6,6 +6,9 @@ apiVersion: admissionregistration.k8s.io/v1
 kind: MutatingWebhookConfiguration
 metadata:
   name: stateful-guardian
+  annotations:
+    # AKS would add terms to each namespaceSelector, and a server-side apply would then conflict with them.
+    admissions.enforcer/disabled: "true"
 webhooks:
 - name: statefulsets.stateful-guardian.io
   admissionReviewVersions: [v1]
@@ -94,6 +97,9 @@ apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingWebhookConfiguration
 metadata:
   name: stateful-guardian
+  annotations:
+    # AKS would add terms to each namespaceSelector, and a server-side apply would then conflict with them.
+    admissions.enforcer/disabled: "true"
 webhooks:
 - name: policies.stateful-guardian.io
   admissionReviewVersions: [v1]

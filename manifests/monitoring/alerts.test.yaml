@@ -292,6 +292,28 @@ tests:
     eval_time: 1h2m
     exp_samples:
     - {labels: 'ALERTS{alertname="GuardianSetHeld",alertstate="firing",namespace="shop",reason="Quorum",set="redis",severity="warning"}', value: 1}
+- name: 'GuardianNoWrites: the write check fails after half an hour'
+  interval: 1m
+  input_series:
+  - {series: 'guardian_held{namespace="shop",set="redis",reason="NoWrites"}', values: '_x30 1+0x60'}
+  - {series: 'guardian_held{namespace="shop",set="search",reason="Quorum"}', values: '1+0x90'}
+  promql_expr_test:
+  - {expr: 'ALERTS{alertname="GuardianNoWrites",alertstate="firing"}', eval_time: 29m, exp_samples: []}
+  - expr: 'ALERTS{alertname="GuardianNoWrites",alertstate="firing"}'
+    eval_time: 30m
+    exp_samples:
+    - {labels: 'ALERTS{alertname="GuardianNoWrites",alertstate="firing",namespace="shop",set="redis",severity="critical"}', value: 1}
+- name: 'GuardianTaskOverdue: one task has not succeeded for too long after half an hour, and another one goes on succeeding'
+  interval: 1m
+  input_series:
+  - {series: 'guardian_task_overdue_timestamp_seconds{namespace="shop",set="redis",task="backup"}', values: '1800+0x90'}
+  - {series: 'guardian_task_overdue_timestamp_seconds{namespace="shop",set="redis",task="vacuum"}', values: '120+60x90'}
+  promql_expr_test:
+  - {expr: 'ALERTS{alertname="GuardianTaskOverdue",alertstate="firing"}', eval_time: 44m, exp_samples: []}
+  - expr: 'ALERTS{alertname="GuardianTaskOverdue",alertstate="firing"}'
+    eval_time: 50m
+    exp_samples:
+    - {labels: 'ALERTS{alertname="GuardianTaskOverdue",alertstate="firing",namespace="shop",set="redis",severity="warning",task="backup"}', value: 1}
 - name: 'GuardianFailoverUnready: a replica is away after half an hour'
   interval: 1m
   input_series:

@@ -181,6 +181,27 @@ spec:
         runbook_url: '{{ with "" }}{{ . }}#guardianledgerunusable{{ end }}'
   - name: guardian-sets
     rules:
+    - alert: GuardianNoWrites
+      expr: sum by (namespace, set) (guardian_held{reason="NoWrites"}) > 0
+      labels:
+        severity: critical
+      annotations:
+        summary: The database {{ $labels.namespace }}/{{ $labels.set }} does not accept writes.
+        description: The policy's write check has failed for 15 s or more, or no Service leads to the primary. The status has the reason.
+        command: guardian status -n {{ $labels.namespace }} {{ $labels.set }}
+        runbook: docs/runbook.md#guardiannowrites
+        runbook_url: '{{ with "" }}{{ . }}#guardiannowrites{{ end }}'
+    - alert: GuardianTaskOverdue
+      expr: min by (namespace, set, task) (guardian_task_overdue_timestamp_seconds) < time()
+      for: 15m
+      labels:
+        severity: warning
+      annotations:
+        summary: Task {{ $labels.task }} of {{ $labels.namespace }}/{{ $labels.set }} has no recent success.
+        description: Its schedule has come round twice since it last succeeded. If it makes backups, the newest one is older than planned.
+        command: guardian status -n {{ $labels.namespace }} {{ $labels.set }}
+        runbook: docs/runbook.md#guardiantaskoverdue
+        runbook_url: '{{ with "" }}{{ . }}#guardiantaskoverdue{{ end }}'
     - alert: GuardianHookFailed
       expr: time() - max by (namespace, set, hook) (guardian_hook_failed_timestamp_seconds) < 3600
       labels:

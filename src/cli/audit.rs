@@ -54,7 +54,7 @@ pub(super) struct Args {
 const REASONS: &str = "\
     Injected, AlreadyInjected, PinnedByRecord, Restored, Removed, TemplateUnchanged, NoPolicy, NotApplicable, NotOurs, \
     Terminating, Unreadable, ValidPolicy, InvalidPolicy, NotApproved, NotAnswered, NotRecorded, AwaitsApproval, \
-    PolicyUnreadable, NotAPolicy, NothingToGuard, BelowMinReplicas, ScaleInByMany, MembersLeave, ShutsDown, DeletionDenied, \
+    PolicyUnreadable, NotAPolicy, NothingToGuard, BelowMinReplicas, FirstOrdinalChanged, ScaleInByMany, MembersLeave, ShutsDown, DeletionDenied, \
     Held, Exempt, UnknownSet, SwitchChanged, NotGuarded, NotReady, WithoutRole, OnlyReplica, UnknownPod, MembersRejoin, HandingOver, \
     HandOverExpired, HandOverUnknown, GuardedUpdate, ControllerAway";
 

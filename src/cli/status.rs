@@ -101,6 +101,7 @@ pub(super) async fn read(
         cluster.ledgers(&namespace.name).await?.into_iter().map(|map| (map.name_any(), map)).collect();
     let (mut here, mut problems) = (Vec::new(), Vec::new());
     for set in &sets {
+        problems.extend(policies.shadowed(&namespace.name, set));
         let guard = known::guard(set, namespace, &policies, image);
         let ledger = ledgers.get(&ledger::name_for(kubernetes::name(set))).map(|map| Arc::new(StoredLedger::read(map)));
         let set = Set::of(namespace, set, guard, &policies, &pods, ledger);

@@ -11,7 +11,7 @@
 //! | `query` | what is asked in the pods |
 //! | `queue` | when each query is due, and in which exec it runs |
 //! | `agent` | pods whose own agent runs the queries |
-//! | `roles`, `samples`, `members_files` | what the pods have answered: their roles, their metrics, and whether they have the list of members |
+//! | `roles`, `writes`, `samples`, `members_files` | what the pods have answered: their roles, whether they accept writes, their metrics, and whether they have the list of members |
 
 mod agent;
 mod members_files;
@@ -19,6 +19,7 @@ mod query;
 mod queue;
 mod roles;
 mod samples;
+mod writes;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -46,6 +47,7 @@ pub(super) use query::{Container, ContainerQueries, Query};
 use queue::{Key, PACE, Queue};
 use roles::Roles;
 pub use samples::Samples;
+use writes::Writes;
 
 /// The same after a query over a connection that is already open.
 const OPEN_PACE: Duration = Duration::from_millis(2);
@@ -60,6 +62,7 @@ const NOT_TAKEN_PAUSE: Duration = Duration::from_secs(60);
 pub(super) struct Collector {
     exec: Arc<dyn Exec>,
     roles: Roles,
+    writes: Writes,
     samples: Samples,
     members_files: MembersFiles,
     metrics: Metrics,
@@ -71,10 +74,12 @@ type Done = Result<(), ExecError>;
 
 impl Collector {
     pub(super) fn new(exec: Arc<dyn Exec>, clock: Clock, samples: Samples, metrics: Metrics) -> Self {
+        let writes = Writes::new(clock.clone());
         let roles = Roles::new(clock, metrics.role_answers.clone());
         Self {
             exec,
             roles,
+            writes,
             samples,
             members_files: MembersFiles::default(),
             metrics,
@@ -86,6 +91,11 @@ impl Collector {
     /// The roles that the pods have reported.
     pub(super) const fn roles(&self) -> &Roles {
         &self.roles
+    }
+
+    /// The results of the write check.
+    pub(super) const fn writes(&self) -> &Writes {
+        &self.writes
     }
 
     /// Everything else that they have reported.
@@ -101,6 +111,7 @@ impl Collector {
     /// Replaces the queries for the pods of a StatefulSet. New and changed ones are due at once.
     pub(super) fn keep(&self, set: &SetKey, policy: Option<&Policy>, asked: BTreeMap<Container, ContainerQueries>) {
         self.roles.keep(set, &asked);
+        self.writes.keep(set, policy, &asked);
         self.samples.keep(set, policy, &asked);
         self.members_files.keep(set, &asked);
         self.queue.lock().keep(set, asked);
@@ -230,10 +241,11 @@ impl Collector {
         is_news.then_some(key.0)
     }
 
-    /// Stores an answer. Returns whether it changes what is known about a role, or whether the pod has the list of members.
+    /// Stores an answer. Returns whether it changes what is known about a role or about writes, or whether the pod has the list of members.
     fn hear(&self, (set, container): &Key, ended: &queue::Ended, answer: Result<&Sample, Failure>) -> bool {
         match &ended.query {
             Query::Role(_) => self.roles.hear(set, &container.pod_uid, answer),
+            Query::Writes(_) => self.writes.hear(set, &container.pod_uid, answer),
             Query::Metric(metric) => {
                 self.samples.hear(set, (&container.pod_uid, &ended.pod), metric, answer);
                 false
@@ -246,6 +258,7 @@ impl Collector {
     fn count_skipped(&self, ended: &queue::Ended) {
         let kind = match ended.query {
             Query::Role(_) => "role",
+            Query::Writes(_) => "writes",
             Query::Members(..) => "members",
             Query::Metric(_) | Query::Usage(_) => "metric",
         };

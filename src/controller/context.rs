@@ -56,6 +56,7 @@ impl Context {
     pub(super) fn complete(&self, key: &SetKey, policy: Option<&Policy>, observed: &mut Observed) {
         observed.roles = self.collector.roles().of(key, &observed.pods);
         observed.vacant = self.collector.roles().vacant(key, &observed.pods);
+        observed.writes = self.collector.writes().of(key);
         observed.refused = self.actions.refused(key);
         (observed.gauges, observed.watched) = self.collector.samples().gauges(key, &observed.pods, policy);
     }

@@ -39,6 +39,7 @@ pub(super) struct Metrics {
     opened: OfSets,
     /// By task.
     succeeded: OfSets,
+    overdue: OfSets,
     /// By hook.
     failures: OfSets,
     guarded: OfSets,
@@ -144,6 +145,12 @@ impl Metrics {
                 GAUGE,
                 &["task"],
             )?,
+            overdue: of_sets(
+                "guardian_task_overdue_timestamp_seconds",
+                "When the last success of a task becomes too old: the second time of its schedule after it",
+                GAUGE,
+                &["task"],
+            )?,
             failures: of_sets(
                 "guardian_hook_failed_timestamp_seconds",
                 "When a hook last failed for good in a pod in which it has not succeeded since",
@@ -201,6 +208,8 @@ impl Metrics {
         self.opened.show(set, opened);
         let succeeded = |(task, tick): (&'s String, &'s TaskRun)| Some(([task.as_str()], tick.succeeded?.as_second()));
         self.succeeded.show(set, state.ticks.iter().filter_map(succeeded));
+        self.overdue
+            .show(set, state.ticks.iter().filter_map(|(task, tick)| Some(([task.as_str()], tick.overdue()?.as_second()))));
     }
 
     /// Sets the latest failures of a StatefulSet according to its history, which a new leader knows too.
@@ -221,7 +230,7 @@ impl Metrics {
 
     /// Removes the gauges of a StatefulSet that has no pods or is no longer guarded. Its counters stay, and so do its failures.
     pub(super) fn rests(&self, set: &SetKey) {
-        for gauges in [&self.held, &self.episodes, &self.opened, &self.succeeded, &self.guarded] {
+        for gauges in [&self.held, &self.episodes, &self.opened, &self.succeeded, &self.overdue, &self.guarded] {
             gauges.forget(set);
         }
     }

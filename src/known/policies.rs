@@ -3,9 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use guardian_core::admission::ClusterFacts;
-use guardian_core::policy::{self, Approvals, Origin, Target};
+use guardian_core::kubernetes::{self, texts};
+use guardian_core::names;
+use guardian_core::policy::{self, Approvals, Origin, Policy, Target};
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt as _;
+use serde_json::Value;
 
 /// The policies of a namespace.
 pub(crate) struct Policies {
@@ -51,11 +54,31 @@ impl Policies {
         Self { facts, problems }
     }
 
-    /// What newer versions of their engines correct in the policies in force.
+    /// What newer versions of their engines correct in the policies in force, and how the present versions can do harm.
     pub(crate) fn corrections(&self, namespace: &str) -> Vec<String> {
         let policies = self.facts.policies.get(namespace).into_iter().flat_map(BTreeMap::values);
-        let all = policies.flat_map(|policy| policy.origin.iter().flat_map(Origin::corrections).map(move |what| (policy, what)));
-        all.map(|(policy, what)| format!("policy {} of {namespace} {what}", policy.name)).collect()
+        let of_policy = |policy: &Policy| {
+            let name = format!("policy {} of {namespace}", policy.name);
+            let lacks = policy.origin.iter().flat_map(Origin::corrections).map(|what| format!("{name} {what}"));
+            lacks.chain(policy.harm().map(|harm| format!("{name}: {harm}"))).collect::<Vec<_>>()
+        };
+        policies.map(AsRef::as_ref).flat_map(of_policy).collect()
+    }
+
+    /// A warning if several policies in force select this StatefulSet.
+    pub(crate) fn shadowed(&self, namespace: &str, set: &Value) -> Option<String> {
+        let policies = self.facts.policies.get(namespace)?.values().map(AsRef::as_ref);
+        let (policy, others) = Policy::choose(policies, &texts(set, "/metadata/labels"), &texts(set, "/metadata/annotations"))?;
+        (!others.is_empty()).then(|| {
+            format!(
+                "policy {} applies to StatefulSet {} of {namespace}, as the first by name. These also select it, and have no effect: {}. \
+                 Delete what is outdated, or name one in the annotation {}",
+                policy.name,
+                kubernetes::name(set),
+                others.join(", "),
+                names::POLICY
+            )
+        })
     }
 
     /// The pods that the policy in force updates first, and those that it updates last: the primary, if it names none. `None` if it does not update pods.
@@ -82,7 +105,7 @@ mod tests {
     fn a_policy_of_an_earlier_version_is_told_what_it_lacks() {
         let text = format!("apiVersion: {}\nkind: {}\nfrom: etcd@1", policy::API_VERSION, policy::KIND);
         let mut parsed = policy::parse("db", &BTreeMap::from([("policy.yaml".to_owned(), text)])).unwrap();
-        let told = |policy: &policy::Policy| {
+        let told = |policy: &Policy| {
             let mut policies = Policies::of("shop", [], None, None);
             policies.facts.policies.insert("shop".into(), BTreeMap::from([("db".into(), Arc::new(policy.clone()))]));
             policies.corrections("shop")

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use guardian_core::ledger::{Record, Verdict};
+use guardian_core::reason::Hold;
 
 use super::pod::Pod;
 use super::set::Set;
@@ -15,10 +16,13 @@ impl Set {
     pub(crate) fn troubles(&self) -> Vec<String> {
         let stuck = self.pods.iter().filter_map(|pod| Some(format!("{}: {}", pod.name, pod.stuck.as_ref()?)));
         let mut all: Vec<String> = self
-            .not_created()
+            .no_writes()
+            .cloned()
             .into_iter()
+            .chain(self.not_created())
             .chain(self.vacant_role())
             .chain(self.failed_hooks())
+            .chain(self.interrupted_tasks())
             .chain(stuck)
             .chain(self.out_of_services())
             .collect();
@@ -27,6 +31,11 @@ impl Set {
             all.push(format!("and {more} more"));
         }
         all
+    }
+
+    /// Why the database does not accept writes, if that is so.
+    pub(crate) fn no_writes(&self) -> Option<&String> {
+        self.holds().iter().find(|hold| hold.reason == Hold::NoWrites.as_str()).map(|hold| &hold.why)
     }
 
     /// Why it has fewer pods than it should.
@@ -52,6 +61,17 @@ impl Set {
     fn vacant_role(&self) -> Option<String> {
         let role = self.role.as_ref().filter(|role| !self.pods.iter().any(|pod| pod.role.as_ref() == Some(role)))?;
         self.pods.iter().any(|pod| pod.ready).then(|| format!("no pod has the role {role}"))
+    }
+
+    /// The scheduled tasks whose last run has failed in a pod that is gone since.
+    fn interrupted_tasks(&self) -> Vec<String> {
+        let Some(ledger) = self.ledger() else { return Vec::new() };
+        let failed = ledger.state.ticks.iter().filter(|(_, tick)| tick.failed).filter_map(|(task, _)| {
+            let hook = format!("tasks.{task}");
+            ledger.records.iter().rfind(|record| record.hook == hook && record.verdict == Verdict::Failed)
+        });
+        let is_gone = |record: &&Record| self.pods.iter().all(|pod| pod.uid != record.pod_uid);
+        failed.filter(is_gone).map(|record| format!("{} failed in {}", record.hook, record.pod)).collect()
     }
 
     /// The hooks and tasks whose last run in a pod has failed for good.

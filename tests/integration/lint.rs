@@ -204,6 +204,9 @@ fn patches_of_kustomize_hide_no_object_and_its_generated_policies_count() {
     let done = lint();
     assert!(done.stdout.contains("base/set.yaml:7: error grace-under-pre-stop"), "{}", done.stdout);
     assert!(done.stdout.contains("1 error, ") && done.stdout.contains("valid policies: 1, StatefulSets: 1"), "{}", done.stdout);
+    assert!(done.stdout.contains("base/policy.yaml:1: warning generated-policy-name"), "{}", done.stdout);
+    write("base/kustomization.yaml", &(generator("'true'") + "generatorOptions: {disableNameSuffixHash: true}\n"));
+    assert!(!lint().stdout.contains("generated-policy-name"), "{}", lint().stdout);
 
     write(
         "base/policy.yaml",

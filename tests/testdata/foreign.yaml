@@ -223,7 +223,6 @@ spec:
 # with: primaryService: sql-primary
 # lint: lacks the variable PGUSER
 # lint: lacks the variable PGPASSWORD
-# lint: lacks the variable PGCONNECT_TIMEOUT
 # lint: has `POSTGRESQL_VOLUME_DIR`
 # lint: lacks `Parallel`
 apiVersion: apps/v1

@@ -76,6 +76,8 @@ struct Request {
     annotations: Option<BTreeMap<String, String>>,
     /// Whether the PVCs are deleted with the StatefulSet.
     loses_claims: bool,
+    /// Whether `spec.ordinals.start` changes while there are pods.
+    renumbers: bool,
 }
 
 #[derive(Clone, Copy)]
@@ -90,19 +92,34 @@ impl Request {
         let name = old.name().into_owned();
         if review.verb == Verb::Delete {
             let loses_claims = review.parsed::<Value>("oldObject")?.is_some_and(|set| deletes_claims(&set, WHEN_DELETED));
-            return Ok(Self { name, act: Act::Delete, stored: Some(old.known()), annotations: None, loses_claims });
+            return Ok(Self {
+                name,
+                act: Act::Delete,
+                stored: Some(old.known()),
+                annotations: None,
+                loses_claims,
+                renumbers: false,
+            });
         }
         let new = review.set()?.ok_or(GuardError::NoObject)?;
         if review.subresource.is_some() {
             let (name, act) = (review.name.clone().into_owned(), Act::Scale { from: old.scale(), to: new.scale() });
-            return Ok(Self { name, act, stored: None, annotations: None, loses_claims: false });
+            return Ok(Self { name, act, stored: None, annotations: None, loses_claims: false, renumbers: false });
         }
         let act = Act::Scale { from: old.replicas(), to: new.replicas() };
-        Ok(Self { name, act, stored: Some(old.known()), annotations: Some(new.known().annotations), loses_claims: false })
+        let renumbers = old.replicas() > 0 && old.first_ordinal() != new.first_ordinal();
+        Ok(Self {
+            name,
+            act,
+            stored: Some(old.known()),
+            annotations: Some(new.known().annotations),
+            loses_claims: false,
+            renumbers,
+        })
     }
 
     fn judge(&self, review: &Review<'_>, facts: &ClusterFacts) -> Verdict {
-        if matches!(self.act, Act::Scale { from, to } if to >= from) {
+        if matches!(self.act, Act::Scale { from, to } if to >= from) && !self.renumbers {
             return Verdict::untouched(Reason::NothingToGuard);
         }
         let stored = match self.stored.as_ref().map_or_else(|| facts.set(&review.namespace, &self.name), Ok) {
@@ -145,9 +162,18 @@ impl Request {
     fn denial(&self, policy: &Policy, stored: &StoredObject, namespace: &str) -> Option<(Reason, String)> {
         let (set, name) = (&self.name, &policy.name);
         match self.act {
-            Act::Scale { to, .. } => {
+            Act::Scale { .. } if self.renumbers && stored.guarded && policy.hooks.leave.is_some() => {
+                let message = format!(
+                    "changing `spec.ordinals.start` of StatefulSet {set} would remove members without the `leave` hook of policy {name}: \
+                     keep it. To do it yourself, remove those members with the database's own tools, and make the change with the \
+                     annotation {}",
+                    names::HOLD
+                );
+                Some((Reason::FirstOrdinalChanged, message))
+            }
+            Act::Scale { from, to } => {
                 let min = policy.protect.min_replicas.unwrap_or_default();
-                is_too_few(policy, to).then(|| {
+                (to < from && is_too_few(policy, to)).then(|| {
                     let message = format!(
                         "policy {name} requires at least {min} replicas of StatefulSet {set}: request {min} or more, or first \
                          lower `protect.minReplicas` in the policy"

@@ -13,6 +13,8 @@ use crate::quantity;
 pub struct Limits {
     ranges: Vec<Range>,
     quotas: Vec<Quota>,
+    /// `false` if they could not be read.
+    is_known: bool,
 }
 
 type Amounts = BTreeMap<String, String>;
@@ -75,7 +77,7 @@ impl Named {
 impl Limits {
     /// Reads the LimitRanges and ResourceQuotas among these objects.
     pub fn read<'o>(objects: impl IntoIterator<Item = &'o Value>) -> Self {
-        let mut limits = Self::default();
+        let mut limits = Self { is_known: true, ..Self::default() };
         for object in objects {
             match object.get("kind").and_then(Value::as_str) {
                 Some("LimitRange") => {
@@ -87,6 +89,11 @@ impl Limits {
             }
         }
         limits
+    }
+
+    /// Whether it is certain that no LimitRange forbids small requests.
+    pub(super) const fn allow_any_request(&self) -> bool {
+        self.is_known && self.ranges.is_empty()
     }
 
     /// Whether containers without resources get some.

@@ -14,7 +14,7 @@ use super::record::{InjectionRecord, ScalarPath, complete, record};
 use super::shape::{self, ShapeError};
 use super::stateful_set::StatefulSet;
 use super::strip::strip;
-use super::template::{has_ours, is_our_init, items};
+use super::template::{has_ours, is_named, is_our_init, items};
 use super::tree::{Tree, View, put};
 use super::verdict::{Reason, Verdict};
 use crate::names;
@@ -61,7 +61,9 @@ pub(super) fn rewrite(
     let limits = facts.limits.get(namespace);
     let context = |policy| {
         let agent = Agent::of(new, record, policy);
-        Context { template: user.view(), set, policy, limits, agent, facts, settings }
+        let init_resources =
+            items(new, "initContainers").find(|init| is_named(*init, names::INIT)).and_then(|init| init.get("resources"));
+        Context { template: user.view(), set, policy, limits, agent, init_resources, facts, settings }
     };
     let plan = policy.map(|policy| plan::make(&context(policy)));
     if let Some(present) = &new_record

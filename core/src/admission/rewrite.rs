@@ -8,9 +8,10 @@ use super::pin::{self, Before};
 use super::review::{Review, Verb};
 use super::shape::ShapeError;
 use super::stateful_set::StatefulSet;
+use super::template::items;
 use super::tree::View;
 use super::verdict::{Decision, Question, Reason, Verdict};
-use super::{delay, record};
+use super::{delay, plan, record};
 use crate::names;
 use crate::policy::opt_out::{self, is_out};
 use crate::policy::{Collect, Labels, Policy};
@@ -111,7 +112,7 @@ fn rewrite_template(
     verdict.question = if is_doubtful && !facts.policies_asked {
         Some(Question::Policies)
     } else {
-        policy.and_then(|policy| question(policy, verdict.reason, &review.namespace, facts))
+        policy.and_then(|policy| question(policy, (verdict.reason, template), &review.namespace, facts))
     };
     Ok(verdict)
 }
@@ -122,13 +123,16 @@ fn is_unreadable(policy: &str, review: &Review<'_>, facts: &ClusterFacts) -> boo
 }
 
 /// What else has to be known to write what a policy asks for.
-fn question(policy: &Policy, reason: Reason, namespace: &str, facts: &ClusterFacts) -> Option<Question> {
-    if reason == Reason::Injected && policy.collect == Collect::Agent && !facts.limits.contains_key(namespace) {
+fn question(policy: &Policy, (reason, template): (Reason, Json<'_>), namespace: &str, facts: &ClusterFacts) -> Option<Question> {
+    let lacks_limits = reason == Reason::Injected && !facts.limits.contains_key(namespace);
+    if lacks_limits && policy.collect == Collect::Agent {
         return Some(Question::Limits);
     }
     let is_known = |class: &&String| facts.priority_classes.as_ref().is_none_or(|known| known.contains(*class));
     let class = policy.protect.priority_class_name.as_ref().filter(|class| !is_known(class));
-    class.map(|class| Question::PriorityClass(class.clone()))
+    // Without this answer the pods only reserve more, so it is asked last.
+    let may_request_less = || lacks_limits && items(View::Original(template), "containers").any(plan::can_request_less);
+    class.map(|class| Question::PriorityClass(class.clone())).or_else(|| may_request_less().then_some(Question::Limits))
 }
 
 /// Which policy guards a StatefulSet.
@@ -187,7 +191,8 @@ fn guard<'s>(review: &Review<'_>, set: &StatefulSet<'_>, facts: &'s ClusterFacts
         ("a label of the pod template", &set.pod_labels()),
     ];
     let out = opt_out::in_vain(&annotations, elsewhere);
-    Guard { policy: Some(policy), waiting, warnings: others.into_iter().chain(edited).chain(out).collect() }
+    let warnings = others.into_iter().chain(edited).chain(out).chain(policy.harm());
+    Guard { policy: Some(policy), waiting, warnings: warnings.collect() }
 }
 
 /// Why a StatefulSet is left unchanged.

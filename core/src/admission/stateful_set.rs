@@ -97,9 +97,17 @@ impl<'r> StatefulSet<'r> {
         self.spec("updateStrategy").and_then(|strategy| strategy.get("type")).is_some_and(|kind| kind.is("OnDelete"))
     }
 
-    /// Whether there is a partition although nothing is updated by itself.
+    /// Whether there is a partition although the type of the update strategy allows none.
     pub(super) fn has_idle_partition(self) -> bool {
-        self.is_updated_on_delete() && self.spec("updateStrategy").is_some_and(|strategy| strategy.get("rollingUpdate").is_some())
+        self.spec("updateStrategy").is_some_and(|strategy| {
+            strategy.get("type").is_some_and(|kind| kind.is("OnDelete") || kind.is("Recreate"))
+                && strategy.get("rollingUpdate").is_some()
+        })
+    }
+
+    /// `spec.ordinals.start`.
+    pub(super) fn first_ordinal(self) -> i64 {
+        self.at(&["spec", "ordinals", "start"]).and_then(|start| start.text().parse().ok()).unwrap_or_default()
     }
 
     /// `status.readyReplicas`, which is omitted if it is 0.

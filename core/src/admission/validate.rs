@@ -25,9 +25,21 @@ pub(super) fn policy(review: &Review<'_>, map: &ConfigMap, facts: &ClusterFacts)
     if old.is_none_or(|old| is_to_be_approved(&old, map)) {
         verdict = author_may_not(review, map, facts).unwrap_or_else(|| approved(review, &policy));
     }
-    verdict.warnings.extend(policy.warnings());
+    verdict.warnings.extend(policy.warnings().chain(policy.harm()).chain(shadowing(&policy, &review.namespace, facts)));
     verdict.policy = Some((policy.name, policy.revision));
     verdict
+}
+
+/// Warns of another policy with the same selector, as kustomize leaves one behind with each edit. The first one by name applies.
+fn shadowing(policy: &Policy, namespace: &str, facts: &ClusterFacts) -> Option<String> {
+    let mut others = facts.policies.get(namespace)?.values();
+    let other = others.find(|other| other.name != policy.name && other.selector == policy.selector)?;
+    let first = other.name.as_str().min(&policy.name);
+    Some(format!(
+        "policy {} has the same selector, and {first} applies as the first by name: delete one, or name one in the annotation {}",
+        other.name,
+        names::POLICY
+    ))
 }
 
 fn is_policy(map: &ConfigMap) -> bool {

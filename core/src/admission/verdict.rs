@@ -164,6 +164,8 @@ pub enum Reason {
     NothingToGuard,
     /// The request scales below the policy's `minReplicas`.
     BelowMinReplicas,
+    /// The request changes `spec.ordinals.start`, which would remove members without their `leave` hook.
+    FirstOrdinalChanged,
     /// Only in trails of versions that let no more than one member leave at a time: the request was denied.
     ScaleInByMany,
     /// The number of replicas stays as it is until the members that a scale-in removes have left.

@@ -7,6 +7,7 @@
 mod change;
 #[cfg(test)]
 mod tests;
+mod version;
 
 use std::collections::BTreeMap;
 
@@ -39,6 +40,8 @@ pub struct GuardStatus {
     pub hold: Option<String>,
     /// What its next template change writes, field by field. If it awaits an approval: the first change after that.
     pub next: Vec<Change>,
+    /// Which hooks run, if `from` names another version than that of the hooks in its template.
+    pub mixed_versions: Option<String>,
     /// The warnings that its owner gets then.
     pub warnings: Vec<String>,
     /// The StatefulSet after its next template change, without the restart mark.
@@ -216,6 +219,7 @@ fn guard(
         hold: texts(set, "/metadata/annotations").remove(names::HOLD),
         policy,
         awaits: None,
+        mixed_versions: in_force.and_then(|policy| version::mixed(set, policy)),
         record,
         warnings: verdict.warnings,
     })
@@ -235,6 +239,9 @@ impl GuardStatus {
             }
             State::NotEnabled => "the namespace is not enabled".to_owned(),
             State::Guarded => String::new(),
+            State::Pending if self.mixed_versions.is_some() => {
+                format!("{}: they change {next}", self.mixed_versions.as_deref().unwrap_or_default())
+            }
             State::Pending => match (own, &self.policy) {
                 (Some(own), Some((name, _))) if own.policy != *name => {
                     format!("policy {name} applies now, {} did before: takes effect {next}", own.policy)

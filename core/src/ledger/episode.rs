@@ -51,6 +51,9 @@ pub struct Episode {
     /// What the end of this task settles, if it runs on a schedule.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tick: Option<TaskRun>,
+    /// Since when an update has waited for the pod to hand over its role.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub hand_over: Option<Timestamp>,
     /// The next size of a container, if the action is a resize.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub resize: Option<Resize>,

@@ -3,7 +3,7 @@
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
-use super::{Rest, State};
+use super::{Rest, State, is_zero};
 
 /// How far a task has got with its schedule.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -22,6 +22,12 @@ pub struct TaskRun {
     /// Whether it has failed in a pod this time.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub failed: bool,
+    /// The attempts so far, if the last one was interrupted and another one follows.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub interrupted: u32,
+    /// When the schedule was first seen.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub since: Option<Timestamp>,
     /// What a newer guardian added.
     #[serde(flatten)]
     pub rest: Rest,

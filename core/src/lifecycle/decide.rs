@@ -14,7 +14,7 @@ use super::scenarios::{
     bootstrap, command, failover, fence, follow, hand_over, leave, restart, rules, scale_in, scheduled, shutdown, snapshot,
     start, traffic, update,
 };
-use super::upkeep::{self, budget, readiness, roles, stuck};
+use super::upkeep::{self, budget, readiness, roles, stuck, writes};
 use crate::ledger::State;
 use crate::policy::Policy;
 use crate::reason;
@@ -43,6 +43,7 @@ const SCENARIOS: &[Scenario] = &[
 pub fn decide(observed: &Observed, policy: Option<&Policy>, ledger: &State, now: Timestamp) -> Decision {
     let view = View { observed, policy, ledger, now };
     let mut decision = Decision { upkeep: upkeep::of(&view), ..Decision::default() };
+    writes::report(&view, &mut decision);
     roles::correct(&view, &mut decision);
     budget::correct(&view, &mut decision);
     traffic::correct(&view, &mut decision);

@@ -50,7 +50,10 @@ pub use observed::around::{Budget, BudgetChange, Limit, Reselect, Serve, Service
 pub use observed::gauge::{Gauge, Measured};
 pub use observed::resources::{Amounts, ContainerSpec, Requirements, Resizing, Resources};
 pub use observed::toggles::Toggles;
-pub use observed::{Container, Departed, HandOver, Loss, Node, Observed, Pending, Pod, RunEnd, ScaleIn, Set, Terminated, Volume};
+pub use observed::{
+    Container, Departed, HandOver, Loss, Node, Observed, Pending, Pod, RunEnd, ScaleIn, Set, Terminated, Volume, WriteReport,
+    WriteResult,
+};
 pub use scenarios::failover::STOP_GRACE;
 pub use scenarios::fence::OUT_OF_SERVICE;
 pub use scenarios::hand_over::setback;

@@ -3,19 +3,20 @@
 use serde_json::Value;
 
 use super::objects::{Finding, Guarded, Objects, Subject};
-use super::rule::{ENGINE_CHANGED, ENGINE_NEEDS};
+use super::rule::{ENGINE_CHANGED, ENGINE_NEEDS, ENGINE_UNSAFE};
 use crate::kubernetes::{list, name, name_of, sends_to, text, texts};
 use crate::names;
 use crate::policy::{Engine, Kind, Need, Policy, Setting};
 
 /// Reports what keeps corrections from reaching the policy.
 pub(super) fn changed(policy: &Policy, subject: Subject) -> Vec<Finding> {
-    let Some(origin) = &policy.origin else { return Vec::new() };
+    let harm = policy.harm().map(|harm| Finding::new(ENGINE_UNSAFE, subject, &[], format!("policy {}: {harm}", policy.name)));
+    let Some(origin) = &policy.origin else { return harm.into_iter().collect() };
     let (engine, version) = (origin.engine, origin.version);
     let replaced =
         origin.replaced.iter().map(|script| format!("runs its own command in place of {script} of {engine}@{version}"));
     let all = replaced.chain(origin.corrections());
-    all.map(|what| Finding::new(ENGINE_CHANGED, subject, &[], format!("policy {} {what}", policy.name))).collect()
+    all.map(|what| Finding::new(ENGINE_CHANGED, subject, &[], format!("policy {} {what}", policy.name))).chain(harm).collect()
 }
 
 pub(super) fn check(set: &Guarded<'_>, objects: &Objects<'_>) -> Vec<Finding> {
@@ -23,7 +24,8 @@ pub(super) fn check(set: &Guarded<'_>, objects: &Objects<'_>) -> Vec<Finding> {
     let (Some(origin), Some((_, container))) = (origin, set.hook_container(None)) else { return Vec::new() };
     let Some(engine) = Engine::find(origin.engine) else { return Vec::new() };
     let spec = set.set.get("spec").map(Value::to_string).unwrap_or_default();
-    let needs = engine.card.needs.iter().filter_map(|need| Some(format!("{}: {}", lacks(need, container, &spec)?, need.write)));
+    let needs = engine.card.needs.iter().filter(|need| need.versions.is_empty() || need.versions.contains(&origin.version));
+    let needs = needs.filter_map(|need| Some(format!("{}: {}", lacks(need, container, &spec)?, need.write)));
     let values = engine.card.with.iter().filter_map(|(key, setting)| match (setting.is, origin.with.get(key)) {
         (Kind::Service, value) => service(set, objects, setting, value?),
         (Kind::Folder, value) => folder(set, container, key, value.unwrap_or(&setting.example)),

@@ -43,7 +43,8 @@ pub(super) fn check(set: &Guarded<'_>) -> Vec<Finding> {
         postgres(set, rules, &words, (&mut errors, &mut warnings));
     } else if words.contains("redis") || words.contains("valkey") {
         errors.extend(
-            (rules.loss == Loss::None).then(|| "is a Redis, whose replication is asynchronous: write `loss: lag`".to_owned()),
+            (rules.loss == Loss::None)
+                .then(|| "is a Redis, whose replication is asynchronous: write `loss: unreplicated`".to_owned()),
         );
         warnings.extend(
             (!words.contains(MIN_REPLICAS)).then(|| format!("lacks --{MIN_REPLICAS}, so a primary that is cut off writes on")),
@@ -63,11 +64,17 @@ pub(super) fn check(set: &Guarded<'_>) -> Vec<Finding> {
 /// The setting has to be on the command line: a reload can empty it in a file, which acknowledges every commit that waits.
 fn postgres(set: &Guarded<'_>, rules: TakeOver<'_>, words: &str, (errors, warnings): (&mut Vec<String>, &mut Vec<String>)) {
     let Some(value) = words.split_once(STANDBYS).and_then(|(_, rest)| rest.lines().next()) else {
-        let names: Vec<String> = (0..set.replicas().min(9)).map(|ordinal| format!("\"{}-{ordinal}\"", set.name)).collect();
+        let names: Vec<String> = pods(set).take(9).map(|pod| format!("\"{pod}\"")).collect();
         let lacks =
             format!("replicates asynchronously: add the argument --{STANDBYS}=ANY 1 ({}), or write `loss: lag`", names.join(","));
         return errors.extend((rules.loss == Loss::None).then_some(lacks));
     };
+    let commit = words.replace('-', "_");
+    let commit = commit.split("synchronous_commit=").nth(1).and_then(|rest| rest.split_whitespace().next());
+    if let Some(level) = commit.filter(|level| rules.loss == Loss::None && ["off", "local", "false", "no", "0"].contains(level)) {
+        warnings
+            .push(format!("has synchronous_commit={level}, so no commit waits for a replica: remove it, or write `loss: lag`"));
+    }
     let (method, names) = value.split_once('(').unwrap_or(("", value));
     let acks = method.split(|c: char| !c.is_ascii_digit()).find_map(|number| number.parse().ok()).unwrap_or(1);
     if rules.acks > acks {
@@ -78,7 +85,16 @@ fn postgres(set: &Guarded<'_>, rules: TakeOver<'_>, words: &str, (errors, warnin
         warnings.push(format!("has `*` in {STANDBYS}, so pg_basebackup counts as a replica"));
     } else if (names.split(',').count() as u64) < set.replicas() {
         warnings.push(format!("names fewer pods in {STANDBYS} than it has, so writes can stop although a replica runs"));
+    } else if !names.contains('$')
+        && let Some(pod) = pods(set).find(|pod| names.split(',').all(|name| name.trim_matches([' ', '"', '\'']) != pod))
+    {
+        warnings.push(format!("does not name {pod} in {STANDBYS}, so that pod confirms no write, and commits can hang"));
     }
+}
+
+fn pods(set: &Guarded<'_>) -> impl Iterator<Item = String> {
+    let first = set.set.pointer("/spec/ordinals/start").and_then(Value::as_u64).unwrap_or_default();
+    (first..first.saturating_add(set.replicas())).map(|ordinal| format!("{}-{ordinal}", set.name))
 }
 
 /// The images, commands and arguments of its containers in small letters, one on each line.

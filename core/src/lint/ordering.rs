@@ -5,6 +5,7 @@ use serde_json::Value;
 use super::objects::{Finding, Guarded, in_container};
 use super::rule::{
     ORDERED_READY_BOOTSTRAP, ORDERED_READY_MAJORITY, ORDERED_READY_POSITION, ORDERED_READY_PROBE, PROBE_NEEDS_BOOTSTRAP,
+    UPDATE_BY_RECREATE,
 };
 use super::stopping::text;
 use crate::kubernetes::{self, list};
@@ -37,6 +38,11 @@ const PROBES: [&str; 2] = ["readinessProbe", "startupProbe"];
 
 pub(super) fn check(set: &Guarded<'_>) -> Vec<Finding> {
     let mut findings: Vec<Finding> = probe_needs_bootstrap(set).into_iter().collect();
+    let is_guarded = set.policy.and_then(|policy| policy.update.as_ref()).is_some_and(|update| !update.recreate);
+    if is_guarded && kubernetes::text(set.set, "/spec/updateStrategy/type") == "Recreate" {
+        let message = format!("StatefulSet {} has the update strategy Recreate, so no guarded update is possible", set.name);
+        findings.push(set.find(UPDATE_BY_RECREATE, &["spec", "updateStrategy"], message));
+    }
     if set.is_ordered() && set.replicas() > 1 {
         findings.extend(probes_of_peers(set));
         if let Some(policy) = set.policy.filter(|policy| policy.hooks.position.is_some()) {

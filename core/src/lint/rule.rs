@@ -84,6 +84,17 @@ rules! {
     ENGINE_NEEDS "engine-needs" Warning
         "The scripts that `from` names fail without this, unless the image provides it."
         "Change the StatefulSet or `with` as reported. For scripts of your own, run `guardian new --full`."
+    ENGINE_UNSAFE "engine-unsafe" Warning
+        "This version of a built-in policy can lose data or leak a password. A later version corrects that."
+        "Name the newest version in `from`, and then run `kubectl rollout restart`. For a copy of the scripts, run `guardian new` again."
+    GENERATED_POLICY_NAME "generated-policy-name" Warning
+        "kustomize gives each edit of a generated ConfigMap another name. Unless the old ones are pruned, the first by name applies, \
+         so most edits have no effect."
+        "Set `options: {disableNameSuffixHash: true}` in its `configMapGenerator`."
+    UPDATE_BY_RECREATE "update-by-recreate" Warning
+        "With the update strategy `Recreate`, Kubernetes creates no new pod while an old one exists. So all pods are replaced at once, \
+         without a switchover."
+        "Set `updateStrategy.type: RollingUpdate`, or write `update: {strategy: recreate}` in the policy."
     ENGINE_CHANGED "engine-changed" Note
         "A correction of the policy that `from` names does not reach this one."
         "Name the newest version in `from`, and keep only those scripts that you need."

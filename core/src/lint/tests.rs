@@ -143,6 +143,7 @@ fn each_rule_finds_what_it_is_for_and_nothing_close_to_it() {
         "inner-stateful-set",
         "invalid-policy",
         "bare-policy",
+        "generated-policy-name",
         "policy-without-label",
     ];
     let tried: BTreeSet<&str> = cases.iter().flat_map(|case| &case.finds).filter_map(|found| found.split(' ').next()).collect();

@@ -55,7 +55,7 @@ pub(super) fn check(policy: &Policy, subject: Subject, objects: &Objects<'_>) ->
 /// The variables that the command at this path of a policy gets, as the tables in `docs/policy.md` say.
 fn given(path: &str) -> Vec<&'static str> {
     let by = path.strip_prefix("hooks.").and_then(HookKind::find).map(|terms| terms.by);
-    if path == "role" || path.starts_with("metrics.") || path == "hooks.position.alive" {
+    if path == "role" || path == "writes" || path.starts_with("metrics.") || path == "hooks.position.alive" {
         PLACE.to_vec()
     } else if matches!(by, Some(StartedBy::Start | StartedBy::Stop)) {
         PLACE.into_iter().chain(FACTS.map(|(name, _)| name)).collect()

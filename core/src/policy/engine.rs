@@ -13,6 +13,8 @@ use std::sync::{LazyLock, OnceLock};
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 
+use crate::names::POLICY_KEY;
+
 /// The files of an engine, as `build.rs` lists them.
 struct Folder {
     name: &'static str,
@@ -61,7 +63,7 @@ pub struct Card {
 
 /// A version of an engine's policy.
 #[derive(Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
+#[serde(deny_unknown_fields, rename_all = "camelCase")]
 pub struct Version {
     /// The [revision](super::Policy::revision) of a policy with only `from` and the example's values.
     pub revision: String,
@@ -70,6 +72,12 @@ pub struct Version {
     /// What was wrong with the one before it.
     #[serde(default)]
     pub corrects: String,
+    /// How this version can lose data or leak a password, as a clause that follows its name. Its users are warned.
+    pub harm: Option<String>,
+    /// The earlier versions beside whose `init` and `preStop` its other hooks are tested to work. Pods keep these two hooks until
+    /// their template changes, so a test requires every earlier version here.
+    #[serde(default)]
+    pub works_beside: Vec<usize>,
 }
 
 /// A key of `with`.
@@ -112,6 +120,8 @@ pub struct Need {
     /// Only if the `spec` has one of these words.
     #[serde(rename = "if")]
     pub given: Vec<String>,
+    /// The versions of the policy that need it. Empty for all.
+    pub versions: Vec<usize>,
     /// What to write.
     pub write: String,
 }
@@ -129,6 +139,29 @@ impl Engine {
     #[must_use]
     pub fn find(name: &str) -> Option<&'static Self> {
         Self::all().iter().find(|engine| engine.name == name)
+    }
+
+    /// The name and version of the policy of which `data` has more than half of the scripts unchanged. Of several, it is the one with
+    /// the most, and then the newest.
+    pub(super) fn with_scripts_of(data: &BTreeMap<String, String>) -> Option<(&'static str, usize)> {
+        // Only a version that names one of the scripts is parsed.
+        let names_one = |text: &str| data.keys().any(|key| key != POLICY_KEY && text.contains(key.as_str()));
+        let versions =
+            Self::all().iter().flat_map(|engine| (1..).zip(&engine.policies).map(move |(n, (text, _))| (engine, n, text)));
+        let matches = versions.filter(|(_, _, text)| names_one(text)).filter_map(|(engine, version, _)| {
+            let scripts = || engine.data(version).into_iter().flatten().filter(|(key, _)| *key != POLICY_KEY);
+            let same = scripts().filter(|(key, text)| data.get(*key) == Some(text)).count();
+            (same * 2 > scripts().count()).then_some((same, version, engine.name))
+        });
+        matches.max().map(|(_, version, name)| (name, version))
+    }
+
+    /// The newest version that has all these scripts, by name and text.
+    #[must_use]
+    pub fn version_with(&self, scripts: &[(&str, &str)]) -> Option<usize> {
+        let has =
+            |data: &BTreeMap<String, String>| scripts.iter().all(|(name, text)| data.get(*name).is_some_and(|own| own == text));
+        (1..=self.policies.len()).rfind(|version| self.data(*version).is_some_and(has))
     }
 
     fn read(folder: &Folder) -> Option<Self> {

@@ -65,10 +65,20 @@ pub enum Loss {
     // No acknowledged write: every pod that may have one has to answer.
     #[default]
     None,
+    // What had reached no replica, with asynchronous replication: every replica has to answer.
+    Unreplicated,
     // What had not reached the pods that answer. The primary is stopped or fenced first.
     Lag,
     // The same, and what a primary that cannot be stopped still accepts.
     Unbounded,
+}
+
+impl Loss {
+    /// Whether a failover has to hear from every replica that may be the only one with a write.
+    #[must_use]
+    pub const fn needs_every_replica(self) -> bool {
+        matches!(self, Self::None | Self::Unreplicated)
+    }
 }
 
 /// A freeze that lasts as long as its process runs.

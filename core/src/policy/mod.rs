@@ -49,6 +49,7 @@ pub use limits::*;
 pub use parse::{digest, duration, parse, written_out};
 pub use parts::{
     Collect, Deletion, InitOrder, Inject, Metric, OwnPreStop, Protect, Quorum, ReadyAfter, Role, Traffic, Update, Window,
+    WriteCheck,
 };
 pub use problem::{Invalid, PolicyError, Problem};
 pub use rule::{Action, Amount, Budget, Condition, Growth, LEAST_BYTES, Resource, Rule, Stride, Threshold, Until, Usage};
@@ -84,6 +85,8 @@ pub struct Policy {
     pub size: usize,
     /// What it is made from, if it says `from`.
     pub origin: Option<Origin>,
+    /// The name and version of the built-in policy from which most of its scripts are, with `from` or as a copy.
+    pub built_in: Option<(&'static str, usize)>,
     /// Selects the StatefulSets of its namespace that it guards.
     pub selector: Selector,
     /// The container in which hooks run; `None` for the first one of the template.
@@ -100,6 +103,8 @@ pub struct Policy {
     pub hooks: Hooks,
     /// How the role of a pod is determined. Shared, like the metrics, with everything that polls it.
     pub role: Option<Arc<Role>>,
+    /// How it is checked that the database accepts writes.
+    pub writes: Option<Arc<WriteCheck>>,
     /// The metrics of the application.
     pub metrics: Vec<Arc<Metric>>,
     /// Who polls the role and the metrics.
@@ -146,6 +151,15 @@ impl Policy {
     pub fn take_over(&self) -> Option<TakeOver<'_>> {
         let hook = self.hooks.failover.as_ref()?;
         Some(TakeOver { hook, fence: self.hooks.fence.as_ref()?, role: self.role.as_deref()?, terms: hook.terms.as_deref()? })
+    }
+
+    /// A warning if it is, or copies, a version of a built-in policy that can lose data or leak a password.
+    #[must_use]
+    pub fn harm(&self) -> Option<String> {
+        let (name, version) = self.origin.as_ref().map(|origin| (origin.engine, origin.version)).or(self.built_in)?;
+        let engine = Engine::find(name)?;
+        let harm = engine.card.versions.get(version.checked_sub(1)?)?.harm.as_ref()?;
+        Some(format!("{name}@{version} {harm}: write `from: {}`, then restart the pods", engine.newest()))
     }
 
     /// Its name and revision, for the audit trail.
@@ -200,7 +214,9 @@ impl Policy {
         }
         let role = self.role.iter().map(|role| ("role".to_owned(), &role.probe));
         let metrics = self.metrics.iter().map(|metric| (format!("the metric {}", metric.name), &metric.probe));
-        let elsewhere = role.chain(metrics).filter(|(_, probe)| probe.container.is_some() && probe.container != self.container);
+        let writes = self.writes.iter().map(|check| ("writes".to_owned(), &check.probe));
+        let probes = role.chain(writes).chain(metrics);
+        let elsewhere = probes.filter(|(_, probe)| probe.container.is_some() && probe.container != self.container);
         let elsewhere = elsewhere.map(|(what, _)| {
             format!(
                 "{what} runs in another container, so it is collected by exec: collect: agent runs commands only in \

@@ -25,7 +25,7 @@ use super::problem::{Invalid, PolicyError, Problem};
 use super::schema::value::Spanned;
 use super::schema::{self, Document, Operator};
 use super::selector::{Requirement, Selector};
-use super::{Policy, yaml};
+use super::{Engine, Policy, yaml};
 use crate::names::POLICY_KEY;
 use crate::sha256;
 
@@ -146,6 +146,7 @@ impl Check<'_> {
             digest,
             size: size(self.data),
             origin: None,
+            built_in: Engine::with_scripts_of(self.data),
             selector: document.selector.map(|s| self.selector(s)).unwrap_or_default(),
             container: document.container.map(|c| self.label("container".to_owned(), c)),
             protect: self.protect(document.protect),
@@ -154,6 +155,7 @@ impl Check<'_> {
             ready_within: self.duration("readyWithin".to_owned(), document.ready_within, READY_WITHIN, MAX_TIMEOUT),
             hooks: self.hooks(document.hooks),
             role: document.role.map(|r| Arc::new(self.role(r))),
+            writes: document.writes.map(|check| Arc::new(self.write_check(check))),
             metrics: self.metrics.clone(),
             collect: document.collect.unwrap_or_default(),
             rules: self.rules(document.rules),

@@ -1,5 +1,6 @@
 //! The parts of a policy that are neither hooks nor rules.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use guardian_hook::metric::MetricKind;
@@ -143,6 +144,19 @@ pub struct Role {
     pub every: Duration,
     /// Whether `rejoin` runs in a pod that still claims a role after another one got it with a higher version.
     pub rejoins_outdated: bool,
+}
+
+/// A command that succeeds if the database accepts writes through its pod.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct WriteCheck {
+    /// The command.
+    pub probe: Probe,
+    /// The interval.
+    pub every: Duration,
+    /// The role of the pods in which it runs; `None` for all pods.
+    pub on: Option<String>,
+    /// Its additional environment variables.
+    pub env: BTreeMap<String, String>,
 }
 
 /// A metric of the application, measured by a command.

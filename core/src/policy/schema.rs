@@ -36,7 +36,7 @@ pub(super) struct Document {
     /// `GuardianPolicy`
     #[schemars(extend("const" = KIND))]
     pub(super) kind: Spanned<String>,
-    /// A [policy that comes with the guardian](databases.md#policies-that-come-with-the-guardian), such as `postgres@1`
+    /// A [policy that comes with the guardian](databases.md#policies-that-come-with-the-guardian), such as `postgres@2`
     pub(super) from: Option<Spanned<String>>,
     /// Its values
     pub(super) with: Option<Spanned<BTreeMap<String, String>>>,
@@ -58,9 +58,11 @@ pub(super) struct Document {
     pub(super) hooks: Option<WrittenHooks>,
     /// Command that prints the [role](roles.md) of its pod, such as `primary`
     pub(super) role: Option<Spanned<Role>>,
+    /// Command that succeeds if the database [accepts writes](roles.md#checking-writes) through its pod
+    pub(super) writes: Option<Spanned<WriteCheck>>,
     /// [Metrics](metrics.md) of the application, printed by commands; at most 50
     pub(super) metrics: Option<Vec<Spanned<Metric>>>,
-    /// What runs the commands of `role` and `metrics`: the controller (`exec`, the default) or a [sidecar](metrics.md#agents) (`agent`)
+    /// What runs the commands of `role`, `writes` and `metrics`: the controller (`exec`, the default) or a [sidecar](metrics.md#agents) (`agent`)
     pub(super) collect: Option<Collect>,
     /// [Actions](rules.md) when a value crosses a threshold or pods fail; at most 200
     #[schemars(length(max = 200))]
@@ -151,6 +153,26 @@ pub(super) struct Role {
     pub(super) every: Option<Spanned<Time>>,
     /// `rejoin`: that hook runs in pods [whose primary has changed](roles.md#when-the-primary-changes). Default: `report`
     pub(super) outdated: Option<Spanned<Outdated>>,
+}
+
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, rename_all = "camelCase")]
+pub(super) struct WriteCheck {
+    /// Key of this ConfigMap that holds the script
+    pub(super) script: Option<Spanned<String>>,
+    /// Program and arguments, as a list
+    pub(super) command: Option<Spanned<Vec<String>>>,
+    /// Container to run in. Default: the policy's `container`
+    pub(super) container: Option<Spanned<String>>,
+    /// After this time the command is killed. Default: 30s
+    pub(super) timeout: Option<Spanned<Time>>,
+    /// Interval. Default: 5s
+    pub(super) every: Option<Spanned<Time>>,
+    /// `role:NAME`: only in pods with this role. Default: in all pods
+    #[schemars(regex(pattern = "^role:.+$"))]
+    pub(super) on: Option<Spanned<String>>,
+    /// Additional environment variables
+    pub(super) env: Option<BTreeMap<String, Spanned<String>>>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, JsonSchema)]

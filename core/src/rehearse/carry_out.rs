@@ -50,6 +50,10 @@ impl World<'_> {
             return self.line(Line { hook: Some(hook.clone()), reason: Some(reason.clone()), attempt, ..line });
         }
         if let Step::Open { episode, .. } = step {
+            // The switchover comes first, and has lines of its own.
+            if episode.hand_over.is_some() {
+                return;
+            }
             let (hook, reason) = (&episode.hook, &episode.reason);
             let line = Line::plain(What::Run, Some(&episode.pod), format!("{hook} starts: {reason}, {}", episode.why));
             return self.line(Line { hook: Some(hook.clone()), reason: Some(reason.clone()), ..line });

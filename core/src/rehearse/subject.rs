@@ -84,6 +84,7 @@ impl Subject {
                 revision: Some("r1".to_owned()),
                 guarded: true,
                 on_delete,
+                recreates: read::<String>(set, "/spec/updateStrategy/type")? == "Recreate",
                 partition: Some(partition), // the webhook adds it where it is missing
                 min_ready: SignedDuration::from_secs(read::<u32>(set, "/spec/minReadySeconds")?.into()),
                 ready: 0,
@@ -156,6 +157,7 @@ impl OtherBudget {
             uid: self.name.clone(),
             version: "1".to_owned(),
             is_ours: false,
+            is_orphan: false,
             max_unavailable: self.max_unavailable.as_ref().and_then(Value::as_u64),
             part: self.part.clone(),
             full_since: None,
@@ -192,7 +194,7 @@ fn service_of(service: &Value, labels: &BTreeMap<String, String>, of_the_set: &s
 
 fn made(name: &str, asks: bool, names_pods: bool) -> Service {
     let (name, uid, version) = (name.to_owned(), name.to_owned(), "1".to_owned());
-    Service { name, uid, version, selects: true, asks, ours: false, names_pods, role: None }
+    Service { name, uid, version, selects: true, asks, ours: false, names_pods, role: None, pod: None }
 }
 
 fn pod_labels(set: &Value) -> BTreeMap<String, String> {

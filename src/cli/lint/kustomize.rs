@@ -22,6 +22,8 @@ pub(super) struct Generated {
     pub(super) name: String,
     /// Whether it has the policy label.
     pub(super) has_label: bool,
+    /// Whether its name gets a hash of its content.
+    pub(super) has_suffix: bool,
     pub(super) data: BTreeMap<String, String>,
 }
 
@@ -67,6 +69,9 @@ impl Kustomize {
             let generated = Generated {
                 name: generator.get("name").and_then(Value::as_str).unwrap_or_default().to_owned(),
                 has_label: has_label(kustomization, &generator),
+                has_suffix: [generator.get("options"), kustomization.get("generatorOptions")]
+                    .into_iter()
+                    .all(|options| options.and_then(|options| options.get("disableNameSuffixHash")) != Some(&Value::Bool(true))),
                 data: files.iter().filter_map(read).collect(),
             };
             let paths = files.into_iter().filter_map(|(_, path)| fs::canonicalize(path).ok());

@@ -144,7 +144,11 @@ impl Manifests {
                         let message = format!("kustomize puts this policy into {}, but without the policy label", map.name);
                         self.found.push(item.locate(rule::POLICY_WITHOUT_LABEL, &[], message));
                     }
-                    Ok(policy) => item.policy = Some(policy),
+                    Ok(policy) => {
+                        let message = format!("kustomize adds a hash to the name of policy {}", map.name);
+                        self.found.extend(map.has_suffix.then(|| item.locate(rule::GENERATED_POLICY_NAME, &[], message)));
+                        item.policy = Some(policy);
+                    }
                     Err(invalid) => self.found.extend(invalid.0.iter().map(|error| item.locate_in_file(error))),
                 },
             },

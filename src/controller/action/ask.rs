@@ -1,4 +1,4 @@
-//! Turns the role and the metrics of a policy into queries to the pods.
+//! Turns the role, the write check and the metrics of a policy into queries to the pods.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -56,16 +56,18 @@ fn place(policy: &Policy, pod: &Pod, query: &Query) -> (String, bool, Option<Soc
 fn of_pod(policy: &Policy, pod: &Pod, members: Option<&Arc<str>>) -> Vec<Query> {
     let role = policy.role.iter().map(|role| Query::Role(Arc::clone(role)));
     let metrics = policy.metrics.iter().filter(|metric| metric.on.is_none() || metric.on == pod.role);
+    let writes = policy.writes.iter().filter(|check| check.on.is_none() || check.on == pod.role);
+    let writes = writes.map(|check| Query::Writes(Arc::clone(check)));
     let uses = policy.rules.iter().any(|rule| matches!(rule.when, Condition::Usage { .. }));
     let usage = uses.then(|| Query::Usage(runner(&["version"])));
     let members = members.map(|content| Query::Members(runner(&["put", MEMBERS]), Arc::clone(content)));
     let metrics = metrics.map(|metric| Query::Metric(Arc::clone(metric)));
-    role.chain(members).chain(metrics).chain(usage).collect()
+    role.chain(members).chain(writes).chain(metrics).chain(usage).collect()
 }
 
 /// Whether agents run this query. Not the resource usage, because a sidecar cannot see that of the application, and not the list of members.
 const fn is_asked_by_agents(query: &Query) -> bool {
-    matches!(query, Query::Role(_) | Query::Metric(_))
+    matches!(query, Query::Role(_) | Query::Writes(_) | Query::Metric(_))
 }
 
 /// A subcommand of the runner.

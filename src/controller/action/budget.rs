@@ -17,7 +17,7 @@ pub(super) async fn keep(client: &Client, observed: &Observed, change: &BudgetCh
         BudgetChange::Make(limit) => make(&budgets, observed, limit).await,
         BudgetChange::Set(Budget { name, uid, version, .. }, limit) => {
             let patch = json!({
-                "metadata": {"uid": uid, "resourceVersion": version},
+                "metadata": {"uid": uid, "resourceVersion": version, "ownerReferences": owners(observed)},
                 "spec": {"maxUnavailable": limit.max_unavailable, "minAvailable": null, "selector": selector(observed, limit)},
             });
             call("change the PodDisruptionBudget", budgets.patch(name, &PatchParams::default(), &Patch::Merge(patch)))
@@ -29,6 +29,10 @@ pub(super) async fn keep(client: &Client, observed: &Observed, change: &BudgetCh
             call("delete the PodDisruptionBudget", budgets.delete(name, &unchanged)).await.map(drop)
         }
     }
+}
+
+fn owners(observed: &Observed) -> Value {
+    json!([{"apiVersion": "apps/v1", "kind": "StatefulSet", "name": observed.set.name, "uid": observed.set.uid}])
 }
 
 /// The selector of the StatefulSet, without the pods of other budgets. Lists are replaced as a whole in a merge patch, so it is always complete.
@@ -48,7 +52,7 @@ async fn make(budgets: &Api<PodDisruptionBudget>, observed: &Observed, limit: &L
         "metadata": {
             "name": budget_name(&set.name),
             "labels": {(names::BUDGET): "true", "app.kubernetes.io/managed-by": "stateful-guardian"},
-            "ownerReferences": [{"apiVersion": "apps/v1", "kind": "StatefulSet", "name": set.name, "uid": set.uid}],
+            "ownerReferences": owners(observed),
         },
         "spec": {
             "selector": selector(observed, limit),

@@ -145,6 +145,7 @@ pub(crate) fn surroundings(
         ("GUARDIAN_CLUSTER", cluster.as_str().to_owned()),
         ("GUARDIAN_PRIMARY", primary.map(|n| observed.dns_name(n)).unwrap_or_default()),
         ("GUARDIAN_REPLICAS", observed.set.ordinals.len().to_string()),
+        ("GUARDIAN_FIRST_ORDINAL", observed.set.ordinals.start.to_string()),
         ("GUARDIAN_PEERS", peers(observed, me, |_| true)),
         ("GUARDIAN_READY_PEERS", format!("{whole} {others}").trim().to_owned()),
         ("GUARDIAN_NEW_PEERS", peers(observed, me, is_new)),

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use guardian_core::metric;
-use guardian_core::policy::{Metric, Probe, Role};
+use guardian_core::policy::{Metric, Probe, Role, WriteCheck};
 use guardian_hook::protocol;
 
 /// A container of a pod.
@@ -36,6 +36,7 @@ pub(crate) struct ContainerQueries {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Query {
     Role(Arc<Role>),
+    Writes(Arc<WriteCheck>),
     Metric(Arc<Metric>),
     /// The container's resource usage. It comes with every answer, so this is a command that does nothing, for rules that need it when
     /// nothing else is queried.
@@ -54,6 +55,7 @@ impl Query {
     pub(super) fn name(&self) -> String {
         match self {
             Self::Role(_) => "role".to_owned(),
+            Self::Writes(_) => "writes".to_owned(),
             Self::Metric(metric) => format!("metrics.{}", metric.name),
             Self::Usage(_) => "usage".to_owned(),
             Self::Members(..) => "members".to_owned(),
@@ -63,6 +65,7 @@ impl Query {
     pub(crate) fn probe(&self) -> &Probe {
         match self {
             Self::Role(role) => &role.probe,
+            Self::Writes(check) => &check.probe,
             Self::Metric(metric) => &metric.probe,
             Self::Usage(probe) | Self::Members(probe, _) => probe,
         }
@@ -72,6 +75,7 @@ impl Query {
     pub(super) fn every(&self) -> Duration {
         match self {
             Self::Role(role) => role.every,
+            Self::Writes(check) => check.every,
             Self::Metric(metric) => metric.every,
             Self::Usage(_) => USAGE_EVERY,
             Self::Members(..) => MEMBERS_EVERY,
@@ -90,12 +94,15 @@ impl Query {
     pub(super) fn request(&self, env: &BTreeMap<String, String>) -> protocol::Probe {
         let (name, probe) = (self.name(), self.probe());
         let mut env = env.clone();
+        if let Self::Writes(check) = self {
+            env.extend(check.env.clone());
+        }
         env.insert("GUARDIAN_HOOK".to_owned(), name.clone());
         if let Self::Members(_, content) = self {
             env.insert(protocol::PUT_CONTENT.to_owned(), content.to_string());
         }
         let max_output = match self {
-            Self::Role(_) | Self::Usage(_) | Self::Members(..) => protocol::MAX_ANSWER,
+            Self::Role(_) | Self::Writes(_) | Self::Usage(_) | Self::Members(..) => protocol::MAX_ANSWER,
             Self::Metric(_) => metric::MAX_OUTPUT,
         };
         let timeout_ms = u64::try_from(probe.timeout.as_millis()).unwrap_or(u64::MAX);

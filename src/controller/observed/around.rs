@@ -70,6 +70,9 @@ pub(crate) struct Budget {
     spec: BudgetSpec,
     #[serde(default)]
     status: BudgetStatus,
+    /// The UIDs of its owners.
+    #[serde(skip)]
+    owners: Vec<String>,
 }
 
 #[derive(Clone, Debug, Default, Deserialize)]
@@ -158,8 +161,8 @@ impl Node {
 impl Budget {
     /// Drops fields that are never read.
     pub(crate) fn slim(&mut self) {
+        self.owners = self.metadata.owner_references.take().into_iter().flatten().map(|owner| owner.uid).collect();
         keep(&mut self.metadata, &[names::BUDGET], &[]);
-        self.metadata.owner_references = None;
         self.status.conditions.retain(|condition| condition.kind == "DisruptionAllowed");
     }
 
@@ -183,6 +186,9 @@ impl Budget {
             uid: metadata.uid.clone()?,
             version: metadata.resource_version.clone()?,
             is_ours,
+            // The garbage collector orphans it on purpose while the StatefulSet is being deleted.
+            is_orphan: set.metadata.deletion_timestamp.is_none()
+                && set.metadata.uid.as_ref().is_some_and(|uid| !self.owners.contains(uid)),
             max_unavailable: self.spec.max_unavailable.as_u64(),
             part,
             full_since: self.full_since(),
@@ -212,7 +218,9 @@ impl Service {
     /// As the core sees it for this StatefulSet.
     pub(crate) fn observed(&self, set: &StatefulSet) -> Option<lifecycle::Service> {
         let (metadata, spec, name) = (&self.metadata, &self.spec, self.metadata.name.clone()?);
+        let by_index = || Some(format!("{}-{}", set.metadata.name.as_ref()?, spec.selector.get("apps.kubernetes.io/pod-index")?));
         Some(lifecycle::Service {
+            pod: spec.selector.get("statefulset.kubernetes.io/pod-name").cloned().or_else(by_index),
             uid: metadata.uid.clone()?,
             version: metadata.resource_version.clone()?,
             selects: self.selects(set),

@@ -221,6 +221,7 @@ impl StatefulSet {
             revision: Some(&self.status.update_revision).filter(|latest| self.is_observed() && !latest.is_empty()).cloned(),
             guarded: self.is_written(),
             on_delete: strategy.r#type == "OnDelete",
+            recreates: strategy.r#type == "Recreate",
             // Without a type, the API server would have set both.
             partition: match &strategy.rolling_update {
                 None if strategy.r#type == "RollingUpdate" => None,

@@ -20,6 +20,8 @@ use crate::retention;
 
 const REPLICAS: &str = "/spec/replicas";
 const MANAGERS: &str = "/metadata/managedFields";
+/// The user of HorizontalPodAutoscalers, with and without the controller manager's flag `--use-service-account-credentials`.
+const AUTOSCALERS: [&str; 2] = ["system:serviceaccount:kube-system:horizontal-pod-autoscaler", "system:kube-controller-manager"];
 
 /// Decides about a request to `/scale`.
 pub(in crate::admission) fn judge(review: &Review<'_>, facts: &ClusterFacts) -> Verdict {
@@ -65,6 +67,11 @@ pub(in crate::admission) fn of_set(
     scaling.decide(&StoredObject { lost_at_zero, ..old.known() }, review, facts, verdict);
     // The API server refuses such an update, but only after this webhook: no member may leave because of it.
     verdict.scale_in = verdict.scale_in.take().filter(|_| new.keeps_fixed_fields(old));
+    // The guard denies another first ordinal.
+    verdict.scale_in = verdict
+        .scale_in
+        .take()
+        .filter(|asked| asked.replicas.is_none_or(|to| to == 0) || old.first_ordinal() == new.first_ordinal());
     if let Some(asked) = &mut verdict.scale_in {
         asked.may_repeat = true;
         asked.may_be_refused = is_template_new;
@@ -147,7 +154,10 @@ impl Scaling<'_> {
         if review.dry_run {
             return;
         }
-        verdict.scale_in = record(Some(to), verdict.patch.clone());
+        // An autoscaler that changes its mind sends nothing, because the number is still the old one. So each member leaves only
+        // if the autoscaler has asked again.
+        let next = if to > 0 && AUTOSCALERS.contains(&review.user.as_ref()) { from - 1 } else { to };
+        verdict.scale_in = record(Some(next), verdict.patch.clone());
         verdict.patch.add((REPLICAS, &[]), View::Text(&from.to_string()));
         verdict.changes.push("replicas");
         if verdict.decision == Decision::Allowed {

@@ -83,7 +83,7 @@ fn resources(cx: &Context<'_>) -> String {
         _ if has_own_resources(cx.template) => return "{}".to_owned(),
         _ => {}
     }
-    with_resources(cx.container(None), |name, own| match USUAL.iter().find(|(resource, _)| resource.0 == name) {
+    with_resources(cx.container(None), |_, name, own| match USUAL.iter().find(|(resource, _)| resource.0 == name) {
         Some((resource, usual)) => Cow::Owned(json(&resource.text(amount(cx, *resource, *usual)))),
         None => Cow::Borrowed(own),
     })

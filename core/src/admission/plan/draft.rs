@@ -22,6 +22,8 @@ pub(in crate::admission) struct Context<'a> {
     pub(in crate::admission) limits: Option<&'a Limits>,
     /// The sidecar, as far as the template was written before.
     pub(in crate::admission) agent: Agent<'a>,
+    /// The resources of `guardian-init` in a template that was written before.
+    pub(in crate::admission) init_resources: Option<View<'a>>,
     pub(in crate::admission) facts: &'a ClusterFacts,
     pub(in crate::admission) settings: &'a Settings,
 }
@@ -103,11 +105,11 @@ const RESOURCES: [&str; 3] = ["cpu", "ephemeral-storage", "memory"];
 
 /// An init container's resources, copied from a container, as JSON.
 pub(super) fn resources(container: View<'_>) -> String {
-    with_resources(container, |_, amount| Cow::Borrowed(amount))
+    with_resources(container, |_, _, amount| Cow::Borrowed(amount))
 }
 
-/// A container's limits and requests of [`RESOURCES`] as JSON, with the amounts that `amount` returns.
-pub(super) fn with_resources<'a>(container: View<'a>, amount: impl Fn(&str, &'a str) -> Cow<'a, str>) -> String {
+/// A container's limits and requests of [`RESOURCES`] as JSON, with the amounts that `amount` returns for the kind, name and own amount.
+pub(super) fn with_resources<'a>(container: View<'a>, amount: impl Fn(&str, &str, &'a str) -> Cow<'a, str>) -> String {
     let mut json = String::with_capacity(128);
     json.push('{');
     for kind in ["limits", "requests"] {
@@ -118,7 +120,7 @@ pub(super) fn with_resources<'a>(container: View<'a>, amount: impl Fn(&str, &'a 
                 0 => json.extend([if json.len() > 1 { "},\"" } else { "\"" }, kind, "\":{"]),
                 _ => json.push(','),
             }
-            json.extend(["\"", name, "\":", &amount(name, own)]);
+            json.extend(["\"", name, "\":", &amount(kind, name, own)]);
         }
     }
     json.push_str(if json.len() > 1 { "}}" } else { "}" });

@@ -1,11 +1,14 @@
 //! `guardian-init`: installs the runner and the hooks that the pod runs by itself into the emptyDir.
 
+use std::borrow::Cow;
+
 use guardian_hook::protocol::{Installed, SPEC_VARIABLE};
 use serde_json::Value;
 
 use super::super::digest;
+use super::super::limits::Named;
 use super::super::tree::{self, View};
-use super::draft::{Context, Draft, InitContainer, MOUNT, resources};
+use super::draft::{Context, Draft, InitContainer, MOUNT, resources, with_resources};
 use crate::names;
 
 /// The user of the guardian's image. Any other than 0 would do.
@@ -32,7 +35,7 @@ pub(super) fn change(cx: &Context<'_>, installed: &Installed, draft: &mut Draft<
         r#","imagePullPolicy":""#,
         pull_policy(&cx.settings.image),
         r#"","resources":"#,
-        &resources(cx.container(None)),
+        &own_resources(cx),
         r#","securityContext":"#,
         &security_context(cx),
         r#","terminationMessagePath":"/dev/termination-log","terminationMessagePolicy":"File","volumeMounts":["#,
@@ -44,6 +47,47 @@ pub(super) fn change(cx: &Context<'_>, installed: &Installed, draft: &mut Draft<
     draft.init_containers.push(InitContainer { name: names::INIT, json, digest });
     draft.changes.push(names::INIT);
     Ok(())
+}
+
+/// The requests that suffice to copy the runner.
+const SMALL: [(Named, &str); 2] = [(Named("cpu"), "10m"), (Named("memory"), "16Mi")];
+
+/// The application's limits, with small requests. A pod reserves the largest request of its init containers for its whole life, even
+/// after a vertical autoscaler has lowered that of the application. The application's requests are copied if a LimitRange may forbid
+/// small ones. Without knowledge of the namespace, the earlier choice stays.
+fn own_resources(cx: &Context<'_>) -> String {
+    let application = cx.container(None);
+    let was_small = || {
+        let written = |resource: Named| cx.init_resources?.at(&["requests", resource.0])?.as_str();
+        SMALL
+            .iter()
+            .any(|(resource, small)| is_above(application, *resource, small) && written(*resource).as_deref() == Some(small))
+    };
+    if !can_request_less(application) || !cx.limits.map_or_else(was_small, |limits| limits.allow_any_request()) {
+        return resources(application);
+    }
+    with_resources(application, |kind, name, own| match SMALL.iter().find(|(resource, _)| resource.0 == name) {
+        Some((resource, small)) if kind == "requests" && is_above(application, *resource, small) => Cow::Owned(tree::json(small)),
+        _ => Cow::Borrowed(own),
+    })
+}
+
+/// Whether `guardian-init` can request less than this container. In a pod of the class Guaranteed, it has to request its limits.
+pub(in crate::admission) fn can_request_less(container: View<'_>) -> bool {
+    let is_guaranteed = SMALL.iter().all(|(resource, _)| {
+        let [request, limit] = ["requests", "limits"].map(|kind| amount(container, kind, *resource));
+        limit.is_some() && request.is_none_or(|request| Some(request) == limit)
+    });
+    !is_guaranteed && SMALL.iter().any(|(resource, small)| is_above(container, *resource, small))
+}
+
+fn is_above(container: View<'_>, resource: Named, small: &str) -> bool {
+    amount(container, "requests", resource) > resource.parse(small)
+}
+
+fn amount(container: View<'_>, kind: &str, resource: Named) -> Option<u64> {
+    let text = container.at(&["resources", kind, resource.0])?.value();
+    resource.parse(text.as_str().map_or_else(|| text.to_string(), str::to_owned).as_str())
 }
 
 /// The API server's default: `Always` without a tag or with `latest`, otherwise `IfNotPresent` (`imagePullPolicy`).

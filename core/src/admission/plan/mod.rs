@@ -35,6 +35,7 @@ use crate::names;
 pub(super) use draft::{Agent, Context};
 use draft::{Draft, InitContainer, MOUNT};
 pub use grace::stop_seconds;
+pub(super) use init::can_request_less;
 pub(crate) use ready_after::{patience, ready_within};
 
 /// The emptyDir as an item of `volumes`.

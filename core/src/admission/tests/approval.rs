@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use super::{NOW, facts, patched, policy, set, settings};
 use crate::admission::{Author, ClusterFacts, Decision, Question, Reason, Review, Verdict, judge, validate};
 use crate::names;
-use crate::policy::{Approval, Policy, digest};
+use crate::policy::{Approval, Policy, digest, written_out};
 
 const TEXT: &str = "apiVersion: stateful-guardian.io/v1alpha1\nkind: GuardianPolicy\nhooks: {rejoin: {script: a.sh}}\n";
 
@@ -27,6 +27,10 @@ fn edited(change: impl FnOnce(&mut Value)) -> Value {
 }
 
 fn write(object: &Value, old: &Value, dry_run: bool, may_exec: Option<bool>) -> Verdict {
+    write_beside(object, old, dry_run, &ClusterFacts { may_exec, ..ClusterFacts::default() })
+}
+
+fn write_beside(object: &Value, old: &Value, dry_run: bool, known: &ClusterFacts) -> Verdict {
     let operation = if old.is_null() { "CREATE" } else { "UPDATE" };
     let body = json!({
         "apiVersion": "admission.k8s.io/v1", "kind": "AdmissionReview",
@@ -37,7 +41,7 @@ fn write(object: &Value, old: &Value, dry_run: bool, may_exec: Option<bool>) -> 
             "userInfo": {"username": "ann"}, "object": object, "oldObject": old,
         },
     });
-    validate(&Review::parse(&body.to_string()).unwrap(), &ClusterFacts { may_exec, ..ClusterFacts::default() }, NOW)
+    validate(&Review::parse(&body.to_string()).unwrap(), known, NOW)
 }
 
 /// Which changes require a permission of their author.
@@ -236,4 +240,29 @@ fn what_was_written_stays_while_its_policy_cannot_be_read() {
     assert_eq!(ask(&new, &old, &unreadable("another")).reason, Reason::Removed);
     new["metadata"]["annotations"][names::INJECT] = json!("false");
     assert_eq!(ask(&new, &old, &unreadable(&policy.name)).reason, Reason::Removed, "its owner wants it out");
+}
+
+#[test]
+fn a_policy_with_the_selector_of_another_one_is_warned_of() {
+    for (selector, warned) in [("", true), ("selector: {matchLabels: {app: other}}", false)] {
+        let other = Policy { name: "earlier".to_owned(), ..policy(selector) };
+        let policies = BTreeMap::from([("shop".to_owned(), BTreeMap::from([(other.name.clone(), Arc::new(other))]))]);
+        let known = ClusterFacts { may_exec: Some(true), policies, ..ClusterFacts::default() };
+        let warnings = write_beside(&stored(), &Value::Null, false, &known).warnings.concat();
+        assert_eq!(warnings.contains("policy earlier has the same selector, and earlier applies"), warned, "{warnings}");
+    }
+}
+
+#[test]
+fn a_built_in_version_that_can_do_harm_is_warned_of_also_as_a_copy() {
+    for (version, warned) in [(1, true), (2, false)] {
+        let text =
+            TEXT.replace("hooks: {rejoin: {script: a.sh}}", &format!("from: postgres@{version}\nwith: {{primaryService: rw}}"));
+        let short = BTreeMap::from([("policy.yaml".to_owned(), text)]);
+        for data in [written_out(&short).unwrap(), short] {
+            let warnings = write(&edited(|map| map["data"] = json!(data)), &Value::Null, false, Some(true)).warnings.concat();
+            let says = warnings.contains("password") && warnings.ends_with("write `from: postgres@2`, then restart the pods");
+            assert_eq!((says, warnings.is_empty()), (warned, !warned), "{warnings}");
+        }
+    }
 }

@@ -117,3 +117,22 @@ fn a_deletion_that_takes_the_volumes_along_says_so() {
         assert_eq!(verdict.warnings.iter().any(|warning| warning.contains("whenDeleted` is Delete")), warned, "{verdict:?}");
     }
 }
+
+#[test]
+fn another_first_ordinal_is_denied_where_members_have_to_leave() {
+    let set = |start: i64, replicas: i64| {
+        let template = json!({"metadata": {"annotations": {(crate::names::INJECTED): "{}"}}});
+        json!({"metadata": {"name": "redis"}, "spec": {"replicas": replicas, "ordinals": {"start": start}, "template": template}})
+            .to_string()
+    };
+    let leave = "hooks: {leave: {command: [leave]}}";
+    for (policy, old, new, reason) in [
+        (leave, set(0, 5), set(2, 5), Reason::FirstOrdinalChanged),
+        (leave, set(2, 3), set(0, 5), Reason::FirstOrdinalChanged),
+        (leave, set(2, 3), set(2, 5), Reason::NothingToGuard),
+        (leave, set(0, 0), set(2, 3), Reason::NothingToGuard),
+        ("protect: {minReplicas: 3}", set(0, 2), set(2, 2), Reason::NothingToGuard),
+    ] {
+        assert_eq!(ask(&body("StatefulSet", "UPDATE", &new, &old), &all_known(policy)).reason, reason, "{old} to {new}");
+    }
+}

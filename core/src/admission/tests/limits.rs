@@ -1,4 +1,4 @@
-//! The sidecar of `collect: agent` never makes a pod inadmissible.
+//! The sidecar of `collect: agent` never makes a pod inadmissible, and neither do the small requests of `guardian-init`.
 
 use std::collections::BTreeMap;
 
@@ -95,4 +95,38 @@ fn without_the_limits_of_the_namespace_what_they_have_led_to_is_as_it_should_be(
         let verdict = ask(&body("UPDATE", &restarted.to_string(), &stored.to_string()), &known, "guardian:1");
         assert!(verdict.patch.is_empty(), "{}", verdict.patch.json());
     }
+}
+
+/// The StatefulSet as the webhook stores it. `limits` is `None` if it knows nothing about the namespace.
+fn stored(object: &Value, old: &Value, limits: Option<Limits>) -> Value {
+    let known = facts(Some(&policy("hooks: {rejoin: {command: [rejoin]}}")));
+    let limits = limits.into_iter().map(|limits| ("redis".to_owned(), limits)).collect();
+    let body = body(if old.is_null() { "CREATE" } else { "UPDATE" }, &object.to_string(), &old.to_string());
+    patched(object, &ask(&body, &ClusterFacts { limits, ..known }, "guardian:1"))
+}
+
+fn of_init(set: &Value) -> &Value {
+    &set["spec"]["template"]["spec"]["initContainers"][0]["resources"]
+}
+
+#[test]
+fn the_init_container_requests_little_where_that_is_certainly_allowed() {
+    let own = json!({"requests": {"cpu": "200m", "memory": "400Mi"}, "limits": {"memory": "1Gi"}});
+    let small = json!({"requests": {"cpu": "10m", "memory": "16Mi"}, "limits": {"memory": "1Gi"}});
+    let guaranteed = json!({"requests": {"cpu": "1", "memory": "1Gi"}, "limits": {"cpu": "1000m", "memory": "1Gi"}});
+    let ratio = range(&json!({"type": "Container", "maxLimitRequestRatio": {"memory": "4"}}));
+    for (resources, limits, expected) in [
+        (&own, Some(Limits::read([])), &small),
+        (&own, Some(Limits::read([&ratio])), &own),
+        (&own, Some(Limits::default()), &own),
+        (&own, None, &own),
+        (&guaranteed, Some(Limits::read([])), &guaranteed),
+    ] {
+        assert_eq!(of_init(&stored(&set(&json!({"spec": container(resources)})), &Value::Null, limits)), expected);
+    }
+    // `guardian status` knows no LimitRanges, and must not take the small requests for a pending change.
+    let old = stored(&set(&json!({"spec": container(&own)})), &Value::Null, Some(Limits::read([])));
+    let mut restarted = old.clone();
+    restarted["spec"]["template"]["metadata"]["annotations"]["restarted"] = json!("now");
+    assert_eq!(stored(&restarted, &old, None), restarted);
 }

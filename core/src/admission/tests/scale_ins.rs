@@ -246,3 +246,25 @@ fn a_request_for_zero_replicas_is_told_what_would_be_lost() {
         }
     }
 }
+
+#[test]
+fn an_autoscaler_has_to_ask_again_for_each_member() {
+    let user = "system:serviceaccount:kube-system:horizontal-pod-autoscaler";
+    let verdict = updated("Scale", user, (&object("Scale", 5), &object("Scale", 2)), &known(LEAVE));
+    assert_eq!(verdict.scale_in.unwrap().replicas, Some(4));
+}
+
+#[test]
+fn nobody_leaves_for_a_request_that_also_changes_the_first_ordinal() {
+    let mut new = object("StatefulSet", 3);
+    new["spec"]["ordinals"] = json!({"start": 2});
+    assert!(updated("StatefulSet", "ann", (&object("StatefulSet", 5), &new), &known(LEAVE)).scale_in.is_none());
+}
+
+#[test]
+fn the_partition_goes_when_the_update_strategy_becomes_recreate() {
+    let mut new = object("StatefulSet", 3);
+    new["spec"]["updateStrategy"] = json!({"type": "Recreate", "rollingUpdate": {"partition": 0}});
+    let verdict = updated("StatefulSet", "ann", (&object("StatefulSet", 3), &new), &known(LEAVE));
+    assert_eq!(patched(&new, &verdict)["spec"]["updateStrategy"], json!({"type": "Recreate"}));
+}

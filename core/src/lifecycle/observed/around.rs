@@ -15,6 +15,8 @@ pub struct Budget {
     pub version: String,
     /// Whether the guardian created it for this StatefulSet.
     pub is_ours: bool,
+    /// Whether it lacks this StatefulSet as its owner, as after a deletion with `--cascade=orphan`.
+    pub is_orphan: bool,
     /// `spec.maxUnavailable`, if that is a number.
     pub max_unavailable: Option<u64>,
     /// What its selector says about labels that differ between the pods. If nothing, it selects all of them.
@@ -37,7 +39,7 @@ pub struct Limit {
 pub enum BudgetChange {
     /// Create it.
     Make(Limit),
-    /// Change which pods it protects, or how many disruptions it permits.
+    /// Change its owner, which pods it protects, or how many disruptions it permits.
     Set(Budget, Limit),
     /// Delete it.
     Remove(Budget),
@@ -62,6 +64,8 @@ pub struct Service {
     pub names_pods: bool,
     /// The role that it selects, if it selects one.
     pub role: Option<String>,
+    /// The name of the only pod that it selects, if its selector has a pod's name or index.
+    pub pod: Option<String>,
 }
 
 /// A Service whose selector has to change, or to be given back to its managers.

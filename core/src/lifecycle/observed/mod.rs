@@ -7,13 +7,16 @@
 //! | `gauge` | the values that rules measure in a pod |
 //! | `resources` | the requests and limits of containers |
 //! | `toggles` | how often the readiness of a pod has changed |
+//! | `writes` | whether the database accepts writes |
 
 pub(super) mod around;
 pub(super) mod gauge;
 pub(super) mod resources;
 mod stateful_set;
 pub(super) mod toggles;
+mod writes;
 
 pub use stateful_set::{
     Container, Departed, HandOver, Loss, Node, Observed, Pending, Pod, RunEnd, ScaleIn, Set, Taken, Terminated, Volume,
 };
+pub use writes::{WriteReport, WriteResult};

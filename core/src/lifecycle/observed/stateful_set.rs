@@ -11,6 +11,7 @@ use super::around::{Budget, Service, ShedRequest};
 use super::gauge::Gauge;
 use super::resources::{Resizing, Resources};
 use super::toggles::Toggles;
+use super::writes::WriteReport;
 use crate::ledger::{Start, VolumeSnapshot};
 use crate::names;
 use crate::pending::Obstacle;
@@ -33,6 +34,8 @@ pub struct Observed {
     pub roles: BTreeMap<u32, RoleReport>,
     /// The roles that a pod had and none has now, with the time since when, as far as this process has seen it.
     pub vacant: BTreeMap<String, Timestamp>,
+    /// What the policy's write check has found; `None` while no pod is asked anything.
+    pub writes: Option<WriteReport>,
     /// The values that the rules of its policy evaluate, by `RULE/POD UID`.
     pub gauges: BTreeMap<String, Gauge>,
     /// Since when this process has measured these values without interruption.
@@ -132,6 +135,8 @@ pub struct Set {
     pub guarded: bool,
     /// Whether Kubernetes replaces no pod by itself: `spec.updateStrategy.type` is `OnDelete`.
     pub on_delete: bool,
+    /// Whether Kubernetes creates no pod while one of an older revision exists: `spec.updateStrategy.type` is `Recreate`.
+    pub recreates: bool,
     /// So many pods keep their revision, from the first ordinal on: `spec.updateStrategy.rollingUpdate.partition`. `None` if a rolling update lacks
     /// `rollingUpdate`: then Kubernetes may create a pod from the old template again.
     pub partition: Option<u32>,

@@ -8,10 +8,13 @@
 //! | `Prove` | without that, `fence` runs again with the reason `NodeLost`, and its success in the others is the proof | `poll` |
 //! | `TakeOver` | `failover` runs in the pod with the newest data. Unless that claims the role then, it is stopped too, and asked again once it is back | here |
 //!
+//! `promise` says in the history which writes the new primary is known to have.
+//!
 //! Meanwhile nothing else starts in the StatefulSet, and the next pod of the primary waits in its init container. Afterwards, with a new primary or without,
 //! the pods that were cut off [follow](super::follow).
 
 mod poll;
+mod promise;
 mod silence;
 mod stop;
 
@@ -261,13 +264,8 @@ impl ActiveFailover<'_> {
             return Some(write(outage, Some(record(view, failover, winner, Verdict::Superseded, &message))));
         }
         let lasted = view.now.duration_since(view.ledger.outage.since.unwrap_or(failover.opened)).as_secs();
-        let loss = match rules.loss {
-            Loss::None => "with every acknowledged write",
-            _ if failover.running.is_empty() => "without the writes that had not reached it when that stopped",
-            Loss::Lag => "without the writes that had not reached it until that was fenced",
-            Loss::Unbounded => "without proof that it has stopped: what it still accepts is lost",
-        };
-        let message = format!("{new} has taken over from {lost}, {lasted} s after that was last heard, {loss}");
+        let kept = promise::kept(view, rules, failover);
+        let message = format!("{new} has taken over from {lost}, at least {lasted} s after that was last heard, {kept}");
         Some(write(outage, Some(record(view, failover, winner, Verdict::Succeeded, &message))))
     }
 

@@ -1,20 +1,22 @@
-//! Runs the `switchover` hook in a pod that holds a role and is to be evicted, for each hand-over that the webhook has started.
+//! Runs the `switchover` hook in a pod that holds a role and is to be evicted, for a drain, which the webhook delays, or for a guarded update.
 //!
 //! The eviction waits until the role has left the pod, for [`HAND_OVER`] at most. That long, a hook that fails is tried again, whatever its `retries`:
 //! often the other pods are only not ready for it yet. A hand-over that has ended, successfully or not, is not started again: the ledger remembers
 //! it until it is long over.
 
-use jiff::SignedDuration;
+use std::collections::BTreeMap;
+
+use jiff::{SignedDuration, Timestamp};
 
 use crate::admission::HAND_OVER;
 use crate::ledger::names::{RECREATE, SWITCHOVER};
-use crate::ledger::{Episode, Verdict};
+use crate::ledger::{Episode, Record, Verdict};
 use crate::lifecycle::driver::attempt::{self, HookEnd, HookState};
 use crate::lifecycle::driver::effect::Effect;
 use crate::lifecycle::driver::scenario::{OpenEpisode, Scenario, holds};
 use crate::lifecycle::driver::step::Step;
 use crate::lifecycle::driver::view::{Next, View, later, step};
-use crate::lifecycle::observed::{HandOver, Observed, Pod, RunEnd};
+use crate::lifecycle::observed::{Departed, HandOver, Observed, Pod, RunEnd};
 use crate::lifecycle::upkeep::roles;
 use crate::policy::Hook;
 use crate::reason;
@@ -27,8 +29,12 @@ const NAME: &str = "handOver";
 const PAUSE: SignedDuration = SignedDuration::from_secs(10);
 
 fn begin(view: &View<'_>, open: &[OpenEpisode<'_>], all: &mut Vec<Next>) {
-    let asked = view.observed.hand_overs.iter().filter(|asked| !holds(open, &asked.pod_uid));
-    all.extend(asked.filter_map(|asked| hand_over(view, asked)));
+    let of_drains = view.observed.hand_overs.iter().map(|asked| (asked.pod_uid.as_str(), asked.began));
+    let updates = view.ledger.episodes.values().filter(|episode| episode.is_update() && episode.hook == RECREATE);
+    let of_updates = updates.filter_map(|episode| Some((episode.start.as_ref()?.pod_uid.as_str(), episode.hand_over?)));
+    // Where both wait for the same pod, the time of the update counts.
+    let asked: BTreeMap<&str, Timestamp> = of_drains.chain(of_updates).collect();
+    all.extend(asked.into_iter().filter(|(uid, _)| !holds(open, uid)).filter_map(|(uid, began)| hand_over(view, uid, began)));
 }
 
 /// A role is handed over whatever else is in progress in its pod. The drain that needs it waits for 100 s, and then the pod goes with its role and everything
@@ -67,11 +73,11 @@ fn has_successor(view: &View<'_>, pod: &Pod) -> bool {
 }
 
 /// Decides whether a hand-over without an episode needs one.
-fn hand_over(view: &View<'_>, asked: &HandOver) -> Option<Next> {
+fn hand_over(view: &View<'_>, pod_uid: &str, began: Timestamp) -> Option<Next> {
     let (hook, role) = switchover(view)?;
-    let (ordinal, pod) = view.observed.pods.iter().find(|(_, pod)| pod.uid == asked.pod_uid)?;
-    let until = later(asked.began, HAND_OVER);
-    let is_over = view.now >= until || view.ledger.handed_over.get(&asked.pod_uid) == Some(&asked.began);
+    let (ordinal, pod) = view.observed.pods.iter().find(|(_, pod)| pod.uid == pod_uid)?;
+    let until = later(began, HAND_OVER);
+    let is_over = view.now >= until || view.ledger.handed_over.get(pod_uid) == Some(&began);
     if is_over || pod.role.as_deref() != Some(role) || !pod.serves() {
         return None;
     }
@@ -82,7 +88,7 @@ fn hand_over(view: &View<'_>, asked: &HandOver) -> Option<Next> {
     let start = view.start(*ordinal, pod).filter(|_| view.takes(hook, pod))?;
     let why = format!("the pod is to be evicted and has the role {role}");
     // The same pod may get the role back, and be drained again. The id differs then, because it contains this time.
-    let episode = Episode::about(&pod.name, *ordinal, start, asked.began);
+    let episode = Episode::about(&pod.name, *ordinal, start, began);
     Some(attempt::first(view, &episode.of(NAME, SWITCHOVER).because(&reason::Start::Drained, why), hook, pod))
 }
 
@@ -151,25 +157,40 @@ pub fn setback(step: &Step) -> Option<(&str, String)> {
     has_failed.then(|| (record.pod_uid.as_str(), format!("{}: {why}", record.verdict.as_str())))
 }
 
-/// Whether a hand-over is from before this episode. The API server keeps whole seconds.
-pub(super) fn is_older(asked: &HandOver, episode: &Episode) -> bool {
-    asked.began.as_second() < episode.opened.as_second()
+/// Until when a `switchover` that is in progress in this pod may run. It may have work left after the role has moved.
+pub(super) fn runs_until(view: &View<'_>, pod: &Pod) -> Option<Timestamp> {
+    let run = view.ledger.runs.values().find(|run| run.hook == SWITCHOVER && run.pod_uid == pod.uid)?;
+    view.waits_until(Some(later(run.claimed, HAND_OVER)))
+}
+
+/// The record for a ready pod that was evicted with its role although the webhook had begun no hand-over.
+pub(super) fn skipped(view: &View<'_>, ordinal: u32, departed: &Departed) -> Option<Record> {
+    let observed = view.observed;
+    let pod = observed.pods.get(&ordinal).filter(|pod| pod.uid == departed.uid && pod.ready && has_role(view, pod))?;
+    let is_evicted = departed.disruption.as_deref() == Some("EvictionByEvictionAPI");
+    let has_waited =
+        observed.hand_overs.iter().any(|asked| asked.pod_uid == pod.uid) || view.ledger.handed_over.contains_key(&pod.uid);
+    if !is_evicted || has_waited || observed.set.ordinals.len() < 2 || observed.set.hold.is_some() {
+        return None;
+    }
+    let why = "the pod was evicted with its role, without a switchover: the API server went on without the webhook, or the webhook \
+               could not read or record what it needed in time";
+    let record = Record::new(SWITCHOVER, &reason::Start::Drained, Verdict::Skipped, why.to_owned(), view.now);
+    Some(record.about(&pod.name, &pod.uid).of(format!("{NAME}-{}", pod.uid)))
 }
 
 /// Hand-overs that no eviction has to wait for any more: another pod has the role, or the pod has been replaced. If the role has only
-/// disappeared, it may come back, and then the wait must not start again. An update has its own, so that its hook gets another chance.
+/// disappeared, it may come back, and then the wait must not start again.
 pub(crate) fn ended(view: &View<'_>) -> Vec<HandOver> {
     let observed = view.observed;
     let Some((_, role)) = switchover(view) else { return Vec::new() };
     let has_role = |pod: &&Pod| pod.role.as_deref() == Some(role);
-    let updates = |asked: &HandOver| view.ledger.update_of(&asked.pod_uid).is_some_and(|episode| is_older(asked, episode));
-    let is_over = |asked: &&HandOver| view.now >= later(asked.began, HAND_OVER) && updates(asked);
     let has_moved = |asked: &&HandOver| match observed.pods.values().find(|pod| pod.name == asked.pod) {
         Some(pod) if pod.uid == asked.pod_uid => !has_role(&pod) && observed.pods.values().any(|other| has_role(&other)),
         Some(pod) => pod.created > asked.began,
         None => false,
     };
-    observed.hand_overs.iter().filter(|asked| has_moved(asked) || is_over(asked)).cloned().collect()
+    observed.hand_overs.iter().filter(has_moved).cloned().collect()
 }
 
 #[cfg(test)]

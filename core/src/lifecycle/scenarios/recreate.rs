@@ -17,6 +17,7 @@ use crate::lifecycle::driver::step::Step;
 use crate::lifecycle::driver::view::{Next, View, later, step};
 use crate::lifecycle::observed::Pod;
 use crate::lifecycle::upkeep::budget::quorum;
+use crate::lifecycle::upkeep::{roles, writes};
 use crate::policy::OnFailure;
 use crate::reason;
 
@@ -70,6 +71,9 @@ pub(super) fn advance(current: &OpenEpisode<'_>, made: Effect, stays: Effect) ->
     let stays = |(ordinal, other): &(u32, &Pod)| other.uid != pod.uid && view.is_steady(other) && counts(*ordinal, other);
     let ready = view.observed.staying().filter(stays).count() + view.unguarded().len();
     let needed = quorum(view.policy, view.observed);
+    if is_needed_for_writes(current, pod) {
+        return Some(repair(current, pod));
+    }
     // A pod that is not ready may be one of those that the quorum lacks, so it cannot wait for the quorum.
     // One that has never run has nothing to lose, unless it copies the data of others now.
     let copies = || ready > 0 && view.now < view.prepares_until(pod);
@@ -84,6 +88,29 @@ pub(super) fn advance(current: &OpenEpisode<'_>, made: Effect, stays: Effect) ->
     }
     // Kubernetes itself asks no budget when it updates a pod.
     Some(evict(current, pod, !pod.ready && (current.episode.is_update() || is_outdated)))
+}
+
+/// Whether the primary accepts no writes, and this replica may be what it waits for. A quorum would then only protect the outage.
+fn is_needed_for_writes(current: &OpenEpisode<'_>, pod: &Pod) -> bool {
+    let view = current.view;
+    let primary =
+        view.policy.filter(|policy| policy.take_over().is_some()).and_then(|policy| roles::primary(view.observed, policy));
+    let is_replica = primary.is_some_and(|primary| primary != current.ordinal && !roles::is_primary_away(view, current.ordinal));
+    pod.ready && is_replica && !current.episode.is_update() && writes::are_refused(view)
+}
+
+/// Recreates such replicas one at a time. A pod on a lost node, or one that has not started, is not waited for.
+fn repair(current: &OpenEpisode<'_>, pod: &Pod) -> Next {
+    let view = current.view;
+    let comes_first = |(ordinal, other): &(u32, &Pod)| {
+        other.uid != pod.uid
+            && other.is_heard_of()
+            && other.has_run()
+            && (goes_first(current, other) || is_awaited(current, *ordinal))
+    };
+    let Some((_, other)) = view.observed.staying().find(comes_first) else { return evict(current, pod, true) };
+    let why = format!("pod {} is waiting to be recreated: pod {} comes first", pod.name, other.name);
+    Next::Hold { until: Some(later(view.now, ASK_AGAIN)), reason: reason::Hold::Quorum, why }
 }
 
 /// Requests the eviction of the pod: whatever a budget says, if it `repairs` the pod.

@@ -59,7 +59,10 @@ fn advance(task: &str, current: &OpenEpisode<'_>) -> Option<Next> {
         _ => None,
     });
     let tick = current.episode.tick.clone()?;
-    current.then(|HookEnd { mut record, .. }| {
+    current.then(|HookEnd { mut record, unknown }| {
+        if record.verdict == Verdict::Superseded || unknown && current.is_replaced() {
+            return interrupted(task, current, tick);
+        }
         let succeeded = record.verdict == Verdict::Succeeded;
         if succeeded {
             // What a backup says at its end is worth keeping.
@@ -67,6 +70,24 @@ fn advance(task: &str, current: &OpenEpisode<'_>) -> Option<Next> {
         }
         current.end(record, Effect::Tick { task: task.to_owned(), tick: tick.ran(succeeded, current.view.now) })
     })
+}
+
+/// Counts a run whose pod or container has gone as a failed attempt, so that `retries` apply.
+fn interrupted(task: &str, current: &OpenEpisode<'_>, mut tick: TaskRun) -> Next {
+    let (view, attempts) = (current.view, current.episode.attempts);
+    let hook = view.policy.and_then(|policy| policy.tasks.get(task)).map(|task| &task.hook);
+    // On a lost node, the command may still run.
+    let is_retried = hook.is_some_and(|hook| attempts <= hook.retries && (hook.idempotent || !current.is_lost()));
+    let why = "the task was interrupted, because its pod was removed or its container has ended";
+    let record = if is_retried {
+        tick.left.insert(0, current.ordinal);
+        tick.interrupted = attempts;
+        current.record(current.run(), Verdict::Retrying, &format!("{why}; it is tried again"))
+    } else {
+        tick = tick.ran(false, view.now);
+        current.record(current.run(), Verdict::Failed, why)
+    };
+    current.end(record, Effect::Tick { task: task.to_owned(), tick })
 }
 
 /// Starts a task that is due.
@@ -77,11 +98,11 @@ fn due(view: &View<'_>, name: &str, task: &Task, schedule: &Schedule) -> Option<
     let Some(known) = view.ledger.ticks.get(name).filter(is_known) else {
         let succeeded = view.ledger.ticks.get(name).and_then(|tick| tick.succeeded);
         return set(
-            TaskRun { schedule: text, at: view.now, left: Vec::new(), succeeded, failed: false, ..TaskRun::default() },
+            TaskRun { schedule: text, at: view.now, left: Vec::new(), succeeded, since: Some(view.now), ..TaskRun::default() },
             None,
         );
     };
-    let mut tick = known.clone();
+    let mut tick = TaskRun { since: known.since.or(known.succeeded).or(Some(known.at)), ..known.clone() };
     if tick.left.is_empty() {
         tick.at = match schedule.due(tick.at, view.now)? {
             Due::Since(at) => at,
@@ -101,16 +122,28 @@ fn due(view: &View<'_>, name: &str, task: &Task, schedule: &Schedule) -> Option<
     if task.snapshot {
         return snapshot(view, name, tick);
     }
-    let ordinal = tick.left.remove(0);
+    let (mut ordinal, attempts) = (tick.left.remove(0), std::mem::take(&mut tick.interrupted));
+    if attempts > 0 && task.hook.target != Some(Target::All) {
+        ordinal = pods(view, &task.hook).first().copied().unwrap_or(NO_POD);
+    }
     let pod = view.observed.pods.get(&ordinal).filter(|pod| view.takes(&task.hook, pod));
+    // The next attempt waits for a pod, until the task is due anyway.
+    if attempts > 0
+        && pod.is_none()
+        && let Some(Due::At(until)) = schedule.due(tick.at, view.now)
+    {
+        let why = format!("task {name} was interrupted, and is tried again once there is a pod in which it can run");
+        return Some(Next::Hold { until: Some(until), reason: reason::Hold::NoPod, why });
+    }
     let Some((pod, start)) = pod.and_then(|pod| Some((pod, pod.start(view.container(&task.hook, pod))?))) else {
-        let record = skipped(view, name, &tick, Some(ordinal), "nothing can run in the pod now");
+        let record =
+            skipped(view, name, &tick, Some(ordinal).filter(|ordinal| *ordinal != NO_POD), "nothing can run in the pod now");
         return set(tick.ran(false, view.now), Some(record));
     };
     let id = format!("{COMMAND}-{}", digits(&format!("{name} {} {}", pod.uid, tick.at)));
     let episode = Episode::about(&pod.name, ordinal, start, view.now).of(COMMAND, &format!("tasks.{name}"));
     let episode = episode.because(&reason::Start::Scheduled, format!("scheduled for {}", tick.at));
-    Some(attempt::claim(view, &id, &Episode { tick: Some(tick), ..episode }, &task.hook, pod))
+    Some(attempt::claim(view, &id, &Episode { tick: Some(tick), attempts, ..episode }, &task.hook, pod))
 }
 
 /// Requests a snapshot of these pods, once the one in progress is over.
@@ -165,11 +198,23 @@ fn digits(text: &str) -> String {
 }
 
 impl TaskRun {
+    /// When its last success becomes too old: at the second time of the schedule after it, so that one whole run has not succeeded.
+    #[must_use]
+    pub fn overdue(&self) -> Option<Timestamp> {
+        let (schedule, last) = (self.parsed()?, self.succeeded.max(self.since).unwrap_or(self.at));
+        let (first, _) = schedule.times(last, last)?;
+        schedule.times(first, first).map(|(second, _)| second)
+    }
+
+    fn parsed(&self) -> Option<Schedule> {
+        let (cron, time_zone) = self.schedule.rsplit_once(' ')?;
+        Some(Schedule { cron: cron.to_owned(), time_zone: time_zone.to_owned(), starting_deadline: None })
+    }
+
     /// When its task is due next. `None` if there is no such time.
     #[must_use]
     pub fn next(&self, now: Timestamp) -> Option<Timestamp> {
-        let (cron, time_zone) = self.schedule.rsplit_once(' ')?;
-        let schedule = Schedule { cron: cron.to_owned(), time_zone: time_zone.to_owned(), starting_deadline: None };
+        let schedule = self.parsed()?;
         let latest = match schedule.due(self.at.min(now), now)? {
             Due::Since(at) => at,
             Due::At(next) => return Some(next),

@@ -8,7 +8,7 @@
 use jiff::SignedDuration;
 
 use super::unfinished::{self, Caution};
-use super::{bootstrap, recreate, reinit, restart};
+use super::{bootstrap, hand_over, recreate, reinit, restart};
 use crate::cause::{self, Cause, Evidence};
 use crate::ledger::names::{JOIN, RECREATE, REINIT, REJOIN, START};
 use crate::ledger::{Episode, Overdue, Record, Start, Unfinished, Verdict};
@@ -21,6 +21,7 @@ use crate::lifecycle::driver::step::Step;
 use crate::lifecycle::driver::target;
 use crate::lifecycle::driver::view::{Next, View, later, note, step};
 use crate::lifecycle::observed::{Departed, Pod};
+use crate::lifecycle::upkeep::roles;
 use crate::policy::{Hook, OnFailure};
 use crate::reason;
 
@@ -33,6 +34,10 @@ pub(crate) const SCENARIO: Scenario = Scenario {
 };
 
 const POST_MORTEM: &str = "postMortem";
+
+/// Kubernetes does not record who has deleted a pod.
+const OUT_OF_TURN: &str = ", and was deleted outside the guarded update: by a person, by a failover, or by Kubernetes while the \
+    guardian's webhook or controller did not answer";
 
 /// How long a pod on a new volume may run without a policy before it counts as a member that does not have to join.
 const SETTLED_IN: SignedDuration = SignedDuration::from_hours(1);
@@ -67,6 +72,13 @@ fn answer(view: &View<'_>, ordinal: u32, pod: &Pod) -> Option<Next> {
     match answered {
         Some(answered) if answered.is(&start) => {
             let unfinished = unfinished::left(view, ordinal, pod)?;
+            // No pod can join a primary that is silent, and a failover cannot ask a pod in which the hook runs.
+            if view.ledger.outage.since.is_some()
+                && roles::is_primary_away(view, ordinal)
+                && !unfinished::is_edited(view, unfinished)
+            {
+                return None;
+            }
             match unfinished::is_tried_again(view, unfinished) {
                 Ok(true) => again = Some(unfinished),
                 Ok(false) => return None,
@@ -128,7 +140,7 @@ fn disruptions(view: &View<'_>) -> impl Iterator<Item = Next> {
         let disruption = departed.disruption.clone().filter(|_| !view.ledger.updates(&departed.uid))?;
         let answered = view.ledger.answered.get(ordinal).filter(|answered| answered.pod_uid == departed.uid)?;
         (answered.disruption.as_ref() != Some(&disruption))
-            .then(|| note(Change::Disrupted { ordinal: *ordinal, disruption }, None))
+            .then(|| note(Change::Disrupted { ordinal: *ordinal, disruption }, hand_over::skipped(view, *ordinal, departed)))
     })
 }
 
@@ -161,7 +173,11 @@ pub(crate) fn cause(view: &View<'_>, ordinal: u32, pod: &Pod, origin: Option<&Da
         volume_lost,
         emptied: view.ledger.emptied,
     };
-    Some(cause::classify(&evidence))
+    let mut cause = cause::classify(&evidence);
+    if cause.reason == reason::Start::Updated && departed.is_some() && !is_update && view.updates().is_some() {
+        cause.why.push_str(OUT_OF_TURN);
+    }
+    Some(cause)
 }
 
 /// What an open episode needs next, for its hook or for the action after it.
@@ -190,7 +206,9 @@ fn follow(current: &OpenEpisode<'_>, over: HookEnd) -> Next {
         return current.proceed(&hook, record);
     }
     let hook = current.view.policy.and_then(|policy| policy.run_by_controller(&current.episode.hook));
-    let recreates = hook.is_some_and(|hook| hook.on_failure == OnFailure::Recreate);
+    // No pod can join a primary that is away, and a failover may need this one. The hook is tried again later.
+    let recreates =
+        hook.is_some_and(|hook| hook.on_failure == OnFailure::Recreate) && !roles::is_primary_away(current.view, current.ordinal);
     let wipes = hook.is_some_and(|hook| hook.on_failure == OnFailure::Reinit) && current.has_started();
     if wipes && record.verdict == Verdict::Failed && !unknown {
         return reinit::begin(current, record, unfinished);

@@ -1,6 +1,6 @@
 //! Updates the pods of a StatefulSet one by one, the primary last, if the policy says so (`update.strategy: guarded`).
 //!
-//! A pod is due if its revision is not that of the template. It is evicted, so that budgets hold and its role is handed over first, and Kubernetes
+//! A pod is due if its revision is not that of the template. It hands over its role, is evicted, so that budgets hold, and Kubernetes
 //! recreates it from the template. The next pod follows once this one is back: ready, with its `join` or `rejoin` done, and `afterUpdate` succeeded.
 //! Until then the webhook denies the deletions by which Kubernetes would do the same in its own order.
 //!
@@ -48,7 +48,11 @@ fn begin(view: &View<'_>, open: &[OpenEpisode<'_>], all: &mut Vec<Next>) {
 
 /// What may wait for ever with the present template does not keep the pod from getting another one: `position` that fails, a `join` or `rejoin` in a container
 /// that has ended, or the next attempt of a task in a pod that is not ready.
-fn shares_pod(observed: &Observed, open: &Episode, _: &Episode) -> bool {
+fn shares_pod(observed: &Observed, open: &Episode, new: &Episode) -> bool {
+    // The update holds the pod already, and only notes that it waits for a hand-over.
+    if new.hand_over.is_some() {
+        return true;
+    }
     let pod = open.ordinal.and_then(|ordinal| observed.pods.get(&ordinal)).filter(|pod| !pod.ready);
     let is_in_vain = |(start, pod): (&Start, &Pod)| {
         let waits = open.hook.starts_with("tasks.") && open.next.is_some();

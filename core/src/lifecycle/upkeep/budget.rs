@@ -45,7 +45,11 @@ pub(crate) fn correct(view: &View<'_>, decision: &mut Decision) {
     decision.upkeep.budget = match (limit, ours) {
         (None, ours) => ours.cloned().map(BudgetChange::Remove),
         (Some(limit), None) => Some(BudgetChange::Make(limit)),
-        (Some(limit), Some(ours)) if ours.max_unavailable == Some(limit.max_unavailable) && ours.part == limit.part => None,
+        (Some(limit), Some(ours))
+            if !ours.is_orphan && ours.max_unavailable == Some(limit.max_unavailable) && ours.part == limit.part =>
+        {
+            None
+        }
         (Some(limit), Some(ours)) => Some(BudgetChange::Set(ours.clone(), limit)),
     };
     if let Some(other) = others.iter().find(|other| is_wanted && negated(&other.part).is_none()) {

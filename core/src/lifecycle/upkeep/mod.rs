@@ -6,6 +6,7 @@
 //! | `roles` | keeps the role labels equal to what the pods report, and remembers the primary |
 //! | `budget` | derives the PodDisruptionBudget from the quorum |
 //! | `members` | lists the members for the programs in the pods |
+//! | `writes` | reports a database that does not accept writes |
 //! | `readiness`, `stuck` | report pods whose readiness flaps, and pods that do not start or stop |
 
 pub(super) mod budget;
@@ -13,6 +14,7 @@ pub(super) mod members;
 pub(super) mod readiness;
 pub(super) mod roles;
 pub(super) mod stuck;
+pub(super) mod writes;
 
 use crate::lifecycle::driver::data_origin;
 use crate::lifecycle::driver::view::{Upkeep, View};

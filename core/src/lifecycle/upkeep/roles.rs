@@ -71,6 +71,15 @@ pub(crate) fn holder<'v>(view: &View<'v>) -> Option<(&'v str, &'v Holder)> {
     found.filter(|(_, holder)| view.observed.set.ordinals.contains(&holder.ordinal)).map(|(role, holder)| (role.as_str(), holder))
 }
 
+/// Whether another pod than this one is the only primary, and is not ready or does not report its role.
+pub(crate) fn is_primary_away(view: &View<'_>, ordinal: u32) -> bool {
+    let Some((role, holder)) = holder(view).filter(|(_, holder)| holder.ordinal != ordinal && holder.version.is_some()) else {
+        return false;
+    };
+    let serves = view.observed.pods.get(&holder.ordinal).is_some_and(Pod::serves);
+    !serves || claimants(view, role).all(|(claimant, _)| claimant != holder.ordinal)
+}
+
 /// The ordinals of the pods whose latest answer claims a role with a version, each with that.
 pub(crate) fn claimants<'v>(view: &View<'v>, role: &'v str) -> impl Iterator<Item = (u32, u64)> + use<'v> {
     view.observed.roles.iter().filter(|(_, report)| report.silence.is_none()).filter_map(move |(ordinal, report)| {
@@ -144,11 +153,12 @@ fn named(policy: &Policy) -> Vec<(String, &str)> {
     let update =
         policy.update.as_ref().and_then(|update| update.last.as_ref()?.role()).map(|role| ("update.last".to_owned(), role));
     let metrics = policy.metrics.iter().filter_map(|metric| Some((format!("metrics.{}.on", metric.name), metric.on.as_deref()?)));
+    let writes = policy.writes.iter().filter_map(|check| Some(("writes.on".to_owned(), check.on.as_deref()?)));
     // That of `switchover` is missed in any case.
     let hooks = policy.hooks.all().into_iter().filter(|(name, _)| *name != SWITCHOVER);
     let hooks = hooks.filter_map(|(name, hook)| Some((format!("hooks.{name}.target"), hook.role()?)));
     let tasks = policy.tasks.iter().filter_map(|(name, task)| Some((format!("tasks.{name}.target"), task.hook.role()?)));
-    update.into_iter().chain(metrics).chain(hooks).chain(tasks).collect()
+    update.into_iter().chain(writes).chain(metrics).chain(hooks).chain(tasks).collect()
 }
 
 /// Whether the pod of an ordinal is there, and may not have all data yet.

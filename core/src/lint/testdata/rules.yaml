@@ -291,13 +291,21 @@
    finds: [failover-impossible Set(0) spec]}
 - {case: any client counts as a replica, policy: *failover,
    set: {spec.podManagementPolicy: Parallel, container.image: postgres, container.args: [-c, 'synchronous_standby_names=*']}, finds: [failover-weak Set(0) spec]}
+- {case: standby names that match no pod, policy: *failover,
+   set: {spec.podManagementPolicy: Parallel, container.image: postgres, container.args: [-c, 'synchronous_standby_names=ANY 1 (a, b, c)']}, finds: [failover-weak Set(0) spec]}
+- {case: commits that wait for no standby, policy: *failover, finds: [failover-weak Set(0) spec],
+   set: {spec.podManagementPolicy: Parallel, container.image: postgres, container.args: [--synchronous-commit=off, '--synchronous_standby_names=ANY 1 ("db-0","db-1","db-2")']}}
 - {case: no loss with Redis, policy: *failover, set: {spec.podManagementPolicy: Parallel, container.image: redis},
    finds: [failover-impossible Set(0) spec, failover-weak Set(0) spec]}
 - {case: a failover with one replica, policy: *failover, set: {spec.podManagementPolicy: Parallel, spec.replicas: 2}, finds: [failover-weak Set(0) spec]}
 - {case: a failover beside Patroni, policy: *failover, set: {container.image: 'zalando/spilo-16:3.2'}, finds: [second-failover Set(0)]}
 - {case: a failover of Galera, policy: *failover, set: {container.image: mariadb, container.args: [--wsrep-on]}, finds: [second-failover Set(0)]}
-- {case: what an engine needs, policy: {from: redis@1}}
-- {case: a password that its client does not know, policy: {from: redis@1}, set: {container.args: [--requirepass, a, --masterauth, a]}, finds: [engine-needs Set(0) spec]}
-- {case: another port, policy: {from: redis@1}, set: {container.ports: [{containerPort: 6380}]}, finds: [engine-needs Set(0) spec]}
-- {case: data outside of the volume, policy: {from: redis@1, with: {dataFolder: /database}}, finds: [engine-needs Set(0) spec]}
-- {case: a script that is replaced, policy: {from: redis@1, hooks: {bootstrap: {command: [mine]}}}, finds: [engine-changed Policy(0)]}
+- {case: a version that can lose data, policy: {from: redis@1}, finds: [engine-changed Policy(0), engine-unsafe Policy(0)]}
+- {case: a guarded update with the strategy Recreate, policy: {update: {strategy: guarded}}, set: {spec.updateStrategy: {type: Recreate}},
+   finds: [update-by-recreate Set(0) spec.updateStrategy]}
+- {case: all at once with the strategy Recreate, policy: {update: {strategy: recreate}}, set: {spec.updateStrategy: {type: Recreate}}}
+- {case: what an engine needs, policy: {from: redis@2}}
+- {case: a password that its client does not know, policy: {from: redis@2}, set: {container.args: [--requirepass, a, --masterauth, a]}, finds: [engine-needs Set(0) spec]}
+- {case: another port, policy: {from: redis@2}, set: {container.ports: [{containerPort: 6380}]}, finds: [engine-needs Set(0) spec]}
+- {case: data outside of the volume, policy: {from: redis@2, with: {dataFolder: /database}}, finds: [engine-needs Set(0) spec]}
+- {case: a script that is replaced, policy: {from: redis@2, hooks: {bootstrap: {command: [mine]}}}, finds: [engine-changed Policy(0)]}

@@ -28,9 +28,14 @@ fn a_released_version_never_changes() {
             let policy = parse("db", &data(&format!("from: {from}\nwith: {{{}}}", with.join(", "))));
             let policy = policy.unwrap_or_else(|invalid| panic!("{from}: {invalid}"));
             assert_eq!(policy.warnings().collect::<Vec<_>>(), [""; 0], "{from}");
-            let first = parse("db", &data(&format!("from: {}@1\nwith: {{{}}}", engine.name, with.join(", ")))).unwrap();
-            let together = "its other hooks change at once, so those in the pod template must stay as they are";
-            assert_eq!(policy.revision_in_templates(), first.revision_in_templates(), "{from}: {together}");
+            let together =
+                "its other hooks change at once, so they must be tested beside the `init` and `preStop` of each earlier version";
+            assert_eq!(card.works_beside, (1..version).collect::<Vec<_>>(), "{from}: {together}");
+            let is_newest = version == engine.card.versions.len();
+            assert!(
+                policy.harm().is_none_or(|harm| !is_newest && harm.len() <= 200),
+                "{from}: an admission warning has 200 bytes"
+            );
             changed.extend((policy.revision != card.revision).then(|| format!("{from} {}", policy.revision)));
         }
     }
@@ -113,7 +118,7 @@ fn each_error_is_at_what_the_user_has_written() {
     let bomb: String = (1..30).map(|n| format!("a{n}: &a{n} [*a{0}, *a{0}]\n", n - 1)).collect();
     let with = |more: &str| format!("{POSTGRES}\n{more}");
     for (body, said) in [
-        ("from: postgres".to_owned(), "3:7: from: `postgres` is not one of the values that are possible here: etcd@1, "),
+        ("from: postgres".to_owned(), "3:7: from: `postgres` is not one of the values that are possible here: etcd@2, "),
         ("from: postgres@99".to_owned(), "3:7: from: `postgres@99` is not one"),
         (
             "from: postgres@1".to_owned(),

@@ -261,7 +261,7 @@ impl Check<'_> {
         }
     }
 
-    fn variable(&mut self, path: &str, name: String, value: Spanned<String>) -> (String, String) {
+    pub(super) fn variable(&mut self, path: &str, name: String, value: Spanned<String>) -> (String, String) {
         let inner = name.bytes().all(|b| b.is_ascii_alphanumeric() || b == b'_');
         let problem = if name.is_empty() || !inner || name.starts_with(|c: char| c.is_ascii_digit()) {
             Some(Problem::NotAVariable(name.clone()))

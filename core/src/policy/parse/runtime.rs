@@ -1,4 +1,4 @@
-//! Role, metrics, traffic and updates.
+//! Role, write check, metrics, traffic and updates.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -11,13 +11,13 @@ use super::failover::ROLE_TIMEOUT;
 use crate::metric::RESERVED_LABELS;
 use crate::policy::hook::{Probe, Target};
 use crate::policy::limits::{MAX_METRICS, MAX_TIMEOUT};
-use crate::policy::parts::{Metric, Role, Traffic, Update};
+use crate::policy::parts::{Metric, Role, Traffic, Update, WriteCheck};
 use crate::policy::problem::Problem;
 use crate::policy::schema;
 use crate::policy::schema::value::Spanned;
 use crate::role::is_label_value;
 
-/// Default interval of the role.
+/// Default interval of the role and of the write check.
 const EVERY_ROLE: Duration = Duration::from_secs(5);
 /// Default interval of a metric.
 const EVERY_METRIC: Duration = Duration::from_secs(15);
@@ -36,6 +36,16 @@ impl Check<'_> {
             rejoins_outdated: rejoins.is_some(),
             probe: if is_hurried { Probe { timeout: ROLE_TIMEOUT, ..probe } } else { probe },
             every: self.duration("role.every".to_owned(), r.every, EVERY_ROLE, MAX_TIMEOUT),
+        }
+    }
+
+    pub(super) fn write_check(&mut self, check: Spanned<schema::WriteCheck>) -> WriteCheck {
+        let Spanned { value: check, referenced: at } = check;
+        WriteCheck {
+            probe: self.probe("writes", at, (check.script, check.command), check.container, check.timeout),
+            every: self.duration("writes.every".to_owned(), check.every, EVERY_ROLE, MAX_TIMEOUT),
+            on: check.on.and_then(|on| self.on_role("writes.on", &on)),
+            env: check.env.into_iter().flatten().map(|(name, value)| self.variable("writes", name, value)).collect(),
         }
     }
 
@@ -72,11 +82,11 @@ impl Check<'_> {
             probe: self.probe(path, at, (m.script, m.command), m.container, m.timeout),
             every: self.duration(format!("{path}.every"), m.every, EVERY_METRIC, MAX_TIMEOUT),
             labels: self.metric_labels(path, m.labels.unwrap_or_default()),
-            on: m.on.and_then(|on| self.metric_on(&format!("{path}.on"), &on)),
+            on: m.on.and_then(|on| self.on_role(&format!("{path}.on"), &on)),
         }
     }
 
-    fn metric_on(&mut self, path: &str, on: &Spanned<String>) -> Option<String> {
+    fn on_role(&mut self, path: &str, on: &Spanned<String>) -> Option<String> {
         let role = on.value.strip_prefix("role:").filter(|role| is_label_value(role));
         if role.is_some() {
             let needed = "`role`: a command that prints the role of its pod";

@@ -135,7 +135,7 @@ hook! {
         /// Number of replicas that have each acknowledged write. Default: 1
         #[schemars(range(min = 1))]
         acks: Spanned<usize>,
-        /// [What may be lost](roles.md#what-may-be-lost): `none` (the default), `lag` or `unbounded`
+        /// [What may be lost](roles.md#what-may-be-lost): `none` (the default), `unreplicated`, `lag` or `unbounded`
         loss: Loss,
     }
 }

@@ -35,6 +35,7 @@ hooks:
   fence: {command: [fence], idempotent: true, target: all}
   failover: {command: [take-over], after: 20s, recovery: 1m, acks: 1, loss: lag}
 role: {script: rejoin.sh, every: 2s, outdated: rejoin}
+writes: {command: [probe], on: "role:primary", every: 5s}
 metrics:
 - {name: redis_connected_clients, type: gauge, help: "Clients", every: 30s, command: [clients], labels: [db], on: "role:primary"}
 - {name: redis_errors_total, type: counter, every: 15s, command: [errors]}

@@ -58,6 +58,7 @@ const TABLES: [(&str, &[Part]); 3] = [
             ("hooks.failover.", "Failover", Some("Hook")),
             ("tasks.NAME.", "Task", Some("Hook")),
             ("role.", "Role", Some("Probe")),
+            ("writes.", "WriteCheck", Some("Probe")),
             ("metrics[].", "Metric", Some("Probe")),
             ("rules[].", "Rule", None),
             ("rules[].when.", "Condition", None),

@@ -4,7 +4,10 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use guardian_hook::protocol::JOINING;
+use jiff::Timestamp;
 
+use super::promise::removed_members;
+use crate::ledger::names::LEAVE;
 use crate::ledger::{Answer, Failover};
 use crate::lifecycle::driver::data_origin::may_have_member_data;
 use crate::lifecycle::driver::scenario::{ASK_AGAIN, OpenEpisode};
@@ -14,6 +17,8 @@ use crate::lifecycle::observed::Pod;
 use crate::lifecycle::upkeep::roles;
 use crate::policy::{Loss, TakeOver};
 use crate::reason::Hold;
+
+const STILL_JOINS: &str = "still joins";
 
 /// The other pods that may have a write of the primary, or let it write.
 pub(super) struct Poll<'a> {
@@ -26,13 +31,22 @@ pub(super) struct Poll<'a> {
     pub(super) unasked: Vec<u32>,
     /// The others, with what keeps them from answering. Not those in which `fence` runs.
     missing: BTreeMap<u32, String>,
+    /// Those among the answers that may have writes, and cannot say how new their data is.
+    uncertain: Vec<u32>,
 }
 
 impl<'a> Poll<'a> {
     pub(super) fn of(view: &'a View<'a>, rules: TakeOver<'a>, failover: &'a Failover, open: &[OpenEpisode<'_>]) -> Self {
-        let mut poll = Self { view, rules, failover, answers: BTreeMap::new(), unasked: Vec::new(), missing: BTreeMap::new() };
+        let (answers, unasked, missing, uncertain) = Default::default();
+        let mut poll = Self { view, rules, failover, answers, unasked, missing, uncertain };
         let is_asked = |ordinal: &u32| open.iter().any(|current| current.ordinal == *ordinal);
         view.observed.set.ordinals.clone().filter(|n| *n != failover.lost && !is_asked(n)).for_each(|ordinal| poll.add(ordinal));
+        let is_leaving = |ordinal: &u32| {
+            let mut episodes = view.ledger.episodes.values();
+            episodes.any(|episode| episode.is_leave() && episode.hook == LEAVE && episode.ordinal == Some(*ordinal))
+        };
+        let leaving = removed_members(view).filter(is_leaving);
+        poll.missing.extend(leaving.map(|ordinal| (ordinal, "was removed before its `leave` had succeeded".to_owned())));
         poll
     }
 
@@ -51,7 +65,11 @@ impl<'a> Poll<'a> {
         let failure = failover.failures.get(&ordinal).filter(|failure| is_final(failure.at));
         match (self.absence(ordinal), answer, failure) {
             (Some(why), ..) => drop(self.missing.insert(ordinal, why.to_owned())),
-            (None, Some(answer), _) => drop(self.answers.insert(ordinal, answer)),
+            (None, Some(answer), _) => {
+                self.answers.insert(ordinal, answer);
+                let may_have_writes = may_have_member_data(view, ordinal) || self.has_lost_writes(ordinal);
+                self.uncertain.extend((answer.position.is_none() && may_have_writes).then_some(ordinal));
+            }
             (None, None, Some(failure)) => drop(self.missing.insert(ordinal, format!("has not let go ({})", failure.why))),
             (None, None, None) => self.unasked.push(ordinal),
         }
@@ -81,7 +99,7 @@ impl<'a> Poll<'a> {
             "does not report its role"
         } else if runs.any(|run| run.pod_uid == pod.uid && JOINING.contains(&run.hook.as_str())) {
             // It may make the pod follow the primary again, after `fence` has ended that.
-            "still joins"
+            STILL_JOINS
         } else if self.failover.running.contains_key(&pod.uid) {
             "may have taken over"
         } else {
@@ -99,10 +117,16 @@ impl<'a> Poll<'a> {
         self.missing.len() < self.rules.acks
     }
 
-    /// Those that are missing, in words.
+    /// Whether each replicated write is in a pod that has said how new its data is.
+    fn has_every_write(&self) -> bool {
+        self.missing.len() + self.uncertain.len() < self.rules.acks
+    }
+
+    /// Those that are missing or uncertain, in words.
     pub(super) fn missing(&self) -> String {
-        let each = self.missing.iter().map(|(ordinal, why)| format!("{} {why}", self.view.observed.pod_name(*ordinal)));
-        each.collect::<Vec<_>>().join(", ")
+        let uncertain = self.uncertain.iter().map(|ordinal| (ordinal, "cannot say how new its data is"));
+        let each = self.missing.iter().map(|(ordinal, why)| (ordinal, why.as_str())).chain(uncertain);
+        each.map(|(ordinal, why)| format!("{} {why}", self.view.observed.pod_name(*ordinal))).collect::<Vec<_>>().join(", ")
     }
 
     /// Why none could take over, as far as that is known before they are asked.
@@ -110,13 +134,70 @@ impl<'a> Poll<'a> {
         let mut there = self.answers.keys().chain(&self.unasked).copied().peekable();
         if there.peek().is_none() && self.missing.is_empty() {
             Some("no other pod has data".to_owned())
-        } else if there.peek().is_none() || self.rules.loss == Loss::None && !self.has_quorum() {
+        } else if there.peek().is_none() || self.rules.loss.needs_every_replica() && !self.has_every_write() {
             Some(format!("{}, and may have writes that no other replica has", self.missing()))
-        } else if !there.any(|ordinal| self.may_take_over(ordinal)) {
-            Some("each of the other pods has not rejoined yet, or has been chosen within the last hour".to_owned())
+        } else if !there.clone().any(|ordinal| self.may_take_over(ordinal)) {
+            let why = |ordinal| match (self.view.observed.pod_name(ordinal), self.barred_until(ordinal)) {
+                (pod, Some(until)) => {
+                    format!("{pod} has been chosen within the last hour, and is not chosen again before {}", seconds(until))
+                }
+                (pod, None) => format!("{pod} has not rejoined yet"),
+            };
+            Some(there.map(why).collect::<Vec<_>>().join(", "))
         } else {
             None
         }
+    }
+
+    /// Until when a pod that has taken over before is not chosen again.
+    fn barred_until(&self, ordinal: u32) -> Option<Timestamp> {
+        let (view, name) = (self.view, repeats::took_over(&self.view.observed.pod_name(ordinal)));
+        let chosen = view.ledger.budgets.get(&name)?.iter().max()?;
+        (view.ledger.left(&name, &repeats::TAKE_OVERS, view.now) == 0).then(|| later(*chosen, signed(repeats::TAKE_OVERS.every)))
+    }
+
+    /// When the first pod that is barred may be chosen again.
+    pub(super) fn bar_ends(&self) -> Option<Timestamp> {
+        self.unasked.iter().filter_map(|ordinal| self.barred_until(*ordinal)).min()
+    }
+
+    /// The least harmful thing that a person can do while no pod takes over.
+    pub(super) fn advice(&self) -> String {
+        let observed = self.view.observed;
+        let (namespace, set) = (&observed.namespace, &observed.set);
+        let is_reachable = |ordinal: &u32| observed.pods.get(ordinal).is_none_or(Pod::is_heard_of);
+        let blocks = self.rules.loss.needs_every_replica() || self.unasked.is_empty();
+        let mut awaited = self.missing.keys().filter(|_| blocks);
+        if let Some(removed) = awaited.clone().rfind(|ordinal| **ordinal >= set.ordinals.end) {
+            let (pod, replicas) = (observed.pod_name(*removed), removed + 1 - set.ordinals.start);
+            return format!("To bring {pod} back, run `kubectl scale -n {namespace} sts {} --replicas={replicas}`", set.name);
+        }
+        if let Some(ordinal) = awaited.clone().next()
+            && awaited.all(|ordinal| is_reachable(ordinal) && may_have_member_data(self.view, *ordinal))
+        {
+            let pod = observed.pod_name(*ordinal);
+            if self.missing[ordinal] == STILL_JOINS {
+                return format!("The failover follows once the hook in {pod} has ended");
+            }
+            return format!(
+                "The failover follows once {pod} answers. If that pod is stuck, run `kubectl delete pod -n {namespace} {pod}`"
+            );
+        }
+        let primary = observed.pod_name(self.failover.lost);
+        if is_reachable(&self.failover.lost)
+            && roles::holder(self.view).is_some_and(|(_, it)| roles::holder_has_volume(observed, it))
+        {
+            return format!("If {primary} hangs, `kubectl delete pod -n {namespace} {primary}` restarts it with its data");
+        }
+        let others: Vec<String> = self.unasked.iter().map(|ordinal| observed.pod_name(*ordinal)).collect();
+        let whom = match others.as_slice() {
+            [] => return "Bring back a node that has one of the volumes".to_owned(),
+            [only] => only.clone(),
+            several => format!("the one of {} that has the newest data", several.join(" and ")),
+        };
+        format!(
+            "If {primary} cannot come back, promote a replica with the database's own command: {whom}. It may lack acknowledged writes"
+        )
     }
 
     fn may_take_over(&self, ordinal: u32) -> bool {
@@ -131,7 +212,7 @@ impl<'a> Poll<'a> {
     pub(super) fn winner(&self) -> Result<u32, String> {
         self.obstacle().map_or(Ok(()), Err)?;
         let positions = || self.answers.iter().filter_map(|(ordinal, answer)| Some((*ordinal, answer.position.as_ref()?)));
-        let counts = |ordinal: u32| self.rules.loss == Loss::None || self.may_take_over(ordinal);
+        let counts = |ordinal: u32| self.rules.loss.needs_every_replica() || self.may_take_over(ordinal);
         let candidates = positions().filter(|(ordinal, _)| self.may_take_over(*ordinal));
         let newest = candidates.filter(|(_, own)| positions().all(|(other, theirs)| !counts(other) || own.includes(theirs)));
         newest.map(|(ordinal, _)| ordinal).max_by_key(|ordinal| Reverse(*ordinal)).ok_or_else(|| {
@@ -156,4 +237,9 @@ impl<'a> Poll<'a> {
         let again = self.failover.failures.get(ordinal).map(|failure| later(failure.at, ASK_AGAIN));
         Some(Next::Hold { until: again.filter(|again| view.now < *again), reason: Hold::NoFailover, why })
     }
+}
+
+/// A time in a message.
+pub(super) fn seconds(at: Timestamp) -> impl std::fmt::Display {
+    at.strftime("%Y-%m-%dT%H:%M:%SZ")
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use jiff::{SignedDuration, Timestamp};
 
-use super::poll::Poll;
+use super::poll::{Poll, seconds};
 use super::{record, write};
 use crate::ledger::names::SWITCHOVER;
 use crate::ledger::{Failover, Holder, Verdict};
@@ -45,20 +45,20 @@ pub(super) fn next(view: &View<'_>, rules: TakeOver<'_>) -> Option<Next> {
         return None;
     }
     let lost = format!("the primary {} has not been heard since {}", view.observed.pod_name(holder.ordinal), seconds(since));
+    let unopened = Failover { lost: holder.ordinal, ..Failover::default() };
+    let poll = Poll::of(view, rules, &unopened, &[]);
     let hold = |until, why: &str| {
-        let why = format!(
-            "{lost}, and no pod takes over: {why}. To decide it yourself, promote a replica with the database's own command"
-        );
+        let why = format!("{lost}, and no pod takes over: {why}. {}", poll.advice());
         Some(Next::Hold { until, reason: Hold::NoFailover, why })
     };
-    if let Some(why) = obstacle(view, rules, holder) {
-        return hold(None, &why);
-    }
     if let Some(abort) = &outage.last_abort {
         let pause = (abort.at.duration_since(since) / 2).min(LONGEST_PAUSE).max(signed(rules.after));
         if let Some(until) = view.waits_until(Some(later(abort.at, pause))) {
-            return hold(Some(until), &abort.why);
+            return hold(Some(until), &format!("{}; it is tried again by itself", abort.why));
         }
+    }
+    if let Some(why) = obstacle(view, rules, holder) {
+        return hold(poll.bar_ends(), &why);
     }
     let failover = open(view, role, holder);
     let is_news = outage.last_abort.as_ref().is_none_or(|abort| !abort.is_refusal);
@@ -191,8 +191,4 @@ fn warning(view: &View<'_>, rules: TakeOver<'_>, holder: &Holder) -> Option<Next
         Some(until) => Next::Wait { until },
         None => Next::hold(Hold::FailoverUnready, format!("if the primary were lost now, no pod would take over: {why}")),
     })
-}
-
-fn seconds(at: Timestamp) -> impl std::fmt::Display {
-    at.strftime("%Y-%m-%dT%H:%M:%SZ")
 }

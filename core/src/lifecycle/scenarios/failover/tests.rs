@@ -1,3 +1,5 @@
+mod losses;
+
 use jiff::SignedDuration;
 
 use super::super::command;
@@ -67,12 +69,16 @@ impl Example {
 
     /// The hook that runs in each of these pods succeeds, and prints this number.
     fn answers(&mut self, said: &[(u32, u32)]) {
-        for (ordinal, number) in said {
+        self.prints(said.iter().map(|(ordinal, number)| (*ordinal, format!("one {number}"))));
+    }
+
+    fn prints(&mut self, said: impl IntoIterator<Item = (u32, String)>) {
+        for (ordinal, text) in said {
             let runs = self.ledger.state.runs.iter();
             let run = runs.filter(|(_, run)| run.pod == format!("redis-{ordinal}")).map(|(id, _)| id.clone()).next_back();
             let mut end = outcome(OK);
             if let RunEnd::Outcome(outcome) = &mut end {
-                outcome.stdout.text = format!("one {number}");
+                outcome.stdout.text = text;
             }
             self.end(&run.unwrap(), end);
         }
@@ -119,7 +125,7 @@ fn the_replica_with_the_newest_data_takes_over_once_the_primary_has_stopped_and_
     assert_eq!(entry(&example.observed, example.policy.as_ref(), &example.ledger.state, 0), MayStart::Now);
     let own_words = example.ledger.records().find(|record| record.message.contains("failover succeeded")).unwrap();
     assert!(own_words.message.ends_with(", last output: one 0"), "{own_words:?}");
-    let said = "redis-2 has taken over from redis-0, 31 s after that was last heard, with every acknowledged write";
+    let said = "redis-2 has taken over from redis-0, at least 31 s after that was last heard, with every write that was replicated synchronously";
     assert_eq!((example.last_record().verdict, example.last_record().message.as_str()), (Verdict::Succeeded, said));
 }
 

@@ -139,7 +139,7 @@ fn a_task_whose_pod_is_replaced_ends_with_it_and_comes_again_at_its_next_time() 
     example.later(1);
     example.new_pod(0);
     example.pass();
-    assert_eq!(example.last_record().verdict, Verdict::Superseded);
+    assert_eq!(example.last_record().verdict, Verdict::Failed);
     example.minutes(24 * 60);
     assert_eq!(example.ran().len(), 2);
 }
@@ -224,4 +224,44 @@ fn what_is_due_every_few_minutes_is_done_once_for_all_the_times_that_were_missed
     );
     example.minutes(5);
     assert_eq!(example.ran().len(), 2);
+}
+
+#[test]
+fn an_interrupted_run_is_a_failed_attempt_and_the_next_one_goes_to_a_pod_that_is_there() {
+    let mut example = example(3, "{command: [backup], schedule: '0 9 * * *', target: any, retries: 1}");
+    example.minutes(60);
+    for (ordinal, verdict) in [(0, Verdict::Retrying), (1, Verdict::Failed)] {
+        example.observed.pods.remove(&ordinal);
+        example.observed.running.clear();
+        example.pass();
+        assert_eq!(example.last_record().verdict, verdict);
+        example.minutes(1);
+    }
+    assert_eq!((example.ran(), example.ledger.state.ticks["backup"].failed), (vec!["redis-0", "redis-1"], true));
+}
+
+#[test]
+fn the_attempt_after_an_interruption_waits_for_the_next_pod_and_its_success_counts() {
+    let mut example = example(1, "{command: [backup], schedule: '0 9 * * *', target: any, retries: 2}");
+    example.minutes(60);
+    example.observed.pods.clear();
+    example.observed.running.clear();
+    example.pass();
+    assert_eq!(example.held_by(), [reason::Hold::NoPod]);
+    example.new_pod(0);
+    (0..3).for_each(|_| example.minutes(1));
+    example.ends(0);
+    assert_eq!((example.ran().len(), example.ledger.state.ticks["backup"].succeeded), (2, Some(example.now)));
+}
+
+#[test]
+fn a_task_is_overdue_once_a_whole_run_has_not_succeeded_and_the_next_one_is_due() {
+    let mut example = example(1, DAILY);
+    let began = example.now;
+    let overdue = |example: &Example| example.ledger.state.ticks["backup"].overdue().unwrap().duration_since(began).as_hours();
+    for (code, hours) in [(1, 25), (1, 25), (0, 97), (1, 97)] {
+        example.minutes(if example.ran().is_empty() { 60 } else { 24 * 60 });
+        example.ends(code);
+        assert_eq!(overdue(&example), hours);
+    }
 }

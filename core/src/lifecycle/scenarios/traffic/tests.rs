@@ -16,6 +16,7 @@ fn service() -> Service {
         asks: false,
         ours: false,
         names_pods: false,
+        pod: None,
         role: None,
     }
 }

@@ -23,7 +23,8 @@ pub(super) fn is(view: &View<'_>, ordinal: u32, pod: &Pod) -> bool {
     let is_asked = asked.is_some_and(|said| said.first.is_none_or(|first| first == ordinal));
     // While nothing has ever run, there is nothing that an update could wait for.
     let may = || health::has_never_run(view) && !set.on_delete || withheld(view, settings, health::is_odd(view)).is_none();
-    let is_policy = settings.recreate && withheld(view, settings, false).is_none();
+    // With its own type `Recreate`, Kubernetes would create no successor for a single evicted pod.
+    let is_policy = (settings.recreate || set.recreates) && withheld(view, settings, false).is_none();
     is_asked || is_policy || never_runs(view, ordinal, pod) && may()
 }
 

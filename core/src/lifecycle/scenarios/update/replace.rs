@@ -2,11 +2,11 @@
 
 use super::health::{lapse, recovers, works};
 use super::order::{self, first};
-use super::prepare::{AFTER, LAPSE, LEFT};
+use super::prepare::{AFTER, LEFT};
 use super::waits::{for_budget, withheld};
 use super::{at_once, by_kubernetes};
 use crate::admission::HAND_OVER;
-use crate::ledger::{Record, Unfinished, Verdict};
+use crate::ledger::{Episode, Record, Unfinished, Verdict};
 use crate::lifecycle::driver::effect::Effect;
 use crate::lifecycle::driver::scenario::OpenEpisode;
 use crate::lifecycle::driver::step::Step;
@@ -92,16 +92,22 @@ pub(super) fn needless(current: &OpenEpisode<'_>, pod: &Pod) -> Option<String> {
     is_held.then(|| "the update has been held up before the pod was evicted".to_owned())
 }
 
-/// Waits until the role of the pod has been handed over, for which the webhook has refused its eviction. A drain goes on without that in the end, but an
-/// update has time, so it stops.
+/// Has the pod hand over its role, and waits for that. The eviction comes only afterwards, because the API server goes on without a webhook
+/// that answers late. A drain continues without a hand-over in the end, but an update has time, so it stops.
 fn hands_over(current: &OpenEpisode<'_>, pod: &Pod) -> Option<Next> {
     let view: &View<'_> = current.view;
-    let asked = view.observed.hand_overs.iter().find(|asked| asked.pod_uid == pod.uid);
-    let asked = asked.filter(|_| pod.serves() && hand_over::has_role(view, pod))?;
-    let until = later(asked.began, HAND_OVER);
-    // With an old one, the pod would go without another attempt, so it is deleted first. That is an event.
-    if view.now < until || hand_over::is_older(asked, current.episode) {
-        return Some(Next::Wait { until: until.max(later(view.now, LAPSE)) });
+    if let Some(until) = hand_over::runs_until(view, pod) {
+        return Some(Next::Wait { until });
+    }
+    if !pod.serves() || !hand_over::has_role(view, pod) || view.observed.set.ordinals.len() < 2 {
+        return None;
+    }
+    let Some(began) = current.episode.hand_over.filter(|began| !view.is_far_ahead(*began)) else {
+        let episode = Box::new(Episode { hand_over: Some(view.now), ..current.episode.clone() });
+        return Some(step(Step::Open { episode_id: current.id.to_owned(), episode }));
+    };
+    if let Some(until) = view.waits_until(Some(later(began, HAND_OVER))) {
+        return Some(Next::Wait { until });
     }
     let why = format!("pod {} could not hand over its role", pod.name);
     let record = current.record(None, Verdict::Failed, &format!("{why}; the update stops here"));

@@ -3,7 +3,7 @@ use jiff::SignedDuration;
 
 use crate::ledger::Verdict;
 use crate::lifecycle::tests::example::{EXIT_1, Example, OK, policy_of, policy_with};
-use crate::lifecycle::{Container, HandOver, Step, Toggles};
+use crate::lifecycle::{Container, Departed, HandOver, Step, Toggles};
 use crate::policy::{Target, Update, Window};
 use crate::reason::Hold;
 
@@ -371,34 +371,75 @@ fn a_pod_that_breaks_while_another_one_is_about_to_go_comes_first() {
     assert_eq!(example.evicted[..3], ["redis-2", "redis-0", "redis-2"]);
 }
 
-#[test]
-fn an_update_stops_before_a_pod_that_cannot_hand_over_its_role() {
+/// The replicas are updated, and the primary is next. No webhook takes part.
+fn before_the_primary() -> Example {
     let mut example = example("");
     let hooks = policy_of("role: {command: [role]}\nhooks: {switchover: {command: [move], target: 'role:primary'}}").hooks;
     example.policy.as_mut().unwrap().hooks = hooks;
     change(&mut example, "r2");
-    while !example.evicted.contains(&"redis-1".to_owned()) {
-        roll_once(&mut example);
-    }
-    // The webhook has refused the eviction, and the hook fails.
-    let (pod, pod_uid) = ("redis-1".to_owned(), example.observed.pods[&1].uid.clone());
-    let asked = HandOver { lease: "l".into(), uid: "l".into(), version: "1".into(), pod, pod_uid, began: example.now };
-    example.observed.hand_overs.push(asked);
-    for _ in 0..30 {
-        example.pass();
-        example.end_all(&EXIT_1);
-        example.later(5);
-    }
-    let asked = example.evicted.iter().filter(|pod| *pod == "redis-1").count();
-    assert_eq!((asked, example.held_by()), (1, vec![Hold::UpdateStopped]));
-    // A person has found out why. The webhook forgets the old hand-over, and starts another one.
-    example.ledger.state.resume_update();
-    (0..3).for_each(|_| drop(example.pass()));
-    assert_eq!((example.evicted.len(), example.decide().upkeep.hand_overs.len()), (3, 1));
-    example.observed.hand_overs.clear();
+    (0..2).for_each(|_| roll_once(&mut example));
+    (0..8).for_each(|_| drop(example.pass()));
+    assert_eq!((example.evicted.len(), example.runs()), (2, vec!["switchover redis-1".to_owned()]));
+    example
+}
+
+#[test]
+fn the_primary_is_evicted_only_when_its_role_has_moved_and_its_switchover_has_ended() {
+    let mut example = before_the_primary();
     example.observed.pods.get_mut(&1).unwrap().role = None;
+    (0..3).for_each(|_| drop(example.pass()));
+    assert_eq!(example.evicted.len(), 2);
     roll(&mut example, &OK, true);
-    assert_eq!(example.evicted.len(), 4);
+    assert_eq!(example.evicted, ["redis-2", "redis-0", "redis-1"]);
+}
+
+#[test]
+fn an_update_stops_before_a_pod_that_cannot_hand_over_its_role() {
+    let mut example = before_the_primary();
+    roll(&mut example, &EXIT_1, true);
+    assert_eq!((example.evicted.len(), example.held_by()), (2, vec![Hold::UpdateStopped]));
+    // A person has found out why, and the hook gets another chance.
+    let attempts = example.runs().len();
+    example.ledger.state.resume_update();
+    (0..4).for_each(|_| drop(example.pass()));
+    assert_eq!((example.evicted.len(), example.runs().len()), (2, attempts + 1));
+}
+
+#[test]
+fn the_history_says_when_a_pod_was_deleted_outside_the_update() {
+    let mut example = example(HOOKS);
+    change(&mut example, "r2");
+    example.new_pod(0);
+    example.observed.pods.get_mut(&0).unwrap().revision = "r2".into();
+    roll(&mut example, &OK, true);
+    let outside = example.ledger.records().filter(|record| record.message.contains("deleted outside the guarded update"));
+    assert_eq!(outside.map(|record| record.pod).collect::<Vec<_>>(), ["redis-0"]);
+}
+
+#[test]
+fn the_history_says_when_the_primary_was_evicted_without_a_hand_over() {
+    for (has_waited, records) in [(false, 1), (true, 0)] {
+        let mut example = example("");
+        let hooks = policy_of("role: {command: [role]}\nhooks: {switchover: {command: [move], target: 'role:primary'}}").hooks;
+        example.policy.as_mut().unwrap().hooks = hooks;
+        let (pod, pod_uid) = ("redis-1".to_owned(), example.observed.pods[&1].uid.clone());
+        let departed = Departed { uid: pod_uid.clone(), disruption: Some("EvictionByEvictionAPI".into()), ..Departed::default() };
+        let asked = HandOver { lease: "l".into(), uid: "l".into(), version: "1".into(), pod, pod_uid, began: example.now };
+        example.observed.hand_overs.extend(has_waited.then_some(asked));
+        example.observed.departed.insert(1, departed);
+        example.observed.pods.get_mut(&1).unwrap().deleted = Some(example.now);
+        (0..3).for_each(|_| drop(example.pass()));
+        assert_eq!(example.ledger.records().filter(|record| record.message.contains("without a switchover")).count(), records);
+    }
+}
+
+#[test]
+fn with_the_update_strategy_recreate_of_kubernetes_all_pods_go_at_once() {
+    let mut example = example("");
+    example.observed.set.recreates = true;
+    change(&mut example, "r2");
+    (0..3).for_each(|_| drop(example.pass()));
+    assert_eq!(example.evicted.len(), 3);
 }
 
 #[test]

@@ -78,8 +78,11 @@ struct Failing {
 impl Failing {
     fn new(is_synchronous: bool, faults: Vec<Vec<Fault>>, broken: Option<Broken>) -> Self {
         let (loss, acks) = (if is_synchronous { "none" } else { "lag" }, if broken == Some(Broken::Everybody) { 2 } else { 1 });
+        let is_scaled_in = faults.iter().flatten().any(|fault| *fault == Fault::ScaledIn);
+        let leave =
+            if is_scaled_in && broken != Some(Broken::Leave) { "leave: {command: [leave], target: 'ordinal:1'}," } else { "" };
         let policy = policy_of(&format!(
-            "role: {{command: [role], every: 2s, outdated: rejoin}}\nhooks: {{rejoin: {{command: [follow]}}, \
+            "role: {{command: [role], every: 2s, outdated: rejoin}}\nhooks: {{{leave} rejoin: {{command: [follow]}}, \
              fence: {{command: [let-go], target: all}}, failover: {{command: [take-over], loss: {loss}, acks: {acks}}}}}"
         ));
         let mut set = Observed { pods: BTreeMap::new(), ..Example::at_rest(3).observed };
@@ -90,6 +93,7 @@ impl Failing {
             objects: database.servers.map(|server| object(server.status)),
             reports: [Report::default(); PODS],
             paused: None,
+            is_scaled_in: false,
         };
         let book = Book::new(&Ledger::new(&set.set.uid).state);
         let (underway, ends, told) = Default::default();
@@ -161,6 +165,7 @@ impl Failing {
                     let hook = match run.hook.as_str() {
                         "fence" => Hook::Fence { lost: failover.lost as usize, is_proof: failover.stage == Stage::Prove },
                         "failover" => Hook::Failover { version: failover.version as u8 },
+                        "leave" => Hook::Leave,
                         _ => Hook::Rejoin,
                     };
                     (&run.pod_uid, Request::Run(id.clone(), hook))
@@ -169,8 +174,7 @@ impl Failing {
             world.underway.insert(Message { to: place(uid), asks });
         }
         // An exec of `failover` may arrive however late.
-        let is_withdrawn =
-            |asks: &Request| matches!(asks, Request::Run(id, Hook::Fence { .. } | Hook::Rejoin) if !state.runs.contains_key(id));
+        let is_withdrawn = |asks: &Request| matches!(asks, Request::Run(id, Hook::Fence { .. } | Hook::Rejoin | Hook::Leave) if !state.runs.contains_key(id));
         world.underway.retain(|message| !is_withdrawn(&message.asks));
         world.ends.retain(|id, _| state.runs.contains_key(id));
         world.book = Book::new(state);
@@ -235,13 +239,20 @@ impl Failing {
                     Hook::Failover { version } => {
                         database.is_unrivalled(n, version).then(|| database.promote(n, version)).map(|()| 0)
                     }
+                    Hook::Leave => database.is_safe_to_leave().then_some(0),
                     Hook::Rejoin => {
                         database.rejoin(n);
                         Some(0)
                     }
                 };
                 if world.book.state.runs.contains_key(id) {
-                    world.ends.insert(id.clone(), end.map_or(End::Refuses, End::Says));
+                    let said = match (database.servers[n].has_position, self.broken) {
+                        (false, _) if !matches!(hook, Hook::Fence { .. }) => End::Says(0),
+                        (false, Some(Broken::Position)) => End::Says(0),
+                        (false, _) => End::CannotSay,
+                        (true, _) => End::Says(end.unwrap_or_default()),
+                    };
+                    world.ends.insert(id.clone(), end.map_or(End::Refuses, |_| said));
                 }
             }
             _ if !is_it => {}

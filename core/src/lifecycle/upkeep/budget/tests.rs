@@ -15,7 +15,16 @@ fn wanting(quorum: Quorum) -> Policy {
 
 fn budget(is_ours: bool, max_unavailable: Option<u64>) -> Budget {
     let (uid, version) = ("b".into(), "7".into());
-    Budget { name: "a-budget".into(), uid, version, is_ours, max_unavailable, part: Vec::new(), full_since: None }
+    Budget {
+        name: "a-budget".into(),
+        uid,
+        version,
+        is_ours,
+        is_orphan: false,
+        max_unavailable,
+        part: Vec::new(),
+        full_since: None,
+    }
 }
 
 fn limit(max_unavailable: u64) -> Limit {
@@ -157,4 +166,13 @@ fn only_below_three_replicas_a_quorum_of_all_pods_lets_one_be_missing() {
         policy.protect.quorum = Some(asked);
         assert_eq!(quorum(Some(&policy), &Example::at_rest(replicas).observed), expected, "{asked:?} of {replicas}");
     }
+}
+
+#[test]
+fn a_budget_that_has_lost_its_owner_gets_it_back() {
+    let mut example = Example::at_rest(3);
+    example.policy = Some(wanting(Quorum::Majority));
+    let orphan = Budget { is_orphan: true, ..budget(true, Some(1)) };
+    example.observed.budgets = vec![orphan.clone()];
+    assert_eq!(change(&example), Some(BudgetChange::Set(orphan, limit(1))));
 }

@@ -26,6 +26,7 @@ fn full(example: &mut Example) {
         uid,
         version,
         is_ours: false,
+        is_orphan: false,
         max_unavailable: Some(0),
         part: vec![],
         full_since: since,

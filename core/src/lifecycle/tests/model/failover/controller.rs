@@ -43,6 +43,8 @@ pub(super) struct Sight {
     pub(super) reports: [Report; PODS],
     /// When a controller was paused with it.
     pub(super) paused: Option<u32>,
+    /// Whether the last pod has been removed.
+    pub(super) is_scaled_in: bool,
 }
 
 /// A request that is on its way, to the pod of this ordinal and generation.
@@ -71,6 +73,7 @@ pub(super) enum Hook {
     Fence { lost: usize, is_proof: bool },
     Failover { version: u8 },
     Rejoin,
+    Leave,
 }
 
 /// How a run has ended.
@@ -78,6 +81,8 @@ pub(super) enum Hook {
 pub(super) enum End {
     /// With success, and how new the data is.
     Says(u32),
+    /// With success, and `none` as its position.
+    CannotSay,
     Refuses,
     Killed,
 }
@@ -111,7 +116,8 @@ impl Frame {
 
     pub(super) fn observed(&self, sight: &Sight, now: u32) -> Observed {
         let mut observed = self.0.clone();
-        for (ordinal, (object, report)) in (0..).zip(sight.objects.iter().zip(&sight.reports)) {
+        observed.set.ordinals.end -= u32::from(sight.is_scaled_in);
+        for (ordinal, (object, report)) in observed.set.ordinals.clone().zip(sight.objects.iter().zip(&sight.reports)) {
             let pod = self.pod(ordinal, object, now);
             let gone = |(generation, has_stopped)| Departed {
                 uid: format!("o{ordinal}g{generation}"),
@@ -184,12 +190,12 @@ impl Frame {
     ) {
         for (id, end) in ends {
             let mut ended = outcome(match end {
-                End::Says(_) => RunResult::Exited { code: 0 },
+                End::Says(_) | End::CannotSay => RunResult::Exited { code: 0 },
                 End::Refuses => RunResult::Exited { code: 1 },
                 End::Killed => RunResult::TimedOut,
             });
-            if let (RunEnd::Outcome(outcome), End::Says(writes)) = (&mut ended, end) {
-                outcome.stdout.text = format!("one {writes}");
+            if let RunEnd::Outcome(outcome) = &mut ended {
+                outcome.stdout.text = if let End::Says(writes) = end { format!("one {writes}") } else { "none".to_owned() };
             }
             observed.ends.insert(id.clone(), ended);
         }

@@ -46,6 +46,8 @@ pub(super) struct Server {
     pub(super) promotes: Option<u8>,
     /// Whether the others cannot reach it, except for those of which this is true as well.
     pub(super) is_apart: bool,
+    /// Whether it can say how new its data is.
+    pub(super) has_position: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -71,6 +73,7 @@ impl Database {
             awaits: None,
             promotes: None,
             is_apart: false,
+            has_position: true,
         };
         let servers = [Server { version: 1, upstream: None, ..replica }, replica, replica];
         Self { servers, is_synchronous, acknowledged: 0, promotions: 0 }
@@ -146,6 +149,11 @@ impl Database {
         }
         (self.servers[n].is_cut_off, self.servers[n].awaits) = (broken != Some(Broken::CutOff), None);
         Some(self.servers[n].log.count_ones())
+    }
+
+    /// `leave` about the last pod: the replica that stays has to have all that the primary has.
+    pub(super) fn is_safe_to_leave(&self) -> bool {
+        self.primaries().any(|primary| self.followers(primary).any(|n| self.servers[n].log == self.servers[primary].log))
     }
 
     /// Whether `failover` goes ahead: it asks the others first.

@@ -35,6 +35,10 @@ pub(super) enum Broken {
     Comeback,
     /// Every pod waits in its init container, and not only that of the primary.
     Waiting,
+    /// The policy has no `leave`, so nothing waits for the replica that stays.
+    Leave,
+    /// A replica that cannot say how new its data is counts as empty.
+    Position,
 }
 
 /// What can go wrong.
@@ -63,6 +67,10 @@ pub(super) enum Fault {
     Freezes,
     /// No request arrives for so long that pods start by themselves.
     Delay,
+    /// A scale-in removes the last pod at once, as it does without the webhook.
+    ScaledIn,
+    /// The replica keeps its data, but can no longer say how new that is, as a Redis after a restart.
+    Forgets(usize),
 }
 
 impl Fault {
@@ -77,6 +85,11 @@ impl Fault {
                     world.database.servers[n].is_apart |= from_others;
                 }
             }
+            Self::ScaledIn => {
+                world.database.stop(PODS - 1, Condition::Stopped);
+                world.sight.is_scaled_in = true;
+            }
+            Self::Forgets(n) => world.database.servers[n].has_position = false,
             Self::Mutes(n) => world.mute[n] = true,
             Self::Vanishes(n) => world.sight.objects[n].unreached.map(|_| world.replace(n))?,
             Self::Killed => {

@@ -58,6 +58,16 @@ fn without_synchronous_replication_a_pod_takes_over_only_from_one_that_has_stopp
     explore("asynchronous", Failing::new(false, vec![vec![CRASH, POWER_CUT]], None));
 }
 
+#[test]
+fn a_scale_in_before_the_loss_of_the_primary_loses_no_write() {
+    explore("a scale-in first", Failing::new(true, vec![vec![Fault::ScaledIn], vec![CRASH]], None));
+}
+
+#[test]
+fn a_replica_that_cannot_report_its_position_loses_no_write() {
+    explore("no position", Failing::new(true, vec![vec![CRASH], vec![Fault::Forgets(2)]], None));
+}
+
 /// A test for each fault that comes while the primary is replaced, so that they share the processors.
 macro_rules! in_the_middle {
     ($($name:ident: $second:expr,)*) => {$(
@@ -100,6 +110,8 @@ fn each_sentence_that_is_taken_out_is_found() {
         (Broken::Meanwhile, true, vec![vec![ISOLATED], vec![Fault::Mutes(0)]], KEPT),
         (Broken::Comeback, true, vec![vec![CRASH]], FEW),
         (Broken::Waiting, true, vec![vec![CRASH], vec![Fault::Killed]], BACK),
+        (Broken::Leave, true, vec![vec![Fault::ScaledIn], vec![CRASH]], KEPT),
+        (Broken::Position, true, vec![vec![Fault::Forgets(2)], vec![CRASH]], KEPT),
     ];
     for (broken, is_synchronous, faults, property) in rows.into_iter().filter(|row| row.2.len() == 1 || !is_quick()) {
         let checker = Failing::new(is_synchronous, faults, Some(broken)).checker();

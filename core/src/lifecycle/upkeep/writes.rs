@@ -1,0 +1,93 @@
+//! Reports a database that does not accept writes, with the reason as far as it is known.
+
+use jiff::SignedDuration;
+
+use super::roles;
+use crate::lifecycle::driver::view::{Decision, View, later, signed};
+use crate::lifecycle::observed::{Pod, ScaleIn, WriteReport, WriteResult};
+use crate::policy::{Policy, WriteCheck};
+use crate::reason::Hold;
+
+const NAME: &str = "writes";
+
+/// A switchover or a restart interrupts writes for less than this.
+const SHORTEST_OUTAGE: SignedDuration = SignedDuration::from_secs(15);
+/// The time that the second check after the last success may take.
+const SECOND_CHECK: SignedDuration = SignedDuration::from_secs(2);
+
+pub(crate) fn report(view: &View<'_>, decision: &mut Decision) {
+    let Some(policy) = view.policy.filter(|_| is_meant_to_serve(view)) else { return };
+    let Some((check, report)) = policy.writes.as_deref().zip(view.observed.writes.as_ref()) else { return };
+    let why = match refusal(view, report).or_else(|| absence(view, check)) {
+        Some(why) => {
+            // One failed check is no outage.
+            let due = later(report.accepted, SHORTEST_OUTAGE.max(signed(check.every.saturating_mul(2)) + SECOND_CHECK));
+            if view.now < due {
+                return decision.look_again(due);
+            }
+            Some(why)
+        }
+        None => misdirected_service(view, policy),
+    };
+    if let Some(why) = why {
+        decision.hold(NAME, Hold::NoWrites, format!("the database does not accept writes: {why}"));
+    }
+}
+
+/// Whether the write check has failed in a pod, and succeeds in none.
+pub(crate) fn are_refused(view: &View<'_>) -> bool {
+    view.observed.writes.as_ref().is_some_and(|report| refusal(view, report).is_some())
+}
+
+/// A database that has never started, or is shut down on purpose, has no outage.
+fn is_meant_to_serve(view: &View<'_>) -> bool {
+    let shuts_down = view.observed.set.ordinals.is_empty() || view.observed.scale_in.as_ref().is_some_and(ScaleIn::is_shutdown);
+    !shuts_down && !view.ledger.answered.is_empty()
+}
+
+/// The reason that the first refusing pod gives, unless another pod accepts writes.
+fn refusal(view: &View<'_>, report: &WriteReport) -> Option<String> {
+    let mut first = None;
+    for pod in view.observed.pods.values().filter(|pod| pod.is_heard_of()) {
+        match report.results.get(&pod.uid) {
+            Some(WriteResult::Accepted) => return None,
+            Some(WriteResult::Refused(why)) => first = first.or_else(|| Some(format!("in pod {}, {why}", pod.name))),
+            None => {}
+        }
+    }
+    first
+}
+
+/// Why there is no pod in which the check could run. A pod that runs and cannot be asked may well accept writes.
+fn absence(view: &View<'_>, check: &WriteCheck) -> Option<String> {
+    let asked: Vec<&Pod> = view.observed.pods.values().filter(|pod| check.on.is_none() || check.on == pod.role).collect();
+    if asked.iter().any(|pod| pod.is_up()) {
+        return None;
+    }
+    Some(match (&check.on, asked.first()) {
+        (None, _) => "no pod runs".to_owned(),
+        (Some(role), None) => format!("no pod has the role {role}"),
+        (Some(role), Some(pod)) if pod.is_heard_of() => format!("pod {} has the role {role}, but does not run", pod.name),
+        (Some(role), Some(pod)) => format!("pod {} has the role {role}, but its node does not respond", pod.name),
+    })
+}
+
+/// Finds a Service that selects a replica by its name while no Service leads to the primary. Many charts select their first pod so.
+fn misdirected_service(view: &View<'_>, policy: &Policy) -> Option<String> {
+    let observed = view.observed;
+    let primary = observed.pods.get(&roles::primary(observed, policy)?)?;
+    let services = || observed.services.iter().filter(|service| service.selects);
+    if services().any(|service| service.role == primary.role || service.pod.as_ref() == Some(&primary.name)) {
+        return None;
+    }
+    let (service, pod) = services().find_map(|service| Some((&service.name, service.pod.as_ref()?)))?;
+    Some(format!(
+        "the Service {service} leads to pod {pod}, but the primary is {}. Select the label `{}: {}` in that Service, in place of the pod",
+        primary.name,
+        crate::names::ROLE,
+        primary.role.as_deref()?
+    ))
+}
+
+#[cfg(test)]
+mod tests;
