@@ -1,36 +1,44 @@
 about: PostgreSQL with streaming replication, one of whose replicas takes over when the primary goes or is lost
 supports: PostgreSQL 15 to 18 and streaming replication
 notes: |
-  Replicas follow the Service postgres-primary. The primary hands over before its pod is evicted, updated or deleted, and follows when it is back. If it
-  is silent for 30 s, the replica with the newest data takes over, and no acknowledged write is lost. That needs the argument `synchronous_standby_names` with
-  the names of all pods, so writes wait while no replica runs, and no pod takes over while one replica is away. To do without, write `loss: lag`: then a
-  replica takes over only from a primary that can be stopped, and without its last writes.
-  A database that runs already needs data checksums or `wal_log_hints = on`: without them, a replica copies everything each time that it starts. Before its
-  pods restart for the first time, label that of the primary, so that the others find it: `kubectl label pod POD stateful-guardian.io/role=primary`.
+  Standbys follow the Service postgres-primary. The primary hands over before its pod is evicted, updated or deleted, and follows when it is back. If it
+  is silent for 30 s, the standby with the most WAL takes over, with every commit that waited for a standby. That needs the argument
+  `synchronous_standby_names` with the names of all pods, and `synchronous_commit` must not be `off` or `local`. So writes wait while no standby runs, and
+  no pod takes over while a standby is away. To do without, write `loss: lag`: then a standby takes over only from a primary that can be stopped, and
+  without its last writes.
+  A database that runs already needs data checksums or `wal_log_hints = on`: without them, a former primary copies everything. Before its pods restart
+  for the first time, label that of the primary, so that the others find it: `kubectl label pod POD stateful-guardian.io/role=primary`.
 manifest:
   name: postgres-policy
   statefulSet: postgres
   scripts:
   - scripts/role.sh
+  - scripts/writes.sh
   - scripts/follow.sh
   - scripts/position.sh
   - scripts/first.sh
   - scripts/replaced.sh
   - scripts/follows.sh
   - scripts/hand-over.sh
+  - scripts/leave.sh
   - scripts/let-go.sh
   - scripts/take-over.sh
 versions:
 - revision: "606099a0013e4310"
   released: 3c861214ffb5d76371d0a77327bfa0f578a01bf7827cb9762457dc7dc82362b4
+  harm: can lose acknowledged writes, and logs the superuser's password, which you should change
+- revision: ""
+  corrects: safe scale-ins and switchovers, a reliable pg_rewind, and no password in the log
+  worksBeside: [1]
 with:
   primaryService: {variable: PRIMARY_SERVICE, is: Service, role: primary, example: postgres-primary}
 needs:
-- {variable: PGDATA, write: "set it to a folder within the volume, not to the volume itself"}
+- {variable: PGDATA, write: "set it to a folder within the volume, not to the volume itself. Move existing data into that folder first"}
 - {variable: PGUSER, write: "set it to the superuser, for psql"}
 - {variable: PGPASSWORD, write: "set it to the superuser's password, from your Secret"}
-- {variable: PGCONNECT_TIMEOUT, write: "set it to 3, so that no hook waits for a lost pod"}
+- {variable: PGCONNECT_TIMEOUT, versions: [1], write: "set it to 3, so that no hook waits for a lost pod"}
 - {word: runAsUser, write: "run the pod as the user postgres (999 in the public image), because hooks run as the container's user"}
 - {word: cluster_name, if: [synchronous_standby_names], write: "add the argument --cluster_name=$(POD_NAME), by which the primary knows its replicas"}
+- {mount: /tmp, if: [readOnlyRootFilesystem], versions: [1], write: "mount an emptyDir there, or a restarted standby discards its data"}
 - {word: Parallel, write: "set `podManagementPolicy: Parallel`"}
 - {not: POSTGRESQL_VOLUME_DIR, write: "remove it, and use the official image as in examples/postgres: Bitnami's start script would choose the primary, too"}

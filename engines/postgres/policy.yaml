@@ -13,6 +13,10 @@ role:
   every: 2s
   # After a promotion, also by hand, the others follow, and the former primary is recreated: see replaced.sh.
   outdated: rejoin
+writes:
+  script: writes.sh
+  on: "role:primary"
+  timeout: 10s
 update: {strategy: guarded}
 hooks:
   init:
@@ -38,6 +42,10 @@ hooks:
     timeout: 90s
     retries: 5
     backoff: 1s
+  leave:
+    script: leave.sh
+    timeout: 3m
+    retries: 2
   preStop:
     script: hand-over.sh
     timeout: 90s
@@ -54,7 +62,7 @@ metrics:
   help: "1 if this is the primary, or a replica that is connected to it"
   every: 10s
   script: follows.sh
-# A replica that was ahead of a promoted one cannot follow it. When it is recreated, follow.sh takes back what only it has.
+# A standby that was ahead of a promoted one cannot follow it. When it is recreated, follow.sh rewinds it.
 rules:
 - name: lost-its-primary
   when: {metric: postgres_follows, below: 1, for: 1m}

@@ -14,6 +14,12 @@ role:
   every: 2s
   # After each change of the primary, also by hand, the others follow it, and so does the former one.
   outdated: rejoin
+# Its heartbeat also tells a failover how new the data of a restarted replica is.
+writes:
+  script: writes.sh
+  on: "role:primary"
+  every: 2s
+  timeout: 5s
 update: {strategy: guarded}
 hooks:
   init:
@@ -23,17 +29,16 @@ hooks:
   bootstrap:
     script: bootstrap.sh
     timeout: 2m
-  # The timeout includes the time in which Redis loads its data.
+  # The timeout includes the time in which Redis loads and copies its data.
   join:
     script: follow.sh
     timeout: 10m
-    retries: 3
-    backoff: 2s
+    env: {PRIMARY_WAIT: "12"}
+  # A failover cannot ask a pod in which this hook runs or waits for a retry. So it gives up soon, and is repeated later.
   rejoin:
     script: follow.sh
     timeout: 10m
-    retries: 5
-    backoff: 2s
+    env: {PRIMARY_WAIT: "12"}
   # An eviction waits 100 s for it, whatever is left to try.
   switchover:
     script: switchover.sh
@@ -56,4 +61,4 @@ hooks:
   failover:
     script: take-over.sh
     after: 30s
-    loss: lag
+    loss: unreplicated

@@ -1,5 +1,5 @@
 about: Redis with replicas
-supports: Redis 7
+supports: Redis 7 or 8
 notes: |
   The first pod becomes the primary, the others replicate it. To make another pod the primary, run `redis-cli replicaof no one` in it: the others follow.
   A primary that crashes comes back with its last snapshot, and the others copy that, unless Redis runs with `--appendonly yes`, as in examples/redis-failover.
@@ -8,6 +8,7 @@ manifest:
   statefulSet: redis-sts
   scripts:
   - scripts/role.sh
+  - scripts/writes.sh
   - scripts/bootstrap.sh
   - scripts/follow.sh
   - scripts/new-volume.sh
@@ -16,6 +17,10 @@ manifest:
 versions:
 - revision: "5e3cbb2145ee70ca"
   released: 5e4d73821e9a0cc3ed9f2d0969de84856a0c141a7e834f2610fa28d8895ea741
+  harm: can let replicas copy a primary that has lost its data
+- revision: ""
+  corrects: replicas keep their data until the primary has shown its own, and join only with a complete copy
+  worksBeside: [1]
 with:
   dataFolder: {variable: DATA_FOLDER, is: Folder, example: /data}
 needs:

@@ -10,6 +10,11 @@ role:
   script: role.sh
   every: 2s
   outdated: rejoin
+writes:
+  script: writes.sh
+  on: "role:primary"
+  every: 6s
+  timeout: 5s
 hooks:
   init:
     script: new-volume.sh
@@ -17,14 +22,15 @@ hooks:
     onFailure: block
   bootstrap:
     script: bootstrap.sh
+  # The timeout includes the time in which Redis loads and copies its data.
   join:
     script: follow.sh
-    timeout: 60s
+    timeout: 10m
     retries: 3
     backoff: 2s
   rejoin:
     script: follow.sh
-    timeout: 60s
+    timeout: 10m
     retries: 3
     backoff: 2s
   preStop:

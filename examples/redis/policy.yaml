@@ -1,4 +1,4 @@
-# Policy for the StatefulSet redis-sts, with Redis 7. Apply it before the StatefulSet.
+# Policy for the StatefulSet redis-sts, with Redis 7 or 8. Apply it before the StatefulSet.
 # The first pod becomes the primary, the others replicate it. To make another pod the primary, run `redis-cli replicaof no one` in it: the others follow.
 # A primary that crashes comes back with its last snapshot, and the others copy that, unless Redis runs with `--appendonly yes`, as in examples/redis-failover.
 apiVersion: v1
@@ -21,6 +21,11 @@ data:
       script: role.sh
       every: 2s
       outdated: rejoin
+    writes:
+      script: writes.sh
+      on: "role:primary"
+      every: 6s
+      timeout: 5s
     hooks:
       init:
         script: new-volume.sh
@@ -28,14 +33,15 @@ data:
         onFailure: block
       bootstrap:
         script: bootstrap.sh
+      # The timeout includes the time in which Redis loads and copies its data.
       join:
         script: follow.sh
-        timeout: 60s
+        timeout: 10m
         retries: 3
         backoff: 2s
       rejoin:
         script: follow.sh
-        timeout: 60s
+        timeout: 10m
         retries: 3
         backoff: 2s
       preStop:
@@ -53,13 +59,12 @@ data:
       labels: [db]
   role.sh: |
     #!/bin/sh
-    # Prints `primary 3` or `replica`. A server that has just started is a master in any case, so that alone says nothing. The primary is the one
-    # that the data names, or one that was a replica and has been promoted by hand.
+    # Prints `primary 3` or `replica`. The primary is the master that the data names, or a replica that has been promoted by hand.
     set -eu
     info=$(redis-cli -e info)
     primary=$(redis-cli -e hget guardian primary)
     epoch=$(redis-cli -e hget guardian epoch)
-    # FLUSHALL has deleted the name. On a new volume there is none either, but nobody has flushed it. The time is later than any epoch before.
+    # FLUSHALL has deleted the name. A new volume has none either, but nobody has flushed it. The time is later than any earlier epoch.
     if [ -z "$primary" ] && redis-cli -e info commandstats | grep -q '^cmdstat_flush'; then
       case $info in *role:master*connected_slaves:[1-9]*)
         primary=$GUARDIAN_POD epoch=$(date +%s)
@@ -71,106 +76,236 @@ data:
     *total_net_repl_input_bytes:[1-9]*role:master*) echo "primary $((epoch + 1))";;
     *) echo replica;;
     esac
+  writes.sh: |
+    #!/bin/sh
+    # Runs in the primary. It overwrites a heartbeat in the hash `guardian`, which also names the primary, and creates no other key.
+    set -eu
+    cli() { redis-cli -e "$@"; }
+    # cli_on POD COMMAND... asks a pod by its name or its DNS name.
+    cli_on() {
+      case $1 in "$GUARDIAN_POD") host=127.0.0.1;; *.*) host=$1;; *) host=$1.$GUARDIAN_SERVICE;; esac
+      shift
+      timeout 3 redis-cli -e -h "$host" "$@"
+    }
+    # field NAME INFO prints one value of the output of INFO.
+    field() { echo "$2" | tr -d '\r' | sed -n "s/^$1://p"; }
+    # A server that has just started is a master, too. One that has received data before was a replica, and has been promoted.
+    is_promoted() { [ "$(field role "$1")" = master ] && [ "$(field total_net_repl_input_bytes "$1")" != 0 ]; }
+    fail() { echo "$1" >&2; exit 1; }
+    info=$(cli info replication 2>&1) || fail "Redis does not answer: $info"
+    last=$(cli hget guardian beat 2>&1) || fail "Redis does not answer: $last"
+    # The heartbeat never goes back, even if the clock of a new primary is behind.
+    now=$(date +%s)
+    if [ "$now" -le "${last:-0}" ]; then now=$((last + 1)); fi
+    if error=$(cli hset guardian beat "$now" replid "$(field master_replid "$info")" offset "$(field master_repl_offset "$info")" 2>&1); then exit 0; fi
+    case $error in
+    *NOREPLICAS*) fail "no replica is connected and up to date (NOREPLICAS). To reconnect one, run: guardian run -n $GUARDIAN_NAMESPACE $GUARDIAN_SET rejoin --pod POD";;
+    *"No space left"*) fail "Redis cannot save its data: No space left on device (MISCONF). Enlarge the pod's PVC";;
+    *MISCONF*) fail "Redis cannot save its data (MISCONF). Check the free space and the permissions of its volume";;
+    *OOM*) fail "Redis has reached maxmemory, and may evict no key (OOM)";;
+    *) fail "Redis refuses a write: $error";;
+    esac
   bootstrap.sh: |
     #!/bin/sh
-    # Runs once in the lifetime of the volumes. The data names the primary from then on, and an epoch that grows whenever the role moves.
+    # Runs once in the lifetime of the volumes. From then on, the data names the primary, with an epoch that grows whenever the role moves.
     set -eu
     until redis-cli ping | grep -q PONG; do sleep 0.2; done
     redis-cli -e hset guardian primary "$GUARDIAN_POD" epoch 1
-    redis-cli -e save # a crash before the first save would leave a volume that names nobody
+    # A crash before the first save would leave a volume that names nobody.
+    redis-cli -e save
   follow.sh: |
     #!/bin/sh
-    # Runs in a pod that is new or has come back. It asks all pods who the primary is, and follows the one that is named with the highest epoch.
+    # Runs in a pod that is new or has come back. It asks all pods who the primary is, and replicates the one that is named with the
+    # highest epoch. It succeeds once the copy is complete.
     set -eu
-    until redis-cli ping | grep -q PONG; do sleep 0.2; done
-    ask() {
-      host=$1.$GUARDIAN_SERVICE; [ "$1" != "$GUARDIAN_POD" ] || host=127.0.0.1
-      shift; timeout 5 redis-cli -e -h "$host" "$@" 2> /dev/null
+    # The seconds for which the primary may be silent. It may restart at the same moment as this pod.
+    : "${PRIMARY_WAIT:=40}"
+    cli() { redis-cli -e "$@"; }
+    # cli_on POD COMMAND... asks a pod by its name or its DNS name.
+    cli_on() {
+      case $1 in "$GUARDIAN_POD") host=127.0.0.1;; *.*) host=$1;; *) host=$1.$GUARDIAN_SERVICE;; esac
+      shift
+      timeout 3 redis-cli -e -h "$host" "$@"
     }
-    # It may have been promoted by hand, and have restarted before its data named it. Unless the one that is named there has taken over since.
-    named=$(redis-cli -e hget guardian primary)
-    if [ "${GUARDIAN_PRIMARY%%.*}" = "$GUARDIAN_POD" ] && [ "${named:-$GUARDIAN_POD}" != "$GUARDIAN_POD" ] &&
-      ! ask "$named" info | tr -d '\r\n' | grep -q 'total_net_repl_input_bytes:[1-9].*role:master'; then
-      until redis-cli -e hset guardian primary "$GUARDIAN_POD" 2> /dev/null; do sleep 0.2; done
-      redis-cli -e hincrby guardian epoch 1
-    fi
+    # field NAME INFO prints one value of the output of INFO.
+    field() { echo "$2" | tr -d '\r' | sed -n "s/^$1://p"; }
+    # A server that has just started is a master, too. One that has received data before was a replica, and has been promoted.
+    is_promoted() { [ "$(field role "$1")" = master ] && [ "$(field total_net_repl_input_bytes "$1")" != 0 ]; }
+    fail() { echo "$1" >&2; exit 1; }
+
+    # This pod may have been promoted by hand, and have restarted before its data named it.
+    record_own_promotion() {
+      named=$(cli hget guardian primary)
+      if [ "${GUARDIAN_PRIMARY%%.*}" != "$GUARDIAN_POD" ] || [ "${named:-$GUARDIAN_POD}" = "$GUARDIAN_POD" ]; then return; fi
+      if is_promoted "$(cli_on "$named" info 2> /dev/null)"; then return; fi
+      until cli hset guardian primary "$GUARDIAN_POD" 2> /dev/null; do sleep 0.2; done
+      cli hincrby guardian epoch 1
+    }
+
+    # Sets `primary` and its epoch `newest`. A replica discards its data for that of the primary, so that has to show that it has data.
     find_primary() {
-      primary= newest=0
+      primary='' newest=0 with_data=''
       for pod in $GUARDIAN_POD $GUARDIAN_PEERS; do
         pod=${pod%%.*}
-        set -- $(ask "$pod" hmget guardian primary epoch)
+        named=$(cli_on "$pod" hmget guardian primary epoch 2> /dev/null) || continue
+        set -- $named
         name=${1:-} epoch=${2:-0}
-        # In a restored copy, it names a pod of the original.
+        [ -z "$name" ] || with_data="$with_data $pod "
+        # In a restored copy, the data names a pod of the original.
         case $name in "$GUARDIAN_SET"-[0-9]*) ;; *) epoch=0;; esac
-        case $name/$(ask "$pod" info) in
-        "$pod"/*) ;;
-        *total_net_repl_input_bytes:[1-9]*role:master*)
-          # It was a replica and has been promoted by hand: see below.
-          name=$pod epoch=$((epoch + 1));;
-        esac
+        if [ "$name" != "$pod" ] && is_promoted "$(cli_on "$pod" info 2> /dev/null)"; then name=$pod epoch=$((epoch + 1)); fi
         if [ "$epoch" -gt "$newest" ]; then primary=$name newest=$epoch; fi
       done
-      # Replicas copy whatever the primary has. On a new volume, that is nothing.
-      [ -n "$primary" ] && [ "$(ask "$primary" exists guardian)" != 0 ]
+      case $with_data in *" $primary "*) [ -n "$primary" ];; *) return 1;; esac
     }
-    # The others may restart at the same moment.
-    end=$(($(date +%s) + 40))
-    until find_primary; do
-      if [ "$(date +%s)" -ge $end ]; then
-        echo "no pod with data is the primary: in the pod whose data is right, run: redis-cli hset guardian primary POD epoch $((newest + 1))" >&2
-        exit 1
-      fi
-      sleep 1
-    done
+
+    wait_for_primary() {
+      end=$(($(date +%s) + PRIMARY_WAIT))
+      until find_primary; do
+        answer=$(cli_on "${primary:-$GUARDIAN_POD}" ping 2>&1) || true
+        case $answer in *LOADING*) end=$(($(date +%s) + PRIMARY_WAIT));; esac
+        if [ "$(date +%s)" -ge $end ]; then
+          [ "$answer" = PONG ] || fail "This pod does not replicate, because the primary $primary does not answer. Its data is unchanged"
+          fail "no pod with data is the primary: in the pod whose data is right, run: redis-cli hset guardian primary POD epoch $((newest + 1))"
+        fi
+        sleep 1
+      done
+    }
+
+    replicate() {
+      info=$(cli info)
+      was_primary=
+      if is_promoted "$info" || [ "$(field role "$info")/$(cli hget guardian primary)" = "master/$GUARDIAN_POD" ]; then was_primary=yes; fi
+      cli replicaof "$primary.$GUARDIAN_SERVICE" 6379
+      # Clients that keep their connection would get READONLY for ever.
+      [ -z "$was_primary" ] || cli client kill type normal > /dev/null || true
+    }
+
+    wait_until_replicating() {
+      active=$(date +%s) heard=$active
+      while info=$(cli info) && [ "$(field master_link_status "$info")" != up ]; do
+        now=$(date +%s)
+        case $(field master_sync_in_progress "$info")$(field loading "$info") in *1*) active=$now;; esac
+        [ $((now - active)) -lt 70 ] || fail "This pod cannot connect to the primary $primary. Check masterauth, and the log of its container"
+        if [ "$(cli_on "$primary" role 2> /dev/null | head -n 1)" = master ]; then heard=$now; fi
+        [ $((now - heard)) -lt "$PRIMARY_WAIT" ] || fail "This pod does not replicate, because $primary no longer answers as the primary"
+        sleep 0.3
+      done
+      [ -n "$info" ] || fail "Redis has stopped answering"
+    }
+
+    until redis-cli ping | grep -q PONG; do sleep 0.2; done
+    record_own_promotion
+    wait_for_primary
     if [ "$primary" = "$GUARDIAN_POD" ]; then
-      redis-cli -e replicaof no one
+      cli replicaof no one
     else
-      redis-cli -e replicaof "$primary.$GUARDIAN_SERVICE" 6379
+      replicate
+      wait_until_replicating
     fi
-    # Written into the data, a promotion by hand holds after the next restart, too. That is accepted once a replica follows.
-    while named=$(ask "$primary" hget guardian primary) && [ "$named" != "$primary" ] && ask "$primary" role | grep -qx master; do
-      ask "$primary" hset guardian primary "$primary" epoch "$newest" || sleep 0.2
+    # Once it is written into the data, a promotion by hand lasts beyond a restart. Redis may accept that only when a replica follows.
+    while named=$(cli_on "$primary" hget guardian primary) && [ "$named" != "$primary" ] && cli_on "$primary" role | grep -qx master; do
+      cli_on "$primary" hset guardian primary "$primary" epoch "$newest" 2> /dev/null || sleep 0.2
     done
   new-volume.sh: |
     #!/bin/sh
-    # Runs before the server starts. If this pod was the primary and has a new volume, its replicas would copy the nothing that is there as soon as it
-    # answers. So they follow the pod that has been promoted meanwhile or, if there is none, the one of them with the newest data.
+    # Runs before the server starts. If this pod was the primary and has lost its data, its replicas would copy the empty data set as
+    # soon as it answers. So they are pointed at the pod that has been promoted meanwhile, or else at the one with the newest data.
     set -eu
-    : "${DATA_FOLDER:=/data}"
-    # One that was restored from a snapshot is older than what they have.
-    if [ "$GUARDIAN_DATA/$GUARDIAN_CLUSTER" != copy/exists ]; then
-      [ ! -e $DATA_FOLDER/dump.rdb ] && [ ! -e $DATA_FOLDER/appendonlydir ] || exit 0
-    fi
-    ask() { host=$1.$GUARDIAN_SERVICE; shift; timeout 5 redis-cli -e -h "$host" "$@" 2> /dev/null; }
-    primary= replicas= best= most=-1 newest=0
-    for n in 0 1 2 3 4 5 6 7 8; do
-      pod=$GUARDIAN_SET-$n
-      [ "$pod" != "$GUARDIAN_POD" ] || continue
-      if ! info=$(ask "$pod" info); then
-        case " $GUARDIAN_READY_PEERS" in *" $pod."*) echo "$pod does not answer, and may follow this pod" >&2; exit 1;; esac
-        continue
+    cli() { redis-cli -e "$@"; }
+    # cli_on POD COMMAND... asks a pod by its name or its DNS name.
+    cli_on() {
+      case $1 in "$GUARDIAN_POD") host=127.0.0.1;; *.*) host=$1;; *) host=$1.$GUARDIAN_SERVICE;; esac
+      shift
+      timeout 3 redis-cli -e -h "$host" "$@"
+    }
+    # field NAME INFO prints one value of the output of INFO.
+    field() { echo "$2" | tr -d '\r' | sed -n "s/^$1://p"; }
+    # A server that has just started is a master, too. One that has received data before was a replica, and has been promoted.
+    is_promoted() { [ "$(field role "$1")" = master ] && [ "$(field total_net_repl_input_bytes "$1")" != 0 ]; }
+    fail() { echo "$1" >&2; exit 1; }
+    # Prints how new the data of a pod is, or `none`. A restart or an unfinished copy makes the replication offset meaningless. So the
+    # position is the time of the last heartbeat in the data, which writes.sh leaves there, and then the bytes received since.
+    position_of() {
+      state=$(cli_on "$1" info replication)
+      heartbeat=$(cli_on "$1" hmget guardian beat replid offset)
+      received=$(field slave_repl_offset "$state")
+      set -- $heartbeat
+      if [ $# != 3 ]; then
+        # This value is -1 until the first copy is complete.
+        if [ -z "$received" ] || [ "$(field master_link_down_since_seconds "$state")" = -1 ]; then echo none; return; fi
+        echo "$(field master_replid "$state") $received"
+        return
       fi
-      # A primary from before a failover does not count.
-      epoch=$(ask "$pod" hget guardian epoch) || epoch=
-      if [ "${epoch:-0}" -gt "$newest" ]; then newest=$epoch primary=; fi
-      case $(ask "$pod" hget guardian primary)/$info in
-      "$pod"/*role:master* | *total_net_repl_input_bytes:[1-9]*role:master*) if [ "${epoch:-0}" = "$newest" ]; then primary=$pod; fi;;
-      "$GUARDIAN_POD"/* | *master_host:"$GUARDIAN_POD".*)
-        replicas="$replicas $pod"
-        offset=$(echo "$info" | sed -n 's/^master_repl_offset:\([0-9]*\).*/\1/p')
-        if [ "$offset" -gt "$most" ]; then best=$pod most=$offset; fi;;
-      esac
-    done
-    [ -n "$replicas" ] || exit 0
-    if [ -z "$primary" ]; then
-      primary=$best
-      ask "$primary" replicaof no one
-      ask "$primary" hset guardian primary "$primary"
-      ask "$primary" hincrby guardian epoch 1
-    fi
-    for pod in $replicas; do
-      [ "$pod" = "$primary" ] || ask "$pod" replicaof "$primary.$GUARDIAN_SERVICE" 6379
-    done
+      bytes=0
+      case $2 in "$(field master_replid "$state")" | "$(field master_replid2 "$state")") bytes=$((${received:-0} > $3 ? received - $3 : 0));; esac
+      if [ $bytes -ge $((1 << 31)) ]; then echo none; else echo "heartbeat $(($1 << 31 | bytes))"; fi
+    }
+    : "${DATA_FOLDER:=/data}"
+
+    # A volume that was restored from a snapshot is older than what the replicas have, so its files do not count.
+    has_current_data() {
+      [ "$GUARDIAN_DATA/$GUARDIAN_CLUSTER" != copy/exists ] || return 1
+      for file in "$DATA_FOLDER"/*.rdb "$DATA_FOLDER"/*.aof "$DATA_FOLDER"/appendonlydir; do
+        if [ -e "$file" ]; then return; fi
+      done
+      return 1
+    }
+
+    # Sets `followers` to the pods that take this one for the primary, and `primary` to another pod that is the primary now.
+    find_followers() {
+      primary='' followers='' newest=0 unreachable=''
+      for peer in $GUARDIAN_PEERS; do
+        pod=${peer%%.*}
+        if ! info=$(cli_on "$pod" info 2>&1); then
+          case " $GUARDIAN_READY_PEERS " in *" $peer "*) fail "$pod does not answer, and may replicate this pod, which has no data";; esac
+          # These errors show that no server runs there. A server that starts later replicates nobody.
+          case $info in *"Connection refused"* | *"not known"* | *"does not resolve"*) ;; *) unreachable=$pod;; esac
+          continue
+        fi
+        named=$(cli_on "$pod" hget guardian primary 2> /dev/null) || named=
+        epoch=$(cli_on "$pod" hget guardian epoch 2> /dev/null) || epoch=
+        # A primary from before a failover does not count.
+        if [ "${epoch:-0}" -gt "$newest" ]; then newest=$epoch primary=''; fi
+        if is_promoted "$info" || [ "$(field role "$info")/$named" = "master/$pod" ]; then
+          if [ "${epoch:-0}" = "$newest" ]; then primary=$pod; fi
+        else
+          case $named/$(field master_host "$info") in "$GUARDIAN_POD"/* | */"$GUARDIAN_POD".*) followers="$followers $pod";; esac
+        fi
+      done
+      if [ -n "$unreachable" ] && [ -z "$primary" ] && [ "$GUARDIAN_CLUSTER" = exists ]; then
+        fail "$unreachable cannot be reached, and may replicate this pod, which has no data. With a service mesh, the init container needs the network"
+      fi
+    }
+
+    redirect_followers() {
+      for pod in $followers; do
+        [ "$pod" = "$primary" ] || cli_on "$pod" replicaof "$primary.$GUARDIAN_SERVICE" 6379
+      done
+    }
+
+    [ -d "$DATA_FOLDER" ] || fail "There is no folder $DATA_FOLDER. Write the folder of Redis's data as with.dataFolder in the policy"
+
+    promote_newest_follower() {
+      most=-1
+      for pod in $followers; do
+        # A replica that has not finished its first copy has nothing to offer.
+        named=$(cli_on "$pod" hget guardian primary)
+        [ -n "$named" ] || continue
+        position=$(position_of "$pod")
+        case $position in none) position=0;; *) position=${position#* };; esac
+        if [ "$position" -gt "$most" ]; then primary=$pod most=$position; fi
+      done
+      [ -n "$primary" ] || exit 0
+      cli_on "$primary" replicaof no one
+      cli_on "$primary" hset guardian primary "$primary"
+      cli_on "$primary" hincrby guardian epoch 1
+    }
+
+    if has_current_data; then exit 0; fi
+    find_followers
+    [ -n "$primary" ] || promote_newest_follower
+    redirect_followers
   clients.sh: |
     #!/bin/sh
     # Prints a number. INFO ends its lines with a carriage return.

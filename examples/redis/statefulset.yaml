@@ -29,6 +29,10 @@ spec:
       labels:
         app: redis
     spec:
+      # The user redis. Since Redis 8, the image does not take over a volume that has other files, such as lost+found.
+      securityContext:
+        runAsUser: 999
+        fsGroup: 999
       containers:
       - name: redis
         image: redis:7-alpine

@@ -12,9 +12,9 @@ mod script;
 #[cfg(test)]
 mod tests;
 
-use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
+use std::{env, fs};
 
 use engine::{Engine, Output};
 use error::Error;
@@ -34,8 +34,10 @@ fn main() -> ExitCode {
     }
 }
 
+/// Cargo sets the variable for each run, so checkouts that share a target directory each get their own manifests.
 fn repository() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).map(Path::to_owned).unwrap_or_default()
+    let package = env::var_os("CARGO_MANIFEST_DIR").unwrap_or_else(|| env!("CARGO_MANIFEST_DIR").into());
+    Path::new(&package).ancestors().nth(2).map(Path::to_owned).unwrap_or_default()
 }
 
 /// The manifests that are missing or differ from their sources.

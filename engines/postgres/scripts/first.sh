@@ -1,7 +1,13 @@
 #!/bin/sh
-# Has PostgreSQL start as the primary. A replica begins a new timeline for that, because another primary may be left out.
+# Has PostgreSQL start as the primary after all pods were lost. A standby begins a new timeline for that.
 set -eu
-if [ -e "$PGDATA/standby.signal" ]; then
+. ./client.sh
+. ./data.sh
+if ! has_data; then
+  if [ "$GUARDIAN_DATA/$GUARDIAN_CLUSTER" = new/new ]; then exit 0; fi
+  fail_for_missing_data
+fi
+if is_standby; then
   echo "restore_command = 'false'" >> "$PGDATA/postgresql.auto.conf"
   mv "$PGDATA/standby.signal" "$PGDATA/recovery.signal"
 fi

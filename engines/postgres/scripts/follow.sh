@@ -1,100 +1,144 @@
 #!/bin/sh
-# Runs before PostgreSQL starts. The first pod creates the database, and the others copy it. Whoever has data already follows the primary.
+# Runs before PostgreSQL starts. The first pod of a new cluster creates the database, and the others copy it. A pod that has data
+# follows the primary, after pg_rewind if it was the primary itself.
 set -eu
 : "${PRIMARY_SERVICE:=postgres-primary}"
-ask() { psql -h "$1" -XAtqc "$2"; }
-answers() {
-  for _ in 1 2 3; do
-    # shellcheck disable=SC2086 # The value is one word, or a list of words.
-    if state=$(ask $PRIMARY_SERVICE 'select pg_is_in_recovery()'); then [ "$state" = f ]; return; fi
-    # shellcheck disable=SC2086 # The value is one word, or a list of words.
-    if ! pg_isready -q -h $PRIMARY_SERVICE; then return 1; fi
+. ./client.sh
+. ./replication.sh
+. ./clients.sh
+. ./data.sh
+. ./create.sh
+. ./copy.sh
+
+# Takes back what an interrupted switchover or a fence has set, and has the data follow the Service. A restored copy would
+# otherwise follow the primary of the original.
+reset_settings() {
+  settings=$1/postgresql.auto.conf
+  touch "$settings"
+  [ -e "$1/recovery.signal" ] || sed -i "/^restore_command = 'false'/d" "$settings"
+  sed -i -e '/^default_transaction_read_only/d' -e '/^primary_conninfo/d' "$settings"
+  echo "primary_conninfo = 'host=$PRIMARY_SERVICE'" >> "$settings"
+  remove_rejection "$1/pg_hba.conf"
+}
+
+make_standby() {
+  rm -f "$1/recovery.signal"
+  reset_settings "$1" && touch "$1/standby.signal" && sync "$1/standby.signal" "$1"
+}
+
+# A node that was cut off starts this pod while it still stops the previous one on the same volume.
+wait_for_previous_server() {
+  for _ in $(seq 120); do
+    if [ ! -e "$PGDATA/postmaster.pid" ] || [ -z "$GUARDIAN_OLD_IP" ]; then return; fi
+    timeout 1 pg_isready -q -h "$GUARDIAN_OLD_IP" || [ $? = 1 ] || return 0
     sleep 1
   done
-  # Without this, there would be a second primary.
-  echo "$PRIMARY_SERVICE accepts connections, but not those of this pod: check the password" >&2
-  exit 1
 }
-# A node that was cut off starts this pod while it still stops the last one, on the same volume, and its Service may still lead to that server.
-lock=$PGDATA/postmaster.pid
-for _ in $(seq 120); do
-  # shellcheck disable=SC2015 # The last command has to run if either test fails.
-  [ -e "$lock" ] && [ -n "$GUARDIAN_OLD_IP" ] || break
-  timeout 1 pg_isready -q -h "$GUARDIAN_OLD_IP" || [ $? = 1 ] || break
-  sleep 1
-done
-if [ -e "$PGDATA.first" ]; then
-  rm "$PGDATA.first"
-  # Unless the others have started without it.
-  if ! answers; then exit 0; fi
-fi
-if [ "$GUARDIAN_DATA" = left ]; then rm -rf "$PGDATA"; fi
-rm -rf "$PGDATA.new" "$PGDATA.old"
-# hand-over.sh may have been killed before anybody took over, and the data of a restored copy names the primary of the original.
-primary=$PRIMARY_SERVICE
-settle() {
-  sed -i -e '/^default_transaction_read_only/d' -e "/^primary_conninfo/s,host=\(''\)*[a-z0-9./-]*,host=\1$primary," "$1/postgresql.auto.conf"
+
+# The data directory is replaced by renaming it, so it needs a parent folder on the same volume.
+require_usable_folder() {
+  if ! mkdir -p "${PGDATA%/*}" || [ ! -w "${PGDATA%/*}" ] || { [ -d "$PGDATA" ] && [ "$(stat -c %d "$PGDATA")" != "$(stat -c %d "${PGDATA%/*}")" ]; }; then
+    fail "PGDATA ($PGDATA) has to be a folder within a volume that this user can write, and not the volume itself. If there is data already, move it into such a folder while PostgreSQL is stopped"
+  fi
+  if [ -d "$PGDATA" ] && [ ! -e "$PGDATA/PG_VERSION" ] && [ ! -e "$PGDATA.half" ]; then
+    rmdir "$PGDATA" 2> /dev/null || fail "$PGDATA has files, but no PG_VERSION. They are left alone. Set PGDATA to the folder of the database"
+  fi
 }
-# Half of it may have been rewound when this was cut off.
-half=$PGDATA.half
-if [ -d "$PGDATA" ] && [ ! -e "$half" ]; then
-  settle "$PGDATA"
-  # Nobody else is the primary: as before, it is this one, or a replica that waits for it. With a restored volume, one of the others takes over.
-  if ! answers && [ "$GUARDIAN_DATA/$GUARDIAN_CLUSTER" != copy/exists ]; then
-    if [ -e "$PGDATA/standby.signal" ]; then exit 0; fi
-    # It may have been away for days, and another primary may have been lost since.
-    # shellcheck disable=SC2010 # WAL files have plain names.
-    own=$((0x$(ls "$PGDATA/pg_wal" | grep -xE '[0-9A-F]{24}' | cut -c1-8 | sort | tail -n 1)))
-    later=
-    for peer in $GUARDIAN_PEERS; do
-      later=$(ask "$peer" "select greatest(c.timeline_id, r.min_recovery_end_timeline) > $own from pg_control_checkpoint() c, pg_control_recovery() r") ||
-        continue
-      if [ "$later" = t ]; then
-        echo "$peer knows a later primary, for which this waits. If that is lost, promote a replica" >&2
-        until answers; do sleep 1; done
-        break
-      fi
-    done
-    if [ "$later" != t ]; then exit 0; fi
+
+# Sets `primary` and `primary_timeline` if the Service leads to a primary.
+find_primary() {
+  primary=$PRIMARY_SERVICE
+  for _ in 1 2 3; do
+    if primary_timeline=$(sql_on "$primary" "$TIMELINE"); then [ "$primary_timeline" != 0 ]; return; fi
+    pg_isready -q -h "$primary" || return 1
+    sleep 1
+  done
+  # A standby can do no harm. Any other pod would become a second primary.
+  if has_data && is_standby; then return 1; fi
+  fail "$primary accepts connections, but not those of this pod: check the password"
+}
+
+# Asks the peers directly, because the Service may not lead to a new primary yet. Succeeds if one of them is a later primary than
+# this pod was. It also sets `has_successor` if a standby knows of such a primary.
+find_successor() {
+  has_successor='' is_connected=''
+  for primary in $GUARDIAN_PEERS; do
+    if pg_isready -q -h "$primary" || [ $? = 1 ]; then is_connected=yes; else continue; fi
+    primary_timeline=$(sql_on "$primary" "$TIMELINE") || continue
+    if [ "$primary_timeline" -gt "$(own_timeline)" ]; then return; fi
+    known=$(sql_on "$primary" 'select greatest(timeline_id, min_recovery_end_timeline) from pg_control_checkpoint(), pg_control_recovery()') || continue
+    if [ "$known" -gt "$(own_timeline)" ]; then has_successor=yes; fi
+  done
+  [ -n "$is_connected" ] || [ -z "$GUARDIAN_READY_PEERS" ] ||
+    fail "Other pods are ready, but this init container reaches none of them, so it cannot tell whether one has become the primary. The data is unchanged. With a service mesh, start its proxy as a native sidecar before the guardian's init containers, or exclude port ${PGPORT:-5432}"
+  return 1
+}
+
+# The Service leads to no primary. This ends the script if the pod can start with the data that it has.
+start_without_primary() {
+  if is_standby; then exit 0; fi
+  # A restored volume is older than what the others have, so one of them takes over.
+  if [ "$GUARDIAN_DATA/$GUARDIAN_CLUSTER" = copy/exists ] && [ ! -e "$PGDATA.first" ]; then wait_for_primary; return; fi
+  if find_successor; then return; fi
+  if [ -e "$PGDATA.first" ]; then rm "$PGDATA.first"; exit 0; fi
+  case ${GUARDIAN_PRIMARY%%.*} in "" | "$GUARDIAN_POD") ;; *) has_successor=yes;; esac
+  if [ -n "$has_successor" ] || [ "$GUARDIAN_DATA" = left ]; then
+    echo "Another pod has become the primary, and does not answer. This pod starts as a standby, so that a failover can ask it."
+    make_standby "$PGDATA"
   fi
-  # pg_rewind cannot read a replica that has crashed. It goes on where it was. If it cannot, the rule below recreates it, and then it has been stopped.
-  if [ -e "$PGDATA/standby.signal" ] && ! pg_controldata | grep -q 'shut down in recovery'; then exit 0; fi
-  # After a crash, pg_rewind takes the lock file for that of a server that runs. Without the file, one that does ends within a minute. Little data is
-  # copied sooner than that.
-  if [ -e "$lock" ] && [ "$(du -sm "$PGDATA/base" | cut -f1)" -ge 1024 ]; then mv "$lock" "$PGDATA.lock"; fi
-  if [ -e "$PGDATA.lock" ]; then sleep 65; rm "$PGDATA.lock"; fi
-  # What only this one has written goes, because the primary has gone on without it.
-  touch "$half"
-  if pg_rewind -D "$PGDATA" --source-server="host=$PRIMARY_SERVICE dbname=postgres" --write-recovery-conf 2> /tmp/rewind; then
-    rm "$half"
-    settle "$PGDATA"
-    # The primary keeps its log only for a while.
-    next=$(pg_controldata | sed -n 's/^Minimum recovery ending location: *//p')
-    if [ "$next" = 0/0 ]; then next=$(pg_controldata | sed -n 's/^Latest checkpoint location: *//p'); fi
-    # shellcheck disable=SC2086 # The value is one word, or a list of words.
-    kept=$(ask $PRIMARY_SERVICE "select count(*) from pg_ls_waldir() where right(name, 16) = right(pg_walfile_name('$next'), 16)")
-    if [ "$kept" != 0 ]; then exit 0; fi
-  fi
-  cat /tmp/rewind >&2
-  # It says so before it changes anything.
-  if ! grep -q 'rewinding from' /tmp/rewind; then rm -f "$half"; fi
-  echo "its data cannot be made to follow the primary, so all is copied"
-elif [ "$GUARDIAN_CLUSTER" = new ] && [ "$GUARDIAN_ORDINAL" = 0 ]; then
-  printf '%s\n' "$PGPASSWORD" > /tmp/password
-  initdb -D "$PGDATA.new" --pwfile=/tmp/password --auth-local=trust --auth-host=scram-sha-256 --data-checksums --encoding=UTF8 --locale=C
-  echo 'host all,replication all all scram-sha-256' >> "$PGDATA.new/pg_hba.conf"
-  mv "$PGDATA.new" "$PGDATA"
   exit 0
+}
+
+wait_for_primary() {
+  if find_primary; then return; fi
+  echo "This pod waits until the Service $PRIMARY_SERVICE leads to a primary, whose data it copies."
+  until pg_isready -q -h "$PRIMARY_SERVICE" && find_primary; do sleep 1; done
+}
+
+# Ends the script if the data can follow the primary. It returns only if it is certain that everything has to be copied.
+reuse_data() {
+  find_primary || start_without_primary
+  rm -f "$PGDATA.first"
+  cluster=$(sql_on "$primary" 'select system_identifier from pg_control_system()') || { is_standby && exit 0; exit 1; }
+  [ "$cluster" = "$(control_value 'Database system identifier')" ] ||
+    fail "The data in $PGDATA belongs to another database than the primary $primary, and is left alone. To replace it by a copy, delete the pod's PVC"
+  if ! is_standby; then
+    # pg_rewind would not notice that such a former primary has its own writes.
+    if [ "$(own_timeline)" = "$primary_timeline" ] || [ "$GUARDIAN_DATA/$GUARDIAN_CLUSTER" = copy/exists ]; then return; fi
+  elif [ "$(control_value 'Database cluster state')" != 'shut down in recovery' ]; then
+    # pg_rewind cannot read a standby that has crashed. It goes on where it was, unless it could never start there.
+    is_past_fork "$primary" "$(control_value "Min recovery ending loc's timeline")" "$(control_value 'Minimum recovery ending location')" && return
+    exit 0
+  fi
+  if ! rewind; then
+    has_data || return 0
+    case $rewind_output in
+    "" | *onnection* | *"could not connect"*) is_standby && exit 0; fail "pg_rewind has lost the primary. The data is unchanged";;
+    esac
+    # pg_rewind refuses a database without checksums or wal_log_hints, even if it has nothing to do.
+    if ! is_standby || [ "$(own_timeline)" != "$primary_timeline" ]; then return; fi
+  fi
+  wal_is_recycled || exit 0
+}
+
+recover_data_directory
+if has_data; then require_same_major_version; fi
+require_usable_folder
+wait_for_previous_server
+rm -rf "$PGDATA.new"
+if has_data; then
+  rm -rf "$PGDATA.old"
+  reset_settings "$PGDATA"
+  reuse_data
+  echo "The data cannot be made to follow the primary, so everything is copied."
+elif data_is_missing; then
+  find_primary || fail_for_missing_data
+elif [ "$GUARDIAN_DATA/$GUARDIAN_CLUSTER/$GUARDIAN_ORDINAL" = "new/new/${GUARDIAN_FIRST_ORDINAL:-0}" ] && [ ! -e "$PGDATA.half" ]; then
+  # shellcheck disable=SC2119 # It takes no arguments.
+  create_database
+  exit 0
+else
+  wait_for_primary
 fi
-# If this was the primary, its data is lost, and a replica takes over.
-until answers; do sleep 1; done
-# The old data stays until the copy is complete, if there is room for both.
-# shellcheck disable=SC2086 # The value is one word, or a list of words.
-needed=$(ask $PRIMARY_SERVICE 'select (1.2 * sum(pg_database_size(oid)) / 1024 + 262144)::bigint from pg_database')
-if [ "$(df -Pk "${PGDATA%/*}" | awk 'NR == 2 { print $4 }')" -lt "$needed" ]; then rm -rf "$PGDATA"; fi
-# shellcheck disable=SC2086 # The value is one word, or a list of words.
-pg_basebackup -D "$PGDATA.new" -h $PRIMARY_SERVICE --checkpoint=fast --write-recovery-conf
-settle "$PGDATA.new"
-if [ -d "$PGDATA" ]; then mv "$PGDATA" "$PGDATA.old"; fi
-mv "$PGDATA.new" "$PGDATA"
-rm -rf "$PGDATA.old" "$half"
+rm -rf "$PGDATA.old"
+copy_everything

@@ -1,3 +1,3 @@
 #!/bin/sh
-# 1 in the primary, and in a replica that is connected to it.
-exec psql -XAtqc "select count(*) from (select 1 from pg_stat_wal_receiver where status = 'streaming' union select 1 where not pg_is_in_recovery()) one"
+# Prints 1 in the primary and in a standby that streams from it, and otherwise 0.
+exec psql -d postgres -XAtqc "select (not pg_is_in_recovery() or exists (select from pg_stat_wal_receiver where status = 'streaming'))::int"

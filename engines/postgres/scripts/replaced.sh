@@ -1,49 +1,95 @@
 #!/bin/sh
-# Fails in a primary that another one has replaced while its pod lived on. The pod is recreated then, and follow.sh makes it follow.
+# In a standby, this succeeds once it streams from the current primary and has caught up. It fails in a standby that cannot, and in
+# a primary that another one has replaced. The pod is then recreated, and follow.sh repairs its data.
 set -eu
 : "${PRIMARY_SERVICE:=postgres-primary}"
-until pg_isready -q; do sleep 1; done
-if [ "$(psql -XAtqc 'select pg_is_in_recovery()')" = t ]; then
-  # Takes back what let-go.sh has done, once the Service leads to the newest primary. A person may have promoted a pod of which the guardian does not know
-  # yet, and then this one would let the former primary write.
-  timeline() { timeout 1 psql -h "$1" -XAtqc "select ('x' || left(pg_walfile_name(pg_current_wal_lsn()), 8))::bit(32)::int" 2> /dev/null || echo 0; }
-  while psql -XAtqc 'show primary_conninfo' | grep -q host=/cut-off; do
-    newest=$(for peer in $GUARDIAN_READY_PEERS; do timeline "$peer" & done | sort -n | tail -n 1)
-    if [ "${newest:-0}" = 0 ] || [ "$(timeline "$PRIMARY_SERVICE")" -ge "$newest" ]; then break; fi
+. ./client.sh
+. ./replication.sh
+. ./clients.sh
+
+timeline_of() { timeout 2 psql -h "$1" -XAtqc "$TIMELINE" 2> /dev/null || echo 0; }
+
+# Prints the timeline of the newest primary among the ready peers, or 0.
+newest_timeline() { { echo 0; for peer in $GUARDIAN_READY_PEERS; do timeline_of "$peer" & done; } | sort -n | tail -n 1; }
+
+# Waits until the Service leads to the newest primary, and sets `timeline`. A standby that followed a former primary would let that
+# one acknowledge writes. The wait is short, because a failover cannot ask this pod meanwhile.
+wait_for_primary() {
+  end=$(($(date +%s) + 8))
+  while
+    newest=$(newest_timeline) timeline=$(timeline_of "$PRIMARY_SERVICE")
+    [ "$timeline" = 0 ] || [ "$timeline" -lt "$newest" ]
+  do
+    [ "$(date +%s)" -lt $end ] || fail_without_primary
     sleep 0.2
   done
-  psql -XAtq <<EOF
-select format('alter system set primary_conninfo = %L', replace(c, 'host=/cut-off', 'host=$PRIMARY_SERVICE')), 'select pg_reload_conf()'
-  from current_setting('primary_conninfo') c where c like '%host=/cut-off%' \gexec
-EOF
-  # While it is connected to a former primary, it gets what only that one has. Another space in its setting makes it connect anew. The Service may lead to
-  # the former one for a moment, so that may take several times.
-  primary=$PRIMARY_SERVICE
-  if [ -n "${GUARDIAN_PRIMARY:-}" ]; then primary=$GUARDIAN_PRIMARY; fi
-  timeline=$(psql -h "$primary" -XAtqc "select ('x' || left(pg_walfile_name(pg_current_wal_lsn()), 8))::bit(32)::int") || exit 0
-  for _ in $(seq 15); do
-    old=$(psql -XAtqc "select received_tli from pg_stat_wal_receiver where received_tli < $timeline")
-    if [ -z "$old" ]; then exit 0; fi
-    end=$(psql -h "$primary" -XAtqc "select pg_read_file('pg_wal/$(printf %08X "$timeline").history')" | awk -v old="$old" '$1 == old { print $2 }')
-    if [ -n "$end" ] && [ "$(psql -XAtqc "select pg_last_wal_replay_lsn() > '$end'")" = t ]; then
-      echo "it has more of the former primary's log than $primary: follow.sh takes that back" >&2
-      exit 1
+}
+
+fail_without_primary() {
+  [ "$newest" = 0 ] || fail "This standby does not stream, because the Service $PRIMARY_SERVICE does not lead to the primary"
+  # It connects by itself when the primary is back.
+  follow_here "$PRIMARY_SERVICE"
+  case $(sql_on "$PRIMARY_SERVICE" 'select 1' 2>&1) in
+  *"password authentication failed"*) fail "This standby does not stream, because the primary rejects its password. A new pod gets the current password from the Secret";;
+  *) fail "This standby does not stream, because no primary answers at $PRIMARY_SERVICE";;
+  esac
+}
+
+# Any change of primary_conninfo restarts the WAL receiver, even a trailing space.
+reconnect() {
+  if [ "$(sql 'show primary_conninfo')" = "host=$PRIMARY_SERVICE" ]; then follow_here "$PRIMARY_SERVICE "; else follow_here "$PRIMARY_SERVICE"; fi
+}
+
+has_streamed_up_to() {
+  [ "$(sql "select count(*) from pg_stat_wal_receiver where status = 'streaming' and sender_host = '$PRIMARY_SERVICE'
+    and received_tli >= $timeline and flushed_lsn >= '$1' and current_setting('primary_conninfo') !~ 'password'")" = 1 ]
+}
+
+rejoin_as_standby() {
+  wait_for_primary
+  goal=$(sql_on "$PRIMARY_SERVICE" 'select pg_current_wal_flush_lsn()')
+  has_streamed_up_to 0/0 || reconnect
+  before='' progressed=$(date +%s) reconnected=$progressed
+  until has_streamed_up_to "$goal"; do
+    # The position is read before the timeline. In the other order, a standby that has just switched timelines would seem to be ahead.
+    replayed=$(sql 'select pg_last_wal_replay_lsn()')
+    if is_past_fork "$PRIMARY_SERVICE" "$(own_timeline)" "$replayed"; then
+      fail "This standby has WAL of a former primary that the current one lacks, so it needs pg_rewind"
     fi
-    psql -XAtq <<EOF
-select format('alter system set primary_conninfo = %L', case when c like '% ' then rtrim(c) else c || ' ' end)
-  from current_setting('primary_conninfo') c \gexec
-select pg_reload_conf();
-EOF
-    sleep 1
+    if [ "$(sql 'select pg_is_wal_replay_paused()')" = t ]; then
+      echo "WAL replay was paused, and is resumed so that this standby can follow the primary."
+      sql 'select pg_wal_replay_resume()'
+    fi
+    now=$(date +%s) position="$replayed $(sql 'select pg_last_wal_receive_lsn()')"
+    if [ "$position" != "$before" ]; then before=$position progressed=$now; fi
+    [ $((now - progressed)) -lt 60 ] || fail "This standby has received nothing for 60 s, and stays at $replayed. The log of its container has the reason"
+    if [ $((now - progressed)) -ge 3 ] && [ $((now - reconnected)) -ge 3 ]; then reconnect; reconnected=$now; fi
+    sleep 0.3
+    wait_for_primary
   done
-  exit 0
+  # A switchover after a changed password leaves this role behind.
+  if [ "$(sql "select count(*) from pg_roles where rolname = 'stateful_guardian_switchover'")" = 1 ]; then
+    sql_on "$PRIMARY_SERVICE" 'drop role if exists stateful_guardian_switchover' || true
+  fi
+  echo "This standby streams timeline $timeline, and has the WAL up to $goal."
+}
+
+rejoin_as_primary() {
+  [ ! -e /guardian/successor ] || fail "This pod has handed over to $(cat /guardian/successor), so it has to become a standby"
+  # No two servers have started at the same microsecond.
+  other=$(sql_on "$PRIMARY_SERVICE" 'select pg_postmaster_start_time() where not pg_is_in_recovery()' 2> /dev/null) || other=
+  if [ "$(newest_timeline)" -gt "$(sql "$TIMELINE")" ] || { [ -n "$other" ] && [ "$other" != "$(sql 'select pg_postmaster_start_time()')" ]; }; then
+    fail "Another pod has become the primary, so this one has to become a standby"
+  fi
+}
+
+until pg_isready -q; do sleep 1; done
+recovers=$(sql 'select pg_is_in_recovery()')
+if [ "$recovers" = t ]; then
+  admit_clients
+  rejoin_as_standby
+else
+  rejoin_as_primary
+  # A switchover may have been killed before another pod took over.
+  admit_clients
 fi
-# Each server has started at another time.
-# shellcheck disable=SC2086 # The value is one word, or a list of words.
-primary=$(psql -h $PRIMARY_SERVICE -XAtqc 'select pg_postmaster_start_time()') || primary=
-[ -z "$primary" ] || [ "$primary" = "$(psql -XAtqc 'select pg_postmaster_start_time()')" ]
-# hand-over.sh may have been killed before anybody took over.
-for peer in $GUARDIAN_PEERS; do
-  if [ "$(psql -h "$peer" -XAtqc 'select pg_is_in_recovery()')" = f ]; then exit 0; fi
-done
-psql -XAtq -c 'alter system reset default_transaction_read_only' -c 'select pg_reload_conf()'

@@ -1,9 +1,14 @@
 #!/bin/sh
-# Runs in the replica with the newest data. Its next timeline is its version.
+# Runs in the standby with the most WAL, and promotes it. Its new timeline is the version of its role.
 set -eu
+. ./client.sh
+. ./asynchronous.sh
 for peer in $GUARDIAN_READY_PEERS; do
   [ "${peer%%.*}" != "$GUARDIAN_ABOUT" ] || continue
-  if [ "$(timeout 1 psql -h "$peer" -XAtqc 'select pg_is_in_recovery()')" = f ]; then echo "$peer was promoted meanwhile" >&2; exit 1; fi
+  if [ "$(timeout 1 psql -h "$peer" -XAtqc 'select pg_is_in_recovery()')" = f ]; then fail "$peer was promoted meanwhile"; fi
 done
-[ "$(psql -XAtqc 'select pg_promote(true, 25)')" = t ]
-echo "it has the log of $GUARDIAN_ABOUT up to $(psql -XAtqc 'select pg_last_wal_replay_lsn()')"
+causes=$(asynchronous_settings)
+[ "$(sql 'select pg_promote(true, 25)')" = t ] || fail "The promotion has not ended within 25 s"
+# pg_rewind 15 needs a checkpoint on the new timeline. The other standbys must not wait for it.
+nohup psql -XAtqc checkpoint > /dev/null 2>&1 &
+echo "It has the WAL of $GUARDIAN_ABOUT up to $(sql 'select pg_last_wal_replay_lsn()')${causes:+. Later commits may have been acknowledged and are lost, because $causes}"

@@ -1,3 +1,4 @@
 otherImage: "postgres:15-bookworm"
 restored: ByItself
 singlePrimary: true
+keepsConnection: true

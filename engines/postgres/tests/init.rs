@@ -1,150 +1,320 @@
 //! `follow.sh` creates, rewinds, copies and deletes the data directory before PostgreSQL starts.
 
-use super::{DATA, REWIND_FINDS_NO_ANCESTOR, ROWS, data, init, init_with_data, without_primary};
+use guardian_script_tests::Script;
 
-const POLICY: &str = "postgres";
+use super::{DATA, ROWS, data, script};
 
-#[test]
-fn the_first_pod_of_a_new_cluster_runs_initdb() {
-    let done = without_primary(init(POLICY)).ordinal(0).volume("new/new").run();
-    done.succeeds().has(ROWS, "empty").lacks(&data(".new")).calls("--data-checksums").never_calls("pg_basebackup");
+/// The primary has timeline 2, and is up while the file `/tmp/primary-down` is missing. The peers are standbys of timeline 1.
+const PSQL: &str = r#"
+    case $2 in *postgres-primary*) [ ! -e /tmp/primary-down ] || exit 2;; esac
+    case $* in
+      *-Xq*) ;;
+      *postgres-primary*pg_is_in_recovery*) echo "${TIMELINE_OF_PRIMARY:-2}";;
+      *pg_is_in_recovery*) echo "${TIMELINE_OF_PEERS:-0}";;
+      *min_recovery_end_timeline*) echo "${PEERS_KNOW_TIMELINE:-1}";;
+      *timeline_id*) echo "${TIMELINE_OF_CHECKPOINT:-2}";;
+      *system_identifier*) echo 77;;
+      *regexp_matches*) echo "${IS_PAST_FORK:-0}";;
+      *pg_ls_waldir*) echo "${WAL_SEGMENTS_KEPT:-1}";;
+      *server_version_num*) echo 15;;
+      *pg_database_size*) echo 500000;;
+      *IDENTIFY_SYSTEM*) exit "${REFUSES_REPLICATION:-0}";;
+      *checkpoint) ;;
+      *) unexpected;;
+    esac"#;
+
+const PG_ISREADY: &str = r#"
+    case $* in
+      *postgres-primary*) [ ! -e /tmp/primary-down ] || exit 2;;
+      *) exit "${PEERS_ARE_UNREACHABLE:-0}";;
+    esac"#;
+
+const PG_CONTROLDATA: &str = r#"
+    echo "Database system identifier: ${IDENTIFIER:-77}"
+    echo "Database cluster state: ${STATE:-shut down}"
+    echo 'Minimum recovery ending location: 0/30'
+    echo "Min recovery ending loc's timeline: 1""#;
+
+const PG_BASEBACKUP: &str = r#"
+    if [ -e "$2" ]; then echo "directory $2 exists but is not empty" >&2; exit 1; fi
+    if [ -e "$PGDATA" ]; then record "the old data is still there"; fi
+    put "$2/base/rows" copied
+    put "$2/PG_VERSION" 15
+    put "$2/postgresql.auto.conf" "primary_conninfo = 'user=postgres password=secret host=former'""#;
+
+const NO_ANCESTOR: &str = "echo 'could not find common ancestor of the timelines' >&2; exit 1";
+const PRIMARY_DIES: &str = "put /tmp/primary-down ''; echo 'connection to server failed' >&2; exit 1";
+const FOLLOWS: &str = "primary_conninfo = 'host=postgres-primary'";
+
+/// The hook on a new volume with enough room, while the primary answers.
+fn init() -> Script {
+    script("postgres", "follow.sh", "init")
+        .volume("new/exists")
+        .stub("psql", PSQL)
+        .stub("pg_isready", PG_ISREADY)
+        .stub("pg_controldata", PG_CONTROLDATA)
+        .stub("pg_rewind", r#"put "$2/base/rows" rewound"#)
+        .stub("pg_basebackup", PG_BASEBACKUP)
+        .stub("initdb", r#"[ ! -e "$2" ] || exit 1; put "$2/base/rows" empty"#)
+        .stub("id", "echo 999")
+        .stub("sync", "")
+        .stub("df", r#"echo 'Filesystem 1024-blocks Used Available'; echo "volume 2000000 0 ${FREE_KIB:-1000000}""#)
+}
+
+/// The hook on the volume of a former primary. `base/old-table` is a file that no copy brings back.
+fn former_primary() -> Script {
+    init()
+        .volume("member/exists")
+        .file(ROWS, "own")
+        .file(&data("/PG_VERSION"), "15")
+        .file(&data("/base/old-table"), "own")
+        .file(&data("/pg_wal/000000010000000000000003"), "WAL")
+        .file(&data("/postgresql.auto.conf"), FOLLOWS)
+}
+
+fn standby() -> Script {
+    former_primary().file(&data("/standby.signal"), "").env("STATE", "shut down in recovery")
+}
+
+fn without_primary(script: Script) -> Script {
+    script.file("/tmp/primary-down", "")
+}
+
+fn first_pod() -> Script {
+    without_primary(init()).ordinal(0).volume("new/new")
 }
 
 #[test]
-fn no_other_pod_runs_initdb_although_no_primary_answers() {
-    for (ordinal, volume) in [(1, "new/new"), (0, "new/exists"), (0, "member/exists"), (0, "unknown/unknown")] {
-        without_primary(init(POLICY)).ordinal(ordinal).volume(volume).run().keeps_waiting().lacks(DATA).never_calls("initdb");
+fn the_first_pod_of_a_new_cluster_runs_initdb_whatever_its_ordinal() {
+    for pod in [first_pod(), first_pod().ordinal(1).env("GUARDIAN_FIRST_ORDINAL", "1")] {
+        pod.run().succeeds().has(ROWS, "empty").lacks(&data(".new")).calls("--data-checksums").never_calls("secret");
     }
 }
 
 #[test]
+fn the_first_start_follows_the_variables_and_scripts_of_the_image() {
+    let pod = first_pod().env("PGUSER", "shop").env("POSTGRES_INITDB_ARGS", "--locale='en US'");
+    let done = pod.file("/docker-entrypoint-initdb.d/tables.sql", "create table t ()").run();
+    done.succeeds().calls("--username=shop").calls("--locale=en US").calls_in_order(&[
+        "--wait start",
+        "tables.sql",
+        "--wait stop",
+    ]);
+}
+
+#[test]
+fn a_failed_first_start_leaves_no_data_directory() {
+    first_pod().stub("initdb", r#"put "$2/base/rows" half; exit 1"#).run().fails().lacks(DATA);
+    first_pod().stub("psql", "exit 3").run().fails().lacks(DATA);
+}
+
+#[test]
+fn an_unknown_user_id_gets_a_name_or_a_clear_error() {
+    let pod = first_pod().stub("id", r#"[ "$1" != -un ] && echo 12345"#).folder("/usr/lib");
+    pod.run().fails().says("cannot run as user id 12345").never_calls("initdb");
+    pod.file("/usr/lib/x86/libnss_wrapper.so", "").run().succeeds().creates("/guardian/passwd").has(ROWS, "empty");
+}
+
+#[test]
+fn no_other_pod_runs_initdb_although_no_primary_answers() {
+    for (ordinal, volume) in [(1, "new/new"), (0, "new/exists"), (0, "unknown/unknown")] {
+        first_pod().ordinal(ordinal).volume(volume).run().keeps_waiting().lacks(DATA).never_calls("initdb");
+    }
+}
+
+#[test]
+fn no_empty_database_starts_on_the_volume_of_a_member() {
+    let pod = first_pod().volume("member/exists").file(&data(".first"), "");
+    pod.run().fails().says("there is no database in").lacks(DATA).never_calls("initdb");
+}
+
+#[test]
+fn a_folder_with_other_files_is_left_alone() {
+    init().file(&data("/nested/PG_VERSION"), "15").run().fails().says("has files, but no PG_VERSION").keeps(DATA);
+}
+
+#[test]
 fn the_first_pod_does_not_run_initdb_over_its_data() {
-    without_primary(init_with_data(POLICY)).ordinal(0).volume("new/new").run().succeeds().keeps(DATA).never_calls("initdb");
+    without_primary(former_primary()).ordinal(0).volume("new/new").run().succeeds().keeps(DATA).never_calls("initdb");
 }
 
 #[test]
-fn a_failed_initdb_leaves_no_data_directory() {
-    init(POLICY).ordinal(0).volume("new/new").stub("initdb", r#"put "$2/base/rows" half; exit 1"#).run().fails().lacks(DATA);
-}
-
-#[test]
-fn a_new_volume_gets_a_base_backup_of_the_primary() {
-    init(POLICY).volume("new/exists").run().succeeds().has(ROWS, "copied").creates(&data("/standby.signal")).lacks(&data(".new"));
+fn a_new_volume_gets_a_base_backup_that_follows_the_service_without_a_password() {
+    let done = init().file(&data(".new/base/half"), "half").run();
+    done.succeeds().has(ROWS, "copied").creates(&data("/standby.signal")).has(&data("/postgresql.auto.conf"), FOLLOWS);
+    done.lacks(&data("/base/half")).lacks(&data(".new"));
 }
 
 #[test]
 fn no_base_backup_is_taken_from_a_standby() {
-    init(POLICY).volume("new/exists").stub("psql", "echo t").run().keeps_waiting().lacks(DATA).never_calls("pg_basebackup");
+    init().env("TIMELINE_OF_PRIMARY", "0").run().keeps_waiting().lacks(DATA).never_calls("pg_basebackup");
 }
 
 #[test]
-fn what_an_interrupted_copy_has_left_is_deleted() {
-    let done = init(POLICY).volume("new/exists").file(&data(".new/base/half"), "half").run();
-    done.succeeds().has(ROWS, "copied").lacks(&data("/base/half")).lacks(&data(".new"));
+fn another_major_version_stops_before_anything_changes() {
+    standby().env("VERSION", "16").run().fails().says("is from PostgreSQL 15").keeps(DATA).never_calls("pg_rewind");
+    init().env("VERSION", "16").run().fails().says("The primary runs PostgreSQL 15").never_calls("pg_basebackup");
 }
 
 #[test]
-fn the_previous_data_directory_is_deleted_if_its_replacement_is_in_place() {
-    init_with_data(POLICY).file(&data(".old/base/rows"), "older").run().succeeds().lacks(&data(".old")).has(ROWS, "rewound");
+fn the_data_of_another_database_is_left_alone() {
+    standby().env("IDENTIFIER", "78").run().fails().says("belongs to another database").keeps(DATA);
 }
 
 #[test]
-fn the_data_of_a_member_that_has_left_is_replaced() {
-    let done = init_with_data(POLICY).volume("left/exists").run();
-    done.succeeds().has(ROWS, "copied").deletes(&data("/base/old-table")).never_calls("pg_rewind");
+fn a_swap_that_was_interrupted_is_completed() {
+    let pod = without_primary(init()).volume("member/exists").file(&data(".old/base/rows"), "own");
+    let pod =
+        pod.file(&data(".new/base/rows"), "copied").file(&data(".new/PG_VERSION"), "15").file(&data(".new/standby.signal"), "");
+    pod.run().succeeds().has(ROWS, "copied").lacks(&data(".old"));
 }
 
 #[test]
 fn a_former_primary_is_rewound_and_not_copied() {
-    let done = init_with_data(POLICY).run();
-    done.succeeds().has(ROWS, "rewound").keeps(&data("/base/old-table")).lacks(&data(".half")).never_calls("pg_basebackup");
+    for volume in ["member/exists", "left/exists"] {
+        let done = former_primary().volume(volume).run();
+        done.succeeds().has(ROWS, "rewound").keeps(&data("/base/old-table")).creates(&data("/standby.signal"));
+        done.lacks(&data(".half")).never_calls("pg_basebackup").never_calls("-XAtqc checkpoint");
+    }
+}
+
+#[test]
+fn the_primary_makes_a_checkpoint_first_if_its_last_one_is_from_before_its_promotion() {
+    former_primary().env("TIMELINE_OF_CHECKPOINT", "1").run().succeeds().calls_in_order(&["-XAtqc checkpoint", "pg_rewind"]);
+}
+
+#[test]
+fn a_former_primary_is_copied_if_pg_rewind_would_not_see_its_own_writes() {
+    for pod in [former_primary().env("TIMELINE_OF_PRIMARY", "1"), former_primary().volume("copy/exists")] {
+        pod.run().succeeds().has(ROWS, "copied").never_calls("pg_rewind");
+    }
 }
 
 #[test]
 fn data_is_untouched_while_no_other_primary_exists() {
     for volume in ["member/exists", "unknown/unknown", "copy/unknown"] {
-        without_primary(init_with_data(POLICY)).volume(volume).run().succeeds().keeps(DATA).never_calls("pg_rewind");
+        without_primary(former_primary()).volume(volume).run().succeeds().keeps(DATA).lacks(&data("/standby.signal"));
     }
 }
 
 #[test]
-fn a_former_primary_waits_if_a_peer_knows_a_later_timeline() {
-    let done = without_primary(init_with_data(POLICY)).env("PEERS_KNOW_A_LATER_TIMELINE", "t").run();
-    done.keeps_waiting().says("knows a later primary").keeps(DATA);
+fn a_former_primary_whose_successor_is_silent_starts_as_a_standby_with_its_data() {
+    let pod = || without_primary(former_primary());
+    for pod in [pod().env("PEERS_KNOW_TIMELINE", "2"), pod().pods("GUARDIAN_PRIMARY", &[2]), pod().volume("left/exists")] {
+        pod.run().succeeds().keeps(ROWS).creates(&data("/standby.signal"));
+    }
 }
 
 #[test]
-fn a_standby_that_has_crashed_is_not_rewound() {
-    let done = init_with_data(POLICY).file(&data("/standby.signal"), "").env("STATE", "in archive recovery").run();
-    done.succeeds().keeps(DATA).never_calls("pg_rewind");
+fn a_former_primary_finds_its_successor_before_the_service_does() {
+    let done = without_primary(former_primary()).env("TIMELINE_OF_PEERS", "2").run();
+    done.succeeds().calls("--source-server=host=postgres-0.postgres.shop.svc").creates(&data("/standby.signal"));
 }
 
 #[test]
-fn a_standby_that_was_shut_down_is_rewound() {
-    let done = init_with_data(POLICY).file(&data("/standby.signal"), "").env("STATE", "shut down in recovery").run();
-    done.succeeds().has(ROWS, "rewound");
+fn without_network_a_former_primary_does_not_start_and_a_standby_does() {
+    let cut_off = |pod| without_primary(pod).env("PEERS_ARE_UNREACHABLE", "2");
+    cut_off(former_primary()).run().fails().says("reaches none of them").keeps(DATA);
+    cut_off(former_primary()).pods("GUARDIAN_READY_PEERS", &[]).run().succeeds().keeps(DATA);
+    cut_off(standby()).run().succeeds().keeps(DATA);
+}
+
+#[test]
+fn a_standby_that_has_crashed_is_copied_only_if_it_is_ahead_of_the_primary() {
+    let crashed = standby().env("STATE", "in archive recovery");
+    crashed.run().succeeds().keeps(DATA).never_calls("pg_rewind");
+    crashed.env("IS_PAST_FORK", "1").run().succeeds().has(ROWS, "copied");
+}
+
+#[test]
+fn a_standby_starts_with_its_data_if_the_primary_dies_or_hangs_during_pg_rewind() {
+    for rewind in [PRIMARY_DIES, "exit 124"] {
+        standby().stub("pg_rewind", rewind).run().succeeds().keeps(DATA).lacks(&data(".half"));
+    }
+}
+
+#[test]
+fn a_connection_error_of_pg_rewind_replaces_no_data() {
+    let done = former_primary().stub("pg_rewind", "echo 'connection to server failed' >&2; exit 1").run();
+    done.fails().keeps(DATA).lacks(&data(".half")).never_calls("pg_basebackup");
+}
+
+#[test]
+fn a_standby_on_the_timeline_of_the_primary_needs_no_checksums() {
+    let pod = standby().env("TIMELINE_OF_PRIMARY", "1").env("TIMELINE_OF_CHECKPOINT", "1");
+    pod.stub("pg_rewind", "echo 'target server needs to use either data checksums' >&2; exit 1").run().succeeds().keeps(DATA);
 }
 
 #[test]
 fn a_wrong_password_changes_nothing() {
-    init_with_data(POLICY).stub("psql", "exit 2").run().fails().says("check the password").keeps(DATA);
+    former_primary().stub("psql", "exit 2").run().fails().says("check the password").keeps(DATA);
 }
 
 #[test]
 fn the_pod_that_was_chosen_after_a_total_loss_starts_as_it_is() {
-    let chosen = without_primary(init_with_data(POLICY)).file(&data(".first"), "").env("PEERS_KNOW_A_LATER_TIMELINE", "t");
-    chosen.run().succeeds().keeps(DATA).deletes(&data(".first"));
+    let chosen = without_primary(former_primary()).file(&data(".first"), "").env("PEERS_KNOW_TIMELINE", "2");
+    chosen.run().succeeds().keeps(DATA).deletes(&data(".first")).lacks(&data("/standby.signal"));
 }
 
 #[test]
-fn the_lock_file_of_a_large_database_is_removed_a_minute_before_the_rewind() {
-    let done = init_with_data(POLICY).file(&data("/postmaster.pid"), "7").stub("du", r"printf '2048\tbase\n'").run();
+fn the_lock_file_is_removed_a_minute_before_the_rewind_only_in_a_large_database() {
+    let crashed = former_primary().file(&data("/postmaster.pid"), "7");
+    crashed.run().succeeds().keeps(&data("/postmaster.pid"));
+    let done = crashed.stub("du", r"printf '2048\tbase\n'").run();
     done.succeeds().deletes(&data("/postmaster.pid")).lacks(&data(".lock")).calls_in_order(&["sleep 65", "pg_rewind"]);
 }
 
 #[test]
-fn the_lock_file_of_a_small_database_stays() {
-    init_with_data(POLICY).file(&data("/postmaster.pid"), "7").run().succeeds().keeps(&data("/postmaster.pid"));
-}
-
-#[test]
 fn data_that_cannot_be_rewound_is_replaced_once_the_copy_is_complete() {
-    let done = init_with_data(POLICY).stub("pg_rewind", REWIND_FINDS_NO_ANCESTOR).run();
+    let done = former_primary().stub("pg_rewind", NO_ANCESTOR).run();
     done.succeeds().has(ROWS, "copied").deletes(&data("/base/old-table")).calls("the old data is still there");
     done.lacks(&data(".old")).lacks(&data(".new")).lacks(&data(".half"));
 }
 
 #[test]
 fn data_is_copied_if_the_primary_has_recycled_the_wal_that_it_needs() {
-    init_with_data(POLICY).env("WAL_SEGMENTS_KEPT", "0").run().succeeds().has(ROWS, "copied");
+    standby().env("WAL_SEGMENTS_KEPT", "0").run().succeeds().has(ROWS, "copied");
 }
 
+/// Version 1 leaves an empty mark.
 #[test]
-fn data_that_was_half_rewound_is_copied() {
-    let done = init_with_data(POLICY).file(&data(".half"), "").run();
-    done.succeeds().has(ROWS, "copied").deletes(&data(".half")).never_calls("pg_rewind");
+fn data_is_copied_after_an_interrupted_rewind_unless_that_has_provably_changed_nothing() {
+    for mark in ["", "another-boot", "this-boot\npg_rewind: rewinding from last common checkpoint"] {
+        former_primary().file(&data(".half"), mark).run().succeeds().has(ROWS, "copied").deletes(&data(".half"));
+    }
+    former_primary().file(&data(".half"), "this-boot").run().succeeds().has(ROWS, "rewound");
 }
 
 #[test]
 fn a_rewind_that_fails_halfway_leaves_its_mark() {
-    let rewind = "echo 'rewinding from last common checkpoint' >&2; put /tmp/primary-down ''; exit 1";
-    init_with_data(POLICY).stub("pg_rewind", rewind).run().keeps_waiting().creates(&data(".half"));
+    let rewind = format!("echo 'rewinding from last common checkpoint' >&2; {PRIMARY_DIES}");
+    former_primary().stub("pg_rewind", &rewind).run().fails().creates(&data(".half"));
 }
 
 #[test]
 fn a_failed_base_backup_leaves_the_old_data() {
-    let script = init_with_data(POLICY).stub("pg_rewind", REWIND_FINDS_NO_ANCESTOR);
-    let backup = r#"put "$2/base/rows" half; put "$2/postgresql.auto.conf" ''; exit 1"#;
-    script.stub("pg_basebackup", backup).run().fails().keeps(DATA).lacks(&data(".half"));
+    let pod = former_primary().stub("pg_rewind", NO_ANCESTOR).stub("pg_basebackup", r#"put "$2/base/rows" half; exit 1"#);
+    pod.run().fails().keeps(DATA).lacks(&data(".half"));
 }
 
 #[test]
-fn without_room_for_both_the_old_data_is_deleted_before_the_copy() {
-    let done = init_with_data(POLICY).stub("pg_rewind", REWIND_FINDS_NO_ANCESTOR).env("FREE_KIB", "499999").run();
-    done.succeeds().has(ROWS, "copied").never_calls("the old data is still there");
+fn without_room_for_both_the_old_data_is_deleted_only_if_the_copy_can_start() {
+    let pod = former_primary().stub("pg_rewind", NO_ANCESTOR).env("FREE_KIB", "499999");
+    pod.run().succeeds().has(ROWS, "copied").never_calls("the old data is still there");
+    pod.env("REFUSES_REPLICATION", "2").run().fails().says("refuses replication connections").keeps(DATA);
 }
 
 #[test]
-fn without_room_the_old_data_stays_while_no_primary_answers() {
-    without_primary(init_with_data(POLICY)).file(&data(".half"), "").env("FREE_KIB", "1").run().keeps_waiting().keeps(DATA);
+fn what_version_1_or_a_switchover_has_left_in_the_settings_is_removed() {
+    let settings = "default_transaction_read_only = 'on'\nprimary_conninfo = 'password=secret host=/cut-off'";
+    let rules = "host all all all reject # closed for a switchover\nlocal all all trust";
+    let pod = without_primary(standby()).file(&data("/postgresql.auto.conf"), settings).file(&data("/pg_hba.conf"), rules);
+    pod.run().succeeds().has(&data("/postgresql.auto.conf"), FOLLOWS).has(&data("/pg_hba.conf"), "local all all trust");
+}
+
+#[test]
+fn the_init_of_version_1_undoes_what_the_fence_of_version_2_has_set() {
+    let pod = super::known_faults::init_with_data("postgres@1").file("/tmp/primary-down", "");
+    let done = pod.file(&data("/postgresql.auto.conf"), "primary_conninfo = 'host=/cut-off'").run();
+    done.succeeds().has(&data("/postgresql.auto.conf"), FOLLOWS);
 }

@@ -6,29 +6,39 @@ use super::{ROWS, data, script};
 
 const POLICY: &str = "postgres";
 
+fn with_data(script: Script) -> Script {
+    script.file(ROWS, "own").file(&data("/PG_VERSION"), "15")
+}
+
+#[test]
+fn a_member_without_its_data_directory_neither_has_a_position_nor_starts_first() {
+    script(POLICY, "position.sh", "position").run().fails().says("there is no database in");
+    script(POLICY, "first.sh", "restart").run().fails().lacks(&data(".first"));
+}
+
 #[test]
 fn a_standby_that_starts_first_ends_its_recovery() {
-    let done = script(POLICY, "first.sh", "restart").file(&data("/standby.signal"), "").run();
+    let done = with_data(script(POLICY, "first.sh", "restart")).file(&data("/standby.signal"), "").run();
     done.succeeds().deletes(&data("/standby.signal")).creates(&data("/recovery.signal")).creates(&data(".first"));
 }
 
 #[test]
 fn a_primary_that_starts_first_keeps_its_timeline() {
-    let done = script(POLICY, "first.sh", "restart").file(ROWS, "own").run();
+    let done = with_data(script(POLICY, "first.sh", "restart")).run();
     done.succeeds().keeps(ROWS).lacks(&data("/recovery.signal")).creates(&data(".first"));
 }
 
 #[test]
-fn missing_or_half_rewound_data_has_no_position() {
+fn new_or_half_rewound_data_has_no_position() {
     let position = script(POLICY, "position.sh", "position");
-    position.run().prints("none");
-    position.file(ROWS, "own").file(&data(".half"), "").run().prints("none");
+    position.clone().volume("new/exists").run().prints("none");
+    with_data(position).file(&data(".half"), "").run().prints("none");
 }
 
 #[test]
 fn the_position_is_the_newest_timeline_and_the_end_of_its_wal() {
     let control = r#"echo "Database system identifier: 77"; echo "Latest checkpoint's REDO WAL file: 000000010000000000000003""#;
-    let done = script(POLICY, "position.sh", "position")
+    let done = with_data(script(POLICY, "position.sh", "position"))
         .file(&data("/pg_wal/000000010000000000000003"), "WAL")
         .file(&data("/pg_wal/000000020000000000000004"), "WAL")
         .stub("pg_controldata", control)
@@ -37,38 +47,77 @@ fn the_position_is_the_newest_timeline_and_the_end_of_its_wal() {
     done.prints(&format!("77 {}", 2_u64 << 48 | 0x1_0400_0028)).calls("pg_waldump 000000020000000000000004");
 }
 
+const RULES: &str = "/var/lib/postgresql/data/main/pg_hba.conf";
+const OPEN: &str = "host all all all scram-sha-256";
+
 /// The `switchover` hook in the primary postgres-1, whose standbys stream and have caught up.
 fn hand_over() -> Script {
     let psql = r#"
+        if [ "$1 $PGUSER ${ROTATED:-}" = "-h postgres yes" ]; then echo 'FATAL: password authentication failed' >&2; exit 2; fi
         case $* in
           -h*pg_is_in_recovery*) echo "${PEER_TIMELINE:-0}";;
           *pg_is_in_recovery*) echo "${OWN_TIMELINE:-1}";;
-          *pg_wal_lsn_diff*) echo "${BYTES_BEHIND-0}";;
-          *pg_last_wal_replay_lsn*) echo "${CAUGHT_UP:-t}";;
-          *pg_current_wal_lsn*) echo 0/30;;
-          *pg_promote* | *received_tli*) echo t;;
-          *-XAtq) record "$(cat)";;
+          *postgres-0*pg_stat_wal_receiver*) echo "${FIRST_HAS_REPLAYED-${HAS_REPLAYED-t}}";;
+          *pg_stat_wal_receiver*) echo "${HAS_REPLAYED-t}";;
+          *pg_last_wal_replay_lsn*) echo "${HAS_LAST_WRITE:-t}";;
+          *pg_current_wal*) echo 0/30;;
+          *hba_file*) echo "$PGDATA/pg_hba.conf";;
+          *inet_client_addr*) echo t;;
+          *pg_terminate_backend*) record "first rule: $(head -n 1 "$PGDATA/pg_hba.conf")";;
+          *pg_promote*) record "promotes as $PGUSER"; echo "${IS_PROMOTED:-t}";;
         esac"#;
-    script(POLICY, "hand-over.sh", "switchover").env("GUARDIAN_REASON", "Update").stub("psql", psql).each_sleep_takes(30)
+    let pod = script(POLICY, "hand-over.sh", "switchover").env("GUARDIAN_REASON", "Update").file(RULES, OPEN);
+    pod.stub("psql", psql).each_sleep_takes(21)
 }
 
 #[test]
-fn a_switchover_stops_writes_and_promotes_a_standby_that_has_all_wal() {
-    let promote = "-h postgres-0.postgres.shop.svc -XAtqc select pg_promote()";
+fn a_switchover_keeps_clients_out_promotes_a_standby_that_has_all_wal_and_makes_a_checkpoint() {
+    let promote = "-h postgres-0.postgres.shop.svc -XAtqc select pg_promote";
     let done = hand_over().run();
-    done.succeeds().calls_in_order(&["default_transaction_read_only = on", "pg_terminate_backend", ">= '0/30'", promote]);
-    done.never_calls("reset default_transaction_read_only");
+    let closed = "first rule: host all all all reject";
+    done.succeeds().calls_in_order(&[
+        "default_transaction_read_only = on",
+        closed,
+        "pg_current_wal_lsn",
+        promote,
+        "-XAtqc checkpoint",
+    ]);
+    done.never_calls("reset default_transaction_read_only").never_calls("password").creates("/guardian/handed-over");
+}
+
+#[test]
+fn a_switchover_passes_over_a_standby_that_lags() {
+    hand_over().env("FIRST_HAS_REPLAYED", "f").run().succeeds().calls("-h postgres-2.postgres.shop.svc -XAtqc select pg_promote");
 }
 
 #[test]
 fn a_switchover_promotes_no_standby_that_lacks_wal_and_allows_writes_again() {
-    let done = hand_over().env("CAUGHT_UP", "f").run();
-    done.fails().says("does not catch up").never_calls("pg_promote").calls("reset default_transaction_read_only");
+    let done = hand_over().env("HAS_LAST_WRITE", "f").run();
+    done.fails()
+        .says("does not catch up")
+        .never_calls("pg_promote")
+        .calls("reset default_transaction_read_only")
+        .has(RULES, OPEN);
 }
 
 #[test]
-fn a_switchover_promotes_no_standby_that_does_not_stream() {
-    hand_over().env("BYTES_BEHIND", "").run().fails().says("no replica is ready and connected").never_calls("pg_promote");
+fn writes_go_on_while_no_standby_streams_or_has_caught_up() {
+    for (answer, said) in [("", "No standby is ready and streams"), ("f", "No standby has caught up")] {
+        hand_over().env("HAS_REPLAYED", answer).run().fails().says(said).never_calls("read_only = on");
+    }
+}
+
+#[test]
+fn after_an_unconfirmed_promotion_writes_stay_stopped_and_only_the_same_standby_is_tried() {
+    let done = hand_over().env("IS_PROMOTED", "f").run();
+    done.fails().never_calls("reset default_transaction_read_only").has("/guardian/successor", "postgres-0.postgres.shop.svc");
+    hand_over().file("/guardian/successor", "postgres-2").run().succeeds().calls("-h postgres-2 -XAtqc select pg_promote");
+}
+
+#[test]
+fn after_a_password_rotation_a_switchover_logs_in_with_a_temporary_role() {
+    hand_over().env("ROTATED", "yes").run().succeeds().calls("promotes as stateful_guardian_switchover");
+    hand_over().run().succeeds().calls("promotes as postgres");
 }
 
 #[test]
@@ -83,8 +132,8 @@ fn fence() -> Script {
     let psql = r#"
         case $* in
           *pg_is_in_recovery*) echo "${IN_RECOVERY:-t}";;
-          *synchronous_standby_names*) echo "${SYNCHRONOUS-ANY 1 (a, b)}";;
-          *ON_ERROR_STOP*) record "$(cat)";;
+          *synchronous_standby_names*) echo "${ASYNCHRONOUS:-}";;
+          *'alter system'*) ;;
           *'now()'*) echo 2026-01-01;;
           *walreceiver*) echo t;;
           *greatest*) echo 48;;
@@ -108,18 +157,34 @@ fn a_standby_stops_following_a_silent_primary_and_prints_its_position() {
 #[test]
 fn a_standby_goes_on_following_unless_the_primary_cannot_acknowledge_writes() {
     fence().stub("pg_isready", "").run().fails().says("postgres-0 answers").never_calls("cut-off");
-    fence().env("SYNCHRONOUS", "").run().fails().says("may still acknowledge writes").never_calls("cut-off");
+    fence()
+        .env("ASYNCHRONOUS", "synchronous_commit is off")
+        .run()
+        .fails()
+        .says("may still acknowledge writes")
+        .never_calls("cut-off");
     fence().env("IN_RECOVERY", "f").run().fails().says("this pod is a primary").never_calls("cut-off");
 }
 
 fn take_over(peer_in_recovery: &str) -> Script {
-    let psql = format!("case $* in *pg_is_in_recovery*) echo {peer_in_recovery};; *pg_promote*) echo t;; *) echo 0/30;; esac");
-    script(POLICY, "take-over.sh", "failover").env("GUARDIAN_ABOUT", "postgres-0").stub("psql", &psql)
+    let psql = format!(
+        "case $* in *pg_is_in_recovery*) echo {peer_in_recovery};; *pg_promote*) echo t;; *string_agg*) echo \"${{ASYNCHRONOUS:-}}\";; *) echo 0/30;; esac"
+    );
+    script(POLICY, "take-over.sh", "failover").env("GUARDIAN_ABOUT", "postgres-0").stub("psql", &psql).stub("nohup", "")
 }
 
 #[test]
 fn a_failover_promotes_the_chosen_standby() {
     take_over("t").run().succeeds().calls("psql -XAtqc select pg_promote").says("up to 0/30");
+}
+
+#[test]
+fn a_failover_says_which_setting_may_have_lost_commits() {
+    take_over("t")
+        .env("ASYNCHRONOUS", "synchronous_commit is off")
+        .run()
+        .succeeds()
+        .says("are lost, because synchronous_commit is off");
 }
 
 #[test]

@@ -1,27 +1,30 @@
 #!/bin/sh
-# Runs in each replica when the primary is silent. Unless it answers here, this one stops following, and prints how new its data is.
+# Runs in each replica when the primary is silent. Unless the primary answers here, this replica stops replicating, and prints how
+# new its data is.
 set -eu
-refuse() { echo "$1" >&2; exit 1; }
-setting() { redis-cli -e config get "$1" | tail -n 1; }
-# By its addresses, because a DNS that fails would make every primary look dead. A wrong password is an answer, too.
+. ../../redis/scripts/client.sh
+. ../../redis/scripts/position.sh
+setting() { cli config get "$1" 2> /dev/null | sed -n 2p; }
+
+# The addresses are used because a DNS failure would make every primary look dead. A wrong password is an answer, too.
 for address in $GUARDIAN_NEW_IP $GUARDIAN_OLD_IP; do
-  case $(timeout 1 redis-cli -h "$address" ping 2> /dev/null) in "" | LOADING*) ;; *) refuse "$GUARDIAN_ABOUT answers";; esac
+  case $(timeout 1 redis-cli -h "$address" ping 2> /dev/null) in "" | LOADING*) ;; *) fail "$GUARDIAN_ABOUT answers";; esac
 done
-case $(redis-cli -e hget guardian primary)/$(redis-cli -e info) in
-"$GUARDIAN_POD"/*role:master* | *total_net_repl_input_bytes:[1-9]*role:master*) refuse "this pod is a primary";;
-esac
-if [ "$GUARDIAN_REASON" = NodeLost ] && [ "$(setting min-replicas-to-write)" = 0 ]; then
-  refuse "min-replicas-to-write is 0, so $GUARDIAN_ABOUT may still accept writes"
+info=$(cli info)
+if is_promoted "$info" || [ "$(field role "$info")/$(cli hget guardian primary)" = "master/$GUARDIAN_POD" ]; then fail "this pod is a primary"; fi
+# A primary on a lost node cannot be stopped. It refuses writes only if it needs replicas.
+if [ "$GUARDIAN_REASON" = NodeLost ]; then
+  needed=$(setting min-replicas-to-write) lag=$(setting min-replicas-max-lag)
+  if [ -z "$needed" ] || [ -z "$lag" ]; then fail "CONFIG GET is not allowed, so it is unknown whether $GUARDIAN_ABOUT still accepts writes"; fi
+  if [ "$needed" = 0 ] || [ "$lag" = 0 ]; then fail "min-replicas-to-write or min-replicas-max-lag is 0, so $GUARDIAN_ABOUT may still accept writes"; fi
 fi
-# It stays a replica, of a port at which nothing listens.
-said=$(redis-cli -e replicaof 127.0.0.1 1)
-case $said in *Already*) ;; *) cat /proc/uptime > /tmp/cut-off || true;; esac
-# The primary cannot be stopped. It refuses writes once it has missed its replicas, which it counts each second.
+# This pod stays a replica, of a port at which nothing listens.
+said=$(cli replicaof 127.0.0.1 1)
+case $said in *Already*) ;; *) cat /proc/uptime > /guardian/cut-off;; esac
+# The primary counts its replicas once a second.
 if [ "$GUARDIAN_REASON" = NodeLost ]; then
   read -r now _ < /proc/uptime
-  since=$(cut -d' ' -f1 /tmp/cut-off) || since=
-  sleep "$(echo "${since:-$now} $(setting min-replicas-max-lag) $now" | awk '{ left = $1 + $2 + 2 - $3; print (left > 0 ? left : 0) }')"
+  since=$(cut -d' ' -f1 /guardian/cut-off 2> /dev/null) || since=$now
+  sleep "$(echo "$since $lag $now" | awk '{ left = $1 + $2 + 2 - $3; print (left > 0 ? left : 0) }')"
 fi
-# After a restart, its offset says nothing until it has copied.
-redis-cli -e info | tr -d '\r' | awk -F: '{is[$1] = $2}
-  END {print (is["total_net_repl_input_bytes"] > 0 ? is["master_replid"] " " is["slave_repl_offset"] : "none")}'
+position_of "$GUARDIAN_POD"

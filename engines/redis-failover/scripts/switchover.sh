@@ -1,38 +1,76 @@
 #!/bin/sh
-# Runs in the primary. Redis pauses its clients, waits until a replica has all data, and swaps the two roles.
+# As `switchover`, this runs in the primary: Redis pauses its clients, waits until a replica has all data, and swaps the two roles.
+# As `leave`, it also waits until a replica that stays has what the leaving pod has.
 set -eu
-# Another pod is asked about one that does not run and is scaled away.
-if [ "$GUARDIAN_ABOUT" != "$GUARDIAN_POD" ]; then
-  # The data does not name one that was promoted by hand yet.
-  case ${GUARDIAN_PRIMARY%%.*} in "" | "$GUARDIAN_ABOUT") ;; *) exit 0;; esac
-  if [ "$(redis-cli -e hget guardian primary)" != "$GUARDIAN_ABOUT" ]; then exit 0; fi
-  echo "$GUARDIAN_ABOUT is the primary: bring it back, or promote another pod" >&2
-  exit 1
-fi
-info() { redis-cli -e info replication | tr -d '\r'; }
-if info | grep -q '^role:slave'; then exit 0; fi
-# Finds the replica that takes over. Redis may choose one whose pod is about to go.
-successor() {
-  for new in $GUARDIAN_READY_PEERS; do
-    # An IPv6 address is in brackets here, and not below.
-    ip=$(timeout 5 redis-cli -e -h "$new" client info | sed 's/.* laddr=\(.*\):6379 .*/\1/' | tr -d '[]')
-    if echo "$replicas" | grep -q "ip=$ip,port=6379,state=online"; then return; fi
+. ../../redis/scripts/client.sh
+
+# has_replicated POD OFFSET succeeds if the pod is a connected replica that has reached the offset.
+has_replicated() {
+  state=$(cli_on "$1" info replication 2> /dev/null) || return 1
+  [ "$(field master_link_status "$state")" = up ] && [ "$(field slave_repl_offset "$state")" -ge "$2" ]
+}
+
+# Sets `successor` and its `address`. Redis itself may choose a replica whose pod is about to go.
+find_successor() {
+  replicas=$(cli info replication)
+  for successor in $GUARDIAN_READY_PEERS; do
+    has_replicated "$successor" "$goal" || continue
+    # An IPv6 address is in brackets here, but not in the list of replicas.
+    address=$(cli_on "$successor" client info | sed 's/.* laddr=\(.*\):6379 .*/\1/' | tr -d '[]')
+    if echo "$replicas" | grep -q "ip=$address,port=6379,state=online"; then return; fi
   done
   return 1
 }
-# After a restart of the primary, its replicas need up to a minute to find its new address, and then copy. The hook's timeout ends the wait.
-until replicas=$(info | grep '^slave[0-9]') && successor; do sleep 1; done
-epoch=$(redis-cli -e hget guardian epoch)
-redis-cli -e failover to "$ip" 6379 timeout 15000
-for _ in $(seq 200); do
-  if info | grep -q '^master_failover_state:no-failover'; then break; fi
-  sleep 0.1
-done
-if ! info | grep -q '^master_failover_state:no-failover'; then redis-cli failover abort; fi
-if info | grep -q '^role:master'; then echo "Redis has given up the failover, so this pod is still the primary" >&2; exit 1; fi
-# All replicate it by its DNS name, because its address changes when the pod is recreated.
-redis-cli -e replicaof "$new" 6379
-for peer in $GUARDIAN_READY_PEERS; do
-  if [ "$peer" != "$new" ]; then redis-cli -e -h "$peer" replicaof "$new" 6379; fi
-done
-until redis-cli -e -h "$new" hset guardian primary "${new%%.*}" epoch $((epoch + 1)) 2> /dev/null; do sleep 0.1; done
+
+switch_over() {
+  # After a restart of the primary, its replicas need up to a minute to find its new address. The hook's timeout ends the wait.
+  until goal=$(field master_repl_offset "$(cli info replication)") && { find_successor || { sleep 0.3; find_successor; }; }; do sleep 0.7; done
+  epoch=$(cli hget guardian epoch)
+  cli failover to "$address" 6379 timeout 15000
+  for _ in $(seq 200); do
+    if [ "$(field master_failover_state "$(cli info replication)")" = no-failover ]; then break; fi
+    sleep 0.1
+  done
+  [ "$(field master_failover_state "$(cli info replication)")" = no-failover ] || redis-cli failover abort
+  [ "$(field role "$(cli info replication)")" = slave ] || fail "Redis has given up the failover, so this pod is still the primary"
+  # Clients that keep their connection would get READONLY for ever. This pod cannot see when the Service has moved, so it
+  # disconnects them three times.
+  # shellcheck disable=SC2016 # The inner shell expands the variable.
+  nohup sh -c 'for pause in 2 3 5; do sleep $pause; if redis-cli role | grep -qx slave; then redis-cli client kill type normal; fi; done' > /dev/null 2>&1 &
+  # All pods replicate the successor by its DNS name, because its address changes when its pod is recreated.
+  cli replicaof "$successor" 6379
+  for peer in $GUARDIAN_READY_PEERS; do
+    [ "$peer" = "$successor" ] || cli_on "$peer" replicaof "$successor" 6379 || echo "$peer could not be pointed at $successor. Its rejoin does that later."
+  done
+  until cli_on "$successor" hset guardian primary "${successor%%.*}" epoch $((epoch + 1)) 2> /dev/null; do sleep 0.1; done
+}
+
+# The leaving pod may be the only replica that has the latest writes.
+wait_for_staying_replica() {
+  staying=
+  for pod in $GUARDIAN_PEERS $GUARDIAN_POD; do
+    case ${pod%%.*} in "$GUARDIAN_ABOUT" | "$1") ;; *) staying="$staying $pod";; esac
+  done
+  [ -n "$staying" ] || return 0
+  state=$(cli_on "$1" info replication) || fail "$GUARDIAN_ABOUT stays for now, because the primary $1 does not answer"
+  goal=$(field master_repl_offset "$state") end=$(($(date +%s) + 30))
+  while [ "$(date +%s)" -lt $end ]; do
+    for pod in $staying; do
+      if has_replicated "$pod" "$goal"; then return; fi
+    done
+    sleep 0.3
+  done
+  fail "$GUARDIAN_ABOUT stays for now, because no other replica has caught up. A failover would lose those writes"
+}
+
+# The data does not name a pod that was promoted by hand yet.
+primary=${GUARDIAN_PRIMARY%%.*}
+[ -n "$primary" ] || primary=$(cli hget guardian primary)
+info=$(cli info)
+if [ "$GUARDIAN_ABOUT" != "$GUARDIAN_POD" ]; then
+  [ "$primary" != "$GUARDIAN_ABOUT" ] || fail "$GUARDIAN_ABOUT is the primary: bring it back, or promote another pod"
+elif [ "$(field role "$info")" = master ] && { [ "$GUARDIAN_HOOK" != leave ] || [ "$primary" = "$GUARDIAN_POD" ]; }; then
+  switch_over
+  primary=${successor%%.*}
+fi
+[ "$GUARDIAN_HOOK" != leave ] || wait_for_staying_replica "$primary"

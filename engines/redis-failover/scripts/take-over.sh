@@ -1,23 +1,32 @@
 #!/bin/sh
-# Runs in the replica with the newest data.
+# Runs in the replica with the newest data, and promotes it.
 set -eu
+. ../../redis/scripts/client.sh
 others=
 for peer in $GUARDIAN_READY_PEERS; do
   [ "${peer%%.*}" != "$GUARDIAN_ABOUT" ] || continue
-  case $(timeout 1 redis-cli -h "$peer" info 2> /dev/null) in
-  *total_net_repl_input_bytes:[1-9]*role:master*) echo "$peer was promoted meanwhile" >&2; exit 1;;
-  *role:slave*) others="$others $peer";;
-  esac
+  info=$(timeout 1 redis-cli -h "$peer" info 2> /dev/null) || continue
+  if is_promoted "$info"; then fail "$peer was promoted meanwhile"; fi
+  if [ "$(field role "$info")" = slave ]; then others="$others $peer"; fi
 done
-setting() { redis-cli -e config get "$1" | tail -n 1; }
-offset=$(redis-cli -e info replication | sed -n 's/^slave_repl_offset:\([0-9]*\).*/\1/p')
-bound=
-[ "$(setting min-replicas-to-write)" = 0 ] || bound=": the writes of at most $(($(setting min-replicas-max-lag) + 2)) s"
-redis-cli -e replicaof no one
+[ -n "$(cli hget guardian primary)" ] || fail "This replica has not finished its first copy, so it is not promoted"
+beat=$(cli hget guardian beat)
+needed=$(cli config get min-replicas-to-write 2> /dev/null | sed -n 2p)
+cli replicaof no one
+# The data has to name the new primary before a replica follows, which may take a full copy. No Service leads here yet.
+name="hset guardian primary $GUARDIAN_POD epoch $GUARDIAN_VERSION"
+if [ -n "$needed" ]; then
+  printf '%s\n' 'config set min-replicas-to-write 0' "$name" "config set min-replicas-to-write $needed" | redis-cli > /dev/null
+fi
 for peer in $others; do timeout 1 redis-cli -h "$peer" replicaof "$GUARDIAN_POD.$GUARDIAN_SERVICE" 6379 || true; done
-# It accepts this once a replica follows. If none does yet, the `rejoin` of the first one writes it.
-for _ in $(seq 10); do
-  if redis-cli -e hset guardian primary "$GUARDIAN_POD" epoch "$GUARDIAN_VERSION" 2> /dev/null; then break; fi
+# Without CONFIG, this waits for a replica. If none follows in time, the first `rejoin` writes the name.
+for _ in $(seq 50); do
+  # shellcheck disable=SC2086 # The words are a command.
+  if [ "$(cli hget guardian primary)" = "$GUARDIAN_POD" ] || cli $name 2> /dev/null; then break; fi
   sleep 0.1
 done
-echo "lost is what $GUARDIAN_ABOUT wrote after byte $offset of its replication$bound"
+if [ -n "$beat" ]; then
+  echo "It has the writes of $GUARDIAN_ABOUT at least up to $(date -u -d "@$beat" +%Y-%m-%dT%H:%M:%SZ). Later ones may be lost"
+else
+  echo "It is unknown how many of the last writes of $GUARDIAN_ABOUT are lost"
+fi

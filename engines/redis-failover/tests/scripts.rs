@@ -43,7 +43,7 @@ fn replicas_do_not_copy_a_primary_of_an_earlier_epoch() {
 }
 
 fn switchover() -> Script {
-    script(POLICY, "switchover.sh", "switchover")
+    script(POLICY, "switchover.sh", "switchover").stub("nohup", "")
 }
 
 #[test]
@@ -64,7 +64,7 @@ fn a_switchover_promotes_only_a_ready_pod_that_replicates() {
 
 #[test]
 fn the_primary_keeps_its_data_and_its_replicas_if_redis_gives_up_the_failover() {
-    let done = switchover().replica(0, 1, 1).file(&fact(0, "slow"), "").master(1, 1, 1).replica(2, 1, 1).run();
+    let done = switchover().replica(0, 1, 1).master(1, 1, 1).replica(2, 1, 1).env("GIVES_UP", "yes").run();
     done.fails().says("still the primary").keeps("/tmp/servers").lacks(&fact(1, "master"));
 }
 
@@ -107,7 +107,11 @@ fn a_primary_is_not_made_a_replica_by_the_fence() {
 }
 
 fn failover() -> Script {
-    script(POLICY, "take-over.sh", "failover").env("GUARDIAN_ABOUT", "redis-sts-0").env("GUARDIAN_VERSION", "7").replica(1, 0, 1)
+    script(POLICY, "take-over.sh", "failover")
+        .env("GUARDIAN_ABOUT", "redis-sts-0")
+        .env("GUARDIAN_VERSION", "7")
+        .replica(1, 0, 1)
+        .stub("date", "echo noon")
 }
 
 #[test]
@@ -125,6 +129,50 @@ fn a_failover_changes_nothing_if_another_pod_was_promoted() {
 #[test]
 fn a_failover_overwrites_neither_the_former_primary_nor_a_server_that_is_no_replica() {
     failover().replica(0, 2, 1).master(2, 0, 1).run().succeeds().keeps(&server(0)).keeps(&server(2));
+}
+
+#[test]
+fn bootstrap_does_not_discard_the_keys_of_a_peer() {
+    bootstrap(POLICY).empty(0).master(1, 1, 5).empty(2).run().fails().says("has keys of its own").keeps("/tmp/servers");
+}
+
+#[test]
+fn a_switchover_passes_over_a_replica_that_lags() {
+    let offsets = switchover().file(&fact(1, "offset"), "9").file(&fact(2, "offset"), "9");
+    offsets.replica(0, 1, 1).master(1, 1, 1).replica(2, 1, 1).run().succeeds().has(&fact(2, "primary"), "redis-sts-2");
+}
+
+#[test]
+fn a_replica_leaves_only_when_one_that_stays_has_caught_up() {
+    let leave = script(POLICY, "switchover.sh", "leave").ordinal(2).master(0, 0, 1).replica(1, 0, 1).replica(2, 0, 1);
+    let leave = leave.file(&fact(0, "offset"), "9").each_sleep_takes(20);
+    leave.run().fails().says("no other replica has caught up");
+    leave.file(&fact(1, "offset"), "9").run().succeeds().keeps("/tmp/servers");
+}
+
+#[test]
+fn a_replica_that_has_not_finished_its_first_copy_has_no_position_and_is_not_promoted() {
+    let copying = |pod: Script| pod.file(&fact(1, "master"), &host(0)).file(&fact(1, "received"), "1").file(&fact(1, "slow"), "");
+    copying(fence(POLICY)).run().prints("none");
+    copying(failover()).file(&fact(1, "primary"), "").run().fails().keeps(&fact(1, "master"));
+}
+
+#[test]
+fn the_position_is_the_last_heartbeat_and_counts_bytes_only_within_its_history() {
+    let pod = |heartbeat| fence(POLICY).master(1, 0, 1).file(&fact(1, "offset"), "42").file(&fact(1, "heartbeat"), heartbeat);
+    pod("7 history 40").run().prints(&format!("heartbeat {}", 7_u64 << 31 | 2));
+    pod("8 before-the-restart 40").run().prints(&format!("heartbeat {}", 8_u64 << 31));
+}
+
+#[test]
+fn without_config_the_fence_proves_nothing() {
+    fence(POLICY).replica(1, 0, 1).env("FORBIDS_CONFIG", "yes").run().fails().says("CONFIG GET is not allowed").keeps(&server(1));
+}
+
+#[test]
+fn a_failover_says_up_to_when_it_has_the_writes_and_restores_min_replicas() {
+    let done = failover().file(&fact(1, "heartbeat"), "7 history 0").run();
+    done.says("at least up to noon").calls_in_order(&["min-replicas-to-write 0", "hset", "min-replicas-to-write 1"]);
 }
 
 mod known_faults {

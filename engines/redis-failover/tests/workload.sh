@@ -13,3 +13,7 @@ members() {
   done
 }
 accepts_writes() { timeout 5 redis-cli role | grep -qx master; }
+fill() { redis-cli -e -h redis-primary eval "for n = 1, 50 do redis.call('set', 'filler' .. n, string.rep('x', 1048576)) end" 0; }
+# After an error, redis-cli prints an empty line, too. It would connect again by itself, as the client of a pool does.
+connect() { redis-cli -h redis-primary | while read -r answer; do [ -z "$answer" ] || echo "$answer"; done; }
+statement() { echo "eval \"redis.call('sadd', 'written', $1); return $1\" 0"; }

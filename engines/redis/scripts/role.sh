@@ -1,11 +1,10 @@
 #!/bin/sh
-# Prints `primary 3` or `replica`. A server that has just started is a master in any case, so that alone says nothing. The primary is the one
-# that the data names, or one that was a replica and has been promoted by hand.
+# Prints `primary 3` or `replica`. The primary is the master that the data names, or a replica that has been promoted by hand.
 set -eu
 info=$(redis-cli -e info)
 primary=$(redis-cli -e hget guardian primary)
 epoch=$(redis-cli -e hget guardian epoch)
-# FLUSHALL has deleted the name. On a new volume there is none either, but nobody has flushed it. The time is later than any epoch before.
+# FLUSHALL has deleted the name. A new volume has none either, but nobody has flushed it. The time is later than any earlier epoch.
 if [ -z "$primary" ] && redis-cli -e info commandstats | grep -q '^cmdstat_flush'; then
   case $info in *role:master*connected_slaves:[1-9]*)
     primary=$GUARDIAN_POD epoch=$(date +%s)

@@ -122,6 +122,64 @@ fn an_empty_pod_does_not_start_while_a_ready_peer_is_silent() {
     init(POLICY).replica(0, 1, 1).run().fails().says("redis-sts-2 does not answer").keeps("/tmp/servers");
 }
 
+#[test]
+fn a_replica_keeps_its_data_while_the_primary_does_not_answer() {
+    rejoin(POLICY).master(1, 0, 1).run().fails().says("redis-sts-0 does not answer").keeps(&server(1)).lacks(&fact(1, "master"));
+}
+
+#[test]
+fn a_replica_has_not_joined_while_it_still_copies() {
+    rejoin(POLICY).master(0, 0, 1).file(&fact(1, "slow"), "").run().keeps_waiting();
+}
+
+#[test]
+fn only_a_former_primary_disconnects_its_clients() {
+    rejoin(POLICY).master(1, 1, 1).master(2, 2, 2).run().succeeds().calls_in_order(&["replicaof", "client kill type normal"]);
+    rejoin(POLICY).master(1, 2, 2).master(2, 2, 2).run().succeeds().never_calls("client kill");
+}
+
+#[test]
+fn an_empty_pod_starts_only_if_no_unreachable_peer_may_replicate_it() {
+    let unready = || init(POLICY).pods("GUARDIAN_READY_PEERS", &[]);
+    unready().env("SILENCE", "No route to host").run().fails().says("cannot be reached");
+    unready().env("SILENCE", "No route to host").master(0, 0, 1).run().succeeds();
+    unready().env("SILENCE", "Name does not resolve").run().succeeds();
+}
+
+#[test]
+fn every_peer_is_asked_whatever_its_ordinal() {
+    let pod = init(POLICY).pods("GUARDIAN_PEERS", &[9, 10]).pods("GUARDIAN_READY_PEERS", &[9, 10]);
+    pod.replica(9, 1, 1).promoted(10, 1, 1).run().succeeds().has(&fact(9, "master"), &host(10));
+}
+
+#[test]
+fn a_data_folder_that_does_not_exist_is_an_error() {
+    init(POLICY).env("DATA_FOLDER", "/data/elsewhere").run().fails().says("with.dataFolder").never_calls("redis-cli");
+}
+
+#[test]
+fn the_init_of_version_1_finds_the_primary_beside_the_heartbeat() {
+    let servers = init(&format!("{POLICY}@1")).replica(0, 1, 1).promoted(2, 1, 1).file(&fact(2, "heartbeat"), "1 history 0");
+    servers.run().succeeds().has(&fact(0, "master"), &host(2));
+}
+
+fn write_check() -> Script {
+    script(POLICY, "writes.sh", "writes").master(1, 1, 1).file(&fact(1, "offset"), "42")
+}
+
+#[test]
+fn the_heartbeat_has_the_offset_and_never_goes_back() {
+    write_check().run().succeeds().has(&fact(1, "heartbeat"), "1700000000 history 42");
+    write_check().file(&fact(1, "heartbeat"), "1700000009 history 1").run().has(&fact(1, "heartbeat"), "1700000010 history 42");
+}
+
+#[test]
+fn the_write_check_says_why_redis_refuses() {
+    for (refusal, said) in [("NOREPLICAS Not enough", "no replica is connected"), ("MISCONF Errors: No space left", "Enlarge")] {
+        write_check().env("REFUSAL", refusal).run().fails().says(said);
+    }
+}
+
 mod known_faults {
     use super::{POLICY, init, rejoin};
     use crate::redis::servers::{Servers as _, fact, host};

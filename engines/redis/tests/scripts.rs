@@ -30,6 +30,12 @@ fn the_replica_with_the_highest_offset_replaces_a_primary_that_has_lost_its_data
 }
 
 #[test]
+fn a_replica_without_data_does_not_replace_the_primary() {
+    let copying = init(POLICY).file(&fact(0, "master"), &host(1)).file(&fact(0, "offset"), "100").replica(2, 1, 1);
+    copying.run().succeeds().has(&fact(2, "primary"), "redis-sts-2").has(&fact(0, "master"), &host(2));
+}
+
+#[test]
 fn replicas_do_not_copy_a_primary_of_an_earlier_epoch() {
     init(POLICY).master(0, 0, 1).replica(2, 1, 2).run().succeeds().keeps(&fact(2, "keys")).deletes(&fact(2, "master"));
 }

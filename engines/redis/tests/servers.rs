@@ -20,7 +20,11 @@ pub(crate) fn host(ordinal: u32) -> String {
 /// A script in redis-sts-1, while no server runs.
 pub(crate) fn script(policy: &str, name: &str, hook: &str) -> Script {
     let redis_cli = include_str!("../../../testing/scripts/stubs/redis-cli.sh");
-    Script::of(policy, name, hook).set("redis-sts", "redis-service").folder("/data").stub("redis-cli", redis_cli)
+    Script::of(policy, name, hook)
+        .set("redis-sts", "redis-service")
+        .folder("/data")
+        .folder("/guardian")
+        .stub("redis-cli", redis_cli)
 }
 
 /// Adds running servers to a script. The data set of each one is `of ORDINAL`.

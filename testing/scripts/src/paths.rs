@@ -1,10 +1,21 @@
 //! Rewrites the absolute paths in shell text, so that a script stays within its temporary folder.
 
 /// The paths of a pod. They and everything below them move into the temporary folder.
-const REDIRECTED: &[&str] = &["/config", "/data", "/guardian", "/opt/kafka", "/proc/uptime", "/run/mysqld", "/tmp", "/var/lib"];
+const REDIRECTED: &[&str] = &[
+    "/config",
+    "/data",
+    "/docker-entrypoint-initdb.d",
+    "/guardian",
+    "/opt/kafka",
+    "/proc",
+    "/run/mysqld",
+    "/tmp",
+    "/usr/lib",
+    "/var/lib",
+];
 
 /// Harmless devices, and words that only look like paths. `/cut-off` is a host name in PostgreSQL's `primary_conninfo`.
-const UNCHANGED: &[&str] = &["/dev/null", "/dev/stderr", "/dev/stdout", "/cut-off"];
+const UNCHANGED: &[&str] = &["/dev/null", "/dev/stderr", "/dev/stdin", "/dev/stdout", "/dev/urandom", "/cut-off"];
 
 /// Puts `root` before each absolute path, and has the stub `connect` choose the target of each `/dev/tcp/HOST/PORT`.
 pub fn redirect(text: &str, root: &str) -> String {

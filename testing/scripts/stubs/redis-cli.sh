@@ -5,13 +5,19 @@
 # for the data set, and `primary` and `epoch` are the fields of the hash `guardian` in it. `master` is the host that the server
 # replicates, `received` its total_net_repl_input_bytes, and `offset` its replication offset. As in Redis, REPLICAOF replaces the
 # data set as soon as the new master can be reached, except in a server with the file `slow`, whose transfer never ends.
+# `heartbeat` has the time, the replication id and the offset that the write check has left in the hash.
 servers=/tmp/servers pod=$GUARDIAN_POD
+if [ $# = 0 ]; then
+  # shellcheck disable=SC2086 # Each line is a command.
+  while read -r line; do redis-cli $line; done
+  exit
+fi
 if [ "$1" = -e ]; then shift; fi
 if [ "$1" = -h ]; then
   case $2 in 127.0.0.1) ;; 10.0.0.*) pod=$GUARDIAN_SET-${2##*.};; *) pod=${2%%.*};; esac
   shift 2
 fi
-cd "$servers/$pod" 2> /dev/null || { echo "Could not connect to Redis at $pod" >&2; exit 1; }
+cd "$servers/$pod" 2> /dev/null || { echo "Could not connect to Redis at $pod: ${SILENCE:-Connection refused}" >&2; exit 1; }
 
 # load FACT... reads files into variables of the same names.
 load() {
@@ -19,7 +25,7 @@ load() {
     if [ -e "$fact" ]; then read -r "${fact?}" < "$fact"; else eval "$fact="; fi
   done
 }
-load primary epoch master received offset
+load primary epoch master received offset heartbeat
 
 replicate() {
   echo "$1" > master
@@ -38,6 +44,7 @@ info() {
   if [ -n "$master" ]; then
     if [ -e slow ] || [ ! -d "$servers/${master%%.*}" ]; then link=down; else link=up; fi
     printf 'role:slave\r\nmaster_host:%s\r\nmaster_link_status:%s\r\nslave_repl_offset:%s\r\n' "$master" $link "${offset:-0}"
+    if [ -e slow ]; then printf 'master_sync_in_progress:1\r\nmaster_link_down_since_seconds:-1\r\n'; fi
   else
     replicas=0 lines=
     for other in "$servers"/*; do
@@ -49,9 +56,11 @@ info() {
     printf 'role:master\r\nconnected_slaves:%s\r\n%b' $replicas "$lines"
   fi
   printf 'master_failover_state:no-failover\r\nmaster_replid:history\r\nmaster_repl_offset:%s\r\n' "${offset:-0}"
+  if [ -e keys ]; then printf 'db0:keys=1\r\n'; fi
 }
 
 case $* in
+  config*) if [ -n "${FORBIDS_CONFIG:-}" ]; then echo 'NOPERM this user has no permissions' >&2; exit 1; fi;;
   hset* | hincrby*) if [ -n "$master" ]; then echo 'READONLY You cannot write against a read only replica.' >&2; exit 1; fi;;
 esac
 case $* in
@@ -61,6 +70,10 @@ case $* in
   info | 'info replication') info;;
   'info commandstats') if [ -e flushed ]; then echo cmdstat_flushall:calls=1; fi;;
   'client info') echo "id=3 addr=10.0.0.9:40000 laddr=10.0.0.${pod##*-}:6379 fd=8";;
+  'client kill type normal' | 'config set '*) ;;
+  'hget guardian beat') echo "${heartbeat%% *}";;
+  'hmget guardian beat replid offset') echo "$heartbeat";;
+  'hset guardian beat '*) [ -z "${REFUSAL:-}" ] || { echo "$REFUSAL" >&2; exit 1; }; echo "$4 $6 $8" > heartbeat;;
   'config get min-replicas-to-write') printf '%s\n' "$3" "${MIN_REPLICAS:-1}";;
   'config get min-replicas-max-lag') printf '%s\n' "$3" 3;;
   'exists guardian') if [ -n "$primary" ]; then echo 1; else echo 0; fi;;
@@ -73,6 +86,6 @@ case $* in
   'replicaof '*) replicate "$2"; echo OK;;
   'failover to '*)
     successor=$GUARDIAN_SET-${3##*.}
-    if [ ! -e "$servers/$successor/slow" ]; then rm "$servers/$successor/master"; echo "$3" > master; fi;;
+    if [ -z "${GIVES_UP:-}" ]; then rm "$servers/$successor/master"; echo "$3" > master; fi;;
   *) unexpected;;
 esac

@@ -1,0 +1,14 @@
+# shellcheck shell=sh
+# A switchover keeps clients out with a line in pg_hba.conf, because a client can override default_transaction_read_only. The line
+# affects neither replication nor the Unix socket.
+CLOSED='host all all all reject # closed for a switchover'
+
+# Removes that line from a file.
+remove_rejection() {
+  if grep -qsxF "$CLOSED" "$1"; then sed -i "/^$CLOSED\$/d" "$1"; fi
+}
+
+admit_clients() {
+  remove_rejection "$(sql 'show hba_file')"
+  psql -XAtq -v ON_ERROR_STOP=1 -c 'alter system reset default_transaction_read_only' -c 'select pg_reload_conf()' > /dev/null
+}

@@ -1,0 +1,58 @@
+# shellcheck shell=sh
+# shellcheck disable=SC2154 # follow.sh sets `primary` and `primary_timeline`.
+# A connection to a primary whose node is lost ends after about 15 s.
+source_server() { echo "host=$primary keepalives_idle=5 keepalives_interval=3 keepalives_count=3"; }
+
+# Rewinds what only this pod has written. It fails if the data cannot be made to follow the primary in this way.
+rewind() {
+  # After a crash, pg_rewind takes the lock file for that of a running server. Without the file, a server that does run ends
+  # within a minute. A small database is copied sooner than that.
+  if [ -e "$PGDATA/postmaster.pid" ] && [ "$(du -sm "$PGDATA/base" | cut -f1)" -ge 1024 ]; then
+    mv "$PGDATA/postmaster.pid" "$PGDATA.lock"
+  fi
+  if [ -e "$PGDATA.lock" ]; then sleep 65; rm "$PGDATA.lock"; fi
+  # pg_rewind 15 reads the primary's timeline from its last checkpoint, and would find nothing to do before the next one.
+  if [ "$(sql_on "$primary" 'select timeline_id from pg_control_checkpoint()')" != "$primary_timeline" ]; then
+    psql -d "$(source_server)" -XAtqc checkpoint || fail "The primary $primary has not made the checkpoint that pg_rewind needs"
+  fi
+  # On the primary's timeline, pg_rewind only compares. A primary that hangs must not keep such a standby from the failover.
+  if [ "$(own_timeline)" = "$primary_timeline" ]; then set -- timeout 15; fi
+  cat /proc/sys/kernel/random/boot_id > "$PGDATA.half" && sync "$PGDATA.half" "${PGDATA%/*}" || exit 1
+  status=0
+  LC_ALL=C "$@" pg_rewind -D "$PGDATA" --source-server="$(source_server)" >> "$PGDATA.half" 2>&1 || status=$?
+  rewind_output=$(tail -n +2 "$PGDATA.half")
+  echo "$rewind_output"
+  if [ $status = 0 ]; then
+    make_standby "$PGDATA" && rm "$PGDATA.half" || exit 1
+  elif rewind_changed_nothing; then
+    rm "$PGDATA.half"
+  fi
+  return $status
+}
+
+# Succeeds if the primary says that it has removed the WAL segment with which this standby would go on.
+wal_is_recycled() {
+  next=$(control_value 'Minimum recovery ending location')
+  if [ "$next" = 0/0 ]; then next=$(control_value 'Latest checkpoint location'); fi
+  [ "$(sql_on "$primary" "select count(*) from pg_ls_waldir() where right(name, 16) = right(pg_walfile_name('$next'::pg_lsn + 1), 16)")" = 0 ]
+}
+
+# Replaces the data by a base backup. The old data stays until the copy is complete, if there is room for both.
+copy_everything() {
+  version=$(sql_on "$primary" "select current_setting('server_version_num')::int / 10000")
+  [ "$version" = "$(major_version)" ] ||
+    fail "The primary runs PostgreSQL $version, whose data is incompatible with version $(major_version) of the image, so nothing is copied"
+  timeout 20 psql -d "host=$primary replication=true" -XAtqc IDENTIFY_SYSTEM > /dev/null ||
+    fail "The primary refuses replication connections, so nothing is copied. Allow them for the user $PGUSER in its pg_hba.conf"
+  needed=$(sql_on "$primary" 'select (1.2 * sum(pg_database_size(oid)) / 1024 + 262144)::bigint from pg_database')
+  if [ -d "$PGDATA" ] && [ "$(df -Pk "$PGDATA" | awk 'NR == 2 { print $4 }')" -lt "$needed" ]; then
+    echo "There is no room for two copies, so the old data is deleted first."
+    : > "$PGDATA.half"
+    rm -rf "$PGDATA"
+  fi
+  pg_basebackup -D "$PGDATA.new" -d "$(source_server)" --checkpoint=fast
+  make_standby "$PGDATA.new"
+  if [ -d "$PGDATA" ]; then mv "$PGDATA" "$PGDATA.old"; fi
+  mv "$PGDATA.new" "$PGDATA"
+  rm -rf "$PGDATA.half" "$PGDATA.old"
+}

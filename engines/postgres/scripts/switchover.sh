@@ -1,0 +1,104 @@
+# shellcheck shell=sh
+peer_user=${PGUSER:-postgres} peer_password=${PGPASSWORD:-}
+on_peer() ( export PGUSER="$peer_user" PGPASSWORD="$peer_password"; sql_on "$1" "$2" )
+
+# After a password rotation, this pod has the old password until it is replaced. It then logs in to the standbys with a role whose
+# random password expires after five minutes. replaced.sh drops that role.
+choose_login() {
+  for peer in $GUARDIAN_READY_PEERS; do
+    if error=$(on_peer "$peer" 'select 1' 2>&1); then return; fi
+    case $error in *"password authentication failed"*) ;; *) continue;; esac
+    echo "$peer rejects the password of this pod, so the switchover uses a temporary role."
+    peer_user=stateful_guardian_switchover peer_password=$(od -An -N24 -tx1 /dev/urandom | tr -d ' \n')
+    PGOPTIONS='-c default_transaction_read_only=off -c log_statement=none -c log_min_duration_statement=-1 -c log_min_error_statement=panic' \
+      timeout 20 psql -XAtq -v ON_ERROR_STOP=1 <<SQL
+drop role if exists $peer_user;
+select format('create role $peer_user superuser login password %L valid until %L', '$peer_password', now() + '5 min') \gexec
+SQL
+    return
+  done
+}
+
+# Sets `successor` to the first ready standby that has replayed all WAL of this moment, and `others` to the other ones that stream.
+# Writes go on meanwhile.
+choose_successor() {
+  goal=$(sql 'select pg_current_wal_flush_lsn()') began=$(date +%s)
+  while :; do
+    successor='' others='' absent=''
+    for peer in $GUARDIAN_READY_PEERS; do
+      case $(on_peer "$peer" "select pg_last_wal_replay_lsn() >= '$goal' from pg_stat_wal_receiver where status = 'streaming'") in
+      t) if [ -z "$successor" ]; then successor=$peer; else others="$others $peer"; fi;;
+      f) others="$others $peer";;
+      *) absent=$peer;;
+      esac
+    done
+    # After a restart of the primary, its standbys connect again within 5 s.
+    waited=$(($(date +%s) - began))
+    if [ -n "$successor" ] && { [ -z "$absent" ] || [ $waited -ge 8 ]; }; then return; fi
+    if [ -z "$others" ] && [ $waited -ge 8 ]; then fail "No standby is ready and streams, so this pod stays the primary"; fi
+    [ $waited -lt 40 ] || fail "No standby has caught up within 40 s, so this pod stays the primary"
+    sleep 0.2
+  done
+}
+
+stop_writes() {
+  hba=$(sql 'show hba_file')
+  sql 'alter system set default_transaction_read_only = on'
+  # This script could not connect any more if it used TCP itself.
+  if [ "$(sql 'select inet_client_addr() is null')" != t ] || ! { grep -qxF "$CLOSED" "$hba" || sed -i "1i $CLOSED" "$hba"; }; then
+    echo "$hba cannot be used to keep clients out. Only synchronous replication stops explicit READ WRITE transactions now."
+  fi
+  sql 'select pg_reload_conf()' > /dev/null
+  # The second round ends sessions that have begun while the server reloaded.
+  for _ in 1 2; do
+    sql "select count(pg_terminate_backend(pid, 5000)) from pg_stat_activity where backend_type = 'client backend' and pid <> pg_backend_pid()" > /dev/null
+  done
+}
+
+point_others_at() {
+  for other in $others; do
+    { on_peer "$other" "alter system set primary_conninfo = 'host=$1'" && on_peer "$other" 'select pg_reload_conf()' > /dev/null; } ||
+      echo "$other could not be pointed at $1. Its rejoin does that later."
+  done
+}
+
+resume_writes() {
+  admit_clients
+  point_others_at "$PRIMARY_SERVICE"
+}
+
+wait_for_last_write() {
+  goal=$(sql 'select pg_current_wal_lsn()') end=$(($(date +%s) + 20))
+  until [ "$(on_peer "$successor" "select pg_last_wal_replay_lsn() >= '$goal'")" = t ]; do
+    [ "$(date +%s)" -lt $end ] || fail "$successor does not catch up, so this pod stays the primary"
+    sleep 0.1
+  done
+}
+
+# Makes a standby the primary, without losing a write. It does nothing in a standby, or if another pod has taken over already.
+switch_over() {
+  own=$(sql "$TIMELINE")
+  if [ "$own" = 0 ] || [ -e /guardian/handed-over ]; then return; fi
+  choose_login
+  for peer in $GUARDIAN_PEERS; do
+    if other=$(on_peer "$peer" "$TIMELINE" 2> /dev/null) && [ "$other" -gt "$own" ]; then return; fi
+  done
+  # Once a promotion was requested, it may happen at any time. So writes are never resumed, and no other standby is promoted.
+  if [ ! -e /guardian/successor ]; then
+    others=''
+    trap resume_writes EXIT
+    choose_successor
+    stop_writes
+    # This server goes on writing WAL. A standby with more of it than the successor could not follow that one.
+    point_others_at "$successor"
+    wait_for_last_write
+    echo "$successor" > /guardian/successor
+    trap - EXIT
+  fi
+  successor=$(cat /guardian/successor)
+  [ "$(on_peer "$successor" 'select pg_promote(true, 18)')" = t ] || fail "$successor has not confirmed its promotion. This pod accepts no writes"
+  touch /guardian/handed-over
+  # pg_rewind 15 needs a checkpoint on the new timeline. It goes on in the server if this script is ended.
+  on_peer "$successor" checkpoint || true
+  echo "$successor is the primary now."
+}
