@@ -14,7 +14,7 @@ prefetch() { make --no-print-directory fetch; }
 
 product='core src hook webhook-certs manifests Cargo.lock'
 harness='e2e/src e2e/suite.sh'
-databases='e2e/src/database e2e/tests/cluster/engines.rs'
+databases='e2e/src/database e2e/tests/cluster/engines*'
 
 stage test             0 always  always  'make test'
 stage lint             0 always  always  'make lint'

@@ -29,7 +29,10 @@ one_at_a_time() { e2e/nextest.sh "$1" --test-threads 1; }
 
 engine() { # name
   local tests="test(engines::${1//-/_}::)"
-  [ "$1" != redis-failover ] || tests+=' or test(engines::redis_loses_no_write)'
+  case $1 in
+    postgres) tests+=' or test(/^engines::.*::postgres_/)' ;;
+    redis-failover) tests+=' or test(/^engines::(.*::)?redis_loses/)' ;;
+  esac
   e2e/cluster/databases.sh "$1"
   # The output is a table of the incidents.
   e2e/nextest.sh "$tests" --success-output final

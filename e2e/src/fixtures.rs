@@ -2,17 +2,18 @@
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use guardian_core::names;
 use serde_json::{Value, json};
 
+use crate::page::root;
 use crate::{Failure, Outcome};
 
 /// The path of a file in `examples/redis`.
 #[must_use]
 pub fn example(file: &str) -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("../examples/redis").join(file)
+    root().join("examples/redis").join(file)
 }
 
 /// The text of a file in `examples/redis`.

@@ -1,14 +1,15 @@
 //! The commands that a page of the documentation shows.
 
-use std::fs;
 use std::path::{Path, PathBuf};
+use std::{env, fs};
 
 use crate::{Failure, Outcome};
 
-/// The repository.
+/// The repository. Cargo sets the variable for each run, so a test program reads the checkout from which it is started.
 #[must_use]
 pub fn root() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("..")
+    let package = env::var_os("CARGO_MANIFEST_DIR").unwrap_or_else(|| env!("CARGO_MANIFEST_DIR").into());
+    Path::new(&package).join("..")
 }
 
 /// The text of a file in the repository.

@@ -29,9 +29,19 @@ pub struct Settings {
     /// Whether only one member may accept writes.
     #[serde(default)]
     pub single_primary: bool,
+    /// Whether a replica is paused while fresh data is written, so that it lags.
+    #[serde(default = "by_default")]
+    pub pauses_replica: bool,
+    /// Whether a second client keeps its connection open.
+    #[serde(default)]
+    pub keeps_connection: bool,
     /// The incidents that are left out.
     #[serde(default)]
     pub without: Vec<Incident>,
+}
+
+const fn by_default() -> bool {
+    true
 }
 
 /// How pods start on restored volumes.

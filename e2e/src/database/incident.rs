@@ -15,6 +15,12 @@ pub enum Incident {
     Killed(u32),
     /// The pod is evicted, as by `kubectl drain`.
     Evicted(u32),
+    /// The same right after 50 MB were written, and while another member still lags.
+    EvictedUnderLoad(u32),
+    /// The pod is deleted right after 50 MB were written. Only its `preStop` can hand over.
+    Deleted(u32),
+    /// The primary's `switchover` is run by hand, and its pod lives on.
+    SwitchedOver,
     /// The server keeps its sockets, and answers nothing.
     Hangs(u32),
     /// All pods are deleted at once.
@@ -50,10 +56,15 @@ impl Database<'_> {
         let Self { ns, engine, set, container, .. } = self;
         match *incident {
             Incident::Killed(ordinal) => ns.kill_server(&self.pod(ordinal)).await.map(drop),
-            Incident::Evicted(ordinal) => {
-                let before = ns.api::<Pod>().get(&self.pod(ordinal)).await?;
-                eventually("the pod is evicted", async || ns.evict(&self.pod(ordinal), "", &json!({})).await?.ok()).await?;
-                ns.replaced(&before).await.map(drop)
+            Incident::Deleted(ordinal) => {
+                self.fill().await?;
+                self.lose(&[], &[ordinal]).await
+            }
+            Incident::SwitchedOver => self.switch_over().await,
+            Incident::Evicted(ordinal) => self.evict(&self.pod(ordinal)).await,
+            Incident::EvictedUnderLoad(ordinal) => {
+                self.fill_while_one_lags((ordinal + 1) % 3).await?;
+                self.evict(&self.pod(ordinal)).await
             }
             Incident::Hangs(ordinal) => {
                 let before = ns.api::<Pod>().get(&self.pod(ordinal)).await?;
@@ -89,6 +100,37 @@ impl Database<'_> {
             if is_recorded { Ok(()) } else { Err(format!("{:?}", ledger.state.outage)) }
         });
         promoted.await.map(drop)
+    }
+
+    async fn evict(&self, pod: &str) -> Outcome {
+        let before = self.ns.api::<Pod>().get(pod).await?;
+        eventually("the pod is evicted", async || self.ns.evict(pod, "", &json!({})).await?.ok()).await?;
+        self.ns.replaced(&before).await.map(drop)
+    }
+
+    /// Writes 50 MB. A database with a few rows hides faults, such as a checkpoint that takes minutes.
+    async fn fill(&self) -> Outcome {
+        eventually("fresh data is written", async || self.ask(&self.pod(0), "fill").await).await.map(drop)
+    }
+
+    async fn fill_while_one_lags(&self, lagging: u32) -> Outcome {
+        if !self.engine.settings.pauses_replica {
+            return self.fill().await;
+        }
+        let pod = self.ns.api::<Pod>().get(&self.pod(lagging)).await?;
+        self.ns.signal(&pod, Signal::Stop).await?;
+        self.fill().await?;
+        self.ns.signal(&pod, Signal::Continue).await
+    }
+
+    async fn switch_over(&self) -> Outcome {
+        let (before, _) = self.primary().await?;
+        guardian(&["run", "-n", &self.ns.name, &self.set, "switchover"]).await?.ok()?;
+        eventually("another pod is the primary", async || match self.primary().await? {
+            (now, _) if now == before => Err(Failure::Unexpected(format!("it is still {}", self.pod(now)))),
+            _ => Ok(()),
+        })
+        .await
     }
 
     async fn scale_in_and_out(&self) -> Outcome {
@@ -161,7 +203,11 @@ impl Database<'_> {
         Ok(())
     }
 
-    async fn scale(&self, replicas: u32) -> Outcome {
+    /// Asks for this number of replicas.
+    ///
+    /// # Errors
+    /// If that is denied.
+    pub async fn scale(&self, replicas: u32) -> Outcome {
         let count = format!("--replicas={replicas}");
         self.ns.kubectl.run(&["scale", "statefulset", &self.set, &count]).await?.ok().map(drop)
     }

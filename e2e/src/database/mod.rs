@@ -22,6 +22,9 @@ use crate::{Failure, Namespace, Outcome, eventually, guardian};
 /// How long [`Database::audited`] may take after a timeout. The test's namespace has to live that much longer.
 pub const AUDIT: Duration = Duration::from_secs(130);
 
+/// The first number of the client that keeps its connection. The other client never gets that far.
+const FIRST_OF_POOL: u64 = 1_000_000;
+
 /// A StatefulSet of three members, and its client.
 pub struct Database<'a> {
     ns: &'a Namespace,
@@ -31,6 +34,8 @@ pub struct Database<'a> {
     container: Container,
     /// The client that writes to the primary.
     pub writer: Writer<'a>,
+    /// A second client, which keeps its connection.
+    pool: Option<Writer<'a>>,
 }
 
 impl<'a> Database<'a> {
@@ -40,9 +45,22 @@ impl<'a> Database<'a> {
     /// If they are refused.
     pub async fn create(ns: &'a Namespace, engine: &'a Engine) -> Outcome<Self> {
         let policy = guardian(&["new", "--for", &engine.name]).await?.ok()?.stdout;
-        ns.kubectl.with_input(&["apply", "-f", "-"], &policy).await?.ok()?;
+        Self::with_policy(ns, engine, &policy).await
+    }
+
+    /// The same with this manifest of a policy.
+    ///
+    /// # Errors
+    /// If they are refused.
+    pub async fn with_policy(ns: &'a Namespace, engine: &'a Engine, policy: &str) -> Outcome<Self> {
+        ns.kubectl.with_input(&["apply", "-f", "-"], policy).await?.ok()?;
         ns.kubectl.apply(&engine.manifests()).await?;
-        Self::found(ns, engine, WriterSpec::default()).await
+        let mut database = Self::found(ns, engine, WriterSpec::default()).await?;
+        if engine.settings.keeps_connection {
+            let spec = WriterSpec { first: FIRST_OF_POOL, keeps_connection: true, ..WriterSpec::default() };
+            database.pool = Some(database.add_writer("pool", spec).await?);
+        }
+        Ok(database)
     }
 
     /// Starts a client for the only StatefulSet of the namespace, which the test has applied itself.
@@ -53,7 +71,7 @@ impl<'a> Database<'a> {
         let set = ns.api::<StatefulSet>().list(&ListParams::default()).await?.items.into_iter().next();
         let named = set.and_then(|set| Some((set.name_any(), set.spec?.template.spec?.containers.into_iter().next()?)));
         let (set, container) = named.ok_or_else(|| Failure::Unexpected(format!("no StatefulSet for {}", engine.name)))?;
-        let database = Self { ns, engine, set, container, writer: Writer { ns, pod: "writer" } };
+        let database = Self { ns, engine, set, container, writer: Writer { ns, pod: "writer" }, pool: None };
         database.writer.start(&database, writer).await?;
         Ok(database)
     }
@@ -71,7 +89,7 @@ impl<'a> Database<'a> {
     /// A copy of this database in the StatefulSet `set`. The client goes on writing to the original.
     #[must_use]
     pub fn copy(&self, set: &str) -> Self {
-        Self { set: set.to_owned(), container: self.container.clone(), writer: Writer { ..self.writer }, ..*self }
+        Self { set: set.to_owned(), container: self.container.clone(), writer: Writer { ..self.writer }, pool: None, ..*self }
     }
 
     /// The name of the pod with this ordinal.
@@ -94,8 +112,11 @@ impl<'a> Database<'a> {
         .await
     }
 
-    /// Calls a function of `workload.sh` in a pod, and returns the lines that it prints.
-    async fn ask(&self, pod: &str, function: &str) -> Outcome<Vec<String>> {
+    /// Runs shell commands in a pod, which may call the functions of `workload.sh`, and returns the lines that they print.
+    ///
+    /// # Errors
+    /// If they fail.
+    pub async fn ask(&self, pod: &str, function: &str) -> Outcome<Vec<String>> {
         let script = format!("{}{function}", self.engine.workload);
         let said = self.ns.kubectl.run(&["exec", pod, "-c", &self.container.name, "--", "sh", "-c", &script]).await?.ok()?.stdout;
         Ok(said.lines().map(str::to_owned).collect())

@@ -9,7 +9,7 @@ use futures::future::join_all;
 use k8s_openapi::api::apps::v1::StatefulSet;
 use tokio::time::{Instant, sleep, timeout};
 
-use super::Database;
+use super::{Database, FIRST_OF_POOL};
 use crate::{Failure, Outcome, Violation, eventually, until};
 
 /// How long a replica may take to replay the newest writes.
@@ -47,6 +47,13 @@ impl Database<'_> {
         .await?;
         for pod in &pods {
             self.has_writes(pod, 0..=acknowledged).await?;
+        }
+        if let Some(pool) = &self.pool {
+            let acknowledged =
+                pool.goes_on(0).await.map_err(|failure| failure.during("in the client that keeps its connection".to_owned()))?;
+            for pod in &pods {
+                self.has_writes(pod, FIRST_OF_POOL..=acknowledged).await?;
+            }
         }
         Ok(())
     }

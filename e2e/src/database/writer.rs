@@ -15,7 +15,31 @@ pub struct WriterSpec<'a> {
     pub host: Option<&'a str>,
     /// Its first number.
     pub first: u64,
+    /// Whether it keeps its connection, as a connection pool does.
+    pub keeps_connection: bool,
 }
+
+/// Each number is written until that is acknowledged, and only then printed. The pauses leave the processors to the database.
+const CONNECTS_EACH_TIME: &str =
+    "while :; do until put $n > /dev/null 2>&1; do sleep 0.1; done; echo $n; n=$((n + 1)); sleep 0.1; done";
+
+/// The client connects again only if its connection ends or gives no answer. After an error, it tries the same connection again.
+const KEEPS_CONNECTION: &str = r#"
+trap '' PIPE
+while sleep 0.2; do
+  rm -f /tmp/requests /tmp/answers
+  mkfifo /tmp/requests /tmp/answers
+  connect < /tmp/requests > /tmp/answers 2> /dev/null &
+  client=$!
+  exec 3> /tmp/requests 4< /tmp/answers
+  while statement $n >&3 2> /dev/null && answer=$(timeout 15 head -n 1 <&4) && [ -n "$answer" ]; do
+    if [ "$answer" = $n ]; then echo $n; n=$((n + 1)); fi
+    sleep 0.3
+  done
+  exec 3>&- 4<&-
+  kill -9 $client 2> /dev/null
+  wait $client 2> /dev/null
+done"#;
 
 /// The pod of a client.
 pub struct Writer<'a> {
@@ -25,8 +49,7 @@ pub struct Writer<'a> {
 
 impl Writer<'_> {
     pub(super) async fn start(&self, database: &Database<'_>, spec: WriterSpec<'_>) -> Outcome {
-        // Each number is written until that is acknowledged, and only then printed. The pauses leave the processors to the database.
-        let write = "while :; do until put $n > /dev/null 2>&1; do sleep 0.1; done; echo $n; n=$((n + 1)); sleep 0.1; done";
+        let write = if spec.keeps_connection { KEEPS_CONNECTION } else { CONNECTS_EACH_TIME };
         let pod = json!({
             "apiVersion": "v1", "kind": "Pod", "metadata": {"name": self.pod},
             "spec": {

@@ -41,7 +41,7 @@ async fn loses_the_node_of_its_primary(ns: &Namespace, database: &Database<'_>) 
     let lost = node(&primary);
     move_the_guardian_away(ns, &lost).await?;
     let address = primary.status.as_ref().and_then(|status| status.pod_ip.as_deref());
-    let stranded = WriterSpec { node: Some(&lost), host: address, first: FIRST_OF_STRANDED };
+    let stranded = WriterSpec { node: Some(&lost), host: address, first: FIRST_OF_STRANDED, ..WriterSpec::default() };
     let stranded = database.add_writer("stranded", stranded).await?;
     stranded.goes_on(0).await?;
 

@@ -1,11 +1,14 @@
 //! Databases with their built-in policies, in everything that happens to their members. A client writes all the time: no
 //! acknowledged write is lost, every member has all of them, and the members are the pods.
 
+mod double_faults;
+mod versions;
+
 use std::time::{Duration, Instant};
 
 use guardian_e2e::database::Incident::{
-    AllDeleted, AllDeletedAndVolumeLost, Evicted, Hangs, ImageChanged, Killed, ScaledInAndOut, ShutDownAndStarted,
-    VolumeRestored, VolumesLost,
+    AllDeleted, AllDeletedAndVolumeLost, Deleted, EvictedUnderLoad, Hangs, ImageChanged, Killed, ScaledInAndOut,
+    ShutDownAndStarted, SwitchedOver, VolumeRestored, VolumesLost,
 };
 use guardian_e2e::database::{AUDIT, Database, Engine, Incident, Restored};
 use guardian_e2e::{Failure, Namespace, Outcome, eventually, guardian, installation, namespace};
@@ -58,7 +61,7 @@ engines! {
 }
 
 async fn restarts(engine: &str) -> Outcome {
-    survives(engine, "restarts", &[Killed(0), Evicted(0), ScaledInAndOut]).await
+    survives(engine, "restarts", &[Killed(0), EvictedUnderLoad(0), ScaledInAndOut]).await
 }
 
 async fn outages(engine: &str) -> Outcome {
@@ -79,6 +82,22 @@ async fn postgres_loses_no_write_when_a_replica_takes_over_from_a_primary_that_h
 #[tokio::test]
 async fn redis_loses_no_write_when_a_replica_takes_over_from_a_primary_that_hangs() -> Outcome {
     survives("redis-failover", "failover", &[Hangs(0)]).await
+}
+
+mod hand_overs {
+    use super::{Deleted, Outcome, SwitchedOver, survives};
+
+    /// The former primary needs `pg_rewind`, long before the first checkpoint of its successor is due.
+    #[tokio::test]
+    async fn postgres_loses_no_write_when_its_primary_is_deleted_or_switched_over() -> Outcome {
+        survives("postgres", "hand-over", &[Deleted(0), SwitchedOver]).await
+    }
+
+    /// The former primary lives on, so only the policy can end the connection of a client.
+    #[tokio::test]
+    async fn redis_loses_no_write_and_no_client_in_a_switchover() -> Outcome {
+        survives("redis-failover", "hand-over", &[SwitchedOver]).await
+    }
 }
 
 /// Longer than other tests: a new member copies all data, and three members come back one after the other.
@@ -135,6 +154,15 @@ async fn is_copied(name: &str) -> Outcome {
             }
         }
         original.is_whole(3).await
+    })
+    .await
+}
+
+async fn until_status_says(ns: &Namespace, database: &Database<'_>, words: &str) -> Outcome {
+    eventually(&format!("the status says: {words}"), async || {
+        let done = guardian(&["status", "-n", &ns.name, &database.set, "--installation", &installation()]).await?.ok()?;
+        let said = done.stdout + &done.stderr;
+        if said.contains(words) { Ok(()) } else { Err(Failure::Unexpected(said)) }
     })
     .await
 }
