@@ -11,6 +11,7 @@ const REDIRECTED: &[&str] = &[
     "/run/mysqld",
     "/tmp",
     "/usr/lib",
+    "/usr/share/zoneinfo",
     "/var/lib",
 ];
 
