@@ -3,7 +3,10 @@ supports: MySQL 8.4
 notes: |
   It is for a group with one primary. New members clone another one, and then restart once, which `guardian status` shows as a failure.
   When the group is gone, the member with all of its transactions starts it, once every pod has answered.
-  To go on without a pod, and without what only that one has, run `touch /tmp/start-group` in the others.
+  To go on without a pod, run `touch /guardian/start-group` in the others. What only that pod has is lost: when it returns, a clone replaces its data.
+  Each restart of the group is recorded in the table stateful_guardian.group_starts. Do not drop it.
+  The password of root may have at most 32 bytes, which is a limit of group replication.
+  `bootstrap` creates MYSQL_DATABASE and MYSQL_USER, loads the time zones, and runs the files in /docker-entrypoint-initdb.d. Their tables need primary keys.
 manifest:
   name: mysql-policy
   statefulSet: mysql
@@ -11,17 +14,25 @@ manifest:
   - scripts/create.sh
   - scripts/close.sh
   - scripts/group.sh
+  - scripts/role.sh
+  - scripts/writes.sh
+  - scripts/behind.sh
 versions:
 - revision: "35cac08c24417520"
   released: 09bc390d74801e0c742000b166862046163ed3803436631329daf19274f631d5
+  harm: can start an empty database on a member's volume, and readmit a member that has different rows
+- revision: ""
+  corrects: updates to a newer MySQL end, a member with different rows is cloned, and init scripts run
+  worksBeside: [1]
 with:
   dataFolder: {variable: DATA_FOLDER, is: Folder, example: /var/lib/mysql/data}
 needs:
-- {variable: MYSQL_ROOT_PASSWORD, write: "set it to the password of root, from your Secret"}
+- {variable: MYSQL_ROOT_PASSWORD, versions: [1], write: "set it to the password of root, from your Secret"}
+- {word: MYSQL_ROOT_PASSWORD, versions: [2], write: "set it, or MYSQL_ROOT_PASSWORD_FILE, to the password of root from your Secret, which has at most 32 bytes"}
 - {word: --server-id, write: "start mysqld with a --server-id from the pod's ordinal, as in examples/mysql"}
 - {word: --report-host, write: "start mysqld with --report-host=POD.SERVICE"}
 - {word: group_replication.so, write: "start mysqld with the options of examples/mysql for group replication"}
 - {word: runAsUser, write: "run the pod as the user mysql (999 in the public image), because hooks run as the container's user"}
-- {port: 3306, write: let mysqld listen there}
+- {port: 3306, write: "let mysqld listen there, or from mysql@2 on name its port in MYSQL_TCP_PORT"}
 - {word: Parallel, write: "set `podManagementPolicy: Parallel`"}
-- {mount: /tmp, if: ['"readOnlyRootFilesystem":true'], write: mount an emptyDir there}
+- {mount: /tmp, if: ['"readOnlyRootFilesystem":true'], write: "mount an emptyDir there, for the temporary files of the server"}

@@ -7,10 +7,12 @@ protect:
   quorum: majority
   disruptionBudget: true
 update: {strategy: guarded}
-role: {script: group.sh, every: 2s}
+role: {script: role.sh, every: 2s}
+writes: {script: writes.sh, every: 10s, timeout: 8s, on: "role:primary"}
 hooks:
   init: {script: create.sh, timeout: 10m, onFailure: block}
-  bootstrap: {script: group.sh, when: running, timeout: 5m, retries: 5}
+  # This includes the init scripts of the image.
+  bootstrap: {script: group.sh, when: running, timeout: 1h, retries: 5}
   # A clone ends the server, and this runs again when it has restarted.
   join: {script: group.sh, timeout: 12h, retries: 5, backoff: 2s}
   rejoin: {script: group.sh, timeout: 12h, retries: 5, backoff: 2s}
@@ -21,4 +23,4 @@ metrics:
 - name: mysql_group_transactions_behind
   type: gauge
   help: "Transactions of the group that the member has not applied yet"
-  script: group.sh
+  script: behind.sh

@@ -1,7 +1,10 @@
 # Policy for the StatefulSet mysql, with MySQL 8.4. Apply it before the StatefulSet.
 # It is for a group with one primary. New members clone another one, and then restart once, which `guardian status` shows as a failure.
 # When the group is gone, the member with all of its transactions starts it, once every pod has answered.
-# To go on without a pod, and without what only that one has, run `touch /tmp/start-group` in the others.
+# To go on without a pod, run `touch /guardian/start-group` in the others. What only that pod has is lost: when it returns, a clone replaces its data.
+# Each restart of the group is recorded in the table stateful_guardian.group_starts. Do not drop it.
+# The password of root may have at most 32 bytes, which is a limit of group replication.
+# `bootstrap` creates MYSQL_DATABASE and MYSQL_USER, loads the time zones, and runs the files in /docker-entrypoint-initdb.d. Their tables need primary keys.
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -19,10 +22,12 @@ data:
       quorum: majority
       disruptionBudget: true
     update: {strategy: guarded}
-    role: {script: group.sh, every: 2s}
+    role: {script: role.sh, every: 2s}
+    writes: {script: writes.sh, every: 10s, timeout: 8s, on: "role:primary"}
     hooks:
       init: {script: create.sh, timeout: 10m, onFailure: block}
-      bootstrap: {script: group.sh, when: running, timeout: 5m, retries: 5}
+      # This includes the init scripts of the image.
+      bootstrap: {script: group.sh, when: running, timeout: 1h, retries: 5}
       # A clone ends the server, and this runs again when it has restarted.
       join: {script: group.sh, timeout: 12h, retries: 5, backoff: 2s}
       rejoin: {script: group.sh, timeout: 12h, retries: 5, backoff: 2s}
@@ -33,111 +38,742 @@ data:
     - name: mysql_group_transactions_behind
       type: gauge
       help: "Transactions of the group that the member has not applied yet"
-      script: group.sh
+      script: behind.sh
   create.sh: |
     #!/bin/bash
-    # Creates an empty database in which root has its password. That is no transaction, so it fits every group.
-    set -eu
+    # Gives a new volume an empty database in which root has its password. That is no transaction, so the database fits every group.
+    # The password, the port and the calls of the client.
+    set -euo pipefail
+    shopt -s inherit_errexit
+
+    fail() {
+      echo "$*" >&2
+      exit 1
+    }
+
+    # Prints a variable of the official image, or the file that the same variable with the suffix _FILE names.
+    setting() {
+      local file=$1_FILE
+      if [ -z "${!1:-}" ] && [ -n "${!file:-}" ]; then cat "${!file}"; else printf %s "${!1:-}"; fi
+    }
+
+    MYSQL_PWD=${MYSQL_ROOT_PASSWORD:-$(setting MYSQL_ROOT_PASSWORD)}
+    [ -n "$MYSQL_PWD" ] || fail "The password of root is unknown. Set MYSQL_ROOT_PASSWORD or MYSQL_ROOT_PASSWORD_FILE in the container."
+    # Bash and mysqld keep their temporary files in TMPDIR, and the root file system may be read-only.
+    export MYSQL_PWD TMPDIR=/guardian
+    port=${MYSQL_TCP_PORT:-3306}
+
+    # client HOST [OPTION...] runs the statements on its standard input, so that no password is on a command line.
+    client() {
+      mysql --user=root --host="$1" --port="$port" --connect-timeout=3 --batch --skip-column-names "${@:2}"
+    }
+
+    # sql STATEMENTS [HOST] asks the server of this pod, or another one.
+    sql() {
+      printf '%s\n' "$1" | client "${2:-127.0.0.1}"
+    }
+    # Prints a text as a string of SQL, for a session whose sql_mode does not have NO_BACKSLASH_ESCAPES.
+    quoted() {
+      local text=$1 backslash=\\ quote=\'
+      text=${text//"$backslash"/"$backslash$backslash"}
+      text=${text//"$quote"/"$backslash$quote"}
+      printf "'%s'" "${text//$'\n'/"${backslash}n"}"
+    }
+
+    # The members log in to each other as root, and START GROUP_REPLICATION refuses a longer password.
+    check_password_length() {
+      local LC_ALL=C
+      ((${#MYSQL_PWD} <= 32)) || fail "The password of root has ${#MYSQL_PWD} bytes, but group replication accepts at most 32. $1"
+    }
+
     data=${DATA_FOLDER:=/var/lib/mysql/data}
-    # After a snapshot that was not taken at one moment, the server may count a transaction that its tables lack. A clone is exact.
-    if [ "$GUARDIAN_DATA/$GUARDIAN_CLUSTER" = copy/exists ]; then rm -rf "$data"; fi
-    if [ -d "$data/mysql" ]; then exit 0; fi
-    password=$(sed "s/[\\\\']/\\\\&/g" <<< "$MYSQL_ROOT_PASSWORD")
-    cat > /tmp/root.sql <<EOF
+    statements=/guardian/mysql-root.sql
+
+    # Prints the series of a version, such as 8.4.
+    series() {
+      sed -n 's/^\(.* Ver \)\{0,1\}\([0-9]*\.[0-9]*\)\..*/\2/p'
+    }
+
+    # Succeeds if this pod will be able to clone another member. CLONE works only within one series.
+    has_donor() {
+      local peer own theirs
+      own=$(mysqld --version | series)
+      for peer in $GUARDIAN_PEERS; do
+        theirs=$(sql "select member_version from performance_schema.replication_group_members
+          where member_id = @@server_uuid and member_state = 'ONLINE'" "$peer" | series) || continue
+        [ -n "$theirs" ] || continue
+        [ "$theirs" != "$own" ] || return 0
+        echo "$peer runs MySQL $theirs, which this image with MySQL $own cannot clone." >&2
+      done
+      return 1
+    }
+
+    # Prepares the database beside the data folder, so that an interruption leaves no incomplete one in its place.
+    initialize() {
+      check_password_length "Choose a shorter one in the Secret, and restart the pod."
+      rm -rf "$data.new"
+      mkdir "$data.new" || fail "The folder $data.new cannot be created. with.dataFolder must be a folder within a volume that this user can write, and not its mount point."
+      trap 'rm -f "$statements"' EXIT
+      (umask 077 && : > "$statements")
+      cat > "$statements" <<END
     set sql_log_bin = 0;
-    alter user root@localhost identified by '$password';
-    create user root identified by '$password';
+    set sql_mode = '';
+    alter user root@localhost identified by $(quoted "$MYSQL_PWD");
+    create user root identified by $(quoted "$MYSQL_PWD");
     grant all on *.* to root with grant option;
-    EOF
-    rm -rf "$data.new"
-    mysqld --initialize-insecure --datadir="$data.new" --init-file=/tmp/root.sql
-    mv -T "$data.new" "$data"
+    END
+      mysqld --initialize-insecure --datadir="$data.new" --init-file="$statements" --tmpdir=/guardian
+    }
+
+    # After a snapshot that was not taken at one moment, the server may count a transaction that its tables lack. A clone is exact.
+    replace_restored_data() {
+      has_donor || fail "$data was restored from a snapshot, and is kept until a clone can replace it, but no member that it could clone is ONLINE and reachable." \
+        "Bring the group back first, and check that init containers can reach the other pods."
+      initialize
+      rm -rf "$data.old"
+      mv -T "$data" "$data.old"
+      mv -T "$data.new" "$data"
+      rm -rf "$data.old"
+    }
+
+    check_that_no_data_is_hidden() {
+      [ ! -e "${data%/*}/mysql.ibd" ] || fail "There is no database in $data, but one in ${data%/*}. Set with.dataFolder and the server's --datadir to that folder."
+      [ ! -d "$data" ] || [ -z "$(ls -A "$data")" ] ||
+        fail "$data has files, but no system tables. Check with.dataFolder. To clone another member instead, delete the PVC of $GUARDIAN_POD and the pod."
+    }
+
+    check_that_the_volume_may_be_empty() {
+      case $GUARDIAN_DATA in
+        new | left) ;;
+        member) fail "$GUARDIAN_POD has the volume of a member, but $data is empty or missing. Check with.dataFolder and the mount of the volume." \
+          "If the data is lost, delete the PVC and the pod, and the new pod clones another member.";;
+        *) has_donor || fail "$data is empty or missing, the guardian does not know that this volume is new, and no member can be cloned." \
+          "Check with.dataFolder, and run guardian status -n $GUARDIAN_NAMESPACE $GUARDIAN_SET.";;
+      esac
+    }
+
+    data=${data%/}
+    if [ ! -d "$data/mysql" ]; then
+      check_that_no_data_is_hidden
+      check_that_the_volume_may_be_empty
+      initialize
+      mv -T "$data.new" "$data"
+    elif [ "$GUARDIAN_DATA/$GUARDIAN_CLUSTER" = copy/exists ]; then
+      replace_restored_data
+    fi
   close.sh: |
-    #!/bin/sh
-    # Of members that stop together, the last one would go on alone, and acknowledge writes that no other one has. So all send their clients away first.
-    MYSQL_PWD=$MYSQL_ROOT_PASSWORD mysql --user=root --host=127.0.0.1 --execute='set global offline_mode = on' || exit 0
+    #!/bin/bash
+    # If all members stop together, the last one would go on alone, and acknowledge writes that no other member has.
+    # So each member disconnects its clients first, and waits a moment for the others to do the same.
+    # The password, the port and the calls of the client.
+    set -euo pipefail
+    shopt -s inherit_errexit
+
+    fail() {
+      echo "$*" >&2
+      exit 1
+    }
+
+    # Prints a variable of the official image, or the file that the same variable with the suffix _FILE names.
+    setting() {
+      local file=$1_FILE
+      if [ -z "${!1:-}" ] && [ -n "${!file:-}" ]; then cat "${!file}"; else printf %s "${!1:-}"; fi
+    }
+
+    MYSQL_PWD=${MYSQL_ROOT_PASSWORD:-$(setting MYSQL_ROOT_PASSWORD)}
+    [ -n "$MYSQL_PWD" ] || fail "The password of root is unknown. Set MYSQL_ROOT_PASSWORD or MYSQL_ROOT_PASSWORD_FILE in the container."
+    # Bash and mysqld keep their temporary files in TMPDIR, and the root file system may be read-only.
+    export MYSQL_PWD TMPDIR=/guardian
+    port=${MYSQL_TCP_PORT:-3306}
+
+    # client HOST [OPTION...] runs the statements on its standard input, so that no password is on a command line.
+    client() {
+      mysql --user=root --host="$1" --port="$port" --connect-timeout=3 --batch --skip-column-names "${@:2}"
+    }
+
+    # sql STATEMENTS [HOST] asks the server of this pod, or another one.
+    sql() {
+      printf '%s\n' "$1" | client "${2:-127.0.0.1}"
+    }
+
+    # A server that does not answer has no clients.
+    sql 'set global offline_mode = on' || exit 0
     sleep 1
   group.sh: |
     #!/bin/bash
-    # All that is asked of the group, or changes it.
-    set -eu
-    export MYSQL_PWD=$MYSQL_ROOT_PASSWORD
-    sql() { mysql --user=root --host="${2:-127.0.0.1}" --connect-timeout=3 --batch --skip-column-names <<< "$1"; }
-    quoted() { echo "'$(sed "s/[\\\\']/\\\\&/g" <<< "$1")'"; }
+    # The hooks that change the group: bootstrap, join, rejoin, switchover and leave.
+    # The password, the port and the calls of the client.
+    set -euo pipefail
+    shopt -s inherit_errexit
+
+    fail() {
+      echo "$*" >&2
+      exit 1
+    }
+
+    # Prints a variable of the official image, or the file that the same variable with the suffix _FILE names.
+    setting() {
+      local file=$1_FILE
+      if [ -z "${!1:-}" ] && [ -n "${!file:-}" ]; then cat "${!file}"; else printf %s "${!1:-}"; fi
+    }
+
+    MYSQL_PWD=${MYSQL_ROOT_PASSWORD:-$(setting MYSQL_ROOT_PASSWORD)}
+    [ -n "$MYSQL_PWD" ] || fail "The password of root is unknown. Set MYSQL_ROOT_PASSWORD or MYSQL_ROOT_PASSWORD_FILE in the container."
+    # Bash and mysqld keep their temporary files in TMPDIR, and the root file system may be read-only.
+    export MYSQL_PWD TMPDIR=/guardian
+    port=${MYSQL_TCP_PORT:-3306}
+
+    # client HOST [OPTION...] runs the statements on its standard input, so that no password is on a command line.
+    client() {
+      mysql --user=root --host="$1" --port="$port" --connect-timeout=3 --batch --skip-column-names "${@:2}"
+    }
+
+    # sql STATEMENTS [HOST] asks the server of this pod, or another one.
+    sql() {
+      printf '%s\n' "$1" | client "${2:-127.0.0.1}"
+    }
+    # Prints a text as a string of SQL, for a session whose sql_mode does not have NO_BACKSLASH_ESCAPES.
+    quoted() {
+      local text=$1 backslash=\\ quote=\'
+      text=${text//"$backslash"/"$backslash$backslash"}
+      text=${text//"$quote"/"$backslash$quote"}
+      printf "'%s'" "${text//$'\n'/"${backslash}n"}"
+    }
+
+    # The members log in to each other as root, and START GROUP_REPLICATION refuses a longer password.
+    check_password_length() {
+      local LC_ALL=C
+      ((${#MYSQL_PWD} <= 32)) || fail "The password of root has ${#MYSQL_PWD} bytes, but group replication accepts at most 32. $1"
+    }
     members=performance_schema.replication_group_members
-    own() { sql "select $1 from $members where member_id = @@server_uuid"; }
 
-    # `whole` in a group that can take in this member, `busy` in another one, and `alone` in none. Then its transactions, also those that it has not applied yet.
-    state() {
-      sql "select case when ifnull((select member_state from $members where member_id = @@server_uuid), '') not in ('ONLINE', 'RECOVERING') then 'alone'
-             when exists (select 1 from $members where member_state = 'UNREACHABLE' or member_id = '$uuid') then 'busy' else 'whole' end,
-           replace(concat_ws(',', @@gtid_executed, (select received_transaction_set from performance_schema.replication_connection_status
-             where channel_name = 'group_replication_applier')), '\n', '')" "$1"
+    # Prints the role of this server in lower case: primary or secondary while it is ONLINE and reaches a majority of its group,
+    # minority if it does not reach one, and otherwise its state, such as recovering.
+    own_role() {
+      sql "select ifnull((select lower(case
+             when member_state != 'ONLINE' then member_state
+             when (select 2 * sum(member_state = 'UNREACHABLE') >= count(*) from $members) then 'minority'
+             else member_role end) from $members where member_id = @@server_uuid), 'offline')"
     }
-    of_group() { tr ',\t' '\n\n' <<< "$1" | grep "^$group" | tr '\n' , || true; }
-    lacks() { [ "$(sql "select gtid_subset('$2', '$1')")" = 0 ]; }
 
-    # Prints `join` if there is a group, and `start` if this member is the first one that lacks no transaction. Otherwise it says what it waits for.
-    next_step() {
-      local mine peer answer theirs waits=
-      mine=$(of_group "$(state 127.0.0.1)")
-      [ -n "$mine" ] || waits="a member with data"
-      for peer in $GUARDIAN_PEERS; do
-        answer=$(state "$peer" 2> /dev/null) || { [ -e /tmp/start-group ] || waits="an answer of $peer"; continue; }
-        case $answer in whole*) echo join; return;; busy*) waits="the group of $peer"; continue;; esac
-        theirs=$(of_group "$answer") peer=${peer%%.*}
-        if lacks "$mine" "$theirs"; then waits="$peer, which has other transactions"
-        elif ! lacks "$theirs" "$mine" && ((${peer##*-} < GUARDIAN_ORDINAL)); then waits="$peer, which has the same transactions"; fi
+    # MySQL compares members only by their GTIDs. A group that starts without a member gives the numbers of that member's last transactions to
+    # other ones, and would later admit the member with different rows. So each restart of the group is recorded in this table, with the GTID set
+    # from which it started. The record has GTIDs of a new source, whose UUID begins like the name of the group.
+    starts=stateful_guardian.group_starts
+
+    # Each of these prints a part of a GTID set: the transactions of the group, and the sources of the records.
+    group_transactions() {
+      tr , '\n' <<< "$1" | sed -n "s/^$group:.*/&/p" | tr '\n' ,
+    }
+    start_records() {
+      tr , '\n' <<< "$1" | sed -n "s/^$group:.*//; s/^\(${group:0:24}[0-9a-f]*\):.*/\1:1/p" | tr '\n' ,
+    }
+
+    # lacks SET OTHER succeeds if OTHER has a GTID that is not in SET.
+    lacks() {
+      local is_subset
+      is_subset=$(sql "select gtid_subset('$2', '$1')") || fail "The server of this pod cannot compare GTID sets."
+      [ "$is_subset" = 0 ]
+    }
+
+    # note_start FORCED SET keeps the record on the volume until the group runs, and prints the name of that file.
+    note_start() {
+      local file
+      printf -v file '%s/guardian-start-%s%08x%04x' "$datadir" "${group:0:24}" "$(date +%s)" $((GUARDIAN_ORDINAL % 65536))
+      echo "$1 $2" > "$file"
+      echo "$file"
+    }
+
+    # The server skips a statement whose GTID it already has, so this can be repeated.
+    record_starts() {
+      local file source forced transactions primary
+      for file in "$datadir/guardian-start-"*; do
+        [ -s "$file" ] || continue
+        source=${file##*/guardian-start-}
+        read -r forced transactions < "$file"
+        primary=$(sql "select if(member_id = @@server_uuid, '127.0.0.1', member_host) from $members where member_role = 'PRIMARY'")
+        wait_until_writable "$primary"
+        sql "set gtid_next = '$source:1'; create database if not exists ${starts%.*};
+          set gtid_next = '$source:2'; create table if not exists $starts
+            (source char(36) primary key, forced boolean not null, started_from text not null, started_at timestamp default current_timestamp);
+          set gtid_next = '$source:3'; insert into $starts (source, forced, started_from) values ('$source', $forced, '$transactions')" "$primary"
+        rm "$file"
       done
-      if [ -z "$waits" ]; then echo start; else echo "it waits for $waits"; fi
     }
 
-    enter() {
-      local seeds= peer
-      for peer in $GUARDIAN_PEERS; do seeds+=${seeds:+,}$peer:3306; done
-      # A member without data clones another one, instead of repeating each transaction.
-      sql "set global group_replication_local_address = concat(@@report_host, ':3306'), global group_replication_group_seeds = '$seeds',
-             global group_replication_clone_threshold = if(@@gtid_executed = '', 1, 9223372036854775807),
-             global group_replication_bootstrap_group = $([ "$1" = start ] && echo on || echo off);
-           start group_replication user = 'root', password = $(quoted "$MYSQL_PWD");
-           set global group_replication_bootstrap_group = off"
+    # dropped_transactions SET PRIMARY prints something if the group has restarted without transactions of this set:
+    # 1 if an administrator forced that start and otherwise 0, and then these transactions.
+    dropped_transactions() {
+      local has_table own
+      own=$(group_transactions "$1")
+      has_table=$(sql "select count(*) from information_schema.tables where concat(table_schema, '.', table_name) = '$starts'" "$2") || return
+      [ "$has_table" != 0 ] || return 0
+      sql "select forced, gtid_subtract('$own', started_from) from $starts
+        where not gtid_subset(concat(source, ':1'), '$1') and not gtid_subset('$own', started_from) order by started_at limit 1" "$2"
     }
 
-    come_back() {
-      local step since=$SECONDS
-      until uuid=$(sql 'select @@server_uuid' 2> /dev/null); do sleep 1; done
-      group=$(sql 'select @@group_replication_group_name')
-      for (( ; ; )); do
-        case $(own member_state) in
-          ONLINE) rm -f /tmp/start-group; return;;
-          RECOVERING) since=$SECONDS;;
-          ERROR) sql 'stop group_replication';;
-          *) step=${1:-$(next_step)}
-             case $step in join | start) enter "$step"; continue;; esac
-             # It fails now and then, so that the history has the reason.
-             if ((SECONDS - since > 120)); then echo "there is no group, and $step; to go on without pods that do not answer, touch /tmp/start-group in the others" >&2; exit 1; fi;;
+    # What the entry point of the official image does at the first start. Here it runs in the primary of the new group, so every member gets the result.
+    # Runs one file of the folder docker-entrypoint-initdb.d. As in the official images, SQL goes to the function docker_process_sql,
+    # and a shell script that is not executable can call that function, too.
+    run_init_file() {
+      case $1 in
+        *.sh) if [ -x "$1" ]; then "$1"; else (set +u; . "$1"); fi;;
+        *.sql) docker_process_sql < "$1";;
+        *.sql.gz) gzip -dc "$1" | docker_process_sql;;
+        *.sql.bz2) bzip2 -dc "$1" | docker_process_sql;;
+        *.sql.xz) xz -dc "$1" | docker_process_sql;;
+        *.sql.zst) zstd -dc "$1" | docker_process_sql;;
+        *) echo "$1 is ignored, because it is neither SQL nor a shell script.";;
+      esac
+    }
+
+    # load_time_zones PROGRAM fills the time zone tables, if the image has that program and the zones.
+    load_time_zones() {
+      if command -v "$1" > /dev/null && [ -d /usr/share/zoneinfo ]; then
+        "$1" /usr/share/zoneinfo | docker_process_sql --database=mysql
+      else
+        echo "The time zone tables stay empty, because the image lacks $1 or the zoneinfo files."
+      fi
+    }
+
+    docker_process_sql() {
+      client 127.0.0.1 --database="$database" --comments "$@"
+    }
+
+    # With a first transaction, the members can also tell a new volume from one of the group.
+    create_database_and_user() {
+      local user password name=\`${database//\`/\`\`}\`
+      user=$(setting MYSQL_USER)
+      password=${MYSQL_PASSWORD:-$(setting MYSQL_PASSWORD)}
+      sql "create database if not exists $name"
+      [ -n "$user" ] || return 0
+      [ -n "$password" ] || fail "The user $user of MYSQL_USER has no password. Set MYSQL_PASSWORD or MYSQL_PASSWORD_FILE in the container."
+      sql "set sql_mode = ''; create user if not exists $(quoted "$user") identified by $(quoted "$password"); grant all on $name.* to $(quoted "$user")"
+    }
+
+    # once NAME COMMAND... skips a step that an earlier attempt has completed, because init scripts can seldom run twice.
+    once() {
+      if grep -qxF "$1" "$datadir/guardian-first-start"; then return; fi
+      echo "Running $1. If it fails, the next attempt runs it again from its beginning."
+      "${@:2}"
+      echo "$1" >> "$datadir/guardian-first-start"
+    }
+
+    # The file guardian-first-start exists from the moment when bootstrap finds an empty database until all steps have succeeded.
+    complete_first_start() {
+      local file
+      database=$(setting MYSQL_DATABASE)
+      database=${database:-app}
+      create_database_and_user
+      [ -e "$datadir/guardian-first-start" ] || return 0
+      [ -n "${MYSQL_INITDB_SKIP_TZINFO:-}" ] || once "the import of time zones" load_time_zones mysql_tzinfo_to_sql
+      for file in /docker-entrypoint-initdb.d/*; do
+        [ ! -e "$file" ] || once "$file" run_init_file "$file"
+      done
+      rm "$datadir/guardian-first-start"
+    }
+
+    # The pod stays after a switchover that a person, a rule or a schedule has started. Otherwise it is about to be evicted.
+    pod_stays() {
+      case $GUARDIAN_REASON in Requested | Rule | Scheduled) return 0;; *) return 1;; esac
+    }
+
+    # Prints the best successor, and 1 if it has a newer version than this member. Only a member with the lowest version can be appointed.
+    # INET_ATON turns a version into a number, so that 8.4.9 comes before 8.4.10.
+    successor() {
+      sql "select member_id, inet_aton(member_version) > (select inet_aton(member_version) from $members where member_id = @@server_uuid)
+        from $members join performance_schema.replication_group_member_stats using (member_id)
+        where member_state = 'ONLINE' and member_role = 'SECONDARY'
+        order by inet_aton(member_version), count_transactions_remote_in_applier_queue, member_host limit 1"
+    }
+
+    # At the end of an update, the primary is the last member with the old version, and MySQL lets it appoint no other one.
+    # When it leaves the group, the others elect a primary.
+    leave_for_an_election() {
+      local others peer deadline=$((SECONDS + 40))
+      if pod_stays; then
+        fail "All other members have a newer version, so MySQL keeps $GUARDIAN_POD as the primary while it is a member. Finish the update, which hands the role over."
+      fi
+      others=$(sql "select count(*) from $members where member_state != 'ONLINE'")
+      [ "$others" = 0 ] || fail "$GUARDIAN_POD stays the primary until all members are ONLINE, because it has to leave the group to hand over to a newer version."
+      sql 'stop group_replication'
+      while ((SECONDS < deadline)); do
+        for peer in $GUARDIAN_PEERS; do
+          case $(describe "$peer" 2> /dev/null) in primary*) echo "$peer was elected."; return;; esac
+        done
+        sleep 1
+      done
+      fail "$GUARDIAN_POD has left the group, but no other member reports that it is the primary. Check their error logs."
+    }
+
+    # Open connections would stay on a read-only server. Offline mode ends all but those of administrators. The pause lets the Service move first.
+    disconnect_clients() {
+      sleep 5
+      sql 'set @was = @@offline_mode; set global offline_mode = on; set global offline_mode = @was'
+    }
+
+    switch_over() {
+      local role answer next is_newer
+      role=$(own_role)
+      [ "$role" != secondary ] || return 0
+      [ "$role" = primary ] || fail "$GUARDIAN_POD cannot hand over, because it is not the primary of a working group, but $role."
+      answer=$(successor)
+      [ -n "$answer" ] || fail "$GUARDIAN_POD stays the primary, because no other member is online."
+      read -r next is_newer <<< "$answer"
+      if [ "$is_newer" = 1 ]; then
+        leave_for_an_election
+      else
+        sql "select group_replication_set_as_primary('$next', 10)"
+        if pod_stays; then disconnect_clients; fi
+      fi
+    }
+
+    # With either file, an administrator lets the group start without the pods that do not answer. mysql@1 knows only the second one.
+    force_files=(/guardian/start-group /tmp/start-group)
+
+    is_forced() {
+      [ -e "${force_files[0]}" ] || [ -e "${force_files[1]}" ]
+    }
+
+    # A crash recovery can take long, so this waits for 10 minutes before it reports the client's error.
+    wait_for_server() {
+      local error deadline=$((SECONDS + 600))
+      until error=$(sql 'select 1' 2>&1); do
+        case $error in *'Access denied'*)
+          fail "The server refuses the password of root. MYSQL_ROOT_PASSWORD must match the one in the database, which only ALTER USER changes. $error";;
         esac
+        ((SECONDS < deadline)) || fail "The server does not answer on port $port. Check its log. $error"
         sleep 1
       done
     }
 
+    # A new primary is read-only until it has applied its backlog.
+    wait_until_writable() {
+      local read_only
+      while read_only=$(sql 'select @@super_read_only' "$1"); do
+        [ "$read_only" != 0 ] || return 0
+        sleep 1
+      done
+      fail "The primary at $1 no longer answers."
+    }
+
+    # Prints the state of a server, and its GTID set with the transactions that it has not applied yet. The state is
+    #   alone     if it is in no group,
+    #   primary   if it leads a group that can admit this member,
+    #   grouped   otherwise: in a secondary, while a member is unreachable, and while the group still lists this member's previous process.
+    describe() {
+      sql "select case
+          when not exists (select 1 from $members where member_id = @@server_uuid and member_state in ('ONLINE', 'RECOVERING')) then 'alone'
+          when exists (select 1 from $members where member_state = 'UNREACHABLE' or member_id = '${uuid:-}') then 'grouped'
+          when exists (select 1 from $members where member_id = @@server_uuid and member_role = 'PRIMARY') then 'primary'
+          else 'grouped' end,
+        replace(concat_ws(',', nullif(@@gtid_executed, ''), (select nullif(received_transaction_set, '') from performance_schema.replication_connection_status
+          where channel_name = 'group_replication_applier')), '\n', '')" "$1"
+    }
+
+    # enter_group on|off starts group replication, with or without bootstrapping a group. A member without data clones another one.
+    # The flag is reset even after an error, because a later START GROUP_REPLICATION would otherwise found a second group.
+    enter_group() {
+      local peer seeds='' status=0
+      for peer in $GUARDIAN_PEERS; do seeds+=${seeds:+,}$peer:$port; done
+      sql "set sql_mode = '';
+        set global group_replication_local_address = concat(@@report_host, ':$port'), global group_replication_group_seeds = '$seeds',
+          global group_replication_clone_threshold = if(@@gtid_executed = '', 1, 9223372036854775807),
+          global group_replication_bootstrap_group = $1;
+        start group_replication user = 'root', password = $(quoted "$MYSQL_PWD")" || status=$?
+      sql 'set global group_replication_bootstrap_group = off' || true
+      return "$status"
+    }
+
+    start_group() {
+      local note=''
+      if [ -z "$own_set" ]; then
+        touch "$datadir/guardian-first-start"
+      elif [ "$GUARDIAN_HOOK" != bootstrap ]; then
+        note=$(note_start "$left_out" "$(group_transactions "$own_set")")
+      fi
+      if enter_group on; then return; fi
+      if [ -n "$note" ] && [ "$(own_role)" = offline ]; then rm "$note"; fi
+      fail "$GUARDIAN_POD could not start the group. The error log of its server says why."
+    }
+
+    # The server ends after the copy, and the hook runs again when it has restarted. read_only stays on meanwhile.
+    clone_from() {
+      local theirs own
+      theirs=$(sql "select substring_index(@@version, '.', 2)" "$1")
+      own=$(sql "select substring_index(@@version, '.', 2)")
+      [ "$theirs" = "$own" ] || fail "$GUARDIAN_POD has to clone $1, but it runs MySQL $own, and that member $theirs. Give both the same image."
+      rm -f "$datadir/guardian-start-"*
+      sql "set sql_mode = ''; set global clone_valid_donor_list = '$1:$port', global super_read_only = off;
+        clone instance from 'root'@'$1':$port identified by $(quoted "$MYSQL_PWD") require ssl" || true
+      sql 'set global super_read_only = on' || true
+      fail "The clone of $1 has ended. If it is complete, the server restarts, and then joins the group."
+    }
+
+    # join_group PRIMARY SET joins, unless this member has transactions that the group does not have.
+    join_group() {
+      local dropped
+      dropped=$(dropped_transactions "$own_set" "$1")
+      case $dropped in
+        1*)
+          echo "The group was forced to start without these transactions of $GUARDIAN_POD, so a clone replaces its data: ${dropped:2}"
+          clone_from "$1";;
+        0*)
+          fail "The group has restarted without these transactions of $GUARDIAN_POD: ${dropped:2}. Save them with mysqlbinlog if you need them." \
+            "Then delete the PVC and the pod, and the new pod clones another member.";;
+      esac
+      if lacks "$2" "$own_set"; then
+        waits_for="the group of $1, which lacks transactions that this member has. If that lasts, save them with mysqlbinlog, and delete the PVC and the pod"
+        return
+      fi
+      enter_group off || fail "$GUARDIAN_POD could not join the group of $1. The error log of its server says why. A group refuses a member of an older series."
+    }
+
+    # compare_with POD SET notes if this other pod has the better claim to start the group.
+    compare_with() {
+      local own theirs own_records their_records
+      own=$(group_transactions "$own_set") theirs=$(group_transactions "$2")
+      own_records=$(start_records "$own_set") their_records=$(start_records "$2")
+      if lacks "$own_records" "$their_records"; then
+        waits_for="$1, which was in a group that restarted without this member"
+      elif lacks "$their_records" "$own_records"; then
+        : # The other pod has missed a restart, so its numbers may stand for transactions that the group has dropped.
+      elif lacks "$own" "$theirs"; then
+        waits_for="$1, which has other transactions"
+      elif [ "$GUARDIAN_HOOK" != bootstrap ] && ! lacks "$theirs" "$own" && ((${1##*-} < GUARDIAN_ORDINAL)); then
+        waits_for="$1, which has the same transactions"
+      fi
+    }
+
+    # no_answer_from PEER ERROR notes that the group cannot start, unless an administrator has left this pod out.
+    # A pod that is ready or refuses the password may be in a group, and is never left out.
+    no_answer_from() {
+      if [[ $2 == *'Access denied'* ]]; then
+        waits_for="$1, which refuses the password of root"
+      elif [[ " $GUARDIAN_READY_PEERS " == *" $1 "* ]]; then
+        waits_for="$1, which is ready but cannot be reached: $2"
+      elif is_forced; then
+        left_out=1
+      else
+        waits_for="an answer of $1. To go on without that pod, and without what only it has, run touch ${force_files[0]} in all others"
+      fi
+    }
+
+    # Joins the group if there is one, and starts it if this is the first member that lacks no transaction. Otherwise it sets waits_for.
+    join_or_start() {
+      local peer answer state transactions
+      answer=$(describe 127.0.0.1)
+      read -r state own_set <<< "$answer"
+      left_out=0
+      if [ "$GUARDIAN_HOOK" != bootstrap ] && [ -z "$(group_transactions "$own_set")" ]; then waits_for="a member with data"; fi
+      for peer in $GUARDIAN_PEERS; do
+        if ! answer=$(describe "$peer" 2>&1); then
+          no_answer_from "$peer" "$answer"
+          continue
+        fi
+        # Warnings of the client come before the last line.
+        read -r state transactions <<< "${answer##*$'\n'}"
+        case $state in
+          primary)
+            waits_for=''
+            join_group "$peer" "$transactions"
+            return;;
+          alone) compare_with "${peer%%.*}" "$transactions";;
+          *) waits_for="the group of $peer, which cannot admit a member yet";;
+        esac
+      done
+      [ -n "$waits_for" ] || start_group
+    }
+
+    # Ends when this member is ONLINE, which it becomes once it has caught up. While it only waits, it fails every 2 minutes, so that the history has the reason.
+    become_a_member() {
+      local answer since errors=0
+      wait_for_server
+      answer=$(sql 'select @@server_uuid, lower(@@group_replication_group_name), @@datadir')
+      read -r uuid group datadir <<< "$answer"
+      datadir=${datadir%/} since=$SECONDS
+      while true; do
+        waits_for=''
+        role=$(own_role)
+        case $role in
+          primary | secondary) break;;
+          recovering) since=$SECONDS;;
+          minority) waits_for="a majority of its group";;
+          error)
+            sql 'stop group_replication'
+            ((++errors < 2)) || fail "Group replication in $GUARDIAN_POD is in the state ERROR again. The error log of its server says why.";;
+          *)
+            check_password_length "Change it with ALTER USER and in the Secret."
+            join_or_start;;
+        esac
+        if [ -n "$waits_for" ] && ((SECONDS - since > 120)); then fail "$GUARDIAN_POD is not in a working group, and waits for $waits_for."; fi
+        sleep 1
+      done
+      record_starts
+      rm -f "${force_files[@]}"
+    }
+
+    bootstrap() {
+      become_a_member
+      # A member that has found a running group has the data of that group.
+      [ "$role" = primary ] || return 0
+      wait_until_writable 127.0.0.1
+      complete_first_start
+    }
+
     case $GUARDIAN_HOOK in
-      role) own "lower(if(member_state = 'ONLINE', member_role, member_state))" | grep . || echo offline;;
-      metrics.*) sql 'select count_transactions_remote_in_applier_queue from performance_schema.replication_group_member_stats where member_id = @@server_uuid';;
-      join | rejoin) come_back;;
-      bootstrap)
-        come_back start
-        until [ "$(sql 'select @@super_read_only')" = 0 ]; do sleep 1; done
-        # With a first transaction, the members can tell a new volume from one of the group.
-        app=\`${MYSQL_DATABASE:-app}\`
-        sql "create database if not exists $app"
-        if [ -n "${MYSQL_USER:-}" ]; then
-          sql "create user if not exists $(quoted "$MYSQL_USER") identified by $(quoted "$MYSQL_PASSWORD"); grant all on $app.* to $(quoted "$MYSQL_USER")"
-        fi;;
-      switchover)
-        next=$(sql "select member_id from $members join performance_schema.replication_group_member_stats using (member_id)
-          where member_state = 'ONLINE' and member_role = 'SECONDARY' order by member_version, count_transactions_remote_in_applier_queue, member_host limit 1")
-        [ "$(own member_role)" != PRIMARY ] || sql "select group_replication_set_as_primary('${next:?no other member is online}', 10)";;
-      # The group removes a member that does not run.
+      bootstrap) bootstrap;;
+      join | rejoin) become_a_member;;
+      switchover) switch_over;;
+      # The group expels a member that does not run, so a pod that acts for another one has nothing to do.
       leave) [ "$GUARDIAN_ABOUT" != "$GUARDIAN_POD" ] || sql 'stop group_replication';;
+      *) fail "group.sh has nothing to do for $GUARDIAN_HOOK.";;
     esac
+  role.sh: |
+    #!/bin/bash
+    # Prints the role of this member. It has no version, because group replication does not count its elections.
+    # The password, the port and the calls of the client.
+    set -euo pipefail
+    shopt -s inherit_errexit
+
+    fail() {
+      echo "$*" >&2
+      exit 1
+    }
+
+    # Prints a variable of the official image, or the file that the same variable with the suffix _FILE names.
+    setting() {
+      local file=$1_FILE
+      if [ -z "${!1:-}" ] && [ -n "${!file:-}" ]; then cat "${!file}"; else printf %s "${!1:-}"; fi
+    }
+
+    MYSQL_PWD=${MYSQL_ROOT_PASSWORD:-$(setting MYSQL_ROOT_PASSWORD)}
+    [ -n "$MYSQL_PWD" ] || fail "The password of root is unknown. Set MYSQL_ROOT_PASSWORD or MYSQL_ROOT_PASSWORD_FILE in the container."
+    # Bash and mysqld keep their temporary files in TMPDIR, and the root file system may be read-only.
+    export MYSQL_PWD TMPDIR=/guardian
+    port=${MYSQL_TCP_PORT:-3306}
+
+    # client HOST [OPTION...] runs the statements on its standard input, so that no password is on a command line.
+    client() {
+      mysql --user=root --host="$1" --port="$port" --connect-timeout=3 --batch --skip-column-names "${@:2}"
+    }
+
+    # sql STATEMENTS [HOST] asks the server of this pod, or another one.
+    sql() {
+      printf '%s\n' "$1" | client "${2:-127.0.0.1}"
+    }
+    members=performance_schema.replication_group_members
+
+    # Prints the role of this server in lower case: primary or secondary while it is ONLINE and reaches a majority of its group,
+    # minority if it does not reach one, and otherwise its state, such as recovering.
+    own_role() {
+      sql "select ifnull((select lower(case
+             when member_state != 'ONLINE' then member_state
+             when (select 2 * sum(member_state = 'UNREACHABLE') >= count(*) from $members) then 'minority'
+             else member_role end) from $members where member_id = @@server_uuid), 'offline')"
+    }
+
+    own_role
+  writes.sh: |
+    #!/bin/bash
+    # Succeeds if nothing is known to prevent writes: this member is the primary, reaches a majority, is neither read-only nor in offline mode,
+    # and has free space, and no statement has waited 15 s for a commit or a global lock.
+    # It does not write, because each write would add to the binary log of every member. So it does not notice a failing disk while no client writes.
+    # The password, the port and the calls of the client.
+    set -euo pipefail
+    shopt -s inherit_errexit
+
+    fail() {
+      echo "$*" >&2
+      exit 1
+    }
+
+    # Prints a variable of the official image, or the file that the same variable with the suffix _FILE names.
+    setting() {
+      local file=$1_FILE
+      if [ -z "${!1:-}" ] && [ -n "${!file:-}" ]; then cat "${!file}"; else printf %s "${!1:-}"; fi
+    }
+
+    MYSQL_PWD=${MYSQL_ROOT_PASSWORD:-$(setting MYSQL_ROOT_PASSWORD)}
+    [ -n "$MYSQL_PWD" ] || fail "The password of root is unknown. Set MYSQL_ROOT_PASSWORD or MYSQL_ROOT_PASSWORD_FILE in the container."
+    # Bash and mysqld keep their temporary files in TMPDIR, and the root file system may be read-only.
+    export MYSQL_PWD TMPDIR=/guardian
+    port=${MYSQL_TCP_PORT:-3306}
+
+    # client HOST [OPTION...] runs the statements on its standard input, so that no password is on a command line.
+    client() {
+      mysql --user=root --host="$1" --port="$port" --connect-timeout=3 --batch --skip-column-names "${@:2}"
+    }
+
+    # sql STATEMENTS [HOST] asks the server of this pod, or another one.
+    sql() {
+      printf '%s\n' "$1" | client "${2:-127.0.0.1}"
+    }
+    members=performance_schema.replication_group_members
+
+    # Prints the role of this server in lower case: primary or secondary while it is ONLINE and reaches a majority of its group,
+    # minority if it does not reach one, and otherwise its state, such as recovering.
+    own_role() {
+      sql "select ifnull((select lower(case
+             when member_state != 'ONLINE' then member_state
+             when (select 2 * sum(member_state = 'UNREACHABLE') >= count(*) from $members) then 'minority'
+             else member_role end) from $members where member_id = @@server_uuid), 'offline')"
+    }
+    # Fails if the volume of this folder is known to have less than 1 MiB of free space.
+    check_free_space() {
+      free=$(df -Pk "$1" | sed -n '2s/.* \([0-9][0-9]*\)  *[0-9][0-9]*% .*/\1/p') || free=''
+      [ "${free:-1024}" -ge 1024 ] ||
+        fail "The volume of $1 in $GUARDIAN_POD has no space left. Enlarge its PVC, or remove old binary logs with PURGE BINARY LOGS."
+    }
+
+    role=$(own_role 2>&1) || fail "The server in $GUARDIAN_POD cannot be asked: ${role##*$'\n'}"
+    case $role in
+      *primary) ;;
+      *minority) fail "$GUARDIAN_POD has no quorum, because it reaches no majority of the group. Bring the other pods back: guardian status shows them.";;
+      *) fail "$GUARDIAN_POD is not the primary of the group, but $role. Run guardian status to see what the members wait for.";;
+    esac
+
+    answer=$(sql "select @@read_only, @@offline_mode,
+      (select count(*) from performance_schema.processlist
+         where time >= 15 and state in ('waiting for handler commit', 'Waiting for commit lock', 'Waiting for global read lock')), @@datadir")
+    read -r read_only offline_mode blocked folder <<< "$answer"
+
+    check_free_space "$folder"
+    [ "$read_only" = 0 ] || fail "The primary $GUARDIAN_POD is read-only. Unless that is intended or an election has just ended, run SET GLOBAL read_only = OFF in it."
+    [ "$offline_mode" = 0 ] || fail "The primary $GUARDIAN_POD is in offline mode. Unless its pod is stopping, run SET GLOBAL offline_mode = OFF in it."
+    [ "$blocked" = 0 ] || fail "Writes in $GUARDIAN_POD have waited 15 s for a commit or a global read lock. Run SHOW PROCESSLIST in it to see what blocks them."
+  behind.sh: |
+    #!/bin/bash
+    # Prints the number of transactions that this member has received and not applied yet.
+    # The password, the port and the calls of the client.
+    set -euo pipefail
+    shopt -s inherit_errexit
+
+    fail() {
+      echo "$*" >&2
+      exit 1
+    }
+
+    # Prints a variable of the official image, or the file that the same variable with the suffix _FILE names.
+    setting() {
+      local file=$1_FILE
+      if [ -z "${!1:-}" ] && [ -n "${!file:-}" ]; then cat "${!file}"; else printf %s "${!1:-}"; fi
+    }
+
+    MYSQL_PWD=${MYSQL_ROOT_PASSWORD:-$(setting MYSQL_ROOT_PASSWORD)}
+    [ -n "$MYSQL_PWD" ] || fail "The password of root is unknown. Set MYSQL_ROOT_PASSWORD or MYSQL_ROOT_PASSWORD_FILE in the container."
+    # Bash and mysqld keep their temporary files in TMPDIR, and the root file system may be read-only.
+    export MYSQL_PWD TMPDIR=/guardian
+    port=${MYSQL_TCP_PORT:-3306}
+
+    # client HOST [OPTION...] runs the statements on its standard input, so that no password is on a command line.
+    client() {
+      mysql --user=root --host="$1" --port="$port" --connect-timeout=3 --batch --skip-column-names "${@:2}"
+    }
+
+    # sql STATEMENTS [HOST] asks the server of this pod, or another one.
+    sql() {
+      printf '%s\n' "$1" | client "${2:-127.0.0.1}"
+    }
+
+    sql 'select count_transactions_remote_in_applier_queue from performance_schema.replication_group_member_stats where member_id = @@server_uuid'

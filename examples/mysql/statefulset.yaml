@@ -3,7 +3,7 @@ kind: Secret
 metadata:
   name: mysql
 stringData:
-  # Of the users `root` and `app`. Choose other ones.
+  # Of the users `root` and `app`. Choose other ones. Group replication allows at most 32 bytes for root.
   root-password: change-me-too
   password: change-me
 ---
@@ -39,6 +39,9 @@ metadata:
   name: mysql
   labels:
     app: mysql
+  annotations:
+    # Flux would otherwise replace the variables of the shell in the command.
+    kustomize.toolkit.fluxcd.io/substitute: disabled
 spec:
   serviceName: mysql
   replicas: 3
