@@ -3,6 +3,9 @@ supports: MariaDB 10.11 to 11.8
 notes: |
   When all members were lost, the one with the newest data starts the cluster, and the others follow. That needs a StatefulSet whose command looks for the
   file /run/mysqld/first, as in examples/galera.
+  The first pod creates the user app and its database, and then what the official image creates: MARIADB_DATABASE, MARIADB_USER, the password of root,
+  the time zones, and the files in /docker-entrypoint-initdb.d. If those take more than 10 minutes, raise hooks.init.timeout.
+  Galera cannot copy all data between two major versions, so change the major version only while all members are in sync.
 manifest:
   name: galera-policy
   statefulSet: galera
@@ -11,9 +14,15 @@ manifest:
   - scripts/position.sh
   - scripts/first.sh
   - scripts/fence.sh
+  - scripts/synced.sh
+  - scripts/writes.sh
 versions:
 - revision: "8bf5c51c099e2143"
   released: 935796f1e56054fd3103bd1f317cf0e45f12602f063c8ddb6ae33a58417a75a1
+  harm: can restart the cluster from older data if a member cannot tell its position
+- revision: ""
+  corrects: an unknown position is waited for, wsrep_gtid_mode and any first ordinal work, and init scripts run
+  worksBeside: [1]
 with:
   clientService: {variable: CLIENT_SERVICE, is: Service, example: galera-client}
   dataFolder: {variable: DATA_FOLDER, is: Folder, example: /var/lib/mysql/data}
@@ -24,4 +33,4 @@ needs:
 - {word: /run/mysqld/first, write: "start the server with --wsrep-new-cluster if that file is there, as in examples/galera"}
 - {word: Parallel, write: "set `podManagementPolicy: Parallel`"}
 - {not: MARIADB_GALERA_CLUSTER_ADDRESS, write: "remove it, and use the official image as in examples/galera: Bitnami's start script would start the cluster, too"}
-- {mount: /tmp, if: ['"readOnlyRootFilesystem":true'], write: mount an emptyDir there}
+- {mount: /tmp, if: ['"readOnlyRootFilesystem":true'], write: "mount an emptyDir there, for the temporary files of the server"}

@@ -7,6 +7,7 @@ protect:
   quorum: majority
   disruptionBudget: true
 update: {strategy: guarded}
+writes: {script: writes.sh, every: 10s, timeout: 8s}
 hooks:
   init:
     script: create.sh
@@ -20,9 +21,14 @@ hooks:
       command: [sh, -c, 'exec mariadb --host="${CLIENT_SERVICE:=galera-client}" --user=app --connect-timeout=3 --execute="select 1"']
   restart:
     script: first.sh
+  rejoin:
+    script: synced.sh
+    # A state transfer copies all data.
+    timeout: 12h
   fence:
     script: fence.sh
     timeout: 30s
-  # One after the other: members that leave at the same moment look as if they were cut off, and take the quorum with them.
+  # Members stop one after the other. Those that leave at the same moment look as if they were cut off, and take the quorum with them.
+  # The remainder keeps the pause within the hook's timeout, whatever the first ordinal is.
   preStop:
-    command: [sh, -c, "sleep $((GUARDIAN_ORDINAL * 3))"]
+    command: [sh, -c, "sleep $((GUARDIAN_ORDINAL % 9 * 3))"]

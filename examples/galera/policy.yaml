@@ -1,6 +1,9 @@
 # Policy for the StatefulSet galera, with MariaDB 10.11 to 11.8. Apply it before the StatefulSet.
 # When all members were lost, the one with the newest data starts the cluster, and the others follow. That needs a StatefulSet whose command looks for the
 # file /run/mysqld/first, as in examples/galera.
+# The first pod creates the user app and its database, and then what the official image creates: MARIADB_DATABASE, MARIADB_USER, the password of root,
+# the time zones, and the files in /docker-entrypoint-initdb.d. If those take more than 10 minutes, raise hooks.init.timeout.
+# Galera cannot copy all data between two major versions, so change the major version only while all members are in sync.
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -18,6 +21,7 @@ data:
       quorum: majority
       disruptionBudget: true
     update: {strategy: guarded}
+    writes: {script: writes.sh, every: 10s, timeout: 8s}
     hooks:
       init:
         script: create.sh
@@ -31,66 +35,559 @@ data:
           command: [sh, -c, 'exec mariadb --host="${CLIENT_SERVICE:=galera-client}" --user=app --connect-timeout=3 --execute="select 1"']
       restart:
         script: first.sh
+      rejoin:
+        script: synced.sh
+        # A state transfer copies all data.
+        timeout: 12h
       fence:
         script: fence.sh
         timeout: 30s
-      # One after the other: members that leave at the same moment look as if they were cut off, and take the quorum with them.
+      # Members stop one after the other. Those that leave at the same moment look as if they were cut off, and take the quorum with them.
+      # The remainder keeps the pause within the hook's timeout, whatever the first ordinal is.
       preStop:
-        command: [sh, -c, "sleep $((GUARDIAN_ORDINAL * 3))"]
+        command: [sh, -c, "sleep $((GUARDIAN_ORDINAL % 9 * 3))"]
   create.sh: |
-    #!/bin/sh
+    #!/bin/bash
     # Creates the database in the first pod of a new cluster. Galera copies it to the others when they start.
+    # The calls of the client.
     set -eu
+    # MariaDB's programs keep their temporary files in TMPDIR, and the root file system may be read-only.
+    export TMPDIR=/guardian
+
+    fail() {
+      echo "$*" >&2
+      exit 1
+    }
+
+    # sql STATEMENTS asks the server of this pod, which knows the container's user by its socket.
+    sql() {
+      mariadb --batch --skip-column-names --connect-timeout=3 --execute="$1"
+    }
+
+    # Prints all of Galera's status variables as of one moment, for `value`.
+    galera_status() {
+      sql "show global status like 'wsrep\_%'"
+    }
+
+    # value NAME prints one line of $status without its name.
+    value() {
+      printf '%s\n' "$status" | sed -n "s/^$1[[:space:]]//p"
+    }
+    set -o pipefail
+
+    # What the data folder holds.
     data=${DATA_FOLDER:=/var/lib/mysql/data}
-    if [ "$GUARDIAN_CLUSTER" = new ] && [ "$GUARDIAN_ORDINAL" = 0 ]; then
-      touch /run/mysqld/first
-      if [ -d $data ]; then exit 0; fi
-      rm -rf $data.new
-      password=$(printf %s "$MYSQL_PWD" | sed "s/[\\\\']/\\\\&/g")
-      cat > /tmp/app.sql <<EOF
-    flush privileges;
-    create database app;
-    create user app identified by '$password';
-    grant all on app.* to app;
-    EOF
-      mariadb-install-db --datadir=$data.new --auth-root-socket-user=mysql --skip-test-db --extra-file=/tmp/app.sql
-      mv $data.new $data
-    fi
-    if [ -d $data ]; then exit 0; fi
-    # Without a cluster to copy from, its server would only fail, and count as a member.
-    until mariadb --host="${CLIENT_SERVICE:=galera-client}" --user=app --connect-timeout=3 --execute='select 1'; do sleep 1; done
-    mkdir $data
+    data=${data%/}
+
+    # Prints one of these words:
+    #   database   the system tables are there,
+    #   transfer   a state transfer is due or was interrupted,
+    #   nothing    the folder is empty or missing,
+    #   other      it has other files, which a state transfer would delete.
+    contents() {
+      if [ -e "$data/sst_in_progress" ]; then
+        echo transfer
+      elif [ -d "$data/mysql" ]; then
+        echo database
+      elif [ -e "$data/grastate.dat" ] || [ -e "$data/galera.cache" ] || [ -e "$data/guardian-awaits-transfer" ]; then
+        echo transfer
+      elif [ ! -e "$data" ] || { files=$(ls -A "$data") && [ -z "$files" ]; }; then
+        echo nothing
+      else
+        echo other
+      fi
+    }
+
+    # Fails if a database was to be expected, or if the folder seems to be the wrong one.
+    check_missing_database() {
+      [ ! -e "${data%/*}/ibdata1" ] || fail "There is no database in $data, but one in ${data%/*}. Set with.dataFolder and the server's datadir to that folder."
+      [ "$(contents)" != other ] ||
+        fail "$data has files, but no system tables. Check with.dataFolder. To copy another member instead, delete the PVC of $GUARDIAN_POD and the pod."
+      case $GUARDIAN_DATA in member | copy)
+        fail "$GUARDIAN_POD has the volume of a member, or a copy of one, but $data is empty or missing. Check with.dataFolder and the mount of the volume." \
+          "If the data is lost, delete the PVC and the pod, and the new pod copies another member.";;
+      esac
+    }
+
+    # Turns the series in a text into a number, such as 1011 for 10.11.6.
+    series() {
+      sed -n 's/^\(.* Ver \)\{0,1\}\([0-9]*\)\.\([0-9]*\)\..*/\2 \3/p' | { read -r major minor || true; echo $((${major:-0} * 100 + ${minor:-0})); }
+    }
+
+    # MariaDB does not always refuse the data of a newer series, and may damage it. Not every data folder has a file with its version.
+    check_version() {
+      for file in "$data/mariadb_upgrade_info" "$data/mysql_upgrade_info"; do
+        [ -s "$file" ] || continue
+        program=$(mariadbd --version)
+        [ "$(series < "$file")" -le "$(echo "$program" | series)" ] ||
+          fail "$data is from $(cat "$file"), and the image has an older series: $program. Go back to the newer image."
+      done
+    }
+
+    # Runs one file of the folder docker-entrypoint-initdb.d. As in the official images, SQL goes to the function docker_process_sql,
+    # and a shell script that is not executable can call that function, too.
+    run_init_file() {
+      case $1 in
+        *.sh) if [ -x "$1" ]; then "$1"; else (set +u; . "$1"); fi;;
+        *.sql) docker_process_sql < "$1";;
+        *.sql.gz) gzip -dc "$1" | docker_process_sql;;
+        *.sql.bz2) bzip2 -dc "$1" | docker_process_sql;;
+        *.sql.xz) xz -dc "$1" | docker_process_sql;;
+        *.sql.zst) zstd -dc "$1" | docker_process_sql;;
+        *) echo "$1 is ignored, because it is neither SQL nor a shell script.";;
+      esac
+    }
+
+    # load_time_zones PROGRAM fills the time zone tables, if the image has that program and the zones.
+    load_time_zones() {
+      if command -v "$1" > /dev/null && [ -d /usr/share/zoneinfo ]; then
+        "$1" /usr/share/zoneinfo | docker_process_sql --database=mysql
+      else
+        echo "The time zone tables stay empty, because the image lacks $1 or the zoneinfo files."
+      fi
+    }
+
+    # Prints a variable of the official image, which begins with MARIADB_ or MYSQL_, and may name a file with the suffix _FILE.
+    setting() {
+      local name file
+      for name in "MARIADB_$1" "MYSQL_$1"; do
+        file=${name}_FILE
+        if [ -n "${!name:-}" ]; then printf %s "${!name}"; return; fi
+        if [ -n "${!file:-}" ]; then cat "${!file}"; return; fi
+      done
+    }
+
+    # Prints a text as a string of SQL.
+    quoted() {
+      local text=$1 backslash=\\ quote=\'
+      text=${text//"$backslash"/"$backslash$backslash"}
+      printf "'%s'" "${text//"$quote"/"$backslash$quote"}"
+    }
+
+    docker_process_sql() {
+      mariadb --database="$database" --comments "$@"
+    }
+
+    # with_password WHAT STATEMENTS keeps the statements out of the log, because the client prints one that fails.
+    with_password() {
+      local output
+      output=$(printf '%s\n' "set sql_mode = ''; $2" | mariadb 2>&1) ||
+        fail "MariaDB refused to create $1: $(printf '%s\n' "$output" | grep -o '^ERROR [0-9]*')."
+    }
+
+    # The user app is for the policy, too: it tells whether the cluster answers.
+    create_accounts() {
+      local user password name=\`${database//\`/\`\`}\`
+      with_password "the user app" "create database app; create user app identified by $(quoted "$MYSQL_PWD"); grant all on app.* to app"
+      sql "create database if not exists $name"
+      user=$(setting USER)
+      password=$(setting PASSWORD)
+      if [ -n "$user" ]; then
+        [ -n "$password" ] || [ "$user" = app ] || fail "The user $user has no password. Set MARIADB_PASSWORD or MARIADB_PASSWORD_FILE in the container."
+        with_password "the user $user" "create user if not exists $(quoted "$user") identified by $(quoted "$password"); grant all on $name.* to $(quoted "$user")"
+      fi
+      password=$(setting ROOT_PASSWORD)
+      if [ -n "$password" ]; then
+        user=root@$(quoted "${MARIADB_ROOT_HOST:-${MYSQL_ROOT_HOST:-%}}")
+        with_password "the password of root" "alter user root@localhost identified via mysql_native_password using password($(quoted "$password")) or unix_socket;
+          create user if not exists $user identified by $(quoted "$password"); grant all on *.* to $user with grant option"
+      fi
+    }
+
+    # This server has neither a network nor Galera.
+    start_temporary_server() {
+      mariadbd --datadir="$data.new" --user="$account" --skip-networking --wsrep-on=OFF --wsrep-provider=none --skip-log-bin --default-time-zone=SYSTEM &
+      server=$!
+      trap 'kill "$server" 2> /dev/null' EXIT
+      until sql 'select 1' > /dev/null 2>&1; do
+        kill -0 "$server" 2> /dev/null || fail "The server that prepares $data.new has ended. Its messages are above."
+        sleep 1
+      done
+    }
+
+    stop_temporary_server() {
+      trap - EXIT
+      kill "$server"
+      wait "$server"
+    }
+
+    # Prepares the database beside the data folder, so that an interruption leaves no incomplete one in its place.
+    create_database() {
+      local file socket_user=$account
+      # The account root is created in any case.
+      [ "$account" != root ] || socket_user=mysql
+      [ -n "${MYSQL_PWD:-}" ] || fail "The password of the user app is unknown. Set MYSQL_PWD in the container."
+      database=$(setting DATABASE)
+      database=${database:-app}
+      rm -rf "$data.new"
+      mkdir "$data.new" || fail "The folder $data.new cannot be created. with.dataFolder must be a folder within a volume that this user can write, and not its mount point."
+      mariadb-install-db --datadir="$data.new" --auth-root-socket-user="$socket_user" --skip-test-db
+      start_temporary_server
+      create_accounts
+      [ -n "$(setting INITDB_SKIP_TZINFO)" ] || load_time_zones mariadb-tzinfo-to-sql
+      for file in /docker-entrypoint-initdb.d/*; do
+        [ -e "$file" ] || continue
+        echo "Running $file."
+        run_init_file "$file"
+      done
+      stop_temporary_server
+      mv -T "$data.new" "$data"
+    }
+
+    # Without a cluster to copy from, the server would only fail, and its volume would count as a member's.
+    wait_for_the_cluster() {
+      local error service=${CLIENT_SERVICE:=galera-client}
+      until error=$(mariadb --host="$service" --user=app --connect-timeout=3 --execute='select 1' 2>&1); do
+        case $error in *'Access denied'*) fail "The cluster refuses the user app. MYSQL_PWD must match its password in the database. $error";; esac
+        if [ -n "$GUARDIAN_READY_PEERS" ] && ((SECONDS > 60)); then
+          fail "Other pods are ready, but the Service $service cannot be reached. Check its selector, and that init containers have a network. $error"
+        fi
+        ((SECONDS < 300)) || fail "$GUARDIAN_POD has no data, and no member answers at the Service $service. Run guardian status to see what they wait for. $error"
+        sleep 1
+      done
+    }
+
+    is_founder() {
+      [ "$GUARDIAN_CLUSTER" = new ] && [ "$GUARDIAN_ORDINAL" = "${GUARDIAN_FIRST_ORDINAL:-0}" ]
+    }
+
+    account=$(id -un 2> /dev/null) ||
+      fail "The user id $UID has no name in this image, but hooks, probes and state transfers log in by that name. Run the pod as the user mysql, which is 999 in the official image."
+
+    case $(contents) in
+      database) check_version;;
+      transfer) ! is_founder || fail "$data has an incomplete state transfer, and no member has data. To create a new cluster, delete the PVC of $GUARDIAN_POD and the pod.";;
+      *)
+        check_missing_database
+        if is_founder; then
+          create_database
+        else
+          wait_for_the_cluster
+          mkdir -p "$data"
+          touch "$data/guardian-awaits-transfer"
+        fi;;
+    esac
+
+    # With this file, the command of the StatefulSet starts a new cluster.
+    if is_founder; then touch /run/mysqld/first; fi
   position.sh: |
     #!/bin/sh
-    # Galera's history and the number of its last transaction here, from the server's own recovery.
+    # Prints the UUID of Galera's history and how far this member has got in it, from the server's own recovery.
+    # It prints `none` only if this pod is known to have no complete data of the cluster. A member that cannot tell fails, so that the others wait for it.
+    # The calls of the client.
     set -eu
+    # MariaDB's programs keep their temporary files in TMPDIR, and the root file system may be read-only.
+    export TMPDIR=/guardian
+
+    fail() {
+      echo "$*" >&2
+      exit 1
+    }
+
+    # sql STATEMENTS asks the server of this pod, which knows the container's user by its socket.
+    sql() {
+      mariadb --batch --skip-column-names --connect-timeout=3 --execute="$1"
+    }
+
+    # Prints all of Galera's status variables as of one moment, for `value`.
+    galera_status() {
+      sql "show global status like 'wsrep\_%'"
+    }
+
+    # value NAME prints one line of $status without its name.
+    value() {
+      printf '%s\n' "$status" | sed -n "s/^$1[[:space:]]//p"
+    }
+
+    # What the data folder holds.
     data=${DATA_FOLDER:=/var/lib/mysql/data}
-    # Half a copy of another member's data counts as none.
-    if [ ! -d $data/mysql ] || [ -e $data/sst_in_progress ]; then echo none; exit; fi
-    # Galera writes this if it finds the data to be inconsistent, and during each `alter table`. Of equals, another one is better.
-    sure=1
-    if grep -qs '^uuid: *00000000-' $data/grastate.dat; then sure=0; fi
-    position=$(galera_recovery)
-    position=${position#*=}
-    case $position in 00000000-*) echo none;; *) echo "${position%:*} $((${position##*:} * 2 + sure))";; esac
+    data=${data%/}
+
+    # Prints one of these words:
+    #   database   the system tables are there,
+    #   transfer   a state transfer is due or was interrupted,
+    #   nothing    the folder is empty or missing,
+    #   other      it has other files, which a state transfer would delete.
+    contents() {
+      if [ -e "$data/sst_in_progress" ]; then
+        echo transfer
+      elif [ -d "$data/mysql" ]; then
+        echo database
+      elif [ -e "$data/grastate.dat" ] || [ -e "$data/galera.cache" ] || [ -e "$data/guardian-awaits-transfer" ]; then
+        echo transfer
+      elif [ ! -e "$data" ] || { files=$(ls -A "$data") && [ -z "$files" ]; }; then
+        echo nothing
+      else
+        echo other
+      fi
+    }
+
+    # Fails if a database was to be expected, or if the folder seems to be the wrong one.
+    check_missing_database() {
+      [ ! -e "${data%/*}/ibdata1" ] || fail "There is no database in $data, but one in ${data%/*}. Set with.dataFolder and the server's datadir to that folder."
+      [ "$(contents)" != other ] ||
+        fail "$data has files, but no system tables. Check with.dataFolder. To copy another member instead, delete the PVC of $GUARDIAN_POD and the pod."
+      case $GUARDIAN_DATA in member | copy)
+        fail "$GUARDIAN_POD has the volume of a member, or a copy of one, but $data is empty or missing. Check with.dataFolder and the mount of the volume." \
+          "If the data is lost, delete the PVC and the pod, and the new pod copies another member.";;
+      esac
+    }
+
+    # Turns the series in a text into a number, such as 1011 for 10.11.6.
+    series() {
+      sed -n 's/^\(.* Ver \)\{0,1\}\([0-9]*\)\.\([0-9]*\)\..*/\2 \3/p' | { read -r major minor || true; echo $((${major:-0} * 100 + ${minor:-0})); }
+    }
+
+    # MariaDB does not always refuse the data of a newer series, and may damage it. Not every data folder has a file with its version.
+    check_version() {
+      for file in "$data/mariadb_upgrade_info" "$data/mysql_upgrade_info"; do
+        [ -s "$file" ] || continue
+        program=$(mariadbd --version)
+        [ "$(series < "$file")" -le "$(echo "$program" | series)" ] ||
+          fail "$data is from $(cat "$file"), and the image has an older series: $program. Go back to the newer image."
+      done
+    }
+
+    case $(contents) in
+      database) check_version;;
+      transfer) echo none; exit;;
+      *) check_missing_database; echo none; exit;;
+    esac
+
+    log=/guardian/galera-recovery.log
+    if ! mariadbd --datadir="$data" --user="$(id -un)" --wsrep-recover --disable-log-error > "$log" 2>&1; then
+      tail -n 20 "$log" >&2
+      fail "The recovery of $data has failed. After a crash, it needs the series of MariaDB that wrote the data."
+    fi
+
+    # With wsrep_gtid_mode, a comma and MariaDB's own GTID follow the sequence number.
+    position=$(sed -n 's/.*WSREP: Recovered position: *\([0-9a-f-]*:-\{0,1\}[0-9]*\).*/\1/p' "$log" | tail -n 1)
+    case $position in
+      '') fail "The recovery of $data has reported no position. wsrep_on and wsrep_provider must be in a configuration file, and not only on the command line.";;
+      00000000-* | *:-1)
+        # A database without grastate.dat and without a position has never been in a cluster.
+        [ "$GUARDIAN_DATA" = new ] || [ ! -e "$data/grastate.dat" ] ||
+          fail "$data has a database, but no position of Galera. If another member has all data, run guardian start -n $GUARDIAN_NAMESPACE $GUARDIAN_SET --without $GUARDIAN_POD."
+        echo none
+        exit;;
+    esac
+
+    # Galera clears the UUID in grastate.dat if it finds the data to be inconsistent, and during each ALTER TABLE.
+    # The number is doubled, so that such a member loses against another one with the same transactions.
+    is_consistent=1
+    if grep -qs '^uuid: *00000000-' "$data/grastate.dat"; then is_consistent=0; fi
+    echo "${position%:*} $((${position##*:} * 2 + is_consistent))"
   first.sh: |
     #!/bin/sh
-    # Has the server of this pod start the cluster.
+    # Lets the server of this pod start the cluster.
+    # The calls of the client.
     set -eu
-    state=${DATA_FOLDER:=/var/lib/mysql/data}/grastate.dat
-    # Whoever was left out may have more of the same history, and would keep it when it is back. Without this file, a new history begins, so it has to
-    # copy everything.
-    if [ -n "${GUARDIAN_WITHOUT:-}" ]; then rm -f $state; fi
-    if [ -e $state ]; then sed -i 's/^safe_to_bootstrap: 0/safe_to_bootstrap: 1/' $state; fi
+    # MariaDB's programs keep their temporary files in TMPDIR, and the root file system may be read-only.
+    export TMPDIR=/guardian
+
+    fail() {
+      echo "$*" >&2
+      exit 1
+    }
+
+    # sql STATEMENTS asks the server of this pod, which knows the container's user by its socket.
+    sql() {
+      mariadb --batch --skip-column-names --connect-timeout=3 --execute="$1"
+    }
+
+    # Prints all of Galera's status variables as of one moment, for `value`.
+    galera_status() {
+      sql "show global status like 'wsrep\_%'"
+    }
+
+    # value NAME prints one line of $status without its name.
+    value() {
+      printf '%s\n' "$status" | sed -n "s/^$1[[:space:]]//p"
+    }
+
+    # What the data folder holds.
+    data=${DATA_FOLDER:=/var/lib/mysql/data}
+    data=${data%/}
+
+    # Prints one of these words:
+    #   database   the system tables are there,
+    #   transfer   a state transfer is due or was interrupted,
+    #   nothing    the folder is empty or missing,
+    #   other      it has other files, which a state transfer would delete.
+    contents() {
+      if [ -e "$data/sst_in_progress" ]; then
+        echo transfer
+      elif [ -d "$data/mysql" ]; then
+        echo database
+      elif [ -e "$data/grastate.dat" ] || [ -e "$data/galera.cache" ] || [ -e "$data/guardian-awaits-transfer" ]; then
+        echo transfer
+      elif [ ! -e "$data" ] || { files=$(ls -A "$data") && [ -z "$files" ]; }; then
+        echo nothing
+      else
+        echo other
+      fi
+    }
+
+    # Fails if a database was to be expected, or if the folder seems to be the wrong one.
+    check_missing_database() {
+      [ ! -e "${data%/*}/ibdata1" ] || fail "There is no database in $data, but one in ${data%/*}. Set with.dataFolder and the server's datadir to that folder."
+      [ "$(contents)" != other ] ||
+        fail "$data has files, but no system tables. Check with.dataFolder. To copy another member instead, delete the PVC of $GUARDIAN_POD and the pod."
+      case $GUARDIAN_DATA in member | copy)
+        fail "$GUARDIAN_POD has the volume of a member, or a copy of one, but $data is empty or missing. Check with.dataFolder and the mount of the volume." \
+          "If the data is lost, delete the PVC and the pod, and the new pod copies another member.";;
+      esac
+    }
+
+    # Turns the series in a text into a number, such as 1011 for 10.11.6.
+    series() {
+      sed -n 's/^\(.* Ver \)\{0,1\}\([0-9]*\)\.\([0-9]*\)\..*/\2 \3/p' | { read -r major minor || true; echo $((${major:-0} * 100 + ${minor:-0})); }
+    }
+
+    # MariaDB does not always refuse the data of a newer series, and may damage it. Not every data folder has a file with its version.
+    check_version() {
+      for file in "$data/mariadb_upgrade_info" "$data/mysql_upgrade_info"; do
+        [ -s "$file" ] || continue
+        program=$(mariadbd --version)
+        [ "$(series < "$file")" -le "$(echo "$program" | series)" ] ||
+          fail "$data is from $(cat "$file"), and the image has an older series: $program. Go back to the newer image."
+      done
+    }
+
+    [ "$(contents)" = database ] || fail "$data has no complete database, so $GUARDIAN_POD must not start the cluster. Check with.dataFolder and the mount of the volume."
+
+    if [ -n "${GUARDIAN_WITHOUT:-}" ]; then
+      # A member that was left out may have more of the same history, and would keep that when it returns.
+      # Without this file, a new history begins, so that member has to copy everything.
+      rm -f "$data/grastate.dat"
+    elif [ -e "$data/grastate.dat" ]; then
+      sed -i 's/^safe_to_bootstrap: 0/safe_to_bootstrap: 1/' "$data/grastate.dat"
+    fi
     touch /run/mysqld/first
   fence.sh: |
     #!/bin/sh
-    # Galera refuses writes without a majority. So a member of the primary component can prove that a lost one does not write: it is no member any more.
+    # Galera refuses writes outside of the primary component. So a member of that component can prove that a lost pod does not write: it is no longer listed.
+    # The calls of the client.
     set -eu
-    status() { mariadb --skip-column-names --execute="show status like '$1'" | cut -f2; }
-    [ "$(status wsrep_cluster_status)" = Primary ]
-    case ,$(status wsrep_incoming_addresses | tr -d '[]'), in
-      *,"$POD_IP":*,"$GUARDIAN_NEW_IP":* | *,"$GUARDIAN_NEW_IP":*,"$POD_IP":*) echo "$GUARDIAN_ABOUT is still a member" >&2; exit 1;;
-      *,"$POD_IP":*) ;;
-      *) echo "the list of members has no addresses" >&2; exit 1;;
-    esac
+    # MariaDB's programs keep their temporary files in TMPDIR, and the root file system may be read-only.
+    export TMPDIR=/guardian
+
+    fail() {
+      echo "$*" >&2
+      exit 1
+    }
+
+    # sql STATEMENTS asks the server of this pod, which knows the container's user by its socket.
+    sql() {
+      mariadb --batch --skip-column-names --connect-timeout=3 --execute="$1"
+    }
+
+    # Prints all of Galera's status variables as of one moment, for `value`.
+    galera_status() {
+      sql "show global status like 'wsrep\_%'"
+    }
+
+    # value NAME prints one line of $status without its name.
+    value() {
+      printf '%s\n' "$status" | sed -n "s/^$1[[:space:]]//p"
+    }
+
+    lists() {
+      case ,$(value wsrep_incoming_addresses | tr -d '[]'), in *,"$1":*) return 0;; *) return 1;; esac
+    }
+
+    [ -n "$GUARDIAN_NEW_IP" ] || fail "The address of $GUARDIAN_ABOUT is unknown, so the list of members proves nothing."
+    status=$(galera_status)
+    [ "$(value wsrep_cluster_status)" = Primary ] || fail "This member is not in the primary component, so it cannot tell whether $GUARDIAN_ABOUT is."
+    lists "$POD_IP" || fail "The list of members does not have the addresses of pods. Start the servers with --wsrep-node-incoming-address set to POD_IP."
+    ! lists "$GUARDIAN_NEW_IP" || fail "$GUARDIAN_ABOUT is still a member of the primary component."
+  synced.sh: |
+    #!/bin/sh
+    # Ends when this member is in the primary component and has caught up. Galera joins by itself, so this changes nothing.
+    # The calls of the client.
+    set -eu
+    # MariaDB's programs keep their temporary files in TMPDIR, and the root file system may be read-only.
+    export TMPDIR=/guardian
+
+    fail() {
+      echo "$*" >&2
+      exit 1
+    }
+
+    # sql STATEMENTS asks the server of this pod, which knows the container's user by its socket.
+    sql() {
+      mariadb --batch --skip-column-names --connect-timeout=3 --execute="$1"
+    }
+
+    # Prints all of Galera's status variables as of one moment, for `value`.
+    galera_status() {
+      sql "show global status like 'wsrep\_%'"
+    }
+
+    # value NAME prints one line of $status without its name.
+    value() {
+      printf '%s\n' "$status" | sed -n "s/^$1[[:space:]]//p"
+    }
+
+    # A donor has been in sync, and goes on receiving.
+    is_synced() {
+      [ "$(value wsrep_cluster_status)/$(value wsrep_ready)" = Primary/ON ] || return 1
+      case $(value wsrep_local_state_comment) in Synced | Donor*) return 0;; *) return 1;; esac
+    }
+
+    # During a state transfer, the server does not answer.
+    until status=$(galera_status 2>&1) && is_synced; do
+      case $status in *'Access denied'*) fail "The container's user cannot log in through the socket. Create an account of its name with IDENTIFIED VIA unix_socket. $status";; esac
+      sleep 1
+    done
+  writes.sh: |
+    #!/bin/sh
+    # Succeeds if nothing is known to prevent writes: this member is ready in the primary component, is not read-only, rejects no queries,
+    # and has free space, and no statement has waited 15 s for a commit or a global lock.
+    # It does not write, because each write would reach every member. So it does not notice a failing disk while no client writes.
+    # The calls of the client.
+    set -eu
+    # MariaDB's programs keep their temporary files in TMPDIR, and the root file system may be read-only.
+    export TMPDIR=/guardian
+
+    fail() {
+      echo "$*" >&2
+      exit 1
+    }
+
+    # sql STATEMENTS asks the server of this pod, which knows the container's user by its socket.
+    sql() {
+      mariadb --batch --skip-column-names --connect-timeout=3 --execute="$1"
+    }
+
+    # Prints all of Galera's status variables as of one moment, for `value`.
+    galera_status() {
+      sql "show global status like 'wsrep\_%'"
+    }
+
+    # value NAME prints one line of $status without its name.
+    value() {
+      printf '%s\n' "$status" | sed -n "s/^$1[[:space:]]//p"
+    }
+
+    # Fails if the volume of this folder is known to have less than 1 MiB of free space.
+    check_free_space() {
+      free=$(df -Pk "$1" | sed -n '2s/.* \([0-9][0-9]*\)  *[0-9][0-9]*% .*/\1/p') || free=''
+      [ "${free:-1024}" -ge 1024 ] ||
+        fail "The volume of $1 in $GUARDIAN_POD has no space left. Enlarge its PVC, or remove old binary logs with PURGE BINARY LOGS."
+    }
+
+    status=$(galera_status 2>&1) || fail "The server in $GUARDIAN_POD cannot be asked: $(echo "$status" | tail -n 1)"
+    [ "$(value wsrep_cluster_status)" = Primary ] ||
+      fail "$GUARDIAN_POD has no quorum, because it is not in a primary component. Bring the other pods back: guardian status shows them."
+    [ "$(value wsrep_ready)" = ON ] || fail "$GUARDIAN_POD has not caught up with the cluster yet. Its log shows the progress."
+
+    status=$(sql "show global variables where variable_name in ('datadir', 'read_only', 'wsrep_reject_queries')")
+    check_free_space "$(value datadir)"
+    [ "$(value read_only)" = OFF ] || fail "$GUARDIAN_POD is read-only. Unless that is intended, run SET GLOBAL read_only = OFF in it."
+    [ "$(value wsrep_reject_queries)" = NONE ] || fail "$GUARDIAN_POD rejects all queries. Unless that is intended, run SET GLOBAL wsrep_reject_queries = NONE in it."
+
+    blocked=$(sql "select count(*) from information_schema.processlist where command in ('Query', 'Execute') and time >= 15
+      and (state in ('Commit', 'Waiting for backup lock', 'Waiting for certification') or info like 'commit%')")
+    [ "$blocked" = 0 ] ||
+      fail "Writes in $GUARDIAN_POD have waited 15 s for a commit or a global lock. Run SHOW PROCESSLIST in it, and look for a slow member in wsrep_flow_control_paused."

@@ -1,10 +1,13 @@
 #!/bin/sh
-# Galera refuses writes without a majority. So a member of the primary component can prove that a lost one does not write: it is no member any more.
-set -eu
-status() { mariadb --skip-column-names --execute="show status like '$1'" | cut -f2; }
-[ "$(status wsrep_cluster_status)" = Primary ]
-case ,$(status wsrep_incoming_addresses | tr -d '[]'), in
-  *,"$POD_IP":*,"$GUARDIAN_NEW_IP":* | *,"$GUARDIAN_NEW_IP":*,"$POD_IP":*) echo "$GUARDIAN_ABOUT is still a member" >&2; exit 1;;
-  *,"$POD_IP":*) ;;
-  *) echo "the list of members has no addresses" >&2; exit 1;;
-esac
+# Galera refuses writes outside of the primary component. So a member of that component can prove that a lost pod does not write: it is no longer listed.
+. ./client.sh
+
+lists() {
+  case ,$(value wsrep_incoming_addresses | tr -d '[]'), in *,"$1":*) return 0;; *) return 1;; esac
+}
+
+[ -n "$GUARDIAN_NEW_IP" ] || fail "The address of $GUARDIAN_ABOUT is unknown, so the list of members proves nothing."
+status=$(galera_status)
+[ "$(value wsrep_cluster_status)" = Primary ] || fail "This member is not in the primary component, so it cannot tell whether $GUARDIAN_ABOUT is."
+lists "$POD_IP" || fail "The list of members does not have the addresses of pods. Start the servers with --wsrep-node-incoming-address set to POD_IP."
+! lists "$GUARDIAN_NEW_IP" || fail "$GUARDIAN_ABOUT is still a member of the primary component."
