@@ -1,7 +1,8 @@
 // Stands in for mongosh: it runs the JavaScript of `--eval` against a simulated replica set.
 //
 // The state is in the pod's TMPDIR. `members` has one host per line, and is missing before replSetInitiate. `primary`
-// names the pod that is the primary, and `users` the users that exist. With the file `lagging`, secondaries lack the last write.
+// names the pod that is the primary, `users` the users that exist, and `down` the pods that do not answer. With the file
+// `lagging`, secondaries lack the last write. With `cut-off`, they have every write but those that the script causes.
 const fs = require("fs");
 const { execFileSync } = require("child_process");
 
@@ -10,6 +11,7 @@ const lines = name => (fs.existsSync(file(name)) ? fs.readFileSync(file(name), "
 const write = (name, lines) => fs.writeFileSync(file(name), lines.join("\n") + "\n");
 const record = text => fs.appendFileSync(`${process.env.STAGE}/calls`, text + "\n");
 const podOf = host => (host === "127.0.0.1" ? process.env.GUARDIAN_POD : host.split(/[.:]/)[0]);
+let notes = 0;
 
 class Admin {
   constructor(pod) {
@@ -17,14 +19,21 @@ class Admin {
   }
 
   hello() {
-    const me = lines("members").find(host => podOf(host) === this.pod);
+    const hosts = lines("members");
+    const me = hosts.find(host => podOf(host) === this.pod);
     const isWritablePrimary = lines("primary")[0] === this.pod;
-    const lastWrite = { lastWriteDate: !isWritablePrimary && fs.existsSync(file("lagging")) ? 1 : 2 };
-    return me ? { setName: "rs0", me, isWritablePrimary, secondary: !isWritablePrimary, lastWrite } : {};
+    const suffers = fault => !isWritablePrimary && fs.existsSync(file(fault));
+    const t = suffers("lagging") ? 1 : 2;
+    const lastWrite = { lastWriteDate: t, opTime: { ts: { t, i: suffers("cut-off") ? 0 : notes } } };
+    return me ? { ok: 1, setName: "rs0", hosts, me, isWritablePrimary, secondary: !isWritablePrimary, lastWrite } : { ok: 1 };
   }
 
-  auth(user) {
-    if (!lines("users").includes(user)) throw new Error("Authentication failed.");
+  auth(user, password) {
+    if (!lines("users").includes(user) || password !== "secret") throw Object.assign(new Error("Authentication failed."), { code: 18 });
+  }
+
+  createUser({ user }) {
+    this.runCommand({ createUser: user });
   }
 
   runCommand(command) {
@@ -39,16 +48,21 @@ class Admin {
     if (name === "replSetGetConfig") return { config: { version: 1, members } };
     if (!this.hello().isWritablePrimary) throw new Error("not primary");
     if (name === "replSetReconfig") return write("members", value.members.map(member => member.host));
-    if (name === "replSetStepDown") return write("primary", [lines("members").map(podOf).find(pod => pod !== this.pod)]);
+    if (name === "replSetStepDown") return write("primary", [lines("members").map(podOf).find(pod => pod !== this.pod) ?? this.pod]);
     if (name === "createUser") return write("users", [...lines("users"), value]);
+    if (name === "appendOplogNote") return notes++;
     fs.appendFileSync(`${process.env.STAGE}/unexpected`, name + "\n");
     process.exit(99);
   }
 }
 
+const connected = new Set();
 class Mongo {
   constructor(url) {
     this.pod = podOf(new URL(url).hostname);
+    if (lines("down").includes(this.pod)) throw new Error("connect ECONNREFUSED");
+    if (connected.has(this.pod)) record(`another client for ${this.pod}`);
+    connected.add(this.pod);
   }
 
   getDB() {
@@ -57,5 +71,6 @@ class Mongo {
 }
 
 const sleep = milliseconds => execFileSync("sleep", [String(milliseconds / 1000)]);
+const clock = { now: () => 1000 * Number(execFileSync("date", ["+%s"])) };
 const program = process.argv[process.argv.indexOf("--eval") + 1];
-new Function("Mongo", "print", "quit", "sleep", program)(Mongo, console.log, process.exit, sleep);
+new Function("Mongo", "print", "quit", "sleep", "Date", program)(Mongo, console.log, process.exit, sleep, clock);
