@@ -1,16 +1,23 @@
 about: Kafka in KRaft mode, whose brokers stop only while all partitions have their replicas
-supports: Kafka 3.9
+supports: Kafka 3.9 or 4
 notes: |
   The node.id of a pod has to be its ordinal. The first three pods are brokers and controllers, and stay; further ones are brokers only.
   The next broker is updated or drained when no partition lacks a replica. Before a scale-in, partitions are moved away; after a scale-out, move some yourself.
+  With ACLs, User:ANONYMOUS needs Describe and DescribeConfigs on all topics and Describe on the cluster; for a scale-in, also Alter on the cluster.
+  The hooks read all partitions each second while they wait. For 10,000 partitions, that takes about a second of processor time.
 manifest:
   name: kafka-policy
   statefulSet: kafka
   scripts:
   - scripts/broker.sh
+  - scripts/writes.sh
 versions:
 - revision: "d7ff43a8908d8f13"
   released: 858a0e0dac47a49f5d493496eec17e584708649fd4e0cc06ddcb992b5388022d
+  harm: can start an empty broker that wipes partitions, and delete the only copy of a restored one
+- revision: ""
+  corrects: empty brokers that become leaders, deleted logs that no other broker has, and checks that ACLs or other node ids mislead
+  worksBeside: [1]
 with:
   dataFolder: {variable: DATA_FOLDER, is: Folder, example: /var/lib/kafka/data/logs}
 needs:
@@ -18,4 +25,5 @@ needs:
 - {word: Parallel, write: "set `podManagementPolicy: Parallel`"}
 - {not: KAFKA_CLIENT_USERS, write: "the listener on 9092 has to be PLAINTEXT, for the hooks; if it is, ignore this"}
 - {not: ZOOKEEPER_CONNECT, write: "migrate to KRaft first"}
-- {mount: /tmp, if: ['"readOnlyRootFilesystem":true'], write: mount an emptyDir there}
+- {not: StandardAuthorizer, write: "allow User:ANONYMOUS to describe all topics and the cluster, for the hooks; if it may, ignore this"}
+- {mount: /tmp, if: ['"readOnlyRootFilesystem":true'], write: mount an emptyDir there, versions: [1]}

@@ -9,6 +9,7 @@ protect:
   minReplicas: 3
 members: true
 role: {script: broker.sh}
+writes: {script: writes.sh, every: 10s, timeout: 8s}
 update: {strategy: guarded, last: "role:controller"}
 hooks:
   init: {script: broker.sh, timeout: 5m, onFailure: block}

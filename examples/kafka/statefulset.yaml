@@ -34,6 +34,9 @@ metadata:
   name: kafka
   labels:
     app: kafka
+  annotations:
+    # Flux would replace the shell's variables in the command.
+    kustomize.toolkit.fluxcd.io/substitute: disabled
 spec:
   serviceName: kafka
   replicas: 3

@@ -1,94 +1,88 @@
 #!/bin/bash
-# Questions are asked in Kafka's protocol, because each of its tools needs seconds to start.
+# shellcheck disable=SC2016 # awk reads the quoted programs.
+# All hooks, the role and the metric. The last lines choose among them.
 set -euo pipefail
-id=$GUARDIAN_ORDINAL
 
-# Sends a request to a host, and prints the bytes of the answer as numbers.
-ask() {
-  # shellcheck disable=SC2016 # Another program reads this text.
-  timeout 10 bash -c 'exec 3<> "/dev/tcp/$0/9092" && printf "$1" >&3 && read -r a b c d < <(dd bs=1 count=4 <&3 | od -An -tu1) &&
-    head -c $((a << 24 | b << 16 | c << 8 | d)) <&3 | od -An -v -tu1' "$1" "$2" 2> /dev/null
-}
-# shellcheck disable=SC2016 # Another program reads this text.
-read_answer='{ for (i = 1; i <= NF; i++) byte[size++] = $i }
-  function number(width, n) { while (width--) n = n * 256 + byte[at++]; return n }
-  function text(left, t) { left = number(2) % 65535; while (left--) t = t sprintf("%c", byte[at++] + 0); return t }
-  function ids(left, t) { for (left = number(4); left--;) t = t "," number(4); return t "," }'
-# Prints `TOPIC PARTITION ,REPLICAS, ,IN-SYNC,` for each partition: Metadata, version 4.
-partitions() {
-  ask "${1:-127.0.0.1}" '\0\0\0\x0f\0\x03\0\x04\0\0\0\x01\xff\xff\xff\xff\xff\xff\0' | awk "$read_answer"'END {
-    at = 8
-    for (brokers = number(4); brokers--;) { at += 4; text(); at += 4; text() }
-    text(); at += 4
-    for (topics = number(4); topics--;) {
-      at += 2; topic = text(); at++
-      for (left = number(4); left--;) { at += 2; partition = number(4); at += 4; replicas = ids(); print topic, partition, replicas, ids() }
-    }
-  }'
-}
-# shellcheck disable=SC2016 # Another program reads this text.
-lacking='split($3, all, ",") > split($4, some, ",")'
-# Waits until this broker knows no partition for which the condition holds.
-until_none() { until found=$(partitions | awk -v id=",${2:-$id}," "$1") && [ -z "$found" ]; do sleep 1; done; }
-# The tools inherit the heap size of the server, and its ports.
-tool() { env -u JMX_PORT -u KAFKA_OPTS KAFKA_HEAP_OPTS=-Xmx128m PATH="$PATH:/opt/kafka/bin" LOG_DIR=/tmp "$@" --bootstrap-server 127.0.0.1:9092; }
+. ./client.sh
 
-# A broker that starts empty while it counts as the last one in sync becomes the leader, and the others delete their data, too. Two empty controllers could
-# elect each other. So it waits for a cluster that can do without it, and for the empty ones before it.
-start_empty() {
-  local peer name known=
-  for peer in $GUARDIAN_NEW_PEERS; do
-    name=${peer%%.*}
-    if ((${name##*-} < id)); then until partitions "$peer" > /dev/null; do sleep 1; done; fi
+. ./checks.sh
+
+. ./init.sh
+
+. ./leave.sh
+
+print_role() {
+  local quorum leader epoch
+  quorum=$(controller_quorum) || fail "The broker does not answer on port $port, or reaches no KRaft controller."
+  read -r quorum leader epoch < <(echo "$quorum")
+  if [ "$quorum $leader" = "leader $GUARDIAN_ORDINAL" ]; then echo "controller $epoch"; else echo broker; fi
+}
+
+count_under_replicated() {
+  local cluster
+  inspect_broker 127.0.0.1 || fail "The broker does not answer on port $port."
+  cluster=$(metadata 127.0.0.1)
+  select_from "$cluster" 'is_under_replicated { total++ } END { print total + 0 }'
+}
+
+# Waits until an awk program finds nothing to put into `obstacle` in the metadata of this broker.
+await_no_obstacle() {
+  local cluster obstacle
+  await_own_broker
+  while true; do
+    obstacle="the broker does not answer on port $port"
+    if cluster=$(metadata 127.0.0.1); then obstacle=$(select_from "$cluster" "$1"$'\n''END { print obstacle }'); fi
+    if [ -z "$obstacle" ]; then return; fi
+    report "Waiting, because $obstacle."
+    sleep 1
   done
-  until [ -n "$known" ]; do
-    # shellcheck disable=SC2015 # The last command has to run if either test fails.
-    for peer in $GUARDIAN_PEERS; do known=$(partitions "$peer" && echo end) && break || { known=; sleep 1; }; done
+}
+
+await_own_replicas() {
+  await_no_obstacle '
+    $1 == "broker" && $2 == me { is_registered = 1 }
+    is_partition && has(replicas, me) && !has(in_sync, me) { obstacle = "this broker is not in sync with " name }
+    END { if (!is_registered) obstacle = "the controller has not admitted a broker with node.id=" me }'
+}
+
+await_all_replicas() {
+  await_no_obstacle 'is_under_replicated { obstacle = name " is under-replicated" }'
+}
+
+lower_ordinal_is_stopping() {
+  [ -e /guardian/members.json ] &&
+    awk -F'[:,]' -v me="$GUARDIAN_ORDINAL" '/"state":"stopping"/ && $2 < me + 0 { found = 1 } END { exit !found }' /guardian/members.json
+}
+
+# Pods that are deleted together stop one after the other, each when its partitions have all their other replicas.
+await_turn_to_stop() {
+  local cluster needed_by
+  case $GUARDIAN_REASON in Shutdown | ScaleIn) return;; esac
+  require_own_node_id
+  # A broker that does not answer serves no partition, and may stop.
+  inspect_broker 127.0.0.1 || return 0
+  # The list of members is a moment late.
+  sleep 2
+  while cluster=$(metadata 127.0.0.1); do
+    needed_by=$(select_from "$cluster" 'is_under_replicated && has(in_sync, me) { found = name } END { print found }')
+    if [ -n "$needed_by" ]; then
+      report "Waiting, because $needed_by is under-replicated."
+    elif lower_ordinal_is_stopping; then
+      report "Waiting, because a broker with a lower ordinal stops first."
+    else
+      return 0
+    fi
+    sleep 1
   done
-  awk -v id=",$id," '$4 == id && $3 != id { print "only this broker was in sync with " $1 "-" $2; lost = 1 } END { exit lost }' <<< "$known" ||
-    { echo "to go on with what the others have: kafka-leader-election.sh --election-type unclean --all-topic-partitions"; exit 1; }
 }
 
-# Each replica of the broker that leaves goes to the one with the fewest among those that stay.
-move_away() {
-  # While a partition moves, it has its old and its new replicas, so a move that an earlier attempt has begun ends first.
-  until moving=$(tool kafka-reassign-partitions.sh --list) && [[ $moving = *"No partition reassignments"* ]]; do sleep 10; done
-  partitions | awk -v leaving="$1" '{ line[NR] = $0; for (i = split($3, all, ",") - 1; i > 1; i--) load[all[i]]++ } END {
-    for (n = 1; n <= NR; n++) {
-      split(line[n], part, " "); replicas = part[3]; to = -1
-      if (!index(replicas, "," leaving ",")) continue
-      for (b = 0; b < leaving; b++) if (!index(replicas, "," b ",") && (to < 0 || load[b] + 0 < load[to] + 0)) to = b
-      if (to < 0) { print part[1] " has more replicas than brokers stay" > "/dev/stderr"; exit 1 }
-      load[to]++; sub("," leaving ",", "," to ",", replicas)
-      plan = plan (plan ? "," : "") "{\"topic\":\"" part[1] "\",\"partition\":" part[2] ",\"replicas\":[" substr(replicas, 2, length(replicas) - 2) "]}"
-    }
-    if (plan) print "{\"version\":1,\"partitions\":[" plan "]}"
-  }' > /tmp/leave.json
-  if [ -s /tmp/leave.json ]; then tool kafka-reassign-partitions.sh --execute --additional --reassignment-json-file /tmp/leave.json; fi
-  # shellcheck disable=SC2016 # Another program reads this text.
-  until_none 'index($3, id)' "$1"
-}
-
-# shellcheck disable=SC2016 # Another program reads this text.
 case $GUARDIAN_HOOK in
-  # DescribeQuorum, version 0, has the leader of the controllers and its epoch.
-  role) ask 127.0.0.1 '\0\0\0\x27\0\x37\0\0\0\0\0\x01\xff\xff\0\x02\x13__cluster_metadata\x02\0\0\0\0\0\0\0' |
-    awk -v id="$id" "$read_answer"'END { at = 34; if (size > 42 && number(4) == id) print "controller", number(4); else print "broker" }';;
-  metrics.*) partitions | awk "$lacking"' { n++ } END { print n + 0 }';;
-  init) case $GUARDIAN_DATA/$GUARDIAN_CLUSTER in
-    new/exists | left/exists | copy/exists) start_empty; rm -rf "${DATA_FOLDER:=/var/lib/kafka/data/logs}"/*;;
-  esac;;
-  join | rejoin) until_none 'index($3, id) && !index($4, id)';;
-  beforeUpdate) until_none "$lacking";;
-  # Of pods that are deleted together, one after the other stops, each when its partitions have their other replicas. The list of members is a moment late.
-  preStop)
-    case $GUARDIAN_REASON in Shutdown | ScaleIn) exit 0;; esac
-    sleep 2
-    while found=$(partitions | awk -v id=",$id," "index(\$4, id) && $lacking"); do
-      found+=$(awk -F'[:,]' -v id="$id" '/"state":"stopping"/ && $2 < id' /guardian/members.json || true)
-      if [ -z "$found" ]; then break; fi
-      sleep 1
-    done;;
-  leave) move_away "${GUARDIAN_ABOUT##*-}";;
-  afterLeave) said=$(tool kafka-cluster.sh unregister --id "${GUARDIAN_ABOUT##*-}" 2>&1) || grep 'not registered' <<< "$said" || { echo "$said"; exit 1; };;
+  role) print_role;;
+  metrics.*) count_under_replicated;;
+  init) prepare_volume;;
+  join | rejoin) await_own_replicas;;
+  beforeUpdate) await_all_replicas;;
+  preStop) await_turn_to_stop;;
+  leave) move_replicas_away "${GUARDIAN_ABOUT##*-}";;
+  afterLeave) unregister_broker "${GUARDIAN_ABOUT##*-}";;
 esac

@@ -1,23 +1,48 @@
 # How the cluster tests write to this database and read from it. engines/README.md explains the functions.
+# Kafka's producer would take seconds for each number, so these functions speak its protocol. They pass bytes as escapes for printf.
 int() { printf '\\x%02x\\x%02x\\x%02x\\x%02x' $(($1 >> 24 & 255)) $(($1 >> 16 & 255)) $(($1 >> 8 & 255)) $(($1 & 255)); }
-# Kafka's producer would take seconds for each number, so this speaks its protocol. Prints so many bytes of the answer.
-send() { timeout 3 bash -c 'exec 3<> /dev/tcp/$0/9092; printf "$1" >&3; dd bs=1 count=$2 <&3 | od -An -v -tx1 | xargs' "$@" 2> /dev/null; }
-topic='\x00\x00\x00\x01\x00\x07written'
-metadata=$(int 23)$(int $((3 << 16)))$(int 1)'\xff\xff'$topic
-# Produce, version 0, with acks=all. Only the leader answers without an error. If none does, Metadata creates the topic.
-put() {
-  message='\x00\x00'$(int -1)$(int $((${#1} + 2)))"<$1>" size=$((${#1} + 16))
-  sum=$(printf "$message" | gzip | tail -c 8 | od -An -N4 -tu4)
-  produce=$(int $((size + 53)))$(int 0)$(int 1)'\xff\xff\xff\xff'$(int 2000)$topic$(int 1)$(int 0)$(int $((size + 12)))$(int 0)$(int 0)$(int $size)$(int $sum)$message
-  for leader in ${leader:-} 0 1 2 3; do
-    if send "kafka-$leader.kafka" "$produce" 31 | grep -E '^(.. ){29}00 00$'; then return; fi
+bytes() { printf '\\x%02x' "$@"; }
+crc32c() {
+  crc=4294967295
+  for byte; do
+    crc=$((crc ^ byte))
+    for _ in 1 2 3 4 5 6 7 8; do crc=$((crc >> 1 ^ (crc & 1) * 0x82f63b78)); done
   done
-  send kafka "$metadata" 4; false
+  echo $((crc ^ 4294967295))
+}
+# send HOST REQUEST COUNT [ZEROS] appends that many zero bytes to the request, and prints the first COUNT bytes of the response.
+send() {
+  timeout 3 bash -c 'exec 3<> /dev/tcp/$0/9092; printf "$1" >&3; head -c ${3:-0} /dev/zero >&3; dd bs=1 count=$2 <&3 | od -An -v -tx1 | xargs' "$@" 2> /dev/null
+}
+# Both topics have names of seven letters.
+one_topic() { printf '%s' "$(int 1)\\x00\\x07$1"; }
+# Metadata, version 0, which creates the topic if it is missing.
+metadata() { printf '%s' "$(int 23)$(int $((3 << 16)))$(int 1)\\xff\\xff$(one_topic "$1")"; }
+# The part of a record batch between its checksum and its only record: no compression, no timestamps and no producer id.
+batch_header="0 0 0 0 0 0 $(yes 255 | head -n 30 | xargs) 0 0 0 1"
+# produce TOPIC RECORD CHECKSUM ZEROS sends Produce, version 3, with acks=all. Only the leader answers without an error.
+produce() {
+  size=$((21 + $(echo $batch_header $2 | wc -w) + $4))
+  request=$(int $((size + 43)))$(int 3)$(int 1)$(int -1)'\xff\xff'$(int 2000)$(one_topic "$1")$(int 1)$(int 0)$(int $size)
+  request=$request$(int 0)$(int 0)$(int $((size - 12)))$(int -1)'\x02'$(int "$3")$(bytes $batch_header $2)
+  for leader in ${leader:-} 0 1 2 3; do
+    if send "kafka-$leader.kafka" "$request" 31 "$4" | grep -qE '^(.. ){29}00 00$'; then return; fi
+  done
+  send kafka "$(metadata "$1")" 4; false
+}
+# A record has its length, attributes, two deltas, no key, the length of its value, the value, and no headers. Lengths are doubled.
+put() {
+  record="$((2 * (${#1} + 8))) 0 0 0 1 $((2 * (${#1} + 2))) $(printf '<%s>' "$1" | od -An -tu1) 0"
+  produce written "$record" "$(crc32c $batch_header $record)" 0
+}
+# Writes 52 records of a million zero bytes. Their checksum is a constant, because the shell would need minutes for it.
+fill() {
+  for _ in $(seq 52); do produce filling '144 137 122 0 0 0 1 128 137 122' 682657781 1000001 || return; done
 }
 numbers() { cat /var/lib/kafka/data/logs/written-0/*.log | tr -c '<>0-9' '\n' | grep -o '<[0-9]*>' | tr -d '<>'; }
 # None until the answer to Metadata ends with three replicas, and three that are in sync.
 members() {
-  bash -c 'exec 3<> /dev/tcp/127.0.0.1/9092; printf "$0" >&3; timeout 1 cat <&3' "$metadata" > /tmp/metadata
+  bash -c 'exec 3<> /dev/tcp/127.0.0.1/9092; printf "$0" >&3; timeout 1 cat <&3' "$(metadata written)" > /tmp/metadata
   tail -c 32 /tmp/metadata | od -An -v -tu1 | xargs | grep -qE '^(0 0 0 3( [0-9]+){12} ?){2}$' && tr -c 'a-z0-9-' '\n' < /tmp/metadata | grep -o 'kafka-[0-9]$'
 }
 # Gives the fourth broker the place of the third.
