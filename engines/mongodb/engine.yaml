@@ -3,6 +3,7 @@ supports: MongoDB 7.0
 notes: |
   It is for a replica set without shards or arbiters, with at most seven members. The primary steps down before its pod goes.
   A member that is too far behind never ends its `rejoin`: delete its PVC and its pod, and it copies everything.
+  A single restored volume is emptied once a primary answers. Until then its pod waits, and its data stays.
 manifest:
   name: mongodb-policy
   statefulSet: mongodb
@@ -10,9 +11,14 @@ manifest:
   - scripts/hello.sh
   - scripts/forget.sh
   - scripts/member.sh
+  - scripts/writes.sh
 versions:
 - revision: "73ae29aa15edf1ed"
   released: 4d56dde639605981e16f0c96c45e18d0c97358216cfbc27c732286444ef08a78
+  harm: can empty a restored volume that has the last copy, and let an empty member vote
+- revision: ""
+  corrects: volumes that are emptied before a primary answers, empty members that vote, and hooks that leak connections while they wait
+  worksBeside: [1]
 with:
   dataFolder: {variable: DATA_FOLDER, is: Folder, example: /data/db}
 needs:
@@ -22,4 +28,4 @@ needs:
 - {port: 27017, write: let mongod listen there}
 - {word: Parallel, write: "set `podManagementPolicy: Parallel`"}
 - {not: MONGODB_INITIAL_PRIMARY_HOST, write: "remove it, and use the official image as in examples/mongodb: Bitnami's start script would add members, too"}
-- {mount: /tmp, if: ['"readOnlyRootFilesystem":true'], write: mount an emptyDir there}
+- {mount: /tmp, if: ['"readOnlyRootFilesystem":true'], write: mount an emptyDir there, versions: [1]}

@@ -8,6 +8,7 @@ protect:
   disruptionBudget: true
 update: {strategy: guarded}
 role: {script: hello.sh, every: 3s}
+writes: {script: writes.sh, every: 5s, timeout: 4s}
 hooks:
   init: {script: forget.sh, timeout: 2m, onFailure: block}
   bootstrap: {script: member.sh, timeout: 2m, retries: 5}

@@ -1,25 +1,15 @@
 #!/bin/bash
-# The role, or the time of the last write. This sends `hello` in MongoDB's protocol, because mongosh needs more than a second to start.
+# Prints the role, or as a metric the time of the last write.
 set -eu
-exec 3<> /dev/tcp/127.0.0.1/27017
-# shellcheck disable=SC2016 # Another program reads this text.
-printf '\x34\0\0\0\x01\0\0\0\0\0\0\0\xdd\x07\0\0\0\0\0\0\0\x1f\0\0\0\x10hello\0\x01\0\0\0\x02$db\0\x06\0\0\0admin\0\0' >&3
-size=$(dd bs=1 count=4 <&3 2> /dev/null | od -An -tu4)
-answer=$(head -c $((size - 4)) <&3 | od -An -v -tx1)
-answer=${answer//$'\n'/}
-# Puts the bytes after a field's name into `value`.
-field() {
-  # shellcheck disable=SC1007 # The variables are set to an empty text.
-  local name= byte i
-  for ((i = 0; i < ${#1}; i++)); do printf -v byte ' %02x' "'${1:i:1}"; name+=$byte; done
-  [[ $answer =~ $name\ 00(.{36}) ]] && read -ra value <<< "${BASH_REMATCH[1]}"
-}
+
+. ./wire.sh
+
 if [ "$GUARDIAN_HOOK" != role ]; then
-  field lastWriteDate
-  echo $((16#${value[5]}${value[4]}${value[3]}${value[2]}${value[1]}${value[0]} / 1000))
-elif field isWritablePrimary && [ "${value[0]}" = 01 ] && field electionId; then
+  date_field lastWriteDate || fail "$GUARDIAN_POD has no oplog yet."
+elif is_true isWritablePrimary && find_field 07 electionId; then
+  # The electionId ends with the term of the primary.
   echo "primary $((16#${value[8]}${value[9]}${value[10]}${value[11]}))"
-elif field secondary && [ "${value[0]}" = 01 ]; then
+elif is_true secondary; then
   echo secondary
 else
   echo other

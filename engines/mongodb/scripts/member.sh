@@ -1,50 +1,106 @@
 #!/bin/sh
 # Creates the replica set, and changes its members and its primary.
-# shellcheck disable=SC2016 # Another program reads this text.
-HOME=/tmp exec mongosh --nodb --quiet --norc --eval '
-  const { GUARDIAN_HOOK: hook, GUARDIAN_POD: pod, GUARDIAN_ABOUT: about, GUARDIAN_PEERS: peers } = process.env;
-  const { GUARDIAN_SERVICE: service, GUARDIAN_NAMESPACE: namespace, MONGO_INITDB_ROOT_USERNAME: user, MONGO_INITDB_ROOT_PASSWORD: password } = process.env;
-  const open = host => new Mongo(`mongodb://${host}/?directConnection=true&serverSelectionTimeoutMS=2000`).getDB("admin");
-  const logIn = admin => { if (password) admin.auth(user || "root", password); return admin };
-  const until = ask => {
-    for (;; sleep(500)) {
-      try { const answer = ask(); if (answer) return answer } catch (error) { print(error.message) }
-    }
-  };
-  const primary = () => logIn(until(() => {
-    for (const host of ["127.0.0.1", ...peers.split(" ")]) {
-      try { const admin = open(host); if (admin.hello().isWritablePrimary) return admin } catch (error) { print(`${host}: ${error.message}`) }
-    }
-  }));
-  const members = admin => admin.runCommand({ replSetGetConfig: 1 }).config.members;
-  const setMembers = (admin, members) => {
-    const { config } = admin.runCommand({ replSetGetConfig: 1 });
-    admin.runCommand({ replSetReconfig: { ...config, members, version: config.version + 1 } });
-  };
-  const stepDown = admin => admin.runCommand({ replSetStepDown: 11, secondaryCatchUpPeriodSecs: 10 });
-  const isOf = (name, host) => host.startsWith(name + ".");
-  const self = until(() => open("127.0.0.1"));
+set -eu
 
-  if (hook == "bootstrap") {
-    // A server without users accepts this from its own pod without a password. The entry point of the public image creates the user itself.
-    let hasUser = true;
-    try { logIn(self) } catch { hasUser = false }
-    if (!self.hello().setName) self.runCommand({ replSetInitiate: {} });
-    until(() => self.hello().isWritablePrimary);
-    if (!hasUser) { self.runCommand({ createUser: user || "root", pwd: password, roles: ["root"] }); logIn(self) }
-    setMembers(self, [{ ...members(self)[0], host: `${pod}.${service}.${namespace}.svc:27017` }]);
-  } else if (hook == "switchover") {
-    if (self.hello().isWritablePrimary) stepDown(logIn(self));
-  } else if (hook == "leave") {
-    let admin = primary();
-    while (isOf(about, admin.hello().me)) { stepDown(admin); admin = primary() }
-    setMembers(admin, members(admin).filter(member => !isOf(about, member.host)));
-  } else {
-    const admin = primary(), others = members(admin), written = admin.hello().lastWrite.lastWriteDate;
-    if (!others.some(member => isOf(pod, member.host))) {
-      const _id = others.reduce((highest, member) => Math.max(highest, member._id), 0) + 1;
-      setMembers(admin, [...others, { _id, host: others[0].host.replace(/^[^.]*/, pod) }]);
-    }
-    until(() => { const now = self.hello(); return (now.isWritablePrimary || now.secondary) && now.lastWrite.lastWriteDate >= written });
+. ./client.sh
+
+# shellcheck disable=SC2016 # mongosh reads this text.
+run_mongosh '
+  const self = "127.0.0.1";
+
+  function awaitOwnServer() {
+    while (!hello(self).ok) sleep(500);
   }
+
+  function awaitPrimary() {
+    for (;;) {
+      const primary = findPrimary([self, ...peers]);
+      if (primary) return primary;
+      report("Waiting for the replica set to elect a primary.");
+      sleep(1000);
+    }
+  }
+
+  function stepDown(host) {
+    logIn(host).runCommand({ replSetStepDown: 11, secondaryCatchUpPeriodSecs: 10 });
+  }
+
+  function addOwnMember(admin) {
+    const config = readConfig(admin);
+    if (config.members.some(member => belongsTo(pod, member.host))) return;
+    const _id = Math.max(...config.members.map(member => member._id)) + 1;
+    const host = config.members[0].host.replace(/^[^.:]*/, pod);
+    setMembers(admin, config, [...config.members, { _id, host }]);
+  }
+
+  const isAtOrAfter = (one, other) => one.t > other.t || (one.t === other.t && one.i >= other.i);
+
+  // The primary writes a no-op into its oplog. A member that has this entry has everything before it, and replicates now.
+  function awaitReplication(admin) {
+    admin.runCommand({ appendOplogNote: 1, data: { msg: `${pod} checks its replication` }, writeConcern: { w: 1 } });
+    const written = admin.hello().lastWrite.opTime.ts;
+    for (;;) {
+      const state = hello(self);
+      if ((state.isWritablePrimary || state.secondary) && isAtOrAfter(state.lastWrite.opTime.ts, written)) return;
+      report(state.secondary
+        ? `Waiting for ${pod} to catch up with the primary.`
+        : `Waiting for ${pod} to become a secondary. If its log says that it is too stale, delete its PVC and its pod.`);
+      sleep(500);
+    }
+  }
+
+  function join() {
+    const admin = logIn(awaitPrimary());
+    addOwnMember(admin);
+    awaitReplication(admin);
+  }
+
+  function peerHasReplicaSet() {
+    for (const peer of peers) {
+      if (hello(peer).setName) return true;
+    }
+    return false;
+  }
+
+  function bootstrap() {
+    const state = connectTo(self).hello();
+    if (state.setName ? state.hosts.length > 1 : peerHasReplicaSet()) {
+      print("The replica set exists already, and keeps its members.");
+      return join();
+    }
+    // A server without users accepts these commands from its own pod without a login. The entry point of the public image creates the user itself.
+    const hasUser = Boolean(tryLogIn(self));
+    if (!state.setName) connectTo(self).runCommand({ replSetInitiate: {} });
+    while (!hello(self).isWritablePrimary) sleep(500);
+    // Unlike runCommand, createUser keeps the password out of the log of mongosh.
+    if (!hasUser) connectTo(self).createUser({ user, pwd: password, roles: ["root"] });
+    // replSetInitiate has named the member by its host name, which other pods cannot resolve.
+    const admin = logIn(self);
+    const config = readConfig(admin);
+    if (config.members.length === 1 && !config.members[0].host.startsWith(pod + ".")) {
+      const host = `${pod}.${env.GUARDIAN_SERVICE}.${env.GUARDIAN_NAMESPACE}.svc:${port}`;
+      setMembers(admin, config, [{ ...config.members[0], host }]);
+    }
+  }
+
+  function switchover() {
+    if (!connectTo(self).hello().isWritablePrimary) return;
+    stepDown(self);
+    if (awaitPrimary() === self) fail(`${pod} has stepped down, but was elected again. Check the priorities in rs.conf().`);
+  }
+
+  function leave(name) {
+    let primary = awaitPrimary();
+    while (belongsTo(name, connectTo(primary).hello().me)) {
+      stepDown(primary);
+      primary = awaitPrimary();
+    }
+    removeMember(logIn(primary), name);
+  }
+
+  awaitOwnServer();
+  if (env.GUARDIAN_HOOK === "bootstrap") bootstrap();
+  else if (env.GUARDIAN_HOOK === "switchover") switchover();
+  else if (env.GUARDIAN_HOOK === "leave") leave(env.GUARDIAN_ABOUT);
+  else join();
   print("done");'

@@ -4,6 +4,7 @@ use guardian_script_tests::Script;
 
 const POLICY: &str = "mongodb";
 const COLLECTION: &str = "/data/db/collection-0.wt";
+const STORAGE_ENGINE: &str = "/data/db/WiredTiger";
 const MEMBERS: &str = "/tmp/members";
 const PRIMARY: &str = "/tmp/primary";
 const USERS: &str = "/tmp/users";
@@ -16,6 +17,7 @@ fn hosts(ordinals: &[u32]) -> String {
 fn script(policy: &str, name: &str, hook: &str) -> Script {
     Script::of(policy, name, hook)
         .folder("/data/db")
+        .folder("/guardian")
         .env("MONGO_INITDB_ROOT_USERNAME", "root")
         .env("MONGO_INITDB_ROOT_PASSWORD", "secret")
         .tool("node")
@@ -28,8 +30,12 @@ fn with_replica_set(script: Script) -> Script {
     script.file(MEMBERS, &hosts(&[0, 1, 2])).file(PRIMARY, "mongodb-2").file(USERS, "root")
 }
 
+fn empty_init(policy: &str, volume: &str) -> Script {
+    with_replica_set(script(policy, "forget.sh", "init")).volume(volume)
+}
+
 fn init(policy: &str, volume: &str) -> Script {
-    with_replica_set(script(policy, "forget.sh", "init")).volume(volume).file(COLLECTION, "documents")
+    empty_init(policy, volume).file(COLLECTION, "documents").file(STORAGE_ENGINE, "WiredTiger")
 }
 
 fn member(hook: &str) -> Script {
@@ -40,8 +46,57 @@ fn member(hook: &str) -> Script {
 fn the_data_of_a_member_that_has_left_or_was_restored_is_deleted_except_for_lost_and_found() {
     for volume in ["left/exists", "copy/exists"] {
         let done = init(POLICY, volume).file("/data/db/journal/log.1", "journal").file("/data/db/lost+found/7", "").run();
-        done.succeeds().deletes(COLLECTION).lacks("/data/db/journal").keeps("/data/db/lost+found").has(MEMBERS, &hosts(&[0, 2]));
+        done.succeeds().deletes(COLLECTION).deletes(STORAGE_ENGINE).lacks("/data/db/journal");
+        done.keeps("/data/db/lost+found").has(MEMBERS, &hosts(&[0, 2]));
     }
+}
+
+#[test]
+fn outdated_data_stays_until_a_primary_answers() {
+    for volume in ["left/exists", "copy/exists"] {
+        let script = init(POLICY, volume).file(PRIMARY, "").each_sleep_takes(50);
+        for script in [script.clone(), script.pods("GUARDIAN_NEW_PEERS", &[0])] {
+            let done = script.run();
+            done.fails().says("has no primary").says("guardian adopt -n shop mongodb --bootstrapped");
+            done.keeps("/data/db").keeps(MEMBERS);
+        }
+    }
+}
+
+#[test]
+fn outdated_data_stays_if_the_primary_rejects_the_password() {
+    let done = init(POLICY, "copy/exists").env("MONGO_INITDB_ROOT_PASSWORD", "outdated").run();
+    done.fails().says("rejects the user root").keeps("/data/db").keeps(MEMBERS).never_calls("outdated");
+}
+
+#[test]
+fn the_data_of_a_former_member_stays_if_no_other_pod_has_any() {
+    init(POLICY, "left/new").run().fails().says("may be the last copy").keeps("/data/db");
+}
+
+#[test]
+fn an_init_without_network_names_the_cause_and_keeps_the_data() {
+    let done = init(POLICY, "copy/exists").file("/tmp/down", "mongodb-0\nmongodb-2").each_sleep_takes(50).run();
+    done.fails().says("let init containers connect").keeps("/data/db");
+}
+
+#[test]
+fn no_empty_server_starts_on_the_volume_of_a_member() {
+    empty_init(POLICY, "member/exists").run().fails().says("/data/db has no database").says("dataFolder").keeps(MEMBERS);
+    let elsewhere = empty_init(POLICY, "member/exists").env("DATA_FOLDER", "/data/other");
+    elsewhere.file("/data/other/WiredTiger", "WiredTiger").run().succeeds();
+}
+
+#[test]
+fn an_empty_server_with_an_unknown_history_starts_only_without_a_vote() {
+    empty_init(POLICY, "unknown/unknown").run().succeeds().has(MEMBERS, &hosts(&[0, 2]));
+    empty_init(POLICY, "unknown/unknown").file(PRIMARY, "").run().keeps_waiting();
+    empty_init(POLICY, "unknown/unknown").env("GUARDIAN_PEERS", "").run().fails().says("controller");
+}
+
+#[test]
+fn the_pods_of_a_new_replica_set_start_without_asking_each_other() {
+    empty_init(POLICY, "new/new").run().succeeds().never_calls("mongosh");
 }
 
 #[test]
@@ -55,6 +110,7 @@ fn a_member_keeps_its_data_and_its_vote() {
 fn a_member_with_a_new_volume_loses_its_vote_but_not_what_it_has_copied() {
     let done = init(POLICY, "new/exists").file(MEMBERS, &hosts(&[0, 1, 2, 10])).run();
     done.succeeds().has(MEMBERS, &hosts(&[0, 2, 10])).keeps(COLLECTION);
+    empty_init(POLICY, "new/exists").run().succeeds().has(MEMBERS, &hosts(&[0, 2]));
 }
 
 #[test]
@@ -85,6 +141,38 @@ fn a_repeated_bootstrap_neither_initiates_nor_creates_the_user_again() {
 }
 
 #[test]
+fn bootstrap_keeps_the_members_of_an_existing_replica_set() {
+    member("bootstrap").ordinal(2).run().succeeds().keeps(MEMBERS);
+    member("bootstrap").ordinal(0).run().succeeds().keeps(MEMBERS);
+}
+
+#[test]
+fn bootstrap_initiates_no_second_replica_set() {
+    let done = member("bootstrap").file(MEMBERS, &hosts(&[0, 2])).run();
+    done.succeeds().never_calls("replSetInitiate").has(MEMBERS, &hosts(&[0, 2, 1]));
+}
+
+#[test]
+fn a_waiting_hook_keeps_one_client_for_each_host() {
+    member("rejoin").file(PRIMARY, "").run().keeps_waiting().says("elect a primary").never_calls("another client");
+    init(POLICY, "new/exists").file(PRIMARY, "").run().keeps_waiting().never_calls("another client");
+}
+
+#[test]
+fn the_password_can_be_in_a_file() {
+    let script =
+        member("rejoin").env("MONGO_INITDB_ROOT_PASSWORD", "").env("MONGO_INITDB_ROOT_PASSWORD_FILE", "/config/password");
+    script.clone().file("/config/password", "secret").run().succeeds().never_calls("secret");
+    script.file("/config/password", "outdated").run().fails().says("rejects the user root");
+}
+
+#[test]
+fn mongosh_writes_to_the_volume_of_the_guardian_and_leaves_nothing_behind() {
+    let script = member("rejoin").stub("mongosh", r#"record "home $HOME"; touch "$HOME/log"; ln -s "$HOME/log" /tmp/log"#);
+    script.run().succeeds().calls("home /guardian/mongosh.").lacks("/tmp/log");
+}
+
+#[test]
 fn a_joining_pod_initiates_no_replica_set_although_it_finds_no_primary() {
     for hook in ["join", "rejoin"] {
         script(POLICY, "member.sh", hook).run().keeps_waiting().lacks(MEMBERS).lacks(USERS);
@@ -104,6 +192,22 @@ fn a_member_is_not_added_twice() {
 #[test]
 fn a_member_has_not_rejoined_while_it_lacks_the_last_write() {
     member("rejoin").file("/tmp/lagging", "").run().keeps_waiting();
+}
+
+#[test]
+fn a_member_of_an_idle_replica_set_has_not_rejoined_while_it_does_not_replicate() {
+    member("rejoin").file("/tmp/cut-off", "").run().keeps_waiting().says("catch up");
+}
+
+/// The `init` of one version runs in the pod, and the controller runs the `join` of the other.
+#[test]
+fn each_version_adds_the_member_that_the_other_has_removed() {
+    for (in_pod, in_controller) in [("mongodb@1", POLICY), (POLICY, "mongodb@1")] {
+        let remaining = hosts(&[0, 2]);
+        init(in_pod, "copy/exists").run().succeeds().deletes("/data/db").has(MEMBERS, &remaining);
+        let join = with_replica_set(script(in_controller, "member.sh", "join")).file(MEMBERS, &remaining);
+        join.run().succeeds().has(MEMBERS, &hosts(&[0, 2, 1]));
+    }
 }
 
 #[test]
@@ -128,11 +232,47 @@ fn only_the_primary_steps_down_in_a_switchover() {
     member("switchover").run().succeeds().keeps(PRIMARY);
 }
 
-/// Returns a response to `hello` with these BSON elements. The script searches for their names, and ignores the header.
-fn hello(hook: &str, elements: &[&[u8]]) -> Script {
+#[test]
+fn a_switchover_fails_if_the_same_member_is_elected_again() {
+    member("switchover").file(MEMBERS, &hosts(&[1])).file(PRIMARY, "mongodb-1").run().fails().says("elected again");
+}
+
+/// Returns a response to `hello` with these BSON elements. The scripts search for their names, and ignore the header.
+fn response(elements: &[&[u8]]) -> Vec<u8> {
     let body = [&[0; 21], elements.concat().as_slice(), b"\x01ok\0\0\0\0\0\0\0\xf0\x3f\0"].concat();
-    let response = [&(body.len() as u32 + 4).to_le_bytes(), body.as_slice()].concat();
-    Script::of(POLICY, "hello.sh", hook).server("127.0.0.1", 27017, &[response])
+    [&(body.len() as u32 + 4).to_le_bytes(), body.as_slice()].concat()
+}
+
+fn hello(hook: &str, elements: &[&[u8]]) -> Script {
+    Script::of(POLICY, "hello.sh", hook).server("127.0.0.1", 27017, &[response(elements)])
+}
+
+#[test]
+fn a_truncated_response_gives_no_role() {
+    let mut answer = response(&[b"\x08isWritablePrimary\0\0", b"\x08secondary\0\x01"]);
+    answer.truncate(40);
+    Script::of(POLICY, "hello.sh", "role").server("127.0.0.1", 27017, &[answer]).run().fails().says("does not answer");
+}
+
+const SET_NAME: &[u8] = b"\x02setName\0\x04\0\0\0rs0\0";
+const KNOWS_PRIMARY: &[u8] = b"\x02primary\0\x02\0\0\0a\0";
+const IS_PRIMARY: &[u8] = b"\x08isWritablePrimary\0\x01";
+
+/// The check for writes in a server whose last write with a majority is so many seconds old.
+fn writes(age: i64, elements: &[&[u8]]) -> Script {
+    let (now, then) = (1_700_000_000_000_i64, 1_700_000_000_000 - age * 1000);
+    let dates = [b"\x09majorityWriteDate\0".as_slice(), &then.to_le_bytes(), b"\x09localTime\0", &now.to_le_bytes()].concat();
+    Script::of(POLICY, "writes.sh", "writes").server("127.0.0.1", 27017, &[response(&[&elements.concat(), &dates])])
+}
+
+#[test]
+fn only_a_primary_whose_writes_reach_a_majority_accepts_writes() {
+    writes(20, &[SET_NAME, KNOWS_PRIMARY, IS_PRIMARY]).run().succeeds();
+    writes(26, &[SET_NAME, KNOWS_PRIMARY, IS_PRIMARY]).run().fails().says("No write has reached a majority");
+    writes(0, &[SET_NAME, KNOWS_PRIMARY]).run().fails().says("is not the primary");
+    writes(0, &[SET_NAME]).run().fails().says("knows no primary");
+    writes(0, &[]).run().fails().says("no member of a replica set");
+    Script::of(POLICY, "writes.sh", "writes").run().fails().says("does not answer");
 }
 
 #[test]
@@ -170,6 +310,13 @@ mod known_faults {
     #[test]
     fn an_empty_folder_on_the_volume_of_a_member_starts_with_its_vote() {
         with_replica_set(script(POLICY, "forget.sh", "init")).volume("member/exists").run().succeeds().keeps(MEMBERS);
+    }
+
+    /// The script should keep one client for each host, because mongosh frees none.
+    #[test]
+    fn a_waiting_hook_opens_new_connections_in_each_round() {
+        let rejoin = with_replica_set(script(POLICY, "member.sh", "rejoin"));
+        rejoin.file(PRIMARY, "").run().keeps_waiting().calls("another client for mongodb-0");
     }
 
     /// The members of a replica set that exists should stay.

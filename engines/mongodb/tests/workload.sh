@@ -29,3 +29,8 @@ numbers() {
 }
 members() { ask 127.0.0.1 directConnection=true 'rs.status().members.filter(m => m.state < 3).map(m => m.name.split(".")[0]).join("\n")'; }
 accepts_writes() { ask 127.0.0.1 directConnection=true 'db.hello().isWritablePrimary' | grep -qx true; }
+# Random text, so that compression leaves more than 50 MB.
+fill() {
+  ask mongodb-0.mongodb,mongodb-1.mongodb,mongodb-2.mongodb 'replicaSet=rs0&w=majority&wtimeoutMS=30000&connectTimeoutMS=3000' '
+    for (let n = 0; n < 52; n++) db.filling.insertOne({ text: crypto.randomBytes(750000).toString("base64") })'
+}
