@@ -4,7 +4,7 @@ notes: |
   The node.id of a pod has to be its ordinal. The first three pods are brokers and controllers, and stay; further ones are brokers only.
   The next broker is updated or drained when no partition lacks a replica. Before a scale-in, partitions are moved away; after a scale-out, move some yourself.
   With ACLs, User:ANONYMOUS needs Describe and DescribeConfigs on all topics and Describe on the cluster; for a scale-in, also Alter on the cluster.
-  The hooks read all partitions each second while they wait. For 10,000 partitions, that takes about a second of processor time.
+  The hooks read all partitions each second while they wait. For 10,000 partitions, that takes 1 to 2 s of processor time.
 manifest:
   name: kafka-policy
   statefulSet: kafka

@@ -2,7 +2,7 @@
 # The node.id of a pod has to be its ordinal. The first three pods are brokers and controllers, and stay; further ones are brokers only.
 # The next broker is updated or drained when no partition lacks a replica. Before a scale-in, partitions are moved away; after a scale-out, move some yourself.
 # With ACLs, User:ANONYMOUS needs Describe and DescribeConfigs on all topics and Describe on the cluster; for a scale-in, also Alter on the cluster.
-# The hooks read all partitions each second while they wait. For 10,000 partitions, that takes about a second of processor time.
+# The hooks read all partitions each second while they wait. For 10,000 partitions, that takes 1 to 2 s of processor time.
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -101,12 +101,18 @@ data:
         while (--width) value = value * 256 + byte()
         return value
       }
+      # Most of a response consists of small 32-bit numbers, so these are read in one step.
+      function int32() {
+        if (field + 4 > NF || $(field + 1) + $(field + 2) > 0) return integer(4)
+        field += 4
+        return $(field - 1) * 256 + $field
+      }
       function string(  left, text) {
         for (left = integer(2); left > 0; left--) text = text sprintf("%c", byte())
         return text
       }
       function id_list(  left, text) {
-        for (left = integer(4); left > 0; left--) text = text "," integer(4)
+        for (left = int32(); left > 0; left--) text = text "," int32()
         return text ","
       }'
 
@@ -127,17 +133,17 @@ data:
       awk "$decoder"'
         BEGIN {
           skip(8)
-          for (brokers = integer(4); brokers > 0; brokers--) {
-            id = integer(4); host = string(); skip(4); rack = string()
+          for (brokers = int32(); brokers > 0; brokers--) {
+            id = int32(); host = string(); skip(4); rack = string()
             gsub(" ", "_", rack)
             print "broker", id, host, rack
           }
           string(); skip(4)
-          for (topics = integer(4); topics > 0; topics--) {
+          for (topics = int32(); topics > 0; topics--) {
             error = integer(2); topic = string(); skip(1)
             print "topic", topic, error
-            for (partitions = integer(4); partitions > 0; partitions--) {
-              skip(2); number = integer(4); leader = integer(4); replicas = id_list(); in_sync = id_list()
+            for (partitions = int32(); partitions > 0; partitions--) {
+              skip(2); number = int32(); leader = int32(); replicas = id_list(); in_sync = id_list()
               print "partition", topic, number, leader, replicas, in_sync
             }
           }
@@ -170,7 +176,7 @@ data:
           skip(5); error = integer(2)
           if (!error) { skip(25); error = integer(2) }
           if (error) { print "error", error; exit }
-          id = integer(4); epoch = integer(4)
+          id = int32(); epoch = int32()
           print "leader", id, epoch
         }'
     }
@@ -210,7 +216,7 @@ data:
         $1 == "broker" && !found && index($3, prefix) == 1 {
           split(substr($3, length(prefix) + 1), labels, ".")
           if (labels[1] ~ "^[0-9]+$" && labels[1] != $2) { print prefix labels[1] " has node.id=" $2; found = 1 }
-        }' -v prefix="$GUARDIAN_SET-")
+        }' -v prefix="$GUARDIAN_SET-") || exit
       [ -z "$mismatch" ] ||
         fail "The broker in $mismatch. The hooks would act on another broker. Use this policy only where each node.id is the ordinal of its pod."
     }
@@ -218,7 +224,7 @@ data:
     # A list of all topics silently omits those that ACLs hide, but a request for a topic by name gets error 29, TOPIC_AUTHORIZATION_FAILED.
     require_visible_topics() {
       local hidden
-      hidden=$(select_from "$1" '$1 == "topic" && $3 == 29 { hidden = topic } END { print hidden }')
+      hidden=$(select_from "$1" '$1 == "topic" && $3 == 29 { hidden = topic } END { print hidden }') || exit
       [ -z "$hidden" ] ||
         fail "ACLs hide topics such as $hidden from the hooks, which connect to port $port without a login. Allow them to see all:" \
           "kafka-acls.sh --add --allow-principal User:ANONYMOUS --operation Describe --topic '*'"
@@ -260,7 +266,7 @@ data:
         is_partition && has(replicas, me) && count(replicas) > 1 && shown < 10 {
           if (in_sync == "," me ",") { print "only this broker was in sync with " name; shown++ }
           if (count(in_sync) == 0) { print "no replica is in sync with " name; shown++ }
-        }')
+        }') || exit
       [ -z "$found" ] || fail "$found"$'\n'"$GUARDIAN_POD does not start, because the other replicas could lose their messages to it." \
         "Start all other brokers, and bring back its volume if you can. Otherwise go on with what the others have:" \
         "kafka-leader-election.sh --bootstrap-server 127.0.0.1:$port --election-type unclean --all-topic-partitions"
@@ -522,7 +528,7 @@ data:
     #!/bin/bash
     # Succeeds if the KRaft controllers have a leader, and each partition has a leader and the in-sync replicas that acks=all needs.
     # It reads metadata and produces no message, so it notices neither a slow disk nor a quota. It skips what ACLs forbid it to read.
-    # Beyond about 750 partitions, it checks only the controllers, because reading the list would take too much processor time.
+    # Beyond about 350 partitions, it checks only the controllers, because reading the list would take too much processor time.
     set -euo pipefail
 
     # A small client for Kafka's wire protocol, because each of Kafka's own tools needs seconds to start.
@@ -583,12 +589,18 @@ data:
         while (--width) value = value * 256 + byte()
         return value
       }
+      # Most of a response consists of small 32-bit numbers, so these are read in one step.
+      function int32() {
+        if (field + 4 > NF || $(field + 1) + $(field + 2) > 0) return integer(4)
+        field += 4
+        return $(field - 1) * 256 + $field
+      }
       function string(  left, text) {
         for (left = integer(2); left > 0; left--) text = text sprintf("%c", byte())
         return text
       }
       function id_list(  left, text) {
-        for (left = integer(4); left > 0; left--) text = text "," integer(4)
+        for (left = int32(); left > 0; left--) text = text "," int32()
         return text ","
       }'
 
@@ -609,17 +621,17 @@ data:
       awk "$decoder"'
         BEGIN {
           skip(8)
-          for (brokers = integer(4); brokers > 0; brokers--) {
-            id = integer(4); host = string(); skip(4); rack = string()
+          for (brokers = int32(); brokers > 0; brokers--) {
+            id = int32(); host = string(); skip(4); rack = string()
             gsub(" ", "_", rack)
             print "broker", id, host, rack
           }
           string(); skip(4)
-          for (topics = integer(4); topics > 0; topics--) {
+          for (topics = int32(); topics > 0; topics--) {
             error = integer(2); topic = string(); skip(1)
             print "topic", topic, error
-            for (partitions = integer(4); partitions > 0; partitions--) {
-              skip(2); number = integer(4); leader = integer(4); replicas = id_list(); in_sync = id_list()
+            for (partitions = int32(); partitions > 0; partitions--) {
+              skip(2); number = int32(); leader = int32(); replicas = id_list(); in_sync = id_list()
               print "partition", topic, number, leader, replicas, in_sync
             }
           }
@@ -652,13 +664,13 @@ data:
           skip(5); error = integer(2)
           if (!error) { skip(25); error = integer(2) }
           if (error) { print "error", error; exit }
-          id = integer(4); epoch = integer(4)
+          id = int32(); epoch = int32()
           print "leader", id, epoch
         }'
     }
 
     request_timeout=3
-    largest_response=32768
+    largest_response=16384
 
     # DescribeConfigs, version 1, for min.insync.replicas of these topics.
     put_config_request() {
@@ -679,9 +691,9 @@ data:
       request 127.0.0.1 put_config_request "$@" | awk "$decoder"'
         BEGIN {
           skip(8)
-          for (topics = integer(4); topics > 0; topics--) {
+          for (topics = int32(); topics > 0; topics--) {
             skip(2); string(); skip(1); topic = string()
-            for (configs = integer(4); configs > 0; configs--) { string(); print "minimum", topic, string(); skip(7) }
+            for (configs = int32(); configs > 0; configs--) { string(); print "minimum", topic, string(); skip(7) }
           }
         }'
     }

@@ -35,7 +35,7 @@ require_ordinals_as_ids() {
     $1 == "broker" && !found && index($3, prefix) == 1 {
       split(substr($3, length(prefix) + 1), labels, ".")
       if (labels[1] ~ "^[0-9]+$" && labels[1] != $2) { print prefix labels[1] " has node.id=" $2; found = 1 }
-    }' -v prefix="$GUARDIAN_SET-")
+    }' -v prefix="$GUARDIAN_SET-") || exit
   [ -z "$mismatch" ] ||
     fail "The broker in $mismatch. The hooks would act on another broker. Use this policy only where each node.id is the ordinal of its pod."
 }
@@ -43,7 +43,7 @@ require_ordinals_as_ids() {
 # A list of all topics silently omits those that ACLs hide, but a request for a topic by name gets error 29, TOPIC_AUTHORIZATION_FAILED.
 require_visible_topics() {
   local hidden
-  hidden=$(select_from "$1" '$1 == "topic" && $3 == 29 { hidden = topic } END { print hidden }')
+  hidden=$(select_from "$1" '$1 == "topic" && $3 == 29 { hidden = topic } END { print hidden }') || exit
   [ -z "$hidden" ] ||
     fail "ACLs hide topics such as $hidden from the hooks, which connect to port $port without a login. Allow them to see all:" \
       "kafka-acls.sh --add --allow-principal User:ANONYMOUS --operation Describe --topic '*'"

@@ -59,12 +59,18 @@ decoder='
     while (--width) value = value * 256 + byte()
     return value
   }
+  # Most of a response consists of small 32-bit numbers, so these are read in one step.
+  function int32() {
+    if (field + 4 > NF || $(field + 1) + $(field + 2) > 0) return integer(4)
+    field += 4
+    return $(field - 1) * 256 + $field
+  }
   function string(  left, text) {
     for (left = integer(2); left > 0; left--) text = text sprintf("%c", byte())
     return text
   }
   function id_list(  left, text) {
-    for (left = integer(4); left > 0; left--) text = text "," integer(4)
+    for (left = int32(); left > 0; left--) text = text "," int32()
     return text ","
   }'
 
@@ -85,17 +91,17 @@ decode_metadata() {
   awk "$decoder"'
     BEGIN {
       skip(8)
-      for (brokers = integer(4); brokers > 0; brokers--) {
-        id = integer(4); host = string(); skip(4); rack = string()
+      for (brokers = int32(); brokers > 0; brokers--) {
+        id = int32(); host = string(); skip(4); rack = string()
         gsub(" ", "_", rack)
         print "broker", id, host, rack
       }
       string(); skip(4)
-      for (topics = integer(4); topics > 0; topics--) {
+      for (topics = int32(); topics > 0; topics--) {
         error = integer(2); topic = string(); skip(1)
         print "topic", topic, error
-        for (partitions = integer(4); partitions > 0; partitions--) {
-          skip(2); number = integer(4); leader = integer(4); replicas = id_list(); in_sync = id_list()
+        for (partitions = int32(); partitions > 0; partitions--) {
+          skip(2); number = int32(); leader = int32(); replicas = id_list(); in_sync = id_list()
           print "partition", topic, number, leader, replicas, in_sync
         }
       }
@@ -129,7 +135,7 @@ controller_quorum() {
       skip(5); error = integer(2)
       if (!error) { skip(25); error = integer(2) }
       if (error) { print "error", error; exit }
-      id = integer(4); epoch = integer(4)
+      id = int32(); epoch = int32()
       print "leader", id, epoch
     }'
 }

@@ -18,7 +18,7 @@ refuse_if_last_in_sync() {
     is_partition && has(replicas, me) && count(replicas) > 1 && shown < 10 {
       if (in_sync == "," me ",") { print "only this broker was in sync with " name; shown++ }
       if (count(in_sync) == 0) { print "no replica is in sync with " name; shown++ }
-    }')
+    }') || exit
   [ -z "$found" ] || fail "$found"$'\n'"$GUARDIAN_POD does not start, because the other replicas could lose their messages to it." \
     "Start all other brokers, and bring back its volume if you can. Otherwise go on with what the others have:" \
     "kafka-leader-election.sh --bootstrap-server 127.0.0.1:$port --election-type unclean --all-topic-partitions"

@@ -2,13 +2,13 @@
 # shellcheck disable=SC2016 # awk reads the quoted programs.
 # Succeeds if the KRaft controllers have a leader, and each partition has a leader and the in-sync replicas that acks=all needs.
 # It reads metadata and produces no message, so it notices neither a slow disk nor a quota. It skips what ACLs forbid it to read.
-# Beyond about 750 partitions, it checks only the controllers, because reading the list would take too much processor time.
+# Beyond about 350 partitions, it checks only the controllers, because reading the list would take too much processor time.
 set -euo pipefail
 
 . ./client.sh
 
 request_timeout=3
-largest_response=32768
+largest_response=16384
 
 # DescribeConfigs, version 1, for min.insync.replicas of these topics.
 put_config_request() {
@@ -29,9 +29,9 @@ min_insync_replicas() {
   request 127.0.0.1 put_config_request "$@" | awk "$decoder"'
     BEGIN {
       skip(8)
-      for (topics = integer(4); topics > 0; topics--) {
+      for (topics = int32(); topics > 0; topics--) {
         skip(2); string(); skip(1); topic = string()
-        for (configs = integer(4); configs > 0; configs--) { string(); print "minimum", topic, string(); skip(7) }
+        for (configs = int32(); configs > 0; configs--) { string(); print "minimum", topic, string(); skip(7) }
       }
     }'
 }

@@ -72,7 +72,6 @@ run_mongosh '
     const hasUser = Boolean(tryLogIn(self));
     if (!state.setName) connectTo(self).runCommand({ replSetInitiate: {} });
     while (!hello(self).isWritablePrimary) sleep(500);
-    // Unlike runCommand, createUser keeps the password out of the log of mongosh.
     if (!hasUser) connectTo(self).createUser({ user, pwd: password, roles: ["root"] });
     // replSetInitiate has named the member by its host name, which other pods cannot resolve.
     const admin = logIn(self);
