@@ -2,6 +2,8 @@ about: etcd, whose members come and go
 supports: etcd 3.4 to 3.7
 notes: |
   Each pod is added to the cluster before its etcd starts, and leaves it before a scale-in removes the pod.
+  The image needs a shell (/bin/sh with awk, grep and sed), which etcd's own image lacks: examples/etcd shows how to build one.
+  etcd has to be configured by ETCD_ variables, because the scripts read them and start etcd with them. It refuses a flag whose variable is set, too.
 manifest:
   name: etcd-policy
   statefulSet: etcd
@@ -10,19 +12,35 @@ manifest:
   - scripts/promote.sh
   - scripts/remove.sh
   - scripts/has-leader.sh
+  - scripts/writes.sh
   - scripts/go-on-alone.sh
 versions:
 - revision: "065e27bb5ce65b6e"
   released: ade2194aa65a157e92a3ee994ed757cf659bdf78c71fb89b4dad8f568b441f77
+  harm: can delete a volume's data without a quorum, and lets a restored volume vote with its old Raft log
+- revision: ""
+  corrects: data is deleted only once the other members show a quorum, and rejoin waits until the member has caught up
+  worksBeside: [1]
 needs:
-- {variable: POD_NAME, write: set it from metadata.name}
-- {variable: ETCD_NAME, write: set it to $(POD_NAME)}
-- {variable: ETCD_DATA_DIR, write: set it to a folder within the volume}
-- {variable: ETCD_INITIAL_ADVERTISE_PEER_URLS, write: "set it to http://$(POD_NAME).SERVICE:2380"}
-- {variable: ETCD_INITIAL_CLUSTER, write: name only the first pod in it}
+- {variable: POD_NAME, versions: [1], write: set it from metadata.name}
+- {variable: ETCD_NAME, write: "set it to the pod's name, and remove the flag --name if there is one: etcd refuses to start with both"}
+- variable: ETCD_DATA_DIR
+  write: >-
+    set it to the folder that holds the data now, and remove the flag --data-dir if there is one: etcd refuses to start with both. For a new cluster,
+    choose a folder below the mount point of the volume
+- variable: ETCD_INITIAL_ADVERTISE_PEER_URLS
+  write: >-
+    set it to the member's present peer URL, for a new cluster to http://$(POD_NAME).SERVICE:2380, and remove the flag --initial-advertise-peer-urls
+    if there is one: etcd refuses to start with both
+- variable: ETCD_INITIAL_CLUSTER
+  write: "name only the first pod in it, and remove the flag --initial-cluster if there is one: etcd refuses to start with both"
+- not: "-2=http"
+  if: [ETCD_INITIAL_CLUSTER]
+  write: "name only the first pod in ETCD_INITIAL_CLUSTER: it creates the cluster alone, and the policy adds the others. Existing members ignore the variable"
 - {port: 2379, write: "let etcd serve its clients there, without TLS"}
 - {word: Parallel, write: "set `podManagementPolicy: Parallel`"}
-- {not: ETCD_ON_K8S, write: "remove it, and start etcd with a `command` as in examples/etcd: the image's script would add and remove members, too"}
-- {not: ETCD_CERT_FILE, write: "serve the clients without TLS, as the hooks expect"}
-- {variable: ETCDCTL_USER, if: [ETCD_ROOT_PASSWORD], write: "set it to root:PASSWORD, for etcdctl"}
-- {mount: /tmp, if: ['"readOnlyRootFilesystem":true'], write: mount an emptyDir there}
+- not: ETCD_ON_K8S
+  write: "this image's start script adds and removes members, too. Use this policy only for a StatefulSet that starts etcd itself, as in examples/etcd"
+- {not: ETCD_CERT_FILE, write: "the scripts connect without TLS, so this policy does not fit a cluster whose clients need TLS"}
+- {variable: ETCDCTL_USER, if: [ETCD_ROOT_PASSWORD], write: "set it to root:$(ETCD_ROOT_PASSWORD), below that variable, so that etcdctl can log in"}
+- {mount: /tmp, if: ['"readOnlyRootFilesystem":true'], versions: [1], write: mount an emptyDir there}

@@ -16,18 +16,19 @@ hooks:
   join:
     script: promote.sh
     timeout: 5m
-    retries: 5
-  # It may have restarted before it got its vote.
+    retries: 10
+  # A member is back when it has caught up. It may also have restarted before it got its vote.
   rejoin:
     script: promote.sh
     timeout: 5m
-    retries: 5
+    retries: 10
   leave:
     script: remove.sh
     target: any
     timeout: 60s
     retries: 10
     backoff: 2s
+writes: {script: writes.sh, every: 10s, timeout: 8s}
 metrics:
 - name: etcd_has_leader
   type: gauge

@@ -1,4 +1,6 @@
 #!/bin/sh
+# Prints the metric etcd_has_leader.
 set -eu
-status=$(etcdctl endpoint status)
-case $status in *"no leader"*) echo 0;; *) echo 1;; esac
+. ./client.sh
+
+knows_a_leader
