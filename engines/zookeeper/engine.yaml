@@ -13,16 +13,23 @@ manifest:
   - scripts/remove.sh
   - scripts/role.sh
   - scripts/serves.sh
+  - scripts/writes.sh
   - scripts/go-on-alone.sh
 versions:
 - revision: "efa8b482ee14f04a"
   released: 7e27638f7c801b3d0bc73665635f0d1e04e21fe9c17442161b4d7e4b7c8a519d
+  harm: can delete a member's data if its member list is unreadable, and lets a restored volume vote with old data
+- revision: ""
+  corrects: no server votes with lost or outdated data, and rejoin waits until the member has synchronized with a leader
+  worksBeside: [1]
 with:
   clientService: {variable: CLIENT_SERVICE, is: Service, example: zookeeper-client}
 needs:
-- {mount: /data, write: mount the volume of the data there}
+- {mount: /data, write: "for a new ensemble, mount the volume of the data there. Do not move the volume of a running one: this policy cannot take it over"}
 - {mount: /config, write: "mount a ConfigMap with zoo.cfg there, as in examples/zookeeper"}
-- {word: /data/zookeeper, write: "start the server with /data/zookeeper/zoo.cfg, as in examples/zookeeper"}
+- word: /data/zookeeper
+  write: "for a new ensemble, start the server with /data/zookeeper/zoo.cfg, as in examples/zookeeper. A running one would not find its data there"
 - {port: 2181, write: "let ZooKeeper serve its clients there, without TLS"}
 - {word: Parallel, write: "set `podManagementPolicy: Parallel`"}
-- {not: ZOO_SERVERS, write: "remove it: the hooks write the list of members"}
+- not: ZOO_SERVERS
+  write: "for a new ensemble, remove it, because the hooks write the list of members. A running one needs it, and this policy cannot take it over"

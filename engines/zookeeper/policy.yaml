@@ -20,18 +20,19 @@ hooks:
   join:
     script: vote.sh
     timeout: 5m
-    retries: 5
-  # It may have restarted before it got its vote.
+    retries: 10
+  # A member is back when it has synchronized with a leader. It may also have restarted before it got its vote.
   rejoin:
     script: vote.sh
     timeout: 5m
-    retries: 5
+    retries: 10
   leave:
     script: remove.sh
     target: any
     timeout: 2m
     retries: 10
     backoff: 2s
+writes: {script: writes.sh, every: 10s, timeout: 8s}
 metrics:
 - name: zookeeper_serves
   type: gauge

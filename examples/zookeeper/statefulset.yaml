@@ -88,9 +88,10 @@ spec:
         - -c
         - |
           cd /data/zookeeper
-          # Until it has a vote, this pod is not in the list of members that ZooKeeper keeps. So it starts with the one from the policy.
+          # Until it has a vote, this pod is not in the list of members that ZooKeeper keeps. So it starts with the one from the policy, but only
+          # as an observer: a list in which it is the only voter would create a second ensemble.
           members=$(sed -n 's/^dynamicConfigFile=//p' zoo.cfg)
-          if ! grep -q "^server.$(cat myid)=" "$members"; then sed -i "s,$members,$PWD/first," zoo.cfg; fi
+          if ! grep -q "^server.$(cat myid)=" "$members" && grep -q :observer first; then sed -i "s,$members,$PWD/first," zoo.cfg; fi
           exec zkServer.sh start-foreground "$PWD/zoo.cfg"
         env:
         # MiB. The rest is for hooks, which start a Java of their own.

@@ -1,17 +1,13 @@
 #!/bin/bash
-# Prints `leader 3`, with an epoch that grows with each election, or `follower`.
+# Prints the mode of the server, such as `follower`. The leader adds its epoch, which grows with each election: `leader 3`.
 set -eu
-exec 3<> /dev/tcp/127.0.0.1/2181
-echo srvr >&3
-mode=
-while read -r key value; do
-  case $key in
-    Zxid:) epoch=$((value >> 32));;
-    Mode:) mode=$value;;
-  esac
-done <&3
+. ./client.sh
+
+status=$(server_status)
+mode=$(status_field Mode "$status")
 case $mode in
-  "") echo "ZooKeeper serves nobody now" >&2; exit 1;;
-  leader) echo "leader $epoch";;
+  "") fail "ZooKeeper serves no clients in $GUARDIAN_POD, because it has not synchronized with a leader.";;
+  # The epoch is the upper half of a transaction id.
+  leader) echo "leader $(($(status_field Zxid "$status") >> 32))";;
   *) echo "$mode";;
 esac

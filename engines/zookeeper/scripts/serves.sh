@@ -1,4 +1,7 @@
 #!/bin/bash
-exec 3<> /dev/tcp/127.0.0.1/2181
-echo srvr >&3
-if grep -q ^Mode <&3; then echo 1; else echo 0; fi
+# Prints the metric zookeeper_serves. A server that does not answer has no value.
+set -eu
+. ./client.sh
+
+status=$(server_status)
+if is_in_quorum "$status"; then echo 1; else echo 0; fi
