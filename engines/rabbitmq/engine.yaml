@@ -3,6 +3,7 @@ supports: RabbitMQ 3.10 to 4.3, whose queues are quorum queues
 notes: |
   Each pod joins the cluster before it accepts clients, gets a replica of each queue, and leaves both before a scale-in removes it. When all members
   were down, the one that stopped last starts first. As long as most replicas of a queue have their volumes, no confirmed message is lost.
+  The policy has no `writes` check, because RabbitMQ's tools are too slow for one: watch memory and disk alarms in RabbitMQ's own metrics.
 manifest:
   name: rabbitmq-policy
   statefulSet: rabbitmq
@@ -18,11 +19,23 @@ manifest:
 versions:
 - revision: "1f1c9a9d395dbfe3"
   released: c4d6d36246fc9545d9eadb4d5286e05248a62fa2e15d38445c3562d57cf98d16
+  harm: can delete the only replicas of a queue, and lets a restored volume outvote confirmed messages
+- revision: ""
+  corrects: data is deleted only once every queue has a majority without it, and rejoin waits until the replicas have caught up
+  worksBeside: [1]
 with:
   clientService: {variable: CLIENT_SERVICE, is: Service, example: rabbitmq-client}
 needs:
-- {variable: RABBITMQ_NODENAME, write: "set it to rabbit@$(POD_NAME).SERVICE.$(POD_NAMESPACE).svc"}
-- {variable: RABBITMQ_MNESIA_BASE, write: set it to a folder within the volume}
+- variable: RABBITMQ_NODENAME
+  write: >-
+    for a new cluster, set it to rabbit@$(POD_NAME).SERVICE.$(POD_NAMESPACE).svc, with RABBITMQ_USE_LONGNAME=true. For a running one, set it only to the
+    name that the node has now: under another name, it does not find its data
+- variable: RABBITMQ_MNESIA_BASE
+  write: >-
+    set it to the folder that holds the nodes' data now, which is the parent of the data directory in `rabbitmqctl status`. For a new cluster, choose a
+    folder below the mount point of the volume
 - {port: 5672, write: let RabbitMQ listen there}
 - {word: Parallel, write: "set `podManagementPolicy: Parallel`"}
-- {not: RABBITMQ_FORCE_BOOT, write: "remove it, and use the official image as in examples/rabbitmq: Bitnami's start script would form the cluster, too"}
+- not: RABBITMQ_FORCE_BOOT
+  write: "Bitnami's start script forms the cluster, too. Use this policy only for a StatefulSet with the official image, as in examples/rabbitmq"
+- {mount: /tmp, if: ['"readOnlyRootFilesystem":true'], versions: [1], write: mount an emptyDir there}

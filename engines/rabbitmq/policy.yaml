@@ -24,7 +24,7 @@ hooks:
     when: ready
     timeout: 5m
     retries: 10
-  # A queue that was declared while this pod was away has no replica here.
+  # A member is back when its replicas have caught up. A queue that was declared while this pod was away has no replica here yet.
   rejoin:
     script: grow.sh
     when: ready

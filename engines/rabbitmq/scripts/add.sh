@@ -1,47 +1,128 @@
 #!/bin/bash
-# Has this pod join the cluster, unless its volume belongs to a member already.
+# Prepares the data folder before RabbitMQ starts. A member keeps its data, the first pod of a new cluster starts alone, and every other pod joins.
+# Data is deleted only after the cluster has confirmed that no quorum queue has a replica in this pod any more.
 set -eu
-data=$RABBITMQ_MNESIA_BASE
-answers() { timeout 3 bash -c "exec 3<> /dev/tcp/$1/5672" 2> /dev/null; }
-# With a volume that was restored from a snapshot, it would have forgotten what it has acknowledged.
-is_outdated() { [ "$GUARDIAN_DATA/$GUARDIAN_CLUSTER" = copy/exists ] && answers "${CLIENT_SERVICE:=rabbitmq-client}"; }
-if [ "$GUARDIAN_DATA" = left ] || is_outdated; then rm -rf "$data"; fi
-if [ "$GUARDIAN_DATA/$GUARDIAN_CLUSTER" = copy/unknown ] && [ ! -e "$data/$RABBITMQ_NODENAME" ]; then
-  echo "this is a copy of the data of $(ls "$data"): RabbitMQ reads it only under that name, so restore it in another cluster" >&2
-  exit 1
-fi
-if [ -d "$data" ]; then exit 0; fi
-if [ "$GUARDIAN_CLUSTER" = new ] && [ "$GUARDIAN_ORDINAL" = 0 ]; then exit 0; fi
-# Without a controller, nobody knows the others. The kubelet runs this again.
-: "${GUARDIAN_PEERS:?the other members are not known yet}"
-# A member whose volume is lost never comes back. Its replicas go first: an empty one that is taken for the old one could outvote a message away.
-forget() {
+. ./client.sh
+. ./members.sh
+
+data=${RABBITMQ_MNESIA_BASE%/}
+# The node joins with this folder. While it exists, this pod has begun to join and has not finished.
+joining=$data.new
+log=/guardian/rabbitmq-join.log
+
+may_create_the_cluster() {
+  [ "$GUARDIAN_ORDINAL" = "${GUARDIAN_FIRST_ORDINAL:-0}" ] && [ -z "$GUARDIAN_READY_PEERS" ]
+}
+
+require_a_folder_that_can_be_renamed() {
+  if [ -d "$data" ] && [ "$(stat -c %d "$data")" != "$(stat -c %d "$data/..")" ]; then
+    fail "RABBITMQ_MNESIA_BASE ($data) is the mount point of the volume, but this policy has to rename that folder. Nothing was changed." \
+      "Set it to a folder below the mount point, and move the data of each existing node there while it is stopped."
+  fi
+  [ -z "${RABBITMQ_MNESIA_DIR:-}" ] || fail "RABBITMQ_MNESIA_DIR is set, but this policy can only add nodes whose data is in $data. Nothing was changed."
+}
+
+# The folder is renamed first, so that an interruption leaves no partial data folder.
+delete_the_data() {
+  rm -rf "$data.old"
+  if [ -e "$data" ]; then mv "$data" "$data.old"; fi
+  rm -rf "$data.old"
+}
+
+# Forgetting a node deletes its replicas and its classic queues, whose data may only be in another folder.
+require_that_the_node_may_be_replaced() {
+  if [ "$GUARDIAN_DATA" != unknown ] || [ -d "$joining" ]; then return 0; fi
+  case $(membership "$seed" "$RABBITMQ_NODENAME") in
+    false) return 0;;
+    true) fail "$node_folder is empty or missing, but the cluster lists $RABBITMQ_NODENAME, and the guardian cannot tell whether the volume is new." \
+      "Nothing was changed. Check RABBITMQ_MNESIA_BASE and the volume mount, and see: guardian status -n $GUARDIAN_NAMESPACE $GUARDIAN_SET";;
+    *) return 1;;
+  esac
+}
+
+# A replica that has lost messages must not vote under its old name: it could elect a leader that lacks confirmed messages. So the replicas of this
+# pod are removed first. The node that has done so is left in `seed`.
+remove_own_replicas() {
+  local peer
+  obstacle="No other node accepts connections on port $amqp_port. Look at the other pods with: guardian status -n $GUARDIAN_NAMESPACE $GUARDIAN_SET."
+  if [ -n "$GUARDIAN_READY_PEERS" ]; then
+    obstacle="These pods are ready, but cannot be reached: $GUARDIAN_READY_PEERS. Check that a NetworkPolicy or a service mesh lets init containers"
+    obstacle+=" reach them."
+  fi
   for peer in $GUARDIAN_PEERS; do
-    if ! answers "$peer"; then continue; fi
-    member=rabbit@${peer%%.*}.${RABBITMQ_NODENAME#*.}
-    # Repeated until nothing is left to do. `rabbitmq-queues shrink` does the same, but since 4.3 only for members that run. It needs most of the other
-    # replicas: if their volumes are lost too, so are the messages, and you have to delete these queues.
-    removed=$(rabbitmqctl -q -n "$member" eval "rabbit_quorum_queue:shrink_all('$RABBITMQ_NODENAME').") || return 1
-    if [ "$removed" = "[]" ]; then return; fi
-    echo "$removed"
-    return 1
+    accepts_clients "$peer" || continue
+    seed=$(node_of "$peer")
+    if require_that_the_node_may_be_replaced && remove_replicas "$seed" "$RABBITMQ_NODENAME"; then return 0; fi
+    obstacle="$seed has not removed the replicas of this pod, for the reason above. Each queue needs a majority of its replicas: bring back the nodes"
+    obstacle+=" that are down. A queue that has lost most of its volumes has to be deleted."
   done
   return 1
 }
-# It joins before clients can reach it. With fewer retries, it would become a cluster of its own if the other member had stopped by now.
-export RABBITMQ_MNESIA_BASE="$data.new" RABBITMQ_NODE_IP_ADDRESS=127.0.0.1 RABBITMQ_ENABLED_PLUGINS_FILE=/dev/null
-add() {
-  rabbitmqctl -q -n "$member" forget_cluster_node "$RABBITMQ_NODENAME" || true
-  export RABBITMQ_SERVER_START_ARGS="-rabbit cluster_nodes ['$RABBITMQ_NODENAME','$member'] cluster_formation [{discovery_retry_limit,1000000}]"
-  rm -rf "$data.new"
-  rabbitmq-server > /tmp/rabbitmq.log 2>&1 &
-  until answers 127.0.0.1; do
-    if ! kill -0 $! 2> /dev/null; then cat /tmp/rabbitmq.log >&2; return 1; fi
+
+# The node joins while clients cannot reach it. With the default number of retries, it would become a cluster of its own if the seed had stopped.
+boot_as_member_of_the_cluster() {
+  local server is_member
+  RABBITMQ_MNESIA_BASE=$joining RABBITMQ_NODE_IP_ADDRESS=127.0.0.1 RABBITMQ_ENABLED_PLUGINS_FILE=/dev/null \
+    RABBITMQ_SERVER_START_ARGS="-rabbit cluster_nodes ['$RABBITMQ_NODENAME','$seed'] cluster_formation [{discovery_retry_limit,1000000}]" \
+    rabbitmq-server > "$log" 2>&1 &
+  server=$!
+  until accepts_clients 127.0.0.1; do
+    if ! kill -0 "$server" 2> /dev/null; then
+      tail -n 40 "$log" >&2
+      return 1
+    fi
     sleep 1
   done
+  # This is asked while the node runs, because a cluster of two has no majority without it.
+  is_member=$(membership "$seed" "$RABBITMQ_NODENAME")
+  kill "$server"
+  wait "$server" || true
+  [ "$is_member" = true ]
 }
-# RabbitMQ may give up if another pod joins at the same time.
-until forget && add; do sleep 1; done
-kill $!
-wait $! || true
-mv "$data.new" "$data"
+
+join_the_cluster() {
+  local advice=
+  [ -n "$GUARDIAN_PEERS" ] || fail "$GUARDIAN_POD has to join a cluster, but the other members are not known yet. Check that the guardian's" \
+    "controller runs, and that the StatefulSet has other pods. The kubelet tries again."
+  require_a_folder_that_can_be_renamed
+  if [ "$GUARDIAN_DATA" = copy ] && has_data; then
+    advice="To start with this restored volume instead, although confirmed messages can be lost, run:"
+    advice+=" guardian adopt -n $GUARDIAN_NAMESPACE $GUARDIAN_SET --bootstrapped"
+  fi
+  echo "Waiting until another node lets $RABBITMQ_NODENAME join."
+  wait_until=$((SECONDS + 300))
+  # RabbitMQ may give up if another pod joins at the same time, so all steps are repeated.
+  while :; do
+    if remove_own_replicas; then
+      rm -rf "$joining"
+      mkdir -p "$joining"
+      delete_the_data
+      advice=
+      if forget_node "$seed" "$RABBITMQ_NODENAME" && boot_as_member_of_the_cluster; then break; fi
+      obstacle="$seed has not accepted it as a new member, for the reason above. Check that the version of RabbitMQ fits that of the cluster."
+    fi
+    [ "$SECONDS" -lt "$wait_until" ] || fail "$GUARDIAN_POD cannot join. $obstacle $advice"
+    sleep 1
+  done
+  mv "$joining" "$data"
+}
+
+state=$GUARDIAN_DATA/$GUARDIAN_CLUSTER
+if [ "$GUARDIAN_DATA" = left ] || [ "$state" = copy/exists ]; then
+  join_the_cluster
+elif has_data; then
+  echo "$RABBITMQ_NODENAME starts with its data."
+elif [ "$state" = new/new ] && may_create_the_cluster; then
+  require_a_folder_that_can_be_renamed
+elif [ "$GUARDIAN_DATA" = new ]; then
+  join_the_cluster
+elif [ ! -d "$node_folder" ] && has_files "$data"; then
+  fail "$data has no data of $RABBITMQ_NODENAME, but it has: $(cd "$data" && echo *). RabbitMQ reads data only under the node name that wrote it, and" \
+    "would start empty. Nothing was changed. Set RABBITMQ_NODENAME back, or restore a copy under its original names in another Kubernetes cluster."
+elif [ "$GUARDIAN_DATA" = member ] && [ ! -d "$joining" ]; then
+  # With that folder, `guardian adopt` has declared the volume to be a member's while its pod was still joining.
+  fail "$node_folder is empty or missing, although this volume should hold the data of a member. RabbitMQ is not started, because it would be empty." \
+    "Check RABBITMQ_MNESIA_BASE and the volume mount. If the data is really lost, delete the PVC and the pod $GUARDIAN_POD: it then joins again."
+else
+  join_the_cluster
+fi

@@ -1,11 +1,13 @@
 #!/bin/sh
-# Any member can remove the one that goes. Its replicas go first, while they can still vote for that. None is left when there is nothing left to do.
+# Removes the node that leaves. This runs in any other member. Its replicas go first, while they can still vote for their removal.
 set -eu
-leaving=rabbit@$GUARDIAN_ABOUT.${RABBITMQ_NODENAME#*.}
-for _ in 1 2 3 4 5; do
-  removed=$(rabbitmqctl -q eval "rabbit_quorum_queue:shrink_all('$leaving').")
-  if [ "$removed" = "[]" ]; then break; fi
-done
-if [ "$removed" != "[]" ]; then echo "$removed" >&2; exit 1; fi
-rabbitmqctl -q -n "$leaving" stop_app || true
-rabbitmqctl -q forget_cluster_node "$leaving" || ! rabbitmqctl -q cluster_status | grep "$leaving"
+. ./client.sh
+. ./members.sh
+
+leaving=$(node_of "$GUARDIAN_ABOUT")
+
+remove_replicas "$RABBITMQ_NODENAME" "$leaving" ||
+  fail "Quorum queues still have replicas on $leaving, for the reason above. Each needs a majority of its replicas, and one on another node."
+# Only a stopped node can be forgotten. This fails if its pod does not run.
+rabbitmqctl -q -n "$leaving" stop_app || echo "$leaving could not be stopped. It may be down already."
+forget_node "$RABBITMQ_NODENAME" "$leaving" || fail "The cluster has not confirmed that $leaving is no longer a member. See: rabbitmqctl cluster_status"

@@ -16,6 +16,8 @@ const RABBITMQCTL: &str = r#"
         if [ -e /tmp/no-quorum ]; then echo '[{queue,{error,2,timeout}}]'
         elif [ -e "/tmp/replicas/$pod" ]; then rm "/tmp/replicas/$pod"; echo '[{queue,{ok,2}}]'
         else echo '[]'; fi;;
+      *'state of replication'*) record "$last"; cat /tmp/replication;;
+      *lists:member*) [ ! -e /tmp/status-fails ] && if [ -e "/tmp/members/$pod" ]; then echo true; else echo false; fi;;
       *stop_app) [ ! -e /tmp/node-is-down ] || exit 69;;
       *forget_cluster_node*) [ ! -e /tmp/forgetting-fails ] && rm "/tmp/members/$pod";;
       *cluster_status)
@@ -24,10 +26,18 @@ const RABBITMQCTL: &str = r#"
       *) unexpected;;
     esac"#;
 
+const SERVER: &str = r#"
+    record "$RABBITMQ_SERVER_START_ARGS"
+    put "$RABBITMQ_MNESIA_BASE/joined" yes
+    [ -e /tmp/boots-alone ] || put /tmp/members/rabbitmq-1 joined
+    serve"#;
+
 /// A script in rabbitmq-1, in a cluster of three nodes that all have replicas.
 fn script(policy: &str, name: &str, hook: &str) -> Script {
     let script = Script::of(policy, name, hook)
         .folder("/var/lib/rabbitmq/mnesia")
+        .folder("/guardian")
+        .file("/tmp/replication", "ok")
         .env("RABBITMQ_NODENAME", "rabbit@rabbitmq-1.rabbitmq.shop.svc")
         .env("RABBITMQ_MNESIA_BASE", DATA)
         .stub("rabbitmqctl", RABBITMQCTL);
@@ -46,7 +56,8 @@ fn replicas(ordinal: u32) -> String {
 fn init(policy: &str, volume: &str) -> Script {
     script(policy, "add.sh", "init")
         .volume(volume)
-        .stub("rabbitmq-server", r#"put "$RABBITMQ_MNESIA_BASE/joined" yes; record "$RABBITMQ_SERVER_START_ARGS"; serve"#)
+        .pods("GUARDIAN_READY_PEERS", &[])
+        .stub("rabbitmq-server", SERVER)
         .stub("connect", r#"case $1 in 127.*) await_server || refuse_connection;; esac; route "$1""#)
         .server("127.0.0.1", 5672, &[""])
 }
@@ -74,14 +85,78 @@ fn the_data_of_a_member_that_has_left_or_was_restored_is_replaced() {
 }
 
 #[test]
-fn a_restored_volume_is_not_deleted_while_no_node_answers() {
-    with_data(init(POLICY, "copy/exists")).run().keeps(DATA);
+fn data_neither_starts_nor_is_deleted_while_no_node_answers() {
+    for volume in ["left/exists", "copy/exists"] {
+        with_data(init(POLICY, volume)).run().keeps_waiting().keeps(DATA);
+    }
 }
 
 #[test]
-fn a_copy_under_another_node_name_is_refused_and_kept() {
-    let done = init(POLICY, "copy/unknown").file(&format!("{DATA}/rabbit@original-1/queues"), "own").run();
-    done.fails().says("copy of the data of rabbit@original-1").keeps(DATA);
+fn a_restored_volume_stays_while_a_queue_has_no_majority_without_it() {
+    let done = with_cluster(with_data(init(POLICY, "copy/exists"))).file("/tmp/no-quorum", "").each_sleep_takes(150).run();
+    done.fails()
+        .says("needs a majority")
+        .says("guardian adopt -n shop rabbitmq --bootstrapped")
+        .keeps(DATA)
+        .keeps("/tmp/members");
+}
+
+#[test]
+fn no_empty_node_starts_on_the_volume_of_a_member() {
+    let missing = with_cluster(init(POLICY, "member/exists"));
+    for script in [missing.clone(), missing.clone().folder(DATA), missing.folder(NODE)] {
+        script.run().fails().says(&format!("{NODE} is empty or missing")).says("delete the PVC").never_calls("rabbitmq");
+    }
+}
+
+#[test]
+fn an_empty_folder_of_unknown_origin_does_not_replace_a_member() {
+    let script = with_cluster(init(POLICY, "unknown/unknown"));
+    script.run().fails().says("the cluster lists rabbit@rabbitmq-1").keeps("/tmp/replicas").keeps("/tmp/members");
+    script.file("/tmp/status-fails", "").run().keeps_waiting().keeps("/tmp/replicas");
+}
+
+#[test]
+fn a_pod_that_is_adopted_while_it_joins_goes_on_joining() {
+    with_cluster(init(POLICY, "member/exists")).folder(&format!("{DATA}.new")).run().succeeds().creates(JOINED);
+}
+
+#[test]
+fn the_first_pod_is_the_one_with_the_first_ordinal() {
+    let from_one = |ordinal| init(POLICY, "new/new").ordinal(ordinal).env("GUARDIAN_FIRST_ORDINAL", "1").run();
+    from_one(1).succeeds().lacks(DATA);
+    from_one(2).keeps_waiting();
+}
+
+#[test]
+fn the_first_pod_does_not_start_alone_beside_a_ready_pod_that_it_cannot_reach() {
+    let done = init(POLICY, "new/new").ordinal(0).pods("GUARDIAN_READY_PEERS", &[1]).each_sleep_takes(150).run();
+    done.fails().says("cannot be reached: rabbitmq-1.rabbitmq").says("service mesh").lacks(DATA);
+}
+
+#[test]
+fn a_data_folder_that_is_a_mount_point_is_not_emptied() {
+    let script = with_cluster(with_data(init(POLICY, "left/exists"))).stub("stat", "case $3 in *..) echo 1;; *) echo 2;; esac");
+    script.run().fails().says("is the mount point").keeps(DATA).keeps("/tmp/replicas");
+}
+
+#[test]
+fn a_node_that_has_booted_outside_of_the_cluster_leaves_no_data_directory() {
+    with_cluster(init(POLICY, "new/exists")).file("/tmp/boots-alone", "").run().keeps_waiting().lacks(DATA);
+}
+
+#[test]
+fn no_blank_node_boots_while_the_cluster_still_lists_its_name() {
+    let done = with_cluster(init(POLICY, "new/exists")).file("/tmp/forgetting-fails", "").run();
+    done.keeps_waiting().never_calls("rabbitmq-server");
+}
+
+#[test]
+fn data_under_another_node_name_is_refused_and_kept() {
+    for volume in ["copy/unknown", "member/exists", "unknown/unknown"] {
+        let done = with_cluster(init(POLICY, volume)).file(&format!("{DATA}/rabbit@original-1/queues"), "own").run();
+        done.fails().says("but it has: rabbit@original-1").keeps(DATA).keeps("/tmp/replicas");
+    }
 }
 
 #[test]
@@ -91,7 +166,7 @@ fn the_first_pod_of_a_new_cluster_starts_alone() {
 
 #[test]
 fn no_other_empty_pod_starts_alone() {
-    for (ordinal, volume) in [(1, "new/new"), (0, "new/exists"), (0, "member/exists"), (0, "unknown/unknown")] {
+    for (ordinal, volume) in [(1, "new/new"), (0, "new/exists"), (0, "copy/unknown"), (0, "unknown/unknown")] {
         init(POLICY, volume).ordinal(ordinal).run().keeps_waiting().lacks(DATA).never_calls("rabbitmq-server");
     }
 }
@@ -99,9 +174,11 @@ fn no_other_empty_pod_starts_alone() {
 #[test]
 fn a_node_whose_volume_is_lost_is_forgotten_and_joins_again() {
     let done = with_cluster(init(POLICY, "new/exists")).file(&format!("{DATA}.new/half"), "half").run();
-    done.succeeds().deletes(&replicas(1)).deletes(&member(1)).keeps(&replicas(2)).keeps(&member(2));
+    done.succeeds().deletes(&replicas(1)).has(&member(1), "joined").keeps(&replicas(2)).keeps(&member(2));
     done.calls_in_order(&["shrink_all", "forget_cluster_node", "rabbitmq-server", "'rabbit@rabbitmq-2.rabbitmq.shop.svc']"]);
     done.creates(JOINED).lacks(&format!("{DATA}/half")).lacks(&format!("{DATA}.new"));
+    // The root file system may be read-only.
+    done.creates("/guardian/rabbitmq-join.log");
 }
 
 #[test]
@@ -139,9 +216,23 @@ fn the_node_that_stopped_last_is_forced_to_boot() {
 }
 
 #[test]
+fn an_empty_node_is_not_forced_to_boot() {
+    script(POLICY, "first.sh", "restart").run().fails().never_calls("force_boot");
+}
+
+#[test]
+fn a_member_that_cannot_tell_its_position_does_not_count_as_empty() {
+    let position = script(POLICY, "position.sh", "position");
+    position.run().fails().says("is empty or missing");
+    let mnesia = position.file(&format!("{NODE}/schema.DAT"), "");
+    mnesia.run().fails().says("missing or incomplete");
+    mnesia.file(&format!("{NODE}/nodes_running_at_shutdown"), "").run().fails().says("missing or incomplete");
+}
+
+#[test]
 fn the_position_is_lower_the_more_nodes_were_running_and_forces_no_boot() {
     let position = script(POLICY, "position.sh", "position");
-    position.run().prints("none");
+    position.clone().volume("new/exists").run().prints("none");
     let done = position.file(&format!("{NODE}/nodes_running_at_shutdown"), "[rabbit@a,rabbit@b].").run();
     done.prints("rabbitmq -2").lacks(&format!("{NODE}/force_load"));
 }
@@ -171,6 +262,7 @@ fn a_node_that_still_has_replicas_is_neither_stopped_nor_forgotten() {
 #[test]
 fn leaving_succeeds_only_if_the_node_is_no_member_any_more() {
     leave(POLICY).file("/tmp/forgetting-fails", "").run().fails();
+    leave(POLICY).file("/tmp/forgetting-fails", "").file("/tmp/status-fails", "").run().fails();
     leave(POLICY).env("GUARDIAN_ABOUT", "rabbitmq-3").run().succeeds().keeps("/tmp/members");
 }
 
@@ -183,6 +275,15 @@ fn queues_grow_until_each_has_a_replica_here() {
 #[test]
 fn joining_fails_if_a_queue_does_not_grow() {
     script(POLICY, "grow.sh", "join").stub("rabbitmq-queues", "echo 'queue error'").run().fails().says("queue error");
+}
+
+#[test]
+fn a_node_has_not_rejoined_before_its_replicas_have_caught_up_in_the_cluster_of_the_ready_pods() {
+    let rejoin = |state| script(POLICY, "grow.sh", "rejoin").stub("rabbitmq-queues", "").file("/tmp/replication", state).run();
+    rejoin("ok").succeeds().calls("Ready = ['rabbit@rabbitmq-0.rabbitmq.shop.svc','rabbit@rabbitmq-2.rabbitmq.shop.svc']");
+    rejoin("{resource,orders}").fails().says("The replica of {resource,orders}");
+    rejoin("not_clustered").fails().says("not in the same cluster");
+    rejoin("").fails();
 }
 
 fn before_update(quorum_check: &str) -> Script {
@@ -199,6 +300,33 @@ fn queues_grow_onto_all_nodes_before_a_quorum_critical_one_is_updated() {
 #[test]
 fn queues_do_not_grow_if_they_can_do_without_the_node() {
     before_update("").run().succeeds().never_calls("grow");
+}
+
+/// Pods keep the `init` and `alive` of one version while the controller runs the hooks of the other.
+mod beside_version_1 {
+    use super::{DATA, JOINED, NODE, init, script, with_cluster, with_data};
+
+    const VERSIONS: [&str; 2] = ["rabbitmq@1", "rabbitmq@2"];
+
+    #[test]
+    fn both_versions_finish_an_interrupted_join() {
+        for policy in VERSIONS {
+            let done = with_cluster(init(policy, "member/exists")).file(&format!("{DATA}.new/half"), "half").run();
+            done.succeeds().creates(JOINED).lacks(&format!("{DATA}/half"));
+        }
+    }
+
+    #[test]
+    fn both_versions_take_the_same_steps_after_an_outage() {
+        let running = format!("{NODE}/nodes_running_at_shutdown");
+        for policy in VERSIONS {
+            let stopped = |script| with_data(script).file(&format!("{NODE}/schema.DAT"), "").file(&running, "[rabbit@a].");
+            stopped(script(policy, "alive.sh", "position")).run().fails();
+            stopped(script(policy, "position.sh", "position")).run().prints("rabbitmq -1");
+            stopped(script(policy, "first.sh", "restart")).run().succeeds().creates(&format!("{NODE}/force_load"));
+            stopped(init(policy, "member/exists")).file(&format!("{NODE}/force_load"), "").run().succeeds().keeps(DATA);
+        }
+    }
 }
 
 mod known_faults {
@@ -227,7 +355,13 @@ mod known_faults {
     /// The script should fail, because a missing folder on a member's volume may be a wrong path or a wrong mount.
     #[test]
     fn a_member_loses_its_replicas_because_its_folder_is_missing() {
-        with_cluster(init(POLICY, "member/exists")).run().succeeds().deletes(&replicas(1)).deletes(&member(1));
+        with_cluster(init(POLICY, "member/exists")).run().succeeds().deletes(&replicas(1)).has(&member(1), "joined");
+    }
+
+    /// The script should fail, because RabbitMQ starts as an empty cluster of its own.
+    #[test]
+    fn the_data_of_another_node_name_counts_as_that_of_a_member() {
+        init(POLICY, "member/exists").file(&format!("{DATA}/rabbit@other/queues"), "own").run().succeeds();
     }
 
     /// The hook should fail, because a failed `cluster_status` does not show that the node is gone.

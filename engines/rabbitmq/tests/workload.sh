@@ -6,8 +6,23 @@ post() {
 # The answer comes after the confirmation.
 put() {
   post exchanges/%2F/amq.default/publish '{"routing_key": "written", "properties": {}, "payload": "'"$1"'", "payload_encoding": "string"}' | grep true ||
-    { post definitions '{"queues": [{"name": "written", "vhost": "/", "durable": true, "auto_delete": false,
-      "arguments": {"x-queue-type": "quorum"}}]}'; false; }
+    { post definitions '{"queues": ['"$(queue filler), $(queue written)"']}'; false; }
+}
+queue() { echo '{"name": "'"$1"'", "vhost": "/", "durable": true, "auto_delete": false, "arguments": {"x-queue-type": "quorum"}}'; }
+# `put` declares this queue, because Mnesia cannot do that while a node is paused.
+fill() {
+  rabbitmqctl -q eval '
+    {ok, _, _} = ra:members({list_to_atom("%2F_filler"), node()}),
+    {ok, Connection} = amqp_connection:start({amqp_params_direct, none, none, <<"/">>, node(), none, []}),
+    {ok, Channel} = amqp_connection:open_channel(Connection),
+    amqp_channel:call(Channel, {list_to_atom("confirm.select"), false}),
+    Publish = {list_to_atom("basic.publish"), 0, <<>>, <<"filler">>, false, false},
+    Properties = list_to_tuple([list_to_atom("P_basic") | lists:duplicate(14, undefined)]),
+    [begin
+      ok = amqp_channel:call(Channel, Publish, {amqp_msg, Properties, crypto:strong_rand_bytes(1000000)}),
+      true = amqp_channel:wait_for_confirms(Channel, 20)
+    end || _ <- lists:seq(1, 53)],
+    amqp_connection:close(Connection).'
 }
 # A consumer gets what the replica of its own member has. All goes back to the queue when it hangs up.
 numbers() {
