@@ -1,8 +1,9 @@
 # shellcheck shell=sh
 
-# membership ASKED_NODE NODE prints `true` if the cluster of the first node lists the second one, and `false` if it does not.
+# membership ASKED_NODE NODE prints `true` if the cluster of the first node lists the second one, and `false` if it does not. A node that cannot
+# read the member list returns an empty one, so this fails unless the list has the asked node itself.
 membership() {
-  rabbitmqctl -q -n "$1" eval "lists:member('$2', rabbit_nodes:all())."
+  rabbitmqctl -q -n "$1" eval "Members = rabbit_nodes:all(), true = lists:member(node(), Members), lists:member('$2', Members)."
 }
 
 # remove_replicas ASKED_NODE NODE succeeds once no quorum queue has a replica on the second node. Each removal needs a majority of that queue's
