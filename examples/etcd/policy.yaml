@@ -102,10 +102,11 @@ data:
     }
     peer_url=$ETCD_INITIAL_ADVERTISE_PEER_URLS
 
-    # own_id MEMBER_LIST [IS_LEARNER] prints the id of the member with this pod's peer URL. The columns of `etcdctl member list` are the id, the status,
-    # the name, the peer URLs, the client URLs, and whether the member is a learner.
+    # own_id MEMBER_LIST [IS_LEARNER] prints the id of the member with this pod's peer URL or name. A member that has never started has no name. The
+    # columns of `etcdctl member list` are the id, the status, the name, the peer URLs, the client URLs, and whether the member is a learner.
     own_id() {
-      echo "$1" | awk -F', ' -v url="$peer_url" -v learner="${2:-}" '$4 == url && (learner == "" || $6 == learner) { print $1 }'
+      echo "$1" | awk -F', ' -v url="$peer_url" -v name="$ETCD_NAME" -v learner="${2:-}" \
+        '($4 == url || $3 == name) && (learner == "" || $6 == learner) { print $1; exit }'
     }
 
     # Succeeds if the guardian knows that every other pod has a volume without a member's data.
@@ -236,7 +237,7 @@ data:
       done
     }
 
-    # The previous member with this peer URL is removed, because a member that has lost its Raft log must not vote again. The new one is a learner, so
+    # The previous member of this pod is removed, because a member that has lost its Raft log must not vote again. The new one is a learner, so
     # that the quorum does not depend on it before it has the data.
     register_as_learner() {
       members=$(ask_hosts "$GUARDIAN_PEERS" member list) || return 1
@@ -351,10 +352,11 @@ data:
     }
     peer_url=$ETCD_INITIAL_ADVERTISE_PEER_URLS
 
-    # own_id MEMBER_LIST [IS_LEARNER] prints the id of the member with this pod's peer URL. The columns of `etcdctl member list` are the id, the status,
-    # the name, the peer URLs, the client URLs, and whether the member is a learner.
+    # own_id MEMBER_LIST [IS_LEARNER] prints the id of the member with this pod's peer URL or name. A member that has never started has no name. The
+    # columns of `etcdctl member list` are the id, the status, the name, the peer URLs, the client URLs, and whether the member is a learner.
     own_id() {
-      echo "$1" | awk -F', ' -v url="$peer_url" -v learner="${2:-}" '$4 == url && (learner == "" || $6 == learner) { print $1 }'
+      echo "$1" | awk -F', ' -v url="$peer_url" -v name="$ETCD_NAME" -v learner="${2:-}" \
+        '($4 == url || $3 == name) && (learner == "" || $6 == learner) { print $1; exit }'
     }
 
     # Succeeds if the guardian knows that every other pod has a volume without a member's data.
@@ -447,10 +449,11 @@ data:
     }
     peer_url=$ETCD_INITIAL_ADVERTISE_PEER_URLS
 
-    # own_id MEMBER_LIST [IS_LEARNER] prints the id of the member with this pod's peer URL. The columns of `etcdctl member list` are the id, the status,
-    # the name, the peer URLs, the client URLs, and whether the member is a learner.
+    # own_id MEMBER_LIST [IS_LEARNER] prints the id of the member with this pod's peer URL or name. A member that has never started has no name. The
+    # columns of `etcdctl member list` are the id, the status, the name, the peer URLs, the client URLs, and whether the member is a learner.
     own_id() {
-      echo "$1" | awk -F', ' -v url="$peer_url" -v learner="${2:-}" '$4 == url && (learner == "" || $6 == learner) { print $1 }'
+      echo "$1" | awk -F', ' -v url="$peer_url" -v name="$ETCD_NAME" -v learner="${2:-}" \
+        '($4 == url || $3 == name) && (learner == "" || $6 == learner) { print $1; exit }'
     }
 
     # Succeeds if the guardian knows that every other pod has a volume without a member's data.
@@ -636,10 +639,11 @@ data:
     }
     peer_url=$ETCD_INITIAL_ADVERTISE_PEER_URLS
 
-    # own_id MEMBER_LIST [IS_LEARNER] prints the id of the member with this pod's peer URL. The columns of `etcdctl member list` are the id, the status,
-    # the name, the peer URLs, the client URLs, and whether the member is a learner.
+    # own_id MEMBER_LIST [IS_LEARNER] prints the id of the member with this pod's peer URL or name. A member that has never started has no name. The
+    # columns of `etcdctl member list` are the id, the status, the name, the peer URLs, the client URLs, and whether the member is a learner.
     own_id() {
-      echo "$1" | awk -F', ' -v url="$peer_url" -v learner="${2:-}" '$4 == url && (learner == "" || $6 == learner) { print $1 }'
+      echo "$1" | awk -F', ' -v url="$peer_url" -v name="$ETCD_NAME" -v learner="${2:-}" \
+        '($4 == url || $3 == name) && (learner == "" || $6 == learner) { print $1; exit }'
     }
 
     # Succeeds if the guardian knows that every other pod has a volume without a member's data.

@@ -106,7 +106,7 @@ wait_for_a_quorum_of_the_others() {
   done
 }
 
-# The previous member with this peer URL is removed, because a member that has lost its Raft log must not vote again. The new one is a learner, so
+# The previous member of this pod is removed, because a member that has lost its Raft log must not vote again. The new one is a learner, so
 # that the quorum does not depend on it before it has the data.
 register_as_learner() {
   members=$(ask_hosts "$GUARDIAN_PEERS" member list) || return 1

@@ -1,10 +1,11 @@
 # shellcheck shell=sh
 peer_url=$ETCD_INITIAL_ADVERTISE_PEER_URLS
 
-# own_id MEMBER_LIST [IS_LEARNER] prints the id of the member with this pod's peer URL. The columns of `etcdctl member list` are the id, the status,
-# the name, the peer URLs, the client URLs, and whether the member is a learner.
+# own_id MEMBER_LIST [IS_LEARNER] prints the id of the member with this pod's peer URL or name. A member that has never started has no name. The
+# columns of `etcdctl member list` are the id, the status, the name, the peer URLs, the client URLs, and whether the member is a learner.
 own_id() {
-  echo "$1" | awk -F', ' -v url="$peer_url" -v learner="${2:-}" '$4 == url && (learner == "" || $6 == learner) { print $1 }'
+  echo "$1" | awk -F', ' -v url="$peer_url" -v name="$ETCD_NAME" -v learner="${2:-}" \
+    '($4 == url || $3 == name) && (learner == "" || $6 == learner) { print $1; exit }'
 }
 
 # Succeeds if the guardian knows that every other pod has a volume without a member's data.

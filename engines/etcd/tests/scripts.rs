@@ -312,6 +312,11 @@ fn a_learner_is_promoted() {
 }
 
 #[test]
+fn a_member_whose_peer_url_was_updated_rejoins() {
+    rejoin().file(MEMBERS, &ETCD_1.replace("etcd:2380", "etcd.shop.svc:2380")).run().succeeds();
+}
+
+#[test]
 fn the_endpoints_of_the_container_do_not_disturb_a_promotion() {
     as_learner(rejoin()).env("ETCDCTL_ENDPOINTS", "http://etcd-client:2379").run().succeeds().calls("member promote b1");
 }
