@@ -8,6 +8,8 @@ apiVersion: v1
 kind: ConfigMap
 metadata:
   name: galera-policy
+  annotations:
+    kustomize.toolkit.fluxcd.io/substitute: disabled
   labels:
     stateful-guardian.io/policy: "true"
 data:

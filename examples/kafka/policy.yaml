@@ -7,6 +7,8 @@ apiVersion: v1
 kind: ConfigMap
 metadata:
   name: kafka-policy
+  annotations:
+    kustomize.toolkit.fluxcd.io/substitute: disabled
   labels:
     stateful-guardian.io/policy: "true"
 data:

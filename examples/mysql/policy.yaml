@@ -9,6 +9,8 @@ apiVersion: v1
 kind: ConfigMap
 metadata:
   name: mysql-policy
+  annotations:
+    kustomize.toolkit.fluxcd.io/substitute: disabled
   labels:
     stateful-guardian.io/policy: "true"
 data:

@@ -5,6 +5,8 @@ apiVersion: v1
 kind: ConfigMap
 metadata:
   name: redis-policy
+  annotations:
+    kustomize.toolkit.fluxcd.io/substitute: disabled
   labels:
     stateful-guardian.io/policy: "true"
 data:

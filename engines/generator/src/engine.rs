@@ -104,6 +104,8 @@ impl Engine {
             format!("# Policy for the StatefulSet {stateful_set}, with {supports}. Apply it before the StatefulSet.\n");
         text.push_str(&prefixed("# ", notes));
         let _ = write!(text, "apiVersion: v1\nkind: ConfigMap\nmetadata:\n  name: {name}\n");
+        // Flux would replace `${...}` in the scripts.
+        text.push_str("  annotations:\n    kustomize.toolkit.fluxcd.io/substitute: disabled\n");
         text.push_str("  labels:\n    stateful-guardian.io/policy: \"true\"\ndata:\n");
         let _ = write!(text, "  policy.yaml: |\n{}", prefixed("    ", &read(&self.sources.join("policy.yaml"))?));
         for file in scripts {
