@@ -36,7 +36,7 @@ switch_over() {
   # Clients that keep their connection would get READONLY for ever. This pod cannot see when the Service has moved, so it
   # disconnects them three times.
   # shellcheck disable=SC2016 # The inner shell expands the variable.
-  nohup sh -c 'for pause in 2 3 5; do sleep $pause; if redis-cli role | grep -qx slave; then redis-cli client kill type normal; fi; done' > /dev/null 2>&1 &
+  setsid sh -c 'for pause in 2 3 5; do sleep $pause; if redis-cli role | grep -qx slave; then redis-cli client kill type normal; fi; done' > /dev/null 2>&1 &
   # All pods replicate the successor by its DNS name, because its address changes when its pod is recreated.
   cli replicaof "$successor" 6379
   for peer in $GUARDIAN_READY_PEERS; do

@@ -43,7 +43,7 @@ fn replicas_do_not_copy_a_primary_of_an_earlier_epoch() {
 }
 
 fn switchover() -> Script {
-    script(POLICY, "switchover.sh", "switchover").stub("nohup", "")
+    script(POLICY, "switchover.sh", "switchover").stub("setsid", "")
 }
 
 #[test]
