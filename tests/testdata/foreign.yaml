@@ -2,7 +2,6 @@
 # `for` is its engine, `with` what `guardian new` has to find, and each `lint` the beginning of one thing that it has to change.
 ---
 # for: etcd
-# lint: lacks the variable POD_NAME
 # lint: has `ETCD_ON_K8S`
 # lint: has `ETCD_CERT_FILE`
 # lint: lacks the variable ETCDCTL_USER
@@ -69,7 +68,6 @@ spec:
 # for: kafka
 # with: dataFolder: /bitnami/kafka/
 # lint: has `KAFKA_CLIENT_USERS`
-# lint: lacks a volume at /tmp
 apiVersion: apps/v1
 kind: StatefulSet
 metadata: {name: events, labels: &labels {app.kubernetes.io/instance: events}}

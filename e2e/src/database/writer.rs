@@ -26,19 +26,21 @@ const CONNECTS_EACH_TIME: &str =
 /// The client connects again only if its connection ends or gives no answer. After an error, it tries the same connection again.
 const KEEPS_CONNECTION: &str = r#"
 trap '' PIPE
+exec 2> /dev/null
 while sleep 0.2; do
   rm -f /tmp/requests /tmp/answers
   mkfifo /tmp/requests /tmp/answers
-  connect < /tmp/requests > /tmp/answers 2> /dev/null &
+  connect < /tmp/requests > /tmp/answers &
   client=$!
-  exec 3> /tmp/requests 4< /tmp/answers
-  while statement $n >&3 2> /dev/null && answer=$(timeout 15 head -n 1 <&4) && [ -n "$answer" ]; do
+  # A signal can interrupt the opening of a FIFO. Without `command`, that would end the shell.
+  command exec 3> /tmp/requests 4< /tmp/answers
+  while statement $n >&3 && answer=$(timeout 15 head -n 1 <&4) && [ -n "$answer" ]; do
     if [ "$answer" = $n ]; then echo $n; n=$((n + 1)); fi
     sleep 0.3
   done
   exec 3>&- 4<&-
-  kill -9 $client 2> /dev/null
-  wait $client 2> /dev/null
+  kill -9 $client
+  wait $client
 done"#;
 
 /// The pod of a client.

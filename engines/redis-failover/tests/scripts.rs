@@ -43,13 +43,14 @@ fn replicas_do_not_copy_a_primary_of_an_earlier_epoch() {
 }
 
 fn switchover() -> Script {
-    script(POLICY, "switchover.sh", "switchover").stub("setsid", "")
+    script(POLICY, "switchover.sh", "switchover")
 }
 
 #[test]
 fn a_switchover_promotes_a_replica_which_all_others_follow() {
     let done = switchover().replica(0, 1, 1).master(1, 1, 1).replica(2, 1, 1).run();
     done.succeeds().deletes(&fact(0, "master")).has(&fact(0, "primary"), "redis-sts-0").has(&fact(0, "epoch"), "2");
+    done.calls("client kill type normal");
     for other in [1, 2] {
         done.has(&fact(other, "master"), "redis-sts-0.redis-service.shop.svc").has(&fact(other, "keys"), "of 0");
     }
