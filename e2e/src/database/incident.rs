@@ -15,7 +15,7 @@ pub enum Incident {
     Killed(u32),
     /// The pod is evicted, as by `kubectl drain`.
     Evicted(u32),
-    /// The same right after 50 MB were written, and while another member still lags.
+    /// The pod is evicted right after 50 MB were written, and while another member still lags.
     EvictedUnderLoad(u32),
     /// The pod is deleted right after 50 MB were written. Only its `preStop` can hand over.
     Deleted(u32),

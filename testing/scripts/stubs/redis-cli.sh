@@ -25,6 +25,7 @@ load() {
     if [ -e "$fact" ]; then read -r "${fact?}" < "$fact"; else eval "$fact="; fi
   done
 }
+heartbeat=''
 load primary epoch master received offset heartbeat
 
 replicate() {

@@ -31,7 +31,7 @@ pub(super) struct Poll<'a> {
     pub(super) unasked: Vec<u32>,
     /// The others, with what keeps them from answering. Not those in which `fence` runs.
     missing: BTreeMap<u32, String>,
-    /// Those among the answers that may have writes, and cannot say how new their data is.
+    /// The pods that have answered, may have writes, and cannot say how new their data is.
     uncertain: Vec<u32>,
 }
 
@@ -122,7 +122,7 @@ impl<'a> Poll<'a> {
         self.missing.len() + self.uncertain.len() < self.rules.acks
     }
 
-    /// Those that are missing or uncertain, in words.
+    /// Describes the pods that are missing or uncertain.
     pub(super) fn missing(&self) -> String {
         let uncertain = self.uncertain.iter().map(|ordinal| (ordinal, "cannot say how new its data is"));
         let each = self.missing.iter().map(|(ordinal, why)| (ordinal, why.as_str())).chain(uncertain);
