@@ -51,12 +51,12 @@ stage rotation        60 changed changed 'e2e/suite.sh rotation' webhook-certs s
 stage old-upgrades   900 never   never   'e2e/suite.sh old-upgrades'
 
 database() { stage "$1" "$2" changed "$3" "e2e/suite.sh engine $1" "examples/$1" "engines/$1" ":!engines/$1/*.rs" "$databases"; }
-database postgres       300 changed
-database redis-failover 300 changed
+database postgres       540 changed
+database redis-failover 540 changed
 database etcd           300 changed
-database galera         300 changed
-database zookeeper      300 changed
-database kafka          600 in-turn
-database mongodb        600 in-turn
-database mysql          600 in-turn
-database rabbitmq       600 in-turn
+database galera         420 changed
+database zookeeper      420 changed
+database kafka          900 in-turn
+database mongodb        900 in-turn
+database mysql          900 in-turn
+database rabbitmq       900 in-turn

@@ -18,7 +18,7 @@ fail() { echo "$*" >&2; k get pods >&2; "$guardian" status -n "$ns" "$engine" >&
 case $engine in
   galera)
     marks=/run/mysqld writers=$members image=mariadb:10.11 password=MYSQL_PWD
-    answered='^    case \$position in .*' chosen='^    touch /run/mysqld/first'
+    answered='^    echo "${position%:\*} .*' chosen='^    touch /run/mysqld/first'
     started="/^          data=/i\          touch $marks/started"
     sql() { k exec "galera-$1" -c galera -- mariadb -sN app -e "set wsrep_sync_wait = 1; $2"; }
     writer() {
@@ -27,7 +27,7 @@ case $engine in
     };;
   postgres)
     marks=/var/lib/postgresql/data writers=0 image=postgres:15 password=PGPASSWORD
-    answered='^    echo "$(echo "$control".*' chosen='^    touch "$PGDATA.first"'
+    answered='^    echo "$(control_value .Database system identifier.*' chosen='^    touch "$PGDATA.first"'
     started="/^        args:/i\        command: [sh, -c, 'touch $marks/started; exec \"\$@\"', sh]"
     sql() { k exec "postgres-$1" -c postgres -- psql -XAtqc "$2"; }
     writer() {
