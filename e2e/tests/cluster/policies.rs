@@ -15,20 +15,20 @@ async fn a_bad_policy_is_denied_with_its_place_and_the_earlier_one_stays() -> Ou
         let good = maps.get("redis-policy").await?.metadata.resource_version;
         let text = manifest("policy.yaml")?;
         // Only in `rejoin`, because `join` is alike.
-        let rejoin = "      rejoin:\n        script: follow.sh\n        timeout: 60s\n        retries: 3\n";
+        let rejoin = "      rejoin:\n        script: follow.sh\n        timeout: 10m\n        retries: 3\n";
         let cases = [
             (
                 rejoin,
                 &*rejoin.replace("timeout", "timeuot"),
-                "policy.yaml:27:5: hooks.rejoin.timeuot: unknown key `timeuot`: did you mean `timeout`?",
+                "policy.yaml:33:5: hooks.rejoin.timeuot: unknown key `timeuot`: did you mean `timeout`?",
             ),
             (
                 rejoin,
                 &*rejoin.replace("follow", "folow"),
-                "policy.yaml:26:13: hooks.rejoin.script: the ConfigMap has no key `folow.sh`",
+                "policy.yaml:32:13: hooks.rejoin.script: the ConfigMap has no key `folow.sh`",
             ),
-            ("timeout: 30s", "timeout: soon", "policy.yaml:32:14: hooks.preStop.timeout: `soon` is not a duration"),
-            (rejoin, &*rejoin.replace("retries: 3", "retries: many"), "policy.yaml:28:14: hooks.rejoin.retries"),
+            ("timeout: 30s", "timeout: soon", "policy.yaml:38:14: hooks.preStop.timeout: `soon` is not a duration"),
+            (rejoin, &*rejoin.replace("retries: 3", "retries: many"), "policy.yaml:34:14: hooks.rejoin.retries"),
             ("kind: GuardianPolicy", "kind: GuardianPolice", "policy.yaml:2:7: kind: `GuardianPolice` is not supported"),
             ("    protect:", "    protect", "policy.yaml:"),
         ];
