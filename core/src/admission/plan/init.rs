@@ -6,7 +6,7 @@ use guardian_hook::protocol::{Installed, SPEC_VARIABLE};
 use serde_json::Value;
 
 use super::super::digest;
-use super::super::limits::Named;
+use super::super::limits::{Limits, Named};
 use super::super::tree::{self, View};
 use super::draft::{Context, Draft, InitContainer, MOUNT, resources, with_resources};
 use crate::names;
@@ -63,7 +63,7 @@ fn own_resources(cx: &Context<'_>) -> String {
             .iter()
             .any(|(resource, small)| is_above(application, *resource, small) && written(*resource).as_deref() == Some(small))
     };
-    if !can_request_less(application) || !cx.limits.map_or_else(was_small, |limits| limits.allow_any_request()) {
+    if !can_request_less(application) || !cx.limits.map_or_else(was_small, Limits::allow_any_request) {
         return resources(application);
     }
     with_resources(application, |kind, name, own| match SMALL.iter().find(|(resource, _)| resource.0 == name) {

@@ -176,7 +176,7 @@ impl<'a> Poll<'a> {
             && awaited.all(|ordinal| is_reachable(ordinal) && may_have_member_data(self.view, *ordinal))
         {
             let pod = observed.pod_name(*ordinal);
-            if self.missing[ordinal] == STILL_JOINS {
+            if self.missing.get(ordinal).is_some_and(|why| why == STILL_JOINS) {
                 return format!("The failover follows once the hook in {pod} has ended");
             }
             return format!(
