@@ -7,19 +7,19 @@ use k8s_openapi::api::core::v1::Pod;
 
 use super::{until_status_says, with_database};
 
-/// The standby's processes stop, so it confirms no WAL. The write check has to notice when none is left that does.
+/// A standby whose WAL receiver is stopped stays ready, and confirms no WAL. The write check has to notice when none is left that does.
 #[tokio::test]
 async fn postgres_loses_no_write_in_a_scale_in_while_a_standby_lags_and_status_says_when_writes_wait() -> Outcome {
     with_database(&Engine::read("postgres")?, "lagging", async |ns, database| {
-        let [staying, leaving] = [pod(ns, database, 1).await?, pod(ns, database, 2).await?];
-        ns.signal(&staying, Signal::Stop).await?;
-        ns.signal(&leaving, Signal::Stop).await?;
+        let (staying, leaving) = (1, 2);
+        signal_wal_receiver(database, staying, "STOP").await?;
+        signal_wal_receiver(database, leaving, "STOP").await?;
         until_status_says(ns, database, "in pod postgres-0, commits wait, because no synchronous standby confirms them").await?;
-        ns.signal(&leaving, Signal::Continue).await?;
+        signal_wal_receiver(database, leaving, "CONT").await?;
         database.writer.goes_on(5).await?;
         database.scale(2).await?;
         until_history_says(ns, database, "postgres-2 stays for now, because no other standby has the WAL").await?;
-        ns.signal(&staying, Signal::Continue).await?;
+        signal_wal_receiver(database, staying, "CONT").await?;
         database.is_whole(2).await
     })
     .await
@@ -55,6 +55,11 @@ async fn redis_loses_no_write_when_the_only_current_replica_restarts_as_the_prim
         database.is_whole(3).await
     })
     .await
+}
+
+async fn signal_wal_receiver(database: &Database<'_>, ordinal: u32, signal: &str) -> Outcome {
+    let command = format!("kill -{signal} $(psql -XAtqc 'select pid from pg_stat_wal_receiver')");
+    database.ask(&database.pod(ordinal), &command).await.map(drop)
 }
 
 async fn pod(ns: &Namespace, database: &Database<'_>, ordinal: u32) -> Outcome<Pod> {
