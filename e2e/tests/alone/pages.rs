@@ -121,6 +121,9 @@ impl Reader<'_> {
 
     async fn types(&mut self, line: &str) -> Outcome {
         self.ns.settled(SET).await?;
+        if line.starts_with("guardian run") || line.starts_with("guardian snapshot") {
+            self.until_rejoined().await?;
+        }
         // `alone::drain` has the other one, whose replicas may need a minute to find it again after a restart.
         let replicas = ListParams::default().labels(&format!("{}=replica", names::ROLE));
         let drained = self.ns.api::<Pod>().list(&replicas).await?.items.first().map(node).unwrap_or_default();
@@ -152,6 +155,21 @@ impl Reader<'_> {
             self.snapshot = taken.split_whitespace().next().unwrap_or_default().to_owned();
         }
         Ok(())
+    }
+
+    /// A replica is ready while its `rejoin` still copies the data, and a pod runs one operation at a time.
+    async fn until_rejoined(&self) -> Outcome {
+        let mut pods = Vec::new();
+        for ordinal in 0..3 {
+            pods.extend(self.ns.api::<Pod>().get_opt(&format!("{SET}-{ordinal}")).await?);
+        }
+        let rejoined = self.ns.until_ledger(SET, "every pod has rejoined", |ledger| {
+            let is_known =
+                |pod: &Pod| ledger.state.answered.values().any(|start| Some(&start.pod_uid) == pod.metadata.uid.as_ref());
+            let is_idle = pods.iter().all(is_known) && ledger.state.episodes.values().all(|episode| episode.hook != "rejoin");
+            if is_idle { Ok(()) } else { Err(format!("{:?}", ledger.state.episodes)) }
+        });
+        rejoined.await.map(drop)
     }
 }
 
