@@ -48,7 +48,7 @@ impl<'a> Database<'a> {
         Self::with_policy(ns, engine, &policy).await
     }
 
-    /// The same with this manifest of a policy.
+    /// Creates the database as `create` does, with the given manifest as its policy.
     ///
     /// # Errors
     /// If they are refused.
