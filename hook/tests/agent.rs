@@ -15,13 +15,13 @@ use guardian_hook::metric::MetricKind;
 use guardian_hook::protocol::{
     AGENDA, Agenda, Collected, Family, MAX_ANSWER, PROTOCOL, Probe, Program, Repeated, RunResult, Sample, Working,
 };
-use pod::{Pod, UID, exited, until};
+use pod::{PATIENCE_MS, Pod, UID, exited, until};
 use rustix::process::{Pid, Signal, kill_process};
 
 /// A probe that runs a shell script in the directory of the pod; `metrics.NAME` is a gauge.
 fn asked(name: &str, every_ms: u64, text: &str) -> Repeated {
     let program = Program::Script { name: "test.sh".into(), text: format!("#!/bin/sh\ncd \"$GUARDIAN_DIR\"\n{text}\n") };
-    let probe = Probe { name: name.into(), program, env: BTreeMap::new(), timeout_ms: 10_000, max_output: MAX_ANSWER };
+    let probe = Probe { name: name.into(), program, env: BTreeMap::new(), timeout_ms: PATIENCE_MS, max_output: MAX_ANSWER };
     let metric = name.strip_prefix("metrics.").map(|name| Family {
         name: name.into(),
         kind: MetricKind::Gauge,
@@ -59,7 +59,7 @@ impl Agent {
 
     fn connect(&self) -> TcpStream {
         let socket = TcpStream::connect(SocketAddr::from(([127, 0, 0, 1], self.port))).unwrap();
-        socket.set_read_timeout(Some(Duration::from_secs(10))).unwrap();
+        socket.set_read_timeout(Some(pod::PATIENCE)).unwrap();
         socket
     }
 

@@ -14,12 +14,12 @@ use guardian_hook::protocol::{
     Collect, Collected, Facts, MAX_ANSWER, MAX_COMPLAINT, MAX_PROBE_MEMORY, MAX_TAIL, NO_SUCH_COMMAND, Outcome, Probe, Program,
     Refusal, RunResult, Sample, Usage, frame,
 };
-use pod::{Pod, exited, until, with_hook};
+use pod::{PATIENCE_MS, Pod, exited, until, with_hook};
 
-/// A shell script in the directory of the pod, with a timeout of ten seconds.
+/// A shell script in the directory of the pod.
 fn probe(name: &str, text: &str) -> Probe {
     let program = Program::Script { name: "test.sh".into(), text: format!("#!/bin/sh\ncd \"$GUARDIAN_DIR\"\n{text}\n") };
-    Probe { name: name.into(), program, env: BTreeMap::new(), timeout_ms: 10_000, max_output: MAX_ANSWER }
+    Probe { name: name.into(), program, env: BTreeMap::new(), timeout_ms: PATIENCE_MS, max_output: MAX_ANSWER }
 }
 
 fn request(probes: Vec<Probe>) -> Collect {

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::fs;
 
 use guardian_hook::protocol::{Collect, Probe, frame};
-use pod::{Pod, exited, script, until};
+use pod::{PATIENCE_MS, Pod, exited, script, until};
 
 /// Starts a process in the background and waits until it runs. It writes its ID to a file.
 fn leave(how: &str, name: &str) -> String {
@@ -60,7 +60,7 @@ fn a_daemon_may_still_be_on_its_way_when_its_hook_ends() {
 fn a_daemon_does_not_keep_the_limits_of_the_command_that_started_it() {
     let pod = Pod::new();
     let program = script("r", &format!("cat /proc/self/oom_score_adj; ulimit -d; {}", leave("setsid", "daemon"))).program;
-    let probe = Probe { name: "role".into(), program, env: BTreeMap::new(), timeout_ms: 10_000, max_output: 4096 };
+    let probe = Probe { name: "role".into(), program, env: BTreeMap::new(), timeout_ms: PATIENCE_MS, max_output: 4096 };
     let request = Collect::new(pod::UID.into(), vec![probe]);
     // The probe ends with its client, which is there as long as standard input is open.
     let mut runner = pod.command("collect").stdin(std::process::Stdio::piped()).spawn().unwrap();
@@ -87,7 +87,7 @@ fn a_daemon_outlives_the_timeout_of_a_later_probe() {
         let program = script("r", text).program;
         Probe { name: name.into(), program, env: BTreeMap::new(), timeout_ms, max_output: 4096 }
     };
-    let probes = vec![probe("role", &leave("setsid", "daemon"), 10_000), probe("stuck", "exec sleep 300", 200)];
+    let probes = vec![probe("role", &leave("setsid", "daemon"), PATIENCE_MS), probe("stuck", "exec sleep 300", 200)];
     let mut runner = pod.command("collect").stdin(std::process::Stdio::piped()).spawn().unwrap();
     let mut caller = runner.stdin.take().unwrap();
     std::io::Write::write_all(&mut caller, &frame(&Collect::new(pod::UID.into(), probes)).unwrap()).unwrap();

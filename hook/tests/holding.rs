@@ -8,7 +8,7 @@ use std::io::{BufRead, BufReader, Write};
 use std::process::{Child, ChildStdin, ChildStdout, Stdio};
 
 use guardian_hook::protocol::{Outcome, Program, Request, RunResult, Streamed, frame};
-use pod::{Pod, exited, script, until};
+use pod::{PATIENCE_MS, Pod, exited, script, until};
 
 /// A client that stays connected.
 struct Client {
@@ -91,7 +91,7 @@ fn a_lock_ends_with_its_client_and_at_its_timeout() {
 fn what_has_a_command_of_its_own_to_undo_it_is_undone_in_any_case() {
     for (how, result) in [("asked", RunResult::Released), ("gone", RunResult::Interrupted), ("late", RunResult::TimedOut)] {
         let pod = Pod::new();
-        let timeout_ms = if how == "late" { 500 } else { 10_000 };
+        let timeout_ms = if how == "late" { 500 } else { PATIENCE_MS };
         let mut client = Client::of(&pod, &undone("echo held > lock", "echo open > lock", timeout_ms));
         client.begins();
         if how != "late" {
@@ -123,7 +123,7 @@ fn it_is_undone_even_if_the_runner_is_killed() {
 fn what_does_not_thaw_at_first_is_tried_again() {
     let pod = Pod::new();
     let thaws = "[ -e tried ] || { touch tried; exit 5; }; echo open > lock";
-    let mut client = Client::of(&pod, &undone("echo shut > lock", thaws, 10_000));
+    let mut client = Client::of(&pod, &undone("echo shut > lock", thaws, PATIENCE_MS));
     client.begins();
     client.lets_go();
     client.outcome();
@@ -133,10 +133,10 @@ fn what_does_not_thaw_at_first_is_tried_again() {
 #[test]
 fn a_failure_to_freeze_or_to_thaw_is_the_outcome() {
     let pod = Pod::new();
-    let client = Client::of(&pod, &undone("exit 4", "echo open > lock", 10_000));
+    let client = Client::of(&pod, &undone("exit 4", "echo open > lock", PATIENCE_MS));
     assert_eq!(client.outcome().result, exited(4));
     assert_eq!(pod.read("lock"), "open\n", "it may have frozen a part");
-    let mut client = Client::of(&pod, &Request { run_id: "s".into(), ..undone("true", "echo stuck >&2; exit 5", 10_000) });
+    let mut client = Client::of(&pod, &Request { run_id: "s".into(), ..undone("true", "echo stuck >&2; exit 5", PATIENCE_MS) });
     client.begins();
     client.lets_go();
     let outcome = client.outcome();

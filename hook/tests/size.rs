@@ -15,7 +15,7 @@ use guardian_hook::metric::MetricKind;
 use guardian_hook::protocol::{
     AGENDA, Agenda, Collect, Family, Outcome, PROTOCOL, Probe, Program, Repeated, Request, RunResult, Streamed, frame,
 };
-use pod::{Pod, binary, script, until};
+use pod::{PATIENCE_MS, Pod, binary, script, until};
 
 /// Limits for the released runner, in bytes on disk and kB of memory. An ordinary build contains the standard library and has higher ones.
 const RELEASED: (u64, u64) = (1024 * 1024, 2 * 1024);
@@ -78,7 +78,7 @@ fn a_reader_that_takes_nothing_stops_the_command_and_costs_no_more_memory() {
 fn a_runner_that_waits_for_more_questions_is_small() {
     let pod = Pod::new();
     let program = Program::Command(vec!["echo".into(), "primary".into()]);
-    let probe = Probe { name: "role".into(), program, env: BTreeMap::new(), timeout_ms: 10_000, max_output: 4096 };
+    let probe = Probe { name: "role".into(), program, env: BTreeMap::new(), timeout_ms: PATIENCE_MS, max_output: 4096 };
     let request = Collect { wait_ms: 60_000, ..Collect::new(pod::UID.into(), vec![probe]) };
     let mut runner = pod.command("collect").stdin(Stdio::piped()).spawn().unwrap();
     let mut caller = runner.stdin.take().unwrap();
@@ -101,7 +101,7 @@ fn an_agent_is_small() {
     let program = Program::Command(vec!["echo".into(), "12".into()]);
     let question = |n: u32| {
         let name = if n == 0 { "role".into() } else { format!("metrics.m{n}") };
-        let probe = Probe { name, program: program.clone(), env: BTreeMap::new(), timeout_ms: 10_000, max_output: 4096 };
+        let probe = Probe { name, program: program.clone(), env: BTreeMap::new(), timeout_ms: PATIENCE_MS, max_output: 4096 };
         let family = || Family { name: format!("m{n}"), kind: MetricKind::Gauge, help: String::new(), labels: Vec::new() };
         Repeated { probe, every_ms: 1000, metric: (n > 0).then(family) }
     };

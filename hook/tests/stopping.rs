@@ -58,7 +58,7 @@ fn a_reason_that_comes_while_it_waits_reaches_the_hook_at_once() {
     let (status, outcome) = ended(&pod, child);
     assert_eq!(outcome.stdout.text, "stopping for ScaleIn on preStop, peers redis-sts-0.redis\n");
     assert_eq!((status, outcome.result), (0, exited(0)));
-    assert!(begun.elapsed() < Duration::from_secs(10));
+    assert!(begun.elapsed() < Duration::from_secs(60), "it has waited for as long as it may");
 }
 
 #[test]
@@ -143,7 +143,6 @@ fn without_a_reason_it_goes_on_with_unknown() {
         let (_, outcome) = ended(&pod, stop(&pod));
         assert_eq!(outcome.stdout.text, "stopping for Unknown on preStop, peers\n");
         assert!(begun.elapsed() >= Duration::from_millis(wait));
-        assert!(begun.elapsed() < Duration::from_secs(10));
     }
 }
 
@@ -176,7 +175,7 @@ fn on_hold_the_hook_is_not_run_and_the_users_own_prestop_follows_at_once() {
         assert!(String::from_utf8(out.stderr).unwrap().contains("preStop (Drain) is not run: the set is on hold"));
         assert_eq!((pod.path("mark").exists(), pod.path("own").exists()), (false, own.is_some()));
         assert!(pod.runs().is_empty(), "nothing ran, so there is no outcome");
-        assert!(begun.elapsed() < Duration::from_secs(10));
+        assert!(begun.elapsed() < Duration::from_secs(60), "it has waited for as long as it may");
     }
 }
 

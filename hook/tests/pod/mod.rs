@@ -19,6 +19,11 @@ use guardian_hook::protocol::{InPodHook, Installed, OnFailure, Outcome, PROTOCOL
 /// The UID of all pods in these tests.
 pub const UID: &str = "0f1e2d3c";
 
+/// The timeout of what is not meant to time out. It only ends a test that hangs, so it is far more than a busy machine needs.
+pub const PATIENCE_MS: u64 = 120_000;
+/// The same, as a duration.
+pub const PATIENCE: Duration = Duration::from_millis(PATIENCE_MS);
+
 /// The directory of a pod.
 pub struct Pod {
     dir: tempfile::TempDir,
@@ -141,7 +146,7 @@ pub fn binary() -> PathBuf {
     std::env::var_os("GUARDIAN_HOOK_BINARY").map_or_else(|| env!("CARGO_BIN_EXE_guardian-hook").into(), PathBuf::from)
 }
 
-/// A request with a shell script and a timeout of ten seconds. It runs in the directory of the pod.
+/// A request with a shell script. It runs in the directory of the pod.
 pub fn script(run_id: &str, text: &str) -> Request {
     let program = Program::Script { name: "test.sh".into(), text: format!("#!/bin/sh\ncd \"$GUARDIAN_DIR\"\n{text}\n") };
     request(run_id, program)
@@ -159,7 +164,7 @@ pub fn request(run_id: &str, program: Program) -> Request {
         hook: "rejoin".into(),
         program,
         env: BTreeMap::new(),
-        timeout_ms: 10_000,
+        timeout_ms: PATIENCE_MS,
         stream: false,
         undo: None,
         undo_timeout_ms: None,
@@ -181,7 +186,7 @@ pub fn installed(hooks: BTreeMap<String, InPodHook>) -> Installed {
 /// An installation with one hook, a shell script.
 pub fn with_hook(name: &str, text: &str) -> Installed {
     let program = Program::Script { name: format!("{name}.sh"), text: format!("#!/bin/sh\ncd \"$GUARDIAN_DIR\"\n{text}\n") };
-    let hook = InPodHook { program, timeout_ms: 10_000, env: BTreeMap::new(), on_failure: OnFailure::Continue };
+    let hook = InPodHook { program, timeout_ms: PATIENCE_MS, env: BTreeMap::new(), on_failure: OnFailure::Continue };
     installed(BTreeMap::from([(name.into(), hook)]))
 }
 
@@ -196,9 +201,9 @@ pub fn exited(code: i32) -> RunResult {
     RunResult::Exited { code }
 }
 
-/// Waits for a condition that has to be polled; fails after ten seconds.
+/// Waits for a condition that has to be polled; fails after [`PATIENCE`].
 pub fn until(what: &str, condition: impl Fn() -> bool) {
-    let end = Instant::now() + Duration::from_secs(10);
+    let end = Instant::now() + PATIENCE;
     while !condition() {
         assert!(Instant::now() < end, "waited in vain until {what}");
         std::thread::park_timeout(Duration::from_millis(2));
