@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use futures::{Stream, StreamExt as _, future};
-use guardian_core::ledger::{Ledger, LedgerError, NAME_PREFIX, State, name_for};
+use guardian_core::ledger::{Episode, Ledger, LedgerError, NAME_PREFIX, State, name_for};
 use k8s_openapi::api::core::v1::ConfigMap;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use kube::api::{GetParams, PartialObjectMeta};
@@ -99,6 +99,12 @@ impl Ledgers {
                 Event::Init | Event::InitDone => None,
             })
         })
+    }
+
+    /// Whether a person was running a hook when the ledger was last read or written.
+    pub(super) fn had_hook_by_hand(&self, set: &SetKey) -> bool {
+        let is_hook_by_hand = |episode: &Episode| episode.is_by_hand() && !episode.hook.starts_with("tasks.");
+        self.kept(set).is_some_and(|state| state.episodes.values().any(is_hook_by_hand))
     }
 
     /// The StatefulSets that have a ledger, whether or not they still exist.

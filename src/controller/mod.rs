@@ -188,7 +188,13 @@ async fn lead(client: Client, config: Config, policies: WatchedPolicies, metrics
     let hurried = Arc::clone(&context);
     let finishes = finishes.inspect(move |set| hurried.collector.hurry(set));
     let changes = Arc::clone(&context.cluster).watch(&client, &config.namespace, writers);
-    let written = Arc::clone(&context.ledgers).written_by_others();
+    // A hook that `guardian run` has started may have moved a role, too. Its end is written into the ledger.
+    let hurried = Arc::clone(&context);
+    let written = Arc::clone(&context.ledgers).written_by_others().inspect(move |set| {
+        if hurried.ledgers.had_hook_by_hand(set) {
+            hurried.collector.hurry(set);
+        }
+    });
     let changes = futures::stream::select_all([changes.boxed(), finishes.boxed(), begins.boxed(), news.boxed(), written.boxed()]);
 
     let look = |pod: &observed::Stopping| context.cluster.surroundings(pod, &context.runs, &context.ledgers);
