@@ -47,3 +47,8 @@ tasks:
     timeout: 5m
     retries: 20
     backoff: 10s
+drill:
+  write: {script: drill.sh}
+  list: {script: drill.sh}
+  members: {script: drill.sh}
+  fill: {script: drill.sh}

@@ -32,3 +32,9 @@ hooks:
   # The remainder keeps the pause within the hook's timeout, whatever the first ordinal is.
   preStop:
     command: [sh, -c, "sleep $((GUARDIAN_ORDINAL % 9 * 3))"]
+drill:
+  write: {script: drill.sh}
+  session: {script: drill.sh}
+  list: {script: drill.sh}
+  members: {script: drill.sh}
+  fill: {script: drill.sh}

@@ -11,11 +11,12 @@ manifest:
   scripts:
   - scripts/broker.sh
   - scripts/writes.sh
+  - scripts/drill.sh
 versions:
 - revision: "d7ff43a8908d8f13"
   released: 858a0e0dac47a49f5d493496eec17e584708649fd4e0cc06ddcb992b5388022d
   harm: can start an empty broker that wipes partitions, and delete the only copy of a restored one
-- revision: "6f93045011b156cc"
+- revision: "9328788248198a3a"
   corrects: empty brokers that become leaders, deleted logs that no other broker has, and checks that ACLs or other node ids mislead
   worksBeside: [1]
 with:

@@ -25,3 +25,8 @@ metrics:
   help: "Partitions of the cluster with a replica that is not in sync"
   on: "role:controller"
   script: broker.sh
+drill:
+  write: {script: drill.sh}
+  list: {script: drill.sh}
+  members: {script: drill.sh}
+  fill: {script: drill.sh}

@@ -22,3 +22,9 @@ metrics:
   type: gauge
   help: "Time of the last write that the member has; the lag is the difference from the primary's"
   script: hello.sh
+drill:
+  # mongosh needs seconds to start, so there is no client that connects for each write.
+  session: {script: drill.sh, timeout: 30s}
+  list: {script: drill.sh}
+  members: {script: drill.sh}
+  fill: {script: drill.sh}

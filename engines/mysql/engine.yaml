@@ -17,11 +17,12 @@ manifest:
   - scripts/role.sh
   - scripts/writes.sh
   - scripts/behind.sh
+  - scripts/drill.sh
 versions:
 - revision: "35cac08c24417520"
   released: 09bc390d74801e0c742000b166862046163ed3803436631329daf19274f631d5
   harm: can start an empty database on a member's volume, and readmit a member that has different rows
-- revision: "4f7092b991016ef3"
+- revision: "9455c7cf8334b01f"
   corrects: updates to a newer MySQL end, a member with different rows is cloned, and init scripts run
   worksBeside: [1]
 with:

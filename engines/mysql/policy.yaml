@@ -24,3 +24,9 @@ metrics:
   type: gauge
   help: "Transactions of the group that the member has not applied yet"
   script: behind.sh
+drill:
+  write: {script: drill.sh}
+  session: {script: drill.sh}
+  list: {script: drill.sh}
+  members: {script: drill.sh}
+  fill: {script: drill.sh}

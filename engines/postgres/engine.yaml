@@ -23,11 +23,12 @@ manifest:
   - scripts/leave.sh
   - scripts/let-go.sh
   - scripts/take-over.sh
+  - scripts/drill.sh
 versions:
 - revision: "606099a0013e4310"
   released: 3c861214ffb5d76371d0a77327bfa0f578a01bf7827cb9762457dc7dc82362b4
   harm: can lose acknowledged writes, and logs the superuser's password, which you should change
-- revision: "9e83c4414ef40e8c"
+- revision: "95327687b402956b"
   corrects: safe scale-ins and switchovers, a reliable pg_rewind, and no password in the log
   worksBeside: [1]
 with:

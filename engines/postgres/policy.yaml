@@ -67,3 +67,8 @@ rules:
 - name: lost-its-primary
   when: {metric: postgres_follows, below: 1, for: 1m}
   do: [recreate]
+drill:
+  write: {script: drill.sh}
+  session: {script: drill.sh}
+  list: {script: drill.sh}
+  fill: {script: drill.sh}

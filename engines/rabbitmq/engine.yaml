@@ -16,11 +16,12 @@ manifest:
   - scripts/remove.sh
   - scripts/spread.sh
   - scripts/stop.sh
+  - scripts/drill.sh
 versions:
 - revision: "1f1c9a9d395dbfe3"
   released: c4d6d36246fc9545d9eadb4d5286e05248a62fa2e15d38445c3562d57cf98d16
   harm: can delete the only replicas of a queue, and lets a restored volume outvote confirmed messages
-- revision: "b5646f370de68cf8"
+- revision: "a7e23a7b2422f698"
   corrects: data is deleted only once every queue has a majority without it, and rejoin waits until the replicas have caught up
   worksBeside: [1]
 with:

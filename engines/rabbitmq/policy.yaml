@@ -44,3 +44,8 @@ hooks:
   preStop:
     script: stop.sh
     timeout: 90s
+drill:
+  write: {script: drill.sh}
+  list: {script: drill.sh}
+  members: {script: drill.sh}
+  fill: {script: drill.sh}

@@ -62,3 +62,8 @@ hooks:
     script: take-over.sh
     after: 30s
     loss: unreplicated
+drill:
+  write: {script: drill.sh}
+  session: {script: drill.sh}
+  list: {script: drill.sh}
+  fill: {script: drill.sh}

@@ -46,3 +46,10 @@ metrics:
   help: Keys, by database
   script: keys.sh
   labels: [db]
+drill:
+  write: {script: drill.sh}
+  session: {script: drill.sh}
+  list: {script: drill.sh}
+  fill: {script: drill.sh}
+  # Redis acknowledges a write before a replica has it.
+  loss: unreplicated

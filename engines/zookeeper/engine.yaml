@@ -15,11 +15,12 @@ manifest:
   - scripts/serves.sh
   - scripts/writes.sh
   - scripts/go-on-alone.sh
+  - scripts/drill.sh
 versions:
 - revision: "efa8b482ee14f04a"
   released: 7e27638f7c801b3d0bc73665635f0d1e04e21fe9c17442161b4d7e4b7c8a519d
   harm: can delete a member's data if its member list is unreadable, and lets a restored volume vote with old data
-- revision: "333c8c9b0c279df5"
+- revision: "a5a00a011a31c92b"
   corrects: no server votes with lost or outdated data, and rejoin waits until the member has synchronized with a leader
   worksBeside: [1]
 with:

@@ -51,3 +51,9 @@ tasks:
     timeout: 1m
     retries: 20
     backoff: 10s
+drill:
+  write: {script: drill.sh}
+  session: {script: drill.sh}
+  list: {script: drill.sh}
+  members: {script: drill.sh}
+  fill: {script: drill.sh}

@@ -61,6 +61,11 @@ data:
         timeout: 5m
         retries: 20
         backoff: 10s
+    drill:
+      write: {script: drill.sh}
+      list: {script: drill.sh}
+      members: {script: drill.sh}
+      fill: {script: drill.sh}
   add.sh: |
     #!/bin/sh
     # Prepares the data folder before etcd starts. A member keeps its data, the first pod of a new cluster bootstraps, and every other pod joins as a
@@ -700,3 +705,58 @@ data:
 
     # The container restarts with the new data. This script ends first, so that the guardian learns of its success.
     setsid sh -c 'sleep 1; kill 1' > /dev/null 2>&1 &
+  drill.sh: |
+    #!/bin/sh
+    # The commands of `guardian drill`, which runs them only in its own copy of the database.
+    set -eu
+    client_port=2379
+    # etcdctl refuses a flag whose variable is set, too. The container may set these variables, so the scripts use no flags for them.
+    export ETCDCTL_WRITE_OUT=simple
+
+    fail() {
+      echo "$*" >&2
+      exit 1
+    }
+
+    # ask_local ARGUMENTS runs etcdctl against the member in this pod.
+    ask_local() {
+      ETCDCTL_ENDPOINTS="http://127.0.0.1:$client_port" etcdctl "$@"
+    }
+
+    # ask_hosts HOSTS ARGUMENTS runs etcdctl against any of these hosts, which are separated by spaces.
+    ask_hosts() {
+      endpoints=
+      for host in $1; do endpoints="${endpoints:+$endpoints,}http://$host:$client_port"; done
+      shift
+      [ -n "$endpoints" ] && ETCDCTL_ENDPOINTS=$endpoints etcdctl "$@"
+    }
+
+    # has_quorum ask_local, or has_quorum ask_hosts HOSTS, makes a linearizable read. A member answers it only if it votes, a majority confirms its
+    # leader, and it has applied everything that was committed before.
+    has_quorum() {
+      "$@" get --keys-only health > /dev/null
+    }
+
+    # Prints 1 if the member in this pod knows a leader, and 0 if it says that it has none. Fails if it does not answer.
+    knows_a_leader() {
+      status=$(ask_local endpoint status) || return 1
+      case $status in
+        *"no leader"*) echo 0;;
+        *) echo 1;;
+      esac
+    }
+
+    case $GUARDIAN_HOOK in
+    drill.write) ask_hosts "$GUARDIAN_HOST" --command-timeout=2s put "guardian-drill/$GUARDIAN_NUMBER" yes;;
+    drill.list)
+      keys=$(ask_local get --prefix --keys-only guardian-drill/)
+      echo "$keys" | sed -n 's,^guardian-drill/,,p';;
+    # A learner does not count.
+    drill.members) ask_local member list | awk -F', ' '$6 != "true" { print $3 }';;
+    drill.fill)
+      time=$(date +%s)
+      # A request may have 1.5 MiB.
+      for piece in $(seq "$GUARDIAN_MEGABYTES"); do
+        head -c 750000 /dev/urandom | base64 | ask_local --command-timeout=30s put "guardian-filler/$time/$piece" > /dev/null
+      done;;
+    esac

@@ -48,6 +48,12 @@ data:
       # The remainder keeps the pause within the hook's timeout, whatever the first ordinal is.
       preStop:
         command: [sh, -c, "sleep $((GUARDIAN_ORDINAL % 9 * 3))"]
+    drill:
+      write: {script: drill.sh}
+      session: {script: drill.sh}
+      list: {script: drill.sh}
+      members: {script: drill.sh}
+      fill: {script: drill.sh}
   create.sh: |
     #!/bin/bash
     # Creates the database in the first pod of a new cluster. Galera copies it to the others when they start.
@@ -593,3 +599,56 @@ data:
       and (state in ('Commit', 'Waiting for backup lock', 'Waiting for certification') or info like 'commit%')")
     [ "$blocked" = 0 ] ||
       fail "Writes in $GUARDIAN_POD have waited 15 s for a commit or a global lock. Run SHOW PROCESSLIST in it, and look for a slow member in wsrep_flow_control_paused."
+  drill.sh: |
+    #!/bin/sh
+    # The commands of `guardian drill`, which runs them only in its own copy of the database.
+    # The calls of the client.
+    set -eu
+    # MariaDB's programs keep their temporary files in TMPDIR, and the root file system may be read-only.
+    export TMPDIR=/guardian
+
+    fail() {
+      echo "$*" >&2
+      exit 1
+    }
+
+    # sql STATEMENTS asks the server of this pod, which knows the container's user by its socket.
+    sql() {
+      mariadb --batch --skip-column-names --connect-timeout=3 --execute="$1"
+    }
+
+    # Prints all of Galera's status variables as of one moment, for `value`.
+    galera_status() {
+      sql "show global status like 'wsrep\_%'"
+    }
+
+    # value NAME prints one line of $status without its name.
+    value() {
+      printf '%s\n' "$status" | sed -n "s/^$1[[:space:]]//p"
+    }
+    through_service() { mariadb --host="$GUARDIAN_HOST" --user=app --connect-timeout=2 --batch --skip-column-names --database=app "$@"; }
+    create_table() { through_service --execute='create table guardian_drill (n bigint primary key, x double)'; }
+    # The clients of `guardian drill` for MySQL and MariaDB. `through_service` runs the statements of its standard input.
+    # A number that is sent again changes its row, so that it is replicated again.
+    insert() { echo "replace into guardian_drill values ($1, rand());"; }
+
+    case $GUARDIAN_HOOK in
+    drill.write)
+      error=$(insert "$GUARDIAN_NUMBER" | through_service 2>&1) && exit
+      case $error in *"ERROR 1146"* | *"ERROR 1049"*) create_table || true;; esac
+      echo "$error" | tail -n 1 >&2
+      exit 1;;
+    drill.session)
+      # The client ends at its first error.
+      while read -r number; do echo "$(insert "$number") select $number;"; done | { through_service --unbuffered --skip-reconnect || true; echo; };;
+    drill.fill)
+      {
+        echo 'create table if not exists guardian_filler (id serial primary key, content longblob);'
+        for _ in $(seq "$GUARDIAN_MEGABYTES"); do echo 'insert into guardian_filler (content) values (repeat(uuid(), 27778));'; done
+      } | through_service;;
+    esac
+
+    case $GUARDIAN_HOOK in
+    drill.list) sql 'select n from app.guardian_drill';;
+    drill.members) sql 'select node_name from mysql.wsrep_cluster_members';;
+    esac

@@ -40,6 +40,11 @@ data:
       help: "Partitions of the cluster with a replica that is not in sync"
       on: "role:controller"
       script: broker.sh
+    drill:
+      write: {script: drill.sh}
+      list: {script: drill.sh}
+      members: {script: drill.sh}
+      fill: {script: drill.sh}
   broker.sh: |
     #!/bin/bash
     # All hooks, the role and the metric. The last lines choose among them.
@@ -733,3 +738,201 @@ data:
       cluster=$(printf '%s\n' "$cluster" | decode_metadata) || fail "The broker in $GUARDIAN_POD has sent an incomplete answer."
       require_writable_partitions "$cluster"
     fi
+  drill.sh: |
+    #!/bin/bash
+    # The commands of `guardian drill`, which runs them only in its own copy of the database. The brokers have to create topics
+    # automatically, with their default replication factor. The numbers are in partition 0.
+    set -eu
+    # A small client for Kafka's wire protocol, because each of Kafka's own tools needs seconds to start.
+    port=9092
+    request_timeout=10
+    largest_response=2147483647
+
+    fail() {
+      echo "$*" >&2
+      exit 1
+    }
+
+    # These functions write the types of the protocol.
+    put_int16() {
+      local bytes
+      printf -v bytes '\\x%02x' $(($1 >> 8 & 255)) $(($1 & 255))
+      printf '%b' "$bytes"
+    }
+    put_int32() {
+      put_int16 $(($1 >> 16))
+      put_int16 "$1"
+    }
+    put_string() {
+      put_int16 ${#1}
+      printf '%s' "$1"
+    }
+    # put_header API_KEY VERSION is followed by the correlation id 1 and no client id.
+    put_header() {
+      put_int16 "$1"
+      put_int16 "$2"
+      put_int32 1
+      put_int16 -1
+    }
+
+    # request HOST COMMAND... sends what the command writes, and prints the bytes of the response as decimal numbers.
+    # It ends with 3 if the response is larger than `largest_response`.
+    request() {
+      local host=$1 size
+      shift
+      size=$("$@" | wc -c)
+      { put_int32 "$size" && "$@"; } | timeout "$request_timeout" bash -c '
+        exec 3<> "/dev/tcp/$0/$1" && cat >&3 && read -r a b c d < <(dd bs=1 count=4 <&3 | od -An -tu1) || exit 1
+        size=$((a << 24 | b << 16 | c << 8 | d))
+        ((size <= $2)) || exit 3
+        head -c "$size" <&3 | od -An -v -tu1' "$host" "$port" "$largest_response" 2> /dev/null
+    }
+
+    # Functions for awk that read these numbers. If the response ends too early, awk fails.
+    decoder='
+      function byte() {
+        while (field >= NF) { if ((getline) <= 0) exit 1; field = 0 }
+        return $(++field) + 0
+      }
+      function skip(count) { while (count-- > 0) byte() }
+      function integer(width,  value) {
+        value = byte()
+        if (value > 127) value -= 256
+        while (--width) value = value * 256 + byte()
+        return value
+      }
+      # Most of a response consists of small 32-bit numbers, so these are read in one step.
+      function int32() {
+        if (field + 4 > NF || $(field + 1) + $(field + 2) > 0) return integer(4)
+        field += 4
+        return $(field - 1) * 256 + $field
+      }
+      function string(  left, text) {
+        for (left = integer(2); left > 0; left--) text = text sprintf("%c", byte())
+        return text
+      }
+      function id_list(  left, text) {
+        for (left = int32(); left > 0; left--) text = text "," int32()
+        return text ","
+      }'
+
+    # Metadata, version 4, for the named topics or else for all. It creates no topic.
+    put_metadata_request() {
+      local topic
+      put_header 3 4
+      put_int32 $(($# ? $# : -1))
+      for topic; do put_string "$topic"; done
+      printf '\0'
+    }
+
+    # Prints a Metadata response as lines of three kinds. Lists of ids have the form ,0,1,2, and -1 means that there is no leader.
+    #   broker ID HOST RACK                              for each broker that is registered and not fenced
+    #   topic NAME ERROR_CODE
+    #   partition TOPIC NUMBER LEADER REPLICAS IN_SYNC
+    decode_metadata() {
+      awk "$decoder"'
+        BEGIN {
+          skip(8)
+          for (brokers = int32(); brokers > 0; brokers--) {
+            id = int32(); host = string(); skip(4); rack = string()
+            gsub(" ", "_", rack)
+            print "broker", id, host, rack
+          }
+          string(); skip(4)
+          for (topics = int32(); topics > 0; topics--) {
+            error = integer(2); topic = string(); skip(1)
+            print "topic", topic, error
+            for (partitions = int32(); partitions > 0; partitions--) {
+              skip(2); number = int32(); leader = int32(); replicas = id_list(); in_sync = id_list()
+              print "partition", topic, number, leader, replicas, in_sync
+            }
+          }
+        }'
+    }
+
+    # metadata HOST [TOPIC...]
+    metadata() { request "$1" put_metadata_request "${@:2}" | decode_metadata; }
+
+    # select_from METADATA PROGRAM [OPTION...] runs an awk program on the lines of `metadata`, with names for the fields of a partition.
+    select_from() {
+      printf '%s\n' "$1" | awk -v me="$GUARDIAN_ORDINAL" "${@:3}" '
+        function has(list, id) { return index(list, "," id ",") > 0 }
+        function count(list,  parts) { return split(list, parts, ",") - 2 }
+        { is_partition = $1 == "partition"; topic = $2; name = $2 "-" $3; leader = $4; replicas = $5; in_sync = $6 }
+        { is_under_replicated = is_partition && count(in_sync) < count(replicas) }
+        '"$2"
+    }
+
+    # DescribeQuorum, version 0, for partition 0 of the metadata log.
+    put_quorum_request() {
+      put_header 55 0
+      printf '\0\x02\x13__cluster_metadata\x02\0\0\0\0\0\0\0'
+    }
+
+    # Prints `leader ID EPOCH` of the KRaft controllers, or `error CODE`. The broker forwards the request, so without a quorum no answer comes.
+    controller_quorum() {
+      request 127.0.0.1 put_quorum_request | awk "$decoder"'
+        BEGIN {
+          skip(5); error = integer(2)
+          if (!error) { skip(25); error = integer(2) }
+          if (error) { print "error", error; exit }
+          id = int32(); epoch = int32()
+          print "leader", id, epoch
+        }'
+    }
+    topic=guardian-drill
+    request_timeout=3
+
+    put_bytes() { printf %b "$(printf '\\x%02x' "$@")"; }
+
+    crc32c() {
+      local crc=4294967295 byte
+      for byte; do
+        crc=$((crc ^ byte))
+        for _ in 1 2 3 4 5 6 7 8; do crc=$((crc >> 1 ^ (crc & 1) * 0x82f63b78)); done
+      done
+      echo $((crc ^ 4294967295))
+    }
+
+    # Metadata, version 4, which creates the topic if it is missing.
+    put_creating_request() { put_header 3 4; put_int32 1; put_string $topic; put_bytes 1; }
+
+    # Produce, version 3, with acks=all and one batch. `batch` has its bytes after the checksum.
+    put_produce_request() {
+      put_header 0 3; put_int16 -1; put_int16 -1; put_int32 2000
+      put_int32 1; put_string $topic; put_int32 1; put_int32 0
+      put_int32 $((21 + ${#batch[@]})); put_int32 0; put_int32 0; put_int32 $((9 + ${#batch[@]})); put_int32 -1; put_bytes 2
+      put_int32 "$checksum"; put_bytes "${batch[@]}"
+    }
+
+    # produce TEXT sends one record to the leader of the partition.
+    produce() {
+      local leader error
+      leader=$(request "$GUARDIAN_HOST" put_creating_request | decode_metadata |
+        awk '$1 == "broker" { host[$2] = $3 } $1 == "partition" && $3 == 0 { print host[$4] }')
+      [ -n "$leader" ] || fail "$GUARDIAN_HOST names no leader for the topic $topic"
+      # The batch has no compression, no timestamps and no producer id. Its record has no key and no headers, and lengths are doubled.
+      batch=(0 0 0 0 0 0 $(printf '255 %.0s' {1..30}) 0 0 0 1 $((2 * (${#1} + 6))) 0 0 0 1 $((2 * ${#1})) $(printf %s "$1" | od -An -tu1) 0)
+      checksum=$(crc32c "${batch[@]}")
+      error=$(request "$leader" put_produce_request | awk "$decoder"'BEGIN { skip(8); string(); skip(8); print integer(2) }') ||
+        fail "$leader does not answer"
+      [ "$error" = 0 ] || fail "$leader answers with the error code $error"
+    }
+
+    case $GUARDIAN_HOOK in
+    drill.write) produce "<$GUARDIAN_NUMBER>";;
+    drill.list)
+      partitions=$(metadata 127.0.0.1 $topic)
+      if [ -n "$(select_from "$partitions" 'is_partition && name == topic "-0" && !has(replicas, me)')" ]; then echo none; exit; fi
+      cat "${DATA_FOLDER:-/var/lib/kafka/data/logs}/$topic-0"/*.log | tr -c '<>0-9' '\n' | grep -o '<[0-9]*>' | tr -d '<>';;
+    drill.members)
+      partitions=$(metadata 127.0.0.1 $topic)
+      [ -z "$(select_from "$partitions" is_under_replicated)" ] || fail "The topic $topic is under-replicated"
+      grep ^broker <<< "$partitions";;
+    drill.fill)
+      java=$(command -v java || echo /usr/lib/jvm/*/bin/java) records=$((10 * GUARDIAN_MEGABYTES))
+      # Kafka's own producer exits with 0 even if records fail.
+      "$java" -Xmx96m -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -cp '/opt/kafka/libs/*' org.apache.kafka.tools.ProducerPerformance \
+        --topic guardian-filler --num-records $records --record-size 100000 --throughput -1 --producer-props bootstrap.servers=127.0.0.1:$port \
+        acks=all buffer.memory=8000000 batch.size=900000 request.timeout.ms=5000 2>&1 | grep "^$records records sent.*50th";;
+    esac

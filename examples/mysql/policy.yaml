@@ -41,6 +41,12 @@ data:
       type: gauge
       help: "Transactions of the group that the member has not applied yet"
       script: behind.sh
+    drill:
+      write: {script: drill.sh}
+      session: {script: drill.sh}
+      list: {script: drill.sh}
+      members: {script: drill.sh}
+      fill: {script: drill.sh}
   create.sh: |
     #!/bin/bash
     # Gives a new volume an empty database in which root has its password. That is no transaction, so the database fits every group.
@@ -779,3 +785,64 @@ data:
     }
 
     sql 'select count_transactions_remote_in_applier_queue from performance_schema.replication_group_member_stats where member_id = @@server_uuid'
+  drill.sh: |
+    #!/bin/bash
+    # The commands of `guardian drill`, which runs them only in its own copy of the database.
+    # The password, the port and the calls of the client.
+    set -euo pipefail
+    shopt -s inherit_errexit
+
+    fail() {
+      echo "$*" >&2
+      exit 1
+    }
+
+    # Prints a variable of the official image, or the file that the same variable with the suffix _FILE names.
+    setting() {
+      local file=$1_FILE
+      if [ -z "${!1:-}" ] && [ -n "${!file:-}" ]; then cat "${!file}"; else printf %s "${!1:-}"; fi
+    }
+
+    MYSQL_PWD=${MYSQL_ROOT_PASSWORD:-$(setting MYSQL_ROOT_PASSWORD)}
+    [ -n "$MYSQL_PWD" ] || fail "The password of root is unknown. Set MYSQL_ROOT_PASSWORD or MYSQL_ROOT_PASSWORD_FILE in the container."
+    # Bash and mysqld keep their temporary files in TMPDIR, and the root file system may be read-only.
+    export MYSQL_PWD TMPDIR=/guardian
+    port=${MYSQL_TCP_PORT:-3306}
+
+    # client HOST [OPTION...] runs the statements on its standard input, so that no password is on a command line.
+    client() {
+      mysql --user=root --host="$1" --port="$port" --connect-timeout=3 --batch --skip-column-names "${@:2}"
+    }
+
+    # sql STATEMENTS [HOST] asks the server of this pod, or another one.
+    sql() {
+      printf '%s\n' "$1" | client "${2:-127.0.0.1}"
+    }
+    through_service() { client "$GUARDIAN_HOST" --database=guardian_drill "$@"; }
+    create_table() {
+      sql 'create database if not exists guardian_drill; create table guardian_drill.guardian_drill (n bigint primary key, x double)' "$GUARDIAN_HOST"
+    }
+    # The clients of `guardian drill` for MySQL and MariaDB. `through_service` runs the statements of its standard input.
+    # A number that is sent again changes its row, so that it is replicated again.
+    insert() { echo "replace into guardian_drill values ($1, rand());"; }
+
+    case $GUARDIAN_HOOK in
+    drill.write)
+      error=$(insert "$GUARDIAN_NUMBER" | through_service 2>&1) && exit
+      case $error in *"ERROR 1146"* | *"ERROR 1049"*) create_table || true;; esac
+      echo "$error" | tail -n 1 >&2
+      exit 1;;
+    drill.session)
+      # The client ends at its first error.
+      while read -r number; do echo "$(insert "$number") select $number;"; done | { through_service --unbuffered --skip-reconnect || true; echo; };;
+    drill.fill)
+      {
+        echo 'create table if not exists guardian_filler (id serial primary key, content longblob);'
+        for _ in $(seq "$GUARDIAN_MEGABYTES"); do echo 'insert into guardian_filler (content) values (repeat(uuid(), 27778));'; done
+      } | through_service;;
+    esac
+
+    case $GUARDIAN_HOOK in
+    drill.list) sql 'select n from guardian_drill.guardian_drill';;
+    drill.members) sql "select member_host from performance_schema.replication_group_members where member_state = 'ONLINE'";;
+    esac

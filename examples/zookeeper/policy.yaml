@@ -65,6 +65,12 @@ data:
         timeout: 1m
         retries: 20
         backoff: 10s
+    drill:
+      write: {script: drill.sh}
+      session: {script: drill.sh}
+      list: {script: drill.sh}
+      members: {script: drill.sh}
+      fill: {script: drill.sh}
   configure.sh: |
     #!/bin/bash
     # Writes the configuration before ZooKeeper starts. A member keeps its data and its vote, the first pod of a new ensemble is its only voter, and every
@@ -801,3 +807,84 @@ data:
 
     # The container restarts with this member list. This script ends first, so that the guardian learns of its success.
     setsid sh -c 'sleep 1; kill 1' > /dev/null 2>&1 &
+  drill.sh: |
+    #!/bin/bash
+    # The commands of `guardian drill`, which runs them only in its own copy of the database. zkCli.sh would need seconds for each
+    # write, so the clients speak ZooKeeper's protocol.
+    set -euo pipefail
+    client_port=2181
+
+    fail() {
+      echo "$*" >&2
+      exit 1
+    }
+
+    # Prints the answer of the server in this pod to the four-letter command `srvr`. Fails if it does not answer.
+    server_status() (
+      exec 3<> /dev/tcp/127.0.0.1/$client_port || exit 1
+      echo srvr >&3
+      timeout 3 cat <&3
+    )
+
+    # status_field NAME STATUS prints a value of that answer. A server has a Mode only once it has synchronized with a leader, or in read-only mode.
+    status_field() {
+      sed -n "s/^$1: //p" <<< "$2"
+    }
+
+    # is_in_quorum STATUS succeeds if the server leads a majority, or follows a leader.
+    is_in_quorum() {
+      case $(status_field Mode "$1") in
+        leader | follower | observer) return 0;;
+        *) return 1;;
+      esac
+    }
+
+    # says_it_has_no_quorum STATUS is not the opposite: an empty or unknown answer proves nothing.
+    says_it_has_no_quorum() {
+      [[ $1 = *"not currently serving requests"* || $1 = *"Mode: read-only"* ]]
+    }
+    NODE_EXISTS=-110
+
+    # These functions print escapes for `printf %b`.
+    int() { printf '\\x%02x' $(($1 >> 24 & 255)) $(($1 >> 16 & 255)) $(($1 >> 8 & 255)) $(($1 & 255)); }
+    text() { printf %s "$(int ${#1})$1"; }
+
+    # receive COUNT sets `bytes` to the next bytes of the connection.
+    receive() {
+      read -ra bytes < <(dd bs=1 count="$1" <&3 2> /dev/null | od -An -v -tu1 -w"$1") && ((${#bytes[@]} == $1)) && return
+      fail "ZooKeeper has closed the connection"
+    }
+
+    # open_session HOST asks for a session with a timeout of 10 s.
+    open_session() {
+      exec 3<> "/dev/tcp/$1/$client_port"
+      printf %b "$(int 45; int 0; int 0; int 0; int 10000; int 0; int 0; int 16; int 0; int 0; int 0; int 0)\\x00" >&3
+      receive 41
+    }
+
+    # create PATH SIZE creates a znode with random data. It may exist already, because the answer to an earlier request was lost.
+    create() {
+      local error
+      {
+        printf %b "$(int $((47 + ${#1} + $2)); int 1; int 1; text "$1"; int "$2")"
+        if (($2 > 0)); then head -c "$2" /dev/urandom; fi
+        printf %b "$(int 1; int 31; text world; text anyone; int 0)"
+      } >&3
+      receive 20
+      error=$((bytes[19] - (bytes[16] > 127 ? 256 : 0)))
+      if ((error == 0)); then receive $((4 + ${#1})); elif ((error != NODE_EXISTS)); then fail "ZooKeeper answers with the error $error"; fi
+    }
+
+    case $GUARDIAN_HOOK in
+    drill.write) open_session "$GUARDIAN_HOST"; create "/drill-$GUARDIAN_NUMBER" 0;;
+    drill.session)
+      open_session "$GUARDIAN_HOST"
+      while read -r number; do create "/drill-$number" 0; echo "$number"; done;;
+    drill.list) zkCli.sh ls / | grep -o 'drill-[0-9]\+' | cut -d- -f2;;
+    drill.members) zkCli.sh config | grep '^server.*:participant;';;
+    drill.fill)
+      open_session 127.0.0.1
+      time=$(date +%s)
+      # A znode holds less than 1 MiB.
+      for piece in $(seq "$GUARDIAN_MEGABYTES"); do create "/filler-$time-$piece" 1000000; done;;
+    esac

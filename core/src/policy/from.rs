@@ -244,7 +244,7 @@ fn values(engine: &Engine, with: Option<&Node>) -> Result<BTreeMap<String, Strin
     members.iter().map(value).collect()
 }
 
-/// Adds a variable to the `env` of each hook, task and write check that names it, and returns whether there is one. Values never become text of a script.
+/// Adds a variable to the `env` of each hook, task, write check and drill that names it, and returns whether there is one. Values never become text of a script.
 fn give(policy: &mut Node, scripts: &Data, variable: &str, value: Option<&String>) -> bool {
     fn names(node: &Node, naming: &BTreeSet<&str>, variable: &str) -> bool {
         node.text().is_some_and(|text| text.contains(variable) || naming.contains(text))
@@ -253,9 +253,9 @@ fn give(policy: &mut Node, scripts: &Data, variable: &str, value: Option<&String
     let naming = scripts.iter().filter(|(_, text)| text.contains(variable)).map(|(name, _)| name.as_str()).collect();
     let map = |key: &str, value: Node| Node { place: None, content: Content::Map(vec![(Node::of(key, true), value)]) };
     let mut is_used = false;
-    for section in ["hooks", "tasks", "writes"] {
+    for section in ["hooks", "tasks", "writes", "drill"] {
         let Some(node) = policy.get_mut(section) else { continue };
-        for hook in if section == "writes" { vec![node] } else { node.parts_mut() } {
+        for hook in if matches!(section, "writes" | "drill") { vec![node] } else { node.parts_mut() } {
             let has_own = hook.get("env").is_some_and(|env| env.get(variable).is_some() || env.text().is_some());
             if !has_own && names(hook, &naming, variable) {
                 is_used = true;

@@ -6,6 +6,7 @@
 //! |---|---|
 //! | `hooks` | the table of hooks: a new one is a row there |
 //! | `hook`, `rule`, `parts`, `selector` | one hook or task, one rule, everything else that a policy consists of, and which StatefulSets it selects |
+//! | `drill` | the commands of `guardian drill` |
 //! | `limits`, `problem` | limits and defaults, and everything that can be wrong, with the messages |
 //! | `yaml`, `schema`, `parse` | text to typed document, the types of that document with their JSON Schema, document to [`Policy`] |
 //! | `engine`, `from` | the policies that come with the guardian, and how one that names them is written out |
@@ -14,6 +15,7 @@
 //! | `programs`, `template_revision` | all programs of a policy, and a digest of what it writes into pod templates |
 
 mod approval;
+mod drill;
 mod engine;
 mod from;
 mod hook;
@@ -38,6 +40,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 pub use approval::{Approval, Approvals, Full};
+pub use drill::Drill;
 pub use engine::{Card, Engine, Kind, Need, Setting, Version};
 pub use from::Origin;
 pub use guardian_hook::metric::MetricKind;
@@ -121,6 +124,8 @@ pub struct Policy {
     pub update: Option<Update>,
     /// With its own strategy: whether a pod is recreated that does not work and keeps Kubernetes from updating the others.
     pub unblocks: bool,
+    /// The commands of `guardian drill`. See [`Policy::drill_commands`].
+    pub drill: Option<Arc<Drill>>,
     /// What is valid, but can hardly be meant, in the order of the text. See [`Policy::warnings`].
     pub doubts: Vec<PolicyError>,
 }
@@ -160,6 +165,21 @@ impl Policy {
         let engine = Engine::find(name)?;
         let harm = engine.card.versions.get(version.checked_sub(1)?)?.harm.as_ref()?;
         Some(format!("{name}@{version} {harm}: write `from: {}`, then restart the pods", engine.newest()))
+    }
+
+    /// The commands of `guardian drill`. The first versions of the built-in policies have none, so they get those of the newest version.
+    #[must_use]
+    pub fn drill_commands(&self) -> Option<Drill> {
+        if let Some(own) = &self.drill {
+            return Some(Drill::clone(own));
+        }
+        let (name, version) = self.origin.as_ref().map(|origin| (origin.engine, origin.version)).or(self.built_in)?;
+        let engine = Engine::find(name).filter(|_| version == 1)?;
+        let newest = parse(&self.name, engine.data(engine.card.versions.len())?).ok()?;
+        let mut drill = Drill::clone(newest.drill.as_deref()?);
+        let values = self.origin.iter().flat_map(|origin| &origin.with);
+        drill.env.extend(values.filter_map(|(key, value)| Some((engine.card.with.get(key)?.variable.clone(), value.clone()))));
+        Some(drill)
     }
 
     /// Its name and revision, for the audit trail.

@@ -1,8 +1,9 @@
 //! Parses the data of a ConfigMap into a [`Policy`], or lists everything that is wrong with it.
 //!
-//! `hooks`, `failover`, `rules` and `runtime` (role, metrics, traffic, updates) check those parts; `program`, `cron` and `scalars` the values in them.
+//! `hooks`, `failover`, `rules`, `drill` and `runtime` (role, metrics, traffic, updates) check those parts; `program`, `cron` and `scalars` the values in them.
 
 mod cron;
+mod drill;
 mod failover;
 mod hooks;
 mod program;
@@ -164,6 +165,7 @@ impl Check<'_> {
             members: document.members.unwrap_or_default(),
             update: document.update.and_then(|u| self.update(u)),
             unblocks,
+            drill: document.drill.map(|drill| Arc::new(self.drill(drill))),
             doubts: Vec::new(),
         };
         self.pod_hooks(&policy.hooks);

@@ -3,6 +3,7 @@
 //! These types check only what a YAML parser can check; [`super::parse`] turns them into a [`super::Policy`]. The JSON Schema is generated from
 //! them, so their comments are shown by editors and in the reference of `docs/policy.md`.
 
+pub(super) mod drill;
 pub(super) mod hook;
 pub(super) mod value;
 
@@ -75,6 +76,8 @@ pub(super) struct Document {
     pub(super) members: Option<bool>,
     /// How pods are updated. Default: by the StatefulSet's own `updateStrategy`
     pub(super) update: Option<Update>,
+    /// Commands with which [`guardian drill`](drill.md#commands-of-your-own) writes to a copy of the database, and checks its members
+    pub(super) drill: Option<Spanned<drill::Drill>>,
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]

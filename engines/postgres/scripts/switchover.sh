@@ -41,18 +41,30 @@ choose_successor() {
   done
 }
 
-stop_writes() {
+# Changes the settings that keep clients out. They take effect in `stop_writes`.
+prepare_to_stop_writes() {
   hba=$(sql 'show hba_file')
   sql 'alter system set default_transaction_read_only = on'
   # This script could not connect any more if it used TCP itself.
   if [ "$(sql 'select inet_client_addr() is null')" != t ] || ! { grep -qxF "$CLOSED" "$hba" || sed -i "1i $CLOSED" "$hba"; }; then
     echo "$hba cannot be used to keep clients out. Only synchronous replication stops explicit READ WRITE transactions now."
   fi
-  sql 'select pg_reload_conf()' > /dev/null
+}
+
+# Ends all sessions, and sets `goal` to the end of the WAL after that. pg_terminate_backend itself would wait 0.1 s for each one.
+stop_writes() {
+  end_sessions="do \$\$ begin
+    for attempt in 1..2000 loop
+      perform pg_terminate_backend(pid) from pg_stat_activity
+        where backend_type = 'client backend' and pid <> pg_backend_pid() and backend_start < now();
+      if not found then return; end if;
+      perform pg_sleep(0.005), pg_stat_clear_snapshot();
+    end loop;
+    raise 'A session has not ended within 10 s, so this pod stays the primary';
+  end \$\$"
   # The second round ends sessions that have begun while the server reloaded.
-  for _ in 1 2; do
-    sql "select count(pg_terminate_backend(pid, 5000)) from pg_stat_activity where backend_type = 'client backend' and pid <> pg_backend_pid()" > /dev/null
-  done
+  goal=$(psql -XAtq -v ON_ERROR_STOP=1 -c 'do $$ begin perform pg_reload_conf(); end $$' -c "$end_sessions" \
+    -c 'do $$ begin perform pg_sleep(0.05); end $$' -c "$end_sessions" -c 'select pg_current_wal_lsn()')
 }
 
 point_others_at() {
@@ -62,13 +74,26 @@ point_others_at() {
   done
 }
 
+# This server goes on writing WAL, and a standby with more of it than the successor could not follow that one. The successor also
+# needs a standby for its first commit. So the others stream from the successor before writes stop.
+move_others_to_successor() {
+  point_others_at "$successor"
+  end=$(($(date +%s) + 10))
+  for other in $others; do
+    until [ "$(on_peer "$other" "select sender_host = '$successor' from pg_stat_wal_receiver where status = 'streaming'")" = t ]; do
+      [ "$(date +%s)" -lt $end ] || { echo "$other does not stream from $successor yet, so it may need pg_rewind."; break; }
+      sleep 0.1
+    done
+  done
+}
+
 resume_writes() {
   admit_clients
   point_others_at "$PRIMARY_SERVICE"
 }
 
 wait_for_last_write() {
-  goal=$(sql 'select pg_current_wal_lsn()') end=$(($(date +%s) + 20))
+  end=$(($(date +%s) + 20))
   until [ "$(on_peer "$successor" "select pg_last_wal_replay_lsn() >= '$goal'")" = t ]; do
     [ "$(date +%s)" -lt $end ] || fail "$successor does not catch up, so this pod stays the primary"
     sleep 0.1
@@ -88,9 +113,9 @@ switch_over() {
     others=''
     trap resume_writes EXIT
     choose_successor
+    move_others_to_successor
+    prepare_to_stop_writes
     stop_writes
-    # This server goes on writing WAL. A standby with more of it than the successor could not follow that one.
-    point_others_at "$successor"
     wait_for_last_write
     echo "$successor" > /guardian/successor
     trap - EXIT
@@ -98,7 +123,7 @@ switch_over() {
   successor=$(cat /guardian/successor)
   [ "$(on_peer "$successor" 'select pg_promote(true, 18)')" = t ] || fail "$successor has not confirmed its promotion. This pod accepts no writes"
   touch /guardian/handed-over
-  # pg_rewind 15 needs a checkpoint on the new timeline. It goes on in the server if this script is ended.
-  on_peer "$successor" checkpoint || true
+  # pg_rewind 15 needs a checkpoint on the new timeline. The Service moves only when this script has ended, so it does not wait.
+  on_peer "$successor" checkpoint > /dev/null 2>&1 &
   echo "$successor is the primary now."
 }

@@ -60,10 +60,10 @@ fn hand_over() -> Script {
           *postgres-0*pg_stat_wal_receiver*) echo "${FIRST_HAS_REPLAYED-${HAS_REPLAYED-t}}";;
           *pg_stat_wal_receiver*) echo "${HAS_REPLAYED-t}";;
           *pg_last_wal_replay_lsn*) echo "${HAS_LAST_WRITE:-t}";;
+          *pg_terminate_backend*) record "first rule: $(head -n 1 "$PGDATA/pg_hba.conf")"; echo 0/30;;
           *pg_current_wal*) echo 0/30;;
           *hba_file*) echo "$PGDATA/pg_hba.conf";;
           *inet_client_addr*) echo t;;
-          *pg_terminate_backend*) record "first rule: $(head -n 1 "$PGDATA/pg_hba.conf")";;
           *pg_promote*) record "promotes as $PGUSER"; echo "${IS_PROMOTED:-t}";;
         esac"#;
     let pod = script(POLICY, "hand-over.sh", "switchover").env("GUARDIAN_REASON", "Update").file(RULES, OPEN);
@@ -71,16 +71,16 @@ fn hand_over() -> Script {
 }
 
 #[test]
-fn a_switchover_keeps_clients_out_promotes_a_standby_that_has_all_wal_and_makes_a_checkpoint() {
+fn a_switchover_moves_the_other_standbys_keeps_clients_out_and_promotes_a_standby_that_has_all_wal() {
     let promote = "-h postgres-0.postgres.shop.svc -XAtqc select pg_promote";
     let done = hand_over().run();
     let closed = "first rule: host all all all reject";
     done.succeeds().calls_in_order(&[
+        "-h postgres-2.postgres.shop.svc -XAtqc select sender_host = 'postgres-0.postgres.shop.svc'",
         "default_transaction_read_only = on",
         closed,
-        "pg_current_wal_lsn",
+        "pg_last_wal_replay_lsn() >= '0/30'",
         promote,
-        "-XAtqc checkpoint",
     ]);
     done.never_calls("reset default_transaction_read_only").never_calls("password").creates("/guardian/handed-over");
 }

@@ -22,23 +22,32 @@ find_successor() {
   return 1
 }
 
+# Clients that keep their connection would get READONLY for ever. The former primary cannot see when the Service has moved. So for
+# ten seconds, it disconnects its clients whenever one has tried to write, and three times in any case, for those that are idle.
+# shellcheck disable=SC2016 # Another shell runs this text.
+DISCONNECT_WRITERS='
+  for tick in $(seq 50); do
+    sleep 0.2
+    errors=$(redis-cli info errorstats | grep READONLY)
+    case $tick in 10 | 25 | 50) ;; *) [ "$errors" != "$before" ] || continue;; esac
+    before=$errors
+    redis-cli role | grep -qx slave && redis-cli client kill type normal
+  done &'
+
 switch_over() {
   # After a restart of the primary, its replicas need up to a minute to find its new address. The hook's timeout ends the wait.
   until goal=$(field master_repl_offset "$(cli info replication)") && { find_successor || { sleep 0.3; find_successor; }; }; do sleep 0.7; done
   epoch=$(cli hget guardian epoch)
   cli failover to "$address" 6379 timeout 15000
-  for _ in $(seq 200); do
-    if [ "$(field master_failover_state "$(cli info replication)")" = no-failover ]; then break; fi
-    sleep 0.1
+  end=$(($(date +%s) + 20))
+  until state=$(cli info replication) && [ "$(field master_failover_state "$state")" = no-failover ]; do
+    if [ "$(date +%s)" -ge $end ]; then redis-cli failover abort; state=$(cli info replication); break; fi
+    sleep 0.02
   done
-  [ "$(field master_failover_state "$(cli info replication)")" = no-failover ] || redis-cli failover abort
-  [ "$(field role "$(cli info replication)")" = slave ] || fail "Redis has given up the failover, so this pod is still the primary"
-  # Clients that keep their connection would get READONLY for ever. This pod cannot see when the Service has moved, so it
-  # disconnects them three times.
-  # shellcheck disable=SC2016 # The inner shell expands the variable.
-  setsid sh -c 'for pause in 2 3 5; do sleep $pause; if redis-cli role | grep -qx slave; then redis-cli client kill type normal; fi; done' > /dev/null 2>&1 &
+  [ "$(field role "$state")" = slave ] || fail "Redis has given up the failover, so this pod is still the primary"
   # All pods replicate the successor by its DNS name, because its address changes when its pod is recreated.
   cli replicaof "$successor" 6379
+  setsid sh -c "$DISCONNECT_WRITERS" > /dev/null 2>&1
   for peer in $GUARDIAN_READY_PEERS; do
     [ "$peer" = "$successor" ] || cli_on "$peer" replicaof "$successor" 6379 || echo "$peer could not be pointed at $successor. Its rejoin does that later."
   done

@@ -48,9 +48,10 @@ fn switchover() -> Script {
 
 #[test]
 fn a_switchover_promotes_a_replica_which_all_others_follow() {
-    let done = switchover().replica(0, 1, 1).master(1, 1, 1).replica(2, 1, 1).run();
+    let in_background = "case $3 in *'client kill type normal'*) record 'disconnects the clients';; esac";
+    let done = switchover().replica(0, 1, 1).master(1, 1, 1).replica(2, 1, 1).stub("setsid", in_background).run();
     done.succeeds().deletes(&fact(0, "master")).has(&fact(0, "primary"), "redis-sts-0").has(&fact(0, "epoch"), "2");
-    done.calls("client kill type normal");
+    done.calls("disconnects the clients");
     for other in [1, 2] {
         done.has(&fact(other, "master"), "redis-sts-0.redis-service.shop.svc").has(&fact(other, "keys"), "of 0");
     }

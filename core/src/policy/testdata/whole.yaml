@@ -64,3 +64,11 @@ tasks:
 traffic: {services: [redis-clients], drain: {script: rejoin.sh}}
 members: true
 update: {strategy: guarded, approval: true, first: "ordinal:0", last: "role:primary", window: "Sat,Sun 22:00-05:00 UTC"}
+drill:
+  write: {command: [redis-cli, sadd, drill, "1"], timeout: 2s}
+  session: {script: rejoin.sh}
+  list: {command: [redis-cli, smembers, drill]}
+  members: {script: rejoin.sh}
+  fill: {script: rejoin.sh}
+  env: {KEY: drill}
+  loss: unreplicated

@@ -64,12 +64,14 @@ const TABLES: [(&str, &[Part]); 3] = [
             ("rules[].when.", "Condition", None),
             ("traffic.", "Traffic", None),
             ("update.", "Update", None),
+            ("drill.", "Drill", None),
         ],
     ),
 ];
 
 /// Types that are not in these tables: the key that has one of them explains it, and `Hooks` is the table of hooks.
-const EXPLAINED: [&str; 8] = ["Budget", "Expression", "Growth", "Hooks", "LabelSelector", "Resize", "Undo", "Until"];
+const EXPLAINED: [&str; 9] =
+    ["Budget", "DrillCommand", "Expression", "Growth", "Hooks", "LabelSelector", "Resize", "Undo", "Until"];
 
 fn check(path: &str, current: &str) {
     if std::env::var_os("UPDATE_GOLDENS").is_some() {

@@ -1,0 +1,39 @@
+//! The key `drill` as it is written.
+
+use std::collections::BTreeMap;
+
+use schemars::JsonSchema;
+use serde::Deserialize;
+
+use super::value::{Spanned, Time};
+use crate::policy::hook::Loss;
+
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, rename_all = "camelCase")]
+pub(in crate::policy) struct Drill {
+    /// Writes `GUARDIAN_NUMBER` through the Service `GUARDIAN_HOST`, and succeeds once that is acknowledged
+    pub(in crate::policy) write: Option<Spanned<DrillCommand>>,
+    /// Writes each number of its standard input over one connection, and prints it once it is acknowledged
+    pub(in crate::policy) session: Option<Spanned<DrillCommand>>,
+    /// Prints the numbers that the member of its pod has, one on each line
+    pub(in crate::policy) list: Spanned<DrillCommand>,
+    /// Prints one line for each member that the database counts
+    pub(in crate::policy) members: Option<Spanned<DrillCommand>>,
+    /// Writes `GUARDIAN_MEGABYTES` of other data
+    pub(in crate::policy) fill: Option<Spanned<DrillCommand>>,
+    /// Additional environment variables of these commands
+    pub(in crate::policy) env: Option<BTreeMap<String, Spanned<String>>>,
+    /// `unreplicated`: an unplanned incident [may lose the latest writes](drill.md#the-promise). Default: `hooks.failover.loss`, or `none`
+    pub(in crate::policy) loss: Option<Loss>,
+}
+
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, rename_all = "camelCase")]
+pub(in crate::policy) struct DrillCommand {
+    /// Key of this ConfigMap that holds the script
+    pub(in crate::policy) script: Option<Spanned<String>>,
+    /// Program and arguments, as a list
+    pub(in crate::policy) command: Option<Spanned<Vec<String>>>,
+    /// After this time the command is killed. Default: 5s for one write, 1m for `list` and `members`, 1h for `fill`
+    pub(in crate::policy) timeout: Option<Spanned<Time>>,
+}
