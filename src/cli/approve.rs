@@ -126,6 +126,17 @@ pub(super) async fn offer(
     denied(&results)
 }
 
+/// Waits until the API server calls the guardian for the policies of a namespace that was just enabled.
+pub(super) async fn until_judged(cluster: Cluster, namespace: &str) -> Result<(), Failure> {
+    if (Approver { cluster, namespace: namespace.to_owned(), dry_run: false }).is_judged().await? {
+        return Ok(());
+    }
+    Err(format!(
+        "the API server does not call the guardian's webhook in {namespace}: `guardian check` says whether it is installed"
+    )
+    .into())
+}
+
 fn is_interactive() -> bool {
     io::stdin().is_terminal() && io::stdout().is_terminal()
 }

@@ -88,7 +88,7 @@ pub(super) fn enable(args: &EnableArgs, connection: &Connection) -> Result<(), F
         let post = PostParams { dry_run: target.dry_run, ..PostParams::default() };
         let bindings: Api<RoleBinding> = cluster.api(&target.namespace);
         let what = format!("create the RoleBinding {CONTROLLER} in {}", target.namespace);
-        match call(what, bindings.create(&post, &target.binding())).await {
+        match call(what, bindings.create(&post, &binding(&target.installation))).await {
             Err(error) if error.code() == Some(409) => {
                 // If it was deleted in the meantime, report the conflict.
                 target.belongs(&cluster.find(&target.namespace, CONTROLLER).await?.ok_or(error)?)?;
@@ -142,6 +142,28 @@ fn waits_forever(set: &Value) -> bool {
     hook.is_some_and(|hook| list(hook, "/command").windows(2).any(|pair| *pair == ["--wait", FOREVER]))
 }
 
+/// The RoleBinding that gives the controller of this installation its permissions in a namespace.
+pub(super) fn binding(installation: &str) -> RoleBinding {
+    RoleBinding {
+        metadata: ObjectMeta {
+            name: Some(CONTROLLER.to_owned()),
+            labels: Some(BTreeMap::from([("app.kubernetes.io/part-of".to_owned(), "stateful-guardian".to_owned())])),
+            ..ObjectMeta::default()
+        },
+        role_ref: RoleRef {
+            api_group: "rbac.authorization.k8s.io".to_owned(),
+            kind: "ClusterRole".to_owned(),
+            name: ROLE.to_owned(),
+        },
+        subjects: Some(vec![Subject {
+            kind: "ServiceAccount".to_owned(),
+            name: CONTROLLER.to_owned(),
+            namespace: Some(installation.to_owned()),
+            ..Subject::default()
+        }]),
+    }
+}
+
 /// Whether a RoleBinding gives the controller of this installation its permissions.
 pub(super) fn is_for(binding: &RoleBinding, installation: &str) -> bool {
     let is_ours = |subject: &Subject| subject.name == CONTROLLER && subject.namespace.as_deref() == Some(installation);
@@ -168,27 +190,6 @@ impl Target {
              {namespace} delete rolebinding {CONTROLLER}`"
         )
         .into())
-    }
-
-    fn binding(&self) -> RoleBinding {
-        RoleBinding {
-            metadata: ObjectMeta {
-                name: Some(CONTROLLER.to_owned()),
-                labels: Some(BTreeMap::from([("app.kubernetes.io/part-of".to_owned(), "stateful-guardian".to_owned())])),
-                ..ObjectMeta::default()
-            },
-            role_ref: RoleRef {
-                api_group: "rbac.authorization.k8s.io".to_owned(),
-                kind: "ClusterRole".to_owned(),
-                name: ROLE.to_owned(),
-            },
-            subjects: Some(vec![Subject {
-                kind: "ServiceAccount".to_owned(),
-                name: CONTROLLER.to_owned(),
-                namespace: Some(self.installation.clone()),
-                ..Subject::default()
-            }]),
-        }
     }
 
     async fn label(&self, cluster: &Cluster, value: Value) -> Result<(), Failure> {

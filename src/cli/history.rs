@@ -119,6 +119,11 @@ fn text(args: &Args, ledger: &Ledger, operations: &[Operation], out: &mut impl W
     table::write(out, HEADINGS, &rows)
 }
 
+/// Writes records as `guardian history` does.
+pub(super) fn table(out: &mut impl Write, records: &[Record]) -> io::Result<()> {
+    table::write(out, HEADINGS, &records.iter().map(cells).collect::<Vec<_>>())
+}
+
 fn cells(record: &Record) -> [String; 7] {
     [
         time(record.at),

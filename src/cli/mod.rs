@@ -1,6 +1,6 @@
 //! The command line, with one file per subcommand. Each turns its flags into a typed configuration, runs, and returns an exit code: 0
-//! success, 1 failure (the reason is on standard error), 2 usage error. `run` returns the exit code of the command that it ran, and
-//! `rehearse` returns 3 if something is left to do.
+//! success, 1 failure (the reason is on standard error), 2 usage error. `run` returns the exit code of the command that it ran,
+//! `rehearse` returns 3 if something is left to do, and `drill` if an incident has failed.
 //!
 //! | module | what several subcommands share |
 //! |---|---|
@@ -8,7 +8,8 @@
 //! | `process` | what the long-running subcommands have in common |
 //! | `manifests` | objects in files |
 //! | `ledger`, `scale` | changes of a ledger, and of the number of replicas |
-//! | `failure`, `confirm` | why a command failed, and questions to the user |
+//! | `failure`, `confirm`, `signals` | why a command failed, questions to the user, and Ctrl-C |
+//! | `isolation` | what keeps a copy of a StatefulSet away from the original |
 //! | `table`, `diff` | output |
 //! | `eject` | the part of `disable` that changes pod templates |
 
@@ -32,12 +33,14 @@ mod connection;
 mod controller;
 mod dashboard;
 mod diff;
+mod drill;
 mod eject;
 mod enable;
 mod explain;
 mod failure;
 mod history;
 mod inject;
+mod isolation;
 mod ledger;
 mod lint;
 mod manifests;
@@ -49,6 +52,7 @@ mod run;
 mod scale;
 mod shed;
 mod shutdown;
+mod signals;
 mod snapshot;
 mod start;
 mod status;
@@ -83,6 +87,7 @@ enum Command {
     Inject(inject::Args),
     Lint(lint::Args),
     Rehearse(rehearse::Args),
+    Drill(drill::Args),
     Explain(explain::Args),
     Status(status::Args),
     History(history::Args),
@@ -152,6 +157,7 @@ impl Cli {
             Command::Inject(args) => finish(inject::run(&args)),
             Command::Lint(args) => finish(lint::run(&args)),
             Command::Rehearse(args) => finish(rehearse::run(&args).map(ExitCode::from)),
+            Command::Drill(args) => finish(drill::run(&args, connection).map(ExitCode::from)),
             Command::Explain(args) => finish(explain::run(&args, connection)),
             Command::Status(args) => finish(status::run(&args, connection)),
             Command::History(args) => finish(history::run(&args, connection)),

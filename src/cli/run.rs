@@ -25,11 +25,11 @@ use super::connection::Connection;
 use super::failure::Failure;
 use super::ledger::{self, change};
 use super::process;
+use super::signals::Signals;
 use super::table::Output;
 use crate::controller::{Guard, Order, PodExec, SetView, prepared};
 use printer::Printer;
 use report::{Done, End};
-use wait::Signals;
 
 /// Run a task or hook of the policy now, and return its output and exit code
 ///
@@ -99,6 +99,17 @@ pub(super) fn run(args: &Args, connection: &Connection) -> Result<u8, Failure> {
         report::print(&caller, &done)?;
         Ok(stopped?.unwrap_or_else(|| done.last().map_or(1, Done::exit_code)))
     })
+}
+
+/// Runs a hook in the pods of its target without printing its output, and returns the exit code.
+pub(super) async fn quietly(cluster: Cluster, namespace: &str, set: &str, hook: &str, installation: &str) -> Result<u8, Failure> {
+    let (namespace, [set, name, installation]) = (Some(namespace.to_owned()), [set, hook, installation].map(str::to_owned));
+    let args = Args { set, name, pod: None, namespace, timeout: None, dry_run: false, output: Output::Json, installation };
+    let mut caller = Caller::new(&args, cluster).await?;
+    let ordinals = command::pods(caller.view.observed(), &caller.policy, &caller.command, None).map_err(refused)?;
+    let mut done = Vec::new();
+    let stopped = caller.run_all(&ordinals, &mut done).await?;
+    Ok(stopped.unwrap_or_else(|| done.last().map_or(1, Done::exit_code)))
 }
 
 /// The caller's request and everything that it needs.

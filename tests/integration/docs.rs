@@ -184,7 +184,9 @@ fn on_examples(page: &str) -> Vec<(String, String)> {
     runs.filter_map(|run| {
         let (command, output) = run.split_once('\n').unwrap_or((&run, ""));
         let arguments = ["guardian ", "cargo run -q -- "].iter().find_map(|begin| command.strip_prefix(begin))?;
-        arguments.contains("-f examples/").then(|| (arguments.to_owned(), output.trim_end().to_owned()))
+        // A drill needs a cluster, and its figures differ each time.
+        (arguments.contains("-f examples/") && !arguments.starts_with("drill "))
+            .then(|| (arguments.to_owned(), output.trim_end().to_owned()))
     })
     .collect()
 }

@@ -12,6 +12,7 @@ mod audit;
 mod command;
 mod connection;
 mod docs;
+mod drill;
 mod explain;
 mod http;
 mod imports;

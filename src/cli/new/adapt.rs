@@ -89,9 +89,11 @@ pub(super) fn adapt(policy: &str, example: &Objects<'_>, objects: &Objects<'_>) 
     let lacks = failover::lacks(policy, example.set, objects.set);
     let policy = &if lacks.is_some() { failover::commented_out(policy) } else { policy.to_owned() };
     let mut all = fit.about_the_set(objects);
-    all.extend(decisions(policy, theirs, ours));
+    // The last script runs only in a drill, so nothing about it has to be decided now.
+    let hooks = policy.split("\n  drill.sh: |").next().unwrap_or_default();
+    all.extend(decisions(hooks, theirs, ours));
     all.extend(lacks);
-    all.extend(paths(policy, (example.set, theirs), (objects.set, ours)));
+    all.extend(paths(hooks, (example.set, theirs), (objects.set, ours)));
 
     let (before, name) = (kubernetes::name(example.set), kubernetes::name(objects.set));
     let named = ["StatefulSet", "guardian run"].map(|words| (format!("{words} {before}"), format!("{words} {name}")));

@@ -1,7 +1,6 @@
 //! The manifests of a copy: whatever has to be its own, so that it cannot join the original.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt::Display;
 
 use guardian_core::kubernetes::{StatefulSet, list, text, texts};
 use guardian_core::policy::{Resource, Selector};
@@ -10,8 +9,8 @@ use k8s_openapi::api::core::v1::{ConfigMap, Service};
 use kube::ResourceExt;
 use serde_json::{Map, Value, json};
 
-use super::super::diff;
 use super::super::failure::Failure;
+use super::super::isolation;
 use super::names::Names;
 use super::{Args, Volume};
 use crate::controller::volume_snapshots;
@@ -37,10 +36,6 @@ const TOLD: [&str; 15] = [
     "httpGet",
     "host",
 ];
-
-/// Where DNS listens: its Service, and its pods, whose port counts where a network looks behind the Service. That is 53 in most clusters, 5353 in OpenShift and
-/// 8053 in Gardener.
-const DNS: [u16; 3] = [53, 5353, 8053];
 
 /// What there is of the original.
 pub(super) struct Original {
@@ -119,22 +114,7 @@ impl<'a> Copy<'a> {
 
     /// Lets the pods reach only each other, and DNS.
     fn isolation(&self) -> Value {
-        let pods = json!({"matchLabels": self.labels});
-        let dns: Vec<Value> =
-            DNS.iter().flat_map(|port| ["UDP", "TCP"].map(|protocol| json!({"port": port, "protocol": protocol}))).collect();
-        json!({
-            "apiVersion": "networking.k8s.io/v1",
-            "kind": "NetworkPolicy",
-            "metadata": self.metadata(&self.args.to),
-            "spec": {
-                "podSelector": pods,
-                "policyTypes": ["Egress"],
-                "egress": [
-                    {"to": [{"podSelector": pods}]},
-                    {"ports": dns},
-                ],
-            },
-        })
+        isolation::network_policy(&self.metadata(&self.args.to), &json!({"matchLabels": self.labels}), &[])
     }
 
     /// Whether another NetworkPolicy allows the pods to send. What several of them allow adds up.
@@ -211,25 +191,16 @@ impl<'a> Copy<'a> {
 
     /// The policy for the copy alone, and without schedules.
     fn selecting_the_copy(&self, name: &str, policy: &str) -> Result<String, Failure> {
-        let unreadable = |error: &dyn Display| format!("policy {name} cannot be rewritten for the copy: {error}");
-        let mut policy: Value = serde_saphyr::from_str_with_options(policy, serde_saphyr::options! { strict_booleans: true })
-            .map_err(|error| unreadable(&error))?;
-        json_patch::merge(&mut policy, &json!({"selector": null}));
-        json_patch::merge(&mut policy, &json!({"selector": {"matchLabels": self.labels}}));
-        // Here, also a single word is the name of a Service.
-        for value in policy.get_mut("with").and_then(Value::as_object_mut).into_iter().flat_map(|with| with.values_mut()) {
-            if let Some(service) = value.as_str().filter(|name| self.names.services.contains(*name)) {
-                *value = self.names.service(service).into();
+        isolation::policy_for_copy(name, policy, |policy| {
+            json_patch::merge(policy, &json!({"selector": null}));
+            json_patch::merge(policy, &json!({"selector": {"matchLabels": self.labels}}));
+            // Here, also a single word is the name of a Service.
+            for value in policy.get_mut("with").and_then(Value::as_object_mut).into_iter().flat_map(|with| with.values_mut()) {
+                if let Some(service) = value.as_str().filter(|name| self.names.services.contains(*name)) {
+                    *value = self.names.service(service).into();
+                }
             }
-        }
-        // A nightly backup of the copy could replace that of the original.
-        if let Some(tasks) = policy.get_mut("tasks").and_then(Value::as_object_mut) {
-            tasks.retain(|_, task| task.get("snapshot") != Some(&json!(true)));
-            tasks.values_mut().for_each(|task| {
-                json_patch::merge(task, &json!({"schedule": null, "timeZone": null, "startingDeadline": null}));
-            });
-        }
-        Ok(diff::yaml(&policy).map_err(|error| unreadable(&error))?)
+        })
     }
 
     fn claim(&self, template: &Value, number: u32, from: u32) -> Result<Value, Failure> {

@@ -5,10 +5,9 @@ use std::time::Duration;
 
 use guardian_core::lifecycle::refusal;
 use guardian_hook::protocol::{Outcome, Refusal, RunResult, Streamed};
-use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::time::{MissedTickBehavior, interval, sleep};
 
-use super::super::failure::Failure;
+use super::super::signals::Signals;
 use super::printer::Printer;
 use super::report::End;
 use crate::controller::{Order, PodExec};
@@ -63,26 +62,5 @@ async fn show(printer: &Mutex<&mut Printer>) -> Infallible {
     loop {
         ticks.tick().await;
         printer.lock().show();
-    }
-}
-
-/// The signals that end the wait.
-pub(super) struct Signals {
-    interrupt: Signal,
-    terminate: Signal,
-}
-
-impl Signals {
-    pub(super) fn new() -> Result<Self, Failure> {
-        let of = |kind| signal(kind).map_err(|error| format!("cannot watch for signals: {error}"));
-        Ok(Self { interrupt: of(SignalKind::interrupt())?, terminate: of(SignalKind::terminate())? })
-    }
-
-    /// Waits for a signal, and returns its number.
-    pub(super) async fn recv(&mut self) -> u8 {
-        tokio::select! {
-            _ = self.interrupt.recv() => 2,
-            _ = self.terminate.recv() => 15,
-        }
     }
 }

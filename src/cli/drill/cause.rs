@@ -1,0 +1,320 @@
+//! Causes the faults of an incident, or says why it does not apply.
+
+use std::fs::File;
+use std::io::{self, BufRead as _, BufReader};
+use std::time::Duration;
+
+use futures::future::join_all;
+use guardian_core::kubernetes::{list, text};
+use guardian_core::role::Claim;
+use guardian_core::{guard_status, names};
+use k8s_openapi::api::apps::v1::StatefulSet;
+use k8s_openapi::api::core::v1::{PersistentVolumeClaim, Pod};
+use kube::ResourceExt as _;
+use kube::api::{DeleteParams, EvictParams, Patch, PatchParams, PostParams};
+use serde_json::{Value, json};
+use tokio::sync::oneshot;
+use tokio::time::{Instant, sleep};
+
+use super::super::cluster::call;
+use super::super::failure::Failure;
+use super::super::{process, run};
+use super::commands;
+use super::copy::Copy;
+use super::incident::{FRESH_MEGABYTES, Fault, Incident, Target};
+use super::sandbox::Sandbox;
+use super::whole::{View, container_id};
+
+/// How long a server hangs, after the time for which a failover waits.
+const HANG: Duration = Duration::from_secs(30);
+/// The time limit of a signal, and of the question for a role.
+const SHORT_EXEC: Duration = Duration::from_secs(30);
+/// The pause before a refused eviction or a failed `fill` is tried again.
+const AGAIN: Duration = Duration::from_millis(500);
+
+/// The user's choices.
+#[derive(Clone, Copy)]
+pub(super) struct Options<'a> {
+    pub(super) timeout: Duration,
+    pub(super) update_to: Option<&'a str>,
+    pub(super) installation: &'a str,
+    /// Whether the manifests came from standard input, so that a `manual` incident has to ask the terminal.
+    pub(super) has_used_stdin: bool,
+}
+
+/// Why an incident has ended before the StatefulSet was whole.
+pub(super) enum Stop {
+    /// It does not apply.
+    Skipped(String),
+    /// The database or the policy has not done its part.
+    Failed(String),
+    /// The drill cannot go on.
+    Error(Failure),
+}
+
+impl From<Failure> for Stop {
+    fn from(error: Failure) -> Self {
+        // A webhook or a quota may forbid what the user's permissions allow.
+        if matches!(error.code(), Some(400 | 403 | 422)) { Self::Skipped(error.to_string()) } else { Self::Error(error) }
+    }
+}
+
+/// What has to happen before an incident is over. Kubernetes shows a fault only after a moment, in which the pods still look healthy.
+pub(super) enum Awaited {
+    /// The container with this id ends, alone or with its pod. At `wake`, its processes are continued instead.
+    End { ordinal: u32, container_id: String, wake: Option<Instant> },
+    /// This pod loses the primary's role.
+    Demotion(u32),
+    /// The StatefulSet has this number of replicas. The guardian defers a scale-in until the members have left.
+    Replicas(u32),
+}
+
+/// Causes faults in the copy as `view` shows it.
+pub(super) struct Cause<'a> {
+    pub(super) sandbox: &'a Sandbox,
+    pub(super) copy: &'a Copy,
+    pub(super) options: Options<'a>,
+    pub(super) view: &'a View,
+    pub(super) primary: u32,
+    /// The pod that the target `replica` means, if there is one.
+    pub(super) replica: Option<u32>,
+}
+
+/// The ordinal of the primary. Without the guardian's labels, the pods are asked. If none has that role, it is the first one.
+pub(super) async fn find_primary(sandbox: &Sandbox, copy: &Copy, view: &View) -> u32 {
+    let claims = async |(ordinal, pod): (&u32, &Pod)| {
+        let pod = pod.name_any();
+        let output = sandbox.exec(&pod, &copy.container, copy.variables.command("role", &pod, None), SHORT_EXEC).await.ok()?;
+        Claim::parse(&output).is_ok_and(|claim| copy.is_primary(&claim.role)).then_some(*ordinal)
+    };
+    let primaries = if view.is_guarded() || copy.policy.role.is_none() {
+        view.labelled_primaries(copy)
+    } else {
+        join_all(view.pods.iter().map(claims)).await.into_iter().flatten().collect()
+    };
+    primaries.first().copied().unwrap_or(view.set.ordinals.start)
+}
+
+impl Cause<'_> {
+    pub(super) fn ordinals(&self, target: Target) -> Vec<u32> {
+        match target {
+            Target::Primary => vec![self.primary],
+            Target::Replica => self.replica.into_iter().collect(),
+            Target::All => self.view.pods.keys().copied().collect(),
+            Target::Ordinal(ordinal) => self.view.pods.keys().copied().filter(|other| *other == ordinal).collect(),
+        }
+    }
+
+    /// Why the incident cannot be caused. This is checked first, so that no incident is caused by half.
+    pub(super) async fn obstacle(&self, incident: &Incident) -> Option<String> {
+        if let Some(why) = incident.0.iter().find_map(|fault| self.does_not_apply(*fault)) {
+            return Some(why);
+        }
+        for right @ (verb, _, resource) in incident.0.iter().flat_map(|fault| fault.rights()).copied() {
+            if !self.sandbox.may(right).await {
+                return Some(format!("you may not {verb} {resource}"));
+            }
+        }
+        None
+    }
+
+    fn does_not_apply(&self, fault: Fault) -> Option<String> {
+        const SINGLE: &str = "the StatefulSet has a single pod";
+        let (policy, replicas, is_guarded) = (&self.copy.policy, self.view.set.replicas(), self.view.is_guarded());
+        let can_fill = self.copy.commands.as_ref().is_some_and(|commands| commands.fill.is_some());
+        let fewest = policy.protect.min_replicas.filter(|_| is_guarded).unwrap_or(1);
+        let is_by_hand = text(&self.view.stored, "/spec/updateStrategy/type") == "OnDelete" || self.view.set.partition > 0;
+        let why = match (fault, fault.target()) {
+            (_, Some(Target::Replica)) if self.replica.is_none() => SINGLE,
+            (_, Some(target)) if self.ordinals(target).is_empty() => "no pod has this ordinal",
+            // A second pod beside a single one is rarely a replica.
+            (Fault::LoseVolume(_) | Fault::Switchover | Fault::ScaleOut(_) | Fault::ScaleIn(_), _) if replicas == 1 => SINGLE,
+            (Fault::LoseVolume(_), _) if self.claims(self.primary).is_empty() => "the StatefulSet has no volumeClaimTemplates",
+            (Fault::Fill(_) | Fault::Lag(_), _) if !can_fill => "the policy has no command drill.fill",
+            (Fault::Switchover, _) if !is_guarded => "it needs the guardian",
+            (Fault::Switchover, _) if policy.hooks.switchover.is_none() => "the policy has no hook switchover",
+            (Fault::Update, _) if is_by_hand && !(is_guarded && policy.update.is_some()) => {
+                "its updateStrategy does not replace all pods"
+            }
+            (Fault::ScaleIn(count), _) if replicas.saturating_sub(count) < fewest => {
+                return Some(format!("at least {fewest} of the pods have to stay"));
+            }
+            _ => return None,
+        };
+        Some(why.to_owned())
+    }
+
+    /// Causes one fault, and returns what has to follow from it.
+    pub(super) async fn fault(&self, fault: Fault) -> Result<Vec<Awaited>, Stop> {
+        let ordinals = fault.target().map(|target| self.ordinals(target)).unwrap_or_default();
+        let pods: Vec<String> = ordinals.iter().map(|ordinal| self.pod(*ordinal)).collect();
+        let mut wake = None;
+        match fault {
+            Fault::Crash(_) => self.signal_all(&pods, "KILL").await?,
+            Fault::Hang(_) => {
+                self.signal_all(&pods, "STOP").await?;
+                wake =
+                    Some(Instant::now() + self.copy.policy.take_over().map(|failover| failover.after).unwrap_or_default() + HANG);
+            }
+            Fault::Delete(_) => self.delete(&pods).await?,
+            Fault::Evict(_) => self.evict(&pods).await?,
+            Fault::LoseVolume(_) => {
+                self.delete_claims(&ordinals).await?;
+                self.delete(&pods).await?;
+            }
+            Fault::Lag(_) => return self.lag(&pods).await.map(|()| Vec::new()),
+            Fault::Fill(megabytes) => self.fill(megabytes).await?,
+            Fault::Switchover => return self.switch_over().await,
+            Fault::Update => self.update().await?,
+            Fault::ScaleOut(count) => return self.scale(self.view.set.replicas() + count).await,
+            Fault::ScaleIn(count) => return self.scale(self.view.set.replicas() - count).await,
+            Fault::Shutdown => return self.scale(0).await,
+            Fault::Manual => self.wait_for_user().await?,
+            Fault::Eject => self.eject().await?,
+        }
+        let id = |ordinal: &u32| container_id(self.view.pods.get(ordinal)?, &self.copy.container).cloned();
+        Ok(ordinals
+            .iter()
+            .filter_map(|ordinal| Some(Awaited::End { ordinal: *ordinal, container_id: id(ordinal)?, wake }))
+            .collect())
+    }
+
+    pub(super) fn pod(&self, ordinal: u32) -> String {
+        names::pod(self.copy.set(), ordinal)
+    }
+
+    async fn signal_all(&self, pods: &[String], signal: &str) -> Result<(), Stop> {
+        let sent = join_all(pods.iter().map(|pod| send_signal(self.sandbox, self.copy, pod, signal))).await;
+        sent.into_iter().collect::<Result<(), String>>().map_err(Stop::Skipped)
+    }
+
+    async fn delete(&self, pods: &[String]) -> Result<(), Failure> {
+        for pod in pods {
+            match call(format!("delete the pod {pod}"), self.sandbox.api::<Pod>().delete(pod, &DeleteParams::default())).await {
+                // An earlier fault of the same incident has deleted it.
+                Err(error) if error.code() == Some(404) => {}
+                other => drop(other?),
+            }
+        }
+        Ok(())
+    }
+
+    /// Asks again and again, as a drain does, until the budget and the guardian let each pod go.
+    async fn evict(&self, pods: &[String]) -> Result<(), Stop> {
+        let end = Instant::now() + self.options.timeout;
+        for pod in pods {
+            while let Err(error) =
+                call(format!("evict the pod {pod}"), self.sandbox.api::<Pod>().evict(pod, &EvictParams::default())).await
+            {
+                match error.code() {
+                    Some(404) => break,
+                    _ if !error.is_passing() => return Err(error.into()),
+                    _ if Instant::now() >= end => return Err(Stop::Failed(format!("a drain would still wait: {error}"))),
+                    _ => sleep(AGAIN).await,
+                }
+            }
+        }
+        Ok(())
+    }
+
+    fn claims(&self, ordinal: u32) -> Vec<String> {
+        let templates = list(&self.view.stored, "/spec/volumeClaimTemplates").iter();
+        templates.map(|template| format!("{}-{}", text(template, "/metadata/name"), self.pod(ordinal))).collect()
+    }
+
+    async fn delete_claims(&self, ordinals: &[u32]) -> Result<(), Failure> {
+        let claims = self.sandbox.api::<PersistentVolumeClaim>();
+        for claim in ordinals.iter().flat_map(|ordinal| self.claims(*ordinal)) {
+            say!("  deleting the PersistentVolumeClaim {claim}");
+            call(format!("delete the PersistentVolumeClaim {claim}"), claims.delete(&claim, &DeleteParams::default())).await?;
+        }
+        Ok(())
+    }
+
+    async fn lag(&self, pods: &[String]) -> Result<(), Stop> {
+        self.signal_all(pods, "STOP").await?;
+        let filled = self.fill(FRESH_MEGABYTES).await;
+        for pod in pods {
+            // A liveness probe may have restarted the container. If it still hangs, the StatefulSet does not become whole.
+            drop(send_signal(self.sandbox, self.copy, pod, "CONT").await);
+        }
+        filled
+    }
+
+    async fn fill(&self, megabytes: u64) -> Result<(), Stop> {
+        let Some(probe) = self.copy.commands.as_ref().and_then(|commands| commands.fill.as_ref()) else { return Ok(()) };
+        let (pod, mut tries_left) = (self.pod(self.primary), 3);
+        loop {
+            let command = self.copy.variables.command("fill", &pod, Some(megabytes));
+            let Err(error) = self.sandbox.exec(&pod, &self.copy.container, command, probe.timeout).await else { return Ok(()) };
+            // A Service may lead to the member that lags.
+            tries_left -= 1;
+            if tries_left == 0 {
+                return Err(Stop::Failed(format!("drill.fill fails in {pod}: {error}")));
+            }
+            sleep(AGAIN).await;
+        }
+    }
+
+    async fn switch_over(&self) -> Result<Vec<Awaited>, Stop> {
+        let Sandbox { cluster, namespace, .. } = self.sandbox;
+        match run::quietly(cluster.clone(), namespace, self.copy.set(), "hooks.switchover", self.options.installation).await {
+            Ok(0) => Ok(vec![Awaited::Demotion(self.primary)]),
+            Ok(code) => Err(Stop::Failed(format!("switchover has ended with the exit code {code}"))),
+            Err(error) => Err(Stop::Failed(format!("switchover has not run: {error}"))),
+        }
+    }
+
+    async fn update(&self) -> Result<(), Failure> {
+        let mut template = json!({"metadata": {"annotations": {"kubectl.kubernetes.io/restartedAt": process::now()}}});
+        if let Some(image) = self.options.update_to {
+            json_patch::merge(&mut template, &json!({"spec": {"containers": [{"name": self.copy.container, "image": image}]}}));
+        }
+        let patch = Patch::Strategic(json!({"spec": {"template": template}}));
+        let sets = self.sandbox.api::<StatefulSet>();
+        call("change the template of the StatefulSet", sets.patch(self.copy.set(), &PatchParams::default(), &patch))
+            .await
+            .map(drop)
+    }
+
+    pub(super) async fn scale(&self, replicas: u32) -> Result<Vec<Awaited>, Stop> {
+        let (sets, patch) = (self.sandbox.api::<StatefulSet>(), Patch::Merge(json!({"spec": {"replicas": replicas}})));
+        call(format!("scale to {replicas} pods"), sets.patch_scale(self.copy.set(), &PatchParams::default(), &patch)).await?;
+        Ok(vec![Awaited::Replicas(replicas)])
+    }
+
+    /// Removes the guardian's part from the template. The hold keeps the old pods from running their `preStop`.
+    async fn eject(&self) -> Result<(), Failure> {
+        let (sets, name) = (self.sandbox.api::<StatefulSet>(), self.copy.set());
+        let out = json!({"metadata": {"annotations": {(names::HOLD): "drill without the guardian", (names::INJECT): "false"}}});
+        call("put the StatefulSet on hold", sets.patch(name, &PatchParams::default(), &Patch::Merge(out))).await?;
+        let mut plain: Value = guard_status::ejected(&self.sandbox.set(self.copy).await?)?;
+        json_patch::merge(&mut plain, &json!({"metadata": {"resourceVersion": null}}));
+        let plain: StatefulSet = serde_json::from_value(plain)?;
+        call("remove the guardian from the StatefulSet", sets.replace(name, &PostParams::default(), &plain)).await.map(drop)
+    }
+
+    async fn wait_for_user(&self) -> Result<(), Stop> {
+        say!("  Cause the incident in the namespace {} now. Press Enter when you have ended it.", self.sandbox.namespace);
+        let (sender, receiver) = oneshot::channel();
+        let asks_terminal = self.options.has_used_stdin;
+        // The runtime would wait for one of its own threads after Ctrl-C.
+        std::thread::spawn(move || {
+            let mut line = String::new();
+            let terminal = |line| BufReader::new(File::open("/dev/tty")?).read_line(line);
+            sender.send(if asks_terminal { terminal(&mut line) } else { io::stdin().read_line(&mut line) })
+        });
+        match receiver.await {
+            Ok(Ok(1..)) => Ok(()),
+            _ => Err(Stop::Skipped("there is no input, so nobody can say when the incident has ended".to_owned())),
+        }
+    }
+}
+
+/// Sends a signal to the server of a pod. A command that kills its container ends with it.
+pub(super) async fn send_signal(sandbox: &Sandbox, copy: &Copy, pod: &str, signal: &str) -> Result<(), String> {
+    match sandbox.exec(pod, &copy.container, commands::signal(signal), SHORT_EXEC).await {
+        Err(error) if !(error.was_cut_off && signal == "KILL") => Err(format!("no signal can be sent in {pod}: {error}")),
+        _ => Ok(()),
+    }
+}

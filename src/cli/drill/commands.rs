@@ -1,0 +1,204 @@
+//! The policy's commands for a drill: as files in the pods of the copy, and as the pod that writes.
+
+use std::collections::BTreeMap;
+
+use guardian_core::kubernetes::{list, name_of};
+use guardian_core::names;
+use guardian_core::policy::{Drill, Policy, Probe, Program};
+use serde_json::{Map, Value, json};
+
+use super::writes::Client;
+
+/// The name of the ConfigMap with the files, of its volume, of the client's pod and of the NetworkPolicy.
+pub(super) const NAME: &str = "guardian-drill";
+const FOLDER: &str = "/guardian-drill";
+
+/// What the client keeps of the database's pod and container, so that it finds the same programs, passwords and certificates.
+const OF_POD: [&str; 7] = [
+    "securityContext",
+    "imagePullSecrets",
+    "serviceAccountName",
+    "nodeSelector",
+    "tolerations",
+    "dnsConfig",
+    "enableServiceLinks",
+];
+const OF_CONTAINER: [&str; 7] = ["name", "image", "imagePullPolicy", "env", "envFrom", "securityContext", "volumeMounts"];
+/// The volumes that it shares. In place of the others, it gets empty ones.
+const SHARED_VOLUMES: [&str; 5] = ["configMap", "secret", "projected", "downwardAPI", "image"];
+
+/// The client of a drill that was killed stops writing after two days.
+const CLIENT_SECONDS: u32 = 2 * 24 * 3600;
+
+/// What every command is told.
+pub(super) struct Variables {
+    pub(super) namespace: String,
+    pub(super) set: String,
+    /// The governing Service.
+    pub(super) governing: String,
+    /// The Service for writers.
+    pub(super) host: String,
+    /// The policy's `drill.env`.
+    pub(super) own: BTreeMap<String, String>,
+}
+
+impl Variables {
+    fn all(&self) -> impl Iterator<Item = (&str, &str)> {
+        let ours = [
+            ("GUARDIAN_NAMESPACE", &self.namespace),
+            ("GUARDIAN_SET", &self.set),
+            ("GUARDIAN_SERVICE", &self.governing),
+            ("GUARDIAN_HOST", &self.host),
+        ];
+        self.own.iter().map(|(name, value)| (name.as_str(), value)).chain(ours).map(|(name, value)| (name, value.as_str()))
+    }
+
+    /// The program and arguments that run a file in a member's pod, with one further variable for `fill`.
+    pub(super) fn command(&self, file: &str, pod: &str, megabytes: Option<u64>) -> Vec<String> {
+        let hook = if file == "role" { file.to_owned() } else { format!("drill.{file}") };
+        let ordinal = pod.rsplit('-').next().unwrap_or_default();
+        let all = self.all().chain([("GUARDIAN_HOOK", hook.as_str()), ("GUARDIAN_POD", pod), ("GUARDIAN_ORDINAL", ordinal)]);
+        let settings =
+            all.map(|(name, value)| format!("{name}={value}")).chain(megabytes.map(|size| format!("GUARDIAN_MEGABYTES={size}")));
+        ["env".to_owned()].into_iter().chain(settings).chain([format!("{FOLDER}/{file}")]).collect()
+    }
+}
+
+/// The command that sends a signal to the server of a pod.
+pub(super) fn signal(name: &str) -> Vec<String> {
+    vec![format!("{FOLDER}/signal"), name.to_owned()]
+}
+
+/// The ConfigMap with one executable file for each command.
+pub(super) fn files(policy: &Policy, commands: Option<&Drill>) -> Value {
+    let mut data =
+        BTreeMap::from([("client", include_str!("client.sh").to_owned()), ("signal", include_str!("signal.sh").to_owned())]);
+    let of_drill = commands.into_iter().flat_map(|drill| {
+        let Drill { write, session, list, members, fill, .. } = drill;
+        [
+            ("write", write.as_ref()),
+            ("session", session.as_ref()),
+            ("list", Some(list)),
+            ("members", members.as_ref()),
+            ("fill", fill.as_ref()),
+        ]
+    });
+    let all = of_drill.chain([("role", policy.role.as_ref().map(|role| &role.probe))]);
+    data.extend(all.filter_map(|(name, probe)| Some((name, as_file(probe?)))));
+    json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": NAME}, "data": data})
+}
+
+fn as_file(probe: &Probe) -> String {
+    match &probe.program {
+        Program::Script { text, .. } => text.clone(),
+        Program::Command(arguments) => {
+            let quoted: Vec<String> = arguments.iter().map(|argument| format!("'{}'", argument.replace('\'', r"'\''"))).collect();
+            format!("#!/bin/sh\nexec {}\n", quoted.join(" "))
+        }
+    }
+}
+
+pub(super) fn volume() -> Value {
+    json!({"name": NAME, "configMap": {"name": NAME, "defaultMode": 0o555}})
+}
+
+pub(super) fn mount() -> Value {
+    json!({"name": NAME, "mountPath": FOLDER, "readOnly": true})
+}
+
+/// The pod that writes to `set`, which has the volume with the files already. No Service selects it, because it has no labels.
+pub(super) fn client(set: &Value, container: &str, commands: &Drill, variables: &Variables, node: Option<&str>) -> Value {
+    let template = set.pointer("/spec/template/spec").unwrap_or(&Value::Null);
+    let database = list(template, "/containers").iter().find(|other| name_of(other) == container).unwrap_or(&Value::Null);
+    let mounted: BTreeMap<&str, Value> = list(database, "/volumeMounts")
+        .iter()
+        .map(name_of)
+        .chain([names::VOLUME])
+        .map(|name| {
+            let is_shared =
+                |volume: &&Value| name_of(volume) == name && SHARED_VOLUMES.iter().any(|key| volume.get(key).is_some());
+            (
+                name,
+                list(template, "/volumes")
+                    .iter()
+                    .find(is_shared)
+                    .cloned()
+                    .unwrap_or_else(|| json!({"name": name, "emptyDir": {}})),
+            )
+        })
+        .collect();
+    let mounts = [list(database, "/volumeMounts"), &[json!({"name": names::VOLUME, "mountPath": names::MOUNT_PATH})]].concat();
+    let mut own = picked(database, &OF_CONTAINER);
+    let settings = json!({
+        "command": [format!("{FOLDER}/client")],
+        "env": ([list(database, "/env"), &client_variables(commands, variables)].concat()),
+        "volumeMounts": mounts,
+        "resources": {"requests": {"cpu": "50m", "memory": "32Mi"}},
+    });
+    json_patch::merge(&mut own, &settings);
+    let mut spec = picked(template, &OF_POD);
+    let settings = json!({
+        "containers": [own],
+        "volumes": mounted.into_values().collect::<Vec<_>>(),
+        "nodeName": node,
+        "restartPolicy": "Never",
+        "automountServiceAccountToken": false,
+        "activeDeadlineSeconds": CLIENT_SECONDS,
+        "terminationGracePeriodSeconds": 1,
+    });
+    json_patch::merge(&mut spec, &settings);
+    json!({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": NAME}, "spec": spec})
+}
+
+fn client_variables(commands: &Drill, variables: &Variables) -> Vec<Value> {
+    // Kubernetes would expand `$(NAME)` in a value.
+    let variable = |name: &str, value: &str| json!({"name": name, "value": value.replace('$', "$$")});
+    let mut all: Vec<Value> = variables.all().map(|(name, value)| variable(name, value)).collect();
+    for (client, probe) in Client::all_of(commands) {
+        let name = client.name().to_uppercase();
+        all.push(variable(&format!("{name}_FIRST"), &client.first().to_string()));
+        all.push(variable(&format!("{name}_TIMEOUT"), &probe.timeout.as_secs().max(1).to_string()));
+    }
+    all
+}
+
+fn picked(object: &Value, keys: &[&str]) -> Value {
+    keys.iter().filter_map(|key| Some(((*key).to_owned(), object.get(key)?.clone()))).collect::<Map<_, _>>().into()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::process::Command;
+    use std::time::Duration;
+
+    use super::super::original::example;
+    use super::*;
+
+    #[test]
+    fn the_arguments_of_a_command_stay_text() {
+        let arguments = ["printf", "%s|", "it's", "$HOME `id`", "", "a\nb"].map(str::to_owned).to_vec();
+        let file = as_file(&Probe { program: Program::Command(arguments), container: None, timeout: Duration::ZERO });
+        let output = Command::new("sh").args(["-c", &file]).output().unwrap();
+        assert_eq!(String::from_utf8(output.stdout).unwrap(), "it's|$HOME `id`||a\nb|");
+    }
+
+    #[test]
+    fn the_client_has_the_secrets_of_the_database_but_not_its_data_or_its_labels() {
+        let mounts = json!([{"name": "data", "mountPath": "/data"}, {"name": "tls", "mountPath": "/tls"}]);
+        let database =
+            json!({"name": "db", "image": "db", "env": [{"name": "PASSWORD"}], "volumeMounts": mounts, "livenessProbe": {}});
+        let tls = json!({"name": "tls", "secret": {"secretName": "tls"}});
+        let volumes = json!([tls, {"name": "data", "persistentVolumeClaim": {"claimName": "data"}}]);
+        let set = json!({"spec": {"template": {"metadata": {"labels": {"app": "db"}}, "spec": {"containers": [database], "volumes": volumes}}}});
+        let name = || "db".to_owned();
+        let own = BTreeMap::from([("A".to_owned(), "$(PASSWORD)".to_owned())]);
+        let variables = Variables { namespace: name(), set: name(), governing: name(), host: name(), own };
+        let pod = client(&set, "db", &example("", "").commands.unwrap(), &variables, None);
+        let empty = |name| json!({"name": name, "emptyDir": {}});
+        assert_eq!(pod["spec"]["volumes"], json!([empty("data"), empty("guardian"), tls]));
+        assert_eq!(pod["metadata"], json!({"name": NAME}));
+        let container = &pod["spec"]["containers"][0];
+        assert_eq!(list(container, "/env")[..2], [json!({"name": "PASSWORD"}), json!({"name": "A", "value": "$$(PASSWORD)"})]);
+        assert!(container.get("livenessProbe").is_none());
+    }
+}

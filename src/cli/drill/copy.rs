@@ -1,0 +1,326 @@
+//! The objects that a drill creates: the user's manifests in another namespace, without what could disturb the rest of the cluster.
+
+use std::collections::BTreeSet;
+
+use guardian_core::kubernetes::{self, StatefulSet, name_of, sends_to, text, texts};
+use guardian_core::policy::{Drill, Loss, Policy};
+use guardian_core::{guard_status, names};
+use kube::ResourceExt as _;
+use serde_json::{Value, json};
+
+use super::super::failure::Failure;
+use super::super::isolation;
+use super::super::manifests::is_set;
+use super::commands::{self, Variables};
+use super::original::{Object, Original, pod_spec};
+use super::refusals::{COPIED, Surroundings, claims};
+
+/// The label by which a Service selects one pod of a StatefulSet.
+const POD_NAME: &str = "statefulset.kubernetes.io/pod-name";
+/// Prefixes of annotations with which other controllers publish an object outside of its namespace.
+const PUBLISHING: [&str; 4] =
+    ["external-dns.alpha.kubernetes.io/", "reflector.v1.k8s.emberstack.com/", "replicator.v1.mittwald.de/", "prometheus.io/"];
+/// Words in the names of Services that are not for writers.
+const NOT_FOR_WRITERS: [&str; 7] = ["read", "readonly", "ro", "replica", "replicas", "metrics", "exporter"];
+
+/// How the copy differs from the manifests.
+pub(super) struct Changes<'a> {
+    pub(super) namespace: &'a str,
+    pub(super) surroundings: &'a Surroundings,
+    pub(super) service: Option<&'a str>,
+    pub(super) client_node: Option<&'a str>,
+    /// Whether an incident sends signals to the server.
+    pub(super) sends_signals: bool,
+    pub(super) without_guardian: bool,
+}
+
+/// The copy of a StatefulSet, with everything that it needs.
+pub(super) struct Copy {
+    /// The objects, in the order in which they are created.
+    pub(super) objects: Vec<Value>,
+    /// The pod that writes, if the policy has commands for that.
+    pub(super) client: Option<Value>,
+    /// Sentences about what differs from the manifests.
+    pub(super) notes: Vec<String>,
+    /// Whether the guardian is needed at the start. Even without it, the policy has to create a database that nothing else creates.
+    pub(super) starts_guarded: bool,
+    pub(super) variables: Variables,
+    pub(super) container: String,
+    pub(super) policy: Policy,
+    pub(super) commands: Option<Drill>,
+}
+
+impl Copy {
+    pub(super) fn of(original: Original, changes: &Changes<'_>) -> Result<Self, Failure> {
+        let hooks = &original.policy.hooks;
+        let starts_guarded = !changes.without_guardian || hooks.init.is_some() || hooks.bootstrap.is_some();
+        let variables = Variables {
+            namespace: changes.namespace.to_owned(),
+            set: kubernetes::name(&original.set).to_owned(),
+            governing: text(&original.set, "/spec/serviceName").to_owned(),
+            host: service_for_writers(&original, changes.service)?,
+            own: original.commands.iter().flat_map(|commands| commands.env.clone()).collect(),
+        };
+        let moving = changes.surroundings.moving(&original, changes.namespace);
+        let mut editor = Editor { original: &original, changes, notes: original.left_out.iter().cloned().collect() };
+        let mut objects = vec![commands::files(&original.policy, original.commands.as_ref())];
+        for object in original.objects.iter().filter(|object| starts_guarded || !object.is_policy) {
+            objects.push(editor.edited(object)?);
+        }
+        objects.iter_mut().for_each(|object| drop(moving.apply(object)));
+        objects.sort_by_key(|object| COPIED.iter().position(|(_, kind)| *kind == text(object, "/kind")));
+        // Only a pod with a RoleBinding has a reason to call the API server.
+        let api_servers =
+            if original.of_kind("RoleBinding").next().is_some() { changes.surroundings.api_servers.as_slice() } else { &[] };
+        objects.insert(0, isolation::network_policy(&json!({"name": commands::NAME}), &json!({}), api_servers));
+        let set = objects.iter().find(|object| is_set(object) && kubernetes::name(object) == variables.set);
+        let client = set
+            .zip(original.commands.as_ref())
+            .map(|(set, commands)| commands::client(set, &original.container, commands, &variables, changes.client_node));
+        let notes = editor.notes.into_iter().collect();
+        let Original { container, policy, commands, .. } = original;
+        Ok(Self { objects, client, notes, starts_guarded, variables, container, policy, commands })
+    }
+
+    /// The name of the StatefulSet.
+    pub(super) fn set(&self) -> &str {
+        &self.variables.set
+    }
+
+    /// Whether the policy says that an unplanned incident may lose the latest writes.
+    pub(super) fn may_lose(&self) -> bool {
+        let own = self.commands.as_ref().and_then(|commands| commands.loss);
+        own.or_else(|| Some(self.policy.take_over()?.loss)).unwrap_or_default() != Loss::None
+    }
+
+    /// Whether a role is that of the primary.
+    pub(super) fn is_primary(&self, role: &str) -> bool {
+        let moved = self.policy.hooks.switchover.as_ref().and_then(|hook| hook.role());
+        let named = moved.or_else(|| self.policy.update.as_ref()?.last.as_ref()?.role());
+        named.map_or_else(|| ["primary", "master", "leader"].contains(&role), |named| named == role)
+    }
+}
+
+/// The Service through which an application writes. Of those that select the pods, it is the one that is most likely meant for that.
+fn service_for_writers(original: &Original, chosen: Option<&str>) -> Result<String, Failure> {
+    if let Some(name) = chosen {
+        let is_there = original.of_kind("Service").any(|service| service.name() == name);
+        return if is_there {
+            Ok(name.to_owned())
+        } else {
+            Err(Failure::usage(format!("there is no Service {name} among the manifests")))
+        };
+    }
+    let pods = texts(&original.set, "/spec/template/metadata/labels");
+    let in_policy: Vec<&String> = original.policy.origin.iter().flat_map(|origin| origin.with.values()).collect();
+    let rank = |service: &&Object| {
+        let selector = texts(&service.value, "/spec/selector");
+        let role = selector.get(names::ROLE).map(|role| ["primary", "master", "leader"].contains(&role.as_str()));
+        (
+            role != Some(true),
+            !in_policy.iter().any(|name| *name == service.name()),
+            role == Some(false) || service.name().rsplit('-').next().is_some_and(|word| NOT_FOR_WRITERS.contains(&word)),
+            text(&service.value, "/spec/clusterIP") == "None",
+            !selector.contains_key(POD_NAME),
+        )
+    };
+    let services = original.of_kind("Service").filter(|service| sends_to(&texts(&service.value, "/spec/selector"), &pods));
+    match services.min_by_key(rank) {
+        Some(service) => Ok(service.name().to_owned()),
+        None if original.commands.is_none() => Ok(String::new()),
+        None => Err("no Service among the manifests selects the pods, so no client could write: add it with -f".into()),
+    }
+}
+
+struct Editor<'a> {
+    original: &'a Original,
+    changes: &'a Changes<'a>,
+    notes: BTreeSet<String>,
+}
+
+impl Editor<'_> {
+    fn edited(&mut self, object: &Object) -> Result<Value, Failure> {
+        let mut value = object.value.clone();
+        if guard_status::record(&value).is_some() {
+            value = guard_status::ejected(&value).map_err(|error| format!("{}: {error}", object.place))?;
+        }
+        as_new(&mut value);
+        self.note_retained_volumes(&value);
+        if let Some(pod) = pod_spec(&value).and_then(|path| value.pointer_mut(path)) {
+            self.without_priority(pod);
+            if is_set(&object.value) && object.name() == kubernetes::name(&self.original.set) {
+                self.prepare_for_incidents(pod);
+            }
+        }
+        if object.kind() == "Service" {
+            self.edit_service(&mut value);
+        }
+        if let Some(Value::String(policy)) =
+            value.pointer_mut(&format!("/data/{}", names::POLICY_KEY)).filter(|_| object.is_policy)
+        {
+            *policy = isolation::policy_for_copy(object.name(), policy, |policy| {
+                policy.get_mut("protect").into_iter().for_each(|protect| self.without_priority(protect));
+                // The drill's own update must not wait for a person or for a weekend.
+                policy
+                    .get_mut("update")
+                    .into_iter()
+                    .for_each(|update| json_patch::merge(update, &json!({"approval": null, "window": null})));
+            })?;
+        }
+        Ok(value)
+    }
+
+    fn without_priority(&mut self, fields: &mut Value) {
+        if !text(fields, "/priorityClassName").is_empty() {
+            self.notes.insert("the copy has no PriorityClass, so that it preempts no other pod".to_owned());
+        }
+        json_patch::merge(fields, &json!({"priorityClassName": null, "priority": null}));
+    }
+
+    fn note_retained_volumes(&mut self, object: &Value) {
+        let classes = claims(object).filter_map(|claim| self.changes.surroundings.class_of(claim));
+        for class in classes.filter(|class| class.reclaim_policy.as_deref() == Some("Retain")) {
+            self.notes
+                .insert(format!("StorageClass {} retains volumes, so delete those of the drill afterwards", class.name_any()));
+        }
+    }
+
+    fn prepare_for_incidents(&self, pod: &mut Value) {
+        if self.changes.sends_signals {
+            // The server is then not process 1, so an ordinary exec can kill and stop it.
+            json_patch::merge(pod, &json!({"shareProcessNamespace": true}));
+        }
+        push(pod, "volumes", commands::volume());
+        let containers = pod.get_mut("containers").and_then(Value::as_array_mut).into_iter().flatten();
+        for container in containers.filter(|container| name_of(container) == self.original.container) {
+            push(container, "volumeMounts", commands::mount());
+        }
+    }
+
+    fn edit_service(&mut self, service: &mut Value) {
+        if text(service, "/spec/clusterIP") != "None" {
+            json_patch::merge(service, &json!({"spec": {"clusterIP": null, "clusterIPs": null}}));
+        }
+        if self.changes.without_guardian && texts(service, "/spec/selector").contains_key(names::ROLE) {
+            let first = names::pod(kubernetes::name(&self.original.set), StatefulSet::of(&self.original.set).ordinals.start);
+            self.notes.insert(format!(
+                "Service {} selects {first}, because only the guardian labels pods with roles",
+                kubernetes::name(service)
+            ));
+            json_patch::merge(service, &json!({"spec": {"selector": {(names::ROLE): null, (POD_NAME): first}}}));
+        }
+    }
+}
+
+/// Keeps only what an author writes, because the manifests may come from `kubectl get`.
+fn as_new(object: &mut Value) {
+    let own = |pointer: &str| {
+        let mut annotations = texts(object, pointer);
+        annotations.retain(|key, _| !PUBLISHING.iter().any(|prefix| key.starts_with(prefix)));
+        annotations
+    };
+    let mut annotations = own("/metadata/annotations");
+    annotations.retain(|key, _| ![names::HOLD, "kubectl.kubernetes.io/last-applied-configuration"].contains(&key.as_str()));
+    let metadata =
+        json!({"name": kubernetes::name(object), "labels": texts(object, "/metadata/labels"), "annotations": annotations});
+    let of_pods = json!(own("/spec/template/metadata/annotations"));
+    object
+        .pointer_mut("/spec/template/metadata/annotations")
+        .into_iter()
+        .for_each(|annotations| annotations.clone_from(&of_pods));
+    json_patch::merge(object, &json!({"metadata": null, "status": null}));
+    json_patch::merge(object, &json!({"metadata": metadata}));
+}
+
+fn push(object: &mut Value, key: &str, item: Value) {
+    let list = object.as_object_mut().map(|fields| fields.entry(key).or_insert_with(|| json!([])));
+    if let Some(Value::Array(items)) = list {
+        items.push(item);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use guardian_core::policy::{self, Engine};
+
+    use super::super::original::{example, parsed};
+    use super::*;
+
+    fn copied(original: Original, without_guardian: bool) -> Copy {
+        let surroundings = &Surroundings::default();
+        let changes =
+            Changes { namespace: "drill", surroundings, service: None, client_node: None, sends_signals: true, without_guardian };
+        Copy::of(original, &changes).unwrap()
+    }
+
+    fn find<'c>(copy: &'c Copy, kind: &str, name: &str) -> Option<&'c Value> {
+        copy.objects.iter().find(|object| object["kind"] == kind && object["metadata"]["name"] == name)
+    }
+
+    fn built_in(name: &str) -> Original {
+        let engine = Engine::find(name).unwrap();
+        parsed(&format!("{}\n---\n{}", engine.set, engine.example())).unwrap()
+    }
+
+    #[test]
+    fn the_copy_is_isolated_before_its_pods_exist_and_names_only_its_own_namespace() {
+        let others = "{apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {name: open}}
+---
+{apiVersion: batch/v1, kind: CronJob, metadata: {name: upload}}
+---
+{apiVersion: v1, kind: Pod, metadata: {name: test, annotations: {helm.sh/hook: test}}}
+---
+{apiVersion: v1, kind: Service, metadata: {name: dns, uid: a, annotations: {external-dns.alpha.kubernetes.io/hostname: db.example}}}";
+        let copy = copied(example("initContainers: [{name: a, args: [db-0.db.shop.svc]}]", others), false);
+        let kinds: Vec<&str> = copy.objects.iter().map(|object| text(object, "/kind")).collect();
+        assert_eq!(kinds, ["NetworkPolicy", "ConfigMap", "ConfigMap", "Service", "Service", "StatefulSet"]);
+        assert_eq!(copy.objects[0]["spec"]["podSelector"], json!({}));
+        let all = json!([copy.objects, copy.client]).to_string();
+        assert!(
+            all.contains("db-0.db.drill.svc") && !["shop", "db.example", "\"uid\""].iter().any(|word| all.contains(word)),
+            "{all}"
+        );
+    }
+
+    #[test]
+    fn the_copy_has_no_schedule_and_no_priority_and_its_update_does_not_wait() {
+        let copy = copied(example("priorityClassName: critical", ""), false);
+        assert!(!json!(copy.objects).to_string().contains("critical"));
+        let policy = policy::parse("policy", &texts(find(&copy, "ConfigMap", "policy").unwrap(), "/data")).unwrap();
+        assert_eq!(
+            policy.tasks.iter().map(|(name, task)| (name.as_str(), task.schedule.is_some())).collect::<Vec<_>>(),
+            [("upload", false)]
+        );
+        assert_eq!(policy.update, Some(policy::Update::default()));
+    }
+
+    #[test]
+    fn the_clients_write_through_the_service_for_writers() {
+        for (engine, host) in [("postgres", "postgres-primary"), ("galera", "galera-client"), ("kafka", "kafka")] {
+            assert_eq!(copied(built_in(engine), false).variables.host, host);
+        }
+        let service = |name, more| {
+            format!("{{apiVersion: v1, kind: Service, metadata: {{name: {name}}}, spec: {{selector: {{app: db{more}}}}}}}\n---\n")
+        };
+        let chart =
+            service("db-read", "") + &service("db-all", "") + &service("db-write", ", statefulset.kubernetes.io/pod-name: db-0");
+        assert_eq!(copied(example("", &chart), false).variables.host, "db-write");
+    }
+
+    #[test]
+    fn without_the_guardian_it_only_creates_a_database_that_nothing_else_creates() {
+        let plain = copied(example("", ""), true);
+        assert!(!plain.starts_guarded && find(&plain, "ConfigMap", "policy").is_none());
+        let postgres = copied(built_in("postgres"), true);
+        let selector = &find(&postgres, "Service", "postgres-primary").unwrap()["spec"]["selector"];
+        assert!(postgres.starts_guarded);
+        assert_eq!(*selector, json!({"app": "postgres", (POD_NAME): "postgres-0"}));
+    }
+
+    #[test]
+    fn only_a_policy_that_says_so_may_lose_writes() {
+        let lossy: Vec<&str> =
+            Engine::all().iter().map(|engine| engine.name).filter(|name| copied(built_in(name), false).may_lose()).collect();
+        assert_eq!(lossy, ["redis", "redis-failover"]);
+    }
+}

@@ -1,0 +1,199 @@
+//! The namespace of a drill. Every change that the drill makes goes through this type, so it cannot reach another namespace.
+
+use std::time::Duration;
+
+use guardian_core::kubernetes::{self, text};
+use guardian_core::{guard_status, names};
+use k8s_openapi::api::authorization::v1::{ResourceAttributes, SelfSubjectAccessReview, SelfSubjectAccessReviewSpec};
+use k8s_openapi::api::core::v1::{Namespace, Pod};
+use k8s_openapi::api::rbac::v1::RoleBinding;
+use kube::api::{ApiResource, AttachParams, DeleteParams, DynamicObject, GroupVersionKind, Patch, PatchParams, PostParams};
+use kube::{Api, ResourceExt as _};
+use serde_json::{Value, json};
+use tokio::io::{AsyncRead, AsyncReadExt as _};
+use tokio::time::{sleep, timeout};
+
+use super::super::cluster::{Cluster, Namespaced, call};
+use super::super::failure::Failure;
+use super::super::{approve, enable};
+use super::commands;
+use super::copy::Copy;
+use super::incident::Right;
+use crate::cluster::if_unchanged;
+use crate::errors;
+
+/// The label of the namespace, by which a person finds what a killed drill has left.
+const LABEL: &str = "stateful-guardian.io/drill";
+/// The most bytes that a command may print. The numbers of a drill of 24 hours take less than a tenth of that.
+const MOST_OUTPUT: u64 = 256 << 20;
+/// How often a request is tried that may fail for a moment, and the pause in between.
+const TRIES: u32 = 20;
+const PAUSE: Duration = Duration::from_millis(500);
+
+/// A namespace that this process has created.
+pub(super) struct Sandbox {
+    pub(super) cluster: Cluster,
+    pub(super) namespace: String,
+    uid: Option<String>,
+}
+
+/// Why a command in a pod has not succeeded.
+#[derive(Debug, thiserror::Error)]
+#[error("{message}")]
+pub(super) struct ExecError {
+    message: String,
+    /// Whether it was killed, or its connection ended without a result.
+    pub(super) was_cut_off: bool,
+}
+
+pub(super) fn new_name() -> String {
+    format!("{}-{}", commands::NAME, (0..5).map(|_| fastrand::lowercase()).collect::<String>())
+}
+
+impl Sandbox {
+    pub(super) async fn create(cluster: Cluster, name: &str, is_enabled: bool) -> Result<Self, Failure> {
+        let mut wanted = Namespace::default();
+        wanted.metadata.name = Some(name.to_owned());
+        let labels = [LABEL].into_iter().chain(is_enabled.then_some(names::ENABLED));
+        wanted.labels_mut().extend(labels.map(|label| (label.to_owned(), "true".to_owned())));
+        let namespaces: Api<Namespace> = Api::all(cluster.client.clone());
+        let created = call(format!("create the namespace {name}"), namespaces.create(&PostParams::default(), &wanted)).await;
+        let created = created.map_err(|error| match error.code() {
+            Some(409) => {
+                format!("the namespace {name} exists, and a drill acts only in one that it has created: name another").into()
+            }
+            _ => error,
+        })?;
+        say!("Created the namespace {name} in {}.", cluster.name);
+        Ok(Self { cluster, namespace: name.to_owned(), uid: created.uid() })
+    }
+
+    pub(super) fn api<K: Namespaced>(&self) -> Api<K> {
+        self.cluster.api(&self.namespace)
+    }
+
+    /// Creates the objects of the copy, and its client.
+    pub(super) async fn install(&self, copy: &Copy, installation: &str) -> Result<(), Failure> {
+        if copy.starts_guarded {
+            let (bindings, binding) = (self.api::<RoleBinding>(), enable::binding(installation));
+            call("give the guardian its permissions in the namespace", bindings.create(&PostParams::default(), &binding)).await?;
+            approve::until_judged(self.cluster.clone(), &self.namespace).await?;
+        }
+        for object in &copy.objects {
+            self.create_object(object).await?;
+        }
+        if copy.starts_guarded && guard_status::record(&self.set(copy).await?).is_none() {
+            let advice = "`guardian lint` checks the manifests, and `guardian check` the installation";
+            return Err(format!("the webhook has not guarded StatefulSet {}: {advice}", copy.set()).into());
+        }
+        let Some(client) = &copy.client else { return Ok(()) };
+        // Kubernetes refuses pods until it has created the namespace's ServiceAccount.
+        repeated(async || self.create_object(client).await, |error| error.to_string().contains("serviceaccount")).await?;
+        say!("The clients write through the Service {}.", copy.variables.host);
+        Ok(())
+    }
+
+    async fn create_object(&self, object: &Value) -> Result<(), Failure> {
+        let (kind, api_version) = (text(object, "/kind"), text(object, "/apiVersion"));
+        let what = format!("create the {kind} {}", kubernetes::name(object));
+        let (group, version) = api_version.rsplit_once('/').unwrap_or(("", api_version));
+        let resource = ApiResource::from_gvk(&GroupVersionKind::gvk(group, version, kind));
+        let api: Api<DynamicObject> = Api::namespaced_with(self.cluster.client.clone(), &self.namespace, &resource);
+        let object = serde_json::from_value(object.clone()).map_err(|error| format!("cannot {what}: {error}"))?;
+        call(what, api.create(&PostParams::default(), &object)).await.map(drop)
+    }
+
+    /// The StatefulSet, as the API server returns it.
+    pub(super) async fn set(&self, copy: &Copy) -> Result<Value, Failure> {
+        self.cluster.set(&self.namespace, copy.set()).await
+    }
+
+    /// Whether the user has a permission here. If that is unknown, the request itself will tell.
+    pub(super) async fn may(&self, (verb, group, resource): Right) -> bool {
+        let (resource, subresource) = resource.split_once('/').unwrap_or((resource, ""));
+        let [namespace, verb, group, resource, subresource] =
+            [self.namespace.as_str(), verb, group, resource, subresource].map(|text| Some(text.to_owned()));
+        let attributes = ResourceAttributes { namespace, verb, group, resource, subresource, ..ResourceAttributes::default() };
+        let spec = SelfSubjectAccessReviewSpec { resource_attributes: Some(attributes), non_resource_attributes: None };
+        let review = SelfSubjectAccessReview { spec, ..SelfSubjectAccessReview::default() };
+        let reviews: Api<SelfSubjectAccessReview> = Api::all(self.cluster.client.clone());
+        let answer = call("ask for your permissions", reviews.create(&PostParams::default(), &review)).await;
+        answer.ok().and_then(|review| review.status).is_none_or(|status| status.allowed)
+    }
+
+    /// Runs a command in a container, and returns its standard output.
+    pub(super) async fn exec(
+        &self,
+        pod: &str,
+        container: &str,
+        command: Vec<String>,
+        within: Duration,
+    ) -> Result<String, ExecError> {
+        let failed = |message: String, was_cut_off| ExecError { message, was_cut_off };
+        let run = async {
+            let started = self.api::<Pod>().exec(pod, command, &AttachParams::default().container(container)).await;
+            let mut process = started.map_err(|error| failed(errors::chain(&error), false))?;
+            let (stdout, stderr) = tokio::join!(read_text(process.stdout()), read_text(process.stderr()));
+            let status = match process.take_status() {
+                Some(status) => status.await,
+                None => None,
+            };
+            let status = status.ok_or_else(|| failed("the connection has ended without a result".to_owned(), true))?;
+            if status.status.as_deref() == Some("Success") {
+                return Ok(stdout);
+            }
+            let result = status.message.unwrap_or_default();
+            let last_line =
+                [&stderr, &stdout].into_iter().find_map(|output| output.lines().rfind(|line| !line.trim().is_empty()));
+            Err(failed(last_line.unwrap_or(&result).chars().take(300).collect(), result.ends_with("137")))
+        };
+        timeout(within, run).await.unwrap_or_else(|_| Err(failed(format!("no result within {} s", within.as_secs()), false)))
+    }
+
+    /// Stops the clients, and leaves the rest.
+    pub(super) async fn keep(&self) -> Result<(), Failure> {
+        say!("The namespace {0} is kept. To delete it, run: kubectl delete namespace {0}", self.namespace);
+        match call("delete the pod of the clients", self.api::<Pod>().delete(commands::NAME, &DeleteParams::default())).await {
+            Err(error) if !matches!(error.code(), Some(403 | 404)) => Err(error),
+            _ => Ok(()),
+        }
+    }
+
+    /// Deletes the namespace, unless another one has taken its name.
+    pub(super) async fn remove(&self) -> Result<(), Failure> {
+        let (name, namespaces) = (&self.namespace, Api::<Namespace>::all(self.cluster.client.clone()));
+        // On hold, no hook delays the end of the pods. Without the permission for that, the deletion only takes longer.
+        let hold = Patch::Merge(json!({"metadata": {"uid": self.uid, "annotations": {(names::HOLD): "the drill has ended"}}}));
+        drop(call("put the namespace on hold", namespaces.patch(name, &PatchParams::default(), &hold)).await);
+        let only_ours = if_unchanged(self.uid.clone(), None);
+        let delete = async || call(format!("delete the namespace {name}"), namespaces.delete(name, &only_ours)).await.map(drop);
+        match repeated(delete, Failure::is_passing).await {
+            Err(error) if matches!(error.code(), Some(404 | 409)) => Ok(()),
+            Err(error) => Err(format!("{error}. Run: kubectl delete namespace {name}").into()),
+            Ok(()) => {
+                say!("The namespace {name} is being deleted.");
+                Ok(())
+            }
+        }
+    }
+}
+
+async fn repeated(request: impl AsyncFn() -> Result<(), Failure>, is_passing: impl Fn(&Failure) -> bool) -> Result<(), Failure> {
+    for _ in 1..TRIES {
+        match request().await {
+            Err(error) if is_passing(&error) => sleep(PAUSE).await,
+            ended => return ended,
+        }
+    }
+    request().await
+}
+
+/// A command that prints more than [`MOST_OUTPUT`] is not read any further, so it reaches its timeout.
+async fn read_text(stream: Option<impl AsyncRead + Unpin>) -> String {
+    let mut bytes = Vec::new();
+    if let Some(stream) = stream {
+        // After an error, the missing status tells that the output is incomplete.
+        drop(stream.take(MOST_OUTPUT).read_to_end(&mut bytes).await);
+    }
+    String::from_utf8_lossy(&bytes).into_owned()
+}
