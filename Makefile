@@ -93,7 +93,7 @@ fuzz-short: ## Each fuzz target for a number of inputs
 	fuzz/run.sh -- -runs=20000
 
 e2e: tools ## The cluster tests without the databases, on our own cluster. With KUBECONFIG, those that work on any cluster
-	@$(if $(KUBECONFIG),e2e/suite.sh portable,.ci/run-stages.sh smoke runner-size admission commands metrics lifecycle lost-node disruptions installation manual)
+	@$(if $(KUBECONFIG),e2e/suite.sh portable,.ci/run-stages.sh smoke runner-size admission commands metrics drills lifecycle lost-node disruptions installation manual)
 
 test-all: ## Every stage, with all databases, on real clusters: Debian 12, as root
 	@.ci/run-stages.sh all
@@ -110,7 +110,7 @@ test-vm: ## What only a machine of its own can show, in virtual ones: cgroup v2,
 	@e2e/vm/cluster.sh
 
 engines: ## Each database in everything that happens to its members: make engines ENGINES=mysql, NEWEST=1 for the newest versions
-	@.ci/run-stages.sh $(or $(ENGINES),$(patsubst engines/%/tests/cluster.yaml,%,$(wildcard engines/*/tests/cluster.yaml)))
+	@.ci/run-stages.sh $(or $(ENGINES),$(patsubst engines/%/tests/newest.sh,%,$(wildcard engines/*/tests/newest.sh)))
 
 test-long: bench-instructions fuzz properties model rotation release release-test ## What takes long besides, before a release
 
@@ -139,7 +139,7 @@ bench-scale: build ## etcd scaled in and out 20 times while somebody writes, on 
 bench-restart: build ## Galera or PostgreSQL whose members are all killed at once under writes, on the cluster of KUBECONFIG: make bench-restart ROUNDS="10 postgres 2"
 	@GUARDIAN=$(bin)/debug/guardian benches/restart.sh $(ROUNDS)
 
-bench-update: build ## What a client sees while a database is updated, drained or killed, guarded and not, on the cluster of KUBECONFIG: make bench-update EXAMPLES="postgres"
+bench-update: build ## What a client sees while a database is updated, evicted or killed, with both update strategies, on the cluster of KUBECONFIG: make bench-update EXAMPLES="postgres"
 	@GUARDIAN=$(bin)/debug/guardian benches/update.sh $(EXAMPLES)
 
 bench-failover: build ## A primary is lost, guarded and with Patroni and Sentinel, on our own cluster with make databases-load: make bench-failover ROUNDS=1

@@ -14,7 +14,7 @@ prefetch() { make --no-print-directory fetch; }
 
 product='core src hook webhook-certs manifests Cargo.lock'
 harness='e2e/src e2e/suite.sh'
-databases='e2e/src/database e2e/tests/cluster/engines*'
+databases='e2e/src/drill* e2e/tests/cluster/engines*'
 
 stage test             0 always  always  'make test'
 stage lint             0 always  always  'make lint'
@@ -37,6 +37,7 @@ stage admission      120 changed usually 'e2e/suite.sh admission' "$harness" e2e
 stage commands       120 changed usually 'e2e/suite.sh commands' "$harness" e2e/tests/cluster src/cli src/known docs
 stage metrics        120 changed usually 'e2e/suite.sh metrics' "$harness" e2e/tests/cluster \
   'core/src/metric*' 'core/src/lifecycle/scenarios/rules*' 'src/controller/collect*' 'src/controller/metrics*' hook manifests/monitoring
+stage drills         150 changed usually 'e2e/suite.sh drills' "$harness" e2e/tests/cluster/drills.rs 'src/cli/drill*'
 stage lifecycle      300 changed always  'e2e/suite.sh lifecycle' "$harness" e2e/tests/cluster "$product" examples/redis
 stage lost-node      130 changed always  'e2e/suite.sh lost-node' e2e/tests/alone/lost_primary.rs examples/postgres \
   'core/src/lifecycle/scenarios/failover*' core/src/ledger/failover.rs

@@ -15,7 +15,7 @@ admission=$(modules admission approval chart guards namespaces offline policies 
 commands=$(modules cli pages run snapshots)
 metrics=$(modules agents clients metrics prometheus rules)
 # A new module of tests belongs to this suite.
-lifecycle="(binary(cluster) - $(modules engines) - $admission - $commands - $metrics)"
+lifecycle="(binary(cluster) - $(modules drills engines) - $admission - $commands - $metrics)"
 lost_node='test(lost_primary::)'
 rotation='test(alone_certificates_are_rotated)'
 upgrade='test(upgrade_with_from::)'
@@ -34,7 +34,7 @@ engine() { # name
     redis-failover) tests+=' or test(/^engines::(.*::)?redis_loses/)' ;;
   esac
   e2e/cluster/databases.sh "$1"
-  # The output is a table of the incidents.
+  # The output has the result of each incident.
   e2e/nextest.sh "$tests" --success-output final
 }
 
@@ -86,6 +86,7 @@ case ${1:-} in
   admission) e2e/nextest.sh "$admission - $smoke" ;;
   commands) e2e/nextest.sh "$commands" ;;
   metrics) e2e/nextest.sh "$metrics" ;;
+  drills) e2e/nextest.sh "$(modules drills)" ;;
   lifecycle) e2e/cluster/databases.sh postgres galera && e2e/nextest.sh "$lifecycle - $smoke" ;;
   lost-node) e2e/cluster/databases.sh postgres && one_at_a_time "$lost_node" ;;
   disruptions) one_at_a_time "$disruptions" ;;

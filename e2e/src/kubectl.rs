@@ -163,10 +163,15 @@ pub async fn helm(namespace: &str, arguments: &[&str], values: &Value) -> Outcom
 /// # Errors
 /// If it cannot be run.
 pub fn guardian_started(arguments: &[&str]) -> Outcome<Child> {
+    guardian_command()?.args(arguments).spawn().map_err(|error| Failure::Run(format!("guardian {}", arguments.join(" ")), error))
+}
+
+/// The CLI without arguments and input, with pipes for its output.
+pub(crate) fn guardian_command() -> Outcome<Command> {
     let program = env::var_os("GUARDIAN_BIN").map_or_else(built_guardian, |path| Ok(PathBuf::from(path)))?;
     let mut command = Command::new(program);
-    command.args(arguments).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped()).kill_on_drop(true);
-    command.spawn().map_err(|error| Failure::Run(format!("guardian {}", arguments.join(" ")), error))
+    command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped()).kill_on_drop(true);
+    Ok(command)
 }
 
 /// The binary of this build. Cargo puts test programs into `deps`, one level below the binaries of the same profile.

@@ -14,7 +14,7 @@
     reason = "a `Value` has null where there is nothing, and a panic fails a test, which is what it is for"
 )]
 
-pub mod database;
+pub mod drill;
 mod failure;
 mod fixtures;
 mod kill;

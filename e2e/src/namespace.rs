@@ -1,6 +1,5 @@
 //! A namespace for one test.
 
-use std::collections::BTreeSet;
 use std::panic::{AssertUnwindSafe, resume_unwind};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -30,8 +29,8 @@ pub struct Namespace {
     pub(crate) made: Instant,
     /// How long its test may take.
     within: Duration,
-    /// The UIDs of the PersistentVolumeClaims that the test has deleted on purpose.
-    pub(crate) volumes_to_lose: Arc<Mutex<BTreeSet<String>>>,
+    /// The names of the PersistentVolumeClaims that are deleted on purpose. Each entry excuses one deletion.
+    pub(crate) volumes_to_lose: Arc<Mutex<Vec<String>>>,
 }
 
 /// Runs `body` in a new namespace in which the guardian is enabled.
@@ -92,6 +91,14 @@ impl Namespace {
         Ok(Self { client, kubectl, name, made: Instant::now(), within: TEST, volumes_to_lose: Arc::default() })
     }
 
+    /// A namespace with a new name, which the program under test creates.
+    pub(crate) async fn to_be_created(name: &str, within: Duration) -> Outcome<Self> {
+        let client = Client::try_default().await.map_err(|e| Failure::NoCluster(Box::new(e)))?;
+        let name = format!("e2e-{name}-{}", (0..5).map(|_| fastrand::lowercase()).collect::<String>());
+        let kubectl = Kubectl { namespace: name.clone() };
+        Ok(Self { client, kubectl, name, made: Instant::now(), within, volumes_to_lose: Arc::default() })
+    }
+
     async fn run_enabled(&self, body: impl AsyncFnOnce(&Self) -> Outcome) -> Outcome {
         self.run(async |namespace| {
             guardian(&["enable", &namespace.name, "--installation", &installation()]).await?.ok()?;
@@ -100,7 +107,7 @@ impl Namespace {
         .await
     }
 
-    async fn run(&self, body: impl AsyncFnOnce(&Self) -> Outcome) -> Outcome {
+    pub(crate) async fn run(&self, body: impl AsyncFnOnce(&Self) -> Outcome) -> Outcome {
         // In a debug build, these futures are too large for the stack of a test.
         let watched = async {
             tokio::select! {

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::pin::pin;
+use std::time::Duration;
 
 use futures::StreamExt as _;
 use futures::future::{pending, select};
@@ -10,6 +11,7 @@ use k8s_openapi::api::core::v1::{PersistentVolumeClaim, Pod};
 use kube::ResourceExt as _;
 use kube::runtime::watcher::{Config, Event};
 use kube::runtime::{WatchStreamExt as _, watcher};
+use tokio::time::sleep;
 
 use crate::{Namespace, Outcome};
 
@@ -27,7 +29,7 @@ pub enum Violation {
     /// These pods of one StatefulSet were primaries at the same time.
     #[error("TWO PRIMARIES: {}", .0.join(" and "))]
     TwoPrimaries(Vec<String>),
-    /// This PersistentVolumeClaim was deleted, and not by [`Namespace::delete_volume`].
+    /// This PersistentVolumeClaim was deleted, and neither by [`Namespace::delete_volume`] nor by a drill.
     #[error("DELETED VOLUME: {0}")]
     DeletedVolume(String),
 }
@@ -38,8 +40,7 @@ impl Namespace {
     /// # Errors
     /// If there is no such claim.
     pub async fn delete_volume(&self, claim: &str) -> Outcome {
-        let uid = self.api::<PersistentVolumeClaim>().get(claim).await?.uid();
-        self.volumes_to_lose.lock().await.extend(uid);
+        self.volumes_to_lose.lock().await.push(claim.to_owned());
         self.kubectl.run(&["delete", "persistentvolumeclaim", claim, "--wait=false"]).await?.ok().map(drop)
     }
 
@@ -50,17 +51,25 @@ impl Namespace {
 
     async fn deleted_volume(&self) -> Violation {
         let mut claims = pin!(watcher(self.api::<PersistentVolumeClaim>(), Config::default()).default_backoff());
+        let mut excused = BTreeSet::new();
         while let Some(event) = claims.next().await {
             let claim = match event {
                 Ok(Event::Delete(claim)) => claim,
                 Ok(Event::Apply(claim) | Event::InitApply(claim)) if claim.metadata.deletion_timestamp.is_some() => claim,
                 _ => continue,
             };
-            if !self.volumes_to_lose.lock().await.contains(&claim.uid().unwrap_or_default()) {
+            if excused.insert(claim.uid()) && !self.take_excuse(&claim.name_any()).await {
                 return Violation::DeletedVolume(claim.name_any());
             }
         }
         pending().await
+    }
+
+    /// A drill prints the name of a claim before it deletes it, but the test may read that line after the deletion.
+    async fn take_excuse(&self, claim: &str) -> bool {
+        sleep(Duration::from_secs(1)).await;
+        let mut names = self.volumes_to_lose.lock().await;
+        names.iter().position(|name| name == claim).map(|at| names.remove(at)).is_some()
     }
 
     /// Without versions, each pod gets the label that it prints. After an election, the former primary keeps it until it is asked again.

@@ -178,7 +178,7 @@ fn each_database_has_a_stage_and_each_pattern_of_a_stage_matches_a_file() {
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     let stages = String::from_utf8_lossy(&output.stdout);
     for engine in guardian_core::policy::Engine::all() {
-        let has_tests = project().join(format!("engines/{}/tests/cluster.yaml", engine.name)).exists();
+        let has_tests = project().join(format!("engines/{}/tests/newest.sh", engine.name)).exists();
         assert_eq!(stages.lines().any(|stage| stage == engine.name), has_tests, "{} in .ci/stages.sh", engine.name);
     }
 }

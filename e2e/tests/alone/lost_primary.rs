@@ -1,13 +1,10 @@
 //! The node of a PostgreSQL primary is cut off from the network, while the server on it keeps running. The guardian cannot stop
 //! that server, so the policy has to prove that it acknowledges nothing any more.
 
-use std::time::Duration;
-
 use guardian_core::ledger::Verdict;
 use guardian_core::reason;
-use guardian_e2e::database::{AUDIT, Database, Engine, Incident, WriterSpec};
-use guardian_e2e::page::read;
-use guardian_e2e::{Failure, Kubectl, Namespace, Outcome, Violation, guardian, installation, namespace, node};
+use guardian_e2e::drill::Drill;
+use guardian_e2e::{Failure, Kubectl, Namespace, Outcome, Violation, eventually, installation, node};
 use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt as _;
 use serde_json::{Value, json};
@@ -17,81 +14,88 @@ use crate::{ALONE, expect, guardian_pods, probe_policy, webhook_is_back};
 
 /// The node of the API server, which cannot be the one that is lost.
 const CONTROL_PLANE: &str = "node-0";
-/// The first number of the client that is cut off together with the primary.
-const FIRST_OF_STRANDED: u64 = 1_000_000;
-const WITHIN: Duration = Duration::from_mins(7);
+/// The pod of the clients that are cut off together with the primary.
+const STRANDED: &str = "stranded";
 
 #[tokio::test]
 async fn alone_node_postgres_loses_no_write_and_has_one_primary_when_the_node_of_its_primary_is_cut_off() -> Outcome {
     let _alone = ALONE.lock().await;
-    let engine = Engine::read("postgres")?;
-    namespace::enabled_within("lost-primary", WITHIN + AUDIT, async |ns| {
-        let policy = guardian(&["new", "--for", "postgres"]).await?.ok()?.stdout;
-        ns.kubectl.with_input(&["apply", "-f", "-"], &policy).await?.ok()?;
-        ns.kubectl.apply_objects(&one_member_on_each_node()?).await?;
-        let database = Database::found(ns, &engine, WriterSpec { node: Some(CONTROL_PLANE), ..WriterSpec::default() }).await?;
-        database.audited(WITHIN, Box::pin(loses_the_node_of_its_primary(ns, &database))).await
-    })
-    .await
+    let mut drill = Drill::of("postgres", "manual,manual,manual").await?.with(&["--client-node", CONTROL_PLANE]);
+    drill.manifests = one_member_on_each_node(&drill.manifests)?;
+    let steps = async |ns: &Namespace, step| match step {
+        0 => move_the_primary_to_a_worker(ns).await,
+        1 => Box::pin(lose_the_node_of_the_primary(ns)).await,
+        _ => has_the_writes_of_the_stranded_clients(ns).await,
+    };
+    drill.passes_with("lost-primary", steps).await
 }
 
-async fn loses_the_node_of_its_primary(ns: &Namespace, database: &Database<'_>) -> Outcome {
-    database.is_whole(3).await?;
-    let primary = primary_on_a_worker(database).await?;
-    let lost = node(&primary);
-    move_the_guardian_away(ns, &lost).await?;
-    let address = primary.status.as_ref().and_then(|status| status.pod_ip.as_deref());
-    let stranded = WriterSpec { node: Some(&lost), host: address, first: FIRST_OF_STRANDED, ..WriterSpec::default() };
-    let stranded = database.add_writer("stranded", stranded).await?;
-    stranded.goes_on(0).await?;
-
-    cut_off(&lost).await?;
-    let failed_over = async {
-        database.fails_over_from(&primary.name_any()).await?;
-        // Writes go on without the node.
-        database.writer.goes_on(10).await
-    };
-    let failed_over = failed_over.await;
-    reconnect(ns, &lost).await?;
-    failed_over?;
-
-    ns.replaced(&primary).await?;
-    database.is_whole(3).await?;
-    let (_, promoted) = database.primary().await?;
-    match database.has_writes(&promoted.name_any(), FIRST_OF_STRANDED..=stranded.acknowledged().await?).await {
-        Err(Failure::Violation(lost @ Violation::LostWrite { .. })) => {
-            let both = Violation::TwoPrimaries(vec![primary.name_any(), promoted.name_any()]);
-            return Err(Failure::from(both).during(format!("the former primary went on acknowledging writes ({lost})")));
-        }
-        other => other?,
-    };
-    let ledger = ns.ledger(&database.set).await?;
-    let mut fences = ledger.records().filter(|record| record.hook == "fence" && record.verdict == Verdict::Succeeded);
-    expect(fences.any(|fence| fence.reason == reason::Start::NodeLost.as_str()), "no `fence` has proven the loss of the node")
-}
-
-/// The example, with members that must not share a node.
-fn one_member_on_each_node() -> Outcome<Vec<Value>> {
-    let text = read("examples/postgres/statefulset.yaml")?;
-    let mut objects: Vec<Value> = serde_saphyr::from_multiple(&text).map_err(|error| Failure::Unexpected(error.to_string()))?;
+/// The manifests, with members that must not share a node.
+fn one_member_on_each_node(manifests: &str) -> Outcome<String> {
+    let mut objects: Vec<Value> =
+        serde_saphyr::from_multiple(manifests).map_err(|error| Failure::Unexpected(error.to_string()))?;
     for set in objects.iter_mut().filter(|object| object["kind"] == "StatefulSet") {
         let apart = json!({"topologyKey": "kubernetes.io/hostname", "labelSelector": set["spec"]["selector"]});
         set["spec"]["template"]["spec"]["affinity"] =
             json!({"podAntiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [apart]}});
     }
-    Ok(objects)
+    Ok(objects.iter().map(|object| format!("---\n{object}\n")).collect())
 }
 
-/// The primary's pod. If it runs beside the API server, it hands its role over first.
-async fn primary_on_a_worker(database: &Database<'_>) -> Outcome<Pod> {
-    let (ordinal, primary) = database.primary().await?;
-    if node(&primary) != CONTROL_PLANE {
-        return Ok(primary);
+async fn move_the_primary_to_a_worker(ns: &Namespace) -> Outcome {
+    let primary = ns.primary().await?;
+    if node(&primary) == CONTROL_PLANE {
+        eventually("the pod is evicted", async || ns.evict(&primary.name_any(), "", &json!({})).await?.ok()).await?;
+        ns.replaced(&primary).await?;
     }
-    database.survives(&Incident::Evicted(ordinal)).await?;
-    let (_, primary) = database.primary().await?;
-    expect(node(&primary) != CONTROL_PLANE, "the primary has not moved")?;
-    Ok(primary)
+    Ok(())
+}
+
+async fn lose_the_node_of_the_primary(ns: &Namespace) -> Outcome {
+    let primary = ns.primary().await?;
+    let lost = node(&primary);
+    expect(lost != CONTROL_PLANE, "the primary has not moved")?;
+    move_the_guardian_away(ns, &lost).await?;
+    strand_clients_beside(ns, &primary).await?;
+
+    cut_off(&lost).await?;
+    let failed_over = async {
+        ns.until_history_says("postgres", &format!("has taken over from {}", primary.name_any())).await?;
+        // Writes go on without the node.
+        ns.writes_go_on(Namespace::CLIENTS, 10).await
+    };
+    let failed_over = failed_over.await;
+    reconnect(ns, &lost).await?;
+    failed_over?;
+    ns.replaced(&primary).await.map(drop)
+}
+
+/// Starts a second pod like that of the drill's clients, which writes other numbers directly to this pod.
+async fn strand_clients_beside(ns: &Namespace, primary: &Pod) -> Outcome {
+    let mut spec = ns.kubectl.get("pod", Namespace::CLIENTS).await?["spec"].take();
+    spec["nodeName"] = json!(node(primary));
+    for variable in spec["containers"][0]["env"].as_array_mut().into_iter().flatten() {
+        variable["value"] = match variable["name"].as_str() {
+            Some("GUARDIAN_HOST") => json!(primary.status.as_ref().and_then(|status| status.pod_ip.as_ref())),
+            Some("WRITE_FIRST") => json!("2000000000"),
+            Some("SESSION_FIRST") => json!("3000000000"),
+            _ => continue,
+        };
+    }
+    ns.kubectl.apply_objects(&[json!({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": STRANDED}, "spec": spec})]).await?;
+    ns.writes_go_on(STRANDED, 1).await
+}
+
+async fn has_the_writes_of_the_stranded_clients(ns: &Namespace) -> Outcome {
+    let (acknowledged, promoted) = (ns.acknowledged(STRANDED).await?, ns.primary().await?.name_any());
+    let lost: Vec<u64> = acknowledged.difference(&ns.numbers(&promoted).await?).copied().collect();
+    if !lost.is_empty() {
+        let lost = Failure::from(Violation::LostWrite { member: promoted, lost });
+        return Err(lost.during("the former primary went on acknowledging writes".to_owned()));
+    }
+    let ledger = ns.ledger("postgres").await?;
+    let mut fences = ledger.records().filter(|record| record.hook == "fence" && record.verdict == Verdict::Succeeded);
+    expect(fences.any(|fence| fence.reason == reason::Start::NodeLost.as_str()), "no `fence` has proven the loss of the node")
 }
 
 /// The test is about the database. A guardian that loses a pod of its own at the same time would only make it slower.

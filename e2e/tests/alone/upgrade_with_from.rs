@@ -2,51 +2,39 @@
 
 use std::time::Duration;
 
-use guardian_e2e::database::{AUDIT, Database, Engine, Incident, WriterSpec};
+use guardian_e2e::drill::Drill;
 use guardian_e2e::{Failure, Namespace, Outcome, installation, namespace};
 
 use crate::upgrade::{State, Version};
 use crate::{ALONE, every_webhook_writes, expect, probe_policy};
 
-const WITHIN: Duration = Duration::from_mins(10);
+const WITHIN: Duration = Duration::from_mins(15);
 
 #[tokio::test]
 async fn alone_an_upgrade_from_the_last_release_restarts_no_pod_and_loses_no_write_of_a_built_in_policy() -> Outcome {
     let _alone = ALONE.lock().await;
     let released = Version::released()?.pop().ok_or_else(|| Failure::Unexpected("no version is released".to_owned()))?;
-    let (present, engine) = (Version::present(), Engine::read("postgres")?);
-    let there_and_back = namespace::not_enabled_within("upgrade-from", WITHIN + AUDIT, async |ns| {
+    let present = Version::present();
+    let there_and_back = namespace::not_enabled_within("upgrade-probes", WITHIN, async |probes| {
         released.install().await?;
-        released.run(&["enable", &ns.name, "--installation", &installation()]).await?;
-        let policy = released.run(&["new", "--for", &engine.name]).await?;
-        expect(policy.contains("from: postgres@"), &format!("the policy has no `from`: {policy}"))?;
-        ns.kubectl.with_input(&["apply", "-f", "-"], &policy).await?.ok()?;
-        ns.kubectl.apply_objects(&[probe_policy()]).await?;
-        every_webhook_writes(ns, &released.image).await?;
-        ns.kubectl.apply(&engine.manifests()).await?;
-        let database = Database::found(ns, &engine, WriterSpec::default()).await?;
-        let steps = async {
-            database.is_whole(3).await?;
-            for version in [&present, &released] {
-                replaced(ns, version, &database, &engine).await?;
-                // The controller runs `switchover` under the approval that the release has stored, beside the release's `init`.
-                database.survives(&Incident::Evicted(database.primary().await?.0)).await?;
-            }
+        released.run(&["enable", &probes.name, "--installation", &installation()]).await?;
+        probes.kubectl.apply_objects(&[probe_policy()]).await?;
+        every_webhook_writes(probes, &released.image).await?;
+        // In each eviction, the controller runs `switchover` under the approval that the release has stored, beside the release's `init`.
+        let mut drill = Drill::of("postgres", "manual,evict:primary,manual,evict:primary").await?;
+        drill.policy = released.run(&["new", "--for", "postgres"]).await?;
+        expect(drill.policy.contains("from: postgres@"), &format!("the policy has no `from`: {}", drill.policy))?;
+        // Installs the other version, and applies the StatefulSet again, as a pipeline does.
+        let replace = async |ns: &Namespace, step| {
+            let (version, before) = (if step == 0 { &present } else { &released }, State::of(ns, &["postgres"]).await?);
+            version.install().await?;
+            every_webhook_writes(probes, &version.image).await?;
+            ns.kubectl.with_input(&["apply", "-f", "-"], &drill.manifests).await?.ok()?;
+            before.assert_is_kept_in(&State::of(ns, &["postgres"]).await?);
             Ok(())
         };
-        database.audited(WITHIN, Box::pin(steps)).await
+        Box::pin(drill.passes_with("upgrade-from", replace)).await
     });
     let there_and_back = there_and_back.await;
     there_and_back.and(present.install().await) // for the tests after this one
-}
-
-/// Installs another version, and applies the StatefulSet again, as a pipeline does.
-async fn replaced(ns: &Namespace, by: &Version, database: &Database<'_>, engine: &Engine) -> Outcome {
-    let sets = [database.set.as_str()];
-    let before = State::of(ns, &sets).await?;
-    by.install().await?;
-    every_webhook_writes(ns, &by.image).await?;
-    ns.kubectl.apply(&engine.manifests()).await?;
-    before.assert_is_kept_in(&State::of(ns, &sets).await?);
-    Ok(())
 }

@@ -1,43 +1,104 @@
-//! Databases with their built-in policies, in everything that happens to their members. A client writes all the time: no
-//! acknowledged write is lost, every member has all of them, and the members are the pods.
+//! Databases with their built-in policies, in everything that happens to their members. Each test is a call of `guardian drill`.
 
 mod double_faults;
+mod snapshots;
 mod versions;
 
-use std::time::{Duration, Instant};
+use guardian_e2e::drill::Drill;
+use guardian_e2e::{Namespace, Outcome};
 
-use guardian_e2e::database::Incident::{
-    AllDeleted, AllDeletedAndVolumeLost, Deleted, EvictedUnderLoad, Hangs, ImageChanged, Killed, ScaledInAndOut,
-    ShutDownAndStarted, SwitchedOver, VolumeRestored, VolumesLost,
+/// How the tests of one database differ from those of the others.
+struct Engine {
+    /// The name of its folders in `engines/` and `examples/`.
+    name: &'static str,
+    /// The StatefulSet of its example.
+    set: &'static str,
+    /// Another image, or another name of the same one.
+    other_image: &'static str,
+    /// Whether pods on restored volumes wait for `guardian adopt`, because the policy has hooks that create a cluster.
+    needs_adoption: bool,
+    /// Incidents that are replaced by others, or left out if the other is empty.
+    instead: &'static [(&'static str, &'static str)],
+}
+
+const RESTARTS: &str = "crash:primary,lag:replica+evict:primary,scale-in:2";
+const OUTAGES: &str = "shutdown,update,delete:all";
+/// In the `manual` incident, a snapshot takes the place of a volume.
+const LOSSES: &str = "lose-volume:2,manual,lose-volume:0+delete:all,lose-volume:0+lose-volume:2";
+
+const fn engine(name: &'static str, other_image: &'static str) -> Engine {
+    Engine { name, set: name, other_image, needs_adoption: true, instead: &[] }
+}
+
+const ETCD: Engine = engine("etcd", "etcd:3");
+const GALERA: Engine = Engine {
+    needs_adoption: false,
+    // Members copy all data whenever they join, which takes long. The other losses include these incidents.
+    instead: &[("delete:all", ""), ("lose-volume:2", "")],
+    ..engine("galera", "mariadb:10")
 };
-use guardian_e2e::database::{AUDIT, Database, Engine, Incident, Restored};
-use guardian_e2e::{Failure, Namespace, Outcome, eventually, guardian, installation, namespace};
+/// Three brokers have to stay, so a fourth one comes and goes in `manual` incidents.
+const KAFKA: Engine =
+    Engine { needs_adoption: false, instead: &[("scale-in:2", "manual,manual")], ..engine("kafka", "apache/kafka:3") };
+const MONGODB: Engine = engine("mongodb", "mongo:7");
+/// Its other image has a newer version of MySQL.
+const MYSQL: Engine = engine("mysql", "mysql:8");
+const POSTGRES: Engine =
+    Engine { needs_adoption: false, instead: &[("scale-in:2", "scale-in")], ..engine("postgres", "postgres:15-bookworm") };
+const RABBITMQ: Engine = Engine {
+    instead: &[
+        // A queue is lost when most of its replicas have lost their volumes.
+        ("lose-volume:0+lose-volume:2", ""),
+        // While a node is stopped, `fill` takes as long as Erlang's net_ticktime. That would be a network partition, and not a lag.
+        ("lag:replica+evict:primary", "fill+evict:primary"),
+    ],
+    ..engine("rabbitmq", "rabbitmq:3-management")
+};
+const REDIS_FAILOVER: Engine = Engine {
+    set: "redis-sts",
+    // The primary acknowledges writes that no replica has yet, so its volume must not be lost.
+    instead: &[("scale-in:2", "scale-in"), ("lose-volume:0+delete:all", ""), ("lose-volume:0+lose-volume:2", "")],
+    ..engine("redis-failover", "redis:7")
+};
+const ZOOKEEPER: Engine = engine("zookeeper", "zookeeper:3.8-jre-17");
+
+impl Engine {
+    async fn drill(&self, incidents: &str) -> Outcome<Drill> {
+        let own = |incident| self.instead.iter().find(|(usual, _)| *usual == incident).map_or(incident, |(_, own)| *own);
+        let incidents: Vec<&str> = incidents.split(',').map(own).filter(|incident| !incident.is_empty()).collect();
+        Ok(Drill::of(self.name, &incidents.join(",")).await?.with(&["--update-to", self.other_image]))
+    }
+}
 
 /// Each engine has a test for each list of incidents, because together they would take too long.
 macro_rules! engines {
-    ($($module:ident: $name:literal $(, $copied:ident)?;)*) => {$(
+    ($($module:ident: $engine:ident $(, $copied:ident)?;)*) => {$(
         mod $module {
-            use super::{Outcome, losses, outages, restarts};
+            use super::{LOSSES, OUTAGES, Outcome, RESTARTS, $engine, kafka_gets_a_fourth_broker, snapshots};
 
             #[tokio::test]
             async fn loses_no_write_when_members_restart_leave_and_return() -> Outcome {
-                restarts($name).await
+                $engine.drill(RESTARTS).await?.passes_with(&format!("{}-restarts", $engine.name), kafka_gets_a_fourth_broker).await
             }
 
             #[tokio::test]
             async fn loses_no_write_when_all_members_restart() -> Outcome {
-                outages($name).await
+                $engine.drill(OUTAGES).await?.passes(&format!("{}-outages", $engine.name)).await
             }
 
             #[tokio::test]
             async fn loses_no_write_when_volumes_are_lost() -> Outcome {
-                losses($name).await
+                let drill = $engine.drill(LOSSES).await?;
+                drill.passes_with(&format!("{}-losses", $engine.name), async |ns, _| snapshots::restore_first_volume(ns, &$engine).await).await
             }
 
             $(mod $copied {
+                use super::{Outcome, $engine, snapshots};
+
                 #[tokio::test]
-                async fn loses_no_write_and_leaves_the_original_alone() -> super::Outcome {
-                    super::super::is_copied($name).await
+                async fn loses_no_write_and_leaves_the_original_alone() -> Outcome {
+                    let drill = $engine.drill("manual").await?;
+                    drill.passes_with(&format!("{}-copied", $engine.name), async |ns, _| snapshots::start_copy(ns, &$engine).await).await
                 }
             })?
         }
@@ -46,123 +107,64 @@ macro_rules! engines {
 
 // With `copied`, a snapshot of the database can be restored under another name.
 engines! {
-    etcd: "etcd", copied;
-    galera: "galera", copied;
+    etcd: ETCD, copied;
+    galera: GALERA, copied;
     // The data of a copy would belong to the controllers of the original.
-    kafka: "kafka";
+    kafka: KAFKA;
     // A copy would need a new list of members, which the policy does not write.
-    mongodb: "mongodb";
-    mysql: "mysql";
-    postgres: "postgres", copied;
+    mongodb: MONGODB;
+    mysql: MYSQL;
+    postgres: POSTGRES, copied;
     // The data belongs to the names of the nodes, which a copy would have to have, too.
-    rabbitmq: "rabbitmq";
-    redis_failover: "redis-failover", copied;
-    zookeeper: "zookeeper", copied;
+    rabbitmq: RABBITMQ;
+    redis_failover: REDIS_FAILOVER, copied;
+    zookeeper: ZOOKEEPER, copied;
 }
 
-async fn restarts(engine: &str) -> Outcome {
-    survives(engine, "restarts", &[Killed(0), EvictedUnderLoad(0), ScaledInAndOut]).await
-}
-
-async fn outages(engine: &str) -> Outcome {
-    survives(engine, "outages", &[ShutDownAndStarted, ImageChanged, AllDeleted]).await
-}
-
-async fn losses(engine: &str) -> Outcome {
-    let incidents = [VolumesLost(vec![2]), VolumeRestored(0), AllDeletedAndVolumeLost(0), VolumesLost(vec![0, 2])];
-    survives(engine, "losses", &incidents).await
+/// A fourth broker starts, gets the place of the third in the drill's partition, and has to give it back when it leaves.
+async fn kafka_gets_a_fourth_broker(ns: &Namespace, step: usize) -> Outcome {
+    const REASSIGN: &str = r#"
+        echo '{"version": 1, "partitions": [{"topic": "guardian-drill", "partition": 0, "replicas": [3, 0, 1]}]}' > /tmp/plan
+        KAFKA_HEAP_OPTS=-Xmx128m /opt/kafka/bin/kafka-reassign-partitions.sh --bootstrap-server 127.0.0.1:9092 --execute --reassignment-json-file /tmp/plan"#;
+    if step == 0 {
+        return ns.scale_to("kafka", 4).await;
+    }
+    ns.kubectl.exec("kafka-0", &["sh", "-c", REASSIGN]).await?;
+    ns.scale_to("kafka", 3).await?;
+    ns.until_it_has("kafka", 3).await
 }
 
 #[tokio::test]
 async fn postgres_loses_no_write_when_a_replica_takes_over_from_a_primary_that_hangs() -> Outcome {
-    survives("postgres", "failover", &[Hangs(0)]).await
+    takes_over(&POSTGRES).await
 }
 
 /// Its replicas have each write a moment after the client has its answer, and the next write comes 0.1 s later.
 #[tokio::test]
 async fn redis_loses_no_write_when_a_replica_takes_over_from_a_primary_that_hangs() -> Outcome {
-    survives("redis-failover", "failover", &[Hangs(0)]).await
+    takes_over(&REDIS_FAILOVER).await
+}
+
+async fn takes_over(engine: &Engine) -> Outcome {
+    let promoted = format!("has taken over from {}-0", engine.set);
+    let drill = engine.drill("hang:0,manual").await?;
+    drill
+        .passes_with(&format!("{}-failover", engine.name), async |ns, _| ns.until_history_says(engine.set, &promoted).await)
+        .await
 }
 
 mod hand_overs {
-    use super::{Deleted, Outcome, SwitchedOver, survives};
+    use super::{Outcome, POSTGRES, REDIS_FAILOVER};
 
     /// The former primary needs `pg_rewind`, long before the first checkpoint of its successor is due.
     #[tokio::test]
     async fn postgres_loses_no_write_when_its_primary_is_deleted_or_switched_over() -> Outcome {
-        survives("postgres", "hand-over", &[Deleted(0), SwitchedOver]).await
+        POSTGRES.drill("fill+delete:primary,switchover").await?.passes("postgres-hand-over").await
     }
 
     /// The former primary lives on, so only the policy can end the connection of a client.
     #[tokio::test]
     async fn redis_loses_no_write_and_no_client_in_a_switchover() -> Outcome {
-        survives("redis-failover", "hand-over", &[SwitchedOver]).await
+        REDIS_FAILOVER.drill("switchover").await?.passes("redis-hand-over").await
     }
-}
-
-/// Longer than other tests: a new member copies all data, and three members come back one after the other.
-const WITHIN: Duration = Duration::from_secs(580);
-
-/// Runs `steps` in a new namespace, once the database is whole.
-async fn with_database(engine: &Engine, what: &str, steps: impl AsyncFnOnce(&Namespace, &Database<'_>) -> Outcome) -> Outcome {
-    namespace::enabled_within(&format!("{}-{what}", engine.name), WITHIN + AUDIT, async |ns| {
-        let database = Database::create(ns, engine).await?;
-        let all = async {
-            database.is_whole(3).await?;
-            steps(ns, &database).await
-        };
-        database.audited(WITHIN, Box::pin(all)).await
-    })
-    .await
-}
-
-#[expect(clippy::print_stdout, reason = "the table of `make engines`")]
-async fn survives(name: &str, what: &str, incidents: &[Incident]) -> Outcome {
-    let engine = Engine::read(name)?;
-    with_database(&engine, what, async |_, database| {
-        for incident in incidents.iter().filter(|incident| !engine.settings.without.contains(incident)) {
-            let (before, began) = (database.writer.acknowledged().await?, Instant::now());
-            database.survives(incident).await?;
-            let (took, pause) = (began.elapsed().as_secs(), database.writer.longest_pause(before).await?);
-            println!("| {name} | {incident:?} | whole after {took} s | {pause:.1} s without a write |");
-        }
-        Ok(())
-    })
-    .await
-}
-
-/// The network of the test cluster enforces no NetworkPolicies, so the copy could reach the original.
-async fn is_copied(name: &str) -> Outcome {
-    let engine = Engine::read(name)?;
-    with_database(&engine, "copied", async |ns, original| {
-        let before = original.writer.acknowledged().await?;
-        let (at, to, set) = (ns.name.as_str(), "copy", original.set.as_str());
-        let done = guardian(&["snapshot", "-n", at, set, "--installation", &installation(), "-o", "json"]).await?.json()?;
-        let from = done["name"].as_str().unwrap_or_default();
-        let manifests = guardian(&["restore", "-n", at, set, "--from", from, "--to", to]).await?.ok()?.stdout;
-        ns.kubectl.with_input(&["apply", "-f", "-"], &manifests).await?.ok()?;
-        if engine.settings.restored == Restored::OnceAdopted {
-            eventually("its data is a new cluster's", async || guardian(&["adopt", "-n", at, to, "--new", "--yes"]).await?.ok())
-                .await?;
-        }
-        let copy = original.copy(to);
-        copy.has(3).await?;
-        let now = original.writer.acknowledged().await?;
-        for pod in (0..3).map(|ordinal| copy.pod(ordinal)) {
-            if copy.has_writes(&pod, 0..=before).await?.contains(&now) {
-                return Err(Failure::Unexpected(format!("{pod} has {now}, which was written to the original later")));
-            }
-        }
-        original.is_whole(3).await
-    })
-    .await
-}
-
-async fn until_status_says(ns: &Namespace, database: &Database<'_>, words: &str) -> Outcome {
-    eventually(&format!("the status says: {words}"), async || {
-        let done = guardian(&["status", "-n", &ns.name, &database.set, "--installation", &installation()]).await?.ok()?;
-        let said = done.stdout + &done.stderr;
-        if said.contains(words) { Ok(()) } else { Err(Failure::Unexpected(said)) }
-    })
-    .await
 }

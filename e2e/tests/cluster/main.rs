@@ -8,6 +8,7 @@ mod approval;
 mod chart;
 mod cli;
 mod clients;
+mod drills;
 mod engines;
 mod evictions;
 mod fences;

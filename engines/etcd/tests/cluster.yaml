@@ -1,2 +1,0 @@
-otherImage: "etcd:3"
-restored: OnceAdopted

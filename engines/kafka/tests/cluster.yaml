@@ -1,2 +1,0 @@
-otherImage: "apache/kafka:3"
-restored: ByItself

@@ -1,3 +1,0 @@
-otherImage: "mongo:7"
-restored: OnceAdopted
-singlePrimary: true

@@ -1,4 +1,0 @@
-otherImage: "postgres:15-bookworm"
-restored: ByItself
-singlePrimary: true
-keepsConnection: true
