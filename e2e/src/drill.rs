@@ -64,7 +64,7 @@ impl Drill {
     /// Like [`passes`](Self::passes). `manual` is called for each `manual` incident, with its number from 0 on.
     ///
     /// # Errors
-    /// The same, or the error of `manual`.
+    /// The errors of [`passes`](Self::passes), or that of `manual`.
     pub async fn passes_with(&self, name: &str, manual: impl AsyncFnMut(&Namespace, usize) -> Outcome) -> Outcome {
         self.run(name, manual, |report| rows(report).iter().try_for_each(has_passed)).await
     }

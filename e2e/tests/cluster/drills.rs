@@ -134,6 +134,18 @@ async fn without_the_guardian_no_hook_runs_and_a_missing_permission_skips_its_in
     .await
 }
 
+/// Only the policy's `bootstrap` and `rejoin` make the second pod a replica.
+#[tokio::test]
+async fn a_database_that_needs_its_policy_is_created_with_it_and_shown_not_to_recover_without_it() -> Outcome {
+    let drill = Drill::of("redis", "crash").await?.with(&["--without-guardian", "--timeout", "60s"]);
+    reports(drill, "drill-removed", |report| {
+        let removed = &rows(report)[1];
+        assert_eq!(removed["incident"], "guardian-removed");
+        is_not_whole(removed, "redis-sts-1 lacks the latest writes")
+    })
+    .await
+}
+
 #[tokio::test]
 async fn a_drill_takes_no_existing_namespace_and_deletes_its_own_after_ctrl_c() -> Outcome {
     namespace::not_enabled("drill-interrupted", async |ns| {

@@ -15,7 +15,7 @@ struct Engine {
     set: &'static str,
     /// Another image, or another name of the same one.
     other_image: &'static str,
-    /// Whether pods on restored volumes wait for `guardian adopt`, because the policy has hooks that create a cluster.
+    /// Whether pods on restored volumes wait for `guardian adopt`, because the policy has `bootstrap` or `join`.
     needs_adoption: bool,
     /// Incidents that are replaced by others, or left out if the other is empty.
     instead: &'static [(&'static str, &'static str)],
@@ -38,8 +38,7 @@ const GALERA: Engine = Engine {
     ..engine("galera", "mariadb:10")
 };
 /// Three brokers have to stay, so a fourth one comes and goes in `manual` incidents.
-const KAFKA: Engine =
-    Engine { needs_adoption: false, instead: &[("scale-in:2", "manual,manual")], ..engine("kafka", "apache/kafka:3") };
+const KAFKA: Engine = Engine { instead: &[("scale-in:2", "manual,manual")], ..engine("kafka", "apache/kafka:3") };
 const MONGODB: Engine = engine("mongodb", "mongo:7");
 /// Its other image has a newer version of MySQL.
 const MYSQL: Engine = engine("mysql", "mysql:8");

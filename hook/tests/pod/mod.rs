@@ -21,7 +21,7 @@ pub const UID: &str = "0f1e2d3c";
 
 /// The timeout of what is not meant to time out. It only ends a test that hangs, so it is far more than a busy machine needs.
 pub const PATIENCE_MS: u64 = 120_000;
-/// The same, as a duration.
+/// [`PATIENCE_MS`] as a duration.
 pub const PATIENCE: Duration = Duration::from_millis(PATIENCE_MS);
 
 /// The directory of a pod.

@@ -6,12 +6,12 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use guardian_core::kubernetes::{list, text};
+use guardian_core::names;
 use guardian_core::role::Claim;
-use guardian_core::{guard_status, names};
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{PersistentVolumeClaim, Pod};
 use kube::ResourceExt as _;
-use kube::api::{DeleteParams, EvictParams, Patch, PatchParams, PostParams};
+use kube::api::{DeleteParams, EvictParams, Patch, PatchParams};
 use serde_json::{Value, json};
 use tokio::sync::oneshot;
 use tokio::time::{Instant, sleep};
@@ -265,16 +265,20 @@ impl Cause<'_> {
         }
     }
 
-    async fn update(&self) -> Result<(), Failure> {
-        let mut template = json!({"metadata": {"annotations": {"kubectl.kubernetes.io/restartedAt": process::now()}}});
-        if let Some(image) = self.options.update_to {
-            json_patch::merge(&mut template, &json!({"spec": {"containers": [{"name": self.copy.container, "image": image}]}}));
-        }
-        let patch = Patch::Strategic(json!({"spec": {"template": template}}));
-        let sets = self.sandbox.api::<StatefulSet>();
+    /// Changes the template as `kubectl rollout restart` does, together with the strategic merge patch `more`.
+    async fn restart(&self, mut more: Value) -> Result<(), Failure> {
+        let annotations = json!({"kubectl.kubernetes.io/restartedAt": process::now()});
+        json_patch::merge(&mut more, &json!({"spec": {"template": {"metadata": {"annotations": annotations}}}}));
+        let (sets, patch) = (self.sandbox.api::<StatefulSet>(), Patch::Strategic(more));
         call("change the template of the StatefulSet", sets.patch(self.copy.set(), &PatchParams::default(), &patch))
             .await
             .map(drop)
+    }
+
+    async fn update(&self) -> Result<(), Failure> {
+        let with_image =
+            |image| json!({"spec": {"template": {"spec": {"containers": [{"name": self.copy.container, "image": image}]}}}});
+        self.restart(self.options.update_to.map_or_else(|| json!({}), with_image)).await
     }
 
     pub(super) async fn scale(&self, replicas: u32) -> Result<Vec<Awaited>, Stop> {
@@ -283,15 +287,10 @@ impl Cause<'_> {
         Ok(vec![Awaited::Replicas(replicas)])
     }
 
-    /// Removes the guardian's part from the template. The hold keeps the old pods from running their `preStop`.
+    /// Has the webhook remove the guardian's part from the template. The hold keeps the old pods from running their `preStop`.
     async fn eject(&self) -> Result<(), Failure> {
-        let (sets, name) = (self.sandbox.api::<StatefulSet>(), self.copy.set());
-        let out = json!({"metadata": {"annotations": {(names::HOLD): "drill without the guardian", (names::INJECT): "false"}}});
-        call("put the StatefulSet on hold", sets.patch(name, &PatchParams::default(), &Patch::Merge(out))).await?;
-        let mut plain: Value = guard_status::ejected(&self.sandbox.set(self.copy).await?)?;
-        json_patch::merge(&mut plain, &json!({"metadata": {"resourceVersion": null}}));
-        let plain: StatefulSet = serde_json::from_value(plain)?;
-        call("remove the guardian from the StatefulSet", sets.replace(name, &PostParams::default(), &plain)).await.map(drop)
+        self.restart(json!({"metadata": {"annotations": {(names::HOLD): "the drill has removed it", (names::INJECT): "false"}}}))
+            .await
     }
 
     async fn wait_for_user(&self) -> Result<(), Stop> {

@@ -115,8 +115,7 @@ impl Fault {
             Self::Delete(_) => &[("delete", "", "pods")],
             Self::Evict(_) => &[("create", "", "pods/eviction")],
             Self::LoseVolume(_) => &[("delete", "", "persistentvolumeclaims"), ("delete", "", "pods")],
-            Self::Update => &[("patch", "apps", "statefulsets")],
-            Self::Eject => &[("update", "apps", "statefulsets")],
+            Self::Update | Self::Eject => &[("patch", "apps", "statefulsets")],
             Self::ScaleOut(_) | Self::ScaleIn(_) | Self::Shutdown => &[("patch", "apps", "statefulsets/scale")],
             Self::Manual => &[],
         }

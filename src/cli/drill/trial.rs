@@ -342,7 +342,9 @@ impl<'a> Trials<'a> {
     async fn details(&self, view: &View) -> Vec<String> {
         let Sandbox { cluster, namespace, .. } = self.sandbox;
         let mut details = Vec::new();
-        if let Ok(namespace) = cluster.namespace(namespace).await {
+        if let Ok(namespace) = cluster.namespace(namespace).await
+            && view.is_guarded()
+        {
             let (sets, _) = status::read(cluster, &namespace, Some(self.copy.set()), (None, None)).await.unwrap_or_default();
             details.extend(sets.iter().flat_map(Set::troubles));
             details.extend(

@@ -94,7 +94,10 @@ impl View {
         let of_starts = self.pods.iter().find_map(|(ordinal, pod)| {
             let is_current = |start: &&ledger::Start| container_id(pod, &start.container) == Some(&start.container_id);
             match state.answered.get(ordinal).filter(is_current) {
-                None => Some(format!("the guardian has not finished with the start of {}", pod.name_any())),
+                None => {
+                    let hold = state.holds.first().map(|hold| format!(": {}", hold.why)).unwrap_or_default();
+                    Some(format!("the guardian has not finished with the start of {}{hold}", pod.name_any()))
+                }
                 Some(start) => {
                     start.unfinished.as_ref().map(|due| format!("{} has not succeeded in {}", due.hook, pod.name_any()))
                 }
