@@ -31,11 +31,16 @@ async fn a_killed_redis_server_rejoins_its_primary_exactly_once() -> Outcome {
         let back = ns.kill_server(SECOND).await?;
         let ledger = ns.until_answered(SET, SECOND, &container_id(&back), Verdict::Succeeded).await?;
         let [run] = attempts(&ledger, "rejoin", SECOND).try_into().expect("exactly one run");
-        assert_eq!((run.reason.as_str(), run.attempt), ("Crash", Some(1)));
+        // A kubelet may restart a container without reporting how the previous one has ended. The guardian must not guess then.
+        let mut statuses = back.status.iter().flat_map(|status| status.container_statuses.iter().flatten());
+        let is_reported = statuses.any(|status| status.last_state.as_ref().is_some_and(|last| last.terminated.is_some()));
+        let reason = if is_reported { "Crash" } else { "Unknown" };
+        assert_eq!((run.reason.as_str(), run.attempt), (reason, Some(1)));
         let event = |reason: &str| ("Normal".to_owned(), reason.to_owned());
-        let mut events = ns.our_events(SECOND).await?;
+        let (mut events, mut expected) = (ns.our_events(SECOND).await?, [event(reason), event("FirstStart")]);
         events.sort();
-        assert_eq!(events, [event("Crash"), event("FirstStart")], "one Event for each");
+        expected.sort();
+        assert_eq!(events, expected, "one Event for each");
         assert_eq!(ns.our_events(FIRST).await?, [event("FirstStart")]);
         replicates(ns, SECOND, FIRST).await?;
         assert_eq!(redis(ns, SECOND, &["get", "greeting"]).await?, "hello");

@@ -5,6 +5,7 @@ const REDIRECTED: &[&str] = &[
     "/config",
     "/data",
     "/docker-entrypoint-initdb.d",
+    "/etc/rabbitmq",
     "/guardian",
     "/opt/kafka",
     "/proc",
