@@ -17,7 +17,19 @@ const REDIRECTED: &[&str] = &[
 ];
 
 /// Harmless devices, and words that only look like paths. `/cut-off` is a host name in PostgreSQL's `primary_conninfo`.
-const UNCHANGED: &[&str] = &["/dev/null", "/dev/stderr", "/dev/stdin", "/dev/stdout", "/dev/urandom", "/cut-off"];
+/// The drills name `/api` in a request to RabbitMQ, and the last three are znodes of ZooKeeper.
+const UNCHANGED: &[&str] = &[
+    "/dev/null",
+    "/dev/stderr",
+    "/dev/stdin",
+    "/dev/stdout",
+    "/dev/urandom",
+    "/cut-off",
+    "/api",
+    "/drill-$GUARDIAN_NUMBER",
+    "/drill-$number",
+    "/filler-$time-$piece",
+];
 
 /// Puts `root` before each absolute path, and has the stub `connect` choose the target of each `/dev/tcp/HOST/PORT`.
 pub fn redirect(text: &str, root: &str) -> String {
