@@ -2,18 +2,19 @@
 
 /// The paths of a pod. They and everything below them move into the temporary folder.
 const REDIRECTED: &[&str] = &[
+    "/bitnami",
+    "/conf",
     "/config",
     "/data",
     "/docker-entrypoint-initdb.d",
-    "/etc/rabbitmq",
+    "/etc",
     "/guardian",
-    "/opt/kafka",
+    "/opt",
     "/proc",
-    "/run/mysqld",
+    "/run",
     "/tmp",
-    "/usr/lib",
-    "/usr/share/zoneinfo",
-    "/var/lib",
+    "/usr",
+    "/var",
 ];
 
 /// Harmless devices, and words that only look like paths. `/cut-off` is a host name in PostgreSQL's `primary_conninfo`.
