@@ -28,7 +28,9 @@ pub(super) fn check(set: &Guarded<'_>, objects: &Objects<'_>) -> Vec<Finding> {
     let needs = needs.filter_map(|need| Some(format!("{}: {}", lacks(need, container, &spec)?, need.write)));
     let values = engine.card.with.iter().filter_map(|(key, setting)| match (setting.is, origin.with.get(key)) {
         (Kind::Service, value) => service(set, objects, setting, value?),
+        (Kind::Folder, None) if setting.found => None,
         (Kind::Folder, value) => folder(set, container, key, value.unwrap_or(&setting.example)),
+        (Kind::Port | Kind::File | Kind::Name, _) => None,
     });
     let found = |what| {
         set.find(ENGINE_NEEDS, &["spec"], format!("for {}@{}, StatefulSet {} {what}", engine.name, origin.version, set.name))

@@ -92,6 +92,9 @@ pub struct Setting {
     pub example: String,
     /// For a Service: the role that it selects.
     pub role: Option<String>,
+    /// Whether the scripts find the value by themselves when the variable is unset. `guardian new` then does not write it.
+    #[serde(default)]
+    pub found: bool,
 }
 
 /// The type of a value in `with`.
@@ -99,8 +102,14 @@ pub struct Setting {
 pub enum Kind {
     /// The name of a Service. It is required: the example's could be that of another database.
     Service,
-    /// The folder of the data. The default is that of the example.
+    /// The folder of the data. Unless the scripts find it, the default is that of the example.
     Folder,
+    /// A TCP port.
+    Port,
+    /// The absolute path of a file in the container, such as a certificate or a file with a password.
+    File,
+    /// The name of a user, a database, a variable or a program.
+    Name,
 }
 
 /// Something that a StatefulSet has to have: one of `variable`, `port`, `mount`, `word` and `not`.

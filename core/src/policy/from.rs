@@ -69,8 +69,7 @@ impl WrittenOut {
         all.extend(data.clone());
         let with = values(engine, with.as_ref())?;
         for (key, setting) in &engine.card.with {
-            if give(&mut policy, &all, &setting.variable, with.get(key)) && setting.is == Kind::Service && !with.contains_key(key)
-            {
+            if give(&mut policy, &all, &setting.variable, with.get(key)) && setting.is_required() && !with.contains_key(key) {
                 let problem = Problem::NoSetting { key: key.clone(), wanted: setting.wanted() };
                 return Err(error(from.place, "with", problem));
             }
@@ -94,6 +93,12 @@ impl WrittenOut {
 }
 
 impl Setting {
+    /// Whether a policy has to give a value.
+    #[must_use]
+    pub fn is_required(&self) -> bool {
+        self.is == Kind::Service && !self.found
+    }
+
     /// What to write as its value.
     fn wanted(&self) -> String {
         let example = &self.example;
@@ -101,18 +106,24 @@ impl Setting {
             (Kind::Service, Some(role)) => format!("the name of a Service that selects the role {role}, such as {example}"),
             (Kind::Service, None) => format!("the name of a Service that selects the ready pods, such as {example}"),
             (Kind::Folder, _) => format!("the path of the data, of letters, digits, `/`, `-`, `_` and `.`, such as {example}"),
+            (Kind::File, _) => {
+                format!("the absolute path of a file, of letters, digits, `/`, `-`, `_` and `.`, such as {example}")
+            }
+            (Kind::Port, _) => format!("a port number from 1 to 65535, such as {example}"),
+            (Kind::Name, _) => format!("a name of up to 63 letters, digits, `-`, `_` and `.`, such as {example}"),
         }
     }
 
     fn allows(&self, value: &str) -> bool {
+        let is_name =
+            |part: &str| part.chars().all(|c| c.is_ascii_alphanumeric() || "-_.".contains(c)) && !["", ".", ".."].contains(&part);
         match self.is {
             Kind::Service => value.len() <= 63 && is_dns_label(value),
-            Kind::Folder => {
-                let is_name = |part: &str| part.chars().all(|c| c.is_ascii_alphanumeric() || "-_.".contains(c));
-                value
-                    .strip_prefix('/')
-                    .is_some_and(|path| path.split('/').all(|part| is_name(part) && !["", ".", ".."].contains(&part)))
-            }
+            Kind::Folder | Kind::File => value.strip_prefix('/').is_some_and(|path| path.split('/').all(is_name)),
+            // A shell would read a number with a leading zero as octal.
+            Kind::Port => value.parse::<u16>().is_ok() && !value.starts_with(['0', '+']),
+            // A program would read a name with a leading dash as an option.
+            Kind::Name => value.len() <= 63 && is_name(value) && !value.starts_with('-'),
         }
     }
 }

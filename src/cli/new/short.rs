@@ -21,7 +21,7 @@ pub(super) fn short(
     let mut text = format!("apiVersion: {API_VERSION}\nkind: {KIND}\nfrom: {}\n", engine.newest());
     text.extend(selector(&fit.labels).split_inclusive('\n').map(|line| line.strip_prefix("    ").unwrap_or(line)));
     text.extend(fit.container().map(|name| format!("container: {name}\n")));
-    let values = engine.card.with.iter().filter_map(|(key, setting)| {
+    let values = engine.card.with.iter().filter(|(_, setting)| !setting.found).filter_map(|(key, setting)| {
         let value = fit.here(&setting.example);
         (setting.is == Kind::Service || value != setting.example).then(|| format!("{key}: {value}"))
     });

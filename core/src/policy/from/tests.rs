@@ -2,7 +2,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::names::POLICY_KEY;
-use crate::policy::{Approvals, Engine, MAX_WAITING_BYTES, Policies, Policy, Program, digest, parse, written_out};
+use crate::policy::{Approvals, Engine, MAX_WAITING_BYTES, Policies, Policy, Program, Setting, digest, parse, written_out};
 
 /// A policy whose third line is the first of `body`.
 fn data(body: &str) -> BTreeMap<String, String> {
@@ -155,4 +155,22 @@ fn policies_that_wait_for_approval_count_with_all_that_they_stand_for() {
     let kept = (0..100).filter(|n| policies.put("shop", &n.to_string(), &own).is_ok()).count();
     let size: usize = written_out(&own).unwrap().iter().map(|(key, value)| key.len() + value.len()).sum();
     assert!(size > 210_000 && kept == MAX_WAITING_BYTES / size, "{kept} of {size} bytes");
+}
+
+#[test]
+fn a_value_of_with_is_checked_by_its_type() {
+    let cases: [(&str, &[&str], &[&str]); 3] = [
+        ("Port, example: 6379", &["1", "6380", "65535"], &["", "0", "080", "+80", "65536", "80 ", "http"]),
+        (
+            "File, example: /tls/ca.crt",
+            &["/tls/ca.crt", "/run/.secret_1"],
+            &["", "/", "ca.crt", "/tls/", "/a/../b", "/a b", "/$(id)"],
+        ),
+        ("Name, example: root", &["root", "my-master_1.a"], &["", "-u", "a b", "a;b", "a'b", "a/b", ".."]),
+    ];
+    for (kind, good, bad) in cases {
+        let setting: Setting = serde_saphyr::from_str(&format!("{{variable: V, found: true, is: {kind}}}")).unwrap();
+        assert_eq!(good.iter().find(|value| !setting.allows(value)), None, "{kind}");
+        assert_eq!(bad.iter().find(|value| setting.allows(value)), None, "{kind}");
+    }
 }
