@@ -3,9 +3,18 @@
 set -eu
 . ./client.sh
 . ./asynchronous.sh
+standbys=''
 for peer in $GUARDIAN_READY_PEERS; do
   [ "${peer%%.*}" != "$GUARDIAN_ABOUT" ] || continue
-  if [ "$(timeout 1 psql -h "$peer" -XAtqc 'select pg_is_in_recovery()')" = f ]; then fail "$peer was promoted meanwhile"; fi
+  case $(timeout 1 psql -h "$peer" -XAtqc 'select pg_is_in_recovery()') in
+  f) fail "$peer was promoted meanwhile";;
+  t) standbys="$standbys $peer";;
+  esac
+done
+# The first commit needs a standby. Their `rejoin` could connect them only after the Service has moved.
+for standby in $standbys; do
+  timeout 1 psql -h "$standby" -XAtq -c "alter system set primary_conninfo = 'host=$GUARDIAN_POD.$GUARDIAN_SERVICE'" \
+    -c 'select pg_reload_conf()' > /dev/null || echo "$standby could not be pointed at this pod. Its rejoin does that later."
 done
 causes=$(asynchronous_settings)
 [ "$(sql 'select pg_promote(true, 25)')" = t ] || fail "The promotion has not ended within 25 s"

@@ -179,6 +179,13 @@ fn a_failover_promotes_the_chosen_standby() {
 }
 
 #[test]
+fn a_failover_points_the_other_standby_at_the_new_primary() {
+    let done = take_over("t").run();
+    done.calls("psql -h postgres-2.postgres.shop.svc -XAtq -c alter system set primary_conninfo = 'host=postgres-1.postgres'");
+    done.never_calls("psql -h postgres-0");
+}
+
+#[test]
 fn a_failover_says_which_setting_may_have_lost_commits() {
     take_over("t")
         .env("ASYNCHRONOUS", "synchronous_commit is off")
@@ -190,4 +197,5 @@ fn a_failover_says_which_setting_may_have_lost_commits() {
 #[test]
 fn a_failover_promotes_no_second_primary() {
     take_over("f").run().fails().says("postgres-2.postgres.shop.svc was promoted meanwhile").never_calls("pg_promote");
+    take_over("f").run().never_calls("primary_conninfo");
 }
