@@ -6,6 +6,18 @@ set -eu
 . ../../redis/scripts/position.sh
 setting() { cli config get "$1" 2> /dev/null | sed -n 2p; }
 
+# Succeeds if the primary has been without this replica's acknowledgements for so long that it refuses writes already. Two things show
+# that together. Even its pings are overdue, and the kernel has sent the same packet five times, during which it sends no new one.
+is_long_cut_off() {
+  silent=$(field master_last_io_seconds_ago "$info") period=$(setting repl-ping-replica-period) limit=$(setting min-replicas-max-lag)
+  [ -n "$period" ] && [ -n "$limit" ] && [ "${silent:-0}" -ge $((period + limit + 4)) ] || return 1
+  ports=$(cli client list type master | sed -n 's/.* addr=[^ ]*:\([0-9]*\) laddr=[^ ]*:\([0-9]*\) .*/\2 \1/p')
+  [ -n "$ports" ] || return 1
+  # The seventh column is the number of retransmissions, in hexadecimal digits.
+  cat /proc/net/tcp /proc/net/tcp6 2> /dev/null | awk -v own="$(printf ':%04X$' "${ports% *}")" -v other="$(printf ':%04X$' "${ports#* }")" '
+    $2 ~ own && $3 ~ other && $4 == "01" && $7 !~ /^0*[0-4]$/ { found = 1 } END { exit !found }'
+}
+
 # The addresses are used because a DNS failure would make every primary look dead. A wrong password is an answer, too.
 for address in $GUARDIAN_NEW_IP $GUARDIAN_OLD_IP; do
   case $(timeout 1 redis-cli -h "$address" ping 2> /dev/null) in "" | LOADING*) ;; *) fail "$GUARDIAN_ABOUT answers";; esac
@@ -19,8 +31,10 @@ if [ "$GUARDIAN_REASON" = NodeLost ]; then
   if [ "$needed" = 0 ] || [ "$lag" = 0 ]; then fail "min-replicas-to-write or min-replicas-max-lag is 0, so $GUARDIAN_ABOUT may still accept writes"; fi
 fi
 # This pod stays a replica, of a port at which nothing listens.
+since=''
+if is_long_cut_off; then since=0; fi
 said=$(cli replicaof 127.0.0.1 1)
-case $said in *Already*) ;; *) cat /proc/uptime > /guardian/cut-off;; esac
+case $said in *Already*) ;; *) [ -n "$since" ] || read -r since _ < /proc/uptime; echo "$since" > /guardian/cut-off;; esac
 # The primary counts its replicas once a second.
 if [ "$GUARDIAN_REASON" = NodeLost ]; then
   read -r now _ < /proc/uptime

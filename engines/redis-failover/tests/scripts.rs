@@ -97,6 +97,28 @@ fn a_replica_stops_following_a_silent_primary_and_waits_until_that_refuses_write
     done.prints("history 42").has(&fact(1, "master"), "127.0.0.1").keeps(&fact(1, "keys")).calls("sleep 5");
 }
 
+/// A fence in a replica that has heard nothing for `silent` seconds, and whose kernel has retransmitted a packet so many times.
+fn fence_after(silent: u32, retransmissions: u32) -> Script {
+    let socket = |ports: &str, count: u32| format!("   0: {ports} 01 000002E4:00000000 01:000004A1 {count:08X}   999 0 1\n");
+    // The second socket belongs to another client of the primary.
+    let sockets = socket("0100000A:9C40 0000000A:18EB", retransmissions) + &socket("0100000A:9C41 0000000A:18EB", 9);
+    fence(POLICY).replica(1, 0, 1).env("SILENT_FOR", &silent.to_string()).file("/proc/net/tcp", &sockets)
+}
+
+#[test]
+fn a_replica_does_not_wait_for_a_primary_that_has_had_no_acknowledgement_for_long() {
+    for retransmissions in [5, 10, 16] {
+        fence_after(20, retransmissions).run().succeeds().has(&fact(1, "master"), "127.0.0.1").calls("sleep 0");
+    }
+}
+
+#[test]
+fn a_replica_waits_if_its_acknowledgements_may_have_reached_the_primary() {
+    for (silent, retransmissions) in [(20, 0), (20, 4), (16, 9)] {
+        fence_after(silent, retransmissions).run().succeeds().calls("sleep 5");
+    }
+}
+
 #[test]
 fn a_replica_goes_on_following_a_primary_that_may_accept_writes() {
     fence(POLICY).master(0, 0, 1).replica(1, 0, 1).run().fails().says("redis-sts-0 answers").keeps(&server(1));

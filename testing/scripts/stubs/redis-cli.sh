@@ -45,6 +45,7 @@ info() {
   if [ -n "$master" ]; then
     if [ -e slow ] || [ ! -d "$servers/${master%%.*}" ]; then link=down; else link=up; fi
     printf 'role:slave\r\nmaster_host:%s\r\nmaster_link_status:%s\r\nslave_repl_offset:%s\r\n' "$master" $link "${offset:-0}"
+    printf 'master_last_io_seconds_ago:%s\r\n' "${SILENT_FOR:-1}"
     if [ -e slow ]; then printf 'master_sync_in_progress:1\r\nmaster_link_down_since_seconds:-1\r\n'; fi
   else
     replicas=0 lines=
@@ -77,6 +78,8 @@ case $* in
   'hset guardian beat '*) [ -z "${REFUSAL:-}" ] || { echo "$REFUSAL" >&2; exit 1; }; echo "$4 $6 $8" > heartbeat;;
   'config get min-replicas-to-write') printf '%s\n' "$3" "${MIN_REPLICAS:-1}";;
   'config get min-replicas-max-lag') printf '%s\n' "$3" 3;;
+  'config get repl-ping-replica-period') printf '%s\n' "$3" 10;;
+  'client list type master') echo 'id=7 addr=10.0.0.0:6379 laddr=10.0.0.1:40000 fd=9';;
   'exists guardian') if [ -n "$primary" ]; then echo 1; else echo 0; fi;;
   'hget guardian primary') echo "$primary";;
   'hget guardian epoch') echo "${epoch-}";;
