@@ -6,6 +6,8 @@
 #   cut     its node is cut off, and is back after CUT (120) seconds
 # Each round has new databases, whose primaries are on node 1; the guardian is not. A client on node 0 writes one number after the other, each for at most 2 s.
 # During `cut`, a second one on node 1 writes to the address of the old primary. GUARDIAN is the binary that opts the namespaces in.
+# A second table divides the pauses of the guarded systems into phases, by the times in their history. The systems `postgres-v1` and `redis-v1` have version 1
+# of the built-in policies.
 set -euo pipefail; cd "$(dirname "$0")/../.."
 [ $# -gt 0 ] || set -- postgres patroni redis sentinel
 systems=("$@") rounds=${ROUNDS:-5} incidents=${INCIDENTS:-killed power cut} guardian=${GUARDIAN:-guardian} work=$(mktemp -d) prefix=''
@@ -21,19 +23,19 @@ within() {                                           # seconds, command
   local end=$((SECONDS + $1))
   until "${@:2}" > /dev/null 2>&1; do [ $SECONDS -lt $end ] || { echo "${system:-all}: not within $1 s: ${*:2}" >&2; return 1; }; sleep 1; done
 }
-set_of() { case $system in postgres | patroni) echo postgres;; *) echo redis-sts;; esac; }
+set_of() { case $system in postgres* | patroni) echo postgres;; *) echo redis-sts;; esac; }
 
 # Functions for a shell in the client: `put N` writes a number to HOST, or to the present primary; `numbers` prints all, and `replicas` how many follow.
 commands() {
   case $system in
-    postgres | patroni) cat << 'END';;
+    postgres* | patroni) cat << 'END';;
 ask() { PGPASSWORD=change-me timeout 2 psql -h "${HOST:-postgres-primary}" -U postgres -XAtqc "$1"; }
 put() { ask "insert into written values ($1)" || { [ -e /tmp/made ] || { ask 'create table written (n bigint)' && touch /tmp/made; }; false; }; }
 numbers() { ask 'select n from written'; }
 replicas() { ask "select count(*) from pg_stat_replication where state = 'streaming' having bool_or(sync_state in ('sync', 'quorum'))"; }
 END
     *)
-      if [ "$system" = redis ]; then echo 'primary() { echo redis-primary; }'; else cat << 'END'; fi
+      if [ "$system" != sentinel ]; then echo 'primary() { echo redis-primary; }'; else cat << 'END'; fi
 primary() { timeout 2 redis-cli -h sentinel -p 26379 sentinel get-master-addr-by-name db | head -n 1; }
 END
       cat << 'END';;
@@ -53,10 +55,11 @@ client() {                                           # name, node, first number,
 
 first_pod() {
   kubectl create namespace "$prefix-$system" > /dev/null
-  local example=examples/${system/redis/redis-failover} manifest=benches/failover/$system.yaml
+  local example=examples/${system/redis/redis-failover} manifest=benches/failover/$system.yaml policy=policy.yaml
+  [ "$system" = "${system%-v1}" ] || example=${example%-v1} policy=policy.yaml@1
   if [ -d "$example" ]; then
     "$guardian" enable "$prefix-$system" > /dev/null
-    within 60 sh -c "sed 's/after: 30s/after: 20s/; s/^\( *\)loss: none/&\n\1recovery: 0s/' $example/policy.yaml | kubectl --namespace $prefix-$system apply -f -"
+    within 60 sh -c "sed 's/after: 30s/after: 20s/; s/^\( *\)loss: none/&\n\1recovery: 0s/' $example/$policy | kubectl --namespace $prefix-$system apply -f -"
     manifest=$example/statefulset.yaml
   fi
   sed 's/^  replicas: 3/  replicas: 1/' "$manifest" | k apply -f - > /dev/null
@@ -114,12 +117,25 @@ measure() {                                          # incident
   within 180 has_replicas || person=1
   [ ! -e "$work/person-$system" ] || person=1; rm -f "$work/person-$system"
   { k logs far --timestamps; [ "$1" != cut ] || k logs near --timestamps; } > "$log"
-  ask numbers | awk -v person=$person 'FILENAME == "-" { has[$1]; next }
+  ask numbers | awk -v person=$person -v pause="$work/pause-$system" 'FILENAME == "-" { has[$1]; next }
     { split($1, t, /[T:Z]/); now = t[2] * 3600 + t[3] * 60 + t[4]; lost += !($2 in has) }
     $2 >= 1000000 { near = now; next }
     before && now - before > gap { gap = now - before; again = now }
     { before = now }
-    END { printf "%.1f %d %.1f %d\n", gap, lost, (near > again ? near - again : 0), person }' - "$log" | tee -a "$work/$1-$system" | sed "s/^/$1 $system: /" >&2
+    END { printf "%.3f %.3f\n", again - gap, again > pause; printf "%.1f %d %.1f %d\n", gap, lost, (near > again ? near - again : 0), person }' - "$log" | tee -a "$work/$1-$system" | sed "s/^/$1 $system: /" >&2
+  [ -e "benches/failover/$system.yaml" ] || phases | tee -a "$work/phases-$1-$system" | sed "s/^/$1 $system, phases: /" >&2
+}
+# Prints the seconds from the last write to the decision, to the first answers of `fence`, to the start of `failover`, to its end, and to the next write.
+phases() {
+  local from to; read -r from to < "$work/pause-$system"
+  "$guardian" history -n "$prefix-$system" "$(set_of)" -o json | jq -r --argjson from "$from" --argjson to "$to" '
+    def time: .at[11:-1] | split(":") | map(tonumber) | .[0] * 3600 + .[1] * 60 + .[2];
+    [.. | objects | select(.hook and .at) | select(time > $from and time < $to)] | sort_by(time)
+    | (map(select(.hook == "failover" and .attempt)) | last) as $hook
+    | select($hook)
+    | [$from, (map(select(.hook == "failover")) | first | time), (map(select(.hook == "fence" and .reason == "Failover")) | last | time),
+       ($hook | time - (.message | capture("after (?<s>[0-9.]+) s").s | tonumber)), ($hook | time), $to]
+    | . as $times | [range(5) | $times[. + 1] - $times[.] | . * 10 | round / 10] | join(" ")'
 }
 spread() { awk -v c="$2" '{ print $c }' "$1" | sort -n | awk '{ v[NR] = $1 } END { printf "%s (%s-%s)", v[int((NR + 1) / 2)], v[1], v[NR] }'; }
 
@@ -129,11 +145,19 @@ for ((round = 0; round < rounds; round++)); do
     start; "$incident"; each measure "$incident"; [ -n "${KEEP:-}" ] || remove
   done
 done
-printf '%-10s%-10s%24s%16s%24s%18s\n' INCIDENT SYSTEM 'SECONDS WITHOUT WRITES' 'WRITES LOST' 'SECONDS WITH TWO' 'NEEDED A PERSON'
+printf '%-10s%-14s%24s%16s%24s%18s\n' INCIDENT SYSTEM 'SECONDS WITHOUT WRITES' 'WRITES LOST' 'SECONDS WITH TWO' 'NEEDED A PERSON'
 for incident in $incidents; do
   for system in "${systems[@]}"; do
     file=$work/$incident-$system
-    printf '%-10s%-10s%24s%16s%24s%18s\n' "$incident" "$system" "$(spread "$file" 1)" "$(spread "$file" 2)" "$(spread "$file" 3)" \
+    printf '%-10s%-14s%24s%16s%24s%18s\n' "$incident" "$system" "$(spread "$file" 1)" "$(spread "$file" 2)" "$(spread "$file" 3)" \
       "$(awk '{ n += $4 } END { print n " of " NR }' "$file")"
+  done
+done
+printf '\n%-10s%-14s%20s%20s%20s%20s%20s\n' INCIDENT SYSTEM 'NOTICE AND WAIT' 'FENCE' 'STOP OR PROVE' 'PROMOTE' 'FIRST WRITE'
+for incident in $incidents; do
+  for system in "${systems[@]}"; do
+    file=$work/phases-$incident-$system
+    [ -s "$file" ] || continue
+    printf '%-10s%-14s' "$incident" "$system"; for phase in 1 2 3 4 5; do printf '%20s' "$(spread "$file" $phase)"; done; echo
   done
 done

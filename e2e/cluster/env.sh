@@ -2,7 +2,7 @@
 # $STATE/cluster.env; from then on every script uses those.
 HERE=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 CLONE=$(cd "$HERE/../.." && pwd)
-SETTINGS="K8S_VERSION NODES CLUSTER NET POD_NET SVC_NET PROXY_MODE NODE_GRACE BIN ADDONS EXTRAS IMAGES"
+SETTINGS="K8S_VERSION NODES CLUSTER NET POD_NET SVC_NET PROXY_MODE PROXY_SYNC NODE_GRACE BIN ADDONS EXTRAS IMAGES"
 STATE=$(realpath -m "${STATE:-$CLONE/.cluster}")     # everything that a running cluster stores on disk
 CLUSTER_CACHE=$(realpath -m "${CLUSTER_CACHE:-${XDG_CACHE_HOME:-${HOME:-/root}/.cache}/stateful-guardian/cluster}")
 [ -n "${NEW_CLUSTER:-}" ] || [ ! -f "$STATE/cluster.env" ] || . "$STATE/cluster.env"
@@ -14,6 +14,7 @@ NET=${NET:-10.99.0}                                  # host .1, node N .(10+N), 
 POD_NET=${POD_NET:-10.244}                           # node N owns $POD_NET.N.0/24
 SVC_NET=${SVC_NET:-10.96}                            # services: /16
 PROXY_MODE=${PROXY_MODE:-iptables}                   # or nftables
+PROXY_SYNC=${PROXY_SYNC:-1s}                         # kube-proxy's minSyncPeriod; this is its default
 NODE_GRACE=${NODE_GRACE:-8s}                         # silence after which a node is NotReady (Kubernetes: 50s)
 
 # Build directories are named by a digest of their sources and build commands, so a stale build is never used. The versions of installed packages

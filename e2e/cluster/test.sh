@@ -3,7 +3,7 @@
 # clusters of its own, in copies of this directory, beside a cluster that may be up. Prints one line per check with its
 # duration, and fails at the end if one failed.
 set -uo pipefail
-for s in K8S_VERSION NODES PROXY_MODE NODE_GRACE STATE BIN ADDONS IMAGES; do [ $s = K8S_VERSION ] || unset $s; done
+for s in K8S_VERSION NODES PROXY_MODE PROXY_SYNC NODE_GRACE STATE BIN ADDONS IMAGES; do [ $s = K8S_VERSION ] || unset $s; done
 export CLUSTER=gtest NET=10.98.0 POD_NET=10.243 SVC_NET=10.95
 NEW_CLUSTER=1 . "$(dirname "$0")/env.sh"; BIN_BUILT=$BIN; unset NEW_CLUSTER STATE KUBECONFIG BIN ADDONS IMAGES
 need_root

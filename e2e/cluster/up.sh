@@ -2,7 +2,7 @@
 # up.sh [--basic]: starts the cluster and waits until it is usable. Packages, binaries, images and nodes are only installed or built where they are missing.
 # With --basic, it has no metrics and no snapshots, whose programs take a while to compile. Without it, a cluster that is up gets them.
 set -euo pipefail; NEW_CLUSTER=1 asked=() basic=${1:-}
-for s in K8S_VERSION NODES NET POD_NET SVC_NET PROXY_MODE NODE_GRACE; do [ -z "${!s:-}" ] || asked+=("$s=${!s}"); done
+for s in K8S_VERSION NODES NET POD_NET SVC_NET PROXY_MODE PROXY_SYNC NODE_GRACE; do [ -z "${!s:-}" ] || asked+=("$s=${!s}"); done
 . "$(dirname "$0")/env.sh"
 unset NEW_CLUSTER
 need_root

@@ -6,6 +6,7 @@ cat > /var/lib/kube-proxy.yaml <<K
 apiVersion: kubeproxy.config.k8s.io/v1alpha1
 kind: KubeProxyConfiguration
 mode: $PROXY_MODE
+$PROXY_MODE: {minSyncPeriod: $PROXY_SYNC}
 clientConnection: {kubeconfig: "$PKI/kube-proxy.kubeconfig"}
 hostnameOverride: $NODE
 bindAddress: $NODE_IP
