@@ -12,14 +12,20 @@ mod harness;
 mod etcd;
 #[path = "../../../engines/galera/tests/scripts.rs"]
 mod galera;
+#[path = "../../../engines/galera-basic/tests/scripts.rs"]
+mod galera_basic;
 #[path = "../../../engines/kafka/tests/scripts.rs"]
 mod kafka;
 #[path = "../../../engines/mongodb/tests/scripts.rs"]
 mod mongodb;
 #[path = "../../../engines/mysql/tests/scripts.rs"]
 mod mysql;
+#[path = "../../../engines/mysql-basic/tests/scripts.rs"]
+mod mysql_basic;
 #[path = "../../../engines/postgres/tests/scripts.rs"]
 mod postgres;
+#[path = "../../../engines/postgres-basic/tests/scripts.rs"]
+mod postgres_basic;
 #[path = "../../../engines/rabbitmq/tests/scripts.rs"]
 mod rabbitmq;
 #[path = "../../../engines/redis/tests/scripts.rs"]

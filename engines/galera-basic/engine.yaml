@@ -1,0 +1,16 @@
+about: MariaDB with Galera, whose chart starts the cluster
+supports: Galera 4 in MariaDB 10.5 to 12, where the chart starts the cluster
+notes: |
+  This policy never changes the data. Updates and drains wait until each member is synced again.
+  After all members have stopped at once, starting the cluster again is left to the chart, and may need you.
+manifest:
+  name: galera-basic-policy
+  statefulSet: galera
+  scripts:
+  - scripts/synced.sh
+  - scripts/writes.sh
+  - scripts/metric.sh
+  - scripts/preflight.sh
+  - scripts/drill.sh
+versions:
+- revision: ""

@@ -1,0 +1,30 @@
+apiVersion: stateful-guardian.io/v1alpha1
+kind: GuardianPolicy
+selector:
+  matchLabels:
+    app: galera
+protect:
+  quorum: majority
+  disruptionBudget: true
+update: {strategy: guarded}
+writes: {script: writes.sh, every: 10s, timeout: 8s}
+hooks:
+  # A state transfer copies all data.
+  rejoin: {script: synced.sh, timeout: 12h}
+tasks:
+  preflight: {script: preflight.sh}
+metrics:
+- name: galera_cluster_size
+  type: gauge
+  help: "Members of the component to which this member belongs"
+  script: metric.sh
+- name: galera_receive_queue
+  type: gauge
+  help: "Write sets that this member has received and not applied yet"
+  script: metric.sh
+drill:
+  write: {script: drill.sh}
+  session: {script: drill.sh}
+  list: {script: drill.sh}
+  members: {script: drill.sh}
+  fill: {script: drill.sh}

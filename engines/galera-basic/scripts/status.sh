@@ -1,0 +1,10 @@
+# shellcheck shell=sh
+. ../../mysql-basic/scripts/client.sh
+
+# Sets `status` to all of Galera's status variables as of one moment, or to the client's error.
+read_status() { status=$(sql "show global status like 'wsrep\_%'" 2>&1); }
+
+# field NAME prints one value of `status`.
+field() { printf '%s\n' "$status" | sed -n "s/^$1[[:space:]]//p"; }
+
+has_quorum() { [ "$(field wsrep_cluster_status)" = Primary ]; }

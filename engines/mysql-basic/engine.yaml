@@ -1,0 +1,17 @@
+about: MySQL or MariaDB whose chart creates the database, alone or with asynchronous replicas
+supports: MySQL 5.7 to 9 or MariaDB 10.5 to 12, alone or with asynchronous replicas
+notes: |
+  This policy never changes the data and promotes no replica. Writes pause while the primary restarts.
+  Updates replace the primary last, and wait until each replica has caught up.
+manifest:
+  name: mysql-basic-policy
+  statefulSet: mysql
+  scripts:
+  - scripts/role.sh
+  - scripts/writes.sh
+  - scripts/caught-up.sh
+  - scripts/metric.sh
+  - scripts/preflight.sh
+  - scripts/drill.sh
+versions:
+- revision: ""

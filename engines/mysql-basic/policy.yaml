@@ -1,0 +1,35 @@
+apiVersion: stateful-guardian.io/v1alpha1
+kind: GuardianPolicy
+selector:
+  matchLabels:
+    app: mysql
+protect:
+  quorum: all-but-one
+  disruptionBudget: true
+update: {strategy: guarded}
+role: {script: role.sh}
+# It also runs in replicas, because their source may belong to another StatefulSet.
+writes: {script: writes.sh, every: 10s, timeout: 8s}
+hooks:
+  # A crash recovery, or a replica's backlog, can take hours.
+  rejoin: {script: caught-up.sh, timeout: 12h}
+tasks:
+  preflight: {script: preflight.sh}
+metrics:
+- name: mysql_follows
+  type: gauge
+  help: "1 if this server has no source, or both of its replication threads run"
+  script: metric.sh
+- name: mysql_replica_lag_seconds
+  type: gauge
+  help: "Seconds that this replica is behind its source"
+  script: metric.sh
+- name: mysql_connections_used_ratio
+  type: gauge
+  help: "Client connections as a share of max_connections"
+  script: metric.sh
+drill:
+  write: {script: drill.sh}
+  session: {script: drill.sh}
+  list: {script: drill.sh}
+  fill: {script: drill.sh}

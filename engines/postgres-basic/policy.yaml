@@ -1,0 +1,35 @@
+apiVersion: stateful-guardian.io/v1alpha1
+kind: GuardianPolicy
+selector:
+  matchLabels:
+    app: postgres
+protect:
+  quorum: all-but-one
+  disruptionBudget: true
+update: {strategy: guarded}
+role: {script: role.sh}
+# It also runs in standbys, because their primary may belong to another StatefulSet.
+writes: {script: writes.sh, every: 10s, timeout: 8s}
+hooks:
+  # A crash recovery, or a copy of all data by the chart, can take hours.
+  rejoin: {script: caught-up.sh, timeout: 12h}
+tasks:
+  preflight: {script: preflight.sh}
+metrics:
+- name: postgres_follows
+  type: gauge
+  help: "1 if this is the primary, or a replica that is connected to it"
+  script: metric.sh
+- name: postgres_replay_lag_bytes
+  type: gauge
+  help: "WAL of the primary that this standby knows of and has not replayed yet"
+  script: metric.sh
+- name: postgres_connections_used_ratio
+  type: gauge
+  help: "Client connections as a share of max_connections"
+  script: metric.sh
+drill:
+  write: {script: drill.sh}
+  session: {script: drill.sh}
+  list: {script: drill.sh}
+  fill: {script: drill.sh}

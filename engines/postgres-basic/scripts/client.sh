@@ -1,0 +1,59 @@
+# shellcheck shell=sh
+# Finds the login and the server, and has the calls of psql. PGUSER and PGPASSWORD override what it finds.
+. ../../postgres/scripts/setting.sh
+
+. ../../postgres/scripts/server.sh
+
+# Sets `user` and `password` to the superuser of Patroni or the image. Some images name it apart from the application's user.
+find_superuser() {
+  user=postgres
+  if find_setting PATRONI_SUPERUSER_PASSWORD PGPASSWORD_SUPERUSER; then
+    user=${PATRONI_SUPERUSER_USERNAME:-${PGUSER_SUPERUSER:-postgres}} password=$value
+  elif find_setting POSTGRES_POSTGRES_PASSWORD POSTGRESQL_POSTGRES_PASSWORD POSTGRESQL_ADMIN_PASSWORD; then
+    password=$value
+  else
+    find_image_user
+  fi
+}
+
+find_image_user() {
+  find_setting POSTGRES_USER POSTGRESQL_USERNAME POSTGRES_USERNAME POSTGRESQL_USER || value=postgres
+  user=$value
+  find_setting POSTGRES_PASSWORD POSTGRESQL_PASSWORD || true
+  password=$value
+}
+
+find_superuser
+# If only one of PGUSER and PGPASSWORD is set, it may be that of the application's user.
+if [ -n "${PGUSER:-}" ]; then
+  [ "$PGUSER" = "$user" ] || find_image_user
+else
+  [ "${PGPASSWORD:-$password}" = "$password" ] || find_image_user
+fi
+export PGUSER="${PGUSER:-$user}" PGPASSWORD="${PGPASSWORD:-$password}" PGDATABASE=postgres PGCONNECT_TIMEOUT=3
+
+# This query gives 0 in a standby, and the timeline in a primary. The timeline grows with each promotion.
+# shellcheck disable=SC2034 # Not every script uses it.
+TIMELINE="select case when pg_is_in_recovery() then 0 else ('x' || left(pg_walfile_name(pg_current_wal_lsn()), 8))::bit(32)::int end"
+
+fail() { echo "$1" >&2; exit 1; }
+
+# sql QUERY asks the server of this pod. If the socket admits only the Unix user of the server, it uses TCP.
+sql() {
+  find_server || true
+  { error=$(psql -XAtqwc "$1" 2>&1 >&3) && return; } 3>&1
+  case $error in *"Peer authentication failed"*) { error=$(psql -h 127.0.0.1 -XAtqwc "$1" 2>&1 >&3) && return; } 3>&1;; esac
+  echo "$error" >&2
+  return 1
+}
+
+# sql_on HOST QUERY asks another server.
+sql_on() { timeout 5 psql -h "$1" -XAtqwc "$2"; }
+
+# Succeeds if this message of psql means that the server runs, and does not accept the login.
+is_refusal() {
+  case $1 in *"authentication failed"* | *"no password supplied"* | *pg_hba.conf* | *"does not exist"* | *certificate*) return 0;; esac
+  return 1
+}
+
+first_line() { printf '%s\n' "$1" | head -n 1; }

@@ -1,0 +1,182 @@
+//! Tests of the scripts of `postgres-basic`, with a stub for psql.
+
+use guardian_script_tests::Script;
+
+const LOCK_FILE: &str = "7\n/data/main\n1700000000\n6543\n/run/sockets\n*";
+const ON_A_CLAIM: &str = "1 0 0:1 / / rw - overlay overlay rw\n2 1 8:1 / /data rw - ext4 disk rw";
+
+/// `SAMPLES` lists the answers about the primary's and the standby's WAL, and the last one is repeated.
+const PSQL: &str = r#"
+    record "login $PGUSER:$PGPASSWORD at ${PGHOST:-default}:${PGPORT:-default}"
+    if [ "$1" = -h ]; then error=${REMOTE_ERROR:-}; else error=${LOCAL_ERROR:-}; fi
+    if [ -n "$error" ]; then echo "$error" >&2; exit 2; fi
+    case $* in
+      -h*transaction_read_only*) echo "${REMOTE_OBSTACLE:-none}";;
+      *transaction_read_only*) echo "${OWN_OBSTACLE:-none}";;
+      -h*'then 0'*) echo "${REMOTE_TIMELINE:-0}";;
+      *'then 0'*) echo "${OWN_TIMELINE:-2}";;
+      *latest_end_lsn*) add samples 1; echo "$SAMPLES" | tr , '\n' | head -n "$total" | tail -n 1;;
+      *sender_host*) echo "${UPSTREAM-db-primary 5432}";;
+      -h*pg_is_in_recovery*) echo "${REMOTE_IN_RECOVERY:-t}";;
+      *pg_is_in_recovery*) echo "${IN_RECOVERY:-f}";;
+      *pg_has_role*) echo "${IS_PRIVILEGED:-t}";;
+      *fsync*) echo "${UNSAFE:-}";;
+      *'count(*)'*) echo "${STREAMS:-1}";;
+      *'select 1') echo 1;;
+      *) unexpected;;
+    esac"#;
+
+fn script(name: &str, hook: &str) -> Script {
+    Script::of("postgres-basic", name, hook)
+        .set("db", "db")
+        .env("PGDATA", "/data/main")
+        .file("/data/main/postmaster.pid", LOCK_FILE)
+        .stub("psql", PSQL)
+        .stub("df", r#"echo 'Filesystem 1024-blocks Used Available'; echo "volume 2000000 0 ${FREE_KIB:-1000000}""#)
+}
+
+fn role() -> Script {
+    script("role.sh", "role")
+}
+
+#[test]
+fn the_role_of_a_primary_has_its_timeline() {
+    role().run().prints("primary 2");
+    role().env("OWN_TIMELINE", "0").run().prints("replica");
+    role().env("LOCAL_ERROR", "the database system is starting up").run().fails();
+}
+
+#[test]
+fn the_login_is_found_as_each_image_names_it() {
+    let cases: [(&[(&str, &str)], &str); 8] = [
+        (&[], "postgres:"),
+        (&[("POSTGRES_USER", "shop"), ("POSTGRES_PASSWORD", "one")], "shop:one"),
+        (&[("POSTGRES_PASSWORD_FILE", "/run/password")], "postgres:from-file"),
+        (&[("POSTGRES_USER", "shop"), ("POSTGRES_POSTGRES_PASSWORD_FILE", "/run/password")], "postgres:from-file"),
+        (&[("PATRONI_SUPERUSER_USERNAME", "admin"), ("PATRONI_SUPERUSER_PASSWORD", "one")], "admin:one"),
+        (&[("PGUSER", "own"), ("PGPASSWORD", "two"), ("POSTGRES_PASSWORD", "one")], "own:two"),
+        (&[("PGUSER", "shop"), ("POSTGRES_PASSWORD", "one"), ("POSTGRES_POSTGRES_PASSWORD", "two")], "shop:one"),
+        (&[("PGPASSWORD", "one"), ("POSTGRES_USER", "shop"), ("POSTGRES_POSTGRES_PASSWORD", "two")], "shop:one"),
+    ];
+    for (variables, login) in cases {
+        let pod = variables.iter().fold(role().file("/run/password", "from-file"), |pod, (name, value)| pod.env(name, value));
+        pod.run().succeeds().calls(&format!("login {login} at"));
+    }
+}
+
+#[test]
+fn the_socket_and_the_port_come_from_the_lock_file_of_the_server() {
+    role().env("PGHOST", "another-server").run().calls("at /run/sockets:6543");
+    let without_variable = role().env("PGDATA", "");
+    without_variable.run().calls("at default:default");
+    without_variable.file("/proc/7/cwd/postmaster.pid", LOCK_FILE).run().calls("at /run/sockets:6543");
+}
+
+#[test]
+fn tcp_is_used_only_if_the_socket_refuses_the_unix_user() {
+    role().env("LOCAL_ERROR", "Peer authentication failed").env("REMOTE_TIMELINE", "3").run().prints("primary 3");
+    role().env("LOCAL_ERROR", "password authentication failed").run().fails().never_calls("127.0.0.1");
+}
+
+fn rejoin() -> Script {
+    script("caught-up.sh", "rejoin")
+}
+
+fn standby(positions: &str) -> Script {
+    rejoin().env("OWN_TIMELINE", "0").env("SAMPLES", positions)
+}
+
+#[test]
+fn a_single_pod_has_rejoined_as_soon_as_it_answers() {
+    rejoin().pods("GUARDIAN_READY_PEERS", &[]).run().succeeds().never_calls("sleep");
+    rejoin().env("LOCAL_ERROR", "the database system is starting up").each_sleep_takes(600).run().keeps_waiting();
+}
+
+#[test]
+fn a_refused_login_ends_the_wait_with_advice() {
+    rejoin().env("LOCAL_ERROR", "password authentication failed").run().fails().says("Set PGUSER and PGPASSWORD");
+}
+
+#[test]
+fn a_former_primary_has_not_rejoined() {
+    rejoin().env("REMOTE_TIMELINE", "3").run().fails().says("db-0 was promoted after it");
+    rejoin().env("REMOTE_ERROR", "no answer").run().succeeds();
+}
+
+#[test]
+fn a_standby_has_rejoined_once_it_has_replayed_what_the_primary_had_when_it_connected() {
+    standby("0 10,500 20,900 30,2000 900").run().succeeds().says("has caught up");
+    standby("500 20,900 30,2000 899").run().keeps_waiting();
+}
+
+#[test]
+fn the_first_answer_after_connecting_does_not_count() {
+    standby("10 10,900 10").run().keeps_waiting();
+}
+
+#[test]
+fn a_standby_without_progress_fails_with_the_reason() {
+    standby("0 10").each_sleep_takes(60).run().fails().says("has not streamed");
+    standby("900 10").each_sleep_takes(60).run().fails().says("has replayed no WAL");
+    standby("0 10,0 20,0 30,0 40,50 50").each_sleep_takes(60).run().succeeds();
+}
+
+fn writes() -> Script {
+    script("writes.sh", "writes")
+}
+
+#[test]
+fn the_write_check_names_what_keeps_the_primary_from_writing() {
+    writes().run().succeeds();
+    writes().env("OWN_OBSTACLE", "the primary is read-only").run().fails().says("read-only");
+    writes().env("FREE_KIB", "1023").run().fails().says("no space left on the volume of /data/main");
+}
+
+#[test]
+fn the_write_check_of_a_standby_asks_its_primary() {
+    let standby = || writes().env("OWN_OBSTACLE", "standby");
+    standby().run().succeeds().calls("-h db-primary");
+    standby().env("REMOTE_OBSTACLE", "commits wait").run().fails().says("commits wait");
+    standby().env("REMOTE_OBSTACLE", "standby").run().fails().says("and so is db-primary");
+    standby().env("REMOTE_ERROR", "Connection refused").run().fails().says("Connection refused");
+    standby().env("REMOTE_ERROR", "connection requires a valid client certificate").run().succeeds();
+    standby().env("UPSTREAM", "").run().fails().says("streams from no primary");
+}
+
+fn preflight() -> Script {
+    script("preflight.sh", "preflight").file("/proc/self/mountinfo", ON_A_CLAIM)
+}
+
+#[test]
+fn the_preflight_of_a_healthy_primary_has_no_complaint() {
+    preflight().run().succeeds().prints(
+        "ok: The hooks log in as postgres.\nok: The data in /data/main is on the volume at /data.\n\
+         ok: PostgreSQL flushes each commit to disk.\nok: This pod is the primary. Connected standbys: 1.",
+    );
+}
+
+#[test]
+fn the_preflight_reports_each_assumption_that_fails() {
+    let cases = [
+        (preflight().env("LOCAL_ERROR", "password authentication failed"), "error: The hooks cannot log in as postgres"),
+        (preflight().env("IS_PRIVILEGED", "f"), "Grant pg_monitor"),
+        (preflight().env("UNSAFE", "fsync"), "warning: A crash can lose acknowledged commits. Turn on fsync"),
+        (preflight().env("REMOTE_IN_RECOVERY", "f"), "error: Both this pod and db-0 are primaries"),
+        (preflight().env("IN_RECOVERY", "t").env("STREAMS", "0"), "error: This standby streams from no primary"),
+    ];
+    for (pod, line) in cases {
+        pod.run().succeeds().says(line);
+    }
+}
+
+#[test]
+fn the_preflight_finds_data_that_a_restart_would_lose() {
+    let mounted = |source: &str, point: &str| {
+        preflight().file("/proc/self/mountinfo", &format!("{ON_A_CLAIM}\n3 1 8:2 {source} {point} rw - ext4 disk rw")).run()
+    };
+    mounted("/var/pods/1/volumes/kubernetes.io~empty-dir/data", "/data/main")
+        .says("error: The data in /data/main is on an emptyDir");
+    mounted("/var/cri/containers/1/volumes/2", "/data/main").says("error: The data in /data/main is on no volume");
+    mounted("/var/pods/1/volumes/kubernetes.io~empty-dir/data", "/data/mai").says("is on the volume at /data.");
+    preflight().file("/proc/self/mountinfo", "1 0 0:1 / / rw").run().says("is on no volume");
+}
