@@ -1,13 +1,9 @@
 about: PostgreSQL with streaming replication, one of whose replicas takes over when the primary goes or is lost
 supports: PostgreSQL 15 to 18 and streaming replication
 notes: |
-  Standbys follow the Service postgres-primary. The primary hands over before its pod is evicted, updated or deleted, and follows when it is back. If it
-  is silent for 30 s, the standby with the most WAL takes over, with every commit that waited for a standby. That needs the argument
-  `synchronous_standby_names` with the names of all pods, and `synchronous_commit` must not be `off` or `local`. So writes wait while no standby runs, and
-  no pod takes over while a standby is away. To do without, write `loss: lag`: then a standby takes over only from a primary that can be stopped, and
-  without its last writes.
-  A database that runs already needs data checksums or `wal_log_hints = on`: without them, a former primary copies everything. Before its pods restart
-  for the first time, label that of the primary, so that the others find it: `kubectl label pod POD stateful-guardian.io/role=primary`.
+  The policy creates the database, copies it to the standbys, and chooses the primary. Clients that write need the Service that selects it.
+  A failover loses no commit only if the server has the argument `synchronous_standby_names` with the names of all pods.
+  If the database runs already, run `guardian check` and `guardian adopt --bootstrapped` before its pods restart.
 manifest:
   name: postgres-policy
   statefulSet: postgres
@@ -23,6 +19,7 @@ manifest:
   - scripts/leave.sh
   - scripts/let-go.sh
   - scripts/take-over.sh
+  - scripts/preflight.sh
   - scripts/drill.sh
 versions:
 - revision: "606099a0013e4310"
@@ -34,12 +31,12 @@ versions:
 with:
   primaryService: {variable: PRIMARY_SERVICE, is: Service, role: primary, example: postgres-primary}
 needs:
-- {variable: PGDATA, write: "set it to a folder within the volume, not to the volume itself. Move existing data into that folder first"}
-- {variable: PGUSER, write: "set it to the superuser, for psql"}
-- {variable: PGPASSWORD, write: "set it to the superuser's password, from your Secret"}
+- {variable: PGDATA, versions: [1], write: "set it to a folder within the volume, not to the volume itself. Move existing data into that folder first"}
+- {variable: PGUSER, versions: [1], write: "set it to the superuser, for psql"}
+- {variable: PGPASSWORD, versions: [1], write: "set it to the superuser's password, from your Secret"}
 - {variable: PGCONNECT_TIMEOUT, versions: [1], write: "set it to 3, so that no hook waits for a lost pod"}
-- {word: runAsUser, write: "run the pod as the user postgres (999 in the public image), because hooks run as the container's user"}
+- {word: runAsUser, versions: [1], write: "run the pod as the user postgres (999 in the public image), because hooks run as the container's user"}
 - {word: cluster_name, if: [synchronous_standby_names], write: "add the argument --cluster_name=$(POD_NAME), by which the primary knows its replicas"}
 - {mount: /tmp, if: [readOnlyRootFilesystem], versions: [1], write: "mount an emptyDir there, or a restarted standby discards its data"}
 - {word: Parallel, write: "set `podManagementPolicy: Parallel`"}
-- {not: POSTGRESQL_VOLUME_DIR, write: "remove it, and use the official image as in examples/postgres: Bitnami's start script would choose the primary, too"}
+- {not: POSTGRESQL_VOLUME_DIR, write: "use the policy postgres-basic, because this image's start script chooses the primary, too"}

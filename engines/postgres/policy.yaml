@@ -28,7 +28,7 @@ hooks:
     script: position.sh
     # It reads what has been written since the last checkpoint.
     timeout: 1h
-    alive: {command: [sh, -c, 'exec pg_isready -q -h "${PRIMARY_SERVICE:=postgres-primary}"']}
+    alive: {command: [sh, -c, 'exec pg_isready -q -d postgres -U "${PGUSER:-${POSTGRES_USER:-postgres}}" -h "${PRIMARY_SERVICE:=postgres-primary}"']}
   restart:
     script: first.sh
   rejoin:
@@ -56,6 +56,8 @@ hooks:
     script: take-over.sh
     after: 30s
     loss: none
+tasks:
+  preflight: {script: preflight.sh}
 metrics:
 - name: postgres_follows
   type: gauge

@@ -1,4 +1,5 @@
 # shellcheck shell=sh
+. ./login.sh
 export PGDATABASE=postgres PGCONNECT_TIMEOUT="${PGCONNECT_TIMEOUT:-3}"
 # This query gives 0 in a standby, and the timeline in a primary. The timeline grows with each promotion.
 # shellcheck disable=SC2034 # Not every script uses it.

@@ -1,5 +1,5 @@
 # shellcheck shell=sh
-# shellcheck disable=SC2154 # follow.sh sets `primary` and `primary_timeline`.
+# shellcheck disable=SC2154 # follow.sh sets `primary`, `primary_timeline` and `aside`.
 # A connection to a primary whose node is lost ends after about 15 s.
 source_server() { echo "host=$primary keepalives_idle=5 keepalives_interval=3 keepalives_count=3"; }
 
@@ -8,24 +8,27 @@ rewind() {
   # After a crash, pg_rewind takes the lock file for that of a running server. Without the file, a server that does run ends
   # within a minute. A small database is copied sooner than that.
   if [ -e "$PGDATA/postmaster.pid" ] && [ "$(du -sm "$PGDATA/base" | cut -f1)" -ge 1024 ]; then
-    mv "$PGDATA/postmaster.pid" "$PGDATA.lock"
+    mv "$PGDATA/postmaster.pid" "$aside.lock"
   fi
-  if [ -e "$PGDATA.lock" ]; then sleep 65; rm "$PGDATA.lock"; fi
+  if [ -e "$aside.lock" ]; then sleep 65; rm "$aside.lock"; fi
   # pg_rewind 15 reads the primary's timeline from its last checkpoint, and would find nothing to do before the next one.
   if [ "$(sql_on "$primary" 'select timeline_id from pg_control_checkpoint()')" != "$primary_timeline" ]; then
     psql -d "$(source_server)" -XAtqc checkpoint || fail "The primary $primary has not made the checkpoint that pg_rewind needs"
   fi
   # On the primary's timeline, pg_rewind only compares. A primary that hangs must not keep such a standby from the failover.
   if [ "$(own_timeline)" = "$primary_timeline" ]; then set -- timeout 15; fi
-  cat /proc/sys/kernel/random/boot_id > "$PGDATA.half" && sync "$PGDATA.half" "${PGDATA%/*}" || exit 1
-  status=0
-  LC_ALL=C "$@" pg_rewind -D "$PGDATA" --source-server="$(source_server)" >> "$PGDATA.half" 2>&1 || status=$?
-  rewind_output=$(tail -n +2 "$PGDATA.half")
+  cat /proc/sys/kernel/random/boot_id > "$aside.half" && sync "$aside.half" "${aside%/*}" || exit 1
+  # pg_rewind deletes each file that the primary lacks. In the root of a volume, that would include the mark.
+  target=$PGDATA status=0
+  if is_volume_root; then target=$aside.moving; move_aside "$PGDATA" PG_VERSION || exit 1; fi
+  LC_ALL=C "$@" pg_rewind -D "$target" --source-server="$(source_server)" >> "$aside.half" 2>&1 || status=$?
+  if is_volume_root; then finish_moves "$PGDATA" PG_VERSION || exit 1; fi
+  rewind_output=$(tail -n +2 "$aside.half")
   echo "$rewind_output"
   if [ $status = 0 ]; then
-    make_standby "$PGDATA" && rm "$PGDATA.half" || exit 1
+    make_standby "$PGDATA" && rm "$aside.half" || exit 1
   elif rewind_changed_nothing; then
-    rm "$PGDATA.half"
+    rm "$aside.half"
   fi
   return $status
 }
@@ -45,14 +48,12 @@ copy_everything() {
   timeout 20 psql -d "host=$primary replication=true" -XAtqc IDENTIFY_SYSTEM > /dev/null ||
     fail "The primary refuses replication connections, so nothing is copied. Allow them for the user $PGUSER in its pg_hba.conf"
   needed=$(sql_on "$primary" 'select (1.2 * sum(pg_database_size(oid)) / 1024 + 262144)::bigint from pg_database')
-  if [ -d "$PGDATA" ] && [ "$(df -Pk "$PGDATA" | awk 'NR == 2 { print $4 }')" -lt "$needed" ]; then
+  if has_entries "$PGDATA" && [ "$(df -Pk "$PGDATA" | awk 'NR == 2 { print $4 }')" -lt "$needed" ]; then
     echo "There is no room for two copies, so the old data is deleted first."
-    : > "$PGDATA.half"
-    rm -rf "$PGDATA"
+    : > "$aside.half"
+    if is_volume_root; then rm -f "$PGDATA/PG_VERSION"; each_entry "$PGDATA" rm -rf; else rm -rf "$PGDATA"; fi
   fi
-  pg_basebackup -D "$PGDATA.new" -d "$(source_server)" --checkpoint=fast
-  make_standby "$PGDATA.new"
-  if [ -d "$PGDATA" ]; then mv "$PGDATA" "$PGDATA.old"; fi
-  mv "$PGDATA.new" "$PGDATA"
-  rm -rf "$PGDATA.half" "$PGDATA.old"
+  pg_basebackup -D "$aside.new" -d "$(source_server)" --checkpoint=fast
+  make_standby "$aside.new"
+  install_new_data
 }

@@ -1,4 +1,5 @@
 # shellcheck shell=sh
+# shellcheck disable=SC2154 # data.sh sets `aside`, and find_setting sets `value`.
 # initdb refuses a user id that has no name. The public image has nss_wrapper for that.
 name_unknown_user() {
   if id -un > /dev/null 2>&1; then return; fi
@@ -9,14 +10,11 @@ name_unknown_user() {
   export LD_PRELOAD="$wrapper" NSS_WRAPPER_PASSWD=/guardian/passwd NSS_WRAPPER_GROUP=/guardian/group
 }
 
-# The image's entry point does the following only at a first start without data, which never happens with this policy.
+# Does what the entry point of the public image does after initdb.
 # shellcheck disable=SC2030 # The variables are meant for this subshell only.
 run_first_start() (
-  export PGHOST=/guardian POSTGRES_USER="${POSTGRES_USER:-$PGUSER}"
-  export POSTGRES_DB="${POSTGRES_DB:-$POSTGRES_USER}"
-  if [ -n "${POSTGRES_PASSWORD_FILE:-}" ]; then POSTGRES_PASSWORD=$(cat "$POSTGRES_PASSWORD_FILE"); fi
-  export POSTGRES_PASSWORD="${POSTGRES_PASSWORD:-$PGPASSWORD}"
-  pg_ctl -D "$PGDATA.new" -o "-c listen_addresses= -c unix_socket_directories=$PGHOST" --wait start
+  export PGHOST=/guardian
+  pg_ctl -D "$aside.new" -o "-c listen_addresses= -c unix_socket_directories=$PGHOST" --wait start
   psql -Xq -v ON_ERROR_STOP=1 <<'SQL'
 \getenv user POSTGRES_USER
 \getenv password POSTGRES_PASSWORD
@@ -34,17 +32,48 @@ SQL
     *.sql.*) fail "$file cannot be run: provide it as a .sql or .sql.gz file";;
     esac
   done
-  pg_ctl -D "$PGDATA.new" --mode=fast --wait stop
+  pg_ctl -D "$aside.new" --mode=fast --wait stop
 )
 
 # shellcheck disable=SC2031,SC2120 # It uses the PGUSER of the script, and sets its own arguments.
-create_database() {
+create_without_entry_point() {
+  [ -n "$PGPASSWORD" ] || fail "The superuser has no password. Set POSTGRES_PASSWORD or POSTGRES_PASSWORD_FILE in the container"
   name_unknown_user
   # The image defines POSTGRES_INITDB_ARGS as words for the shell.
-  eval "set -- ${POSTGRES_INITDB_ARGS:-}"
+  eval "set -- $POSTGRES_INITDB_ARGS"
   printf '%s\n' "$PGPASSWORD" |
-    initdb -D "$PGDATA.new" --username="$PGUSER" --pwfile=/dev/stdin --auth-local=trust --auth-host=scram-sha-256 --data-checksums --encoding=UTF8 "$@"
-  echo 'host all,replication all all scram-sha-256' >> "$PGDATA.new/pg_hba.conf"
+    initdb -D "$aside.new" --username="$PGUSER" --pwfile=/dev/stdin --auth-local=trust --auth-host=scram-sha-256 --data-checksums --encoding=UTF8 "$@"
+  echo 'host all,replication all all scram-sha-256' >> "$aside.new/pg_hba.conf"
   run_first_start
-  mv "$PGDATA.new" "$PGDATA"
+}
+
+# The public image has this program for its first start alone. pg_rewind needs the checksums.
+create_with_entry_point() (
+  unset PGDATABASE PGHOST
+  PGDATA=$aside.new POSTGRES_INITDB_ARGS="--data-checksums $POSTGRES_INITDB_ARGS" TMPDIR=/guardian docker-ensure-initdb.sh
+)
+
+# export_setting NAME DEFAULT exports a variable of the image. The entry point refuses one that also has a _FILE form.
+export_setting() {
+  find_setting "$1" || value=$2
+  export "$1=$value"
+  unset "$1_FILE"
+}
+
+# The server's container will find the data, and skip the first start of its image. So that happens here.
+# shellcheck disable=SC2031,SC2153 # It uses the PGUSER of the script, and export_setting sets the other variables.
+create_database() {
+  export_setting POSTGRES_USER "$PGUSER"
+  export_setting POSTGRES_PASSWORD "$PGPASSWORD"
+  export_setting POSTGRES_DB "$POSTGRES_USER"
+  export_setting POSTGRES_INITDB_ARGS ''
+  # The entry point creates only one superuser.
+  if command -v docker-ensure-initdb.sh > /dev/null && [ "$POSTGRES_USER:$POSTGRES_PASSWORD" = "$PGUSER:$PGPASSWORD" ]; then
+    create_with_entry_point
+    allow_replication "$aside.new/pg_hba.conf"
+  else
+    # shellcheck disable=SC2119 # It takes no arguments.
+    create_without_entry_point
+  fi
+  install_new_data
 }

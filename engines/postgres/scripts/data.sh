@@ -1,27 +1,48 @@
 # shellcheck shell=sh
-# These files and folders are beside the data directory:
+. ./mounts.sh
+
+. ./in-place.sh
+
+# The names of these files and folders begin with `$aside`. They are beside the data directory, or inside of it if it is the root of
+# its volume. pg_basebackup skips names that begin with pgsql_tmp.
 #   .new    a data directory that is being created or copied
 #   .old    the previous data directory, while the new one takes its place
 #   .half   the data may be half rewound. The file has the boot id and the output of pg_rewind
 #   .first  this pod starts the cluster after all pods were lost
-: "${PGDATA:?set PGDATA to a folder within the volume}"
+: "${PGDATA:?set PGDATA to the data directory}"
 PGDATA=${PGDATA%/}
+find_mount "$PGDATA"
+is_volume_root() { [ "$mount_point" = "$PGDATA" ]; }
+if is_volume_root; then aside=$PGDATA/pgsql_tmp_guardian; else aside=$PGDATA; fi
 
 # Completes or undoes what an interrupted run has left. A copy is complete before the old data directory is renamed.
 recover_data_directory() {
-  if [ ! -d "$PGDATA" ] && [ -d "$PGDATA.old" ] && [ -d "$PGDATA.new" ]; then
-    mv "$PGDATA.new" "$PGDATA"
-    rm -f "$PGDATA.half"
+  if is_volume_root; then
+    finish_moves "$PGDATA" PG_VERSION
+  elif [ ! -d "$PGDATA" ] && [ -d "$aside.old" ] && [ -d "$aside.new" ]; then
+    mv "$aside.new" "$PGDATA"
+    rm -f "$aside.half"
   fi
-  if [ -e "$PGDATA.half" ] && rewind_changed_nothing; then rm "$PGDATA.half"; fi
+  if [ -e "$aside.half" ] && rewind_changed_nothing; then rm "$aside.half"; fi
+}
+
+# Puts the complete data directory `.new` in the place of the present one.
+install_new_data() {
+  if is_volume_root; then
+    replace_entries "$PGDATA" PG_VERSION "$aside.new"
+  else
+    if [ -d "$PGDATA" ]; then mv "$PGDATA" "$aside.old"; fi
+    mv "$aside.new" "$PGDATA"
+  fi
+  rm -rf "$aside.half" "$aside.old"
 }
 
 # pg_rewind announces its first change. After a reboot, that line may have been lost.
 rewind_changed_nothing() {
-  [ "$(head -n 1 "$PGDATA.half")" = "$(cat /proc/sys/kernel/random/boot_id)" ] && ! grep -q 'rewinding from' "$PGDATA.half"
+  [ "$(head -n 1 "$aside.half")" = "$(cat /proc/sys/kernel/random/boot_id)" ] && ! grep -q 'rewinding from' "$aside.half"
 }
 
-has_data() { [ -e "$PGDATA/PG_VERSION" ] && [ ! -e "$PGDATA.half" ]; }
+has_data() { [ -e "$PGDATA/PG_VERSION" ] && [ ! -e "$aside.half" ]; }
 
 is_standby() { [ -e "$PGDATA/standby.signal" ]; }
 
@@ -37,7 +58,7 @@ require_same_major_version() {
 # Succeeds if this volume has held the database, and nothing explains why the data directory is missing.
 data_is_missing() {
   case $GUARDIAN_DATA in
-  member | copy) [ ! -e "$PGDATA/PG_VERSION" ] && [ ! -e "$PGDATA.half" ];;
+  member | copy) [ ! -e "$PGDATA/PG_VERSION" ] && [ ! -e "$aside.half" ];;
   *) return 1;;
   esac
 }

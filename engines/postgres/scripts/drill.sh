@@ -2,6 +2,7 @@
 # The commands of `guardian drill`, which runs them only in its own copy of the database. The clients have a role without other
 # rights, whose password is the name of the drill's namespace.
 set -eu
+. ./login.sh
 export PGDATABASE=postgres PGCONNECT_TIMEOUT=2
 as_client() { PGUSER=guardian_drill PGPASSWORD=$GUARDIAN_NAMESPACE psql -h "$GUARDIAN_HOST" -XAtq "$@"; }
 # A number that is sent again is written again, so that its commit waits for the standbys, too.

@@ -11,4 +11,4 @@ if is_standby; then
   echo "restore_command = 'false'" >> "$PGDATA/postgresql.auto.conf"
   mv "$PGDATA/standby.signal" "$PGDATA/recovery.signal"
 fi
-touch "$PGDATA.first"
+touch "$aside.first"

@@ -7,6 +7,7 @@ set -eu
 . ./replication.sh
 . ./clients.sh
 . ./data.sh
+. ./replication-rule.sh
 . ./create.sh
 . ./copy.sh
 
@@ -17,8 +18,30 @@ reset_settings() {
   touch "$settings"
   [ -e "$1/recovery.signal" ] || sed -i "/^restore_command = 'false'/d" "$settings"
   sed -i -e '/^default_transaction_read_only/d' -e '/^primary_conninfo/d' "$settings"
-  echo "primary_conninfo = 'host=$PRIMARY_SERVICE'" >> "$settings"
+  echo "primary_conninfo = 'host=$PRIMARY_SERVICE$STANDBY_LOGIN'" >> "$settings"
   remove_rejection "$1/pg_hba.conf"
+  allow_replication "$1/pg_hba.conf"
+}
+
+allow_replication() {
+  [ -w "$1" ] || return 0
+  rules=$(missing_replication_rules "$1")
+  [ -z "$rules" ] || printf '\n%s\n%s\n' '# Added by stateful-guardian for the standbys.' "$rules" >> "$1"
+}
+
+write_password_file() {
+  rm -f /guardian/pgpass
+  (umask 077 && printf '%s\n' "$PGPASSWORD" | sed -e 's,[\\:],\\&,g' -e 's,^,*:*:*:*:,' > /guardian/pgpass)
+}
+
+# PostgreSQL's programs refuse to run as root. Like the image's entry point, this script then continues as the user postgres.
+run_as_postgres() {
+  command -v gosu > /dev/null || fail "The container runs as root, and the image has no gosu. Set runAsUser to the id of the user postgres"
+  mkdir -p "${aside%/*}"
+  chown postgres "${aside%/*}"
+  # Only root may be allowed to read the files of a Secret.
+  for name in POSTGRES_USER POSTGRES_PASSWORD POSTGRES_DB POSTGRES_INITDB_ARGS; do export_setting "$name" ''; done
+  exec gosu postgres sh "$0"
 }
 
 make_standby() {
@@ -35,14 +58,24 @@ wait_for_previous_server() {
   done
 }
 
-# The data directory is replaced by renaming it, so it needs a parent folder on the same volume.
+require_volume() {
+  [ ! -e "$PGDATA/PG_VERSION" ] && [ -r /proc/self/mountinfo ] && is_container_storage || return 0
+  fail "PGDATA ($PGDATA) is on no volume of the pod, so no database is started there. Mount the PVC at that directory, or set PGDATA to a directory on the PVC"
+}
+
 require_usable_folder() {
-  if ! mkdir -p "${PGDATA%/*}" || [ ! -w "${PGDATA%/*}" ] || { [ -d "$PGDATA" ] && [ "$(stat -c %d "$PGDATA")" != "$(stat -c %d "${PGDATA%/*}")" ]; }; then
-    fail "PGDATA ($PGDATA) has to be a folder within a volume that this user can write, and not the volume itself. If there is data already, move it into such a folder while PostgreSQL is stopped"
+  if is_volume_root; then
+    [ "$(stat -c %u "$PGDATA")" = "$(id -u)" ] ||
+      fail "PGDATA ($PGDATA) is the root of a volume that belongs to another user, which PostgreSQL refuses. If the volume has no data yet, set PGDATA to a directory within it. Otherwise run the container as the owner of the data, or as root"
+  elif ! mkdir -p "${PGDATA%/*}" || [ ! -w "${PGDATA%/*}" ]; then
+    fail "This user cannot write to ${PGDATA%/*}, where a copy of the data directory is prepared. Set fsGroup in the pod's securityContext"
   fi
-  if [ -d "$PGDATA" ] && [ ! -e "$PGDATA/PG_VERSION" ] && [ ! -e "$PGDATA.half" ]; then
-    rmdir "$PGDATA" 2> /dev/null || fail "$PGDATA has files, but no PG_VERSION. They are left alone. Set PGDATA to the folder of the database"
+  if [ -d "$PGDATA" ] && [ ! -e "$PGDATA/PG_VERSION" ] && [ ! -e "$aside.half" ]; then
+    if is_volume_root; then ! has_entries "$PGDATA"; else rmdir "$PGDATA" 2> /dev/null; fi ||
+      fail "$PGDATA has files, but no PG_VERSION. They are left alone. Set PGDATA to the folder of the database"
   fi
+  # With fsGroup, the kubelet lets the group write to the data directory, which PostgreSQL refuses.
+  chmod g-w,o-rwx "$PGDATA" 2> /dev/null || true
 }
 
 # Sets `primary` and `primary_timeline` if the Service leads to a primary.
@@ -78,9 +111,9 @@ find_successor() {
 start_without_primary() {
   if is_standby; then exit 0; fi
   # A restored volume is older than what the others have, so one of them takes over.
-  if [ "$GUARDIAN_DATA/$GUARDIAN_CLUSTER" = copy/exists ] && [ ! -e "$PGDATA.first" ]; then wait_for_primary; return; fi
+  if [ "$GUARDIAN_DATA/$GUARDIAN_CLUSTER" = copy/exists ] && [ ! -e "$aside.first" ]; then wait_for_primary; return; fi
   if find_successor; then return; fi
-  if [ -e "$PGDATA.first" ]; then rm "$PGDATA.first"; exit 0; fi
+  if [ -e "$aside.first" ]; then rm "$aside.first"; exit 0; fi
   case ${GUARDIAN_PRIMARY%%.*} in "" | "$GUARDIAN_POD") ;; *) has_successor=yes;; esac
   if [ -n "$has_successor" ] || [ "$GUARDIAN_DATA" = left ]; then
     echo "Another pod has become the primary, and does not answer. This pod starts as a standby, so that a failover can ask it."
@@ -98,7 +131,7 @@ wait_for_primary() {
 # Ends the script if the data can follow the primary. It returns only if it is certain that everything has to be copied.
 reuse_data() {
   find_primary || start_without_primary
-  rm -f "$PGDATA.first"
+  rm -f "$aside.first"
   cluster=$(sql_on "$primary" 'select system_identifier from pg_control_system()') || { is_standby && exit 0; exit 1; }
   [ "$cluster" = "$(control_value 'Database system identifier')" ] ||
     fail "The data in $PGDATA belongs to another database than the primary $primary, and is left alone. To replace it by a copy, delete the pod's PVC"
@@ -121,24 +154,26 @@ reuse_data() {
   wal_is_recycled || exit 0
 }
 
+require_volume
+if [ "$(id -u)" = 0 ]; then run_as_postgres; fi
+if [ -n "$STANDBY_LOGIN" ]; then write_password_file; fi
 recover_data_directory
 if has_data; then require_same_major_version; fi
 require_usable_folder
 wait_for_previous_server
-rm -rf "$PGDATA.new"
+rm -rf "$aside.new"
 if has_data; then
-  rm -rf "$PGDATA.old"
+  rm -rf "$aside.old"
   reset_settings "$PGDATA"
   reuse_data
   echo "The data cannot be made to follow the primary, so everything is copied."
 elif data_is_missing; then
   find_primary || fail_for_missing_data
-elif [ "$GUARDIAN_DATA/$GUARDIAN_CLUSTER/$GUARDIAN_ORDINAL" = "new/new/${GUARDIAN_FIRST_ORDINAL:-0}" ] && [ ! -e "$PGDATA.half" ]; then
-  # shellcheck disable=SC2119 # It takes no arguments.
+elif [ "$GUARDIAN_DATA/$GUARDIAN_CLUSTER/$GUARDIAN_ORDINAL" = "new/new/${GUARDIAN_FIRST_ORDINAL:-0}" ] && [ ! -e "$aside.half" ]; then
   create_database
   exit 0
 else
   wait_for_primary
 fi
-rm -rf "$PGDATA.old"
+rm -rf "$aside.old"
 copy_everything

@@ -5,4 +5,8 @@ set -eu
 . ./client.sh
 . ./clients.sh
 . ./switchover.sh
-[ "$GUARDIAN_REASON" = Shutdown ] || switch_over
+if [ "$GUARDIAN_REPLICAS" = 1 ] && [ -z "$GUARDIAN_PEERS" ]; then
+  echo "This is the only pod, so it stays the primary."
+elif [ "$GUARDIAN_REASON" != Shutdown ]; then
+  switch_over
+fi

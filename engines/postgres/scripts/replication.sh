@@ -1,7 +1,6 @@
 # shellcheck shell=sh
-# primary_conninfo has only the host, because PostgreSQL logs that setting whenever it changes. The WAL receiver takes the user
-# and the password from the server's environment.
-follow_here() { psql -XAtq -v ON_ERROR_STOP=1 -c "alter system set primary_conninfo = 'host=$1'" -c 'select pg_reload_conf()' > /dev/null; }
+# primary_conninfo has no password, because PostgreSQL logs that setting whenever it changes.
+follow_here() { psql -XAtq -v ON_ERROR_STOP=1 -c "alter system set primary_conninfo = 'host=$1$STANDBY_LOGIN'" -c 'select pg_reload_conf()' > /dev/null; }
 
 # Prints the newest timeline of which this pod has a WAL segment.
 own_timeline() {

@@ -1,5 +1,5 @@
 # shellcheck shell=sh
-peer_user=${PGUSER:-postgres} peer_password=${PGPASSWORD:-}
+peer_user=$PGUSER peer_password=$PGPASSWORD
 on_peer() ( export PGUSER="$peer_user" PGPASSWORD="$peer_password"; sql_on "$1" "$2" )
 
 # After a password rotation, this pod has the old password until it is replaced. It then logs in to the standbys with a role whose
@@ -69,7 +69,7 @@ stop_writes() {
 
 point_others_at() {
   for other in $others; do
-    { on_peer "$other" "alter system set primary_conninfo = 'host=$1'" && on_peer "$other" 'select pg_reload_conf()' > /dev/null; } ||
+    { on_peer "$other" "alter system set primary_conninfo = 'host=$1$STANDBY_LOGIN'" && on_peer "$other" 'select pg_reload_conf()' > /dev/null; } ||
       echo "$other could not be pointed at $1. Its rejoin does that later."
   done
 }

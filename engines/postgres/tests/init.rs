@@ -42,12 +42,12 @@ const PG_BASEBACKUP: &str = r#"
     put "$2/PG_VERSION" 15
     put "$2/postgresql.auto.conf" "primary_conninfo = 'user=postgres password=secret host=former'""#;
 
-const NO_ANCESTOR: &str = "echo 'could not find common ancestor of the timelines' >&2; exit 1";
+pub(super) const NO_ANCESTOR: &str = "echo 'could not find common ancestor of the timelines' >&2; exit 1";
 const PRIMARY_DIES: &str = "put /tmp/primary-down ''; echo 'connection to server failed' >&2; exit 1";
 const FOLLOWS: &str = "primary_conninfo = 'host=postgres-primary'";
 
 /// The hook on a new volume with enough room, while the primary answers.
-fn init() -> Script {
+pub(super) fn init() -> Script {
     script("postgres", "follow.sh", "init")
         .volume("new/exists")
         .stub("psql", PSQL)
@@ -62,7 +62,7 @@ fn init() -> Script {
 }
 
 /// The hook on the volume of a former primary. `base/old-table` is a file that no copy brings back.
-fn former_primary() -> Script {
+pub(super) fn former_primary() -> Script {
     init()
         .volume("member/exists")
         .file(ROWS, "own")
@@ -80,7 +80,7 @@ fn without_primary(script: Script) -> Script {
     script.file("/tmp/primary-down", "")
 }
 
-fn first_pod() -> Script {
+pub(super) fn first_pod() -> Script {
     without_primary(init()).ordinal(0).volume("new/new")
 }
 
@@ -100,6 +100,80 @@ fn the_first_start_follows_the_variables_and_scripts_of_the_image() {
         "tables.sql",
         "--wait stop",
     ]);
+}
+
+/// A pod that has only the variables of the public image, and its program for the first start.
+fn with_entry_point(pod: Script) -> Script {
+    let first_start = r#"
+        record "creates $POSTGRES_DB for $POSTGRES_USER:$POSTGRES_PASSWORD${POSTGRES_PASSWORD_FILE:-} with $POSTGRES_INITDB_ARGS"
+        put "$PGDATA/base/rows" 'of the image'
+        put "$PGDATA/pg_hba.conf" 'host all all all md5'"#;
+    let pod = pod.env("PGUSER", "").env("PGPASSWORD", "").env("POSTGRES_USER", "shop");
+    pod.env("POSTGRES_PASSWORD_FILE", "/run/password")
+        .file("/run/password", r"a:b\c")
+        .stub("docker-ensure-initdb.sh", first_start)
+}
+
+const REPLICATES: &str =
+    "host all all all md5\n\n# Added by stateful-guardian for the standbys.\nhost replication \"shop\" all md5";
+
+#[test]
+fn the_entry_point_of_the_image_does_the_first_start() {
+    let done = with_entry_point(first_pod()).env("POSTGRES_INITDB_ARGS", "--locale=C").run();
+    done.succeeds().has(ROWS, "of the image").calls(r"creates shop for shop:a:b\c with --data-checksums --locale=C");
+    done.has(&data("/pg_hba.conf"), REPLICATES).lacks(&data(".new"));
+}
+
+#[test]
+fn the_entry_point_is_not_used_if_it_would_not_create_the_user_of_the_hooks() {
+    with_entry_point(first_pod()).env("PGUSER", "postgres").run().succeeds().has(ROWS, "empty").calls("--username=postgres");
+}
+
+#[test]
+fn a_failed_entry_point_leaves_no_data_directory() {
+    with_entry_point(first_pod())
+        .stub("docker-ensure-initdb.sh", r#"put "$PGDATA/base/rows" half; exit 1"#)
+        .run()
+        .fails()
+        .lacks(DATA);
+}
+
+#[test]
+fn a_server_without_a_login_in_its_environment_replicates_with_a_password_file() {
+    let done = with_entry_point(init()).run();
+    done.succeeds().has("/guardian/pgpass", r"*:*:*:*:a\:b\\c");
+    done.has(&data("/postgresql.auto.conf"), "primary_conninfo = 'host=postgres-primary user=shop passfile=/guardian/pgpass'");
+    init().run().succeeds().lacks("/guardian/pgpass");
+}
+
+#[test]
+fn an_adopted_database_admits_standbys_only_where_it_admits_all_clients() {
+    let rules = data("/pg_hba.conf");
+    let adopted = |text: &str| with_entry_point(without_primary(former_primary())).file(&rules, text).run();
+    adopted("host all all all md5").succeeds().has(&rules, REPLICATES);
+    for text in [REPLICATES, "host all all 127.0.0.1/32 trust", "host shop shop all md5", "# host all all all md5"] {
+        adopted(text).succeeds().keeps(&rules);
+    }
+}
+
+#[test]
+fn root_continues_as_postgres_before_it_touches_the_data() {
+    let root = former_primary().stub("id", "echo 0").stub("chown", "");
+    root.run().fails().says("Set runAsUser").keeps(DATA);
+    root.stub("gosu", "")
+        .run()
+        .succeeds()
+        .calls_in_order(&["chown postgres /var/lib/postgresql/data", "gosu postgres sh"])
+        .keeps(DATA);
+}
+
+#[test]
+fn no_database_is_created_outside_of_a_volume() {
+    let mounted = |source: &str| first_pod().file("/proc/self/mountinfo", &format!("2 1 8:1 {source} rw"));
+    for source in ["/ /data", "/var/io.containerd.grpc.v1.cri/containers/1/volumes/2 /var/lib/postgresql/data"] {
+        mounted(source).run().fails().says("is on no volume").lacks(DATA);
+    }
+    mounted("/ /var/lib/postgresql").run().succeeds().has(ROWS, "empty");
 }
 
 #[test]

@@ -127,6 +127,24 @@ fn a_switchover_does_nothing_in_a_standby_or_after_a_promotion_or_in_a_shutdown(
     }
 }
 
+#[test]
+fn the_only_pod_stops_without_a_switchover() {
+    let alone = hand_over().env("GUARDIAN_REPLICAS", "1").pods("GUARDIAN_READY_PEERS", &[]);
+    alone.clone().pods("GUARDIAN_PEERS", &[]).run().succeeds().never_calls("psql");
+    alone.pods("GUARDIAN_READY_PEERS", &[0]).run().succeeds().calls("pg_promote");
+}
+
+#[test]
+fn standbys_that_are_pointed_at_another_pod_keep_their_password_file() {
+    for pod in [hand_over(), take_over("t")] {
+        pod.env("PGPASSWORD", "")
+            .env("POSTGRES_PASSWORD", "secret")
+            .run()
+            .succeeds()
+            .calls(" user=postgres passfile=/guardian/pgpass'");
+    }
+}
+
 /// The `fence` hook in a standby, about the primary postgres-0, which does not answer.
 fn fence() -> Script {
     let psql = r#"

@@ -2,8 +2,10 @@
 
 mod init;
 mod known_faults;
+mod preflight;
 mod promotion;
 mod standby;
+mod volume_root;
 
 use guardian_script_tests::Script;
 

@@ -1,0 +1,12 @@
+# shellcheck shell=sh
+# Without PGUSER and PGPASSWORD, the hooks log in as the superuser that the image's variables name.
+. ./setting.sh
+
+# The WAL receiver takes its login from the server's environment. If that lacks one, primary_conninfo ends with STANDBY_LOGIN.
+if [ -z "${PGUSER:-}" ] || [ -z "${PGPASSWORD:-}" ]; then
+  find_setting POSTGRES_USER || value=postgres
+  export PGUSER="${PGUSER:-$value}"
+  find_setting POSTGRES_PASSWORD || true
+  export PGPASSWORD="${PGPASSWORD:-$value}" STANDBY_LOGIN=" user=$PGUSER passfile=/guardian/pgpass"
+fi
+: "${STANDBY_LOGIN:=}"
