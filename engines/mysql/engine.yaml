@@ -1,12 +1,9 @@
 about: MySQL with group replication, which starts again after all members were lost
 supports: MySQL 8.4
 notes: |
-  It is for a group with one primary. New members clone another one, and then restart once, which `guardian status` shows as a failure.
+  The policy creates the database, and starts a replication group with one primary. All tables need primary keys.
+  A new member clones another one and then restarts once, which `guardian status` shows as a failure.
   When the group is gone, the member with all of its transactions starts it, once every pod has answered.
-  To go on without a pod, run `touch /guardian/start-group` in the others. What only that pod has is lost: when it returns, a clone replaces its data.
-  Each restart of the group is recorded in the table stateful_guardian.group_starts. Do not drop it.
-  The password of root may have at most 32 bytes, which is a limit of group replication.
-  `bootstrap` creates MYSQL_DATABASE and MYSQL_USER, loads the time zones, and runs the files in /docker-entrypoint-initdb.d. Their tables need primary keys.
 manifest:
   name: mysql-policy
   statefulSet: mysql
@@ -17,6 +14,7 @@ manifest:
   - scripts/role.sh
   - scripts/writes.sh
   - scripts/behind.sh
+  - scripts/preflight.sh
   - scripts/drill.sh
 versions:
 - revision: "35cac08c24417520"
@@ -29,11 +27,10 @@ with:
   dataFolder: {variable: DATA_FOLDER, is: Folder, example: /var/lib/mysql/data}
 needs:
 - {variable: MYSQL_ROOT_PASSWORD, versions: [1], write: "set it to the password of root, from your Secret"}
-- {word: MYSQL_ROOT_PASSWORD, versions: [2], write: "set it, or MYSQL_ROOT_PASSWORD_FILE, to the password of root from your Secret, which has at most 32 bytes"}
 - {word: --server-id, write: "start mysqld with a --server-id from the pod's ordinal, as in examples/mysql"}
 - {word: --report-host, write: "start mysqld with --report-host=POD.SERVICE"}
 - {word: group_replication.so, write: "start mysqld with the options of examples/mysql for group replication"}
-- {word: runAsUser, write: "run the pod as the user mysql (999 in the public image), because hooks run as the container's user"}
-- {port: 3306, write: "let mysqld listen there, or from mysql@2 on name its port in MYSQL_TCP_PORT"}
+- {word: runAsUser, versions: [1], write: "run the pod as the user mysql (999 in the public image), because hooks run as the container's user"}
+- {port: 3306, versions: [1], write: "let mysqld listen there, or from mysql@2 on name its port in MYSQL_TCP_PORT"}
 - {word: Parallel, write: "set `podManagementPolicy: Parallel`"}
 - {mount: /tmp, if: ['"readOnlyRootFilesystem":true'], write: "mount an emptyDir there, for the temporary files of the server"}

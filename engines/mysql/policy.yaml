@@ -19,6 +19,8 @@ hooks:
   switchover: {script: group.sh, target: "role:primary", timeout: 60s}
   leave: {script: group.sh, timeout: 2m, retries: 5}
   preStop: {script: close.sh}
+tasks:
+  preflight: {script: preflight.sh}
 metrics:
 - name: mysql_group_transactions_behind
   type: gauge

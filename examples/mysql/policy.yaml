@@ -1,10 +1,7 @@
 # Policy for the StatefulSet mysql, with MySQL 8.4. Apply it before the StatefulSet.
-# It is for a group with one primary. New members clone another one, and then restart once, which `guardian status` shows as a failure.
+# The policy creates the database, and starts a replication group with one primary. All tables need primary keys.
+# A new member clones another one and then restarts once, which `guardian status` shows as a failure.
 # When the group is gone, the member with all of its transactions starts it, once every pod has answered.
-# To go on without a pod, run `touch /guardian/start-group` in the others. What only that pod has is lost: when it returns, a clone replaces its data.
-# Each restart of the group is recorded in the table stateful_guardian.group_starts. Do not drop it.
-# The password of root may have at most 32 bytes, which is a limit of group replication.
-# `bootstrap` creates MYSQL_DATABASE and MYSQL_USER, loads the time zones, and runs the files in /docker-entrypoint-initdb.d. Their tables need primary keys.
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -36,6 +33,8 @@ data:
       switchover: {script: group.sh, target: "role:primary", timeout: 60s}
       leave: {script: group.sh, timeout: 2m, retries: 5}
       preStop: {script: close.sh}
+    tasks:
+      preflight: {script: preflight.sh}
     metrics:
     - name: mysql_group_transactions_behind
       type: gauge
@@ -94,8 +93,80 @@ data:
       ((${#MYSQL_PWD} <= 32)) || fail "The password of root has ${#MYSQL_PWD} bytes, but group replication accepts at most 32. $1"
     }
 
+    # find_mount FOLDER sets `mount_point` to that of the folder's file system, and `mount_source` to the directory that is mounted there.
+    # Both are empty if the folder is part of the container's own file system.
+    find_mount() {
+      mount_point='' mount_source=''
+      [ -r /proc/self/mountinfo ] || return 0
+      while read -r _ _ _ source point _; do
+        case $1/ in "$point"/*) [ ${#point} -lt ${#mount_point} ] || mount_point=$point mount_source=$source;; esac
+      done < /proc/self/mountinfo
+    }
+
+    # Succeeds if the mount that find_mount has found ends with its container. A runtime makes one for each VOLUME of the image.
+    is_container_storage() {
+      case $mount_source in "" | *cri/containers/*/volumes/*) return 0;; esac
+      return 1
+    }
+
+    # Prints a line of the preflight task about the volume of this folder.
+    report_volume() {
+      find_mount "$1"
+      if is_container_storage; then
+        echo "error: The data in $1 is on no volume of the pod, so a restart loses it. Dump it, and then mount a PVC there."
+      elif [ "${mount_source#*kubernetes.io~empty-dir}" != "$mount_source" ]; then
+        echo "error: The data in $1 is on an emptyDir, so replacing the pod loses it. Dump it, and then turn on persistence."
+      else
+        echo "ok: The data in $1 is on the volume at $mount_point."
+      fi
+    }
+
+    # A data directory that is the root of its volume cannot be renamed, so these functions move its entries. Their folders are inside of
+    # the data directory, and their names begin with `$aside`:
+    #   .ready   complete data, which replaces the present entries
+    #   .moving  entries that belong in the data directory
+    # MARKER is the entry by which the image recognises a database. It is missing as long as any other entry is.
+
+    # each_entry DIRECTORY COMMAND... runs the command with each entry as its last argument, except those that are not the database's.
+    each_entry() {
+      entries_of=$1
+      shift
+      for entry in "$entries_of"/* "$entries_of"/.[!.]*; do
+        case ${entry##*/} in lost+found | .snapshot | "${aside##*/}".*) continue;; esac
+        if [ -e "$entry" ] || [ -L "$entry" ]; then "$@" "$entry" || return 1; fi
+      done
+    }
+
+    has_entries() { ! each_entry "$1" false; }
+
+    # move_unless NAME DIRECTORY ENTRY
+    move_unless() { [ "${3##*/}" = "$1" ] || mv "$3" "$2/"; }
+
+    # move_aside DIRECTORY MARKER moves all entries to `.moving`. finish_moves brings them back.
+    move_aside() { mkdir -m 700 "$aside.moving" && mv "$1/$2" "$aside.moving/" && each_entry "$1" move_unless '' "$aside.moving"; }
+
+    # replace_entries DIRECTORY MARKER FOLDER puts the entries of the folder in the place of the present ones.
+    replace_entries() { mv "$3" "$aside.ready" && rm -rf "${1:?}/$2" && finish_moves "$1" "$2"; }
+
+    # finish_moves DIRECTORY MARKER also completes what an interrupted run has begun. While the marker is there, the present data is
+    # whole, and a server may have used it since.
+    finish_moves() {
+      if [ -e "$1/$2" ]; then rm -rf "$aside.ready" || return 1; fi
+      if [ -d "$aside.ready" ]; then each_entry "$1" rm -rf && mv "$aside.ready" "$aside.moving" || return 1; fi
+      [ -d "$aside.moving" ] || return 0
+      each_entry "$aside.moving" move_unless "$2" "$1" || return 1
+      if [ -e "$aside.moving/$2" ]; then mv "$aside.moving/$2" "$1/" || return 1; fi
+      rm -rf "$aside.moving"
+    }
+
     data=${DATA_FOLDER:=/var/lib/mysql/data}
+    data=${data%/}
     statements=/guardian/mysql-root.sql
+
+    # A new database is prepared in `$aside.new`. That is beside the data folder, or inside of it if it is the root of its volume.
+    find_mount "$data"
+    is_volume_root() { [ "$mount_point" = "$data" ]; }
+    if is_volume_root; then aside=$data/guardian-init; else aside=$data; fi
 
     # Prints the series of a version, such as 8.4.
     series() {
@@ -116,11 +187,12 @@ data:
       return 1
     }
 
-    # Prepares the database beside the data folder, so that an interruption leaves no incomplete one in its place.
+    # Prepares the database in another folder, so that an interruption leaves no incomplete one in its place.
     initialize() {
+      local as_user=()
       check_password_length "Choose a shorter one in the Secret, and restart the pod."
-      rm -rf "$data.new"
-      mkdir "$data.new" || fail "The folder $data.new cannot be created. with.dataFolder must be a folder within a volume that this user can write, and not its mount point."
+      rm -rf "$aside.new"
+      mkdir "$aside.new" || fail "The folder $aside.new cannot be created. with.dataFolder must be on a volume that this user can write."
       trap 'rm -f "$statements"' EXIT
       (umask 077 && : > "$statements")
       cat > "$statements" <<END
@@ -130,7 +202,12 @@ data:
     create user root identified by $(quoted "$MYSQL_PWD");
     grant all on *.* to root with grant option;
     END
-      mysqld --initialize-insecure --datadir="$data.new" --init-file="$statements" --tmpdir=/guardian
+      # mysqld refuses to run as root. The image's entry point starts it as the user mysql.
+      if ((EUID == 0)); then
+        chown mysql "$statements" "$aside.new"
+        as_user=(--user=mysql)
+      fi
+      mysqld --initialize-insecure --datadir="$aside.new" --init-file="$statements" --tmpdir=/guardian "${as_user[@]}"
     }
 
     # After a snapshot that was not taken at one moment, the server may count a transaction that its tables lack. A clone is exact.
@@ -138,6 +215,7 @@ data:
       has_donor || fail "$data was restored from a snapshot, and is kept until a clone can replace it, but no member that it could clone is ONLINE and reachable." \
         "Bring the group back first, and check that init containers can reach the other pods."
       initialize
+      if is_volume_root; then replace_entries "$data" mysql "$aside.new"; return; fi
       rm -rf "$data.old"
       mv -T "$data" "$data.old"
       mv -T "$data.new" "$data"
@@ -146,7 +224,7 @@ data:
 
     check_that_no_data_is_hidden() {
       [ ! -e "${data%/*}/mysql.ibd" ] || fail "There is no database in $data, but one in ${data%/*}. Set with.dataFolder and the server's --datadir to that folder."
-      [ ! -d "$data" ] || [ -z "$(ls -A "$data")" ] ||
+      ! has_entries "$data" ||
         fail "$data has files, but no system tables. Check with.dataFolder. To clone another member instead, delete the PVC of $GUARDIAN_POD and the pod."
     }
 
@@ -160,12 +238,12 @@ data:
       esac
     }
 
-    data=${data%/}
+    if is_volume_root; then finish_moves "$data" mysql; fi
     if [ ! -d "$data/mysql" ]; then
       check_that_no_data_is_hidden
       check_that_the_volume_may_be_empty
       initialize
-      mv -T "$data.new" "$data"
+      if is_volume_root; then replace_entries "$data" mysql "$aside.new"; else mv -T "$data.new" "$data"; fi
     elif [ "$GUARDIAN_DATA/$GUARDIAN_CLUSTER" = copy/exists ]; then
       replace_restored_data
     fi
@@ -785,6 +863,129 @@ data:
     }
 
     sql 'select count_transactions_remote_in_applier_queue from performance_schema.replication_group_member_stats where member_id = @@server_uuid'
+  preflight.sh: |
+    #!/bin/bash
+    # Tests what the policy assumes, and prints one line for each assumption. It changes nothing.
+    if [ -z "${MYSQL_ROOT_PASSWORD:-}" ] && [ ! -s "${MYSQL_ROOT_PASSWORD_FILE:-}" ]; then
+      echo "error: The password of root is unknown. Set MYSQL_ROOT_PASSWORD or MYSQL_ROOT_PASSWORD_FILE in the container."
+      exit 0
+    fi
+    # The password, the port and the calls of the client.
+    set -euo pipefail
+    shopt -s inherit_errexit
+
+    fail() {
+      echo "$*" >&2
+      exit 1
+    }
+
+    # Prints a variable of the official image, or the file that the same variable with the suffix _FILE names.
+    setting() {
+      local file=$1_FILE
+      if [ -z "${!1:-}" ] && [ -n "${!file:-}" ]; then cat "${!file}"; else printf %s "${!1:-}"; fi
+    }
+
+    MYSQL_PWD=${MYSQL_ROOT_PASSWORD:-$(setting MYSQL_ROOT_PASSWORD)}
+    [ -n "$MYSQL_PWD" ] || fail "The password of root is unknown. Set MYSQL_ROOT_PASSWORD or MYSQL_ROOT_PASSWORD_FILE in the container."
+    # Bash and mysqld keep their temporary files in TMPDIR, and the root file system may be read-only.
+    export MYSQL_PWD TMPDIR=/guardian
+    port=${MYSQL_TCP_PORT:-3306}
+
+    # client HOST [OPTION...] runs the statements on its standard input, so that no password is on a command line.
+    client() {
+      mysql --user=root --host="$1" --port="$port" --connect-timeout=3 --batch --skip-column-names "${@:2}"
+    }
+
+    # sql STATEMENTS [HOST] asks the server of this pod, or another one.
+    sql() {
+      printf '%s\n' "$1" | client "${2:-127.0.0.1}"
+    }
+    # Prints a text as a string of SQL, for a session whose sql_mode does not have NO_BACKSLASH_ESCAPES.
+    quoted() {
+      local text=$1 backslash=\\ quote=\'
+      text=${text//"$backslash"/"$backslash$backslash"}
+      text=${text//"$quote"/"$backslash$quote"}
+      printf "'%s'" "${text//$'\n'/"${backslash}n"}"
+    }
+
+    # The members log in to each other as root, and START GROUP_REPLICATION refuses a longer password.
+    check_password_length() {
+      local LC_ALL=C
+      ((${#MYSQL_PWD} <= 32)) || fail "The password of root has ${#MYSQL_PWD} bytes, but group replication accepts at most 32. $1"
+    }
+
+    # find_mount FOLDER sets `mount_point` to that of the folder's file system, and `mount_source` to the directory that is mounted there.
+    # Both are empty if the folder is part of the container's own file system.
+    find_mount() {
+      mount_point='' mount_source=''
+      [ -r /proc/self/mountinfo ] || return 0
+      while read -r _ _ _ source point _; do
+        case $1/ in "$point"/*) [ ${#point} -lt ${#mount_point} ] || mount_point=$point mount_source=$source;; esac
+      done < /proc/self/mountinfo
+    }
+
+    # Succeeds if the mount that find_mount has found ends with its container. A runtime makes one for each VOLUME of the image.
+    is_container_storage() {
+      case $mount_source in "" | *cri/containers/*/volumes/*) return 0;; esac
+      return 1
+    }
+
+    # Prints a line of the preflight task about the volume of this folder.
+    report_volume() {
+      find_mount "$1"
+      if is_container_storage; then
+        echo "error: The data in $1 is on no volume of the pod, so a restart loses it. Dump it, and then mount a PVC there."
+      elif [ "${mount_source#*kubernetes.io~empty-dir}" != "$mount_source" ]; then
+        echo "error: The data in $1 is on an emptyDir, so replacing the pod loses it. Dump it, and then turn on persistence."
+      else
+        echo "ok: The data in $1 is on the volume at $mount_point."
+      fi
+    }
+
+    # Ends the script if the login fails, because nothing else can be tested then.
+    report_login() {
+      local message
+      if ! message=$(sql 'select 1' 2>&1); then
+        echo "error: The hooks cannot log in as root on port $port. Check MYSQL_ROOT_PASSWORD, and name another port in MYSQL_TCP_PORT. ${message##*$'\n'}"
+        exit 0
+      elif ! message=$(sql 'select 1' "$GUARDIAN_POD" 2>&1); then
+        echo "error: Other members cannot log in as root. Create the account root@'%' with the same password and all privileges. ${message##*$'\n'}"
+      elif ! message=$(check_password_length "Change it with ALTER USER and in the Secret." 2>&1); then
+        echo "error: $message"
+      else
+        echo "ok: The hooks log in as root, also over the network."
+      fi
+    }
+
+    report_data_directory() {
+      local directory expected=${DATA_FOLDER:-/var/lib/mysql/data}
+      directory=$(sql 'select @@datadir')
+      if [ "${directory%/}" = "${expected%/}" ]; then
+        report_volume "${directory%/}"
+      else
+        echo "error: The server has its data in ${directory%/}, but the hooks look in $expected. Set with.dataFolder to ${directory%/}."
+      fi
+    }
+
+    # report_query CONDITION GOOD BAD prints one of two lines.
+    report_query() {
+      if [ "$(sql "select $1" 2> /dev/null)" = 1 ]; then echo "$2"; else echo "$3"; fi
+    }
+
+    report_login
+    report_data_directory
+    report_query '@@innodb_flush_log_at_trx_commit = 1 and @@sync_binlog = 1' "ok: MySQL flushes each commit to disk." \
+      "warning: If all members crash together, acknowledged commits can be lost. Set innodb_flush_log_at_trx_commit and sync_binlog to 1."
+    if [ "$(sql "select count(*) from performance_schema.replication_group_members where member_id = @@server_uuid" 2> /dev/null)" != 1 ]; then
+      echo "error: This server is not a member of a replication group. For MySQL without group replication, use the policy mysql-basic."
+      exit 0
+    fi
+    report_query '@@group_replication_single_primary_mode and not @@group_replication_start_on_boot' "ok: The group has one primary, and nothing else starts it." \
+      "error: The policy starts the group itself, with one primary. Turn group_replication_start_on_boot off, and group_replication_single_primary_mode on."
+    report_query "@@group_replication_communication_stack = 'MYSQL'" "ok: The members talk to each other on the port of the server." \
+      "error: The hooks have the members talk to each other on the port of the server. Set group_replication_communication_stack to MYSQL in all members."
+    report_query "count(*) from information_schema.plugins where plugin_name = 'clone' and plugin_status = 'ACTIVE'" "ok: A new member can clone this one." \
+      "error: A new member could not copy the data. Load the plugin mysql_clone.so."
   drill.sh: |
     #!/bin/bash
     # The commands of `guardian drill`, which runs them only in its own copy of the database.

@@ -3,8 +3,18 @@
 . ./client.sh
 . ./password.sh
 
+. ../../postgres/scripts/mounts.sh
+
+. ../../postgres/scripts/in-place.sh
+
 data=${DATA_FOLDER:=/var/lib/mysql/data}
+data=${data%/}
 statements=/guardian/mysql-root.sql
+
+# A new database is prepared in `$aside.new`. That is beside the data folder, or inside of it if it is the root of its volume.
+find_mount "$data"
+is_volume_root() { [ "$mount_point" = "$data" ]; }
+if is_volume_root; then aside=$data/guardian-init; else aside=$data; fi
 
 # Prints the series of a version, such as 8.4.
 series() {
@@ -25,11 +35,12 @@ has_donor() {
   return 1
 }
 
-# Prepares the database beside the data folder, so that an interruption leaves no incomplete one in its place.
+# Prepares the database in another folder, so that an interruption leaves no incomplete one in its place.
 initialize() {
+  local as_user=()
   check_password_length "Choose a shorter one in the Secret, and restart the pod."
-  rm -rf "$data.new"
-  mkdir "$data.new" || fail "The folder $data.new cannot be created. with.dataFolder must be a folder within a volume that this user can write, and not its mount point."
+  rm -rf "$aside.new"
+  mkdir "$aside.new" || fail "The folder $aside.new cannot be created. with.dataFolder must be on a volume that this user can write."
   trap 'rm -f "$statements"' EXIT
   (umask 077 && : > "$statements")
   cat > "$statements" <<END
@@ -39,7 +50,12 @@ alter user root@localhost identified by $(quoted "$MYSQL_PWD");
 create user root identified by $(quoted "$MYSQL_PWD");
 grant all on *.* to root with grant option;
 END
-  mysqld --initialize-insecure --datadir="$data.new" --init-file="$statements" --tmpdir=/guardian
+  # mysqld refuses to run as root. The image's entry point starts it as the user mysql.
+  if ((EUID == 0)); then
+    chown mysql "$statements" "$aside.new"
+    as_user=(--user=mysql)
+  fi
+  mysqld --initialize-insecure --datadir="$aside.new" --init-file="$statements" --tmpdir=/guardian "${as_user[@]}"
 }
 
 # After a snapshot that was not taken at one moment, the server may count a transaction that its tables lack. A clone is exact.
@@ -47,6 +63,7 @@ replace_restored_data() {
   has_donor || fail "$data was restored from a snapshot, and is kept until a clone can replace it, but no member that it could clone is ONLINE and reachable." \
     "Bring the group back first, and check that init containers can reach the other pods."
   initialize
+  if is_volume_root; then replace_entries "$data" mysql "$aside.new"; return; fi
   rm -rf "$data.old"
   mv -T "$data" "$data.old"
   mv -T "$data.new" "$data"
@@ -55,7 +72,7 @@ replace_restored_data() {
 
 check_that_no_data_is_hidden() {
   [ ! -e "${data%/*}/mysql.ibd" ] || fail "There is no database in $data, but one in ${data%/*}. Set with.dataFolder and the server's --datadir to that folder."
-  [ ! -d "$data" ] || [ -z "$(ls -A "$data")" ] ||
+  ! has_entries "$data" ||
     fail "$data has files, but no system tables. Check with.dataFolder. To clone another member instead, delete the PVC of $GUARDIAN_POD and the pod."
 }
 
@@ -69,12 +86,12 @@ check_that_the_volume_may_be_empty() {
   esac
 }
 
-data=${data%/}
+if is_volume_root; then finish_moves "$data" mysql; fi
 if [ ! -d "$data/mysql" ]; then
   check_that_no_data_is_hidden
   check_that_the_volume_may_be_empty
   initialize
-  mv -T "$data.new" "$data"
+  if is_volume_root; then replace_entries "$data" mysql "$aside.new"; else mv -T "$data.new" "$data"; fi
 elif [ "$GUARDIAN_DATA/$GUARDIAN_CLUSTER" = copy/exists ]; then
   replace_restored_data
 fi

@@ -94,6 +94,52 @@ fn other_data_is_neither_overwritten_nor_hidden() {
     init(POLICY, "new/new").file("/var/lib/mysql/mysql.ibd", "own").run().fails().says("but one in /var/lib/mysql.").lacks(DATA);
 }
 
+/// The data folder is the mount point of its volume.
+fn in_volume_root(script: Script) -> Script {
+    script.file("/proc/self/mountinfo", &format!("2 1 8:1 / {DATA} rw")).file(&format!("{DATA}/lost+found/file"), "own")
+}
+
+#[test]
+fn the_root_of_a_volume_is_initialized_only_if_it_is_new_and_empty() {
+    let done = in_volume_root(init(POLICY, "new/new")).run();
+    done.succeeds().has(TABLES, "empty").keeps(&format!("{DATA}/lost+found")).lacks(&format!("{DATA}/guardian-init.new"));
+    in_volume_root(init(POLICY, "member/exists")).run().fails().keeps(DATA).never_calls("--initialize");
+    in_volume_root(init(POLICY, "new/new")).file(APP, "own").run().fails().says("no system tables").keeps(DATA);
+    in_volume_root(init_with_data(POLICY, "member/exists")).run().succeeds().keeps(DATA).never_calls("mysqld");
+}
+
+#[test]
+fn a_restored_root_of_a_volume_is_emptied_only_for_a_clone() {
+    let restored = || in_volume_root(init_with_data(POLICY, "copy/exists"));
+    with_donor(restored(), "8.4.0").run().succeeds().deletes(APP).has(TABLES, "empty").keeps(&format!("{DATA}/lost+found"));
+    restored().run().fails().keeps(DATA);
+}
+
+#[test]
+fn the_preflight_reports_each_assumption() {
+    let client = r#"
+        sql=$(cat)
+        case "$2 $sql" in *"${FAILS:-nothing}"*) echo 0; exit "${STATUS:-0}";; *datadir*) echo /var/lib/mysql/data/;; *) echo 1;; esac"#;
+    let pod = || {
+        script(POLICY, "preflight.sh", "preflight")
+            .stub("mysql", client)
+            .file("/proc/self/mountinfo", "2 1 8:1 / /var/lib/mysql rw")
+    };
+    let cases = [
+        (pod(), "ok: A new member can clone this one."),
+        (pod().env("MYSQL_ROOT_PASSWORD", ""), "error: The password of root is unknown"),
+        (pod().env("MYSQL_ROOT_PASSWORD", LONG_PASSWORD), "error: The password of root has 33 bytes"),
+        (pod().env("FAILS", "127.0.0.1").env("STATUS", "1"), "error: The hooks cannot log in"),
+        (pod().env("FAILS", "mysql-1").env("STATUS", "1"), "error: Other members cannot log in"),
+        (pod().env("DATA_FOLDER", "/data"), "Set with.dataFolder to /var/lib/mysql/data."),
+        (pod().env("FAILS", "replication_group_members"), "use the policy mysql-basic"),
+        (pod().env("FAILS", "start_on_boot"), "error: The policy starts the group itself"),
+    ];
+    for (pod, line) in cases {
+        pod.run().succeeds().says(line);
+    }
+}
+
 #[test]
 fn a_failed_initialization_leaves_no_data_directory() {
     init(POLICY, "new/new").stub("mysqld", r#"put "${2#*=}/mysql/tables" half; exit 1"#).run().fails().lacks(DATA);
