@@ -21,7 +21,7 @@ data:
       set -- --init-file=/run/mysqld/first.sql
     fi
     [ "$ordinal" = 0 ] || set -- "$@" --read-only
-    exec mariadbd --datadir=/var/lib/mysql/data --server-id=$((ordinal + 1)) --log-bin=binlog --sync-binlog=1 --skip-name-resolve "$@"
+    exec mariadbd --datadir=/var/lib/mysql/data --server-id=$((ordinal + 1)) --log-bin=binlog --sync-binlog=1 --slave-net-timeout=5 --skip-name-resolve "$@"
 ---
 apiVersion: v1
 kind: Service
