@@ -111,7 +111,7 @@ data:
 
     # Lists the files with settings, passwords and certificates. Writable volumes come first: a start script completes its files there.
     find_files() {
-      _writable='' _read_only='' config_files='' password_files='' tls_folder=${HOOK_TLS_FOLDER:-}
+      _writable='' _read_only='' config_files='' sentinel_files='' password_files='' tls_folder=${HOOK_TLS_FOLDER:-}
       if [ -r /proc/mounts ]; then
         while read -r _ _folder _ _options _; do
           case ${_folder#/} in "" | proc* | sys* | dev* | guardian* | etc/resolv.conf | *run/secrets/*.*) continue;; esac
@@ -122,7 +122,8 @@ data:
         for _file in "$_folder" "$_folder"/* "$_folder"/conf/* "$_folder"/redis/*.conf "$_folder"/valkey/*.conf; do
           if [ ! -f "$_file" ] || [ ! -r "$_file" ]; then continue; fi
           case ${_file##*/} in
-          *sentinel* | nodes*.conf | *.sh) ;;
+          nodes*.conf | *.sh) ;;
+          *sentinel*.conf) sentinel_files="$sentinel_files $_file";;
           *.conf | *.acl) config_files="$config_files $_file";;
           *password*) password_files="$password_files $_file";;
           *.key | *key.pem) : "${tls_folder:=${_file%/*}}";;
@@ -342,7 +343,7 @@ data:
 
     # Lists the files with settings, passwords and certificates. Writable volumes come first: a start script completes its files there.
     find_files() {
-      _writable='' _read_only='' config_files='' password_files='' tls_folder=${HOOK_TLS_FOLDER:-}
+      _writable='' _read_only='' config_files='' sentinel_files='' password_files='' tls_folder=${HOOK_TLS_FOLDER:-}
       if [ -r /proc/mounts ]; then
         while read -r _ _folder _ _options _; do
           case ${_folder#/} in "" | proc* | sys* | dev* | guardian* | etc/resolv.conf | *run/secrets/*.*) continue;; esac
@@ -353,7 +354,8 @@ data:
         for _file in "$_folder" "$_folder"/* "$_folder"/conf/* "$_folder"/redis/*.conf "$_folder"/valkey/*.conf; do
           if [ ! -f "$_file" ] || [ ! -r "$_file" ]; then continue; fi
           case ${_file##*/} in
-          *sentinel* | nodes*.conf | *.sh) ;;
+          nodes*.conf | *.sh) ;;
+          *sentinel*.conf) sentinel_files="$sentinel_files $_file";;
           *.conf | *.acl) config_files="$config_files $_file";;
           *password*) password_files="$password_files $_file";;
           *.key | *key.pem) : "${tls_folder:=${_file%/*}}";;
@@ -625,7 +627,7 @@ data:
 
     # Lists the files with settings, passwords and certificates. Writable volumes come first: a start script completes its files there.
     find_files() {
-      _writable='' _read_only='' config_files='' password_files='' tls_folder=${HOOK_TLS_FOLDER:-}
+      _writable='' _read_only='' config_files='' sentinel_files='' password_files='' tls_folder=${HOOK_TLS_FOLDER:-}
       if [ -r /proc/mounts ]; then
         while read -r _ _folder _ _options _; do
           case ${_folder#/} in "" | proc* | sys* | dev* | guardian* | etc/resolv.conf | *run/secrets/*.*) continue;; esac
@@ -636,7 +638,8 @@ data:
         for _file in "$_folder" "$_folder"/* "$_folder"/conf/* "$_folder"/redis/*.conf "$_folder"/valkey/*.conf; do
           if [ ! -f "$_file" ] || [ ! -r "$_file" ]; then continue; fi
           case ${_file##*/} in
-          *sentinel* | nodes*.conf | *.sh) ;;
+          nodes*.conf | *.sh) ;;
+          *sentinel*.conf) sentinel_files="$sentinel_files $_file";;
           *.conf | *.acl) config_files="$config_files $_file";;
           *password*) password_files="$password_files $_file";;
           *.key | *key.pem) : "${tls_folder:=${_file%/*}}";;
@@ -928,7 +931,7 @@ data:
 
     # Lists the files with settings, passwords and certificates. Writable volumes come first: a start script completes its files there.
     find_files() {
-      _writable='' _read_only='' config_files='' password_files='' tls_folder=${HOOK_TLS_FOLDER:-}
+      _writable='' _read_only='' config_files='' sentinel_files='' password_files='' tls_folder=${HOOK_TLS_FOLDER:-}
       if [ -r /proc/mounts ]; then
         while read -r _ _folder _ _options _; do
           case ${_folder#/} in "" | proc* | sys* | dev* | guardian* | etc/resolv.conf | *run/secrets/*.*) continue;; esac
@@ -939,7 +942,8 @@ data:
         for _file in "$_folder" "$_folder"/* "$_folder"/conf/* "$_folder"/redis/*.conf "$_folder"/valkey/*.conf; do
           if [ ! -f "$_file" ] || [ ! -r "$_file" ]; then continue; fi
           case ${_file##*/} in
-          *sentinel* | nodes*.conf | *.sh) ;;
+          nodes*.conf | *.sh) ;;
+          *sentinel*.conf) sentinel_files="$sentinel_files $_file";;
           *.conf | *.acl) config_files="$config_files $_file";;
           *password*) password_files="$password_files $_file";;
           *.key | *key.pem) : "${tls_folder:=${_file%/*}}";;

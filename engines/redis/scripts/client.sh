@@ -21,7 +21,7 @@ find_server_process() {
 
 # Lists the files with settings, passwords and certificates. Writable volumes come first: a start script completes its files there.
 find_files() {
-  _writable='' _read_only='' config_files='' password_files='' tls_folder=${HOOK_TLS_FOLDER:-}
+  _writable='' _read_only='' config_files='' sentinel_files='' password_files='' tls_folder=${HOOK_TLS_FOLDER:-}
   if [ -r /proc/mounts ]; then
     while read -r _ _folder _ _options _; do
       case ${_folder#/} in "" | proc* | sys* | dev* | guardian* | etc/resolv.conf | *run/secrets/*.*) continue;; esac
@@ -32,7 +32,8 @@ find_files() {
     for _file in "$_folder" "$_folder"/* "$_folder"/conf/* "$_folder"/redis/*.conf "$_folder"/valkey/*.conf; do
       if [ ! -f "$_file" ] || [ ! -r "$_file" ]; then continue; fi
       case ${_file##*/} in
-      *sentinel* | nodes*.conf | *.sh) ;;
+      nodes*.conf | *.sh) ;;
+      *sentinel*.conf) sentinel_files="$sentinel_files $_file";;
       *.conf | *.acl) config_files="$config_files $_file";;
       *password*) password_files="$password_files $_file";;
       *.key | *key.pem) : "${tls_folder:=${_file%/*}}";;
@@ -204,4 +205,4 @@ NO_LOGIN="Redis accepts no password that this container has. Put it into the var
 given_password=${REDISCLI_AUTH:-} given_valkey_password=${VALKEYCLI_AUTH:-} given_port=${REDIS_PORT:-}
 unset VALKEYCLI_AUTH
 if command -v redis-cli > /dev/null; then client_program=redis-cli; else client_program=valkey-cli; fi
-case ${GUARDIAN_HOOK:-} in drill.write | drill.session) find_connection "$GUARDIAN_HOST";; *) find_connection 127.0.0.1;; esac
+case ${GUARDIAN_HOOK:-} in drill.write | drill.session) find_connection "${GUARDIAN_HOST:-}";; *) find_connection 127.0.0.1;; esac

@@ -1,0 +1,23 @@
+about: Redis or Valkey as a chart sets it up, with one pod, a fixed primary, or Redis Cluster
+supports: Redis 6.2 or later, or Valkey
+notes: |
+  The chart or Redis Cluster chooses the primary. The guardian updates and drains one pod at a time, and waits until it has caught up.
+manifest:
+  name: redis-policy
+  statefulSet: redis
+  scripts:
+  - scripts/role.sh
+  - scripts/writes.sh
+  - scripts/rejoin.sh
+  - scripts/cluster-failover.sh
+  - scripts/metrics.sh
+  - scripts/preflight.sh
+  - scripts/drill.sh
+versions:
+- revision: ""
+with:
+  port: {variable: HOOK_PORT, is: Port, example: "6379", found: true}
+  user: {variable: HOOK_USER, is: Name, example: default, found: true}
+  passwordFile: {variable: HOOK_PASSWORD_FILE, is: File, example: /etc/redis-secret/password, found: true}
+  configFile: {variable: HOOK_CONFIG_FILE, is: File, example: /etc/redis/redis.conf, found: true}
+  tlsFolder: {variable: HOOK_TLS_FOLDER, is: Folder, example: /etc/redis-tls, found: true}

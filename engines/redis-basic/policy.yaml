@@ -1,0 +1,53 @@
+apiVersion: stateful-guardian.io/v1alpha1
+kind: GuardianPolicy
+selector:
+  matchLabels:
+    app: redis
+container: redis
+protect:
+  quorum: all-but-one
+  disruptionBudget: true
+role:
+  script: role.sh
+writes:
+  script: writes.sh
+  on: "role:primary"
+  every: 10s
+  timeout: 5s
+update: {strategy: guarded}
+hooks:
+  # The timeout includes the time in which Redis loads and copies its data.
+  rejoin:
+    script: rejoin.sh
+    timeout: 1h
+    retries: 3
+    backoff: 2s
+  # It acts only in Redis Cluster, which has several primaries and so cannot use `switchover`.
+  preStop:
+    script: cluster-failover.sh
+    timeout: 10s
+tasks:
+  preflight: {script: preflight.sh}
+metrics:
+- name: redis_connected_clients
+  type: gauge
+  help: Clients that are connected
+  script: metrics.sh
+  every: 30s
+- name: redis_memory_used_bytes
+  type: gauge
+  help: Memory that the server has allocated
+  script: metrics.sh
+  every: 30s
+- name: redis_connected_replicas
+  type: gauge
+  help: Replicas that are connected to this pod
+  script: metrics.sh
+  every: 30s
+drill:
+  write: {script: drill.sh}
+  session: {script: drill.sh}
+  list: {script: drill.sh}
+  fill: {script: drill.sh}
+  # Redis acknowledges a write before a replica or the disk has it.
+  loss: unreplicated

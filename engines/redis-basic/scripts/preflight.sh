@@ -1,0 +1,25 @@
+#!/bin/sh
+# Checks what this policy assumes, and changes nothing.
+set -eu
+. ../../redis/scripts/client.sh
+. ./checks.sh
+
+# Sentinel keeps a named connection to each server that it watches.
+check_who_elects() {
+  if [ "$(field cluster_enabled "$info")" = 1 ]; then
+    case $(cli cluster info 2>&1) in
+    *cluster_state:ok*) echo "ok: Redis Cluster chooses the primaries, and serves all slots.";;
+    *) echo "error: Redis Cluster is down, or this pod is not part of it, so an update would stop here. CLUSTER NODES shows which nodes it misses.";;
+    esac
+  elif cli client list type pubsub 2> /dev/null | grep -q ' name=sentinel-'; then
+    echo "error: Sentinel watches this server, and this policy would stop the primary without asking it. Use the policy redis-sentinel."
+  else
+    echo "ok: Neither Sentinel nor Redis Cluster moves the primary."
+  fi
+}
+
+check_login
+check_volume
+check_persistence
+check_replication
+check_who_elects

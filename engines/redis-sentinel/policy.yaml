@@ -1,0 +1,58 @@
+apiVersion: stateful-guardian.io/v1alpha1
+kind: GuardianPolicy
+selector:
+  matchLabels:
+    app: redis
+container: redis
+protect:
+  # The Sentinels need a majority for a failover.
+  quorum: majority
+  disruptionBudget: true
+role:
+  script: role.sh
+  every: 3s
+writes:
+  script: writes.sh
+  on: "role:primary"
+  every: 10s
+  timeout: 5s
+update: {strategy: guarded}
+hooks:
+  # The timeout includes the time in which Redis loads and copies its data.
+  rejoin:
+    script: rejoin.sh
+    timeout: 1h
+    retries: 3
+    backoff: 2s
+  # An eviction waits 100 s for it, whatever is left to try.
+  switchover:
+    script: switchover.sh
+    target: "role:primary"
+    timeout: 90s
+    retries: 5
+    backoff: 2s
+tasks:
+  preflight: {script: preflight.sh}
+metrics:
+- name: redis_connected_clients
+  type: gauge
+  help: Clients that are connected
+  script: metrics.sh
+  every: 30s
+- name: redis_memory_used_bytes
+  type: gauge
+  help: Memory that the server has allocated
+  script: metrics.sh
+  every: 30s
+- name: redis_connected_replicas
+  type: gauge
+  help: Replicas that are connected to this pod
+  script: metrics.sh
+  every: 30s
+drill:
+  write: {script: drill.sh}
+  session: {script: drill.sh}
+  list: {script: drill.sh}
+  fill: {script: drill.sh}
+  # Redis acknowledges a write before a replica or the disk has it.
+  loss: unreplicated

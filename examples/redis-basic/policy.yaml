@@ -1,0 +1,1719 @@
+# Policy for the StatefulSet redis, with Redis 6.2 or later, or Valkey. Apply it before the StatefulSet.
+# The chart or Redis Cluster chooses the primary. The guardian updates and drains one pod at a time, and waits until it has caught up.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: redis-policy
+  annotations:
+    kustomize.toolkit.fluxcd.io/substitute: disabled
+  labels:
+    stateful-guardian.io/policy: "true"
+data:
+  policy.yaml: |
+    apiVersion: stateful-guardian.io/v1alpha1
+    kind: GuardianPolicy
+    selector:
+      matchLabels:
+        app: redis
+    container: redis
+    protect:
+      quorum: all-but-one
+      disruptionBudget: true
+    role:
+      script: role.sh
+    writes:
+      script: writes.sh
+      on: "role:primary"
+      every: 10s
+      timeout: 5s
+    update: {strategy: guarded}
+    hooks:
+      # The timeout includes the time in which Redis loads and copies its data.
+      rejoin:
+        script: rejoin.sh
+        timeout: 1h
+        retries: 3
+        backoff: 2s
+      # It acts only in Redis Cluster, which has several primaries and so cannot use `switchover`.
+      preStop:
+        script: cluster-failover.sh
+        timeout: 10s
+    tasks:
+      preflight: {script: preflight.sh}
+    metrics:
+    - name: redis_connected_clients
+      type: gauge
+      help: Clients that are connected
+      script: metrics.sh
+      every: 30s
+    - name: redis_memory_used_bytes
+      type: gauge
+      help: Memory that the server has allocated
+      script: metrics.sh
+      every: 30s
+    - name: redis_connected_replicas
+      type: gauge
+      help: Replicas that are connected to this pod
+      script: metrics.sh
+      every: 30s
+    drill:
+      write: {script: drill.sh}
+      session: {script: drill.sh}
+      list: {script: drill.sh}
+      fill: {script: drill.sh}
+      # Redis acknowledges a write before a replica or the disk has it.
+      loss: unreplicated
+  role.sh: |
+    #!/bin/sh
+    # Prints `primary` or `replica`. Redis Cluster has one primary for each shard.
+    set -eu
+    # Finds out how to reach Redis or Valkey, and sets REDIS_PORT, REDISCLI_AUTH and REDIS_CLI. The last is the client with its options
+    # for port, TLS and user. Use it without quotes where the function `cli` does not fit: timeout 1 $REDIS_CLI -h HOST ping
+    #
+    # Redis overwrites its own arguments, so the settings come from variables and from the files on the container's volumes. The server
+    # is asked only if there is a choice. The keys of `with` set the variables HOOK_*, which come first.
+
+    # Sets `server_process` and `server_port` from a process title such as `redis-server *:6379`.
+    find_server_process() {
+      server_process='' server_port=''
+      for _process in /proc/[0-9]*; do
+        { read -r _title < "$_process/comm"; } 2> /dev/null || continue
+        case $_title in redis-server | valkey-server) ;; *) continue;; esac
+        { read -r _title _address _mode < "$_process/cmdline"; } 2> /dev/null || true
+        case $_address$_mode in *sentinel*) continue;; esac
+        server_process=$_process
+        case ${_address##*:} in "" | *[!0-9]*) ;; *) server_port=${_address##*:};; esac
+        return
+      done
+    }
+
+    # Lists the files with settings, passwords and certificates. Writable volumes come first: a start script completes its files there.
+    find_files() {
+      _writable='' _read_only='' config_files='' sentinel_files='' password_files='' tls_folder=${HOOK_TLS_FOLDER:-}
+      if [ -r /proc/mounts ]; then
+        while read -r _ _folder _ _options _; do
+          case ${_folder#/} in "" | proc* | sys* | dev* | guardian* | etc/resolv.conf | *run/secrets/*.*) continue;; esac
+          case $_options in rw*) _writable="$_writable $_folder";; *) _read_only="$_read_only $_folder";; esac
+        done < /proc/mounts
+      fi
+      for _folder in ${HOOK_CONFIG_FILE:-} $_writable $_read_only /etc/redis /etc/valkey /usr/local/etc/redis /usr/local/etc/valkey; do
+        for _file in "$_folder" "$_folder"/* "$_folder"/conf/* "$_folder"/redis/*.conf "$_folder"/valkey/*.conf; do
+          if [ ! -f "$_file" ] || [ ! -r "$_file" ]; then continue; fi
+          case ${_file##*/} in
+          nodes*.conf | *.sh) ;;
+          *sentinel*.conf) sentinel_files="$sentinel_files $_file";;
+          *.conf | *.acl) config_files="$config_files $_file";;
+          *password*) password_files="$password_files $_file";;
+          *.key | *key.pem) : "${tls_folder:=${_file%/*}}";;
+          *) [ "$_file" != "${HOOK_CONFIG_FILE:-}" ] || config_files="$config_files $_file";;
+          esac
+        done
+      done
+    }
+
+    # Prints `login USER PASSWORD` for each password, the likeliest first, and `NAME VALUE` for the other settings.
+    print_settings() {
+      REDISCLI_AUTH=$given_password VALKEYCLI_AUTH=$given_valkey_password REDIS_PORT=$given_port awk -v password_files="$password_files" '
+        function login(user, password) { if (password != "" && !seen[user, password]++) print "login", user, password }
+        function first_line(file,  line) { if (file != "") { getline line < file; close(file) } return line }
+        function variable(name) { return ENVIRON["REDIS_" name] != "" ? ENVIRON["REDIS_" name] : ENVIRON["VALKEY_" name] }
+        function take(name, text) { if (text != "" && (!(name in value) || source[name] == FILENAME)) { value[name] = text; source[name] = FILENAME } }
+        function take_variable(name, text) { if (text != "" && !(name in value)) { value[name] = text; source[name] = "variable" } }
+        BEGIN {
+          user = ENVIRON["HOOK_USER"] != "" ? ENVIRON["HOOK_USER"] : variable("USERNAME") != "" ? variable("USERNAME") : "default"
+          login(user, first_line(ENVIRON["HOOK_PASSWORD_FILE"]))
+          login(user, ENVIRON["VALKEYCLI_AUTH"]); login(user, ENVIRON["REDISCLI_AUTH"])
+          login(user, first_line(variable("PASSWORD_FILE"))); login(user, variable("PASSWORD"))
+          for (name in ENVIRON) if (name ~ /^((REDIS|VALKEY)_.*)?(PASS|PASSWORD|AUTH)$/ && name !~ "TLS|SENTINEL|EMPTY") login(user, ENVIRON[name])
+          for (n = split(variable("ARGS") " " variable("EXTRA_FLAGS"), words, " "); n > 1; n--) if (words[n - 1] == "--requirepass") login("default", words[n])
+          if (variable("TLS_ENABLED") ~ /^(yes|true)$/) {
+            take_variable("tls-port", variable("TLS_PORT")); take_variable("tls-port", variable("TLS_PORT_NUMBER")); take_variable("tls-port", 6379)
+            take_variable("tls-replication", "yes"); take_variable("tls-ca-cert-file", variable("TLS_CA_FILE"))
+            take_variable("tls-cert-file", variable("TLS_CERT_FILE")); take_variable("tls-key-file", variable("TLS_KEY_FILE"))
+          }
+          # For a Service with the name redis, Kubernetes sets REDIS_PORT to a URL.
+          if (variable("PORT") ~ /^[0-9]+$/) take_variable("port", variable("PORT"))
+          take_variable("dir", variable("DATA_DIR"))
+        }
+        { sub(/\r$/, ""); text = $0; sub(/^[ \t]*[^ \t]+[ \t]+/, "", text); gsub(/^["\047]|["\047]?[ \t]*$/, "", text) }
+        $1 == "requirepass" { login("default", text) }
+        $1 == "user" && / [+]@all| allcommands/ { for (n = 3; n <= NF; n++) if ($n ~ /^>/) login($2, substr($n, 2)) }
+        $1 ~ /^(port|dir|tls-[a-z-]*(port|cert-file|key-file|replication|clients)|(master|primary)(auth|user))$/ { sub(/^primary/, "master", $1); take($1, text) }
+        END {
+          for (n = split(password_files, files, " "); n > 0; n--) login(user, first_line(files[n]))
+          login(value["masteruser"] != "" ? value["masteruser"] : "default", value["masterauth"])
+          take_variable("port", variable("PORT_NUMBER"))
+          for (name in value) print name, value[name]
+        }' $config_files /dev/null
+    }
+
+    # setting_of NAME sets `value` to what print_settings has found.
+    setting_of() {
+      case $settings in *"$NEWLINE$1 "*) value=${settings#*"$NEWLINE$1 "} value=${value%%"$NEWLINE"*};; *) value='';; esac
+    }
+
+    # add_tls_file OPTION SETTING FILE... adds the file of the setting, or else the first of the others that exists.
+    add_tls_file() {
+      _option=$1
+      setting_of "tls-client-$2"
+      [ -n "$value" ] || setting_of "tls-$2"
+      shift 2
+      for _file in "$value" "$@"; do
+        if [ -f "$_file" ] && [ -r "$_file" ]; then tls_options="$tls_options $_option $_file"; return; fi
+      done
+      return 1
+    }
+
+    # Sets `transports` to `PORT` and `PORT/tls`, the likelier first, and `tls_options`.
+    find_transports() {
+      setting_of port; _plain=${value:-6379}
+      setting_of tls-port; _secure=${value#0}
+      setting_of tls-replication
+      if [ -n "$_secure" ] && { [ "$_plain" = 0 ] || [ "$value" = yes ]; }; then
+        transports="${HOOK_PORT:-$_secure}/tls ${HOOK_PORT:-${server_port:-$_secure}}"
+      else
+        transports=${HOOK_PORT:-${server_port:-$_plain}}
+        [ -n "$tls_folder" ] || return 0
+        # A plain attempt at a TLS port leaves an error in the server's log, so `role` notes what has worked.
+        if [ -e /guardian/redis-has-tls ]; then transports="$transports/tls $transports"; else transports="$transports $transports/tls"; fi
+      fi
+      tls_options=--tls _in=${tls_folder:-.}
+      add_tls_file --cacert ca-cert-file "$_in"/ca.* "$_in"/*[Cc][Aa].crt "$_in"/*[Cc][Aa].pem || tls_options="$tls_options --insecure"
+      setting_of tls-auth-clients
+      if [ "$value" != no ] && add_tls_file --key key-file "$_in"/client.key "$_in"/tls.key "$_in"/[!c]*.key "$_in"/*key.pem; then
+        add_tls_file --cert cert-file "${_file%.key}.crt" "${_file%key.pem}cert.pem" "${_file%?key.pem}.pem" "${_file%.key}.pem" || true
+      fi
+    }
+
+    # use_connection TRANSPORT LOGINS takes the first line of LOGINS. Without one, it uses no password.
+    use_connection() {
+      REDIS_PORT=${1%/tls} REDIS_CLI=$client_program _login=${2%%"$NEWLINE"*}
+      [ "$REDIS_PORT" = 6379 ] || REDIS_CLI="$REDIS_CLI -p $REDIS_PORT"
+      case $1 in */tls) REDIS_CLI="$REDIS_CLI $tls_options";; esac
+      case $_login in "login "*) _login=${_login#login };; *) unset REDISCLI_AUTH; return;; esac
+      [ "${_login%% *}" = default ] || REDIS_CLI="$REDIS_CLI --user ${_login%% *}"
+      export REDISCLI_AUTH="${_login#* }"
+    }
+
+    # try_logins HOST TRANSPORT keeps the first login with which the server tells its role.
+    try_logins() {
+      _logins=${settings#"$NEWLINE"}
+      while :; do
+        use_connection "$2" "$_logins"
+        case $(timeout 1 $REDIS_CLI -h "$1" role 2>&1) in
+        master* | slave*) return 0;;
+        *AUTH* | *NOPERM*) known_transport=$2;;
+        *) return 1;;
+        esac
+        case $_logins in "login "*) _logins=${_logins#*"$NEWLINE"};; *) return 1;; esac
+      done
+    }
+
+    # find_connection HOST... chooses among the settings with the first host that answers, and otherwise takes the likeliest.
+    find_connection() {
+      find_server_process
+      find_files
+      settings=$NEWLINE$(print_settings)$NEWLINE
+      find_transports
+      known_transport=''
+      case $transports$settings in
+      */tls"$NEWLINE"* | *"/tls "* | *"${NEWLINE}login "*)
+        for _host; do
+          for _transport in $transports; do
+            if try_logins "$_host" "$_transport"; then note_transport; return; fi
+            [ -z "$known_transport" ] || break 2
+          done
+        done;;
+      esac
+      use_connection "${known_transport:-${transports%% *}}" "${settings#"$NEWLINE"}"
+    }
+
+    note_transport() {
+      case ${GUARDIAN_HOOK:-}.$_transport in role.*/tls) [ -e /guardian/redis-has-tls ] || touch /guardian/redis-has-tls 2> /dev/null || true;; esac
+    }
+
+    # Sets DATA_FOLDER, unless `with` has. The server works in that folder.
+    find_data_folder() {
+      [ -n "${DATA_FOLDER:-}" ] || [ -z "$server_process" ] || DATA_FOLDER=$(readlink "$server_process/cwd" 2> /dev/null) || true
+      setting_of dir
+      case $value in [!.]*) : "${DATA_FOLDER:=$value}";; *) : "${DATA_FOLDER:=/data}";; esac
+    }
+
+    # Waits until the server of this pod has loaded its data. Its start script may write the settings only now.
+    wait_for_server() {
+      until _answer=$(cli ping 2>&1) && [ "$_answer" = PONG ]; do
+        sleep 0.2
+        find_connection 127.0.0.1
+        case $_answer in
+        *MASTERDOWN*) return 0;;
+        *NOAUTH*) case $(cli ping 2>&1) in *NOAUTH*) fail "$NO_LOGIN";; esac;;
+        esac
+      done
+    }
+
+    cli() { $REDIS_CLI -e "$@"; }
+    # cli_on POD COMMAND... asks a pod by its name, its DNS name or its address.
+    cli_on() {
+      case $1 in "$GUARDIAN_POD") host=127.0.0.1;; *[.:]*) host=$1;; *) host=$1.$GUARDIAN_SERVICE;; esac
+      shift
+      timeout 3 $REDIS_CLI -e -h "$host" "$@"
+    }
+    # field NAME INFO prints one value of the output of INFO.
+    field() { echo "$2" | tr -d '\r' | sed -n "s/^$1://p"; }
+    # A server that has just started is a master, too. One that has received data before was a replica, and has been promoted.
+    is_promoted() { [ "$(field role "$1")" = master ] && [ "$(field total_net_repl_input_bytes "$1")" != 0 ]; }
+    fail() { echo "$1" >&2; exit 1; }
+
+    NEWLINE='
+    '
+    NO_LOGIN="Redis accepts no password that this container has. Put it into the variable REDISCLI_AUTH, or mount it and set with.passwordFile"
+    given_password=${REDISCLI_AUTH:-} given_valkey_password=${VALKEYCLI_AUTH:-} given_port=${REDIS_PORT:-}
+    unset VALKEYCLI_AUTH
+    if command -v redis-cli > /dev/null; then client_program=redis-cli; else client_program=valkey-cli; fi
+    case ${GUARDIAN_HOOK:-} in drill.write | drill.session) find_connection "$GUARDIAN_HOST";; *) find_connection 127.0.0.1;; esac
+    info=$(cli info replication)
+    case $info in *role:master*) echo primary;; *role:slave*) echo replica;; *) fail "Redis does not tell its role: $info";; esac
+  writes.sh: |
+    #!/bin/sh
+    # Runs in a primary. Redis checks SETRANGE like every write, but an empty value creates and changes no key.
+    set -eu
+    # Finds out how to reach Redis or Valkey, and sets REDIS_PORT, REDISCLI_AUTH and REDIS_CLI. The last is the client with its options
+    # for port, TLS and user. Use it without quotes where the function `cli` does not fit: timeout 1 $REDIS_CLI -h HOST ping
+    #
+    # Redis overwrites its own arguments, so the settings come from variables and from the files on the container's volumes. The server
+    # is asked only if there is a choice. The keys of `with` set the variables HOOK_*, which come first.
+
+    # Sets `server_process` and `server_port` from a process title such as `redis-server *:6379`.
+    find_server_process() {
+      server_process='' server_port=''
+      for _process in /proc/[0-9]*; do
+        { read -r _title < "$_process/comm"; } 2> /dev/null || continue
+        case $_title in redis-server | valkey-server) ;; *) continue;; esac
+        { read -r _title _address _mode < "$_process/cmdline"; } 2> /dev/null || true
+        case $_address$_mode in *sentinel*) continue;; esac
+        server_process=$_process
+        case ${_address##*:} in "" | *[!0-9]*) ;; *) server_port=${_address##*:};; esac
+        return
+      done
+    }
+
+    # Lists the files with settings, passwords and certificates. Writable volumes come first: a start script completes its files there.
+    find_files() {
+      _writable='' _read_only='' config_files='' sentinel_files='' password_files='' tls_folder=${HOOK_TLS_FOLDER:-}
+      if [ -r /proc/mounts ]; then
+        while read -r _ _folder _ _options _; do
+          case ${_folder#/} in "" | proc* | sys* | dev* | guardian* | etc/resolv.conf | *run/secrets/*.*) continue;; esac
+          case $_options in rw*) _writable="$_writable $_folder";; *) _read_only="$_read_only $_folder";; esac
+        done < /proc/mounts
+      fi
+      for _folder in ${HOOK_CONFIG_FILE:-} $_writable $_read_only /etc/redis /etc/valkey /usr/local/etc/redis /usr/local/etc/valkey; do
+        for _file in "$_folder" "$_folder"/* "$_folder"/conf/* "$_folder"/redis/*.conf "$_folder"/valkey/*.conf; do
+          if [ ! -f "$_file" ] || [ ! -r "$_file" ]; then continue; fi
+          case ${_file##*/} in
+          nodes*.conf | *.sh) ;;
+          *sentinel*.conf) sentinel_files="$sentinel_files $_file";;
+          *.conf | *.acl) config_files="$config_files $_file";;
+          *password*) password_files="$password_files $_file";;
+          *.key | *key.pem) : "${tls_folder:=${_file%/*}}";;
+          *) [ "$_file" != "${HOOK_CONFIG_FILE:-}" ] || config_files="$config_files $_file";;
+          esac
+        done
+      done
+    }
+
+    # Prints `login USER PASSWORD` for each password, the likeliest first, and `NAME VALUE` for the other settings.
+    print_settings() {
+      REDISCLI_AUTH=$given_password VALKEYCLI_AUTH=$given_valkey_password REDIS_PORT=$given_port awk -v password_files="$password_files" '
+        function login(user, password) { if (password != "" && !seen[user, password]++) print "login", user, password }
+        function first_line(file,  line) { if (file != "") { getline line < file; close(file) } return line }
+        function variable(name) { return ENVIRON["REDIS_" name] != "" ? ENVIRON["REDIS_" name] : ENVIRON["VALKEY_" name] }
+        function take(name, text) { if (text != "" && (!(name in value) || source[name] == FILENAME)) { value[name] = text; source[name] = FILENAME } }
+        function take_variable(name, text) { if (text != "" && !(name in value)) { value[name] = text; source[name] = "variable" } }
+        BEGIN {
+          user = ENVIRON["HOOK_USER"] != "" ? ENVIRON["HOOK_USER"] : variable("USERNAME") != "" ? variable("USERNAME") : "default"
+          login(user, first_line(ENVIRON["HOOK_PASSWORD_FILE"]))
+          login(user, ENVIRON["VALKEYCLI_AUTH"]); login(user, ENVIRON["REDISCLI_AUTH"])
+          login(user, first_line(variable("PASSWORD_FILE"))); login(user, variable("PASSWORD"))
+          for (name in ENVIRON) if (name ~ /^((REDIS|VALKEY)_.*)?(PASS|PASSWORD|AUTH)$/ && name !~ "TLS|SENTINEL|EMPTY") login(user, ENVIRON[name])
+          for (n = split(variable("ARGS") " " variable("EXTRA_FLAGS"), words, " "); n > 1; n--) if (words[n - 1] == "--requirepass") login("default", words[n])
+          if (variable("TLS_ENABLED") ~ /^(yes|true)$/) {
+            take_variable("tls-port", variable("TLS_PORT")); take_variable("tls-port", variable("TLS_PORT_NUMBER")); take_variable("tls-port", 6379)
+            take_variable("tls-replication", "yes"); take_variable("tls-ca-cert-file", variable("TLS_CA_FILE"))
+            take_variable("tls-cert-file", variable("TLS_CERT_FILE")); take_variable("tls-key-file", variable("TLS_KEY_FILE"))
+          }
+          # For a Service with the name redis, Kubernetes sets REDIS_PORT to a URL.
+          if (variable("PORT") ~ /^[0-9]+$/) take_variable("port", variable("PORT"))
+          take_variable("dir", variable("DATA_DIR"))
+        }
+        { sub(/\r$/, ""); text = $0; sub(/^[ \t]*[^ \t]+[ \t]+/, "", text); gsub(/^["\047]|["\047]?[ \t]*$/, "", text) }
+        $1 == "requirepass" { login("default", text) }
+        $1 == "user" && / [+]@all| allcommands/ { for (n = 3; n <= NF; n++) if ($n ~ /^>/) login($2, substr($n, 2)) }
+        $1 ~ /^(port|dir|tls-[a-z-]*(port|cert-file|key-file|replication|clients)|(master|primary)(auth|user))$/ { sub(/^primary/, "master", $1); take($1, text) }
+        END {
+          for (n = split(password_files, files, " "); n > 0; n--) login(user, first_line(files[n]))
+          login(value["masteruser"] != "" ? value["masteruser"] : "default", value["masterauth"])
+          take_variable("port", variable("PORT_NUMBER"))
+          for (name in value) print name, value[name]
+        }' $config_files /dev/null
+    }
+
+    # setting_of NAME sets `value` to what print_settings has found.
+    setting_of() {
+      case $settings in *"$NEWLINE$1 "*) value=${settings#*"$NEWLINE$1 "} value=${value%%"$NEWLINE"*};; *) value='';; esac
+    }
+
+    # add_tls_file OPTION SETTING FILE... adds the file of the setting, or else the first of the others that exists.
+    add_tls_file() {
+      _option=$1
+      setting_of "tls-client-$2"
+      [ -n "$value" ] || setting_of "tls-$2"
+      shift 2
+      for _file in "$value" "$@"; do
+        if [ -f "$_file" ] && [ -r "$_file" ]; then tls_options="$tls_options $_option $_file"; return; fi
+      done
+      return 1
+    }
+
+    # Sets `transports` to `PORT` and `PORT/tls`, the likelier first, and `tls_options`.
+    find_transports() {
+      setting_of port; _plain=${value:-6379}
+      setting_of tls-port; _secure=${value#0}
+      setting_of tls-replication
+      if [ -n "$_secure" ] && { [ "$_plain" = 0 ] || [ "$value" = yes ]; }; then
+        transports="${HOOK_PORT:-$_secure}/tls ${HOOK_PORT:-${server_port:-$_secure}}"
+      else
+        transports=${HOOK_PORT:-${server_port:-$_plain}}
+        [ -n "$tls_folder" ] || return 0
+        # A plain attempt at a TLS port leaves an error in the server's log, so `role` notes what has worked.
+        if [ -e /guardian/redis-has-tls ]; then transports="$transports/tls $transports"; else transports="$transports $transports/tls"; fi
+      fi
+      tls_options=--tls _in=${tls_folder:-.}
+      add_tls_file --cacert ca-cert-file "$_in"/ca.* "$_in"/*[Cc][Aa].crt "$_in"/*[Cc][Aa].pem || tls_options="$tls_options --insecure"
+      setting_of tls-auth-clients
+      if [ "$value" != no ] && add_tls_file --key key-file "$_in"/client.key "$_in"/tls.key "$_in"/[!c]*.key "$_in"/*key.pem; then
+        add_tls_file --cert cert-file "${_file%.key}.crt" "${_file%key.pem}cert.pem" "${_file%?key.pem}.pem" "${_file%.key}.pem" || true
+      fi
+    }
+
+    # use_connection TRANSPORT LOGINS takes the first line of LOGINS. Without one, it uses no password.
+    use_connection() {
+      REDIS_PORT=${1%/tls} REDIS_CLI=$client_program _login=${2%%"$NEWLINE"*}
+      [ "$REDIS_PORT" = 6379 ] || REDIS_CLI="$REDIS_CLI -p $REDIS_PORT"
+      case $1 in */tls) REDIS_CLI="$REDIS_CLI $tls_options";; esac
+      case $_login in "login "*) _login=${_login#login };; *) unset REDISCLI_AUTH; return;; esac
+      [ "${_login%% *}" = default ] || REDIS_CLI="$REDIS_CLI --user ${_login%% *}"
+      export REDISCLI_AUTH="${_login#* }"
+    }
+
+    # try_logins HOST TRANSPORT keeps the first login with which the server tells its role.
+    try_logins() {
+      _logins=${settings#"$NEWLINE"}
+      while :; do
+        use_connection "$2" "$_logins"
+        case $(timeout 1 $REDIS_CLI -h "$1" role 2>&1) in
+        master* | slave*) return 0;;
+        *AUTH* | *NOPERM*) known_transport=$2;;
+        *) return 1;;
+        esac
+        case $_logins in "login "*) _logins=${_logins#*"$NEWLINE"};; *) return 1;; esac
+      done
+    }
+
+    # find_connection HOST... chooses among the settings with the first host that answers, and otherwise takes the likeliest.
+    find_connection() {
+      find_server_process
+      find_files
+      settings=$NEWLINE$(print_settings)$NEWLINE
+      find_transports
+      known_transport=''
+      case $transports$settings in
+      */tls"$NEWLINE"* | *"/tls "* | *"${NEWLINE}login "*)
+        for _host; do
+          for _transport in $transports; do
+            if try_logins "$_host" "$_transport"; then note_transport; return; fi
+            [ -z "$known_transport" ] || break 2
+          done
+        done;;
+      esac
+      use_connection "${known_transport:-${transports%% *}}" "${settings#"$NEWLINE"}"
+    }
+
+    note_transport() {
+      case ${GUARDIAN_HOOK:-}.$_transport in role.*/tls) [ -e /guardian/redis-has-tls ] || touch /guardian/redis-has-tls 2> /dev/null || true;; esac
+    }
+
+    # Sets DATA_FOLDER, unless `with` has. The server works in that folder.
+    find_data_folder() {
+      [ -n "${DATA_FOLDER:-}" ] || [ -z "$server_process" ] || DATA_FOLDER=$(readlink "$server_process/cwd" 2> /dev/null) || true
+      setting_of dir
+      case $value in [!.]*) : "${DATA_FOLDER:=$value}";; *) : "${DATA_FOLDER:=/data}";; esac
+    }
+
+    # Waits until the server of this pod has loaded its data. Its start script may write the settings only now.
+    wait_for_server() {
+      until _answer=$(cli ping 2>&1) && [ "$_answer" = PONG ]; do
+        sleep 0.2
+        find_connection 127.0.0.1
+        case $_answer in
+        *MASTERDOWN*) return 0;;
+        *NOAUTH*) case $(cli ping 2>&1) in *NOAUTH*) fail "$NO_LOGIN";; esac;;
+        esac
+      done
+    }
+
+    cli() { $REDIS_CLI -e "$@"; }
+    # cli_on POD COMMAND... asks a pod by its name, its DNS name or its address.
+    cli_on() {
+      case $1 in "$GUARDIAN_POD") host=127.0.0.1;; *[.:]*) host=$1;; *) host=$1.$GUARDIAN_SERVICE;; esac
+      shift
+      timeout 3 $REDIS_CLI -e -h "$host" "$@"
+    }
+    # field NAME INFO prints one value of the output of INFO.
+    field() { echo "$2" | tr -d '\r' | sed -n "s/^$1://p"; }
+    # A server that has just started is a master, too. One that has received data before was a replica, and has been promoted.
+    is_promoted() { [ "$(field role "$1")" = master ] && [ "$(field total_net_repl_input_bytes "$1")" != 0 ]; }
+    fail() { echo "$1" >&2; exit 1; }
+
+    NEWLINE='
+    '
+    NO_LOGIN="Redis accepts no password that this container has. Put it into the variable REDISCLI_AUTH, or mount it and set with.passwordFile"
+    given_password=${REDISCLI_AUTH:-} given_valkey_password=${VALKEYCLI_AUTH:-} given_port=${REDIS_PORT:-}
+    unset VALKEYCLI_AUTH
+    if command -v redis-cli > /dev/null; then client_program=redis-cli; else client_program=valkey-cli; fi
+    case ${GUARDIAN_HOOK:-} in drill.write | drill.session) find_connection "$GUARDIAN_HOST";; *) find_connection 127.0.0.1;; esac
+    if error=$(cli -c setrange stateful-guardian:write-check 0 "" 2>&1); then exit 0; fi
+    case $error in
+    *NOREPLICAS*) fail "Redis has fewer connected replicas than min-replicas-to-write (NOREPLICAS)";;
+    *MISCONF*) fail "Redis cannot save its data (MISCONF). Check the free space and the permissions of its volume";;
+    *OOM*) fail "Redis has reached maxmemory, and may evict no key (OOM)";;
+    *CLUSTERDOWN*) fail "Redis Cluster has no primary for some of its slots (CLUSTERDOWN)";;
+    *NOAUTH*) fail "$NO_LOGIN";;
+    *) fail "Redis refuses a write: $error";;
+    esac
+  rejoin.sh: |
+    #!/bin/sh
+    # Waits until this pod has loaded its data and, as a replica, has caught up with its primary.
+    set -eu
+    # Finds out how to reach Redis or Valkey, and sets REDIS_PORT, REDISCLI_AUTH and REDIS_CLI. The last is the client with its options
+    # for port, TLS and user. Use it without quotes where the function `cli` does not fit: timeout 1 $REDIS_CLI -h HOST ping
+    #
+    # Redis overwrites its own arguments, so the settings come from variables and from the files on the container's volumes. The server
+    # is asked only if there is a choice. The keys of `with` set the variables HOOK_*, which come first.
+
+    # Sets `server_process` and `server_port` from a process title such as `redis-server *:6379`.
+    find_server_process() {
+      server_process='' server_port=''
+      for _process in /proc/[0-9]*; do
+        { read -r _title < "$_process/comm"; } 2> /dev/null || continue
+        case $_title in redis-server | valkey-server) ;; *) continue;; esac
+        { read -r _title _address _mode < "$_process/cmdline"; } 2> /dev/null || true
+        case $_address$_mode in *sentinel*) continue;; esac
+        server_process=$_process
+        case ${_address##*:} in "" | *[!0-9]*) ;; *) server_port=${_address##*:};; esac
+        return
+      done
+    }
+
+    # Lists the files with settings, passwords and certificates. Writable volumes come first: a start script completes its files there.
+    find_files() {
+      _writable='' _read_only='' config_files='' sentinel_files='' password_files='' tls_folder=${HOOK_TLS_FOLDER:-}
+      if [ -r /proc/mounts ]; then
+        while read -r _ _folder _ _options _; do
+          case ${_folder#/} in "" | proc* | sys* | dev* | guardian* | etc/resolv.conf | *run/secrets/*.*) continue;; esac
+          case $_options in rw*) _writable="$_writable $_folder";; *) _read_only="$_read_only $_folder";; esac
+        done < /proc/mounts
+      fi
+      for _folder in ${HOOK_CONFIG_FILE:-} $_writable $_read_only /etc/redis /etc/valkey /usr/local/etc/redis /usr/local/etc/valkey; do
+        for _file in "$_folder" "$_folder"/* "$_folder"/conf/* "$_folder"/redis/*.conf "$_folder"/valkey/*.conf; do
+          if [ ! -f "$_file" ] || [ ! -r "$_file" ]; then continue; fi
+          case ${_file##*/} in
+          nodes*.conf | *.sh) ;;
+          *sentinel*.conf) sentinel_files="$sentinel_files $_file";;
+          *.conf | *.acl) config_files="$config_files $_file";;
+          *password*) password_files="$password_files $_file";;
+          *.key | *key.pem) : "${tls_folder:=${_file%/*}}";;
+          *) [ "$_file" != "${HOOK_CONFIG_FILE:-}" ] || config_files="$config_files $_file";;
+          esac
+        done
+      done
+    }
+
+    # Prints `login USER PASSWORD` for each password, the likeliest first, and `NAME VALUE` for the other settings.
+    print_settings() {
+      REDISCLI_AUTH=$given_password VALKEYCLI_AUTH=$given_valkey_password REDIS_PORT=$given_port awk -v password_files="$password_files" '
+        function login(user, password) { if (password != "" && !seen[user, password]++) print "login", user, password }
+        function first_line(file,  line) { if (file != "") { getline line < file; close(file) } return line }
+        function variable(name) { return ENVIRON["REDIS_" name] != "" ? ENVIRON["REDIS_" name] : ENVIRON["VALKEY_" name] }
+        function take(name, text) { if (text != "" && (!(name in value) || source[name] == FILENAME)) { value[name] = text; source[name] = FILENAME } }
+        function take_variable(name, text) { if (text != "" && !(name in value)) { value[name] = text; source[name] = "variable" } }
+        BEGIN {
+          user = ENVIRON["HOOK_USER"] != "" ? ENVIRON["HOOK_USER"] : variable("USERNAME") != "" ? variable("USERNAME") : "default"
+          login(user, first_line(ENVIRON["HOOK_PASSWORD_FILE"]))
+          login(user, ENVIRON["VALKEYCLI_AUTH"]); login(user, ENVIRON["REDISCLI_AUTH"])
+          login(user, first_line(variable("PASSWORD_FILE"))); login(user, variable("PASSWORD"))
+          for (name in ENVIRON) if (name ~ /^((REDIS|VALKEY)_.*)?(PASS|PASSWORD|AUTH)$/ && name !~ "TLS|SENTINEL|EMPTY") login(user, ENVIRON[name])
+          for (n = split(variable("ARGS") " " variable("EXTRA_FLAGS"), words, " "); n > 1; n--) if (words[n - 1] == "--requirepass") login("default", words[n])
+          if (variable("TLS_ENABLED") ~ /^(yes|true)$/) {
+            take_variable("tls-port", variable("TLS_PORT")); take_variable("tls-port", variable("TLS_PORT_NUMBER")); take_variable("tls-port", 6379)
+            take_variable("tls-replication", "yes"); take_variable("tls-ca-cert-file", variable("TLS_CA_FILE"))
+            take_variable("tls-cert-file", variable("TLS_CERT_FILE")); take_variable("tls-key-file", variable("TLS_KEY_FILE"))
+          }
+          # For a Service with the name redis, Kubernetes sets REDIS_PORT to a URL.
+          if (variable("PORT") ~ /^[0-9]+$/) take_variable("port", variable("PORT"))
+          take_variable("dir", variable("DATA_DIR"))
+        }
+        { sub(/\r$/, ""); text = $0; sub(/^[ \t]*[^ \t]+[ \t]+/, "", text); gsub(/^["\047]|["\047]?[ \t]*$/, "", text) }
+        $1 == "requirepass" { login("default", text) }
+        $1 == "user" && / [+]@all| allcommands/ { for (n = 3; n <= NF; n++) if ($n ~ /^>/) login($2, substr($n, 2)) }
+        $1 ~ /^(port|dir|tls-[a-z-]*(port|cert-file|key-file|replication|clients)|(master|primary)(auth|user))$/ { sub(/^primary/, "master", $1); take($1, text) }
+        END {
+          for (n = split(password_files, files, " "); n > 0; n--) login(user, first_line(files[n]))
+          login(value["masteruser"] != "" ? value["masteruser"] : "default", value["masterauth"])
+          take_variable("port", variable("PORT_NUMBER"))
+          for (name in value) print name, value[name]
+        }' $config_files /dev/null
+    }
+
+    # setting_of NAME sets `value` to what print_settings has found.
+    setting_of() {
+      case $settings in *"$NEWLINE$1 "*) value=${settings#*"$NEWLINE$1 "} value=${value%%"$NEWLINE"*};; *) value='';; esac
+    }
+
+    # add_tls_file OPTION SETTING FILE... adds the file of the setting, or else the first of the others that exists.
+    add_tls_file() {
+      _option=$1
+      setting_of "tls-client-$2"
+      [ -n "$value" ] || setting_of "tls-$2"
+      shift 2
+      for _file in "$value" "$@"; do
+        if [ -f "$_file" ] && [ -r "$_file" ]; then tls_options="$tls_options $_option $_file"; return; fi
+      done
+      return 1
+    }
+
+    # Sets `transports` to `PORT` and `PORT/tls`, the likelier first, and `tls_options`.
+    find_transports() {
+      setting_of port; _plain=${value:-6379}
+      setting_of tls-port; _secure=${value#0}
+      setting_of tls-replication
+      if [ -n "$_secure" ] && { [ "$_plain" = 0 ] || [ "$value" = yes ]; }; then
+        transports="${HOOK_PORT:-$_secure}/tls ${HOOK_PORT:-${server_port:-$_secure}}"
+      else
+        transports=${HOOK_PORT:-${server_port:-$_plain}}
+        [ -n "$tls_folder" ] || return 0
+        # A plain attempt at a TLS port leaves an error in the server's log, so `role` notes what has worked.
+        if [ -e /guardian/redis-has-tls ]; then transports="$transports/tls $transports"; else transports="$transports $transports/tls"; fi
+      fi
+      tls_options=--tls _in=${tls_folder:-.}
+      add_tls_file --cacert ca-cert-file "$_in"/ca.* "$_in"/*[Cc][Aa].crt "$_in"/*[Cc][Aa].pem || tls_options="$tls_options --insecure"
+      setting_of tls-auth-clients
+      if [ "$value" != no ] && add_tls_file --key key-file "$_in"/client.key "$_in"/tls.key "$_in"/[!c]*.key "$_in"/*key.pem; then
+        add_tls_file --cert cert-file "${_file%.key}.crt" "${_file%key.pem}cert.pem" "${_file%?key.pem}.pem" "${_file%.key}.pem" || true
+      fi
+    }
+
+    # use_connection TRANSPORT LOGINS takes the first line of LOGINS. Without one, it uses no password.
+    use_connection() {
+      REDIS_PORT=${1%/tls} REDIS_CLI=$client_program _login=${2%%"$NEWLINE"*}
+      [ "$REDIS_PORT" = 6379 ] || REDIS_CLI="$REDIS_CLI -p $REDIS_PORT"
+      case $1 in */tls) REDIS_CLI="$REDIS_CLI $tls_options";; esac
+      case $_login in "login "*) _login=${_login#login };; *) unset REDISCLI_AUTH; return;; esac
+      [ "${_login%% *}" = default ] || REDIS_CLI="$REDIS_CLI --user ${_login%% *}"
+      export REDISCLI_AUTH="${_login#* }"
+    }
+
+    # try_logins HOST TRANSPORT keeps the first login with which the server tells its role.
+    try_logins() {
+      _logins=${settings#"$NEWLINE"}
+      while :; do
+        use_connection "$2" "$_logins"
+        case $(timeout 1 $REDIS_CLI -h "$1" role 2>&1) in
+        master* | slave*) return 0;;
+        *AUTH* | *NOPERM*) known_transport=$2;;
+        *) return 1;;
+        esac
+        case $_logins in "login "*) _logins=${_logins#*"$NEWLINE"};; *) return 1;; esac
+      done
+    }
+
+    # find_connection HOST... chooses among the settings with the first host that answers, and otherwise takes the likeliest.
+    find_connection() {
+      find_server_process
+      find_files
+      settings=$NEWLINE$(print_settings)$NEWLINE
+      find_transports
+      known_transport=''
+      case $transports$settings in
+      */tls"$NEWLINE"* | *"/tls "* | *"${NEWLINE}login "*)
+        for _host; do
+          for _transport in $transports; do
+            if try_logins "$_host" "$_transport"; then note_transport; return; fi
+            [ -z "$known_transport" ] || break 2
+          done
+        done;;
+      esac
+      use_connection "${known_transport:-${transports%% *}}" "${settings#"$NEWLINE"}"
+    }
+
+    note_transport() {
+      case ${GUARDIAN_HOOK:-}.$_transport in role.*/tls) [ -e /guardian/redis-has-tls ] || touch /guardian/redis-has-tls 2> /dev/null || true;; esac
+    }
+
+    # Sets DATA_FOLDER, unless `with` has. The server works in that folder.
+    find_data_folder() {
+      [ -n "${DATA_FOLDER:-}" ] || [ -z "$server_process" ] || DATA_FOLDER=$(readlink "$server_process/cwd" 2> /dev/null) || true
+      setting_of dir
+      case $value in [!.]*) : "${DATA_FOLDER:=$value}";; *) : "${DATA_FOLDER:=/data}";; esac
+    }
+
+    # Waits until the server of this pod has loaded its data. Its start script may write the settings only now.
+    wait_for_server() {
+      until _answer=$(cli ping 2>&1) && [ "$_answer" = PONG ]; do
+        sleep 0.2
+        find_connection 127.0.0.1
+        case $_answer in
+        *MASTERDOWN*) return 0;;
+        *NOAUTH*) case $(cli ping 2>&1) in *NOAUTH*) fail "$NO_LOGIN";; esac;;
+        esac
+      done
+    }
+
+    cli() { $REDIS_CLI -e "$@"; }
+    # cli_on POD COMMAND... asks a pod by its name, its DNS name or its address.
+    cli_on() {
+      case $1 in "$GUARDIAN_POD") host=127.0.0.1;; *[.:]*) host=$1;; *) host=$1.$GUARDIAN_SERVICE;; esac
+      shift
+      timeout 3 $REDIS_CLI -e -h "$host" "$@"
+    }
+    # field NAME INFO prints one value of the output of INFO.
+    field() { echo "$2" | tr -d '\r' | sed -n "s/^$1://p"; }
+    # A server that has just started is a master, too. One that has received data before was a replica, and has been promoted.
+    is_promoted() { [ "$(field role "$1")" = master ] && [ "$(field total_net_repl_input_bytes "$1")" != 0 ]; }
+    fail() { echo "$1" >&2; exit 1; }
+
+    NEWLINE='
+    '
+    NO_LOGIN="Redis accepts no password that this container has. Put it into the variable REDISCLI_AUTH, or mount it and set with.passwordFile"
+    given_password=${REDISCLI_AUTH:-} given_valkey_password=${VALKEYCLI_AUTH:-} given_port=${REDIS_PORT:-}
+    unset VALKEYCLI_AUTH
+    if command -v redis-cli > /dev/null; then client_program=redis-cli; else client_program=valkey-cli; fi
+    case ${GUARDIAN_HOOK:-} in drill.write | drill.session) find_connection "$GUARDIAN_HOST";; *) find_connection 127.0.0.1;; esac
+    # Functions that wait until the server of this pod has all data. They change nothing.
+
+    # The seconds for which a pod may make no progress. The hook then fails, so that `guardian status` shows why, and is repeated.
+    : "${PATIENCE:=120}"
+
+    # Succeeds in a primary, and in a replica that has what its primary had at the first call. Otherwise it sets `obstacle`.
+    has_caught_up() {
+      obstacle="Redis does not answer"
+      info=$(cli info 2> /dev/null) || return 1
+      [ "$(field role "$info")" != master ] || return 0
+      source=$(field master_host "$info")
+      case $(field master_sync_in_progress "$info")$(field loading "$info") in *1*) obstacle=''; return 1;; esac
+      if [ "$(field master_link_status "$info")" != up ]; then
+        obstacle="This replica is not connected to its primary $source. Check that pod, masterauth, and the log of this container" goal=''
+        return 1
+      fi
+      # A primary outside this StatefulSet may have another password. The link then has to be enough.
+      [ -n "$goal" ] || goal=$(field master_repl_offset "$(timeout 3 $REDIS_CLI -h "$source" -p "$(field master_port "$info")" info replication 2> /dev/null)")
+      obstacle=''
+      [ "$(field slave_repl_offset "$info")" -ge "${goal:-0}" ]
+    }
+
+    # wait_until CONDITION fails the hook if the condition names an obstacle for too long. Without one, data is being copied.
+    wait_until() {
+      goal='' end=$(($(date +%s) + PATIENCE))
+      until "$1"; do
+        now=$(date +%s)
+        if [ -z "$obstacle" ]; then end=$((now + PATIENCE)); elif [ "$now" -ge "$end" ]; then fail "$obstacle"; fi
+        sleep 0.5
+      done
+    }
+
+    # A former primary of Redis Cluster learns of its successor before it reports the state `ok`, so the state is checked first.
+    is_back() {
+      state=$(cli cluster info 2> /dev/null) || state=''
+      case $state in *cluster_state:fail*)
+        obstacle="Redis Cluster is down, or this pod is not part of it. CLUSTER NODES shows which nodes it misses"
+        return 1;;
+      esac
+      has_caught_up
+    }
+
+    wait_for_server
+    wait_until is_back
+  cluster-failover.sh: |
+    #!/bin/sh
+    # Runs before a pod stops. In a primary of Redis Cluster, it asks a replica to take over, so that the shard is not down until the
+    # others notice. Redis pauses the clients until that replica has all data. Everywhere else, this script does nothing.
+    set -eu
+    # Finds out how to reach Redis or Valkey, and sets REDIS_PORT, REDISCLI_AUTH and REDIS_CLI. The last is the client with its options
+    # for port, TLS and user. Use it without quotes where the function `cli` does not fit: timeout 1 $REDIS_CLI -h HOST ping
+    #
+    # Redis overwrites its own arguments, so the settings come from variables and from the files on the container's volumes. The server
+    # is asked only if there is a choice. The keys of `with` set the variables HOOK_*, which come first.
+
+    # Sets `server_process` and `server_port` from a process title such as `redis-server *:6379`.
+    find_server_process() {
+      server_process='' server_port=''
+      for _process in /proc/[0-9]*; do
+        { read -r _title < "$_process/comm"; } 2> /dev/null || continue
+        case $_title in redis-server | valkey-server) ;; *) continue;; esac
+        { read -r _title _address _mode < "$_process/cmdline"; } 2> /dev/null || true
+        case $_address$_mode in *sentinel*) continue;; esac
+        server_process=$_process
+        case ${_address##*:} in "" | *[!0-9]*) ;; *) server_port=${_address##*:};; esac
+        return
+      done
+    }
+
+    # Lists the files with settings, passwords and certificates. Writable volumes come first: a start script completes its files there.
+    find_files() {
+      _writable='' _read_only='' config_files='' sentinel_files='' password_files='' tls_folder=${HOOK_TLS_FOLDER:-}
+      if [ -r /proc/mounts ]; then
+        while read -r _ _folder _ _options _; do
+          case ${_folder#/} in "" | proc* | sys* | dev* | guardian* | etc/resolv.conf | *run/secrets/*.*) continue;; esac
+          case $_options in rw*) _writable="$_writable $_folder";; *) _read_only="$_read_only $_folder";; esac
+        done < /proc/mounts
+      fi
+      for _folder in ${HOOK_CONFIG_FILE:-} $_writable $_read_only /etc/redis /etc/valkey /usr/local/etc/redis /usr/local/etc/valkey; do
+        for _file in "$_folder" "$_folder"/* "$_folder"/conf/* "$_folder"/redis/*.conf "$_folder"/valkey/*.conf; do
+          if [ ! -f "$_file" ] || [ ! -r "$_file" ]; then continue; fi
+          case ${_file##*/} in
+          nodes*.conf | *.sh) ;;
+          *sentinel*.conf) sentinel_files="$sentinel_files $_file";;
+          *.conf | *.acl) config_files="$config_files $_file";;
+          *password*) password_files="$password_files $_file";;
+          *.key | *key.pem) : "${tls_folder:=${_file%/*}}";;
+          *) [ "$_file" != "${HOOK_CONFIG_FILE:-}" ] || config_files="$config_files $_file";;
+          esac
+        done
+      done
+    }
+
+    # Prints `login USER PASSWORD` for each password, the likeliest first, and `NAME VALUE` for the other settings.
+    print_settings() {
+      REDISCLI_AUTH=$given_password VALKEYCLI_AUTH=$given_valkey_password REDIS_PORT=$given_port awk -v password_files="$password_files" '
+        function login(user, password) { if (password != "" && !seen[user, password]++) print "login", user, password }
+        function first_line(file,  line) { if (file != "") { getline line < file; close(file) } return line }
+        function variable(name) { return ENVIRON["REDIS_" name] != "" ? ENVIRON["REDIS_" name] : ENVIRON["VALKEY_" name] }
+        function take(name, text) { if (text != "" && (!(name in value) || source[name] == FILENAME)) { value[name] = text; source[name] = FILENAME } }
+        function take_variable(name, text) { if (text != "" && !(name in value)) { value[name] = text; source[name] = "variable" } }
+        BEGIN {
+          user = ENVIRON["HOOK_USER"] != "" ? ENVIRON["HOOK_USER"] : variable("USERNAME") != "" ? variable("USERNAME") : "default"
+          login(user, first_line(ENVIRON["HOOK_PASSWORD_FILE"]))
+          login(user, ENVIRON["VALKEYCLI_AUTH"]); login(user, ENVIRON["REDISCLI_AUTH"])
+          login(user, first_line(variable("PASSWORD_FILE"))); login(user, variable("PASSWORD"))
+          for (name in ENVIRON) if (name ~ /^((REDIS|VALKEY)_.*)?(PASS|PASSWORD|AUTH)$/ && name !~ "TLS|SENTINEL|EMPTY") login(user, ENVIRON[name])
+          for (n = split(variable("ARGS") " " variable("EXTRA_FLAGS"), words, " "); n > 1; n--) if (words[n - 1] == "--requirepass") login("default", words[n])
+          if (variable("TLS_ENABLED") ~ /^(yes|true)$/) {
+            take_variable("tls-port", variable("TLS_PORT")); take_variable("tls-port", variable("TLS_PORT_NUMBER")); take_variable("tls-port", 6379)
+            take_variable("tls-replication", "yes"); take_variable("tls-ca-cert-file", variable("TLS_CA_FILE"))
+            take_variable("tls-cert-file", variable("TLS_CERT_FILE")); take_variable("tls-key-file", variable("TLS_KEY_FILE"))
+          }
+          # For a Service with the name redis, Kubernetes sets REDIS_PORT to a URL.
+          if (variable("PORT") ~ /^[0-9]+$/) take_variable("port", variable("PORT"))
+          take_variable("dir", variable("DATA_DIR"))
+        }
+        { sub(/\r$/, ""); text = $0; sub(/^[ \t]*[^ \t]+[ \t]+/, "", text); gsub(/^["\047]|["\047]?[ \t]*$/, "", text) }
+        $1 == "requirepass" { login("default", text) }
+        $1 == "user" && / [+]@all| allcommands/ { for (n = 3; n <= NF; n++) if ($n ~ /^>/) login($2, substr($n, 2)) }
+        $1 ~ /^(port|dir|tls-[a-z-]*(port|cert-file|key-file|replication|clients)|(master|primary)(auth|user))$/ { sub(/^primary/, "master", $1); take($1, text) }
+        END {
+          for (n = split(password_files, files, " "); n > 0; n--) login(user, first_line(files[n]))
+          login(value["masteruser"] != "" ? value["masteruser"] : "default", value["masterauth"])
+          take_variable("port", variable("PORT_NUMBER"))
+          for (name in value) print name, value[name]
+        }' $config_files /dev/null
+    }
+
+    # setting_of NAME sets `value` to what print_settings has found.
+    setting_of() {
+      case $settings in *"$NEWLINE$1 "*) value=${settings#*"$NEWLINE$1 "} value=${value%%"$NEWLINE"*};; *) value='';; esac
+    }
+
+    # add_tls_file OPTION SETTING FILE... adds the file of the setting, or else the first of the others that exists.
+    add_tls_file() {
+      _option=$1
+      setting_of "tls-client-$2"
+      [ -n "$value" ] || setting_of "tls-$2"
+      shift 2
+      for _file in "$value" "$@"; do
+        if [ -f "$_file" ] && [ -r "$_file" ]; then tls_options="$tls_options $_option $_file"; return; fi
+      done
+      return 1
+    }
+
+    # Sets `transports` to `PORT` and `PORT/tls`, the likelier first, and `tls_options`.
+    find_transports() {
+      setting_of port; _plain=${value:-6379}
+      setting_of tls-port; _secure=${value#0}
+      setting_of tls-replication
+      if [ -n "$_secure" ] && { [ "$_plain" = 0 ] || [ "$value" = yes ]; }; then
+        transports="${HOOK_PORT:-$_secure}/tls ${HOOK_PORT:-${server_port:-$_secure}}"
+      else
+        transports=${HOOK_PORT:-${server_port:-$_plain}}
+        [ -n "$tls_folder" ] || return 0
+        # A plain attempt at a TLS port leaves an error in the server's log, so `role` notes what has worked.
+        if [ -e /guardian/redis-has-tls ]; then transports="$transports/tls $transports"; else transports="$transports $transports/tls"; fi
+      fi
+      tls_options=--tls _in=${tls_folder:-.}
+      add_tls_file --cacert ca-cert-file "$_in"/ca.* "$_in"/*[Cc][Aa].crt "$_in"/*[Cc][Aa].pem || tls_options="$tls_options --insecure"
+      setting_of tls-auth-clients
+      if [ "$value" != no ] && add_tls_file --key key-file "$_in"/client.key "$_in"/tls.key "$_in"/[!c]*.key "$_in"/*key.pem; then
+        add_tls_file --cert cert-file "${_file%.key}.crt" "${_file%key.pem}cert.pem" "${_file%?key.pem}.pem" "${_file%.key}.pem" || true
+      fi
+    }
+
+    # use_connection TRANSPORT LOGINS takes the first line of LOGINS. Without one, it uses no password.
+    use_connection() {
+      REDIS_PORT=${1%/tls} REDIS_CLI=$client_program _login=${2%%"$NEWLINE"*}
+      [ "$REDIS_PORT" = 6379 ] || REDIS_CLI="$REDIS_CLI -p $REDIS_PORT"
+      case $1 in */tls) REDIS_CLI="$REDIS_CLI $tls_options";; esac
+      case $_login in "login "*) _login=${_login#login };; *) unset REDISCLI_AUTH; return;; esac
+      [ "${_login%% *}" = default ] || REDIS_CLI="$REDIS_CLI --user ${_login%% *}"
+      export REDISCLI_AUTH="${_login#* }"
+    }
+
+    # try_logins HOST TRANSPORT keeps the first login with which the server tells its role.
+    try_logins() {
+      _logins=${settings#"$NEWLINE"}
+      while :; do
+        use_connection "$2" "$_logins"
+        case $(timeout 1 $REDIS_CLI -h "$1" role 2>&1) in
+        master* | slave*) return 0;;
+        *AUTH* | *NOPERM*) known_transport=$2;;
+        *) return 1;;
+        esac
+        case $_logins in "login "*) _logins=${_logins#*"$NEWLINE"};; *) return 1;; esac
+      done
+    }
+
+    # find_connection HOST... chooses among the settings with the first host that answers, and otherwise takes the likeliest.
+    find_connection() {
+      find_server_process
+      find_files
+      settings=$NEWLINE$(print_settings)$NEWLINE
+      find_transports
+      known_transport=''
+      case $transports$settings in
+      */tls"$NEWLINE"* | *"/tls "* | *"${NEWLINE}login "*)
+        for _host; do
+          for _transport in $transports; do
+            if try_logins "$_host" "$_transport"; then note_transport; return; fi
+            [ -z "$known_transport" ] || break 2
+          done
+        done;;
+      esac
+      use_connection "${known_transport:-${transports%% *}}" "${settings#"$NEWLINE"}"
+    }
+
+    note_transport() {
+      case ${GUARDIAN_HOOK:-}.$_transport in role.*/tls) [ -e /guardian/redis-has-tls ] || touch /guardian/redis-has-tls 2> /dev/null || true;; esac
+    }
+
+    # Sets DATA_FOLDER, unless `with` has. The server works in that folder.
+    find_data_folder() {
+      [ -n "${DATA_FOLDER:-}" ] || [ -z "$server_process" ] || DATA_FOLDER=$(readlink "$server_process/cwd" 2> /dev/null) || true
+      setting_of dir
+      case $value in [!.]*) : "${DATA_FOLDER:=$value}";; *) : "${DATA_FOLDER:=/data}";; esac
+    }
+
+    # Waits until the server of this pod has loaded its data. Its start script may write the settings only now.
+    wait_for_server() {
+      until _answer=$(cli ping 2>&1) && [ "$_answer" = PONG ]; do
+        sleep 0.2
+        find_connection 127.0.0.1
+        case $_answer in
+        *MASTERDOWN*) return 0;;
+        *NOAUTH*) case $(cli ping 2>&1) in *NOAUTH*) fail "$NO_LOGIN";; esac;;
+        esac
+      done
+    }
+
+    cli() { $REDIS_CLI -e "$@"; }
+    # cli_on POD COMMAND... asks a pod by its name, its DNS name or its address.
+    cli_on() {
+      case $1 in "$GUARDIAN_POD") host=127.0.0.1;; *[.:]*) host=$1;; *) host=$1.$GUARDIAN_SERVICE;; esac
+      shift
+      timeout 3 $REDIS_CLI -e -h "$host" "$@"
+    }
+    # field NAME INFO prints one value of the output of INFO.
+    field() { echo "$2" | tr -d '\r' | sed -n "s/^$1://p"; }
+    # A server that has just started is a master, too. One that has received data before was a replica, and has been promoted.
+    is_promoted() { [ "$(field role "$1")" = master ] && [ "$(field total_net_repl_input_bytes "$1")" != 0 ]; }
+    fail() { echo "$1" >&2; exit 1; }
+
+    NEWLINE='
+    '
+    NO_LOGIN="Redis accepts no password that this container has. Put it into the variable REDISCLI_AUTH, or mount it and set with.passwordFile"
+    given_password=${REDISCLI_AUTH:-} given_valkey_password=${VALKEYCLI_AUTH:-} given_port=${REDIS_PORT:-}
+    unset VALKEYCLI_AUTH
+    if command -v redis-cli > /dev/null; then client_program=redis-cli; else client_program=valkey-cli; fi
+    case ${GUARDIAN_HOOK:-} in drill.write | drill.session) find_connection "$GUARDIAN_HOST";; *) find_connection 127.0.0.1;; esac
+    nodes=$(cli cluster nodes 2> /dev/null) || exit 0
+    own=$(echo "$nodes" | awk '$3 ~ "myself,master" { print $1 }')
+    replicas=$(echo "$nodes" | awk -v own="$own" '$4 == own && $3 !~ "fail|noaddr" && $8 == "connected" { sub("@.*", "", $2); print $2 }')
+    [ -n "$replicas" ] || exit 0
+
+    ask_replica() { timeout 1 $REDIS_CLI -e -h "${replica%:*}" -p "${replica##*:}" "$@" 2> /dev/null; }
+
+    for replica in $replicas; do
+      [ "$(field master_link_status "$(ask_replica info replication)")" = up ] || continue
+      ask_replica cluster failover > /dev/null || continue
+      # Redis gives up after five seconds.
+      end=$(($(date +%s) + 6))
+      until [ "$(field role "$(cli info replication)")" = slave ]; do
+        [ "$(date +%s)" -lt $end ] || fail "The replica $replica has not taken over, so Redis Cluster will elect one after cluster-node-timeout"
+        sleep 0.1
+      done
+      exit 0
+    done
+    fail "No replica of this shard is in sync, so the shard is down until this pod is back"
+  metrics.sh: |
+    #!/bin/sh
+    # Prints the field of INFO that belongs to the metric.
+    set -eu
+    # Finds out how to reach Redis or Valkey, and sets REDIS_PORT, REDISCLI_AUTH and REDIS_CLI. The last is the client with its options
+    # for port, TLS and user. Use it without quotes where the function `cli` does not fit: timeout 1 $REDIS_CLI -h HOST ping
+    #
+    # Redis overwrites its own arguments, so the settings come from variables and from the files on the container's volumes. The server
+    # is asked only if there is a choice. The keys of `with` set the variables HOOK_*, which come first.
+
+    # Sets `server_process` and `server_port` from a process title such as `redis-server *:6379`.
+    find_server_process() {
+      server_process='' server_port=''
+      for _process in /proc/[0-9]*; do
+        { read -r _title < "$_process/comm"; } 2> /dev/null || continue
+        case $_title in redis-server | valkey-server) ;; *) continue;; esac
+        { read -r _title _address _mode < "$_process/cmdline"; } 2> /dev/null || true
+        case $_address$_mode in *sentinel*) continue;; esac
+        server_process=$_process
+        case ${_address##*:} in "" | *[!0-9]*) ;; *) server_port=${_address##*:};; esac
+        return
+      done
+    }
+
+    # Lists the files with settings, passwords and certificates. Writable volumes come first: a start script completes its files there.
+    find_files() {
+      _writable='' _read_only='' config_files='' sentinel_files='' password_files='' tls_folder=${HOOK_TLS_FOLDER:-}
+      if [ -r /proc/mounts ]; then
+        while read -r _ _folder _ _options _; do
+          case ${_folder#/} in "" | proc* | sys* | dev* | guardian* | etc/resolv.conf | *run/secrets/*.*) continue;; esac
+          case $_options in rw*) _writable="$_writable $_folder";; *) _read_only="$_read_only $_folder";; esac
+        done < /proc/mounts
+      fi
+      for _folder in ${HOOK_CONFIG_FILE:-} $_writable $_read_only /etc/redis /etc/valkey /usr/local/etc/redis /usr/local/etc/valkey; do
+        for _file in "$_folder" "$_folder"/* "$_folder"/conf/* "$_folder"/redis/*.conf "$_folder"/valkey/*.conf; do
+          if [ ! -f "$_file" ] || [ ! -r "$_file" ]; then continue; fi
+          case ${_file##*/} in
+          nodes*.conf | *.sh) ;;
+          *sentinel*.conf) sentinel_files="$sentinel_files $_file";;
+          *.conf | *.acl) config_files="$config_files $_file";;
+          *password*) password_files="$password_files $_file";;
+          *.key | *key.pem) : "${tls_folder:=${_file%/*}}";;
+          *) [ "$_file" != "${HOOK_CONFIG_FILE:-}" ] || config_files="$config_files $_file";;
+          esac
+        done
+      done
+    }
+
+    # Prints `login USER PASSWORD` for each password, the likeliest first, and `NAME VALUE` for the other settings.
+    print_settings() {
+      REDISCLI_AUTH=$given_password VALKEYCLI_AUTH=$given_valkey_password REDIS_PORT=$given_port awk -v password_files="$password_files" '
+        function login(user, password) { if (password != "" && !seen[user, password]++) print "login", user, password }
+        function first_line(file,  line) { if (file != "") { getline line < file; close(file) } return line }
+        function variable(name) { return ENVIRON["REDIS_" name] != "" ? ENVIRON["REDIS_" name] : ENVIRON["VALKEY_" name] }
+        function take(name, text) { if (text != "" && (!(name in value) || source[name] == FILENAME)) { value[name] = text; source[name] = FILENAME } }
+        function take_variable(name, text) { if (text != "" && !(name in value)) { value[name] = text; source[name] = "variable" } }
+        BEGIN {
+          user = ENVIRON["HOOK_USER"] != "" ? ENVIRON["HOOK_USER"] : variable("USERNAME") != "" ? variable("USERNAME") : "default"
+          login(user, first_line(ENVIRON["HOOK_PASSWORD_FILE"]))
+          login(user, ENVIRON["VALKEYCLI_AUTH"]); login(user, ENVIRON["REDISCLI_AUTH"])
+          login(user, first_line(variable("PASSWORD_FILE"))); login(user, variable("PASSWORD"))
+          for (name in ENVIRON) if (name ~ /^((REDIS|VALKEY)_.*)?(PASS|PASSWORD|AUTH)$/ && name !~ "TLS|SENTINEL|EMPTY") login(user, ENVIRON[name])
+          for (n = split(variable("ARGS") " " variable("EXTRA_FLAGS"), words, " "); n > 1; n--) if (words[n - 1] == "--requirepass") login("default", words[n])
+          if (variable("TLS_ENABLED") ~ /^(yes|true)$/) {
+            take_variable("tls-port", variable("TLS_PORT")); take_variable("tls-port", variable("TLS_PORT_NUMBER")); take_variable("tls-port", 6379)
+            take_variable("tls-replication", "yes"); take_variable("tls-ca-cert-file", variable("TLS_CA_FILE"))
+            take_variable("tls-cert-file", variable("TLS_CERT_FILE")); take_variable("tls-key-file", variable("TLS_KEY_FILE"))
+          }
+          # For a Service with the name redis, Kubernetes sets REDIS_PORT to a URL.
+          if (variable("PORT") ~ /^[0-9]+$/) take_variable("port", variable("PORT"))
+          take_variable("dir", variable("DATA_DIR"))
+        }
+        { sub(/\r$/, ""); text = $0; sub(/^[ \t]*[^ \t]+[ \t]+/, "", text); gsub(/^["\047]|["\047]?[ \t]*$/, "", text) }
+        $1 == "requirepass" { login("default", text) }
+        $1 == "user" && / [+]@all| allcommands/ { for (n = 3; n <= NF; n++) if ($n ~ /^>/) login($2, substr($n, 2)) }
+        $1 ~ /^(port|dir|tls-[a-z-]*(port|cert-file|key-file|replication|clients)|(master|primary)(auth|user))$/ { sub(/^primary/, "master", $1); take($1, text) }
+        END {
+          for (n = split(password_files, files, " "); n > 0; n--) login(user, first_line(files[n]))
+          login(value["masteruser"] != "" ? value["masteruser"] : "default", value["masterauth"])
+          take_variable("port", variable("PORT_NUMBER"))
+          for (name in value) print name, value[name]
+        }' $config_files /dev/null
+    }
+
+    # setting_of NAME sets `value` to what print_settings has found.
+    setting_of() {
+      case $settings in *"$NEWLINE$1 "*) value=${settings#*"$NEWLINE$1 "} value=${value%%"$NEWLINE"*};; *) value='';; esac
+    }
+
+    # add_tls_file OPTION SETTING FILE... adds the file of the setting, or else the first of the others that exists.
+    add_tls_file() {
+      _option=$1
+      setting_of "tls-client-$2"
+      [ -n "$value" ] || setting_of "tls-$2"
+      shift 2
+      for _file in "$value" "$@"; do
+        if [ -f "$_file" ] && [ -r "$_file" ]; then tls_options="$tls_options $_option $_file"; return; fi
+      done
+      return 1
+    }
+
+    # Sets `transports` to `PORT` and `PORT/tls`, the likelier first, and `tls_options`.
+    find_transports() {
+      setting_of port; _plain=${value:-6379}
+      setting_of tls-port; _secure=${value#0}
+      setting_of tls-replication
+      if [ -n "$_secure" ] && { [ "$_plain" = 0 ] || [ "$value" = yes ]; }; then
+        transports="${HOOK_PORT:-$_secure}/tls ${HOOK_PORT:-${server_port:-$_secure}}"
+      else
+        transports=${HOOK_PORT:-${server_port:-$_plain}}
+        [ -n "$tls_folder" ] || return 0
+        # A plain attempt at a TLS port leaves an error in the server's log, so `role` notes what has worked.
+        if [ -e /guardian/redis-has-tls ]; then transports="$transports/tls $transports"; else transports="$transports $transports/tls"; fi
+      fi
+      tls_options=--tls _in=${tls_folder:-.}
+      add_tls_file --cacert ca-cert-file "$_in"/ca.* "$_in"/*[Cc][Aa].crt "$_in"/*[Cc][Aa].pem || tls_options="$tls_options --insecure"
+      setting_of tls-auth-clients
+      if [ "$value" != no ] && add_tls_file --key key-file "$_in"/client.key "$_in"/tls.key "$_in"/[!c]*.key "$_in"/*key.pem; then
+        add_tls_file --cert cert-file "${_file%.key}.crt" "${_file%key.pem}cert.pem" "${_file%?key.pem}.pem" "${_file%.key}.pem" || true
+      fi
+    }
+
+    # use_connection TRANSPORT LOGINS takes the first line of LOGINS. Without one, it uses no password.
+    use_connection() {
+      REDIS_PORT=${1%/tls} REDIS_CLI=$client_program _login=${2%%"$NEWLINE"*}
+      [ "$REDIS_PORT" = 6379 ] || REDIS_CLI="$REDIS_CLI -p $REDIS_PORT"
+      case $1 in */tls) REDIS_CLI="$REDIS_CLI $tls_options";; esac
+      case $_login in "login "*) _login=${_login#login };; *) unset REDISCLI_AUTH; return;; esac
+      [ "${_login%% *}" = default ] || REDIS_CLI="$REDIS_CLI --user ${_login%% *}"
+      export REDISCLI_AUTH="${_login#* }"
+    }
+
+    # try_logins HOST TRANSPORT keeps the first login with which the server tells its role.
+    try_logins() {
+      _logins=${settings#"$NEWLINE"}
+      while :; do
+        use_connection "$2" "$_logins"
+        case $(timeout 1 $REDIS_CLI -h "$1" role 2>&1) in
+        master* | slave*) return 0;;
+        *AUTH* | *NOPERM*) known_transport=$2;;
+        *) return 1;;
+        esac
+        case $_logins in "login "*) _logins=${_logins#*"$NEWLINE"};; *) return 1;; esac
+      done
+    }
+
+    # find_connection HOST... chooses among the settings with the first host that answers, and otherwise takes the likeliest.
+    find_connection() {
+      find_server_process
+      find_files
+      settings=$NEWLINE$(print_settings)$NEWLINE
+      find_transports
+      known_transport=''
+      case $transports$settings in
+      */tls"$NEWLINE"* | *"/tls "* | *"${NEWLINE}login "*)
+        for _host; do
+          for _transport in $transports; do
+            if try_logins "$_host" "$_transport"; then note_transport; return; fi
+            [ -z "$known_transport" ] || break 2
+          done
+        done;;
+      esac
+      use_connection "${known_transport:-${transports%% *}}" "${settings#"$NEWLINE"}"
+    }
+
+    note_transport() {
+      case ${GUARDIAN_HOOK:-}.$_transport in role.*/tls) [ -e /guardian/redis-has-tls ] || touch /guardian/redis-has-tls 2> /dev/null || true;; esac
+    }
+
+    # Sets DATA_FOLDER, unless `with` has. The server works in that folder.
+    find_data_folder() {
+      [ -n "${DATA_FOLDER:-}" ] || [ -z "$server_process" ] || DATA_FOLDER=$(readlink "$server_process/cwd" 2> /dev/null) || true
+      setting_of dir
+      case $value in [!.]*) : "${DATA_FOLDER:=$value}";; *) : "${DATA_FOLDER:=/data}";; esac
+    }
+
+    # Waits until the server of this pod has loaded its data. Its start script may write the settings only now.
+    wait_for_server() {
+      until _answer=$(cli ping 2>&1) && [ "$_answer" = PONG ]; do
+        sleep 0.2
+        find_connection 127.0.0.1
+        case $_answer in
+        *MASTERDOWN*) return 0;;
+        *NOAUTH*) case $(cli ping 2>&1) in *NOAUTH*) fail "$NO_LOGIN";; esac;;
+        esac
+      done
+    }
+
+    cli() { $REDIS_CLI -e "$@"; }
+    # cli_on POD COMMAND... asks a pod by its name, its DNS name or its address.
+    cli_on() {
+      case $1 in "$GUARDIAN_POD") host=127.0.0.1;; *[.:]*) host=$1;; *) host=$1.$GUARDIAN_SERVICE;; esac
+      shift
+      timeout 3 $REDIS_CLI -e -h "$host" "$@"
+    }
+    # field NAME INFO prints one value of the output of INFO.
+    field() { echo "$2" | tr -d '\r' | sed -n "s/^$1://p"; }
+    # A server that has just started is a master, too. One that has received data before was a replica, and has been promoted.
+    is_promoted() { [ "$(field role "$1")" = master ] && [ "$(field total_net_repl_input_bytes "$1")" != 0 ]; }
+    fail() { echo "$1" >&2; exit 1; }
+
+    NEWLINE='
+    '
+    NO_LOGIN="Redis accepts no password that this container has. Put it into the variable REDISCLI_AUTH, or mount it and set with.passwordFile"
+    given_password=${REDISCLI_AUTH:-} given_valkey_password=${VALKEYCLI_AUTH:-} given_port=${REDIS_PORT:-}
+    unset VALKEYCLI_AUTH
+    if command -v redis-cli > /dev/null; then client_program=redis-cli; else client_program=valkey-cli; fi
+    case ${GUARDIAN_HOOK:-} in drill.write | drill.session) find_connection "$GUARDIAN_HOST";; *) find_connection 127.0.0.1;; esac
+    case $GUARDIAN_HOOK in
+    metrics.redis_connected_clients) section=clients name=connected_clients;;
+    metrics.redis_memory_used_bytes) section=memory name=used_memory;;
+    metrics.redis_connected_replicas) section=replication name=connected_slaves;;
+    *) fail "This script has no value for $GUARDIAN_HOOK";;
+    esac
+    info=$(cli info "$section")
+    field "$name" "$info"
+  preflight.sh: |
+    #!/bin/sh
+    # Checks what this policy assumes, and changes nothing.
+    set -eu
+    # Finds out how to reach Redis or Valkey, and sets REDIS_PORT, REDISCLI_AUTH and REDIS_CLI. The last is the client with its options
+    # for port, TLS and user. Use it without quotes where the function `cli` does not fit: timeout 1 $REDIS_CLI -h HOST ping
+    #
+    # Redis overwrites its own arguments, so the settings come from variables and from the files on the container's volumes. The server
+    # is asked only if there is a choice. The keys of `with` set the variables HOOK_*, which come first.
+
+    # Sets `server_process` and `server_port` from a process title such as `redis-server *:6379`.
+    find_server_process() {
+      server_process='' server_port=''
+      for _process in /proc/[0-9]*; do
+        { read -r _title < "$_process/comm"; } 2> /dev/null || continue
+        case $_title in redis-server | valkey-server) ;; *) continue;; esac
+        { read -r _title _address _mode < "$_process/cmdline"; } 2> /dev/null || true
+        case $_address$_mode in *sentinel*) continue;; esac
+        server_process=$_process
+        case ${_address##*:} in "" | *[!0-9]*) ;; *) server_port=${_address##*:};; esac
+        return
+      done
+    }
+
+    # Lists the files with settings, passwords and certificates. Writable volumes come first: a start script completes its files there.
+    find_files() {
+      _writable='' _read_only='' config_files='' sentinel_files='' password_files='' tls_folder=${HOOK_TLS_FOLDER:-}
+      if [ -r /proc/mounts ]; then
+        while read -r _ _folder _ _options _; do
+          case ${_folder#/} in "" | proc* | sys* | dev* | guardian* | etc/resolv.conf | *run/secrets/*.*) continue;; esac
+          case $_options in rw*) _writable="$_writable $_folder";; *) _read_only="$_read_only $_folder";; esac
+        done < /proc/mounts
+      fi
+      for _folder in ${HOOK_CONFIG_FILE:-} $_writable $_read_only /etc/redis /etc/valkey /usr/local/etc/redis /usr/local/etc/valkey; do
+        for _file in "$_folder" "$_folder"/* "$_folder"/conf/* "$_folder"/redis/*.conf "$_folder"/valkey/*.conf; do
+          if [ ! -f "$_file" ] || [ ! -r "$_file" ]; then continue; fi
+          case ${_file##*/} in
+          nodes*.conf | *.sh) ;;
+          *sentinel*.conf) sentinel_files="$sentinel_files $_file";;
+          *.conf | *.acl) config_files="$config_files $_file";;
+          *password*) password_files="$password_files $_file";;
+          *.key | *key.pem) : "${tls_folder:=${_file%/*}}";;
+          *) [ "$_file" != "${HOOK_CONFIG_FILE:-}" ] || config_files="$config_files $_file";;
+          esac
+        done
+      done
+    }
+
+    # Prints `login USER PASSWORD` for each password, the likeliest first, and `NAME VALUE` for the other settings.
+    print_settings() {
+      REDISCLI_AUTH=$given_password VALKEYCLI_AUTH=$given_valkey_password REDIS_PORT=$given_port awk -v password_files="$password_files" '
+        function login(user, password) { if (password != "" && !seen[user, password]++) print "login", user, password }
+        function first_line(file,  line) { if (file != "") { getline line < file; close(file) } return line }
+        function variable(name) { return ENVIRON["REDIS_" name] != "" ? ENVIRON["REDIS_" name] : ENVIRON["VALKEY_" name] }
+        function take(name, text) { if (text != "" && (!(name in value) || source[name] == FILENAME)) { value[name] = text; source[name] = FILENAME } }
+        function take_variable(name, text) { if (text != "" && !(name in value)) { value[name] = text; source[name] = "variable" } }
+        BEGIN {
+          user = ENVIRON["HOOK_USER"] != "" ? ENVIRON["HOOK_USER"] : variable("USERNAME") != "" ? variable("USERNAME") : "default"
+          login(user, first_line(ENVIRON["HOOK_PASSWORD_FILE"]))
+          login(user, ENVIRON["VALKEYCLI_AUTH"]); login(user, ENVIRON["REDISCLI_AUTH"])
+          login(user, first_line(variable("PASSWORD_FILE"))); login(user, variable("PASSWORD"))
+          for (name in ENVIRON) if (name ~ /^((REDIS|VALKEY)_.*)?(PASS|PASSWORD|AUTH)$/ && name !~ "TLS|SENTINEL|EMPTY") login(user, ENVIRON[name])
+          for (n = split(variable("ARGS") " " variable("EXTRA_FLAGS"), words, " "); n > 1; n--) if (words[n - 1] == "--requirepass") login("default", words[n])
+          if (variable("TLS_ENABLED") ~ /^(yes|true)$/) {
+            take_variable("tls-port", variable("TLS_PORT")); take_variable("tls-port", variable("TLS_PORT_NUMBER")); take_variable("tls-port", 6379)
+            take_variable("tls-replication", "yes"); take_variable("tls-ca-cert-file", variable("TLS_CA_FILE"))
+            take_variable("tls-cert-file", variable("TLS_CERT_FILE")); take_variable("tls-key-file", variable("TLS_KEY_FILE"))
+          }
+          # For a Service with the name redis, Kubernetes sets REDIS_PORT to a URL.
+          if (variable("PORT") ~ /^[0-9]+$/) take_variable("port", variable("PORT"))
+          take_variable("dir", variable("DATA_DIR"))
+        }
+        { sub(/\r$/, ""); text = $0; sub(/^[ \t]*[^ \t]+[ \t]+/, "", text); gsub(/^["\047]|["\047]?[ \t]*$/, "", text) }
+        $1 == "requirepass" { login("default", text) }
+        $1 == "user" && / [+]@all| allcommands/ { for (n = 3; n <= NF; n++) if ($n ~ /^>/) login($2, substr($n, 2)) }
+        $1 ~ /^(port|dir|tls-[a-z-]*(port|cert-file|key-file|replication|clients)|(master|primary)(auth|user))$/ { sub(/^primary/, "master", $1); take($1, text) }
+        END {
+          for (n = split(password_files, files, " "); n > 0; n--) login(user, first_line(files[n]))
+          login(value["masteruser"] != "" ? value["masteruser"] : "default", value["masterauth"])
+          take_variable("port", variable("PORT_NUMBER"))
+          for (name in value) print name, value[name]
+        }' $config_files /dev/null
+    }
+
+    # setting_of NAME sets `value` to what print_settings has found.
+    setting_of() {
+      case $settings in *"$NEWLINE$1 "*) value=${settings#*"$NEWLINE$1 "} value=${value%%"$NEWLINE"*};; *) value='';; esac
+    }
+
+    # add_tls_file OPTION SETTING FILE... adds the file of the setting, or else the first of the others that exists.
+    add_tls_file() {
+      _option=$1
+      setting_of "tls-client-$2"
+      [ -n "$value" ] || setting_of "tls-$2"
+      shift 2
+      for _file in "$value" "$@"; do
+        if [ -f "$_file" ] && [ -r "$_file" ]; then tls_options="$tls_options $_option $_file"; return; fi
+      done
+      return 1
+    }
+
+    # Sets `transports` to `PORT` and `PORT/tls`, the likelier first, and `tls_options`.
+    find_transports() {
+      setting_of port; _plain=${value:-6379}
+      setting_of tls-port; _secure=${value#0}
+      setting_of tls-replication
+      if [ -n "$_secure" ] && { [ "$_plain" = 0 ] || [ "$value" = yes ]; }; then
+        transports="${HOOK_PORT:-$_secure}/tls ${HOOK_PORT:-${server_port:-$_secure}}"
+      else
+        transports=${HOOK_PORT:-${server_port:-$_plain}}
+        [ -n "$tls_folder" ] || return 0
+        # A plain attempt at a TLS port leaves an error in the server's log, so `role` notes what has worked.
+        if [ -e /guardian/redis-has-tls ]; then transports="$transports/tls $transports"; else transports="$transports $transports/tls"; fi
+      fi
+      tls_options=--tls _in=${tls_folder:-.}
+      add_tls_file --cacert ca-cert-file "$_in"/ca.* "$_in"/*[Cc][Aa].crt "$_in"/*[Cc][Aa].pem || tls_options="$tls_options --insecure"
+      setting_of tls-auth-clients
+      if [ "$value" != no ] && add_tls_file --key key-file "$_in"/client.key "$_in"/tls.key "$_in"/[!c]*.key "$_in"/*key.pem; then
+        add_tls_file --cert cert-file "${_file%.key}.crt" "${_file%key.pem}cert.pem" "${_file%?key.pem}.pem" "${_file%.key}.pem" || true
+      fi
+    }
+
+    # use_connection TRANSPORT LOGINS takes the first line of LOGINS. Without one, it uses no password.
+    use_connection() {
+      REDIS_PORT=${1%/tls} REDIS_CLI=$client_program _login=${2%%"$NEWLINE"*}
+      [ "$REDIS_PORT" = 6379 ] || REDIS_CLI="$REDIS_CLI -p $REDIS_PORT"
+      case $1 in */tls) REDIS_CLI="$REDIS_CLI $tls_options";; esac
+      case $_login in "login "*) _login=${_login#login };; *) unset REDISCLI_AUTH; return;; esac
+      [ "${_login%% *}" = default ] || REDIS_CLI="$REDIS_CLI --user ${_login%% *}"
+      export REDISCLI_AUTH="${_login#* }"
+    }
+
+    # try_logins HOST TRANSPORT keeps the first login with which the server tells its role.
+    try_logins() {
+      _logins=${settings#"$NEWLINE"}
+      while :; do
+        use_connection "$2" "$_logins"
+        case $(timeout 1 $REDIS_CLI -h "$1" role 2>&1) in
+        master* | slave*) return 0;;
+        *AUTH* | *NOPERM*) known_transport=$2;;
+        *) return 1;;
+        esac
+        case $_logins in "login "*) _logins=${_logins#*"$NEWLINE"};; *) return 1;; esac
+      done
+    }
+
+    # find_connection HOST... chooses among the settings with the first host that answers, and otherwise takes the likeliest.
+    find_connection() {
+      find_server_process
+      find_files
+      settings=$NEWLINE$(print_settings)$NEWLINE
+      find_transports
+      known_transport=''
+      case $transports$settings in
+      */tls"$NEWLINE"* | *"/tls "* | *"${NEWLINE}login "*)
+        for _host; do
+          for _transport in $transports; do
+            if try_logins "$_host" "$_transport"; then note_transport; return; fi
+            [ -z "$known_transport" ] || break 2
+          done
+        done;;
+      esac
+      use_connection "${known_transport:-${transports%% *}}" "${settings#"$NEWLINE"}"
+    }
+
+    note_transport() {
+      case ${GUARDIAN_HOOK:-}.$_transport in role.*/tls) [ -e /guardian/redis-has-tls ] || touch /guardian/redis-has-tls 2> /dev/null || true;; esac
+    }
+
+    # Sets DATA_FOLDER, unless `with` has. The server works in that folder.
+    find_data_folder() {
+      [ -n "${DATA_FOLDER:-}" ] || [ -z "$server_process" ] || DATA_FOLDER=$(readlink "$server_process/cwd" 2> /dev/null) || true
+      setting_of dir
+      case $value in [!.]*) : "${DATA_FOLDER:=$value}";; *) : "${DATA_FOLDER:=/data}";; esac
+    }
+
+    # Waits until the server of this pod has loaded its data. Its start script may write the settings only now.
+    wait_for_server() {
+      until _answer=$(cli ping 2>&1) && [ "$_answer" = PONG ]; do
+        sleep 0.2
+        find_connection 127.0.0.1
+        case $_answer in
+        *MASTERDOWN*) return 0;;
+        *NOAUTH*) case $(cli ping 2>&1) in *NOAUTH*) fail "$NO_LOGIN";; esac;;
+        esac
+      done
+    }
+
+    cli() { $REDIS_CLI -e "$@"; }
+    # cli_on POD COMMAND... asks a pod by its name, its DNS name or its address.
+    cli_on() {
+      case $1 in "$GUARDIAN_POD") host=127.0.0.1;; *[.:]*) host=$1;; *) host=$1.$GUARDIAN_SERVICE;; esac
+      shift
+      timeout 3 $REDIS_CLI -e -h "$host" "$@"
+    }
+    # field NAME INFO prints one value of the output of INFO.
+    field() { echo "$2" | tr -d '\r' | sed -n "s/^$1://p"; }
+    # A server that has just started is a master, too. One that has received data before was a replica, and has been promoted.
+    is_promoted() { [ "$(field role "$1")" = master ] && [ "$(field total_net_repl_input_bytes "$1")" != 0 ]; }
+    fail() { echo "$1" >&2; exit 1; }
+
+    NEWLINE='
+    '
+    NO_LOGIN="Redis accepts no password that this container has. Put it into the variable REDISCLI_AUTH, or mount it and set with.passwordFile"
+    given_password=${REDISCLI_AUTH:-} given_valkey_password=${VALKEYCLI_AUTH:-} given_port=${REDIS_PORT:-}
+    unset VALKEYCLI_AUTH
+    if command -v redis-cli > /dev/null; then client_program=redis-cli; else client_program=valkey-cli; fi
+    case ${GUARDIAN_HOOK:-} in drill.write | drill.session) find_connection "$GUARDIAN_HOST";; *) find_connection 127.0.0.1;; esac
+    # The checks of `guardian check` that all Redis policies share. Each prints lines that begin with `ok:`, `warning:` or `error:`.
+
+    # config_value NAME prints a setting, and fails if CONFIG is renamed or forbidden.
+    config_value() { _reply=$(cli config get "$1" 2> /dev/null) && echo "$_reply" | sed -n 2p; }
+
+    # Sets `info` for the other checks. Without a login, it ends the script.
+    check_login() {
+      case $REDIS_CLI in *--tls*) _how="port $REDIS_PORT with TLS";; *) _how="port $REDIS_PORT";; esac
+      if info=$(cli info 2>&1); then echo "ok: The hooks can log in on $_how."; else
+        case $info in
+        *NOAUTH* | *WRONGPASS*) echo "error: $NO_LOGIN.";;
+        *NOPERM*) echo "error: The user of the hooks may not run INFO. Set with.user and with.passwordFile to an administrator.";;
+        *) echo "error: Redis does not answer on $_how (${info%%"$NEWLINE"*}). Set with.port, and for TLS with.tlsFolder.";;
+        esac
+        exit 0
+      fi
+      case $REDIS_CLI in *--insecure*) echo "warning: The hooks find no CA certificate, so they do not verify the servers. Set with.tlsFolder to a folder with ca.crt.";; esac
+    }
+
+    check_volume() {
+      _folder=$(config_value dir) || { find_data_folder; _folder=$DATA_FOLDER; }
+      _volume=$(awk -v folder="$_folder/" '
+        index(folder, $5 "/") == 1 && length($5) >= longest { longest = length($5); kind = $0 ~ "kubernetes.io~empty-dir| - tmpfs " ? "temporary" : "lasting" }
+        END { print kind }' /proc/self/mountinfo)
+      case $_volume in
+      lasting) echo "ok: The data folder $_folder is on a volume.";;
+      *) echo "warning: The data folder $_folder is not on a persistent volume, so each new pod starts empty, and its replicas copy that. Turn on persistence in the chart.";;
+      esac
+    }
+
+    check_persistence() {
+      _advice="Run CONFIG SET appendonly yes in each pod, and then add appendonly yes to the chart's configuration."
+      if [ "$(field aof_enabled "$info")" = 1 ]; then
+        echo "ok: Redis has an append-only file, so its data survives a crash."
+      elif _points=$(config_value save) && [ -z "$_points" ]; then
+        echo "warning: Redis saves no data, so a restarted primary is empty, and its replicas copy that. Unless it is a cache: $_advice"
+      else
+        echo "warning: Redis has only snapshots, so a crashed primary loses all writes since the last one, also in its replicas. $_advice"
+      fi
+    }
+
+    # Every pod needs masterauth if the role of the primary can move.
+    check_replication_login() {
+      [ -n "${REDISCLI_AUTH:-}" ] && [ "${GUARDIAN_REPLICAS:-1}" -gt 1 ] || return 0
+      _password=$(config_value masterauth) || return 0
+      if [ -n "$_password" ]; then echo "ok: This pod has a password with which it can replicate another one."; else
+        echo "error: Redis needs a password, but masterauth is not set, so this pod cannot become a replica. Add masterauth to its configuration."
+      fi
+    }
+
+    check_replication() {
+      _source=$(field master_host "$info") _replicas=$(field connected_slaves "$info")
+      if [ "$(field master_link_status "$info")" = up ]; then
+        echo "ok: This pod replicates $_source."
+      elif [ -n "$_source" ]; then
+        echo "error: This replica is not connected to its primary $_source, so an update would stop here. Check that pod, masterauth, and the log of this container."
+      elif [ "${_replicas:-0}" -gt 0 ]; then
+        echo "ok: This pod is a primary, and $_replicas of its replicas are connected."
+      elif [ "${GUARDIAN_REPLICAS:-1}" -gt 1 ]; then
+        echo "warning: This pod is a primary without a replica, so its data is unavailable while it restarts. Check whether the other pods are meant to replicate it."
+      fi
+    }
+
+    # Sentinel keeps a named connection to each server that it watches.
+    check_who_elects() {
+      if [ "$(field cluster_enabled "$info")" = 1 ]; then
+        case $(cli cluster info 2>&1) in
+        *cluster_state:ok*) echo "ok: Redis Cluster chooses the primaries, and serves all slots.";;
+        *) echo "error: Redis Cluster is down, or this pod is not part of it, so an update would stop here. CLUSTER NODES shows which nodes it misses.";;
+        esac
+      elif cli client list type pubsub 2> /dev/null | grep -q ' name=sentinel-'; then
+        echo "error: Sentinel watches this server, and this policy would stop the primary without asking it. Use the policy redis-sentinel."
+      else
+        echo "ok: Neither Sentinel nor Redis Cluster moves the primary."
+      fi
+    }
+
+    check_login
+    check_volume
+    check_persistence
+    check_replication
+    check_who_elects
+  drill.sh: |
+    #!/bin/sh
+    # The commands of `guardian drill`, which runs them only in its own copy of the database.
+    set -eu
+    # Finds out how to reach Redis or Valkey, and sets REDIS_PORT, REDISCLI_AUTH and REDIS_CLI. The last is the client with its options
+    # for port, TLS and user. Use it without quotes where the function `cli` does not fit: timeout 1 $REDIS_CLI -h HOST ping
+    #
+    # Redis overwrites its own arguments, so the settings come from variables and from the files on the container's volumes. The server
+    # is asked only if there is a choice. The keys of `with` set the variables HOOK_*, which come first.
+
+    # Sets `server_process` and `server_port` from a process title such as `redis-server *:6379`.
+    find_server_process() {
+      server_process='' server_port=''
+      for _process in /proc/[0-9]*; do
+        { read -r _title < "$_process/comm"; } 2> /dev/null || continue
+        case $_title in redis-server | valkey-server) ;; *) continue;; esac
+        { read -r _title _address _mode < "$_process/cmdline"; } 2> /dev/null || true
+        case $_address$_mode in *sentinel*) continue;; esac
+        server_process=$_process
+        case ${_address##*:} in "" | *[!0-9]*) ;; *) server_port=${_address##*:};; esac
+        return
+      done
+    }
+
+    # Lists the files with settings, passwords and certificates. Writable volumes come first: a start script completes its files there.
+    find_files() {
+      _writable='' _read_only='' config_files='' sentinel_files='' password_files='' tls_folder=${HOOK_TLS_FOLDER:-}
+      if [ -r /proc/mounts ]; then
+        while read -r _ _folder _ _options _; do
+          case ${_folder#/} in "" | proc* | sys* | dev* | guardian* | etc/resolv.conf | *run/secrets/*.*) continue;; esac
+          case $_options in rw*) _writable="$_writable $_folder";; *) _read_only="$_read_only $_folder";; esac
+        done < /proc/mounts
+      fi
+      for _folder in ${HOOK_CONFIG_FILE:-} $_writable $_read_only /etc/redis /etc/valkey /usr/local/etc/redis /usr/local/etc/valkey; do
+        for _file in "$_folder" "$_folder"/* "$_folder"/conf/* "$_folder"/redis/*.conf "$_folder"/valkey/*.conf; do
+          if [ ! -f "$_file" ] || [ ! -r "$_file" ]; then continue; fi
+          case ${_file##*/} in
+          nodes*.conf | *.sh) ;;
+          *sentinel*.conf) sentinel_files="$sentinel_files $_file";;
+          *.conf | *.acl) config_files="$config_files $_file";;
+          *password*) password_files="$password_files $_file";;
+          *.key | *key.pem) : "${tls_folder:=${_file%/*}}";;
+          *) [ "$_file" != "${HOOK_CONFIG_FILE:-}" ] || config_files="$config_files $_file";;
+          esac
+        done
+      done
+    }
+
+    # Prints `login USER PASSWORD` for each password, the likeliest first, and `NAME VALUE` for the other settings.
+    print_settings() {
+      REDISCLI_AUTH=$given_password VALKEYCLI_AUTH=$given_valkey_password REDIS_PORT=$given_port awk -v password_files="$password_files" '
+        function login(user, password) { if (password != "" && !seen[user, password]++) print "login", user, password }
+        function first_line(file,  line) { if (file != "") { getline line < file; close(file) } return line }
+        function variable(name) { return ENVIRON["REDIS_" name] != "" ? ENVIRON["REDIS_" name] : ENVIRON["VALKEY_" name] }
+        function take(name, text) { if (text != "" && (!(name in value) || source[name] == FILENAME)) { value[name] = text; source[name] = FILENAME } }
+        function take_variable(name, text) { if (text != "" && !(name in value)) { value[name] = text; source[name] = "variable" } }
+        BEGIN {
+          user = ENVIRON["HOOK_USER"] != "" ? ENVIRON["HOOK_USER"] : variable("USERNAME") != "" ? variable("USERNAME") : "default"
+          login(user, first_line(ENVIRON["HOOK_PASSWORD_FILE"]))
+          login(user, ENVIRON["VALKEYCLI_AUTH"]); login(user, ENVIRON["REDISCLI_AUTH"])
+          login(user, first_line(variable("PASSWORD_FILE"))); login(user, variable("PASSWORD"))
+          for (name in ENVIRON) if (name ~ /^((REDIS|VALKEY)_.*)?(PASS|PASSWORD|AUTH)$/ && name !~ "TLS|SENTINEL|EMPTY") login(user, ENVIRON[name])
+          for (n = split(variable("ARGS") " " variable("EXTRA_FLAGS"), words, " "); n > 1; n--) if (words[n - 1] == "--requirepass") login("default", words[n])
+          if (variable("TLS_ENABLED") ~ /^(yes|true)$/) {
+            take_variable("tls-port", variable("TLS_PORT")); take_variable("tls-port", variable("TLS_PORT_NUMBER")); take_variable("tls-port", 6379)
+            take_variable("tls-replication", "yes"); take_variable("tls-ca-cert-file", variable("TLS_CA_FILE"))
+            take_variable("tls-cert-file", variable("TLS_CERT_FILE")); take_variable("tls-key-file", variable("TLS_KEY_FILE"))
+          }
+          # For a Service with the name redis, Kubernetes sets REDIS_PORT to a URL.
+          if (variable("PORT") ~ /^[0-9]+$/) take_variable("port", variable("PORT"))
+          take_variable("dir", variable("DATA_DIR"))
+        }
+        { sub(/\r$/, ""); text = $0; sub(/^[ \t]*[^ \t]+[ \t]+/, "", text); gsub(/^["\047]|["\047]?[ \t]*$/, "", text) }
+        $1 == "requirepass" { login("default", text) }
+        $1 == "user" && / [+]@all| allcommands/ { for (n = 3; n <= NF; n++) if ($n ~ /^>/) login($2, substr($n, 2)) }
+        $1 ~ /^(port|dir|tls-[a-z-]*(port|cert-file|key-file|replication|clients)|(master|primary)(auth|user))$/ { sub(/^primary/, "master", $1); take($1, text) }
+        END {
+          for (n = split(password_files, files, " "); n > 0; n--) login(user, first_line(files[n]))
+          login(value["masteruser"] != "" ? value["masteruser"] : "default", value["masterauth"])
+          take_variable("port", variable("PORT_NUMBER"))
+          for (name in value) print name, value[name]
+        }' $config_files /dev/null
+    }
+
+    # setting_of NAME sets `value` to what print_settings has found.
+    setting_of() {
+      case $settings in *"$NEWLINE$1 "*) value=${settings#*"$NEWLINE$1 "} value=${value%%"$NEWLINE"*};; *) value='';; esac
+    }
+
+    # add_tls_file OPTION SETTING FILE... adds the file of the setting, or else the first of the others that exists.
+    add_tls_file() {
+      _option=$1
+      setting_of "tls-client-$2"
+      [ -n "$value" ] || setting_of "tls-$2"
+      shift 2
+      for _file in "$value" "$@"; do
+        if [ -f "$_file" ] && [ -r "$_file" ]; then tls_options="$tls_options $_option $_file"; return; fi
+      done
+      return 1
+    }
+
+    # Sets `transports` to `PORT` and `PORT/tls`, the likelier first, and `tls_options`.
+    find_transports() {
+      setting_of port; _plain=${value:-6379}
+      setting_of tls-port; _secure=${value#0}
+      setting_of tls-replication
+      if [ -n "$_secure" ] && { [ "$_plain" = 0 ] || [ "$value" = yes ]; }; then
+        transports="${HOOK_PORT:-$_secure}/tls ${HOOK_PORT:-${server_port:-$_secure}}"
+      else
+        transports=${HOOK_PORT:-${server_port:-$_plain}}
+        [ -n "$tls_folder" ] || return 0
+        # A plain attempt at a TLS port leaves an error in the server's log, so `role` notes what has worked.
+        if [ -e /guardian/redis-has-tls ]; then transports="$transports/tls $transports"; else transports="$transports $transports/tls"; fi
+      fi
+      tls_options=--tls _in=${tls_folder:-.}
+      add_tls_file --cacert ca-cert-file "$_in"/ca.* "$_in"/*[Cc][Aa].crt "$_in"/*[Cc][Aa].pem || tls_options="$tls_options --insecure"
+      setting_of tls-auth-clients
+      if [ "$value" != no ] && add_tls_file --key key-file "$_in"/client.key "$_in"/tls.key "$_in"/[!c]*.key "$_in"/*key.pem; then
+        add_tls_file --cert cert-file "${_file%.key}.crt" "${_file%key.pem}cert.pem" "${_file%?key.pem}.pem" "${_file%.key}.pem" || true
+      fi
+    }
+
+    # use_connection TRANSPORT LOGINS takes the first line of LOGINS. Without one, it uses no password.
+    use_connection() {
+      REDIS_PORT=${1%/tls} REDIS_CLI=$client_program _login=${2%%"$NEWLINE"*}
+      [ "$REDIS_PORT" = 6379 ] || REDIS_CLI="$REDIS_CLI -p $REDIS_PORT"
+      case $1 in */tls) REDIS_CLI="$REDIS_CLI $tls_options";; esac
+      case $_login in "login "*) _login=${_login#login };; *) unset REDISCLI_AUTH; return;; esac
+      [ "${_login%% *}" = default ] || REDIS_CLI="$REDIS_CLI --user ${_login%% *}"
+      export REDISCLI_AUTH="${_login#* }"
+    }
+
+    # try_logins HOST TRANSPORT keeps the first login with which the server tells its role.
+    try_logins() {
+      _logins=${settings#"$NEWLINE"}
+      while :; do
+        use_connection "$2" "$_logins"
+        case $(timeout 1 $REDIS_CLI -h "$1" role 2>&1) in
+        master* | slave*) return 0;;
+        *AUTH* | *NOPERM*) known_transport=$2;;
+        *) return 1;;
+        esac
+        case $_logins in "login "*) _logins=${_logins#*"$NEWLINE"};; *) return 1;; esac
+      done
+    }
+
+    # find_connection HOST... chooses among the settings with the first host that answers, and otherwise takes the likeliest.
+    find_connection() {
+      find_server_process
+      find_files
+      settings=$NEWLINE$(print_settings)$NEWLINE
+      find_transports
+      known_transport=''
+      case $transports$settings in
+      */tls"$NEWLINE"* | *"/tls "* | *"${NEWLINE}login "*)
+        for _host; do
+          for _transport in $transports; do
+            if try_logins "$_host" "$_transport"; then note_transport; return; fi
+            [ -z "$known_transport" ] || break 2
+          done
+        done;;
+      esac
+      use_connection "${known_transport:-${transports%% *}}" "${settings#"$NEWLINE"}"
+    }
+
+    note_transport() {
+      case ${GUARDIAN_HOOK:-}.$_transport in role.*/tls) [ -e /guardian/redis-has-tls ] || touch /guardian/redis-has-tls 2> /dev/null || true;; esac
+    }
+
+    # Sets DATA_FOLDER, unless `with` has. The server works in that folder.
+    find_data_folder() {
+      [ -n "${DATA_FOLDER:-}" ] || [ -z "$server_process" ] || DATA_FOLDER=$(readlink "$server_process/cwd" 2> /dev/null) || true
+      setting_of dir
+      case $value in [!.]*) : "${DATA_FOLDER:=$value}";; *) : "${DATA_FOLDER:=/data}";; esac
+    }
+
+    # Waits until the server of this pod has loaded its data. Its start script may write the settings only now.
+    wait_for_server() {
+      until _answer=$(cli ping 2>&1) && [ "$_answer" = PONG ]; do
+        sleep 0.2
+        find_connection 127.0.0.1
+        case $_answer in
+        *MASTERDOWN*) return 0;;
+        *NOAUTH*) case $(cli ping 2>&1) in *NOAUTH*) fail "$NO_LOGIN";; esac;;
+        esac
+      done
+    }
+
+    cli() { $REDIS_CLI -e "$@"; }
+    # cli_on POD COMMAND... asks a pod by its name, its DNS name or its address.
+    cli_on() {
+      case $1 in "$GUARDIAN_POD") host=127.0.0.1;; *[.:]*) host=$1;; *) host=$1.$GUARDIAN_SERVICE;; esac
+      shift
+      timeout 3 $REDIS_CLI -e -h "$host" "$@"
+    }
+    # field NAME INFO prints one value of the output of INFO.
+    field() { echo "$2" | tr -d '\r' | sed -n "s/^$1://p"; }
+    # A server that has just started is a master, too. One that has received data before was a replica, and has been promoted.
+    is_promoted() { [ "$(field role "$1")" = master ] && [ "$(field total_net_repl_input_bytes "$1")" != 0 ]; }
+    fail() { echo "$1" >&2; exit 1; }
+
+    NEWLINE='
+    '
+    NO_LOGIN="Redis accepts no password that this container has. Put it into the variable REDISCLI_AUTH, or mount it and set with.passwordFile"
+    given_password=${REDISCLI_AUTH:-} given_valkey_password=${VALKEYCLI_AUTH:-} given_port=${REDIS_PORT:-}
+    unset VALKEYCLI_AUTH
+    if command -v redis-cli > /dev/null; then client_program=redis-cli; else client_program=valkey-cli; fi
+    case ${GUARDIAN_HOOK:-} in drill.write | drill.session) find_connection "$GUARDIAN_HOST";; *) find_connection 127.0.0.1;; esac
+
+    # A Service may lead to a replica, which then names its primary.
+    find_primary() {
+      host=$GUARDIAN_HOST port=$REDIS_PORT
+      set -- $(timeout 2 $REDIS_CLI -h "$host" role)
+      if [ "${1:-}" = slave ]; then host=$2 port=$3; fi
+    }
+
+    # The commands of `guardian drill`. The including script defines `find_primary`, which sets `host` and `port`.
+
+    # In Redis Cluster, the tag puts the keys into the first shard.
+    key='guardian-drill{b}'
+
+    case $GUARDIAN_HOOK in
+    drill.write)
+      find_primary
+      exec $REDIS_CLI -e -c -h "$host" -p "$port" sadd "$key" "$GUARDIAN_NUMBER";;
+    drill.session)
+      find_primary
+      # After an error, the client prints an empty line, too. It starts again when it has no connection to a primary.
+      while read -r number; do
+        echo "eval \"redis.call('sadd', KEYS[1], ARGV[1]); return ARGV[1]\" 1 $key $number"
+      done | $REDIS_CLI -c -h "$host" -p "$port" 2>&1 | while read -r answer; do
+        case $answer in "" | "-> Redirected"*) ;; "Could not connect"* | Error:* | *READONLY*) echo;; *) echo "$answer";; esac
+      done;;
+    drill.list)
+      if [ "$(field cluster_enabled "$(cli info cluster)")" != 1 ]; then exec $REDIS_CLI -e smembers "$key"; fi
+      numbers=$(printf '%s\n' readonly "smembers $key" | $REDIS_CLI)
+      case $numbers in *MOVED*) echo none;; *[A-Z][A-Z][A-Z]*) fail "$numbers";; *) echo "${numbers#OK}";; esac;;
+    drill.fill)
+      time=$(date +%s)
+      for piece in $(seq "$GUARDIAN_MEGABYTES"); do cli -c setrange "$key:$time:$piece" 999999 x > /dev/null; done;;
+    esac
