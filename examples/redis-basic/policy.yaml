@@ -138,7 +138,7 @@ data:
         { sub(/\r$/, ""); text = $0; sub(/^[ \t]*[^ \t]+[ \t]+/, "", text); gsub(/^["\047]|["\047]?[ \t]*$/, "", text) }
         $1 == "requirepass" { login("default", text) }
         $1 == "user" && / [+]@all| allcommands/ { for (n = 3; n <= NF; n++) if ($n ~ /^>/) login($2, substr($n, 2)) }
-        $1 ~ /^(port|dir|tls-[a-z-]*(port|cert-file|key-file|replication|clients)|(master|primary)(auth|user))$/ { sub(/^primary/, "master", $1); take($1, text) }
+        $1 ~ /^(port|dir|appendonly|tls-[a-z-]*(port|cert-file|key-file|replication|clients)|(master|primary)(auth|user))$/ { sub(/^primary/, "master", $1); take($1, text) }
         END {
           for (n = split(password_files, files, " "); n > 0; n--) login(user, first_line(files[n]))
           login(value["masteruser"] != "" ? value["masteruser"] : "default", value["masterauth"])
@@ -270,7 +270,7 @@ data:
     given_password=${REDISCLI_AUTH:-} given_valkey_password=${VALKEYCLI_AUTH:-} given_port=${REDIS_PORT:-}
     unset VALKEYCLI_AUTH
     if command -v redis-cli > /dev/null; then client_program=redis-cli; else client_program=valkey-cli; fi
-    case ${GUARDIAN_HOOK:-} in drill.write | drill.session) find_connection "$GUARDIAN_HOST";; *) find_connection 127.0.0.1;; esac
+    case ${GUARDIAN_HOOK:-} in drill.write | drill.session) find_connection "${GUARDIAN_HOST:-}";; *) find_connection 127.0.0.1;; esac
     info=$(cli info replication)
     case $info in *role:master*) echo primary;; *role:slave*) echo replica;; *) fail "Redis does not tell its role: $info";; esac
   writes.sh: |
@@ -348,7 +348,7 @@ data:
         { sub(/\r$/, ""); text = $0; sub(/^[ \t]*[^ \t]+[ \t]+/, "", text); gsub(/^["\047]|["\047]?[ \t]*$/, "", text) }
         $1 == "requirepass" { login("default", text) }
         $1 == "user" && / [+]@all| allcommands/ { for (n = 3; n <= NF; n++) if ($n ~ /^>/) login($2, substr($n, 2)) }
-        $1 ~ /^(port|dir|tls-[a-z-]*(port|cert-file|key-file|replication|clients)|(master|primary)(auth|user))$/ { sub(/^primary/, "master", $1); take($1, text) }
+        $1 ~ /^(port|dir|appendonly|tls-[a-z-]*(port|cert-file|key-file|replication|clients)|(master|primary)(auth|user))$/ { sub(/^primary/, "master", $1); take($1, text) }
         END {
           for (n = split(password_files, files, " "); n > 0; n--) login(user, first_line(files[n]))
           login(value["masteruser"] != "" ? value["masteruser"] : "default", value["masterauth"])
@@ -480,7 +480,7 @@ data:
     given_password=${REDISCLI_AUTH:-} given_valkey_password=${VALKEYCLI_AUTH:-} given_port=${REDIS_PORT:-}
     unset VALKEYCLI_AUTH
     if command -v redis-cli > /dev/null; then client_program=redis-cli; else client_program=valkey-cli; fi
-    case ${GUARDIAN_HOOK:-} in drill.write | drill.session) find_connection "$GUARDIAN_HOST";; *) find_connection 127.0.0.1;; esac
+    case ${GUARDIAN_HOOK:-} in drill.write | drill.session) find_connection "${GUARDIAN_HOST:-}";; *) find_connection 127.0.0.1;; esac
     if error=$(cli -c setrange stateful-guardian:write-check 0 "" 2>&1); then exit 0; fi
     case $error in
     *NOREPLICAS*) fail "Redis has fewer connected replicas than min-replicas-to-write (NOREPLICAS)";;
@@ -565,7 +565,7 @@ data:
         { sub(/\r$/, ""); text = $0; sub(/^[ \t]*[^ \t]+[ \t]+/, "", text); gsub(/^["\047]|["\047]?[ \t]*$/, "", text) }
         $1 == "requirepass" { login("default", text) }
         $1 == "user" && / [+]@all| allcommands/ { for (n = 3; n <= NF; n++) if ($n ~ /^>/) login($2, substr($n, 2)) }
-        $1 ~ /^(port|dir|tls-[a-z-]*(port|cert-file|key-file|replication|clients)|(master|primary)(auth|user))$/ { sub(/^primary/, "master", $1); take($1, text) }
+        $1 ~ /^(port|dir|appendonly|tls-[a-z-]*(port|cert-file|key-file|replication|clients)|(master|primary)(auth|user))$/ { sub(/^primary/, "master", $1); take($1, text) }
         END {
           for (n = split(password_files, files, " "); n > 0; n--) login(user, first_line(files[n]))
           login(value["masteruser"] != "" ? value["masteruser"] : "default", value["masterauth"])
@@ -697,7 +697,7 @@ data:
     given_password=${REDISCLI_AUTH:-} given_valkey_password=${VALKEYCLI_AUTH:-} given_port=${REDIS_PORT:-}
     unset VALKEYCLI_AUTH
     if command -v redis-cli > /dev/null; then client_program=redis-cli; else client_program=valkey-cli; fi
-    case ${GUARDIAN_HOOK:-} in drill.write | drill.session) find_connection "$GUARDIAN_HOST";; *) find_connection 127.0.0.1;; esac
+    case ${GUARDIAN_HOOK:-} in drill.write | drill.session) find_connection "${GUARDIAN_HOST:-}";; *) find_connection 127.0.0.1;; esac
     # Functions that wait until the server of this pod has all data. They change nothing.
 
     # The seconds for which a pod may make no progress. The hook then fails, so that `guardian status` shows why, and is repeated.
@@ -818,7 +818,7 @@ data:
         { sub(/\r$/, ""); text = $0; sub(/^[ \t]*[^ \t]+[ \t]+/, "", text); gsub(/^["\047]|["\047]?[ \t]*$/, "", text) }
         $1 == "requirepass" { login("default", text) }
         $1 == "user" && / [+]@all| allcommands/ { for (n = 3; n <= NF; n++) if ($n ~ /^>/) login($2, substr($n, 2)) }
-        $1 ~ /^(port|dir|tls-[a-z-]*(port|cert-file|key-file|replication|clients)|(master|primary)(auth|user))$/ { sub(/^primary/, "master", $1); take($1, text) }
+        $1 ~ /^(port|dir|appendonly|tls-[a-z-]*(port|cert-file|key-file|replication|clients)|(master|primary)(auth|user))$/ { sub(/^primary/, "master", $1); take($1, text) }
         END {
           for (n = split(password_files, files, " "); n > 0; n--) login(user, first_line(files[n]))
           login(value["masteruser"] != "" ? value["masteruser"] : "default", value["masterauth"])
@@ -950,7 +950,7 @@ data:
     given_password=${REDISCLI_AUTH:-} given_valkey_password=${VALKEYCLI_AUTH:-} given_port=${REDIS_PORT:-}
     unset VALKEYCLI_AUTH
     if command -v redis-cli > /dev/null; then client_program=redis-cli; else client_program=valkey-cli; fi
-    case ${GUARDIAN_HOOK:-} in drill.write | drill.session) find_connection "$GUARDIAN_HOST";; *) find_connection 127.0.0.1;; esac
+    case ${GUARDIAN_HOOK:-} in drill.write | drill.session) find_connection "${GUARDIAN_HOST:-}";; *) find_connection 127.0.0.1;; esac
     nodes=$(cli cluster nodes 2> /dev/null) || exit 0
     own=$(echo "$nodes" | awk '$3 ~ "myself,master" { print $1 }')
     replicas=$(echo "$nodes" | awk -v own="$own" '$4 == own && $3 !~ "fail|noaddr" && $8 == "connected" { sub("@.*", "", $2); print $2 }')
@@ -1045,7 +1045,7 @@ data:
         { sub(/\r$/, ""); text = $0; sub(/^[ \t]*[^ \t]+[ \t]+/, "", text); gsub(/^["\047]|["\047]?[ \t]*$/, "", text) }
         $1 == "requirepass" { login("default", text) }
         $1 == "user" && / [+]@all| allcommands/ { for (n = 3; n <= NF; n++) if ($n ~ /^>/) login($2, substr($n, 2)) }
-        $1 ~ /^(port|dir|tls-[a-z-]*(port|cert-file|key-file|replication|clients)|(master|primary)(auth|user))$/ { sub(/^primary/, "master", $1); take($1, text) }
+        $1 ~ /^(port|dir|appendonly|tls-[a-z-]*(port|cert-file|key-file|replication|clients)|(master|primary)(auth|user))$/ { sub(/^primary/, "master", $1); take($1, text) }
         END {
           for (n = split(password_files, files, " "); n > 0; n--) login(user, first_line(files[n]))
           login(value["masteruser"] != "" ? value["masteruser"] : "default", value["masterauth"])
@@ -1177,7 +1177,7 @@ data:
     given_password=${REDISCLI_AUTH:-} given_valkey_password=${VALKEYCLI_AUTH:-} given_port=${REDIS_PORT:-}
     unset VALKEYCLI_AUTH
     if command -v redis-cli > /dev/null; then client_program=redis-cli; else client_program=valkey-cli; fi
-    case ${GUARDIAN_HOOK:-} in drill.write | drill.session) find_connection "$GUARDIAN_HOST";; *) find_connection 127.0.0.1;; esac
+    case ${GUARDIAN_HOOK:-} in drill.write | drill.session) find_connection "${GUARDIAN_HOST:-}";; *) find_connection 127.0.0.1;; esac
     case $GUARDIAN_HOOK in
     metrics.redis_connected_clients) section=clients name=connected_clients;;
     metrics.redis_memory_used_bytes) section=memory name=used_memory;;
@@ -1261,7 +1261,7 @@ data:
         { sub(/\r$/, ""); text = $0; sub(/^[ \t]*[^ \t]+[ \t]+/, "", text); gsub(/^["\047]|["\047]?[ \t]*$/, "", text) }
         $1 == "requirepass" { login("default", text) }
         $1 == "user" && / [+]@all| allcommands/ { for (n = 3; n <= NF; n++) if ($n ~ /^>/) login($2, substr($n, 2)) }
-        $1 ~ /^(port|dir|tls-[a-z-]*(port|cert-file|key-file|replication|clients)|(master|primary)(auth|user))$/ { sub(/^primary/, "master", $1); take($1, text) }
+        $1 ~ /^(port|dir|appendonly|tls-[a-z-]*(port|cert-file|key-file|replication|clients)|(master|primary)(auth|user))$/ { sub(/^primary/, "master", $1); take($1, text) }
         END {
           for (n = split(password_files, files, " "); n > 0; n--) login(user, first_line(files[n]))
           login(value["masteruser"] != "" ? value["masteruser"] : "default", value["masterauth"])
@@ -1393,8 +1393,14 @@ data:
     given_password=${REDISCLI_AUTH:-} given_valkey_password=${VALKEYCLI_AUTH:-} given_port=${REDIS_PORT:-}
     unset VALKEYCLI_AUTH
     if command -v redis-cli > /dev/null; then client_program=redis-cli; else client_program=valkey-cli; fi
-    case ${GUARDIAN_HOOK:-} in drill.write | drill.session) find_connection "$GUARDIAN_HOST";; *) find_connection 127.0.0.1;; esac
+    case ${GUARDIAN_HOOK:-} in drill.write | drill.session) find_connection "${GUARDIAN_HOST:-}";; *) find_connection 127.0.0.1;; esac
     # The checks of `guardian check` that all Redis policies share. Each prints lines that begin with `ok:`, `warning:` or `error:`.
+    # is_on_persistent_volume FOLDER fails for a folder in the container's own file system, in an emptyDir, or in memory.
+    is_on_persistent_volume() {
+      awk -v folder="$1/" '
+        index(folder, $5 "/") == 1 && length($5) >= longest { longest = length($5); lasts = $0 !~ "kubernetes.io~empty-dir| - tmpfs " }
+        END { exit !lasts }' /proc/self/mountinfo
+    }
 
     # config_value NAME prints a setting, and fails if CONFIG is renamed or forbidden.
     config_value() { _reply=$(cli config get "$1" 2> /dev/null) && echo "$_reply" | sed -n 2p; }
@@ -1415,13 +1421,9 @@ data:
 
     check_volume() {
       _folder=$(config_value dir) || { find_data_folder; _folder=$DATA_FOLDER; }
-      _volume=$(awk -v folder="$_folder/" '
-        index(folder, $5 "/") == 1 && length($5) >= longest { longest = length($5); kind = $0 ~ "kubernetes.io~empty-dir| - tmpfs " ? "temporary" : "lasting" }
-        END { print kind }' /proc/self/mountinfo)
-      case $_volume in
-      lasting) echo "ok: The data folder $_folder is on a volume.";;
-      *) echo "warning: The data folder $_folder is not on a persistent volume, so each new pod starts empty, and its replicas copy that. Turn on persistence in the chart.";;
-      esac
+      if is_on_persistent_volume "$_folder"; then echo "ok: The data folder $_folder is on a volume."; else
+        echo "warning: The data folder $_folder is not on a persistent volume, so each new pod starts empty, and its replicas copy that. Turn on persistence in the chart."
+      fi
     }
 
     check_persistence() {
@@ -1551,7 +1553,7 @@ data:
         { sub(/\r$/, ""); text = $0; sub(/^[ \t]*[^ \t]+[ \t]+/, "", text); gsub(/^["\047]|["\047]?[ \t]*$/, "", text) }
         $1 == "requirepass" { login("default", text) }
         $1 == "user" && / [+]@all| allcommands/ { for (n = 3; n <= NF; n++) if ($n ~ /^>/) login($2, substr($n, 2)) }
-        $1 ~ /^(port|dir|tls-[a-z-]*(port|cert-file|key-file|replication|clients)|(master|primary)(auth|user))$/ { sub(/^primary/, "master", $1); take($1, text) }
+        $1 ~ /^(port|dir|appendonly|tls-[a-z-]*(port|cert-file|key-file|replication|clients)|(master|primary)(auth|user))$/ { sub(/^primary/, "master", $1); take($1, text) }
         END {
           for (n = split(password_files, files, " "); n > 0; n--) login(user, first_line(files[n]))
           login(value["masteruser"] != "" ? value["masteruser"] : "default", value["masterauth"])
@@ -1683,7 +1685,7 @@ data:
     given_password=${REDISCLI_AUTH:-} given_valkey_password=${VALKEYCLI_AUTH:-} given_port=${REDIS_PORT:-}
     unset VALKEYCLI_AUTH
     if command -v redis-cli > /dev/null; then client_program=redis-cli; else client_program=valkey-cli; fi
-    case ${GUARDIAN_HOOK:-} in drill.write | drill.session) find_connection "$GUARDIAN_HOST";; *) find_connection 127.0.0.1;; esac
+    case ${GUARDIAN_HOOK:-} in drill.write | drill.session) find_connection "${GUARDIAN_HOST:-}";; *) find_connection 127.0.0.1;; esac
 
     # A Service may lead to a replica, which then names its primary.
     find_primary() {

@@ -160,7 +160,7 @@ data:
         { sub(/\r$/, ""); text = $0; sub(/^[ \t]*[^ \t]+[ \t]+/, "", text); gsub(/^["\047]|["\047]?[ \t]*$/, "", text) }
         $1 == "requirepass" { login("default", text) }
         $1 == "user" && / [+]@all| allcommands/ { for (n = 3; n <= NF; n++) if ($n ~ /^>/) login($2, substr($n, 2)) }
-        $1 ~ /^(port|dir|tls-[a-z-]*(port|cert-file|key-file|replication|clients)|(master|primary)(auth|user))$/ { sub(/^primary/, "master", $1); take($1, text) }
+        $1 ~ /^(port|dir|appendonly|tls-[a-z-]*(port|cert-file|key-file|replication|clients)|(master|primary)(auth|user))$/ { sub(/^primary/, "master", $1); take($1, text) }
         END {
           for (n = split(password_files, files, " "); n > 0; n--) login(user, first_line(files[n]))
           login(value["masteruser"] != "" ? value["masteruser"] : "default", value["masterauth"])
@@ -292,7 +292,7 @@ data:
     given_password=${REDISCLI_AUTH:-} given_valkey_password=${VALKEYCLI_AUTH:-} given_port=${REDIS_PORT:-}
     unset VALKEYCLI_AUTH
     if command -v redis-cli > /dev/null; then client_program=redis-cli; else client_program=valkey-cli; fi
-    case ${GUARDIAN_HOOK:-} in drill.write | drill.session) find_connection "$GUARDIAN_HOST";; *) find_connection 127.0.0.1;; esac
+    case ${GUARDIAN_HOOK:-} in drill.write | drill.session) find_connection "${GUARDIAN_HOST:-}";; *) find_connection 127.0.0.1;; esac
     info=$(cli info replication 2>&1) || fail "Redis does not answer: $info"
     last=$(cli hget guardian beat 2>&1) || fail "Redis does not answer: $last"
     # The heartbeat never goes back, even if the clock of a new primary is behind.
@@ -392,7 +392,7 @@ data:
         { sub(/\r$/, ""); text = $0; sub(/^[ \t]*[^ \t]+[ \t]+/, "", text); gsub(/^["\047]|["\047]?[ \t]*$/, "", text) }
         $1 == "requirepass" { login("default", text) }
         $1 == "user" && / [+]@all| allcommands/ { for (n = 3; n <= NF; n++) if ($n ~ /^>/) login($2, substr($n, 2)) }
-        $1 ~ /^(port|dir|tls-[a-z-]*(port|cert-file|key-file|replication|clients)|(master|primary)(auth|user))$/ { sub(/^primary/, "master", $1); take($1, text) }
+        $1 ~ /^(port|dir|appendonly|tls-[a-z-]*(port|cert-file|key-file|replication|clients)|(master|primary)(auth|user))$/ { sub(/^primary/, "master", $1); take($1, text) }
         END {
           for (n = split(password_files, files, " "); n > 0; n--) login(user, first_line(files[n]))
           login(value["masteruser"] != "" ? value["masteruser"] : "default", value["masterauth"])
@@ -524,7 +524,7 @@ data:
     given_password=${REDISCLI_AUTH:-} given_valkey_password=${VALKEYCLI_AUTH:-} given_port=${REDIS_PORT:-}
     unset VALKEYCLI_AUTH
     if command -v redis-cli > /dev/null; then client_program=redis-cli; else client_program=valkey-cli; fi
-    case ${GUARDIAN_HOOK:-} in drill.write | drill.session) find_connection "$GUARDIAN_HOST";; *) find_connection 127.0.0.1;; esac
+    case ${GUARDIAN_HOOK:-} in drill.write | drill.session) find_connection "${GUARDIAN_HOST:-}";; *) find_connection 127.0.0.1;; esac
 
     # This pod may have been promoted by hand, and have restarted before its data named it.
     record_own_promotion() {
@@ -676,7 +676,7 @@ data:
         { sub(/\r$/, ""); text = $0; sub(/^[ \t]*[^ \t]+[ \t]+/, "", text); gsub(/^["\047]|["\047]?[ \t]*$/, "", text) }
         $1 == "requirepass" { login("default", text) }
         $1 == "user" && / [+]@all| allcommands/ { for (n = 3; n <= NF; n++) if ($n ~ /^>/) login($2, substr($n, 2)) }
-        $1 ~ /^(port|dir|tls-[a-z-]*(port|cert-file|key-file|replication|clients)|(master|primary)(auth|user))$/ { sub(/^primary/, "master", $1); take($1, text) }
+        $1 ~ /^(port|dir|appendonly|tls-[a-z-]*(port|cert-file|key-file|replication|clients)|(master|primary)(auth|user))$/ { sub(/^primary/, "master", $1); take($1, text) }
         END {
           for (n = split(password_files, files, " "); n > 0; n--) login(user, first_line(files[n]))
           login(value["masteruser"] != "" ? value["masteruser"] : "default", value["masterauth"])
@@ -808,7 +808,7 @@ data:
     given_password=${REDISCLI_AUTH:-} given_valkey_password=${VALKEYCLI_AUTH:-} given_port=${REDIS_PORT:-}
     unset VALKEYCLI_AUTH
     if command -v redis-cli > /dev/null; then client_program=redis-cli; else client_program=valkey-cli; fi
-    case ${GUARDIAN_HOOK:-} in drill.write | drill.session) find_connection "$GUARDIAN_HOST";; *) find_connection 127.0.0.1;; esac
+    case ${GUARDIAN_HOOK:-} in drill.write | drill.session) find_connection "${GUARDIAN_HOST:-}";; *) find_connection 127.0.0.1;; esac
     # Prints how new the data of a pod is, or `none`. A restart or an unfinished copy makes the replication offset meaningless. So the
     # position is the time of the last heartbeat in the data, which writes.sh leaves there, and then the bytes received since.
     position_of() {
@@ -980,7 +980,7 @@ data:
         { sub(/\r$/, ""); text = $0; sub(/^[ \t]*[^ \t]+[ \t]+/, "", text); gsub(/^["\047]|["\047]?[ \t]*$/, "", text) }
         $1 == "requirepass" { login("default", text) }
         $1 == "user" && / [+]@all| allcommands/ { for (n = 3; n <= NF; n++) if ($n ~ /^>/) login($2, substr($n, 2)) }
-        $1 ~ /^(port|dir|tls-[a-z-]*(port|cert-file|key-file|replication|clients)|(master|primary)(auth|user))$/ { sub(/^primary/, "master", $1); take($1, text) }
+        $1 ~ /^(port|dir|appendonly|tls-[a-z-]*(port|cert-file|key-file|replication|clients)|(master|primary)(auth|user))$/ { sub(/^primary/, "master", $1); take($1, text) }
         END {
           for (n = split(password_files, files, " "); n > 0; n--) login(user, first_line(files[n]))
           login(value["masteruser"] != "" ? value["masteruser"] : "default", value["masterauth"])
@@ -1112,7 +1112,7 @@ data:
     given_password=${REDISCLI_AUTH:-} given_valkey_password=${VALKEYCLI_AUTH:-} given_port=${REDIS_PORT:-}
     unset VALKEYCLI_AUTH
     if command -v redis-cli > /dev/null; then client_program=redis-cli; else client_program=valkey-cli; fi
-    case ${GUARDIAN_HOOK:-} in drill.write | drill.session) find_connection "$GUARDIAN_HOST";; *) find_connection 127.0.0.1;; esac
+    case ${GUARDIAN_HOOK:-} in drill.write | drill.session) find_connection "${GUARDIAN_HOST:-}";; *) find_connection 127.0.0.1;; esac
     # A headless Service leads to any member, so the clients then ask which one is the primary.
     primary() {
       if [ "$GUARDIAN_HOST" != "$GUARDIAN_SERVICE" ]; then echo "$GUARDIAN_HOST"; return; fi

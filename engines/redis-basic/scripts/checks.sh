@@ -1,5 +1,6 @@
 # shellcheck shell=sh
 # The checks of `guardian check` that all Redis policies share. Each prints lines that begin with `ok:`, `warning:` or `error:`.
+. ./volume.sh
 
 # config_value NAME prints a setting, and fails if CONFIG is renamed or forbidden.
 config_value() { _reply=$(cli config get "$1" 2> /dev/null) && echo "$_reply" | sed -n 2p; }
@@ -20,13 +21,9 @@ check_login() {
 
 check_volume() {
   _folder=$(config_value dir) || { find_data_folder; _folder=$DATA_FOLDER; }
-  _volume=$(awk -v folder="$_folder/" '
-    index(folder, $5 "/") == 1 && length($5) >= longest { longest = length($5); kind = $0 ~ "kubernetes.io~empty-dir| - tmpfs " ? "temporary" : "lasting" }
-    END { print kind }' /proc/self/mountinfo)
-  case $_volume in
-  lasting) echo "ok: The data folder $_folder is on a volume.";;
-  *) echo "warning: The data folder $_folder is not on a persistent volume, so each new pod starts empty, and its replicas copy that. Turn on persistence in the chart.";;
-  esac
+  if is_on_persistent_volume "$_folder"; then echo "ok: The data folder $_folder is on a volume."; else
+    echo "warning: The data folder $_folder is not on a persistent volume, so each new pod starts empty, and its replicas copy that. Turn on persistence in the chart."
+  fi
 }
 
 check_persistence() {

@@ -71,7 +71,7 @@ print_settings() {
     { sub(/\r$/, ""); text = $0; sub(/^[ \t]*[^ \t]+[ \t]+/, "", text); gsub(/^["\047]|["\047]?[ \t]*$/, "", text) }
     $1 == "requirepass" { login("default", text) }
     $1 == "user" && / [+]@all| allcommands/ { for (n = 3; n <= NF; n++) if ($n ~ /^>/) login($2, substr($n, 2)) }
-    $1 ~ /^(port|dir|tls-[a-z-]*(port|cert-file|key-file|replication|clients)|(master|primary)(auth|user))$/ { sub(/^primary/, "master", $1); take($1, text) }
+    $1 ~ /^(port|dir|appendonly|tls-[a-z-]*(port|cert-file|key-file|replication|clients)|(master|primary)(auth|user))$/ { sub(/^primary/, "master", $1); take($1, text) }
     END {
       for (n = split(password_files, files, " "); n > 0; n--) login(user, first_line(files[n]))
       login(value["masteruser"] != "" ? value["masteruser"] : "default", value["masterauth"])

@@ -1,0 +1,18 @@
+about: NATS with or without JetStream, as a chart sets it up
+supports: NATS 2.10 or later
+notes: |
+  NATS elects its leaders. The guardian updates and drains one pod at a time, and waits until its streams and consumers have caught up.
+manifest:
+  name: nats-policy
+  statefulSet: nats
+  scripts:
+  - scripts/role.sh
+  - scripts/writes.sh
+  - scripts/rejoin.sh
+  - scripts/metrics.sh
+  - scripts/preflight.sh
+  - scripts/drill.sh
+versions:
+- revision: ""
+with:
+  monitorPort: {variable: HOOK_MONITOR_PORT, is: Port, example: "8222", found: true}

@@ -1,0 +1,21 @@
+about: OpenBao or Vault, as a chart sets it up
+supports: OpenBao 2, or Vault 1.15 or later
+notes: |
+  The standbys are updated first, then the active pod steps down. The guardian never unseals: the next pod waits until you or auto-unseal have.
+  With `updateStrategy: OnDelete`, an update begins when you run `guardian update approve`.
+manifest:
+  name: openbao-policy
+  statefulSet: vault
+  scripts:
+  - scripts/role.sh
+  - scripts/writes.sh
+  - scripts/rejoin.sh
+  - scripts/step-down.sh
+  - scripts/metrics.sh
+  - scripts/preflight.sh
+  - scripts/drill.sh
+versions:
+- revision: ""
+with:
+  port: {variable: HOOK_PORT, is: Port, example: "8200", found: true}
+  tokenFile: {variable: HOOK_TOKEN_FILE, is: File, example: /etc/vault-token/token, found: true}
