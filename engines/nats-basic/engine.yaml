@@ -1,5 +1,5 @@
 about: NATS with or without JetStream, as a chart sets it up
-supports: NATS 2.10 or later
+supports: NATS 2.9 or later
 notes: |
   NATS elects its leaders. The guardian updates and drains one pod at a time, and waits until its streams and consumers have caught up.
 manifest:

@@ -1,4 +1,4 @@
-# Policy for the StatefulSet nats, with NATS 2.10 or later. Apply it before the StatefulSet.
+# Policy for the StatefulSet nats, with NATS 2.9 or later. Apply it before the StatefulSet.
 # NATS elects its leaders. The guardian updates and drains one pod at a time, and waits until its streams and consumers have caught up.
 apiVersion: v1
 kind: ConfigMap
@@ -84,7 +84,7 @@ data:
         function read_config(file, depth,  line, words, count, n, folder) {
           folder = file; sub("[^/]*$", "", folder)
           while (depth < 5 && (getline line < file) > 0) {
-            sub("(^|[ \t])(#|//).*", "", line); gsub(/["\047]/, "", line); gsub(/:[ \t]|[=,;{}]/, " ", line); gsub(/_port:/, "_port ", line)
+            sub("(^|[ \t])(#|//).*", "", line); gsub(/["\047]/, "", line); gsub(/:[ \t]|[=,;{}]/, " ", line); gsub("_port:", "_port ", line)
             count = split(line, words, " ")
             for (n = 1; n < count; n++) {
               if (words[n] ~ /^(https?|https?_port|monitor_port)$/) take(words[n], words[n + 1])
@@ -159,7 +159,7 @@ data:
         function read_config(file, depth,  line, words, count, n, folder) {
           folder = file; sub("[^/]*$", "", folder)
           while (depth < 5 && (getline line < file) > 0) {
-            sub("(^|[ \t])(#|//).*", "", line); gsub(/["\047]/, "", line); gsub(/:[ \t]|[=,;{}]/, " ", line); gsub(/_port:/, "_port ", line)
+            sub("(^|[ \t])(#|//).*", "", line); gsub(/["\047]/, "", line); gsub(/:[ \t]|[=,;{}]/, " ", line); gsub("_port:", "_port ", line)
             count = split(line, words, " ")
             for (n = 1; n < count; n++) {
               if (words[n] ~ /^(https?|https?_port|monitor_port)$/) take(words[n], words[n + 1])
@@ -238,7 +238,7 @@ data:
         function read_config(file, depth,  line, words, count, n, folder) {
           folder = file; sub("[^/]*$", "", folder)
           while (depth < 5 && (getline line < file) > 0) {
-            sub("(^|[ \t])(#|//).*", "", line); gsub(/["\047]/, "", line); gsub(/:[ \t]|[=,;{}]/, " ", line); gsub(/_port:/, "_port ", line)
+            sub("(^|[ \t])(#|//).*", "", line); gsub(/["\047]/, "", line); gsub(/:[ \t]|[=,;{}]/, " ", line); gsub("_port:", "_port ", line)
             count = split(line, words, " ")
             for (n = 1; n < count; n++) {
               if (words[n] ~ /^(https?|https?_port|monitor_port)$/) take(words[n], words[n + 1])
@@ -320,7 +320,7 @@ data:
         function read_config(file, depth,  line, words, count, n, folder) {
           folder = file; sub("[^/]*$", "", folder)
           while (depth < 5 && (getline line < file) > 0) {
-            sub("(^|[ \t])(#|//).*", "", line); gsub(/["\047]/, "", line); gsub(/:[ \t]|[=,;{}]/, " ", line); gsub(/_port:/, "_port ", line)
+            sub("(^|[ \t])(#|//).*", "", line); gsub(/["\047]/, "", line); gsub(/:[ \t]|[=,;{}]/, " ", line); gsub("_port:", "_port ", line)
             count = split(line, words, " ")
             for (n = 1; n < count; n++) {
               if (words[n] ~ /^(https?|https?_port|monitor_port)$/) take(words[n], words[n + 1])
@@ -402,7 +402,7 @@ data:
         function read_config(file, depth,  line, words, count, n, folder) {
           folder = file; sub("[^/]*$", "", folder)
           while (depth < 5 && (getline line < file) > 0) {
-            sub("(^|[ \t])(#|//).*", "", line); gsub(/["\047]/, "", line); gsub(/:[ \t]|[=,;{}]/, " ", line); gsub(/_port:/, "_port ", line)
+            sub("(^|[ \t])(#|//).*", "", line); gsub(/["\047]/, "", line); gsub(/:[ \t]|[=,;{}]/, " ", line); gsub("_port:", "_port ", line)
             count = split(line, words, " ")
             for (n = 1; n < count; n++) {
               if (words[n] ~ /^(https?|https?_port|monitor_port)$/) take(words[n], words[n + 1])
@@ -528,7 +528,7 @@ data:
         function read_config(file, depth,  line, words, count, n, folder) {
           folder = file; sub("[^/]*$", "", folder)
           while (depth < 5 && (getline line < file) > 0) {
-            sub("(^|[ \t])(#|//).*", "", line); gsub(/["\047]/, "", line); gsub(/:[ \t]|[=,;{}]/, " ", line); gsub(/_port:/, "_port ", line)
+            sub("(^|[ \t])(#|//).*", "", line); gsub(/["\047]/, "", line); gsub(/:[ \t]|[=,;{}]/, " ", line); gsub("_port:", "_port ", line)
             count = split(line, words, " ")
             for (n = 1; n < count; n++) {
               if (words[n] ~ /^(https?|https?_port|monitor_port)$/) take(words[n], words[n + 1])

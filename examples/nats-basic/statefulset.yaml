@@ -71,7 +71,7 @@ spec:
         fsGroup: 1000
       containers:
       - name: nats
-        image: nats:2.14-alpine
+        image: nats:2-alpine
         args: [--config, /etc/nats-config/nats.conf]
         env:
         - name: POD_NAME

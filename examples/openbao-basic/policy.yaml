@@ -121,7 +121,7 @@ data:
     find_token() {
       token=${BAO_TOKEN:-${VAULT_TOKEN:-}}
       [ -z "${HOOK_TOKEN_FILE:-}" ] || token=$(cat "$HOOK_TOKEN_FILE") || return 1
-      if [ -n "$token" ]; then export BAO_TOKEN="$token" VAULT_TOKEN="$token"; else [ -s "${HOME:-}/.vault-token" ]; fi
+      if [ -n "$token" ]; then export BAO_TOKEN="$token" VAULT_TOKEN="$token"; else [ -n "${HOME:-}" ] && [ -s "$HOME/.vault-token" ]; fi
     }
 
     if command -v bao > /dev/null; then client_program=bao; else client_program=vault; fi
@@ -198,7 +198,7 @@ data:
     find_token() {
       token=${BAO_TOKEN:-${VAULT_TOKEN:-}}
       [ -z "${HOOK_TOKEN_FILE:-}" ] || token=$(cat "$HOOK_TOKEN_FILE") || return 1
-      if [ -n "$token" ]; then export BAO_TOKEN="$token" VAULT_TOKEN="$token"; else [ -s "${HOME:-}/.vault-token" ]; fi
+      if [ -n "$token" ]; then export BAO_TOKEN="$token" VAULT_TOKEN="$token"; else [ -n "${HOME:-}" ] && [ -s "$HOME/.vault-token" ]; fi
     }
 
     if command -v bao > /dev/null; then client_program=bao; else client_program=vault; fi
@@ -279,7 +279,7 @@ data:
     find_token() {
       token=${BAO_TOKEN:-${VAULT_TOKEN:-}}
       [ -z "${HOOK_TOKEN_FILE:-}" ] || token=$(cat "$HOOK_TOKEN_FILE") || return 1
-      if [ -n "$token" ]; then export BAO_TOKEN="$token" VAULT_TOKEN="$token"; else [ -s "${HOME:-}/.vault-token" ]; fi
+      if [ -n "$token" ]; then export BAO_TOKEN="$token" VAULT_TOKEN="$token"; else [ -n "${HOME:-}" ] && [ -s "$HOME/.vault-token" ]; fi
     }
 
     if command -v bao > /dev/null; then client_program=bao; else client_program=vault; fi
@@ -376,7 +376,7 @@ data:
     find_token() {
       token=${BAO_TOKEN:-${VAULT_TOKEN:-}}
       [ -z "${HOOK_TOKEN_FILE:-}" ] || token=$(cat "$HOOK_TOKEN_FILE") || return 1
-      if [ -n "$token" ]; then export BAO_TOKEN="$token" VAULT_TOKEN="$token"; else [ -s "${HOME:-}/.vault-token" ]; fi
+      if [ -n "$token" ]; then export BAO_TOKEN="$token" VAULT_TOKEN="$token"; else [ -n "${HOME:-}" ] && [ -s "$HOME/.vault-token" ]; fi
     }
 
     if command -v bao > /dev/null; then client_program=bao; else client_program=vault; fi
@@ -465,7 +465,7 @@ data:
     find_token() {
       token=${BAO_TOKEN:-${VAULT_TOKEN:-}}
       [ -z "${HOOK_TOKEN_FILE:-}" ] || token=$(cat "$HOOK_TOKEN_FILE") || return 1
-      if [ -n "$token" ]; then export BAO_TOKEN="$token" VAULT_TOKEN="$token"; else [ -s "${HOME:-}/.vault-token" ]; fi
+      if [ -n "$token" ]; then export BAO_TOKEN="$token" VAULT_TOKEN="$token"; else [ -n "${HOME:-}" ] && [ -s "$HOME/.vault-token" ]; fi
     }
 
     if command -v bao > /dev/null; then client_program=bao; else client_program=vault; fi
@@ -547,7 +547,7 @@ data:
     find_token() {
       token=${BAO_TOKEN:-${VAULT_TOKEN:-}}
       [ -z "${HOOK_TOKEN_FILE:-}" ] || token=$(cat "$HOOK_TOKEN_FILE") || return 1
-      if [ -n "$token" ]; then export BAO_TOKEN="$token" VAULT_TOKEN="$token"; else [ -s "${HOME:-}/.vault-token" ]; fi
+      if [ -n "$token" ]; then export BAO_TOKEN="$token" VAULT_TOKEN="$token"; else [ -n "${HOME:-}" ] && [ -s "$HOME/.vault-token" ]; fi
     }
 
     if command -v bao > /dev/null; then client_program=bao; else client_program=vault; fi
@@ -696,7 +696,7 @@ data:
     find_token() {
       token=${BAO_TOKEN:-${VAULT_TOKEN:-}}
       [ -z "${HOOK_TOKEN_FILE:-}" ] || token=$(cat "$HOOK_TOKEN_FILE") || return 1
-      if [ -n "$token" ]; then export BAO_TOKEN="$token" VAULT_TOKEN="$token"; else [ -s "${HOME:-}/.vault-token" ]; fi
+      if [ -n "$token" ]; then export BAO_TOKEN="$token" VAULT_TOKEN="$token"; else [ -n "${HOME:-}" ] && [ -s "$HOME/.vault-token" ]; fi
     }
 
     if command -v bao > /dev/null; then client_program=bao; else client_program=vault; fi

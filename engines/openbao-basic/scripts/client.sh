@@ -63,7 +63,7 @@ why_sealed() {
 find_token() {
   token=${BAO_TOKEN:-${VAULT_TOKEN:-}}
   [ -z "${HOOK_TOKEN_FILE:-}" ] || token=$(cat "$HOOK_TOKEN_FILE") || return 1
-  if [ -n "$token" ]; then export BAO_TOKEN="$token" VAULT_TOKEN="$token"; else [ -s "${HOME:-}/.vault-token" ]; fi
+  if [ -n "$token" ]; then export BAO_TOKEN="$token" VAULT_TOKEN="$token"; else [ -n "${HOME:-}" ] && [ -s "$HOME/.vault-token" ]; fi
 }
 
 if command -v bao > /dev/null; then client_program=bao; else client_program=vault; fi
