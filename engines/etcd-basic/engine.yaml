@@ -1,0 +1,18 @@
+about: etcd as its chart runs it
+supports: etcd 3.4 to 3.7
+notes: |
+  The chart creates the cluster and manages its members. The policy updates the leader last, and waits until each member has caught up.
+  The hooks take the port, TLS and the password from the running server. An image without a shell needs `inject.shell`.
+manifest:
+  name: etcd-basic-policy
+  statefulSet: etcd
+  scripts:
+  - scripts/role.sh
+  - scripts/caught-up.sh
+  - scripts/move-leader.sh
+  - scripts/writes.sh
+  - scripts/quota.sh
+  - scripts/preflight.sh
+  - scripts/drill.sh
+versions:
+- revision: ""

@@ -1,0 +1,27 @@
+apiVersion: stateful-guardian.io/v1alpha1
+kind: GuardianPolicy
+selector:
+  matchLabels:
+    app: etcd
+protect:
+  quorum: majority
+  disruptionBudget: true
+role: {script: role.sh, every: 5s, timeout: 4s}
+update: {strategy: guarded, last: "role:leader"}
+hooks:
+  rejoin: {script: caught-up.sh, timeout: 10m, retries: 5}
+  switchover: {script: move-leader.sh, target: "role:leader", timeout: 30s, retries: 3, backoff: 2s}
+writes: {script: writes.sh, every: 10s, timeout: 8s}
+metrics:
+- name: etcd_quota_used_ratio
+  type: gauge
+  help: "Size of the member's database, divided by its space quota. At 1, etcd refuses writes"
+  every: 30s
+  script: quota.sh
+tasks:
+  preflight: {script: preflight.sh}
+drill:
+  write: {script: drill.sh}
+  list: {script: drill.sh}
+  members: {script: drill.sh}
+  fill: {script: drill.sh}

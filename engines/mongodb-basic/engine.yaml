@@ -1,0 +1,18 @@
+about: MongoDB as its chart runs it
+supports: MongoDB 5.0 to 8
+notes: |
+  The chart creates the replica set. The policy lets the primary step down before its pod goes, and waits until each secondary has caught up.
+  The hooks take the port, TLS and the login from the pod. Only the switchover starts mongosh, which needs 200 MiB.
+manifest:
+  name: mongodb-basic-policy
+  statefulSet: mongodb
+  scripts:
+  - scripts/role.sh
+  - scripts/caught-up.sh
+  - scripts/step-down.sh
+  - scripts/writes.sh
+  - scripts/lag.sh
+  - scripts/preflight.sh
+  - scripts/drill.sh
+versions:
+- revision: ""

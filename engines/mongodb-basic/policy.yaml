@@ -1,0 +1,27 @@
+apiVersion: stateful-guardian.io/v1alpha1
+kind: GuardianPolicy
+selector:
+  matchLabels:
+    app: mongodb
+protect:
+  quorum: majority
+  disruptionBudget: true
+role: {script: role.sh, every: 3s}
+update: {strategy: guarded}
+hooks:
+  rejoin: {script: caught-up.sh, timeout: 1h, retries: 12}
+  switchover: {script: step-down.sh, target: "role:primary", timeout: 60s, retries: 2}
+writes: {script: writes.sh, every: 5s, timeout: 4s}
+metrics:
+- name: mongodb_replication_lag_seconds
+  type: gauge
+  help: "Time between the last write of the primary and the last one that this member has"
+  script: lag.sh
+tasks:
+  preflight: {script: preflight.sh, timeout: 60s}
+drill:
+  # mongosh needs seconds to start, so there is no client that connects for each write.
+  session: {script: drill.sh, timeout: 30s}
+  list: {script: drill.sh}
+  members: {script: drill.sh}
+  fill: {script: drill.sh}

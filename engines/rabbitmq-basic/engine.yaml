@@ -1,0 +1,16 @@
+about: RabbitMQ as its chart runs it
+supports: RabbitMQ 3.10 to 4
+notes: |
+  The chart forms the cluster. The policy lets the next pod go only when the replicas of the quorum queues in the previous one have caught up.
+  A classic queue lives on one node, and is unavailable while that node restarts.
+manifest:
+  name: rabbitmq-basic-policy
+  statefulSet: rabbitmq
+  scripts:
+  - scripts/caught-up.sh
+  - scripts/writes.sh
+  - scripts/metrics.sh
+  - scripts/preflight.sh
+  - scripts/drill.sh
+versions:
+- revision: ""

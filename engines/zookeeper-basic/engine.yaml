@@ -1,0 +1,17 @@
+about: ZooKeeper as its chart runs it
+supports: ZooKeeper 3.4 to 3.9
+notes: |
+  The chart lists the members. The policy updates the leader last, and waits until each member has synchronized with a leader.
+  The hooks take the port and TLS from the running server.
+manifest:
+  name: zookeeper-basic-policy
+  statefulSet: zookeeper
+  scripts:
+  - scripts/role.sh
+  - scripts/caught-up.sh
+  - scripts/writes.sh
+  - scripts/metrics.sh
+  - scripts/preflight.sh
+  - scripts/drill.sh
+versions:
+- revision: ""

@@ -1,0 +1,31 @@
+apiVersion: stateful-guardian.io/v1alpha1
+kind: GuardianPolicy
+selector:
+  matchLabels:
+    app: zookeeper
+protect:
+  quorum: majority
+  disruptionBudget: true
+role: {script: role.sh, every: 5s}
+# ZooKeeper cannot transfer its leadership, and serves nobody during an election. So the leader goes last, and there is only one election.
+update: {strategy: guarded, last: "role:leader"}
+hooks:
+  rejoin: {script: caught-up.sh, timeout: 10m, retries: 5}
+writes: {script: writes.sh, every: 10s, timeout: 8s}
+metrics:
+- name: zookeeper_serves
+  type: gauge
+  help: "1 if the member has a leader, so that clients can use it"
+  script: metrics.sh
+- name: zookeeper_outstanding_requests
+  type: gauge
+  help: "Requests that the member has received, but not answered yet"
+  script: metrics.sh
+tasks:
+  preflight: {script: preflight.sh}
+drill:
+  write: {script: drill.sh}
+  session: {script: drill.sh}
+  list: {script: drill.sh}
+  members: {script: drill.sh}
+  fill: {script: drill.sh}
