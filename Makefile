@@ -6,7 +6,7 @@ export PATH := $(cache)/tools/bin:$(PATH)
 
 include e2e/cluster.mk
 
-.PHONY: help build examples fetch fmt lint check stages scripts unit kubectl-tables browser monitoring properties model mutants fuzz fuzz-short rotation upgrade test test-inside test-outside test-all test-vm test-long engines e2e release release-test demo demo-down tools bench bench-build bench-create bench-stop bench-scale bench-restart bench-update bench-failover bench-collect bench-fleet bench-instructions bench-instructions-update
+.PHONY: help build examples fetch fmt lint check stages scripts unit kubectl-tables browser monitoring properties model mutants fuzz fuzz-short rotation upgrade test test-inside test-outside test-all test-vm test-long engines e2e release release-test demo demo-down tools bench bench-build bench-create bench-stop bench-scale bench-restart bench-update bench-failover bench-switchover bench-collect bench-fleet bench-instructions bench-instructions-update
 
 help: ## This list
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  make %-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -145,6 +145,9 @@ bench-update: build ## What a client sees while a database is updated, evicted o
 bench-failover: build ## A primary is lost, guarded and with Patroni and Sentinel, on our own cluster with make databases-load: make bench-failover ROUNDS=1
 	@benches/failover/image.sh
 	@GUARDIAN=$(bin)/debug/guardian benches/failover/run.sh $(SYSTEMS)
+
+bench-switchover: build ## The pause when a primary is evicted, phase by phase, on the cluster of KUBECONFIG: make bench-switchover EXAMPLES="postgres"
+	@GUARDIAN=$(bin)/debug/guardian benches/switchover.sh $(EXAMPLES)
 
 bench-collect: build ## What it costs to ask pods for their role, on our own cluster
 	@benches/collect.sh $(COLLECT)
