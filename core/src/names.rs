@@ -94,14 +94,18 @@ pub(crate) fn is_controller(user: &str) -> bool {
     user.strip_prefix("system:serviceaccount:").is_some_and(|account| account.ends_with(":guardian-controller"))
 }
 
+/// Init container that copies a shell into the pod, for images without one.
+pub const INIT_SHELL: &str = "guardian-init-shell";
+/// The directory of that shell and its tools.
+pub const SHELL_PATH: &str = "/guardian/shell";
 /// Init container that installs the runner in the pod.
 pub const INIT: &str = "guardian-init";
 /// Init container that runs the policy's `init` hook, with the application's image.
 pub const INIT_HOOK: &str = "guardian-init-hook";
 /// Sidecar that polls the policy's role and metrics, with the application's image; also the name of its port.
 pub const AGENT: &str = "guardian-agent";
-/// The guardian's init containers in their order: the others need the runner that the first one installs.
-pub const INIT_CONTAINERS: [&str; 3] = [INIT, INIT_HOOK, AGENT];
+/// The guardian's init containers in their order: the last two need the runner that `guardian-init` installs.
+pub const INIT_CONTAINERS: [&str; 4] = [INIT_SHELL, INIT, INIT_HOOK, AGENT];
 /// The emptyDir with the runner; also the name of its mount.
 pub const VOLUME: &str = "guardian";
 /// Mount path of the emptyDir.

@@ -30,6 +30,7 @@ fn install_leaves_all_that_the_pod_needs_for_any_user() {
     assert_eq!(fs::read(pod.path("guardian-hook")).unwrap(), fs::read(binary()).unwrap());
     assert_eq!(mode(&pod, "guardian-hook"), 0o755);
     assert_eq!((mode(&pod, "."), mode(&pod, "run"), mode(&pod, "scripts")), (0o1777, 0o1777, 0o755));
+    assert_eq!(mode(&pod, "shell"), 0o755);
     assert_eq!((mode(&pod, "scripts/init.sh"), mode(&pod, "pod.json"), mode(&pod, "hooks.json")), (0o755, 0o644, 0o644));
     assert_eq!(
         pod.read("pod.json"),

@@ -157,3 +157,15 @@ fn a_crowd_of_descendants_dies_to_the_last() {
     assert_eq!(pod.processes(), Vec::<u32>::new());
     assert_eq!((outcome.result, outcome.survivors), (exited(0), 0));
 }
+
+#[test]
+fn a_script_gets_the_copied_shell_and_its_tools_only_where_the_image_lacks_them() {
+    let pod = Pod::new();
+    let run = |id: &str, text: &str| pod.run(&request(id, Program::Script { name: "s".into(), text: text.into() }));
+    assert!(matches!(run("before", "#!/missing/sh\n").result, RunResult::NotFound { .. }));
+    for (name, target) in [("sh", "/bin/sh"), ("copied-tool", "/bin/sh"), ("cat", "/bin/false")] {
+        std::os::unix::fs::symlink(target, pod.path("shell").join(name)).unwrap();
+    }
+    let outcome = run("after", "#!/missing/sh -e\necho 'echo found' | cat | copied-tool\nfalse\necho not reached");
+    assert_eq!((outcome.result, outcome.stdout.text.as_str()), (exited(1), "found\n"));
+}

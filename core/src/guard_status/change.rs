@@ -143,6 +143,8 @@ fn because(path: &str, gone: bool, policy: Option<&Policy>) -> (Option<&'static 
             Some("collect"),
             "reads role and metrics next to the application, and serves them to the controller and Prometheus".to_owned(),
         )
+    } else if has(&format!("initContainers[{}]", names::INIT_SHELL)) {
+        (Some("inject.shell"), "copies a shell into the pod, with which the policy's scripts run".to_owned())
     } else if has(&format!("initContainers[{}]", names::INIT)) {
         (None, "installs the runner, and the hooks that the pod runs by itself".to_owned())
     } else if ends(&format!("volumes[{}]", names::VOLUME)) {

@@ -14,7 +14,7 @@ fn metric(name: &str, labels: &[&str]) -> Metric {
     let probe = Probe { program: Program::Command(vec!["a".into()]), container: None, timeout: Duration::from_secs(30) };
     let labels = labels.iter().map(|&label| label.into()).collect();
     let (help, every) = (String::new(), Duration::from_secs(15));
-    Metric { name: name.into(), kind: MetricKind::Gauge, help, probe, every, labels, on: None }
+    Metric { name: name.into(), kind: MetricKind::Gauge, help, probe, every, labels, on: None, env: [].into() }
 }
 
 fn read(labels: &[&str], output: &str) -> Vec<(String, f64)> {

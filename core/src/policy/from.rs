@@ -69,6 +69,7 @@ impl WrittenOut {
         all.extend(data.clone());
         let with = values(engine, with.as_ref())?;
         for (key, setting) in &engine.card.with {
+            with.get(key).into_iter().for_each(|value| give_to_probes(&mut policy, scripts, &setting.variable, value));
             if give(&mut policy, &all, &setting.variable, with.get(key)) && setting.is_required() && !with.contains_key(key) {
                 let problem = Problem::NoSetting { key: key.clone(), wanted: setting.wanted() };
                 return Err(error(from.place, "with", problem));
@@ -262,19 +263,41 @@ fn give(policy: &mut Node, scripts: &Data, variable: &str, value: Option<&String
             || node.parts().into_iter().any(|(_, part)| names(part, naming, variable))
     }
     let naming = scripts.iter().filter(|(_, text)| text.contains(variable)).map(|(name, _)| name.as_str()).collect();
-    let map = |key: &str, value: Node| Node { place: None, content: Content::Map(vec![(Node::of(key, true), value)]) };
     let mut is_used = false;
     for section in ["hooks", "tasks", "writes", "drill"] {
         let Some(node) = policy.get_mut(section) else { continue };
         for hook in if matches!(section, "writes" | "drill") { vec![node] } else { node.parts_mut() } {
-            let has_own = hook.get("env").is_some_and(|env| env.get(variable).is_some() || env.text().is_some());
-            if !has_own && names(hook, &naming, variable) {
+            if !sets(hook, variable) && names(hook, &naming, variable) {
                 is_used = true;
-                value.into_iter().for_each(|value| merge(hook, map("env", map(variable, Node::of(value, false))), false));
+                value.into_iter().for_each(|value| set(hook, variable, value));
             }
         }
     }
     is_used
+}
+
+/// Adds a variable to `role` and to each metric whose built-in script names it. The user's own commands there do not count: the
+/// digest of a policy that an earlier release has approved must not change.
+fn give_to_probes(policy: &mut Node, built_in: &Data, variable: &str, value: &str) {
+    for section in ["role", "metrics"] {
+        let Some(node) = policy.get_mut(section) else { continue };
+        for probe in if section == "role" { vec![node] } else { node.parts_mut() } {
+            let script = probe.get("script").and_then(Node::text).and_then(|name| built_in.get(name));
+            if script.is_some_and(|text| text.contains(variable)) && !sets(probe, variable) {
+                set(probe, variable, value);
+            }
+        }
+    }
+}
+
+/// Whether the user's `env` of a command has the variable, or is not a mapping.
+fn sets(command: &Node, variable: &str) -> bool {
+    command.get("env").is_some_and(|env| env.get(variable).is_some() || env.text().is_some())
+}
+
+fn set(command: &mut Node, variable: &str, value: &str) {
+    let map = |key: &str, value: Node| Node { place: None, content: Content::Map(vec![(Node::of(key, true), value)]) };
+    merge(command, map("env", map(variable, Node::of(value, false))), false);
 }
 
 #[cfg(test)]

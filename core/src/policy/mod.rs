@@ -194,6 +194,14 @@ impl Policy {
         self.inject.own_pre_stop.unwrap_or(default)
     }
 
+    /// Whether a role is that of the pod which accepts writes: the one that `switchover` moves or that is updated last, or else a usual name.
+    #[must_use]
+    pub fn is_primary(&self, role: &str) -> bool {
+        let moved = self.hooks.switchover.as_ref().and_then(Hook::role);
+        let named = moved.or_else(|| self.update.as_ref()?.last.as_ref()?.role());
+        named.map_or_else(|| ["primary", "master", "leader"].contains(&role), |named| named == role)
+    }
+
     /// The hook or task that the controller runs in a pod under this name.
     #[must_use]
     pub fn run_by_controller(&self, name: &str) -> Option<&Hook> {

@@ -93,6 +93,9 @@ pub struct Inject {
     pub init_order: InitOrder,
     /// What happens to the user's own preStop handler; `None`: chained, or replaced with [`Protect::overrides`].
     pub own_pre_stop: Option<OwnPreStop>,
+    /// The image from which a static BusyBox is copied into the pods.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub shell: Option<String>,
 }
 
 /// The position of the guardian's init containers among the user's.
@@ -144,6 +147,8 @@ pub struct Role {
     pub every: Duration,
     /// Whether `rejoin` runs in a pod that still claims a role after another one got it with a higher version.
     pub rejoins_outdated: bool,
+    /// Its additional environment variables.
+    pub env: BTreeMap<String, String>,
 }
 
 /// A command that succeeds if the database accepts writes through its pod.
@@ -176,6 +181,8 @@ pub struct Metric {
     pub labels: Vec<String>,
     /// The role of the pods in which it is measured; `None` for all pods.
     pub on: Option<String>,
+    /// Its additional environment variables.
+    pub env: BTreeMap<String, String>,
 }
 
 /// Who polls the role and the metrics of a pod.

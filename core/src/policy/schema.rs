@@ -139,6 +139,8 @@ pub(super) struct Inject {
     pub(super) init_order: Option<Spanned<String>>,
     /// The StatefulSet's own `preStop` runs after the policy's hook (`chain`, the default), before it (`first`), instead of it (`keep`) or not at all (`replace`, the default with `protect.override`). HTTP and TCP handlers cannot be chained, and are kept
     pub(super) own_pre_stop: Option<OwnPreStop>,
+    /// Image with a static BusyBox, such as `busybox:1.37-musl`, from which scripts get [a shell](policy.md#images-without-a-shell)
+    pub(super) shell: Option<Spanned<String>>,
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]
@@ -156,6 +158,8 @@ pub(super) struct Role {
     pub(super) every: Option<Spanned<Time>>,
     /// `rejoin`: that hook runs in pods [whose primary has changed](roles.md#when-the-primary-changes). Default: `report`
     pub(super) outdated: Option<Spanned<Outdated>>,
+    /// Additional environment variables
+    pub(super) env: Option<BTreeMap<String, Spanned<String>>>,
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]
@@ -210,6 +214,8 @@ pub(super) struct Metric {
     /// `role:NAME`: only from pods with this role
     #[schemars(regex(pattern = "^role:.+$"))]
     pub(super) on: Option<Spanned<String>>,
+    /// Additional environment variables
+    pub(super) env: Option<BTreeMap<String, Spanned<String>>>,
 }
 
 #[derive(Clone, Copy, Debug, Deserialize, JsonSchema)]

@@ -120,6 +120,7 @@ mod tests {
             &format!("{HOOKS}\nprotect: {{spread: [zone]}}"),
             &format!("{HOOKS}\ninject: {{initOrder: last}}"),
             &format!("{HOOKS}\ninject: {{ownPreStop: keep}}"),
+            &format!("{HOOKS}\ninject: {{shell: busybox}}"),
             &format!("{HOOKS}\nreadyAfter: join"),
             &format!("{HOOKS}\nreadyAfter: join\nreadyWithin: 5m"),
             &format!("{HOOKS}\ncollect: agent"),

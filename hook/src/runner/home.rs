@@ -23,6 +23,7 @@ pub(super) const STOP: &str = "stop.json";
 /// A file of its own, so that a message that comes late does not replace the one that lets the pod start.
 pub(super) const CLOSED: &str = "closed.json";
 pub(super) const SCRIPTS: &str = "scripts";
+pub(super) const SHELL: &str = "shell";
 pub(super) const RUNS: &str = "run";
 
 /// The directory.

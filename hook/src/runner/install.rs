@@ -10,7 +10,7 @@ use rustix::io::{Errno, read};
 use super::environment::Environment;
 use super::exit::FAULT;
 use super::files::{Draft, Durability, EXECUTABLE, FileError, READABLE, put};
-use super::home::{HOOKS, Home, POD, Pod, RUNNER, RUNS, SCRIPTS};
+use super::home::{HOOKS, Home, POD, Pod, RUNNER, RUNS, SCRIPTS, SHELL};
 use super::stdio::complain;
 use crate::protocol::{Installed, Program, SPEC_VARIABLE, SpecError};
 
@@ -51,6 +51,8 @@ fn try_install(home: &Home, env: &Environment) -> Result<(), InstallError> {
     let _ = chmod(home.directory(), Mode::from_raw_mode(0o1777));
     make_directory(&home.file(RUNS), Mode::from_raw_mode(0o1777))?;
     make_directory(&home.file(SCRIPTS), EXECUTABLE)?;
+    // Commands find programs there, so no container of the pod may create it later.
+    make_directory(&home.file(SHELL), EXECUTABLE)?;
     for hook in installed.hooks.values() {
         if let Program::Script { name, text } = &hook.program {
             if !valid_script_name(name) {

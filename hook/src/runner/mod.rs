@@ -21,6 +21,7 @@
 //! | `request`, `stdio`, `stream`, `tail` | reading requests, writing answers, output that is sent while a hook runs, and what is kept of it |
 //! | `home`, `files`, `claim`, `facts` | the files in `/guardian`, how they are written, the marks of runs, and what only the controller knows |
 //! | `spawn`, `supervise`, `free_memory`, `daemons` | starting a program, waiting for its end, ending it before it takes all memory, and what it leaves behind |
+//! | `shell` | the shell that is copied into pods whose image has none |
 //! | `process`, `proc`, `fork`, `signals`, `exit` | parent and children, any process, child processes of the runner itself, signals, and its exit status |
 //! | `cgroup`, `disk`, `container_start` | what the container uses, and when it was started |
 //! | `clock`, `environment` | times, and variables |
@@ -48,6 +49,7 @@ mod process;
 mod put;
 mod request;
 mod run;
+mod shell;
 mod signals;
 mod spawn;
 mod stdio;

@@ -20,13 +20,11 @@ use rustix::process::{
 use rustix::stdio::{dup2_stderr, dup2_stdin, dup2_stdout};
 
 use super::environment::Environment;
-use super::files::{errno_in_words, read_start};
+use super::files::errno_in_words;
 use super::fork::{Forked, last_error, split};
+use super::shell::{DEFAULT_PATH, Shell, interpreter_line};
 use super::signals::default_signals;
 use crate::protocol::{EMPTY_COMMAND, RunResult};
-
-/// The `PATH` that container runtimes set, for an environment without one.
-const DEFAULT_PATH: &[u8] = b"/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 
 /// A program with its arguments and environment, in the kernel's format.
 pub(super) struct Program {
@@ -42,7 +40,14 @@ impl Program {
     /// # Errors
     /// If the command is empty, or a string contains a zero byte.
     pub(super) fn new(argv: &[impl AsRef<[u8]>], env: &Environment) -> Result<Self, RunResult> {
-        Self::prepare(&argv.iter().map(AsRef::as_ref).collect::<Vec<_>>(), env)
+        Self::with_shell(&argv.iter().map(AsRef::as_ref).collect::<Vec<_>>(), env)
+    }
+
+    fn with_shell(argv: &[&[u8]], env: &Environment) -> Result<Self, RunResult> {
+        let Some(shell) = Shell::of(env) else { return Self::prepare(argv, env) };
+        let interpreter = shell.interpreter_for(argv.first().copied().unwrap_or_default());
+        let words = interpreter.iter().map(String::as_bytes).chain(argv.iter().copied());
+        Self::prepare(&words.collect::<Vec<_>>(), &shell.added_to(env))
     }
 
     fn prepare(argv: &[&[u8]], env: &Environment) -> Result<Self, RunResult> {
@@ -190,12 +195,7 @@ fn offer_to_the_kernel() {
 
 /// The interpreter in the first line of a script. For a dynamic program it is the loader, whose name is not read here.
 fn interpreter(path: &CStr) -> String {
-    let start = read_start(path, 256).unwrap_or_default();
-    let line = start.split(|b| *b == b'\n').next().unwrap_or_default();
-    match line.strip_prefix(b"#!") {
-        Some(rest) => String::from_utf8_lossy(rest).trim().into(),
-        None => "the loader".into(),
-    }
+    interpreter_line(path.to_bytes()).unwrap_or_else(|| "the loader".into())
 }
 
 fn pointers(strings: &[CString]) -> Vec<*const libc::c_char> {

@@ -94,8 +94,11 @@ impl Query {
     pub(super) fn request(&self, env: &BTreeMap<String, String>) -> protocol::Probe {
         let (name, probe) = (self.name(), self.probe());
         let mut env = env.clone();
-        if let Self::Writes(check) = self {
-            env.extend(check.env.clone());
+        match self {
+            Self::Role(role) => env.extend(role.env.clone()),
+            Self::Writes(check) => env.extend(check.env.clone()),
+            Self::Metric(metric) => env.extend(metric.env.clone()),
+            Self::Usage(_) | Self::Members(..) => {}
         }
         env.insert("GUARDIAN_HOOK".to_owned(), name.clone());
         if let Self::Members(_, content) = self {

@@ -110,11 +110,21 @@ fn probe() -> Probe {
 
 /// Queries the role every 5 s, and each of these metrics at its interval in seconds.
 fn asking(pod: &str, metrics: &[(&str, u64)]) -> ContainerQueries {
-    let role = Query::Role(Arc::new(Role { probe: probe(), every: Duration::from_secs(5), rejoins_outdated: false }));
+    let role =
+        Query::Role(Arc::new(Role { probe: probe(), every: Duration::from_secs(5), rejoins_outdated: false, env: [].into() }));
     let metric = |(name, every): &(&str, u64)| {
         let (kind, every) = (MetricKind::Gauge, Duration::from_secs(*every));
         let (help, labels) = (String::new(), Vec::new());
-        Query::Metric(Arc::new(Metric { name: (*name).to_owned(), kind, help, probe: probe(), every, labels, on: None }))
+        Query::Metric(Arc::new(Metric {
+            name: (*name).to_owned(),
+            kind,
+            help,
+            probe: probe(),
+            every,
+            labels,
+            on: None,
+            env: [].into(),
+        }))
     };
     let queries = [role].into_iter().chain(metrics.iter().map(metric)).collect();
     ContainerQueries { pod: pod.to_owned(), runs: true, env: BTreeMap::new(), disk: None, queries, agent: None }
@@ -379,7 +389,16 @@ async fn questions_that_do_not_fit_into_one_request_come_in_several() {
         let (kind, every) = (MetricKind::Gauge, Duration::from_secs(15));
         let probe = Probe { program, ..probe() };
         let name = format!("m{n:02}");
-        Query::Metric(Arc::new(Metric { name, kind, help: String::new(), probe, every, labels: Vec::new(), on: None }))
+        Query::Metric(Arc::new(Metric {
+            name,
+            kind,
+            help: String::new(),
+            probe,
+            every,
+            labels: Vec::new(),
+            on: None,
+            env: [].into(),
+        }))
     };
     let queries = (0..20).map(script).collect();
     stage.collector.keep(&set("shop"), None, [(container("a"), ContainerQueries { queries, ..asking("a", &[]) })].into());

@@ -12,9 +12,9 @@ use super::draft::{Context, Draft, InitContainer, MOUNT, resources, with_resourc
 use crate::names;
 
 /// The user of the guardian's image. Any other than 0 would do.
-const USER: u32 = 65532;
+pub(super) const USER: u32 = 65532;
 
-/// Adds the init container. It comes first, because the following ones may need the runner.
+/// Adds the init container. It comes before those that need the runner.
 ///
 /// Fields that the API server would default are written with these defaults, so that the next comparison finds no difference.
 pub(super) fn change(cx: &Context<'_>, installed: &Installed, draft: &mut Draft<'_>) -> Result<(), String> {
@@ -55,7 +55,7 @@ const SMALL: [(Named, &str); 2] = [(Named("cpu"), "10m"), (Named("memory"), "16M
 /// The application's limits, with small requests. A pod reserves the largest request of its init containers for its whole life, even
 /// after a vertical autoscaler has lowered that of the application. The application's requests are copied if a LimitRange may forbid
 /// small ones. Without knowledge of the namespace, the earlier choice stays.
-fn own_resources(cx: &Context<'_>) -> String {
+pub(super) fn own_resources(cx: &Context<'_>) -> String {
     let application = cx.container(None);
     let was_small = || {
         let written = |resource: Named| cx.init_resources?.at(&["requests", resource.0])?.as_str();
@@ -91,7 +91,7 @@ fn amount(container: View<'_>, kind: &str, resource: Named) -> Option<u64> {
 }
 
 /// The API server's default: `Always` without a tag or with `latest`, otherwise `IfNotPresent` (`imagePullPolicy`).
-fn pull_policy(image: &str) -> &'static str {
+pub(super) fn pull_policy(image: &str) -> &'static str {
     let name = image.rsplit('/').next().unwrap_or(image);
     match name.rsplit_once(':') {
         None | Some((_, "latest")) => "Always",

@@ -2,7 +2,7 @@
 //!
 //! | file | writes |
 //! |---|---|
-//! | `init`, `init_hook`, `agent` | the guardian's init containers; `init_order` is their place among the user's |
+//! | `shell`, `init`, `init_hook`, `agent` | the guardian's init containers; `init_order` is their place among the user's |
 //! | `pre_stop`, `grace` | the preStop handler, and time enough for it |
 //! | `ready_after` | the startup probe that waits for `join` or `rejoin` |
 //! | `priority`, `spread`, `local_volume` | PriorityClass, topology spread constraints, an annotation for the Cluster Autoscaler |
@@ -21,6 +21,7 @@ mod local_volume;
 mod pre_stop;
 mod priority;
 mod ready_after;
+mod shell;
 mod spread;
 
 use std::borrow::Cow;
@@ -37,6 +38,7 @@ use draft::{Draft, InitContainer, MOUNT};
 pub use grace::stop_seconds;
 pub(super) use init::can_request_less;
 pub(crate) use ready_after::{patience, ready_within};
+pub use shell::shell_container;
 
 /// The emptyDir as an item of `volumes`.
 const VOLUME: &str = r#"{"emptyDir":{},"name":"guardian"}"#;
@@ -82,6 +84,7 @@ fn change<'a>(cx: &Context<'a>, draft: &mut Draft<'a>) -> Result<Wanted<'a>, Str
     check(cx)?;
     let place = init_order::place(cx, draft);
     let installed = pre_stop::change(cx, draft);
+    shell::change(cx, draft);
     init::change(cx, &installed, draft)?;
     init_hook::change(cx, place, draft)?;
     agent::change(cx, place, draft)?;

@@ -133,13 +133,13 @@ fn template() -> impl Strategy<Value = Value> {
 fn policies() -> impl Strategy<Value = Policy> {
     const ORDERS: [&str; 5] = ["first", "last", "before:proxy", "after:prepare", "after:nobody"];
     const OWN: [&str; 5] = ["", ", ownPreStop: keep", ", ownPreStop: chain", ", ownPreStop: first", ", ownPreStop: replace"];
-    (0..512_u32, prop::sample::select(&ORDERS[..]), prop::sample::select(&OWN[..])).prop_map(|(n, order, own)| {
+    (0..1024_u32, prop::sample::select(&ORDERS[..]), prop::sample::select(&OWN[..])).prop_map(|(n, order, own)| {
         let has = |bit: u32, line: &str| if n & bit == 0 { String::new() } else { line.to_owned() };
         let text = [
             "hooks:\n  rejoin: {command: [rejoin]}\n".to_owned(),
             has(1, "  init: {command: [init, \"$(X) $$\"]}\n"),
             has(2, &format!("  preStop: {{command: [stop], timeout: {}s}}\n", if n & 16 == 0 { 5 } else { 500 })),
-            format!("inject: {{initOrder: \"{order}\"{own}}}\nprotect:\n  minReplicas: 2\n"),
+            format!("inject: {{initOrder: \"{order}\"{own}{}}}\nprotect:\n  minReplicas: 2\n", has(512, ", shell: 'busybox:1'")),
             has(4, "  priorityClassName: critical\n"),
             has(32, "  override: true\n"),
             has(64, "  spread: [zone, kubernetes.io/hostname]\n"),

@@ -36,6 +36,7 @@ impl Check<'_> {
             rejoins_outdated: rejoins.is_some(),
             probe: if is_hurried { Probe { timeout: ROLE_TIMEOUT, ..probe } } else { probe },
             every: self.duration("role.every".to_owned(), r.every, EVERY_ROLE, MAX_TIMEOUT),
+            env: r.env.into_iter().flatten().map(|(name, value)| self.variable("role", name, value)).collect(),
         }
     }
 
@@ -83,6 +84,7 @@ impl Check<'_> {
             every: self.duration(format!("{path}.every"), m.every, EVERY_METRIC, MAX_TIMEOUT),
             labels: self.metric_labels(path, m.labels.unwrap_or_default()),
             on: m.on.and_then(|on| self.on_role(&format!("{path}.on"), &on)),
+            env: m.env.into_iter().flatten().map(|(name, value)| self.variable(path, name, value)).collect(),
         }
     }
 

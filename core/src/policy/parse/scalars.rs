@@ -110,6 +110,16 @@ impl Check<'_> {
         }
     }
 
+    /// The name of an image. A StatefulSet with any other text there would be refused, or its pods would never start.
+    pub(super) fn image(&mut self, path: &str, text: Spanned<String>) -> String {
+        let is_allowed = |c: char| c.is_ascii_alphanumeric() || "._-/:@".contains(c);
+        if !text.value.starts_with(|c: char| c.is_ascii_alphanumeric()) || !text.value.chars().all(is_allowed) {
+            let wanted = "the name of an image, such as busybox:1.37-musl".to_owned();
+            self.error(path, text.referenced, Problem::NotASetting { found: text.value.clone(), wanted });
+        }
+        text.value
+    }
+
     /// `self`, `any`, `all`, `ordinal:N` or `role:NAME`.
     pub(super) fn target(&mut self, path: &str, text: &Spanned<String>) -> Option<Target> {
         let target = match (text.value.as_str(), text.value.split_once(':')) {
