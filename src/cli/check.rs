@@ -6,16 +6,20 @@
 //! | `configurations`, `certificates` | the webhook configurations, and the CAs in them |
 //! | `rights` | permissions of the user and of the guardian |
 //! | `namespaces` | the enabled namespaces, and their policies |
+//! | `set`, `findings` | with the name of a StatefulSet: what its policy assumes, in the running pods |
 //! | `result` | the result of one check |
 
 mod certificates;
 mod configurations;
+mod findings;
 mod installation;
 mod namespaces;
 mod result;
 mod rights;
+mod set;
 
 use std::io::{self, Write};
+use std::path::PathBuf;
 
 use anstyle::{AnsiColor, Style};
 use guardian_core::quantity::counted;
@@ -29,19 +33,27 @@ use crate::known::Namespace;
 use configurations::Configurations;
 use result::{Check, State};
 
-/// Check the installation, permissions, certificates and enabled namespaces
+/// Check the installation, or whether a policy fits a running StatefulSet
 ///
 /// Each failed check says what to do. Everything is read with your own permissions; what you may not read is skipped and reported. One check submits
-/// an invalid policy as a dry run, which the webhook must reject. Exit code 0: no check failed; 1: at least one failed.
+/// an invalid policy as a dry run, which the webhook must reject. With the name of a StatefulSet, it runs the policy's read-only commands `role` and
+/// `preflight` in the pods instead, which need not be guarded yet. Exit code 0: no check failed; 1: at least one failed.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   guardian check
   guardian check -n shop
+  guardian check -n shop db -f policy.yaml
   guardian check -o json | jq '.checks[] | select(.state == \"failed\")'")]
 pub(super) struct Args {
-    /// Check only this namespace (default: every enabled one)
+    /// Name of a StatefulSet to check, instead of the installation
+    #[arg(value_parser = cluster::set_name)]
+    set: Option<String>,
+    /// Check only this namespace (default: every enabled one; for a StatefulSet, the one of the kubeconfig)
     #[arg(short, long)]
     namespace: Option<String>,
+    /// File with a policy for the StatefulSet, or `-` for standard input (default: its policy in the cluster)
+    #[arg(short = 'f', long = "filename", value_name = "PATH", requires = "set")]
+    files: Vec<PathBuf>,
     #[command(flatten)]
     report: Report,
     /// Name of the webhook configurations
@@ -50,7 +62,10 @@ pub(super) struct Args {
 }
 
 pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
-    let checks = cluster::run(connection, async |cluster| Ok(look(args, &cluster).await))?;
+    let checks = cluster::run(connection, async |cluster| match &args.set {
+        Some(name) => set::check(&cluster, name, args).await,
+        None => Ok(look(args, &cluster).await),
+    })?;
     let failed = checks.iter().filter(|check| check.state == State::Failed).count();
     let document = || json!({"checks": checks, "failed": failed});
     args.report.output.print(|out| checks.iter().try_for_each(|check| text(out, check)), document)?;
@@ -97,6 +112,7 @@ async fn look(args: &Args, cluster: &Cluster) -> Vec<Check> {
 fn text(out: &mut impl Write, check: &Check) -> io::Result<()> {
     let (word, colour) = match check.state {
         State::Ok => ("ok     ", AnsiColor::Green),
+        State::Warning => ("warning", AnsiColor::Yellow),
         State::Failed => ("FAILED ", AnsiColor::Red),
         State::Skipped => ("skipped", AnsiColor::Yellow),
     };

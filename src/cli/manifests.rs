@@ -28,7 +28,7 @@ use serde::de::IgnoredAny;
 use serde_json::Value;
 
 pub(super) use policy::{Found, Wrong};
-pub(super) use select::{is_set, the_set};
+pub(super) use select::{is_set, policy_of, the_set};
 pub(super) use stored::stored;
 use yaml::Node;
 

@@ -36,6 +36,7 @@ mod diff;
 mod drill;
 mod eject;
 mod enable;
+mod exec;
 mod explain;
 mod failure;
 mod history;

@@ -22,6 +22,8 @@ pub(super) struct Check {
 #[serde(rename_all = "lowercase")]
 pub(super) enum State {
     Ok,
+    /// It works, but data or availability is at risk.
+    Warning,
     Failed,
     /// It could not be checked.
     Skipped,

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use guardian_core::admission::shell_container;
 use guardian_core::kubernetes::{list, name_of};
 use guardian_core::names;
 use guardian_core::policy::{Drill, Policy, Probe, Program};
@@ -12,6 +13,8 @@ use super::writes::Client;
 /// The name of the ConfigMap with the files, of its volume, of the client's pod and of the NetworkPolicy.
 pub(super) const NAME: &str = "guardian-drill";
 const FOLDER: &str = "/guardian-drill";
+/// The volume and the directory for the shell of `inject.shell`. The drill installs its own, because it also runs without the guardian.
+const SHELL: &str = "guardian-drill-shell";
 
 /// What the client keeps of the database's pod and container, so that it finds the same programs, passwords and certificates.
 const OF_POD: [&str; 7] = [
@@ -40,6 +43,10 @@ pub(super) struct Variables {
     pub(super) host: String,
     /// The policy's `drill.env`.
     pub(super) own: BTreeMap<String, String>,
+    /// The policy's `role.env`.
+    pub(super) of_role: BTreeMap<String, String>,
+    /// Whether the policy brings a shell.
+    pub(super) has_shell: bool,
 }
 
 impl Variables {
@@ -57,10 +64,16 @@ impl Variables {
     pub(super) fn command(&self, file: &str, pod: &str, megabytes: Option<u64>) -> Vec<String> {
         let hook = if file == "role" { file.to_owned() } else { format!("drill.{file}") };
         let ordinal = pod.rsplit('-').next().unwrap_or_default();
-        let all = self.all().chain([("GUARDIAN_HOOK", hook.as_str()), ("GUARDIAN_POD", pod), ("GUARDIAN_ORDINAL", ordinal)]);
+        let of_role = self.of_role.iter().filter(|_| file == "role").map(|(name, value)| (name.as_str(), value.as_str()));
+        let all = self.all().chain(of_role).chain([
+            ("GUARDIAN_HOOK", hook.as_str()),
+            ("GUARDIAN_POD", pod),
+            ("GUARDIAN_ORDINAL", ordinal),
+        ]);
         let settings =
             all.map(|(name, value)| format!("{name}={value}")).chain(megabytes.map(|size| format!("GUARDIAN_MEGABYTES={size}")));
-        ["env".to_owned()].into_iter().chain(settings).chain([format!("{FOLDER}/{file}")]).collect()
+        let env = if self.has_shell { format!("/{SHELL}/env") } else { "env".to_owned() };
+        [env].into_iter().chain(settings).chain([format!("{FOLDER}/{file}")]).collect()
     }
 }
 
@@ -85,6 +98,12 @@ pub(super) fn files(policy: &Policy, commands: Option<&Drill>) -> Value {
     });
     let all = of_drill.chain([("role", policy.role.as_ref().map(|role| &role.probe))]);
     data.extend(all.filter_map(|(name, probe)| Some((name, as_file(probe?)))));
+    if policy.inject.shell.is_some() {
+        let first_lines = format!("#!/{SHELL}/sh\nPATH=$PATH:/{SHELL}\n");
+        for text in data.values_mut().filter(|text| text.starts_with("#!/bin/sh\n")) {
+            *text = text.replacen("#!/bin/sh\n", &first_lines, 1);
+        }
+    }
     json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": NAME}, "data": data})
 }
 
@@ -104,6 +123,15 @@ pub(super) fn volume() -> Value {
 
 pub(super) fn mount() -> Value {
     json!({"name": NAME, "mountPath": FOLDER, "readOnly": true})
+}
+
+/// The init container that installs the shell of `image` for a container of this pod, its volume, and the mount for that container.
+pub(super) fn shell(image: &str, pod: &Value, container: &Value) -> [Value; 3] {
+    let security = |of: &Value| of.get("securityContext").cloned().unwrap_or_default();
+    let mount = json!({"name": SHELL, "mountPath": format!("/{SHELL}")});
+    let mut init = shell_container(image, &format!("/{SHELL}"), &security(pod), &security(container));
+    json_patch::merge(&mut init, &json!({"name": SHELL, "volumeMounts": [mount], "resources": container.get("resources")}));
+    [init, json!({"name": SHELL, "emptyDir": {}}), mount]
 }
 
 /// The pod that writes to `set`, which has the volume with the files already. No Service selects it, because it has no labels.
@@ -138,6 +166,7 @@ pub(super) fn client(set: &Value, container: &str, commands: &Drill, variables: 
     json_patch::merge(&mut own, &settings);
     let mut spec = picked(template, &OF_POD);
     let settings = json!({
+        "initContainers": list(template, "/initContainers").iter().filter(|init| name_of(init) == SHELL).collect::<Vec<_>>(),
         "containers": [own],
         "volumes": mounted.into_values().collect::<Vec<_>>(),
         "nodeName": node,
@@ -192,7 +221,15 @@ mod tests {
         let set = json!({"spec": {"template": {"metadata": {"labels": {"app": "db"}}, "spec": {"containers": [database], "volumes": volumes}}}});
         let name = || "db".to_owned();
         let own = BTreeMap::from([("A".to_owned(), "$(PASSWORD)".to_owned())]);
-        let variables = Variables { namespace: name(), set: name(), governing: name(), host: name(), own };
+        let variables = Variables {
+            namespace: name(),
+            set: name(),
+            governing: name(),
+            host: name(),
+            own,
+            of_role: [].into(),
+            has_shell: false,
+        };
         let pod = client(&set, "db", &example("", "").commands.unwrap(), &variables, None);
         let empty = |name| json!({"name": name, "emptyDir": {}});
         assert_eq!(pod["spec"]["volumes"], json!([empty("data"), empty("guardian"), tls]));

@@ -60,6 +60,8 @@ impl Copy {
             governing: text(&original.set, "/spec/serviceName").to_owned(),
             host: service_for_writers(&original, changes.service)?,
             own: original.commands.iter().flat_map(|commands| commands.env.clone()).collect(),
+            of_role: original.policy.role.iter().flat_map(|role| role.env.clone()).collect(),
+            has_shell: original.policy.inject.shell.is_some(),
         };
         let moving = changes.surroundings.moving(&original, changes.namespace);
         let mut editor = Editor { original: &original, changes, notes: original.left_out.iter().cloned().collect() };
@@ -95,9 +97,7 @@ impl Copy {
 
     /// Whether a role is that of the primary.
     pub(super) fn is_primary(&self, role: &str) -> bool {
-        let moved = self.policy.hooks.switchover.as_ref().and_then(|hook| hook.role());
-        let named = moved.or_else(|| self.policy.update.as_ref()?.last.as_ref()?.role());
-        named.map_or_else(|| ["primary", "master", "leader"].contains(&role), |named| named == role)
+        self.policy.is_primary(role)
     }
 }
 
@@ -191,9 +191,18 @@ impl Editor<'_> {
             json_patch::merge(pod, &json!({"shareProcessNamespace": true}));
         }
         push(pod, "volumes", commands::volume());
+        let mut mounts = vec![commands::mount()];
+        let database =
+            kubernetes::list(pod, "/containers").iter().find(|container| name_of(container) == self.original.container);
+        if let Some((image, database)) = self.original.policy.inject.shell.as_ref().zip(database) {
+            let [init, volume, mount] = commands::shell(image, pod, database);
+            push(pod, "initContainers", init);
+            push(pod, "volumes", volume);
+            mounts.push(mount);
+        }
         let containers = pod.get_mut("containers").and_then(Value::as_array_mut).into_iter().flatten();
         for container in containers.filter(|container| name_of(container) == self.original.container) {
-            push(container, "volumeMounts", commands::mount());
+            mounts.iter().for_each(|mount| push(container, "volumeMounts", mount.clone()));
         }
     }
 

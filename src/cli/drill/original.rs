@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use guardian_core::kubernetes::{self, list, name_of, text, texts};
+use guardian_core::kubernetes::{self, list, name_of, text};
 use guardian_core::policy::{Drill, Policy};
 use serde_json::Value;
 
@@ -71,7 +71,7 @@ impl Original {
         let set_document = the_set(set, documents)?;
         let unnamed = manifests::namespace_of_unnamed(documents);
         let set = stored(&set_document.value);
-        let policy = policy_of(&set, documents)?;
+        let policy = manifests::policy_of(&set, documents)?;
         let containers = list(&set, "/spec/template/spec/containers");
         let container = containers.iter().map(name_of).find(|name| policy.container.as_deref().is_none_or(|own| own == *name));
         let container = container.map(str::to_owned).ok_or_else(|| {
@@ -98,32 +98,6 @@ impl Original {
     pub(super) fn of_kind<'o>(&'o self, kind: &'o str) -> impl Iterator<Item = &'o Object> {
         self.objects.iter().filter(move |object| object.kind() == kind)
     }
-}
-
-/// The policy among the documents that guards the StatefulSet.
-fn policy_of(set: &Value, documents: &[Document]) -> Result<Policy, Failure> {
-    let mut policies = Vec::new();
-    for document in documents {
-        let place = document.file_and_line();
-        match document.policy() {
-            Some(Found::Policy(read)) => {
-                policies.push(*read.map_err(|wrong| format!("{place}: the policy is invalid: {wrong}"))?);
-            }
-            Some(Found::Bare | Found::WithoutLabel) => {
-                return Err(format!("{place}: this policy would have no effect. `guardian lint` says what it lacks").into());
-            }
-            None => {}
-        }
-    }
-    let chosen = Policy::choose(&policies, &texts(set, "/metadata/labels"), &texts(set, "/metadata/annotations"));
-    chosen.map(|(policy, _)| policy.clone()).ok_or_else(|| {
-        let advice = if policies.is_empty() {
-            "add one with -f; `guardian new` writes it"
-        } else {
-            "compare its labels with the selector"
-        };
-        format!("no policy among the manifests guards StatefulSet {}: {advice}", kubernetes::name(set)).into()
-    })
 }
 
 fn why_left_out(object: &Object) -> Option<&'static str> {

@@ -7,25 +7,22 @@ use guardian_core::{guard_status, names};
 use k8s_openapi::api::authorization::v1::{ResourceAttributes, SelfSubjectAccessReview, SelfSubjectAccessReviewSpec};
 use k8s_openapi::api::core::v1::{Namespace, Pod};
 use k8s_openapi::api::rbac::v1::RoleBinding;
-use kube::api::{ApiResource, AttachParams, DeleteParams, DynamicObject, GroupVersionKind, Patch, PatchParams, PostParams};
+use kube::api::{ApiResource, DeleteParams, DynamicObject, GroupVersionKind, Patch, PatchParams, PostParams};
 use kube::{Api, ResourceExt as _};
 use serde_json::{Value, json};
-use tokio::io::{AsyncRead, AsyncReadExt as _};
-use tokio::time::{sleep, timeout};
+use tokio::time::sleep;
 
 use super::super::cluster::{Cluster, Namespaced, call};
+use super::super::exec::{Exec, ExecError};
 use super::super::failure::Failure;
 use super::super::{approve, enable};
 use super::commands;
 use super::copy::Copy;
 use super::incident::Right;
 use crate::cluster::if_unchanged;
-use crate::errors;
 
 /// The label of the namespace, by which a person finds what a killed drill has left.
 const LABEL: &str = "stateful-guardian.io/drill";
-/// The most bytes that a command may print. The numbers of a drill of 24 hours take less than a tenth of that.
-const MOST_OUTPUT: u64 = 256 << 20;
 /// How often a request is tried that may fail for a moment, and the pause in between.
 const TRIES: u32 = 20;
 const PAUSE: Duration = Duration::from_millis(500);
@@ -35,15 +32,6 @@ pub(super) struct Sandbox {
     pub(super) cluster: Cluster,
     pub(super) namespace: String,
     uid: Option<String>,
-}
-
-/// Why a command in a pod has not succeeded.
-#[derive(Debug, thiserror::Error)]
-#[error("{message}")]
-pub(super) struct ExecError {
-    message: String,
-    /// Whether it was killed, or its connection ended without a result.
-    pub(super) was_cut_off: bool,
 }
 
 pub(super) fn new_name() -> String {
@@ -129,25 +117,7 @@ impl Sandbox {
         command: Vec<String>,
         within: Duration,
     ) -> Result<String, ExecError> {
-        let failed = |message: String, was_cut_off| ExecError { message, was_cut_off };
-        let run = async {
-            let started = self.api::<Pod>().exec(pod, command, &AttachParams::default().container(container)).await;
-            let mut process = started.map_err(|error| failed(errors::chain(&error), false))?;
-            let (stdout, stderr) = tokio::join!(read_text(process.stdout()), read_text(process.stderr()));
-            let status = match process.take_status() {
-                Some(status) => status.await,
-                None => None,
-            };
-            let status = status.ok_or_else(|| failed("the connection has ended without a result".to_owned(), true))?;
-            if status.status.as_deref() == Some("Success") {
-                return Ok(stdout);
-            }
-            let result = status.message.unwrap_or_default();
-            let last_line =
-                [&stderr, &stdout].into_iter().find_map(|output| output.lines().rfind(|line| !line.trim().is_empty()));
-            Err(failed(last_line.unwrap_or(&result).chars().take(300).collect(), result.ends_with("137")))
-        };
-        timeout(within, run).await.unwrap_or_else(|_| Err(failed(format!("no result within {} s", within.as_secs()), false)))
+        Exec { pod, container, command, input: "", within }.run(&self.api()).await
     }
 
     /// Stops the clients, and leaves the rest.
@@ -186,14 +156,4 @@ async fn repeated(request: impl AsyncFn() -> Result<(), Failure>, is_passing: im
         }
     }
     request().await
-}
-
-/// A command that prints more than [`MOST_OUTPUT`] is not read any further, so it reaches its timeout.
-async fn read_text(stream: Option<impl AsyncRead + Unpin>) -> String {
-    let mut bytes = Vec::new();
-    if let Some(stream) = stream {
-        // After an error, the missing status tells that the output is incomplete.
-        drop(stream.take(MOST_OUTPUT).read_to_end(&mut bytes).await);
-    }
-    String::from_utf8_lossy(&bytes).into_owned()
 }

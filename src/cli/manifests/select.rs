@@ -1,10 +1,11 @@
-//! Which StatefulSet among manifests is meant.
+//! Which StatefulSet among manifests is meant, and which policy guards it.
 
-use guardian_core::kubernetes;
+use guardian_core::kubernetes::{self, texts};
+use guardian_core::policy::Policy;
 use serde_json::Value;
 
 use super::super::failure::Failure;
-use super::Document;
+use super::{Document, Found};
 
 /// Whether this is a StatefulSet.
 pub(in crate::cli) fn is_set(object: &Value) -> bool {
@@ -33,4 +34,30 @@ pub(in crate::cli) fn the_set<'d>(name: Option<&str>, documents: &'d [Document])
             Err(Failure::usage(format!("there are several StatefulSets among the manifests: select {there}")))
         }
     }
+}
+
+/// The policy among the documents that guards the StatefulSet.
+pub(in crate::cli) fn policy_of(set: &Value, documents: &[Document]) -> Result<Policy, Failure> {
+    let mut policies = Vec::new();
+    for document in documents {
+        let place = document.file_and_line();
+        match document.policy() {
+            Some(Found::Policy(read)) => {
+                policies.push(*read.map_err(|wrong| format!("{place}: the policy is invalid: {wrong}"))?);
+            }
+            Some(Found::Bare | Found::WithoutLabel) => {
+                return Err(format!("{place}: this policy would have no effect. `guardian lint` says what it lacks").into());
+            }
+            None => {}
+        }
+    }
+    let chosen = Policy::choose(&policies, &texts(set, "/metadata/labels"), &texts(set, "/metadata/annotations"));
+    chosen.map(|(policy, _)| policy.clone()).ok_or_else(|| {
+        let advice = if policies.is_empty() {
+            "add one with -f; `guardian new` writes it"
+        } else {
+            "compare its labels with the selector"
+        };
+        format!("no policy among the manifests guards StatefulSet {}: {advice}", kubernetes::name(set)).into()
+    })
 }
