@@ -10,6 +10,7 @@
 //! | `admission` | the webhooks: from a request to the answer |
 //! | `lifecycle`, `ledger` | what a StatefulSet needs next, and what was done before |
 //! | `cause`, `stop`, `role`, `metric`, `probe` | why pods start and stop, which role each has, and what commands in them measure |
+//! | `pinned` | selectors of Services that choose one pod, and how they are moved to a role |
 //! | `guard_status`, `pending`, `reason` | what people are told: how a StatefulSet is guarded, what waits, and why |
 //! | `lint`, `rehearse`, `simulated` | findings in policies and manifests, the simulation of a failure, and the cluster that it shares with the tests |
 //! | `kubernetes`, `names`, `quantity`, `retention`, `sha256` | objects, names and quantities of Kubernetes, data that it deletes, and digests |
@@ -24,6 +25,7 @@ pub mod lint;
 pub mod metric;
 pub mod names;
 pub mod pending;
+pub mod pinned;
 pub mod policy;
 pub mod probe;
 pub mod quantity;

@@ -23,9 +23,14 @@ pub const GUARDED: &str = "stateful-guardian.io/guarded";
 pub const ROLE: &str = "stateful-guardian.io/role";
 /// Pod label, part of the template if the policy has `traffic`: `"true"` if its Services may send traffic to the pod.
 pub const SERVING: &str = "stateful-guardian.io/serving";
+/// Service annotation: the entries of its selector that chose one pod, before [`ROLE`] took their place.
+pub const PINNED: &str = "stateful-guardian.io/pinned";
+/// Kubernetes' pod label with the name of the pod.
+pub const POD_NAME: &str = "statefulset.kubernetes.io/pod-name";
+/// Kubernetes' pod label with the ordinal of the pod.
+pub const POD_INDEX: &str = "apps.kubernetes.io/pod-index";
 /// Labels that differ between the pods of one StatefulSet.
-pub const PER_POD: [&str; 5] =
-    ["statefulset.kubernetes.io/pod-name", "apps.kubernetes.io/pod-index", "controller-revision-hash", ROLE, SERVING];
+pub const PER_POD: [&str; 5] = [POD_NAME, POD_INDEX, "controller-revision-hash", ROLE, SERVING];
 /// Pod annotation: until when the Services of `traffic` send nothing to the pod, and why: `2026-11-21T12:00:00Z too many connections`.
 pub const SHED: &str = "stateful-guardian.io/shed";
 /// Template annotation: the record of what was written, with the previous values.

@@ -49,6 +49,13 @@ impl Observed {
             let services = self.services.iter_mut().filter(|service| service.uid == change.service.uid);
             services.for_each(|service| service.asks = change.asks);
         }
+        for change in &upkeep.pins {
+            for service in self.services.iter_mut().filter(|service| service.uid == change.service.uid) {
+                let pod = service.pod.take().or_else(|| service.moved_from.take());
+                (service.pod, service.moved_from) = if change.role.is_some() { (None, pod) } else { (pod, None) };
+                service.role.clone_from(&change.role);
+            }
+        }
         upkeep.budget.iter().for_each(|change| self.keep_budget(change));
         self.scale_in.take_if(|_| upkeep.scale_in.is_some());
         self.hand_overs.retain(|open| upkeep.hand_overs.iter().all(|over| over.uid != open.uid));

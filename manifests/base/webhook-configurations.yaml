@@ -61,8 +61,8 @@ webhooks:
     - key: kubernetes.io/metadata.name
       operator: NotIn
       values: [kube-system, kube-node-lease, stateful-guardian]
-# Keeps the label of serving pods in the selector of a Service. The webhook is called only for writes that would remove it; if it is down,
-# the controller restores the label a moment later.
+# Keeps the guardian's labels in the selector of a Service. The webhook is called only for writes that would remove the label of serving pods,
+# or that change a selector which was moved from a pod to a role. If it is down, the controller restores the label a moment later.
 - name: services.stateful-guardian.io
   admissionReviewVersions: [v1]
   clientConfig:
@@ -78,8 +78,10 @@ webhooks:
   matchConditions:
   - name: would-drop-the-label
     expression: >-
-      has(oldObject.spec.selector) && 'stateful-guardian.io/serving' in oldObject.spec.selector
-      && has(object.spec.selector) && !('stateful-guardian.io/serving' in object.spec.selector)
+      has(oldObject.spec.selector) && has(object.spec.selector) && (
+      'stateful-guardian.io/serving' in oldObject.spec.selector && !('stateful-guardian.io/serving' in object.spec.selector)
+      || has(oldObject.metadata.annotations) && 'stateful-guardian.io/pinned' in oldObject.metadata.annotations
+      && object.spec.selector != oldObject.spec.selector)
   failurePolicy: Ignore
   timeoutSeconds: 2
   matchPolicy: Equivalent

@@ -13,12 +13,12 @@ use kube::api::{DeleteParams, ListParams, ObjectMeta, Patch, PatchParams, PostPa
 use kube::{Api, ResourceExt as _};
 use serde_json::{Value, json};
 
-use super::approve;
 use super::cluster::{self, Cluster, call, dry};
 use super::confirm::confirm;
 use super::connection::Connection;
 use super::eject::Ejection;
 use super::failure::Failure;
+use super::{approve, unpin};
 use crate::managers;
 
 /// ClusterRole with the controller's permissions in an enabled namespace; part of the installation.
@@ -51,6 +51,8 @@ pub(super) struct EnableArgs {
 ///
 /// What was written into pod templates stays. Most of it works without the controller, but some pods wait for it when they start: their StatefulSets are
 /// listed, and you are asked first. With --eject, everything is removed, which restarts the pods of every guarded StatefulSet.
+///
+/// A Service that was moved from the first pod to the primary selects that pod again. If another pod is the primary, `switchover` runs first.
 #[derive(Debug, clap::Args)]
 #[command(
     after_help = "Examples:\n  guardian disable shop\n  guardian disable shop --eject --dry-run\n  guardian disable shop --eject --yes"
@@ -112,6 +114,7 @@ pub(super) fn disable(args: &DisableArgs, connection: &Connection) -> Result<(),
                 None
             }
         };
+        unpin::hand_back(&cluster, &target.namespace, &target.installation, target.dry_run).await?;
         // Removes the label first: from then on the guardian does nothing there, even if it still has its permissions.
         target.label(&cluster, json!(null)).await?;
         let delete = DeleteParams { dry_run: target.dry_run, ..DeleteParams::default() };
@@ -133,6 +136,16 @@ pub(super) fn disable(args: &DisableArgs, connection: &Connection) -> Result<(),
             None => Ok(()),
         }
     })
+}
+
+/// The merge patch that takes the guardian's labels out of the selector of a Service.
+fn without_guardian(service: &Service) -> Value {
+    let mut patch = unpin::patch(service).unwrap_or_else(|| json!({}));
+    json_patch::merge(&mut patch, &json!({"metadata": {"uid": service.uid()}, "spec": {"selector": {}}}));
+    if let Some(selector) = patch.pointer_mut("/spec/selector").and_then(Value::as_object_mut) {
+        selector.insert(names::SERVING.to_owned(), Value::Null);
+    }
+    patch
 }
 
 /// Whether the pods of a StatefulSet wait for the controller when they start, however long that takes.
@@ -202,18 +215,18 @@ impl Target {
     }
 
     /// Removes the guardian's label from the selectors of Services, so that they send traffic to every pod again. Otherwise a pod that was
-    /// taken out would stay out.
+    /// taken out would stay out. A Service that was moved to a role selects its pod again.
     async fn restore_selectors(&self, cluster: &Cluster) -> Result<(), Failure> {
         let services: Api<Service> = cluster.api(&self.namespace);
         let all: Vec<Service> = cluster.list("Services", &self.namespace, &ListParams::default()).await?;
         let asks = |service: &&Service| {
             let selector = service.spec.as_ref().and_then(|spec| spec.selector.as_ref());
-            selector.is_some_and(|selector| selector.contains_key(names::SERVING))
+            selector.is_some_and(|selector| selector.contains_key(names::SERVING)) || unpin::patch(service).is_some()
         };
         let mut kept = Vec::new();
         for service in all.iter().filter(asks) {
             let name = service.name_any();
-            let patch = json!({"metadata": {"uid": service.uid()}, "spec": {"selector": {(names::SERVING): null}}});
+            let patch = without_guardian(service);
             let params = PatchParams { dry_run: self.dry_run, ..PatchParams::default() };
             let patch = Patch::Merge(patch);
             let before = managers::others(&service.metadata);
@@ -240,8 +253,7 @@ impl Target {
             return Ok(());
         }
         Err(format!(
-            "the webhook keeps restoring the label {} in the selectors of these Services: {}. Run `guardian disable {}` again",
-            names::SERVING,
+            "the webhook keeps restoring the guardian's labels in the selectors of these Services: {}. Run `guardian disable {}` again",
             kept.join(", "),
             self.namespace
         )

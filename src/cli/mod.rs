@@ -58,6 +58,7 @@ mod snapshot;
 mod start;
 mod status;
 mod table;
+mod unpin;
 mod update;
 mod webhook;
 

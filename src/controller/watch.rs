@@ -195,7 +195,10 @@ impl Cluster {
     /// A StatefulSet with its pods and runs. `None` if its namespace is not enabled or there is nothing to do.
     pub(super) fn observe(&self, set: &StatefulSet, runs: &Runs) -> Option<Observed> {
         // Pods without the guardian's labels are not seen, and a Service that asks for one of the labels would send them nothing.
-        let is_cut_off = |o: &Observed| !o.set.serves && o.services.iter().any(|service| service.selects && service.asks);
+        let is_cut_off = |o: &Observed| {
+            let mut services = o.services.iter().filter(|service| service.selects);
+            services.any(|service| service.asks && !o.set.serves || service.moved_from.is_some())
+        };
         let is_idle = |o: &Observed| o.pods.is_empty() && o.running.is_empty() && o.ends.is_empty() && o.scale_in.is_none();
         self.look(set, runs).filter(|o| !is_idle(o) || is_cut_off(o))
     }

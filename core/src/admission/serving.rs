@@ -1,10 +1,11 @@
-//! Keeps the label `serving` in the selectors of Services. A Helm upgrade, a server-side apply or `kubectl replace` writes the selector without it;
-//! until the controller restored it, the Service would send traffic to pods that were taken out of it.
+//! Keeps the guardian's labels in the selectors of Services: `serving`, and the role that has replaced a pod's name. A Helm upgrade, a server-side apply or
+//! `kubectl replace` writes the selector without them. Until the controller restored them, the Service would send traffic to pods that were taken out of
+//! it, or to a replica.
 
-use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use jiff::Timestamp;
+use serde_json::json;
 
 use super::facts::ClusterFacts;
 use super::json::Json;
@@ -14,6 +15,8 @@ use super::review::Review;
 use super::tree::View;
 use super::verdict::{Question, Reason, Verdict};
 use crate::names;
+use crate::pinned::{Pin, Selector};
+use crate::policy::{Labels as _, Traffic};
 
 const SELECTOR: [&str; 2] = ["spec", "selector"];
 
@@ -25,49 +28,91 @@ fn is_applied(service: Object<'_>) -> bool {
     service.managed_fields().any(|managed| is_applied(managed) && time(managed) == last)
 }
 
-/// The selector without the guardian's label; `None` if the Service selects no pods.
-fn own_selector(service: Object<'_>) -> Option<BTreeMap<Cow<'_, str>, Cow<'_, str>>> {
+/// The selector; empty if the Service selects no pods.
+fn selector_of(service: Object<'_>) -> Selector {
     let is_external = service.at(&["spec", "type"]).is_some_and(|kind| kind.is("ExternalName"));
-    let selector = service.at(&SELECTOR).filter(|_| !is_external)?.members();
-    let texts = selector.filter_map(|(key, value)| Some((key.as_str()?, value.as_str()?)));
-    Some(texts.filter(|(key, _)| key != names::SERVING).collect()).filter(|own: &BTreeMap<_, _>| !own.is_empty())
+    let entries = service.at(&SELECTOR).filter(|_| !is_external).into_iter().flat_map(Json::members);
+    entries.filter_map(|(key, value)| Some((key.as_str()?.into_owned(), value.as_str()?.into_owned()))).collect()
 }
 
-/// Restores the label if the stored Service has it, the new one does not, and a policy names the Service. If the rest of the selector changes,
-/// nothing is restored: the new pods may lack the label, and the controller, which knows them, adds it if they have it.
+/// An update of a Service that chooses the same pods as before, apart from what the guardian has changed.
+struct Rewrite<'r> {
+    service: Object<'r>,
+    /// Whether it drops the label `serving`.
+    drops_serving: bool,
+    /// The pod that it selects again, and the role that had taken its place.
+    pins: Option<(Pin, String)>,
+}
+
+impl<'r> Rewrite<'r> {
+    /// `None` if the rest of the selector changes: the new pods may lack the labels, and the controller, which knows them, adds what they have.
+    fn of(old: Object<'_>, service: Object<'r>) -> Option<Self> {
+        let (mut before, mut after) = (selector_of(old), selector_of(service));
+        let (had_serving, has_serving) = (before.remove(names::SERVING).is_some(), after.remove(names::SERVING).is_some());
+        let moved = old.annotations().value_of(names::PINNED).and_then(|annotation| Pin::parse(&annotation));
+        let pins = moved.filter(|pin| Pin::of(&after).as_ref() == Some(pin)).zip(before.get(names::ROLE).cloned());
+        if let Some((pin, role)) = &pins {
+            after.retain(|key, _| pin.keys().all(|pinned| pinned != key));
+            after.entry(names::ROLE.to_owned()).or_insert_with(|| role.clone());
+        }
+        (!after.is_empty() && after == before).then_some(Self { service, drops_serving: had_serving && !has_serving, pins })
+    }
+
+    fn keep_role(&self, pin: &Pin, role: &str, patch: &mut Patch) {
+        pin.keys().for_each(|key| patch.remove(("/spec/selector", &[&[key]])));
+        patch.add(("/spec/selector", &[&[names::ROLE]]), View::Text(&json!(role).to_string()));
+        match self.service.annotations() {
+            Some(_) => {
+                patch.add(("/metadata/annotations", &[&[names::PINNED]]), View::Text(&json!(pin.annotation()).to_string()));
+            }
+            None => {
+                patch.add(("/metadata/annotations", &[]), View::Text(&json!({(names::PINNED): pin.annotation()}).to_string()));
+            }
+        }
+    }
+}
+
+/// Restores the labels that the stored Service has and the new one lacks, if a policy asks for them.
 pub(super) fn judge(review: &Review<'_>, facts: &ClusterFacts) -> Verdict {
-    // Only the controller removes the label.
-    let by_controller = names::is_controller(&review.user);
     let (Ok(Some(old)), Ok(Some(new))) = (review.old_object(), review.object()) else {
         return Verdict::untouched(Reason::Unreadable);
     };
-    let has_label = |service: Object<'_>| service.at(&SELECTOR).and_then(|selector| selector.get(names::SERVING)).is_some();
-    let selector = own_selector(new);
-    if by_controller || !has_label(old) || has_label(new) || selector.is_none() || selector != own_selector(old) {
-        return Verdict::untouched(Reason::NotOurs);
-    }
+    // Only the controller removes the labels.
+    let rewrite =
+        Rewrite::of(old, new).filter(|it| !names::is_controller(&review.user) && (it.drops_serving || it.pins.is_some()));
+    let Some(rewrite) = rewrite else { return Verdict::untouched(Reason::NotOurs) };
     let (namespace, name) = (review.namespace.as_ref(), review.name.as_ref());
-    let policies = facts.policies.get(namespace).into_iter().flat_map(BTreeMap::values);
-    let names_it = |traffic: &crate::policy::Traffic| traffic.services.iter().any(|service| service == name);
-    let Some(policy) = policies.into_iter().find(|policy| policy.traffic.as_ref().is_some_and(names_it)) else {
-        return Verdict::untouched(Reason::NoPolicy);
-    };
+    let policies = || facts.policies.get(namespace).into_iter().flat_map(BTreeMap::values);
+    let names_it = |traffic: &Traffic| traffic.services.iter().any(|service| service == name);
+    let sheds = policies().find(|policy| rewrite.drops_serving && policy.traffic.as_ref().is_some_and(names_it));
+    let moves = rewrite.pins.as_ref().zip(policies().find(|policy| policy.moves_pinned_services()));
+    let Some(policy) = sheds.or(moves.map(|(_, policy)| policy)) else { return Verdict::untouched(Reason::NoPolicy) };
     if facts.is_held(namespace) {
-        return Verdict::untouched(Reason::Held).warn(format!("on hold; otherwise the selector would keep {}", names::SERVING));
+        let label = if sheds.is_some() { names::SERVING } else { names::ROLE };
+        return Verdict::untouched(Reason::Held).warn(format!("on hold; otherwise the selector would keep {label}"));
     }
-    let mut patch = Patch::default();
-    patch.add(("/spec/selector", &[&[names::SERVING]]), View::Text("\"true\""));
-    let why = || {
-        format!(
+    let (mut patch, mut changes, mut warnings) = (Patch::default(), Vec::new(), Vec::new());
+    if let Some(policy) = sheds {
+        patch.add(("/spec/selector", &[&[names::SERVING]]), View::Text("\"true\""));
+        changes.push("serving");
+        warnings.push(format!(
             "the selector keeps {}, because policy {} names this Service in `traffic`: to remove it, remove the Service there",
             names::SERVING,
             policy.name
-        )
-    };
+        ));
+    }
+    if let Some(((pin, role), policy)) = moves {
+        rewrite.keep_role(pin, role, &mut patch);
+        changes.push("role");
+        warnings.push(format!(
+            "the selector keeps the role {role} in place of the first pod, because policy {} has `role.pinned: move`",
+            policy.name
+        ));
+    }
     Verdict {
         policy: Some(policy.version()),
         question: (!facts.namespaces.contains_key(namespace)).then_some(Question::Namespace),
-        warnings: if is_applied(new) { Vec::new() } else { vec![why()] },
-        ..Verdict::patched(Reason::Restored, patch, vec!["serving"])
+        warnings: if is_applied(new) { Vec::new() } else { warnings },
+        ..Verdict::patched(Reason::Restored, patch, changes)
     }
 }

@@ -14,7 +14,7 @@ use super::scenarios::{
     bootstrap, command, failover, fence, follow, hand_over, leave, restart, rules, scale_in, scheduled, shutdown, snapshot,
     start, traffic, update,
 };
-use super::upkeep::{self, budget, readiness, roles, stuck, writes};
+use super::upkeep::{self, budget, pinned, readiness, roles, stuck, writes};
 use crate::ledger::State;
 use crate::policy::Policy;
 use crate::reason;
@@ -45,6 +45,7 @@ pub fn decide(observed: &Observed, policy: Option<&Policy>, ledger: &State, now:
     let mut decision = Decision { upkeep: upkeep::of(&view), ..Decision::default() };
     writes::report(&view, &mut decision);
     roles::correct(&view, &mut decision);
+    pinned::correct(&view, &mut decision);
     budget::correct(&view, &mut decision);
     traffic::correct(&view, &mut decision);
     readiness::report(&view, &mut decision);

@@ -46,7 +46,7 @@ pub use driver::effect::Effect;
 pub use driver::step::Step;
 pub use driver::view::{Decision, Relabel, Upkeep};
 pub use facts::{Cluster, Data, facts, is_new, question, start_reason};
-pub use observed::around::{Budget, BudgetChange, Limit, Reselect, Serve, Service, ShedRequest};
+pub use observed::around::{Budget, BudgetChange, Limit, Repin, Reselect, Serve, Service, ShedRequest};
 pub use observed::gauge::{Gauge, Measured};
 pub use observed::resources::{Amounts, ContainerSpec, Requirements, Resizing, Resources};
 pub use observed::toggles::Toggles;

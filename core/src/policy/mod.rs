@@ -151,6 +151,12 @@ impl std::ops::Deref for TakeOver<'_> {
 }
 
 impl Policy {
+    /// Whether a Service that selects the first pod is made to lead to the primary.
+    #[must_use]
+    pub fn moves_pinned_services(&self) -> bool {
+        self.role.as_ref().is_some_and(|role| role.moves_pinned)
+    }
+
     /// What it says about a failover, if it has one.
     #[must_use]
     pub fn take_over(&self) -> Option<TakeOver<'_>> {

@@ -149,6 +149,8 @@ pub struct Role {
     pub rejoins_outdated: bool,
     /// Its additional environment variables.
     pub env: BTreeMap<String, String>,
+    /// Whether a Service that selects the first pod by its name or index gets the primary's role in its selector instead.
+    pub moves_pinned: bool,
 }
 
 /// A command that succeeds if the database accepts writes through its pod.

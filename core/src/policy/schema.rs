@@ -160,6 +160,8 @@ pub(super) struct Role {
     pub(super) outdated: Option<Spanned<Outdated>>,
     /// Additional environment variables
     pub(super) env: Option<BTreeMap<String, Spanned<String>>>,
+    /// `move`: a [Service that selects the first pod](roles.md#services-that-select-the-first-pod) leads to the primary. Default: `report`
+    pub(super) pinned: Option<Pinned>,
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]
@@ -187,6 +189,13 @@ pub(super) struct WriteCheck {
 pub(super) enum Outdated {
     Report,
     Rejoin,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub(super) enum Pinned {
+    Report,
+    Move,
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]

@@ -194,7 +194,7 @@ fn service_of(service: &Value, labels: &BTreeMap<String, String>, of_the_set: &s
 
 fn made(name: &str, asks: bool, names_pods: bool) -> Service {
     let (name, uid, version) = (name.to_owned(), name.to_owned(), "1".to_owned());
-    Service { name, uid, version, selects: true, asks, ours: false, names_pods, role: None, pod: None }
+    Service { name, uid, version, selects: true, asks, ours: false, names_pods, ..Service::default() }
 }
 
 fn pod_labels(set: &Value) -> BTreeMap<String, String> {

@@ -143,6 +143,9 @@ impl Actions {
         for change in &upkeep.serving {
             refused.take("shed", pods::label_serving(&pods, change).await);
         }
+        for change in &upkeep.pins {
+            refused.take("role", service::repin(&self.client, observed, change).await);
+        }
         for change in &upkeep.selectors {
             match service::select_serving(&self.client, observed, change).await {
                 Ok(None) => {}

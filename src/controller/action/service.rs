@@ -1,11 +1,11 @@
-//! Adds the label `serving` to the selector of a Service, or removes it.
+//! Changes the selector of a Service: adds or removes the label `serving`, and exchanges its first pod for a role.
 
-use guardian_core::lifecycle::{Observed, Reselect};
-use guardian_core::names;
+use guardian_core::lifecycle::{Observed, Repin, Reselect};
+use guardian_core::{names, pinned};
 use k8s_openapi::api::core::v1::Service;
 use k8s_openapi::api::discovery::v1::EndpointSlice;
 use kube::api::{ListParams, Patch, PatchParams};
-use kube::{Api, Client};
+use kube::{Api, Client, ResourceExt as _};
 use serde_json::{Value, json};
 
 use crate::cluster::{ApiError, call};
@@ -37,6 +37,23 @@ pub(super) async fn select_serving(client: &Client, observed: &Observed, change:
     }
     call("give the selector of the Service back", managers::restore(&services, &stored, before)).await?;
     Ok(None)
+}
+
+/// Makes the Service select the role or its pod, unless it has changed since it was observed. The selector stays with its managers.
+pub(super) async fn repin(client: &Client, observed: &Observed, change: &Repin) -> Result<(), ApiError> {
+    let services: Api<Service> = Api::namespaced(client.clone(), &observed.namespace);
+    let stored = call("read the Service", services.get(&change.service.name)).await?;
+    let selector = stored.spec.as_ref().and_then(|spec| spec.selector.clone()).unwrap_or_default();
+    let patch = match &change.role {
+        Some(role) => pinned::to_role(&selector, role),
+        None => stored.annotations().get(names::PINNED).map(|annotation| pinned::to_pod(&selector, annotation)),
+    };
+    let Some(mut patch) = patch else { return Ok(()) };
+    json_patch::merge(&mut patch, &json!({"metadata": {"uid": change.service.uid, "resourceVersion": change.service.version}}));
+    let (params, patch) = (PatchParams::default(), Patch::Merge(patch));
+    let changed = call("change the selector of the Service", services.patch(&change.service.name, &params, &patch)).await?;
+    let before = managers::others(&stored.metadata);
+    call("give the selector of the Service back", managers::restore(&services, &changed.metadata, before)).await
 }
 
 /// An endpoint that the Service would lose.

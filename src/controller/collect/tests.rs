@@ -110,8 +110,13 @@ fn probe() -> Probe {
 
 /// Queries the role every 5 s, and each of these metrics at its interval in seconds.
 fn asking(pod: &str, metrics: &[(&str, u64)]) -> ContainerQueries {
-    let role =
-        Query::Role(Arc::new(Role { probe: probe(), every: Duration::from_secs(5), rejoins_outdated: false, env: [].into() }));
+    let role = Query::Role(Arc::new(Role {
+        probe: probe(),
+        every: Duration::from_secs(5),
+        rejoins_outdated: false,
+        moves_pinned: false,
+        env: [].into(),
+    }));
     let metric = |(name, every): &(&str, u64)| {
         let (kind, every) = (MetricKind::Gauge, Duration::from_secs(*every));
         let (help, labels) = (String::new(), Vec::new());

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use guardian_core::pinned::Pin;
 use guardian_core::policy::Selector;
 use guardian_core::{lifecycle, names};
 use jiff::Timestamp;
@@ -200,7 +201,7 @@ impl Service {
     /// Drops fields that are never read.
     pub(crate) fn slim(&mut self) {
         self.ours = managers::is_ours(&self.metadata, &["spec", "selector"]);
-        keep(&mut self.metadata, &[], &[]);
+        keep(&mut self.metadata, &[], &[names::PINNED]);
         self.metadata.owner_references = None;
     }
 
@@ -218,9 +219,11 @@ impl Service {
     /// As the core sees it for this StatefulSet.
     pub(crate) fn observed(&self, set: &StatefulSet) -> Option<lifecycle::Service> {
         let (metadata, spec, name) = (&self.metadata, &self.spec, self.metadata.name.clone()?);
-        let by_index = || Some(format!("{}-{}", set.metadata.name.as_ref()?, spec.selector.get("apps.kubernetes.io/pod-index")?));
+        let pod = |pin: Pin| pin.pod(set.metadata.name.as_deref().unwrap_or_default());
+        let before = metadata.annotations.as_ref().and_then(|annotations| annotations.get(names::PINNED));
         Some(lifecycle::Service {
-            pod: spec.selector.get("statefulset.kubernetes.io/pod-name").cloned().or_else(by_index),
+            pod: Pin::of(&spec.selector).map(pod),
+            moved_from: before.and_then(|annotation| Pin::parse(annotation)).map(pod),
             uid: metadata.uid.clone()?,
             version: metadata.resource_version.clone()?,
             selects: self.selects(set),

@@ -92,3 +92,39 @@ fn a_service_is_left_alone_where_nothing_of_ours_would_be_lost() {
         assert!(verdict.patch.is_empty() && verdict.warnings.is_empty(), "{what}: {verdict:?}");
     }
 }
+
+/// A Service that the controller has moved from its first pod to the primary.
+fn moved() -> Value {
+    let mut moved = service(&json!({"app": "web", (names::ROLE): "primary"}));
+    moved["metadata"]["annotations"] = json!({(names::PINNED): "statefulset.kubernetes.io/pod-name=web-0"});
+    moved
+}
+
+fn moving() -> ClusterFacts {
+    facts(Some(&policy("role: {command: [role], pinned: move}")))
+}
+
+#[test]
+fn a_service_that_was_moved_to_the_primary_stays_there_when_its_chart_is_applied_again() {
+    let replaced = service(&json!({"app": "web", (names::POD_NAME): "web-0"}));
+    let mut merged = moved();
+    merged["spec"]["selector"][names::POD_NAME] = json!("web-0");
+    for new in [replaced, merged] {
+        assert_eq!(patched(&new, &updated(USER, &moved(), &new, &moving())), moved());
+    }
+}
+
+#[test]
+fn a_moved_service_can_be_pointed_elsewhere_and_restored() {
+    let controller = "system:serviceaccount:stateful-guardian:guardian-controller";
+    let cases = [
+        (USER, "web", "web-1", moving()),
+        (USER, "maintenance", "web-0", moving()),
+        (USER, "web", "web-0", known()),
+        (controller, "web", "web-0", moving()),
+    ];
+    for (user, app, pod, known) in cases {
+        let verdict = updated(user, &moved(), &service(&json!({"app": app, (names::POD_NAME): pod})), &known);
+        assert!(verdict.patch.is_empty(), "{user} {app} {pod}: {verdict:?}");
+    }
+}

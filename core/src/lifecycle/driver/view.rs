@@ -9,7 +9,7 @@ use super::effect::Effect;
 use super::step::Step;
 use super::target;
 use crate::ledger::{GivenUp, Ledger, Record, Start, State};
-use crate::lifecycle::observed::around::{BudgetChange, Reselect, Serve};
+use crate::lifecycle::observed::around::{BudgetChange, Repin, Reselect, Serve};
 use crate::lifecycle::observed::toggles::{MANY, Toggles};
 use crate::lifecycle::observed::{HandOver, Observed, Pod, ScaleIn, Volume};
 use crate::policy::{Hook, Hooks, Policy, Target, Update, When};
@@ -54,6 +54,8 @@ pub struct Upkeep {
     pub serving: Vec<Serve>,
     /// Services whose selector is wrong.
     pub selectors: Vec<Reselect>,
+    /// Services that have to select the primary in place of the first pod, or the reverse.
+    pub pins: Vec<Repin>,
 }
 
 /// A pod whose label `stateful-guardian.io/role` has to change.

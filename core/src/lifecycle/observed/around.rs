@@ -46,7 +46,7 @@ pub enum BudgetChange {
 }
 
 /// A Service that selects pods of the StatefulSet, or one that requires the label `serving` and selects no pod that has it.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Service {
     /// `metadata.name`.
     pub name: String,
@@ -66,6 +66,17 @@ pub struct Service {
     pub role: Option<String>,
     /// The name of the only pod that it selects, if its selector has a pod's name or index.
     pub pod: Option<String>,
+    /// The pod that it selected before the guardian moved it to a role.
+    pub moved_from: Option<String>,
+}
+
+/// A Service that has to select a role in place of its pod, or its pod again.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Repin {
+    /// The Service.
+    pub service: Service,
+    /// The role; `None` restores the selector.
+    pub role: Option<String>,
 }
 
 /// A Service whose selector has to change, or to be given back to its managers.

@@ -8,11 +8,12 @@
 //! | `Prove` | without that, `fence` runs again with the reason `NodeLost`, and its success in the others is the proof | `poll` |
 //! | `TakeOver` | `failover` runs in the pod with the newest data. Unless that claims the role then, it is stopped too, and asked again once it is back | here |
 //!
-//! `promise` says in the history which writes the new primary is known to have.
+//! `promise` says in the history which writes the new primary is known to have. `ordered` has what differs with `podManagementPolicy: OrderedReady`.
 //!
 //! Meanwhile nothing else starts in the StatefulSet, and the next pod of the primary waits in its init container. Afterwards, with a new primary or without,
 //! the pods that were cut off [follow](super::follow).
 
+mod ordered;
 mod poll;
 mod promise;
 mod silence;

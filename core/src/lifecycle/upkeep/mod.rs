@@ -4,6 +4,7 @@
 //! |---|---|
 //! | this file | finds the PVCs that have to be marked as holding a member's data |
 //! | `roles` | keeps the role labels equal to what the pods report, and remembers the primary |
+//! | `pinned` | makes a Service that selects the first pod lead to the primary |
 //! | `budget` | derives the PodDisruptionBudget from the quorum |
 //! | `members` | lists the members for the programs in the pods |
 //! | `writes` | reports a database that does not accept writes |
@@ -11,6 +12,7 @@
 
 pub(super) mod budget;
 pub(super) mod members;
+pub(super) mod pinned;
 pub(super) mod readiness;
 pub(super) mod roles;
 pub(super) mod stuck;

@@ -82,7 +82,7 @@ fn misdirected_service(view: &View<'_>, policy: &Policy) -> Option<String> {
     }
     let (service, pod) = services().find_map(|service| Some((&service.name, service.pod.as_ref()?)))?;
     Some(format!(
-        "the Service {service} leads to pod {pod}, but the primary is {}. Select the label `{}: {}` in that Service, in place of the pod",
+        "the Service {service} leads to pod {pod}, but the primary is {}. Select the label `{}: {}` in that Service in place of the pod, or set `role.pinned: move` in the policy",
         primary.name,
         crate::names::ROLE,
         primary.role.as_deref()?

@@ -34,6 +34,7 @@ impl Check<'_> {
         let probe = self.probe("role", at, (r.script, r.command), r.container, r.timeout);
         Role {
             rejoins_outdated: rejoins.is_some(),
+            moves_pinned: r.pinned == Some(schema::Pinned::Move),
             probe: if is_hurried { Probe { timeout: ROLE_TIMEOUT, ..probe } } else { probe },
             every: self.duration("role.every".to_owned(), r.every, EVERY_ROLE, MAX_TIMEOUT),
             env: r.env.into_iter().flatten().map(|(name, value)| self.variable("role", name, value)).collect(),

@@ -34,7 +34,7 @@ hooks:
   thaw: {command: [thaw]}
   fence: {command: [fence], idempotent: true, target: all}
   failover: {command: [take-over], after: 20s, recovery: 1m, acks: 1, loss: lag}
-role: {script: rejoin.sh, every: 2s, outdated: rejoin}
+role: {script: rejoin.sh, every: 2s, outdated: rejoin, pinned: move}
 writes: {command: [probe], on: "role:primary", every: 5s}
 metrics:
 - {name: redis_connected_clients, type: gauge, help: "Clients", every: 30s, command: [clients], labels: [db], on: "role:primary"}

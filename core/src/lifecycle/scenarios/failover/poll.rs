@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use guardian_hook::protocol::JOINING;
 use jiff::Timestamp;
 
+use super::ordered;
 use super::promise::removed_members;
 use crate::ledger::names::LEAVE;
 use crate::ledger::{Answer, Failover};
@@ -172,6 +173,9 @@ impl<'a> Poll<'a> {
             let (pod, replicas) = (observed.pod_name(*removed), removed + 1 - set.ordinals.start);
             return format!("To bring {pod} back, run `kubectl scale -n {namespace} sts {} --replicas={replicas}`", set.name);
         }
+        if let Some(advice) = awaited.clone().find_map(|ordinal| ordered::advice(self.view, *ordinal)) {
+            return advice;
+        }
         if let Some(ordinal) = awaited.clone().next()
             && awaited.all(|ordinal| is_reachable(ordinal) && may_have_member_data(self.view, *ordinal))
         {
@@ -229,11 +233,12 @@ impl<'a> Poll<'a> {
         let view = self.view;
         let is_unsettled = |ordinal: &&u32| self.was_candidate(**ordinal) && may_have_member_data(view, **ordinal);
         let ordinal = self.missing.keys().find(is_unsettled)?;
-        let why = format!(
+        let mut why = format!(
             "the hook failover has not ended well in {}, which may have become the primary all the same. Nothing goes on until it is back and \
              answers. If it is lost for good, promote another replica with the database's own command",
             view.observed.pod_name(*ordinal)
         );
+        why.extend(ordered::advice(view, *ordinal).map(|advice| format!(". {advice}")));
         let again = self.failover.failures.get(ordinal).map(|failure| later(failure.at, ASK_AGAIN));
         Some(Next::Hold { until: again.filter(|again| view.now < *again), reason: Hold::NoFailover, why })
     }

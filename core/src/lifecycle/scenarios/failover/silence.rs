@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use jiff::{SignedDuration, Timestamp};
 
 use super::poll::{Poll, seconds};
-use super::{record, write};
+use super::{ordered, record, write};
 use crate::ledger::names::SWITCHOVER;
 use crate::ledger::{Failover, Holder, Verdict};
 use crate::lifecycle::driver::view::{Next, View, later, signed};
@@ -100,7 +100,7 @@ fn is_at_rest(view: &View<'_>) -> bool {
     shuts_down || view.ledger.shutdown.is_some() || view.ledger.restart.is_some()
 }
 
-/// When nothing explains the silence any more: at the latest of the four deadlines that apply, or at once if none does.
+/// When nothing explains the silence any more: at the latest of the deadlines that apply, or at once if none does.
 fn due(view: &View<'_>, rules: TakeOver<'_>, holder: &Holder, since: Timestamp) -> Timestamp {
     let switchover = switchover_deadline(view);
     // A primary that has lost its volume cannot come back, so the failover does not wait for it.
@@ -110,7 +110,12 @@ fn due(view: &View<'_>, rules: TakeOver<'_>, holder: &Holder, since: Timestamp) 
     let pod = view.observed.pods.get(&holder.ordinal).filter(|pod| pod.is_heard_of());
     let container = pod.and_then(|pod| pod.containers.get(view.start_container(pod)));
     let primary = SilentPrimary { since, pod, container };
-    let others = [switchover, primary.shutdown_deadline(), primary.recovery_deadline(rules)];
+    let others = [
+        switchover,
+        ordered::turn_deadline(view, rules, holder, since),
+        primary.shutdown_deadline(),
+        primary.recovery_deadline(rules),
+    ];
     others.into_iter().flatten().fold(primary.silence_deadline(rules), Timestamp::max)
 }
 
@@ -166,9 +171,6 @@ impl SilentPrimary<'_> {
 fn obstacle(view: &View<'_>, rules: TakeOver<'_>, holder: &Holder) -> Option<String> {
     if holder.version.is_none() {
         return Some("the command `role` prints no version, by which the next primary could be told from this one".to_owned());
-    }
-    if view.observed.set.ordered {
-        return Some("podManagementPolicy is not Parallel, so a pod that waits would keep others from being created".to_owned());
     }
     if let Some((_, pod)) = view.observed.staying().find(|(_, pod)| !pod.is_gated) {
         return Some(format!("pod {} is older than the hook, and would not wait for a failover: restart the pods", pod.name));

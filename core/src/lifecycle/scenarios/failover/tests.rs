@@ -1,4 +1,5 @@
 mod losses;
+mod ordered;
 
 use jiff::SignedDuration;
 
@@ -276,8 +277,7 @@ fn a_failover_waits_for_no_task_and_no_command_starts_meanwhile() {
 #[test]
 fn what_keeps_every_failover_from_working_is_said_while_the_primary_answers() {
     type Obstacle = fn(&mut Example);
-    let rows: [(Obstacle, &str); 4] = [
-        (|example| example.observed.set.ordered = true, "podManagementPolicy is not Parallel"),
+    let rows: [(Obstacle, &str); 3] = [
         (|example| example.observed.pods.get_mut(&2).unwrap().is_gated = false, "pod redis-2 is older than the hook"),
         (|example| example.observed.set.ordinals = 0..1, "no other pod has data"),
         (|example| example.ledger.state.holders.values_mut().for_each(|holder| holder.version = None), "prints no version"),

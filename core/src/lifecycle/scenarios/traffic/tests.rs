@@ -17,6 +17,7 @@ fn service() -> Service {
         ours: false,
         names_pods: false,
         pod: None,
+        moved_from: None,
         role: None,
     }
 }

@@ -34,6 +34,8 @@ enum Action {
     Stops(usize),
     /// The next pod takes its place.
     Replaced(usize),
+    /// With `OrderedReady`, that pod is created only now, because those before it are ready.
+    Created(usize),
     Wait,
     /// What follows may happen at any time, or never.
     Writes(usize),
@@ -62,6 +64,8 @@ struct World {
     faults: u8,
     /// Whether there was a moment in which no replica that can be asked has heard the primary.
     was_lost: bool,
+    /// Whether the StatefulSet is `OrderedReady`.
+    is_ordered: bool,
 }
 
 #[derive(Clone)]
@@ -88,7 +92,7 @@ impl Failing {
         let mut set = Observed { pods: BTreeMap::new(), ..Example::at_rest(3).observed };
         (set.set.has_volumes, set.set.ordered) = (true, false);
         let database = Database::new(is_synchronous);
-        let object = |status| Object { status, deleted: None, label: None, before: None, unreached: None };
+        let object = |status| Object { status, deleted: None, label: None, before: None, unreached: None, is_missing: false };
         let sight = Sight {
             objects: database.servers.map(|server| object(server.status)),
             reports: [Report::default(); PODS],
@@ -110,6 +114,7 @@ impl Failing {
             told,
             faults: 0,
             was_lost: false,
+            is_ordered: false,
         };
         let mut model = Self { frame: Frame(set), policy, first, faults, writes: u32::from(is_synchronous), broken };
         while let Some(action) = model.progress(&model.first).into_iter().next() {
@@ -117,6 +122,12 @@ impl Failing {
         }
         model.first.now = 100;
         model
+    }
+
+    /// The same model for a StatefulSet with `OrderedReady`.
+    fn ordered(mut self) -> Self {
+        (self.frame.0.set.ordered, self.first.is_ordered) = (true, true);
+        self
     }
 
     fn observed(&self, world: &World, sight: &Sight) -> Observed {
@@ -183,7 +194,7 @@ impl Failing {
 
     /// Tells the pods that wait in their init containers.
     fn tell(&self, world: &mut World, sight: &Sight, observed: &Observed) {
-        for (n, object) in sight.objects.iter().enumerate().filter(|(_, it)| matches!(it.status.is, Condition::Prepares { .. })) {
+        for (n, object) in sight.objects.iter().enumerate().filter(|(_, it)| it.waits_in_init()) {
             let is_closed = entry(observed, Some(&self.policy), &world.book.state, n as u32) == MayStart::AfterFailover;
             let is_closed = match self.broken {
                 Some(Broken::Gate) => false,
@@ -207,6 +218,9 @@ impl Failing {
         for (n, object) in world.sight.objects.iter().enumerate() {
             next.extend((listens && world.answer(n) != world.sight.reports[n]).then_some(Action::Asked(n)));
             match object.status.is {
+                _ if object.is_missing => {
+                    next.extend((0..n).all(|earlier| world.is_ready(earlier)).then_some(Action::Created(n)));
+                }
                 _ if object.deleted.is_none() || object.unreached.is_some() => {}
                 Condition::Stopped => next.push(Action::Replaced(n)),
                 _ => next.push(Action::Stops(n)),
@@ -280,9 +294,15 @@ impl Failing {
             return true;
         }
         let (database, outage) = (&world.database, &world.book.state.outage);
-        let waits = |n: usize| matches!(database.servers[n].status.is, Condition::Prepares { .. }) && world.is_reached(n);
+        let waits = |n: usize| world.sight.objects[n].waits_in_init() && world.is_reached(n);
         if outage.failover.is_none() && (0..PODS).any(waits) {
             return false;
+        }
+        // The gate keeps a pod from being created. Unless the failover goes on by itself, a hold has to name the way out.
+        if waits(0) && world.sight.objects.iter().any(|object| object.is_missing) {
+            later.until += 300;
+            let names_it = self.settle(&mut later).holds.iter().any(|held| held.why.contains("podManagementPolicy: Parallel"));
+            return names_it || self.wait(&mut later).is_some();
         }
         let is_told =
             |primary: usize, n: usize| !database.runs(n) || !database.hears(n, primary) || !world.is_reached(n) || world.mute[n];
@@ -300,6 +320,11 @@ impl Failing {
 impl World {
     fn is_reached(&self, n: usize) -> bool {
         self.sight.objects[n].unreached.is_none()
+    }
+
+    fn is_ready(&self, n: usize) -> bool {
+        let object = &self.sight.objects[n];
+        object.status.is == Condition::Runs && object.deleted.is_none() && self.is_reached(n)
     }
 
     fn can_arrive(&self, message: &Message) -> bool {
@@ -342,7 +367,8 @@ impl World {
         let is = Condition::Prepares { is_closed: false };
         let status = Status { generation: old.status.generation + 1, restarts: 0, is, started: [self.now; 2] };
         let before = Some((old.status.generation, old.status.is == Condition::Stopped));
-        self.sight.objects[n] = Object { status, deleted: None, label: None, before, ..old };
+        self.sight.objects[n] =
+            Object { status, deleted: None, label: None, before, is_missing: self.is_ordered && n > 0, ..old };
         self.sight.reports[n] = Report::default();
     }
 
@@ -397,6 +423,7 @@ impl Model for Failing {
             Action::Asked(n) => world.sight.reports[n] = world.answer(n),
             Action::Stops(n) => world.database.stop(n, Condition::Stopped),
             Action::Replaced(n) => world.replace(n),
+            Action::Created(n) => world.sight.objects[n].is_missing = false,
             Action::Wait => self.wait(&mut world)?,
             Action::Writes(n) => world.database.write(n),
             Action::Restarts(n) => {

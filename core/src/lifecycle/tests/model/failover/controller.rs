@@ -26,6 +26,8 @@ pub(super) struct Object {
     pub(super) before: Option<(u8, bool)>,
     /// Since when neither its kubelet nor an exec reaches the API server.
     pub(super) unreached: Option<u32>,
+    /// Whether the StatefulSet has not created this generation yet.
+    pub(super) is_missing: bool,
 }
 
 /// What the role command of a pod has said.
@@ -94,6 +96,10 @@ pub(super) fn place(uid: &str) -> (usize, u8) {
 }
 
 impl Object {
+    pub(super) fn waits_in_init(&self) -> bool {
+        !self.is_missing && matches!(self.status.is, Condition::Prepares { .. })
+    }
+
     /// Differs after each change.
     pub(super) fn version(&self) -> String {
         format!("{:?}{:?}{:?}", self.status, self.deleted, self.label)
@@ -129,6 +135,9 @@ impl Frame {
             let (claim, uid) = (format!("data-{ordinal}"), format!("v{ordinal}"));
             let volume = Volume { claim, uid, created: self.time(0), is_copy: false, is_reused: false, is_member: true };
             observed.volumes.insert(ordinal, volume);
+            if object.is_missing {
+                continue;
+            }
             observed.roles.insert(ordinal, self.report(report, object, sight.paused.unwrap_or(now)));
             observed.pods.insert(ordinal, pod);
         }

@@ -128,7 +128,8 @@ impl Fault {
                 (!world.underway.is_empty()).then_some(())?;
                 world.now += ALONE;
                 let untold = |n: &usize| world.database.servers[*n].status.is == Condition::Prepares { is_closed: false };
-                (0..PODS).filter(untold).collect::<Vec<_>>().into_iter().for_each(|n| world.start(n));
+                let exists = |n: &usize| !world.sight.objects[*n].is_missing;
+                (0..PODS).filter(untold).filter(exists).collect::<Vec<_>>().into_iter().for_each(|n| world.start(n));
             }
         }
         (world.faults, world.until) = (world.faults + 1, world.now + HORIZON);

@@ -68,6 +68,20 @@ fn a_replica_that_cannot_report_its_position_loses_no_write() {
     explore("no position", Failing::new(true, vec![vec![CRASH], vec![Fault::Forgets(2)]], None));
 }
 
+#[test]
+fn with_ordered_pods_a_replica_that_goes_meanwhile_comes_back_or_a_hold_names_the_way_out() {
+    for second in [Fault::Killed, Fault::Deleted(1)].into_iter().take(if is_quick() { 1 } else { 2 }) {
+        explore(&format!("OrderedReady, then {second:?}"), Failing::new(true, vec![vec![CRASH], vec![second]], None).ordered());
+    }
+}
+
+#[test]
+#[ignore = "takes minutes: `make model`"]
+fn with_ordered_pods_however_the_primary_is_lost() {
+    let second = vec![Fault::Killed, Fault::Deleted(1)];
+    explore("OrderedReady", Failing::new(true, vec![FIRST.to_vec(), second], None).ordered());
+}
+
 /// A test for each fault that comes while the primary is replaced, so that they share the processors.
 macro_rules! in_the_middle {
     ($($name:ident: $second:expr,)*) => {$(

@@ -1,0 +1,92 @@
+//! The part of `guardian disable` that makes Services select their first pod again, after `role.pinned: move`.
+
+use std::time::Duration;
+
+use guardian_core::kubernetes::{self, sends_to, texts};
+use guardian_core::names;
+use guardian_core::pinned::{self, Pin, Selector};
+use k8s_openapi::api::core::v1::{Pod, Service};
+use kube::ResourceExt as _;
+use kube::api::ListParams;
+use serde_json::Value;
+
+use super::cluster::{Cluster, dry};
+use super::failure::Failure;
+use super::run;
+
+/// How often, and at which interval, the first pod is checked for its role label after a switchover.
+const LOOKS: u32 = 60;
+const MOMENT: Duration = Duration::from_millis(500);
+
+/// The merge patch that restores a Service. `None` if the guardian has not moved it.
+pub(super) fn patch(service: &Service) -> Option<Value> {
+    Some(pinned::to_pod(&selector(service), service.annotations().get(names::PINNED)?))
+}
+
+/// Runs `switchover` where a restored Service would lead to a replica, and warns if the first pod is still none afterwards.
+pub(super) async fn hand_back(cluster: &Cluster, namespace: &str, installation: &str, dry_run: bool) -> Result<(), Failure> {
+    let services: Vec<Service> = cluster.list("Services", namespace, &ListParams::default()).await?;
+    if services.iter().all(|service| patch(service).is_none()) {
+        return Ok(());
+    }
+    let sets = cluster.sets(namespace).await?;
+    for moved in services.iter().filter_map(|service| Moved::of(service, &sets)) {
+        let Moved { service, set, pod, role } = &moved;
+        if moved.has_role(cluster, namespace).await? {
+            continue;
+        }
+        say!("Service {service} will select {pod} again, so StatefulSet {set} runs switchover first{}", dry(dry_run));
+        if dry_run {
+            continue;
+        }
+        let code = run::quietly(cluster.clone(), namespace, set, "switchover", installation).await;
+        let code = code.inspect_err(|error| say!("guardian: {error}"));
+        if !matches!(code, Ok(0)) || !moved.gets_role(cluster, namespace).await? {
+            say!(
+                "warning: {pod} does not have the role {role}, so writes through Service {service} fail. Check that it has the \
+                 newest data, and promote it with the database's own command"
+            );
+        }
+    }
+    Ok(())
+}
+
+fn selector(service: &Service) -> Selector {
+    service.spec.as_ref().and_then(|spec| spec.selector.clone()).unwrap_or_default()
+}
+
+/// A Service that selects a role in place of a pod.
+struct Moved {
+    service: String,
+    set: String,
+    pod: String,
+    role: String,
+}
+
+impl Moved {
+    fn of(service: &Service, sets: &[Value]) -> Option<Self> {
+        let (pin, selector) = (Pin::parse(service.annotations().get(names::PINNED)?)?, selector(service));
+        let set = kubernetes::name(sets.iter().find(|set| sends_to(&selector, &texts(set, "/spec/template/metadata/labels")))?);
+        Some(Self {
+            service: service.name_any(),
+            set: set.to_owned(),
+            pod: pin.pod(set),
+            role: selector.get(names::ROLE)?.clone(),
+        })
+    }
+
+    async fn has_role(&self, cluster: &Cluster, namespace: &str) -> Result<bool, Failure> {
+        let pod: Option<Pod> = cluster.find(namespace, &self.pod).await?;
+        Ok(pod.is_some_and(|pod| pod.labels().get(names::ROLE) == Some(&self.role)))
+    }
+
+    async fn gets_role(&self, cluster: &Cluster, namespace: &str) -> Result<bool, Failure> {
+        for _ in 0..LOOKS {
+            if self.has_role(cluster, namespace).await? {
+                return Ok(true);
+            }
+            tokio::time::sleep(MOMENT).await;
+        }
+        Ok(false)
+    }
+}
