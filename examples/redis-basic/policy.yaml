@@ -270,7 +270,13 @@ data:
     given_password=${REDISCLI_AUTH:-} given_valkey_password=${VALKEYCLI_AUTH:-} given_port=${REDIS_PORT:-}
     unset VALKEYCLI_AUTH
     if command -v redis-cli > /dev/null; then client_program=redis-cli; else client_program=valkey-cli; fi
-    case ${GUARDIAN_HOOK:-} in drill.write | drill.session) find_connection "${GUARDIAN_HOST:-}";; *) find_connection 127.0.0.1;; esac
+    case ${GUARDIAN_HOOK:-} in
+    drill.write | drill.session)
+      # A Service may keep the usual port while the server has another one for TLS. Kubernetes names the Service's port in a variable.
+      if env | grep -qix "$(echo "${GUARDIAN_HOST:-}" | tr - _)_SERVICE_PORT=6379"; then HOOK_PORT=6379; fi
+      find_connection "${GUARDIAN_HOST:-}";;
+    *) find_connection 127.0.0.1;;
+    esac
     info=$(cli info replication)
     case $info in *role:master*) echo primary;; *role:slave*) echo replica;; *) fail "Redis does not tell its role: $info";; esac
   writes.sh: |
@@ -480,7 +486,13 @@ data:
     given_password=${REDISCLI_AUTH:-} given_valkey_password=${VALKEYCLI_AUTH:-} given_port=${REDIS_PORT:-}
     unset VALKEYCLI_AUTH
     if command -v redis-cli > /dev/null; then client_program=redis-cli; else client_program=valkey-cli; fi
-    case ${GUARDIAN_HOOK:-} in drill.write | drill.session) find_connection "${GUARDIAN_HOST:-}";; *) find_connection 127.0.0.1;; esac
+    case ${GUARDIAN_HOOK:-} in
+    drill.write | drill.session)
+      # A Service may keep the usual port while the server has another one for TLS. Kubernetes names the Service's port in a variable.
+      if env | grep -qix "$(echo "${GUARDIAN_HOST:-}" | tr - _)_SERVICE_PORT=6379"; then HOOK_PORT=6379; fi
+      find_connection "${GUARDIAN_HOST:-}";;
+    *) find_connection 127.0.0.1;;
+    esac
     if error=$(cli -c setrange stateful-guardian:write-check 0 "" 2>&1); then exit 0; fi
     case $error in
     *NOREPLICAS*) fail "Redis has fewer connected replicas than min-replicas-to-write (NOREPLICAS)";;
@@ -697,7 +709,13 @@ data:
     given_password=${REDISCLI_AUTH:-} given_valkey_password=${VALKEYCLI_AUTH:-} given_port=${REDIS_PORT:-}
     unset VALKEYCLI_AUTH
     if command -v redis-cli > /dev/null; then client_program=redis-cli; else client_program=valkey-cli; fi
-    case ${GUARDIAN_HOOK:-} in drill.write | drill.session) find_connection "${GUARDIAN_HOST:-}";; *) find_connection 127.0.0.1;; esac
+    case ${GUARDIAN_HOOK:-} in
+    drill.write | drill.session)
+      # A Service may keep the usual port while the server has another one for TLS. Kubernetes names the Service's port in a variable.
+      if env | grep -qix "$(echo "${GUARDIAN_HOST:-}" | tr - _)_SERVICE_PORT=6379"; then HOOK_PORT=6379; fi
+      find_connection "${GUARDIAN_HOST:-}";;
+    *) find_connection 127.0.0.1;;
+    esac
     # Functions that wait until the server of this pod has all data. They change nothing.
 
     # The seconds for which a pod may make no progress. The hook then fails, so that `guardian status` shows why, and is repeated.
@@ -950,7 +968,13 @@ data:
     given_password=${REDISCLI_AUTH:-} given_valkey_password=${VALKEYCLI_AUTH:-} given_port=${REDIS_PORT:-}
     unset VALKEYCLI_AUTH
     if command -v redis-cli > /dev/null; then client_program=redis-cli; else client_program=valkey-cli; fi
-    case ${GUARDIAN_HOOK:-} in drill.write | drill.session) find_connection "${GUARDIAN_HOST:-}";; *) find_connection 127.0.0.1;; esac
+    case ${GUARDIAN_HOOK:-} in
+    drill.write | drill.session)
+      # A Service may keep the usual port while the server has another one for TLS. Kubernetes names the Service's port in a variable.
+      if env | grep -qix "$(echo "${GUARDIAN_HOST:-}" | tr - _)_SERVICE_PORT=6379"; then HOOK_PORT=6379; fi
+      find_connection "${GUARDIAN_HOST:-}";;
+    *) find_connection 127.0.0.1;;
+    esac
     nodes=$(cli cluster nodes 2> /dev/null) || exit 0
     own=$(echo "$nodes" | awk '$3 ~ "myself,master" { print $1 }')
     replicas=$(echo "$nodes" | awk -v own="$own" '$4 == own && $3 !~ "fail|noaddr" && $8 == "connected" { sub("@.*", "", $2); print $2 }')
@@ -1177,7 +1201,13 @@ data:
     given_password=${REDISCLI_AUTH:-} given_valkey_password=${VALKEYCLI_AUTH:-} given_port=${REDIS_PORT:-}
     unset VALKEYCLI_AUTH
     if command -v redis-cli > /dev/null; then client_program=redis-cli; else client_program=valkey-cli; fi
-    case ${GUARDIAN_HOOK:-} in drill.write | drill.session) find_connection "${GUARDIAN_HOST:-}";; *) find_connection 127.0.0.1;; esac
+    case ${GUARDIAN_HOOK:-} in
+    drill.write | drill.session)
+      # A Service may keep the usual port while the server has another one for TLS. Kubernetes names the Service's port in a variable.
+      if env | grep -qix "$(echo "${GUARDIAN_HOST:-}" | tr - _)_SERVICE_PORT=6379"; then HOOK_PORT=6379; fi
+      find_connection "${GUARDIAN_HOST:-}";;
+    *) find_connection 127.0.0.1;;
+    esac
     case $GUARDIAN_HOOK in
     metrics.redis_connected_clients) section=clients name=connected_clients;;
     metrics.redis_memory_used_bytes) section=memory name=used_memory;;
@@ -1393,7 +1423,13 @@ data:
     given_password=${REDISCLI_AUTH:-} given_valkey_password=${VALKEYCLI_AUTH:-} given_port=${REDIS_PORT:-}
     unset VALKEYCLI_AUTH
     if command -v redis-cli > /dev/null; then client_program=redis-cli; else client_program=valkey-cli; fi
-    case ${GUARDIAN_HOOK:-} in drill.write | drill.session) find_connection "${GUARDIAN_HOST:-}";; *) find_connection 127.0.0.1;; esac
+    case ${GUARDIAN_HOOK:-} in
+    drill.write | drill.session)
+      # A Service may keep the usual port while the server has another one for TLS. Kubernetes names the Service's port in a variable.
+      if env | grep -qix "$(echo "${GUARDIAN_HOST:-}" | tr - _)_SERVICE_PORT=6379"; then HOOK_PORT=6379; fi
+      find_connection "${GUARDIAN_HOST:-}";;
+    *) find_connection 127.0.0.1;;
+    esac
     # The checks of `guardian check` that all Redis policies share. Each prints lines that begin with `ok:`, `warning:` or `error:`.
     # is_on_persistent_volume FOLDER fails for a folder in the container's own file system, in an emptyDir, or in memory.
     is_on_persistent_volume() {
@@ -1685,7 +1721,13 @@ data:
     given_password=${REDISCLI_AUTH:-} given_valkey_password=${VALKEYCLI_AUTH:-} given_port=${REDIS_PORT:-}
     unset VALKEYCLI_AUTH
     if command -v redis-cli > /dev/null; then client_program=redis-cli; else client_program=valkey-cli; fi
-    case ${GUARDIAN_HOOK:-} in drill.write | drill.session) find_connection "${GUARDIAN_HOST:-}";; *) find_connection 127.0.0.1;; esac
+    case ${GUARDIAN_HOOK:-} in
+    drill.write | drill.session)
+      # A Service may keep the usual port while the server has another one for TLS. Kubernetes names the Service's port in a variable.
+      if env | grep -qix "$(echo "${GUARDIAN_HOST:-}" | tr - _)_SERVICE_PORT=6379"; then HOOK_PORT=6379; fi
+      find_connection "${GUARDIAN_HOST:-}";;
+    *) find_connection 127.0.0.1;;
+    esac
 
     # A Service may lead to a replica, which then names its primary.
     find_primary() {

@@ -276,7 +276,13 @@ data:
     given_password=${REDISCLI_AUTH:-} given_valkey_password=${VALKEYCLI_AUTH:-} given_port=${REDIS_PORT:-}
     unset VALKEYCLI_AUTH
     if command -v redis-cli > /dev/null; then client_program=redis-cli; else client_program=valkey-cli; fi
-    case ${GUARDIAN_HOOK:-} in drill.write | drill.session) find_connection "${GUARDIAN_HOST:-}";; *) find_connection 127.0.0.1;; esac
+    case ${GUARDIAN_HOOK:-} in
+    drill.write | drill.session)
+      # A Service may keep the usual port while the server has another one for TLS. Kubernetes names the Service's port in a variable.
+      if env | grep -qix "$(echo "${GUARDIAN_HOST:-}" | tr - _)_SERVICE_PORT=6379"; then HOOK_PORT=6379; fi
+      find_connection "${GUARDIAN_HOST:-}";;
+    *) find_connection 127.0.0.1;;
+    esac
     # Finds out how to reach Sentinel, and what it knows. It needs client.sh.
 
     # Prints the port, and then one line for each password that Sentinel may have.
@@ -577,7 +583,13 @@ data:
     given_password=${REDISCLI_AUTH:-} given_valkey_password=${VALKEYCLI_AUTH:-} given_port=${REDIS_PORT:-}
     unset VALKEYCLI_AUTH
     if command -v redis-cli > /dev/null; then client_program=redis-cli; else client_program=valkey-cli; fi
-    case ${GUARDIAN_HOOK:-} in drill.write | drill.session) find_connection "${GUARDIAN_HOST:-}";; *) find_connection 127.0.0.1;; esac
+    case ${GUARDIAN_HOOK:-} in
+    drill.write | drill.session)
+      # A Service may keep the usual port while the server has another one for TLS. Kubernetes names the Service's port in a variable.
+      if env | grep -qix "$(echo "${GUARDIAN_HOST:-}" | tr - _)_SERVICE_PORT=6379"; then HOOK_PORT=6379; fi
+      find_connection "${GUARDIAN_HOST:-}";;
+    *) find_connection 127.0.0.1;;
+    esac
     if error=$(cli -c setrange stateful-guardian:write-check 0 "" 2>&1); then exit 0; fi
     case $error in
     *NOREPLICAS*) fail "Redis has fewer connected replicas than min-replicas-to-write (NOREPLICAS)";;
@@ -794,7 +806,13 @@ data:
     given_password=${REDISCLI_AUTH:-} given_valkey_password=${VALKEYCLI_AUTH:-} given_port=${REDIS_PORT:-}
     unset VALKEYCLI_AUTH
     if command -v redis-cli > /dev/null; then client_program=redis-cli; else client_program=valkey-cli; fi
-    case ${GUARDIAN_HOOK:-} in drill.write | drill.session) find_connection "${GUARDIAN_HOST:-}";; *) find_connection 127.0.0.1;; esac
+    case ${GUARDIAN_HOOK:-} in
+    drill.write | drill.session)
+      # A Service may keep the usual port while the server has another one for TLS. Kubernetes names the Service's port in a variable.
+      if env | grep -qix "$(echo "${GUARDIAN_HOST:-}" | tr - _)_SERVICE_PORT=6379"; then HOOK_PORT=6379; fi
+      find_connection "${GUARDIAN_HOST:-}";;
+    *) find_connection 127.0.0.1;;
+    esac
     # Functions that wait until the server of this pod has all data. They change nothing.
 
     # The seconds for which a pod may make no progress. The hook then fails, so that `guardian status` shows why, and is repeated.
@@ -1138,7 +1156,13 @@ data:
     given_password=${REDISCLI_AUTH:-} given_valkey_password=${VALKEYCLI_AUTH:-} given_port=${REDIS_PORT:-}
     unset VALKEYCLI_AUTH
     if command -v redis-cli > /dev/null; then client_program=redis-cli; else client_program=valkey-cli; fi
-    case ${GUARDIAN_HOOK:-} in drill.write | drill.session) find_connection "${GUARDIAN_HOST:-}";; *) find_connection 127.0.0.1;; esac
+    case ${GUARDIAN_HOOK:-} in
+    drill.write | drill.session)
+      # A Service may keep the usual port while the server has another one for TLS. Kubernetes names the Service's port in a variable.
+      if env | grep -qix "$(echo "${GUARDIAN_HOST:-}" | tr - _)_SERVICE_PORT=6379"; then HOOK_PORT=6379; fi
+      find_connection "${GUARDIAN_HOST:-}";;
+    *) find_connection 127.0.0.1;;
+    esac
     # Finds out how to reach Sentinel, and what it knows. It needs client.sh.
 
     # Prints the port, and then one line for each password that Sentinel may have.
@@ -1512,7 +1536,13 @@ data:
     given_password=${REDISCLI_AUTH:-} given_valkey_password=${VALKEYCLI_AUTH:-} given_port=${REDIS_PORT:-}
     unset VALKEYCLI_AUTH
     if command -v redis-cli > /dev/null; then client_program=redis-cli; else client_program=valkey-cli; fi
-    case ${GUARDIAN_HOOK:-} in drill.write | drill.session) find_connection "${GUARDIAN_HOST:-}";; *) find_connection 127.0.0.1;; esac
+    case ${GUARDIAN_HOOK:-} in
+    drill.write | drill.session)
+      # A Service may keep the usual port while the server has another one for TLS. Kubernetes names the Service's port in a variable.
+      if env | grep -qix "$(echo "${GUARDIAN_HOST:-}" | tr - _)_SERVICE_PORT=6379"; then HOOK_PORT=6379; fi
+      find_connection "${GUARDIAN_HOST:-}";;
+    *) find_connection 127.0.0.1;;
+    esac
     case $GUARDIAN_HOOK in
     metrics.redis_connected_clients) section=clients name=connected_clients;;
     metrics.redis_memory_used_bytes) section=memory name=used_memory;;
@@ -1728,7 +1758,13 @@ data:
     given_password=${REDISCLI_AUTH:-} given_valkey_password=${VALKEYCLI_AUTH:-} given_port=${REDIS_PORT:-}
     unset VALKEYCLI_AUTH
     if command -v redis-cli > /dev/null; then client_program=redis-cli; else client_program=valkey-cli; fi
-    case ${GUARDIAN_HOOK:-} in drill.write | drill.session) find_connection "${GUARDIAN_HOST:-}";; *) find_connection 127.0.0.1;; esac
+    case ${GUARDIAN_HOOK:-} in
+    drill.write | drill.session)
+      # A Service may keep the usual port while the server has another one for TLS. Kubernetes names the Service's port in a variable.
+      if env | grep -qix "$(echo "${GUARDIAN_HOST:-}" | tr - _)_SERVICE_PORT=6379"; then HOOK_PORT=6379; fi
+      find_connection "${GUARDIAN_HOST:-}";;
+    *) find_connection 127.0.0.1;;
+    esac
     # The checks of `guardian check` that all Redis policies share. Each prints lines that begin with `ok:`, `warning:` or `error:`.
     # is_on_persistent_volume FOLDER fails for a folder in the container's own file system, in an emptyDir, or in memory.
     is_on_persistent_volume() {
@@ -2116,7 +2152,13 @@ data:
     given_password=${REDISCLI_AUTH:-} given_valkey_password=${VALKEYCLI_AUTH:-} given_port=${REDIS_PORT:-}
     unset VALKEYCLI_AUTH
     if command -v redis-cli > /dev/null; then client_program=redis-cli; else client_program=valkey-cli; fi
-    case ${GUARDIAN_HOOK:-} in drill.write | drill.session) find_connection "${GUARDIAN_HOST:-}";; *) find_connection 127.0.0.1;; esac
+    case ${GUARDIAN_HOOK:-} in
+    drill.write | drill.session)
+      # A Service may keep the usual port while the server has another one for TLS. Kubernetes names the Service's port in a variable.
+      if env | grep -qix "$(echo "${GUARDIAN_HOST:-}" | tr - _)_SERVICE_PORT=6379"; then HOOK_PORT=6379; fi
+      find_connection "${GUARDIAN_HOST:-}";;
+    *) find_connection 127.0.0.1;;
+    esac
     # Finds out how to reach Sentinel, and what it knows. It needs client.sh.
 
     # Prints the port, and then one line for each password that Sentinel may have.

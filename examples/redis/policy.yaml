@@ -292,7 +292,13 @@ data:
     given_password=${REDISCLI_AUTH:-} given_valkey_password=${VALKEYCLI_AUTH:-} given_port=${REDIS_PORT:-}
     unset VALKEYCLI_AUTH
     if command -v redis-cli > /dev/null; then client_program=redis-cli; else client_program=valkey-cli; fi
-    case ${GUARDIAN_HOOK:-} in drill.write | drill.session) find_connection "${GUARDIAN_HOST:-}";; *) find_connection 127.0.0.1;; esac
+    case ${GUARDIAN_HOOK:-} in
+    drill.write | drill.session)
+      # A Service may keep the usual port while the server has another one for TLS. Kubernetes names the Service's port in a variable.
+      if env | grep -qix "$(echo "${GUARDIAN_HOST:-}" | tr - _)_SERVICE_PORT=6379"; then HOOK_PORT=6379; fi
+      find_connection "${GUARDIAN_HOST:-}";;
+    *) find_connection 127.0.0.1;;
+    esac
     info=$(cli info replication 2>&1) || fail "Redis does not answer: $info"
     last=$(cli hget guardian beat 2>&1) || fail "Redis does not answer: $last"
     # The heartbeat never goes back, even if the clock of a new primary is behind.
@@ -524,7 +530,13 @@ data:
     given_password=${REDISCLI_AUTH:-} given_valkey_password=${VALKEYCLI_AUTH:-} given_port=${REDIS_PORT:-}
     unset VALKEYCLI_AUTH
     if command -v redis-cli > /dev/null; then client_program=redis-cli; else client_program=valkey-cli; fi
-    case ${GUARDIAN_HOOK:-} in drill.write | drill.session) find_connection "${GUARDIAN_HOST:-}";; *) find_connection 127.0.0.1;; esac
+    case ${GUARDIAN_HOOK:-} in
+    drill.write | drill.session)
+      # A Service may keep the usual port while the server has another one for TLS. Kubernetes names the Service's port in a variable.
+      if env | grep -qix "$(echo "${GUARDIAN_HOST:-}" | tr - _)_SERVICE_PORT=6379"; then HOOK_PORT=6379; fi
+      find_connection "${GUARDIAN_HOST:-}";;
+    *) find_connection 127.0.0.1;;
+    esac
 
     # This pod may have been promoted by hand, and have restarted before its data named it.
     record_own_promotion() {
@@ -808,7 +820,13 @@ data:
     given_password=${REDISCLI_AUTH:-} given_valkey_password=${VALKEYCLI_AUTH:-} given_port=${REDIS_PORT:-}
     unset VALKEYCLI_AUTH
     if command -v redis-cli > /dev/null; then client_program=redis-cli; else client_program=valkey-cli; fi
-    case ${GUARDIAN_HOOK:-} in drill.write | drill.session) find_connection "${GUARDIAN_HOST:-}";; *) find_connection 127.0.0.1;; esac
+    case ${GUARDIAN_HOOK:-} in
+    drill.write | drill.session)
+      # A Service may keep the usual port while the server has another one for TLS. Kubernetes names the Service's port in a variable.
+      if env | grep -qix "$(echo "${GUARDIAN_HOST:-}" | tr - _)_SERVICE_PORT=6379"; then HOOK_PORT=6379; fi
+      find_connection "${GUARDIAN_HOST:-}";;
+    *) find_connection 127.0.0.1;;
+    esac
     # Prints how new the data of a pod is, or `none`. A restart or an unfinished copy makes the replication offset meaningless. So the
     # position is the time of the last heartbeat in the data, which writes.sh leaves there, and then the bytes received since.
     position_of() {
@@ -1112,7 +1130,13 @@ data:
     given_password=${REDISCLI_AUTH:-} given_valkey_password=${VALKEYCLI_AUTH:-} given_port=${REDIS_PORT:-}
     unset VALKEYCLI_AUTH
     if command -v redis-cli > /dev/null; then client_program=redis-cli; else client_program=valkey-cli; fi
-    case ${GUARDIAN_HOOK:-} in drill.write | drill.session) find_connection "${GUARDIAN_HOST:-}";; *) find_connection 127.0.0.1;; esac
+    case ${GUARDIAN_HOOK:-} in
+    drill.write | drill.session)
+      # A Service may keep the usual port while the server has another one for TLS. Kubernetes names the Service's port in a variable.
+      if env | grep -qix "$(echo "${GUARDIAN_HOST:-}" | tr - _)_SERVICE_PORT=6379"; then HOOK_PORT=6379; fi
+      find_connection "${GUARDIAN_HOST:-}";;
+    *) find_connection 127.0.0.1;;
+    esac
     # A headless Service leads to any member, so the clients then ask which one is the primary.
     primary() {
       if [ "$GUARDIAN_HOST" != "$GUARDIAN_SERVICE" ]; then echo "$GUARDIAN_HOST"; return; fi

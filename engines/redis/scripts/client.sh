@@ -205,4 +205,10 @@ NO_LOGIN="Redis accepts no password that this container has. Put it into the var
 given_password=${REDISCLI_AUTH:-} given_valkey_password=${VALKEYCLI_AUTH:-} given_port=${REDIS_PORT:-}
 unset VALKEYCLI_AUTH
 if command -v redis-cli > /dev/null; then client_program=redis-cli; else client_program=valkey-cli; fi
-case ${GUARDIAN_HOOK:-} in drill.write | drill.session) find_connection "${GUARDIAN_HOST:-}";; *) find_connection 127.0.0.1;; esac
+case ${GUARDIAN_HOOK:-} in
+drill.write | drill.session)
+  # A Service may keep the usual port while the server has another one for TLS. Kubernetes names the Service's port in a variable.
+  if env | grep -qix "$(echo "${GUARDIAN_HOST:-}" | tr - _)_SERVICE_PORT=6379"; then HOOK_PORT=6379; fi
+  find_connection "${GUARDIAN_HOST:-}";;
+*) find_connection 127.0.0.1;;
+esac

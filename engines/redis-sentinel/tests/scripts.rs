@@ -1,0 +1,69 @@
+//! Tests of the scripts of the policy `redis-sentinel`. `REPLICAOF` discards what only the old primary has.
+
+use guardian_script_tests::Script;
+
+/// A master with the run id `own` at offset 100, its replica, and its Sentinel. Variables change what they answer.
+const SERVERS: &str = r#"case $* in
+  *'sentinel masters') printf '%s\n' name main ip db-1 port 6379 runid "${NAMED:-own}" flags master;;
+  *'sentinel replicas main')
+    printf '%s\n' name db-2 ip db-2 port 6379 runid other flags slave last-ok-ping-reply 9 slave-priority 100
+    printf '%s\n' name gone ip gone port 6379 runid '' flags s_down,slave last-ok-ping-reply 9 slave-priority 100;;
+  *'sentinel failover main') [ -z "${REFUSAL:-}" ] || { echo "$REFUSAL" >&2; exit 1; };;
+  *'sentinel master main') printf '%s\n' flags master;;
+  *'get-master-addr-by-name main') printf '%s\n' "${SUCCESSOR:-db-2}" 6379;;
+  *'sentinel sentinels main') printf '%s' "${SENTINELS-name}";;
+  '-h db-2 '*) printf '%s\n' master_link_status:up "slave_repl_offset:${OFFSET:-100}";;
+  '-e info'*) printf '%s\n' run_id:own "role:${ROLE:-master}" connected_slaves:1 master_repl_offset:100;;
+  '-e ping') echo PONG;;
+  '-e client '* | '-e replicaof '* | '-e config rewrite') ;;
+  *) unexpected;;
+esac"#;
+
+fn script(hook: &str) -> Script {
+    Script::of("redis-sentinel", &format!("{hook}.sh"), hook).stub("redis-cli", SERVERS)
+}
+
+#[test]
+fn a_master_is_the_primary_only_if_sentinel_names_it() {
+    script("role").run().prints("primary");
+    script("role").env("NAMED", "other").run().prints("replica");
+}
+
+#[test]
+fn writes_are_paused_from_before_the_failover_until_the_pod_is_a_replica() {
+    let steps = ["client pause", "-h db-2", "sentinel failover main", "replicaof db-2 6379", "client kill", "client unpause"];
+    script("switchover").run().succeeds().calls_in_order(&steps);
+}
+
+#[test]
+fn sentinel_is_not_asked_while_a_replica_that_it_might_promote_lags() {
+    let done = script("switchover").env("OFFSET", "99").each_sleep_takes(20).run();
+    done.fails().says("db-2 has not caught up").never_calls("client pause").never_calls("sentinel failover");
+}
+
+#[test]
+fn the_primary_keeps_its_data_and_accepts_writes_again_if_sentinel_promotes_nobody() {
+    for pod in [script("switchover").env("REFUSAL", "NOGOODSLAVE"), script("switchover").env("SUCCESSOR", "db-1")] {
+        pod.run().fails().says("stays the primary").calls("client unpause").never_calls("replicaof");
+    }
+}
+
+#[test]
+fn a_failover_that_the_chart_has_begun_is_followed() {
+    script("switchover").env("REFUSAL", "INPROG Failover already in progress").run().succeeds().calls("replicaof db-2");
+}
+
+#[test]
+fn a_switchover_does_nothing_in_a_replica_or_a_single_pod() {
+    for pod in [script("switchover").env("ROLE", "slave"), script("switchover").pods("GUARDIAN_PEERS", &[])] {
+        pod.run().succeeds().never_calls("sentinel").never_calls("pause");
+    }
+}
+
+#[test]
+fn a_master_has_rejoined_only_if_sentinel_names_it_and_knows_another_sentinel() {
+    let rejoin = || script("rejoin").each_sleep_takes(70);
+    rejoin().run().succeeds();
+    rejoin().env("NAMED", "other").run().fails().says("names another primary");
+    rejoin().env("SENTINELS", "").run().fails().says("knows no other Sentinel");
+}
