@@ -24,7 +24,8 @@ data:
       path = "/data"
       performance_multiplier = 2
       retry_join { leader_api_addr = "http://vault-0.vault-internal:8200" }
-      autopilot_reconcile_interval = "1s"
+      autopilot_update_interval = "1s"
+      autopilot_reconcile_interval = "2s"
     }
   unseal.sh: |
     # call POD PATH BODY

@@ -13,7 +13,9 @@ case $* in
 esac"#;
 
 fn script(name: &str, hook: &str) -> Script {
-    Script::of("openbao-basic", name, hook).stub("wget", WGET).stub("bao", r#"[ "$BAO_TOKEN" = valid ] && touch /tmp/stepped-down"#)
+    Script::of("openbao-basic", name, hook)
+        .stub("wget", WGET)
+        .stub("bao", r#"[ "$BAO_TOKEN" = valid ] && touch /tmp/stepped-down"#)
 }
 
 #[test]
@@ -27,7 +29,7 @@ fn the_role_is_read_without_the_large_client() {
 #[test]
 fn the_client_is_asked_if_a_plain_request_fails() {
     let pod = script("role.sh", "role").stub("wget", "exit 1");
-    pod.clone().stub("bao", r#"echo '{ "sealed": true }'; exit 2"#).run().prints("sealed");
+    pod.clone().stub("bao", r#"echo '{"sealed": true}'; exit 2"#).run().prints("sealed");
     pod.stub("bao", "exit 1").run().fails().says("does not answer");
 }
 

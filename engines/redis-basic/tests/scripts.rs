@@ -119,7 +119,8 @@ fn preflight_reports_an_empty_dir_snapshots_and_sentinel() {
         *) printf 'role:master\nconnected_slaves:2\naof_enabled:0\n';;
         esac";
     let pod = |source: &str| {
-        script("preflight.sh", "preflight", watched).file("/proc/self/mountinfo", &format!("1 1 0:1 {source} /data rw - ext4 d rw"))
+        script("preflight.sh", "preflight", watched)
+            .file("/proc/self/mountinfo", &format!("1 1 0:1 {source} /data rw - ext4 d rw"))
     };
     let done = pod("kubernetes.io~empty-dir").run();
     done.succeeds().says("not on a persistent volume").says("warning: Redis has only snapshots").says("error: Sentinel watches");

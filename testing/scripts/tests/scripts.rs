@@ -22,6 +22,10 @@ mod mongodb;
 mod mysql;
 #[path = "../../../engines/mysql-basic/tests/scripts.rs"]
 mod mysql_basic;
+#[path = "../../../engines/nats-basic/tests/scripts.rs"]
+mod nats_basic;
+#[path = "../../../engines/openbao-basic/tests/scripts.rs"]
+mod openbao_basic;
 #[path = "../../../engines/postgres/tests/scripts.rs"]
 mod postgres;
 #[path = "../../../engines/postgres-basic/tests/scripts.rs"]
@@ -30,7 +34,11 @@ mod postgres_basic;
 mod rabbitmq;
 #[path = "../../../engines/redis/tests/scripts.rs"]
 mod redis;
+#[path = "../../../engines/redis-basic/tests/scripts.rs"]
+mod redis_basic;
 #[path = "../../../engines/redis-failover/tests/scripts.rs"]
 mod redis_failover;
+#[path = "../../../engines/redis-sentinel/tests/scripts.rs"]
+mod redis_sentinel;
 #[path = "../../../engines/zookeeper/tests/scripts.rs"]
 mod zookeeper;
