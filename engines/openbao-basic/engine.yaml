@@ -1,7 +1,7 @@
 about: OpenBao or Vault, as a chart sets it up
 supports: OpenBao 2, or Vault 1.15 or later
 notes: |
-  The standbys are updated first, then the active pod steps down. The guardian never unseals: the next pod waits until you or auto-unseal have.
+  The standbys are updated first, and the active pod last. The guardian never unseals: the next pod waits until you or auto-unseal have.
   With `updateStrategy: OnDelete`, an update begins when you run `guardian update approve`.
 manifest:
   name: openbao-policy

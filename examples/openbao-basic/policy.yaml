@@ -1,5 +1,5 @@
 # Policy for the StatefulSet vault, with OpenBao 2, or Vault 1.15 or later. Apply it before the StatefulSet.
-# The standbys are updated first, then the active pod steps down. The guardian never unseals: the next pod waits until you or auto-unseal have.
+# The standbys are updated first, and the active pod last. The guardian never unseals: the next pod waits until you or auto-unseal have.
 # With `updateStrategy: OnDelete`, an update begins when you run `guardian update approve`.
 apiVersion: v1
 kind: ConfigMap
@@ -310,8 +310,8 @@ data:
     done
   step-down.sh: |
     #!/bin/sh
-    # Runs before a pod is updated. The active server steps down, if the container has a token that allows it. Otherwise it does that
-    # by itself when it stops, so nothing here holds up the update.
+    # Runs before a pod is updated. The active server steps down, if the container has a token that allows it. Otherwise a standby
+    # takes over when it stops, so nothing here holds up the update.
     set -eu
     # Finds the client and the address of OpenBao or Vault, and reads the state of a server, which needs no token.
 
@@ -384,7 +384,7 @@ data:
     unset http_proxy https_proxy HTTP_PROXY HTTPS_PROXY
     find_address
     NO_ANSWER="The server does not answer at $own_url. Set BAO_ADDR or VAULT_ADDR in its container to the scheme and port of its listener"
-    LATER="so the server steps down when it stops"
+    LATER="so a standby takes over only when this server stops"
     [ -n "$GUARDIAN_READY_PEERS" ] && read_state && [ "$role" = active ] && [ "$(value ha_enabled "$state")" = true ] || exit 0
     find_token || { echo "The container has no token, $LATER"; exit 0; }
     if ! answer=$(BAO_CLIENT_TIMEOUT=10 VAULT_CLIENT_TIMEOUT=10 cli "$own_url" operator step-down 2>&1); then
@@ -616,10 +616,10 @@ data:
 
     check_token() {
       [ "$(value ha_enabled "$state")" = true ] && [ "${GUARDIAN_REPLICAS:-1}" -gt 1 ] || return 0
-      find_token 2> /dev/null || { echo "ok: The container has no token, so the active server steps down when it stops."; return; }
+      find_token 2> /dev/null || { echo "ok: The container has no token, so a standby takes over when the active server stops."; return; }
       case $(cli "$own_url" token capabilities sys/step-down 2> /dev/null) in
       *root* | *sudo*update*) echo "ok: The container's token lets the active server step down before it is updated.";;
-      *) echo "warning: The container's token has expired, or lacks update and sudo on sys/step-down. The active server steps down only when it stops.";;
+      *) echo "warning: The container's token has expired, or lacks update and sudo on sys/step-down. A standby takes over only when the active server stops.";;
       esac
     }
 

@@ -44,10 +44,10 @@ check_storage() {
 
 check_token() {
   [ "$(value ha_enabled "$state")" = true ] && [ "${GUARDIAN_REPLICAS:-1}" -gt 1 ] || return 0
-  find_token 2> /dev/null || { echo "ok: The container has no token, so the active server steps down when it stops."; return; }
+  find_token 2> /dev/null || { echo "ok: The container has no token, so a standby takes over when the active server stops."; return; }
   case $(cli "$own_url" token capabilities sys/step-down 2> /dev/null) in
   *root* | *sudo*update*) echo "ok: The container's token lets the active server step down before it is updated.";;
-  *) echo "warning: The container's token has expired, or lacks update and sudo on sys/step-down. The active server steps down only when it stops.";;
+  *) echo "warning: The container's token has expired, or lacks update and sudo on sys/step-down. A standby takes over only when the active server stops.";;
   esac
 }
 

@@ -1,9 +1,9 @@
 #!/bin/sh
-# Runs before a pod is updated. The active server steps down, if the container has a token that allows it. Otherwise it does that
-# by itself when it stops, so nothing here holds up the update.
+# Runs before a pod is updated. The active server steps down, if the container has a token that allows it. Otherwise a standby
+# takes over when it stops, so nothing here holds up the update.
 set -eu
 . ./client.sh
-LATER="so the server steps down when it stops"
+LATER="so a standby takes over only when this server stops"
 [ -n "$GUARDIAN_READY_PEERS" ] && read_state && [ "$role" = active ] && [ "$(value ha_enabled "$state")" = true ] || exit 0
 find_token || { echo "The container has no token, $LATER"; exit 0; }
 if ! answer=$(BAO_CLIENT_TIMEOUT=10 VAULT_CLIENT_TIMEOUT=10 cli "$own_url" operator step-down 2>&1); then

@@ -55,5 +55,5 @@ fn only_an_active_server_with_a_token_and_a_ready_peer_steps_down() {
     for other in [pod().env("ACTIVE", "false"), pod().env("VAULT_TOKEN", ""), pod().pods("GUARDIAN_READY_PEERS", &[])] {
         other.run().succeeds().never_calls("step-down");
     }
-    pod().env("VAULT_TOKEN", "expired").run().succeeds().says("steps down when it stops");
+    pod().env("VAULT_TOKEN", "expired").run().succeeds().says("only when this server stops");
 }
