@@ -1270,9 +1270,9 @@ data:
     find_mounted_certificate() {
       candidates=$(mounted_files)
       for mounted_key in $(echo "$candidates" | grep client) $candidates; do
-        grep -qs 'PRIVATE KEY-----' "$mounted_key" || continue
+        grep -qs '^-----BEGIN .*PRIVATE KEY' "$mounted_key" || continue
         for mounted_certificate in "$mounted_key" "${mounted_key%.*}.crt" "${mounted_key%-key.pem}.pem" "${mounted_key%key.pem}cert.pem"; do
-          if grep -qs 'BEGIN CERTIFICATE' "$mounted_certificate"; then return 0; fi
+          if grep -qs '^-----BEGIN CERTIFICATE' "$mounted_certificate"; then return 0; fi
         done
       done
       mounted_certificate='' mounted_key=''

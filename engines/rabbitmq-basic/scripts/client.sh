@@ -54,7 +54,7 @@ string_in() { [[ $1 =~ ^(\{ok,\ )?\"(.*)\"\}?$ ]] && printf '%s\n' "${BASH_REMAT
 evaluate() {
   local home port answer
   home=$(cookie_folder) && port=$(distribution_port) || return 1
-  answer=$(as_string "$1" | HOME=$home "$erlang_folder/erl_call" -R -h 127.0.0.1 -address "127.0.0.1:$port" -e 2> /dev/null) && string_in "$answer"
+  answer=$(as_string "$1" | HOME=$home "$erlang_folder/erl_call" -R -address "127.0.0.1:$port" -e 2> /dev/null) && string_in "$answer"
 }
 
 # evaluate_anyhow EXPRESSION starts rabbitmqctl where erl_call cannot work, so it is not for commands that run every few seconds.

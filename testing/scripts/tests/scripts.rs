@@ -7,17 +7,25 @@
 mod every_script;
 #[path = "scripts/harness.rs"]
 mod harness;
+#[path = "../../../engines/shared/tests.rs"]
+mod server;
 
 #[path = "../../../engines/etcd/tests/scripts.rs"]
 mod etcd;
+#[path = "../../../engines/etcd-basic/tests/scripts.rs"]
+mod etcd_basic;
 #[path = "../../../engines/galera/tests/scripts.rs"]
 mod galera;
 #[path = "../../../engines/galera-basic/tests/scripts.rs"]
 mod galera_basic;
 #[path = "../../../engines/kafka/tests/scripts.rs"]
 mod kafka;
+#[path = "../../../engines/kafka-basic/tests/scripts.rs"]
+mod kafka_basic;
 #[path = "../../../engines/mongodb/tests/scripts.rs"]
 mod mongodb;
+#[path = "../../../engines/mongodb-basic/tests/scripts.rs"]
+mod mongodb_basic;
 #[path = "../../../engines/mysql/tests/scripts.rs"]
 mod mysql;
 #[path = "../../../engines/mysql-basic/tests/scripts.rs"]
@@ -32,6 +40,8 @@ mod postgres;
 mod postgres_basic;
 #[path = "../../../engines/rabbitmq/tests/scripts.rs"]
 mod rabbitmq;
+#[path = "../../../engines/rabbitmq-basic/tests/scripts.rs"]
+mod rabbitmq_basic;
 #[path = "../../../engines/redis/tests/scripts.rs"]
 mod redis;
 #[path = "../../../engines/redis-basic/tests/scripts.rs"]
@@ -42,3 +52,5 @@ mod redis_failover;
 mod redis_sentinel;
 #[path = "../../../engines/zookeeper/tests/scripts.rs"]
 mod zookeeper;
+#[path = "../../../engines/zookeeper-basic/tests/scripts.rs"]
+mod zookeeper_basic;

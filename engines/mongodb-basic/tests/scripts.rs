@@ -1,0 +1,79 @@
+//! Tests of the basic policy for MongoDB.
+
+use guardian_script_tests::Script;
+
+use crate::server::with_server;
+
+fn element(kind: u8, name: &str, value: &[u8]) -> Vec<u8> {
+    [&[kind], name.as_bytes(), &[0], value].concat()
+}
+
+fn text(name: &str, value: &str) -> Vec<u8> {
+    element(2, name, &[&[1, 0, 0, 0], value.as_bytes(), &[0]].concat())
+}
+
+/// A response to `hello` with these elements. The scripts read neither its header nor the lengths within it.
+fn hello(is_primary: bool, elements: &[Vec<u8>]) -> Vec<u8> {
+    let body = [element(8, "isWritablePrimary", &[is_primary.into()]), elements.concat(), vec![0]].concat();
+    [u32::try_from(body.len() + 4).expect("a short response").to_le_bytes().to_vec(), body].concat()
+}
+
+/// A member whose last write was in this second.
+fn member(is_primary: bool, second: u64) -> Vec<u8> {
+    let elements = [
+        text("setName", "rs0"),
+        text("primary", "first:27017"),
+        element(8, "secondary", &[(!is_primary).into()]),
+        element(7, "electionId", &[127, 255, 255, 255, 0, 0, 0, 0, 0, 0, 1, 2]),
+        element(0x11, "ts", &(second << 32).to_le_bytes()),
+    ];
+    hello(is_primary, &elements)
+}
+
+fn script(name: &str, hook: &str, answers: &[Vec<u8>]) -> Script {
+    let script = Script::of("mongodb-basic", name, hook).file("/etc/mongod.conf", "net:\n  tls:\n    mode: disabled\n  port: 27117");
+    with_server(script, "mongod", &["-f", "/etc/mongod.conf"]).server("127.0.0.1", 27117, answers)
+}
+
+#[test]
+fn the_role_has_the_term_and_a_standalone_server_is_a_primary() {
+    script("role.sh", "role", &[member(true, 1)]).run().prints("primary 258");
+    script("role.sh", "role", &[member(false, 1)]).run().prints("secondary");
+    script("role.sh", "role", &[hello(true, &[])]).run().prints("primary");
+    script("role.sh", "role", &[hello(false, &[element(8, "isreplicaset", &[1])])]).run().prints("other");
+}
+
+#[test]
+fn a_flag_wins_over_the_file() {
+    let script = with_server(script("role.sh", "role", &[]), "mongod", &["--port=27217", "--config", "/etc/mongod.conf"]);
+    script.server("127.0.0.1", 27217, &[member(false, 1)]).run().prints("secondary");
+}
+
+#[test]
+fn rejoin_waits_for_the_writes_of_the_primary() {
+    let rejoin = |own: &[Vec<u8>], primary: &[Vec<u8>]| script("caught-up.sh", "rejoin", own).server("first", 27017, primary);
+    rejoin(&[member(false, 99)], &[member(true, 100)]).run().keeps_waiting().says("catch up");
+    rejoin(&[member(false, 99), member(false, 100)], &[member(true, 100), member(true, 102)]).run().succeeds();
+    rejoin(&[member(false, 99), member(false, 100)], &[member(true, 100), member(true, 200)]).run().keeps_waiting();
+    rejoin(&[member(false, 100)], &[member(false, 100)]).run().keeps_waiting().says("a primary that answers");
+}
+
+#[test]
+fn only_a_primary_with_secondaries_steps_down() {
+    let switchover = |answers: &[Vec<u8>]| {
+        let script = script("step-down.sh", "switchover", answers).stub("mongosh", r#"[ "$LOGIN_PASSWORD" = secret ]"#);
+        script.env("MONGODB_ROOT_PASSWORD_FILE", "/run/password").file("/run/password", "secret")
+    };
+    switchover(&[member(true, 1), member(false, 1)]).run().succeeds().calls("mongosh").never_calls("secret");
+    switchover(&[member(true, 1)]).file("/run/password", "outdated").run().fails().says("has not stepped down");
+    switchover(&[member(true, 1)]).env("GUARDIAN_REPLICAS", "1").run().succeeds().never_calls("mongosh");
+    switchover(&[member(false, 1)]).run().succeeds().never_calls("mongosh");
+}
+
+#[test]
+fn the_write_check_needs_a_majority_unless_there_is_an_arbiter() {
+    let date = |name, milliseconds: u64| element(9, name, &milliseconds.to_le_bytes());
+    let stuck = [text("setName", "rs0"), text("primary", "a:1"), date("localTime", 60_000), date("majorityWriteDate", 30_000)];
+    script("writes.sh", "writes", &[hello(true, &stuck)]).run().fails().says("reached a majority");
+    script("writes.sh", "writes", &[hello(true, &[stuck.concat(), element(4, "arbiters", &[0])])]).run().succeeds();
+}
