@@ -5,7 +5,7 @@ use guardian_script_tests::Script;
 use crate::server::with_server;
 
 const ETCDCTL: &str = r#"
-    record "cert=${ETCDCTL_CERT:-} login=${ETCDCTL_USER:-}/${#ETCDCTL_PASSWORD} endpoints=${ETCDCTL_ENDPOINTS:-}."
+    record "cert=${ETCDCTL_CERT:-} login=${ETCDCTL_USER:-}+${#ETCDCTL_PASSWORD} endpoints=${ETCDCTL_ENDPOINTS:-}."
     if [ -n "${ERROR:-}" ]; then echo "Error: $ERROR" >&2; exit 1; fi
     case $3 in
     endpoint) printf '"MemberID" : 11\n"DBSize" : 500\n"Leader" : %s\n"RaftTerm" : 4\n' "${LEADER:-11}";;
@@ -43,14 +43,14 @@ fn the_port_and_the_certificate_are_found_in_flags_variables_and_files() {
         script("role.sh", "role", &["--config-file=/etc/etcd.yaml"]).file("/etc/etcd.yaml", file),
     ] {
         let done = script.env("ETCDCTL_ENDPOINTS", "elsewhere:2379").run();
-        done.succeeds().calls("--endpoints https://127.0.0.1:2479 ").calls("cert=/etc/own.crt login=/0 endpoints=.");
+        done.succeeds().calls("--endpoints https://127.0.0.1:2479 ").calls("cert=/etc/own.crt login=+0 endpoints=.");
     }
 }
 
 #[test]
 fn the_password_of_root_comes_from_its_file_and_is_no_argument() {
     let script = script("role.sh", "role", &[]).env("ETCD_ROOT_PASSWORD_FILE", "/run/password").file("/run/password", "secret");
-    script.run().succeeds().calls("login=root/6").never_calls("secret");
+    script.run().succeeds().calls("login=root+6").never_calls("secret");
 }
 
 #[test]

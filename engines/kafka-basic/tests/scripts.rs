@@ -87,7 +87,8 @@ fn a_login_that_cannot_work_ends_the_hook() {
 
 #[test]
 fn a_controller_waits_until_the_leader_has_sent_it_the_metadata_log() {
-    let settings = "process.roles=controller\nlisteners=C://:9093\ncontroller.listener.names=C\ncontroller.quorum.voters=1@one:9093";
+    let settings =
+        "process.roles=controller\nlisteners=C://:9093\ncontroller.listener.names=C\ncontroller.quorum.voters=1@one:9093";
     let quorum = |offset: u64| {
         let leader = [&b"\0\0\0\x02\x13__cluster_metadata\x02"[..], &[0; 14], &90_u64.to_be_bytes()].concat();
         response(&[&leader[..], &[2], &int32(2), &offset.to_be_bytes(), &[0]].concat())

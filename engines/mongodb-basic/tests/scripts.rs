@@ -31,7 +31,8 @@ fn member(is_primary: bool, second: u64) -> Vec<u8> {
 }
 
 fn script(name: &str, hook: &str, answers: &[Vec<u8>]) -> Script {
-    let script = Script::of("mongodb-basic", name, hook).file("/etc/mongod.conf", "net:\n  tls:\n    mode: disabled\n  port: 27117");
+    let script =
+        Script::of("mongodb-basic", name, hook).file("/etc/mongod.conf", "net:\n  tls:\n    mode: disabled\n  port: 27117");
     with_server(script, "mongod", &["-f", "/etc/mongod.conf"]).server("127.0.0.1", 27117, answers)
 }
 
@@ -56,6 +57,13 @@ fn rejoin_waits_for_the_writes_of_the_primary() {
     rejoin(&[member(false, 99), member(false, 100)], &[member(true, 100), member(true, 102)]).run().succeeds();
     rejoin(&[member(false, 99), member(false, 100)], &[member(true, 100), member(true, 200)]).run().keeps_waiting();
     rejoin(&[member(false, 100)], &[member(false, 100)]).run().keeps_waiting().says("a primary that answers");
+}
+
+#[test]
+fn rejoin_does_not_take_the_temporary_server_of_a_first_start_for_the_member() {
+    let standalone = script("caught-up.sh", "rejoin", &[hello(true, &[])]);
+    standalone.run().succeeds();
+    with_server(standalone, "mongod", &["--port", "27117", "--fork"]).run().keeps_waiting().says("first start");
 }
 
 #[test]
