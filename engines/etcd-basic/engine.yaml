@@ -16,3 +16,7 @@ manifest:
   - scripts/drill.sh
 versions:
 - revision: ""
+with:
+  clientCertificate: {variable: ETCDCTL_CERT, is: File, found: true, example: /etc/tls/client.crt}
+  clientKey: {variable: ETCDCTL_KEY, is: File, found: true, example: /etc/tls/client.key}
+  drillPort: {variable: DRILL_PORT, is: Port, found: true, example: "2379"}

@@ -16,3 +16,7 @@ manifest:
   - scripts/drill.sh
 versions:
 - revision: ""
+with:
+  clientCertificate: {variable: CLIENT_CERTIFICATE_FILE, is: File, found: true, example: /etc/tls/client.crt}
+  clientKey: {variable: CLIENT_KEY_FILE, is: File, found: true, example: /etc/tls/client.key}
+  drillPort: {variable: DRILL_PORT, is: Port, found: true, example: "9092"}

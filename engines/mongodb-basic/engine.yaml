@@ -16,3 +16,6 @@ manifest:
   - scripts/drill.sh
 versions:
 - revision: ""
+with:
+  clientCertificate: {variable: CLIENT_CERTIFICATE_FILE, is: File, found: true, example: /etc/tls/client.pem}
+  drillPort: {variable: DRILL_PORT, is: Port, found: true, example: "27017"}

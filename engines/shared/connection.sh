@@ -21,7 +21,7 @@ convert_jks() {
   key_store=$copy
 }
 
-# Prints the client certificate and its key as PEM. The variables CLIENT_CERTIFICATE_FILE and CLIENT_KEY_FILE of the container come first.
+# Prints the client certificate and its key as PEM. The files that the policy names in `with` come first.
 print_client_certificate() {
   if [ -n "${CLIENT_CERTIFICATE_FILE:-}" ]; then
     awk 1 "$CLIENT_CERTIFICATE_FILE" ${CLIENT_KEY_FILE:+"$CLIENT_KEY_FILE"}
@@ -83,8 +83,8 @@ tls_advice() {
   elif ! command -v openssl > /dev/null; then
     echo " The port needs TLS, for which the hooks need the program openssl. Use an image that has it."
   elif [ -n "$key_store" ] && [ -z "${CLIENT_CERTIFICATE_FILE:-}" ]; then
-    echo " The hooks use $key_store as their client certificate. If that is only valid for servers, set CLIENT_CERTIFICATE_FILE and CLIENT_KEY_FILE" \
-      "in the container."
+    echo " The hooks use $key_store as their client certificate. If that is only valid for servers, name another one in the policy," \
+      "as with.clientCertificate."
   fi
 }
 

@@ -189,7 +189,7 @@ data:
       esac
     }
 
-    login_advice="Set ETCDCTL_USER and ETCDCTL_PASSWORD in the container to those of root, or ETCDCTL_CERT and ETCDCTL_KEY to a client certificate."
+    login_advice="Set ETCDCTL_USER and ETCDCTL_PASSWORD in the container to those of root, or with.clientCertificate and with.clientKey in the policy."
 
     require_server
     read_status || fail "etcd does not answer at $endpoint: $(reason "$status")"
@@ -352,7 +352,7 @@ data:
       esac
     }
 
-    login_advice="Set ETCDCTL_USER and ETCDCTL_PASSWORD in the container to those of root, or ETCDCTL_CERT and ETCDCTL_KEY to a client certificate."
+    login_advice="Set ETCDCTL_USER and ETCDCTL_PASSWORD in the container to those of root, or with.clientCertificate and with.clientKey in the policy."
     # For hooks that wait until a member has caught up.
 
     # Prints a message unless it is the same as the previous one, because a hook may wait for hours.
@@ -535,7 +535,7 @@ data:
       esac
     }
 
-    login_advice="Set ETCDCTL_USER and ETCDCTL_PASSWORD in the container to those of root, or ETCDCTL_CERT and ETCDCTL_KEY to a client certificate."
+    login_advice="Set ETCDCTL_USER and ETCDCTL_PASSWORD in the container to those of root, or with.clientCertificate and with.clientKey in the policy."
 
     # Prints the ids of those members. A member belongs to a pod by its name or by its peer URL.
     successors() {
@@ -708,7 +708,7 @@ data:
       esac
     }
 
-    login_advice="Set ETCDCTL_USER and ETCDCTL_PASSWORD in the container to those of root, or ETCDCTL_CERT and ETCDCTL_KEY to a client certificate."
+    login_advice="Set ETCDCTL_USER and ETCDCTL_PASSWORD in the container to those of root, or with.clientCertificate and with.clientKey in the policy."
 
     require_server
     if ! alarms=$(ask alarm list 2>&1); then
@@ -872,7 +872,7 @@ data:
       esac
     }
 
-    login_advice="Set ETCDCTL_USER and ETCDCTL_PASSWORD in the container to those of root, or ETCDCTL_CERT and ETCDCTL_KEY to a client certificate."
+    login_advice="Set ETCDCTL_USER and ETCDCTL_PASSWORD in the container to those of root, or with.clientCertificate and with.clientKey in the policy."
 
     require_server
     read_status || fail "etcd does not answer at $endpoint: $(reason "$status")"
@@ -1029,7 +1029,7 @@ data:
       esac
     }
 
-    login_advice="Set ETCDCTL_USER and ETCDCTL_PASSWORD in the container to those of root, or ETCDCTL_CERT and ETCDCTL_KEY to a client certificate."
+    login_advice="Set ETCDCTL_USER and ETCDCTL_PASSWORD in the container to those of root, or with.clientCertificate and with.clientKey in the policy."
     # The output of `preflight`, and its check of the volumes.
 
     ok() { echo "ok: $*"; }
@@ -1253,7 +1253,7 @@ data:
       esac
     }
 
-    login_advice="Set ETCDCTL_USER and ETCDCTL_PASSWORD in the container to those of root, or ETCDCTL_CERT and ETCDCTL_KEY to a client certificate."
+    login_advice="Set ETCDCTL_USER and ETCDCTL_PASSWORD in the container to those of root, or with.clientCertificate and with.clientKey in the policy."
     # The clients' pod of a drill has no server to ask, so its commands look for settings and certificates in the mounted Secrets and ConfigMaps.
 
     # Prints the files of the read-only mounts, except those of the system and of the ServiceAccount.
@@ -1285,7 +1285,7 @@ data:
       server_pid='' server_arguments=''
       read_settings
       export ETCDCTL_COMMAND_TIMEOUT=2s
-      port=${PORT:-${endpoint##*:}}
+      port=${DRILL_PORT:-${endpoint##*:}}
       endpoint=${endpoint%%:*}://$GUARDIAN_HOST:$port
       case $endpoint in http:*) find_mounted_certificate;; *) mounted_key='';; esac
       # The certificate may be only for peers, which a server that answers without TLS shows.

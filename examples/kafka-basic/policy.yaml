@@ -413,7 +413,7 @@ data:
       key_store=$copy
     }
 
-    # Prints the client certificate and its key as PEM. The variables CLIENT_CERTIFICATE_FILE and CLIENT_KEY_FILE of the container come first.
+    # Prints the client certificate and its key as PEM. The files that the policy names in `with` come first.
     print_client_certificate() {
       if [ -n "${CLIENT_CERTIFICATE_FILE:-}" ]; then
         awk 1 "$CLIENT_CERTIFICATE_FILE" ${CLIENT_KEY_FILE:+"$CLIENT_KEY_FILE"}
@@ -474,8 +474,8 @@ data:
       elif ! command -v openssl > /dev/null; then
         echo " The port needs TLS, for which the hooks need the program openssl. Use an image that has it."
       elif [ -n "$key_store" ] && [ -z "${CLIENT_CERTIFICATE_FILE:-}" ]; then
-        echo " The hooks use $key_store as their client certificate. If that is only valid for servers, set CLIENT_CERTIFICATE_FILE and CLIENT_KEY_FILE" \
-          "in the container."
+        echo " The hooks use $key_store as their client certificate. If that is only valid for servers, name another one in the policy," \
+          "as with.clientCertificate."
       fi
     }
 
@@ -961,7 +961,7 @@ data:
       key_store=$copy
     }
 
-    # Prints the client certificate and its key as PEM. The variables CLIENT_CERTIFICATE_FILE and CLIENT_KEY_FILE of the container come first.
+    # Prints the client certificate and its key as PEM. The files that the policy names in `with` come first.
     print_client_certificate() {
       if [ -n "${CLIENT_CERTIFICATE_FILE:-}" ]; then
         awk 1 "$CLIENT_CERTIFICATE_FILE" ${CLIENT_KEY_FILE:+"$CLIENT_KEY_FILE"}
@@ -1022,8 +1022,8 @@ data:
       elif ! command -v openssl > /dev/null; then
         echo " The port needs TLS, for which the hooks need the program openssl. Use an image that has it."
       elif [ -n "$key_store" ] && [ -z "${CLIENT_CERTIFICATE_FILE:-}" ]; then
-        echo " The hooks use $key_store as their client certificate. If that is only valid for servers, set CLIENT_CERTIFICATE_FILE and CLIENT_KEY_FILE" \
-          "in the container."
+        echo " The hooks use $key_store as their client certificate. If that is only valid for servers, name another one in the policy," \
+          "as with.clientCertificate."
       fi
     }
 
@@ -1491,7 +1491,7 @@ data:
       key_store=$copy
     }
 
-    # Prints the client certificate and its key as PEM. The variables CLIENT_CERTIFICATE_FILE and CLIENT_KEY_FILE of the container come first.
+    # Prints the client certificate and its key as PEM. The files that the policy names in `with` come first.
     print_client_certificate() {
       if [ -n "${CLIENT_CERTIFICATE_FILE:-}" ]; then
         awk 1 "$CLIENT_CERTIFICATE_FILE" ${CLIENT_KEY_FILE:+"$CLIENT_KEY_FILE"}
@@ -1552,8 +1552,8 @@ data:
       elif ! command -v openssl > /dev/null; then
         echo " The port needs TLS, for which the hooks need the program openssl. Use an image that has it."
       elif [ -n "$key_store" ] && [ -z "${CLIENT_CERTIFICATE_FILE:-}" ]; then
-        echo " The hooks use $key_store as their client certificate. If that is only valid for servers, set CLIENT_CERTIFICATE_FILE and CLIENT_KEY_FILE" \
-          "in the container."
+        echo " The hooks use $key_store as their client certificate. If that is only valid for servers, name another one in the policy," \
+          "as with.clientCertificate."
       fi
     }
 
@@ -1982,7 +1982,7 @@ data:
       key_store=$copy
     }
 
-    # Prints the client certificate and its key as PEM. The variables CLIENT_CERTIFICATE_FILE and CLIENT_KEY_FILE of the container come first.
+    # Prints the client certificate and its key as PEM. The files that the policy names in `with` come first.
     print_client_certificate() {
       if [ -n "${CLIENT_CERTIFICATE_FILE:-}" ]; then
         awk 1 "$CLIENT_CERTIFICATE_FILE" ${CLIENT_KEY_FILE:+"$CLIENT_KEY_FILE"}
@@ -2043,8 +2043,8 @@ data:
       elif ! command -v openssl > /dev/null; then
         echo " The port needs TLS, for which the hooks need the program openssl. Use an image that has it."
       elif [ -n "$key_store" ] && [ -z "${CLIENT_CERTIFICATE_FILE:-}" ]; then
-        echo " The hooks use $key_store as their client certificate. If that is only valid for servers, set CLIENT_CERTIFICATE_FILE and CLIENT_KEY_FILE" \
-          "in the container."
+        echo " The hooks use $key_store as their client certificate. If that is only valid for servers, name another one in the policy," \
+          "as with.clientCertificate."
       fi
     }
 
@@ -2542,7 +2542,7 @@ data:
       key_store=$copy
     }
 
-    # Prints the client certificate and its key as PEM. The variables CLIENT_CERTIFICATE_FILE and CLIENT_KEY_FILE of the container come first.
+    # Prints the client certificate and its key as PEM. The files that the policy names in `with` come first.
     print_client_certificate() {
       if [ -n "${CLIENT_CERTIFICATE_FILE:-}" ]; then
         awk 1 "$CLIENT_CERTIFICATE_FILE" ${CLIENT_KEY_FILE:+"$CLIENT_KEY_FILE"}
@@ -2603,8 +2603,8 @@ data:
       elif ! command -v openssl > /dev/null; then
         echo " The port needs TLS, for which the hooks need the program openssl. Use an image that has it."
       elif [ -n "$key_store" ] && [ -z "${CLIENT_CERTIFICATE_FILE:-}" ]; then
-        echo " The hooks use $key_store as their client certificate. If that is only valid for servers, set CLIENT_CERTIFICATE_FILE and CLIENT_KEY_FILE" \
-          "in the container."
+        echo " The hooks use $key_store as their client certificate. If that is only valid for servers, name another one in the policy," \
+          "as with.clientCertificate."
       fi
     }
 
@@ -2791,7 +2791,7 @@ data:
 
     # The clients' pod has no server. It takes the first user from the variables of the chart, and tries TLS if the port does not answer without.
     find_service() {
-      host=$GUARDIAN_HOST port=${PORT:-9092}
+      host=$GUARDIAN_HOST port=${DRILL_PORT:-9092}
       user=$(first_secret KAFKA_CLIENT_USER KAFKA_CLIENT_USERS) password=$(first_secret KAFKA_CLIENT_PASSWORD)
       user=${user%%[,;]*} password=${password:-$(first_secret KAFKA_CLIENT_PASSWORDS | sed 's/[,;].*//')}
       [ -n "$password" ] || user=''

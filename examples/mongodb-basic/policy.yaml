@@ -123,7 +123,7 @@ data:
       key_store=$copy
     }
 
-    # Prints the client certificate and its key as PEM. The variables CLIENT_CERTIFICATE_FILE and CLIENT_KEY_FILE of the container come first.
+    # Prints the client certificate and its key as PEM. The files that the policy names in `with` come first.
     print_client_certificate() {
       if [ -n "${CLIENT_CERTIFICATE_FILE:-}" ]; then
         awk 1 "$CLIENT_CERTIFICATE_FILE" ${CLIENT_KEY_FILE:+"$CLIENT_KEY_FILE"}
@@ -184,8 +184,8 @@ data:
       elif ! command -v openssl > /dev/null; then
         echo " The port needs TLS, for which the hooks need the program openssl. Use an image that has it."
       elif [ -n "$key_store" ] && [ -z "${CLIENT_CERTIFICATE_FILE:-}" ]; then
-        echo " The hooks use $key_store as their client certificate. If that is only valid for servers, set CLIENT_CERTIFICATE_FILE and CLIENT_KEY_FILE" \
-          "in the container."
+        echo " The hooks use $key_store as their client certificate. If that is only valid for servers, name another one in the policy," \
+          "as with.clientCertificate."
       fi
     }
 
@@ -417,7 +417,7 @@ data:
       key_store=$copy
     }
 
-    # Prints the client certificate and its key as PEM. The variables CLIENT_CERTIFICATE_FILE and CLIENT_KEY_FILE of the container come first.
+    # Prints the client certificate and its key as PEM. The files that the policy names in `with` come first.
     print_client_certificate() {
       if [ -n "${CLIENT_CERTIFICATE_FILE:-}" ]; then
         awk 1 "$CLIENT_CERTIFICATE_FILE" ${CLIENT_KEY_FILE:+"$CLIENT_KEY_FILE"}
@@ -478,8 +478,8 @@ data:
       elif ! command -v openssl > /dev/null; then
         echo " The port needs TLS, for which the hooks need the program openssl. Use an image that has it."
       elif [ -n "$key_store" ] && [ -z "${CLIENT_CERTIFICATE_FILE:-}" ]; then
-        echo " The hooks use $key_store as their client certificate. If that is only valid for servers, set CLIENT_CERTIFICATE_FILE and CLIENT_KEY_FILE" \
-          "in the container."
+        echo " The hooks use $key_store as their client certificate. If that is only valid for servers, name another one in the policy," \
+          "as with.clientCertificate."
       fi
     }
 
@@ -741,7 +741,7 @@ data:
       key_store=$copy
     }
 
-    # Prints the client certificate and its key as PEM. The variables CLIENT_CERTIFICATE_FILE and CLIENT_KEY_FILE of the container come first.
+    # Prints the client certificate and its key as PEM. The files that the policy names in `with` come first.
     print_client_certificate() {
       if [ -n "${CLIENT_CERTIFICATE_FILE:-}" ]; then
         awk 1 "$CLIENT_CERTIFICATE_FILE" ${CLIENT_KEY_FILE:+"$CLIENT_KEY_FILE"}
@@ -802,8 +802,8 @@ data:
       elif ! command -v openssl > /dev/null; then
         echo " The port needs TLS, for which the hooks need the program openssl. Use an image that has it."
       elif [ -n "$key_store" ] && [ -z "${CLIENT_CERTIFICATE_FILE:-}" ]; then
-        echo " The hooks use $key_store as their client certificate. If that is only valid for servers, set CLIENT_CERTIFICATE_FILE and CLIENT_KEY_FILE" \
-          "in the container."
+        echo " The hooks use $key_store as their client certificate. If that is only valid for servers, name another one in the policy," \
+          "as with.clientCertificate."
       fi
     }
 
@@ -1098,7 +1098,7 @@ data:
       key_store=$copy
     }
 
-    # Prints the client certificate and its key as PEM. The variables CLIENT_CERTIFICATE_FILE and CLIENT_KEY_FILE of the container come first.
+    # Prints the client certificate and its key as PEM. The files that the policy names in `with` come first.
     print_client_certificate() {
       if [ -n "${CLIENT_CERTIFICATE_FILE:-}" ]; then
         awk 1 "$CLIENT_CERTIFICATE_FILE" ${CLIENT_KEY_FILE:+"$CLIENT_KEY_FILE"}
@@ -1159,8 +1159,8 @@ data:
       elif ! command -v openssl > /dev/null; then
         echo " The port needs TLS, for which the hooks need the program openssl. Use an image that has it."
       elif [ -n "$key_store" ] && [ -z "${CLIENT_CERTIFICATE_FILE:-}" ]; then
-        echo " The hooks use $key_store as their client certificate. If that is only valid for servers, set CLIENT_CERTIFICATE_FILE and CLIENT_KEY_FILE" \
-          "in the container."
+        echo " The hooks use $key_store as their client certificate. If that is only valid for servers, name another one in the policy," \
+          "as with.clientCertificate."
       fi
     }
 
@@ -1392,7 +1392,7 @@ data:
       key_store=$copy
     }
 
-    # Prints the client certificate and its key as PEM. The variables CLIENT_CERTIFICATE_FILE and CLIENT_KEY_FILE of the container come first.
+    # Prints the client certificate and its key as PEM. The files that the policy names in `with` come first.
     print_client_certificate() {
       if [ -n "${CLIENT_CERTIFICATE_FILE:-}" ]; then
         awk 1 "$CLIENT_CERTIFICATE_FILE" ${CLIENT_KEY_FILE:+"$CLIENT_KEY_FILE"}
@@ -1453,8 +1453,8 @@ data:
       elif ! command -v openssl > /dev/null; then
         echo " The port needs TLS, for which the hooks need the program openssl. Use an image that has it."
       elif [ -n "$key_store" ] && [ -z "${CLIENT_CERTIFICATE_FILE:-}" ]; then
-        echo " The hooks use $key_store as their client certificate. If that is only valid for servers, set CLIENT_CERTIFICATE_FILE and CLIENT_KEY_FILE" \
-          "in the container."
+        echo " The hooks use $key_store as their client certificate. If that is only valid for servers, name another one in the policy," \
+          "as with.clientCertificate."
       fi
     }
 
@@ -1681,7 +1681,7 @@ data:
       key_store=$copy
     }
 
-    # Prints the client certificate and its key as PEM. The variables CLIENT_CERTIFICATE_FILE and CLIENT_KEY_FILE of the container come first.
+    # Prints the client certificate and its key as PEM. The files that the policy names in `with` come first.
     print_client_certificate() {
       if [ -n "${CLIENT_CERTIFICATE_FILE:-}" ]; then
         awk 1 "$CLIENT_CERTIFICATE_FILE" ${CLIENT_KEY_FILE:+"$CLIENT_KEY_FILE"}
@@ -1742,8 +1742,8 @@ data:
       elif ! command -v openssl > /dev/null; then
         echo " The port needs TLS, for which the hooks need the program openssl. Use an image that has it."
       elif [ -n "$key_store" ] && [ -z "${CLIENT_CERTIFICATE_FILE:-}" ]; then
-        echo " The hooks use $key_store as their client certificate. If that is only valid for servers, set CLIENT_CERTIFICATE_FILE and CLIENT_KEY_FILE" \
-          "in the container."
+        echo " The hooks use $key_store as their client certificate. If that is only valid for servers, name another one in the policy," \
+          "as with.clientCertificate."
       fi
     }
 
@@ -2107,7 +2107,7 @@ data:
       key_store=$copy
     }
 
-    # Prints the client certificate and its key as PEM. The variables CLIENT_CERTIFICATE_FILE and CLIENT_KEY_FILE of the container come first.
+    # Prints the client certificate and its key as PEM. The files that the policy names in `with` come first.
     print_client_certificate() {
       if [ -n "${CLIENT_CERTIFICATE_FILE:-}" ]; then
         awk 1 "$CLIENT_CERTIFICATE_FILE" ${CLIENT_KEY_FILE:+"$CLIENT_KEY_FILE"}
@@ -2168,8 +2168,8 @@ data:
       elif ! command -v openssl > /dev/null; then
         echo " The port needs TLS, for which the hooks need the program openssl. Use an image that has it."
       elif [ -n "$key_store" ] && [ -z "${CLIENT_CERTIFICATE_FILE:-}" ]; then
-        echo " The hooks use $key_store as their client certificate. If that is only valid for servers, set CLIENT_CERTIFICATE_FILE and CLIENT_KEY_FILE" \
-          "in the container."
+        echo " The hooks use $key_store as their client certificate. If that is only valid for servers, name another one in the policy," \
+          "as with.clientCertificate."
       fi
     }
 
@@ -2386,7 +2386,7 @@ data:
 
     # The clients' pod has no server. It tries TLS, with a mounted certificate if there is one, if the port does not answer without.
     find_service() {
-      server_pid='' host=$GUARDIAN_HOST port=${PORT:-${MONGODB_PORT_NUMBER:-27017}}
+      server_pid='' host=$GUARDIAN_HOST port=${DRILL_PORT:-${MONGODB_PORT_NUMBER:-27017}}
       if send_hello "$host" "$port"; then return; fi
       uses_tls=true
       find_mounted_certificate

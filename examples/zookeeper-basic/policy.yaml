@@ -137,7 +137,7 @@ data:
       key_store=$copy
     }
 
-    # Prints the client certificate and its key as PEM. The variables CLIENT_CERTIFICATE_FILE and CLIENT_KEY_FILE of the container come first.
+    # Prints the client certificate and its key as PEM. The files that the policy names in `with` come first.
     print_client_certificate() {
       if [ -n "${CLIENT_CERTIFICATE_FILE:-}" ]; then
         awk 1 "$CLIENT_CERTIFICATE_FILE" ${CLIENT_KEY_FILE:+"$CLIENT_KEY_FILE"}
@@ -198,8 +198,8 @@ data:
       elif ! command -v openssl > /dev/null; then
         echo " The port needs TLS, for which the hooks need the program openssl. Use an image that has it."
       elif [ -n "$key_store" ] && [ -z "${CLIENT_CERTIFICATE_FILE:-}" ]; then
-        echo " The hooks use $key_store as their client certificate. If that is only valid for servers, set CLIENT_CERTIFICATE_FILE and CLIENT_KEY_FILE" \
-          "in the container."
+        echo " The hooks use $key_store as their client certificate. If that is only valid for servers, name another one in the policy," \
+          "as with.clientCertificate."
       fi
     }
 
@@ -394,7 +394,7 @@ data:
       key_store=$copy
     }
 
-    # Prints the client certificate and its key as PEM. The variables CLIENT_CERTIFICATE_FILE and CLIENT_KEY_FILE of the container come first.
+    # Prints the client certificate and its key as PEM. The files that the policy names in `with` come first.
     print_client_certificate() {
       if [ -n "${CLIENT_CERTIFICATE_FILE:-}" ]; then
         awk 1 "$CLIENT_CERTIFICATE_FILE" ${CLIENT_KEY_FILE:+"$CLIENT_KEY_FILE"}
@@ -455,8 +455,8 @@ data:
       elif ! command -v openssl > /dev/null; then
         echo " The port needs TLS, for which the hooks need the program openssl. Use an image that has it."
       elif [ -n "$key_store" ] && [ -z "${CLIENT_CERTIFICATE_FILE:-}" ]; then
-        echo " The hooks use $key_store as their client certificate. If that is only valid for servers, set CLIENT_CERTIFICATE_FILE and CLIENT_KEY_FILE" \
-          "in the container."
+        echo " The hooks use $key_store as their client certificate. If that is only valid for servers, name another one in the policy," \
+          "as with.clientCertificate."
       fi
     }
 
@@ -670,7 +670,7 @@ data:
       key_store=$copy
     }
 
-    # Prints the client certificate and its key as PEM. The variables CLIENT_CERTIFICATE_FILE and CLIENT_KEY_FILE of the container come first.
+    # Prints the client certificate and its key as PEM. The files that the policy names in `with` come first.
     print_client_certificate() {
       if [ -n "${CLIENT_CERTIFICATE_FILE:-}" ]; then
         awk 1 "$CLIENT_CERTIFICATE_FILE" ${CLIENT_KEY_FILE:+"$CLIENT_KEY_FILE"}
@@ -731,8 +731,8 @@ data:
       elif ! command -v openssl > /dev/null; then
         echo " The port needs TLS, for which the hooks need the program openssl. Use an image that has it."
       elif [ -n "$key_store" ] && [ -z "${CLIENT_CERTIFICATE_FILE:-}" ]; then
-        echo " The hooks use $key_store as their client certificate. If that is only valid for servers, set CLIENT_CERTIFICATE_FILE and CLIENT_KEY_FILE" \
-          "in the container."
+        echo " The hooks use $key_store as their client certificate. If that is only valid for servers, name another one in the policy," \
+          "as with.clientCertificate."
       fi
     }
 
@@ -946,7 +946,7 @@ data:
       key_store=$copy
     }
 
-    # Prints the client certificate and its key as PEM. The variables CLIENT_CERTIFICATE_FILE and CLIENT_KEY_FILE of the container come first.
+    # Prints the client certificate and its key as PEM. The files that the policy names in `with` come first.
     print_client_certificate() {
       if [ -n "${CLIENT_CERTIFICATE_FILE:-}" ]; then
         awk 1 "$CLIENT_CERTIFICATE_FILE" ${CLIENT_KEY_FILE:+"$CLIENT_KEY_FILE"}
@@ -1007,8 +1007,8 @@ data:
       elif ! command -v openssl > /dev/null; then
         echo " The port needs TLS, for which the hooks need the program openssl. Use an image that has it."
       elif [ -n "$key_store" ] && [ -z "${CLIENT_CERTIFICATE_FILE:-}" ]; then
-        echo " The hooks use $key_store as their client certificate. If that is only valid for servers, set CLIENT_CERTIFICATE_FILE and CLIENT_KEY_FILE" \
-          "in the container."
+        echo " The hooks use $key_store as their client certificate. If that is only valid for servers, name another one in the policy," \
+          "as with.clientCertificate."
       fi
     }
 
@@ -1199,7 +1199,7 @@ data:
       key_store=$copy
     }
 
-    # Prints the client certificate and its key as PEM. The variables CLIENT_CERTIFICATE_FILE and CLIENT_KEY_FILE of the container come first.
+    # Prints the client certificate and its key as PEM. The files that the policy names in `with` come first.
     print_client_certificate() {
       if [ -n "${CLIENT_CERTIFICATE_FILE:-}" ]; then
         awk 1 "$CLIENT_CERTIFICATE_FILE" ${CLIENT_KEY_FILE:+"$CLIENT_KEY_FILE"}
@@ -1260,8 +1260,8 @@ data:
       elif ! command -v openssl > /dev/null; then
         echo " The port needs TLS, for which the hooks need the program openssl. Use an image that has it."
       elif [ -n "$key_store" ] && [ -z "${CLIENT_CERTIFICATE_FILE:-}" ]; then
-        echo " The hooks use $key_store as their client certificate. If that is only valid for servers, set CLIENT_CERTIFICATE_FILE and CLIENT_KEY_FILE" \
-          "in the container."
+        echo " The hooks use $key_store as their client certificate. If that is only valid for servers, name another one in the policy," \
+          "as with.clientCertificate."
       fi
     }
 
@@ -1511,7 +1511,7 @@ data:
       key_store=$copy
     }
 
-    # Prints the client certificate and its key as PEM. The variables CLIENT_CERTIFICATE_FILE and CLIENT_KEY_FILE of the container come first.
+    # Prints the client certificate and its key as PEM. The files that the policy names in `with` come first.
     print_client_certificate() {
       if [ -n "${CLIENT_CERTIFICATE_FILE:-}" ]; then
         awk 1 "$CLIENT_CERTIFICATE_FILE" ${CLIENT_KEY_FILE:+"$CLIENT_KEY_FILE"}
@@ -1572,8 +1572,8 @@ data:
       elif ! command -v openssl > /dev/null; then
         echo " The port needs TLS, for which the hooks need the program openssl. Use an image that has it."
       elif [ -n "$key_store" ] && [ -z "${CLIENT_CERTIFICATE_FILE:-}" ]; then
-        echo " The hooks use $key_store as their client certificate. If that is only valid for servers, set CLIENT_CERTIFICATE_FILE and CLIENT_KEY_FILE" \
-          "in the container."
+        echo " The hooks use $key_store as their client certificate. If that is only valid for servers, name another one in the policy," \
+          "as with.clientCertificate."
       fi
     }
 
@@ -1717,9 +1717,9 @@ data:
       for file in $(mounted_files | grep '\.cfg$'); do read_properties "$file"; done
       if [[ ${ZOO_TLS_CLIENT_ENABLE:-} =~ true|yes ]]; then settings=([secureClientPort]=${ZOO_TLS_PORT_NUMBER:-3181}); fi
       choose_port
-      host=$GUARDIAN_HOST port=${PORT:-$port}
+      host=$GUARDIAN_HOST port=${DRILL_PORT:-$port}
       if ! $uses_tls; then
-        port=${PORT:-${ZOO_PORT_NUMBER:-$port}}
+        port=${DRILL_PORT:-${ZOO_PORT_NUMBER:-$port}}
       elif [ ! -r "$key_store" ]; then
         find_mounted_certificate
         key_store='' CLIENT_CERTIFICATE_FILE=${CLIENT_CERTIFICATE_FILE:-$mounted_certificate} CLIENT_KEY_FILE=${CLIENT_KEY_FILE:-$mounted_key}

@@ -90,4 +90,4 @@ is_refusal() {
 }
 
 # shellcheck disable=SC2034 # The scripts that include this file read the variable.
-login_advice="Set ETCDCTL_USER and ETCDCTL_PASSWORD in the container to those of root, or ETCDCTL_CERT and ETCDCTL_KEY to a client certificate."
+login_advice="Set ETCDCTL_USER and ETCDCTL_PASSWORD in the container to those of root, or with.clientCertificate and with.clientKey in the policy."

@@ -11,7 +11,7 @@ write() {
   server_pid='' server_arguments=''
   read_settings
   export ETCDCTL_COMMAND_TIMEOUT=2s
-  port=${PORT:-${endpoint##*:}}
+  port=${DRILL_PORT:-${endpoint##*:}}
   endpoint=${endpoint%%:*}://$GUARDIAN_HOST:$port
   case $endpoint in http:*) find_mounted_certificate;; *) mounted_key='';; esac
   # The certificate may be only for peers, which a server that answers without TLS shows.

@@ -9,7 +9,7 @@ patience=3
 
 # The clients' pod has no server. It takes the first user from the variables of the chart, and tries TLS if the port does not answer without.
 find_service() {
-  host=$GUARDIAN_HOST port=${PORT:-9092}
+  host=$GUARDIAN_HOST port=${DRILL_PORT:-9092}
   user=$(first_secret KAFKA_CLIENT_USER KAFKA_CLIENT_USERS) password=$(first_secret KAFKA_CLIENT_PASSWORD)
   user=${user%%[,;]*} password=${password:-$(first_secret KAFKA_CLIENT_PASSWORDS | sed 's/[,;].*//')}
   [ -n "$password" ] || user=''

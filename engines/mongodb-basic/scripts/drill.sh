@@ -8,7 +8,7 @@ set -eu
 
 # The clients' pod has no server. It tries TLS, with a mounted certificate if there is one, if the port does not answer without.
 find_service() {
-  server_pid='' host=$GUARDIAN_HOST port=${PORT:-${MONGODB_PORT_NUMBER:-27017}}
+  server_pid='' host=$GUARDIAN_HOST port=${DRILL_PORT:-${MONGODB_PORT_NUMBER:-27017}}
   if send_hello "$host" "$port"; then return; fi
   uses_tls=true
   find_mounted_certificate

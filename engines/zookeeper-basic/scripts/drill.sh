@@ -13,9 +13,9 @@ find_service() {
   for file in $(mounted_files | grep '\.cfg$'); do read_properties "$file"; done
   if [[ ${ZOO_TLS_CLIENT_ENABLE:-} =~ true|yes ]]; then settings=([secureClientPort]=${ZOO_TLS_PORT_NUMBER:-3181}); fi
   choose_port
-  host=$GUARDIAN_HOST port=${PORT:-$port}
+  host=$GUARDIAN_HOST port=${DRILL_PORT:-$port}
   if ! $uses_tls; then
-    port=${PORT:-${ZOO_PORT_NUMBER:-$port}}
+    port=${DRILL_PORT:-${ZOO_PORT_NUMBER:-$port}}
   elif [ ! -r "$key_store" ]; then
     find_mounted_certificate
     key_store='' CLIENT_CERTIFICATE_FILE=${CLIENT_CERTIFICATE_FILE:-$mounted_certificate} CLIENT_KEY_FILE=${CLIENT_KEY_FILE:-$mounted_key}
