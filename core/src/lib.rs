@@ -13,6 +13,7 @@
 //! | `pinned` | selectors of Services that choose one pod, and how they are moved to a role |
 //! | `guard_status`, `pending`, `reason` | what people are told: how a StatefulSet is guarded, what waits, and why |
 //! | `lint`, `rehearse`, `simulated` | findings in policies and manifests, the simulation of a failure, and the cluster that it shares with the tests |
+//! | `recognition` | which database a StatefulSet runs, who forms its cluster, and which built-in policy fits |
 //! | `kubernetes`, `names`, `quantity`, `retention`, `sha256` | objects, names and quantities of Kubernetes, data that it deletes, and digests |
 
 pub mod admission;
@@ -30,6 +31,7 @@ pub mod policy;
 pub mod probe;
 pub mod quantity;
 pub mod reason;
+pub mod recognition;
 pub mod rehearse;
 pub mod retention;
 pub mod role;

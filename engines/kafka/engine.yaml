@@ -24,7 +24,8 @@ with:
 needs:
 - {port: 9092, write: "let each broker have a listener there without TLS or SASL, for the hooks"}
 - {word: Parallel, write: "set `podManagementPolicy: Parallel`"}
-- {not: KAFKA_CLIENT_USERS, write: "the listener on 9092 has to be PLAINTEXT, for the hooks; if it is, ignore this"}
+- {not: KAFKA_CLIENT_USERS, uncertain: true, write: "the listener on 9092 has to be PLAINTEXT, for the hooks. If it is not, use kafka-basic"}
+- {not: "SASL_", uncertain: true, write: "the listener on 9092 has to be PLAINTEXT, for the hooks. If it is not, use kafka-basic"}
 - {not: ZOOKEEPER_CONNECT, write: "migrate to KRaft first"}
-- {not: StandardAuthorizer, write: "allow User:ANONYMOUS to describe all topics and the cluster, for the hooks; if it may, ignore this"}
+- {not: StandardAuthorizer, uncertain: true, write: "allow User:ANONYMOUS to describe all topics and the cluster, for the hooks; if it may, ignore this"}
 - {mount: /tmp, if: ['"readOnlyRootFilesystem":true'], write: mount an emptyDir there, versions: [1]}

@@ -18,7 +18,7 @@ use report::Checked;
 
 /// Find mistakes in policies and the StatefulSets that they guard, without a cluster
 ///
-/// Checks policies together with the StatefulSets, Services and PodDisruptionBudgets of the same namespace. Exit code 0: no errors; 1: errors, with
+/// Checks policies together with the StatefulSets, Services, ConfigMaps and PodDisruptionBudgets of the same namespace. Exit code 0: no errors; 1: errors, with
 /// --strict also warnings; 2: usage error.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
@@ -67,7 +67,10 @@ fn check(manifests: &Manifests) -> Vec<Located> {
             (None, "StatefulSet") => Subject::Set(add(&mut objects.sets, value)),
             (None, "Service") => Subject::Service(add(&mut objects.services, value)),
             (None, "PodDisruptionBudget") => Subject::Budget(add(&mut objects.budgets, value)),
-            _ => continue,
+            _ => {
+                objects.others.push(value);
+                continue;
+            }
         };
         items.insert(subject, item);
     }

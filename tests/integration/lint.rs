@@ -140,7 +140,7 @@ fn input_without_an_object_is_an_error_and_the_others_say_how_much_was_checked()
 
 #[test]
 fn an_object_that_is_defined_twice_is_one_finding_with_both_places() {
-    let done = guardian(&["lint", "-f", "examples"], "");
+    let done = guardian(&["lint", "-f", "examples/redis", "-f", "examples/redis-failover"], "");
     assert_eq!(done.code, Some(0), "{}", done.stdout);
     let twice: Vec<&str> = done.stdout.lines().filter(|line| line.contains("warning defined-twice")).collect();
     assert!(twice.iter().any(|line| line.contains("StatefulSet/redis-sts is already defined at examples/")), "{}", done.stdout);

@@ -9,6 +9,7 @@
 )]
 
 mod audit;
+mod charts;
 mod command;
 mod connection;
 mod docs;

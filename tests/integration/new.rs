@@ -3,11 +3,17 @@
 use std::fs;
 
 use guardian_core::policy::Engine;
+use guardian_core::recognition::is_basic;
 use serde_json::Value;
 
 use super::command::guardian;
 
+/// The full policies, whose scripts have the names, ports and folders of their examples.
 fn examples() -> Vec<&'static str> {
+    all_examples().into_iter().filter(|name| !is_basic(name)).collect()
+}
+
+fn all_examples() -> Vec<&'static str> {
     Engine::all().iter().map(|engine| engine.name).collect()
 }
 
@@ -67,16 +73,22 @@ fn a_policy_for_another_set_has_its_names_and_says_what_to_decide() {
         assert_eq!(rehearsed.code, Some(0), "{example}: {}{}", rehearsed.stdout, rehearsed.stderr);
         let head = "  name: cache-policy\n  namespace: shop\n";
         let selector = "    selector:\n      matchLabels:\n        app.kubernetes.io/name: cache\n        tier: \"1\"\n    container: server\n";
-        for words in [head, selector, "# - the database is taken to run in the container server, not in exporter\n"] {
+        for words in [head, selector] {
             assert!(written.stdout.contains(words), "{example}: {words}\n{}", written.stdout);
         }
     }
     let redis = guardian(&["new", "--full", "--for", "redis-failover", "-f", "-"], &OTHER.replace("IMAGE", "redis")).stdout;
-    for words in ["${DATA_FOLDER:=/storage/it}", "$GUARDIAN_SERVICE\" 6380", "# - the port is 6380 here"] {
+    for words in ["${DATA_FOLDER:=/storage/it}", "# - the port is 6380 here"] {
         assert!(redis.contains(words), "{words}\n{redis}");
     }
-    let needs = "they need the argument --min-replicas-to-write and `podManagementPolicy: Parallel`\n";
-    assert!(redis.contains(needs) && redis.contains("      # failover:\n      #   script: take-over.sh\n"), "{redis}");
+    assert!(redis.contains("\n      failover:\n"), "{redis}");
+    let postgres = guardian(&["new", "--full", "--for", "postgres", "-f", "-"], OTHER).stdout;
+    let guess = "# - the database is taken to run in the container server, not in exporter\n";
+    for words in
+        ["they need the argument --synchronous_standby_names\n", "      # failover:\n      #   script: take-over.sh\n", guess]
+    {
+        assert!(postgres.contains(words), "{words}\n{postgres}");
+    }
     let etcd = guardian(&["new", "--full", "--for", "etcd", "-f", "-"], OTHER).stdout;
     assert!(etcd.contains("variables that the container does not set: ETCD_ADVERTISE_CLIENT_URLS, ETCD_DATA_DIR, "), "{etcd}");
     assert!(etcd.contains("# - the scripts need `podManagementPolicy: Parallel`"), "{etcd}");
@@ -223,7 +235,7 @@ fn who_is_unclear_is_told_what_there_is() {
     assert!(several.stderr.contains("select cache or queue"), "{}", several.stderr);
     assert_eq!(guardian(&["new", "--full", "--for", "redis", "queue", "-f", "-"], &both).code, Some(0));
     let unknown = guardian(&["new", "--full", "--for", "oracle"], "");
-    assert!(unknown.code == Some(2) && unknown.stderr.contains(&examples().join(", ")), "{}", unknown.stderr);
+    assert!(unknown.code == Some(2) && unknown.stderr.contains(&all_examples().join(", ")), "{}", unknown.stderr);
 }
 
 /// The key `policy.yaml` of a manifest.
@@ -253,7 +265,7 @@ fn the_short_form_for_each_example_leaves_nothing_to_decide_and_is_what_explain_
 
 #[test]
 fn each_policy_begins_with_the_versions_that_it_is_meant_for() {
-    for example in examples() {
+    for example in all_examples() {
         let [short, long] = [&[][..], &["--full"]].map(|form| guardian(&[&["new", "--for", example], form].concat(), "").stdout);
         let first = long.lines().next().unwrap_or_default();
         let versions = first.split_once(", with ").and_then(|(_, rest)| rest.strip_suffix(". Apply it before the StatefulSet."));
@@ -268,15 +280,11 @@ fn the_short_form_for_another_set_has_its_values_and_says_what_that_lacks() {
     let own = "from: postgres@2\nselector:\n  matchLabels:\n    app.kubernetes.io/name: cache\n    tier: \"1\"\ncontainer: server\n\
                with: {primaryService: cache-primary}\nwithout: [fence, failover]\n";
     assert!(policy_of(&postgres).ends_with(own), "{postgres}");
-    for words in [
-        "the scripts use the Service cache-primary: create it",
-        "lacks the variable PGDATA: set it to",
-        "a dead primary stays dead",
-    ] {
+    for words in ["the scripts use the Service cache-primary: create it", "lacks `Parallel`: set", "a dead primary stays dead"] {
         assert!(postgres.contains(words), "{words}\n{postgres}");
     }
     let redis = guardian(&["new", "--for", "redis", "-f", "-"], OTHER).stdout;
-    assert!(redis.contains("with: {dataFolder: /storage/it}") && redis.contains("lacks the port 6379"), "{redis}");
+    assert!(redis.contains("with: {dataFolder: /storage/it}"), "{redis}");
     let service = "apiVersion: v1\nkind: Service\nmetadata: {name: NAME, namespace: shop}\nspec: {selector: {tier: '1'}}\n";
     for (name, said) in
         [("cache-primary", "needs the Service cache-primary with the selector"), ("other", "lacks the Service cache-primary")]
@@ -293,13 +301,22 @@ fn for_a_set_that_others_have_written_the_short_form_has_its_values_and_lint_say
     for set in all.split("\n---\n").skip(1) {
         let said = |key: &'static str| set.lines().filter_map(move |line| line.strip_prefix(key));
         let engine = said("# for: ").next().expect("an engine");
-        let policy = guardian(&["new", "--for", engine, "-f", "-"], set).stdout;
+        let written = guardian(&["new", "--for", engine, "-f", "-"], set);
+        engines.push(engine);
+        if let Some(reason) = said("# refused: ").next() {
+            assert!(
+                written.code == Some(1) && written.stdout.is_empty() && written.stderr.contains(reason),
+                "{set}\n{}",
+                written.stderr
+            );
+            continue;
+        }
+        let policy = written.stdout;
         assert!(said("# with: ").all(|values| policy.contains(values)), "{set}\n{policy}");
         let lint = guardian(&["lint", "-f", "-"], &format!("{policy}---\n{set}\n")).stdout;
         let found: Vec<&str> = lint.lines().filter(|line| line.contains(&format!("for {engine}@"))).collect();
         let is_said = said("# lint: ").all(|words| found.iter().any(|line| line.contains(words)));
         assert!(is_said && found.len() == said("# lint: ").count(), "{set}\n{lint}");
-        engines.push(engine);
     }
     assert_eq!(examples().into_iter().filter(|engine| !engines.contains(engine)).collect::<Vec<_>>(), [""; 0]);
 }

@@ -1,10 +1,9 @@
 # StatefulSets in the layout of Bitnami's charts, and of manifests for the official images; names of variables and folders are theirs. Before each one:
 # `for` is its engine, `with` what `guardian new` has to find, and each `lint` the beginning of one thing that it has to change.
+# `refused` is the reason why `guardian new` writes nothing, because the policy would work against the start script of the image.
 ---
 # for: etcd
-# lint: has `ETCD_ON_K8S`
-# lint: has `ETCD_CERT_FILE`
-# lint: lacks the variable ETCDCTL_USER
+# refused: it forms its cluster itself (ETCD_ON_K8S)
 apiVersion: apps/v1
 kind: StatefulSet
 metadata: {name: kv, labels: &labels {app.kubernetes.io/instance: kv}}
@@ -35,12 +34,7 @@ spec:
   - {metadata: {name: data}, spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 8Gi}}}}
 ---
 # for: galera
-# with: dataFolder: /bitnami/mariadb/data
-# lint: lacks the variable MYSQL_PWD
-# lint: lacks the variable POD_IP
-# lint: lacks a volume at /run/mysqld
-# lint: lacks `/run/mysqld/first`
-# lint: has `MARIADB_GALERA_CLUSTER_ADDRESS`
+# refused: it forms its cluster itself (MARIADB_GALERA_CLUSTER_ADDRESS)
 apiVersion: apps/v1
 kind: StatefulSet
 metadata: {name: sql, labels: &labels {app.kubernetes.io/instance: sql}}
@@ -116,11 +110,7 @@ spec:
   - {metadata: {name: data}, spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 8Gi}}}}
 ---
 # for: mongodb
-# with: dataFolder: /bitnami/mongodb
-# lint: lacks `replSet`
-# lint: lacks `MONGO_INITDB_ROOT_PASSWORD`
-# lint: has `MONGODB_INITIAL_PRIMARY_HOST`
-# lint: lacks `Parallel`
+# refused: it forms its cluster itself (MONGODB_INITIAL_PRIMARY_HOST)
 apiVersion: apps/v1
 kind: StatefulSet
 metadata: {name: documents, labels: &labels {app.kubernetes.io/instance: documents}}
@@ -219,8 +209,6 @@ spec:
 ---
 # for: postgres
 # with: primaryService: sql-primary
-# lint: lacks the variable PGUSER
-# lint: lacks the variable PGPASSWORD
 # lint: has `POSTGRESQL_VOLUME_DIR`
 # lint: lacks `Parallel`
 apiVersion: apps/v1
@@ -278,8 +266,7 @@ spec:
   - {metadata: {name: data}, spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 8Gi}}}}
 ---
 # for: redis
-# lint: lacks the variable REDISCLI_AUTH
-# lint: has `REDIS_REPLICATION_MODE`
+# refused: the primary and the replicas are in different StatefulSets
 apiVersion: apps/v1
 kind: StatefulSet
 metadata: {name: cache, labels: &labels {app.kubernetes.io/instance: cache}}
@@ -305,8 +292,6 @@ spec:
 ---
 # for: redis-failover
 # with: dataFolder: /var/lib/redis
-# lint: lacks the variable REDISCLI_AUTH
-# lint: lacks `masterauth`
 apiVersion: apps/v1
 kind: StatefulSet
 metadata: {name: cache, labels: &labels {app.kubernetes.io/instance: cache}}
@@ -330,11 +315,7 @@ spec:
   - {metadata: {name: data}, spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 8Gi}}}}
 ---
 # for: zookeeper
-# with: clientService: locks-client
-# lint: lacks a volume at /data
-# lint: lacks a volume at /config
-# lint: lacks `/data/zookeeper`
-# lint: has `ZOO_SERVERS`
+# refused: it forms its cluster itself (ZOO_SERVERS)
 apiVersion: apps/v1
 kind: StatefulSet
 metadata: {name: locks, labels: &labels {app.kubernetes.io/instance: locks}}

@@ -14,6 +14,7 @@
 //! | `facts`, `limits` | what is known about the cluster, and what its namespaces allow |
 //! | `verdict` | what is answered, with all reasons |
 //! | `rewrite`, `pin` | a StatefulSet: which policy guards it, and whether its template changes at all |
+//! | `fit` | a policy for another database, and warnings of what lint would reject |
 //! | `plan`, `record`, `template`, `strip` | what is written into a template, the record of that, how it is told from the user's part, and the user's part alone |
 //! | `delay` | requests that wait: evictions, scale-ins, updates |
 //! | `guard`, `validate`, `serving` | scale-ins and deletions that a policy denies, policies themselves, and selectors of Services |
@@ -24,6 +25,7 @@ mod delay;
 mod digest;
 mod editor;
 mod facts;
+mod fit;
 mod guard;
 mod json;
 mod limits;

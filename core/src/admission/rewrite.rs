@@ -11,7 +11,7 @@ use super::stateful_set::StatefulSet;
 use super::template::items;
 use super::tree::View;
 use super::verdict::{Decision, Question, Reason, Verdict};
-use super::{delay, plan, record};
+use super::{delay, fit, plan, record};
 use crate::names;
 use crate::policy::opt_out::{self, is_out};
 use crate::policy::{Collect, Labels, Policy};
@@ -83,8 +83,13 @@ fn rewrite_template(
     let before = old_template.map(Before::Stored).or(carried);
 
     let Guard { policy, waiting, warnings } = guard(review, &set, facts);
-    let rewritten = pin::rewrite(template, before, set, policy, (&review.namespace, facts, settings));
-    let mut verdict = rewritten.map_err(RewriteError::Template)?;
+    let rewrite = |policy| {
+        pin::rewrite(template, before, set, policy, (&review.namespace, facts, settings)).map_err(RewriteError::Template)
+    };
+    let mut verdict = match policy.and_then(|policy| fit::Mismatch::of(policy, set)) {
+        Some(mismatch) => mismatch.verdict(before, facts.policies.get(review.namespace.as_ref()), rewrite)?,
+        None => fit::with_lint_errors(rewrite(policy)?, policy, set),
+    };
     // An unapproved edit does not remove what was written while the policy was approved; only deleting the policy does.
     let stays = verdict.reason == Reason::NoPolicy || (verdict.reason == Reason::Removed && old.is_some());
     if policy.is_none() && stays {

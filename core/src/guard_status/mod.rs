@@ -202,6 +202,7 @@ fn guard(
     let state = match (&policy, &record, is_same || verdict.patch.is_empty()) {
         (None, None, _) => State::NoPolicy,
         (None, Some(_), _) => State::Leaving,
+        (Some(_), _, _) if verdict.reason == Reason::NotApplicable => State::NotApplicable,
         (Some(_), Some(_), true) => State::Guarded,
         (Some(_), None, true) => State::NotApplicable,
         (Some(_), Some(_), false) if verdict.reason == Reason::Removed => State::NotApplicable,

@@ -47,7 +47,7 @@ fn budgets(set: &Guarded<'_>, objects: &Objects<'_>) -> Vec<Finding> {
         }
     }
     if let [(_, own)] = selecting[..]
-        && set.policy.is_some_and(|policy| policy.protect.disruption_budget)
+        && set.policy.is_some_and(|policy| policy.protect.disruption_budget && policy.origin.is_none())
     {
         let message = format!("PodDisruptionBudget {} already selects the pods of StatefulSet {}", name(own), set.name);
         findings.push(set.find(OWN_BUDGET_STAYS, &["spec", "template", "metadata", "labels"], message));

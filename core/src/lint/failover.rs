@@ -6,6 +6,7 @@ use super::objects::{Finding, Guarded};
 use super::rule::{FAILOVER_IMPOSSIBLE, FAILOVER_WEAK, SECOND_FAILOVER};
 use crate::kubernetes::{list, text};
 use crate::policy::{Loss, Policy, TakeOver};
+use crate::recognition::{Arrangement, Database};
 
 /// Words in an image or its arguments, and what chooses the primary there.
 const DECIDES: [(&str, &str); 11] = [
@@ -27,13 +28,10 @@ const MIN_REPLICAS: &str = "min-replicas-to-write";
 pub(super) fn check(set: &Guarded<'_>) -> Vec<Finding> {
     let Some(rules) = set.policy.and_then(Policy::take_over) else { return Vec::new() };
     let (name, words) = (set.name, words(set));
-    if let Some((_, what)) = DECIDES.iter().find(|(word, _)| words.replace('-', "_").contains(&word.replace('-', "_"))) {
+    if let Some(what) = decider(set, &words) {
         return vec![set.find(SECOND_FAILOVER, &[], format!("in StatefulSet {name}, {what} chooses the primary by itself"))];
     }
     let (mut errors, mut warnings) = (Vec::new(), Vec::new());
-    errors.extend(
-        set.is_ordered().then(|| "is OrderedReady, so a pod that waits keeps those after it from being created".to_owned()),
-    );
     match set.replicas() {
         1 => errors.push("has no replica".to_owned()),
         2 => warnings.push("has one replica: once it has taken over, no other one acknowledges its writes".to_owned()),
@@ -46,9 +44,7 @@ pub(super) fn check(set: &Guarded<'_>) -> Vec<Finding> {
             (rules.loss == Loss::None)
                 .then(|| "is a Redis, whose replication is asynchronous: write `loss: unreplicated`".to_owned()),
         );
-        warnings.extend(
-            (!words.contains(MIN_REPLICAS)).then(|| format!("lacks --{MIN_REPLICAS}, so a primary that is cut off writes on")),
-        );
+        warnings.extend(redis(set));
     }
     let spreads = ["/spec/template/spec/affinity/podAntiAffinity", "/spec/template/spec/topologySpreadConstraints"];
     if spreads.iter().all(|pointer| set.set.pointer(pointer).is_none())
@@ -59,6 +55,37 @@ pub(super) fn check(set: &Guarded<'_>) -> Vec<Finding> {
     let find = |rule, what: String| set.find(rule, &["spec"], format!("StatefulSet {name} {what}"));
     let errors = errors.into_iter().map(|what| find(FAILOVER_IMPOSSIBLE, what));
     errors.chain(warnings.into_iter().map(|what| find(FAILOVER_WEAK, what))).collect()
+}
+
+/// What chooses the primary by itself. A start script can name Sentinel without using it, so words count only for an unknown database.
+fn decider(set: &Guarded<'_>, words: &str) -> Option<&'static str> {
+    let named = || DECIDES.iter().find(|(word, _)| words.replace('-', "_").contains(&word.replace('-', "_")));
+    let Some(found) = set.recognised() else { return named().map(|(_, what)| *what) };
+    match (found.database, &found.arrangement) {
+        (_, Arrangement::Sentinel { .. }) => Some("Sentinel"),
+        (_, Arrangement::RedisCluster) => Some("Redis Cluster"),
+        (_, Arrangement::Manager(manager)) => Some(manager),
+        (Database::Redis | Database::Postgres, _) => None,
+        (Database::MySql | Database::MongoDb, _) => named().map(|(_, what)| *what),
+        (database, _) => Some(database.title()),
+    }
+}
+
+/// Settings without which a failover of Redis loses more. They can be in any file, so nothing is said while one is missing.
+fn redis(set: &Guarded<'_>) -> Vec<String> {
+    let Some(found) = set.recognised().filter(|found| found.settings.is_complete()) else { return Vec::new() };
+    let lacks = [
+        (
+            MIN_REPLICAS,
+            "lacks min-replicas-to-write, so no replica is promoted after the loss of a node until that node is tainted out-of-service",
+        ),
+        (
+            "appendonly yes",
+            "lacks `appendonly yes`, so a crashed primary can return with its last snapshot, and the replicas copy that. If the pods have data, \
+             run `CONFIG SET appendonly yes` in each of them before you change the configuration, or they restart empty",
+        ),
+    ];
+    lacks.into_iter().filter(|(setting, _)| !found.settings.says(setting)).map(|(_, what)| what.to_owned()).collect()
 }
 
 /// The setting has to be on the command line: a reload can empty it in a file, which acknowledges every commit that waits.

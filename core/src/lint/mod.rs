@@ -11,6 +11,7 @@
 //! | `policies`, `variables` | the policies themselves |
 //! | `readable`, `template` | whether the webhook can read a StatefulSet, and write into its pods |
 //! | `ordering`, `stopping` | how pods start and stop |
+//! | `fit` | whether the policy suits the database, the chart and the image |
 //! | `engine` | what a policy with `from` expects of the StatefulSet |
 //! | `failover` | whether a replica could take over |
 //! | `data`, `network`, `availability` | volumes, Services, and how many pods may be away |
@@ -19,6 +20,7 @@ mod availability;
 mod data;
 mod engine;
 mod failover;
+mod fit;
 mod network;
 mod objects;
 mod ordering;
@@ -31,6 +33,10 @@ mod template;
 mod tests;
 mod variables;
 
+use serde_json::Value;
+
+use crate::policy::Policy;
+
 pub use objects::{Finding, Objects, Subject};
 pub use rule::{Level, RULES, Rule};
 
@@ -39,13 +45,14 @@ pub use rule::{Level, RULES, Rule};
 pub fn check(objects: &Objects<'_>) -> Vec<Finding> {
     let mut findings = policies::check(objects);
     for guarded in objects.guarded() {
-        if let Some(finding) = readable::check(&guarded) {
+        if let Some(finding) = readable::check(&guarded).or_else(|| fit::check(&guarded)) {
             findings.push(finding);
             continue;
         }
         findings.extend(policies::not_guarded(&guarded, objects));
         findings.extend(policies::opt_out_in_vain(&guarded));
         findings.extend(engine::check(&guarded, objects));
+        findings.extend(fit::pinned_service(&guarded, objects));
         findings.extend(ordering::check(&guarded));
         findings.extend(network::check(&guarded, objects));
         findings.extend(data::check(&guarded));
@@ -56,4 +63,20 @@ pub fn check(objects: &Objects<'_>) -> Vec<Finding> {
     }
     findings.sort_by_key(|finding| finding.subject);
     findings
+}
+
+/// The errors that show in a StatefulSet alone, and of which the webhook does not warn by itself. These rules do not ask the webhook.
+pub(crate) fn errors_of(set: &Value, policy: &Policy) -> Vec<Finding> {
+    let objects = Objects { policies: vec![policy], sets: vec![set], ..Objects::default() };
+    let Some(guarded) = objects.guarded().next() else { return Vec::new() };
+    if let Some(finding) = fit::check(&guarded) {
+        return vec![finding];
+    }
+    let all = [
+        engine::check(&guarded, &objects),
+        ordering::check(&guarded),
+        failover::check(&guarded),
+        availability::check(&guarded, &objects),
+    ];
+    all.into_iter().flatten().filter(|finding| finding.rule.level == Level::Error).collect()
 }

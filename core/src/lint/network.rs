@@ -24,7 +24,10 @@ pub(super) fn check(set: &Guarded<'_>, objects: &Objects<'_>) -> Option<Finding>
         let message = format!("{who} of StatefulSet {} uses names of pods, but its Service {wanted} is not headless", set.name);
         return find(SERVICE_NOT_HEADLESS, message);
     }
-    if service.pointer("/spec/publishNotReadyAddresses") == Some(&Value::Bool(true)) {
+    // Basic policies, and those for Redis from their second version on, are made for charts whose Service has only ready pods.
+    let is_redis =
+        set.policy.and_then(Policy::engine).is_some_and(|(engine, version)| engine.starts_with("redis") && version > 1);
+    if service.pointer("/spec/publishNotReadyAddresses") == Some(&Value::Bool(true)) || set.has_basic_policy() || is_redis {
         return None;
     }
     let hook = hook_with_names(set, wanted)?;

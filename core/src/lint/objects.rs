@@ -1,5 +1,6 @@
 //! What is checked together, and what is found.
 
+use std::cell::OnceCell;
 use std::collections::BTreeMap;
 
 use serde_json::Value;
@@ -7,6 +8,7 @@ use serde_json::Value;
 use super::rule::Rule;
 use crate::kubernetes::{list, name, name_of, text, texts};
 use crate::policy::{Policy, opt_out};
+use crate::recognition::{self, Recognised, Settings};
 
 /// The objects of one namespace that were given. Others may exist in the cluster.
 #[derive(Clone, Debug, Default)]
@@ -21,18 +23,20 @@ pub struct Objects<'a> {
     pub services: Vec<&'a Value>,
     /// Its PodDisruptionBudgets.
     pub budgets: Vec<&'a Value>,
+    /// Its other objects, such as ConfigMaps and Jobs, which tell what the pods do.
+    pub others: Vec<&'a Value>,
     /// The names of the PriorityClasses of the cluster, which belong to no namespace.
     pub classes: Vec<&'a str>,
 }
 
 impl<'a> Objects<'a> {
     /// The StatefulSets, each with its policy.
-    pub(super) fn guarded(&self) -> impl Iterator<Item = Guarded<'a>> {
+    pub(super) fn guarded(&'a self) -> impl Iterator<Item = Guarded<'a>> {
         self.sets.iter().enumerate().map(|(at, set)| Guarded::new(at, set, self))
     }
 
     /// The StatefulSets that this policy guards.
-    pub(super) fn guarded_by(&self, policy: &Policy) -> impl Iterator<Item = Guarded<'a>> {
+    pub(super) fn guarded_by(&'a self, policy: &Policy) -> impl Iterator<Item = Guarded<'a>> {
         self.guarded().filter(|set| set.policy.is_some_and(|guard| guard.name == policy.name))
     }
 }
@@ -79,15 +83,39 @@ pub(super) struct Guarded<'a> {
     pub(super) policy: Option<&'a Policy>,
     /// The other policies that select it.
     pub(super) others: Vec<&'a str>,
+    /// The StatefulSets and the other objects of its namespace.
+    around: [&'a [&'a Value]; 2],
+    recognised: OnceCell<Option<Recognised<'a>>>,
 }
 
 impl<'a> Guarded<'a> {
-    fn new(at: usize, set: &'a Value, objects: &Objects<'a>) -> Self {
+    fn new(at: usize, set: &'a Value, objects: &'a Objects<'a>) -> Self {
         let annotations = texts(set, "/metadata/annotations");
         let is_out = opt_out::is_out(&annotations);
         let chosen = Policy::choose(objects.policies.iter().copied(), &texts(set, "/metadata/labels"), &annotations);
         let (policy, others) = chosen.map_or((None, Vec::new()), |(policy, others)| (Some(policy), others));
-        Self { at, set, name: name(set), is_out, policy, others }
+        let around = [objects.sets.as_slice(), objects.others.as_slice()];
+        Self { at, set, name: name(set), is_out, policy, others, around, recognised: OnceCell::new() }
+    }
+
+    /// Its database, if that is one for which there are built-in policies.
+    pub(super) fn recognised(&self) -> Option<&Recognised<'a>> {
+        self.recognised.get_or_init(|| recognition::recognise(self.set, &self.around.concat()).ok()).as_ref()
+    }
+
+    /// The settings of its pods, with the variables of this container.
+    pub(super) fn settings(&self, container: &Value) -> Settings {
+        Settings::of(self.set, container, &self.around.concat())
+    }
+
+    /// Whether its policy is a built-in one, or a copy of one.
+    pub(super) fn has_built_in_policy(&self) -> bool {
+        self.policy.and_then(Policy::engine).is_some()
+    }
+
+    /// Whether its policy is a built-in one that leaves the cluster to the chart.
+    pub(super) fn has_basic_policy(&self) -> bool {
+        self.policy.and_then(Policy::engine).is_some_and(|(engine, _)| recognition::is_basic(engine))
     }
 
     pub(super) fn find(&self, rule: &'static Rule, path: &[&str], message: String) -> Finding {

@@ -81,8 +81,23 @@ rules! {
     DOUBTFUL_POLICY "doubtful-policy" Warning
         "This part of the policy is valid, but hardly means what its author wants."
         "Write it as the message says."
+    WRONG_DATABASE "wrong-database" Error
+        "The scripts of a built-in policy work only in the container of their own database. The webhook does not write such a policy into \
+         a StatefulSet of another database."
+        "Give the policy a selector that only the StatefulSets of its database match, and name the database's container in `container`."
+    ENGINE_CONFLICT "engine-conflict" Error
+        "The policy is made for another kind of cluster. If both the chart and the policy create data, add members or choose the primary, \
+         they undo each other's work, and writes can fail or get lost."
+        "Run `guardian new` without --for: it chooses the policy that fits."
+    ENGINE_CANNOT_WORK "engine-cannot-work" Error
+        "The scripts that `from` names fail without this."
+        "Change the StatefulSet or `with` as reported. Or run `guardian new` without --for: a basic policy may fit without a change."
+    PINNED_SERVICE "pinned-service" Error
+        "After a switchover or a failover, this Service leads to a replica, so its clients can no longer write."
+        "Write `role: {pinned: move}` in the policy: then the guardian points the Service to the primary. Or use a basic policy, which \
+         leaves the primary where it is."
     ENGINE_NEEDS "engine-needs" Warning
-        "The scripts that `from` names fail without this, unless the image provides it."
+        "The scripts that `from` names fail without this, unless the image or an object outside of the files provides it."
         "Change the StatefulSet or `with` as reported. For scripts of your own, run `guardian new --full`."
     ENGINE_UNSAFE "engine-unsafe" Warning
         "This version of a built-in policy can lose data or leak a password. A later version corrects that."
@@ -156,7 +171,7 @@ rules! {
         "Remove the hook `failover`. `role` follows what the database decides."
     FAILOVER_IMPOSSIBLE "failover-impossible" Error
         "No replica could take over, or it would lose writes although the policy says that it does not."
-        "Change the StatefulSet as reported. podManagementPolicy can be changed only by recreating it with --cascade=orphan."
+        "Change the StatefulSet as reported."
     FAILOVER_WEAK "failover-weak" Warning
         "A replica takes over from a server that has crashed. But after the loss of a node none may be able to, or writes may stop or get lost."
         "Change the StatefulSet as reported."

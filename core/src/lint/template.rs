@@ -15,7 +15,7 @@ use crate::admission::{Reason, patience, ready_within};
 use crate::kubernetes::{self, list, name_of};
 use crate::lifecycle::{ContainerSpec, obstacles};
 use crate::names;
-use crate::policy::{Action, HookKind, InitOrder, Policy};
+use crate::policy::{Action, Condition, HookKind, InitOrder, Policy};
 
 /// `classes` are the names of the given PriorityClasses.
 pub(super) fn check(set: &Guarded<'_>, classes: &[&str]) -> Vec<Finding> {
@@ -29,12 +29,15 @@ pub(super) fn check(set: &Guarded<'_>, classes: &[&str]) -> Vec<Finding> {
         findings.push(why);
         return findings;
     }
-    findings.extend(no_resources(set));
+    // The scripts of a built-in policy are small, and their timeouts are upper bounds during which the server answers its probes.
+    let is_own = !set.has_built_in_policy();
+    let watches_usage = policy.rules.iter().any(|rule| matches!(rule.when, Condition::Usage { .. }));
+    findings.extend(no_resources(set).filter(|_| is_own || watches_usage));
     findings.extend(resize_of_no_use(set, policy));
     findings.extend(stopping::check(set, policy));
     findings.extend(init_too_early(set, policy));
     findings.extend(own_startup_probe(set, policy));
-    findings.extend(liveness(set, policy));
+    findings.extend(liveness(set, policy).filter(|_| is_own));
     findings
 }
 

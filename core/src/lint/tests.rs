@@ -25,6 +25,8 @@ struct Case {
     service: BTreeMap<String, Value>,
     /// What each says in its `spec`, and its `labels`.
     budgets: Vec<Value>,
+    /// ConfigMaps and other objects.
+    others: Vec<Value>,
     finds: Vec<String>,
 }
 
@@ -40,6 +42,7 @@ impl Default for Case {
             second: BTreeMap::new(),
             service: BTreeMap::new(),
             budgets: Vec::new(),
+            others: Vec::new(),
             finds: Vec::new(),
         }
     }
@@ -87,6 +90,7 @@ impl Case {
             sets: [&set].into_iter().take(self.sets).chain((!self.second.is_empty()).then_some(&second)).collect(),
             services: vec![&service],
             budgets: budgets.iter().collect(),
+            others: self.others.iter().collect(),
             classes: vec!["critical"],
             has_unusable_policy: self.unusable,
         })
@@ -209,6 +213,7 @@ fn objects_that_make_no_sense_are_looked_at_without_a_panic() {
             sets: vec![object],
             services: vec![object],
             budgets: vec![object, object],
+            others: vec![object],
             classes: Vec::new(),
             has_unusable_policy: false,
         };

@@ -26,13 +26,16 @@ const RUN: [&str; 9] = [
     "GUARDIAN_ROLE",
 ];
 
+/// What only the commands of a drill get. They can share a script with hooks.
+const OF_DRILLS: &str = "GUARDIAN_HOST";
+
 /// Reports each variable that a shell would find empty, once for each command.
 pub(super) fn check(policy: &Policy, subject: Subject, objects: &Objects<'_>) -> Vec<Finding> {
     let mut findings = Vec::new();
     for (path, program) in policy.programs() {
         let given = given(&path);
         for (name, has_default) in used(program) {
-            let exists = given_by_controller().any(|other| other == name);
+            let exists = name == OF_DRILLS || given_by_controller().any(|other| other == name);
             // A script that several hooks share may ask which one it is.
             let is_meant = exists && (has_default || mentions(program, "GUARDIAN_HOOK"));
             if is_meant || given.contains(&name) || is_set_elsewhere(program, name, objects) {

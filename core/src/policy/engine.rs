@@ -131,6 +131,8 @@ pub struct Need {
     pub given: Vec<String>,
     /// The versions of the policy that need it. Empty for all.
     pub versions: Vec<usize>,
+    /// Whether the scripts may work all the same, because of something that manifests do not show. Then lint only warns.
+    pub uncertain: bool,
     /// What to write.
     pub write: String,
 }

@@ -164,10 +164,16 @@ impl Policy {
         Some(TakeOver { hook, fence: self.hooks.fence.as_ref()?, role: self.role.as_deref()?, terms: hook.terms.as_deref()? })
     }
 
+    /// The name and version of the built-in policy that it is, or copies.
+    #[must_use]
+    pub fn engine(&self) -> Option<(&'static str, usize)> {
+        self.origin.as_ref().map(|origin| (origin.engine, origin.version)).or(self.built_in)
+    }
+
     /// A warning if it is, or copies, a version of a built-in policy that can lose data or leak a password.
     #[must_use]
     pub fn harm(&self) -> Option<String> {
-        let (name, version) = self.origin.as_ref().map(|origin| (origin.engine, origin.version)).or(self.built_in)?;
+        let (name, version) = self.engine()?;
         let engine = Engine::find(name)?;
         let harm = engine.card.versions.get(version.checked_sub(1)?)?.harm.as_ref()?;
         Some(format!("{name}@{version} {harm}: write `from: {}`, then restart the pods", engine.newest()))
@@ -179,7 +185,7 @@ impl Policy {
         if let Some(own) = &self.drill {
             return Some(Drill::clone(own));
         }
-        let (name, version) = self.origin.as_ref().map(|origin| (origin.engine, origin.version)).or(self.built_in)?;
+        let (name, version) = self.engine()?;
         let engine = Engine::find(name).filter(|_| version == 1)?;
         let newest = parse(&self.name, engine.data(engine.card.versions.len())?).ok()?;
         let mut drill = Drill::clone(newest.drill.as_deref()?);

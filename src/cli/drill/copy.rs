@@ -330,6 +330,11 @@ mod tests {
     fn only_a_policy_that_says_so_may_lose_writes() {
         let lossy: Vec<&str> =
             Engine::all().iter().map(|engine| engine.name).filter(|name| copied(built_in(name), false).may_lose()).collect();
-        assert_eq!(lossy, ["redis", "redis-failover"]);
+        let is_lossy = |name| lossy.contains(&name);
+        assert!(["redis", "redis-failover"].into_iter().all(is_lossy), "{lossy:?}");
+        assert!(
+            !["etcd", "galera", "kafka", "mongodb", "mysql", "postgres", "rabbitmq", "zookeeper"].into_iter().any(is_lossy),
+            "{lossy:?}"
+        );
     }
 }

@@ -4,8 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 
 use guardian_core::kubernetes::{self, image_name, list, text};
+use guardian_core::policy::Engine;
+use guardian_core::recognition::{Database, is_basic};
 use serde_json::{Map, Value};
 
+use super::choice::Choice;
 use super::services::{self, Service};
 use super::{Objects, failover};
 
@@ -19,21 +22,45 @@ pub(super) struct Fit<'s> {
     ports: BTreeMap<u64, u64>,
     services: Vec<Service<'s>>,
     pub(super) labels: Map<String, Value>,
+    /// Whether the container of the database was recognised, and not guessed.
+    is_recognised: bool,
+    /// Whether the scripts find ports and folders by themselves.
+    is_basic: bool,
 }
 
 impl<'s> Fit<'s> {
-    pub(super) fn of(policy: &str, example: &Objects<'s>, objects: &Objects<'s>) -> Self {
-        let theirs = Server::of(example.set, None);
-        let ours = Server::of(objects.set, Some(&theirs));
+    pub(super) fn of(engine: &Engine, example: &Objects<'s>, objects: &Objects<'s>) -> Self {
+        let is_meant =
+            |container: &&Value| Database::of_engine(engine.name).is_some_and(|database| database.may_run_in(container));
+        let recognised = |objects: &Objects<'s>| objects.recognised().ok().map(|found| found.container).filter(is_meant);
+        let theirs = Server::of(example.set, recognised(example), None);
+        let container = recognised(objects);
+        let ours = Server::of(objects.set, container, Some(&theirs));
         let ports = theirs.ports.iter().filter_map(|port| Some((port.number, ours.port(port, &theirs)?)));
         let ports: BTreeMap<u64, u64> = ports.collect();
         let mut services = services::of(example, objects, theirs.name, |port| ports.get(&port).copied().unwrap_or(port));
-        services.retain(|service| has_word(policy, service.theirs));
-        Self { theirs, ours, ports, services, labels: labels(objects.set) }
+        services.retain(|service| has_word(engine.example(), service.theirs) && !is_basic(engine.name));
+        Self {
+            theirs,
+            ours,
+            ports,
+            services,
+            labels: labels(objects),
+            is_recognised: container.is_some(),
+            is_basic: is_basic(engine.name),
+        }
+    }
+
+    /// Whether the first volume of the StatefulSet is mounted at this path.
+    pub(super) fn is_the_volume(&self, path: &str) -> bool {
+        self.ours.volumes.first().is_some_and(|volume| volume.path.trim_end_matches('/') == path)
     }
 
     /// A text with the ports, the volume and the Services of this StatefulSet.
     pub(super) fn here(&self, text: &str) -> String {
+        if self.is_basic {
+            return text.to_owned();
+        }
         let volume = self.theirs.volumes.first().zip(self.ours.volumes.first());
         let volume = volume.map(|(from, to)| (from.path.to_owned(), to.path.trim_end_matches('/').to_owned()));
         let called = self.services.iter().map(|service| (service.theirs.to_owned(), service.ours.clone()));
@@ -50,10 +77,12 @@ impl<'s> Fit<'s> {
     pub(super) fn about_the_set(&self, objects: &Objects<'_>) -> Vec<String> {
         let (ours, mut all) = (&self.ours, Vec::new());
         let others = ours.others.join(", ");
-        all.extend(self.container().map(|name| format!("the database is taken to run in the container {name}, not in {others}")));
+        let guessed = self.container().filter(|_| !self.is_recognised);
+        all.extend(guessed.map(|name| format!("the database is taken to run in the container {name}, not in {others}")));
         match ours.volumes.as_slice() {
-            [] => all.push("the StatefulSet has no volume of its own, so each new pod comes without data".to_owned()),
+            [] => all.push("the database has no persistent volume, so each new pod starts without data".to_owned()),
             [_] => {}
+            _ if self.is_basic => {}
             [data, others @ ..] => {
                 let others = others.iter().map(|volume| volume.name).collect::<Vec<_>>().join(", ");
                 all.push(format!(
@@ -82,24 +111,31 @@ pub(super) fn metadata(set: &Value) -> String {
     format!("  name: {}-policy\n{}", kubernetes::name(set), namespace.unwrap_or_default())
 }
 
-/// `policy` was made for the StatefulSet of `example`, and becomes one for that of `objects`. Comments in front say what a person has to decide.
-pub(super) fn adapt(policy: &str, example: &Objects<'_>, objects: &Objects<'_>) -> String {
-    let fit = Fit::of(policy, example, objects);
+/// The built-in policy was made for the StatefulSet of `example`, and becomes one for that of `objects`. Comments in front say what a person has to decide.
+pub(super) fn adapt(choice: &Choice, example: &Objects<'_>, objects: &Objects<'_>) -> String {
+    let policy = choice.engine.example();
+    let fit = Fit::of(choice.engine, example, objects);
     let Fit { theirs, ours, labels, .. } = &fit;
     let lacks = failover::lacks(policy, example.set, objects.set);
     let policy = &if lacks.is_some() { failover::commented_out(policy) } else { policy.to_owned() };
     let mut all = fit.about_the_set(objects);
     // The last script runs only in a drill, so nothing about it has to be decided now.
     let hooks = policy.split("\n  drill.sh: |").next().unwrap_or_default();
-    all.extend(decisions(hooks, theirs, ours));
-    all.extend(lacks);
-    all.extend(paths(hooks, (example.set, theirs), (objects.set, ours)));
+    if !fit.is_basic {
+        all.extend(decisions(hooks, theirs, ours));
+        all.extend(lacks);
+        all.extend(paths(hooks, (example.set, theirs), (objects.set, ours)));
+    }
+    if objects.lacks_shell() && !policy.contains(" shell: ") {
+        all.push("the image has no shell: add `inject: {shell: \"busybox:1.37-musl\"}` to the policy".to_owned());
+    }
 
     let (before, name) = (kubernetes::name(example.set), kubernetes::name(objects.set));
     let named = ["StatefulSet", "guardian run"].map(|words| (format!("{words} {before}"), format!("{words} {name}")));
     let policy = replaced(&fit.here(policy), &named);
     let (about, rest) = policy.split_once("apiVersion:").unwrap_or(("", &policy));
-    let mut out = format!("{about}{}apiVersion:", head(&all));
+    let remarks: String = choice.remarks.iter().map(|remark| format!("# {remark}\n")).collect();
+    let mut out = format!("{about}{remarks}{}apiVersion:", head(&all));
     let mut selected = false;
     for line in rest.split_inclusive('\n') {
         let depth = line.len() - line.trim_start().len();
@@ -132,17 +168,22 @@ fn shared(labels: &Map<String, Value>, objects: &Objects<'_>) -> Option<String> 
                 .to_owned(),
         );
     }
-    let is_selected = |set: &&Value| {
-        let own = set.pointer("/metadata/labels");
-        labels.iter().all(|(key, value)| own.and_then(|own| own.get(key)) == Some(value))
-    };
-    let others: Vec<&str> = objects.other_sets().filter(is_selected).map(kubernetes::name).collect();
+    let others = also_selected(labels, objects);
     (!others.is_empty()).then(|| {
         let others = others.join(", ");
         format!(
             "the policy also selects the StatefulSet {others}: give this one and its pods a label of their own, and select that"
         )
     })
+}
+
+/// The names of the other StatefulSets that have these labels.
+fn also_selected<'v>(labels: &Map<String, Value>, objects: &Objects<'v>) -> Vec<&'v str> {
+    let is_selected = |set: &&Value| {
+        let own = set.pointer("/metadata/labels");
+        labels.iter().all(|(key, value)| own.and_then(|own| own.get(key)) == Some(value))
+    };
+    objects.other_sets().filter(is_selected).map(kubernetes::name).collect()
 }
 
 pub(super) fn selector(labels: &Map<String, Value>) -> String {
@@ -164,11 +205,12 @@ fn is_keyword(word: &str) -> bool {
 }
 
 /// The labels by which a policy selects the StatefulSet.
-fn labels(set: &Value) -> Map<String, Value> {
-    let of = |path: &str| set.pointer(path).and_then(Value::as_object).cloned().unwrap_or_default();
+fn labels(objects: &Objects<'_>) -> Map<String, Value> {
+    let of = |path: &str| objects.set.pointer(path).and_then(Value::as_object).cloned().unwrap_or_default();
     let (own, pods) = (of("/metadata/labels"), of("/spec/selector/matchLabels"));
     let both: Map<String, Value> = own.clone().into_iter().filter(|(key, value)| pods.get(key) == Some(value)).collect();
-    if both.is_empty() { own.into_iter().filter(|(key, _)| !PASSING.contains(&key.as_str())).collect() } else { both }
+    let needs_more = both.is_empty() || !also_selected(&both, objects).is_empty();
+    if needs_more { own.into_iter().filter(|(key, _)| !PASSING.contains(&key.as_str())).collect() } else { both }
 }
 
 struct Port<'s> {
@@ -202,8 +244,8 @@ struct Server<'s> {
 }
 
 impl<'s> Server<'s> {
-    /// The server of a StatefulSet: the container with a volume, or else the one that is most like that of `example`.
-    fn of(set: &'s Value, example: Option<&Server<'_>>) -> Self {
+    /// The server of a StatefulSet: the recognised container, or else the one with a volume, or else the one most like that of `example`.
+    fn of(set: &'s Value, recognised: Option<&'s Value>, example: Option<&Server<'_>>) -> Self {
         let containers = list(set, "/spec/template/spec/containers");
         let differs = |container: &&Value| {
             let (name, image) = (text(container, "/name"), image_name(container));
@@ -211,7 +253,7 @@ impl<'s> Server<'s> {
             let is_like = |example: &Server<'_>| image.contains(example.name) || image.contains(example.image);
             (volumes(set, container).is_empty(), !example.is_some_and(is_same), !example.is_some_and(is_like))
         };
-        let container = containers.iter().min_by_key(differs).unwrap_or(&Value::Null);
+        let container = recognised.or_else(|| containers.iter().min_by_key(differs)).unwrap_or(&Value::Null);
         let port = |port: &'s Value| {
             Some(Port { name: port.get("name").and_then(Value::as_str), number: port.get("containerPort")?.as_u64()? })
         };
@@ -248,9 +290,11 @@ impl<'s> Server<'s> {
     }
 }
 
-/// The volumeClaimTemplates that a container mounts, in their order.
+/// The volumeClaimTemplates that a container mounts, in their order, and then its other PVCs.
 fn volumes<'s>(set: &'s Value, container: &'s Value) -> Vec<Volume<'s>> {
     let claims = list(set, "/spec/volumeClaimTemplates").iter().map(|claim| text(claim, "/metadata/name"));
+    let others = list(set, "/spec/template/spec/volumes").iter().filter(|volume| volume.get("persistentVolumeClaim").is_some());
+    let claims = claims.chain(others.map(kubernetes::name_of));
     let mounted = |name| {
         let mount = list(container, "/volumeMounts").iter().find(|mount| text(mount, "/name") == name)?;
         Some(Volume { name, path: text(mount, "/mountPath") })

@@ -2,6 +2,7 @@
 
 use guardian_core::kubernetes::{self, text};
 use guardian_core::names;
+use guardian_core::recognition::Arrangement;
 use serde_json::Value;
 
 use super::Objects;
@@ -54,4 +55,13 @@ fn is_for(service: &Value, objects: &Objects<'_>, role: Option<&Value>, port: u6
         && !others.is_empty()
         && selects(objects.set)
         && !objects.other_sets().any(selects)
+}
+
+/// The Service of the Sentinels, if they run outside of the pods and only one Service has their port.
+pub(super) fn of_sentinel<'v>(objects: &Objects<'v>) -> Option<&'v str> {
+    let has_port =
+        |service: &&Value| kubernetes::list(service, "/spec/ports").iter().any(|port| port.get("port") == Some(&26379.into()));
+    let services: Vec<&Value> = objects.services().filter(has_port).collect();
+    let is_elsewhere = objects.recognised().ok()?.arrangement == Arrangement::Sentinel { is_in_pod: false };
+    services.first().filter(|_| is_elsewhere && services.len() == 1).map(|service| kubernetes::name(service))
 }

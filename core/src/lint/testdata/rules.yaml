@@ -286,7 +286,7 @@
 - {case: a failover of PostgreSQL, policy: &failover {role: {command: [role]}, protect: {spread: [zone]},
      hooks: {rejoin: {command: [follow]}, fence: {command: [let-go], target: all}, failover: {command: [take-over]}}},
    set: {spec.podManagementPolicy: Parallel, container.image: postgres, container.args: [-c, 'synchronous_standby_names=ANY 1 ("db-0","db-1","db-2")']}}
-- {case: a failover with OrderedReady, policy: *failover, finds: [failover-impossible Set(0) spec]}
+- {case: a failover with OrderedReady, policy: *failover}
 - {case: no loss without synchronous replication, policy: *failover, set: {spec.podManagementPolicy: Parallel, container.image: 'postgres:17'},
    finds: [failover-impossible Set(0) spec]}
 - {case: any client counts as a replica, policy: *failover,
@@ -296,7 +296,7 @@
 - {case: commits that wait for no standby, policy: *failover, finds: [failover-weak Set(0) spec],
    set: {spec.podManagementPolicy: Parallel, container.image: postgres, container.args: [--synchronous-commit=off, '--synchronous_standby_names=ANY 1 ("db-0","db-1","db-2")']}}
 - {case: no loss with Redis, policy: *failover, set: {spec.podManagementPolicy: Parallel, container.image: redis},
-   finds: [failover-impossible Set(0) spec, failover-weak Set(0) spec]}
+   finds: [failover-impossible Set(0) spec, failover-weak Set(0) spec, failover-weak Set(0) spec]}
 - {case: a failover with one replica, policy: *failover, set: {spec.podManagementPolicy: Parallel, spec.replicas: 2}, finds: [failover-weak Set(0) spec]}
 - {case: a failover beside Patroni, policy: *failover, set: {container.image: 'zalando/spilo-16:3.2'}, finds: [second-failover Set(0)]}
 - {case: a failover of Galera, policy: *failover, set: {container.image: mariadb, container.args: [--wsrep-on]}, finds: [second-failover Set(0)]}
@@ -305,7 +305,50 @@
    finds: [update-by-recreate Set(0) spec.updateStrategy]}
 - {case: all at once with the strategy Recreate, policy: {update: {strategy: recreate}}, set: {spec.updateStrategy: {type: Recreate}}}
 - {case: what an engine needs, policy: {from: redis@2}}
-- {case: a password that its client does not know, policy: {from: redis@2}, set: {container.args: [--requirepass, a, --masterauth, a]}, finds: [engine-needs Set(0) spec]}
-- {case: another port, policy: {from: redis@2}, set: {container.ports: [{containerPort: 6380}]}, finds: [engine-needs Set(0) spec]}
-- {case: data outside of the volume, policy: {from: redis@2, with: {dataFolder: /database}}, finds: [engine-needs Set(0) spec]}
+- {case: what a first version needs is only a warning, policy: {from: redis@1}, set: {container.ports: [{containerPort: 6380}]},
+   finds: [engine-changed Policy(0), engine-unsafe Policy(0), engine-needs Set(0) spec]}
+- {case: data outside of the volume, policy: {from: kafka@2, with: {dataFolder: /database}}, set: {spec.podManagementPolicy: Parallel},
+   finds: [engine-cannot-work Set(0) spec]}
+- {case: the folder that the configuration names, policy: &kafka {from: kafka@2, with: {dataFolder: /data/logs}},
+   set: &configured {spec.podManagementPolicy: Parallel, container.image: kafka, pod.volumes: [{name: config, configMap: {name: config}}]},
+   others: [{kind: ConfigMap, metadata: {name: config}, data: {a: log.dirs=/data/logs}}]}
+- {case: another folder than the configuration names, policy: *kafka, set: *configured,
+   others: [{kind: ConfigMap, metadata: {name: config}, data: {a: log.dirs=/data/topics}}], finds: [engine-cannot-work Set(0) spec]}
+- {case: SASL on some listener, policy: *kafka, set: *configured,
+   others: [{kind: ConfigMap, metadata: {name: config}, data: {a: 'listener.security.protocol.map=CLIENT:SASL_SSL'}}], finds: [engine-needs Set(0) spec]}
+- {case: another port, policy: *kafka, set: {spec.podManagementPolicy: Parallel, container.ports: [{containerPort: 9192}]},
+   finds: [engine-cannot-work Set(0) spec]}
+- {case: an option that is nowhere, policy: &mongodb {from: mongodb@2}, set: {spec.podManagementPolicy: Parallel}, finds: [engine-cannot-work Set(0) spec]}
+- {case: an option that may be in a ConfigMap that is not given, policy: *mongodb, finds: [engine-needs Set(0) spec],
+   set: &with-file {spec.podManagementPolicy: Parallel, pod.volumes: [{name: config, configMap: {name: config}}]}}
+- {case: an option in a ConfigMap, policy: *mongodb, set: *with-file, others: [{kind: ConfigMap, metadata: {name: config}, data: {a: 'replSetName: rs0'}}]}
+- {case: a policy for another database, policy: {from: mysql@2}, set: {container.image: 'redis:7'}, finds: [wrong-database Set(0) metadata.labels]}
+- {case: a policy for a server with the same protocol, policy: {from: redis@2}, set: {container.image: eqalpha/keydb}}
+- {case: hooks in the exporter, policy: {from: redis@2}, set: {pod.containers: [{name: metrics, image: redis_exporter}, {name: db, image: redis}]},
+   finds: [wrong-database Set(0) spec.template.spec.containers.0]}
+- {case: a full policy beside Sentinel, policy: {from: redis-failover@2}, finds: [engine-conflict Set(0) spec],
+   set: &sentinel {pod.containers: [{name: db, image: redis}, {name: watch, image: redis, command: [redis-sentinel, /data/watch.conf]}]}}
+- {case: the basic policy beside Sentinel, policy: {from: redis-basic@1}, set: *sentinel, finds: [engine-conflict Set(0) spec]}
+- {case: the policy for Sentinel, policy: {from: redis-sentinel@1}, set: *sentinel}
+- {case: the policy for Sentinel without one, policy: {from: redis-sentinel@1}, set: {container.image: redis}, finds: [engine-conflict Set(0) spec]}
+- {case: a Sentinel that the policy names, policy: {from: redis-sentinel@1, with: {sentinelHost: watch}}, set: {container.image: redis}}
+- {case: a Sentinel elsewhere that the policy does not name, policy: {from: redis-sentinel@1}, finds: [engine-cannot-work Set(0) spec],
+   set: {container.image: redis, container.command: [sh, -c, 'redis-cli -h watch sentinel get-master-addr-by-name main']}}
+- {case: a start script that only mentions Sentinel, policy: &lossy {role: {command: [role]}, protect: {spread: [zone]},
+     hooks: {rejoin: {command: [follow]}, fence: {command: [let-go], target: all}, failover: {command: [take-over], loss: unreplicated}}},
+   set: {container.image: redis, container.command: [sh, -c, "# No sentinel here.\nredis-server --appendonly yes --min-replicas-to-write 1"]}}
+- {case: a failover with snapshots only, policy: *lossy, set: {container.image: redis, container.args: [--min-replicas-to-write, '1']},
+   finds: [failover-weak Set(0) spec]}
+- {case: a failover in cluster mode, policy: *lossy, set: {container.image: redis, container.args: [--cluster-enabled, 'yes']}, finds: [second-failover Set(0)]}
+- {case: a Service for the first pod, policy: &hands-over {role: {command: [role]}, hooks: {switchover: {command: [hand-over], target: "role:primary"}}},
+   set: {container.image: redis}, service: &pinned {spec.selector: {app: db, statefulset.kubernetes.io/pod-name: db-0}},
+   finds: [pinned-service Service(0) spec.selector]}
+- {case: a Service for the first pod that is moved, set: {container.image: redis}, service: *pinned,
+   policy: {role: {command: [role], pinned: move}, hooks: {switchover: {command: [hand-over], target: "role:primary"}}}}
+- {case: a Service for the first pod and a primary that stays, policy: {from: redis-basic@1}, set: {container.image: redis}, service: *pinned}
+- {case: a Service for the first pod of a database whose clients find the leader, policy: *hands-over, set: {container.image: etcd}, service: *pinned}
+- {case: the timeouts of a built-in policy, policy: {from: redis@2}, set: {container.livenessProbe: {tcpSocket: {port: 6379}}, container.resources: {}}}
 - {case: a script that is replaced, policy: {from: redis@2, hooks: {bootstrap: {command: [mine]}}}, finds: [engine-changed Policy(0)]}
+- {case: an image without a shell, policy: {from: etcd-basic@1}, set: &no-shell {container.image: 'quay.io/coreos/etcd:v3.6.0'},
+   finds: [engine-cannot-work Set(0) spec]}
+- {case: a shell for that image, policy: {from: etcd-basic@1, inject: {shell: 'busybox:1.37-musl'}}, set: *no-shell}

@@ -1,0 +1,242 @@
+//! Who forms the cluster of a database and chooses its primary.
+
+use std::fmt::{self, Display, Formatter};
+
+use serde_json::Value;
+
+use super::containers;
+use super::database::{self, Database, has_port, has_word, is_sentinel};
+use super::settings::Settings;
+use crate::kubernetes::{image_name, name, text};
+
+/// Who forms the cluster and chooses the primary. A text in a variant is the evidence, for messages.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Arrangement {
+    /// There is one pod, and no cluster.
+    Single,
+    /// There are several pods, and nothing makes them a cluster. That is the job of a full policy.
+    Nobody,
+    /// The start script makes pod 0 the primary, and the others its replicas.
+    FirstPod,
+    /// The template fixes the role: one StatefulSet has the primary, and another one the replicas.
+    TwoSets,
+    /// Sentinel chooses the primary.
+    Sentinel {
+        /// Whether it runs in the pods of the servers.
+        is_in_pod: bool,
+    },
+    /// Redis runs in cluster mode.
+    RedisCluster,
+    /// A program beside PostgreSQL, such as Patroni, chooses the primary.
+    Manager(&'static str),
+    /// The chart or its image forms the cluster, and the database elects.
+    Chart(&'static str),
+    /// The database forms its cluster from its configuration, and no script adds or removes members.
+    Itself,
+    /// The pods have no data: they are MongoDB's arbiters or routers.
+    WithoutData(&'static str),
+}
+
+/// As a clause about the StatefulSet.
+impl Display for Arrangement {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Single => f.write_str("it has a single pod"),
+            Self::Nobody => f.write_str("nothing in its manifests makes the pods a cluster"),
+            Self::FirstPod => f.write_str("its start script makes pod 0 the primary"),
+            Self::TwoSets => f.write_str("the primary and the replicas are in different StatefulSets"),
+            Self::Sentinel { .. } => f.write_str("Sentinel chooses the primary"),
+            Self::RedisCluster => f.write_str("it runs in cluster mode (Redis Cluster)"),
+            Self::Manager(manager) => write!(f, "{manager} chooses the primary"),
+            Self::Chart(evidence) => write!(f, "it forms its cluster itself ({evidence})"),
+            Self::Itself => f.write_str("it forms its cluster from its configuration"),
+            Self::WithoutData(what) => write!(f, "its pods are {what}, which have no data"),
+        }
+    }
+}
+
+/// All that is known about a StatefulSet.
+pub(super) struct Evidence<'a> {
+    pub(super) set: &'a Value,
+    pub(super) container: &'a Value,
+    pub(super) settings: &'a Settings,
+    pub(super) others: &'a [&'a Value],
+}
+
+pub(super) fn of(database: Database, evidence: &Evidence<'_>) -> Arrangement {
+    let found = match database {
+        Database::Redis => redis(evidence),
+        Database::Postgres => postgres(evidence),
+        Database::MySql => mysql(evidence),
+        Database::Galera => galera(evidence),
+        Database::MongoDb => mongodb(evidence),
+        Database::Kafka => kafka(evidence),
+        Database::RabbitMq => evidence.formed_by(&["peer_discovery", "cluster_formation", "join_cluster"]),
+        Database::Etcd => etcd(evidence),
+        Database::ZooKeeper => zookeeper(evidence),
+        Database::Nats | Database::OpenBao => Some(Arrangement::Itself),
+    };
+    match found {
+        None | Some(Arrangement::FirstPod | Arrangement::Itself) if evidence.replicas() == 1 => Arrangement::Single,
+        found => found.unwrap_or(Arrangement::Nobody),
+    }
+}
+
+fn redis(evidence: &Evidence<'_>) -> Option<Arrangement> {
+    let Evidence { set, container, settings, .. } = evidence;
+    let lists_nodes = ["REDIS_NODES", "VALKEY_NODES"].iter().any(|variable| settings.variables().contains_key(*variable));
+    if settings.says("cluster-enabled yes") || lists_nodes || has_port(container, 16379) {
+        return Some(Arrangement::RedisCluster);
+    }
+    if containers(set).iter().any(is_sentinel) || has_port(container, 26379) {
+        return Some(Arrangement::Sentinel { is_in_pod: true });
+    }
+    let is_watched = || evidence.workloads_that_name_it().any(|(workload, _)| containers(workload).iter().any(is_sentinel));
+    if settings.says("get-master-addr-by-name") && fixed_role(settings).is_none() || is_watched() {
+        return Some(Arrangement::Sentinel { is_in_pod: false });
+    }
+    evidence.replication(settings.first_of(&["replicaof ", "slaveof "]).is_some())
+}
+
+fn postgres(evidence: &Evidence<'_>) -> Option<Arrangement> {
+    let managers = [
+        ("repmgr", "repmgr"),
+        ("patroni", "Patroni"),
+        ("spilo", "Patroni"),
+        ("stolon", "Stolon"),
+        ("pg_autoctl", "pg_auto_failover"),
+    ];
+    let settings = evidence.settings;
+    let manager = managers.into_iter().find(|(word, _)| settings.says(word));
+    let follows = settings.first_of(&["primary_conninfo", "standby.signal", "write-recovery-conf"]).is_some()
+        // Without this option, pg_basebackup makes a backup, and no standby.
+        || settings.lines().any(|line| line.contains("pg_basebackup") && line.split(' ').any(|word| word == "-R"));
+    manager.map(|(_, manager)| Arrangement::Manager(manager)).or_else(|| evidence.replication(follows))
+}
+
+fn mysql(evidence: &Evidence<'_>) -> Option<Arrangement> {
+    if evidence.settings.says("group_replication_") {
+        return evidence.formed_by(&["START GROUP_REPLICATION", "bootstrap_group=ON", "createCluster"]);
+    }
+    evidence.replication(evidence.settings.first_of(&["change master to", "change replication source", "master_host="]).is_some())
+}
+
+/// Whether a MySQL or MariaDB server is a member of a Galera cluster.
+pub(super) fn is_galera(container: &Value, settings: &Settings) -> bool {
+    let is_configured = settings.first_of(&["gcomm://", "wsrep_on=ON", "wsrep-new-cluster", "wsrep-node-address"]).is_some();
+    let is_off = settings.says("wsrep_on=OFF") && !settings.says("wsrep_on=ON");
+    is_configured && !is_off || has_word(image_name(container), &["galera", "xtradb"]) || has_port(container, 4567)
+}
+
+fn galera(evidence: &Evidence<'_>) -> Option<Arrangement> {
+    // The full policy creates this file where the cluster is to start.
+    if evidence.settings.contains("/run/mysqld/first") {
+        return None;
+    }
+    evidence.formed_by(&["MARIADB_GALERA_CLUSTER_ADDRESS", "--wsrep-new-cluster", "safe_to_bootstrap", "galera_new_cluster"])
+}
+
+fn mongodb(evidence: &Evidence<'_>) -> Option<Arrangement> {
+    let settings = evidence.settings;
+    let mode = |variable: &str| settings.variables().get(variable).map(String::as_str);
+    if mode("MONGODB_REPLICA_SET_MODE") == Some("arbiter") {
+        return Some(Arrangement::WithoutData("arbiters"));
+    }
+    if mode("MONGODB_SHARDING_MODE") == Some("mongos") || settings.says("--configdb ") {
+        return Some(Arrangement::WithoutData("mongos routers"));
+    }
+    // Charts bring the script for a replica set also to a server that is none.
+    if evidence.replicas() == 1 && settings.first_of(&["--replSet ", "replSetName", "MONGODB_REPLICA_SET_NAME"]).is_none() {
+        return None;
+    }
+    evidence.formed_by(&["rs.initiate", "replSetInitiate", "MONGODB_INITIAL_PRIMARY_HOST", "MONGO_SIDECAR_POD_LABELS"])
+}
+
+fn kafka(evidence: &Evidence<'_>) -> Option<Arrangement> {
+    let settings = evidence.settings;
+    // The full policy expects what its example does: the first three pods are controllers, and further ones come and go.
+    let leaves_room = settings.says("roles=broker") && settings.first_of(&["< 3))", "-lt 3 "]).is_some();
+    let own = evidence.formed_by(&["zookeeper.connect=", "ZOOKEEPER_CONNECT=", "KAFKA_CFG_PROCESS_ROLES"]);
+    own.or((!leaves_room).then_some(Arrangement::Itself))
+}
+
+fn etcd(evidence: &Evidence<'_>) -> Option<Arrangement> {
+    let settings = evidence.settings;
+    let names_several = |members: &&str| members.split(" __").next().is_some_and(|members| members.matches("://").count() > 1);
+    if settings.after("initial-cluster=").iter().any(names_several) {
+        let is_variable = settings.variables().contains_key("ETCD_INITIAL_CLUSTER");
+        let evidence = if is_variable { "ETCD_INITIAL_CLUSTER names all members" } else { "--initial-cluster names all members" };
+        return Some(Arrangement::Chart(evidence));
+    }
+    evidence.formed_by(&["member add", "ETCD_ON_K8S", "discovery-srv", "--discovery=", "ETCD_DISCOVERY="])
+}
+
+fn zookeeper(evidence: &Evidence<'_>) -> Option<Arrangement> {
+    evidence.formed_by(&["ZOO_SERVERS", "ZOOKEEPER_SERVERS", "--servers=", "server.0=", "server.1=", ":2888:3888"])
+}
+
+/// The role that a variable such as `REDIS_REPLICATION_MODE` gives to every pod.
+pub(super) fn fixed_role(settings: &Settings) -> Option<&str> {
+    let mut modes = settings.variables().iter().filter(|(name, value)| name.ends_with("_REPLICATION_MODE") && !value.is_empty());
+    modes.next().map(|(_, role)| role.as_str())
+}
+
+pub(super) fn is_primary(role: &str) -> bool {
+    ["master", "primary"].contains(&role)
+}
+
+/// What a script has that treats pod 0 in another way than the others.
+const BY_ORDINAL: [&str; 8] = ["ordinal", "pod_index", "##*-", "*-0)", "*-0 ]", "-eq 0 ", "BASH_REMATCH", "-0$"];
+
+impl Evidence<'_> {
+    fn replicas(&self) -> u64 {
+        self.set.pointer("/spec/replicas").and_then(Value::as_u64).unwrap_or(1)
+    }
+
+    /// The chart forms the cluster if the pods, or a Job for them, have one of these phrases.
+    fn formed_by(&self, phrases: &[&'static str]) -> Option<Arrangement> {
+        let mut jobs = self.workloads_that_name_it().filter(|(workload, _)| text(workload, "/kind") == "Job");
+        let found = self.settings.first_of(phrases).or_else(|| jobs.find_map(|(_, settings)| settings.first_of(phrases)));
+        found.map(|phrase| Arrangement::Chart(phrase.trim_end_matches('=')))
+    }
+
+    /// The arrangement of a primary with replicas. `follows` is whether the settings make a server a replica.
+    fn replication(&self, follows: bool) -> Option<Arrangement> {
+        match fixed_role(self.settings) {
+            Some(role) if is_primary(role) && self.replicas() == 1 => {
+                self.has_replicas_elsewhere().then_some(Arrangement::TwoSets)
+            }
+            Some(_) => Some(Arrangement::TwoSets),
+            None if follows => {
+                let names_first = self.settings.says(&format!("{}-0", name(self.set)));
+                let tells_apart = names_first || !self.settings.is_complete() || self.settings.first_of(&BY_ORDINAL).is_some();
+                Some(if tells_apart { Arrangement::FirstPod } else { Arrangement::TwoSets })
+            }
+            None => None,
+        }
+    }
+
+    fn has_replicas_elsewhere(&self) -> bool {
+        self.workloads_that_name_it().any(|(_, settings)| fixed_role(&settings).is_some_and(|role| !is_primary(role)))
+    }
+
+    /// The other workloads whose settings have the name of the StatefulSet, of one of its pods, or of its Service.
+    fn workloads_that_name_it(&self) -> impl Iterator<Item = (&Value, Settings)> {
+        let is_other = |object: &&Value| (text(object, "/kind"), name(object)) != (text(self.set, "/kind"), name(self.set));
+        let workloads = self.others.iter().copied().filter(is_other).filter_map(|workload| {
+            let containers = containers(workload);
+            let server = database::server(containers).map(|(_, server)| server).or(containers.first())?;
+            Some((workload, Settings::of(workload, server, self.others)))
+        });
+        let (set, service) = (name(self.set), text(self.set, "/spec/serviceName"));
+        let first = format!("{set}-0");
+        workloads.filter(move |(_, settings)| {
+            let mut words =
+                settings.lines().flat_map(|line| line.split(|c: char| !c.is_ascii_alphanumeric() && !"-._".contains(c)));
+            let is_pod = |host: &str| {
+                host.split('.').next() == Some(&first) || !service.is_empty() && host.split('.').nth(1) == Some(service)
+            };
+            words.any(is_pod) || settings.variables().values().any(|value| value.split('.').next() == Some(set))
+        })
+    }
+}

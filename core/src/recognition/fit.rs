@@ -1,0 +1,101 @@
+//! Which built-in policy suits a StatefulSet, and which would work against it.
+//!
+//! Creating the data, managing the members and choosing the primary belong either to the chart or to the policy, and never to both. A full
+//! policy does these jobs, and a basic one leaves them to the chart.
+
+use serde_json::Value;
+
+use super::arrangement::{Arrangement, fixed_role, is_primary};
+use super::database::{self, Database, Unsupported};
+use super::{Recognised, containers};
+use crate::policy::Engine;
+
+/// Whether the built-in policy with this name leaves creation, membership and election to the chart.
+#[must_use]
+pub fn is_basic(engine: &str) -> bool {
+    engine.ends_with("-basic") || engine == SENTINEL
+}
+
+/// The key of `with` that names a Sentinel outside of the pods.
+pub const SENTINEL_HOST: &str = "sentinelHost";
+
+const SENTINEL: &str = "redis-sentinel";
+const FAILOVER: &str = "redis-failover";
+
+/// The name of the database that a StatefulSet runs, if nothing in any of its containers points to that of the built-in policy.
+#[must_use]
+pub fn another_database(engine: &str, set: &Value) -> Option<&'static str> {
+    let (wanted, containers) = (Database::of_engine(engine)?, containers(set));
+    if containers.iter().any(|container| wanted.may_run_in(container)) {
+        return None;
+    }
+    let unsupported = || containers.iter().find_map(Unsupported::of).map(|other| other.title);
+    database::server(containers).map(|(database, _)| database.title()).or_else(unsupported)
+}
+
+impl Recognised<'_> {
+    /// The policy that leaves the cluster to the chart.
+    ///
+    /// # Errors
+    /// The reason, as a clause, if there is none.
+    pub fn basic(&self) -> Result<&'static Engine, String> {
+        let name = match self.arrangement {
+            Arrangement::WithoutData(_) => return Err(format!("{}, so they need no policy", self.arrangement)),
+            Arrangement::Sentinel { .. } => SENTINEL.to_owned(),
+            _ => format!("{}-basic", self.database.stem()),
+        };
+        Engine::find(&name).ok_or_else(|| format!("there is no built-in policy {name}"))
+    }
+
+    /// The policy that would form the cluster, or add a failover, if the chart leaves that job to it.
+    #[must_use]
+    pub fn full(&self) -> Option<&'static Engine> {
+        let name = match (self.database, &self.arrangement) {
+            (Database::Redis, Arrangement::FirstPod) => FAILOVER,
+            (Database::Redis, Arrangement::Nobody) if self.settings.says("min-replicas-to-write") => FAILOVER,
+            (database, Arrangement::Nobody) => database.stem(),
+            _ => return None,
+        };
+        Engine::find(name)
+    }
+
+    /// The parts of a built-in policy that have no use or cannot work in this StatefulSet, for `without`.
+    #[must_use]
+    pub fn unused_parts(&self, engine: &str) -> Vec<&'static str> {
+        // These commands speak Erlang's distribution protocol, but only over IPv4 and without TLS.
+        if engine == "rabbitmq-basic" && self.settings.first_of(&["proto_dist inet_tls", "proto_dist inet6"]).is_some() {
+            return vec!["writes", "metrics"];
+        }
+        if engine != "redis-basic" {
+            return Vec::new();
+        }
+        let is_no_cluster = self.arrangement != Arrangement::RedisCluster && self.settings.is_complete();
+        let has_only_replicas = self.arrangement == Arrangement::TwoSets && !fixed_role(&self.settings).is_some_and(is_primary);
+        [("preStop", is_no_cluster), ("writes", has_only_replicas)]
+            .into_iter()
+            .filter_map(|(part, is)| is.then_some(part))
+            .collect()
+    }
+
+    /// Why a built-in policy for this database would work against the StatefulSet, as a clause about the StatefulSet.
+    #[must_use]
+    pub fn conflict(&self, engine: &str) -> Option<String> {
+        let wanted = Database::of_engine(engine).filter(|wanted| wanted.server() == self.database.server())?;
+        let is_all_seen = self.settings.is_complete();
+        if wanted != self.database {
+            let why = if wanted == Database::Galera { "it has no settings for Galera" } else { "it is a Galera cluster" };
+            return (wanted != Database::Galera || is_all_seen).then(|| why.to_owned());
+        }
+        let fits = match &self.arrangement {
+            Arrangement::Sentinel { .. } => engine == SENTINEL,
+            Arrangement::WithoutData(_) => false,
+            _ if engine == SENTINEL => return Some("no Sentinel is found in its pods or the manifests".to_owned()),
+            _ if is_basic(engine) => true,
+            Arrangement::Single | Arrangement::Nobody | Arrangement::Itself => true,
+            // The policies for Redis correct the role after each start. Those for the other databases create the replicas themselves.
+            Arrangement::FirstPod => self.database == Database::Redis,
+            Arrangement::TwoSets | Arrangement::RedisCluster | Arrangement::Manager(_) | Arrangement::Chart(_) => false,
+        };
+        (!fits).then(|| self.arrangement.to_string())
+    }
+}

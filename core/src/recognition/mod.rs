@@ -1,0 +1,79 @@
+//! Recognises from manifests which database a StatefulSet runs, and who forms its cluster and chooses its primary.
+//!
+//! `guardian new` chooses a built-in policy by that, and lint and the webhook report one that does not fit. The evidence is what the pods do:
+//! images, commands, variables, ports, and the ConfigMaps that they use. The name of a chart never counts. The webhook has only the
+//! StatefulSet, so the lack of a sign proves nothing while a ConfigMap [is unseen](Settings::unseen).
+//!
+//! | module | what |
+//! |---|---|
+//! | `database` | the database of a container |
+//! | `settings` | the commands, variables and configuration files of a pod, as a text to search |
+//! | `arrangement` | who forms the cluster and chooses the primary |
+//! | `fit` | which built-in policy suits that, and which would work against it |
+//! | `shell` | images that have no shell |
+
+mod arrangement;
+mod database;
+mod fit;
+mod settings;
+mod shell;
+#[cfg(test)]
+mod tests;
+
+use serde_json::Value;
+
+pub use arrangement::Arrangement;
+pub(crate) use database::image_names;
+pub use database::{Database, Unsupported};
+pub use fit::{SENTINEL_HOST, another_database, is_basic};
+pub use settings::Settings;
+pub use shell::lacks_shell;
+
+use crate::kubernetes::{list, name_of};
+
+/// A StatefulSet that runs a database for which there are built-in policies.
+#[derive(Debug)]
+pub struct Recognised<'s> {
+    /// The database.
+    pub database: Database,
+    /// The container of its server.
+    pub container: &'s Value,
+    /// Who forms its cluster and chooses its primary.
+    pub arrangement: Arrangement,
+    /// What its pods are configured with.
+    pub settings: Settings,
+}
+
+/// Why a StatefulSet was not recognised.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum Unknown {
+    /// It runs another program that is known.
+    #[error("it runs {0}, for which there is no built-in policy")]
+    Other(&'static str),
+    /// Nothing points to a database.
+    #[error("no image, command, variable or port of its containers ({0}) belongs to a database that has a built-in policy")]
+    Nothing(String),
+}
+
+/// Recognises a StatefulSet. `others` are the objects of its namespace, as far as they are known.
+///
+/// # Errors
+/// If it runs no database for which there is a built-in policy.
+pub fn recognise<'s>(set: &'s Value, others: &[&Value]) -> Result<Recognised<'s>, Unknown> {
+    let containers = containers(set);
+    let Some((database, container)) = database::server(containers) else {
+        let names = || containers.iter().map(name_of).collect::<Vec<_>>().join(", ");
+        let other = containers.iter().find_map(Unsupported::of);
+        return Err(other.map_or_else(|| Unknown::Nothing(names()), |other| Unknown::Other(other.title)));
+    };
+    let settings = Settings::of(set, container, others);
+    let database =
+        if database == Database::MySql && arrangement::is_galera(container, &settings) { Database::Galera } else { database };
+    let arrangement = arrangement::of(database, &arrangement::Evidence { set, container, settings: &settings, others });
+    Ok(Recognised { database, container, arrangement, settings })
+}
+
+/// The containers of a StatefulSet, or of another workload.
+fn containers(workload: &Value) -> &[Value] {
+    list(workload, "/spec/template/spec/containers")
+}
