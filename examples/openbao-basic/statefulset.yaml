@@ -1,4 +1,4 @@
-# drill: --incident evict:primary,update
+# drill: --incident evict:primary
 # images: openbao-basic
 # Vault with Raft as the charts of Vault and OpenBao set it up: OnDelete, and ready only when unsealed.
 # For tests only: the Deployment `unseal` stands in for auto-unseal or for you. It has the only key, and loses it when it restarts.

@@ -62,6 +62,8 @@ spec:
         - |
           password=$(cat "$REDIS_PASSWORD_FILE")
           set -- --dir /data --appendonly yes --requirepass "$password" --masterauth "$password"
+          # By default, a replica tries the former address of its primary for a minute.
+          set -- "$@" --repl-ping-replica-period 1 --repl-timeout 5 --repl-diskless-sync-delay 0
           if [ "$HOSTNAME" != redis-0 ]; then set -- "$@" --replicaof redis-primary 6379; fi
           exec redis-server "$@"
         env:

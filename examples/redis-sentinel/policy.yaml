@@ -247,13 +247,17 @@ data:
 
     # Waits until the server of this pod has loaded its data. Its start script may write the settings only now.
     wait_for_server() {
+      _tries=0
       until _answer=$(cli ping 2>&1) && [ "$_answer" = PONG ]; do
         sleep 0.2
         find_connection 127.0.0.1
         case $_answer in
         *MASTERDOWN*) return 0;;
+        *LOADING*) _tries=0;;
         *NOAUTH*) case $(cli ping 2>&1) in *NOAUTH*) fail "$NO_LOGIN";; esac;;
         esac
+        _tries=$((_tries + 1))
+        [ $_tries -lt 600 ] || fail "Redis does not answer on port $REDIS_PORT ($_answer). Check its log, and run guardian check"
       done
     }
 
@@ -554,13 +558,17 @@ data:
 
     # Waits until the server of this pod has loaded its data. Its start script may write the settings only now.
     wait_for_server() {
+      _tries=0
       until _answer=$(cli ping 2>&1) && [ "$_answer" = PONG ]; do
         sleep 0.2
         find_connection 127.0.0.1
         case $_answer in
         *MASTERDOWN*) return 0;;
+        *LOADING*) _tries=0;;
         *NOAUTH*) case $(cli ping 2>&1) in *NOAUTH*) fail "$NO_LOGIN";; esac;;
         esac
+        _tries=$((_tries + 1))
+        [ $_tries -lt 600 ] || fail "Redis does not answer on port $REDIS_PORT ($_answer). Check its log, and run guardian check"
       done
     }
 
@@ -777,13 +785,17 @@ data:
 
     # Waits until the server of this pod has loaded its data. Its start script may write the settings only now.
     wait_for_server() {
+      _tries=0
       until _answer=$(cli ping 2>&1) && [ "$_answer" = PONG ]; do
         sleep 0.2
         find_connection 127.0.0.1
         case $_answer in
         *MASTERDOWN*) return 0;;
+        *LOADING*) _tries=0;;
         *NOAUTH*) case $(cli ping 2>&1) in *NOAUTH*) fail "$NO_LOGIN";; esac;;
         esac
+        _tries=$((_tries + 1))
+        [ $_tries -lt 600 ] || fail "Redis does not answer on port $REDIS_PORT ($_answer). Check its log, and run guardian check"
       done
     }
 
@@ -1127,13 +1139,17 @@ data:
 
     # Waits until the server of this pod has loaded its data. Its start script may write the settings only now.
     wait_for_server() {
+      _tries=0
       until _answer=$(cli ping 2>&1) && [ "$_answer" = PONG ]; do
         sleep 0.2
         find_connection 127.0.0.1
         case $_answer in
         *MASTERDOWN*) return 0;;
+        *LOADING*) _tries=0;;
         *NOAUTH*) case $(cli ping 2>&1) in *NOAUTH*) fail "$NO_LOGIN";; esac;;
         esac
+        _tries=$((_tries + 1))
+        [ $_tries -lt 600 ] || fail "Redis does not answer on port $REDIS_PORT ($_answer). Check its log, and run guardian check"
       done
     }
 
@@ -1507,13 +1523,17 @@ data:
 
     # Waits until the server of this pod has loaded its data. Its start script may write the settings only now.
     wait_for_server() {
+      _tries=0
       until _answer=$(cli ping 2>&1) && [ "$_answer" = PONG ]; do
         sleep 0.2
         find_connection 127.0.0.1
         case $_answer in
         *MASTERDOWN*) return 0;;
+        *LOADING*) _tries=0;;
         *NOAUTH*) case $(cli ping 2>&1) in *NOAUTH*) fail "$NO_LOGIN";; esac;;
         esac
+        _tries=$((_tries + 1))
+        [ $_tries -lt 600 ] || fail "Redis does not answer on port $REDIS_PORT ($_answer). Check its log, and run guardian check"
       done
     }
 
@@ -1729,13 +1749,17 @@ data:
 
     # Waits until the server of this pod has loaded its data. Its start script may write the settings only now.
     wait_for_server() {
+      _tries=0
       until _answer=$(cli ping 2>&1) && [ "$_answer" = PONG ]; do
         sleep 0.2
         find_connection 127.0.0.1
         case $_answer in
         *MASTERDOWN*) return 0;;
+        *LOADING*) _tries=0;;
         *NOAUTH*) case $(cli ping 2>&1) in *NOAUTH*) fail "$NO_LOGIN";; esac;;
         esac
+        _tries=$((_tries + 1))
+        [ $_tries -lt 600 ] || fail "Redis does not answer on port $REDIS_PORT ($_answer). Check its log, and run guardian check"
       done
     }
 
@@ -2123,13 +2147,17 @@ data:
 
     # Waits until the server of this pod has loaded its data. Its start script may write the settings only now.
     wait_for_server() {
+      _tries=0
       until _answer=$(cli ping 2>&1) && [ "$_answer" = PONG ]; do
         sleep 0.2
         find_connection 127.0.0.1
         case $_answer in
         *MASTERDOWN*) return 0;;
+        *LOADING*) _tries=0;;
         *NOAUTH*) case $(cli ping 2>&1) in *NOAUTH*) fail "$NO_LOGIN";; esac;;
         esac
+        _tries=$((_tries + 1))
+        [ $_tries -lt 600 ] || fail "Redis does not answer on port $REDIS_PORT ($_answer). Check its log, and run guardian check"
       done
     }
 
@@ -2245,7 +2273,7 @@ data:
     }
 
     find_primary() {
-      find_sentinel "${HOOK_SENTINEL_HOST:-$GUARDIAN_SERVICE}" "$service" || fail "$(why_no_sentinel)"
+      find_sentinel "${HOOK_SENTINEL_HOST:-$service}" "$GUARDIAN_SERVICE" || fail "$(why_no_sentinel)"
       group=${masters#name"$NEWLINE"}
       address=$(sentinel get-master-addr-by-name "${group%%"$NEWLINE"*}")
       host=${address%"$NEWLINE"*} port=${address#*"$NEWLINE"}

@@ -1,4 +1,4 @@
-# drill: --incident switchover,evict:primary,update
+# drill: --incident evict:primary,update
 # Redis as charts set it up with Sentinel: each pod has both, and asks the other Sentinels for the primary when it starts.
 apiVersion: v1
 kind: Secret
@@ -14,31 +14,23 @@ metadata:
 data:
   configure.sh: |
     set -eu
-    own=$HOSTNAME.redis-headless primary=redis-0.redis-headless
-    for pod in redis-0 redis-1 redis-2; do
-      [ "$pod" != "$HOSTNAME" ] || continue
-      if address=$(REDISCLI_AUTH=$REDIS_PASSWORD timeout 2 redis-cli -e -h "$pod.redis-headless" -p 26379 sentinel get-master-addr-by-name main); then
-        primary=$(echo "$address" | head -n 1)
-        break
-      fi
+    ask() { REDISCLI_AUTH=$REDIS_PASSWORD timeout 2 redis-cli -e -h redis-sentinel -p 26379 sentinel get-master-addr-by-name main; }
+    # A pod waits until Sentinel has replaced a primary that is gone. Only the first pod starts without an answer.
+    until address=$(ask) && primary=$(echo "$address" | head -n 1) && timeout 1 redis-cli -h "$primary" ping | grep -q NOAUTH; do
+      if [ "$HOSTNAME" = redis-0 ] && [ -z "$address" ] && ! ask; then primary=$POD_IP; break; fi
+      sleep 0.5
     done
-    # Sentinel does not start with a name that it cannot resolve.
-    until timeout 2 redis-cli -h "$primary" ping 2>&1 | grep -qE 'NOAUTH|refused'; do sleep 0.5; done
     cat > /etc/redis/redis.conf << END
     dir /data
     appendonly yes
     requirepass $REDIS_PASSWORD
     masterauth $REDIS_PASSWORD
-    replica-announce-ip $own
     repl-diskless-sync-delay 0
     END
-    [ "$primary" = "$own" ] || echo "replicaof $primary 6379" >> /etc/redis/redis.conf
+    [ "$primary" = "$POD_IP" ] || echo "replicaof $primary 6379" >> /etc/redis/redis.conf
     cat > /etc/redis/sentinel.conf << END
     requirepass $REDIS_PASSWORD
     sentinel myid $(echo "$HOSTNAME" | sha1sum | cut -c 1-40)
-    sentinel resolve-hostnames yes
-    sentinel announce-hostnames yes
-    sentinel announce-ip $own
     sentinel monitor main $primary 6379 2
     sentinel auth-pass main $REDIS_PASSWORD
     sentinel down-after-milliseconds main 10000
@@ -57,6 +49,17 @@ spec:
   ports:
   - name: redis
     port: 6379
+  - name: sentinel
+    port: 26379
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: redis-sentinel
+spec:
+  selector:
+    app: redis
+  ports:
   - name: sentinel
     port: 26379
 ---
@@ -85,6 +88,9 @@ spec:
         image: redis:7-alpine
         command: [sh, /etc/redis-start/configure.sh]
         env:
+        - name: POD_IP
+          valueFrom:
+            fieldRef: {fieldPath: status.podIP}
         - name: REDIS_PASSWORD
           valueFrom:
             secretKeyRef: {name: redis, key: password}

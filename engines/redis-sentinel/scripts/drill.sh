@@ -7,7 +7,7 @@ service=${GUARDIAN_HOST:-} GUARDIAN_HOST=$GUARDIAN_SERVICE
 . ./sentinel.sh
 
 find_primary() {
-  find_sentinel "${HOOK_SENTINEL_HOST:-$GUARDIAN_SERVICE}" "$service" || fail "$(why_no_sentinel)"
+  find_sentinel "${HOOK_SENTINEL_HOST:-$service}" "$GUARDIAN_SERVICE" || fail "$(why_no_sentinel)"
   group=${masters#name"$NEWLINE"}
   address=$(sentinel get-master-addr-by-name "${group%%"$NEWLINE"*}")
   host=${address%"$NEWLINE"*} port=${address#*"$NEWLINE"}

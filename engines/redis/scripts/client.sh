@@ -175,13 +175,17 @@ find_data_folder() {
 
 # Waits until the server of this pod has loaded its data. Its start script may write the settings only now.
 wait_for_server() {
+  _tries=0
   until _answer=$(cli ping 2>&1) && [ "$_answer" = PONG ]; do
     sleep 0.2
     find_connection 127.0.0.1
     case $_answer in
     *MASTERDOWN*) return 0;;
+    *LOADING*) _tries=0;;
     *NOAUTH*) case $(cli ping 2>&1) in *NOAUTH*) fail "$NO_LOGIN";; esac;;
     esac
+    _tries=$((_tries + 1))
+    [ $_tries -lt 600 ] || fail "Redis does not answer on port $REDIS_PORT ($_answer). Check its log, and run guardian check"
   done
 }
 
