@@ -213,7 +213,7 @@ data:
     esac
   rejoin.sh: |
     #!/bin/sh
-    # Waits until this pod is unsealed and has caught up. The first attempt fails early, so that `guardian status` says what is missing.
+    # Waits until this pod is unsealed and has caught up. The first run fails early, so that `guardian status` says what is missing.
     # Later ones wait longer, so that an update goes on as soon as somebody has unsealed the pod.
     set -eu
     # Finds the client and the address of OpenBao or Vault, and reads the state of a server, which needs no token.
@@ -302,12 +302,14 @@ data:
       obstacle="$GUARDIAN_POD has applied ${applied:-0} of $goal Raft entries. Check the log of its container"
       [ "${applied:-0}" -ge "${goal:-0}" ]
     }
-    if [ "$GUARDIAN_ATTEMPT" = 1 ]; then patience=30; else patience=3000; fi
+    mark=/guardian/rejoin-has-failed
+    if [ -e $mark ]; then patience=3000; else patience=30; fi
     end=$(($(date +%s) + patience))
     until has_caught_up; do
-      [ "$(date +%s)" -lt $end ] || fail "$obstacle"
+      [ "$(date +%s)" -lt $end ] || { touch $mark; fail "$obstacle"; }
       sleep 2
     done
+    rm -f $mark
   step-down.sh: |
     #!/bin/sh
     # Runs before a pod is updated. The active server steps down, if the container has a token that allows it. Otherwise a standby

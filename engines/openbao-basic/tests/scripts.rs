@@ -35,17 +35,17 @@ fn the_client_is_asked_if_a_plain_request_fails() {
 
 #[test]
 fn a_standby_has_rejoined_when_it_has_applied_what_the_active_server_has() {
-    let rejoin = || script("rejoin.sh", "rejoin").each_sleep_takes(20);
-    rejoin().run().succeeds();
+    let rejoin = || script("rejoin.sh", "rejoin").folder("/guardian").each_sleep_takes(20);
+    rejoin().file("/guardian/rejoin-has-failed", "").run().succeeds().deletes("/guardian/rejoin-has-failed");
     rejoin().env("APPLIED", "49").run().fails().says("49 of 50");
     rejoin().env("LEADER", "").run().fails().says("knows no active server");
 }
 
 #[test]
 fn a_sealed_pod_first_says_how_to_unseal_it_and_then_waits() {
-    let sealed = || script("rejoin.sh", "rejoin").env("SEALED", "true").each_sleep_takes(20);
-    sealed().run().fails().says("bao operator unseal");
-    sealed().env("GUARDIAN_ATTEMPT", "2").run().keeps_waiting();
+    let sealed = || script("rejoin.sh", "rejoin").env("SEALED", "true").folder("/guardian").each_sleep_takes(20);
+    sealed().run().fails().says("bao operator unseal").creates("/guardian/rejoin-has-failed");
+    sealed().file("/guardian/rejoin-has-failed", "").run().keeps_waiting();
 }
 
 #[test]
