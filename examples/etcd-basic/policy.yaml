@@ -19,7 +19,7 @@ data:
     protect:
       quorum: majority
       disruptionBudget: true
-    role: {script: role.sh, every: 5s, timeout: 4s}
+    role: {script: role.sh, every: 5s}
     update: {strategy: guarded, last: "role:leader"}
     hooks:
       rejoin: {script: caught-up.sh, timeout: 10m, retries: 5}

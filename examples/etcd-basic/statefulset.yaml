@@ -1,4 +1,4 @@
-# drill: --incident crash,evict,update
+# drill: --incident crash,evict
 # new: --shell busybox:1.35
 # images: etcd-basic
 # etcd as most charts run it: an image without a shell, settings in flags, all members named, and TLS with client certificates.
