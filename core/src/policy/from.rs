@@ -69,7 +69,9 @@ impl WrittenOut {
         all.extend(data.clone());
         let with = values(engine, with.as_ref())?;
         for (key, setting) in &engine.card.with {
-            with.get(key).into_iter().for_each(|value| give_to_probes(&mut policy, scripts, &setting.variable, value));
+            // The first versions of the full policies were released without that, and their digests must not change.
+            let for_probes = with.get(key).filter(|_| version > 1 || setting.found);
+            for_probes.into_iter().for_each(|value| give_to_probes(&mut policy, scripts, &setting.variable, value));
             if give(&mut policy, &all, &setting.variable, with.get(key)) && setting.is_required() && !with.contains_key(key) {
                 let problem = Problem::NoSetting { key: key.clone(), wanted: setting.wanted() };
                 return Err(error(from.place, "with", problem));
