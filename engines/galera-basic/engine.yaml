@@ -13,4 +13,4 @@ manifest:
   - scripts/preflight.sh
   - scripts/drill.sh
 versions:
-- revision: ""
+- revision: "4d7e6971730c3bce"

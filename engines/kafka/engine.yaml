@@ -16,7 +16,7 @@ versions:
 - revision: "d7ff43a8908d8f13"
   released: 858a0e0dac47a49f5d493496eec17e584708649fd4e0cc06ddcb992b5388022d
   harm: can start an empty broker that wipes partitions, and delete the only copy of a restored one
-- revision: "9328788248198a3a"
+- revision: "51fe4e426a3ae737"
   corrects: empty brokers that become leaders, deleted logs that no other broker has, and checks that ACLs or other node ids mislead
   worksBeside: [1]
 with:

@@ -15,7 +15,7 @@ manifest:
   - scripts/preflight.sh
   - scripts/drill.sh
 versions:
-- revision: ""
+- revision: "f69a80c14316b5a0"
 with:
   clientCertificate: {variable: CLIENT_CERTIFICATE_FILE, is: File, found: true, example: /etc/tls/client.pem}
   drillPort: {variable: DRILL_PORT, is: Port, found: true, example: "27017"}

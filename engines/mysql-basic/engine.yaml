@@ -14,4 +14,4 @@ manifest:
   - scripts/preflight.sh
   - scripts/drill.sh
 versions:
-- revision: ""
+- revision: "e8f63968c9cd4a3f"

@@ -14,4 +14,4 @@ manifest:
   - scripts/preflight.sh
   - scripts/drill.sh
 versions:
-- revision: ""
+- revision: "229043b00e0a1032"

@@ -13,4 +13,4 @@ manifest:
   - scripts/preflight.sh
   - scripts/drill.sh
 versions:
-- revision: ""
+- revision: "55899de75c090b30"

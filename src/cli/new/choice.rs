@@ -27,7 +27,7 @@ pub(super) fn automatic(objects: &Objects<'_>) -> Result<Choice, String> {
             Some(doubt) => remarks = vec![format!("{doubt} To have the guardian form the cluster, use `--for {}`.", full.name)],
         },
         (Some(full), _) => {
-            remarks.push(format!("This policy has no failover. `guardian new --for {}` writes one that has.", full.name))
+            remarks.push(format!("This policy has no failover. `guardian new --for {}` writes one that has.", full.name));
         }
         (None, _) => {}
     }
