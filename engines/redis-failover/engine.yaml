@@ -1,9 +1,9 @@
 about: Redis with replicas, one of which takes over when the primary goes or is lost
-supports: Redis 7 or 8 and a failover
+supports: Redis 7 or 8, or Valkey, and a failover
 notes: |
-  Before the pod of the primary is drained, updated or scaled away, another one takes over, and pods that come back follow the current primary. If it is
-  silent for 30 s, all replicas are asked, and the one with the newest data takes over. Replication is asynchronous, so what no replica had is lost.
-  Without the arguments `--min-replicas-to-write 1 --min-replicas-max-lag 3`, no pod takes over from a primary on a lost node.
+  A replica takes over before the primary's pod goes, and after 30 s of silence; what no replica had is lost. The hooks find password and TLS in the pod.
+  Without `appendonly yes`, a crashed primary can come back with an old snapshot. With data, run `CONFIG SET appendonly yes` in each pod before you configure it.
+  Without `min-replicas-to-write 1`, no pod takes over from a primary on a lost node.
 manifest:
   name: redis-policy
   statefulSet: redis-sts
@@ -16,6 +16,8 @@ manifest:
   - scripts/switchover.sh
   - scripts/let-go.sh
   - scripts/take-over.sh
+  - ../redis/scripts/save.sh
+  - scripts/preflight.sh
   - ../redis/scripts/drill.sh
 versions:
 - revision: "1bd8914867274c83"
@@ -26,9 +28,14 @@ versions:
   worksBeside: [1]
 with:
   dataFolder: {variable: DATA_FOLDER, is: Folder, example: /data}
+  port: {variable: HOOK_PORT, is: Port, example: "6379", found: true}
+  user: {variable: HOOK_USER, is: Name, example: default, found: true}
+  passwordFile: {variable: HOOK_PASSWORD_FILE, is: File, example: /etc/redis-secret/password, found: true}
+  configFile: {variable: HOOK_CONFIG_FILE, is: File, example: /etc/redis/redis.conf, found: true}
+  tlsFolder: {variable: HOOK_TLS_FOLDER, is: Folder, example: /etc/redis-tls, found: true}
 needs:
-- {port: 6379, write: "let Redis listen there, without TLS"}
-- {variable: REDISCLI_AUTH, if: [requirepass, REDIS_PASSWORD], write: "set it to the password, for redis-cli"}
-- {word: masterauth, if: [requirepass], write: "add the argument --masterauth with the password, for the replicas"}
+- {port: 6379, versions: [1], write: "let Redis listen there, without TLS"}
+- {variable: REDISCLI_AUTH, versions: [1], if: [requirepass, REDIS_PASSWORD], write: "set it to the password, for redis-cli"}
+- {word: masterauth, versions: [1], if: [requirepass], write: "add the argument --masterauth with the password, for the replicas"}
 - {not: REDIS_REPLICATION_MODE, write: "remove it, and use the official image as in examples/redis-failover: Bitnami's start script would choose the primary, too"}
-- {not: --tls-port, write: "serve the clients without TLS, as the hooks expect"}
+- {not: --tls-port, versions: [1], write: "serve the clients without TLS, as the hooks expect"}

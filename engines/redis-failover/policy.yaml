@@ -9,11 +9,15 @@ protect:
   disruptionBudget: true
   # A primary alone accepts no write.
   minReplicas: 2
+# `init` reads the configuration that the init containers of a chart write.
+inject: {initOrder: last}
 role:
   script: role.sh
   every: 2s
   # After each change of the primary, also by hand, the others follow it, and so does the former one.
   outdated: rejoin
+  # A Service that selects the first pod by its name leads to the primary instead.
+  pinned: move
 # Its heartbeat also tells a failover how new the data of a restarted replica is.
 writes:
   script: writes.sh
@@ -53,7 +57,7 @@ hooks:
     retries: 5
     backoff: 1s
   preStop:
-    command: [redis-cli, save]
+    script: save.sh
     timeout: 30s
   fence:
     script: let-go.sh
@@ -62,6 +66,8 @@ hooks:
     script: take-over.sh
     after: 30s
     loss: unreplicated
+tasks:
+  preflight: {script: preflight.sh}
 drill:
   write: {script: drill.sh}
   session: {script: drill.sh}

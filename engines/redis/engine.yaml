@@ -14,6 +14,8 @@ manifest:
   - scripts/new-volume.sh
   - scripts/clients.sh
   - scripts/keys.sh
+  - scripts/save.sh
+  - scripts/preflight.sh
   - scripts/drill.sh
 versions:
 - revision: "5e3cbb2145ee70ca"
@@ -24,9 +26,14 @@ versions:
   worksBeside: [1]
 with:
   dataFolder: {variable: DATA_FOLDER, is: Folder, example: /data}
+  port: {variable: HOOK_PORT, is: Port, example: "6379", found: true}
+  user: {variable: HOOK_USER, is: Name, example: default, found: true}
+  passwordFile: {variable: HOOK_PASSWORD_FILE, is: File, example: /etc/redis-secret/password, found: true}
+  configFile: {variable: HOOK_CONFIG_FILE, is: File, example: /etc/redis/redis.conf, found: true}
+  tlsFolder: {variable: HOOK_TLS_FOLDER, is: Folder, example: /etc/redis-tls, found: true}
 needs:
-- {port: 6379, write: "let Redis listen there, without TLS"}
-- {variable: REDISCLI_AUTH, if: [requirepass, REDIS_PASSWORD], write: "set it to the password, for redis-cli"}
-- {word: masterauth, if: [requirepass], write: "add the argument --masterauth with the password, for the replicas"}
+- {port: 6379, versions: [1], write: "let Redis listen there, without TLS"}
+- {variable: REDISCLI_AUTH, versions: [1], if: [requirepass, REDIS_PASSWORD], write: "set it to the password, for redis-cli"}
+- {word: masterauth, versions: [1], if: [requirepass], write: "add the argument --masterauth with the password, for the replicas"}
 - {not: REDIS_REPLICATION_MODE, write: "remove it, and use the official image as in examples/redis: Bitnami's start script would choose the primary, too"}
-- {not: --tls-port, write: "serve the clients without TLS, as the hooks expect"}
+- {not: --tls-port, versions: [1], write: "serve the clients without TLS, as the hooks expect"}

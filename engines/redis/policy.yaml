@@ -6,6 +6,8 @@ selector:
 container: redis
 protect:
   priorityClassName: stateful-critical
+# `init` reads the configuration that the init containers of a chart write.
+inject: {initOrder: last}
 role:
   script: role.sh
   every: 2s
@@ -34,7 +36,7 @@ hooks:
     retries: 3
     backoff: 2s
   preStop:
-    command: [redis-cli, save]
+    script: save.sh
     timeout: 30s
 metrics:
 - name: redis_connected_clients
@@ -46,6 +48,8 @@ metrics:
   help: Keys, by database
   script: keys.sh
   labels: [db]
+tasks:
+  preflight: {script: preflight.sh}
 drill:
   write: {script: drill.sh}
   session: {script: drill.sh}

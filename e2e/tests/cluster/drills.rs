@@ -90,6 +90,7 @@ async fn a_service_that_is_pinned_to_the_first_pod_is_reported_with_the_error_of
     let mut drill = Drill::of("redis-failover", "switchover").await?.with(&["--timeout", "30s"]);
     drill.manifests =
         drill.manifests.replace("stateful-guardian.io/role: primary", "statefulset.kubernetes.io/pod-name: redis-sts-0");
+    drill.policy = drill.policy.replace("    from: ", "    role: {pinned: report}\n    from: ");
     reports(drill, "drill-pinned", |report| is_not_whole(&rows(report)[1], "cannot write: READONLY")).await
 }
 

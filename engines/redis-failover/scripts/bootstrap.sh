@@ -2,7 +2,7 @@
 # Runs once in the lifetime of the volumes. From then on, the data names the primary, with an epoch that grows whenever the role moves.
 set -eu
 . ../../redis/scripts/client.sh
-until redis-cli ping | grep -q PONG; do sleep 0.2; done
+wait_for_server
 # A replica discards its own keys. That is intended only in a restored copy, all of whose pods have the original's.
 for peer in $GUARDIAN_PEERS; do
   until info=$(cli_on "$peer" info) && named=$(cli_on "$peer" hget guardian primary); do sleep 0.2; done
@@ -12,7 +12,7 @@ for peer in $GUARDIAN_PEERS; do
 done
 # Redis may accept writes only once a replica follows.
 for peer in $GUARDIAN_PEERS; do
-  until cli_on "$peer" replicaof "$GUARDIAN_POD.$GUARDIAN_SERVICE" 6379; do sleep 0.2; done
+  until cli_on "$peer" replicaof "$GUARDIAN_POD.$GUARDIAN_SERVICE" "$REDIS_PORT"; do sleep 0.2; done
 done
 until cli hset guardian primary "$GUARDIAN_POD" epoch 1 2> /dev/null; do sleep 0.2; done
 # A crash before the first save would leave a volume that names nobody.

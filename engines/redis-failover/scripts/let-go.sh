@@ -1,4 +1,5 @@
 #!/bin/sh
+# shellcheck disable=SC2086 # REDIS_CLI has options.
 # Runs in each replica when the primary is silent. Unless the primary answers here, this replica stops replicating, and prints how
 # new its data is.
 set -eu
@@ -18,9 +19,14 @@ is_long_cut_off() {
     $2 ~ own && $3 ~ other && $4 == "01" && $7 !~ /^0*[0-4]$/ { found = 1 } END { exit !found }'
 }
 
+# A primary that has lost its volume may have started again. Its `join` has made it a replica without data, which cannot resume.
+is_empty_replica() {
+  named=$(cli_on "$1" hget guardian primary 2> /dev/null) && [ -z "$named" ] && [ "$(cli_on "$1" role | head -n 1)" = slave ]
+}
+
 # The addresses are used because a DNS failure would make every primary look dead. A wrong password is an answer, too.
 for address in $GUARDIAN_NEW_IP $GUARDIAN_OLD_IP; do
-  case $(timeout 1 redis-cli -h "$address" ping 2> /dev/null) in "" | LOADING*) ;; *) fail "$GUARDIAN_ABOUT answers";; esac
+  case $(timeout 1 $REDIS_CLI -h "$address" ping 2> /dev/null) in "" | LOADING*) ;; *) is_empty_replica "$address" || fail "$GUARDIAN_ABOUT answers";; esac
 done
 info=$(cli info)
 if is_promoted "$info" || [ "$(field role "$info")/$(cli hget guardian primary)" = "master/$GUARDIAN_POD" ]; then fail "this pod is a primary"; fi

@@ -3,8 +3,12 @@
 # soon as it answers. So it starts only once another pod has taken over, and they replicate that one.
 set -eu
 . ../../redis/scripts/client.sh
+. ../../redis/scripts/primary.sh
 . ../../redis/scripts/followers.sh
-if has_current_data; then exit 0; fi
+. ./first-pod.sh
+if has_current_data; then protect_newer_data; exit 0; fi
 find_followers
-[ -z "$followers" ] || [ -n "$primary" ] || fail "This pod was the primary, and its data is lost: another one has to take over first"
+if [ -n "$followers" ] && [ -z "$primary" ]; then
+  fail "This pod was the primary, and would start without its data: another one has to take over first. If no failover comes, run \`replicaof no one\` in the replica with the newest data"
+fi
 redirect_followers

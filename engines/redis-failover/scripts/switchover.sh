@@ -3,6 +3,7 @@
 # As `leave`, it also waits until a replica that stays has what the leaving pod has.
 set -eu
 . ../../redis/scripts/client.sh
+. ../../redis/scripts/primary.sh
 
 # has_replicated POD OFFSET succeeds if the pod is a connected replica that has reached the offset.
 has_replicated() {
@@ -10,14 +11,17 @@ has_replicated() {
   [ "$(field master_link_status "$state")" = up ] && [ "$(field slave_repl_offset "$state")" -ge "$2" ]
 }
 
-# Sets `successor` and its `address`. Redis itself may choose a replica whose pod is about to go.
+# Sets `successor`, and the `address` and `port` under which the primary lists it: its IP address, or a name that it announces.
+# Redis itself may choose a replica whose pod is about to go.
 find_successor() {
   replicas=$(cli info replication)
   for successor in $GUARDIAN_READY_PEERS; do
     has_replicated "$successor" "$goal" || continue
     # An IPv6 address is in brackets here, but not in the list of replicas.
-    address=$(cli_on "$successor" client info | sed 's/.* laddr=\(.*\):6379 .*/\1/' | tr -d '[]')
-    if echo "$replicas" | grep -q "ip=$address,port=6379,state=online"; then return; fi
+    address=$(cli_on "$successor" client info | sed 's/.* laddr=\([^ ]*\):[0-9]* .*/\1/' | tr -d '[]')
+    entry=$(echo "$replicas" | awk -F'[=,]' -v address="$address" -v pod="${successor%%.*}" '
+      $6 == "online" && ($2 == address || index($2 ".", pod ".") == 1) { print $2, $4; exit }')
+    if [ -n "$entry" ]; then address=${entry% *} port=${entry#* }; return; fi
   done
   return 1
 }
@@ -28,28 +32,29 @@ find_successor() {
 DISCONNECT_WRITERS='
   for tick in $(seq 50); do
     sleep 0.2
-    errors=$(redis-cli info errorstats | grep READONLY)
+    errors=$($REDIS_CLI info errorstats | grep READONLY)
     case $tick in 10 | 25 | 50) ;; *) [ "$errors" != "$before" ] || continue;; esac
     before=$errors
-    redis-cli role | grep -qx slave && redis-cli client kill type normal
+    $REDIS_CLI role | grep -qx slave && $REDIS_CLI client kill type normal
   done &'
 
 switch_over() {
+  complete_replica_settings
   # After a restart of the primary, its replicas need up to a minute to find its new address. The hook's timeout ends the wait.
   until goal=$(field master_repl_offset "$(cli info replication)") && { find_successor || { sleep 0.3; find_successor; }; }; do sleep 0.7; done
   epoch=$(cli hget guardian epoch)
-  cli failover to "$address" 6379 timeout 15000
+  cli failover to "$address" "$port" timeout 15000
   end=$(($(date +%s) + 20))
   until state=$(cli info replication) && [ "$(field master_failover_state "$state")" = no-failover ]; do
-    if [ "$(date +%s)" -ge $end ]; then redis-cli failover abort; state=$(cli info replication); break; fi
+    if [ "$(date +%s)" -ge $end ]; then cli failover abort || true; state=$(cli info replication); break; fi
     sleep 0.02
   done
   [ "$(field role "$state")" = slave ] || fail "Redis has given up the failover, so this pod is still the primary"
   # All pods replicate the successor by its DNS name, because its address changes when its pod is recreated.
-  cli replicaof "$successor" 6379
-  setsid sh -c "$DISCONNECT_WRITERS" > /dev/null 2>&1
+  cli replicaof "$successor" "$REDIS_PORT"
+  REDIS_CLI=$REDIS_CLI setsid sh -c "$DISCONNECT_WRITERS" > /dev/null 2>&1
   for peer in $GUARDIAN_READY_PEERS; do
-    [ "$peer" = "$successor" ] || cli_on "$peer" replicaof "$successor" 6379 || echo "$peer could not be pointed at $successor. Its rejoin does that later."
+    [ "$peer" = "$successor" ] || cli_on "$peer" replicaof "$successor" "$REDIS_PORT" || echo "$peer could not be pointed at $successor. Its rejoin does that later."
   done
   until cli_on "$successor" hset guardian primary "${successor%%.*}" epoch $((epoch + 1)) 2> /dev/null; do sleep 0.1; done
 }

@@ -1,11 +1,12 @@
 #!/bin/sh
+# shellcheck disable=SC2086 # REDIS_CLI has options.
 # Runs in the replica with the newest data, and promotes it.
 set -eu
 . ../../redis/scripts/client.sh
 others=
 for peer in $GUARDIAN_READY_PEERS; do
   [ "${peer%%.*}" != "$GUARDIAN_ABOUT" ] || continue
-  info=$(timeout 1 redis-cli -h "$peer" info 2> /dev/null) || continue
+  info=$(timeout 1 $REDIS_CLI -h "$peer" info 2> /dev/null) || continue
   if is_promoted "$info"; then fail "$peer was promoted meanwhile"; fi
   if [ "$(field role "$info")" = slave ]; then others="$others $peer"; fi
 done
@@ -16,9 +17,9 @@ cli replicaof no one
 # The data has to name the new primary before a replica follows, which may take a full copy. No Service leads here yet.
 name="hset guardian primary $GUARDIAN_POD epoch $GUARDIAN_VERSION"
 if [ -n "$needed" ]; then
-  printf '%s\n' 'config set min-replicas-to-write 0' "$name" "config set min-replicas-to-write $needed" | redis-cli > /dev/null
+  printf '%s\n' 'config set min-replicas-to-write 0' "$name" "config set min-replicas-to-write $needed" | $REDIS_CLI > /dev/null
 fi
-for peer in $others; do timeout 1 redis-cli -h "$peer" replicaof "$GUARDIAN_POD.$GUARDIAN_SERVICE" 6379 || true; done
+for peer in $others; do timeout 1 $REDIS_CLI -h "$peer" replicaof "$GUARDIAN_POD.$GUARDIAN_SERVICE" "$REDIS_PORT" || true; done
 # Without CONFIG, this waits for a replica. If none follows in time, the first `rejoin` writes the name.
 for _ in $(seq 50); do
   # shellcheck disable=SC2086 # The words are a command.

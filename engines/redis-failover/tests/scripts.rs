@@ -5,7 +5,7 @@
 mod replication;
 
 use guardian_script_tests::Script;
-use replication::init;
+use replication::{NOBODY, init};
 
 use crate::redis::servers::{Servers as _, fact, host, script, server};
 
@@ -40,6 +40,58 @@ fn a_primary_that_has_lost_its_data_does_not_start_before_a_failover() {
 #[test]
 fn replicas_do_not_copy_a_primary_of_an_earlier_epoch() {
     init(POLICY).master(0, 0, 1).replica(2, 1, 2).run().fails().keeps("/tmp/servers");
+}
+
+/// The `init` hook of a pod whose data is of epoch 2, after an outage of all pods.
+fn init_with_data() -> Script {
+    let pod = init(POLICY).volume("member/exists").pods("GUARDIAN_READY_PEERS", &[]).each_sleep_takes(20);
+    pod.file("/data/dump.rdb", "own").file("/data/guardian-epoch", "2")
+}
+
+fn without_controller(pod: Script) -> Script {
+    pod.volume("unknown/unknown").env("GUARDIAN_REPLICAS", "").env("GUARDIAN_PEERS", "")
+}
+
+#[test]
+fn a_pod_with_data_does_not_start_while_the_first_pod_is_an_older_or_empty_master() {
+    for pod in [init_with_data().pods("GUARDIAN_PRIMARY", &[1]), without_controller(init_with_data())] {
+        for older in [pod.clone().master(0, 0, 1), pod.clone().master(0, 1, 2), pod.clone().empty(0)] {
+            older.run().fails().says("is a master with older data");
+        }
+        pod.master(0, 0, 1).file(&fact(0, "master"), NOBODY).run().succeeds();
+    }
+}
+
+#[test]
+fn a_pod_with_data_starts_without_the_controller_only_if_it_cannot_be_overwritten() {
+    without_controller(init_with_data()).master(0, 0, 2).run().succeeds();
+    without_controller(init_with_data()).master(2, 2, 2).run().succeeds();
+    without_controller(init_with_data()).run().fails().says("may start with older data");
+    init_with_data().run().succeeds();
+}
+
+#[test]
+fn a_first_pod_that_is_not_the_primary_is_not_copied_by_a_peer_that_waits_for_it() {
+    let peer = || init_with_data().ordinal(0).replica(1, 0, 2);
+    peer().file(&fact(1, "primary"), "redis-sts-1").run().succeeds().has(&fact(1, "master"), NOBODY);
+    peer().run().succeeds().keeps("/tmp/servers");
+}
+
+#[test]
+fn an_empty_primary_finds_its_replicas_without_the_controller() {
+    without_controller(init(POLICY)).pods("GUARDIAN_READY_PEERS", &[]).replica(2, 1, 1).run().fails().says("take over first");
+}
+
+#[test]
+fn a_switchover_finds_a_replica_that_announces_its_name() {
+    let pods = switchover().replica(0, 1, 1).master(1, 1, 1).env("ANNOUNCES_NAMES", "yes").stub("setsid", "");
+    pods.run().succeeds().calls("failover to redis-sts-0.redis-service 6379").has(&fact(0, "primary"), "redis-sts-0");
+}
+
+#[test]
+fn a_primary_that_answers_without_data_prevents_a_failover_only_while_it_is_a_master() {
+    fence(POLICY).empty(0).replica(1, 0, 1).run().fails().says("redis-sts-0 answers");
+    fence(POLICY).file(&fact(0, "master"), NOBODY).replica(1, 0, 1).run().succeeds();
 }
 
 fn switchover() -> Script {

@@ -1,5 +1,6 @@
 #!/bin/sh
 # Prints a number. INFO ends its lines with a carriage return.
 set -eu
-info=$(redis-cli info clients)
+. ./client.sh
+info=$($REDIS_CLI info clients)
 echo "$info" | awk -F'[:\r]' '$1 == "connected_clients" {print $2}'

@@ -1,11 +1,21 @@
 # shellcheck shell=sh
-: "${DATA_FOLDER:=/data}"
+# shellcheck disable=SC2154 # The scripts that include this file set these variables.
+find_data_folder
+# Without the controller, `init` is not told its peers.
+peers=$GUARDIAN_PEERS
+if [ -z "$GUARDIAN_REPLICAS" ]; then
+  for ordinal in 0 1 2 3 4 5 6 7 8; do
+    [ "$ordinal" = "$GUARDIAN_ORDINAL" ] || peers="$peers $GUARDIAN_SET-$ordinal.$GUARDIAN_SERVICE"
+  done
+fi
 
 # A volume that was restored from a snapshot is older than what the replicas have, so its files do not count.
 has_current_data() {
   [ "$GUARDIAN_DATA/$GUARDIAN_CLUSTER" != copy/exists ] || return 1
-  for file in "$DATA_FOLDER"/*.rdb "$DATA_FOLDER"/*.aof "$DATA_FOLDER"/appendonlydir; do
-    if [ -e "$file" ]; then return; fi
+  # With an append-only file switched on, Redis does not load a snapshot.
+  setting_of appendonly
+  for file in "$DATA_FOLDER"/*.rdb "$DATA_FOLDER"/*.aof "$DATA_FOLDER"/*/*.aof "$DATA_FOLDER"/appendonlydir; do
+    if [ -e "$file" ] && [ "$value/${file##*.}" != yes/rdb ]; then return; fi
   done
   return 1
 }
@@ -13,11 +23,11 @@ has_current_data() {
 # Sets `followers` to the pods that take this one for the primary, and `primary` to another pod that is the primary now.
 find_followers() {
   primary='' followers='' newest=0 unreachable=''
-  for peer in $GUARDIAN_PEERS; do
+  for peer in $peers; do
     pod=${peer%%.*}
     if ! info=$(cli_on "$pod" info 2>&1); then
       case " $GUARDIAN_READY_PEERS " in *" $peer "*) fail "$pod does not answer, and may replicate this pod, which has no data";; esac
-      # These errors show that no server runs there. A server that starts later replicates nobody.
+      # These errors show that no server runs there. A server that starts later does not copy an empty one: see `init` and `rejoin`.
       case $info in *"Connection refused"* | *"not known"* | *"does not resolve"*) ;; *) unreachable=$pod;; esac
       continue
     fi
@@ -38,8 +48,11 @@ find_followers() {
 
 redirect_followers() {
   for pod in $followers; do
-    [ "$pod" = "$primary" ] || cli_on "$pod" replicaof "$primary.$GUARDIAN_SERVICE" 6379
+    [ "$pod" = "$primary" ] || cli_on "$pod" replicaof "$primary.$GUARDIAN_SERVICE" "$REDIS_PORT"
   done
 }
 
 [ -d "$DATA_FOLDER" ] || fail "There is no folder $DATA_FOLDER. Write the folder of Redis's data as with.dataFolder in the policy"
+# No server runs in this pod yet, so a peer has to show which of the settings are right.
+# shellcheck disable=SC2086 # It is a list.
+[ -z "$GUARDIAN_READY_PEERS" ] || find_connection $GUARDIAN_READY_PEERS

@@ -5,6 +5,9 @@ use guardian_script_tests::Script;
 use super::POLICY;
 use crate::redis::servers::{Servers as _, fact, host, script, server};
 
+/// The master of a server that is held back.
+pub(super) const NOBODY: &str = "127.0.0.1";
+
 fn rejoin(policy: &str) -> Script {
     script(policy, "follow.sh", "rejoin").each_sleep_takes(40)
 }
@@ -22,24 +25,31 @@ fn a_former_primary_discards_its_data_for_that_of_a_later_epoch() {
 
 #[test]
 fn the_primary_of_the_latest_epoch_keeps_its_data() {
-    rejoin(POLICY).master(0, 0, 1).master(1, 1, 2).run().succeeds().keeps(&server(1)).lacks(&fact(1, "master"));
+    rejoin(POLICY)
+        .pods("GUARDIAN_PRIMARY", &[1])
+        .master(0, 0, 1)
+        .master(1, 1, 2)
+        .run()
+        .succeeds()
+        .keeps(&server(1))
+        .lacks(&fact(1, "master"));
 }
 
 #[test]
 fn a_replica_that_the_data_names_as_the_primary_is_promoted() {
-    let done = rejoin(POLICY).master(1, 1, 2).file(&fact(1, "master"), "127.0.0.1").run();
+    let done = rejoin(POLICY).pods("GUARDIAN_PRIMARY", &[1]).master(1, 1, 2).file(&fact(1, "master"), &host(0)).run();
     done.succeeds().deletes(&fact(1, "master")).keeps(&fact(1, "keys"));
 }
 
 #[test]
 fn a_replica_does_not_copy_a_primary_that_has_lost_its_data() {
-    rejoin(POLICY).empty(0).master(1, 0, 1).run().fails().says("no pod with data is the primary").keeps(&server(1));
+    rejoin(POLICY).empty(0).master(1, 0, 1).run().fails().says("no pod with data is the primary").keeps(&fact(1, "keys"));
 }
 
 #[test]
 fn a_restored_copy_does_not_follow_the_original() {
     let done = rejoin(POLICY).master(1, 0, 1).file(&fact(1, "primary"), "original-0").run();
-    done.fails().keeps(&server(1)).lacks(&fact(1, "master"));
+    done.fails().keeps(&fact(1, "keys")).has(&fact(1, "master"), NOBODY);
 }
 
 #[test]
@@ -63,6 +73,47 @@ fn a_pod_that_restarted_right_after_its_promotion_yields_if_the_named_pod_has_ta
         .run()
         .succeeds()
         .has(&fact(1, "keys"), "of 0");
+}
+
+#[test]
+fn an_older_first_pod_that_starts_alone_lets_nobody_copy_it() {
+    let first = || rejoin(POLICY).ordinal(0);
+    let alone = [
+        first().pods("GUARDIAN_PRIMARY", &[1]).master(0, 0, 1),
+        first().pods("GUARDIAN_PRIMARY", &[1]).master(0, 1, 2),
+        first().master(0, 0, 1),
+        first().volume("new/exists").empty(0),
+    ];
+    for pod in alone {
+        pod.run().fails().has(&fact(0, "master"), NOBODY).never_calls("replicaof no one");
+    }
+}
+
+/// The primary redis-sts-1, which its start script has made a replica of the first pod. Its data has this heartbeat.
+fn restarted_as_replica(heartbeat: &str) -> Script {
+    let pod = rejoin(POLICY).pods("GUARDIAN_PRIMARY", &[1]).master(1, 1, 2).file(&fact(1, "master"), &host(9));
+    pod.file(&fact(1, "heartbeat"), heartbeat).replica(0, 1, 2).file(&fact(0, "heartbeat"), "50 history 0")
+}
+
+#[test]
+fn a_primary_that_restarts_as_a_replica_resumes_unless_a_peer_has_newer_data() {
+    restarted_as_replica("50 history 0").run().succeeds().deletes(&fact(1, "master")).keeps(&fact(1, "keys"));
+    let done = restarted_as_replica("20 history 0").run();
+    done.succeeds().has(&fact(1, "keys"), "of 0").has(&fact(0, "primary"), "redis-sts-0").has(&fact(0, "epoch"), "3");
+}
+
+#[test]
+fn the_master_of_a_running_database_is_named_only_if_no_member_has_had_a_name() {
+    let running = rejoin(POLICY).file(&fact(0, "keys"), "of 0").file(&fact(1, "master"), &host(0)).empty(2);
+    running.run().succeeds().has(&fact(0, "primary"), "redis-sts-0").keeps(&fact(0, "keys"));
+    running.clone().file("/data/guardian-epoch", "3").run().fails().never_calls("hset");
+    running.volume("new/exists").run().fails().never_calls("hset");
+}
+
+#[test]
+fn the_role_notes_the_epoch_on_the_volume() {
+    role().replica(1, 0, 3).run().prints("replica").has("/data/guardian-epoch", "3");
+    role().empty(1).run().prints("replica").lacks("/data/guardian-epoch");
 }
 
 fn role() -> Script {
@@ -124,7 +175,8 @@ fn an_empty_pod_does_not_start_while_a_ready_peer_is_silent() {
 
 #[test]
 fn a_replica_keeps_its_data_while_the_primary_does_not_answer() {
-    rejoin(POLICY).master(1, 0, 1).run().fails().says("redis-sts-0 does not answer").keeps(&server(1)).lacks(&fact(1, "master"));
+    let done = rejoin(POLICY).master(1, 0, 1).run();
+    done.fails().says("redis-sts-0 does not answer").keeps(&fact(1, "keys")).has(&fact(1, "master"), NOBODY);
 }
 
 #[test]

@@ -7,15 +7,15 @@
 # data set as soon as the new master can be reached, except in a server with the file `slow`, whose transfer never ends.
 # `heartbeat` has the time, the replication id and the offset that the write check has left in the hash.
 servers=/tmp/servers pod=$GUARDIAN_POD
-if [ $# = 0 ]; then
-  # shellcheck disable=SC2086 # Each line is a command.
-  while read -r line; do redis-cli $line; done
-  exit
-fi
-if [ "$1" = -e ]; then shift; fi
-if [ "$1" = -h ]; then
+if [ "${1:-}" = -e ]; then shift; fi
+if [ "${1:-}" = -h ]; then
   case $2 in 127.0.0.1) ;; 10.0.0.*) pod=$GUARDIAN_SET-${2##*.};; *) pod=${2%%.*};; esac
   shift 2
+fi
+if [ $# = 0 ]; then
+  # shellcheck disable=SC2086 # Each line is a command.
+  while read -r line; do redis-cli -h "$pod" $line; done
+  exit
 fi
 cd "$servers/$pod" 2> /dev/null || { echo "Could not connect to Redis at $pod: ${SILENCE:-Connection refused}" >&2; exit 1; }
 
@@ -53,7 +53,9 @@ info() {
       [ -e "$other/master" ] || continue
       read -r host < "$other/master" || continue
       [ "${host%%.*}" = "$pod" ] || continue
-      lines="${lines}slave$replicas:ip=10.0.0.${other##*-},port=6379,state=online\r\n" replicas=$((replicas + 1))
+      address=10.0.0.${other##*-}
+      [ -z "${ANNOUNCES_NAMES:-}" ] || address=${other##*/}.$GUARDIAN_SERVICE
+      lines="${lines}slave$replicas:ip=$address,port=6379,state=online,offset=0,lag=0\r\n" replicas=$((replicas + 1))
     done
     printf 'role:master\r\nconnected_slaves:%s\r\n%b' $replicas "$lines"
   fi
@@ -89,7 +91,7 @@ case $* in
   'replicaof no one') rm -f master;;
   'replicaof '*) replicate "$2"; echo OK;;
   'failover to '*)
-    successor=$GUARDIAN_SET-${3##*.}
+    case $3 in 10.*) successor=$GUARDIAN_SET-${3##*.};; *) successor=${3%%.*};; esac
     if [ -z "${GIVES_UP:-}" ]; then rm "$servers/$successor/master"; echo "$3" > master; fi;;
   *) unexpected;;
 esac

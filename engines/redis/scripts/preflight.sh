@@ -1,0 +1,11 @@
+#!/bin/sh
+# Checks what this policy assumes, and changes nothing.
+set -eu
+. ./client.sh
+. ../../redis-basic/scripts/checks.sh
+. ./checks.sh
+check_login
+check_volume
+check_persistence
+check_nobody_else_elects
+check_peers
