@@ -1,5 +1,7 @@
 //! Tests of the basic policy for Kafka. The pod with the ordinal 1 has the node id 2.
 
+#![expect(clippy::expect_used, reason = "a test ends where its fixture is wrong")]
+
 use guardian_script_tests::Script;
 
 use crate::server::with_server;

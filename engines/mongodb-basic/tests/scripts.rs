@@ -1,5 +1,7 @@
 //! Tests of the basic policy for MongoDB.
 
+#![expect(clippy::expect_used, reason = "a test ends where its fixture is wrong")]
+
 use guardian_script_tests::Script;
 
 use crate::server::with_server;

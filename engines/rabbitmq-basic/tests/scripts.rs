@@ -1,5 +1,7 @@
 //! Tests of the basic policy for RabbitMQ. The stubs do not evaluate Erlang, which only the drill of the example tests.
 
+#![expect(clippy::expect_used, reason = "a test ends where its fixture is wrong")]
+
 use guardian_script_tests::Script;
 
 use crate::server::with_server;
