@@ -152,6 +152,11 @@ impl Editor<'_> {
                 self.prepare_for_incidents(pod);
             }
         }
+        // With `OnDelete`, a guarded update waits for a person's approval, and an unguarded one never happens.
+        if is_set(&value) && text(&value, "/spec/updateStrategy/type") == "OnDelete" {
+            self.notes.insert(format!("StatefulSet {} gets RollingUpdate, so that its update needs no approval", object.name()));
+            json_patch::merge(&mut value, &json!({"spec": {"updateStrategy": {"type": "RollingUpdate"}}}));
+        }
         if object.kind() == "Service" {
             self.edit_service(&mut value);
         }
