@@ -61,3 +61,19 @@ database kafka          900 in-turn
 database mongodb        900 in-turn
 database mysql          900 in-turn
 database rabbitmq       900 in-turn
+
+# The fixtures that behave like charts. The generated policy has the scripts that it shares with others.
+charts() { stage "charts-$1" "$2" "$3" "$3" "e2e/suite.sh charts $1" "examples/$1" "engines/$1" ":!engines/$1/*.rs" e2e/tests/cluster/charts.rs; }
+charts redis-basic       90 changed
+charts redis-sentinel   150 changed
+charts postgres-basic   180 changed
+charts mysql-basic      240 changed
+charts galera-basic     180 changed
+charts etcd-basic       120 changed
+charts zookeeper-basic  150 changed
+charts nats-basic       120 changed
+# These drills have not passed yet, so only `make test-all` runs them.
+charts kafka-basic      300 never
+charts mongodb-basic    300 never
+charts rabbitmq-basic   400 never
+charts openbao-basic    600 never

@@ -12,10 +12,10 @@ export GUARDIAN_BIN GUARDIAN_NODES=$PWD/e2e/cluster
 modules() { local IFS='|' && echo "(binary(cluster) and test(/^($*)::/))"; }
 smoke='(test(admission::a_second_apply) or test(tutorial::a_killed_redis_server) or test(engines::postgres_loses_no_write))'
 admission=$(modules admission approval chart guards namespaces offline policies security templates words)
-commands=$(modules cli pages run snapshots)
+commands="($(modules cli pages run snapshots) or test(charts::a_policy_is_checked))"
 metrics=$(modules agents clients metrics prometheus rules)
 # A new module of tests belongs to this suite.
-lifecycle="(binary(cluster) - $(modules drills engines) - $admission - $commands - $metrics)"
+lifecycle="(binary(cluster) - $(modules charts drills engines) - $admission - $commands - $metrics)"
 lost_node='test(lost_primary::)'
 rotation='test(alone_certificates_are_rotated)'
 upgrade='test(upgrade_with_from::)'
@@ -36,6 +36,14 @@ engine() { # name
   e2e/cluster/databases.sh "$1"
   # The output has the result of each incident.
   e2e/nextest.sh "$tests" --success-output final
+}
+
+charts() { # name of a policy, whose fixtures name the databases that they need
+  local images fixtures=("examples/$1/statefulset.yaml")
+  mapfile -t -O 1 fixtures < <(compgen -G "engines/$1/tests/charts/*.yaml")
+  mapfile -t images < <(sed -n 's/^# images: //p' "${fixtures[@]}" | tr ' ' '\n' | sort -u)
+  [ ${#images[@]} = 0 ] || e2e/cluster/databases.sh "${images[@]}"
+  e2e/nextest.sh "test(charts::${1//-/_}::)" --success-output final
 }
 
 upgrade_from() { # filter, arguments of released.sh...
@@ -74,7 +82,7 @@ oldest() {
 portable() {
   e2e/monitoring/install.sh
   e2e/helm/install.sh
-  e2e/nextest.sh "binary(cluster) - $(modules 'engines::(kafka|mongodb|mysql|rabbitmq)')"
+  e2e/nextest.sh "binary(cluster) - $(modules 'engines::(kafka|mongodb|mysql|rabbitmq)' 'charts::.*_basic')"
   one_at_a_time "binary(alone) - $upgrades - test(alone_client_certificates) - test(alone_node)"
 }
 
@@ -96,6 +104,7 @@ case ${1:-} in
   upgrade) upgrade_from "$upgrade" --last ;;
   old-upgrades) upgrade_from "$upgrades - $upgrade" ;;
   engine) engine "${2:?the name of a folder in engines/}" ;;
+  charts) charts "${2:?the name of a folder in engines/}" ;;
   demo | oldest | portable) "$1" ;;
   *) echo "suite.sh: there is no suite '${1:-}'. .ci/stages.sh lists them" >&2 && exit 2 ;;
 esac

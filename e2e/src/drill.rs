@@ -32,7 +32,13 @@ impl Drill {
     /// A drill of these manifests, with incidents as `--incident` takes them.
     #[must_use]
     pub fn new(manifests: String, policy: String, incidents: &str) -> Self {
-        Self { manifests, policy, arguments: Vec::new() }.with(&["--incident", incidents])
+        Self::with_arguments(manifests, policy, &["--incident", incidents])
+    }
+
+    /// A drill of these manifests, with any arguments of `guardian drill`.
+    #[must_use]
+    pub fn with_arguments(manifests: String, policy: String, arguments: &[&str]) -> Self {
+        Self { manifests, policy, arguments: Vec::new() }.with(arguments)
     }
 
     /// A drill of an example, with the policy that `guardian new` writes for it.

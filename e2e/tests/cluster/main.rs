@@ -6,6 +6,7 @@ mod admission;
 mod agents;
 mod approval;
 mod chart;
+mod charts;
 mod cli;
 mod clients;
 mod drills;

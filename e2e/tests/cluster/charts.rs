@@ -1,0 +1,82 @@
+//! StatefulSets that behave like the charts that people have. Each fixture gets the policy that `guardian new` chooses for it, and is
+//! drilled. Its lines `# new:` and `# drill:` have the arguments of these commands.
+
+use std::path::Path;
+
+use guardian_e2e::drill::Drill;
+use guardian_e2e::page::read;
+use guardian_e2e::{Outcome, guardian, namespace, shell};
+use serde_json::{Value, json};
+
+fn in_repository(path: &str) -> String {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("..").join(path).display().to_string()
+}
+
+async fn drill(engine: &str, kind: &str) -> Outcome {
+    let path = match kind {
+        "example" => format!("examples/{engine}/statefulset.yaml"),
+        _ => format!("engines/{engine}/tests/charts/{}.yaml", kind.replace('_', "-")),
+    };
+    let (manifests, file) = (read(&path)?, in_repository(&path));
+    let arguments = |start: &str| -> Vec<&str> {
+        manifests.lines().filter_map(|line| line.strip_prefix(start)).flat_map(str::split_whitespace).collect()
+    };
+    let policy = guardian(&[&["new", "-f", &file], arguments("# new: ").as_slice()].concat()).await?.ok()?.stdout;
+    assert!(policy.contains(&format!("from: {engine}@")), "{policy}");
+    Drill::with_arguments(manifests.clone(), policy, &arguments("# drill: ")).passes(engine).await
+}
+
+macro_rules! fixtures {
+    ($($engine:ident: $($kind:ident),+;)*) => {$(
+        mod $engine {$(
+            mod $kind {
+                #[tokio::test]
+                async fn loses_no_write() -> guardian_e2e::Outcome {
+                    super::super::drill(&stringify!($engine).replace('_', "-"), stringify!($kind)).await
+                }
+            }
+        )+}
+    )*};
+}
+
+fixtures! {
+    etcd_basic: example;
+    galera_basic: example;
+    kafka_basic: example;
+    mongodb_basic: example;
+    mysql_basic: example, mariadb_replicas;
+    nats_basic: example;
+    openbao_basic: example;
+    postgres_basic: example, ordinary_claim, primary_and_read_set;
+    rabbitmq_basic: example;
+    redis_basic: example;
+    redis_sentinel: example;
+    zookeeper_basic: example;
+}
+
+#[tokio::test]
+async fn a_policy_is_checked_in_pods_that_are_not_guarded() -> Outcome {
+    namespace::not_enabled("preflight", async |ns| {
+        ns.kubectl.apply(Path::new(&in_repository("examples/redis-basic/statefulset.yaml"))).await?.ok()?;
+        ns.ready("redis-1").await?;
+        let check = async || -> Outcome<(bool, Value)> {
+            let line = format!("guardian new -n {0} redis | guardian check -n {0} redis -f - -o json", ns.name);
+            let done = shell(Path::new("."), &format!("{{ {line}; }}")).await?;
+            let report: Value = serde_json::from_str(&done.stdout).unwrap_or_else(|_| panic!("{}", done.stderr));
+            Ok((done.ok().is_ok(), report))
+        };
+        let state_of_service = |report: &Value| {
+            let mut checks = report["checks"].as_array().into_iter().flatten();
+            checks.find(|check| check["name"] == "service").map(|check| check["state"].clone())
+        };
+        let (has_passed, report) = check().await?;
+        assert_eq!((has_passed, state_of_service(&report)), (true, Some(json!("ok"))), "{report:#}");
+
+        let to_replica = json!({"spec": {"selector": {"statefulset.kubernetes.io/pod-name": "redis-1"}}}).to_string();
+        ns.kubectl.run(&["patch", "service", "redis-primary", "-p", &to_replica]).await?.ok()?;
+        let (has_passed, report) = check().await?;
+        assert_eq!((has_passed, state_of_service(&report)), (false, Some(json!("failed"))), "{report:#}");
+        Ok(())
+    })
+    .await
+}
