@@ -64,7 +64,8 @@ database rabbitmq       900 in-turn
 
 # The fixtures that behave like charts. The generated policy has the scripts that it shares with others.
 charts() { stage "charts-$1" "$2" "$3" "$3" "e2e/suite.sh charts $1" "examples/$1" "engines/$1" ":!engines/$1/*.rs" e2e/tests/cluster/charts.rs; }
-charts redis-basic       90 changed
+charts redis-basic      180 changed
+charts redis-failover   180 changed
 charts redis-sentinel   150 changed
 charts postgres-basic   180 changed
 charts mysql-basic      240 changed

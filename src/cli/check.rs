@@ -63,7 +63,10 @@ pub(super) struct Args {
 
 pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
     let checks = cluster::run(connection, async |cluster| match &args.set {
-        Some(name) => set::check(&cluster, name, args).await,
+        Some(name) => {
+            let namespace = cluster.namespace_or_default(args.namespace.as_deref());
+            set::check(&cluster, &namespace, name, &args.files, &args.report.installation).await
+        }
         None => Ok(look(args, &cluster).await),
     })?;
     let failed = checks.iter().filter(|check| check.state == State::Failed).count();

@@ -28,7 +28,6 @@ use super::cluster::{self, Cluster};
 use super::connection::Connection;
 use super::failure::Failure;
 use super::manifests::{self, Document, is_set, the_set};
-use choice::Choice;
 use short::Short;
 
 /// Write a first policy for a StatefulSet, or for each one in manifests or a namespace
@@ -70,6 +69,13 @@ fn engines() -> impl TypedValueParser<Value = &'static Engine> {
 fn image(text: &str) -> Result<String, &'static str> {
     let is_name = !text.is_empty() && text.chars().all(|c| c.is_ascii_alphanumeric() || "/:@._-".contains(c));
     is_name.then(|| text.to_owned()).ok_or("expected the name of an image, such as busybox:1.37-musl")
+}
+
+/// A built-in policy for a StatefulSet.
+struct Choice {
+    engine: &'static Engine,
+    /// Sentences that say why it is this one, and what another one would add.
+    remarks: Vec<String>,
 }
 
 /// A StatefulSet, and the objects of its namespace as far as they are known.

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::settings::command_line;
+use super::command::command_line;
 use crate::kubernetes::{image_name, list, name_of};
 
 /// A database for which there are built-in policies.

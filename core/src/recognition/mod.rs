@@ -6,6 +6,7 @@
 //!
 //! | module | what |
 //! |---|---|
+//! | `command` | the command line of a container |
 //! | `database` | the database of a container |
 //! | `settings` | the commands, variables and configuration files of a pod, as a text to search |
 //! | `arrangement` | who forms the cluster and chooses the primary |
@@ -13,6 +14,7 @@
 //! | `shell` | images that have no shell |
 
 mod arrangement;
+mod command;
 mod database;
 mod fit;
 mod settings;

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
+use super::command::{command_line, joined};
 use super::database::Database;
 use crate::kubernetes::{list, name, name_of, text, texts};
 use crate::names;
@@ -128,17 +129,6 @@ fn plain(text: &str) -> String {
         }
     }
     plain
-}
-
-/// The command and the arguments of a container as a script.
-pub(super) fn command_line(container: &Value) -> String {
-    joined(list(container, "/command").iter().chain(list(container, "/args")))
-}
-
-/// Joins arguments. The script after a shell's `-c` begins a new line.
-fn joined<'v>(arguments: impl Iterator<Item = &'v Value>) -> String {
-    let is_script_option = |word: &str| word.len() <= 5 && word.starts_with('-') && !word.starts_with("--") && word.contains('c');
-    arguments.filter_map(Value::as_str).flat_map(|word| [word, if is_script_option(word) { "\n" } else { " " }]).collect()
 }
 
 /// The variables of a container, and whether all sources of its `envFrom` were given. Of a Secret, only the keys are read.

@@ -49,7 +49,8 @@ fixtures! {
     openbao_basic: example;
     postgres_basic: example, ordinary_claim, primary_and_read_set;
     rabbitmq_basic: example;
-    redis_basic: example;
+    redis_basic: example, cluster;
+    redis_failover: pinned;
     redis_sentinel: example;
     zookeeper_basic: example;
 }

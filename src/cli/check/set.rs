@@ -1,6 +1,7 @@
 //! `guardian check SET`: whether what a policy assumes is true in the running pods. They need not be guarded yet.
 
 use std::collections::BTreeMap;
+use std::path::PathBuf;
 use std::time::Duration;
 
 use guardian_core::kubernetes::{StatefulSet, list, name, name_of, sends_to, text, texts};
@@ -15,7 +16,6 @@ use super::super::cluster::Cluster;
 use super::super::exec::Exec;
 use super::super::failure::Failure;
 use super::super::manifests;
-use super::Args;
 use super::findings::{self, Endpoints};
 use super::result::Check;
 
@@ -43,10 +43,15 @@ struct Command<'p> {
 }
 
 /// Checks a StatefulSet against the policy in the files, or else against the one that guards it in the cluster.
-pub(super) async fn check(cluster: &Cluster, name: &str, args: &Args) -> Result<Vec<Check>, Failure> {
-    let namespace = &cluster.namespace_or_default(args.namespace.as_deref());
+pub(super) async fn check(
+    cluster: &Cluster,
+    namespace: &str,
+    name: &str,
+    files: &[PathBuf],
+    installation: &str,
+) -> Result<Vec<Check>, Failure> {
     let set = cluster.set(namespace, name).await?;
-    let policy = policy_for(cluster, namespace, &set, args).await?;
+    let policy = policy_for(cluster, namespace, &set, files, installation).await?;
     let subject = Subject { cluster, namespace, facts: StatefulSet::of(&set), set, policy };
     let (mut checks, pods) = subject.running_pods().await?;
     let (roles, failures) = subject.roles(&pods).await;
@@ -56,8 +61,13 @@ pub(super) async fn check(cluster: &Cluster, name: &str, args: &Args) -> Result<
     Ok(findings::merged(checks))
 }
 
-async fn policy_for(cluster: &Cluster, namespace: &str, set: &Value, args: &Args) -> Result<Policy, Failure> {
-    let (files, installation) = (&args.files, &args.report.installation);
+async fn policy_for(
+    cluster: &Cluster,
+    namespace: &str,
+    set: &Value,
+    files: &[PathBuf],
+    installation: &str,
+) -> Result<Policy, Failure> {
     if !files.is_empty() {
         return manifests::policy_of(set, &manifests::read(files)?);
     }

@@ -8,9 +8,8 @@ use guardian_core::policy::Engine;
 use guardian_core::recognition::{Database, is_basic};
 use serde_json::{Map, Value};
 
-use super::choice::Choice;
 use super::services::{self, Service};
-use super::{Objects, failover};
+use super::{Choice, Objects, failover};
 
 /// Labels that change with a new version of a chart, or that all its StatefulSets have.
 const PASSING: [&str; 5] = ["helm.sh/chart", "app.kubernetes.io/version", "app.kubernetes.io/managed-by", "chart", "heritage"];

@@ -5,14 +5,7 @@ use guardian_core::recognition::{self, Arrangement, Recognised};
 use guardian_core::{kubernetes, names};
 use serde_json::Value;
 
-use super::{Objects, short};
-
-/// A built-in policy for a StatefulSet.
-pub(super) struct Choice {
-    pub(super) engine: &'static Engine,
-    /// Sentences that say why it is this one, and what another one would add.
-    pub(super) remarks: Vec<String>,
-}
+use super::{Choice, Objects, short};
 
 /// Chooses the full policy only where nothing else forms the cluster, and the StatefulSet has all that it needs. A basic policy changes no data,
 /// so it is the choice in every doubt.

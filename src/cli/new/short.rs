@@ -9,8 +9,7 @@ use guardian_core::recognition::{self, SENTINEL_HOST};
 use guardian_core::{kubernetes, names};
 
 use super::adapt::{Fit, head, metadata, selector};
-use super::choice::Choice;
-use super::{Objects, failover, services};
+use super::{Choice, Objects, failover, services};
 use crate::cli::failure::Failure;
 use crate::cli::manifests;
 

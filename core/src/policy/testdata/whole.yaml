@@ -11,7 +11,7 @@ protect:
   deletion: deny
   spread: [kubernetes.io/hostname, topology.kubernetes.io/zone]
   evictionsWait: 30m
-inject: {initOrder: "after:prepare", ownPreStop: keep}
+inject: {initOrder: "after:prepare", ownPreStop: keep, shell: "busybox:1.37-musl"}
 readyAfter: join
 readyWithin: 5m
 hooks:
