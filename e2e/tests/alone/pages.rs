@@ -110,9 +110,7 @@ impl Reader<'_> {
         symlink(root().join("examples"), self.folder.join("examples")).map_err(cannot)?;
         let own = self.folder.join(&self.ns.name);
         fs::create_dir(&own).map_err(cannot)?;
-        let update = "    update: {strategy: guarded}\n";
-        let policy =
-            read("examples/redis-failover/policy.yaml")?.replace("redis-policy", SET).replace(update, &format!("{update}{MORE}"));
+        let policy = read("examples/redis-failover/policy.yaml")?.replace("redis-policy", SET).replace("    tasks:\n", MORE);
         let policy = format!("{policy}  backup.sh: |\n    #!/bin/sh\n    redis-cli save\n");
         let set = read("examples/redis-failover/statefulset.yaml")?.replace("redis-sts", SET);
         fs::write(own.join("redis.yaml"), format!("{policy}---\n{CLIENTS}---\n{set}")).map_err(cannot)?;

@@ -61,8 +61,8 @@ async fn a_policy_is_checked_in_pods_that_are_not_guarded() -> Outcome {
         ns.kubectl.apply(Path::new(&in_repository("examples/redis-basic/statefulset.yaml"))).await?.ok()?;
         ns.ready("redis-1").await?;
         let check = async || -> Outcome<(bool, Value)> {
-            let line = format!("guardian new -n {0} redis | guardian check -n {0} redis -f - -o json", ns.name);
-            let done = shell(Path::new("."), &format!("{{ {line}; }}")).await?;
+            let line = format!("guardian check -n {0} redis -f - -o json < <(guardian new -n {0} redis)", ns.name);
+            let done = shell(Path::new("."), &line).await?;
             let report: Value = serde_json::from_str(&done.stdout).unwrap_or_else(|_| panic!("{}", done.stderr));
             Ok((done.ok().is_ok(), report))
         };

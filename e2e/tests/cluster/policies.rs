@@ -20,14 +20,14 @@ async fn a_bad_policy_is_denied_with_its_place_and_the_earlier_one_stays() -> Ou
             (
                 rejoin,
                 &*rejoin.replace("timeout", "timeuot"),
-                "policy.yaml:33:5: hooks.rejoin.timeuot: unknown key `timeuot`: did you mean `timeout`?",
+                "policy.yaml:35:5: hooks.rejoin.timeuot: unknown key `timeuot`: did you mean `timeout`?",
             ),
             (
                 rejoin,
                 &*rejoin.replace("follow", "folow"),
-                "policy.yaml:32:13: hooks.rejoin.script: the ConfigMap has no key `folow.sh`",
+                "policy.yaml:34:13: hooks.rejoin.script: the ConfigMap has no key `folow.sh`",
             ),
-            ("timeout: 30s", "timeout: soon", "policy.yaml:38:14: hooks.preStop.timeout: `soon` is not a duration"),
+            ("timeout: 30s", "timeout: soon", "policy.yaml:40:14: hooks.preStop.timeout: `soon` is not a duration"),
             (rejoin, &*rejoin.replace("retries: 3", "retries: many"), "policy.yaml:34:14: hooks.rejoin.retries"),
             ("kind: GuardianPolicy", "kind: GuardianPolice", "policy.yaml:2:7: kind: `GuardianPolice` is not supported"),
             ("    protect:", "    protect", "policy.yaml:"),
