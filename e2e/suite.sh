@@ -12,7 +12,7 @@ export GUARDIAN_BIN GUARDIAN_NODES=$PWD/e2e/cluster
 modules() { local IFS='|' && echo "(binary(cluster) and test(/^($*)::/))"; }
 smoke='(test(admission::a_second_apply) or test(tutorial::a_killed_redis_server) or test(engines::postgres_loses_no_write))'
 admission=$(modules admission approval chart guards namespaces offline policies security templates words)
-commands="($(modules cli pages run snapshots) or test(charts::a_policy_is_checked))"
+commands="($(modules cli pages run snapshots) or test(charts::a_))"
 metrics=$(modules agents clients metrics prometheus rules)
 # A new module of tests belongs to this suite.
 lifecycle="(binary(cluster) - $(modules charts drills engines) - $admission - $commands - $metrics)"

@@ -28,9 +28,9 @@ const PAGES: [&str; 11] = [
     "metrics",
     "administration",
 ];
-/// Their commands install the guardian, guard a database that runs already, or drill one: the tests of the tutorial, `cluster::pages`
-/// and `cluster::engines` run them.
-const BEGINNING: [&str; 3] = ["getting-started", "databases", "drill"];
+/// Their commands install the guardian, guard a database that runs already, or drill one: the tests of the tutorial, `cluster::pages`,
+/// `cluster::charts` and `cluster::engines` run them.
+const BEGINNING: [&str; 4] = ["getting-started", "charts", "databases", "drill"];
 /// The beginnings of commands that need something else than a running Redis.
 const ELSEWHERE: [&str; 10] = [
     // cluster::lives: volumes that are older than the policy

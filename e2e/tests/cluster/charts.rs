@@ -4,8 +4,8 @@
 use std::path::Path;
 
 use guardian_e2e::drill::Drill;
-use guardian_e2e::page::read;
-use guardian_e2e::{Outcome, guardian, namespace, shell};
+use guardian_e2e::page::{read, typed};
+use guardian_e2e::{Failure, Outcome, guardian, is_guarded, namespace, shell};
 use serde_json::{Value, json};
 
 fn in_repository(path: &str) -> String {
@@ -77,6 +77,32 @@ async fn a_policy_is_checked_in_pods_that_are_not_guarded() -> Outcome {
         ns.kubectl.run(&["patch", "service", "redis-primary", "-p", &to_replica]).await?.ok()?;
         let (has_passed, report) = check().await?;
         assert_eq!((has_passed, state_of_service(&report)), (false, Some(json!("failed"))), "{report:#}");
+        Ok(())
+    })
+    .await
+}
+
+/// The fixture is no Helm release, so the line that pipes one into a drill is left out.
+#[tokio::test]
+async fn a_running_database_is_guarded_as_the_page_says_and_keeps_its_data() -> Outcome {
+    let folder = tempfile::tempdir().map_err(|error| Failure::Run("a folder".to_owned(), error))?;
+    namespace::not_enabled("release", async |ns| {
+        ns.kubectl.apply(Path::new(&in_repository("examples/redis-basic/statefulset.yaml"))).await?.ok()?;
+        let pods = [ns.ready("redis-0").await?, ns.ready("redis-1").await?];
+        let redis = async |command: &str| {
+            let line = format!(r#"REDISCLI_AUTH=$(cat "$REDIS_PASSWORD_FILE") redis-cli -e {command}"#);
+            ns.kubectl.exec("redis-0", &["sh", "-c", &line]).await
+        };
+        redis("set order 7").await?;
+        for line in typed(&read("docs/charts.md")?).iter().filter(|line| !line.starts_with("helm ")) {
+            shell(folder.path(), &line.replace("cache", "redis").replace("shop", &ns.name)).await?.ok()?;
+        }
+        for pod in &pods {
+            ns.replaced(pod).await?;
+        }
+        ns.settled("redis").await?;
+        assert!(is_guarded(&ns.kubectl.get("statefulset", "redis").await?));
+        assert_eq!(redis("get order").await?.trim(), "7");
         Ok(())
     })
     .await
