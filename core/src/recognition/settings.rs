@@ -14,7 +14,7 @@ use crate::names;
 pub struct Settings {
     /// Images, command lines, variables as `NAME=VALUE`, and the contents of files.
     text: String,
-    /// The same in the form of [`plain`].
+    /// That text after [`plain`] has normalised it.
     plain: String,
     /// The variables of the server's container. The value is empty if it comes from a Secret or a field.
     variables: BTreeMap<String, String>,

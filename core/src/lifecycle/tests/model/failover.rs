@@ -124,7 +124,7 @@ impl Failing {
         model
     }
 
-    /// The same model for a StatefulSet with `OrderedReady`.
+    /// Makes this the model of a StatefulSet with `OrderedReady`.
     fn ordered(mut self) -> Self {
         (self.frame.0.set.ordered, self.first.is_ordered) = (true, true);
         self
