@@ -6,7 +6,7 @@ export PATH := $(cache)/tools/bin:$(PATH)
 
 include e2e/cluster.mk
 
-.PHONY: help build examples fetch fmt lint check stages scripts unit kubectl-tables browser monitoring properties model mutants fuzz fuzz-short rotation upgrade test test-inside test-outside test-all test-vm test-long engines e2e release release-test demo demo-down tools bench bench-build bench-create bench-stop bench-scale bench-restart bench-update bench-failover bench-switchover bench-collect bench-fleet bench-instructions bench-instructions-update
+.PHONY: help build examples fetch fmt lint check stages scripts unit kubectl-tables browser monitoring properties model mutants fuzz fuzz-short rotation upgrade test test-inside test-outside test-all test-vm test-long engines e2e release release-test demo demo-down tools bench bench-build bench-create bench-stop bench-scale bench-restart bench-update bench-failover bench-switchover bench-collect bench-dump bench-fleet bench-instructions bench-instructions-update
 
 help: ## This list
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  make %-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -151,6 +151,10 @@ bench-switchover: build ## The pause when a primary is evicted, phase by phase, 
 
 bench-collect: build ## What it costs to ask pods for their role, on our own cluster
 	@benches/collect.sh $(COLLECT)
+
+bench-dump: ## Throughput and memory of `guardian run` beside `kubectl exec`, on the cluster of KUBECONFIG: make bench-dump SIZES=1000 ROUNDS=3
+	cargo build --release --locked --bin guardian
+	@GUARDIAN=$(bin)/release/guardian benches/dump.sh
 
 bench-fleet: build ## The controller before 10,000 guarded pods on hollow nodes, on the cluster of KUBECONFIG: make bench-fleet FLEET="-sets 100 -metrics 5"
 	cd benches/fleet && CGO_ENABLED=0 go build -trimpath -buildvcs=false -ldflags='-s -w' -o $(abspath $(built))/bench/fleet .

@@ -131,6 +131,10 @@ pub struct Request {
     /// Whether to send the output while the hook runs, in lines before the outcome ([`Streamed`]). Only the client that starts the run gets them.
     #[serde(default, skip_serializing_if = "is_false")]
     pub stream: bool,
+    /// With `stream`: the client understands [`Streamed::Raw`], and closes the connection once it has the outcome. The runner waits for that,
+    /// because Kubernetes may discard the output that is still in transit when an exec ends. Older runners ignore this field.
+    #[serde(default, skip_serializing_if = "is_false")]
+    pub raw: bool,
     /// For `guardian-hook hold`: what undoes the program. Without it, the program lasts as long as what it holds.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub undo: Option<Program>,

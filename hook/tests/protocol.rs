@@ -21,6 +21,7 @@ fn request() -> Request {
         env: BTreeMap::from([("GUARDIAN_REASON".into(), "Crash".into())]),
         timeout_ms: 60_000,
         stream: false,
+        raw: false,
         undo: None,
         undo_timeout_ms: None,
     }

@@ -207,6 +207,7 @@ impl<'a> Caller<'a> {
         let order = prepared(self.observed(), &self.policy, state, run_id, &self.command.hook);
         let mut order = order.ok_or_else(|| refused(Refused::NotThere(run_id.to_owned())))?;
         order.request.stream = self.args.output == Output::Table;
+        order.request.raw = order.request.stream;
         Ok(order)
     }
 

@@ -35,7 +35,7 @@ use error::CONNECT;
 pub use error::ExecError;
 use order::Container;
 pub use order::{HeldFor, OnAnswer, Order, Queries, Snapshots};
-use session::{Listener, RunnerOutput, Session};
+use session::{RunnerOutput, Session};
 
 /// Time beyond the hook's own timeout in which the runner kills what it started, reaps it and answers.
 const SLACK: Duration = Duration::from_secs(20);
@@ -93,25 +93,52 @@ impl PodExec {
         Self { client, connections: OpenConnections::default() }
     }
 
-    /// Like [`Exec::run`], but also passes on the command's output as it arrives, if the request has `stream`.
+    /// Like [`Exec::run`], but also passes on the command's output as it arrives, if the request has `stream`. `raw` gets the
+    /// standard output that the runner sends without encoding, and `heard` all other output.
     ///
     /// # Errors
     /// Like [`Exec::run`].
-    pub async fn run_heard(&self, order: &Order, heard: &mut (dyn FnMut(&Streamed) + Send)) -> Result<Outcome, ExecError> {
-        let mut listener = |line: &[u8]| serde_json::from_slice(line).map(|streamed| heard(&streamed)).is_err();
-        self.carry_out(order, &mut listener).await
+    pub async fn run_heard(
+        &self,
+        order: &Order,
+        heard: &mut (dyn FnMut(&Streamed) + Send),
+        raw: &mut (dyn FnMut(&[u8]) + Send),
+    ) -> Result<Outcome, ExecError> {
+        let request = &order.request;
+        let limit = CONNECT + Duration::from_millis(request.timeout_ms) + SLACK;
+        let message = frame(request)?;
+        let mut session = open(&self.client, order.container(), RUN).await?;
+        let ended = Notify::new();
+        let mut outcome: Option<Outcome> = None;
+        let mut listener = |line: &[u8]| {
+            if let Ok(streamed) = serde_json::from_slice::<Streamed>(line) {
+                heard(&streamed);
+                return false;
+            }
+            if let Some(own) = serde_json::from_slice::<Outcome>(line).ok().filter(|said| said.run_id == request.run_id) {
+                outcome = Some(own);
+                ended.notify_one();
+            }
+            true
+        };
+        let output = timeout(limit, session.converse_raw(&message, &mut listener, raw, ended.notified())).await;
+        // The outcome is the last line. Dropping the session closes the connection, for which the runner waits.
+        match outcome {
+            Some(outcome) => Ok(outcome),
+            None => output.unwrap_or(Err(ExecError::Silent(limit)))?.ok_or(ExecError::Cut)?.outcome(&request.run_id),
+        }
     }
 
     /// Makes an exec for the command. Over a connection that is open for queries, it starts a tenth of a second earlier. The exec is made in any case, finds
     /// the command running, and waits for its outcome, too.
-    async fn carry_out(&self, order: &Order, listener: Listener<'_>) -> Result<Outcome, ExecError> {
+    async fn carry_out(&self, order: &Order) -> Result<Outcome, ExecError> {
         let limit = CONNECT + Duration::from_millis(order.request.timeout_ms) + SLACK;
         let Order { namespace, container, request, .. } = order;
         let message = frame(request)?;
         let exec = async {
             let converse = async {
                 let mut session = open(&self.client, order.container(), RUN).await?;
-                session.converse(&message, listener, pending()).await?.ok_or(ExecError::Cut)
+                session.converse(&message, &mut |_| true, pending()).await?.ok_or(ExecError::Cut)
             };
             timeout(limit, converse).await.unwrap_or(Err(ExecError::Silent(limit)))?.outcome(&request.run_id)
         };
@@ -125,7 +152,7 @@ impl PodExec {
 
 impl Exec for PodExec {
     fn run<'a>(&'a self, order: &'a Order) -> BoxFuture<'a, Result<Outcome, ExecError>> {
-        Box::pin(async move { self.carry_out(order, &mut |_| true).await })
+        Box::pin(self.carry_out(order))
     }
 
     fn hold<'a>(

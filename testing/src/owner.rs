@@ -50,6 +50,7 @@ impl Stage {
             env: [].into(),
             timeout_ms: 60_000,
             stream: true,
+            raw: false,
             undo: None,
             undo_timeout_ms: None,
         };

@@ -16,6 +16,11 @@ pub enum Streamed {
         /// In base64, because it may not be text.
         data: String,
     },
+    /// Part of standard output follows this line without any encoding. It replaces `Stdout` if the request has `raw`.
+    Raw {
+        /// The number of bytes that follow.
+        length: u64,
+    },
     /// Part of standard error.
     Stderr {
         /// In base64.
@@ -49,7 +54,7 @@ impl Streamed {
         let (is_stderr, data) = match self {
             Self::Stdout { data } => (false, data),
             Self::Stderr { data } => (true, data),
-            Self::Dropped { .. } | Self::Unknown => return None,
+            Self::Raw { .. } | Self::Dropped { .. } | Self::Unknown => return None,
         };
         Some((is_stderr, STANDARD.decode(data).ok()?))
     }

@@ -20,7 +20,7 @@ use super::signals::catch_signals;
 use super::spawn;
 use super::stdio::{self, complain, line};
 use super::stream::BEGUN;
-use super::supervise::{Ended, Output, held, supervise};
+use super::supervise::{Ended, Output, another_comes, held, supervise};
 use crate::protocol::{ANSWER_AFTER_MS, Outcome, Program, Refusal, Request, RunResult};
 
 /// How often a program is repeated that does not undo what is held. Those who wait for that may use up what it needs, such as connections.
@@ -86,7 +86,10 @@ fn start(home: &Home, env: &Environment, request: &Request, holds: bool, held: O
     // The outcome is recorded by now. If the reader is stuck in the middle of a line, it must not follow: clients get it when they ask again.
     if stdio::print_until(&unsent, deadline).is_ok() {
         drop(unsent);
-        let _ = stdio::print_until(&answer, deadline);
+        if stdio::print_until(&answer, deadline).is_ok() && request.raw {
+            // The client closes the connection when everything has arrived.
+            another_comes(deadline.saturating_sub(monotonic_ms()) + ANSWER_AFTER_MS);
+        }
     }
     0
 }
@@ -106,6 +109,7 @@ fn carry_out(home: &Home, env: &Environment, request: &Request, holds: bool) -> 
     };
     let output = match &undo {
         None if holds => Output::Held,
+        None if request.stream && request.raw => Output::Raw,
         None if request.stream => Output::Streamed,
         _ => Output::Kept,
     };

@@ -7,7 +7,9 @@
 use alloc::vec::Vec;
 
 use rustix::event::{PollFd, PollFlags, poll};
+use rustix::fs::{OFlags, fcntl_setfl};
 use rustix::io::{Errno, write};
+use rustix::pipe::fcntl_setpipe_size;
 
 use super::clock::{monotonic_ms, timespec};
 use super::stdio::{self, PIECE, line};
@@ -16,7 +18,10 @@ use crate::protocol::Streamed;
 /// Maximum bytes that wait for the reader before reading from the process stops: the default size of a pipe.
 const FULL: usize = 64 * 1024;
 
-/// The same limit after the process has ended. Both of its pipes (64 KiB each) take 175 KiB in base64; together with what already waits, at
+/// The size of the pipe to the reader of a raw stream. Several pieces fit into it, so that the runner seldom has to wait.
+const RAW_PIPE: usize = 4 * FULL;
+
+/// The limit after a process that holds the data has ended. Both of its pipes (64 KiB each) take 175 KiB in base64; together with what already waits, at
 /// most 278 KiB.
 const LAST: usize = 256 * 1024;
 
@@ -36,6 +41,10 @@ pub(super) struct Stream {
     waits_since: Option<u64>,
     /// Whether output is dropped for a reader that is stuck.
     may_drop: bool,
+    /// Whether standard output is sent as [`Streamed::Raw`].
+    is_raw: bool,
+    /// The most bytes that one write can take without blocking.
+    piece: usize,
     /// Whether the reader is gone.
     gone: bool,
     dropped: [u64; 2],
@@ -44,7 +53,24 @@ pub(super) struct Stream {
 impl Stream {
     /// A stream that waits for its reader, however long that pauses.
     pub(super) fn lossless() -> Self {
-        Self { lines: Vec::new(), written: 0, limit: FULL, waits_since: None, may_drop: false, gone: false, dropped: [0; 2] }
+        Self {
+            lines: Vec::new(),
+            written: 0,
+            limit: FULL,
+            waits_since: None,
+            may_drop: false,
+            is_raw: false,
+            piece: PIECE,
+            gone: false,
+            dropped: [0; 2],
+        }
+    }
+
+    /// A lossless stream for large output such as a dump. It makes the runner's standard output non-blocking, to write more at once.
+    pub(super) fn raw() -> Self {
+        let _ = fcntl_setpipe_size(stdio::stdout(), RAW_PIPE);
+        let piece = if fcntl_setfl(stdio::stdout(), OFlags::NONBLOCK).is_ok() { RAW_PIPE } else { PIECE };
+        Self { is_raw: true, piece, ..Self::lossless() }
     }
 
     /// The stream of a process that holds the data. It begins with [`BEGUN`].
@@ -54,7 +80,10 @@ impl Stream {
 
     /// Makes room for the remaining output of a process that has ended. Not if the reader is stuck, because it misses some output already.
     pub(super) fn takes_the_last(&mut self) {
-        if !self.is_stuck() {
+        if !self.may_drop {
+            // A pipe holds 1 MiB on kernels with pages of 64 KiB, or if the process has enlarged it.
+            self.limit = usize::MAX;
+        } else if !self.is_stuck() {
             self.limit = LAST;
         }
     }
@@ -80,7 +109,12 @@ impl Stream {
             return;
         }
         self.tell_dropped();
-        self.lines.extend_from_slice(&line(&Streamed::of(is_stderr, bytes)));
+        if self.is_raw && !is_stderr {
+            self.lines.extend_from_slice(&line(&Streamed::Raw { length: bytes.len() as u64 }));
+            self.lines.extend_from_slice(bytes);
+        } else {
+            self.lines.extend_from_slice(&line(&Streamed::of(is_stderr, bytes)));
+        }
     }
 
     /// Writes as much as the reader accepts now.
@@ -97,7 +131,7 @@ impl Stream {
                 Err(_) => return self.give_up(),
             }
             let rest = self.lines.get(self.written..).unwrap_or_default();
-            match write(stdout, rest.get(..PIECE).unwrap_or(rest)) {
+            match write(stdout, rest.get(..self.piece).unwrap_or(rest)) {
                 Ok(n) => self.took(n),
                 Err(Errno::INTR | Errno::AGAIN) => return,
                 Err(_) => return self.give_up(),

@@ -60,7 +60,9 @@ pub(super) enum Output {
     Kept,
     /// To the tails, and to the client while the process runs ([`Stream`]).
     Streamed,
-    /// The same, but the process ends as soon as the client lets it go or is gone.
+    /// The same, with standard output in large pieces that are not encoded.
+    Raw,
+    /// Like `Streamed`, but the process ends as soon as the client lets it go or is gone.
     Held,
     /// To tails of limited size, only for the client: the process is killed if the client is gone ([`caller_is_gone`]).
     Asked {
@@ -120,7 +122,9 @@ pub(super) fn supervise(program: Result<Program, RunResult>, room: Option<FreeMe
 
 fn start(program: &Program, output: Output) -> Result<Child, RunResult> {
     let keeps = match output {
-        Output::Passed | Output::Kept | Output::Streamed | Output::Held => [TailBuffer::default(), TailBuffer::default()],
+        Output::Passed | Output::Kept | Output::Streamed | Output::Raw | Output::Held => {
+            [TailBuffer::default(), TailBuffer::default()]
+        }
         Output::Asked { stdout, stderr } => [TailBuffer::last(stdout), TailBuffer::last(stderr)],
     };
     let pipe = || {
@@ -135,6 +139,7 @@ fn start(program: &Program, output: Output) -> Result<Child, RunResult> {
     let child = Child { passes: output == Output::Passed, ..Child::new(pid, [out, err], keeps) };
     Ok(match output {
         Output::Streamed => child.streamed(Stream::lossless()),
+        Output::Raw => Child { stream: Some(Stream::raw()), ..child },
         Output::Held => child.streamed(Stream::of_hold()),
         _ => child,
     })

@@ -166,6 +166,7 @@ pub fn request(run_id: &str, program: Program) -> Request {
         env: BTreeMap::new(),
         timeout_ms: PATIENCE_MS,
         stream: false,
+        raw: false,
         undo: None,
         undo_timeout_ms: None,
     }

@@ -67,6 +67,12 @@ impl Printer {
         }
     }
 
+    /// Passes on standard output that has arrived without encoding.
+    pub(super) fn take_raw(&mut self, bytes: &[u8]) {
+        self.has_streamed = true;
+        self.pass_on(false, bytes);
+    }
+
     /// The connection was lost, and will be opened again.
     pub(super) fn lost(&mut self, why: &str) {
         self.was_lost = true;

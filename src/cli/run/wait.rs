@@ -28,8 +28,9 @@ pub(super) async fn wait(exec: &PodExec, order: &Order, printer: &mut Printer, s
     let mut tries_left = ASK_AGAIN;
     loop {
         let mut heard = |streamed: &Streamed| printer.lock().take(streamed);
+        let mut raw = |bytes: &[u8]| printer.lock().take_raw(bytes);
         let asked = tokio::select! {
-            asked = exec.run_heard(order, &mut heard) => asked,
+            asked = exec.run_heard(order, &mut heard, &mut raw) => asked,
             never = show(&printer) => match never {},
             number = signals.recv() => return End::Interrupted(number),
         };

@@ -99,6 +99,7 @@ fn addressed(observed: &Observed, run: &Run, run_id: &str, program: Program, env
             env,
             timeout_ms: run.timeout_ms,
             stream: false,
+            raw: false,
             undo: None,
             undo_timeout_ms: None,
         },

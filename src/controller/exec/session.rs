@@ -6,7 +6,7 @@ use futures::FutureExt as _;
 use futures::future::BoxFuture;
 use guardian_core::policy::MAX_METRICS;
 use guardian_core::{lifecycle, metric, names};
-use guardian_hook::protocol::{Collected, MAX_COMPLAINT, MAX_OUTCOME, MAX_PROBES, NO_SUCH_COMMAND, Outcome, RunResult};
+use guardian_hook::protocol::{Collected, MAX_COMPLAINT, MAX_OUTCOME, MAX_PROBES, NO_SUCH_COMMAND, Outcome, RunResult, Streamed};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Status;
 use kube::api::AttachedProcess;
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWriteExt as _, ReadHalf, SimplexStream, WriteHalf};
@@ -44,6 +44,9 @@ pub(super) struct RunnerOutput {
 /// Callback that receives each complete line of standard output. Returns whether the line is kept.
 pub(super) type Listener<'h> = &'h mut (dyn FnMut(&[u8]) -> bool + Send);
 
+/// Callback that receives the bytes that follow a [`Streamed::Raw`] line.
+pub(super) type RawListener<'h> = &'h mut (dyn FnMut(&[u8]) + Send);
+
 impl Session {
     pub(super) fn new(mut process: AttachedProcess) -> Result<Self, ExecError> {
         let status = process.take_status().ok_or(ExecError::Cut)?.boxed();
@@ -73,9 +76,29 @@ impl Session {
         listener: Listener<'_>,
         enough: impl Future<Output = ()>,
     ) -> Result<Option<RunnerOutput>, ExecError> {
+        self.exchange(message, Captured::new(MAX_STDOUT, listener), enough).await
+    }
+
+    /// Like [`Self::converse`], for a request that has `raw`.
+    pub(super) async fn converse_raw<'h>(
+        &mut self,
+        message: &[u8],
+        listener: Listener<'h>,
+        raw: RawListener<'h>,
+        enough: impl Future<Output = ()>,
+    ) -> Result<Option<RunnerOutput>, ExecError> {
+        self.exchange(message, Captured { raw: Some(raw), ..Captured::new(MAX_STDOUT, listener) }, enough).await
+    }
+
+    async fn exchange(
+        &mut self,
+        message: &[u8],
+        mut stdout: Captured<'_>,
+        enough: impl Future<Output = ()>,
+    ) -> Result<Option<RunnerOutput>, ExecError> {
         let Self { stdin, stdout: out, stderr: err, status, .. } = self;
         let mut all = |_: &[u8]| true;
-        let (mut stdout, mut stderr) = (Captured::new(MAX_STDOUT, listener), Captured::new(MAX_STDERR, &mut all));
+        let mut stderr = Captured::new(MAX_STDERR, &mut all);
         let status = {
             let talk = async {
                 // The pipe stays open until the end, because closing it ends the connection. If writing fails, the status shows it.
@@ -104,7 +127,7 @@ impl Session {
 /// Reads until the end of the stream.
 async fn drain(reader: Option<impl AsyncRead + Unpin>, connections: &mut Captured<'_>) {
     let Some(mut reader) = reader else { return };
-    let mut buffer = vec![0; 16 * 1024];
+    let mut buffer = vec![0; if connections.raw.is_some() { 64 * 1024 } else { 16 * 1024 }];
     while let Ok(n @ 1..) = reader.read(&mut buffer).await {
         connections.take(buffer.get(..n).unwrap_or_default());
     }
@@ -117,23 +140,47 @@ struct Captured<'h> {
     /// The current, incomplete line.
     line: Vec<u8>,
     listener: Listener<'h>,
+    raw: Option<RawListener<'h>>,
+    /// How many raw bytes come before the next line.
+    raw_left: usize,
 }
 
 impl<'h> Captured<'h> {
     const fn new(most: usize, listener: Listener<'h>) -> Self {
-        Self { bytes: Vec::new(), most, line: Vec::new(), listener }
+        Self { bytes: Vec::new(), most, line: Vec::new(), listener, raw: None, raw_left: 0 }
     }
 
-    fn take(&mut self, read: &[u8]) {
-        for piece in read.split_inclusive(|b| *b == b'\n') {
-            keep(&mut self.line, self.most, piece);
-            if piece.ends_with(b"\n") {
-                let line = std::mem::take(&mut self.line);
-                if (self.listener)(&line) {
-                    keep(&mut self.bytes, self.most, &line);
-                }
+    fn take(&mut self, mut read: &[u8]) {
+        while !read.is_empty() {
+            read = if self.raw_left > 0 { self.take_raw(read) } else { self.take_line(read) };
+        }
+    }
+
+    /// Passes on raw bytes, and returns what follows them.
+    fn take_raw<'r>(&mut self, read: &'r [u8]) -> &'r [u8] {
+        let (bytes, rest) = read.split_at(self.raw_left.min(read.len()));
+        self.raw_left -= bytes.len();
+        if let Some(raw) = &mut self.raw {
+            raw(bytes);
+        }
+        rest
+    }
+
+    /// Reads up to the end of the current line, and returns what follows it.
+    fn take_line<'r>(&mut self, read: &'r [u8]) -> &'r [u8] {
+        let (piece, rest) = read.split_at(read.iter().position(|b| *b == b'\n').map_or(read.len(), |at| at + 1));
+        keep(&mut self.line, self.most, piece);
+        if piece.ends_with(b"\n") {
+            let line = std::mem::take(&mut self.line);
+            if self.raw.is_some()
+                && let Ok(Streamed::Raw { length }) = serde_json::from_slice::<Streamed>(&line)
+            {
+                self.raw_left = usize::try_from(length).unwrap_or(usize::MAX);
+            } else if (self.listener)(&line) {
+                keep(&mut self.bytes, self.most, &line);
             }
         }
+        rest
     }
 
     fn end(mut self) -> Vec<u8> {
@@ -206,8 +253,6 @@ impl RunnerOutput {
 
 #[cfg(test)]
 mod tests {
-    use guardian_hook::protocol::Streamed;
-
     use super::*;
 
     fn output(stdout: &str, stderr: &str, message: &str) -> RunnerOutput {
@@ -292,6 +337,21 @@ mod tests {
         let mut connections = Captured::new(1000, &mut all);
         drain(Some(endless), &mut connections).await;
         assert_eq!(connections.end().len(), 1000);
+    }
+
+    #[test]
+    fn raw_bytes_are_never_taken_for_lines_wherever_the_reads_end() {
+        let data = format!("{EXITED}\n{{\"kind\":\"raw\",\"length\":1}}\nno line end");
+        let piece = format!("{{\"kind\":\"raw\",\"length\":{}}}\n{data}", data.len());
+        let text = format!("{piece}{piece}{EXITED}\n");
+        for size in 1..=text.len() {
+            let mut passed = Vec::new();
+            let (mut all, mut raw) = (|_: &[u8]| true, |bytes: &[u8]| passed.extend_from_slice(bytes));
+            let mut captured = Captured { raw: Some(&mut raw), ..Captured::new(MAX_STDOUT, &mut all) };
+            text.as_bytes().chunks(size).for_each(|chunk| captured.take(chunk));
+            assert_eq!(captured.end(), format!("{EXITED}\n").as_bytes());
+            assert_eq!(passed, data.repeat(2).as_bytes());
+        }
     }
 
     #[test]

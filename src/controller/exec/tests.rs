@@ -175,6 +175,7 @@ async fn a_command_starts_over_an_open_connection_and_its_outcome_comes_over_it(
         env: BTreeMap::new(),
         timeout_ms: 1000,
         stream: false,
+        raw: false,
         undo: None,
         undo_timeout_ms: None,
     };

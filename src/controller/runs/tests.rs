@@ -24,6 +24,7 @@ fn order(n: usize, (hook, minutes, attempt): (&str, u64, u32)) -> Order {
             env: BTreeMap::from([("GUARDIAN_ATTEMPT".to_owned(), attempt.to_string())]),
             timeout_ms: minutes * 60_000,
             stream: false,
+            raw: false,
             undo: None,
             undo_timeout_ms: None,
         },
