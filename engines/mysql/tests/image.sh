@@ -3,7 +3,7 @@
 mysql_image() {                                      # version, tag
   local M=$T/mysql-$2 packages=$T/mysql-$2.d p; base "$M"
   forge "$packages" mysql-{server,client}"$1"
-  for p in bin/{mysql,mysqld} lib/plugin/{group_replication,mysql_clone,component_reference_cache}.so; do program "$M" "$packages/$p" $p; done
+  for p in bin/{mysql,mysqld,mysqldump} lib/plugin/{group_replication,mysql_clone,component_reference_cache}.so; do program "$M" "$packages/$p" $p; done
   program "$M" bash bin/bash
   mkdir -p "$M"/{share,var/lib/mysql}; cp -r "$packages/share/mysql" "$M/share"
   printf '[mysqld]\nbasedir = /\nplugin-dir = /lib/plugin\nlc-messages-dir = /share/mysql\nsecure-file-priv = NULL\n' > "$M/etc/my.cnf"
