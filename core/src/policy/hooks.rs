@@ -69,40 +69,40 @@ macro_rules! hooks {
 hooks! {
     /// Before every start of a pod, with the application's image, environment and volumes
     init "init": Init { by: StartedBy::Start, not_by_hand: BEFORE_START }
-    /// When all members may have been lost, in the init container of each pod: prints how new its data is
+    /// In each pod's init container, after an outage of all members. It prints how recent the pod's data is
     position "position": Position { by: StartedBy::Waiting, idempotent: true, not_by_hand: BEFORE_START }
-    /// In the pod with the newest data, before it starts the cluster
+    /// After `position`, in the pod with the newest data, before that pod starts the cluster
     restart "restart": Hook {
         by: StartedBy::Waiting,
         needs: &[("position", "`hooks.position`, which determines the seed member")],
         idempotent: true,
         not_by_hand: BEFORE_START,
     }
-    /// Once in the life of the volumes, in the first pod, when all are ready; with `readyAfter` or `when: running`, when all run
+    /// Once for a new cluster, in the first pod, when all pods are ready. With `readyAfter` or `when: running`, they only have to be running
     bootstrap "bootstrap": Hook {
         targets: &[Pods::Any, Pods::Ordinal],
         not_by_hand: Some("it creates the cluster, and only once: to have it created again, delete the PVCs, or run `guardian adopt SET --new` if their data is unknown"),
     }
-    /// In every other pod on a new volume, after `bootstrap`
+    /// In each pod that starts on a new volume, except the one that ran `bootstrap`
     join "join": Join { idempotent: true }
-    /// In a pod that is back after a failure, a restart or a replacement
+    /// In a pod that starts again with its data, after a failure, a restart or a replacement
     rejoin "rejoin": Join { idempotent: true }
-    /// If `rejoin` cannot succeed: wipes the data of the pod and [copies all of it](hooks.md#copying-everything)
+    /// When `rejoin` cannot succeed. It deletes the pod's data and [copies it from another member](hooks.md#copying-everything)
     reinit "reinit": Join { idempotent: true }
-    /// Before a pod stops; then the StatefulSet's own `preStop`
+    /// Before a pod stops, and by default before the StatefulSet's own `preStop`
     pre_stop "preStop": PreStop {
         by: StartedBy::Stop,
         not_by_hand: Some("the pod runs it when it stops: use `kubectl delete pod`"),
     }
-    /// Before a [scale-in](hooks.md#scaling-in) removes a member for good
+    /// Before a [scale-in](hooks.md#scaling-in) removes a member permanently
     leave "leave": Hook { targets: ONE_WHO_ACTS }
-    /// In another pod, once that of a member that has left is gone
+    /// After `leave`, in a remaining pod, once the removed member's pod is gone
     after_leave "afterLeave": Hook {
         targets: &[Pods::Any, Pods::Ordinal, Pods::Role],
         needs: &[("leave", "`hooks.leave`")],
         not_by_hand: Some("the pod that it is about is gone: use a task"),
     }
-    /// Before the pod with the role in `target` is [evicted](updates.md#drains)
+    /// Before the pod with the role in `target` is [evicted](updates.md#drains). It promotes another member
     switchover "switchover": Hook { targets: &[Pods::Role], is_urgent: true }
     /// Before a [guarded update](updates.md) replaces a pod
     before_update "beforeUpdate": Hook {}
@@ -112,17 +112,17 @@ hooks! {
     shutdown "shutdown": Hook { targets: ANYWHERE }
     /// Before `rejoin`, if no `preStop` could run: after a crash, an OOM kill, or the loss or reboot of a node
     post_mortem "postMortem": Hook { targets: &[Pods::Itself, Pods::Any] }
-    /// Before volumes are [snapshotted](snapshots.md), or by a rule: keeps the data from changing
+    /// Before a [snapshot](snapshots.md), or as a rule's action. It stops changes to the data
     freeze "freeze": Freeze { not_by_hand: Some("nothing would thaw the data afterwards: use `guardian snapshot`") }
-    /// After `freeze`, in the same container, unless that has `hold: true`
+    /// After `freeze`, in the same container, unless `freeze` has `hold: true`
     thaw "thaw": Hook {}
-    /// When a [node is lost](hooks.md#lost-nodes), in a ready pod elsewhere: succeeds if the lost pod can no longer write
+    /// In a ready pod on another node, when a [node is lost](hooks.md#lost-nodes). It succeeds only if the lost pod can no longer write
     fence "fence": Hook {
         targets: &[Pods::Any, Pods::All, Pods::Ordinal, Pods::Role],
         is_urgent: true,
         not_by_hand: Some("it proves that a lost pod cannot write, so it runs only when a pod is lost"),
     }
-    /// When the [primary is lost](roles.md#failover), in the replica with the newest data: makes it the primary
+    /// In the replica with the newest data, when the [primary is lost](roles.md#failover). It promotes that replica
     failover "failover": Failover {
         needs: &[("rejoin", "`hooks.rejoin`, by which the other pods follow the next primary")],
         is_urgent: true,

@@ -37,44 +37,44 @@ pub(super) struct Document {
     /// `GuardianPolicy`
     #[schemars(extend("const" = KIND))]
     pub(super) kind: Spanned<String>,
-    /// A [policy that comes with the guardian](databases.md#policies-that-come-with-the-guardian), such as `postgres@2`
+    /// [Built-in policy](databases.md#policies-that-come-with-the-guardian) to start from, such as `postgres@2`
     pub(super) from: Option<Spanned<String>>,
-    /// Its values
+    /// Settings of the built-in policy that `from` names
     pub(super) with: Option<Spanned<BTreeMap<String, String>>>,
-    /// Parts of it to leave out
+    /// Hooks or other parts to leave out of the built-in policy that `from` names
     pub(super) without: Option<Spanned<Vec<String>>>,
-    /// StatefulSets that it guards, by their own labels: `matchLabels`, `matchExpressions`. Default: all
+    /// Selects StatefulSets by their own labels, with `matchLabels` or `matchExpressions`. Default: all in the namespace
     pub(super) selector: Option<LabelSelector>,
-    /// Container in which commands run. Default: the first one of the pod template
+    /// Container in which commands run. Default: the first container of the pod template
     pub(super) container: Option<Spanned<String>>,
-    /// Protection that needs no hook
+    /// Safeguards that need no hook, such as a quorum and deletion protection
     pub(super) protect: Option<Protect>,
-    /// Place of the guardian's parts in the pod template
+    /// How the webhook adds the guardian's containers and handlers to the pod template
     pub(super) inject: Option<Inject>,
-    /// `join`: a pod becomes [ready](hooks.md#ready-only-after-joining) only after its `join` or `rejoin`, or after `readyWithin`
+    /// With `join`, a pod becomes [ready](hooks.md#ready-only-after-joining) only when its `join` or `rejoin` has succeeded, or `readyWithin` has passed
     pub(super) ready_after: Option<Spanned<ReadyAfter>>,
-    /// Longest wait for that, from the start of the container on. Default: 60s
+    /// How long `readyAfter` may delay readiness, counted from the container's start. Default: 60s
     pub(super) ready_within: Option<Spanned<Time>>,
-    /// Commands at certain points in the life of a pod
+    /// Commands that run at certain points in the life of a pod
     pub(super) hooks: Option<WrittenHooks>,
     /// Command that prints the [role](roles.md) of its pod, such as `primary`
     pub(super) role: Option<Spanned<Role>>,
     /// Command that succeeds if the database [accepts writes](roles.md#checking-writes) through its pod
     pub(super) writes: Option<Spanned<WriteCheck>>,
-    /// [Metrics](metrics.md) of the application, printed by commands; at most 50
+    /// Commands that print [metrics](metrics.md) of the database. At most 50
     pub(super) metrics: Option<Vec<Spanned<Metric>>>,
     /// What runs the commands of `role`, `writes` and `metrics`: the controller (`exec`, the default) or a [sidecar](metrics.md#agents) (`agent`)
     pub(super) collect: Option<Collect>,
-    /// [Actions](rules.md) when a value crosses a threshold or pods fail; at most 200
+    /// [Actions](rules.md) to take when a value crosses a threshold or a pod fails. At most 200 rules
     #[schemars(length(max = 200))]
     pub(super) rules: Option<Spanned<Vec<Spanned<Rule>>>>,
-    /// Commands with a name, for [schedules](operations.md#tasks-on-a-schedule), rules and `guardian run`
+    /// Named commands that a [schedule](operations.md#tasks-on-a-schedule), a rule or `guardian run` can start
     pub(super) tasks: Option<BTreeMap<String, Spanned<Task>>>,
-    /// Services that [send traffic only to pods that are serving](roles.md#traffic)
+    /// Lets rules and `guardian shed` [take a pod out of its Services](roles.md#traffic)
     pub(super) traffic: Option<Traffic>,
-    /// `true`: a [file](roles.md#members) in each pod lists all members
+    /// If `true`, a [file](roles.md#members) in each pod lists all members
     pub(super) members: Option<bool>,
-    /// How pods are updated. Default: by the StatefulSet's own `updateStrategy`
+    /// How pods are updated. Default: Kubernetes follows the StatefulSet's `updateStrategy`
     pub(super) update: Option<Update>,
     /// Commands with which [`guardian drill`](drill.md#commands-of-your-own) writes to a copy of the database, and checks its members
     pub(super) drill: Option<Spanned<drill::Drill>>,
@@ -111,30 +111,30 @@ pub(super) enum Operator {
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 pub(super) struct Protect {
-    /// PriorityClass of the pods. One that does not exist, or begins with `system-`, is not written
+    /// PriorityClass for the pods. It is ignored if it does not exist, or if its name begins with `system-`
     pub(super) priority_class_name: Option<Spanned<String>>,
-    /// `true`: the policy's values replace [the StatefulSet's own](policy.md#what-the-guardian-writes)
+    /// If `true`, the policy's values replace [those that the StatefulSet sets](policy.md#what-the-guardian-writes)
     #[serde(rename = "override")]
     pub(super) overrides: Option<bool>,
-    /// Pods that must stay ready: `majority`, `all-but-one`, a number, or a percentage
+    /// How many pods must stay ready: `majority`, `all-but-one`, a number or a percentage
     pub(super) quorum: Option<Spanned<Scalar>>,
-    /// `true`: maintains a [PodDisruptionBudget](updates.md#poddisruptionbudgets) for `quorum`, which it needs
+    /// If `true`, the controller maintains a [PodDisruptionBudget](updates.md#poddisruptionbudgets). Requires `protect.quorum`
     pub(super) disruption_budget: Option<Spanned<bool>>,
-    /// Scaling in below this number is denied. Zero is a shutdown, which only `1` denies
+    /// Scaling below this number of replicas is denied. Scaling to zero is a shutdown, and is denied only if this number is `1`
     #[schemars(range(min = 1))]
     pub(super) min_replicas: Option<Spanned<u32>>,
-    /// `deny`: the StatefulSet can be deleted only with the annotation `stateful-guardian.io/allow-deletion: "true"`
+    /// With `deny`, the StatefulSet can be deleted only if it has the annotation `stateful-guardian.io/allow-deletion: "true"`
     pub(super) deletion: Option<Deletion>,
-    /// Topology keys to spread the pods over, such as `kubernetes.io/hostname`, where possible
+    /// Topology keys, such as `kubernetes.io/hostname`, over which the scheduler spreads the pods if it can
     pub(super) spread: Option<Spanned<Vec<Spanned<String>>>>,
-    /// Longest wait of [an eviction](updates.md#drains) for other members that join or rejoin; `0s`: none. Default: 10m
+    /// How long [an eviction](updates.md#drains) may wait for other members to join or rejoin. `0s` disables the wait. Default: 10m
     pub(super) evictions_wait: Option<Spanned<Time>>,
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 pub(super) struct Inject {
-    /// Place of the guardian's init containers: `first` (the default), `last`, `before:NAME` or `after:NAME`
+    /// Position of the guardian's init containers among yours: `first` (the default), `last`, `before:NAME` or `after:NAME`
     #[schemars(regex(pattern = "^(first|last|(before|after):.+)$"))]
     pub(super) init_order: Option<Spanned<String>>,
     /// The StatefulSet's own `preStop` runs after the policy's hook (`chain`, the default), before it (`first`), instead of it (`keep`) or not at all (`replace`, the default with `protect.override`). HTTP and TCP handlers cannot be chained, and are kept
@@ -154,13 +154,14 @@ pub(super) struct Role {
     pub(super) container: Option<Spanned<String>>,
     /// After this time the command is killed. Default: 30s
     pub(super) timeout: Option<Spanned<Time>>,
-    /// Interval. Default: 5s
+    /// How often the command runs. Default: 5s
     pub(super) every: Option<Spanned<Time>>,
-    /// `rejoin`: that hook runs in pods [whose primary has changed](roles.md#when-the-primary-changes). Default: `report`
+    /// With `rejoin`, the `rejoin` hook runs in the other pods [when the primary changes](roles.md#when-the-primary-changes). Default: `report`
     pub(super) outdated: Option<Spanned<Outdated>>,
     /// Additional environment variables
     pub(super) env: Option<BTreeMap<String, Spanned<String>>>,
-    /// `move`: a [Service that selects the first pod](roles.md#services-that-select-the-first-pod) leads to the primary. Default: `report`
+    /// With `move`, the controller points a [Service that selects the first pod](roles.md#services-that-select-the-first-pod) to the primary. Default:
+    /// `report`
     pub(super) pinned: Option<Pinned>,
 }
 
@@ -175,9 +176,9 @@ pub(super) struct WriteCheck {
     pub(super) container: Option<Spanned<String>>,
     /// After this time the command is killed. Default: 30s
     pub(super) timeout: Option<Spanned<Time>>,
-    /// Interval. Default: 5s
+    /// How often the command runs. Default: 5s
     pub(super) every: Option<Spanned<Time>>,
-    /// `role:NAME`: only in pods with this role. Default: in all pods
+    /// With `role:NAME`, the write check runs only in pods with that role. Default: all pods
     #[schemars(regex(pattern = "^role:.+$"))]
     pub(super) on: Option<Spanned<String>>,
     /// Additional environment variables
@@ -203,10 +204,10 @@ pub(super) enum Pinned {
 pub(super) struct Metric {
     /// Name of the metric in Prometheus
     pub(super) name: Spanned<String>,
-    /// `gauge` or `counter`
+    /// Type of the metric: `gauge` or `counter`
     #[serde(rename = "type")]
     pub(super) kind: MetricKind,
-    /// Help text
+    /// Description of the metric in Prometheus
     pub(super) help: Option<String>,
     /// Key of this ConfigMap that holds the script
     pub(super) script: Option<Spanned<String>>,
@@ -216,11 +217,11 @@ pub(super) struct Metric {
     pub(super) container: Option<Spanned<String>>,
     /// After this time the command is killed. Default: 30s
     pub(super) timeout: Option<Spanned<Time>>,
-    /// Interval. Default: 15s
+    /// How often the metric's command runs. Default: 15s
     pub(super) every: Option<Spanned<Time>>,
-    /// Label names, beside `namespace`, `set` and `pod`
+    /// Names of the metric's labels, in addition to `namespace`, `set` and `pod`
     pub(super) labels: Option<Vec<Spanned<String>>>,
-    /// `role:NAME`: only from pods with this role
+    /// With `role:NAME`, the metric is collected only from pods with that role. Default: all pods
     #[schemars(regex(pattern = "^role:.+$"))]
     pub(super) on: Option<Spanned<String>>,
     /// Additional environment variables
@@ -237,18 +238,18 @@ pub(super) enum MetricKind {
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 pub(super) struct Rule {
-    /// Name, unique in the policy
+    /// Name of the rule, unique within the policy
     pub(super) name: Spanned<String>,
-    /// Condition that triggers the rule: on a `usage`, a `metric` or a `cause`
+    /// Condition that triggers the rule. It has a `usage`, a `metric` or a `cause`
     pub(super) when: Spanned<Condition>,
-    /// Condition that ends the rule, with `above`, `below` and `for`. Default: when `when` no longer holds
+    /// Condition that ends the rule, with `above`, `below` and `for`. By default, the rule ends as soon as `when` is false
     pub(super) until: Option<Spanned<Until>>,
     /// Actions, each tried only if those before it did not help: `shed`, `rejoin`, `recreate`, `resize`, `switchover`, `freeze` or `{run: TASK}`
     #[serde(rename = "do")]
     pub(super) actions: Spanned<Vec<Spanned<Action>>>,
     /// Tasks to run when the rule has ended: `{run: TASK}`
     pub(super) undo: Option<Vec<Undo>>,
-    /// Highest limit (`max`) and step (`by`, default: 25%) for `cpu` and `memory`
+    /// For the action `resize`: the highest limit (`max`) and the step (`by`, 25% by default) of `cpu` and `memory`
     pub(super) resize: Option<Spanned<Resize>>,
     /// How many `pods` the rule may act on in a period (`every`)
     pub(super) budget: Option<Budget>,
@@ -257,24 +258,24 @@ pub(super) struct Rule {
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 pub(super) struct Condition {
-    /// `cpu`, `memory` or `throttling` of the container, or `disk`, its data volume
+    /// Resource to watch: the container's `cpu`, `memory` or `throttling`, or the `disk` space of its data volume
     pub(super) usage: Option<Spanned<Usage>>,
-    /// Name of a metric of this policy
+    /// Name of the metric to watch, which this policy must define
     pub(super) metric: Option<Spanned<String>>,
-    /// Failure [reasons](policy.md#reasons) of the pod, such as `[Crash, OOMKilled]`
+    /// [Reasons](policy.md#reasons) of the failures to count, such as `[Crash, OOMKilled]`
     pub(super) cause: Option<Spanned<Vec<Spanned<String>>>>,
-    /// Upper threshold: for `usage` a percentage of the limit or a quantity such as `512Mi`, for `metric` a number
+    /// The rule triggers above this value: a number for a `metric`, and a percentage of the limit or a quantity such as `512Mi` for a `usage`
     pub(super) above: Option<Spanned<Scalar>>,
-    /// Lower threshold
+    /// The rule triggers below this value, which has the same format as `above`
     pub(super) below: Option<Spanned<Scalar>>,
-    /// For a counter: its increase per second, averaged over this time (30s to 15m)
+    /// Compares a counter's increase per second, averaged over this period (30s to 15m), with the threshold
     pub(super) rate: Option<Spanned<Time>>,
-    /// `true`: the metric has no value, because its command fails or prints none
+    /// If `true`, the rule triggers when the metric's command fails or prints no value
     pub(super) absent: Option<Spanned<bool>>,
-    /// How long this must hold without interruption
+    /// How long the condition must be true without interruption
     #[serde(rename = "for")]
     pub(super) during: Option<Spanned<Time>>,
-    /// Number of failures, at most 5. Default: 1
+    /// How many failures trigger the rule, at most 5. Default: 1
     #[schemars(range(min = 1, max = 5))]
     pub(super) times: Option<Spanned<u32>>,
     /// Period in which failures are counted. Default: 10m
@@ -284,11 +285,11 @@ pub(super) struct Condition {
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 pub(super) struct Until {
-    /// Ends above this value
+    /// The rule ends above this value
     pub(super) above: Option<Spanned<Scalar>>,
-    /// Ends below this value
+    /// The rule ends below this value
     pub(super) below: Option<Spanned<Scalar>>,
-    /// How long this must hold without interruption
+    /// How long the condition must be true without interruption
     #[serde(rename = "for")]
     pub(super) during: Option<Spanned<Time>>,
 }
@@ -344,7 +345,7 @@ pub(super) struct Budget {
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 pub(super) struct Traffic {
-    /// Names of the Services
+    /// Names of the Services that a pod can be taken out of
     pub(super) services: Spanned<Vec<Spanned<String>>>,
     /// Hook that runs in a pod when it is taken out of its Services, to close its connections
     pub(super) drain: Option<Spanned<Hook>>,
@@ -353,18 +354,18 @@ pub(super) struct Traffic {
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 pub(super) struct Update {
-    /// `guarded`: [one by one, the primary last](updates.md). `recreate`: all at once. `unblock`: by Kubernetes, which does not [wait for a broken
-    /// pod](updates.md#updates-by-kubernetes)
+    /// `guarded` replaces pods [one by one, the primary last](updates.md). `recreate` replaces all at once. `unblock` leaves the update to Kubernetes,
+    /// but [removes a broken pod that blocks it](updates.md#updates-by-kubernetes)
     pub(super) strategy: Strategy,
-    /// `true`: each update waits for `guardian update approve`
+    /// If `true`, each update waits for `guardian update approve`
     pub(super) approval: Option<Spanned<bool>>,
-    /// Pod to update first, which keeps its role: `role:NAME` or `ordinal:N`
+    /// Pod to update first, without a switchover: `role:NAME` or `ordinal:N`
     #[schemars(regex(pattern = "^(ordinal:[0-9]+|role:.+)$"))]
     pub(super) first: Option<Spanned<String>>,
     /// Pods to update last: `role:NAME` or `ordinal:N`. Default: the primary
     #[schemars(regex(pattern = "^(ordinal:[0-9]+|role:.+)$"))]
     pub(super) last: Option<Spanned<String>>,
-    /// When pods may be updated, such as `Sat 02:00-05:00 UTC`
+    /// Maintenance window in which pods may be updated, such as `Sat 02:00-05:00 UTC`
     pub(super) window: Option<Spanned<String>>,
 }
 

@@ -11,19 +11,19 @@ use crate::policy::hook::Loss;
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 pub(in crate::policy) struct Drill {
-    /// Writes `GUARDIAN_NUMBER` through the Service `GUARDIAN_HOST`, and succeeds once that is acknowledged
+    /// Command that writes `GUARDIAN_NUMBER` through the Service `GUARDIAN_HOST`, and succeeds once the write is acknowledged
     pub(in crate::policy) write: Option<Spanned<DrillCommand>>,
-    /// Writes each number of its standard input over one connection, and prints it once it is acknowledged
+    /// Command that writes each number from its standard input over one connection, and prints the number once it is acknowledged
     pub(in crate::policy) session: Option<Spanned<DrillCommand>>,
-    /// Prints the numbers that the member of its pod has, one on each line
+    /// Command that prints the numbers stored in its pod's member, one on each line
     pub(in crate::policy) list: Spanned<DrillCommand>,
-    /// Prints one line for each member that the database counts
+    /// Command that prints one line for each entry in the database's list of members
     pub(in crate::policy) members: Option<Spanned<DrillCommand>>,
-    /// Writes `GUARDIAN_MEGABYTES` of other data
+    /// Command that writes `GUARDIAN_MEGABYTES` megabytes of filler data
     pub(in crate::policy) fill: Option<Spanned<DrillCommand>>,
-    /// Additional environment variables of these commands
+    /// Additional environment variables for the drill's commands
     pub(in crate::policy) env: Option<BTreeMap<String, Spanned<String>>>,
-    /// `unreplicated`: an unplanned incident [may lose the latest writes](drill.md#the-promise). Default: `hooks.failover.loss`, or `none`
+    /// With `unreplicated`, an unplanned incident [may lose the latest writes](drill.md#the-promise). Default: `hooks.failover.loss`, or `none`
     pub(in crate::policy) loss: Option<Loss>,
 }
 

@@ -29,25 +29,27 @@ macro_rules! hook {
         pub(in crate::policy) struct $name {
             /// Key of this ConfigMap that holds the script. Its first line names the interpreter, such as `#!/bin/sh`
             pub(in crate::policy) script: Option<Spanned<String>>,
-            /// Program and arguments as a list, without a shell
+            /// Program and arguments, as a list. No shell interprets them
             pub(in crate::policy) command: Option<Spanned<Vec<String>>>,
-            /// Pods to run in: `self`, `any`, `all`, `ordinal:N` or `role:NAME`. Default: the pod that the event is about
+            /// Pods to run in: `self`, `any`, `all`, `ordinal:N` or `role:NAME`. Default: the affected pod
             #[schemars(regex(pattern = "^(self|any|all|ordinal:[0-9]+|role:.+)$"))]
             pub(in crate::policy) target: Option<Spanned<String>>,
             /// Container to run in. Default: the policy's `container`
             pub(in crate::policy) container: Option<Spanned<String>>,
-            /// State in which the pod must be: `running` (the default, except for `bootstrap`) or `ready`
+            /// State that the pod must reach before the command runs: `running` (the default, except for `bootstrap`) or `ready`
             pub(in crate::policy) when: Option<Spanned<When>>,
-            /// Then the command is killed, with everything that it started. Default: 30s
+            /// Time after which the command and all its child processes are killed. Default: 30s
             pub(in crate::policy) timeout: Option<Spanned<Time>>,
-            /// Further attempts if the first one fails, at most 100. Default: 0
+            /// How often a failed command is retried, at most 100. Default: 0
             #[schemars(range(max = 100))]
             pub(in crate::policy) retries: Option<Spanned<u32>>,
-            /// Pause before the second attempt; doubles each time, up to 15m. Default: 5s
+            /// Delay before the first retry. It doubles with each retry, up to 15m. Default: 5s
             pub(in crate::policy) backoff: Option<Spanned<Time>>,
-            /// Whether an attempt with an unknown outcome is [repeated](policy.md#hooks)
+            /// Whether an attempt with an unknown outcome is repeated. The default [depends on the hook](policy.md#hooks)
             pub(in crate::policy) idempotent: Option<Spanned<bool>>,
-            /// `continue` (the default): the failure is recorded. `block`, of `init`: the pod does not start. `recreate`, of `join`, `rejoin` and `reinit`: the pod is [recreated](hooks.md#recreating-a-pod). `reinit`, of `rejoin`: that hook follows
+            /// What happens after the last failed attempt. `continue` (the default) records the failure. `block` (for `init`) keeps the pod from
+            /// starting. `recreate` (for `join`, `rejoin` and `reinit`) [replaces the pod](hooks.md#recreating-a-pod). `reinit` (for `rejoin`) runs the
+            /// `reinit` hook
             pub(in crate::policy) on_failure: Option<Spanned<OnFailure>>,
             /// Additional environment variables
             pub(in crate::policy) env: Option<BTreeMap<String, Spanned<String>>>,
@@ -88,14 +90,14 @@ hook! {
 
 hook! {
     Join {
-        /// `false`: hooks with this run in one pod at a time, and not while a member leaves
+        /// All hooks that set this to `false` run in one pod at a time, and not while a member is leaving
         parallel: Spanned<bool>,
     }
 }
 
 hook! {
     Init {
-        /// Longest wait for the [controller](policy.md#environment), or `forever`. Default: 30s if the command needs it
+        /// How long `init` waits for the [controller's variables](policy.md#environment), or `forever`. Default: 30s if the command uses them
         #[schemars(regex(pattern = "^(forever|([0-9]+(ms|s|m|h))+)$"))]
         wait: Spanned<String>,
     }
@@ -103,52 +105,52 @@ hook! {
 
 hook! {
     PreStop {
-        /// Longest wait for the [controller](policy.md#environment). Default: 2s if the command needs it
+        /// How long `preStop` waits for the [controller's variables](policy.md#environment). Default: 2s if the command uses them
         wait: Spanned<Time>,
     }
 }
 
 hook! {
     Position {
-        /// Command that runs while the pod waits: success means that the cluster is up
+        /// Command that succeeds if the cluster is already running. It lets a waiting pod start while the controller is down
         alive: Spanned<Probe>,
     }
 }
 
 hook! {
     Freeze {
-        /// `true`: the data stays frozen while the command runs
+        /// If `true`, the data stays frozen for as long as the `freeze` command runs
         hold: Spanned<bool>,
-        /// Line of its output that means that the data is frozen
+        /// Line that the `freeze` command prints once the data is frozen
         ready: Spanned<String>,
-        /// Longest freeze, from the start of the command on. Replaces `timeout`. Default: 60s
+        /// How long a freeze may last, counted from the command's start. Replaces `timeout`. Default: 60s
         max: Spanned<Time>,
     }
 }
 
 hook! {
     Failover {
-        /// How long the primary may be silent. Default: 30s
+        /// How long the primary may be unresponsive before a failover begins. Default: 30s
         after: Spanned<Time>,
-        /// The same after a first crash; `0s` replaces a crashed primary at once. Default: 5m
+        /// How long a crashed primary may take to restart before a replica is promoted. `0s` starts the failover immediately. Default: 5m
         recovery: Spanned<Time>,
-        /// Number of replicas that have each acknowledged write. Default: 1
+        /// How many replicas must confirm a write before the database acknowledges it. Default: 1
         #[schemars(range(min = 1))]
         acks: Spanned<usize>,
-        /// [What may be lost](roles.md#what-may-be-lost): `none` (the default), `unreplicated`, `lag` or `unbounded`
+        /// [Which writes a failover may lose](roles.md#what-may-be-lost): `none` (the default), `unreplicated`, `lag` or `unbounded`
         loss: Loss,
     }
 }
 
 hook! {
     Task {
-        /// When it runs by itself: minute, hour, day of month, month, day of week
+        /// Cron schedule of the task: minute, hour, day of month, month, day of week
         schedule: Spanned<String>,
         /// IANA time zone of the schedule. Default: UTC
         time_zone: Spanned<String>,
-        /// A run that could not start within this time is skipped
+        /// How late a scheduled run may start. After that, the run is skipped
         starting_deadline: Spanned<Time>,
-        /// `true`: takes [snapshots](snapshots.md#on-a-schedule) instead of running a command
+        /// If `true`, the task takes [snapshots](snapshots.md#on-a-schedule) instead of running a command
         snapshot: Spanned<bool>,
     }
 }
@@ -160,10 +162,10 @@ into_hook!(Join, Init, PreStop, Position, Freeze, Failover, Task);
 pub(in crate::policy) struct Probe {
     /// Key of this ConfigMap that holds the script. Its first line names the interpreter, such as `#!/bin/sh`
     pub(in crate::policy) script: Option<Spanned<String>>,
-    /// Program and arguments as a list, without a shell
+    /// Program and arguments, as a list. No shell interprets them
     pub(in crate::policy) command: Option<Spanned<Vec<String>>>,
     /// Container to run in. Default: the policy's `container`
     pub(in crate::policy) container: Option<Spanned<String>>,
-    /// Then the command is killed, with everything that it started. Default: 30s
+    /// Time after which the command and all its child processes are killed. Default: 30s
     pub(in crate::policy) timeout: Option<Spanned<Time>>,
 }

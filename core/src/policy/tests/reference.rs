@@ -16,24 +16,24 @@ const END: &str = "<!-- generated: end -->\n";
 
 /// The hooks in the order of the page, each with an example.
 const EXAMPLES: [(&str, &str); HOOKS.len()] = [
-    ("position", "[Galera](../examples/galera/policy.yaml): the number that its recovery finds"),
+    ("position", "[Galera](../examples/galera/policy.yaml): the recovered sequence number"),
     ("restart", "Galera: `safe_to_bootstrap: 1`"),
     ("init", "[PostgreSQL](../examples/postgres/policy.yaml): `pg_basebackup`"),
-    ("bootstrap", "[Redis](../examples/redis/policy.yaml): name the primary in the data"),
+    ("bootstrap", "[Redis](../examples/redis/policy.yaml): record which pod is the primary"),
     ("join", "[etcd](../examples/etcd/policy.yaml): `etcdctl member promote`"),
     ("postMortem", "PostgreSQL: keep the end of the log"),
     ("rejoin", "Redis: `replicaof`"),
     ("reinit", "MySQL: `clone instance`"),
     ("freeze", "MariaDB: `flush tables with read lock`"),
     ("thaw", "Redis: `client unpause`"),
-    ("fence", "Galera: check that the others have thrown it out"),
+    ("fence", "Galera: check that the cluster has evicted the member"),
     ("failover", "PostgreSQL: `pg_promote()`"),
     ("beforeUpdate", "MariaDB: `innodb_fast_shutdown = 0`"),
     ("switchover", "[Redis](../examples/redis-failover/policy.yaml): become a replica of another pod"),
     ("leave", "etcd: `etcdctl member remove`"),
     ("afterLeave", "Kafka: `kafka-cluster.sh unregister`"),
     ("shutdown", "PostgreSQL: `checkpoint`"),
-    ("preStop", "PostgreSQL: a replica takes over"),
+    ("preStop", "PostgreSQL: promote a replica"),
     ("afterUpdate", "RabbitMQ: `rabbitmq-queues rebalance quorum`"),
 ];
 
@@ -42,8 +42,8 @@ type Part = (&'static str, &'static str, Option<&'static str>);
 
 /// The tables of keys.
 const TABLES: [(&str, &[Part]); 3] = [
-    ("Every command", &[("", "Probe", None)]),
-    ("Every hook, every task and `traffic.drain` also have", &[("", "Hook", Some("Probe"))]),
+    ("Every command has these keys", &[("", "Probe", None)]),
+    ("Hooks, tasks and `traffic.drain` also have these keys", &[("", "Hook", Some("Probe"))]),
     (
         "All other keys",
         &[
@@ -109,7 +109,7 @@ fn hooks(schema: &Value) -> String {
         ];
         cells.map(|cell| if cell.is_empty() { "| ".to_owned() } else { format!("| {cell} ") }).concat() + "|\n"
     });
-    format!("| hook | runs | `target` | repeated | by hand | example |\n|---|---|---|---|---|---|\n{}", rows.concat())
+    format!("| hook | runs | `target` | idempotent | manual | example |\n|---|---|---|---|---|---|\n{}", rows.concat())
 }
 
 /// The tables of keys.
