@@ -5,7 +5,7 @@
 //	netdisk.csi.local   <root>/net/<pv>     a disk on the network: follows the pod to any node after attach and detach
 //
 // Every node runs it for mounting. One of them, started with -kubeconfig, is also the controller of both drivers
-// (provision, delete, snapshot, attach).
+// (provision, delete, snapshot, attach, expand). sized.go describes the volumes that have a size limit.
 package main
 
 import (
@@ -64,6 +64,7 @@ func main() {
 	}
 	kube := kubernetes.NewForConfigOrDie(config)
 	go attach(context.Background(), kube, netdisk)
+	go expand(context.Background(), kube, hostpath)
 	// A claim and the snapshot it comes from are often made together: the library's first retry after 15 s is too late.
 	retry := workqueue.NewItemExponentialFailureRateLimiter(200*time.Millisecond, 5*time.Second)
 	controller.NewProvisionController(klog.Background(), kube, hostpath,
