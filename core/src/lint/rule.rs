@@ -62,24 +62,23 @@ rules! {
         "The file is not valid YAML, so nothing in it was checked."
         "Fix the syntax error at the reported position."
     MISSPELT_KIND "misspelt-kind" Error
-        "The API server rejects an object of a kind that it does not know, and capital letters count. The object was not checked."
+        "Kinds are case-sensitive, and the API server rejects a kind that it does not know. The object was not checked."
         "Write the kind as reported."
     DEFINED_TWICE "defined-twice" Warning
         "The cluster keeps only the last of several objects with the same kind, namespace and name, so only that one was checked."
         "Remove the others, or check the files separately."
     INNER_STATEFUL_SET "inner-stateful-set" Note
-        "Only an object of its own is read, not one that a template or another object holds. So this StatefulSet was not checked."
-        "Check what is made of it, such as `oc process -f FILE | guardian lint -f -`."
+        "This StatefulSet is embedded in another object, so it was not checked."
+        "Lint the rendered manifests, for example with `oc process -f FILE | guardian lint -f -`."
     INVALID_STATEFUL_SET "invalid-stateful-set" Error
         "The API server rejects the StatefulSet, or the webhook cannot read it and leaves it unguarded. Nothing else about it was \
          checked."
         "Fix the reported field."
     INVALID_POLICY "invalid-policy" Error
-        "A policy with an error is rejected when it is applied. One that is stored already keeps its last valid revision in \
-         force."
+        "The webhook rejects a policy with an error. If the policy is already stored, its last valid revision stays active."
         "Fix the policy at the reported position."
     DOUBTFUL_POLICY "doubtful-policy" Warning
-        "This part of the policy is valid, but hardly means what its author wants."
+        "This part of the policy is valid, but probably does not do what you intend."
         "Write it as the message says."
     WRONG_DATABASE "wrong-database" Error
         "The scripts of a built-in policy work only in the container of their own database. The webhook does not write such a policy into \
@@ -90,14 +89,15 @@ rules! {
          they undo each other's work, and writes can fail or get lost."
         "Run `guardian new` without --for: it chooses the policy that fits."
     ENGINE_CANNOT_WORK "engine-cannot-work" Error
-        "The scripts that `from` names fail without this."
+        "The scripts of the built-in policy fail unless the StatefulSet meets this requirement."
         "Change the StatefulSet or `with` as reported. Or run `guardian new` without --for: a basic policy may fit without a change."
     PINNED_SERVICE "pinned-service" Error
         "After a switchover or a failover, this Service leads to a replica, so its clients can no longer write."
         "Write `role: {pinned: move}` in the policy: then the guardian points the Service to the primary. Or use a basic policy, which \
          leaves the primary where it is."
     ENGINE_NEEDS "engine-needs" Warning
-        "The scripts that `from` names fail without this, unless the image or an object outside of the files provides it."
+        "The scripts of the built-in policy fail unless this requirement is met. The image, or an object outside the files, may \
+         meet it."
         "Change the StatefulSet or `with` as reported. For scripts of your own, run `guardian new --full`."
     ENGINE_UNSAFE "engine-unsafe" Warning
         "This version of a built-in policy can lose data or leak a password. A later version corrects that."
@@ -111,8 +111,8 @@ rules! {
          without a switchover."
         "Set `updateStrategy.type: RollingUpdate`, or write `update: {strategy: recreate}` in the policy."
     ENGINE_CHANGED "engine-changed" Note
-        "A correction of the policy that `from` names does not reach this one."
-        "Name the newest version in `from`, and keep only those scripts that you need."
+        "This policy does not get all fixes of the built-in policy that `from` names."
+        "Name the newest version in `from`, and replace as few of its scripts as possible."
     BARE_POLICY "bare-policy" Error
         "GuardianPolicy is not a resource of the cluster, so the API server rejects this document: a policy is stored in a \
          ConfigMap."
@@ -130,7 +130,8 @@ rules! {
         "No policy among the files guards the StatefulSet, so it was checked without one."
         "Add the file of its policy with -f. If it is there, compare its namespace and selector with the StatefulSet."
     OPT_OUT_IN_VAIN "opt-out-in-vain" Warning
-        "Only the StatefulSet's own annotation stateful-guardian.io/inject: \"false\" excludes it, so it is guarded all the same."
+        "The StatefulSet is still guarded. Only the annotation stateful-guardian.io/inject: \"false\" on the StatefulSet itself \
+         excludes it."
         "Write the annotation into metadata.annotations of the StatefulSet, or remove what has no effect."
     SEVERAL_POLICIES "several-policies" Warning
         "Several policies select the StatefulSet. Only the first by name applies, so adding another policy can change which one \
@@ -167,13 +168,15 @@ rules! {
          So the guardian cannot ask the others how new their data is, and the first one waits until you decide."
         "Set podManagementPolicy: Parallel. It cannot be changed later, except by recreating the StatefulSet with --cascade=orphan."
     SECOND_FAILOVER "second-failover" Error
-        "The database, or a tool beside it, replaces a lost primary by itself. With a second one that decides, two pods can become the primary."
+        "The database or its manager already replaces a lost primary. A second failover could promote another pod, and leave two \
+         primaries."
         "Remove the hook `failover`. `role` follows what the database decides."
     FAILOVER_IMPOSSIBLE "failover-impossible" Error
-        "No replica could take over, or it would lose writes although the policy says that it does not."
+        "No replica could be promoted, or a failover could lose more writes than the policy allows."
         "Change the StatefulSet as reported."
     FAILOVER_WEAK "failover-weak" Warning
-        "A replica takes over from a server that has crashed. But after the loss of a node none may be able to, or writes may stop or get lost."
+        "A failover works after a crash of the server. After the loss of a node, it may be impossible, or writes may stop or be \
+         lost."
         "Change the StatefulSet as reported."
     PROBE_NEEDS_BOOTSTRAP "probe-needs-bootstrap" Warning
         "`bootstrap` waits until all pods are ready, or with `when: running` until all are running, and OrderedReady creates each pod \
@@ -190,8 +193,9 @@ rules! {
         "The Service that `serviceName` or `traffic` names is not among the files, so it was not checked."
         "Add its file with -f. If the Service of `serviceName` does not exist, the pods have no DNS names of their own."
     TRAFFIC_NOT_SELECTED "traffic-not-selected" Warning
-        "The guardian leaves this Service as it is, so it sends traffic to pods that were taken out of it, too."
-        "Name a Service in `traffic` that clients use: not headless, only for ready pods, and with a selector for those of the StatefulSet."
+        "The guardian does not change this Service, so the Service keeps sending traffic to pods that were shed."
+        "In `traffic`, name the Service that clients use. It must not be headless, and must select only ready pods of this \
+         StatefulSet."
     NO_RESOURCES "no-resources" Warning
         "Hooks run in the container and use its memory. Without a memory request, the pod is among the first to be evicted; \
          without a limit, rules on a percentage of it never trigger."
@@ -212,23 +216,23 @@ rules! {
         "The first pod may be on a new volume, or a replica since another pod was promoted. Copying from it can lose newer data."
         "Follow GUARDIAN_PRIMARY, or ask the other pods who the primary is."
     BLIND_INIT "blind-init" Warning
-        "An empty directory is that of a new cluster, or of a member that has lost its volume. A new database in the place of a lost one \
-         splits the cluster, and the other members may copy it over their data."
+        "An empty directory can mean a new cluster or a lost volume. Creating a database after a lost volume splits the cluster, \
+         and the other members may replace their data with the empty database."
         "Create a database only if GUARDIAN_CLUSTER is new, and copy it from the others otherwise."
     JOIN_TOO_LATE "join-too-late" Warning
         "`join` runs once the application has started. etcd does not start before the others have added it as a member."
         "Add the member in `init`, which runs before the application starts."
     REINIT_WITHOUT_ROLE "reinit-without-role" Warning
-        "`reinit` wipes a pod whose `rejoin` has failed. Without `role`, the guardian does not know whether that pod was the primary, \
-         which may have what the others lack."
+        "`reinit` wipes a pod whose `rejoin` has failed. Without `role`, the guardian cannot tell whether that pod was the \
+         primary, and has writes that no other pod has."
         "Add `role` to the policy, or decide yourself: remove onFailure, and run `guardian run SET reinit --pod POD` when the pod may be \
          wiped."
     INIT_TOO_EARLY "init-too-early" Warning
         "The policy's `init` runs before the init containers of the StatefulSet, so it does not find what they write."
         "Set inject.initOrder: last."
     GRACE_UNDER_PRE_STOP "grace-under-pre-stop" Error
-        "The grace period includes preStop, and a value of your own is not raised. So the kubelet kills the container before the \
-         hook and the application have finished."
+        "The grace period includes preStop, and the webhook does not raise a value that you set. The kubelet may kill the \
+         container before the hook and the application have finished."
         "Raise terminationGracePeriodSeconds, or shorten the preStop timeout. protect.override: true raises it, too, but drops a \
          preStop of your own, unless you also set inject.ownPreStop: chain."
     DEFAULT_GRACE_STAYS "default-grace-stays" Warning
@@ -240,9 +244,9 @@ rules! {
          run."
         "Change yours to a command, or set inject.ownPreStop: replace."
     PRE_STOP_ENDS_SERVER "pre-stop-ends-server" Warning
-        "The policy's preStop hook stops the server. With it, the container ends, and with that everything that runs in it: your \
-         own preStop, which follows the hook, never runs."
-        "Let the hook only save or hand over, and leave the stop to SIGTERM, which the kubelet sends after preStop. Or set \
+        "The policy's preStop hook stops the server, which ends the container. Your own preStop comes after the hook, so it \
+         never runs."
+        "Let the hook only save data or promote a replica. The kubelet stops the server with SIGTERM afterwards. Or set \
          inject.ownPreStop: first."
     PRE_STOP_LEAVES_CLUSTER "pre-stop-leaves-cluster" Warning
         "preStop runs whenever a pod stops, also for a restart, a drain or an update. A member that has left its cluster for good \
@@ -257,11 +261,11 @@ rules! {
          hook, again and again."
         "Add a startupProbe that allows for the hook's timeout, or raise the failureThreshold of the liveness probe."
     RESERVED_PRIORITY_CLASS "reserved-priority-class" Warning
-        "PriorityClasses whose names begin with system- are reserved for the cluster, so the policy's is not written."
+        "PriorityClasses whose names begin with system- are reserved for the cluster, so the webhook ignores this one."
         "Create a PriorityClass of your own and use that."
     PRIORITY_CLASS_NOT_GIVEN "priority-class-not-given" Note
-        "The PriorityClass is not among the files. If it is missing in the cluster too, the policy's is not written, and pods of \
-         a StatefulSet that names it itself are rejected."
+        "The PriorityClass is not among the files. If the cluster lacks it too, the webhook ignores it in a policy, and the API \
+         server rejects pods that name it."
         "Add its file with -f, or make sure that the cluster has it."
     BUDGET_ALLOWS_NOTHING "budget-allows-nothing" Error
         "A PodDisruptionBudget that allows no disruption blocks every drain of the pods' nodes."
@@ -270,8 +274,8 @@ rules! {
         "The API server refuses to evict a pod that two PodDisruptionBudgets select."
         "Keep only one of them."
     OWN_BUDGET_STAYS "own-budget-stays" Warning
-        "The API server refuses to evict a pod that two PodDisruptionBudgets select. So the guardian keeps none beside yours, whatever \
-         protect.disruptionBudget says."
+        "The API server refuses to evict a pod that two PodDisruptionBudgets select. The guardian therefore creates no second \
+         budget, and protect.disruptionBudget has no effect."
         "Remove protect.disruptionBudget, or your own budget."
     QUORUM_IMPOSSIBLE "quorum-impossible" Error
         "The quorum is larger than the number of replicas, so disruptive actions never run."
@@ -284,7 +288,7 @@ rules! {
          way."
         "Raise replicas, or lower protect.minReplicas."
     LEAVE_BELOW_QUORUM "leave-below-quorum" Warning
-        "A scale-in may go below protect.quorum: the members leave for good, and those that stay are too few, however ready they are."
+        "A scale-in could leave fewer members than protect.quorum requires, even if all of them are ready."
         "Set protect.minReplicas to the quorum; scale-ins below it are then denied."
     UPDATE_STRATEGY_SHADOWED "update-strategy-shadowed" Warning
         "The StatefulSet has a partition, so its first pods keep their revision whatever the policy's `update` says."

@@ -111,11 +111,8 @@ async fn a_database_that_already_runs_comes_under_a_policy_as_written() -> Outco
             let (command, to) = step.split_once(" > ").map_or((step.as_str(), None), |(command, to)| (command, Some(to)));
             let here = |word: &str| if word.ends_with(".yaml") { at(word) } else { word.to_owned() };
             let printed = as_written(ns, &command.split(' ').map(here).collect::<Vec<_>>().join(" ")).await?.ok()?.stdout;
-            match to {
-                // The page leaves it to the reader how the new policy becomes his own.
-                Some("policy.yaml") => save("redis-policy.yaml", &printed)?,
-                Some(file) => save(file, &printed)?,
-                None => {}
+            if let Some(file) = to {
+                save(file, &printed)?;
             }
         }
         for pod in &before {
