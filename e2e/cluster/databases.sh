@@ -2,6 +2,7 @@
 # databases.sh [ENGINE...]: loads these databases of engines/ into every running node, for their tests and benchmarks; by default those that the
 # benchmarks use. Their images are made first if they are missing.
 # With NEWEST=1, they have the same names and the newest version that a registry had when they were made, where the folder has a script for that.
+# With BUILD_ONLY=1, nothing is loaded.
 set -euo pipefail; . "$(dirname "$0")/env.sh"; . "$HERE/archive.sh"; . "$HERE/unstable.sh"
 [ $# -gt 0 ] || set -- etcd galera postgres redis-failover zookeeper
 image() (                                            # engine, script
@@ -17,4 +18,4 @@ for engine in "$@"; do
   # Every node has Redis.
   if [ -e "$FOLDERS/$engine/tests/$script" ]; then image "$engine" $script; archives+=("$(database "$engine" $script)"/*.tar); fi
 done
-[ ${#archives[@]} = 0 ] || exec "$HERE/image-load.sh" "${archives[@]}"
+[ ${#archives[@]} = 0 ] || [ -n "${BUILD_ONLY:-}" ] || exec "$HERE/image-load.sh" "${archives[@]}"

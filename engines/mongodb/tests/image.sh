@@ -3,7 +3,8 @@
 M=$T/mongodb packages=$T/mongodb.d; base "$M"
 forge "$packages" mongodb=7.0 mongo-tools=100.13 nodejs=20
 PATH=$packages/bin:$PATH npm install --global --prefix "$M/usr/local" --no-audit --no-fund --omit=optional mongosh@2.5 > "$T/log" 2>&1 || die "$(cat "$T/log")"
-for p in mongod mongodump mongorestore node; do program "$M" "$packages/bin/$p" bin/$p; done
+install -m755 "$packages"/bin/{mongodump,mongorestore} "$M/bin"
+for p in mongod node; do program "$M" "$packages/bin/$p" bin/$p; done
 for p in bash find; do program "$M" $p bin/$p; done
 ln -s ../../bin/env "$M/usr/bin/env"
 echo 'mongodb:x:999:999::/tmp:/bin/sh' > "$M/etc/passwd"; echo 'mongodb:x:999:' > "$M/etc/group"
