@@ -149,6 +149,9 @@ bench-failover: build ## A primary is lost, guarded and with Patroni and Sentine
 bench-switchover: build ## The pause when a primary is evicted, phase by phase, on the cluster of KUBECONFIG: make bench-switchover EXAMPLES="postgres"
 	@GUARDIAN=$(bin)/debug/guardian benches/switchover.sh $(EXAMPLES)
 
+bench-policies: build ## Drill each built-in policy with and without the guardian, on the cluster of KUBECONFIG: make bench-policies EXAMPLES="postgres etcd"
+	@GUARDIAN=$(bin)/debug/guardian benches/policies.sh $(EXAMPLES)
+
 bench-collect: build ## What it costs to ask pods for their role, on our own cluster
 	@benches/collect.sh $(COLLECT)
 

@@ -7,9 +7,9 @@
 # Each round has new databases, whose primaries are on node 1; the guardian is not. A client on node 0 writes one number after the other, each for at most 2 s.
 # During `cut`, a second one on node 1 writes to the address of the old primary. GUARDIAN is the binary that opts the namespaces in.
 # A second table divides the pauses of the guarded systems into phases, by the times in their history. The systems `postgres-v1` and `redis-v1` have version 1
-# of the built-in policies.
+# of the built-in policies. The system `unguarded` is a Redis without any failover. CHART names an SVG file for a picture of the first table.
 set -euo pipefail; cd "$(dirname "$0")/../.."
-[ $# -gt 0 ] || set -- postgres patroni redis sentinel
+[ $# -gt 0 ] || set -- postgres patroni redis sentinel unguarded
 systems=("$@") rounds=${ROUNDS:-5} incidents=${INCIDENTS:-killed power cut} guardian=${GUARDIAN:-guardian} work=$(mktemp -d) prefix=''
 finish() {
   e2e/cluster/node-thaw.sh 1 > /dev/null 2>&1 || e2e/cluster/node-start.sh 1 > /dev/null 2>&1 || true
@@ -91,7 +91,7 @@ start() {
 }
 
 is_silent() { ! writes far; }
-takes_over() { within 60 is_silent && { within 120 writes far || touch "$work/person-$system"; }; }
+takes_over() { within 60 is_silent && { [ "$system" = unguarded ] || within 120 writes far || touch "$work/person-$system"; }; }
 uid() { k get pod "$(set_of)-0" -o jsonpath='{.metadata.uid}{"\n"}'; }
 killed() {
   local system=${systems[0]} pods kill
@@ -145,14 +145,15 @@ for ((round = 0; round < rounds; round++)); do
     start; "$incident"; each measure "$incident"; [ -n "${KEEP:-}" ] || remove
   done
 done
-printf '%-10s%-14s%24s%16s%24s%18s\n' INCIDENT SYSTEM 'SECONDS WITHOUT WRITES' 'WRITES LOST' 'SECONDS WITH TWO' 'NEEDED A PERSON'
+printf '%-10s%-14s%24s%16s%24s%18s\n' INCIDENT SYSTEM 'SECONDS WITHOUT WRITES' 'WRITES LOST' 'SECONDS WITH TWO' 'NEEDED A PERSON' | tee "$work/table"
 for incident in $incidents; do
   for system in "${systems[@]}"; do
     file=$work/$incident-$system
     printf '%-10s%-14s%24s%16s%24s%18s\n' "$incident" "$system" "$(spread "$file" 1)" "$(spread "$file" 2)" "$(spread "$file" 3)" \
       "$(awk '{ n += $4 } END { print n " of " NR }' "$file")"
   done
-done
+done | tee -a "$work/table"
+[ -z "${CHART:-}" ] || awk -f benches/failover/chart.awk "$work/table" > "$CHART"
 printf '\n%-10s%-14s%20s%20s%20s%20s%20s\n' INCIDENT SYSTEM 'NOTICE AND WAIT' 'FENCE' 'STOP OR PROVE' 'PROMOTE' 'FIRST WRITE'
 for incident in $incidents; do
   for system in "${systems[@]}"; do
