@@ -123,7 +123,12 @@ impl Row {
     /// The hooks that have run, in the order of their first run, and whether one of their attempts has failed.
     fn hooks(&self) -> Vec<(&str, bool)> {
         let mut hooks: Vec<(&str, bool)> = Vec::new();
-        for record in self.history.iter().filter(|record| !matches!(record.verdict, Verdict::Skipped | Verdict::Noted)) {
+        for record in &self.history {
+            // An update records the return of each pod as `afterUpdate`, even if the policy has no such hook.
+            let is_only_return = record.hook == "afterUpdate" && record.attempt.is_none();
+            if is_only_return || matches!(record.verdict, Verdict::Skipped | Verdict::Noted) {
+                continue;
+            }
             let has_failed = matches!(record.verdict, Verdict::Failed | Verdict::Retrying);
             match hooks.iter_mut().find(|(hook, _)| *hook == record.hook) {
                 Some((_, failed)) => *failed |= has_failed,
