@@ -138,9 +138,8 @@ impl SilentPrimary<'_> {
     /// Until when the primary may be silent without a reason: for `after`. If its container has ended and `recovery` is shorter,
     /// `recovery` applies.
     fn silence_deadline(&self, rules: TakeOver<'_>) -> Timestamp {
-        let runs = self.running_since();
         let stays = self.pod.is_some_and(|pod| !pod.terminating());
-        let has_ended = stays && self.container.is_some() && (runs.is_none() || self.is_during_silence(runs));
+        let has_ended = stays && self.container.is_some_and(|container| has_ended_since(container, self.since));
         let patience = if has_ended { rules.after.min(rules.recovery) } else { rules.after };
         later(self.since, signed(patience))
     }
@@ -165,6 +164,11 @@ impl SilentPrimary<'_> {
     fn is_during_silence(&self, started: Option<Timestamp>) -> bool {
         started.is_some_and(|started| later(started, ROUNDING) > self.since)
     }
+}
+
+/// Whether a container has ended after this time. It may have restarted.
+pub(super) fn has_ended_since(container: &Container, since: Timestamp) -> bool {
+    container.running_since.is_none_or(|started| later(started, ROUNDING) > since)
 }
 
 /// Why no pod could take over from this one.

@@ -3,6 +3,7 @@
 use jiff::{SignedDuration, Timestamp};
 
 use super::ActiveFailover;
+use super::silence::has_ended_since;
 use crate::ledger::Stage;
 use crate::lifecycle::driver::step::Step;
 use crate::lifecycle::driver::view::{Next, later, step};
@@ -60,7 +61,8 @@ impl ActiveFailover<'_> {
         self.view.waits_until(Some(later(asked, CONFIRMED_WITHIN))).map(|until| Next::Wait { until })
     }
 
-    /// Whether the other pods give their proof while the kubelet has its time. It will hardly answer if no exec reaches a container that is said to run.
+    /// Whether the replicas are asked for their proof without waiting for the kubelet. A kubelet will hardly answer if no exec reaches
+    /// a container that is said to run. After a crash, it needs seconds to remove the pod, while synchronous replicas answer at once.
     fn is_proved_meanwhile(&self) -> bool {
         let Self { view, failover, rules, .. } = *self;
         let silence = view.observed.roles.get(&failover.lost).and_then(|report| report.silence.as_ref());
@@ -68,6 +70,8 @@ impl ActiveFailover<'_> {
         let container = pod.and_then(|pod| pod.containers.get(view.start_container(pod)));
         let is_out_of_reach =
             silence.is_some_and(|silence| !silence.is_own) && container.is_some_and(|it| it.running_since.is_some());
-        is_out_of_reach && failover.candidates.is_empty() && rules.loss != Loss::Unbounded
+        let has_crashed = container.zip(view.ledger.outage.since).is_some_and(|(it, since)| has_ended_since(it, since));
+        let is_faster = is_out_of_reach || has_crashed && rules.loss == Loss::None;
+        is_faster && failover.candidates.is_empty() && rules.loss != Loss::Unbounded
     }
 }

@@ -211,6 +211,24 @@ fn a_kubelet_that_cannot_be_reached_is_waited_for_only_if_the_other_pods_prove_n
     }
 }
 
+#[test]
+fn after_a_crash_only_a_proof_of_synchronous_replicas_ends_the_wait_for_the_kubelet() {
+    for (loss, proof, is_promoted) in [("none", OK, true), ("none", EXIT_1, false), ("unreplicated", OK, false)] {
+        let mut example = cluster(3, &format!("recovery: 0s, loss: {loss}"));
+        example.stop(0, "Error", 1);
+        example.falls_silent(0);
+        example.answers(&[(1, 9), (2, 9)]);
+        assert_eq!(example.after(0).len(), if loss == "none" { 4 } else { 2 }, "{loss}");
+        if is_promoted {
+            example.answers(&[(1, 9), (2, 9)]);
+        } else {
+            example.end_all(&proof);
+        }
+        assert_eq!(example.after(0).contains(&"failover redis-1".to_owned()), is_promoted, "{loss}, {proof:?}");
+        assert!(example.is_stopped(0), "{loss}");
+    }
+}
+
 /// As after a changed password, or with a dead kubelet.
 #[test]
 fn a_primary_that_a_replica_hears_keeps_its_pod_and_its_label_and_no_replica_is_disturbed() {
