@@ -2,6 +2,6 @@
 # Its image for the test cluster. e2e/cluster/databases.sh runs this with the functions of archive.sh.
 # Neither Debian nor conda-forge has OpenBao, so the tests use Vault, which has the same API.
 V=$T/vault packages=$T/vault.d; base "$V"; forge "$packages" vault=2.0
+# The program is linked statically.
 install -m755 "$packages/bin/vault" "$V/bin/vault"
-if ldd "$V/bin/vault" > /dev/null 2>&1; then libraries "$V" "$packages/bin/vault"; fi
 pack "$V" vault "{\"Cmd\": [\"vault\"], $ENV}" hashicorp/vault:2.0
