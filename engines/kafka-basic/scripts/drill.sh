@@ -43,11 +43,19 @@ put_produce_request() {
   put_int32 "$checksum"; put_bytes "${batch[@]}"
 }
 
+# The client starts together with the brokers. It gives the others a minute to register after the first one has answered.
+more_brokers_may_come() {
+  local mark=/guardian/first-answer
+  [ -s $mark ] || date +%s > $mark
+  (($(date +%s) < $(< $mark) + 60))
+}
+
 # The topic gets three replicas, or one on each broker.
 create_missing_topic() {
   local brokers
   [[ $cluster != *$'\n'partition* ]] || return 0
   brokers=$(echo "$cluster" | grep -c ^broker)
+  if ((brokers < 3)) && more_brokers_may_come; then fail "Waiting for three brokers before the topic $topic is created"; fi
   request "$host" put_creation_request $((brokers < 3 ? brokers : 3)) > /dev/null
   fail "The topic $topic does not exist yet"
 }

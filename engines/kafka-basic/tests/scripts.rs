@@ -98,3 +98,17 @@ fn a_controller_waits_until_the_leader_has_sent_it_the_metadata_log() {
     script("in-sync.sh", "rejoin", settings).server("one", 9093, &[quorum(90)]).run().succeeds();
     script("in-sync.sh", "rejoin", settings).server("one", 9093, &[quorum(89)]).run().keeps_waiting().says("offset 90");
 }
+
+/// With one replica, the drill would compare no other broker with the acknowledged writes.
+#[test]
+fn the_drill_waits_for_further_brokers_before_it_creates_its_topic() {
+    let write = |brokers: usize| {
+        let broker = [int32(2), b"\0\x01h".to_vec(), int32(9092), vec![255; 2]].concat();
+        let no_topic = response(&[int32(0), int32(brokers), broker.repeat(brokers), vec![255; 2], int32(2), int32(0)].concat());
+        let script = Script::of("kafka-basic", "drill.sh", "drill.write").folder("/guardian").env("GUARDIAN_HOST", "kafka");
+        script.server("kafka", 9092, &[no_topic])
+    };
+    write(2).run().fails().says("Waiting for three brokers");
+    write(3).run().fails().says("does not exist yet");
+    write(1).file("/guardian/first-answer", "1").run().fails().says("does not exist yet");
+}

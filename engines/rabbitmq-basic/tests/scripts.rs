@@ -47,3 +47,9 @@ fn preflight_writes_no_cookie_and_finds_pods_that_are_no_cluster() {
     let done = script("preflight.sh", "preflight", "1 1 0 0 /data", &[]).env("RABBITMQ_ERLANG_COOKIE", "other").run();
     done.succeeds().says("warning: This node is a cluster of its own").says("ok: The data").lacks("/guardian/.erlang.cookie");
 }
+
+#[test]
+fn the_drill_adds_replicas_to_its_queues_before_it_counts_them() {
+    let members = script("drill.sh", "drill.members", "ok", &[]).stub("rabbitmqctl", "echo rabbit@rabbitmq-0.rabbitmq");
+    members.run().prints("@rabbitmq-0").calls_in_order(&["erl_call", "rabbitmqctl"]);
+}
