@@ -14,9 +14,8 @@ has_caught_up() {
   find_server || return 1
   obstacle="mongod to answer on port $port.$(tls_advice)"
   send_hello "$host" "$port" || return 1
-  # On an empty volume, the images first run a standalone server in the background, to create the users.
   obstacle="the image to finish its first start"
-  if is_standalone && [ "$(setting fork)" = true ]; then return 1; fi
+  if is_temporary_server; then return 1; fi
   if is_standalone || is_true isWritablePrimary || is_true arbiterOnly; then return 0; fi
   obstacle="$GUARDIAN_POD to become a secondary. If its log says that it is too stale, it needs an initial sync"
   is_true secondary || return 1

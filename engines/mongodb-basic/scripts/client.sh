@@ -118,6 +118,9 @@ text_field() {
 # A server that waits for its replica set has `isreplicaset` in place of `setName`.
 is_standalone() { ! find_field 02 setName && ! is_true isreplicaset; }
 
+# On an empty volume, the images first run a standalone server in the background, to create the users.
+is_temporary_server() { is_standalone && [ "$(setting fork)" = true ]; }
+
 # Prints the timestamp of the last entry in the oplog. Its upper half is the time in seconds.
 last_write() { number_field 11 ts; }
 

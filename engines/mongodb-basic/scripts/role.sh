@@ -4,7 +4,9 @@ set -eu
 . ./client.sh
 
 require_hello
-if is_standalone; then
+if is_temporary_server; then
+  echo other
+elif is_standalone; then
   echo primary
 elif is_true isWritablePrimary && find_field 07 electionId; then
   # The electionId ends with the term.

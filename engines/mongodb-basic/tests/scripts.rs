@@ -47,6 +47,11 @@ fn the_role_has_the_term_and_a_standalone_server_is_a_primary() {
 }
 
 #[test]
+fn the_temporary_server_of_a_first_start_is_no_primary() {
+    with_server(script("role.sh", "role", &[hello(true, &[])]), "mongod", &["--port", "27117", "--fork"]).run().prints("other");
+}
+
+#[test]
 fn a_flag_wins_over_the_file() {
     let script = with_server(script("role.sh", "role", &[]), "mongod", &["--port=27217", "--config", "/etc/mongod.conf"]);
     script.server("127.0.0.1", 27217, &[member(false, 1)]).run().prints("secondary");
