@@ -134,3 +134,29 @@ fn each_set_gets_a_policy_or_a_reason() {
         assert_eq!((refused.code, refused.stdout.as_str()), (Some(1), ""));
     }
 }
+
+#[test]
+fn kafka_is_refused_only_if_the_hooks_can_log_in_to_none_of_its_listeners() {
+    let scram = "listeners=CLIENT://:9092, QUORUM://:9093\ncontroller.listener.names=QUORUM\n\
+                 listener.security.protocol.map=CLIENT:SASL_SSL,QUORUM:PLAINTEXT\nsasl.enabled.mechanisms = SCRAM-SHA-512\n";
+    let only_controller = scram.replace("CLIENT://:9092, ", "");
+    let policy = guardian(&["new", "-f", "-"], &chart("db", "image: kafka", "")).stdout;
+    for (file, is_refused) in [
+        (scram.to_owned(), true),
+        ("export KAFKA_LISTENERS=\"SASL_SSL://$POD_IP:9092\" KAFKA_CFG_SASL_ENABLED_MECHANISMS=GSSAPI".to_owned(), true),
+        (format!("{scram}listener.name.quorum.sasl.enabled.mechanisms=PLAIN"), true),
+        (only_controller.replace("PLAINTEXT", "SASL_PLAINTEXT"), true),
+        (only_controller, false),
+        (format!("{scram}listener.name.client.sasl.enabled.mechanisms=PLAIN"), false),
+        (scram.replace("512", "512,PLAIN"), false),
+        (scram.replace("9093", "9093,PLAINTEXT://127.0.0.1:9095"), false),
+        (scram.replace("SASL_SSL", "SSL"), false),
+        (scram.replace("SCRAM-SHA-512", "$MECHANISMS"), false),
+        ("listeners=SASL_SSL://:9092".to_owned(), false),
+    ] {
+        let manifests = chart("db", "image: kafka", &file);
+        let written = guardian(&["new", "-f", "-"], &manifests);
+        let has_error = findings(&policy, &manifests).iter().any(|line| line.contains(": error ") && line.contains("SASL"));
+        assert_eq!([written.code == Some(1), written.stderr.contains("SASL"), has_error], [is_refused; 3], "{file}");
+    }
+}

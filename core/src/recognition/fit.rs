@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use super::arrangement::{Arrangement, fixed_role, is_primary};
 use super::database::{self, Database, Unsupported};
-use super::{Recognised, containers};
+use super::{Recognised, containers, kafka};
 use crate::policy::Engine;
 
 /// Whether the built-in policy with this name leaves creation, membership and election to the chart.
@@ -39,6 +39,9 @@ impl Recognised<'_> {
     /// # Errors
     /// The reason, as a clause, if there is none.
     pub fn basic(&self) -> Result<&'static Engine, String> {
+        if kafka::rejects_hooks(self) {
+            return Err(kafka::NO_LOGIN.to_owned());
+        }
         let name = match self.arrangement {
             Arrangement::WithoutData(_) => return Err(format!("{}, so they need no policy", self.arrangement)),
             Arrangement::Sentinel { .. } => SENTINEL.to_owned(),
@@ -85,6 +88,9 @@ impl Recognised<'_> {
         if wanted != self.database {
             let why = if wanted == Database::Galera { "it has no settings for Galera" } else { "it is a Galera cluster" };
             return (wanted != Database::Galera || is_all_seen).then(|| why.to_owned());
+        }
+        if is_basic(engine) && kafka::rejects_hooks(self) {
+            return Some(kafka::NO_LOGIN.to_owned());
         }
         let fits = match &self.arrangement {
             Arrangement::Sentinel { .. } => engine == SENTINEL,

@@ -11,12 +11,14 @@
 //! | `settings` | the commands, variables and configuration files of a pod, as a text to search |
 //! | `arrangement` | who forms the cluster and chooses the primary |
 //! | `fit` | which built-in policy suits that, and which would work against it |
+//! | `kafka` | Kafka listeners to which the hooks cannot log in |
 //! | `shell` | images that have no shell |
 
 mod arrangement;
 mod command;
 mod database;
 mod fit;
+mod kafka;
 mod settings;
 mod shell;
 #[cfg(test)]

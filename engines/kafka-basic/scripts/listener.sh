@@ -66,4 +66,4 @@ choose_listener() {
   return 1
 }
 
-no_listener="Each listener demands a SASL login that the hooks cannot use. Let one offer the mechanism PLAIN with a user in its JAAS configuration, or add one without SASL on 127.0.0.1."
+no_listener="Each listener demands a SASL login that the hooks cannot use. Let one offer the mechanism PLAIN with a user in its JAAS configuration, or add and advertise one without SASL on 127.0.0.1."
