@@ -1,4 +1,4 @@
-# drill: --incident evict,update
+# drill: --incident crash:primary,update
 # images: kafka
 # Kafka as most charts run it: SASL on each listener, a configuration that the start script completes, and node ids that are not the ordinals.
 apiVersion: v1

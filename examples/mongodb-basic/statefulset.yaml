@@ -1,4 +1,4 @@
-# drill: --incident evict,update
+# drill: --incident crash:primary,update
 # images: mongodb
 # MongoDB as most charts run it: a configuration file, a password in a file, and a script beside the server that creates the replica set.
 apiVersion: v1

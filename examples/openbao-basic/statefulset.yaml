@@ -1,4 +1,4 @@
-# drill: --incident evict:primary
+# drill: --incident crash:primary,update
 # images: openbao-basic
 # Vault with Raft as the charts of Vault and OpenBao set it up: OnDelete, and ready only when unsealed.
 # For tests only: the Deployment `unseal` stands in for auto-unseal or for you. It has the only key, and loses it when it restarts.
@@ -29,7 +29,7 @@ data:
     }
   unseal.sh: |
     # call POD PATH BODY
-    call() { wget -q -T 20 -O - --header "X-Vault-Token: ${root:-}" --post-data "$3" "http://$1.vault-internal:8200/v1/$2"; }
+    call() { wget -q -O - --header "X-Vault-Token: ${root:-}" --post-data "$3" "http://$1.vault-internal:8200/v1/$2"; }
     unseal() { call "$1" sys/unseal "{\"key\": \"$key\"}" > /dev/null; }
     trap exit TERM
     until keys=$(call vault-0 sys/init '{"secret_shares": 1, "secret_threshold": 1}'); do sleep 1; done
@@ -38,7 +38,7 @@ data:
     until call vault-0 auth/token/create "{\"id\": \"$TOKEN\"}" > /dev/null; do sleep 1; done
     while sleep 2; do
       for pod in vault-0 vault-1 vault-2; do
-        if wget -q -T 1 -O - "http://$pod.vault-internal:8200/v1/sys/seal-status" | grep -q '"sealed":true'; then unseal $pod; fi
+        if timeout 2 wget -q -O - "http://$pod.vault-internal:8200/v1/sys/seal-status" | grep -q '"sealed":true'; then unseal $pod; fi
       done
     done
 ---

@@ -1,4 +1,4 @@
-# drill: --incident evict,update
+# drill: --incident crash:primary,update
 # images: rabbitmq
 # RabbitMQ as most charts run it: peer discovery forms the cluster, the pods start in order, and the Erlang cookie is in a variable.
 apiVersion: v1
