@@ -111,6 +111,7 @@ spec:
           periodSeconds: 2
         resources:
           requests:
+            cpu: 250m
             memory: 512Mi
           limits:
             memory: 768Mi

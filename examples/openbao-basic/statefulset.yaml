@@ -120,6 +120,11 @@ spec:
             path: /v1/sys/health?standbyok=true
             port: http
           periodSeconds: 2
+          timeoutSeconds: 5
+        resources:
+          requests:
+            cpu: 250m
+            memory: 256Mi
         volumeMounts:
         - name: data
           mountPath: /data

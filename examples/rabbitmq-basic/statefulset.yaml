@@ -110,6 +110,7 @@ spec:
           periodSeconds: 2
         resources:
           requests:
+            cpu: 250m
             memory: 256Mi
           limits:
             memory: 640Mi
