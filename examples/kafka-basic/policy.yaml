@@ -553,7 +553,7 @@ data:
       return 1
     }
 
-    no_listener="Each listener demands a SASL login that the hooks cannot use. Let one offer the mechanism PLAIN with a user in its JAAS configuration, or add one without SASL on 127.0.0.1."
+    no_listener="Each listener demands a SASL login that the hooks cannot use. Let one offer the mechanism PLAIN with a user in its JAAS configuration, or add and advertise one without SASL on 127.0.0.1."
 
     TOO_LARGE=3 LOGIN_REJECTED=4
 
@@ -1101,7 +1101,7 @@ data:
       return 1
     }
 
-    no_listener="Each listener demands a SASL login that the hooks cannot use. Let one offer the mechanism PLAIN with a user in its JAAS configuration, or add one without SASL on 127.0.0.1."
+    no_listener="Each listener demands a SASL login that the hooks cannot use. Let one offer the mechanism PLAIN with a user in its JAAS configuration, or add and advertise one without SASL on 127.0.0.1."
 
     TOO_LARGE=3 LOGIN_REJECTED=4
 
@@ -1631,7 +1631,7 @@ data:
       return 1
     }
 
-    no_listener="Each listener demands a SASL login that the hooks cannot use. Let one offer the mechanism PLAIN with a user in its JAAS configuration, or add one without SASL on 127.0.0.1."
+    no_listener="Each listener demands a SASL login that the hooks cannot use. Let one offer the mechanism PLAIN with a user in its JAAS configuration, or add and advertise one without SASL on 127.0.0.1."
 
     TOO_LARGE=3 LOGIN_REJECTED=4
 
@@ -2122,7 +2122,7 @@ data:
       return 1
     }
 
-    no_listener="Each listener demands a SASL login that the hooks cannot use. Let one offer the mechanism PLAIN with a user in its JAAS configuration, or add one without SASL on 127.0.0.1."
+    no_listener="Each listener demands a SASL login that the hooks cannot use. Let one offer the mechanism PLAIN with a user in its JAAS configuration, or add and advertise one without SASL on 127.0.0.1."
 
     TOO_LARGE=3 LOGIN_REJECTED=4
 
@@ -2682,7 +2682,7 @@ data:
       return 1
     }
 
-    no_listener="Each listener demands a SASL login that the hooks cannot use. Let one offer the mechanism PLAIN with a user in its JAAS configuration, or add one without SASL on 127.0.0.1."
+    no_listener="Each listener demands a SASL login that the hooks cannot use. Let one offer the mechanism PLAIN with a user in its JAAS configuration, or add and advertise one without SASL on 127.0.0.1."
 
     TOO_LARGE=3 LOGIN_REJECTED=4
 
@@ -2825,11 +2825,19 @@ data:
       put_int32 "$checksum"; put_bytes "${batch[@]}"
     }
 
+    # The client starts together with the brokers. It gives the others a minute to register after the first one has answered.
+    more_brokers_may_come() {
+      local mark=/guardian/first-answer
+      [ -s $mark ] || date +%s > $mark
+      (($(date +%s) < $(< $mark) + 60))
+    }
+
     # The topic gets three replicas, or one on each broker.
     create_missing_topic() {
       local brokers
       [[ $cluster != *$'\n'partition* ]] || return 0
       brokers=$(echo "$cluster" | grep -c ^broker)
+      if ((brokers < 3)) && more_brokers_may_come; then fail "Waiting for three brokers before the topic $topic is created"; fi
       request "$host" put_creation_request $((brokers < 3 ? brokers : 3)) > /dev/null
       fail "The topic $topic does not exist yet"
     }

@@ -311,6 +311,9 @@ data:
     # A server that waits for its replica set has `isreplicaset` in place of `setName`.
     is_standalone() { ! find_field 02 setName && ! is_true isreplicaset; }
 
+    # On an empty volume, the images first run a standalone server in the background, to create the users.
+    is_temporary_server() { is_standalone && [ "$(setting fork)" = true ]; }
+
     # Prints the timestamp of the last entry in the oplog. Its upper half is the time in seconds.
     last_write() { number_field 11 ts; }
 
@@ -320,7 +323,9 @@ data:
     )
 
     require_hello
-    if is_standalone; then
+    if is_temporary_server; then
+      echo other
+    elif is_standalone; then
       echo primary
     elif is_true isWritablePrimary && find_field 07 electionId; then
       # The electionId ends with the term.
@@ -605,6 +610,9 @@ data:
     # A server that waits for its replica set has `isreplicaset` in place of `setName`.
     is_standalone() { ! find_field 02 setName && ! is_true isreplicaset; }
 
+    # On an empty volume, the images first run a standalone server in the background, to create the users.
+    is_temporary_server() { is_standalone && [ "$(setting fork)" = true ]; }
+
     # Prints the timestamp of the last entry in the oplog. Its upper half is the time in seconds.
     last_write() { number_field 11 ts; }
 
@@ -637,9 +645,8 @@ data:
       find_server || return 1
       obstacle="mongod to answer on port $port.$(tls_advice)"
       send_hello "$host" "$port" || return 1
-      # On an empty volume, the images first run a standalone server in the background, to create the users.
       obstacle="the image to finish its first start"
-      if is_standalone && [ "$(setting fork)" = true ]; then return 1; fi
+      if is_temporary_server; then return 1; fi
       if is_standalone || is_true isWritablePrimary || is_true arbiterOnly; then return 0; fi
       obstacle="$GUARDIAN_POD to become a secondary. If its log says that it is too stale, it needs an initial sync"
       is_true secondary || return 1
@@ -928,6 +935,9 @@ data:
 
     # A server that waits for its replica set has `isreplicaset` in place of `setName`.
     is_standalone() { ! find_field 02 setName && ! is_true isreplicaset; }
+
+    # On an empty volume, the images first run a standalone server in the background, to create the users.
+    is_temporary_server() { is_standalone && [ "$(setting fork)" = true ]; }
 
     # Prints the timestamp of the last entry in the oplog. Its upper half is the time in seconds.
     last_write() { number_field 11 ts; }
@@ -1286,6 +1296,9 @@ data:
     # A server that waits for its replica set has `isreplicaset` in place of `setName`.
     is_standalone() { ! find_field 02 setName && ! is_true isreplicaset; }
 
+    # On an empty volume, the images first run a standalone server in the background, to create the users.
+    is_temporary_server() { is_standalone && [ "$(setting fork)" = true ]; }
+
     # Prints the timestamp of the last entry in the oplog. Its upper half is the time in seconds.
     last_write() { number_field 11 ts; }
 
@@ -1580,6 +1593,9 @@ data:
     # A server that waits for its replica set has `isreplicaset` in place of `setName`.
     is_standalone() { ! find_field 02 setName && ! is_true isreplicaset; }
 
+    # On an empty volume, the images first run a standalone server in the background, to create the users.
+    is_temporary_server() { is_standalone && [ "$(setting fork)" = true ]; }
+
     # Prints the timestamp of the last entry in the oplog. Its upper half is the time in seconds.
     last_write() { number_field 11 ts; }
 
@@ -1868,6 +1884,9 @@ data:
 
     # A server that waits for its replica set has `isreplicaset` in place of `setName`.
     is_standalone() { ! find_field 02 setName && ! is_true isreplicaset; }
+
+    # On an empty volume, the images first run a standalone server in the background, to create the users.
+    is_temporary_server() { is_standalone && [ "$(setting fork)" = true ]; }
 
     # Prints the timestamp of the last entry in the oplog. Its upper half is the time in seconds.
     last_write() { number_field 11 ts; }
@@ -2294,6 +2313,9 @@ data:
 
     # A server that waits for its replica set has `isreplicaset` in place of `setName`.
     is_standalone() { ! find_field 02 setName && ! is_true isreplicaset; }
+
+    # On an empty volume, the images first run a standalone server in the background, to create the users.
+    is_temporary_server() { is_standalone && [ "$(setting fork)" = true ]; }
 
     # Prints the timestamp of the last entry in the oplog. Its upper half is the time in seconds.
     last_write() { number_field 11 ts; }
