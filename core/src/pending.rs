@@ -52,7 +52,7 @@ pub fn obstacle(unscheduled: Option<(&str, &str)>, containers: &[Container<'_>])
     if let Some((reason, message)) = unscheduled {
         let gated = reason == "SchedulingGated";
         let then = if gated {
-            "it gets one once its schedulingGates are removed"
+            "it is scheduled once its schedulingGates are removed"
         } else {
             "it starts once a node has room for it and its volumes"
         };
@@ -67,7 +67,7 @@ pub fn obstacle(unscheduled: Option<(&str, &str)>, containers: &[Container<'_>])
     }
     if let Some(current) = containers.iter().find(|container| container.is_init && container.runs && !container.is_sidecar) {
         let what = format!("init container {} is still running", current.name);
-        let then = "the pod starts once that has ended, and its log says what it does";
+        let then = "the pod starts once that container has finished; see its log";
         return Some(Obstacle { kind: Kind::Progress, ..Obstacle::new(what, then) });
     }
     let vague = containers.iter().find_map(|container| container.waits)?;
@@ -82,7 +82,7 @@ impl Obstacle {
     /// The same in the words of the Event that explains it.
     #[must_use]
     pub fn explained(self, message: &str) -> Self {
-        let then = "Kubernetes tries again by itself, and goes on once that is mended".to_owned();
+        let then = "Kubernetes keeps retrying until the cause is fixed".to_owned();
         Self { what: message.to_owned(), then, ..self }
     }
 }
@@ -111,7 +111,7 @@ impl Container<'_> {
                 let then = format!("it is repeated until it succeeds, and `kubectl logs -c {name}` says why it fails");
                 Obstacle::new(format!("container {name}: {what}"), &then)
             }
-            _ => Obstacle::new(format!("container {name}: {reason}: {}", quoted(message)), "it starts once that is mended"),
+            _ => Obstacle::new(format!("container {name}: {reason}: {}", quoted(message)), "it starts once the cause is fixed"),
         }
     }
 }

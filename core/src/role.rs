@@ -240,7 +240,7 @@ impl<'a> RoleElection<'a> {
             } else {
                 self.labels.insert(ordinal, None);
             }
-            let stays = if keeps { ", and keeps its label until another pod takes over or it is not ready" } else { "" };
+            let stays = if keeps { ", and keeps its label until it is no longer ready or another pod is promoted" } else { "" };
             let told = |why| (reason::Hold::RoleUnknown, format!("pod {} does not report its role{stays}: {why}", pod.name));
             self.assignment.holds.extend(silence.why.as_ref().map(told));
         }
@@ -306,7 +306,7 @@ impl<'a> RoleElection<'a> {
         let name = |n: u32| self.pods.get(&n).map_or_else(|| format!("the pod with ordinal {n}"), |pod| pod.name.to_owned());
         let version = |version: Option<u64>| version.map_or_else(|| "no version".to_owned(), |v| format!("version {v}"));
         let why = format!(
-            "{} claims the role {} with {}, but {} had it last, with {}, and is away: it keeps the role until another pod claims it \
+            "{} claims the role {} with {}, but {} had it last, with {}, and is down: that pod keeps the role until another pod claims it \
              with a higher version",
             name(ordinal),
             claim.role,

@@ -21,10 +21,14 @@ use crate::marks;
 
 /// Tell the guardian whether the volumes of a StatefulSet hold cluster data or are new
 ///
-/// The guardian runs `bootstrap` and `join` only on volumes that it knows to be new. For other volumes, and after a `bootstrap` with an unknown
-/// outcome, it waits for your decision (`UnknownHistory`, `BootstrapFailed`). Look at the data first. With --bootstrapped, the pods `rejoin` the
-/// existing cluster; volumes that a scale-in has left behind are no member's, so pods that come back on them `join`. With --new, the cluster is created again, whatever these volumes contain: on a terminal, the PVCs are listed and you are asked first.
-/// Volumes that are known to hold the cluster's data stay that: to begin anew, delete their PVCs.
+/// The guardian runs `bootstrap` and `join` only on volumes that it knows to be new. For other volumes, and after a `bootstrap`
+/// with an unknown outcome, it waits for your decision (`UnknownHistory`, `BootstrapFailed`). Look at the data first.
+///
+/// With --bootstrapped, the pods run `rejoin`. Volumes that a scale-in has left behind belong to no member, so a pod that later
+/// starts on one runs `join`.
+///
+/// With --new, the cluster is created again, whatever the volumes contain. On a terminal, the command lists the PVCs and asks
+/// first. It does not affect volumes that are known to hold the cluster's data: to start from scratch, delete their PVCs.
 ///
 /// You need permission to read the StatefulSet and its PVCs, and to write ConfigMaps in the namespace. The history records your decision.
 #[derive(Debug, clap::Args)]
@@ -36,7 +40,7 @@ pub(super) struct Args {
     /// The StatefulSet
     #[arg(value_parser = cluster::set_name)]
     set: String,
-    /// Namespace (default: the one of the kubeconfig)
+    /// Namespace (default: the current namespace)
     #[arg(short, long)]
     namespace: Option<String>,
     #[command(flatten)]

@@ -43,7 +43,7 @@ pub(super) struct Args {
     /// Names of policies (default: all that are not approved)
     #[arg(value_name = "POLICY")]
     policies: Vec<String>,
-    /// Namespace (default: the one of the kubeconfig)
+    /// Namespace (default: the current namespace)
     #[arg(short, long)]
     namespace: Option<String>,
     /// Only check whether you may approve them

@@ -22,9 +22,9 @@ use source::Source;
 
 /// Show what the webhook decided, from the audit trail in its log
 ///
-/// Reads the logs of all replicas, as far as they are still available, or files, and sorts the decisions by time. Lines that do not belong to the audit
-/// trail are skipped; invalid ones are counted on standard error. Nodes keep only the newest part of a log: if decisions of the period may be missing,
-/// standard error says from when on they are complete.
+/// Reads the logs of all webhook replicas, or the given files, and sorts the decisions by time. Other log lines are skipped, and
+/// invalid lines are counted on standard error. Nodes keep only the newest part of a log. If older decisions may be missing,
+/// standard error names the time from which the list is complete.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   guardian audit --since 1h --decision denied
@@ -34,7 +34,7 @@ use source::Source;
 pub(super) struct Args {
     #[command(flatten)]
     filter: Filter,
-    /// Only decisions since then: a duration such as 90m, or a time such as 2027-01-31T12:00:00Z
+    /// Only decisions newer than this duration or time, such as 90m or 2027-01-31T12:00:00Z
     #[arg(long, value_name = "TIME", value_parser = since)]
     since: Option<Since>,
     /// Read this file instead of the webhook's logs; `-` for standard input; repeatable

@@ -26,7 +26,7 @@ pub(super) struct Args {
     /// Check and renew once, then exit
     #[arg(long)]
     once: bool,
-    /// Keep the secret paths at which the webhooks are called, and nothing else: the certificate comes from elsewhere
+    /// Maintain only the webhook's secret paths, because another tool, such as cert-manager, issues the certificate
     #[arg(long, conflicts_with = "once")]
     only_paths: bool,
     /// Secret for the certificate and its CA

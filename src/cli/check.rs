@@ -35,9 +35,13 @@ use result::{Check, State};
 
 /// Check the installation, or whether a policy fits a running StatefulSet
 ///
-/// Each failed check says what to do. Everything is read with your own permissions; what you may not read is skipped and reported. One check submits
-/// an invalid policy as a dry run, which the webhook must reject. With the name of a StatefulSet, it runs the policy's read-only commands `role` and
-/// `preflight` in the pods instead, which need not be guarded yet. Exit code 0: no check failed; 1: at least one failed.
+/// Without a StatefulSet, checks the installation. One check submits an invalid policy as a dry run, which the webhook must
+/// reject. Checks for which you lack permission are skipped and reported.
+///
+/// With the name of a StatefulSet, runs the policy's read-only commands `role` and `preflight` in its pods. The pods do not have
+/// to be guarded yet.
+///
+/// Each failed check says what to do. The exit code is 1 if a check has failed, and otherwise 0.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   guardian check
@@ -48,7 +52,7 @@ pub(super) struct Args {
     /// Name of a StatefulSet to check, instead of the installation
     #[arg(value_parser = cluster::set_name)]
     set: Option<String>,
-    /// Check only this namespace (default: every enabled one; for a StatefulSet, the one of the kubeconfig)
+    /// Check only this namespace (default: all enabled namespaces, or the current namespace if you name a StatefulSet)
     #[arg(short, long)]
     namespace: Option<String>,
     /// File with a policy for the StatefulSet, or `-` for standard input (default: its policy in the cluster)

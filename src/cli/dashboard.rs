@@ -24,7 +24,7 @@ use crate::dashboard::{self, Config, Scope, Secret};
   guardian dashboard -A --port 8090
   ssh -L 8090:127.0.0.1:8090 jump-host guardian dashboard -n shop --port 8090")]
 pub(super) struct Args {
-    /// Namespace (default: the one of the kubeconfig)
+    /// Namespace (default: the current namespace)
     #[arg(short, long)]
     namespace: Option<String>,
     /// Every enabled namespace

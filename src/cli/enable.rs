@@ -30,13 +30,14 @@ const CONTROLLER: &str = "guardian-controller";
 const MOMENT: Duration = Duration::from_millis(200);
 const ATTEMPTS: u32 = 50;
 
-/// Enable a namespace: its StatefulSets are guarded from their next template change on
+/// Enable a namespace, so that policies can guard its StatefulSets
 ///
 /// Creates a RoleBinding with the controller's permissions (you need `bind` on the ClusterRole guardian-namespace), labels the namespace for the
 /// webhooks, and waits until the API server has noticed the label. Running pods are not touched.
 ///
-/// Existing policies do nothing until a user who may run commands in the namespace's pods approves them. They are listed, and on a terminal you are
-/// asked for each.
+/// A running StatefulSet becomes guarded at the next change of its pod template. Policies that already exist do nothing until a
+/// user who may run commands in the namespace's pods approves them. The command lists them, and on a terminal asks you to approve
+/// each one.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:\n  guardian enable shop\n  guardian enable shop --approve\n  guardian enable shop --dry-run")]
 pub(super) struct EnableArgs {
@@ -49,10 +50,12 @@ pub(super) struct EnableArgs {
 
 /// Disable a namespace: the controller runs no hooks there, and the webhook changes nothing
 ///
-/// What was written into pod templates stays. Most of it works without the controller, but some pods wait for it when they start: their StatefulSets are
-/// listed, and you are asked first. With --eject, everything is removed, which restarts the pods of every guarded StatefulSet.
+/// The guardian's additions to pod templates stay. Most work without the controller, but some pods wait for it when they start.
+/// The command lists those StatefulSets, and asks before it continues. With --eject, it removes the additions, which restarts the
+/// pods of every guarded StatefulSet.
 ///
-/// A Service that was moved from the first pod to the primary selects that pod again. If another pod is the primary, `switchover` runs first.
+/// If the guardian has pointed a Service from the first pod to the primary, the original selector is restored. If another pod is
+/// the primary, `switchover` runs first.
 #[derive(Debug, clap::Args)]
 #[command(
     after_help = "Examples:\n  guardian disable shop\n  guardian disable shop --eject --dry-run\n  guardian disable shop --eject --yes"
@@ -60,10 +63,10 @@ pub(super) struct EnableArgs {
 pub(super) struct DisableArgs {
     #[command(flatten)]
     target: Target,
-    /// Also remove what was written into pod templates; restarts the pods of each guarded StatefulSet, after asking
+    /// Also remove the guardian from pod templates, which restarts the pods of each guarded StatefulSet
     #[arg(long)]
     eject: bool,
-    /// Do not ask
+    /// Do not ask for confirmation
     #[arg(long)]
     yes: bool,
 }

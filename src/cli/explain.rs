@@ -20,10 +20,10 @@ use super::manifests::stored;
 use super::table::Output;
 use crate::{known, limits};
 
-/// Show what is written into a StatefulSet and why, field by field
+/// Show what the guardian adds to a StatefulSet and why, field by field
 ///
-/// For files: what would be written when the StatefulSet is created. For a StatefulSet in the cluster: what its next template change will add or
-/// change. Until then nothing is written.
+/// With files, shows what the webhook would add when the StatefulSet is created. With a StatefulSet in the cluster, shows what
+/// the webhook will add or change at the next change of its pod template.
 #[derive(Debug, clap::Args)]
 #[command(group = clap::ArgGroup::new("what").args(["set", "files"]).required(true), after_help = "Examples:
   guardian explain -f examples/redis
@@ -34,7 +34,7 @@ pub(super) struct Args {
     /// Name of a StatefulSet in the cluster
     #[arg(value_parser = cluster::set_name)]
     set: Option<String>,
-    /// Namespace (default: the one of the kubeconfig)
+    /// Namespace (default: the current namespace)
     #[arg(short, long, conflicts_with = "files")]
     namespace: Option<String>,
     /// File or directory (recursively) with manifests, or `-` for standard input; repeatable
@@ -43,7 +43,7 @@ pub(super) struct Args {
     /// File with the policy ConfigMap (default: policies among the manifests)
     #[arg(long, value_name = "PATH", requires = "files", conflicts_with = "set")]
     policy: Vec<PathBuf>,
-    /// Print the policy instead, with all that its `from` stands for: a ConfigMap that can take its place
+    /// Print the complete policy as a ConfigMap instead, including the hooks and scripts of the built-in policy that `from` names
     #[arg(long)]
     full: bool,
     /// Output format

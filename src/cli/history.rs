@@ -32,7 +32,7 @@ pub(super) struct Args {
     /// The StatefulSet
     #[arg(value_parser = cluster::set_name)]
     set: String,
-    /// Namespace (default: the one of the kubeconfig)
+    /// Namespace (default: the current namespace)
     #[arg(short, long)]
     namespace: Option<String>,
     /// Show only this pod

@@ -16,8 +16,8 @@ use super::manifests::{self, Document, Files, Found, is_set};
 
 /// Print manifests as the webhook would rewrite them, without a cluster
 ///
-/// Everything except guarded StatefulSets is printed unchanged, JSON as YAML, and the items of a List as separate documents. The only difference to
-/// the webhook: PriorityClasses that a policy names are assumed to exist.
+/// Only guarded StatefulSets are changed. JSON is converted to YAML, and the items of a List become separate documents. Unlike
+/// the webhook, the command assumes that the PriorityClass which a policy names exists.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   guardian inject -f statefulset.yaml --policy policy.yaml

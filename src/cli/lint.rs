@@ -18,8 +18,8 @@ use report::Checked;
 
 /// Find mistakes in policies and the StatefulSets that they guard, without a cluster
 ///
-/// Checks policies together with the StatefulSets, Services, ConfigMaps and PodDisruptionBudgets of the same namespace. Exit code 0: no errors; 1: errors, with
-/// --strict also warnings; 2: usage error.
+/// Checks policies together with the StatefulSets, Services, ConfigMaps and PodDisruptionBudgets of the same namespace. The exit
+/// code is 0 if there are no errors, 1 if there are errors (or warnings, with --strict), and 2 after a usage error.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   guardian lint -f examples/redis

@@ -71,9 +71,11 @@ use clap::{CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
 use connection::Connection;
 use failure::Failure;
 
-/// Runs your commands at the right moments in the life of a StatefulSet.
+/// Keeps databases in StatefulSets healthy through crashes, updates and node drains.
 ///
-/// Write one policy ConfigMap in the namespace of your StatefulSets, and the guardian runs its commands when pods start, fail, come back or stop.
+/// A policy is a ConfigMap with commands for your database. The guardian runs them when pods start, fail or stop. To begin, write
+/// a policy with `new`, test it with `check`, and `enable` the namespace. Then apply the policy, restart the pods, and look at
+/// `status`.
 #[derive(Debug, Parser)]
 #[command(name = "guardian", version, propagate_version = true, max_term_width = 110)]
 pub struct Cli {

@@ -32,8 +32,9 @@ use short::Short;
 
 /// Write a first policy for a StatefulSet, or for each one in manifests or a namespace
 ///
-/// It recognises the database, and who forms its cluster, and names the built-in policy that fits. Where a chart forms the cluster, that is a basic
-/// policy, which never changes data. The first lines list what you have to decide. Exit code 1: no built-in policy fits.
+/// Recognises the database, and chooses the built-in policy that fits. If your chart sets up replication itself, that is a basic
+/// policy, which leaves the data to the chart. The comments at the top of the output list what you have to decide. The exit code
+/// is 1 if no built-in policy fits.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   guardian new -f statefulset.yaml > policy.yaml
@@ -41,7 +42,7 @@ use short::Short;
   helm template cache ./chart | guardian new --for redis-failover -f -
   guardian new --for etcd -n shop etcd")]
 pub(super) struct Args {
-    /// Built-in policy (default: the one that fits). Without a StatefulSet, the policy is for that of its example
+    /// Built-in policy to use (default: the one that fits). Without a StatefulSet, the output fits that policy's example
     #[arg(long = "for", value_name = "DATABASE", value_parser = engines())]
     database: Option<&'static Engine>,
     /// Write all hooks and scripts, to keep and change them yourself
@@ -50,10 +51,10 @@ pub(super) struct Args {
     /// Image with a static BusyBox, for a database whose image has no shell (default: busybox:1.37-musl, for images known to have none)
     #[arg(long, value_name = "IMAGE", value_parser = image, conflicts_with = "full")]
     shell: Option<String>,
-    /// Name of a StatefulSet: of those in the manifests, otherwise in the cluster (default: all)
+    /// Name of a StatefulSet in the manifests or, without -f, in the cluster (default: all)
     #[arg(value_parser = cluster::set_name)]
     set: Option<String>,
-    /// Namespace (default: the one of the kubeconfig)
+    /// Namespace (default: the current namespace)
     #[arg(short, long, conflicts_with = "files")]
     namespace: Option<String>,
     /// File or directory (recursively) with manifests, or `-` for standard input; repeatable

@@ -43,15 +43,15 @@ pub(super) struct Args {
     set: Option<String>,
     #[command(flatten)]
     manifests: Files,
-    /// What happens; `rule:NAME`: the value of this rule is beyond its threshold for a while
+    /// Event to simulate. With `rule:NAME`, that rule's condition is true for a while
     #[arg(long, value_parser = Scenarios, required_unless_present = "ledger")]
     scenario: Option<Scenario>,
-    /// Instead of a scenario: file with the ledger of a StatefulSet. Everything that happened to its pods happens again, and the output compares what ran
-    /// then with what would run with this policy
+    /// Replay the events in this file with a StatefulSet's ledger, and compare the hooks that ran with those that this policy
+    /// would run
     #[arg(long, value_name = "PATH", conflicts_with_all = ["scenario", "pods", "to", "positions", "fail", "hook_time", "times", "lasts"])]
     ledger: Option<PathBuf>,
-    /// Pod to which it happens, by ordinal or name; repeatable (default: the last one; for `zone-outage` the upper half; for `drain` the one with the
-    /// role in `switchover`)
+    /// Affected pod, by ordinal or name; repeatable (default: the last pod; for `zone-outage`, the upper half of the pods; for
+    /// `drain`, the pod with the role that `switchover` targets)
     #[arg(long = "pod", value_name = "N|POD")]
     pods: Vec<String>,
     /// Number of replicas at the start (default: that of the manifest)

@@ -63,7 +63,7 @@ pub(super) struct Args {
     /// Run in this pod, overriding the target
     #[arg(long)]
     pod: Option<String>,
-    /// Namespace (default: the one of the kubeconfig)
+    /// Namespace (default: the current namespace)
     #[arg(short, long)]
     namespace: Option<String>,
     /// Override the policy's timeout

@@ -21,13 +21,13 @@ pub(super) const LOOK: Duration = Duration::from_secs(1);
 /// StatefulSets of one namespace.
 #[derive(Debug, clap::Args)]
 pub(super) struct Selection {
-    /// The StatefulSets, in this order: each one follows when the one before it is done
+    /// The StatefulSets, which are handled one after another in this order
     #[arg(value_name = "SET", required_unless_present = "all", value_parser = cluster::set_name)]
     pub(super) sets: Vec<String>,
-    /// Every StatefulSet of the namespace, by name
+    /// Every StatefulSet of the namespace, in alphabetical order
     #[arg(long, conflicts_with = "sets")]
     pub(super) all: bool,
-    /// Namespace (default: the one of the kubeconfig)
+    /// Namespace (default: the current namespace)
     #[arg(short, long)]
     pub(super) namespace: Option<String>,
     /// Do not wait, neither between StatefulSets nor for the last one

@@ -34,7 +34,7 @@ const LONGEST: Duration = Duration::from_secs(24 * 3600);
 pub(super) struct Args {
     /// The pod
     pod: String,
-    /// Namespace (default: the one of the kubeconfig)
+    /// Namespace (default: the current namespace)
     #[arg(short, long)]
     namespace: Option<String>,
     /// How long, such as 30s, 5m or 1h30m; at most 24h

@@ -15,10 +15,11 @@ use super::scale::{self, LOOK, Progress, Selection};
 /// Name of the scenario and of its hook.
 const SHUTDOWN: &str = "shutdown";
 
-/// Shut down StatefulSets: their `shutdown` hooks run, then their pods stop, the last one first
+/// Shut down StatefulSets: run their `shutdown` hooks, then stop their pods from the highest ordinal down
 ///
-/// This is what `kubectl scale --replicas 0` does, with its progress. Members and volumes stay, and `guardian start` brings back as many replicas as there
-/// were. It also takes a shutdown back that is not complete. If you interrupt this command, the shutdown goes on; run it again to see how far it is.
+/// Does the same as `kubectl scale --replicas 0`, and shows the progress. Members and volumes are kept. `guardian start` restores
+/// the previous number of replicas, or cancels a shutdown in progress. If you interrupt this command, the shutdown continues; run
+/// it again to see the progress.
 ///
 /// Where Kubernetes would delete the data, as with `persistentVolumeClaimRetentionPolicy.whenScaled: Delete`, nothing is shut down without --lose-data.
 ///
@@ -31,10 +32,10 @@ const SHUTDOWN: &str = "shutdown";
 pub(super) struct Args {
     #[command(flatten)]
     selection: Selection,
-    /// Go on without the `shutdown` hook, such as after it has failed
+    /// Skip the `shutdown` hook, for example after it has failed
     #[arg(long, conflicts_with = "no_wait")]
     without_hook: bool,
-    /// Go on although the data is deleted together with the pods
+    /// Shut down even if Kubernetes deletes the data together with the pods
     #[arg(long)]
     lose_data: bool,
     /// Do not ask before every StatefulSet of the namespace is shut down

@@ -12,11 +12,13 @@ use super::failure::Failure;
 use super::ledger::{self, change, decision};
 use super::scale::{self, Progress, Selection};
 
-/// Start StatefulSets that were shut down, or one whose members wait for each other
+/// Start StatefulSets after a shutdown, or start a cluster that waits for a lost member
 ///
-/// A StatefulSet without replicas gets as many as it had, and a shutdown that is not complete is taken back. After all members may have been lost, those with a
-/// `position` hook wait until each of them has said how new its data is (`ClusterRestart`). With --without, the others start without pods that cannot come
-/// back. What only those have is lost, so on a terminal you are asked first. If one of them comes back all the same, it rejoins the others.
+/// Restores the number of replicas that a StatefulSet had before its shutdown, or cancels a shutdown in progress.
+///
+/// After an outage of all pods, a policy with a `position` hook waits until every member has reported its replication position
+/// (`ClusterRestart`). With --without, the cluster starts without the pods that you name. Writes that only those pods have are
+/// lost, so on a terminal the command asks first. If such a pod returns later, it rejoins the cluster.
 ///
 /// You need permission to scale the StatefulSets, and for --without to write ConfigMaps in the namespace. The history records your decision.
 #[derive(Debug, clap::Args)]
@@ -27,7 +29,7 @@ use super::scale::{self, Progress, Selection};
 pub(super) struct Args {
     #[command(flatten)]
     selection: Selection,
-    /// Pods that are not waited for, whatever data they have
+    /// Start without these pods, even if they have the newest data
     #[arg(long, value_name = "POD", num_args = 1.., conflicts_with = "all")]
     without: Vec<String>,
     /// Do not ask before pods are left out

@@ -22,9 +22,14 @@ use crate::known::{self, Member, Namespace, Run, Set, StoredLedger, Task};
 
 /// Show the state of StatefulSets and their pods
 ///
-/// `Pending`: the policy or the guardian has changed, which takes effect with the next template change. `Unguarded`: a policy selects the
-/// StatefulSet, but nothing is written into it. `AwaitsApproval`: its policy does nothing until it is approved. With the name of a StatefulSet,
-/// a restart of the whole cluster, a shutdown or an update is shown too, with the command that helps, and its pods, tasks and latest snapshot.
+/// `Guarded` means that the pod template has everything that the policy needs. `Pending` means that a changed policy or a new
+/// guardian takes full effect with the next change of the pod template. `Unguarded` means that a policy selects the StatefulSet,
+/// but has not been added to its pod template yet. `AwaitsApproval` means that the policy does nothing until it is approved.
+///
+/// The column WRITTEN has the revision of the policy in the pod template, and IN FORCE has the revision that the controller uses.
+///
+/// With the name of a StatefulSet, also shows its pods, its tasks and any operation in progress, such as a failover or an update.
+/// If an operation waits, the output says why, and which command helps.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   guardian status -n shop
@@ -34,7 +39,7 @@ pub(super) struct Args {
     /// Show only this StatefulSet, with its pods
     #[arg(conflicts_with = "all_namespaces", value_parser = cluster::set_name)]
     set: Option<String>,
-    /// Namespace (default: the one of the kubeconfig)
+    /// Namespace (default: the current namespace)
     #[arg(short, long)]
     namespace: Option<String>,
     /// Every enabled namespace

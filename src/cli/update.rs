@@ -14,11 +14,13 @@ use super::scale::{self, Progress};
 use super::status;
 use crate::known::Set;
 
-/// Pause, allow, await or take back the update of a StatefulSet whose policy has `update.strategy: guarded`
+/// Pause, resume, approve, roll back or wait for a guarded update
 ///
-/// `kubectl rollout status`, `undo` and `restart` work as always. They do not know why an update waits or has stopped: `wait` says so, and fails then.
+/// For StatefulSets whose policy has `update.strategy: guarded`. `kubectl rollout status`, `undo` and `restart` still work, but
+/// cannot tell why an update waits. `wait` prints the reason, and fails if the update has stopped.
 ///
-/// You need permission to write ConfigMaps in the namespace, for `abort` also to patch StatefulSets, and for `wait` only to read. The history records your decision.
+/// You need permission to write ConfigMaps in the namespace. `abort` also needs permission to patch StatefulSets, and `wait` only
+/// reads. The history records your decision.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   guardian update wait -n shop redis
@@ -32,14 +34,14 @@ pub(super) struct Args {
     /// The StatefulSet
     #[arg(value_name = "SET", value_parser = cluster::set_name)]
     set: String,
-    /// Namespace (default: the one of the kubeconfig)
+    /// Namespace (default: the current namespace)
     #[arg(short, long)]
     namespace: Option<String>,
-    /// With `resume` or `approve`: update this pod next, although others are not back. It keeps its role. For a change that the others need there first
+    /// With `resume` or `approve`: update this pod next, without a switchover, even if other pods have not recovered. Use it if
+    /// the other pods cannot start until this pod has the change
     #[arg(long, value_name = "POD", conflicts_with = "recreate")]
     first: Option<String>,
-    /// With `resume` or `approve`: replace all pods that are left at once, like the strategy `Recreate` of a Deployment. For a change that works only once
-    /// all pods have it
+    /// With `resume` or `approve`: replace all remaining pods at once. Use it for a change that works only when all pods have it
     #[arg(long)]
     recreate: bool,
     /// Only validate the change on the server, without storing it
@@ -54,13 +56,13 @@ const STOPPED: u32 = 5;
 enum Action {
     /// Replace no further pod until `resume`
     Pause,
-    /// Go on after a pause, or after a hook has stopped the update
+    /// Continue after a pause, or after a failed hook has stopped the update
     Resume,
-    /// Update to the present template at once, although the policy waits for its window or for approval
+    /// Start an update that waits for approval or for its window
     Approve,
-    /// Return to the template that the pods had before the update. A GitOps tool applies the new one again, so take it back there, too
+    /// Roll back to the pod template from before the update. With GitOps, also revert the change in your repository
     Abort,
-    /// Wait until all pods have the present template
+    /// Wait until all pods are updated
     Wait,
 }
 

@@ -48,7 +48,7 @@ pub(super) struct Args {
     /// Accept only clients with a certificate from a CA in this file, which is reloaded when it changes
     #[arg(long, value_name = "FILE")]
     client_ca: Option<PathBuf>,
-    /// Of these, accept only clients with this common name or DNS name; repeatable
+    /// With --client-ca, accept only certificates with this common name or DNS name; repeatable
     #[arg(long, value_name = "NAME", requires = "client_ca")]
     client_name: Vec<String>,
     /// Also accept TLS 1.2

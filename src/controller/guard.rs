@@ -49,7 +49,7 @@ impl Guard {
                 Ok(_) => revisions.waiting().map(|_| (reason::Hold::PolicyNotApproved, "is not approved", approve(name))),
             };
             let edited = edited.map(|(reason, is, then)| {
-                (reason, format!("the last edit of policy {name} {is}, so revision {revision} stays in force: {then}"))
+                (reason, format!("the last edit of policy {name} {is}, so revision {revision} stays active: {then}"))
             });
             return Self::Policy(Arc::clone(policy), edited);
         }
@@ -151,7 +151,7 @@ mod tests {
             ("", "new", "b, PolicyInvalid: the last edit of policy b cannot be read, so revision "),
         ] {
             let edited = guard(&[("b", "redis", "ok"), ("b", app, word)], None);
-            assert!(edited.starts_with(expected) && edited.contains(" stays in force: "), "{edited}");
+            assert!(edited.starts_with(expected) && edited.contains(" stays active: "), "{edited}");
         }
     }
 }

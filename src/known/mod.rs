@@ -38,8 +38,8 @@ pub(crate) use task::{Run, Task, of_snapshot};
 /// What it means that an installation has no ConfigMap with approvals.
 pub(crate) fn without_approvals() -> String {
     format!(
-        "there is no ConfigMap {} in the guardian's namespace, so no policy is approved. The webhook makes it anew within seconds; if it does \
-         not, apply the guardian's manifests again, then run `guardian approve`",
+        "there is no ConfigMap {} in the guardian's namespace, so no policy is approved. The webhook recreates it within \
+         seconds; if it does not, apply the guardian's manifests again, then run `guardian approve`",
         names::APPROVALS
     )
 }

@@ -71,8 +71,8 @@ impl Policies {
         let (policy, others) = Policy::choose(policies, &texts(set, "/metadata/labels"), &texts(set, "/metadata/annotations"))?;
         (!others.is_empty()).then(|| {
             format!(
-                "policy {} applies to StatefulSet {} of {namespace}, as the first by name. These also select it, and have no effect: {}. \
-                 Delete what is outdated, or name one in the annotation {}",
+                "policy {} applies to StatefulSet {} of {namespace}, because its name sorts first. These policies also select \
+                 it, and have no effect: {}. Delete the outdated policies, or name one in the annotation {}",
                 policy.name,
                 kubernetes::name(set),
                 others.join(", "),

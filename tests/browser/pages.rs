@@ -188,14 +188,14 @@ fn a_failover_is_shown_while_it_happens_with_the_command_that_a_person_has() {
     let dashboard = scene.dashboard(&[]);
     let browser = at(&format!("{}sets/shop/redis", dashboard.address));
     for (stage, says, then) in [
-        ("ask", "the other pods are asked", "kubectl -n shop annotate statefulset redis stateful-guardian.io/hold="),
+        ("ask", "asking the replicas", "kubectl -n shop annotate statefulset redis stateful-guardian.io/hold="),
         ("prove", "have to prove that it cannot write", "kubectl taint node node-1 node.kubernetes.io/out-of-service"),
     ] {
         scene.failover(stage);
         browser.until(&format!("document.querySelector('.says')?.textContent.includes('{says}')"));
         browser.until(&format!("document.querySelector('.then')?.textContent.includes('{then}')"));
     }
-    browser.until("document.querySelector('#pods').textContent.includes('has let go of the primary')");
+    browser.until("document.querySelector('#pods').textContent.includes('has stopped replicating')");
     assert_eq!(browser.console(), Vec::<String>::new());
 }
 

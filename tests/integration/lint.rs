@@ -167,7 +167,10 @@ fn a_kind_in_other_letters_and_binary_data_are_errors_as_for_the_api_server() {
         ),
         (policy.replace("ConfigMap", "Configmap"), "standard input:1: error misspelt-kind"),
         (policy.to_owned(), "error invalid-policy: binaryData is not supported (policy.yaml): save the text as UTF-8"),
-        (policy.replace("binaryData: {policy.yaml: /w==}", "data: {flag: yes}"), "error invalid-policy: data.flag is not a text"),
+        (
+            policy.replace("binaryData: {policy.yaml: /w==}", "data: {flag: yes}"),
+            "error invalid-policy: data.flag is not a string",
+        ),
     ] {
         let done = guardian(&["lint", "-f", "-"], &text);
         assert_eq!(done.code, Some(1), "{}", done.stdout);
@@ -242,6 +245,6 @@ fn a_policy_label_without_quotes_is_said_to_need_them() {
                   apiVersion: stateful-guardian.io/v1alpha1\n    kind: GuardianPolicy\n";
     let done = guardian(&["lint", "-f", "-"], policy);
     let told =
-        "standard input:3: error invalid-policy: metadata.labels.stateful-guardian.io/policy is not a text: write it in quotes";
+        "standard input:3: error invalid-policy: metadata.labels.stateful-guardian.io/policy is not a string: write it in quotes";
     assert!(done.code == Some(1) && done.stdout.contains(told), "{}", done.stdout);
 }

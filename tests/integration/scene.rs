@@ -234,7 +234,7 @@ impl Scene {
             let Some(number) = number else { continue };
             assert!(self.api.world(|world| world.edit(&pod, |pod| pod["status"]["initContainerStatuses"] = waits)));
             answers[n.to_string()] = json!({"containerId": format!("c{n}"), "position": {"lineage": history, "number": number}});
-            let message = format!("position succeeded after 2.1 s, and says `{history} {number}`");
+            let message = format!("position succeeded after 2.1 s, and reports the position `{history} {number}`");
             records.push(self.record(8.5, &format!("galera-{n}"), ["ClusterRestart", "position", "Succeeded"], 1, &message));
         }
         let mut fields = json!({"restart": {"answers": answers}});

@@ -98,7 +98,8 @@ fn rewrite_template(
         if waiting.is_some() {
             verdict = Verdict::untouched(Reason::AwaitsApproval);
         } else if let Some(name) = guarded_by().filter(|name| is_unreadable(name, review, facts)) {
-            let warning = format!("policy {name} is invalid, so what it has written stays unchanged: fix the policy");
+            let warning =
+                format!("policy {name} is invalid, so the guardian's part of the pod template stays unchanged: fix the policy");
             verdict = Verdict::untouched(Reason::PolicyUnreadable).warn(warning);
         }
     }
@@ -184,11 +185,7 @@ fn guard<'s>(review: &Review<'_>, set: &StatefulSet<'_>, facts: &'s ClusterFacts
     });
     let waiting = facts.waiting.get(namespace).and_then(|waiting| waiting.get(name)).map(Arc::as_ref);
     let edited = waiting.map(|_| {
-        format!(
-            "the last edit of policy {name} is not approved, so revision {} stays in force: {}",
-            policy.revision,
-            approve(name)
-        )
+        format!("the last edit of policy {name} is not approved, so revision {} stays active: {}", policy.revision, approve(name))
     });
     let elsewhere: [(&str, &dyn Labels); 3] = [
         ("a label", &labels),

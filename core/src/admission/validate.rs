@@ -36,7 +36,7 @@ fn shadowing(policy: &Policy, namespace: &str, facts: &ClusterFacts) -> Option<S
     let other = others.find(|other| other.name != policy.name && other.selector == policy.selector)?;
     let first = other.name.as_str().min(&policy.name);
     Some(format!(
-        "policy {} has the same selector, and {first} applies as the first by name: delete one, or name one in the annotation {}",
+        "policy {} has the same selector, and {first} applies because its name sorts first: delete one, or name one in the annotation {}",
         other.name,
         names::POLICY
     ))

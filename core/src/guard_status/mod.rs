@@ -254,8 +254,8 @@ impl GuardStatus {
                 }
                 _ if change::are_for_another_template(&self.next) => {
                     format!(
-                        "the template was changed while the webhook did not answer in time, so the guardian's part fits the one before: it \
-                         follows {next}"
+                        "the template was changed while the webhook did not answer in time, so the guardian's part is \
+                         outdated: it is updated {next}"
                     )
                 }
                 _ => format!(
@@ -263,10 +263,10 @@ impl GuardStatus {
                      {next}"
                 ),
             },
-            State::Unguarded => format!("admitted before its policy, or while the webhook was down: guarded {next}"),
+            State::Unguarded => format!("applied before its policy, or while the webhook was down: it will be guarded {next}"),
             State::NotApplicable => self.warnings.first().cloned().unwrap_or_else(|| "the policy cannot be applied".to_owned()),
             State::AwaitsApproval => self.warnings.first().cloned().unwrap_or_else(|| "its policy is not approved".to_owned()),
-            State::Leaving => format!("no policy guards it any more: what was written is removed {next}"),
+            State::Leaving => format!("no policy guards it any more: the guardian's part is removed {next}"),
             State::NoPolicy => "no policy selects it".to_owned(),
         }
     }

@@ -84,7 +84,7 @@ pub fn decide(observed: &Observed, policy: Option<&Policy>, ledger: &State, now:
         decision.hold("", reason::Hold::OnHold, why.clone());
         if restart::is_held_up(&view) {
             decision.holds.retain(|held| held.scenario != restart::SCENARIO.name);
-            let why = "the whole cluster is down, and its pods wait until nothing is on hold any more".to_owned();
+            let why = "the whole cluster is down, and its pods cannot start while the StatefulSet is on hold".to_owned();
             decision.hold(restart::SCENARIO.name, reason::Hold::ClusterRestart, why);
         }
     }

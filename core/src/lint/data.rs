@@ -50,7 +50,10 @@ fn blind_init(set: &Guarded<'_>) -> Option<Finding> {
 /// Reports a `join` that makes etcd add its member: without that, the server does not start, and `join` waits for its start.
 pub(super) fn join_too_late(policy: &Policy, subject: Subject) -> Option<Finding> {
     let join = policy.hooks.join.as_ref()?;
-    let message = format!("join of policy {} adds a member to etcd, which does not start before it is one", policy.name);
+    let message = format!(
+        "join of policy {} adds a member to etcd too late, because etcd starts only after it has been added",
+        policy.name
+    );
     let adds = join.mentions(&["etcdctl"]) && join.mentions(&["member add"]);
     adds.then(|| Finding::new(JOIN_TOO_LATE, subject, &[], message))
 }

@@ -34,7 +34,7 @@ pub(super) fn check(set: &Guarded<'_>) -> Vec<Finding> {
     let (mut errors, mut warnings) = (Vec::new(), Vec::new());
     match set.replicas() {
         1 => errors.push("has no replica".to_owned()),
-        2 => warnings.push("has one replica: once it has taken over, no other one acknowledges its writes".to_owned()),
+        2 => warnings.push("has one replica: once that replica is promoted, no replica is left to acknowledge writes".to_owned()),
         _ => {}
     }
     if words.contains("postgres") {
@@ -111,7 +111,7 @@ fn postgres(set: &Guarded<'_>, rules: TakeOver<'_>, words: &str, (errors, warnin
     if names.contains('*') {
         warnings.push(format!("has `*` in {STANDBYS}, so pg_basebackup counts as a replica"));
     } else if (names.split(',').count() as u64) < set.replicas() {
-        warnings.push(format!("names fewer pods in {STANDBYS} than it has, so writes can stop although a replica runs"));
+        warnings.push(format!("does not name all of its pods in {STANDBYS}, so writes can stop although a replica runs"));
     } else if !names.contains('$')
         && let Some(pod) = pods(set).find(|pod| names.split(',').all(|name| name.trim_matches([' ', '"', '\'']) != pod))
     {

@@ -21,7 +21,8 @@ pub(super) fn check(set: &Guarded<'_>, objects: &Objects<'_>) -> Option<Finding>
         let template = set.set.pointer("/spec/template").map(Value::to_string).unwrap_or_default();
         let hook = || hook_with_names(set, wanted).map(|hook| format!("the hook {hook}"));
         let who = if names_pods(&template, wanted) { Some("its pod template".to_owned()) } else { hook() }?;
-        let message = format!("{who} of StatefulSet {} uses names of pods, but its Service {wanted} is not headless", set.name);
+        let message =
+            format!("{who} of StatefulSet {} uses DNS names of pods, but its Service {wanted} is not headless", set.name);
         return find(SERVICE_NOT_HEADLESS, message);
     }
     // Basic policies, and those for Redis from their second version on, are made for charts whose Service has only ready pods.

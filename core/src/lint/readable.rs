@@ -21,7 +21,7 @@ const TEXTS: [&[&str]; 5] = [
 pub(super) fn check(set: &Guarded<'_>) -> Option<Finding> {
     let name = set.name;
     if let Some(path) = no_text(set.set) {
-        let message = format!("StatefulSet {name}: {} is not a text: write it in quotes", path.join("."));
+        let message = format!("StatefulSet {name}: {} is not a string: write it in quotes", path.join("."));
         return Some(set.find(INVALID_STATEFUL_SET, &path, message));
     }
     let version = set.set.get("apiVersion").and_then(Value::as_str);
@@ -33,7 +33,7 @@ pub(super) fn check(set: &Guarded<'_>) -> Option<Finding> {
     } else if name.is_empty() {
         (&["metadata"], "a StatefulSet has no metadata.name".to_owned())
     } else if let Some(wrong) = wrong {
-        (&["spec", "replicas"], format!("StatefulSet {name} has {wrong} replicas; it must be a whole number from 0 on"))
+        (&["spec", "replicas"], format!("StatefulSet {name} has {wrong} replicas; it must be a whole number, 0 or greater"))
     } else if let Some(why) = unreadable(set) {
         (&[], format!("StatefulSet {name}: {why}"))
     } else if set.containers().next().is_none() {

@@ -132,7 +132,8 @@ fn the_arbiter_gives_a_role_to_whom_it_belongs() {
 }
 
 /// What a silent pod keeps, and how that is said.
-const STAYS: &str = "does not report its role, and keeps its label until another pod takes over or it is not ready: it hangs";
+const STAYS: &str =
+    "does not report its role, and keeps its label until it is no longer ready or another pod is promoted: it hangs";
 
 #[test]
 fn silence_is_reported_after_the_bound_and_costs_a_ready_pod_nothing() {
@@ -197,8 +198,8 @@ fn had(version: Option<u64>) -> Single<'static> {
 /// Pod 0 had the role primary last, with version 3 or without one. Pod 1 claims it; pod 0 says nothing, or this.
 #[test]
 fn nobody_takes_the_role_of_a_primary_that_is_away_without_a_higher_version() {
-    let contested = "RoleContested: redis-1 claims the role primary with version 3, but redis-0 had it last, with version 3, and is \
-                     away: it keeps the role until another pod claims it with a higher version";
+    let contested = "RoleContested: redis-1 claims the role primary with version 3, but redis-0 had it last, with version 3, \
+     and is down: that pod keeps the role until another pod claims it with a higher version";
     for (last, claims, joins, first, label, holds) in [
         (Some(3), "primary 3", true, None, None, ""),
         (Some(3), "primary 3", false, None, None, contested),

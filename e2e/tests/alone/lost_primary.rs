@@ -60,7 +60,7 @@ async fn lose_the_node_of_the_primary(ns: &Namespace) -> Outcome {
 
     cut_off(&lost).await?;
     let failed_over = async {
-        ns.until_history_says("postgres", &format!("has taken over from {}", primary.name_any())).await?;
+        ns.until_history_says("postgres", &format!("was promoted in place of {}", primary.name_any())).await?;
         // Writes go on without the node.
         ns.writes_go_on(Namespace::CLIENTS, 10).await
     };

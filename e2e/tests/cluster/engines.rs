@@ -145,7 +145,7 @@ async fn redis_loses_no_write_when_a_replica_takes_over_from_a_primary_that_hang
 }
 
 async fn takes_over(engine: &Engine) -> Outcome {
-    let promoted = format!("has taken over from {}-0", engine.set);
+    let promoted = format!("was promoted in place of {}-0", engine.set);
     let drill = engine.drill("hang:0,manual").await?;
     drill
         .passes_with(&format!("{}-failover", engine.name), async |ns, _| ns.until_history_says(engine.set, &promoted).await)

@@ -72,7 +72,7 @@ fn leases(ns: &Namespace) -> Api<Lease> {
 #[track_caller]
 fn refused(done: &Done) {
     assert_eq!(done.code, Some(1), "{} went through: {}", done.command, done.stdout);
-    for words in ["TooManyRequests", "evictions.stateful-guardian.io", "holds the role primary", "hands over first"] {
+    for words in ["TooManyRequests", "evictions.stateful-guardian.io", "holds the role primary", "runs a switchover first"] {
         assert!(done.stderr.contains(words), "{words}: {}", done.stderr);
     }
 }

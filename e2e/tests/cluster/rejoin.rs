@@ -60,7 +60,7 @@ async fn a_replica_that_cannot_catch_up_copies_everything_and_is_back() -> Outco
         let told = |hook| attempts(&ledger, hook, "app-1").iter().map(|run| run.verdict).collect::<Vec<_>>();
         assert_eq!((told("rejoin"), told("reinit")), (vec![Verdict::Retrying, Verdict::Failed], vec![Verdict::Succeeded]));
         assert_eq!(ns.kubectl.exec("app-1", &["sh", "-c", "cat /data/*"]).await?, "copied\n");
-        ns.until_event("app-1", "Warning", "all data of the pod is copied anew").await?;
+        ns.until_event("app-1", "Warning", "reinit replaces the pod's data with a full copy").await?;
         Ok(())
     })
     .await

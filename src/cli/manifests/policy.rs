@@ -26,7 +26,7 @@ pub(in crate::cli) enum Found {
 /// Why a ConfigMap is not a valid policy.
 #[derive(Debug, thiserror::Error)]
 pub(in crate::cli) enum Wrong {
-    #[error("{} is not a text: write it in quotes", .0.join("."))]
+    #[error("{} is not a string: write it in quotes", .0.join("."))]
     NoText(Vec<String>),
     #[error(transparent)]
     Invalid(#[from] Invalid),

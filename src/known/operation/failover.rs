@@ -22,7 +22,7 @@ impl Set {
             phase: Phase::Going,
             since: Some(outage.since?),
             says: outage.failover.as_ref().map_or_else(
-                || "the primary is silent: a replica takes over unless it is back in time".to_owned(),
+                || "the primary is not responding: unless it recovers in time, a replica will be promoted".to_owned(),
                 |failover| format!("the primary {} is lost: {}", self.pod_name(failover.lost), self.stage(failover)),
             ),
             then: String::new(),
@@ -41,7 +41,7 @@ impl Set {
         match stops.and_then(|pod| pod.node.as_ref()) {
             Some(node) => format!("if you know that its machine is off, run `kubectl taint node {node} {OUT_OF_SERVICE}`"),
             None if phase == Phase::Going => format!(
-                "to decide it yourself, run `kubectl -n {} annotate statefulset {} {}=failover`",
+                "to prevent an automatic failover, run `kubectl -n {} annotate statefulset {} {}=failover`",
                 self.namespace.name,
                 self.object.name,
                 names::HOLD
@@ -52,10 +52,10 @@ impl Set {
 
     fn stage(&self, failover: &Failover) -> String {
         match (failover.stage, failover.candidates.last()) {
-            (Stage::TakeOver, Some(candidate)) => format!("{} takes over", self.pod_name(candidate.ordinal)),
+            (Stage::TakeOver, Some(candidate)) => format!("{} is being promoted", self.pod_name(candidate.ordinal)),
             (Stage::Stop, _) => "its kubelet has to confirm that it has stopped".to_owned(),
             (Stage::Prove, _) => "it cannot be stopped, so the other pods have to prove that it cannot write".to_owned(),
-            _ => "the other pods are asked whether they hear it, and how new their data is".to_owned(),
+            _ => "asking the replicas whether they can reach it, and for their replication positions".to_owned(),
         }
     }
 }
@@ -64,7 +64,7 @@ impl Set {
 fn parts(failover: &Failover) -> BTreeMap<u32, String> {
     let answers = failover.answers.iter().map(|(ordinal, answer)| {
         let position = answer.position.as_ref().map_or_else(|| "none".to_owned(), ToString::to_string);
-        (*ordinal, format!("has let go of the primary, and says `{position}`"))
+        (*ordinal, format!("has stopped replicating, at the position `{position}`"))
     });
     answers.chain([(failover.lost, "the lost primary".to_owned())]).collect()
 }

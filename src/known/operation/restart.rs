@@ -50,7 +50,7 @@ impl Set {
             reason: reason::Start::ClusterRestart.as_str(),
             phase: Phase::Going,
             since: began.or(hold.map(|hold| hold.since)),
-            says: "the whole cluster restarts: each member is asked how new its data is".to_owned(),
+            says: "the whole cluster restarts: each member is asked for its replication position".to_owned(),
             then: String::new(),
             pods: parts.into_iter().map(|(ordinal, part)| (ordinal, part.words())).collect(),
         };
@@ -86,7 +86,7 @@ impl Set {
         let says = format!("the whole cluster restarts, and waits for {}, which may have the newest data", missing.join(", "));
         let without = self.command("start", &format!(" --without {}", missing.join(" ")));
         let (they, they_have) = if missing.len() == 1 { ("it", "it has") } else { ("they", "they have") };
-        let then = format!("if {they} cannot come back, {without} starts the others without what only {they_have}");
+        let then = format!("if {they} cannot come back, {without} starts the others, and loses any writes that only {they_have}");
         (says, if can_start { then } else { String::new() })
     }
 
@@ -122,7 +122,7 @@ impl Set {
     /// The last restart that is over: when, the pod that started the cluster, and how new its data was.
     pub(crate) fn last_restart(&self) -> Option<(Timestamp, &str, &str)> {
         let chosen = self.last_success(RESTART, None).filter(|_| self.restart().is_none())?;
-        // Its record ends with what it has printed: "and says `LINEAGE INTEGER`".
+        // Its record ends with what it has printed: "and reports the position `LINEAGE INTEGER`".
         let position = self.last_success("position", Some(&chosen.pod));
         let data = position.and_then(|record| record.message.rsplit('`').nth(1));
         Some((chosen.at, &chosen.pod, data.unwrap_or("-")))
@@ -134,7 +134,7 @@ impl Part {
         match self {
             Self::Back => "back".to_owned(),
             Self::First => "starts first: its data is the newest".to_owned(),
-            Self::Asked => "is asked how new its data is".to_owned(),
+            Self::Asked => "is asked for its replication position".to_owned(),
             Self::Answered(position) => format!("says {position}"),
             Self::LeftOut => "left out".to_owned(),
             Self::Missing(why) => format!("awaited: {why}"),

@@ -18,19 +18,19 @@ impl Set {
         let before = shutdown.and_then(|shutdown| u32::try_from(shutdown.replicas).ok());
         let before = before.or_else(|| state.replicas?.checked_sub(self.object.ordinals.start)).filter(|before| *before > 0)?;
         let start = self.command("start", "");
-        let back = format!("{start} takes the shutdown back");
+        let back = format!("{start} cancels the shutdown");
         let (phase, says, then) = match (self.object.replicas(), self.object.created, self.episode_of(SHUTDOWN)) {
             (0, 0, _) => (
                 Phase::Done,
                 format!("it is shut down, and had {}", counted(before, "replica")),
                 format!("{start} brings it back"),
             ),
-            (0, left, _) => (Phase::Going, format!("it shuts down: {} left", counted(left, "pod")), back),
+            (0, left, _) => (Phase::Going, format!("shutting down: {} left", counted(left, "pod")), back),
             _ if shutdown.is_none_or(|shutdown| shutdown.left == 0) => return None,
             (_, _, Some(episode)) if episode.hook == SHUTDOWN => {
-                (Phase::Going, format!("it shuts down: first, its shutdown hook runs in {}", episode.pod), back)
+                (Phase::Going, format!("shutting down: first, its shutdown hook runs in {}", episode.pod), back)
             }
-            (left, ..) => (Phase::Going, format!("it shuts down: {left} of {} left", counted(before, "replica")), back),
+            (left, ..) => (Phase::Going, format!("shutting down: {left} of {} left", counted(before, "replica")), back),
         };
         let operation = Operation {
             name: SHUTDOWN,

@@ -87,7 +87,8 @@ fn a_restart_names_whom_it_waits_for_and_the_command_that_leaves_them_out() {
     assert_eq!(operation.says, "the whole cluster restarts, and waits for db-1, db-2, which may have the newest data");
     assert_eq!(
         operation.then,
-        "if they cannot come back, `guardian start -n shop db --without db-1 db-2` starts the others without what only they have"
+        "if they cannot come back, `guardian start -n shop db --without db-1 db-2` starts the others, and loses any writes \
+         that only they have"
     );
     // The answer of db-2 is older than its present start.
     let missing = ["awaited: is on a node that does not respond", "awaited: position fails, see `guardian history`"];
@@ -119,7 +120,7 @@ fn a_member_that_is_being_asked_is_not_missing() {
     let going = told(asked("position", None));
     assert_eq!(
         (going.phase, going.says.as_str()),
-        (Phase::Going, "the whole cluster restarts: each member is asked how new its data is")
+        (Phase::Going, "the whole cluster restarts: each member is asked for its replication position")
     );
     assert_eq!(told(asked("position", Some("2026-11-21T02:17:00Z"))).phase, Phase::Stopped, "it has failed");
     assert!(told(asked("restart", None)).says.contains("db-1 has the newest data and starts first"));
@@ -130,7 +131,10 @@ fn a_restart_tells_who_was_chosen_also_when_it_is_over() {
     let waiting = [pod(0, Some("c0"), "new", "r"), pod(1, Some("c1"), "new", "r"), pod(2, None, "new", "r")];
     let seed = json!({"ordinal": 2, "containerId": "c2", "at": "2026-11-21T02:16:00Z"});
     let state = json!({"restart": {"answers": {"0": answer("c0", "a", 7)}, "seed": seed}});
-    let records = [record("db-2", "position", "position succeeded after 2 s, and says `a 9`"), record("db-2", "restart", "")];
+    let records = [
+        record("db-2", "position", "position succeeded after 2 s, and reports the position `a 9`"),
+        record("db-2", "restart", ""),
+    ];
     let going = set(3, &waiting, &state, &records);
     let operation = only(&going);
     assert_eq!(operation.says, "the whole cluster restarts: db-2 has the newest data and starts first, then the others follow");
@@ -159,8 +163,8 @@ fn a_shutdown_is_told_until_the_set_is_started_again() {
     let down = told(0, &[], &shutdown(0));
     assert_eq!(down.text(), "it is shut down, and had 3 replicas: `guardian start -n shop db` brings it back");
     assert_eq!(down.phase, Phase::Done);
-    assert_eq!(told(0, &pods[..1], &shutdown(0)).says, "it shuts down: 1 pod left");
-    assert_eq!(told(2, &pods[..2], &shutdown(2)).says, "it shuts down: 2 of 3 replicas left");
+    assert_eq!(told(0, &pods[..1], &shutdown(0)).says, "shutting down: 1 pod left");
+    assert_eq!(told(2, &pods[..2], &shutdown(2)).says, "shutting down: 2 of 3 replicas left");
     let unnoticed = json!({"replicas": 3, "emptied": "2026-11-21T02:00:00Z"});
     assert_eq!(told(0, &[], &unnoticed).says, down.says, "no hook could run before it");
     let mut failed = shutdown(3);
@@ -180,14 +184,14 @@ fn an_update_tells_who_is_done_who_is_next_and_why_it_has_stopped() {
         pod(3, None, "new", "replica"),
     ];
     let operation = only(&set(4, &pods, &json!({}), &[]));
-    assert_eq!(operation.says, "it is updated: 1 of 4 pods are done, and db-2 is next");
+    assert_eq!(operation.says, "updating: 1 of 4 pods are done, and db-2 is next");
     assert_eq!(words(&operation), ["updated later", "updated later", "next to be updated", "updated"]);
     let episode = json!({"e": {
         "scenario": "update", "hook": "afterUpdate", "scope": {"pod": "u2"}, "reason": "Update", "pod": "db-2", "opened": "2026-11-21T02:00:00Z",
     }});
     let mut state = json!({"episodes": episode});
     let operation = only(&set(4, &pods, &state, &[]));
-    assert_eq!(operation.says, "it is updated: 1 of 4 pods are done, db-2 is in progress, and db-0 is next");
+    assert_eq!(operation.says, "updating: 1 of 4 pods are done, db-2 is in progress, and db-0 is next");
     state["holds"] = hold("update", "the update has stopped at pod db-2 (last output: `x`): go back with `kubectl rollout undo`");
     let operation = only(&set(4, &pods, &state, &[]));
     assert_eq!((operation.phase, operation.text().contains("go back with `kubectl rollout undo`")), (Phase::Stopped, true));
@@ -201,11 +205,11 @@ fn an_update_tells_who_is_done_who_is_next_and_why_it_has_stopped() {
     let mut half = set(4, &pods, &json!({}), &[]);
     half.object.partition = 1;
     let operation = only(&half);
-    assert!(operation.says.starts_with("it is updated: 1 of 3 pods are done"), "{}", operation.says);
+    assert!(operation.says.starts_with("updating: 1 of 3 pods are done"), "{}", operation.says);
     assert_eq!(words(&operation)[0], "keeps its revision");
     let mut on_hold = set(4, &pods, &json!({}), &[]);
     on_hold.namespace.hold = Some("INC-4711".to_owned());
-    assert_eq!(only(&on_hold).then, "nobody updates it while it is on hold: INC-4711");
+    assert_eq!(only(&on_hold).then, "the update waits while the StatefulSet is on hold: INC-4711");
 }
 
 #[test]

@@ -47,7 +47,7 @@ impl Set {
         }
         let to_do = due.len() + usize::from(episode.is_some());
         let all = pods().filter(|pod| !keeps(pod)).count();
-        let mut says = format!("it is updated: {} of {all} pods are done", all.saturating_sub(to_do));
+        let mut says = format!("updating: {} of {all} pods are done", all.saturating_sub(to_do));
         if let Some(episode) = episode {
             says += &format!(", {} is in progress", episode.pod);
         }
@@ -66,7 +66,7 @@ impl Set {
         match self.hold().filter(|_| hold.is_none()) {
             Some(reason) => Some(Operation {
                 phase: Phase::Held,
-                then: format!("nobody updates it while it is on hold: {reason}"),
+                then: format!("the update waits while the StatefulSet is on hold: {reason}"),
                 ..operation
             }),
             None => Some(operation.held(hold)),

@@ -217,10 +217,10 @@ async fn the_primary_waits_until_the_time_of_its_hand_over_is_over_and_no_longer
     let before = cluster.api.calls().len();
     waits(&other.evict("redis-0").await, "can be evicted in any case");
     advance(Duration::from_secs(5)).await;
-    goes(&other.evict("redis-0").await, "it was not handed over within 100 s");
+    goes(&other.evict("redis-0").await, "no switchover succeeded within 100 s");
     // If something else blocks the eviction, it does not wait a second time.
     advance(Duration::from_secs(60)).await;
-    goes(&other.evict("redis-0").await, "it was not handed over within 100 s");
+    goes(&other.evict("redis-0").await, "no switchover succeeded within 100 s");
     assert_eq!(cluster.calls_since("other", before), [QUESTIONS, QUESTIONS, QUESTIONS].concat(), "nothing is written");
     assert_eq!(cluster.leases().len(), 1);
 }
@@ -237,7 +237,7 @@ async fn a_hand_over_that_the_released_version_has_begun_goes_on() {
     advance(Duration::from_secs(95)).await;
     waits(&replica.evict("redis-0").await, "from 2026-12-20T13:39:2");
     advance(Duration::from_secs(5)).await;
-    goes(&replica.evict("redis-0").await, "it was not handed over within 100 s");
+    goes(&replica.evict("redis-0").await, "no switchover succeeded within 100 s");
     assert_eq!(cluster.leases().len(), 1);
 }
 
@@ -258,10 +258,7 @@ async fn a_denial_says_why_the_role_has_not_moved_yet_and_what_to_do_once_nothin
     );
     say("Failed: cannot find move");
     let answer = replica.evict("redis-0").await;
-    waits(
-        &answer,
-        "which is not tried again (cannot find move). Move the role with the application's own tools, or wait; from 2026-",
-    );
+    waits(&answer, "is not retried (cannot find move). Move the role with the application's own tools, or wait; from 2026-");
     assert_eq!(answer["status"]["details"]["causes"][0]["reason"], "DisruptionBudget", "as from a PodDisruptionBudget");
 }
 
@@ -419,7 +416,7 @@ async fn leases_of_the_past_are_swept_and_no_other() {
 
     sleep(Duration::from_secs(9 * 60)).await;
     assert_eq!(cluster.leases().len(), 2, "a drain that goes on is not held up again");
-    goes(&replica.evict("redis-0").await, "it was not handed over within 100 s");
+    goes(&replica.evict("redis-0").await, "no switchover succeeded within 100 s");
     sleep(Duration::from_secs(2 * 60)).await;
     let names: Vec<Value> = cluster.leases().iter().map(|lease| lease["metadata"]["name"].clone()).collect();
     assert_eq!(names, ["guardian-controller"]);

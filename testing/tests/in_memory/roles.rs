@@ -66,7 +66,7 @@ fn two_claims_of_one_version_change_nothing_and_are_told_once() {
 }
 
 /// How `status` and an Event say that a pod keeps its label.
-const STAYS: &str = ", and keeps its label until another pod takes over or it is not ready";
+const STAYS: &str = ", and keeps its label until it is no longer ready or another pod is promoted";
 
 #[test]
 fn a_primary_whose_command_fails_keeps_its_role_while_it_is_ready_and_the_reason_is_told() {

@@ -58,7 +58,7 @@ fn decide(eviction: &Eviction<'_>, facts: &ClusterFacts) -> Verdict {
     };
     let held = |role: Result<&str, Box<Verdict>>| match role {
         Ok(role) => {
-            Verdict::untouched(Reason::Held).warn(format!("on hold; otherwise the role {role} would be handed over first"))
+            Verdict::untouched(Reason::Held).warn(format!("on hold; otherwise a switchover would move the role {role} first"))
         }
         Err(free) => *free,
     };

@@ -19,8 +19,7 @@ pub(super) fn role<'e>(eviction: &'e Eviction<'_>) -> Result<&'e str, Box<Verdic
     let role = role.filter(|role| switchover.role() == Some(role)).ok_or_else(|| free(Reason::WithoutRole))?;
     if eviction.is_alone() {
         let (name, set) = (&eviction.review.name, eviction.set_name);
-        let warning =
-            format!("pod {name} holds the role {role}, and StatefulSet {set} has no other replica that could take it over");
+        let warning = format!("pod {name} holds the role {role}, and StatefulSet {set} has no replica that could be promoted");
         return Err(Box::new(free(Reason::OnlyReplica).warn(warning)));
     }
     Ok(role)
@@ -35,7 +34,7 @@ pub(super) fn delay(eviction: &Eviction<'_>, role: &str, facts: &ClusterFacts) -
         Err(question) => return unanswered(Reason::HandOverUnknown, question, "the Lease of the hand-over"),
         Ok(None) => {
             let most = HAND_OVER.as_secs();
-            let late = format!("pod {name} is evicted with the role {role}: it was not handed over within {most} s");
+            let late = format!("pod {name} is evicted with the role {role}: no switchover succeeded within {most} s");
             return Verdict::untouched(Reason::HandOverExpired).warn(late);
         }
         Ok(Some(wait)) => wait,
@@ -43,13 +42,13 @@ pub(super) fn delay(eviction: &Eviction<'_>, role: &str, facts: &ClusterFacts) -
     let then = format!("from {} on, the pod can be evicted in any case", wait.until);
     let message = match setback {
         None => format!(
-            "pod {name} holds the role {role}, which policy {policy} hands over first: try again until the role has moved; {then}"
+            "pod {name} holds the role {role}, so policy {policy} runs a switchover first: try again until the role has moved; {then}"
         ),
         Some(Setback { goes_on: true, why }) => format!(
-            "pod {name} holds the role {role}, which policy {policy} hands over first. The last attempt has failed ({why}); {then}"
+            "pod {name} holds the role {role}, so policy {policy} runs a switchover first. The last attempt has failed ({why}); {then}"
         ),
         Some(Setback { goes_on: false, why }) => format!(
-            "pod {name} holds the role {role}, and policy {policy} has failed to hand it over, which is not tried again ({why}). Move \
+            "pod {name} holds the role {role}, and the switchover of policy {policy} has failed and is not retried ({why}). Move \
              the role with the application's own tools, or wait; {then}"
         ),
     };

@@ -45,14 +45,16 @@ pub(super) fn delay(eviction: &Eviction<'_>, facts: &ClusterFacts, then: Verdict
         Err(question) => return ask(question),
         Ok(None) if then.decision != Decision::Allowed => return then,
         Ok(None) => {
-            return then
-                .warn(format!("pod {name} is evicted after a wait of {} s, although it should follow {why}", most.as_secs()));
+            return then.warn(format!(
+                "pod {name} is evicted after a wait of {} s, although it was still waiting for {why}",
+                most.as_secs()
+            ));
         }
         Ok(Some(wait)) => wait,
     };
     let message = format!(
-        "pod {name} waits for {why}, because policy {policy} lets no member go while another one is not back: try again. From {} on, {name} can be \
-         evicted in any case",
+        "pod {name} waits for {why}, because policy {policy} allows no eviction until the other members have recovered: try \
+         again. From {} on, {name} can be evicted in any case",
         wait.until
     );
     Verdict { wait: wait.begins, ..Verdict::deny(Reason::MembersRejoin, 429, message) }

@@ -165,7 +165,7 @@ impl Scaling<'_> {
             (verdict.decision, verdict.reason) = (Decision::Patched, reason);
         }
         verdict.policy = Some(policy.version());
-        let until = if to > 0 { "the members that go have left, one by one" } else { "its shutdown hook has succeeded" };
+        let until = if to > 0 { "the `leave` hook has removed each extra member" } else { "its shutdown hook has succeeded" };
         verdict.warnings.push(format!(
             "not scaled in to {to} yet: StatefulSet {name} keeps {from} replicas until {until}; see `guardian status`"
         ));
@@ -177,7 +177,7 @@ impl Verdict {
     #[must_use]
     pub fn scaled_in_at_once(mut self, unrecorded: ScaleIn) -> Self {
         let Some(replicas) = unrecorded.replicas else {
-            let what = "if a scale-in or shutdown of this StatefulSet still waits, it goes on, because it could not be taken back in time: try again";
+            let what = "any pending scale-in or shutdown of this StatefulSet continues, because it could not be cancelled in time: try again";
             return self.warn(what.to_owned());
         };
         self.patch = unrecorded.rest;

@@ -99,6 +99,7 @@ fn delay(review: &Review<'_>, facts: &ClusterFacts, now: Timestamp) -> Option<St
     }
     let away = new.replicas().checked_sub(old.ready_replicas()).filter(|away| *away > 0)?;
     Some(format!(
-        "pods that are not ready: {away}. One that is recovering is updated after 10 minutes: `guardian update pause -n {namespace} {set}` prevents that"
+        "pods that are not ready: {away}. Even a recovering pod is replaced after 10 minutes: `guardian update pause -n \
+         {namespace} {set}` prevents that"
     ))
 }

@@ -66,5 +66,5 @@ pub(super) fn unanswered(reason: Reason, question: Question, what: &str) -> Verd
 
 /// The warning of an eviction that does not wait.
 pub(super) fn unread(what: &str) -> String {
-    format!("not waiting for a hand-over: {what} could not be read")
+    format!("not waiting for a switchover: {what} could not be read")
 }

@@ -102,7 +102,7 @@ fn has_own_resources(template: View<'_>) -> bool {
 fn excess(cx: &Context<'_>) -> Option<String> {
     let limits = cx.limits?;
     if has_own_resources(cx.template) {
-        let why = "a LimitRange gives it resources, and the pods have resources of their own that may not suffice for it";
+        let why = "the pod-level resources may not cover the defaults that a LimitRange gives it";
         return limits.fills_in().then(|| why.to_owned());
     }
     let of = |container: View<'_>, kind: &str, resource: Named| {

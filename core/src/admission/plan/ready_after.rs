@@ -28,8 +28,8 @@ pub(super) fn change<'a>(cx: &Context<'a>, draft: &mut Draft<'a>) {
     let own = path.with_defaults(was.value());
     if lacks_command(&own) && container.get("livenessProbe").is_some() {
         draft.warn(format!(
-            "readyAfter replaces the startupProbe of container {name}, so its livenessProbe counts once join or rejoin has succeeded: \
-             they must wait until it is up"
+            "readyAfter replaces the startupProbe of container {name}. Its livenessProbe starts after join or rejoin, so \
+             these hooks must wait until the application is up"
         ));
     }
     let wrote = our_probe(ready_within(cx.policy, &own), &own);

@@ -196,7 +196,7 @@ fn an_edit_that_waits_leaves_the_approved_revision_in_force_and_that_is_said() {
     assert_eq!(verdict.reason, Reason::Injected);
     assert!(!verdict.to_response("u").windows(5).any(|w| w == b"steal"));
     let said = format!(
-        "the last edit of policy redis-policy is not approved, so revision {} stays in force: run `guardian approve -n redis redis-policy`",
+        "the last edit of policy redis-policy is not approved, so revision {} stays active: run `guardian approve -n redis redis-policy`",
         approved.revision
     );
     assert_eq!(verdict.warnings, [said]);

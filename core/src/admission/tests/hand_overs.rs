@@ -126,7 +126,10 @@ fn no_two_changes_together_make_a_pod_wait_that_either_lets_go() {
 fn the_first_eviction_begins_the_hand_over_and_says_until_when_it_may_take() {
     let verdict = evicted(&waiting());
     let Decision::Denied { code: 429, message } = &verdict.decision else { panic!("{:?}", verdict.decision) };
-    assert!(message.starts_with("pod redis-0 holds the role primary, which policy redis-policy hands over first"), "{message}");
+    assert!(
+        message.starts_with("pod redis-0 holds the role primary, so policy redis-policy runs a switchover first"),
+        "{message}"
+    );
     assert!(message.contains("from 2026-05-28T20:28:20Z on,"), "{message}");
     assert_eq!(verdict.reason, Reason::HandingOver);
     let expected = Wait { lease: LEASE.to_owned(), holder: "redis/redis-0".to_owned(), most: HAND_OVER, change: "hand-over" };
@@ -195,7 +198,7 @@ fn what_is_not_known_is_asked_for_one_by_one_and_lets_the_pod_go_without_an_answ
         let verdict = evicted(&facts);
         assert_eq!((&verdict.decision, verdict.reason), (&Decision::Allowed, reason));
         assert_eq!((verdict.question, verdict.wait), (Some(question), None));
-        assert!(verdict.warnings.iter().all(|warning| warning.starts_with("not waiting for a hand-over: ")));
+        assert!(verdict.warnings.iter().all(|warning| warning.starts_with("not waiting for a switchover: ")));
     }
 }
 

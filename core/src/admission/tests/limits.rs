@@ -77,7 +77,7 @@ fn it_shares_the_resources_that_a_pod_has_as_a_whole() {
     pod["resources"] = json!({"requests": {"memory": "128Mi"}});
     assert_eq!(sidecar(&pod, &[]), Ok(json!({})));
     let why = sidecar(&pod, &[range(&json!({"type": "Container", "defaultRequest": {"memory": "64Mi"}}))]).unwrap_err();
-    assert!(why.contains("a LimitRange gives it resources"), "{why}");
+    assert!(why.contains("the defaults that a LimitRange gives it"), "{why}");
 }
 
 /// As `guardian status` does.

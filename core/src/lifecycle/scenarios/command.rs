@@ -106,7 +106,7 @@ pub enum Refused {
     #[error("the StatefulSet is on hold: {0}")]
     OnHold(String),
     /// A command could make a second primary, or follow the wrong one.
-    #[error("a failover replaces the primary {0}. Wait until it has ended: `guardian history --follow` shows it")]
+    #[error("a failover is replacing the primary {0}. Wait until it has ended: `guardian history --follow` shows it")]
     Failover(String),
     /// Something else is running in the pod.
     #[error(

@@ -55,9 +55,10 @@ fn advance(current: &OpenEpisode<'_>) -> Option<Next> {
     let given_up = later(current.episode.opened, timeout.unwrap_or_default() + MARGIN);
     let over = match current.advance() {
         Some(HookState::Ended(over)) => *over,
-        _ if is_fence && (view.now >= given_up || view.ledger.outage.failover.is_none()) => {
-            HookEnd { record: current.record(current.run(), Verdict::Superseded, "no answer has come in time"), unknown: true }
-        }
+        _ if is_fence && (view.now >= given_up || view.ledger.outage.failover.is_none()) => HookEnd {
+            record: current.record(current.run(), Verdict::Superseded, "the pod did not respond in time"),
+            unknown: true,
+        },
         Some(HookState::Continues(next)) => return Some(next),
         None => return is_fence.then_some(Next::Wait { until: given_up }),
     };
@@ -85,7 +86,7 @@ fn answered(current: &OpenEpisode<'_>, HookEnd { mut record, .. }: HookEnd) -> N
     };
     let answer = match said {
         Ok(position) => {
-            record.message.push_str(&format!(", and says `{}`", position::in_words(position.as_ref())));
+            record.message.push_str(&format!(", and reports the position `{}`", position::in_words(position.as_ref())));
             Ok(Answer { container_id: current.start.container_id.clone(), position, ..Answer::default() })
         }
         Err(why) => {
@@ -153,11 +154,11 @@ impl ActiveFailover<'_> {
             return self.has_moved(is_claimed).into_iter().collect();
         }
         if view.policy.is_some_and(|policy| policy.hooks.position.is_some()) && !view.has_peer() {
-            return vec![self.abort("no pod runs any more, so the one with the newest data starts the cluster again", false)];
+            return vec![self.abort("all pods are down, so the pod with the newest data will restart the cluster", false)];
         }
         let is_there = view.observed.pods.get(&failover.lost).is_some_and(|pod| !pod.terminating());
         if is_there && failover.candidates.is_empty() && silence::is_heard(view, &failover.role, failover.lost) {
-            let record = record(view, failover, failover.lost, Verdict::Superseded, "the primary answers again");
+            let record = record(view, failover, failover.lost, Verdict::Superseded, "the primary is responding again");
             return vec![write(view.ledger.outage.resolved(), Some(record))];
         }
         if let Some(next) = self.stop() {
@@ -213,7 +214,7 @@ impl ActiveFailover<'_> {
             let [lost, other] = [failover.lost, *ordinal].map(|ordinal| view.observed.pod_name(ordinal));
             let why = match failover.stage {
                 Stage::Prove => format!("{lost} cannot be stopped, and {other} does not prove that it cannot write"),
-                _ => format!("the guardian cannot ask {lost}, but {other} still hears it"),
+                _ => format!("the guardian cannot reach {lost}, but {other} still can"),
             };
             return self.abort(&format!("{why} ({})", failure.why), failover.stage != Stage::Prove);
         }
@@ -261,12 +262,14 @@ impl ActiveFailover<'_> {
         let outage = view.ledger.outage.resolved_by(winner);
         let [lost, new] = [failover.lost, winner].map(|ordinal| view.observed.pod_name(ordinal));
         if failover.candidate(winner).is_none() {
-            let message = format!("{new} has taken over from {lost} without the guardian: a person or the database decides, too");
+            let message =
+                format!("{new} was promoted in place of {lost} without the guardian, either manually or by the database");
             return Some(write(outage, Some(record(view, failover, winner, Verdict::Superseded, &message))));
         }
         let lasted = view.now.duration_since(view.ledger.outage.since.unwrap_or(failover.opened)).as_secs();
         let kept = promise::kept(view, rules, failover);
-        let message = format!("{new} has taken over from {lost}, at least {lasted} s after that was last heard, {kept}");
+        let message =
+            format!("{new} was promoted in place of {lost}, at least {lasted} s after the old primary last responded, {kept}");
         Some(write(outage, Some(record(view, failover, winner, Verdict::Succeeded, &message))))
     }
 
@@ -278,7 +281,7 @@ impl ActiveFailover<'_> {
         // The same refusal every few minutes would push everything else out of the history.
         let is_news = !is_refusal || outage.last_abort.as_ref().is_none_or(|before| !before.is_refusal);
         let record =
-            is_news.then(|| record(view, failover, failover.lost, Verdict::Skipped, &format!("no pod takes over: {why}")));
+            is_news.then(|| record(view, failover, failover.lost, Verdict::Skipped, &format!("no replica is promoted: {why}")));
         write(outage.aborted(setback), record)
     }
 

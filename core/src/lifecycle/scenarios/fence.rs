@@ -60,8 +60,9 @@ fn detaches(view: &View<'_>, ordinal: u32, pod: &Pod) -> Option<Next> {
         return Some(Next::Wait { until: late });
     }
     let why = format!(
-        "pod {} does not start, probably because Kubernetes detaches its volume from the lost node only at {}. If that machine is off, this does \
-         it at once, and removes all pods there: kubectl taint node {} {OUT_OF_SERVICE}",
+        "pod {} does not start, probably because Kubernetes detaches its volume from the lost node only at {}. If that \
+         machine is off, this command detaches the volume now, and removes all pods of that node: kubectl taint node {} \
+         {OUT_OF_SERVICE}",
         pod.name,
         detached.strftime("%Y-%m-%dT%H:%M:%SZ"),
         released.node,

@@ -22,7 +22,7 @@ fn begin(view: &View<'_>, _: &[OpenEpisode<'_>], all: &mut Vec<Next>) {
     let outage = &view.ledger.outage;
     // Where `fence` has refused, once is enough, however often it is asked while the primary is silent.
     let cut_off = outage.cut_off.iter().filter(|(_, is_cut_off)| **is_cut_off || outage.since.is_none());
-    let why = || "the pod was asked to let go of the lost primary".to_owned();
+    let why = || "the pod was asked to stop replicating from the lost primary".to_owned();
     all.extend(cut_off.filter_map(|(ordinal, _)| rejoin(view, *ordinal, reason::Start::Failover, why())));
     let policy = view.policy.filter(|policy| policy.role.as_ref().is_some_and(|role| role.rejoins_outdated));
     // `switchover` may tell the replicas itself.

@@ -62,7 +62,7 @@ pub(super) fn obstacle(view: &View<'_>, pod: &Pod) -> Option<&'static str> {
     if !has_role(view, pod) {
         return Some("the pod does not have the role");
     }
-    (!has_successor(view, pod)).then_some("no other pod is ready to take over the role")
+    (!has_successor(view, pod)).then_some("no other pod is ready to be promoted")
 }
 
 /// Whether another pod can take the role: not one that still copies. An eviction does not wait until a new controller knows which pods flap, and a pod that
@@ -82,7 +82,7 @@ fn hand_over(view: &View<'_>, pod_uid: &str, began: Timestamp) -> Option<Next> {
         return None;
     }
     if !has_successor(view, pod) {
-        let why = format!("pod {} is to be evicted and has the role {role}, but no other pod is ready to take it over", pod.name);
+        let why = format!("pod {} is to be evicted and has the role {role}, but no other pod is ready to be promoted", pod.name);
         return Some(Next::Hold { until: Some(until), reason: reason::Hold::Quorum, why });
     }
     let start = view.start(*ordinal, pod).filter(|_| view.takes(hook, pod))?;
@@ -104,7 +104,7 @@ fn advance(current: &OpenEpisode<'_>) -> Option<Next> {
     let record = if !under_way && !held {
         current.record(None, Verdict::Superseded, "the pod no longer has the role")
     } else if !under_way && is_late {
-        current.record(None, Verdict::Failed, "the time for the switchover is over, so the pod can be evicted with its role")
+        current.record(None, Verdict::Failed, "the switchover has timed out, so the pod can be evicted with its role")
     } else {
         match current.advance()? {
             HookState::Continues(next) => return Some(soon(view, next)),

@@ -196,7 +196,7 @@ fn attempt_next(current: &OpenEpisode<'_>) -> Next {
         return current.close(Verdict::Superseded, "the StatefulSet was scaled out again, so the member comes back");
     }
     if !is_next(view, ordinal) {
-        return current.close(Verdict::Superseded, "the scale-in was taken back before the member left");
+        return current.close(Verdict::Superseded, "the scale-in was cancelled before the member left");
     }
     // Its fence waits for the end of what is in progress there.
     if current.is_lost() && place(view, hook, ordinal).is_none() {
@@ -212,7 +212,7 @@ fn attempt_next(current: &OpenEpisode<'_>) -> Next {
 fn afterwards(current: &OpenEpisode<'_>, hook: &Hook) -> Next {
     let (view, Episode { hook: name, pod, .. }) = (current.view, current.episode);
     if let Some(until) = view.waits_until(current.episode.next).or_else(|| current.pod().map(|_| later(view.now, ASK_AGAIN))) {
-        let why = format!("pod {pod} was removed, and {name} is tried about its member until it succeeds: {BY_HAND}");
+        let why = format!("pod {pod} was removed, and {name} is retried for its member until it succeeds: {BY_HAND}");
         let has_failed = current.episode.attempts > hook.retries;
         return if has_failed {
             Next::Hold { until: Some(until), reason: reason::Hold::HookFailed, why }
@@ -226,7 +226,7 @@ fn afterwards(current: &OpenEpisode<'_>, hook: &Hook) -> Next {
     match view.peer(hook, current.ordinal) {
         Some(at) => attempt::claim(view, current.id, current.episode, hook, at),
         None => {
-            let why = format!("pod {pod} has been removed, and no other pod is ready to run the {name} hook about it");
+            let why = format!("pod {pod} has been removed, and no other pod is ready to run the {name} hook for it");
             Next::hold(reason::Hold::Quorum, why)
         }
     }
@@ -311,8 +311,9 @@ fn has_left(current: &OpenEpisode<'_>, record: Record) -> Next {
 fn explain(view: &View<'_>, ordinal: u32, given_up: &GivenUp) -> String {
     let (namespace, set, replicas) = (&view.observed.namespace, &view.observed.set.name, view.observed.set.ordinals.len());
     format!(
-        "the scale-in has stopped at {replicas} replicas, because pod {set}-{ordinal} has not left{}: run `guardian run -n {namespace} {set} leave \
-         --pod {set}-{ordinal}` to go on, or `kubectl scale -n {namespace} sts {set} --replicas {replicas}` to take it back ({})",
+        "the scale-in has stopped at {replicas} replicas, because pod {set}-{ordinal} has not left{}: run `guardian run -n \
+         {namespace} {set} leave --pod {set}-{ordinal}` to continue, or `kubectl scale -n {namespace} sts {set} --replicas \
+         {replicas}` to cancel the scale-in ({})",
         overdue::in_words(given_up),
         given_up.why
     )
@@ -344,15 +345,15 @@ fn lower(current: &OpenEpisode<'_>) -> Next {
         return scale_in::lower(current, replicas.saturating_sub(1));
     }
     if scale_in::asked(view).is_some_and(ScaleIn::is_shutdown) {
-        return current.close(Verdict::Superseded, "the StatefulSet is shut down, so the pod goes with all others");
+        return current.close(Verdict::Superseded, "the StatefulSet is shut down, so the pod stops together with the others");
     }
     if !is_former(current) {
-        return current.close(Verdict::Superseded, "the scale-in was taken back");
+        return current.close(Verdict::Superseded, "the scale-in was cancelled");
     }
     let record = current.record(
         None,
         Verdict::Superseded,
-        "the scale-in was taken back after the member had left: its pod is recreated, so that it joins again",
+        "the scale-in was cancelled after the member had left: its pod is recreated, so that it joins again",
     );
     current.proceed(RECREATE, record)
 }

@@ -16,15 +16,16 @@ use crate::lifecycle::upkeep::roles;
 pub(super) fn begin(current: &OpenEpisode<'_>, mut record: Record, unfinished: Option<Box<Unfinished>>) -> Next {
     let last_primary =
         current.view.policy.and_then(|policy| roles::last_primary(current.view.observed, policy, current.view.ledger));
-    let has_newest = (last_primary == Some(current.ordinal)).then_some("it was the primary, and may have what the others lack");
+    let has_newest =
+        (last_primary == Some(current.ordinal)).then_some("it was the primary, and may have writes that the other pods lack");
     match has_newest.or_else(|| obstacle(current.view, current.ordinal)) {
         None => {
-            record.message.push_str("; all data of the pod is copied anew");
+            record.message.push_str("; reinit replaces the pod's data with a full copy");
             let episode_id = current.id.to_owned();
             step(Step::Proceed { episode_id, hook: REINIT.to_owned(), unfinished, record })
         }
         Some(why) => {
-            record.message.push_str(&format!("; its data is not copied anew, because {why}"));
+            record.message.push_str(&format!("; reinit does not run, because {why}"));
             current.end(record, Effect::Start { unfinished })
         }
     }
@@ -41,8 +42,8 @@ pub(super) fn obstacle(view: &View<'_>, ordinal: u32) -> Option<&'static str> {
         !view.ledger.answered.get(&ordinal).is_some_and(has_wiped) && others.any(|(_, answered)| has_wiped(answered));
     let has_source = view.observed.staying().any(|(other, pod)| other != ordinal && view.is_steady(pod));
     [
-        (is_going_on, "that of another pod is being copied"),
-        (has_failed, "that has failed in another pod"),
+        (is_going_on, "another pod is being reinitialized"),
+        (has_failed, "reinit has failed in another pod"),
         (!has_source, "no other pod is ready"),
     ]
     .into_iter()

@@ -171,7 +171,7 @@ fn end(current: &OpenEpisode<'_>, run_id: &str, HookEnd { mut record, unknown }:
     };
     let (effect, said) = match answer {
         Ok(Some(position)) => {
-            let said = format!(", and says `{}`", position::in_words(position.as_ref()));
+            let said = format!(", and reports the position `{}`", position::in_words(position.as_ref()));
             let container_id = current.start.container_id.clone();
             (Effect::Position(Answer { container_id, run_id: Some(run_id.to_owned()), position, ..Answer::default() }), said)
         }

@@ -146,7 +146,7 @@ fn go_on(view: &View<'_>, key: &str, triggered: &TriggeredRule, rule: Option<&Ru
             view,
             key,
             triggered,
-            "every pod uses more than the threshold of this rule, so it is no reason to recreate one",
+            "every pod uses more than the threshold of this rule, so the rule recreates none of them",
         )),
         _ => act(view, key, triggered, (rule, action), pod),
     }

@@ -128,7 +128,8 @@ fn explain(view: &View<'_>, hook: &Hook, pods: &[&Pod], given_up: &GivenUp) -> S
     let is_open = matches!(hook.target, None | Some(Target::Itself));
     let pod = pods.first().filter(|_| is_open).map_or(String::new(), |pod| format!(" --pod {}", pod.name));
     format!(
-        "the shutdown has stopped, because its hook has not succeeded{}: run `guardian run -n {namespace} {set} shutdown{pod}` to go on, {} ({})",
+        "the shutdown has stopped, because its hook has not succeeded{}: run `guardian run -n {namespace} {set} \
+         shutdown{pod}` to continue, {} ({})",
         overdue::in_words(given_up),
         ways_on(view),
         given_up.why
@@ -139,7 +140,8 @@ fn explain(view: &View<'_>, hook: &Hook, pods: &[&Pod], given_up: &GivenUp) -> S
 fn ways_on(view: &View<'_>) -> String {
     let (namespace, set) = (&view.observed.namespace, &view.observed.set.name);
     format!(
-        "`guardian shutdown -n {namespace} {set} --without-hook` to go on without it, or `guardian start -n {namespace} {set}` to take the shutdown back"
+        "`guardian shutdown -n {namespace} {set} --without-hook` to skip the hook, or `guardian start -n {namespace} {set}` \
+         to cancel the shutdown"
     )
 }
 
@@ -170,11 +172,11 @@ fn advance(current: &OpenEpisode<'_>) -> Option<Next> {
         return Some(current.close(Verdict::Noted, &format!("scaled to {}", ordinals.len())));
     }
     if !is_asked && current.run().is_none() {
-        return Some(current.close(Verdict::Superseded, "the shutdown was taken back"));
+        return Some(current.close(Verdict::Superseded, "the shutdown was cancelled"));
     }
     let skips_hook = view.ledger.shutdown.as_ref().is_some_and(|shutdown| shutdown.without_hook);
     if skips_hook && current.episode.hook != LOWER && current.run().is_none() {
-        return Some(current.close(Verdict::Skipped, "the shutdown goes on without its hook"));
+        return Some(current.close(Verdict::Skipped, "the shutdown continues without its hook"));
     }
     if current.episode.hook == LOWER {
         // With OrderedReady, Kubernetes itself lets one pod go after the other, and would wait for one that is not ready if others had to stay.

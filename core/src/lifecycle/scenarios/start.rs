@@ -251,7 +251,7 @@ impl NewStart<'_> {
             && let Some(why) = reinit::obstacle(self.view, self.ordinal)
         {
             let why =
-                format!("pod {} has only a part of a copy, and all data is not copied anew yet, because {why}", self.pod.name);
+                format!("pod {} has an incomplete copy of the data, and reinit cannot run yet, because {why}", self.pod.name);
             return Some(Next::hold(reason::Hold::HookFailed, why));
         }
         let Some(hook) = hooks.and_then(|hooks| hooks.started_by_controller(name)) else {
@@ -269,7 +269,7 @@ impl NewStart<'_> {
             Caution::Waits(until) => Some(until),
             Caution::GivenUp => {
                 let message = format!(
-                    "{}; {name} is given up: {cut_short} attempts in a row have ended with their container",
+                    "{}; {name} is given up: {cut_short} attempts in a row were interrupted because the container stopped",
                     self.found.why
                 );
                 let record = self.record(name, Verdict::Failed, message);

@@ -115,7 +115,7 @@ fn serving<'v>(view: &View<'v>) -> BTreeSet<&'v str> {
 fn may_shed(view: &View<'_>, pod: &Pod, serving: &BTreeSet<&str>) -> Result<(), (reason::Hold, String)> {
     let name = &pod.name;
     if named(view.policy).next().is_none() || pod.serving.is_none() {
-        let why = "its policy names no Service in `traffic`, or the pod is older than that";
+        let why = "its policy names no Service in `traffic`, or the pod was created before that setting";
         return Err((reason::Hold::NotSelected, format!("pod {name} cannot be shed: {why}")));
     }
     // Each change of a flapping pod would start or end the shedding of this one.

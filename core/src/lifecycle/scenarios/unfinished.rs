@@ -137,7 +137,7 @@ pub(super) fn is_edited(view: &View<'_>, unfinished: &Unfinished) -> bool {
 /// Why it is tried again.
 pub(super) fn cause(view: &View<'_>, unfinished: &Unfinished) -> Cause {
     let change = match unfinished.revision.as_str() {
-        "" => "the cluster is made again",
+        "" => "the cluster is being created again",
         _ if is_edited(view, unfinished) => "the policy has changed",
         _ => "it is tried again",
     };
@@ -160,12 +160,13 @@ pub(super) fn hold(view: &View<'_>, ordinal: u32, pod: &Pod) -> Option<Next> {
         Some(hook) => {
             let by_hand = |hook| format!("`guardian run -n {namespace} {set} {hook} --pod {}`", pod.name);
             let or_copy = policy.hooks.reinit.iter().filter(|_| name == REJOIN);
-            let or_copy: String =
-                or_copy.map(|_| format!(". If it cannot succeed, {} copies everything anew", by_hand(REINIT))).collect();
+            let or_copy: String = or_copy
+                .map(|_| format!(". If it cannot succeed, {} replaces the pod's data with a full copy", by_hand(REINIT)))
+                .collect();
             let may_repeat = !unfinished.unknown || hook.idempotent;
             // Without the time of the next attempt, because each change of the text is reported.
             let then = if may_repeat && unfinished.overdue.as_ref().is_none_or(|overdue| overdue.next.is_some()) {
-                "it is tried again until it succeeds, at once with"
+                "it is tried again until it succeeds. To retry now, run"
             } else {
                 "it runs again at the next start of the pod, with the next revision of the policy, or with"
             };

@@ -35,9 +35,9 @@ impl Waits {
     pub(crate) fn warning(self, namespace: &str, set: &str) -> String {
         let approve = Self::command(namespace, set);
         match self {
-            Self::Approval => format!("pods with another template wait for approval: {approve}"),
+            Self::Approval => format!("outdated pods wait for approval: {approve}"),
             Self::Window(opens) => {
-                format!("pods with another template wait for the window, which opens at {opens}: {approve} begins at once")
+                format!("outdated pods wait for the window, which opens at {opens}: {approve} starts the update now")
             }
         }
     }

@@ -143,7 +143,7 @@ fn report_unknown(view: &View<'_>, policy: &Policy, decision: &mut Decision) {
             return decision.look_again(late);
         }
         let known = known.iter().copied().collect::<Vec<_>>().join(", ");
-        let why = format!("`{place}` names the role {role}, which no pod has had yet. The pods say: {known}");
+        let why = format!("`{place}` names the role {role}, which no pod has had yet. The pods report: {known}");
         decision.hold(NAME, reason::Hold::NoSuchRole, why);
     }
 }

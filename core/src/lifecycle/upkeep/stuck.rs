@@ -52,18 +52,20 @@ fn stopping(view: &View<'_>, pod: &Pod) -> Option<(Timestamp, Hold, String)> {
     let running = pod.containers.iter().find(|(_, container)| container.running_since.is_some()).map(|(name, _)| name);
     let silent = pod.node.as_ref().filter(|node| node.silent_since.is_some());
     let why = match (silent, running) {
-        (Some(node), _) => format!("its node {} does not respond; it ends once that is back, or is deleted", node.name),
+        (Some(node), _) => {
+            format!("its node {} does not respond; the pod is removed once the node responds again or is deleted", node.name)
+        }
         (None, Some(container)) if view.now < deadline => {
             format!("preStop or container {container} has not ended; the kubelet kills it at {}", at(deadline))
         }
         (None, Some(container)) => {
             format!(
-                "container {container} still runs, although its time was over at {}; the log of its kubelet says why",
+                "container {container} still runs, although its grace period ended at {}; the log of its kubelet says why",
                 at(deadline)
             )
         }
         (None, None) if !pod.finalizers.is_empty() => {
-            format!("its finalizers {}; it ends once their controllers have removed them", pod.finalizers.join(", "))
+            format!("its finalizers {}; the pod stays until their controllers have removed them", pod.finalizers.join(", "))
         }
         (None, None) => {
             "its containers have ended, and the kubelet still cleans up; `kubectl describe` shows its Events".to_owned()
@@ -135,7 +137,7 @@ mod tests {
         };
         says(&example, "preStop or container redis has not ended; the kubelet kills it at");
         example.later(600);
-        says(&example, "although its time was over");
+        says(&example, "although its grace period ended");
         example.container(1).running_since = None;
         says(&example, "the kubelet still cleans up");
         example.observed.pods.get_mut(&1).unwrap().finalizers = vec!["example.com/backup".into()];

@@ -55,7 +55,7 @@ async fn redis_loses_no_write_when_the_only_current_replica_restarts_as_the_prim
         ns.writes_go_on(Namespace::CLIENTS, 80).await?;
         ns.signal(&ns.api::<Pod>().get("redis-sts-0").await?, Signal::Stop).await?;
         ns.kubectl.run(&["delete", "pod", "redis-sts-2"]).await?.ok()?;
-        ns.until_history_says("redis-sts", "redis-sts-2 has taken over from redis-sts-0").await
+        ns.until_history_says("redis-sts", "redis-sts-2 was promoted in place of redis-sts-0").await
     };
     REDIS_FAILOVER.drill("manual").await?.passes_with("redis-restarted", both_faults).await
 }

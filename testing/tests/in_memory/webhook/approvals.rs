@@ -181,7 +181,7 @@ async fn an_older_copy_of_the_approvals_neither_revokes_nor_revives_anything() {
         while recorded(&api) != before {
             api.changed().await;
         }
-        assert!(patch(&create_set(&mut served).await).is_some(), "it stays in force");
+        assert!(patch(&create_set(&mut served).await).is_some(), "it stays active");
     }
 
     api.world(|world| world.edit(&approvals_key(), |map| map["data"] = json!({})));

@@ -32,7 +32,7 @@ pub(super) fn wait(view: &View<'_>, episode: &Episode) -> Option<Next> {
         return Some(Next::Wait { until });
     }
     // Without the other pod, because each change of the text is reported.
-    let why = format!("{hook} of pod {} waits for its turn: another member joins or leaves", episode.pod);
+    let why = format!("{hook} of pod {} waits for its turn: another member is joining or leaving", episode.pod);
     Some(Next::hold(reason::Hold::HeldBy, why))
 }
 

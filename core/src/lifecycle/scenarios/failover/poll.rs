@@ -71,7 +71,7 @@ impl<'a> Poll<'a> {
                 let may_have_writes = may_have_member_data(view, ordinal) || self.has_lost_writes(ordinal);
                 self.uncertain.extend((answer.position.is_none() && may_have_writes).then_some(ordinal));
             }
-            (None, None, Some(failure)) => drop(self.missing.insert(ordinal, format!("has not let go ({})", failure.why))),
+            (None, None, Some(failure)) => drop(self.missing.insert(ordinal, format!("could not be fenced ({})", failure.why))),
             (None, None, None) => self.unasked.push(ordinal),
         }
     }
@@ -102,7 +102,7 @@ impl<'a> Poll<'a> {
             // It may make the pod follow the primary again, after `fence` has ended that.
             STILL_JOINS
         } else if self.failover.running.contains_key(&pod.uid) {
-            "may have taken over"
+            "may have been promoted"
         } else {
             return None;
         })
@@ -125,7 +125,7 @@ impl<'a> Poll<'a> {
 
     /// Describes the pods that are missing or uncertain.
     pub(super) fn missing(&self) -> String {
-        let uncertain = self.uncertain.iter().map(|ordinal| (ordinal, "cannot say how new its data is"));
+        let uncertain = self.uncertain.iter().map(|ordinal| (ordinal, "cannot report its replication position"));
         let each = self.missing.iter().map(|(ordinal, why)| (ordinal, why.as_str())).chain(uncertain);
         each.map(|(ordinal, why)| format!("{} {why}", self.view.observed.pod_name(*ordinal))).collect::<Vec<_>>().join(", ")
     }
@@ -181,10 +181,10 @@ impl<'a> Poll<'a> {
         {
             let pod = observed.pod_name(*ordinal);
             if self.missing.get(ordinal).is_some_and(|why| why == STILL_JOINS) {
-                return format!("The failover follows once the hook in {pod} has ended");
+                return format!("The failover continues once the hook in {pod} has ended");
             }
             return format!(
-                "The failover follows once {pod} answers. If that pod is stuck, run `kubectl delete pod -n {namespace} {pod}`"
+                "The failover continues once {pod} answers. If that pod is stuck, run `kubectl delete pod -n {namespace} {pod}`"
             );
         }
         let primary = observed.pod_name(self.failover.lost);
@@ -197,7 +197,7 @@ impl<'a> Poll<'a> {
         let whom = match others.as_slice() {
             [] => return "Bring back a node that has one of the volumes".to_owned(),
             [only] => only.clone(),
-            several => format!("the one of {} that has the newest data", several.join(" and ")),
+            several => format!("whichever of {} has the newest data", several.join(" and ")),
         };
         format!(
             "If {primary} cannot come back, promote a replica with the database's own command: {whom}. It may lack acknowledged writes"
@@ -224,7 +224,7 @@ impl<'a> Poll<'a> {
                 format!("{} says `{}`", self.view.observed.pod_name(*ordinal), position::in_words(answer.position.as_ref()))
             };
             let said: Vec<String> = self.answers.iter().map(said).collect();
-            format!("none that may take over has all that the others have ({})", said.join(", "))
+            format!("each eligible replica lacks writes that another replica has ({})", said.join(", "))
         })
     }
 
@@ -234,8 +234,8 @@ impl<'a> Poll<'a> {
         let is_unsettled = |ordinal: &&u32| self.was_candidate(**ordinal) && may_have_member_data(view, **ordinal);
         let ordinal = self.missing.keys().find(is_unsettled)?;
         let mut why = format!(
-            "the hook failover has not ended well in {}, which may have become the primary all the same. Nothing goes on until it is back and \
-             answers. If it is lost for good, promote another replica with the database's own command",
+            "the failover hook did not complete in {}, which may have been promoted anyway. The failover waits until that pod \
+             responds. If it is lost for good, promote another replica with the database's own command",
             view.observed.pod_name(*ordinal)
         );
         why.extend(ordered::advice(view, *ordinal).map(|advice| format!(". {advice}")));

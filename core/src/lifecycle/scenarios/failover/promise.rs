@@ -11,17 +11,22 @@ pub(super) fn kept(view: &View<'_>, rules: TakeOver<'_>, failover: &Failover) ->
     let unheard: Vec<u32> = replicas.filter(|ordinal| !has_position(ordinal)).collect();
     let mut doubts = Vec::new();
     if unheard.len() >= rules.acks {
-        doubts.extend(unheard.iter().map(|n| format!("{} has not said how new its data is", view.observed.pod_name(*n))));
+        doubts
+            .extend(unheard.iter().map(|n| format!("{} has not reported its replication position", view.observed.pod_name(*n))));
     }
     doubts.extend(removed_members(view).map(|n| format!("{} was scaled in without a `leave` hook", view.observed.pod_name(n))));
     let kept = match rules.loss {
         Loss::None if doubts.is_empty() => "with every write that was replicated synchronously",
         Loss::Unreplicated if doubts.is_empty() => "without the writes that had reached no replica",
-        _ if failover.running.is_empty() => "without the writes that had not reached it when that stopped",
-        Loss::Unbounded => "without proof that it has stopped: what it still accepts is lost",
-        _ => "without the writes that had not reached it until that was fenced",
+        _ if failover.running.is_empty() => "without the writes that had not reached it when the old primary stopped",
+        Loss::Unbounded => "without proof that the old primary has stopped: any writes that it still accepts are lost",
+        _ => "without the writes that had not reached it when the old primary was fenced",
     };
-    if doubts.is_empty() { kept.to_owned() } else { format!("{kept}. Another replica may have had more: {}", doubts.join(", ")) }
+    if doubts.is_empty() {
+        kept.to_owned()
+    } else {
+        format!("{kept}. Another replica may have had newer data: {}", doubts.join(", "))
+    }
 }
 
 /// The members that a scale-in has removed without a successful `leave`. Each may have been the only replica with some writes.

@@ -44,17 +44,17 @@ pub(super) fn next(view: &View<'_>, rules: TakeOver<'_>) -> Option<Next> {
     if roles::claimants(view, role).any(|(ordinal, version)| ordinal != holder.ordinal && Some(version) > holder.version) {
         return None;
     }
-    let lost = format!("the primary {} has not been heard since {}", view.observed.pod_name(holder.ordinal), seconds(since));
+    let lost = format!("the primary {} has not responded since {}", view.observed.pod_name(holder.ordinal), seconds(since));
     let unopened = Failover { lost: holder.ordinal, ..Failover::default() };
     let poll = Poll::of(view, rules, &unopened, &[]);
     let hold = |until, why: &str| {
-        let why = format!("{lost}, and no pod takes over: {why}. {}", poll.advice());
+        let why = format!("{lost}, and no replica is promoted: {why}. {}", poll.advice());
         Some(Next::Hold { until, reason: Hold::NoFailover, why })
     };
     if let Some(abort) = &outage.last_abort {
         let pause = (abort.at.duration_since(since) / 2).min(LONGEST_PAUSE).max(signed(rules.after));
         if let Some(until) = view.waits_until(Some(later(abort.at, pause))) {
-            return hold(Some(until), &format!("{}; it is tried again by itself", abort.why));
+            return hold(Some(until), &format!("{}; the failover is retried automatically", abort.why));
         }
     }
     if let Some(why) = obstacle(view, rules, holder) {
@@ -62,7 +62,7 @@ pub(super) fn next(view: &View<'_>, rules: TakeOver<'_>) -> Option<Next> {
     }
     let failover = open(view, role, holder);
     let is_news = outage.last_abort.as_ref().is_none_or(|abort| !abort.is_refusal);
-    let message = format!("{lost}: the other pods are asked");
+    let message = format!("{lost}: asking the replicas whether they can reach it");
     let record = is_news.then(|| record(view, &failover, holder.ordinal, Verdict::Noted, &message));
     Some(write(outage.with_failover(failover), record))
 }
@@ -174,10 +174,13 @@ pub(super) fn has_ended_since(container: &Container, since: Timestamp) -> bool {
 /// Why no pod could take over from this one.
 fn obstacle(view: &View<'_>, rules: TakeOver<'_>, holder: &Holder) -> Option<String> {
     if holder.version.is_none() {
-        return Some("the command `role` prints no version, by which the next primary could be told from this one".to_owned());
+        return Some("the command `role` prints no version, which is needed to tell a new primary from the old one".to_owned());
     }
     if let Some((_, pod)) = view.observed.staying().find(|(_, pod)| !pod.is_gated) {
-        return Some(format!("pod {} is older than the hook, and would not wait for a failover: restart the pods", pod.name));
+        return Some(format!(
+            "pod {} was created before the policy had a failover hook, and could start during a failover: restart the pods",
+            pod.name
+        ));
     }
     let failover = Failover { lost: holder.ordinal, ..Failover::default() };
     Poll::of(view, rules, &failover, &[]).obstacle()
@@ -195,6 +198,6 @@ fn warning(view: &View<'_>, rules: TakeOver<'_>, holder: &Holder) -> Option<Next
     });
     Some(match view.waits_until(changes.max().map(|at| later(at, RESTART))) {
         Some(until) => Next::Wait { until },
-        None => Next::hold(Hold::FailoverUnready, format!("if the primary were lost now, no pod would take over: {why}")),
+        None => Next::hold(Hold::FailoverUnready, format!("if the primary were lost now, no replica could be promoted: {why}")),
     })
 }

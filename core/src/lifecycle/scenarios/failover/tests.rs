@@ -126,7 +126,8 @@ fn the_replica_with_the_newest_data_takes_over_once_the_primary_has_stopped_and_
     assert_eq!(entry(&example.observed, example.policy.as_ref(), &example.ledger.state, 0), MayStart::Now);
     let own_words = example.ledger.records().find(|record| record.message.contains("failover succeeded")).unwrap();
     assert!(own_words.message.ends_with(", last output: one 0"), "{own_words:?}");
-    let said = "redis-2 has taken over from redis-0, at least 31 s after that was last heard, with every write that was replicated synchronously";
+    let said = "redis-2 was promoted in place of redis-0, at least 31 s after the old primary last responded, with every write that was \
+     replicated synchronously";
     assert_eq!((example.last_record().verdict, example.last_record().message.as_str()), (Verdict::Succeeded, said));
 }
 
@@ -239,7 +240,7 @@ fn a_primary_that_a_replica_hears_keeps_its_pod_and_its_label_and_no_replica_is_
         example.end_all(&EXIT_1);
         example.settle();
         let [held] = example.decide().holds.try_into().unwrap();
-        assert!(held.why.contains("the guardian cannot ask redis-0, but redis-1 still hears it"), "{held:?}");
+        assert!(held.why.contains("the guardian cannot reach redis-0, but redis-1 still can"), "{held:?}");
     }
     assert_eq!((example.is_stopped(0), example.observed.pods[&0].role.as_deref()), (false, Some("primary")));
     assert!(example.runs().iter().all(|run| run.starts_with("fence")), "{:?}", example.runs());
@@ -296,7 +297,10 @@ fn a_failover_waits_for_no_task_and_no_command_starts_meanwhile() {
 fn what_keeps_every_failover_from_working_is_said_while_the_primary_answers() {
     type Obstacle = fn(&mut Example);
     let rows: [(Obstacle, &str); 3] = [
-        (|example| example.observed.pods.get_mut(&2).unwrap().is_gated = false, "pod redis-2 is older than the hook"),
+        (
+            |example| example.observed.pods.get_mut(&2).unwrap().is_gated = false,
+            "pod redis-2 was created before the policy had a failover hook",
+        ),
         (|example| example.observed.set.ordinals = 0..1, "no other pod has data"),
         (|example| example.ledger.state.holders.values_mut().for_each(|holder| holder.version = None), "prints no version"),
     ];

@@ -133,17 +133,22 @@ impl<'v> Members<'v> {
             let then = if self.answers.is_empty() {
                 String::new()
             } else {
-                format!(". If they cannot come back, {} starts it without what only they have", without(&missing))
+                format!(
+                    ". If they cannot come back, {} starts the cluster without them, and loses any writes that only they have",
+                    without(&missing)
+                )
             };
             return Err(format!(
-                "the whole cluster restarts, and nobody starts before each member has said how new its data is. Missing: {}{then}{said}",
+                "the whole cluster restarts, and no pod starts until each member has reported its replication position. \
+                 Missing: {}{then}{said}",
                 why.join(", ")
             ));
         }
         let newest: Vec<_> = self.answers.iter().copied().filter(|(_, answer)| self.is_newest(answer)).collect();
         if newest.is_empty() && !self.answers.is_empty() {
             return Err(format!(
-                "the whole cluster restarts, but its members have different histories: {}. Check the data, and leave out what is wrong, such as {}",
+                "the whole cluster restarts, but its members have different histories: {}. Check the data, and exclude the \
+                 members with the wrong history, for example with {}",
                 said.join(", "),
                 without(&self.answers.iter().map(|(ordinal, _)| *ordinal).take(1).collect::<Vec<_>>())
             ));
@@ -156,9 +161,11 @@ impl<'v> Members<'v> {
             if restart.is_none_or(|restart| restart.without.is_empty()) {
                 return Ok(None); // a new cluster, whose pods prepare their first start
             }
-            return Err("the whole cluster restarts, but every member with data is left out: nobody can start it".to_owned());
+            return Err(
+                "the whole cluster restarts, but every member with data is left out: no pod can start the cluster".to_owned()
+            );
         };
-        let why = format!("all members may have been lost, and no data is newer ({})", said.join(", "));
+        let why = format!("all members may have been lost, and no other pod has newer data ({})", said.join(", "));
         Ok(Some((ordinal, answer, why)))
     }
 }

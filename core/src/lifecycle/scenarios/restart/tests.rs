@@ -385,7 +385,10 @@ fn without_a_restart_hook_the_newest_starts_all_the_same_and_is_recorded() {
     cluster.play();
     let Record { hook, pod, message, .. } = cluster.example.last_record();
     assert_eq!((hook.as_str(), pod.as_str()), ("restart", "redis-1"));
-    assert!(message.ends_with("no data is newer (redis-0 says `a 7`, redis-1 says `a 9`): it starts first"), "{message}");
+    assert!(
+        message.ends_with("no other pod has newer data (redis-0 says `a 7`, redis-1 says `a 9`): it starts first"),
+        "{message}"
+    );
     assert_eq!(cluster.start(), [1]);
     cluster.play();
     assert_eq!(cluster.start(), [0]);
@@ -480,7 +483,7 @@ fn on_hold_it_is_said_that_no_pod_starts() {
     (0..2).for_each(|ordinal| cluster.comes(ordinal));
     cluster.play();
     assert_eq!((cluster.start(), cluster.runs("position").len()), (vec![], 0));
-    assert!(cluster.why().contains("wait until nothing is on hold"), "{}", cluster.why());
+    assert!(cluster.why().contains("cannot start while the StatefulSet is on hold"), "{}", cluster.why());
 }
 
 #[test]

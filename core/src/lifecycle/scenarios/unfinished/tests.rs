@@ -197,7 +197,9 @@ fn a_hook_that_ends_its_own_container_is_given_up_after_a_few_attempts() {
         assert_eq!(holds(&example), [Hold::HookFailed]);
         let given_up = example.last_record();
         assert_eq!(given_up.verdict, Verdict::Failed);
-        assert!(given_up.message.ends_with("rejoin is given up: 4 attempts in a row have ended with their container"));
+        assert!(
+            given_up.message.ends_with("rejoin is given up: 4 attempts in a row were interrupted because the container stopped")
+        );
         // When the application ends by itself, the hook is not the only cause, so it gets another chance.
         example.crash(0);
         let before = example.told_runs.len();

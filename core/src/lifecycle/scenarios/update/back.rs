@@ -58,7 +58,7 @@ fn undo(current: &OpenEpisode<'_>, pod: &Pod) -> Next {
             current.close(Verdict::Superseded, "the pod does not work, and is updated first")
         }
         None => {
-            let why = format!("{BEFORE} has run in pod {}, and {AFTER} has not since: it follows when the pod is back", pod.name);
+            let why = format!("{BEFORE} has run in pod {}, and {AFTER} will run when the pod has recovered", pod.name);
             Next::hold(reason::Hold::NoPod, why)
         }
     }
@@ -108,11 +108,12 @@ fn overdue(current: &OpenEpisode<'_>, pod: Option<&Pod>) -> Next {
     };
     let others = view.observed.staying().any(|(ordinal, pod)| view.is_due(ordinal, pod));
     let forwards = format!(
-        ". If the change works only once others have it, `guardian update resume -n {namespace} {set} --recreate` replaces all of them at once, and \
-         `--first POD` one of them"
+        ". If the change works only after the other pods have it too, `guardian update resume -n {namespace} {set} \
+         --recreate` replaces all of them at once, and `--first POD` one of them"
     );
     let why = format!(
-        "the update has stopped at pod {name}, {state}: correct the template, or go back with `kubectl rollout undo -n {namespace} sts {set}`{}",
+        "the update has stopped at pod {name}, {state}: correct the template, or roll back with `kubectl rollout undo -n \
+         {namespace} sts {set}`{}",
         if others { forwards.as_str() } else { "" }
     );
     Next::hold(reason::Hold::UpdateStopped, why)

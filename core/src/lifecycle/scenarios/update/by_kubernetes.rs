@@ -43,8 +43,8 @@ pub(super) fn begin(view: &View<'_>) -> Option<Next> {
         return replaced(view, (ordinal, pod));
     }
     let why = format!(
-        "pod {0} does not work and has an older template, and Kubernetes does not replace it: `kubectl delete pod -n {namespace} {0}` does. With `update: \
-         {{strategy: unblock}}`, the guardian does this",
+        "pod {0} does not work and has an older template, and Kubernetes does not replace it: run `kubectl delete pod -n \
+         {namespace} {0}`. With `update: {{strategy: unblock}}`, the guardian does this",
         pod.name
     );
     Some(Next::hold(reason::Hold::UpdateStopped, why))
@@ -60,7 +60,7 @@ pub(super) fn advance(current: &OpenEpisode<'_>) -> Option<Next> {
     }
     let is_it = |(_, pod): &(u32, &Pod)| pod.uid == current.start.pod_uid && view.unblocks();
     if recreate::is_idle(current) && blocking(view).filter(is_it).is_none() {
-        return Some(current.close(Verdict::Superseded, "the pod does not keep Kubernetes from updating the others any more"));
+        return Some(current.close(Verdict::Superseded, "the pod no longer blocks the rolling update"));
     }
     recreate::advance(current, Effect::Nothing, Effect::Nothing)
 }

@@ -77,7 +77,7 @@ pub(super) fn obstacle(view: &View<'_>, ordinal: u32, pod: &Pod) -> Option<&'sta
     let is_hookless = || view.is_due(ordinal, pod) && pod.lacks(view.start_container(pod)).is_some();
     // Its cluster is created once all pods are there.
     let is_early = || bootstrap::hook(view).is_some() && !view.ledger.bootstrapped;
-    (!is_answered && !is_hookless() && !is_early()).then_some("which is not back in its cluster yet")
+    (!is_answered && !is_hookless() && !is_early()).then_some("which has not rejoined its cluster yet")
 }
 
 /// Whether the `join` or `rejoin` of the pod has failed for good.

@@ -74,7 +74,7 @@ pub(super) fn needless(current: &OpenEpisode<'_>, pod: &Pod) -> Option<String> {
     let (view, ordinal) = (current.view, current.ordinal);
     let Some(settings) = view.updates() else { return Some(LEFT.to_owned()) };
     if !view.is_due(ordinal, pod) {
-        return Some("the template has changed, and the pod has its revision".to_owned());
+        return Some("the template has changed, and the pod already matches it".to_owned());
     }
     if at_once::is(view, ordinal, pod) {
         return None;
@@ -109,7 +109,7 @@ fn hands_over(current: &OpenEpisode<'_>, pod: &Pod) -> Option<Next> {
     if let Some(until) = view.waits_until(Some(later(began, HAND_OVER))) {
         return Some(Next::Wait { until });
     }
-    let why = format!("pod {} could not hand over its role", pod.name);
+    let why = format!("pod {} could not complete its switchover", pod.name);
     let record = current.record(None, Verdict::Failed, &format!("{why}; the update stops here"));
     if is_prepared(current) {
         return Some(prepared(current, AFTER, record, why));

@@ -20,14 +20,14 @@ pub(super) fn withheld(view: &View<'_>, settings: &Update, repairs: bool) -> Opt
     }
     let said = view.ledger.update.as_ref();
     if said.is_some_and(|said| said.paused) {
-        return hold(None, format!("the update is paused: `guardian update resume -n {namespace} {set}` goes on"));
+        return hold(None, format!("the update is paused: `guardian update resume -n {namespace} {set}` continues it"));
     }
     if said.and_then(|said| said.approved.as_ref()).is_some_and(|approved| Some(approved) == latest) {
         return None;
     }
     let (on_delete, at_once) = (view.observed.set.on_delete, Waits::command(namespace, set));
     match settings.waits(on_delete, view.now).filter(|_| !repairs || on_delete)? {
-        Waits::Approval => hold(None, format!("the update waits for somebody to allow it: {at_once}")),
+        Waits::Approval => hold(None, format!("the update waits for approval: {at_once}")),
         Waits::Window(opens) => {
             hold(Some(opens), format!("the update waits for its window, which opens at {opens}; to begin at once: {at_once}"))
         }
@@ -43,8 +43,8 @@ pub(super) fn for_others(view: &View<'_>, (ordinal, pod): (u32, &Pod)) -> Option
     let namespace = &view.observed.namespace;
     if let Some((other, until)) = due(view).find_map(|(_, other)| Some((&other.name, recovers(view, other)?))) {
         let why = format!(
-            "the update waits for pod {other}, which runs but is not ready: it may be recovering, and is replaced at {until} if it still is. To stop it at \
-             once: `kubectl delete pod -n {namespace} {other}`"
+            "the update waits for pod {other}, which runs but is not ready: it may be recovering, and is replaced at {until} \
+             if it is still not ready. To replace it now: `kubectl delete pod -n {namespace} {other}`"
         );
         return Some(Next::Hold { until: Some(until), reason: reason::Hold::UpdateWaits, why });
     }
@@ -77,8 +77,8 @@ pub(super) fn without_partition(view: &View<'_>) -> Next {
     let (namespace, set) = (&view.observed.namespace, &view.observed.set.name);
     let why = format!(
         "StatefulSet {set} has no `updateStrategy.rollingUpdate`, so Kubernetes would recreate pods from the old template: \
-         `kubectl patch -n {namespace} sts {set} --type merge -p '{{\"spec\":{{\"updateStrategy\":{{\"rollingUpdate\":{{\"partition\":0}}}}}}}}'` \
-         mends that"
+         `kubectl patch -n {namespace} sts {set} --type merge -p \
+         '{{\"spec\":{{\"updateStrategy\":{{\"rollingUpdate\":{{\"partition\":0}}}}}}}}'` fixes that"
     );
     Next::hold(reason::Hold::UpdateStopped, why)
 }
@@ -86,8 +86,8 @@ pub(super) fn without_partition(view: &View<'_>) -> Next {
 pub(super) fn stopped(view: &View<'_>, given_up: &GivenUp) -> Next {
     let (namespace, set) = (&view.observed.namespace, &view.observed.set.name);
     let why = format!(
-        "the update has stopped ({}): `guardian update resume -n {namespace} {set}` goes on, and `kubectl rollout undo -n {namespace} sts {set}` \
-         goes back",
+        "the update has stopped ({}): `guardian update resume -n {namespace} {set}` continues it, and `kubectl rollout undo \
+         -n {namespace} sts {set}` rolls it back",
         given_up.why
     );
     Next::hold(reason::Hold::UpdateStopped, why)

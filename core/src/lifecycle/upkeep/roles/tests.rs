@@ -190,8 +190,8 @@ fn a_role_that_the_policy_names_and_no_pod_has_ever_had_is_reported_after_a_minu
     assert_eq!(told(&example), [""; 0]);
     example.later(60);
     let expected = [
-        "`update.last` names the role prmary, which no pod has had yet. The pods say: primary, replica",
-        "`metrics.lag.on` names the role repilca, which no pod has had yet. The pods say: primary, replica",
+        "`update.last` names the role prmary, which no pod has had yet. The pods report: primary, replica",
+        "`metrics.lag.on` names the role repilca, which no pod has had yet. The pods report: primary, replica",
     ];
     assert_eq!(told(&example), expected);
     example.observed.vacant.insert("repilca".into(), example.now);

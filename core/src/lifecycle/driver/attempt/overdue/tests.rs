@@ -58,9 +58,9 @@ fn a_hold_stays_the_same_while_the_hook_is_tried_again_and_names_the_command_tha
     example.play(&EXIT_1);
     let holds = example.decide().holds;
     assert!(
-        holds[0]
-            .why
-            .ends_with("it is tried again until it succeeds, at once with `guardian run -n shop redis rejoin --pod redis-0`")
+        holds[0].why.ends_with(
+            "it is tried again until it succeeds. To retry now, run `guardian run -n shop redis rejoin --pod redis-0`"
+        )
     );
     example.later(600);
     example.pass();

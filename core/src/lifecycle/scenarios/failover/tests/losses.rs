@@ -17,7 +17,7 @@ impl Example {
         self.answers(&[(1, 0)]);
         self.claims(1, Some(8));
         self.after(1);
-        self.ledger.records().find(|record| record.message.contains("has taken over from")).unwrap().message
+        self.ledger.records().find(|record| record.message.contains("was promoted in place of")).unwrap().message
     }
 
     fn loses_node_of(&mut self, ordinal: u32) {
@@ -47,14 +47,17 @@ fn a_member_without_a_position_counts_as_missing_where_every_replica_is_needed()
     for loss in ["none", "unreplicated"] {
         let example = with_uncertain_replica(loss);
         assert!(!example.is_stopped(0), "{loss}");
-        assert!(example.no_failover().contains("redis-2 cannot say how new its data is"), "{}", example.no_failover());
+        assert!(example.no_failover().contains("redis-2 cannot report its replication position"), "{}", example.no_failover());
     }
 }
 
 #[test]
 fn with_loss_lag_the_history_names_the_member_that_may_have_had_more() {
     let said = with_uncertain_replica("lag").ends_with_promotion();
-    assert!(said.ends_with("Another replica may have had more: redis-2 has not said how new its data is"), "{said}");
+    assert!(
+        said.ends_with("Another replica may have had newer data: redis-2 has not reported its replication position"),
+        "{said}"
+    );
 }
 
 #[test]
