@@ -15,7 +15,7 @@ admission=$(modules admission approval chart guards namespaces offline policies 
 commands="($(modules cli pages run snapshots) or test(charts::a_))"
 metrics=$(modules agents clients metrics prometheus rules)
 # A new module of tests belongs to this suite.
-lifecycle="(binary(cluster) - $(modules charts drills engines) - $admission - $commands - $metrics)"
+lifecycle="(binary(cluster) - $(modules charts drills engines task_pages) - $admission - $commands - $metrics)"
 lost_node='test(lost_primary::)'
 rotation='test(alone_certificates_are_rotated)'
 upgrade='test(upgrade_with_from::)'
@@ -100,6 +100,7 @@ case ${1:-} in
   disruptions) one_at_a_time "$disruptions" ;;
   installation) one_at_a_time "$installation" ;;
   manual) one_at_a_time "$manual" ;;
+  task-pages) e2e/cluster/databases.sh postgres postgres-basic && e2e/nextest.sh "$(modules task_pages)" ;;
   rotation) one_at_a_time "$rotation" ;;
   upgrade) upgrade_from "$upgrade" --last ;;
   old-upgrades) upgrade_from "$upgrades - $upgrade" ;;

@@ -142,10 +142,18 @@ pub async fn guardian_at(program: &Path, arguments: &[&str]) -> Outcome<Done> {
 /// # Errors
 /// If it cannot be run or takes too long.
 pub async fn shell(folder: &Path, line: &str) -> Outcome<Done> {
+    shell_within(folder, line, COMMAND).await
+}
+
+/// Like [`shell`], with another timeout.
+///
+/// # Errors
+/// If it cannot be run or takes too long.
+pub async fn shell_within(folder: &Path, line: &str, within: Duration) -> Outcome<Done> {
     let program = env::var_os("GUARDIAN_BIN").map_or_else(built_guardian, |path| Ok(PathBuf::from(path)))?;
     let own = program.parent().unwrap_or(Path::new("."));
     let script = format!("cd '{}' && PATH='{}':\"$PWD:$PATH\"\n{line}\nexit ${{PIPESTATUS[0]}}", folder.display(), own.display());
-    run(Path::new("bash"), &["-c", &script], "").await
+    run_within(Path::new("bash"), &["-c", &script], "", within).await
 }
 
 /// Runs `helm` in one namespace, with these values, or without any for a command that takes none.
@@ -186,6 +194,10 @@ fn built_guardian() -> Outcome<PathBuf> {
 }
 
 async fn run(program: &Path, arguments: &[&str], input: &str) -> Outcome<Done> {
+    run_within(program, arguments, input, COMMAND).await
+}
+
+async fn run_within(program: &Path, arguments: &[&str], input: &str, within: Duration) -> Outcome<Done> {
     let name = program.file_name().unwrap_or_default().to_string_lossy();
     let command = format!("{name} {}", arguments.join(" "));
     let started = Instant::now();
@@ -206,9 +218,9 @@ async fn run(program: &Path, arguments: &[&str], input: &str) -> Outcome<Done> {
         }
     };
     let both = async { tokio::join!(feed, child.wait_with_output()).1 };
-    let output = match tokio::time::timeout(COMMAND, both).await {
+    let output = match tokio::time::timeout(within, both).await {
         Ok(output) => output.map_err(cannot)?,
-        Err(_) => return Err(Failure::NotInTime { what: command, within: COMMAND, last: "it was still running".to_owned() }),
+        Err(_) => return Err(Failure::NotInTime { what: command, within, last: "it was still running".to_owned() }),
     };
     Ok(Done {
         command,

@@ -20,23 +20,86 @@ pub fn read(path: &str) -> Outcome<String> {
     fs::read_to_string(root().join(path)).map_err(|error| Failure::Run(format!("reading {path}"), error))
 }
 
-/// What a reader types: the lines after `$ ` in the blocks of a page, with those after `> ` that continue them.
+/// A command on a page.
+#[derive(Debug)]
+pub struct Step {
+    /// The line after `$ `, with the lines after `> ` that continue it.
+    pub command: String,
+    /// The lines of output that the page shows.
+    pub output: Vec<String>,
+}
+
+impl Step {
+    /// Whether `printed` has the lines that the page shows, in their order. `...` stands for any text, and columns may have any width.
+    #[must_use]
+    pub fn matches(&self, printed: &str) -> bool {
+        let mut lines = printed.lines();
+        let mut shown = self.output.iter().filter(|line| !matches!(line.as_str(), "" | "..."));
+        shown.all(|shown| lines.any(|line| line_matches(shown, line)))
+    }
+}
+
+fn line_matches(shown: &str, line: &str) -> bool {
+    let words = |text: &str| text.split_whitespace().map(str::to_owned).collect::<Vec<_>>();
+    words_match(&words(shown), &words(line))
+}
+
+fn words_match(shown: &[String], words: &[String]) -> bool {
+    match (shown, words) {
+        ([any, rest @ ..], _) if any == "..." => {
+            words_match(rest, words) || words.split_first().is_some_and(|(_, later)| words_match(shown, later))
+        }
+        ([expected, rest @ ..], [word, later @ ..]) => expected == word && words_match(rest, later),
+        _ => shown.is_empty() && words.is_empty(),
+    }
+}
+
+/// The commands in the `console` blocks of a page.
 #[must_use]
-pub fn typed(page: &str) -> Vec<String> {
-    let mut typed: Vec<String> = Vec::new();
-    for block in page.split("```console\n").skip(1).filter_map(|rest| rest.split("```").next()) {
-        let mut continues = false;
+pub fn steps(page: &str) -> Vec<Step> {
+    let mut all = Vec::new();
+    for block in blocks(page, "```console\n") {
+        let mut steps: Vec<Step> = Vec::new();
         for line in block.lines().map(str::trim_start) {
-            if let Some(begin) = line.strip_prefix("$ ") {
-                typed.push(begin.to_owned());
-                continues = true;
-            } else if let (true, Some(more), Some(last)) = (continues, line.strip_prefix('>'), typed.last_mut()) {
-                last.push('\n');
-                last.push_str(more);
-            } else {
-                continues = false;
+            if let Some(command) = line.strip_prefix("$ ") {
+                steps.push(Step { command: command.to_owned(), output: Vec::new() });
+            } else if let Some(step) = steps.last_mut() {
+                match line.strip_prefix('>') {
+                    Some(more) if step.output.is_empty() => step.command.extend(["\n", more]),
+                    _ => step.output.push(line.to_owned()),
+                }
             }
         }
+        all.extend(steps);
     }
-    typed
+    all
+}
+
+/// What a reader types.
+#[must_use]
+pub fn typed(page: &str) -> Vec<String> {
+    steps(page).into_iter().map(|step| step.command).collect()
+}
+
+/// The name and the text of each file that a page shows: a `yaml` block that begins with the name in a comment.
+pub fn files(page: &str) -> impl Iterator<Item = (&str, &str)> {
+    blocks(page, "```yaml\n# ").filter_map(|block| block.split_once('\n'))
+}
+
+fn blocks<'a>(page: &'a str, opening: &'a str) -> impl Iterator<Item = &'a str> {
+    page.split(opening).skip(1).filter_map(|rest| rest.split("```").next())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn output_matches_only_with_the_shown_words_in_their_order() {
+        let steps = steps("```console\n$ status\n...\nSET   STATE ...\ndb    Guarded\n```");
+        assert!(steps[0].matches("a warning\nSET STATE READY POLICY\ndb Guarded\n"));
+        for wrong in ["", "SET STATE\ndb Unguarded", "SET STATE\ndb Guarded twice", "db Guarded\nSET STATE"] {
+            assert!(!steps[0].matches(wrong), "{wrong}");
+        }
+    }
 }

@@ -35,7 +35,7 @@ fn every_reason_of_the_audit_trail_and_every_verdict_is_documented() {
 
 /// Every page, by its path in the repository.
 pub(super) fn pages() -> BTreeMap<String, String> {
-    let docs = ["docs", "docs/databases"].into_iter().flat_map(|folder| {
+    let docs = ["docs", "docs/databases", "docs/tasks"].into_iter().flat_map(|folder| {
         let entries = std::fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join(folder)).expect("a folder");
         let names = entries.map(|entry| entry.expect("an entry").file_name().into_string().expect("UTF-8"));
         names.filter(|name| name.ends_with(".md")).map(move |name| format!("{folder}/{name}"))

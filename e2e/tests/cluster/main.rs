@@ -33,6 +33,7 @@ mod security;
 mod shutdowns;
 mod snapshots;
 mod stops;
+mod task_pages;
 mod templates;
 mod traffic;
 mod tutorial;

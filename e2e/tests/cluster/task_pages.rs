@@ -1,0 +1,223 @@
+//! Follows each page of `docs/tasks` as a reader does, and then checks that its goal was reached.
+
+use std::fs;
+use std::time::Duration;
+
+use guardian_e2e::page::{Step, files, read, root, steps};
+use guardian_e2e::{Failure, Namespace, Outcome, container_id, eventually, is_guarded, namespace, shell_within};
+use serde_json::json;
+use tempfile::TempDir;
+
+const PAGE_TIME: Duration = Duration::from_secs(330);
+const COMMAND_TIME: Duration = Duration::from_secs(240);
+const ROWS: &str = "10000";
+
+#[test]
+fn every_page_is_followed_by_a_test() {
+    for entry in fs::read_dir(root().join("docs/tasks")).unwrap() {
+        let name = entry.unwrap().file_name();
+        assert!(include_str!("task_pages.rs").contains(&format!("follow({name:?})")), "no test follows {name:?}");
+    }
+}
+
+#[tokio::test]
+async fn an_adopted_database_keeps_its_rows_also_when_that_is_undone() -> Outcome {
+    namespace::not_enabled_within("task-adopt", PAGE_TIME, async |ns| {
+        let reader = Reader::new(ns)?;
+        reader.start_postgres(&postgres()?).await?;
+        reader.follow("adopt.md").await?;
+        ns.settled("postgres").await?;
+        reader.has_all_rows("postgres-0", "").await
+    })
+    .await
+}
+
+#[tokio::test]
+async fn a_policy_from_scratch_passes_its_drill_and_its_write_check() -> Outcome {
+    namespace::enabled_within("task-policy", PAGE_TIME, async |ns| {
+        let reader = Reader::new(ns)?;
+        reader.follow("write-a-policy.md").await?;
+        let written = "kubectl -n shop exec cache-0 -- redis-cli get write-check | grep 1";
+        eventually("the write check has run", async || reader.run(written).await).await
+    })
+    .await
+}
+
+#[tokio::test]
+async fn after_a_rotation_only_the_new_password_works() -> Outcome {
+    namespace::enabled_within("task-password", PAGE_TIME, async |ns| {
+        let reader = Reader::new(ns)?;
+        reader.guard_postgres(&postgres()?).await?;
+        reader.follow("rotate-a-password.md").await?;
+        reader.has_all_rows("postgres-0", "").await?;
+        let old = reader.sql("postgres-0", "password=change-me", "select 1").await;
+        assert!(old.as_ref().is_err_and(|error| error.to_string().contains("password authentication failed")), "{old:?}");
+        Ok(())
+    })
+    .await
+}
+
+#[tokio::test]
+async fn a_renewed_certificate_is_served_without_a_restart() -> Outcome {
+    let issue = "openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=postgres -keyout tls.key -out tls.crt";
+    let volume = "      volumes: [{name: tls, secret: {secretName: postgres-tls, defaultMode: 416}}]\n      containers:\n";
+    let manifests = postgres()?
+        .replace("exec postgres", "exec postgres --ssl=on --ssl_cert_file=/tls/tls.crt --ssl_key_file=/tls/tls.key")
+        .replace("volumeMounts:\n", "volumeMounts:\n        - {name: tls, mountPath: /tls}\n")
+        .replace("      containers:\n", volume);
+    namespace::enabled_within("task-tls", PAGE_TIME, async |ns| {
+        let reader = Reader::new(ns)?;
+        reader.run(issue).await?;
+        reader.run("kubectl -n shop create secret tls postgres-tls --cert tls.crt --key tls.key").await?;
+        reader.guard_postgres(&manifests).await?;
+        let before = container_id(&ns.ready("postgres-0").await?);
+        reader.run(issue).await?;
+        reader.follow("renew-a-certificate.md").await?;
+        // Both certificates are self-signed, so this client accepts only the new one.
+        reader.has_all_rows("postgres-0", "sslmode=verify-full sslrootcert=/tls/tls.crt").await?;
+        assert_eq!(container_id(&ns.ready("postgres-0").await?), before);
+        Ok(())
+    })
+    .await
+}
+
+#[tokio::test]
+async fn after_a_major_upgrade_the_service_leads_to_all_rows_in_the_new_version() -> Outcome {
+    let old = postgres()?;
+    let set = old.split("---\n").find(|document| document.contains("kind: StatefulSet")).unwrap_or_default();
+    let new = set
+        .replacen("name: postgres\n", "name: postgres-17\n", 1)
+        .replace("app: postgres", "app: postgres-17")
+        .replace("postgres:15", "postgres:17");
+    namespace::enabled_within("task-upgrade", PAGE_TIME, async |ns| {
+        let reader = Reader::new(ns)?;
+        reader.guard_postgres(&old).await?;
+        reader.save("postgres-17.yaml", &new)?;
+        reader.follow("upgrade-a-major-version.md").await?;
+        reader.has_all_rows("postgres-17-0", "").await?;
+        let version = reader.sql("postgres-17-0", "host=postgres", "show server_version").await?;
+        assert!(version.starts_with("17."), "{version}");
+        Ok(())
+    })
+    .await
+}
+
+/// The cluster has neither a mesh nor an autoscaler, so this shows only that the commands print what the pages say.
+#[tokio::test]
+async fn the_commands_for_meshes_and_autoscalers_work() -> Outcome {
+    namespace::enabled_within("task-beside", PAGE_TIME, async |ns| {
+        let reader = Reader::new(ns)?;
+        reader.guard_postgres(&postgres()?).await?;
+        reader.follow("service-mesh.md").await?;
+        reader.follow("autoscalers.md").await
+    })
+    .await
+}
+
+#[tokio::test]
+async fn a_restricted_pod_with_an_arbitrary_user_becomes_guarded() -> Outcome {
+    let user = 1_000_680_000;
+    let restricted = json!({"spec": {"template": {"spec": {
+        "securityContext": {"runAsNonRoot": true, "runAsUser": user, "fsGroup": user, "seccompProfile": {"type": "RuntimeDefault"}},
+        "containers": [{"name": "redis", "securityContext": {"allowPrivilegeEscalation": false, "capabilities": {"drop": ["ALL"]}}}],
+    }}}});
+    namespace::not_enabled_within("task-openshift", PAGE_TIME, async |ns| {
+        let reader = Reader::new(ns)?;
+        ns.kubectl
+            .run(&["label", "--overwrite", "namespace", &ns.name, "pod-security.kubernetes.io/enforce=restricted"])
+            .await?
+            .ok()?;
+        reader.save_files(&read("docs/tasks/write-a-policy.md")?)?;
+        let patched = format!("sed '/^---/,$d' cache.yaml | kubectl patch --local -f - -o yaml -p '{restricted}'");
+        reader.run(&format!("{patched} | kubectl -n shop apply -f -")).await?;
+        eventually("Redis answers", async || ns.kubectl.exec("cache-0", &["redis-cli", "-e", "ping"]).await).await?;
+        reader.follow("openshift.md").await?;
+        assert!(is_guarded(&ns.kubectl.get("statefulset", "cache").await?));
+        Ok(())
+    })
+    .await
+}
+
+/// The example of the pages. Its socket asks for the password too, so that no command works without one.
+fn postgres() -> Outcome<String> {
+    Ok(read("examples/postgres-basic/statefulset.yaml")?.replace("--auth-local=trust", "--auth-local=scram-sha-256"))
+}
+
+/// A working directory, and a namespace that stands for `shop`.
+struct Reader<'a> {
+    ns: &'a Namespace,
+    directory: TempDir,
+}
+
+impl<'a> Reader<'a> {
+    fn new(ns: &'a Namespace) -> Outcome<Self> {
+        Ok(Self { ns, directory: TempDir::new().map_err(|error| Failure::Run("a directory".to_owned(), error))? })
+    }
+
+    fn save(&self, name: &str, text: &str) -> Outcome {
+        fs::write(self.directory.path().join(name), text).map_err(|error| Failure::Run(format!("writing {name}"), error))
+    }
+
+    fn save_files(&self, page: &str) -> Outcome {
+        files(page).try_for_each(|(name, text)| self.save(name, text))
+    }
+
+    async fn follow(&self, name: &str) -> Outcome {
+        let page = read(&format!("docs/tasks/{name}"))?;
+        self.save_files(&page)?;
+        for step in steps(&page) {
+            // A reader is slower than the cluster, so commands that only look may be repeated.
+            if ["guardian status ", " get ", "--dry-run=server"].iter().any(|words| step.command.contains(words)) {
+                eventually(&step.command, async || self.take(&step).await).await?;
+            } else {
+                self.take(&step).await?;
+            }
+        }
+        Ok(())
+    }
+
+    async fn run(&self, command: &str) -> Outcome {
+        self.take(&Step { command: command.to_owned(), output: Vec::new() }).await
+    }
+
+    async fn take(&self, step: &Step) -> Outcome {
+        let name = &self.ns.name;
+        let command = step.command.replace("-n shop", &format!("-n {name}")).replace("enable shop", &format!("enable {name}"));
+        let done = shell_within(self.directory.path(), &format!("set -eo pipefail\n{command}"), COMMAND_TIME).await?;
+        let printed = format!("{}\n{}", done.stdout, done.stderr).replace(name, "shop");
+        let should_succeed = !step.output.iter().any(|line| line.starts_with("Error"));
+        if (done.code == Some(0)) == should_succeed && step.matches(&printed) {
+            return Ok(());
+        }
+        Err(Failure::Unexpected(format!("{step:?} exited with {:?}, and printed:\n{printed}", done.code)))
+    }
+
+    async fn start_postgres(&self, manifests: &str) -> Outcome {
+        self.ns.kubectl.with_input(&["apply", "-f", "-"], manifests).await?.ok()?;
+        self.ns.ready("postgres-0").await?;
+        self.sql("postgres-0", "", &format!("create table orders as select generate_series(1, {ROWS}) id")).await.map(drop)
+    }
+
+    async fn guard_postgres(&self, manifests: &str) -> Outcome {
+        self.save("postgres.yaml", manifests)?;
+        self.run("guardian new -f postgres.yaml | kubectl -n shop apply -f -").await?;
+        self.start_postgres(manifests).await?;
+        let has_role = "kubectl -n shop get pods -l stateful-guardian.io/role=primary | grep postgres-0";
+        eventually("the pod has its role", async || self.run(has_role).await).await
+    }
+
+    /// Runs a query from a pod. `options` are added to the connection string.
+    async fn sql(&self, pod: &str, options: &str, query: &str) -> Outcome<String> {
+        let script =
+            format!("PGPASSWORD=$POSTGRES_PASSWORD psql 'user=shop dbname=postgres connect_timeout=5 {options}' -Atc '{query}'");
+        self.ns.kubectl.exec(pod, &["sh", "-c", &script]).await
+    }
+
+    async fn has_all_rows(&self, pod: &str, options: &str) -> Outcome {
+        let options = format!("host=postgres {options}");
+        let count =
+            eventually("the Service answers", async || self.sql(pod, &options, "select count(*) from orders").await).await?;
+        assert_eq!(count.trim(), ROWS);
+        Ok(())
+    }
+}
