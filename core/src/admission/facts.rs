@@ -71,6 +71,8 @@ pub struct StoredObject {
     pub selector: String,
     /// Whether the template of a StatefulSet has the guardian's part.
     pub guarded: bool,
+    /// The containers of a StatefulSet as JSON, unless it is guarded. They show which database it runs.
+    pub unguarded_containers: Option<String>,
     /// What is lost when a StatefulSet is scaled to zero.
     pub lost_at_zero: Option<String>,
 }

@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use serde_json::{Value, json};
 
+use super::facts::StoredObject;
 use super::json::Json;
 use super::pin::Before;
 use super::record::record;
@@ -62,6 +63,13 @@ impl<'a> Mismatch<'a> {
         let verdict = if verdict.reason == Reason::Removed { Verdict::untouched(Reason::NoPolicy) } else { verdict };
         Ok(refused(verdict, format!("the hooks in the pods stay, but {}", self.why)))
     }
+}
+
+/// Whether a built-in policy was kept out of a stored StatefulSet because that runs another database. Its guards do not apply either.
+pub(super) fn is_kept_out(policy: &Policy, stored: &StoredObject) -> bool {
+    let (Some((engine, _)), Some(containers)) = (policy.engine(), &stored.unguarded_containers) else { return false };
+    let containers: Value = serde_json::from_str(containers).unwrap_or_default();
+    recognition::another_database(engine, &json!({"spec": {"template": {"spec": {"containers": containers}}}})).is_some()
 }
 
 fn refused(mut verdict: Verdict, warning: String) -> Verdict {

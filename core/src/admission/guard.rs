@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use serde_json::Value;
 
 use super::facts::{ClusterFacts, StoredObject};
+use super::fit;
 use super::object::Object;
 use super::review::{Review, Verb};
 use super::shape::ShapeError;
@@ -144,6 +145,9 @@ impl Request {
             verdict.question = (!is_out(&stored.annotations)).then_some(Question::Policies);
             return verdict;
         };
+        if fit::is_kept_out(policy, stored) {
+            return Verdict::untouched(Reason::NoPolicy);
+        }
         let mut verdict = match self.denial(policy, stored, &review.namespace) {
             Some(denial) => self.deny(denial, stored, facts.namespaces.get(review.namespace.as_ref())),
             None if self.loses_claims => Verdict::untouched(Reason::NothingToGuard).warn(format!(

@@ -123,12 +123,14 @@ impl<'r> StatefulSet<'r> {
         };
         let (labels, annotations) = (texts(self.labels()), texts(self.annotations()));
         let guarded = self.pod_annotations().value_of(names::INJECTED).is_some();
+        let containers = self.at(&["spec", "template", "spec", "containers"]).filter(|_| !guarded);
         StoredObject {
             labels,
             annotations,
             generation: self.generation(),
             terminating: self.is_terminating(),
             guarded,
+            unguarded_containers: containers.map(|containers| containers.text().to_owned()),
             ..StoredObject::default()
         }
     }

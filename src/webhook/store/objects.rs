@@ -43,13 +43,15 @@ impl SlimSet {
         let set = json!({"spec": self.spec});
         let number = |path: &str| set.pointer(path).and_then(Value::as_i64);
         let annotations = set.pointer("/spec/template/metadata/annotations");
+        let guarded = annotations.is_some_and(|all| all.get(names::INJECTED).is_some());
         let selector = set.pointer("/spec/selector").and_then(|selector| LabelSelector::deserialize(selector).ok());
         let selector = selector.and_then(|selector| Selector::try_from(selector).ok());
         StoredObject {
             replicas: number("/spec/replicas"),
             first: number("/spec/ordinals/start").unwrap_or_default(),
             selector: selector.map(|selector| selector.to_string()).unwrap_or_default(),
-            guarded: annotations.is_some_and(|all| all.get(names::INJECTED).is_some()),
+            guarded,
+            unguarded_containers: set.pointer("/spec/template/spec/containers").filter(|_| !guarded).map(Value::to_string),
             lost_at_zero: retention::lost_at_zero(&set),
             ..known(self.metadata)
         }

@@ -136,3 +136,27 @@ fn another_first_ordinal_is_denied_where_members_have_to_leave() {
         assert_eq!(ask(&body("StatefulSet", "UPDATE", &new, &old), &all_known(policy)).reason, reason, "{old} to {new}");
     }
 }
+
+#[test]
+fn a_built_in_policy_does_not_guard_another_database_unless_its_hooks_are_in_the_pods() {
+    let mut facts = all_known("from: mysql@2\nprotect: {minReplicas: 3, deletion: deny}");
+    for (image, has_hooks, is_denied) in
+        [("redis:7", false, false), ("redis:7", true, true), ("mysql:8", false, true), ("storage:1", false, true)]
+    {
+        let containers = json!([{"name": "server", "image": image}]);
+        let annotations = if has_hooks { json!({crate::names::INJECTED: "{}"}) } else { json!({}) };
+        let template = json!({"metadata": {"annotations": annotations}, "spec": {"containers": containers}});
+        let set = |replicas: u8| {
+            json!({"metadata": {"name": "redis"}, "spec": {"replicas": replicas, "template": template}}).to_string()
+        };
+        let stored = facts.sets.get_mut("redis").unwrap().get_mut("redis").unwrap();
+        stored.unguarded_containers = (!has_hooks).then(|| containers.to_string());
+        for request in [
+            body("StatefulSet", "UPDATE", &set(1), &set(3)),
+            body("StatefulSet", "DELETE", "null", &set(3)),
+            body("Scale", "UPDATE", &with_replicas(1), &with_replicas(3)),
+        ] {
+            assert_eq!(ask(&request, &facts).decision != Decision::Allowed, is_denied, "{image}: {request}");
+        }
+    }
+}
