@@ -4,6 +4,7 @@ use std::path::Path;
 
 use serde_json::Value;
 
+use super::login::has_only_password_hashes;
 use super::objects::{Finding, Guarded, Objects, Subject};
 use super::rule::{ENGINE_CANNOT_WORK, ENGINE_CHANGED, ENGINE_NEEDS, ENGINE_UNSAFE};
 use crate::kubernetes::{list, name, name_of, sends_to, text, texts};
@@ -37,6 +38,7 @@ pub(super) fn check(set: &Guarded<'_>, objects: &Objects<'_>) -> Vec<Finding> {
         (Kind::Folder, None) if setting.found => None,
         (Kind::Folder, value) => folder(set, &pod, key, value.unwrap_or(&setting.example)),
         (Kind::Name, None) if key == SENTINEL_HOST => sentinel_host(set),
+        (Kind::File, None) if key == "passwordFile" && engine.name.starts_with("redis") => redis_password(set, &pod),
         (Kind::Port | Kind::File | Kind::Name, _) => None,
     });
     // These were warnings when the first versions of the full policies were released, and their users' pipelines must not break.
@@ -147,6 +149,13 @@ fn folder(set: &Guarded<'_>, pod: &Pod<'_>, key: &str, path: &str) -> Option<Lac
 fn sentinel_host(set: &Guarded<'_>) -> Option<Lack> {
     let what = format!("has no Sentinel in its pods: write the name of the Sentinels' Service as `with.{SENTINEL_HOST}`");
     (set.recognised()?.arrangement == Arrangement::Sentinel { is_in_pod: false }).then_some(Lack { what, is_certain: true })
+}
+
+fn redis_password(set: &Guarded<'_>, pod: &Pod<'_>) -> Option<Lack> {
+    let what = "has only hashes of its passwords, so the hooks cannot log in: mount the Secret with the password in the server's \
+                container, or set the variable REDISCLI_AUTH there";
+    has_only_password_hashes(set.set, pod.container, &pod.settings)
+        .then(|| Lack { what: what.to_owned(), is_certain: pod.settings.is_complete() })
 }
 
 fn shell(set: &Guarded<'_>, container: &Value) -> Option<Lack> {

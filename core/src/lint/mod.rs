@@ -21,6 +21,7 @@ mod data;
 mod engine;
 mod failover;
 mod fit;
+mod login;
 mod network;
 mod objects;
 mod ordering;

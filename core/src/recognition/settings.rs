@@ -87,7 +87,7 @@ impl Settings {
     }
 
     /// What follows each occurrence of these words on its line, in the form of [`plain`].
-    pub(super) fn after(&self, words: &str) -> Vec<&str> {
+    pub(crate) fn after(&self, words: &str) -> Vec<&str> {
         self.plain.split(&plain(words)).skip(1).map(|rest| rest.lines().next().unwrap_or_default()).collect()
     }
 

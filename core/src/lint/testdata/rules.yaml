@@ -349,6 +349,16 @@
 - {case: a Service for the first pod of a database whose clients find the leader, policy: *hands-over, set: {container.image: etcd}, service: *pinned}
 - {case: the timeouts of a built-in policy, policy: {from: redis@2}, set: {container.livenessProbe: {tcpSocket: {port: 6379}}, container.resources: {}}}
 - {case: a script that is replaced, policy: {from: redis@2, hooks: {bootstrap: {command: [mine]}}}, finds: [engine-changed Policy(0)]}
+- {case: passwords only as hashes, policy: &redis-basic {from: redis-basic@1}, finds: [engine-cannot-work Set(0) spec],
+   set: &hashed {pod.initContainers: &hashes [{name: users, command: [sh, -c, 'echo "user default on #$HASH +@all" >>"$ACL"; echo tls-key-file /tls/a.key']}]}}
+- {case: hashes and a password file that the policy names, policy: {from: redis-basic@1, with: {passwordFile: /run/login}}, set: *hashed}
+- {case: hashes and a password in a variable, policy: *redis-basic, set: {pod.initContainers: *hashes, container.env: [{name: REDISCLI_AUTH}]}}
+- {case: hashes and a user with a plain password, policy: *redis-basic, set: {pod.initContainers: *hashes, container.args: [--user, admin, 'on', '>one']}}
+- {case: hashes and a mounted Secret, policy: *redis-basic,
+   set: {pod.initContainers: *hashes, pod.volumes: &secret [{name: secret, secret: {secretName: a}}],
+     container.volumeMounts: [{name: data, mountPath: /data}, {name: secret, mountPath: /login}]}}
+- {case: hashes and only the Secret for TLS, policy: *redis-basic, finds: [engine-cannot-work Set(0) spec],
+   set: {pod.initContainers: *hashes, pod.volumes: *secret, container.volumeMounts: [{name: data, mountPath: /data}, {name: secret, mountPath: /tls}]}}
 - {case: an image without a shell, policy: {from: etcd-basic@1}, set: &no-shell {container.image: 'quay.io/coreos/etcd:v3.6.0'},
    finds: [engine-cannot-work Set(0) spec]}
 - {case: a shell for that image, policy: {from: etcd-basic@1, inject: {shell: 'busybox:1.37-musl'}}, set: *no-shell}
