@@ -30,6 +30,8 @@ pub struct Hook {
     pub on_failure: OnFailure,
     /// For the hooks that join: whether it may run in several pods at the same time.
     pub parallel: bool,
+    /// For `rejoin`: whether it also runs at the starts that `join` would handle, if the policy had that hook.
+    pub first_start: bool,
     /// Additional environment variables.
     pub env: BTreeMap<String, String>,
     /// For `init` and `preStop`: how long it waits for what only the controller knows; `Duration::MAX`: until the controller answers, `None`: the default.

@@ -86,7 +86,7 @@ hooks! {
     /// In each pod that starts on a new volume, except the one that ran `bootstrap`
     join "join": Join { idempotent: true }
     /// In a pod that starts again with its data, after a failure, a restart or a replacement
-    rejoin "rejoin": Join { idempotent: true }
+    rejoin "rejoin": Rejoin { idempotent: true }
     /// When `rejoin` cannot succeed. It deletes the pod's data and [copies it from another member](hooks.md#copying-everything)
     reinit "reinit": Join { idempotent: true }
     /// Before a pod stops, and by default before the StatefulSet's own `preStop`

@@ -226,11 +226,16 @@ impl Policy {
         }
     }
 
+    /// Whether a hook runs at the first guarded start of a pod, and on a new volume.
+    pub(crate) fn has_hook_for_first_start(&self) -> bool {
+        self.hooks.join.is_some() || self.hooks.rejoin.as_ref().is_some_and(|rejoin| rejoin.first_start)
+    }
+
     /// Warnings for the author of a valid policy: its doubts, one if pods cannot start without the guardian, those if `readyAfter` waits
     /// for nothing at the first start of a pod, or not as long as the hook may take, and those about `collect: agent`.
     pub fn warnings(&self) -> impl Iterator<Item = String> {
         let within = self.ready_within.as_secs();
-        let waits = self.ready_after.filter(|_| self.hooks.join.is_none()).map(|ReadyAfter::Join| {
+        let waits = self.ready_after.filter(|_| !self.has_hook_for_first_start()).map(|ReadyAfter::Join| {
             format!("without hooks.join, nothing runs at the first start of a pod, so readyAfter waits the full {within} s there")
         });
         let joins = [("join", &self.hooks.join), ("rejoin", &self.hooks.rejoin)];

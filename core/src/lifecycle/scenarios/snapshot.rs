@@ -62,6 +62,7 @@ pub fn hook(policy: &Policy) -> Hook {
             idempotent: true,
             on_failure: OnFailure::Continue,
             parallel: true,
+            first_start: false,
             env: BTreeMap::new(),
             wait: None,
             alive: None,

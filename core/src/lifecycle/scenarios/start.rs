@@ -22,7 +22,7 @@ use crate::lifecycle::driver::target;
 use crate::lifecycle::driver::view::{Next, View, later, note, step};
 use crate::lifecycle::observed::{Departed, Pod};
 use crate::lifecycle::upkeep::roles;
-use crate::policy::{Hook, OnFailure};
+use crate::policy::{Hook, OnFailure, Policy};
 use crate::reason;
 
 pub(crate) const SCENARIO: Scenario = Scenario {
@@ -237,7 +237,8 @@ impl NewStart<'_> {
         let hooks = self.view.policy.map(|policy| &policy.hooks);
         let is_joining = self.origin == DataOrigin::Joining;
         let joins = is_joining || self.origin != DataOrigin::GoesOn && hooks.is_some_and(|h| h.join.is_some());
-        if self.origin != DataOrigin::GoesOn && !joins && self.start.restarts == 0 {
+        let has_hook = is_joining || self.view.policy.is_some_and(Policy::has_hook_for_first_start);
+        if self.origin != DataOrigin::GoesOn && !has_hook && self.start.restarts == 0 {
             let record = self.record(JOIN, Verdict::Noted, self.found.why.clone());
             return Some(self.answer(None, record));
         }

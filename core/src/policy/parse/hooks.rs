@@ -56,6 +56,11 @@ impl Check<'_> {
                 let parallel = join.parallel.take().is_none_or(|parallel| parallel.value);
                 Hook { parallel, ..self.named(name, at, join.hook()) }
             }
+            WrittenHook::Rejoin(mut rejoin) => {
+                let parallel = rejoin.parallel.take().is_none_or(|parallel| parallel.value);
+                let first_start = rejoin.first_start.take().is_some_and(|first_start| first_start.value);
+                Hook { parallel, first_start, ..self.named(name, at, rejoin.hook()) }
+            }
             WrittenHook::Init(mut init) => {
                 let wait = init.wait.take().map(|Spanned { value, referenced }| match value.as_str() {
                     FOREVER => Duration::MAX,
@@ -182,6 +187,7 @@ impl Check<'_> {
             idempotent: hook.idempotent.map_or(kind.idempotent, |i| i.value),
             on_failure: hook.on_failure.map(|on| on.value).unwrap_or_default(),
             parallel: true,
+            first_start: false,
             env: hook.env.unwrap_or_default().into_iter().map(|(name, value)| self.variable(path, name, value)).collect(),
             wait: None,
             alive: None,

@@ -13,6 +13,7 @@ use crate::policy::hook::{Loss, OnFailure, When};
 pub(in crate::policy) enum WrittenHook {
     Hook(Hook),
     Join(Join),
+    Rejoin(Rejoin),
     Init(Init),
     PreStop(PreStop),
     Position(Position),
@@ -96,6 +97,15 @@ hook! {
 }
 
 hook! {
+    Rejoin {
+        /// `false`: hooks with this run in one pod at a time, and not while a member leaves
+        parallel: Spanned<bool>,
+        /// `true`: in a policy without `join`, `rejoin` also runs on a new volume and at the first guarded start of a pod. Default: `false`
+        first_start: Spanned<bool>,
+    }
+}
+
+hook! {
     Init {
         /// How long `init` waits for the [controller's variables](policy.md#environment), or `forever`. Default: 30s if the command uses them
         #[schemars(regex(pattern = "^(forever|([0-9]+(ms|s|m|h))+)$"))]
@@ -155,7 +165,7 @@ hook! {
     }
 }
 
-into_hook!(Join, Init, PreStop, Position, Freeze, Failover, Task);
+into_hook!(Join, Rejoin, Init, PreStop, Position, Freeze, Failover, Task);
 
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]

@@ -51,6 +51,7 @@ const TABLES: [(&str, &[Part]); 3] = [
             ("protect.", "Protect", None),
             ("inject.", "Inject", None),
             ("hooks.{join,rejoin,reinit}.", "Join", Some("Hook")),
+            ("hooks.rejoin.", "Rejoin", Some("Join")),
             ("hooks.init.", "Init", Some("Hook")),
             ("hooks.preStop.", "PreStop", Some("Hook")),
             ("hooks.position.", "Position", Some("Hook")),

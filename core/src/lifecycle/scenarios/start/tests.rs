@@ -1,5 +1,5 @@
 use crate::ledger::{Scope, Verdict};
-use crate::lifecycle::tests::example::{EXIT_1, Example, OK, outcome};
+use crate::lifecycle::tests::example::{EXIT_1, Example, OK, outcome, policy_with};
 use crate::lifecycle::{Decision, Departed, Step};
 use crate::policy::{Hook, Target, When};
 use crate::reason::Hold;
@@ -11,6 +11,24 @@ fn a_first_start_is_noted_and_nothing_runs() {
     assert!(example.claimed.is_empty());
     let records: Vec<_> = example.ledger.records().map(|r| (r.reason, r.verdict)).collect();
     assert_eq!(records, [("FirstStart".to_owned(), Verdict::Noted), ("FirstStart".to_owned(), Verdict::Noted)]);
+}
+
+#[test]
+fn with_first_start_rejoin_runs_on_new_and_on_unknown_data_until_it_succeeds() {
+    for is_new in [true, false] {
+        let mut example = Example::at_rest(0);
+        example.policy = Some(policy_with("rejoin: {command: [wait], firstStart: true}"));
+        (example.observed.set.ordinals, example.observed.set.unchanged) = (0..1, is_new);
+        example.new_pod(0);
+        for result in [EXIT_1, OK] {
+            example.pass();
+            example.end_all(&result);
+            example.pass();
+            example.later(600);
+        }
+        assert_eq!(example.told_runs, vec![("rejoin".to_owned(), "redis-0".to_owned()); 2]);
+        example.assert_at_rest();
+    }
 }
 
 #[test]
