@@ -117,7 +117,7 @@ pub(super) fn disable(args: &DisableArgs, connection: &Connection) -> Result<(),
                 None
             }
         };
-        unpin::hand_back(&cluster, &target.namespace, &target.installation, target.dry_run).await?;
+        unpin::hand_back(&cluster, &target.namespace, &target.installation, target.dry_run, args.yes).await?;
         // Removes the label first: from then on the guardian does nothing there, even if it still has its permissions.
         target.label(&cluster, json!(null)).await?;
         let delete = DeleteParams { dry_run: target.dry_run, ..DeleteParams::default() };

@@ -17,14 +17,23 @@ use super::run;
 /// How often, and at which interval, the first pod is checked for its role label after a switchover.
 const LOOKS: u32 = 60;
 const MOMENT: Duration = Duration::from_millis(500);
+/// The hook chooses the successor, and passes over the first pod while that lags.
+const SWITCHOVERS: u32 = 2;
 
 /// The merge patch that restores a Service. `None` if the guardian has not moved it.
 pub(super) fn patch(service: &Service) -> Option<Value> {
     Some(pinned::to_pod(&selector(service), service.annotations().get(names::PINNED)?))
 }
 
-/// Runs `switchover` where a restored Service would lead to a replica, and warns if the first pod is still none afterwards.
-pub(super) async fn hand_back(cluster: &Cluster, namespace: &str, installation: &str, dry_run: bool) -> Result<(), Failure> {
+/// Runs `switchover` where a restored Service would lead to a replica. If the first pod does not become the primary, that is an
+/// error, or a warning with `yes`.
+pub(super) async fn hand_back(
+    cluster: &Cluster,
+    namespace: &str,
+    installation: &str,
+    dry_run: bool,
+    yes: bool,
+) -> Result<(), Failure> {
     let services: Vec<Service> = cluster.list("Services", namespace, &ListParams::default()).await?;
     if services.iter().all(|service| patch(service).is_none()) {
         return Ok(());
@@ -39,14 +48,17 @@ pub(super) async fn hand_back(cluster: &Cluster, namespace: &str, installation: 
         if dry_run {
             continue;
         }
-        let code = run::quietly(cluster.clone(), namespace, set, "switchover", installation).await;
-        let code = code.inspect_err(|error| say!("guardian: {error}"));
-        if !matches!(code, Ok(0)) || !moved.gets_role(cluster, namespace).await? {
-            say!(
-                "warning: {pod} does not have the role {role}, so writes through Service {service} fail. Check that it has the \
-                 newest data, and promote it with the database's own command"
-            );
+        if moved.switch_back(cluster, namespace, installation).await? {
+            continue;
         }
+        let problem = format!("{pod} does not have the role {role}, so Service {service} would accept no writes");
+        if !yes {
+            return Err(format!(
+                "{problem}. The namespace stays enabled: check {pod} with `guardian status -n {namespace} {set}`, or add --yes to go on"
+            )
+            .into());
+        }
+        say!("warning: {problem}. Check that {pod} has the newest data, and promote it with the database's own command");
     }
     Ok(())
 }
@@ -73,6 +85,20 @@ impl Moved {
             pod: pin.pod(set),
             role: selector.get(names::ROLE)?.clone(),
         })
+    }
+
+    /// Whether `switchover` has made the first pod the primary.
+    async fn switch_back(&self, cluster: &Cluster, namespace: &str, installation: &str) -> Result<bool, Failure> {
+        for _ in 0..SWITCHOVERS {
+            let code = run::quietly(cluster.clone(), namespace, &self.set, "switchover", installation).await;
+            if !matches!(code.inspect_err(|error| say!("guardian: {error}")), Ok(0)) {
+                break;
+            }
+            if self.gets_role(cluster, namespace).await? {
+                return Ok(true);
+            }
+        }
+        Ok(false)
     }
 
     async fn has_role(&self, cluster: &Cluster, namespace: &str) -> Result<bool, Failure> {

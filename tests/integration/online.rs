@@ -7,6 +7,7 @@ mod logs;
 mod run;
 mod start;
 mod status;
+mod unpin;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::process::Command;

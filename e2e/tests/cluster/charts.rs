@@ -2,10 +2,12 @@
 //! drilled. Its lines `# new:` and `# drill:` have the arguments of these commands.
 
 use std::path::Path;
+use std::time::Duration;
 
+use guardian_core::names;
 use guardian_e2e::drill::Drill;
 use guardian_e2e::page::{read, typed};
-use guardian_e2e::{Failure, Outcome, guardian, is_guarded, namespace, shell};
+use guardian_e2e::{Failure, Outcome, eventually, guardian, installation, is_guarded, namespace, shell};
 use serde_json::{Value, json};
 
 fn in_repository(path: &str) -> String {
@@ -103,6 +105,45 @@ async fn a_running_database_is_guarded_as_the_page_says_and_keeps_its_data() -> 
         ns.settled("redis").await?;
         assert!(is_guarded(&ns.kubectl.get("statefulset", "redis").await?));
         assert_eq!(redis("get order").await?.trim(), "7");
+        Ok(())
+    })
+    .await
+}
+
+#[tokio::test]
+async fn a_service_for_the_first_pod_follows_the_primary_until_the_guardian_is_disabled() -> Outcome {
+    let file = in_repository("engines/redis-failover/tests/charts/pinned.yaml");
+    let policy = guardian(&["new", "--for", "redis-failover", "-f", &file]).await?.ok()?.stdout;
+    namespace::enabled_within("unpinned", Duration::from_secs(420), async |ns| {
+        let apply = async || ns.kubectl.run(&["apply", "--server-side", "-f", &file]).await?.ok();
+        let selector = async || Outcome::Ok(ns.kubectl.get("service", "cache-write").await?["spec"]["selector"].clone());
+        let write = async |order: &str| {
+            let command = ["redis-cli", "-e", "-h", "cache-write", "sadd", "orders", order];
+            eventually("the Service accepts a write", async || ns.kubectl.exec("cache-2", &command).await).await
+        };
+        ns.kubectl.with_input(&["apply", "-f", "-"], &policy).await?.ok()?;
+        apply().await?;
+        ns.settled("cache").await?;
+        ns.until_ledger("cache", "all pods have joined", |ledger| {
+            let is_done = ledger.state.answered.len() == 3 && ledger.state.episodes.is_empty();
+            if is_done { Ok(()) } else { Err(format!("{:?}", ledger.state.episodes.keys())) }
+        })
+        .await?;
+        guardian(&["run", "-n", &ns.name, "cache", "switchover"]).await?.ok()?;
+        write("1").await?;
+
+        // An upgrade or a rollback of a Helm release applies the original selector again.
+        apply().await?;
+        assert_eq!(selector().await?, json!({"app": "cache", names::ROLE: "primary"}));
+
+        let disable = ["disable", &ns.name, "--installation", &installation()];
+        guardian(&[disable.as_slice(), &["--dry-run"]].concat()).await?.ok()?;
+        assert!(ns.kubectl.exec("cache-0", &["redis-cli", "role"]).await?.starts_with("slave"));
+        guardian(&disable).await?.ok()?;
+        assert_eq!(selector().await?, json!({"app": "cache", names::POD_NAME: "cache-0"}));
+        write("2").await?;
+        assert!(ns.kubectl.exec("cache-0", &["redis-cli", "role"]).await?.starts_with("master"));
+        assert_eq!(ns.kubectl.exec("cache-0", &["redis-cli", "scard", "orders"]).await?.trim(), "2");
         Ok(())
     })
     .await
