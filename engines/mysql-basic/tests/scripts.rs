@@ -96,7 +96,13 @@ fn a_server_without_a_source_has_rejoined_once_its_final_process_answers() {
     rejoin().run().succeeds().never_calls("sleep");
     rejoin().env("IS_TEMPORARY", "1").run().keeps_waiting();
     rejoin().env("ERROR", "ERROR 2002").each_sleep_takes(600).run().keeps_waiting();
-    rejoin().env("ERROR", "ERROR 1045").run().fails().says("Set MYSQL_ROOT_PASSWORD");
+    rejoin().env("ERROR", "ERROR 1045").each_sleep_takes(60).run().fails().says("Set MYSQL_ROOT_PASSWORD");
+}
+
+#[test]
+fn a_login_that_is_refused_during_the_first_start_is_tried_again() {
+    let sets_password = format!(r#"[ -e "$STAGE/asked" ] || ERROR='ERROR 1045'; : > "$STAGE/asked"{CLIENT}"#);
+    rejoin().stub("mysql", &sets_password).run().succeeds().calls("sleep");
 }
 
 #[test]
