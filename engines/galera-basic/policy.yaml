@@ -10,7 +10,7 @@ update: {strategy: guarded}
 writes: {script: writes.sh, every: 10s, timeout: 8s}
 hooks:
   # A state transfer copies all data.
-  rejoin: {script: synced.sh, timeout: 12h}
+  rejoin: {script: synced.sh, timeout: 12h, firstStart: true}
 tasks:
   preflight: {script: preflight.sh}
 metrics:

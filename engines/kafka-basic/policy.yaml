@@ -9,7 +9,7 @@ protect:
 role: {script: role.sh, every: 5s}
 update: {strategy: guarded, last: "role:controller"}
 hooks:
-  rejoin: {script: in-sync.sh, timeout: 1h, retries: 12}
+  rejoin: {script: in-sync.sh, timeout: 1h, retries: 12, firstStart: true}
   # Brokers of another StatefulSet may be restarting, too.
   beforeUpdate: {script: in-sync.sh, timeout: 1h}
 writes: {script: writes.sh, every: 15s, timeout: 12s}

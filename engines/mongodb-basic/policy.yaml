@@ -9,7 +9,7 @@ protect:
 role: {script: role.sh, every: 3s}
 update: {strategy: guarded}
 hooks:
-  rejoin: {script: caught-up.sh, timeout: 1h, retries: 12}
+  rejoin: {script: caught-up.sh, timeout: 1h, retries: 12, firstStart: true}
   switchover: {script: step-down.sh, target: "role:primary", timeout: 60s, retries: 2}
 writes: {script: writes.sh, every: 5s, timeout: 4s}
 metrics:

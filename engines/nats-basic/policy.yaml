@@ -18,6 +18,7 @@ update: {strategy: guarded, last: "role:leader"}
 hooks:
   rejoin:
     script: rejoin.sh
+    firstStart: true
     timeout: 15m
     retries: 3
     backoff: 2s

@@ -19,6 +19,7 @@ hooks:
   # The timeout includes the time until somebody unseals the pod.
   rejoin:
     script: rejoin.sh
+    firstStart: true
     timeout: 1h
     backoff: 1s
   # This is no `switchover`, because without a token the role moves only when the server stops.

@@ -12,7 +12,7 @@ role: {script: role.sh}
 writes: {script: writes.sh, every: 10s, timeout: 8s}
 hooks:
   # A crash recovery, or a copy of all data by the chart, can take hours.
-  rejoin: {script: caught-up.sh, timeout: 12h}
+  rejoin: {script: caught-up.sh, timeout: 12h, firstStart: true}
 tasks:
   preflight: {script: preflight.sh}
 metrics:

@@ -21,6 +21,7 @@ hooks:
   # The timeout includes the time in which Redis loads and copies its data.
   rejoin:
     script: rejoin.sh
+    firstStart: true
     timeout: 1h
     retries: 3
     backoff: 2s

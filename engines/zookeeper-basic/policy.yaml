@@ -10,7 +10,7 @@ role: {script: role.sh, every: 5s}
 # ZooKeeper cannot transfer its leadership, and serves nobody during an election. So the leader goes last, and there is only one election.
 update: {strategy: guarded, last: "role:leader"}
 hooks:
-  rejoin: {script: caught-up.sh, timeout: 10m, retries: 5}
+  rejoin: {script: caught-up.sh, timeout: 10m, retries: 5, firstStart: true}
 writes: {script: writes.sh, every: 10s, timeout: 8s}
 metrics:
 - name: zookeeper_serves

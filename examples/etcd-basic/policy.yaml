@@ -22,7 +22,7 @@ data:
     role: {script: role.sh, every: 5s}
     update: {strategy: guarded, last: "role:leader"}
     hooks:
-      rejoin: {script: caught-up.sh, timeout: 10m, retries: 5}
+      rejoin: {script: caught-up.sh, timeout: 10m, retries: 5, firstStart: true}
       switchover: {script: move-leader.sh, target: "role:leader", timeout: 30s, retries: 3, backoff: 2s}
     writes: {script: writes.sh, every: 10s, timeout: 8s}
     metrics:

@@ -23,7 +23,7 @@ data:
     writes: {script: writes.sh, every: 10s, timeout: 8s}
     hooks:
       # A state transfer copies all data.
-      rejoin: {script: synced.sh, timeout: 12h}
+      rejoin: {script: synced.sh, timeout: 12h, firstStart: true}
     tasks:
       preflight: {script: preflight.sh}
     metrics:
@@ -121,9 +121,13 @@ data:
     has_quorum() { [ "$(field wsrep_cluster_status)" = Primary ]; }
 
     # Waits until the server answers. The temporary server of an image's first start or upgrade has no network, and does not count.
+    # It also refuses the login until the image has set the password, so a refusal counts only after two minutes.
     wait_for_server() {
+      refused_since=''
       until answer=$(sql 'select @@skip_networking' 2>&1) && [ "$(last_line "$answer")" = 0 ]; do
-        if is_refusal "$answer"; then fail "The server refuses the user $user. $LOGIN_ADVICE $(last_line "$answer")"; fi
+        now=$(date +%s)
+        is_refusal "$answer" || refused_since=$now
+        [ $((now - ${refused_since:=$now})) -lt 120 ] || fail "The server refuses the user $user. $LOGIN_ADVICE $(last_line "$answer")"
         sleep 1
       done
     }

@@ -25,7 +25,7 @@ data:
     writes: {script: writes.sh, every: 10s, timeout: 8s}
     hooks:
       # A crash recovery, or a replica's backlog, can take hours.
-      rejoin: {script: caught-up.sh, timeout: 12h}
+      rejoin: {script: caught-up.sh, timeout: 12h, firstStart: true}
     tasks:
       preflight: {script: preflight.sh}
     metrics:
@@ -364,9 +364,13 @@ data:
     LOGIN_ADVICE="Set MYSQL_ROOT_PASSWORD or MYSQL_ROOT_PASSWORD_FILE in the container to the password that the database has."
 
     # Waits until the server answers. The temporary server of an image's first start or upgrade has no network, and does not count.
+    # It also refuses the login until the image has set the password, so a refusal counts only after two minutes.
     wait_for_server() {
+      refused_since=''
       until answer=$(sql 'select @@skip_networking' 2>&1) && [ "$(last_line "$answer")" = 0 ]; do
-        if is_refusal "$answer"; then fail "The server refuses the user $user. $LOGIN_ADVICE $(last_line "$answer")"; fi
+        now=$(date +%s)
+        is_refusal "$answer" || refused_since=$now
+        [ $((now - ${refused_since:=$now})) -lt 120 ] || fail "The server refuses the user $user. $LOGIN_ADVICE $(last_line "$answer")"
         sleep 1
       done
     }

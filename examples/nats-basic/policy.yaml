@@ -30,6 +30,7 @@ data:
     hooks:
       rejoin:
         script: rejoin.sh
+        firstStart: true
         timeout: 15m
         retries: 3
         backoff: 2s

@@ -21,7 +21,7 @@ data:
       disruptionBudget: true
     update: {strategy: guarded}
     hooks:
-      rejoin: {script: caught-up.sh, timeout: 1h, retries: 5}
+      rejoin: {script: caught-up.sh, timeout: 1h, retries: 5, firstStart: true}
     writes: {script: writes.sh, every: 10s, timeout: 8s}
     metrics:
     - name: rabbitmq_running_nodes
