@@ -39,6 +39,8 @@ stage metrics        120 changed usually 'e2e/suite.sh metrics' "$harness" e2e/t
   'core/src/metric*' 'core/src/lifecycle/scenarios/rules*' 'src/controller/collect*' 'src/controller/metrics*' hook manifests/monitoring
 stage drills         150 changed usually 'e2e/suite.sh drills' "$harness" e2e/tests/cluster/drills.rs 'src/cli/drill*'
 stage lifecycle      300 changed always  'e2e/suite.sh lifecycle' "$harness" e2e/tests/cluster "$product" examples/redis
+stage backups        480 never   never   'e2e/suite.sh backups' 'e2e/tests/cluster/backups*' e2e/restic \
+  'src/cli/backup*' 'src/cli/isolation*' 'src/cli/restore*' 'engines/postgres*/scripts/backup.sh'
 stage lost-node      130 changed always  'e2e/suite.sh lost-node' e2e/tests/alone/lost_primary.rs examples/postgres \
   'core/src/lifecycle/scenarios/failover*' core/src/ledger/failover.rs
 stage disruptions      0 never   always  'e2e/suite.sh disruptions'

@@ -15,7 +15,7 @@ admission=$(modules admission approval chart guards namespaces offline policies 
 commands="($(modules cli pages run snapshots) or test(charts::a_))"
 metrics=$(modules agents clients metrics prometheus rules)
 # A new module of tests belongs to this suite.
-lifecycle="(binary(cluster) - $(modules charts drills engines task_pages) - $admission - $commands - $metrics)"
+lifecycle="(binary(cluster) - $(modules backups charts drills engines task_pages) - $admission - $commands - $metrics)"
 lost_node='test(lost_primary::)'
 rotation='test(alone_certificates_are_rotated)'
 upgrade='test(upgrade_with_from::)'
@@ -82,7 +82,7 @@ oldest() {
 portable() {
   e2e/monitoring/install.sh
   e2e/helm/install.sh
-  e2e/nextest.sh "binary(cluster) - $(modules 'engines::(kafka|mongodb|mysql|rabbitmq)' 'charts::.*_basic')"
+  e2e/nextest.sh "binary(cluster) - $(modules backups 'engines::(kafka|mongodb|mysql|rabbitmq)' 'charts::.*_basic')"
   one_at_a_time "binary(alone) - $upgrades - test(alone_client_certificates) - test(alone_node)"
 }
 
@@ -96,6 +96,7 @@ case ${1:-} in
   metrics) e2e/nextest.sh "$metrics" ;;
   drills) e2e/nextest.sh "$(modules drills)" ;;
   lifecycle) e2e/cluster/databases.sh postgres galera && e2e/nextest.sh "$lifecycle - $smoke" ;;
+  backups) e2e/cluster/databases.sh postgres && e2e/restic/install.sh && e2e/nextest.sh "$(modules backups)" ;;
   lost-node) e2e/cluster/databases.sh postgres && one_at_a_time "$lost_node" ;;
   disruptions) one_at_a_time "$disruptions" ;;
   installation) one_at_a_time "$installation" ;;

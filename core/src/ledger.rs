@@ -171,6 +171,9 @@ pub struct State {
     /// The tasks that run on a schedule, by name.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub ticks: BTreeMap<String, TaskRun>,
+    /// The `backup` and its `proof`, as `guardian backup` has recorded them. The controller only reports them.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub backups: BTreeMap<String, TaskRun>,
     /// What is due but not done, for users. No decision is based on it.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub holds: Vec<Hold>,

@@ -44,6 +44,11 @@ impl Namespace {
         self.kubectl.run(&["delete", "persistentvolumeclaim", claim, "--wait=false"]).await?.ok().map(drop)
     }
 
+    /// Excuses one deletion of a PersistentVolumeClaim by the program under test.
+    pub async fn expect_deletion(&self, claim: &str) {
+        self.volumes_to_lose.lock().await.push(claim.to_owned());
+    }
+
     /// Watches the namespace, and returns only when it sees a violation.
     pub(crate) async fn first_violation(&self) -> Violation {
         select(pin!(self.deleted_volume()), pin!(self.two_primaries())).await.factor_first().0

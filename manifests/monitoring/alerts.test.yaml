@@ -314,6 +314,17 @@ tests:
     eval_time: 50m
     exp_samples:
     - {labels: 'ALERTS{alertname="GuardianTaskOverdue",alertstate="firing",namespace="shop",set="redis",severity="warning",task="backup"}', value: 1}
+- name: 'GuardianBackupOverdue: backups go on, but the last proof is too old after half an hour'
+  interval: 1m
+  input_series:
+  - {series: 'guardian_backup_overdue_timestamp_seconds{namespace="shop",set="redis",step="proof"}', values: '1800+0x90'}
+  - {series: 'guardian_backup_overdue_timestamp_seconds{namespace="shop",set="redis",step="backup"}', values: '120+60x90'}
+  promql_expr_test:
+  - {expr: 'ALERTS{alertname="GuardianBackupOverdue",alertstate="firing"}', eval_time: 44m, exp_samples: []}
+  - expr: 'ALERTS{alertname="GuardianBackupOverdue",alertstate="firing"}'
+    eval_time: 50m
+    exp_samples:
+    - {labels: 'ALERTS{alertname="GuardianBackupOverdue",alertstate="firing",namespace="shop",set="redis",severity="warning",step="proof"}', value: 1}
 - name: 'GuardianFailoverUnready: a replica is away after half an hour'
   interval: 1m
   input_series:

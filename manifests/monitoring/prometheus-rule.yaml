@@ -202,6 +202,17 @@ spec:
         command: guardian status -n {{ $labels.namespace }} {{ $labels.set }}
         runbook: docs/runbook.md#guardiantaskoverdue
         runbook_url: '{{ with "" }}{{ . }}#guardiantaskoverdue{{ end }}'
+    - alert: GuardianBackupOverdue
+      expr: min by (namespace, set, step) (guardian_backup_overdue_timestamp_seconds) < time()
+      for: 15m
+      labels:
+        severity: warning
+      annotations:
+        summary: The last successful {{ $labels.step }} of {{ $labels.namespace }}/{{ $labels.set }} is too old.
+        description: The backup, or the proof that it restores, has been due twice since it last succeeded. Its CronJob fails or does not run.
+        command: guardian status -n {{ $labels.namespace }} {{ $labels.set }}
+        runbook: docs/runbook.md#guardianbackupoverdue
+        runbook_url: '{{ with "" }}{{ . }}#guardianbackupoverdue{{ end }}'
     - alert: GuardianHookFailed
       expr: time() - max by (namespace, set, hook) (guardian_hook_failed_timestamp_seconds) < 3600
       labels:

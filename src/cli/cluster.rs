@@ -6,7 +6,7 @@ use std::fmt::Debug;
 use std::io::IsTerminal as _;
 use std::time::{Duration, Instant};
 
-use guardian_core::kubernetes::{StatefulSet, name};
+use guardian_core::kubernetes::{StatefulSet, name, text};
 use guardian_core::names;
 use guardian_core::policy::{self, Approvals};
 use jiff::SignedDuration;
@@ -14,7 +14,7 @@ use k8s_openapi::api::apps::v1::Deployment;
 use k8s_openapi::api::authentication::v1::SelfSubjectReview;
 use k8s_openapi::api::core::v1::{self as core, ConfigMap, Event, Pod};
 use k8s_openapi::api::scheduling::v1::PriorityClass;
-use kube::api::{ListParams, PostParams};
+use kube::api::{ApiResource, DynamicObject, GroupVersionKind, ListParams, PostParams};
 use kube::client::Body;
 use kube::core::NamespaceResourceScope;
 use kube::{Api, Client, Resource, ResourceExt};
@@ -137,6 +137,17 @@ impl Cluster {
     /// The objects that `select` selects. `what` is their plural, for errors.
     pub(super) async fn list<K: Namespaced>(&self, what: &str, namespace: &str, select: &ListParams) -> Result<Vec<K>, Failure> {
         Ok(call(format!("list the {what} in {namespace}"), self.api(namespace).list(select)).await?.items)
+    }
+
+    /// Creates an object of any kind.
+    pub(super) async fn create(&self, namespace: &str, object: &Value) -> Result<(), Failure> {
+        let (kind, api_version) = (text(object, "/kind"), text(object, "/apiVersion"));
+        let what = format!("create the {kind} {}", name(object));
+        let (group, version) = api_version.rsplit_once('/').unwrap_or(("", api_version));
+        let resource = ApiResource::from_gvk(&GroupVersionKind::gvk(group, version, kind));
+        let api: Api<DynamicObject> = Api::namespaced_with(self.client.clone(), namespace, &resource);
+        let object = serde_json::from_value(object.clone()).map_err(|error| format!("cannot {what}: {error}"))?;
+        call(what, api.create(&PostParams::default(), &object)).await.map(drop)
     }
 
     /// A namespace.

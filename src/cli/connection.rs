@@ -115,6 +115,14 @@ fn pause(answer: &Response<Body>) -> Option<Duration> {
 }
 
 impl Connection {
+    /// The flags with which another `guardian` process uses the same cluster, as the same user.
+    pub(super) fn flags(&self) -> Vec<String> {
+        let context = self.context.iter().map(|name| format!("--context={name}"));
+        let kubeconfig = self.kubeconfig.iter().map(|path| format!("--kubeconfig={}", path.display()));
+        let user = self.as_user.iter().map(|user| format!("--as={user}"));
+        context.chain(kubeconfig).chain(user).chain(self.as_groups.iter().map(|group| format!("--as-group={group}"))).collect()
+    }
+
     /// The configuration of the connection, and a name of the cluster for people.
     pub(super) async fn open(&self) -> Result<(Config, String), ConnectionError> {
         let (mut config, name) = self.select().await?;

@@ -3,8 +3,7 @@
 //! | module | what |
 //! |---|---|
 //! | `incident` | what can happen to the copy, and how `--incident` names it |
-//! | `original`, `refusals` | the user's manifests, and what in them could reach outside of the namespace |
-//! | `copy`, `hosts`, `commands` | the objects of the copy, the host names in them, and the policy's commands as files and as a client |
+//! | `copy`, `commands` | what the drill adds to an [isolated copy](super::isolation), and the policy's commands as files and as a client |
 //! | `sandbox` | the namespace. Every request that changes something goes through it |
 //! | `trial`, `cause`, `whole` | one incident from its beginning to its row, how it is caused, and when it is over |
 //! | `writes`, `report` | what was acknowledged and lost, and the output |
@@ -12,10 +11,7 @@
 mod cause;
 mod commands;
 mod copy;
-mod hosts;
 mod incident;
-mod original;
-mod refusals;
 mod report;
 mod sandbox;
 mod trial;
@@ -33,13 +29,14 @@ use tokio::time::Instant;
 use super::cluster::{self, Cluster};
 use super::connection::Connection;
 use super::failure::Failure;
+use super::isolation::original::Original;
+use super::isolation::refusals;
 use super::manifests::Files;
 use super::signals::Signals;
 use super::table;
 use cause::Options;
 use copy::{Changes, Copy};
 use incident::{Fault, Incident};
-use original::Original;
 use report::{Report, Row};
 use sandbox::Sandbox;
 use trial::Trials;

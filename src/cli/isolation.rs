@@ -1,4 +1,14 @@
-//! Keeps a copy of a StatefulSet away from the original, for `restore` and `drill`.
+//! Keeps a copy of a StatefulSet away from the original, for `restore`, `drill` and `backup prove`.
+//!
+//! | module | what a copy in another namespace needs |
+//! |---|---|
+//! | `original`, `refusals` | the user's manifests, and what in them could reach outside of the namespace |
+//! | `objects`, `hosts` | the objects of the copy, and the host names in them |
+
+mod hosts;
+pub(super) mod objects;
+pub(super) mod original;
+pub(super) mod refusals;
 
 use std::fmt::Display;
 

@@ -10,6 +10,7 @@
 //! | `ledger`, `scale` | changes of a ledger, and of the number of replicas |
 //! | `failure`, `confirm`, `signals` | why a command failed, questions to the user, and Ctrl-C |
 //! | `isolation` | what keeps a copy of a StatefulSet away from the original |
+//! | `settled` | whether Kubernetes and the guardian have finished with a StatefulSet |
 //! | `table`, `diff` | output |
 //! | `eject` | the part of `disable` that changes pod templates |
 
@@ -24,6 +25,7 @@ macro_rules! say {
 mod adopt;
 mod approve;
 mod audit;
+mod backup;
 mod certs;
 mod check;
 mod cluster;
@@ -51,6 +53,7 @@ mod rehearse;
 mod restore;
 mod run;
 mod scale;
+mod settled;
 mod shed;
 mod shutdown;
 mod signals;
@@ -106,6 +109,8 @@ enum Command {
     Start(start::Args),
     Update(update::Args),
     Snapshot(snapshot::Args),
+    #[command(subcommand)]
+    Backup(backup::Command),
     Restore(restore::Args),
     Shed(shed::Args),
     Run(run::Args),
@@ -176,6 +181,7 @@ impl Cli {
             Command::Start(args) => finish(start::run(&args, connection)),
             Command::Update(args) => finish(update::run(&args, connection)),
             Command::Snapshot(args) => finish(snapshot::run(&args, connection)),
+            Command::Backup(command) => finish(backup::run(&command, connection)),
             Command::Restore(args) => finish(restore::run(&args, connection)),
             Command::Shed(args) => finish(shed::run(&args, connection)),
             Command::Run(args) => finish(run::run(&args, connection).map(ExitCode::from)),

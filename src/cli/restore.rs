@@ -1,4 +1,4 @@
-//! `guardian restore`: writes the manifests of a copy of a StatefulSet, on the volumes of a snapshot.
+//! `guardian restore`: loads a backup into an empty database, or writes the manifests of a copy on the volumes of a snapshot.
 
 mod copy;
 mod names;
@@ -6,6 +6,7 @@ mod names;
 use std::collections::BTreeSet;
 use std::io::{self, Write as _};
 
+pub(super) use copy::INSTANCE;
 use copy::{Copy, Original, each_config_map};
 use guardian_core::kubernetes::{self, sends_to, text, texts};
 use guardian_core::{guard_status, names as labels};
@@ -15,40 +16,56 @@ use kube::api::{ApiResource, DynamicObject, GroupVersionKind, ListParams};
 use kube::{Api, ResourceExt as _};
 use serde_json::{Value, json};
 
+use super::backup::database::Target;
+use super::backup::load;
 use super::cluster::{self, Cluster, call};
 use super::connection::Connection;
 use super::diff;
 use super::failure::Failure;
 use crate::controller::volume_snapshots;
 
-/// Write the manifests of a copy of a StatefulSet, with the data of a snapshot
+/// Load a backup into an empty database, or write the manifests of a copy with the data of a snapshot
 ///
-/// Prints a StatefulSet like the original, the PersistentVolumeClaims that are filled from the snapshot, and a copy of each Service. No Service of the
+/// With --backup: first install the StatefulSet and its policy as usual. The command waits until the database runs, streams the backup from restic into
+/// the policy's task `load`, and runs the task `verify`. `load` refuses a database that has data. You need restic with its usual variables, such as
+/// RESTIC_REPOSITORY, and the permissions of `guardian run`.
+///
+/// With --from: prints a StatefulSet like the original, the PersistentVolumeClaims that are filled from the snapshot, and a copy of each Service. No Service of the
 /// original sends traffic to the copy, and a NetworkPolicy lets its pods reach nothing but each other and DNS, so that they cannot join the original. Where
 /// the original names its pods and Services in commands, arguments, variables, ConfigMaps and its policy, the copy names its own. Secrets are shared.
-///
 /// You need permission to read the StatefulSet, its Services, ConfigMaps and VolumeSnapshots.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
+  guardian restore -n shop postgres --backup latest
+  guardian restore -n staging postgres --backup 4f1c9a2e --of shop/postgres
   guardian restore -n shop redis --from 20261121-120000 --to redis-copy > copy.yaml
   guardian restore -n shop redis --from 20261121-120000 --to redis-copy | kubectl apply -f -")]
 pub(super) struct Args {
-    /// The StatefulSet of the snapshot
-    #[arg(value_parser = cluster::set_name)]
-    set: String,
+    #[command(flatten)]
+    target: Target,
+    /// The backup to load: `latest`, or an ID that `restic snapshots` shows
+    #[arg(long, value_name = "ID", conflicts_with_all = ["from", "to"])]
+    backup: Option<String>,
+    /// The StatefulSet of which the backup was made (default: this one)
+    #[arg(long, value_name = "NAMESPACE/SET", conflicts_with = "from")]
+    of: Option<String>,
     /// The snapshot, as `guardian status SET` names it
-    #[arg(long, value_name = "SNAPSHOT")]
-    from: String,
+    #[arg(long, value_name = "SNAPSHOT", requires = "to")]
+    from: Option<String>,
     /// Name of the copy
-    #[arg(long, value_name = "NAME", value_parser = name)]
-    to: String,
-    /// Namespace (default: the one of the kubeconfig)
-    #[arg(short, long)]
-    namespace: Option<String>,
+    #[arg(long, value_name = "NAME", value_parser = name, requires = "from")]
+    to: Option<String>,
+}
+
+/// The copy `to` of the StatefulSet `set`, on the volumes of the snapshot `from`.
+pub(super) struct FromSnapshot {
+    pub(super) set: String,
+    pub(super) from: String,
+    pub(super) to: String,
 }
 
 /// A name that a StatefulSet, its pods and its Service can have.
-fn name(text: &str) -> Result<String, String> {
+pub(super) fn name(text: &str) -> Result<String, String> {
     let is_inner = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-';
     let is_one = text.len() <= 52
         && text.chars().all(is_inner)
@@ -58,18 +75,21 @@ fn name(text: &str) -> Result<String, String> {
 }
 
 pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
+    let Args { target, backup, of, from, to } = args;
+    match (backup, from.clone().zip(to.clone())) {
+        (Some(id), _) => load::restore(target, id, of.as_deref(), connection),
+        (None, Some((from, to))) => print_copy(&FromSnapshot { set: target.set.clone(), from, to }, target, connection),
+        (None, None) => Err(Failure::usage("name a backup with --backup, or a snapshot with --from and --to")),
+    }
+}
+
+fn print_copy(args: &FromSnapshot, target: &Target, connection: &Connection) -> Result<(), Failure> {
     if args.to == args.set {
         return Err(Failure::usage(format!("a copy needs another name than {}", args.to)));
     }
     cluster::run(connection, async |cluster| {
-        let namespace = cluster.namespace_or_default(args.namespace.as_deref());
-        let set = cluster.set(&namespace, &args.set).await?;
-        let original = Original {
-            volumes: args.volumes(&cluster, &namespace).await?,
-            services: services(&cluster, &namespace, &set).await?,
-            config: config(&cluster, &namespace, &set).await?,
-            set,
-        };
+        let namespace = cluster.namespace_or_default(target.namespace.as_deref());
+        let original = args.original(&cluster, &namespace).await?;
         let copy = Copy::new(args, &namespace, &original);
         let objects = copy.manifests()?;
         for object in &objects {
@@ -110,7 +130,7 @@ async fn is_free(cluster: &Cluster, namespace: &str, object: &Value) -> Result<(
 }
 
 /// The governing Service, and all others that send traffic to the pods.
-async fn services(cluster: &Cluster, namespace: &str, set: &Value) -> Result<Vec<Service>, Failure> {
+pub(super) async fn services(cluster: &Cluster, namespace: &str, set: &Value) -> Result<Vec<Service>, Failure> {
     let all: Vec<Service> = cluster.list("Services", namespace, &ListParams::default()).await?;
     let (governing, pods) = (text(set, "/spec/serviceName"), texts(set, "/spec/template/metadata/labels"));
     let sends = |service: &Service| {
@@ -121,7 +141,7 @@ async fn services(cluster: &Cluster, namespace: &str, set: &Value) -> Result<Vec
 }
 
 /// The ConfigMaps that the pods read, and the policy.
-async fn config(cluster: &Cluster, namespace: &str, set: &Value) -> Result<Vec<ConfigMap>, Failure> {
+pub(super) async fn config(cluster: &Cluster, namespace: &str, set: &Value) -> Result<Vec<ConfigMap>, Failure> {
     let mut wanted: BTreeSet<String> = guard_status::record(set).map(|record| record.policy.into_owned()).into_iter().collect();
     each_config_map(&mut set.pointer("/spec/template/spec").cloned().unwrap_or_default(), &mut |name| {
         wanted.insert(name.clone());
@@ -142,7 +162,22 @@ struct Volume {
     taken: bool,
 }
 
-impl Args {
+impl FromSnapshot {
+    /// The objects of the copy.
+    pub(super) async fn manifests(&self, cluster: &Cluster, namespace: &str) -> Result<Vec<Value>, Failure> {
+        Copy::new(self, namespace, &self.original(cluster, namespace).await?).manifests()
+    }
+
+    async fn original(&self, cluster: &Cluster, namespace: &str) -> Result<Original, Failure> {
+        let set = cluster.set(namespace, &self.set).await?;
+        Ok(Original {
+            volumes: self.volumes(cluster, namespace).await?,
+            services: services(cluster, namespace, &set).await?,
+            config: config(cluster, namespace, &set).await?,
+            set,
+        })
+    }
+
     async fn volumes(&self, cluster: &Cluster, namespace: &str) -> Result<Vec<Volume>, Failure> {
         let api: Api<DynamicObject> = Api::namespaced_with(cluster.client.clone(), namespace, &volume_snapshots());
         let of_set = ListParams::default().labels(&format!("{}={}", labels::SNAPSHOT_OF, self.set));

@@ -162,6 +162,11 @@ fn details(out: &mut impl Write, set: &Set) -> io::Result<()> {
     section(out, ["POD", "READY", "ROLE", "RESTARTS", "IN PROGRESS"], members.iter().map(pod_cells))?;
     let headings = ["TASK", "SCHEDULE", "LAST SUCCESS", "NEXT RUN", "LAST RUN", "VERDICT", "MESSAGE"];
     section(out, headings, set.tasks(process::now()).iter().map(task_cells))?;
+    section(
+        out,
+        ["BACKUPS", "SCHEDULE", "LAST SUCCESS", "AGE", "VERDICT", "MESSAGE"],
+        set.backups(process::now()).iter().map(backup_cells),
+    )?;
     section(out, ["LAST SNAPSHOT", "REQUESTED", "VOLUMES", "FROZEN", "PROBLEMS"], set.snapshot().map(snapshot_cells))?;
     let restart = set.last_restart().map(|(at, pod, data)| [known::time(at), pod.to_owned(), data.to_owned()]);
     section(out, ["LAST CLUSTER RESTART", "FIRST POD", "ITS DATA"], restart)?;
@@ -204,7 +209,7 @@ fn cells(set: &Set) -> [String; 9] {
             let outcome = known::outcome(last).map(|outcome| format!(", {outcome}")).unwrap_or_default();
             format!("{} {} {}{outcome}", known::time(last.at), last.pod, last.reason)
         })),
-        because.chain(set.troubles()).collect::<Vec<_>>().join("; "),
+        because.chain(set.troubles()).chain(set.overdue_backups(process::now())).collect::<Vec<_>>().join("; "),
     ]
 }
 
@@ -233,6 +238,13 @@ fn task_cells(task: &Task<'_>) -> [String; 7] {
         or_dash(last.map(Run::word)),
         or_dash(last.map(|run| &run.message)),
     ]
+}
+
+/// Backup or proof, its schedule, when it last succeeded and how long ago, and its last run.
+fn backup_cells(job: &Task<'_>) -> [String; 6] {
+    let [name, schedule, succeeded, _, _, verdict, message] = task_cells(job);
+    let age = job.tick.succeeded.map(|at| known::age(at, process::now()));
+    [name, or_dash(Some(schedule).filter(|schedule| !schedule.is_empty())), succeeded, or_dash(age), verdict, message]
 }
 
 /// Name, when it was requested, how many VolumeSnapshots were taken, and taken of frozen data, and what is wrong.

@@ -40,6 +40,9 @@ pub(super) struct Metrics {
     /// By task.
     succeeded: OfSets,
     overdue: OfSets,
+    /// By step.
+    backup_succeeded: OfSets,
+    backup_overdue: OfSets,
     /// By hook.
     failures: OfSets,
     guarded: OfSets,
@@ -151,6 +154,18 @@ impl Metrics {
                 GAUGE,
                 &["task"],
             )?,
+            backup_succeeded: of_sets(
+                "guardian_backup_succeeded_timestamp_seconds",
+                "When the last successful backup, or the last successful proof of a restore, began",
+                GAUGE,
+                &["step"],
+            )?,
+            backup_overdue: of_sets(
+                "guardian_backup_overdue_timestamp_seconds",
+                "When the last backup or proof becomes too old: the second time of its schedule after it",
+                GAUGE,
+                &["step"],
+            )?,
             failures: of_sets(
                 "guardian_hook_failed_timestamp_seconds",
                 "When a hook last failed for good in a pod in which it has not succeeded since",
@@ -208,8 +223,10 @@ impl Metrics {
         self.opened.show(set, opened);
         let succeeded = |(task, tick): (&'s String, &'s TaskRun)| Some(([task.as_str()], tick.succeeded?.as_second()));
         self.succeeded.show(set, state.ticks.iter().filter_map(succeeded));
-        self.overdue
-            .show(set, state.ticks.iter().filter_map(|(task, tick)| Some(([task.as_str()], tick.overdue()?.as_second()))));
+        self.backup_succeeded.show(set, state.backups.iter().filter_map(succeeded));
+        let overdue = |(task, tick): (&'s String, &'s TaskRun)| Some(([task.as_str()], tick.overdue()?.as_second()));
+        self.overdue.show(set, state.ticks.iter().filter_map(overdue));
+        self.backup_overdue.show(set, state.backups.iter().filter_map(overdue));
     }
 
     /// Sets the latest failures of a StatefulSet according to its history, which a new leader knows too.
@@ -230,7 +247,16 @@ impl Metrics {
 
     /// Removes the gauges of a StatefulSet that has no pods or is no longer guarded. Its counters stay, and so do its failures.
     pub(super) fn rests(&self, set: &SetKey) {
-        for gauges in [&self.held, &self.episodes, &self.opened, &self.succeeded, &self.overdue, &self.guarded] {
+        for gauges in [
+            &self.held,
+            &self.episodes,
+            &self.opened,
+            &self.succeeded,
+            &self.overdue,
+            &self.backup_succeeded,
+            &self.backup_overdue,
+            &self.guarded,
+        ] {
             gauges.forget(set);
         }
     }

@@ -7,8 +7,9 @@
 //! | `set` | a StatefulSet, with everything that is known about it |
 //! | `namespace`, `pod`, `policies`, `ledger` | its namespace, its pods, the policies, and the content of its ledger |
 //! | `operation` | what is done with it as a whole: a restart, a shutdown or an update |
-//! | `task`, `troubles` | its tasks and snapshots, and what is wrong with it |
+//! | `task`, `backup`, `troubles` | its tasks, snapshots and backups, and what is wrong with it |
 
+mod backup;
 mod ledger;
 mod namespace;
 mod operation;
@@ -27,6 +28,7 @@ use guardian_core::names;
 use k8s_openapi::api::apps::v1::Deployment;
 use serde_json::Value;
 
+pub(crate) use backup::age;
 pub(crate) use ledger::{StoredLedger, outcome};
 pub(crate) use namespace::{Namespace, time};
 pub(crate) use operation::{Member, Operation, Phase};

@@ -128,7 +128,7 @@ impl Set {
             "name": self.object.name,
             "state": guard.state,
             "because": guard.because(),
-            "problems": self.troubles(),
+            "problems": ([self.troubles(), self.overdue_backups(now)].concat()),
             "policy": guard.policy.as_ref().map(|(name, _)| name),
             "revision": self.in_force(),
             "awaits": guard.awaits.as_ref().map(|(name, revision)| json!({"policy": name, "revision": revision})),
@@ -143,6 +143,7 @@ impl Set {
             "holds": self.holds(),
             "operations": self.operations(),
             "tasks": self.tasks(now).iter().map(|task| (task.name, task.document())).collect::<BTreeMap<_, _>>(),
+            "backups": self.backups(now).iter().map(|job| (job.name, job.document())).collect::<BTreeMap<_, _>>(),
             "snapshot": self.snapshot(),
             "open": self.ledger().map(|ledger| &ledger.state.episodes).cloned().unwrap_or_default(),
         })

@@ -23,6 +23,7 @@ impl Set {
             .chain(self.vacant_role())
             .chain(self.failed_hooks())
             .chain(self.interrupted_tasks())
+            .chain(self.failed_backups())
             .chain(stuck)
             .chain(self.out_of_services())
             .collect();

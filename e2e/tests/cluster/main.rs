@@ -5,6 +5,7 @@
 mod admission;
 mod agents;
 mod approval;
+mod backups;
 mod chart;
 mod charts;
 mod cli;

@@ -18,12 +18,12 @@ use tokio::time::{Instant, sleep};
 
 use super::super::cluster::call;
 use super::super::failure::Failure;
+use super::super::settled::{View, container_id};
 use super::super::{process, run};
 use super::commands;
 use super::copy::Copy;
 use super::incident::{FRESH_MEGABYTES, Fault, Incident, Target};
 use super::sandbox::Sandbox;
-use super::whole::{View, container_id};
 
 /// How long a server hangs, after the time for which a failover waits.
 const HANG: Duration = Duration::from_secs(30);
@@ -88,7 +88,7 @@ pub(super) async fn find_primary(sandbox: &Sandbox, copy: &Copy, view: &View) ->
         Claim::parse(&output).is_ok_and(|claim| copy.is_primary(&claim.role)).then_some(*ordinal)
     };
     let primaries = if view.is_guarded() || copy.policy.role.is_none() {
-        view.labelled_primaries(copy)
+        view.labelled_primaries(&copy.policy)
     } else {
         join_all(view.pods.iter().map(claims)).await.into_iter().flatten().collect()
     };

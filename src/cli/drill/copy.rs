@@ -3,23 +3,20 @@
 use std::collections::BTreeSet;
 
 use guardian_core::kubernetes::{self, StatefulSet, name_of, sends_to, text, texts};
+use guardian_core::names;
 use guardian_core::policy::{Drill, Loss, Policy};
-use guardian_core::{guard_status, names};
-use kube::ResourceExt as _;
 use serde_json::{Value, json};
 
 use super::super::failure::Failure;
 use super::super::isolation;
+use super::super::isolation::objects::Copier;
+use super::super::isolation::original::{Object, Original, pod_spec};
+use super::super::isolation::refusals::{COPIED, Surroundings};
 use super::super::manifests::is_set;
 use super::commands::{self, Variables};
-use super::original::{Object, Original, pod_spec};
-use super::refusals::{COPIED, Surroundings, claims};
 
 /// The label by which a Service selects one pod of a StatefulSet.
 const POD_NAME: &str = "statefulset.kubernetes.io/pod-name";
-/// Prefixes of annotations with which other controllers publish an object outside of its namespace.
-const PUBLISHING: [&str; 4] =
-    ["external-dns.alpha.kubernetes.io/", "reflector.v1.k8s.emberstack.com/", "replicator.v1.mittwald.de/", "prometheus.io/"];
 /// Words in the names of Services that are not for writers.
 const NOT_FOR_WRITERS: [&str; 7] = ["read", "readonly", "ro", "replica", "replicas", "metrics", "exporter"];
 
@@ -140,17 +137,10 @@ struct Editor<'a> {
 
 impl Editor<'_> {
     fn edited(&mut self, object: &Object) -> Result<Value, Failure> {
-        let mut value = object.value.clone();
-        if guard_status::record(&value).is_some() {
-            value = guard_status::ejected(&value).map_err(|error| format!("{}: {error}", object.place))?;
-        }
-        as_new(&mut value);
-        self.note_retained_volumes(&value);
-        if let Some(pod) = pod_spec(&value).and_then(|path| value.pointer_mut(path)) {
-            self.without_priority(pod);
-            if is_set(&object.value) && object.name() == kubernetes::name(&self.original.set) {
-                self.prepare_for_incidents(pod);
-            }
+        let mut value = Copier { surroundings: self.changes.surroundings, notes: &mut self.notes }.copy(object)?;
+        let is_drilled = is_set(&value) && object.name() == kubernetes::name(&self.original.set);
+        if let Some(pod) = pod_spec(&value).and_then(|path| value.pointer_mut(path)).filter(|_| is_drilled) {
+            self.prepare_for_incidents(pod);
         }
         // With `OnDelete`, a guarded update waits for a person's approval, and an unguarded one never happens.
         if is_set(&value) && text(&value, "/spec/updateStrategy/type") == "OnDelete" {
@@ -160,34 +150,7 @@ impl Editor<'_> {
         if object.kind() == "Service" {
             self.edit_service(&mut value);
         }
-        if let Some(Value::String(policy)) =
-            value.pointer_mut(&format!("/data/{}", names::POLICY_KEY)).filter(|_| object.is_policy)
-        {
-            *policy = isolation::policy_for_copy(object.name(), policy, |policy| {
-                policy.get_mut("protect").into_iter().for_each(|protect| self.without_priority(protect));
-                // The drill's own update must not wait for a person or for a weekend.
-                policy
-                    .get_mut("update")
-                    .into_iter()
-                    .for_each(|update| json_patch::merge(update, &json!({"approval": null, "window": null})));
-            })?;
-        }
         Ok(value)
-    }
-
-    fn without_priority(&mut self, fields: &mut Value) {
-        if !text(fields, "/priorityClassName").is_empty() {
-            self.notes.insert("the copy has no PriorityClass, so that it preempts no other pod".to_owned());
-        }
-        json_patch::merge(fields, &json!({"priorityClassName": null, "priority": null}));
-    }
-
-    fn note_retained_volumes(&mut self, object: &Value) {
-        let classes = claims(object).filter_map(|claim| self.changes.surroundings.class_of(claim));
-        for class in classes.filter(|class| class.reclaim_policy.as_deref() == Some("Retain")) {
-            self.notes
-                .insert(format!("StorageClass {} retains volumes, so delete those of the drill afterwards", class.name_any()));
-        }
     }
 
     fn prepare_for_incidents(&self, pod: &mut Value) {
@@ -212,9 +175,6 @@ impl Editor<'_> {
     }
 
     fn edit_service(&mut self, service: &mut Value) {
-        if text(service, "/spec/clusterIP") != "None" {
-            json_patch::merge(service, &json!({"spec": {"clusterIP": null, "clusterIPs": null}}));
-        }
         if self.changes.without_guardian && texts(service, "/spec/selector").contains_key(names::ROLE) {
             let first = names::pod(kubernetes::name(&self.original.set), StatefulSet::of(&self.original.set).ordinals.start);
             self.notes.insert(format!(
@@ -224,26 +184,6 @@ impl Editor<'_> {
             json_patch::merge(service, &json!({"spec": {"selector": {(names::ROLE): null, (POD_NAME): first}}}));
         }
     }
-}
-
-/// Keeps only what an author writes, because the manifests may come from `kubectl get`.
-fn as_new(object: &mut Value) {
-    let own = |pointer: &str| {
-        let mut annotations = texts(object, pointer);
-        annotations.retain(|key, _| !PUBLISHING.iter().any(|prefix| key.starts_with(prefix)));
-        annotations
-    };
-    let mut annotations = own("/metadata/annotations");
-    annotations.retain(|key, _| ![names::HOLD, "kubectl.kubernetes.io/last-applied-configuration"].contains(&key.as_str()));
-    let metadata =
-        json!({"name": kubernetes::name(object), "labels": texts(object, "/metadata/labels"), "annotations": annotations});
-    let of_pods = json!(own("/spec/template/metadata/annotations"));
-    object
-        .pointer_mut("/spec/template/metadata/annotations")
-        .into_iter()
-        .for_each(|annotations| annotations.clone_from(&of_pods));
-    json_patch::merge(object, &json!({"metadata": null, "status": null}));
-    json_patch::merge(object, &json!({"metadata": metadata}));
 }
 
 fn push(object: &mut Value, key: &str, item: Value) {
@@ -257,8 +197,8 @@ fn push(object: &mut Value, key: &str, item: Value) {
 mod tests {
     use guardian_core::policy::{self, Engine};
 
-    use super::super::original::{example, parsed};
     use super::*;
+    use crate::cli::isolation::original::{example, parsed};
 
     fn copied(original: Original, without_guardian: bool) -> Copy {
         let surroundings = &Surroundings::default();

@@ -2,12 +2,11 @@
 
 use std::time::Duration;
 
-use guardian_core::kubernetes::{self, text};
 use guardian_core::{guard_status, names};
 use k8s_openapi::api::authorization::v1::{ResourceAttributes, SelfSubjectAccessReview, SelfSubjectAccessReviewSpec};
 use k8s_openapi::api::core::v1::{Namespace, Pod};
 use k8s_openapi::api::rbac::v1::RoleBinding;
-use kube::api::{ApiResource, DeleteParams, DynamicObject, GroupVersionKind, Patch, PatchParams, PostParams};
+use kube::api::{DeleteParams, Patch, PatchParams, PostParams};
 use kube::{Api, ResourceExt as _};
 use serde_json::{Value, json};
 use tokio::time::sleep;
@@ -15,6 +14,7 @@ use tokio::time::sleep;
 use super::super::cluster::{Cluster, Namespaced, call};
 use super::super::exec::{Exec, ExecError};
 use super::super::failure::Failure;
+use super::super::settled::View;
 use super::super::{approve, enable};
 use super::commands;
 use super::copy::Copy;
@@ -68,7 +68,7 @@ impl Sandbox {
             approve::until_judged(self.cluster.clone(), &self.namespace).await?;
         }
         for object in &copy.objects {
-            self.create_object(object).await?;
+            self.cluster.create(&self.namespace, object).await?;
         }
         if copy.starts_guarded && guard_status::record(&self.set(copy).await?).is_none() {
             let advice = "`guardian lint` checks the manifests, and `guardian check` the installation";
@@ -76,24 +76,22 @@ impl Sandbox {
         }
         let Some(client) = &copy.client else { return Ok(()) };
         // Kubernetes refuses pods until it has created the namespace's ServiceAccount.
-        repeated(async || self.create_object(client).await, |error| error.to_string().contains("serviceaccount")).await?;
+        repeated(
+            async || self.cluster.create(&self.namespace, client).await,
+            |error| error.to_string().contains("serviceaccount"),
+        )
+        .await?;
         say!("The clients write through the Service {}.", copy.variables.host);
         Ok(())
-    }
-
-    async fn create_object(&self, object: &Value) -> Result<(), Failure> {
-        let (kind, api_version) = (text(object, "/kind"), text(object, "/apiVersion"));
-        let what = format!("create the {kind} {}", kubernetes::name(object));
-        let (group, version) = api_version.rsplit_once('/').unwrap_or(("", api_version));
-        let resource = ApiResource::from_gvk(&GroupVersionKind::gvk(group, version, kind));
-        let api: Api<DynamicObject> = Api::namespaced_with(self.cluster.client.clone(), &self.namespace, &resource);
-        let object = serde_json::from_value(object.clone()).map_err(|error| format!("cannot {what}: {error}"))?;
-        call(what, api.create(&PostParams::default(), &object)).await.map(drop)
     }
 
     /// The StatefulSet, as the API server returns it.
     pub(super) async fn set(&self, copy: &Copy) -> Result<Value, Failure> {
         self.cluster.set(&self.namespace, copy.set()).await
+    }
+
+    pub(super) async fn view(&self, copy: &Copy) -> Result<View, Failure> {
+        View::read(&self.cluster, &self.namespace, copy.set()).await
     }
 
     /// Whether the user has a permission here. If that is unknown, the request itself will tell.

@@ -14,6 +14,7 @@ use tokio::time::{Instant, sleep};
 
 use super::super::cluster::call;
 use super::super::failure::Failure;
+use super::super::settled::{View, container_id, container_status, has_condition};
 use super::super::table::printable;
 use super::super::{process, status};
 use super::cause::{Awaited, Cause, Options, Stop, find_primary, send_signal};
@@ -22,7 +23,7 @@ use super::copy::Copy;
 use super::incident::{Fault, Incident};
 use super::report::{Losses, Outcome, Row};
 use super::sandbox::Sandbox;
-use super::whole::{Members, View, container_id, container_status, has_condition};
+use super::whole::Members;
 use super::writes::{Client, Mark, Writes};
 use crate::known::Set;
 
@@ -101,7 +102,7 @@ impl<'a> Trials<'a> {
             return Ok(skipped("the StatefulSet is not whole".to_owned()));
         }
         let (sandbox, copy) = (self.sandbox, self.copy);
-        let view = View::read(sandbox, copy).await?;
+        let view = sandbox.view(copy).await?;
         let primary = find_primary(sandbox, copy, &view).await;
         let replicas: Vec<u32> = view.pods.keys().copied().filter(|ordinal| *ordinal != primary).collect();
         let replica = self.random.as_mut().map_or(replicas.last(), |random| random.choice(&replicas)).copied();
@@ -185,7 +186,7 @@ impl<'a> Trials<'a> {
         began: Instant,
     ) -> Result<Option<String>, Stop> {
         let looked = Instant::now();
-        let view = View::read(self.sandbox, self.copy).await.map_err(Stop::Error)?;
+        let view = self.sandbox.view(self.copy).await.map_err(Stop::Error)?;
         self.read_writes().await.map_err(Stop::Error)?;
         let mut added = view.pods.iter().filter(|(ordinal, _)| trial.added.contains(ordinal)).map(|(_, pod)| pod);
         if let Some(pod) = added.find(|pod| has_condition(pod, "PodScheduled", "False"))
@@ -197,7 +198,7 @@ impl<'a> Trials<'a> {
         if view.set.replicas() == 0 && view.pods.is_empty() && pending.is_none() {
             return Ok(None);
         }
-        if let Some(why) = pending.or_else(|| view.unsettled(self.copy)) {
+        if let Some(why) = pending.or_else(|| view.unsettled(&self.copy.policy)) {
             *settled = None;
             return Ok(Some(why));
         }
@@ -227,7 +228,7 @@ impl<'a> Trials<'a> {
                     }
                     Some(format!("{} {}", name(ordinal), if wake.is_some() { "hangs" } else { "has not restarted" }))
                 }
-                Awaited::Demotion(ordinal) if !view.labelled_primaries(self.copy).contains(ordinal) => continue,
+                Awaited::Demotion(ordinal) if !view.labelled_primaries(&self.copy.policy).contains(ordinal) => continue,
                 Awaited::Demotion(ordinal) => Some(format!("{} is still the primary", name(ordinal))),
                 Awaited::Replicas(count) => (view.set.replicas() != *count).then(|| "members have not left".to_owned()),
             };
@@ -312,7 +313,7 @@ impl<'a> Trials<'a> {
             Err(Stop::Failed(why)) => Outcome::Failed(why),
             Err(Stop::Error(error)) => return Err(error),
         };
-        let view = View::read(self.sandbox, self.copy).await?;
+        let view = self.sandbox.view(self.copy).await?;
         self.is_whole = !matches!(trial.row.outcome, Outcome::Failed(_));
         let mut now = None;
         if !self.is_whole {

@@ -12,11 +12,11 @@ use serde_json::{Map, Value, json};
 use super::super::failure::Failure;
 use super::super::isolation;
 use super::names::Names;
-use super::{Args, Volume};
+use super::{FromSnapshot, Volume};
 use crate::controller::volume_snapshots;
 
 /// Label of the pods of a copy, and of what was made for it. The webhook removes labels with the guardian's own prefix from templates.
-const INSTANCE: &str = "app.kubernetes.io/instance";
+pub(in crate::cli) const INSTANCE: &str = "app.kubernetes.io/instance";
 
 /// The fields of a pod's `spec` that lead to commands and addresses.
 const TOLD: [&str; 15] = [
@@ -48,7 +48,7 @@ pub(super) struct Original {
 }
 
 pub(super) struct Copy<'a> {
-    args: &'a Args,
+    args: &'a FromSnapshot,
     namespace: &'a str,
     original: &'a Original,
     names: Names<'a>,
@@ -57,7 +57,7 @@ pub(super) struct Copy<'a> {
 }
 
 impl<'a> Copy<'a> {
-    pub(super) fn new(args: &'a Args, namespace: &'a str, original: &'a Original) -> Self {
+    pub(super) fn new(args: &'a FromSnapshot, namespace: &'a str, original: &'a Original) -> Self {
         let governing = text(&original.set, "/spec/serviceName");
         let services = original.services.iter().map(ResourceExt::name_any).filter(|name| name != governing).collect();
         let names = Names { set: &args.set, governing, services, to: &args.to };
@@ -310,8 +310,8 @@ pub(super) fn each_config_map(template: &mut Value, body: &mut dyn FnMut(&mut St
 mod tests {
     use super::*;
 
-    fn args() -> Args {
-        Args { set: "etcd".to_owned(), from: "now".to_owned(), to: "copy".to_owned(), namespace: None }
+    fn args() -> FromSnapshot {
+        FromSnapshot { set: "etcd".to_owned(), from: "now".to_owned(), to: "copy".to_owned() }
     }
 
     #[test]

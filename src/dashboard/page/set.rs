@@ -170,14 +170,20 @@ pub(super) fn snapshot(set: &Set) -> Markup {
     section("snapshot-h", "Latest snapshot", &table("snapshot-h", columns, [row].into_iter()))
 }
 
-/// Its tasks on a schedule, if it has any.
+/// Its backups and its tasks on a schedule, if it has any.
 pub(super) fn tasks(set: &Set, now: Timestamp) -> Markup {
-    let tasks = set.tasks(now);
-    if tasks.is_empty() {
-        return html! {};
+    let (backups, tasks) = (set.backups(now), set.tasks(now));
+    let columns = |first| [first, "Next run", "Last success", "Last run", "Result"];
+    let of_backups = html! {
+        @for overdue in set.overdue_backups(now) { p.because { (words::mark(Tone::Bad)) " " (overdue) } }
+        (table("backups-h", columns("Step"), backups.iter().map(task_row)))
+    };
+    html! {
+        @if !backups.is_empty() { (section("backups-h", "Backups", &of_backups)) }
+        @if !tasks.is_empty() {
+            (section("tasks-h", "Tasks on a schedule", &table("tasks-h", columns("Task"), tasks.iter().map(task_row))))
+        }
     }
-    let columns = ["Task", "Next run", "Last success", "Last run", "Result"];
-    section("tasks-h", "Tasks on a schedule", &table("tasks-h", columns, tasks.iter().map(task_row)))
 }
 
 fn task_row(task: &Task<'_>) -> [Cell; 5] {

@@ -237,3 +237,16 @@ fn a_series_that_has_ended_has_no_present_value() {
     let html = plots::section(&[plot("lag", 15), plot("up", 60)]).into_string();
     assert!(html.contains("up of db-0: 7 now") && !html.contains("lag of db-0: 7 now"), "{html}");
 }
+
+#[test]
+fn backups_are_shown_with_their_last_success_and_whether_they_are_overdue() {
+    let daily = |at| json!({"schedule": "0 3 * * * UTC", "at": at, "succeeded": at});
+    let backups = json!({"backup": daily("2026-11-21T03:00:05Z"), "proof": daily("2026-11-18T03:00:05Z")});
+    let state = serde_json::from_value(json!({"format": 1, "setUid": "s", "backups": backups})).expect("a state");
+    let set = set("db", Some(Arc::new(Ok(StoredLedger { state, records: Vec::new() }))));
+    let html = fragment(&view(vec![set]), &page_of("db"), "tasks");
+    assert!(
+        html.contains("2026-11-21T03:00:05Z") && html.contains("proof is overdue") && !html.contains("backup is overdue"),
+        "{html}"
+    );
+}

@@ -77,3 +77,19 @@ fn status_says_why_pods_do_not_start_or_are_not_there() {
     world.put("apps/v1", "statefulsets", "shop", "db", set);
     assert_eq!(shown(&world).1, "[]", "what is over is not shown");
 }
+
+#[test]
+fn status_shows_old_and_failed_backups_until_they_are_unscheduled() {
+    let (world, mut state) = (world(), state());
+    let long_ago = "2020-01-01T03:00:05Z";
+    state["backups"] = json!({
+        "backup": {"schedule": "0 3 * * * UTC", "at": long_ago, "succeeded": long_ago},
+        "proof": {"schedule": "", "at": long_ago, "failed": true},
+    });
+    world.ledger(&state, &[]);
+    assert_eq!(shown(&world).1, r#"["the last proof has failed","the backup is overdue since 2020-01-03T03:00:00Z"]"#);
+    let text = world.guardian(&["status", "db"]).stdout;
+    assert!(text.contains("BACKUPS") && text.contains(long_ago), "{text}");
+    assert_eq!(world.guardian(&["backup", "unschedule", "db"]).code, Some(0));
+    assert_eq!(shown(&world).1, "[]");
+}

@@ -1,4 +1,4 @@
-//! The user's manifests: the StatefulSet to drill, its policy, and the objects around them.
+//! The user's manifests: the StatefulSet to copy, its policy, and the objects around them.
 
 use std::path::Path;
 
@@ -18,42 +18,42 @@ const LEFT_OUT: [(&[&str], &str); 5] = [
     (&["Ingress", "HTTPRoute", "TCPRoute", "TLSRoute", "Route"], "no traffic from outside must reach the copy"),
 ];
 
-/// The manifests that a drill copies.
-pub(super) struct Original {
+/// The manifests from which a copy is made.
+pub(in crate::cli) struct Original {
     /// The namespace for which they were written.
-    pub(super) namespace: String,
+    pub(in crate::cli) namespace: String,
     /// The objects to copy, including the StatefulSet and the policy.
-    pub(super) objects: Vec<Object>,
+    pub(in crate::cli) objects: Vec<Object>,
     /// A sentence for each object that is left out.
-    pub(super) left_out: Vec<String>,
-    /// The StatefulSet to drill.
-    pub(super) set: Value,
+    pub(in crate::cli) left_out: Vec<String>,
+    /// The StatefulSet to copy.
+    pub(in crate::cli) set: Value,
     /// The container of its template in which commands run.
-    pub(super) container: String,
-    pub(super) policy: Policy,
-    pub(super) commands: Option<Drill>,
+    pub(in crate::cli) container: String,
+    pub(in crate::cli) policy: Policy,
+    pub(in crate::cli) commands: Option<Drill>,
 }
 
 /// An object of the manifests.
-pub(super) struct Object {
-    pub(super) value: Value,
+pub(in crate::cli) struct Object {
+    pub(in crate::cli) value: Value,
     /// Its file and line.
-    pub(super) place: String,
-    pub(super) is_policy: bool,
+    pub(in crate::cli) place: String,
+    pub(in crate::cli) is_policy: bool,
 }
 
 impl Object {
-    pub(super) fn kind(&self) -> &str {
+    pub(in crate::cli) fn kind(&self) -> &str {
         text(&self.value, "/kind")
     }
 
-    pub(super) fn name(&self) -> &str {
+    pub(in crate::cli) fn name(&self) -> &str {
         kubernetes::name(&self.value)
     }
 }
 
 impl Original {
-    pub(super) fn read(files: &Files, set: Option<&str>, namespace: Option<&str>) -> Result<Self, Failure> {
+    pub(in crate::cli) fn read(files: &Files, set: Option<&str>, namespace: Option<&str>) -> Result<Self, Failure> {
         let (mut documents, policies) = (manifests::read(&files.files)?, manifests::read(&files.policy)?);
         if !files.policy.is_empty() {
             documents.retain(|document| document.policy().is_none());
@@ -62,7 +62,7 @@ impl Original {
         Self::of(&documents, set, namespace)
     }
 
-    pub(super) fn of(documents: &[Document], set: Option<&str>, namespace: Option<&str>) -> Result<Self, Failure> {
+    pub(in crate::cli) fn of(documents: &[Document], set: Option<&str>, namespace: Option<&str>) -> Result<Self, Failure> {
         if let Some(kustomization) = documents.iter().find(|document| document.is_changing_others()) {
             let folder = Path::new(kustomization.file()).with_file_name(".");
             let instead = format!("run `kubectl kustomize {} | guardian drill -f -`", folder.display());
@@ -95,7 +95,7 @@ impl Original {
     }
 
     /// The objects of a kind.
-    pub(super) fn of_kind<'o>(&'o self, kind: &'o str) -> impl Iterator<Item = &'o Object> {
+    pub(in crate::cli) fn of_kind<'o>(&'o self, kind: &'o str) -> impl Iterator<Item = &'o Object> {
         self.objects.iter().filter(move |object| object.kind() == kind)
     }
 }
@@ -109,7 +109,7 @@ fn why_left_out(object: &Object) -> Option<&'static str> {
 }
 
 /// The path of the pod's `spec` in an object that has one.
-pub(super) fn pod_spec(object: &Value) -> Option<&'static str> {
+pub(in crate::cli) fn pod_spec(object: &Value) -> Option<&'static str> {
     match text(object, "/kind") {
         "Pod" => Some("/spec"),
         "StatefulSet" | "Deployment" | "Job" => Some("/spec/template/spec"),
@@ -119,13 +119,13 @@ pub(super) fn pod_spec(object: &Value) -> Option<&'static str> {
 
 /// Reads manifests from a text, as the tests write them.
 #[cfg(test)]
-pub(super) fn parsed(text: &str) -> Result<Original, Failure> {
+pub(in crate::cli) fn parsed(text: &str) -> Result<Original, Failure> {
     Original::of(&manifests::documents("set.yaml", text.as_bytes())?, None, None)
 }
 
 /// A StatefulSet in the namespace `shop` with a policy. `pod` has further lines of the pod's `spec`, and `others` further documents.
 #[cfg(test)]
-pub(super) fn example(pod: &str, others: &str) -> Original {
+pub(in crate::cli) fn example(pod: &str, others: &str) -> Original {
     let text = format!(
         "apiVersion: apps/v1
 kind: StatefulSet

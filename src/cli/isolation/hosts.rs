@@ -7,25 +7,25 @@ use k8s_openapi::ByteString;
 use serde_json::{Value, json};
 
 /// Moves manifests from one namespace to another.
-pub(super) struct Move<'a> {
-    pub(super) from: &'a str,
-    pub(super) to: &'a str,
+pub(in crate::cli) struct Move<'a> {
+    pub(in crate::cli) from: &'a str,
+    pub(in crate::cli) to: &'a str,
     /// The Services among the manifests.
-    pub(super) services: BTreeSet<&'a str>,
+    pub(in crate::cli) services: BTreeSet<&'a str>,
     /// The namespaces of the cluster, as far as they are known. Only they tell `db.prod` from a domain.
-    pub(super) namespaces: &'a BTreeSet<String>,
+    pub(in crate::cli) namespaces: &'a BTreeSet<String>,
 }
 
 /// A namespace that a field names, other than that of the manifests.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) struct Foreign {
-    pub(super) path: String,
-    pub(super) namespace: String,
+pub(in crate::cli) struct Foreign {
+    pub(in crate::cli) path: String,
+    pub(in crate::cli) namespace: String,
 }
 
 impl Move<'_> {
     /// Writes the new namespace into every field of the object that names the old one, and returns the fields that name others.
-    pub(super) fn apply(&self, object: &mut Value) -> Vec<Foreign> {
+    pub(in crate::cli) fn apply(&self, object: &mut Value) -> Vec<Foreign> {
         let mut foreign = Vec::new();
         let is_secret = object.get("kind").is_some_and(|kind| kind == "Secret");
         for (key, value) in object.as_object_mut().into_iter().flatten() {

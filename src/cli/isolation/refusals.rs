@@ -1,4 +1,4 @@
-//! Refuses manifests that could reach outside of the drill's namespace, or that could not start there.
+//! Refuses manifests that could reach outside of the copy's namespace, or that could not start there.
 
 use std::collections::BTreeSet;
 
@@ -17,7 +17,7 @@ use super::hosts::Move;
 use super::original::{Object, Original, pod_spec};
 
 /// The kinds that act only in their own namespace, with their API groups, in the order in which they are created.
-pub(super) const COPIED: [(&str, &str); 14] = [
+pub(in crate::cli) const COPIED: [(&str, &str); 14] = [
     ("", "LimitRange"),
     ("", "ResourceQuota"),
     ("", "ServiceAccount"),
@@ -53,17 +53,17 @@ const OWN_VOLUMES: [&str; 9] =
 /// The number of refusals that are shown.
 const SHOWN: usize = 20;
 
-/// What the cluster has around the drill, as far as the user may read it.
+/// What the cluster has around the copy, as far as the user may read it.
 #[derive(Default)]
-pub(super) struct Surroundings {
-    pub(super) namespaces: BTreeSet<String>,
-    pub(super) classes: Vec<StorageClass>,
+pub(in crate::cli) struct Surroundings {
+    pub(in crate::cli) namespaces: BTreeSet<String>,
+    pub(in crate::cli) classes: Vec<StorageClass>,
     /// The addresses of the API servers.
-    pub(super) api_servers: Vec<String>,
+    pub(in crate::cli) api_servers: Vec<String>,
 }
 
 impl Surroundings {
-    pub(super) async fn read(cluster: &Cluster) -> Self {
+    pub(in crate::cli) async fn read(cluster: &Cluster) -> Self {
         let all = ListParams::default();
         let namespaces = call("list the namespaces", Api::<Namespace>::all(cluster.client.clone()).list_metadata(&all)).await;
         let classes = call("list the StorageClasses", Api::<StorageClass>::all(cluster.client.clone()).list(&all)).await;
@@ -77,7 +77,7 @@ impl Surroundings {
     }
 
     /// The StorageClass of the `spec` of a claim.
-    pub(super) fn class_of(&self, claim: &Value) -> Option<&StorageClass> {
+    pub(in crate::cli) fn class_of(&self, claim: &Value) -> Option<&StorageClass> {
         let named = claim.get("storageClassName").and_then(Value::as_str);
         let is_default = |class: &StorageClass| {
             class.annotations().get("storageclass.kubernetes.io/is-default-class").is_some_and(|is| is == "true")
@@ -86,14 +86,14 @@ impl Surroundings {
     }
 
     /// What moves the texts of the manifests to the namespace `to`.
-    pub(super) fn moving<'a>(&'a self, original: &'a Original, to: &'a str) -> Move<'a> {
+    pub(in crate::cli) fn moving<'a>(&'a self, original: &'a Original, to: &'a str) -> Move<'a> {
         let services = original.of_kind("Service").map(Object::name).collect();
         Move { from: &original.namespace, to, services, namespaces: &self.namespaces }
     }
 }
 
 /// Fails with a list of everything that is refused.
-pub(super) fn check(original: &Original, surroundings: &Surroundings) -> Result<(), Failure> {
+pub(in crate::cli) fn check(original: &Original, surroundings: &Surroundings) -> Result<(), Failure> {
     let check = Check { original, surroundings, moving: surroundings.moving(original, &original.namespace) };
     let of_object = |object: &Object| -> Vec<String> {
         let named = |why| printable(&format!("{}: {} {}: {why}", object.place, object.kind(), object.name()));
@@ -107,7 +107,7 @@ pub(super) fn check(original: &Original, surroundings: &Surroundings) -> Result<
         let more = lines.split_off(SHOWN).len();
         lines.push(format!("and {more} more"));
     }
-    Err(format!("a drill has to stay within its own namespace, so nothing was created:\n  {}", lines.join("\n  ")).into())
+    Err(format!("a copy has to stay within its own namespace, so nothing was created:\n  {}", lines.join("\n  ")).into())
 }
 
 struct Check<'a> {
@@ -198,7 +198,7 @@ impl Check<'_> {
 }
 
 /// The `spec` of each claim that an object creates.
-pub(super) fn claims(object: &Value) -> impl Iterator<Item = &Value> {
+pub(in crate::cli) fn claims(object: &Value) -> impl Iterator<Item = &Value> {
     let own = object.get("spec").filter(|_| text(object, "/kind") == "PersistentVolumeClaim");
     let templates = list(object, "/spec/volumeClaimTemplates").iter().filter_map(|template| template.get("spec"));
     let volumes = pod_spec(object).map(|pod| list(object, &format!("{pod}/volumes"))).unwrap_or_default();
@@ -249,7 +249,7 @@ fn host_access(pod: &Value) -> Vec<String> {
 }
 
 /// Collects the Secrets and ConfigMaps that a pod needs.
-fn references<'v>(value: &'v Value, found: &mut BTreeSet<(&'static str, &'v str)>) {
+pub(in crate::cli) fn references<'v>(value: &'v Value, found: &mut BTreeSet<(&'static str, &'v str)>) {
     value.as_array().into_iter().flatten().for_each(|item| references(item, found));
     for (key, value) in value.as_object().into_iter().flatten() {
         let kind = match key.as_str() {

@@ -1,0 +1,67 @@
+//! An S3 server with a restic repository, in the namespace in which the CronJobs run.
+
+use guardian_e2e::page::root;
+use guardian_e2e::{Done, Namespace, Outcome, namespace, shell};
+use serde_json::{Value, json};
+
+use super::WITHIN;
+
+const KEY: &str = "key-of-the-test-bucket";
+
+pub(super) struct Bucket<'n> {
+    pub(super) ns: &'n Namespace,
+    variables: Value,
+}
+
+pub(super) async fn with_bucket(body: impl AsyncFnOnce(&Bucket<'_>) -> Outcome) -> Outcome {
+    namespace::not_enabled_within("bucket", WITHIN, async |ns| Box::pin(body(&Bucket::start(ns).await?)).await).await
+}
+
+impl<'n> Bucket<'n> {
+    async fn start(ns: &'n Namespace) -> Outcome<Self> {
+        let serve = format!("rclone serve s3 /tmp/s3 --addr :9000 --auth-key test,{KEY} --dir-cache-time 0s");
+        let script =
+            format!("mkdir /tmp/s3; while sleep 1; do [ -e /tmp/down ] || {{ {serve} & echo $! > /tmp/pid; wait; }}; done");
+        let resources = json!({"requests": {"cpu": "100m"}});
+        let probe = json!({"tcpSocket": {"port": 9000}, "periodSeconds": 1});
+        let server = json!({
+            "name": "s3", "image": "rclone/rclone:1.73.3", "command": ["sh", "-c", script],
+            "readinessProbe": probe, "resources": resources,
+        });
+        let spec = json!({"containers": [server], "terminationGracePeriodSeconds": 1});
+        let pod = [json!({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "s3"}, "spec": spec})];
+        guardian_e2e::eventually("the namespace accepts pods", async || ns.kubectl.apply_objects(&pod).await).await?;
+        let ip = ns.ready("s3").await?.status.and_then(|status| status.pod_ip).unwrap_or_default();
+        let variables = json!({
+            "RESTIC_REPOSITORY": format!("s3:http://{ip}:9000/backups"),
+            "RESTIC_PASSWORD": "password-of-the-test-repository",
+            "AWS_ACCESS_KEY_ID": "test",
+            "AWS_SECRET_ACCESS_KEY": KEY,
+        });
+        let secret = json!({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "restic"}, "stringData": variables});
+        ns.kubectl.apply_objects(&[secret]).await?;
+        let restricted = "pod-security.kubernetes.io/enforce=restricted";
+        ns.kubectl.run(&["label", "namespace", &ns.name, restricted, "--overwrite"]).await?.ok()?;
+        let bucket = Self { ns, variables };
+        bucket.shell("restic init").await?.ok()?;
+        Ok(bucket)
+    }
+
+    /// Runs a command line outside of the cluster, with restic's variables.
+    pub(super) async fn shell(&self, line: &str) -> Outcome<Done> {
+        let variables: String =
+            self.variables.as_object().into_iter().flatten().map(|(name, value)| format!("{name}={value} ")).collect();
+        let cache = r#"RESTIC_CACHE_DIR=$(mktemp -d); trap 'rm -r "$RESTIC_CACHE_DIR"' EXIT"#;
+        shell(&root(), &format!("export {variables}{cache}\n{line}")).await
+    }
+
+    /// The number of backups in the repository.
+    pub(super) async fn count(&self) -> Outcome<usize> {
+        Ok(self.shell("restic snapshots --no-lock --json").await?.json()?.as_array().map_or(0, Vec::len))
+    }
+
+    /// Runs a script in the server's pod, in the directory with the repository's data files.
+    pub(super) async fn on_server(&self, script: &str) -> Outcome<String> {
+        self.ns.kubectl.exec("s3", &["sh", "-ec", &format!("cd /tmp/s3/backups/data; {script}")]).await
+    }
+}

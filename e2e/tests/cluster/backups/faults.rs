@@ -1,0 +1,162 @@
+//! What goes wrong with dumps, buckets and proofs. The database is one file, so that a test can stop its dump in the middle.
+
+use guardian_e2e::{Failure, Outcome, application, eventually, namespace, policy};
+use serde_json::json;
+
+use super::WITHIN;
+use super::bucket::{Bucket, with_bucket};
+use super::jobs::{Jobs, kill_controllers, until_only};
+
+const POLICY: &str = "apiVersion: stateful-guardian.io/v1alpha1
+kind: GuardianPolicy
+tasks:
+  dump: {command: [sh, /data/dump], timeout: 10m}
+  load: {command: [sh, -c, 'cat > /data/loaded'], timeout: 5m}
+  verify: {command: [md5sum, /data/loaded], timeout: 1m}";
+
+/// Prints more than restic keeps before it uploads, and waits until the test lets it go on.
+const PAUSED: &str = "head -c 50000000 /dev/urandom; touch /data/paused; while [ -e /data/paused ]; do sleep 1; done; echo end";
+
+async fn with_file(flags: &[&str], body: impl AsyncFnOnce(&Bucket<'_>, &Jobs<'_>) -> Outcome) -> Outcome {
+    with_bucket(async |bucket| {
+        namespace::enabled_within("file", WITHIN, async |ns| {
+            let mut set = application("db", 1);
+            set["spec"]["template"]["spec"]["containers"][0]["ports"] = json!([{"containerPort": 8080}]);
+            ns.kubectl.apply_objects(&[policy("db", POLICY, &[]), set]).await?;
+            ns.ready("db-0").await?;
+            ns.until_ledger("db", "it exists", |_| Ok(())).await?;
+            let jobs = Jobs { home: bucket.ns, ns, set: "db" };
+            jobs.scheduled(flags, async || body(bucket, &jobs).await).await
+        })
+        .await
+    })
+    .await
+}
+
+impl Jobs<'_> {
+    async fn in_pod(&self, script: &str) -> Outcome<String> {
+        self.ns.kubectl.exec("db-0", &["sh", "-ec", script]).await
+    }
+
+    /// Sets the script of the next dump, once the last one is over.
+    async fn dumps(&self, script: &str) -> Outcome {
+        self.ns
+            .until_ledger("db", "nothing runs", |ledger| ledger.state.episodes.keys().next().cloned().map_or(Ok(()), Err))
+            .await?;
+        self.in_pod(&format!("rm -f /data/paused; echo '{script}' > /data/dump")).await.map(drop)
+    }
+
+    /// Starts a backup, and returns its Job when it is in the middle of the dump.
+    async fn paused_backup(&self) -> Outcome<String> {
+        self.dumps(PAUSED).await?;
+        let job = self.start("backup").await?;
+        eventually("the dump is paused", async || self.in_pod("test -e /data/paused").await).await?;
+        Ok(job)
+    }
+}
+
+#[tokio::test]
+async fn a_dump_that_fails_or_is_cut_off_is_not_stored_but_one_without_a_controller_is() -> Outcome {
+    with_file(&["--no-proof"], async |bucket, jobs| {
+        jobs.dumps("echo half; echo the disk is broken >&2; exit 3").await?;
+        jobs.fails("backup", "the disk is broken").await?;
+        jobs.dumps("true").await?;
+        jobs.fails("backup", "no data read").await?;
+
+        let (job, pod) = (jobs.paused_backup().await?, jobs.ns.ready("db-0").await?);
+        jobs.ns.kubectl.run(&["delete", "pod", "db-0", "--wait=false"]).await?.ok()?;
+        jobs.ends(&job, false, "`restic backup` has failed").await?;
+        jobs.ns.replaced(&pod).await?;
+        assert_eq!(bucket.count().await?, 0);
+
+        let job = jobs.paused_backup().await?;
+        kill_controllers().await?;
+        jobs.in_pod("rm /data/paused").await?;
+        jobs.ends(&job, true, "(50000004 bytes)").await?;
+        assert_eq!(jobs.status().await?["backups"]["backup"]["last"]["verdict"], "Succeeded");
+        Ok(())
+    })
+    .await
+}
+
+#[tokio::test]
+async fn a_bucket_that_fails_in_the_middle_leaves_no_backup_and_the_next_one_works() -> Outcome {
+    with_file(&["--no-proof"], async |bucket, jobs| {
+        let name = jobs.paused_backup().await?;
+        let job = format!("job/{name}");
+        eventually("a part is uploaded", async || bucket.on_server("find . -size +1000k | grep .").await).await?;
+        bucket.on_server("touch /tmp/down; kill -9 $(cat /tmp/pid)").await?;
+        jobs.in_pod("rm /data/paused").await?;
+        eventually("restic notices", async || {
+            let log = bucket.ns.kubectl.run(&["logs", &job]).await?.stdout;
+            if log.contains("retrying") { Ok(()) } else { Err(Failure::Unexpected(log)) }
+        })
+        .await?;
+        // restic would retry for 15 minutes, so the Job gets the signal that its deadline would bring.
+        bucket.ns.kubectl.run(&["exec", &job, "--", "kill", "1"]).await?;
+        jobs.ends(&name, false, "interrupted").await?;
+        let backup = jobs.status().await?["backups"]["backup"].take();
+        assert!(backup["failed"] == true && backup["succeeded"].is_null(), "{backup}");
+
+        bucket.on_server("rm /tmp/down").await?;
+        assert_eq!(bucket.count().await?, 0);
+        jobs.dumps("echo rows").await?;
+        jobs.succeeds("backup", "(5 bytes)").await?;
+        assert_eq!(bucket.shell("restic dump latest /dump").await?.ok()?.stdout, "rows\n");
+        Ok(())
+    })
+    .await
+}
+
+#[tokio::test]
+async fn missing_old_and_damaged_backups_fail_the_proof_and_only_a_proof_deletes_backups() -> Outcome {
+    with_file(&["--keep-days=7"], async |bucket, jobs| {
+        let store_old = async |tag: &str| {
+            let flags = format!("--host {}/db --tag {tag} --stdin-filename dump --time '2020-01-01 03:00:00'", jobs.ns.name);
+            bucket.shell(&format!("restic backup {flags} --stdin-from-command echo old")).await?.ok()
+        };
+        store_old("an-earlier-installation").await?;
+        jobs.fails("proof", "no backup").await?;
+        store_old(&jobs.ns.ledger("db").await?.state.set_uid).await?;
+        jobs.fails("proof", "is too old").await?;
+
+        jobs.dumps("head -c 2000000 /dev/urandom | tee /data/dumped").await?;
+        jobs.succeeds("backup", "stored").await?;
+        bucket
+            .on_server("find . -size +400k | while read -r f; do echo damage | dd of=$f bs=1 seek=300000 conv=notrunc; done")
+            .await?;
+        jobs.fails("proof", "`restic dump` has failed").await?;
+        assert_eq!(bucket.count().await?, 3);
+
+        jobs.succeeds("backup", "stored").await?;
+        jobs.succeeds("proof", "deleted backup").await?;
+        let (digest, proof) =
+            (jobs.in_pod("md5sum /data/dumped | head -c 32").await?, jobs.status().await?["backups"]["proof"].take());
+        assert!(proof["last"]["message"].to_string().contains(&digest), "{proof}");
+        assert_eq!(bucket.count().await?, 3, "only the old backup of this installation is deleted");
+        until_only(&jobs.copy(), "").await
+    })
+    .await
+}
+
+#[tokio::test]
+async fn a_copy_starts_only_if_it_is_the_only_one_and_cannot_reach_the_original() -> Outcome {
+    with_file(&[], async |bucket, jobs| {
+        jobs.dumps("echo rows").await?;
+        jobs.succeeds("backup", "stored").await?;
+        let owner = |until| json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "guardian-proof-db"}, "data": {"until": until}});
+        jobs.copy().apply_objects(&[owner("9000-01-01T00:00:00Z")]).await?;
+        jobs.fails("proof", "another proof may still be running").await?;
+        jobs.copy().apply_objects(&[owner("2020-01-01T00:00:00Z")]).await?;
+
+        // Nothing listens on the original's port yet, which looks like a NetworkPolicy that rejects connections.
+        let prove = format!("guardian backup prove -n {} db", jobs.ns.name);
+        bucket.shell(&prove).await?.ok()?;
+        until_only(&jobs.copy(), "").await?;
+        jobs.in_pod("httpd -p 8080 -h /data").await?;
+        let refused = bucket.shell(&prove).await?;
+        assert!(refused.code == Some(1) && refused.stderr.contains("it can reach the original"), "{refused:?}");
+        until_only(&jobs.copy(), "").await
+    })
+    .await
+}

@@ -1,0 +1,108 @@
+//! Applies the output of `guardian backup schedule`, and runs its CronJobs.
+
+use std::panic::{AssertUnwindSafe, resume_unwind};
+
+use futures::FutureExt as _;
+use guardian_e2e::{Failure, Kubectl, Namespace, Outcome, eventually, guardian, installation, until};
+use k8s_openapi::api::batch::v1::Job;
+use serde_json::{Value, json};
+
+use super::patiently;
+
+/// The CronJobs of a StatefulSet.
+pub(super) struct Jobs<'n> {
+    /// The namespace in which they run.
+    pub(super) home: &'n Namespace,
+    pub(super) ns: &'n Namespace,
+    pub(super) set: &'n str,
+}
+
+impl Jobs<'_> {
+    /// Runs `body` while the CronJobs exist. They are suspended and do not retry, so that the test decides what runs.
+    pub(super) async fn scheduled(&self, flags: &[&str], body: impl AsyncFnOnce() -> Outcome) -> Outcome {
+        let secret = if flags.contains(&"--snapshots") { None } else { Some(format!("--secret={}/restic", self.home.name)) };
+        // The test cluster does not enforce NetworkPolicies.
+        let mut command = vec!["backup", "schedule", "-n", &self.ns.name, self.set, "--skip-isolation-test"];
+        command.extend(flags.iter().copied().chain(secret.as_deref()));
+        let mut manifests = String::new();
+        for document in guardian(&command).await?.ok()?.stdout.split("---\n").skip(1) {
+            let mut object: Value = serde_saphyr::from_str(document).map_err(|error| Failure::Unexpected(error.to_string()))?;
+            if object["kind"] == "CronJob" {
+                object["spec"]["suspend"] = json!(true);
+                object["spec"]["jobTemplate"]["spec"]["backoffLimit"] = json!(0);
+            }
+            manifests += &format!("---\n{object}\n");
+        }
+        let anywhere = Kubectl { namespace: String::new() };
+        anywhere.with_input(&["apply", "-f", "-"], &manifests).await?.ok()?;
+        let ended = AssertUnwindSafe(Box::pin(body())).catch_unwind().await;
+        anywhere.with_input(&["delete", "--wait=false", "-f", "-"], &manifests).await?;
+        ended.unwrap_or_else(|panic| resume_unwind(panic))
+    }
+
+    /// The name of the CronJob of `backup` or `proof`, and of its ServiceAccount.
+    pub(super) fn name(&self, step: &str) -> String {
+        format!("{}-{}-{step}", self.ns.name, self.set)
+    }
+
+    /// `kubectl` in the namespace of the copy.
+    pub(super) fn copy(&self) -> Kubectl {
+        Kubectl { namespace: self.name("proof") }
+    }
+
+    /// Starts a Job, and returns its name.
+    pub(super) async fn start(&self, step: &str) -> Outcome<String> {
+        let job = format!("{step}-{}", fastrand::u32(..));
+        self.home.kubectl.run(&["create", "job", &job, &format!("--from=cronjob/{}", self.name(step))]).await?.ok()?;
+        Ok(job)
+    }
+
+    /// Waits for the end of a Job, and checks its result and its log.
+    pub(super) async fn ends(&self, job: &str, succeeds: bool, words: &str) -> Outcome {
+        let result =
+            |job: &Job| job.status.as_ref().and_then(|status| status.succeeded.map(|_| true).or(status.failed.map(|_| false)));
+        let has_ended = |job: &Job| result(job).map(drop).ok_or_else(|| "it runs".to_owned());
+        let ended = patiently(async || until(&self.home.api(), job, "it has ended", has_ended).await).await?;
+        let log = self.home.kubectl.run(&["logs", &format!("job/{job}")]).await?.ok()?.stdout;
+        assert!(result(&ended) == Some(succeeds) && log.contains(words), "{job}: expected {succeeds} and `{words}`:\n{log}");
+        assert!(!log.contains("-of-the-test-"), "a credential is in the log:\n{log}");
+        Ok(())
+    }
+
+    pub(super) async fn succeeds(&self, step: &str, words: &str) -> Outcome {
+        self.ends(&self.start(step).await?, true, words).await
+    }
+
+    /// The failure is shown, and the last success stays what it was.
+    pub(super) async fn fails(&self, step: &str, words: &str) -> Outcome {
+        let before = self.status().await?;
+        self.ends(&self.start(step).await?, false, words).await?;
+        let after = self.status().await?;
+        assert_eq!(after["backups"][step]["succeeded"], before["backups"][step]["succeeded"]);
+        assert!(after["problems"].to_string().contains(&format!("the last {step} has failed")), "{after}");
+        Ok(())
+    }
+
+    pub(super) async fn status(&self) -> Outcome<Value> {
+        Ok(guardian(&["status", "-n", &self.ns.name, self.set, "-o", "json"]).await?.json()?["sets"][0].take())
+    }
+}
+
+/// The objects of the kinds that a copy has.
+pub(super) async fn objects(kubectl: &Kubectl) -> Outcome<String> {
+    Ok(kubectl.run(&["get", "statefulsets,services,secrets,persistentvolumeclaims", "-o", "name"]).await?.ok()?.stdout)
+}
+
+/// Waits until only these objects are left.
+pub(super) async fn until_only(kubectl: &Kubectl, expected: &str) -> Outcome {
+    eventually("the copy is deleted", async || {
+        let left = objects(kubectl).await?;
+        if left == expected { Ok(()) } else { Err(Failure::Unexpected(left)) }
+    })
+    .await
+}
+
+pub(super) async fn kill_controllers() -> Outcome {
+    let delete = ["delete", "pods", "-l", "app.kubernetes.io/name=guardian-controller", "--grace-period=1", "--ignore-not-found"];
+    Kubectl { namespace: installation() }.run(&delete).await?.ok().map(drop)
+}

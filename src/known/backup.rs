@@ -1,0 +1,44 @@
+//! The last backup, and the last proof that a backup restores.
+
+use guardian_core::ledger::TaskRun;
+use jiff::Timestamp;
+
+use super::namespace::time;
+use super::set::Set;
+use super::task::{Run, Task};
+
+impl Set {
+    /// The backup and its proof, if they have run or have a schedule.
+    pub(crate) fn backups(&self, now: Timestamp) -> Vec<Task<'_>> {
+        let last = |step: &str| {
+            let record = self.ledger()?.records.iter().rfind(|record| record.hook == step)?;
+            Some(Run { at: record.at, verdict: Some(record.verdict), message: record.message.clone() })
+        };
+        self.backup_steps().map(|(name, tick)| Task { name, tick, last: last(name), next: tick.next(now) }).collect()
+    }
+
+    /// A sentence for each of them whose last success is too old.
+    pub(crate) fn overdue_backups(&self, now: Timestamp) -> Vec<String> {
+        let overdue = self.backup_steps().filter_map(|(step, run)| Some((step, run.overdue().filter(|at| *at < now)?)));
+        overdue.map(|(step, since)| format!("the {step} is overdue since {}", time(since))).collect()
+    }
+
+    pub(super) fn failed_backups(&self) -> impl Iterator<Item = String> {
+        self.backup_steps().filter(|(_, run)| run.failed).map(|(step, _)| format!("the last {step} has failed"))
+    }
+
+    fn backup_steps(&self) -> impl Iterator<Item = (&String, &TaskRun)> {
+        self.ledger().into_iter().flat_map(|ledger| &ledger.state.backups)
+    }
+}
+
+/// How long ago something was, such as `5m`, `3h20m` or `2d4h`.
+pub(crate) fn age(at: Timestamp, now: Timestamp) -> String {
+    let age = now.duration_since(at.min(now));
+    match (age.as_hours(), age.as_mins() % 60) {
+        (0, 0) => format!("{}s", age.as_secs()),
+        (0, minutes) => format!("{minutes}m"),
+        (hours @ ..48, minutes) => format!("{hours}h{minutes}m"),
+        (hours, _) => format!("{}d{}h", hours / 24, hours % 24),
+    }
+}
