@@ -15,7 +15,8 @@ admission=$(modules admission approval chart guards namespaces offline policies 
 commands="($(modules cli pages run snapshots) or test(charts::a_))"
 metrics=$(modules agents clients metrics prometheus rules)
 # A new module of tests belongs to this suite.
-lifecycle="(binary(cluster) - $(modules backups charts drills engines task_pages) - $admission - $commands - $metrics)"
+lifecycle="(binary(cluster) - $(modules backups charts drills engines task_pages volumes) - $admission - $commands - $metrics)"
+volumes='test(/^volumes::/)'
 lost_node='test(lost_primary::)'
 rotation='test(alone_certificates_are_rotated)'
 upgrade='test(upgrade_with_from::)'
@@ -23,7 +24,7 @@ upgrades='test(alone_an_upgrade)'
 installation="(binary(alone) and test(/^(chart|clients|large|pinning|priority)::/) - $upgrades)"
 manual='(binary(alone) and test(/^pages::/))'
 # A new test that needs the cluster for itself belongs to this suite.
-disruptions="(binary(alone) - $lost_node - $rotation - $upgrades - $installation - $manual)"
+disruptions="(binary(alone) - $lost_node - $rotation - $upgrades - $installation - $manual - $volumes)"
 
 one_at_a_time() { e2e/nextest.sh "$1" --test-threads 1; }
 
@@ -82,8 +83,8 @@ oldest() {
 portable() {
   e2e/monitoring/install.sh
   e2e/helm/install.sh
-  e2e/nextest.sh "binary(cluster) - $(modules backups 'engines::(kafka|mongodb|mysql|rabbitmq)' 'charts::.*_basic')"
-  one_at_a_time "binary(alone) - $upgrades - test(alone_client_certificates) - test(alone_node)"
+  e2e/nextest.sh "binary(cluster) - $(modules backups volumes 'engines::(kafka|mongodb|mysql|rabbitmq)' 'charts::.*_basic')"
+  one_at_a_time "binary(alone) - $upgrades - test(alone_client_certificates) - test(alone_node) - $volumes"
 }
 
 [ "${1:-}" = portable ] || . e2e/our-cluster.sh
@@ -97,6 +98,7 @@ case ${1:-} in
   drills) e2e/nextest.sh "$(modules drills)" ;;
   lifecycle) e2e/cluster/databases.sh postgres galera && e2e/nextest.sh "$lifecycle - $smoke" ;;
   backups) e2e/cluster/databases.sh postgres && e2e/restic/install.sh && e2e/nextest.sh "$(modules backups)" ;;
+  volumes) e2e/cluster/databases.sh postgres && e2e/nextest.sh "$(modules volumes)" && one_at_a_time "binary(alone) and $volumes" ;;
   lost-node) e2e/cluster/databases.sh postgres && one_at_a_time "$lost_node" ;;
   disruptions) one_at_a_time "$disruptions" ;;
   installation) one_at_a_time "$installation" ;;

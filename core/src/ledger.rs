@@ -12,6 +12,7 @@
 //! | `failover`, `restart`, `shutdown`, `update` | the same about the whole StatefulSet |
 //! | `tick`, `snapshot` | tasks on a schedule, and the latest snapshot |
 //! | `resize`, `lasting` | the next size of a container, and what lasts for a time: holds, failures, rules |
+//! | `volume` | expansions of PVCs, and the replacement of a member's volumes |
 //! | `history` | the records for people |
 
 mod episode;
@@ -29,6 +30,7 @@ mod snapshot;
 mod start;
 mod tick;
 mod update;
+mod volume;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -52,6 +54,7 @@ pub use snapshot::{Snapshot, VolumeSnapshot};
 pub use start::{Start, Unfinished};
 pub use tick::TaskRun;
 pub use update::Update;
+pub use volume::{Expansion, Replacement};
 
 /// The format that this version reads and writes.
 pub const FORMAT: u32 = 1;
@@ -174,6 +177,12 @@ pub struct State {
     /// The `backup` and its `proof`, as `guardian backup` has recorded them. The controller only reports them.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub backups: BTreeMap<String, TaskRun>,
+    /// The latest expansion of each PVC, by its name.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub expansions: BTreeMap<String, Expansion>,
+    /// The replacement of a member's volumes that is in progress.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub replacement: Option<Replacement>,
     /// What is due but not done, for users. No decision is based on it.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub holds: Vec<Hold>,

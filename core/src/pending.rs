@@ -74,6 +74,23 @@ pub fn obstacle(unscheduled: Option<(&str, &str)>, containers: &[Container<'_>])
     Some(Obstacle { kind: Kind::Vague, ..Obstacle::new(vague.0.to_owned(), "`kubectl describe` shows its Events") })
 }
 
+/// Whether the scheduler has ruled out nodes because the pod's volume is bound to another one. Its words differ between versions of Kubernetes.
+#[must_use]
+pub fn is_stranded(what: &str) -> bool {
+    ["PersistentVolume's node affinity", "volume node affinity conflict"].iter().any(|words| what.contains(words))
+}
+
+/// What to do about such a pod. The scheduler says the same if the volume's node is only cordoned or full, so a person has to check.
+#[must_use]
+pub fn stranded_advice(namespace: &str, set: &str, pod: &str) -> String {
+    let command = replace_command(namespace, set, pod);
+    format!("the pod can only run where its volume is. If that node or zone is gone for good, replace its PVCs: `{command}`")
+}
+
+pub(crate) fn replace_command(namespace: &str, set: &str, pod: &str) -> String {
+    format!("guardian replace -n {namespace} {set} --pod {pod}")
+}
+
 impl Obstacle {
     fn new(what: String, then: &str) -> Self {
         Self { what, then: then.to_owned(), kind: Kind::Explained }

@@ -63,6 +63,18 @@ pub fn text(amount: u64, of: Resource) -> String {
     unit.map_or_else(|| format!("{amount}{least}"), |(unit, size)| format!("{}{unit}", amount / size))
 }
 
+/// Parses the size of a volume.
+#[must_use]
+pub fn parse_bytes(text: &str) -> Option<u64> {
+    parse(text, Resource::Memory)
+}
+
+/// Formats the size of a volume.
+#[must_use]
+pub fn size(bytes: u64) -> String {
+    text(bytes, Resource::Memory)
+}
+
 /// A number with its noun.
 #[must_use]
 pub fn counted<N: Copy + Display + PartialEq + From<bool>>(number: N, noun: &str) -> String {

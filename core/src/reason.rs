@@ -221,6 +221,12 @@ reasons! {
         PodPending,
         /// A pod has not stopped for two minutes.
         PodTerminating,
+        /// A PVC is being expanded.
+        VolumeGrowing,
+        /// A PVC should grow, and cannot without a person.
+        VolumeCannotGrow,
+        /// A member's volumes are being replaced.
+        VolumeReplacement,
     }
 }
 
@@ -245,7 +251,8 @@ impl Held {
 
 /// The same of the reason and the sentence of a hold.
 pub(crate) fn subject<'t>(reason: &str, why: &'t str) -> &'t str {
-    let changes = [Hold::PodPending, Hold::PodTerminating, Hold::NoWrites].iter().any(|hold| hold.as_str() == reason);
+    let changes =
+        [Hold::PodPending, Hold::PodTerminating, Hold::NoWrites, Hold::VolumeGrowing].iter().any(|hold| hold.as_str() == reason);
     why.split_once(": ").filter(|_| changes).map_or(why, |(subject, _)| subject)
 }
 

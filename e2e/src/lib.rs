@@ -14,6 +14,7 @@
     reason = "a `Value` has null where there is nothing, and a panic fails a test, which is what it is for"
 )]
 
+mod disks;
 pub mod drill;
 mod failure;
 mod fixtures;
@@ -29,6 +30,7 @@ mod sets;
 mod violation;
 mod wait;
 
+pub use disks::expandable;
 pub use failure::{Failure, Outcome};
 pub use fixtures::{application, example, manifest, policy};
 pub use kill::Signal;

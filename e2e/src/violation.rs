@@ -40,7 +40,7 @@ impl Namespace {
     /// # Errors
     /// If there is no such claim.
     pub async fn delete_volume(&self, claim: &str) -> Outcome {
-        self.volumes_to_lose.lock().await.push(claim.to_owned());
+        self.expect_deletion(claim).await;
         self.kubectl.run(&["delete", "persistentvolumeclaim", claim, "--wait=false"]).await?.ok().map(drop)
     }
 

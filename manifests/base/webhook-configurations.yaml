@@ -94,6 +94,35 @@ webhooks:
     - key: kubernetes.io/metadata.name
       operator: NotIn
       values: [kube-system, kube-node-lease, stateful-guardian]
+# Gives the PVC of a new member the size that its policy asks for. The webhook is called only when the StatefulSet controller creates a PVC. If it is
+# down, the controller expands the PVC as soon as that is bound.
+- name: volumes.stateful-guardian.io
+  admissionReviewVersions: [v1]
+  clientConfig:
+    service:
+      name: guardian-webhook
+      namespace: stateful-guardian
+  rules:
+  - apiGroups: [""]
+    apiVersions: [v1]
+    resources: [persistentvolumeclaims]
+    operations: [CREATE]
+    scope: Namespaced
+  matchConditions:
+  - name: is-by-the-statefulset-controller
+    expression: request.userInfo.username == 'system:serviceaccount:kube-system:statefulset-controller'
+  failurePolicy: Ignore
+  timeoutSeconds: 2
+  matchPolicy: Equivalent
+  reinvocationPolicy: Never
+  sideEffects: None
+  namespaceSelector:
+    matchLabels:
+      stateful-guardian.io/enabled: "true"
+    matchExpressions:
+    - key: kubernetes.io/metadata.name
+      operator: NotIn
+      values: [kube-system, kube-node-lease, stateful-guardian]
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingWebhookConfiguration

@@ -235,7 +235,7 @@ spec:
         runbook: docs/runbook.md#guardianepisodeopen
         runbook_url: '{{ with "" }}{{ . }}#guardianepisodeopen{{ end }}'
     - alert: GuardianSetWaitsForPerson
-      expr: sum by (namespace, set, reason) (guardian_held{reason=~"UnknownHistory|BootstrapFailed|HookFailed|BreakerOpen|NotFenced|NoFailover|RoleContested|RoleOutdated|RoleMissing|TwoBudgets|ClusterRestart|UpdateStopped|NoSuchContainer|NoSuchRole|Forbidden|PolicyInvalid"}) > 0
+      expr: sum by (namespace, set, reason) (guardian_held{reason=~"UnknownHistory|BootstrapFailed|HookFailed|BreakerOpen|NotFenced|NoFailover|RoleContested|RoleOutdated|RoleMissing|TwoBudgets|ClusterRestart|UpdateStopped|NoSuchContainer|NoSuchRole|Forbidden|PolicyInvalid|VolumeCannotGrow"}) > 0
       for: 5m
       labels:
         severity: critical
@@ -246,7 +246,7 @@ spec:
         runbook: docs/runbook.md#guardiansetwaitsforperson
         runbook_url: '{{ with "" }}{{ . }}#guardiansetwaitsforperson{{ end }}'
     - alert: GuardianSetHeld
-      expr: sum by (namespace, set, reason) (guardian_held{reason=~"HeldBy|NoPod|RoleUnknown|Quorum|Budget|RuleBudget|VolumeAttached|NotSelected|MembersNotCurrent|OtherBudget|ApiUnavailable|PodPending|PodTerminating"}) > 0
+      expr: sum by (namespace, set, reason) (guardian_held{reason=~"HeldBy|NoPod|RoleUnknown|Quorum|Budget|RuleBudget|VolumeAttached|NotSelected|MembersNotCurrent|OtherBudget|ApiUnavailable|PodPending|PodTerminating|VolumeGrowing|VolumeReplacement"}) > 0
       for: 30m
       labels:
         severity: warning

@@ -50,6 +50,7 @@ mod manifests;
 mod new;
 mod process;
 mod rehearse;
+mod replace;
 mod restore;
 mod run;
 mod scale;
@@ -112,6 +113,7 @@ enum Command {
     #[command(subcommand)]
     Backup(backup::Command),
     Restore(restore::Args),
+    Replace(replace::Args),
     Shed(shed::Args),
     Run(run::Args),
     Webhook(webhook::Args),
@@ -183,6 +185,7 @@ impl Cli {
             Command::Snapshot(args) => finish(snapshot::run(&args, connection)),
             Command::Backup(command) => finish(backup::run(&command, connection)),
             Command::Restore(args) => finish(restore::run(&args, connection)),
+            Command::Replace(args) => finish(replace::run(&args, connection)),
             Command::Shed(args) => finish(shed::run(&args, connection)),
             Command::Run(args) => finish(run::run(&args, connection).map(ExitCode::from)),
             Command::Webhook(args) => finish(webhook::run(&args, connection)),

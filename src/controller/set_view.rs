@@ -29,7 +29,8 @@ impl SetView {
         claims: Vec<Value>,
     ) -> Result<Self, serde_json::Error> {
         let set = StatefulSet::deserialize(set)?;
-        let pods: Vec<Pod> = pods.into_iter().map(serde_json::from_value).collect::<Result<_, _>>()?;
+        let mut pods: Vec<Pod> = pods.into_iter().map(serde_json::from_value).collect::<Result<_, _>>()?;
+        pods.iter_mut().for_each(Pod::slim);
         let of_set = set.observed(hold);
         let by_ordinal = |pod: &Pod| -> Option<(u32, lifecycle::Pod)> {
             let pod = pod.observed(&of_set.uid)?;
@@ -39,8 +40,9 @@ impl SetView {
         let pods = pods.iter().filter_map(by_ordinal).collect();
         let mut claims: Vec<Claim> = claims.into_iter().map(serde_json::from_value).collect::<Result<_, _>>()?;
         claims.iter_mut().for_each(|claim| marks::settle(&mut claim.metadata));
-        let volumes = set.volumes(|name| claims.iter().find(|claim| claim.metadata.name.as_deref() == Some(name)));
-        let observed = Observed { namespace: namespace.to_owned(), set: of_set, pods, volumes, ..Observed::default() };
+        let find = |name: &str| claims.iter().find(|claim| claim.metadata.name.as_deref() == Some(name));
+        let (volumes, disks) = (set.volumes(find), set.disks(find));
+        let observed = Observed { namespace: namespace.to_owned(), set: of_set, pods, volumes, disks, ..Observed::default() };
         Ok(Self { set, observed })
     }
 

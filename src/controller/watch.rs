@@ -226,6 +226,7 @@ impl Cluster {
             pods,
             departed,
             volumes: set.volumes(|name| self.claims.get(&key.beside(name))),
+            disks: set.disks(|name| self.claims.get(&key.beside(name))),
             watched: self.began,
             hand_overs: hand_overs.filter_map(|lease| hand_over::eviction(lease)).collect(),
             scale_in: waiting.iter().find_map(|lease| hand_over::scale_in(lease, &observed.uid, set.metadata.generation)),

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use guardian_core::ledger::{Record, Verdict};
+use guardian_core::pending::{is_stranded, stranded_advice};
 use guardian_core::reason::Hold;
 
 use super::pod::Pod;
@@ -14,7 +15,7 @@ const MOST: usize = 5;
 impl Set {
     /// What is wrong with it, as far as its state, its holds and what is in progress do not tell it.
     pub(crate) fn troubles(&self) -> Vec<String> {
-        let stuck = self.pods.iter().filter_map(|pod| Some(format!("{}: {}", pod.name, pod.stuck.as_ref()?)));
+        let stuck = self.pods.iter().filter_map(|pod| self.stuck(pod));
         let mut all: Vec<String> = self
             .no_writes()
             .cloned()
@@ -37,6 +38,14 @@ impl Set {
     /// Why the database does not accept writes, if that is so.
     pub(crate) fn no_writes(&self) -> Option<&String> {
         self.holds().iter().find(|hold| hold.reason == Hold::NoWrites.as_str()).map(|hold| &hold.why)
+    }
+
+    /// Why a pod does not start.
+    fn stuck(&self, pod: &Pod) -> Option<String> {
+        let what = pod.stuck.as_ref()?;
+        let advice =
+            is_stranded(what).then(|| format!("; {}", stranded_advice(&self.namespace.name, &self.object.name, &pod.name)));
+        Some(format!("{}: {what}{}", pod.name, advice.unwrap_or_default()))
     }
 
     /// Why it has fewer pods than it should.

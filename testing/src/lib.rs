@@ -12,6 +12,7 @@
 mod agents;
 mod api;
 mod crowd;
+mod disks;
 mod exec;
 mod fault;
 mod kubelet;

@@ -64,6 +64,8 @@ pub(crate) struct Inner {
     probes: BTreeMap<(String, String), Probe>,
     rounds: Vec<Round>,
     usage: Usage,
+    /// Used and total bytes of file systems, by pod and mount path.
+    disks: BTreeMap<(String, String), (u64, u64)>,
     /// Files that were written into pods, in order: time, pod and content.
     put: Vec<(Instant, String, String)>,
     pub(crate) agents: Agents,
@@ -172,6 +174,11 @@ impl Runner {
         let Answer { takes, result } = answer;
         let probe = Probe { takes, result, prints: String::new() };
         self.lock().probes.insert((pod.to_owned(), format!("metrics.{metric}")), probe);
+    }
+
+    /// From now on, the file system at this path has a size of `total` MiB, of which `used` are in use.
+    pub fn fills(&self, pod: &str, path: &str, used: u64, total: u64) {
+        self.lock().disks.insert((pod.to_owned(), path.to_owned()), (used << 20, total << 20));
     }
 
     /// From now on, every container has this resource usage.
@@ -331,7 +338,11 @@ impl Runner {
             }
             heard(Collected::Probe(sample));
         }
-        heard(Collected::Usage(self.lock().usage));
+        let mut usage = self.lock().usage;
+        if let Some((used, total)) = self.lock().disks.get(&(pod.clone(), request.disk.clone().unwrap_or_default())) {
+            (usage.disk_bytes, usage.disk_limit_bytes) = (Some(*used), Some(*total));
+        }
+        heard(Collected::Usage(usage));
         Ok(())
     }
 

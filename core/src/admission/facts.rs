@@ -50,6 +50,8 @@ pub struct ClusterFacts {
     pub setbacks: BTreeMap<String, Setback>,
     /// The members of the request's StatefulSet, if they were looked up.
     pub members: Option<Members>,
+    /// The names of the volume and of the StatefulSet for which the request's PVC is created, if they were looked up.
+    pub claimant: Option<(String, String)>,
 }
 
 /// What is known about an object that the request does not contain.

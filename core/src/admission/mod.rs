@@ -18,6 +18,7 @@
 //! | `plan`, `record`, `template`, `strip` | what is written into a template, the record of that, how it is told from the user's part, and the user's part alone |
 //! | `delay` | requests that wait: evictions, scale-ins, updates |
 //! | `guard`, `validate`, `serving` | scale-ins and deletions that a policy denies, policies themselves, and selectors of Services |
+//! | `volumes` | the size of a new PVC, and warnings about sizes |
 //! | `json`, `shape`, `digest` | JSON that is read in place: its values, their types, and a digest of them |
 //! | `tree`, `editor`, `patch` | JSON that is edited, and the patch that comes of it |
 
@@ -46,6 +47,7 @@ mod tests;
 mod tree;
 mod validate;
 mod verdict;
+mod volumes;
 
 use jiff::Timestamp;
 use serde_json::Value;
@@ -70,7 +72,10 @@ use review::ConfigMap;
 #[must_use]
 pub fn judge(review: &Review<'_>, facts: &ClusterFacts, settings: &Settings) -> Verdict {
     let verdict = match (review.kind.as_str(), review.subresource.as_deref().unwrap_or_default(), review.verb) {
-        ("apps/v1/StatefulSet", "", Verb::Create | Verb::Update) => rewrite::judge(review, facts, settings),
+        ("apps/v1/StatefulSet", "", Verb::Create | Verb::Update) => {
+            volumes::warn_of_edited_template(review, rewrite::judge(review, facts, settings))
+        }
+        ("v1/PersistentVolumeClaim", "", Verb::Create) => volumes::size_new_claim(review, facts),
         ("autoscaling/v1/Scale", "scale", Verb::Update)
             if (review.resource.group.as_ref(), review.resource.plural.as_ref()) == ("apps", "statefulsets") =>
         {

@@ -6,6 +6,7 @@
 use super::facts::ClusterFacts;
 use super::review::{ConfigMap, Review};
 use super::verdict::{Question, Reason, Verdict};
+use super::volumes;
 use crate::names;
 use crate::policy::{self, Approval, Policy};
 
@@ -26,6 +27,7 @@ pub(super) fn policy(review: &Review<'_>, map: &ConfigMap, facts: &ClusterFacts)
         verdict = author_may_not(review, map, facts).unwrap_or_else(|| approved(review, &policy));
     }
     verdict.warnings.extend(policy.warnings().chain(policy.harm()).chain(shadowing(&policy, &review.namespace, facts)));
+    verdict.warnings.extend(volumes::warn_of_jumps(&policy, &review.namespace, facts));
     verdict.policy = Some((policy.name, policy.revision));
     verdict
 }

@@ -89,6 +89,8 @@ pub enum Question {
     Limits,
     /// What is stored of the StatefulSet with this name? A request to scale contains only its replicas.
     Set(String),
+    /// For which StatefulSet, and from which of its `volumeClaimTemplates`, is the request's PVC created?
+    Claimant,
     /// Is the request's namespace being deleted, or on hold?
     Namespace,
     /// What is stored of the pod with this name?
@@ -204,6 +206,8 @@ pub enum Reason {
     GuardedUpdate,
     /// The same, but the guardian's controller is not there to do it.
     ControllerAway,
+    /// A new PVC was given a larger size than its template has.
+    VolumeSized,
 }
 
 impl Verdict {

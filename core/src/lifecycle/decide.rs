@@ -11,10 +11,10 @@ use super::driver::step::Step;
 use super::driver::view::{Decision, Next, Upkeep, View};
 use super::observed::Observed;
 use super::scenarios::{
-    bootstrap, command, failover, fence, follow, hand_over, leave, restart, rules, scale_in, scheduled, shutdown, snapshot,
-    start, traffic, update,
+    bootstrap, command, failover, fence, follow, hand_over, leave, replace, restart, rules, scale_in, scheduled, shutdown,
+    snapshot, start, traffic, update,
 };
-use super::upkeep::{self, budget, pinned, readiness, roles, stuck, writes};
+use super::upkeep::{self, budget, expansion, pinned, readiness, roles, stuck, writes};
 use crate::ledger::State;
 use crate::policy::Policy;
 use crate::reason;
@@ -30,6 +30,7 @@ const SCENARIOS: &[Scenario] = &[
     leave::SCENARIO,
     shutdown::SCENARIO,
     start::SCENARIO,
+    replace::SCENARIO,
     update::SCENARIO,
     follow::SCENARIO,
     rules::SCENARIO,
@@ -47,6 +48,7 @@ pub fn decide(observed: &Observed, policy: Option<&Policy>, ledger: &State, now:
     roles::correct(&view, &mut decision);
     pinned::correct(&view, &mut decision);
     budget::correct(&view, &mut decision);
+    expansion::correct(&view, &mut decision);
     traffic::correct(&view, &mut decision);
     readiness::report(&view, &mut decision);
     scale_in::finish(&view, &mut decision);

@@ -10,6 +10,7 @@
 use super::driver::data_origin::may_have_member_data;
 use super::driver::view::View;
 use super::observed::Observed;
+use super::scenarios::replace;
 use super::scenarios::restart::{unheard, unseen};
 use crate::ledger::{LetIn, State};
 use crate::policy::{Hook, Policy};
@@ -58,6 +59,9 @@ pub fn entry(observed: &Observed, policy: Option<&Policy>, ledger: &State, ordin
     // The primary could accept writes again, and a pod without data could copy from the wrong one.
     if ledger.outage.failover.as_ref().is_some_and(|failover| ordinal == failover.lost || !may_have_member_data(&view, ordinal)) {
         return if observed.pods.get(&ordinal).is_some_and(|pod| pod.is_gated) { MayStart::AfterFailover } else { MayStart::No };
+    }
+    if replace::is_half_done(&view, ordinal) {
+        return MayStart::No;
     }
     let run = observed.pods.get(&ordinal).and_then(|pod| pod.init.as_ref());
     let (Some(run), Some(_)) = (run, view.policy.and_then(|policy| policy.hooks.position.as_ref())) else { return MayStart::Now };

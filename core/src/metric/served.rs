@@ -80,6 +80,8 @@ pub(super) struct Pod {
     pub(super) name: String,
     pub(super) metrics: BTreeMap<String, Answer>,
     pub(super) containers: BTreeMap<String, Used>,
+    /// How full the volumes are that rules name.
+    volumes: BTreeMap<String, Measured>,
 }
 
 /// The latest results of one metric's command in one pod.
@@ -189,11 +191,26 @@ impl Served {
         }
     }
 
+    /// Records how full a volume is that a rule names.
+    pub fn takes_volume(&mut self, place: Place<'_>, volume: &str, usage: Usage, now: Timestamp) {
+        if let Some(pod) = self.sets.get_mut(&place.key()).and_then(|set| set.pods.get_mut(place.pod_uid)) {
+            let used = Used { usage, at: now, every: Duration::ZERO, cores: None, throttled: None };
+            pod.volumes.extend(used.measured(policy::Usage::Disk).map(|measured| (volume.to_owned(), measured)));
+        }
+    }
+
+    /// How full the data volume of one container is.
+    #[must_use]
+    pub fn disk(&self, place: Place<'_>, container: &str) -> Option<Measured> {
+        self.pod(place)?.containers.get(container)?.measured(policy::Usage::Disk)
+    }
+
     /// The value that a rule compares: of several series the one furthest beyond the threshold, of several containers the one closest to its limit.
     #[must_use]
     pub fn measured(&self, place: Place<'_>, rule: &Rule) -> Option<Measured> {
         let pod = self.pod(place)?;
         match &rule.when {
+            Condition::Usage { volume: Some(volume), .. } => pod.volumes.get(volume).copied(),
             Condition::Usage { usage, .. } => {
                 let all = pod.containers.values().filter_map(|used| used.measured(*usage));
                 all.max_by(|a, b| a.share().total_cmp(&b.share()))

@@ -124,6 +124,8 @@ pub struct Policy {
     pub update: Option<Update>,
     /// With its own strategy: whether a pod is recreated that does not work and keeps Kubernetes from updating the others.
     pub unblocks: bool,
+    /// The least size of the PVCs in bytes, by their name in `volumeClaimTemplates`.
+    pub volumes: BTreeMap<String, u64>,
     /// The commands of `guardian drill`. See [`Policy::drill_commands`].
     pub drill: Option<Arc<Drill>>,
     /// What is valid, but can hardly be meant, in the order of the text. See [`Policy::warnings`].

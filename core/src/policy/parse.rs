@@ -1,6 +1,6 @@
 //! Parses the data of a ConfigMap into a [`Policy`], or lists everything that is wrong with it.
 //!
-//! `hooks`, `failover`, `rules`, `drill` and `runtime` (role, metrics, traffic, updates) check those parts; `program`, `cron` and `scalars` the values in them.
+//! `hooks`, `failover`, `rules`, `volumes`, `drill` and `runtime` (role, metrics, traffic, updates) check those parts; `program`, `cron` and `scalars` the values in them.
 
 mod cron;
 mod drill;
@@ -10,6 +10,7 @@ mod program;
 mod rules;
 mod runtime;
 mod scalars;
+mod volumes;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -165,6 +166,7 @@ impl Check<'_> {
             members: document.members.unwrap_or_default(),
             update: document.update.and_then(|u| self.update(u)),
             unblocks,
+            volumes: self.volumes(document.volumes),
             drill: document.drill.map(|drill| Arc::new(self.drill(drill))),
             doubts: Vec::new(),
         };

@@ -100,7 +100,7 @@ pub enum Problem {
     OneCondition,
     #[error("write either `above` or `below`")]
     OneThreshold,
-    #[error("no resource is given: write `memory`, `cpu` or both, each with its `max`")]
+    #[error("no resource is given: write `memory`, `cpu` or `disk`, each with its `max`")]
     NoResource,
     #[error("this is on the same side as `when`, so the rule would end as soon as it triggers: write `{0}`")]
     OtherSide(&'static str),

@@ -25,6 +25,20 @@ pub struct Rule {
     pub budget: Option<Budget>,
 }
 
+impl Rule {
+    /// How far it expands the PVC that it measures, if it does.
+    #[must_use]
+    pub fn expansion(&self) -> Option<Growth> {
+        self.actions.iter().find_map(|action| if let Action::Expand(growth) = action { Some(*growth) } else { None })
+    }
+
+    /// The volume that its condition names.
+    #[must_use]
+    pub fn volume(&self) -> Option<&str> {
+        if let Condition::Usage { volume, .. } = &self.when { volume.as_deref() } else { None }
+    }
+}
+
 /// The condition of a rule.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Condition {
@@ -32,6 +46,8 @@ pub enum Condition {
     Usage {
         /// The resource.
         usage: Usage,
+        /// For [`Usage::Disk`], a name in `volumeClaimTemplates`; `None` for the first one that the container mounts.
+        volume: Option<String>,
         /// The threshold.
         threshold: Threshold<Amount>,
         /// How long this must hold without interruption.
@@ -164,6 +180,8 @@ pub enum Action {
     Recreate,
     /// Raise these limits of the policy's container in place; never empty.
     Resize(BTreeMap<Resource, Growth>),
+    /// Expand the PVC that the rule measures, in steps, until the rule ends. Policies write this as `resize` too.
+    Expand(Growth),
     /// Run the `switchover` hook.
     Switchover,
     /// Run the `freeze` hook.

@@ -76,6 +76,8 @@ pub(super) struct Document {
     pub(super) members: Option<bool>,
     /// How pods are updated. Default: Kubernetes follows the StatefulSet's `updateStrategy`
     pub(super) update: Option<Update>,
+    /// [Sizes of the PVCs](volumes.md#grow-a-volume), by their name in `volumeClaimTemplates`
+    pub(super) volumes: Option<BTreeMap<String, Volume>>,
     /// Commands with which [`guardian drill`](drill.md#commands-of-your-own) writes to a copy of the database, and checks its members
     pub(super) drill: Option<Spanned<drill::Drill>>,
 }
@@ -249,7 +251,7 @@ pub(super) struct Rule {
     pub(super) actions: Spanned<Vec<Spanned<Action>>>,
     /// Tasks to run when the rule has ended: `{run: TASK}`
     pub(super) undo: Option<Vec<Undo>>,
-    /// For the action `resize`: the highest limit (`max`) and the step (`by`, 25% by default) of `cpu` and `memory`
+    /// For the action `resize`: the highest limit (`max`) and the step (`by`, 25% by default) of `cpu` and `memory`, or of the [`disk`](volumes.md#grow-a-volume-automatically)
     pub(super) resize: Option<Spanned<Resize>>,
     /// How many `pods` the rule may act on in a period (`every`)
     pub(super) budget: Option<Budget>,
@@ -260,6 +262,8 @@ pub(super) struct Rule {
 pub(super) struct Condition {
     /// Resource to watch: the container's `cpu`, `memory` or `throttling`, or the `disk` space of its data volume
     pub(super) usage: Option<Spanned<Usage>>,
+    /// For `usage: disk`, a name in `volumeClaimTemplates`. Default: the first one that the container mounts
+    pub(super) volume: Option<Spanned<String>>,
     /// Name of the metric to watch, which this policy must define
     pub(super) metric: Option<Spanned<String>>,
     /// [Reasons](policy.md#reasons) of the failures to count, such as `[Crash, OOMKilled]`
@@ -321,6 +325,15 @@ pub(super) struct Resize {
     pub(super) cpu: Option<Spanned<Growth>>,
     /// Memory limit
     pub(super) memory: Option<Spanned<Growth>>,
+    /// Size of the PVC that the rule measures
+    pub(super) disk: Option<Spanned<Growth>>,
+}
+
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, rename_all = "camelCase")]
+pub(super) struct Volume {
+    /// Smaller PVCs are expanded to this size, such as `200Gi`. Larger ones keep their size
+    pub(super) size: Spanned<Scalar>,
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]

@@ -179,10 +179,10 @@ fn rejoin_default() -> Hook {
 #[test]
 fn rules_are_read_as_they_are_written() {
     let rules = accepted(WHOLE).rules;
-    let [memory, crowded, broken, busy, full, throttled, mute, errors, idle] = rules.as_slice() else { panic!("{rules:?}") };
+    let [memory, crowded, broken, busy, full, throttled, mute, errors, idle, wal] = rules.as_slice() else { panic!("{rules:?}") };
     let secs = Duration::from_secs;
     let above = Threshold::Above(Amount::Percent(85.0));
-    assert_eq!(memory.when, Condition::Usage { usage: Usage::Memory, threshold: above, during: secs(30) });
+    assert_eq!(memory.when, Condition::Usage { usage: Usage::Memory, volume: None, threshold: above, during: secs(30) });
     assert_eq!(memory.until.as_ref().unwrap().threshold, Threshold::Below(Amount::Percent(75.0)));
     assert_eq!(
         (memory.actions.as_slice(), memory.undo.as_slice()),
@@ -199,12 +199,13 @@ fn rules_are_read_as_they_are_written() {
     let memory = Growth { by: Stride::Percent(25), max: 3 << 29 };
     assert_eq!(busy.actions, [Action::Resize([(Resource::Cpu, cpu), (Resource::Memory, memory)].into())]);
     let above = Threshold::Above(Amount::Percent(90.0));
-    assert_eq!(full.when, Condition::Usage { usage: Usage::Disk, threshold: above, during: secs(300) });
+    assert_eq!(full.when, Condition::Usage { usage: Usage::Disk, volume: None, threshold: above, during: secs(300) });
     let above = Threshold::Above(Amount::Percent(25.0));
-    assert_eq!(throttled.when, Condition::Usage { usage: Usage::Throttling, threshold: above, during: secs(60) });
+    assert_eq!(throttled.when, Condition::Usage { usage: Usage::Throttling, volume: None, threshold: above, during: secs(60) });
     assert_eq!(mute.when, Condition::Absent { name: "redis_connected_clients".into(), during: secs(120) });
     let (name, rate, threshold) = ("redis_errors_total".to_owned(), Some(secs(300)), Threshold::Above(0.5));
     assert_eq!(errors.when, Condition::Metric { name, rate, threshold, during: Duration::ZERO });
+    assert_eq!((wal.volume(), wal.expansion()), (Some("wal"), Some(Growth { by: Stride::Absolute(10 << 30), max: 1 << 40 })));
     let Condition::Usage { threshold, .. } = &idle.when else { panic!("{idle:?}") };
     assert_eq!(*threshold, Threshold::Below(Amount::Absolute(536_870_912.0)));
 }

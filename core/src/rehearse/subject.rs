@@ -9,7 +9,7 @@ use super::assumptions::MAX_REPLICAS;
 use super::error::RehearsalError;
 use super::options::Rehearsal;
 use crate::kubernetes::{self, StatefulSet, list, name_of, read, sends_to, share, text, texts};
-use crate::lifecycle::{Budget, ContainerSpec, Resources, Service, Set, budget_name};
+use crate::lifecycle::{Budget, ContainerSpec, Mounts, Resources, Service, Set, budget_name};
 use crate::names;
 use crate::policy::{Requirement, Selector};
 
@@ -75,7 +75,7 @@ impl Subject {
                 uid: "set".to_owned(),
                 created,
                 unchanged: true,
-                data: BTreeMap::new(),
+                mounts: Mounts::default(),
                 ordered,
                 has_volumes: !claims.is_empty(),
                 claims: Vec::new(),

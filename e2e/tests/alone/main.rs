@@ -15,6 +15,7 @@ mod priority;
 mod rotation;
 mod upgrade;
 mod upgrade_with_from;
+mod volumes;
 mod writes;
 
 use std::time::Duration;

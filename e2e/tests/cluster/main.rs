@@ -40,4 +40,5 @@ mod traffic;
 mod tutorial;
 mod updates;
 mod violations;
+mod volumes;
 mod words;

@@ -12,7 +12,12 @@ use super::result::Check;
 /// A CA that has not been replaced this long before it expires (or a twelfth of its lifetime, if that is shorter) was probably not renewed.
 const LATE: SignedDuration = SignedDuration::from_hours(24);
 /// The webhooks that the API server must call.
-const MUTATING: [&str; 3] = ["statefulsets.stateful-guardian.io", "scales.stateful-guardian.io", "services.stateful-guardian.io"];
+const MUTATING: [&str; 4] = [
+    "statefulsets.stateful-guardian.io",
+    "scales.stateful-guardian.io",
+    "services.stateful-guardian.io",
+    "volumes.stateful-guardian.io",
+];
 const VALIDATING: [&str; 5] = [
     "policies.stateful-guardian.io",
     "guards.stateful-guardian.io",

@@ -28,13 +28,14 @@ const FAIL: &str = "Fail";
 const STATEFUL_SETS: &str = "statefulsets.stateful-guardian.io";
 
 /// What the API server asks each webhook about.
-const REQUESTS: [(&str, &str); 8] = [
+const REQUESTS: [(&str, &str); 9] = [
     (STATEFUL_SETS, "changes of StatefulSets"),
     ("scales.stateful-guardian.io", "changes of replicas"),
     ("guards.stateful-guardian.io", "changes and deletions of StatefulSets"),
     ("updates.stateful-guardian.io", "updates of pods"),
     ("evictions.stateful-guardian.io", "evictions"),
     ("services.stateful-guardian.io", "changes of Services"),
+    ("volumes.stateful-guardian.io", "new PVCs of StatefulSets"),
     ("namespaces.stateful-guardian.io", "changes of namespaces"),
     (POLICIES, "policies"),
 ];

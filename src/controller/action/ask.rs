@@ -1,13 +1,13 @@
 //! Turns the role, the write check and the metrics of a policy into queries to the pods.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
 use guardian_core::lifecycle::{Observed, Pod, members};
 use guardian_core::names;
-use guardian_core::policy::{Collect, Condition, Policy, Probe, Program};
+use guardian_core::policy::{Collect, Condition, Policy, Probe, Program, Rule};
 use guardian_hook::protocol::MEMBERS;
 
 use super::run_hook::identity;
@@ -18,11 +18,14 @@ pub(crate) fn queries(observed: &Observed, policy: Option<&Policy>) -> BTreeMap<
     let mut all: BTreeMap<Container, ContainerQueries> = BTreeMap::new();
     let Some(policy) = policy.filter(|_| observed.set.hold.is_none()) else { return all };
     let members = policy.members.then(|| Arc::from(members(observed, policy)));
+    let volumes: BTreeSet<&str> = policy.rules.iter().filter_map(Rule::volume).collect();
     for (ordinal, pod) in &observed.pods {
-        for query in of_pod(policy, pod, members.as_ref()) {
+        let of_volumes = volumes.iter().map(|volume| (Query::Usage(runner(&["version"])), Some(*volume)));
+        for (query, volume) in of_pod(policy, pod, members.as_ref()).into_iter().map(|query| (query, None)).chain(of_volumes) {
             let (name, runs, agent) = place(policy, pod, &query);
-            let disk = observed.set.data.get(&name).cloned();
-            let wanted = all.entry(Container { pod_uid: pod.uid.clone(), name }).or_insert_with(|| ContainerQueries {
+            let disk = observed.set.mounts.find(&name, volume).map(|mount| mount.path.clone());
+            let container = Container { pod_uid: pod.uid.clone(), name, volume: volume.map(str::to_owned) };
+            let wanted = all.entry(container).or_insert_with(|| ContainerQueries {
                 pod: pod.name.clone(),
                 runs,
                 env: identity(observed, "", &pod.name, Some(*ordinal)),
@@ -58,7 +61,7 @@ fn of_pod(policy: &Policy, pod: &Pod, members: Option<&Arc<str>>) -> Vec<Query> 
     let metrics = policy.metrics.iter().filter(|metric| metric.on.is_none() || metric.on == pod.role);
     let writes = policy.writes.iter().filter(|check| check.on.is_none() || check.on == pod.role);
     let writes = writes.map(|check| Query::Writes(Arc::clone(check)));
-    let uses = policy.rules.iter().any(|rule| matches!(rule.when, Condition::Usage { .. }));
+    let uses = policy.rules.iter().any(|rule| matches!(rule.when, Condition::Usage { volume: None, .. }));
     let usage = uses.then(|| Query::Usage(runner(&["version"])));
     let members = members.map(|content| Query::Members(runner(&["put", MEMBERS]), Arc::clone(content)));
     let metrics = metrics.map(|metric| Query::Metric(Arc::clone(metric)));

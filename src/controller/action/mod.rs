@@ -4,7 +4,7 @@
 //! | module | what |
 //! |---|---|
 //! | `pods` | labels a pod, evicts, deletes or resizes it |
-//! | `set` | annotates a StatefulSet, scales it in, and marks its PVCs |
+//! | `set` | annotates a StatefulSet, scales it in, and marks and expands its PVCs |
 //! | `budget`, `service` | the PodDisruptionBudget of a StatefulSet, and the selectors of its Services |
 //! | `lease` | the Leases of evictions and scale-ins that wait |
 //! | `refusal` | what a refused change means |
@@ -154,6 +154,12 @@ impl Actions {
                     refused.ask_again(DENIED_PAUSE);
                 }
                 Err(error) => refused.take("shed", Err(error)),
+            }
+        }
+        for (disk, bytes) in &upkeep.expansions {
+            if let Err(error) = set::expand(&self.client, observed, disk, *bytes).await {
+                refused.ask_again(pause(&error));
+                refused.holds.extend(refusal::of_expansion(&disk.claim, &error));
             }
         }
         let hand_overs = upkeep.hand_overs.iter().map(|over| (&over.lease, &over.uid, &over.version));

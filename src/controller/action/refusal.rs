@@ -38,6 +38,20 @@ pub(super) fn held(scenario: &'static str, error: &ApiError) -> Option<Held> {
     Some(Held { scenario, reason, why: errors::chain(error) })
 }
 
+/// The hold for a PVC whose request could not be raised, for example because of its StorageClass or a quota.
+pub(super) fn of_expansion(claim: &str, error: &ApiError) -> Option<Held> {
+    let scenario = "resize";
+    let Some(status) = error.status().filter(|status| matches!(status.code, 403 | 422)) else { return held(scenario, error) };
+    // These words are from the admission plugin PersistentVolumeClaimResize.
+    let why = if status.message.contains("must support resize") {
+        "its StorageClass does not allow expansion. Set `allowVolumeExpansion: true` there if the CSI driver supports it. Otherwise, set \
+         the size in the policy's `volumes`, and give each member a new volume with `guardian replace`"
+    } else {
+        &status.message
+    };
+    Some(Held { scenario, reason: reason::Hold::VolumeCannotGrow, why: format!("PVC {claim} cannot grow: {why}") })
+}
+
 /// The API server's message if trying again would be useless, because it does not know the subresource or does not allow the change. `None`
 /// for a temporary failure.
 pub(super) fn for_good(error: &ApiError, pod: &str) -> Option<String> {

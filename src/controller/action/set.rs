@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use guardian_core::lifecycle::{Observed, Volume};
+use guardian_core::lifecycle::{Disk, Observed, Volume};
+use guardian_core::quantity;
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::coordination::v1::Lease;
 use k8s_openapi::api::core::v1::PersistentVolumeClaim;
@@ -55,4 +56,14 @@ pub(super) async fn mark(client: &Client, observed: &Observed, volume: &Volume) 
     let claims: Api<PersistentVolumeClaim> = Api::namespaced(client.clone(), &observed.namespace);
     let mark = json!({"metadata": {"uid": volume.uid, "annotations": marks::annotations(&observed.set.name, &volume.uid)}});
     call("annotate the PVC", claims.patch_metadata(&volume.claim, &PatchParams::default(), &Patch::Merge(mark))).await.map(drop)
+}
+
+/// Raises the request of a PVC. Its version is a precondition, so that a request that somebody else has just raised is never lowered.
+pub(super) async fn expand(client: &Client, observed: &Observed, disk: &Disk, bytes: u64) -> Result<(), ApiError> {
+    let claims: Api<PersistentVolumeClaim> = Api::namespaced(client.clone(), &observed.namespace);
+    let patch = Patch::Merge(json!({
+        "metadata": {"uid": disk.uid, "resourceVersion": disk.version},
+        "spec": {"resources": {"requests": {"storage": quantity::size(bytes)}}},
+    }));
+    call("expand the PVC", claims.patch_metadata(&disk.claim, &PatchParams::default(), &patch)).await.map(drop)
 }

@@ -14,6 +14,8 @@ use guardian_hook::protocol;
 pub(crate) struct Container {
     pub(crate) pod_uid: String,
     pub(crate) name: String,
+    /// A volume that a rule names. The runner measures one path per request, so each of these is queried separately.
+    pub(crate) volume: Option<String>,
 }
 
 /// What is queried in a container.

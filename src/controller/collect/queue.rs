@@ -237,7 +237,7 @@ impl Queue {
     }
 
     fn of(&self, set: &SetKey) -> Vec<Key> {
-        let first = (set.clone(), Container { pod_uid: String::new(), name: String::new() });
+        let first = (set.clone(), Container { pod_uid: String::new(), name: String::new(), volume: None });
         self.containers.range(first..).map(|(key, _)| key).take_while(|(of, _)| of == set).cloned().collect()
     }
 

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use guardian_core::lifecycle::{Gauge, Pod, rule_key};
+use guardian_core::lifecycle::{Gauge, Measured, Pod, rule_key};
 use guardian_core::metric::{Place, Served, Wanted, judge, windows};
 use guardian_core::policy::{Condition, Metric, Policy};
 use guardian_core::probe::Failure;
@@ -91,7 +91,10 @@ impl Samples {
     /// Takes the resource usage of a container, which is read at this interval.
     pub(super) fn uses(&self, set: &SetKey, container: &Container, usage: Usage, every: Duration) {
         let place = Place { namespace: &set.namespace, set: &set.name, pod_uid: &container.pod_uid };
-        self.served.lock().takes_usage(place, &container.name, usage, every, self.clock.now());
+        match &container.volume {
+            Some(volume) => self.served.lock().takes_volume(place, volume, usage, self.clock.now()),
+            None => self.served.lock().takes_usage(place, &container.name, usage, every, self.clock.now()),
+        }
     }
 
     /// The current values for the policy's rules in these pods, and since when the pods have been queried.
@@ -109,9 +112,15 @@ impl Samples {
             let key = rule_key(&rule.name, &pod.uid);
             let place = Place { namespace: &set.namespace, set: &set.name, pod_uid: &pod.uid };
             let last = before.get(&key);
+            let read = |measured: Option<Measured>| measured.map_or_else(|| last.copied(), |new| Gauge::read(last, rule, new));
             let gauge = match &rule.when {
                 Condition::Absent { name, .. } => served.absence(place, name).map(|(since, at)| Gauge::absent(since, at)),
-                _ => served.measured(place, rule).map_or_else(|| last.copied(), |measured| Gauge::read(last, rule, measured)),
+                // Another container may have another data volume than the one that the rule expands.
+                Condition::Usage { volume: None, .. } if rule.expansion().is_some() => {
+                    let container = policy.and_then(|policy| policy.container.as_ref()).unwrap_or(&pod.first_container);
+                    read(served.disk(place, container))
+                }
+                _ => read(served.measured(place, rule)),
             };
             watched.gauges.extend(gauge.map(|gauge| (key, gauge)));
         }

@@ -136,7 +136,7 @@ fn asking(pod: &str, metrics: &[(&str, u64)]) -> ContainerQueries {
 }
 
 fn container(pod: &str) -> Container {
-    Container { pod_uid: pod.to_owned(), name: "redis".to_owned() }
+    Container { pod_uid: pod.to_owned(), name: "redis".to_owned(), volume: None }
 }
 
 impl Stage {

@@ -1,16 +1,19 @@
 //! PersistentVolumeClaims.
 
-use guardian_core::{lifecycle, names};
+use guardian_core::{lifecycle, names, quantity};
 use k8s_openapi::api::core::v1::PersistentVolumeClaim as CoreClaim;
 use kube::api::ObjectMeta;
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 
 use super::slim::keep;
+use crate::cluster::condition::{Condition, is_true};
 use crate::controller::SetKey;
 
 /// Annotation of a PVC for which Kubernetes has chosen the PersistentVolume.
 const BOUND_BY_CONTROLLER: &str = "pv.kubernetes.io/bound-by-controller";
+/// Annotation of a PVC that pvc-autoresizer expands.
+const AUTORESIZER: &str = "resize.topolvm.io/storage_limit";
 
 /// A PVC, of a StatefulSet or of anything else.
 #[derive(Clone, Debug, Deserialize, kube::Resource)]
@@ -19,6 +22,8 @@ pub(crate) struct Claim {
     pub(crate) metadata: ObjectMeta,
     #[serde(default)]
     spec: ClaimSpec,
+    #[serde(default)]
+    status: ClaimStatus,
 }
 
 #[derive(Clone, Debug, Default, Deserialize)]
@@ -27,12 +32,44 @@ struct ClaimSpec {
     data_source: Option<IgnoredAny>,
     data_source_ref: Option<IgnoredAny>,
     volume_name: String,
+    resources: Resources,
+}
+
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(default)]
+struct Resources {
+    requests: Storage,
+}
+
+/// A map by resource name.
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(default)]
+struct Storage {
+    storage: String,
+}
+
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+struct ClaimStatus {
+    phase: String,
+    capacity: Storage,
+    allocated_resource_statuses: Storage,
+    conditions: Vec<Condition>,
+}
+
+impl ClaimStatus {
+    /// Why the CSI driver has not expanded the volume.
+    fn resize_error(&self) -> Option<String> {
+        let failed = ["ControllerResizeError", "NodeResizeError"].into_iter().find_map(|kind| is_true(&self.conditions, kind));
+        let state = Some(&self.allocated_resource_statuses.storage).filter(|state| state.ends_with("Infeasible"));
+        failed.map(|failed| failed.message.as_ref().unwrap_or(&failed.kind)).or(state).cloned()
+    }
 }
 
 impl Claim {
     /// Drops fields that are never read.
     pub(crate) fn slim(&mut self) {
-        keep(&mut self.metadata, &[], &[names::MEMBER, BOUND_BY_CONTROLLER]);
+        keep(&mut self.metadata, &[], &[names::MEMBER, BOUND_BY_CONTROLLER, AUTORESIZER]);
         self.metadata.owner_references = None;
     }
 
@@ -52,6 +89,25 @@ impl Claim {
             is_copy: self.spec.data_source.or(self.spec.data_source_ref).is_some(),
             is_reused: self.is_reused(),
             is_member: mark.is_some_and(|of| of == set),
+        })
+    }
+
+    /// Its size, as the core sees it.
+    pub(super) fn disk(&self, volume: &str, ordinal: u32) -> Option<lifecycle::Disk> {
+        let Self { metadata, spec, status } = self;
+        Some(lifecycle::Disk {
+            claim: metadata.name.clone()?,
+            uid: metadata.uid.clone()?,
+            version: metadata.resource_version.clone().unwrap_or_default(),
+            created: metadata.creation_timestamp.as_ref()?.0,
+            terminating: metadata.deletion_timestamp.is_some(),
+            volume: volume.to_owned(),
+            ordinal,
+            request: quantity::parse_bytes(&spec.resources.requests.storage).unwrap_or_default(),
+            capacity: quantity::parse_bytes(&status.capacity.storage).filter(|_| status.phase == "Bound"),
+            awaits_node: is_true(&status.conditions, "FileSystemResizePending").and_then(|pending| pending.last_transition_time),
+            error: status.resize_error(),
+            has_autoresizer: metadata.annotations.as_ref().is_some_and(|all| all.contains_key(AUTORESIZER)),
         })
     }
 

@@ -188,14 +188,26 @@ impl StatefulSet {
         self.ordinals().filter_map(volume).collect()
     }
 
-    /// The path of each container's data: where it mounts its first PVC.
-    fn data(&self) -> BTreeMap<String, String> {
-        let claims = self.spec.volume_claim_templates.iter().map(|template| &template.metadata.name);
-        let of = |container: &Mounting| {
-            let mount = claims.clone().find_map(|claim| container.volume_mounts.iter().find(|mount| mount.name == *claim))?;
-            Some((container.name.clone(), mount.mount_path.clone()))
-        };
-        self.spec.template.spec.containers.iter().filter_map(of).collect()
+    /// All PVCs of its pods. `find` returns the PVC of a name.
+    pub(crate) fn disks<C: Deref<Target = Claim>>(&self, find: impl Fn(&str) -> Option<C>) -> Vec<lifecycle::Disk> {
+        let set = self.name_any();
+        let volumes = self.spec.volume_claim_templates.iter().map(|template| &template.metadata.name);
+        let all = volumes.flat_map(|volume| self.ordinals().map(move |ordinal| (volume, ordinal)));
+        all.filter_map(|(volume, ordinal)| find(&format!("{volume}-{set}-{ordinal}"))?.disk(volume, ordinal)).collect()
+    }
+
+    fn mounts(&self) -> lifecycle::Mounts {
+        let mounts = self.spec.volume_claim_templates.iter().flat_map(|template| {
+            self.spec.template.spec.containers.iter().filter_map(move |container| {
+                let mount = container.volume_mounts.iter().find(|mount| mount.name == template.metadata.name)?;
+                Some(lifecycle::Mount {
+                    container: container.name.clone(),
+                    volume: mount.name.clone(),
+                    path: mount.mount_path.clone(),
+                })
+            })
+        });
+        lifecycle::Mounts(mounts.collect())
     }
 
     /// Whether it has these annotations, and none of those with `None`.
@@ -215,7 +227,7 @@ impl StatefulSet {
             ordered: self.spec.pod_management_policy != "Parallel",
             has_volumes: !self.spec.volume_claim_templates.is_empty(),
             claims: self.spec.volume_claim_templates.iter().map(|template| template.metadata.name.clone()).collect(),
-            data: self.data(),
+            mounts: self.mounts(),
             service: self.spec.service_name.clone(),
             ordinals: self.ordinals(),
             revision: Some(&self.status.update_revision).filter(|latest| self.is_observed() && !latest.is_empty()).cloned(),

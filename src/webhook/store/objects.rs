@@ -1,7 +1,7 @@
 //! The objects that questions are about, with only the fields that are needed.
 
 use guardian_core::admission::{Pod, StoredObject};
-use guardian_core::{names, retention};
+use guardian_core::{kubernetes, names, retention};
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::Pod as CorePod;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
@@ -39,6 +39,10 @@ pub(super) struct SlimSet {
 }
 
 impl SlimSet {
+    pub(super) fn has_volume(&self, name: &str) -> bool {
+        kubernetes::list(&self.spec, "/volumeClaimTemplates").iter().any(|template| kubernetes::name(template) == name)
+    }
+
     pub(super) fn known(self) -> StoredObject {
         let set = json!({"spec": self.spec});
         let number = |path: &str| set.pointer(path).and_then(Value::as_i64);

@@ -94,6 +94,12 @@ impl Store {
                     let sets = facts.sets.entry(namespace.to_owned()).or_default();
                     Ok(found.map(|set| sets.insert(name.clone(), set)).is_some())
                 }
+                Question::Claimant => {
+                    let Some((volume, name, set)) = self.claimant(namespace, &review.name).await? else { return Ok(false) };
+                    facts.sets.entry(namespace.to_owned()).or_default().insert(name.to_owned(), set.known());
+                    facts.claimant = Some((volume.to_owned(), name.to_owned()));
+                    Ok(true)
+                }
                 Question::Pod(name) => {
                     let api: Api<SlimPod> = Api::namespaced(self.client.clone(), namespace);
                     let found = if is_name(name) { api.get_opt(name).await? } else { None };
@@ -141,6 +147,21 @@ impl Store {
         };
         let decides_update = matches!(question, Question::Set(_) | Question::Controller);
         (is_api_overloaded && decides_update).then_some(ClusterFacts { is_api_overloaded, ..facts })
+    }
+
+    /// Splits the name of a PVC, `VOLUME-SET-ORDINAL`, and reads its StatefulSet. Both names may contain dashes.
+    async fn claimant<'n>(&self, namespace: &str, claim: &'n str) -> kube::Result<Option<(&'n str, &'n str, SlimSet)>> {
+        let api: Api<SlimSet> = Api::namespaced(self.client.clone(), namespace);
+        let Some((both, _)) = names::set_and_ordinal(claim) else { return Ok(None) };
+        for (at, _) in both.match_indices('-') {
+            if let (Some(volume), Some(name)) = (both.get(..at), both.get(at + 1..))
+                && is_name(name)
+                && let Some(set) = api.get_opt(name).await?.filter(|set| set.has_volume(volume))
+            {
+                return Ok(Some((volume, name, set)));
+            }
+        }
+        Ok(None)
     }
 
     /// The pods of a StatefulSet, and what its ledger says; `None` if it has none that can be read.

@@ -18,6 +18,7 @@ mod scale_ins;
 mod serving;
 mod testdata;
 mod updates;
+mod volumes;
 mod waits;
 
 use std::collections::BTreeMap;

@@ -4,7 +4,9 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 
-use crate::ledger::{Failures, Holder, LetIn, Outage, Shed, Shutdown, Snapshot, Start, State, TaskRun, TriggeredRule};
+use crate::ledger::{
+    Expansion, Failures, Holder, LetIn, Outage, Replacement, Shed, Shutdown, Snapshot, Start, State, TaskRun, TriggeredRule,
+};
 
 /// A change of the ledger.
 #[derive(Clone, Debug, PartialEq)]
@@ -85,6 +87,15 @@ pub enum Change {
     },
     /// Ends the restart of the whole cluster: no pod waits any more.
     Restarted,
+    /// Records the latest expansion of a PVC.
+    Expansion {
+        /// Name of the PVC.
+        claim: String,
+        /// `None` if the expansion is cancelled.
+        expansion: Option<Box<Expansion>>,
+    },
+    /// Acknowledges the replacement of a member's volumes, or ends it.
+    Replacement(Option<Box<Replacement>>),
     /// Clears the ledger: the StatefulSet is a new one with the same name, and none of the older one's data is left.
     NewLife,
 }
@@ -151,6 +162,11 @@ impl Change {
             Self::ShutDown(shutdown) => state.shutdown = shutdown.as_deref().cloned(),
             Self::LetIn { who, is_seed } => state.let_in(who.clone(), *is_seed),
             Self::Restarted => state.restart = None,
+            Self::Expansion { claim, expansion: Some(expansion) } => {
+                drop(state.expansions.insert(claim.clone(), (**expansion).clone()))
+            }
+            Self::Expansion { claim, expansion: None } => drop(state.expansions.remove(claim)),
+            Self::Replacement(replacement) => state.replacement = replacement.as_deref().cloned(),
             Self::NewLife => state.begin_anew(),
         }
     }

@@ -10,6 +10,7 @@ use super::step::Step;
 use super::target;
 use crate::ledger::{GivenUp, Ledger, Record, Start, State};
 use crate::lifecycle::observed::around::{BudgetChange, Repin, Reselect, Serve};
+use crate::lifecycle::observed::disk::Disk;
 use crate::lifecycle::observed::toggles::{MANY, Toggles};
 use crate::lifecycle::observed::{HandOver, Observed, Pod, ScaleIn, Volume};
 use crate::policy::{Hook, Hooks, Policy, Target, Update, When};
@@ -42,6 +43,8 @@ pub struct Decision {
 pub struct Upkeep {
     /// PVCs that hold the data of a member but are not marked yet.
     pub marks: Vec<Volume>,
+    /// PVCs whose request has to be raised, each with its new size in bytes.
+    pub expansions: Vec<(Disk, u64)>,
     /// Pods whose role label is wrong.
     pub roles: Vec<Relabel>,
     /// Finished hand-overs, whose Leases can be deleted.
@@ -158,6 +161,13 @@ impl View<'_> {
     pub(crate) fn container<'v>(&'v self, hook: &'v Hook, pod: &'v Pod) -> &'v str {
         let named = hook.container.as_deref().or_else(|| self.policy?.container.as_deref());
         named.unwrap_or(&pod.first_container)
+    }
+
+    /// Whether the policy's container has ended in this pod, and has not been started again yet.
+    pub(crate) fn has_crashed(&self, pod: &Pod) -> bool {
+        let name = self.policy.and_then(|policy| policy.container.as_ref()).unwrap_or(&pod.first_container);
+        let has_ended = pod.containers.get(name).is_some_and(|status| status.running_since.is_none() && !status.id.is_empty());
+        has_ended && !pod.terminating()
     }
 
     /// Whether the hook can run in this pod now.

@@ -4,11 +4,19 @@ use jiff::Timestamp;
 
 use crate::policy::{Amount, Condition, Rule, Threshold};
 
+/// The key of a rule for one pod.
+#[must_use]
+pub fn rule_key(rule: &str, pod_uid: &str) -> String {
+    format!("{rule}/{pod_uid}")
+}
+
 /// A value that a rule evaluates, in one pod.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Gauge {
     /// In percent of the limit if the rule's threshold is a percentage, else in the unit of the metric or resource.
     pub value: f64,
+    /// The limit at that time, such as the size of the file system.
+    pub limit: Option<f64>,
     /// When it was measured.
     pub at: Timestamp,
     /// Since when `when` has held, as far as this process has seen.
@@ -42,7 +50,7 @@ impl Gauge {
     #[must_use]
     pub fn absent(since: Option<Timestamp>, at: Timestamp) -> Self {
         let value = since.map_or(0.0, |since| at.duration_since(since).as_secs_f64());
-        Self { value, at, when_since: since, until_since: since.is_none().then_some(at) }
+        Self { value, limit: None, at, when_since: since, until_since: since.is_none().then_some(at) }
     }
 
     /// The gauge after a measurement. `None` if the rule wants a percentage and there is no limit, and for rules with `absent` or `cause`.
@@ -74,6 +82,7 @@ impl Gauge {
         let since = |holds: bool, before: Option<Timestamp>| holds.then(|| before.unwrap_or(at));
         Some(Self {
             value,
+            limit: measured.limit,
             at,
             when_since: since(holds, before.and_then(|before| before.when_since)),
             until_since: since(over, before.and_then(|before| before.until_since)),
@@ -120,6 +129,7 @@ mod tests {
     fn rule(until: Option<Until>) -> Rule {
         let when = Condition::Usage {
             usage: Usage::Memory,
+            volume: None,
             threshold: Threshold::Above(Amount::Percent(85.0)),
             during: Duration::from_secs(30),
         };

@@ -4,12 +4,14 @@
 //! |---|---|
 //! | `stateful_set` | the StatefulSet with its pods, nodes, volumes and running hooks |
 //! | `around` | its PodDisruptionBudgets and Services, and the changes that they need |
+//! | `disk` | the sizes of its PVCs, and where they are mounted |
 //! | `gauge` | the values that rules measure in a pod |
 //! | `resources` | the requests and limits of containers |
 //! | `toggles` | how often the readiness of a pod has changed |
 //! | `writes` | whether the database accepts writes |
 
 pub(super) mod around;
+pub(super) mod disk;
 pub(super) mod gauge;
 pub(super) mod resources;
 mod stateful_set;

@@ -8,6 +8,7 @@ use jiff::{SignedDuration, Timestamp};
 use serde_json::Value;
 
 use super::around::{Budget, Service, ShedRequest};
+use super::disk::{Disk, Mounts};
 use super::gauge::Gauge;
 use super::resources::{Resizing, Resources};
 use super::toggles::Toggles;
@@ -30,6 +31,8 @@ pub struct Observed {
     pub departed: BTreeMap<u32, Departed>,
     /// The PVCs of its pods by ordinal: the first one of each pod. Empty if the StatefulSet has none.
     pub volumes: BTreeMap<u32, Volume>,
+    /// All PVCs of the pods within the current replicas.
+    pub disks: Vec<Disk>,
     /// What this process has learned about the roles of its pods, by ordinal.
     pub roles: BTreeMap<u32, RoleReport>,
     /// The roles that a pod had and none has now, with the time since when, as far as this process has seen it.
@@ -123,8 +126,8 @@ pub struct Set {
     pub has_volumes: bool,
     /// Their names.
     pub claims: Vec<String>,
-    /// Mount path of the data by container name: that of the first of these volumes that the container mounts.
-    pub data: BTreeMap<String, String>,
+    /// Where the containers mount these volumes.
+    pub mounts: Mounts,
     /// `spec.serviceName`; empty if it has none.
     pub service: String,
     /// The ordinals of its pods: `spec.replicas` of them, from `spec.ordinals.start` on.

@@ -8,6 +8,7 @@
 //! | `failover` | the promotion of a replica after the primary is lost |
 //! | `follow` | replicas that have to follow a new primary |
 //! | `fence` | pods on lost nodes |
+//! | `replace` | the replacement of a member's volumes |
 //! | `hand_over` | the switchover before a pod with a role is evicted |
 //! | `scale_in`, `leave`, `shutdown` | requests for fewer replicas, or for none |
 //! | `update`, `window` | rolling updates, and the times at which they are allowed |
@@ -24,6 +25,7 @@ pub(super) mod hand_over;
 pub(super) mod leave;
 mod recreate;
 mod reinit;
+pub mod replace;
 pub(super) mod resize;
 pub(super) mod restart;
 pub(super) mod rules;

@@ -23,12 +23,11 @@ use crate::lifecycle::driver::step::Step;
 use crate::lifecycle::driver::view::{MAX_BACKOFF, Next, View, later, note, step};
 use crate::lifecycle::driver::{attempt, data_origin, repeats, target};
 use crate::lifecycle::observed::Pod;
-use crate::lifecycle::observed::gauge::Gauge;
+use crate::lifecycle::observed::gauge::{Gauge, rule_key};
 use crate::policy::{Action, Budget, Condition, Growth, Resource, Rule};
-use crate::reason;
+use crate::{quantity, reason};
 
 pub use freeze::thaws;
-pub use key::rule_key;
 use key::{NAME, rule_of, subject};
 
 // More memory runs nothing in the pod, and may be what a task needs to end.
@@ -72,7 +71,9 @@ fn trigger(view: &View<'_>, rule: &Rule, pod: &Pod, left: &mut usize) -> Option<
     let key = rule_key(&rule.name, &pod.uid);
     let gauge = gauge(view, rule, pod, false)?;
     let since = gauge.when_since?;
-    let is_due = view.now >= later(since, during(rule)) && is_fresh(view, &gauge);
+    // A full disk may have caused the crash, and then no further measurement comes.
+    let cannot_wait = matches!(rule.actions.first(), Some(Action::Expand(_))) && view.has_crashed(pod);
+    let is_due = (cannot_wait || view.now >= later(since, during(rule))) && is_fresh(view, &gauge);
     if view.ledger.rules.contains_key(&key) || !is_due {
         return None;
     }
@@ -201,6 +202,12 @@ fn act(view: &View<'_>, key: &str, triggered: &TriggeredRule, (rule, action): (&
         },
         Action::Recreate => return Some(recreate(view, key, triggered, rule, pod)),
         Action::Resize(growths) => return Some(resize(view, key, triggered, growths, pod)),
+        // `upkeep::expansion` takes the steps.
+        Action::Expand(growth) => {
+            let what = format!("the PVC may grow in steps up to {}", quantity::size(growth.max));
+            let record = record(view, triggered, "continues", Verdict::Noted, &what);
+            return Some(change(key, RuleChange::Acted { at: view.now, shed: None, ran: false }, Some(record)));
+        }
         Action::Freeze => FREEZE.to_owned(),
     };
     run(view, &format!("{}do{}", subject(key, triggered), triggered.actions), triggered, &hook, pod)

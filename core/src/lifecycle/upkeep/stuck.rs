@@ -4,7 +4,7 @@ use jiff::{SignedDuration, Timestamp};
 
 use crate::lifecycle::driver::view::{Decision, View, later};
 use crate::lifecycle::observed::{Observed, Pod};
-use crate::pending::Kind;
+use crate::pending::{Kind, is_stranded, stranded_advice};
 use crate::reason::Hold;
 
 const NAME: &str = "pods";
@@ -20,7 +20,7 @@ const SAY_MORE: [Hold; 4] = [Hold::NotFenced, Hold::VolumeAttached, Hold::Cluste
 /// Reports such pods, and schedules another pass for when one may have become such.
 pub(crate) fn report(view: &View<'_>, decision: &mut Decision) {
     for pod in view.observed.pods.values() {
-        let Some((since, reason, why)) = stopping(view, pod).or_else(|| starting(pod)) else { continue };
+        let Some((since, reason, why)) = stopping(view, pod).or_else(|| starting(view, pod)) else { continue };
         if view.now < later(since, LONG) {
             decision.look_again(later(since, LONG));
             continue;
@@ -36,14 +36,22 @@ pub(crate) fn report(view: &View<'_>, decision: &mut Decision) {
     }
 }
 
-fn starting(pod: &Pod) -> Option<(Timestamp, Hold, String)> {
+fn starting(view: &View<'_>, pod: &Pod) -> Option<(Timestamp, Hold, String)> {
     let pending = pod.pending.as_ref()?;
     // It waits until the controller lets it start.
     if pod.init.as_ref().is_some_and(|init| init.running_since.is_some()) {
         return None;
     }
     let (since, obstacle) = (pending.since, &pending.obstacle);
-    let why = format!("pod {} has not started since {}: {}; {}", pod.name, at(since), obstacle.what, obstacle.then);
+    let advice =
+        is_stranded(&obstacle.what).then(|| stranded_advice(&view.observed.namespace, &view.observed.set.name, &pod.name));
+    let why = format!(
+        "pod {} has not started since {}: {}; {}",
+        pod.name,
+        at(since),
+        obstacle.what,
+        advice.as_ref().unwrap_or(&obstacle.then)
+    );
     Some((since, Hold::PodPending, why))
 }
 

@@ -20,7 +20,7 @@ fn rule(when: Condition) -> Rule {
 }
 
 fn of_usage(usage: policy::Usage) -> Rule {
-    rule(Condition::Usage { usage, threshold: Threshold::Above(Amount::Percent(1.0)), during: Duration::ZERO })
+    rule(Condition::Usage { usage, volume: None, threshold: Threshold::Above(Amount::Percent(1.0)), during: Duration::ZERO })
 }
 
 fn of_rate(window: u64, threshold: Threshold<f64>) -> Rule {

@@ -57,9 +57,9 @@ impl Check<'_> {
             self.doubt(format!("{path}.do"), recreate.referenced, Problem::RecreatedOnFullDisk);
         }
         let resizes = rule.actions.value.iter().any(|action| matches!(action.value, schema::Action::Resize));
-        let growths = rule.resize.map(|resize| self.growths(&format!("{path}.resize"), resize, resizes));
+        let resize = rule.resize.map(|resize| self.resize(&format!("{path}.resize"), resize, resizes, when.as_ref()));
         let actions = rule.actions.value.into_iter().enumerate();
-        let actions = actions.map(|(n, a)| self.action(&format!("{path}.do[{n}]"), a, growths.as_ref())).collect();
+        let actions = actions.map(|(n, a)| self.action(&format!("{path}.do[{n}]"), a, resize.as_ref())).collect();
         let undo = rule.undo.unwrap_or_default().into_iter().enumerate();
         let undo = undo.map(|(n, undo)| self.task_name(format!("{path}.undo[{n}].run"), undo.run)).collect();
         let budget = rule.budget.map(|budget| Budget {
@@ -71,6 +71,10 @@ impl Check<'_> {
 
     fn condition(&mut self, path: &str, condition: Spanned<schema::Condition>) -> Option<Condition> {
         let Spanned { value: c, referenced: at } = condition;
+        if let Some(volume) = &c.volume {
+            let is_disk = c.usage.as_ref().is_some_and(|usage| usage.value == Usage::Disk);
+            self.needs(format!("{path}.volume"), volume.referenced, is_disk, "volume", "`usage: disk`");
+        }
         match (&c.usage, &c.metric, &c.cause) {
             (Some(_), None, None) | (None, Some(_), None) => self.value(path, at, c),
             (None, None, Some(_)) => self.cause(path, c),
@@ -91,7 +95,8 @@ impl Check<'_> {
             self.not_here(path, "a usage", "it belongs to a `metric`", &keys);
             let usage = usage.value;
             let threshold = self.threshold(path, at, (c.above, c.below), Measure::Usage(usage))?;
-            return Some(Condition::Usage { usage, threshold, during });
+            let volume = c.volume.map(|volume| self.label(format!("{path}.volume"), volume));
+            return Some(Condition::Usage { usage, volume, threshold, during });
         }
         let metric = c.metric?;
         let name = metric.value;
@@ -244,15 +249,36 @@ impl Check<'_> {
     }
 
     /// Checks how far `resize` goes. `used` says whether the rule has it in `do`.
-    fn growths(&mut self, path: &str, resize: Spanned<schema::Resize>, used: bool) -> BTreeMap<Resource, Growth> {
-        let Spanned { value: schema::Resize { cpu, memory }, referenced: at } = resize;
+    fn resize(&mut self, path: &str, resize: Spanned<schema::Resize>, used: bool, when: Option<&Condition>) -> Action {
+        let Spanned { value: schema::Resize { cpu, memory, disk }, referenced: at } = resize;
         self.needs(path, at, used, "resize", "`resize` in `do`: the action that it bounds");
+        if let Some(disk) = disk {
+            let others = [("cpu", Spanned::place(&cpu)), ("memory", Spanned::place(&memory))];
+            self.not_here(path, "disk", "a full volume says nothing about it, so write a second rule", &others);
+            return self.expansion(&format!("{path}.disk"), disk, when);
+        }
         if cpu.is_none() && memory.is_none() {
             self.error(path, at, Problem::NoResource);
         }
         let given = [(Resource::Cpu, cpu), (Resource::Memory, memory)];
         let given = given.into_iter().filter_map(|(resource, growth)| Some((resource, growth?)));
-        given.filter_map(|(of, growth)| Some((of, self.growth(&format!("{path}.{}", of.as_str()), growth.value, of)?))).collect()
+        let growths =
+            given.filter_map(|(of, growth)| Some((of, self.growth(&format!("{path}.{}", of.as_str()), growth.value, of)?)));
+        Action::Resize(growths.collect())
+    }
+
+    /// Checks `resize.disk`. Only a percentage falls when the volume grows, so any other condition would expand it to its `max`.
+    fn expansion(&mut self, path: &str, disk: Spanned<schema::Growth>, when: Option<&Condition>) -> Action {
+        let is_percentage = |when: &Condition| {
+            matches!(when, Condition::Usage { usage: Usage::Disk, threshold: Threshold::Above(Amount::Percent(_)), .. })
+        };
+        let needed = "a percentage of the volume in `when`, such as {usage: disk, above: 80%}";
+        self.needs(path, disk.referenced, when.is_none_or(is_percentage), "disk", needed);
+        let max = self.volume_size(format!("{path}.max"), &disk.value.max);
+        let amount = disk.value.by.as_ref().filter(|by| !by.value.0.ends_with('%'));
+        let has_step = amount.is_none_or(|by| self.volume_size(format!("{path}.by"), by).is_some());
+        let growth = max.filter(|_| has_step).and_then(|_| self.growth(path, disk.value, Resource::Memory));
+        Action::Expand(growth.unwrap_or(Growth { by: STRIDE, max: 0 }))
     }
 
     fn growth(&mut self, path: &str, growth: schema::Growth, of: Resource) -> Option<Growth> {
@@ -280,7 +306,7 @@ impl Check<'_> {
         Some(Growth { by: stride?, max: max? })
     }
 
-    fn action(&mut self, path: &str, action: Spanned<schema::Action>, growths: Option<&BTreeMap<Resource, Growth>>) -> Action {
+    fn action(&mut self, path: &str, action: Spanned<schema::Action>, resize: Option<&Action>) -> Action {
         let at = action.referenced;
         let hooks = &self.declared.hooks;
         let (there, what, needed) = match &action.value {
@@ -289,7 +315,7 @@ impl Check<'_> {
             schema::Action::Switchover => (hooks.contains("switchover"), "switchover", "`hooks.switchover`"),
             schema::Action::Freeze => (hooks.contains("freeze"), "freeze", "`hooks.freeze`"),
             schema::Action::Resize => (
-                growths.is_some(),
+                resize.is_some(),
                 "resize",
                 "`resize` in the rule: the resources to raise, each with its `max`, such as {memory: {by: 25%, max: 2Gi}}",
             ),
@@ -300,7 +326,7 @@ impl Check<'_> {
             schema::Action::Shed => Action::Shed,
             schema::Action::Rejoin => Action::Rejoin,
             schema::Action::Recreate => Action::Recreate,
-            schema::Action::Resize => Action::Resize(growths.cloned().unwrap_or_default()),
+            schema::Action::Resize => resize.cloned().unwrap_or(Action::Resize(BTreeMap::new())),
             schema::Action::Switchover => Action::Switchover,
             schema::Action::Freeze => Action::Freeze,
             schema::Action::Run(task) => Action::Run(self.task_name(format!("{path}.run"), task)),

@@ -55,6 +55,8 @@ rules:
 - {name: mute, when: {metric: redis_connected_clients, absent: true, for: 2m}, do: [recreate]}
 - {name: errors, when: {metric: redis_errors_total, rate: 5m, above: 0.5}, until: {below: 0.1, for: 1m}, do: [{run: throttle}]}
 - {name: idle, when: {usage: memory, below: 512Mi}, until: {above: 1Gi}, do: [{run: unthrottle}]}
+- {name: wal, when: {usage: disk, volume: wal, above: 80%}, do: [resize], resize: {disk: {by: 10Gi, max: 1Ti}}}
+volumes: {data: {size: 200Gi}}
 tasks:
   throttle: {command: [redis-cli, config, set, maxclients, "100"]}
   unthrottle: {command: [redis-cli, config, set, maxclients, "10000"]}

@@ -65,6 +65,7 @@ const TABLES: [(&str, &[Part]); 3] = [
             ("rules[].when.", "Condition", None),
             ("traffic.", "Traffic", None),
             ("update.", "Update", None),
+            ("volumes.NAME.", "Volume", None),
             ("drill.", "Drill", None),
         ],
     ),

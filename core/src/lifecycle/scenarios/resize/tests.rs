@@ -43,8 +43,13 @@ impl Example {
             let since = self.observed.gauges.get(&key).filter(|gauge| gauge.when_since.is_some() == beyond);
             let since = since.and_then(|gauge| gauge.when_since.or(gauge.until_since)).or(Some(self.now));
             let value = if beyond { 2.0 } else { 0.0 };
-            let gauge =
-                Gauge { value, at: self.now, when_since: since.filter(|_| beyond), until_since: since.filter(|_| !beyond) };
+            let gauge = Gauge {
+                value,
+                limit: None,
+                at: self.now,
+                when_since: since.filter(|_| beyond),
+                until_since: since.filter(|_| !beyond),
+            };
             self.observed.gauges.insert(key, gauge);
             (0..10).for_each(|_| drop(self.pass()));
             self.later(5);
@@ -158,7 +163,7 @@ fn it_is_written_down_then_asked_for_once_and_has_succeeded_when_the_kubelet_has
 fn it_is_written_before_it_is_asked_for() {
     let mut example = example();
     let key = rule_key("pressure", &example.observed.pods[&1].uid);
-    let gauge = Gauge { value: 2.0, at: example.now, when_since: Some(example.now), until_since: None };
+    let gauge = Gauge { value: 2.0, limit: None, at: example.now, when_since: Some(example.now), until_since: None };
     example.observed.gauges.insert(key, gauge);
     let steps: Vec<_> = (0..3).map(|_| example.pass().steps.remove(0)).collect();
     assert!(matches!(steps[..], [Step::Note { .. }, Step::Open { .. }, Step::Resize { .. }]), "{steps:#?}");

@@ -42,6 +42,7 @@ pub(super) fn gauge(
     let last = recent.last().copied();
     Some(Gauge {
         value: f64::from(u32::try_from(recent.len()).unwrap_or(u32::MAX)),
+        limit: None,
         at: view.now,
         when_since: last.filter(|_| holds),
         until_since: last.is_none().then_some(view.now),

@@ -7,12 +7,6 @@ use crate::ledger::{State, TriggeredRule};
 /// Name of the scenario.
 pub(super) const NAME: &str = "rule";
 
-/// The key of a rule for one pod.
-#[must_use]
-pub fn rule_key(rule: &str, pod_uid: &str) -> String {
-    format!("{rule}/{pod_uid}")
-}
-
 /// Prefix of the ids of a rule's episodes. It differs each time the rule is triggered, because a runner never starts anything twice with the same
 /// id. It is short, because the name of a task precedes it in the id of a run, which has at most 100 characters.
 pub(super) fn subject(key: &str, triggered: &TriggeredRule) -> String {

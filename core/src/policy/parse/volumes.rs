@@ -1,0 +1,33 @@
+//! Checks the sizes of volumes.
+
+use std::collections::BTreeMap;
+
+use super::Check;
+use crate::policy::problem::Problem;
+use crate::policy::schema;
+use crate::policy::schema::value::{Scalar, Spanned};
+use crate::quantity;
+
+/// A smaller size is a mistake, such as `200` for `200Gi`.
+const SMALLEST: u64 = 1 << 20;
+
+impl Check<'_> {
+    pub(super) fn volumes(&mut self, volumes: Option<BTreeMap<String, schema::Volume>>) -> BTreeMap<String, u64> {
+        let checked = volumes.into_iter().flatten().filter_map(|(name, volume)| {
+            let path = format!("volumes.{name}");
+            let name = self.label(path.clone(), Spanned { value: name, referenced: volume.size.referenced });
+            Some((name, self.volume_size(format!("{path}.size"), &volume.size)?))
+        });
+        checked.collect()
+    }
+
+    /// Reads a size in bytes.
+    pub(super) fn volume_size(&mut self, path: String, size: &Spanned<Scalar>) -> Option<u64> {
+        let bytes = quantity::parse_bytes(&size.value.0).filter(|bytes| *bytes >= SMALLEST);
+        if bytes.is_none() {
+            let problem = Problem::NotAnAmount(size.value.0.clone(), "a size of at least 1Mi with its unit, such as 200Gi");
+            self.error(path, size.referenced, problem);
+        }
+        bytes
+    }
+}
