@@ -5,10 +5,10 @@
 mod pod;
 
 use std::fs;
-use std::io::{BufRead, BufReader};
-use std::process::Child;
+use std::io::{BufRead, BufReader, Read, Write};
+use std::process::{Child, Stdio};
 
-use guardian_hook::protocol::{EMPTY_COMMAND, MAX_TAIL, Outcome, Request, RunResult, Streamed};
+use guardian_hook::protocol::{EMPTY_COMMAND, MAX_TAIL, Outcome, Request, RunResult, Streamed, frame};
 use pod::{Pod, command, exited, outcome, script, until, watches};
 
 fn streamed(run_id: &str, text: &str) -> Request {
@@ -111,4 +111,27 @@ fn a_command_without_words_attaches_and_keeps_a_run_from_being_started_later() {
     assert_eq!(pod.run(&command("s", &[])).result, never);
     assert_eq!(pod.sh("s", "echo y >> starts").result, never);
     assert_eq!(pod.read("starts"), "x\n");
+}
+
+#[test]
+fn raw_output_arrives_byte_for_byte_and_the_runner_stays_until_the_client_has_it() {
+    let pod = Pod::new();
+    let request = Request { raw: true, ..streamed("r", "head -c 3000000 /dev/urandom | tee written") };
+    let mut runner = pod.command("run").stdin(Stdio::piped()).spawn().unwrap();
+    let mut connection = runner.stdin.take().unwrap();
+    connection.write_all(&frame(&request).unwrap()).unwrap();
+    let (mut output, mut received) = (BufReader::new(runner.stdout.take().unwrap()), Vec::new());
+    let ended: Outcome = loop {
+        let mut line = String::new();
+        output.read_line(&mut line).unwrap();
+        let Ok(Streamed::Raw { length }) = serde_json::from_str(&line) else { break serde_json::from_str(&line).unwrap() };
+        output.by_ref().take(length).read_to_end(&mut received).unwrap();
+    };
+    assert_eq!(ended.result, exited(0));
+    assert!(received == fs::read(pod.path("written")).unwrap(), "{} bytes", received.len());
+    // Another run gives a runner that does not wait the time to end.
+    pod.sh("other", "sleep 0.2");
+    assert!(runner.try_wait().unwrap().is_none());
+    drop(connection);
+    assert!(runner.wait().unwrap().success());
 }

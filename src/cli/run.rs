@@ -37,6 +37,9 @@ use report::{Done, End};
 /// `retries`, and with GUARDIAN_REASON=Requested. `guardian history` records who ran it. While it runs, the guardian starts nothing else in that pod.
 /// It is refused if the guardian is already running something there, or if the StatefulSet is on hold.
 ///
+/// A task named `dump` without a `target` runs in a replica that has caught up, or else in the primary. If it exits with code 75 and
+/// no standard output, the next pod is tried.
+///
 /// Interrupting `guardian run` does not stop the command: it continues in the pod until it ends or its timeout is reached.
 ///
 /// You need permission to exec into the pods, to read the StatefulSet, its pods, the policies and their approvals, and to write ConfigMaps in the
@@ -88,8 +91,7 @@ fn refused(refused: Refused) -> Failure {
 pub(super) fn run(args: &Args, connection: &Connection) -> Result<u8, Failure> {
     cluster::run(connection, async |cluster| {
         let mut caller = Caller::new(args, cluster).await?;
-        let ordinals =
-            command::pods(caller.view.observed(), &caller.policy, &caller.command, args.pod.as_deref()).map_err(refused)?;
+        let ordinals = caller.pods().await?;
         if args.dry_run {
             return caller.rehearse(&ordinals).await;
         }
@@ -144,9 +146,29 @@ impl<'a> Caller<'a> {
         process::now().saturating_add(self.ahead).unwrap_or(Timestamp::MAX)
     }
 
+    /// Whether the command is a dump for which neither the user nor the policy has chosen among several pods.
+    fn chooses_source(&self) -> bool {
+        let is_open = self.args.pod.is_none() && self.command.hook.target.is_none();
+        self.command.name == command::DUMP && is_open && self.observed().set.ordinals.len() > 1
+    }
+
+    /// The ordinals of the pods in which the command runs. For a dump, they are alternatives.
+    async fn pods(&self) -> Result<Vec<u32>, Failure> {
+        if !self.chooses_source() {
+            return command::pods(self.observed(), &self.policy, &self.command, self.args.pod.as_deref()).map_err(refused);
+        }
+        let state = ledger::read(&self.cluster, self.key()).await?.state;
+        let mut sources = command::dump_sources(self.observed(), &self.policy, &state, &self.asked()).map_err(refused)?;
+        if self.args.dry_run {
+            sources.truncate(1);
+        }
+        Ok(sources)
+    }
+
     /// Runs the command in one pod after another, up to the first failure. If a signal arrives in between, returns the exit code for it.
     async fn run_all(&mut self, ordinals: &[u32], done: &mut Vec<Done>) -> Result<Option<u8>, Failure> {
         let mut signals = Signals::new()?;
+        let are_alternatives = self.chooses_source();
         for ordinal in ordinals {
             if let Some(number) = signals.recv().now_or_never() {
                 return Ok(Some(128 + number));
@@ -156,7 +178,7 @@ impl<'a> Caller<'a> {
                 self.view = look(&self.args.set, &self.cluster, &self.namespace).await?;
             }
             let ended = self.carry_out(*ordinal, ordinals.len() > 1, &mut signals).await?;
-            let goes_on = ended.exit_code() == 0;
+            let goes_on = if are_alternatives { ended.has_declined() } else { ended.exit_code() == 0 };
             done.push(ended);
             if !goes_on {
                 break;

@@ -17,6 +17,8 @@ pub(crate) const SHUTDOWN: &str = "shutdown";
 /// The scenario of a start after all members may have been lost, and the hook of the one that starts first.
 pub(crate) const RESTART: &str = "restart";
 
+/// The task that writes a dump to its standard output.
+pub(crate) const DUMP: &str = "tasks.dump";
 /// The action that evicts a pod, where other episodes name a hook.
 pub(crate) const RECREATE: &str = "recreate";
 /// The hook that runs once the pod of a member that has left is gone.

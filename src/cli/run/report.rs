@@ -12,6 +12,9 @@ use super::super::table::Output;
 use super::Caller;
 use crate::controller::Order;
 
+/// The exit code with which a dump leaves the work to another pod (`EX_TEMPFAIL`).
+const DECLINED: u8 = 75;
+
 /// A run and how it ended.
 pub(super) struct Done {
     pub(super) order: Order,
@@ -37,6 +40,11 @@ impl Done {
             End::Ended(outcome) => Some(exit(&outcome.result)),
             End::Lost(_) | End::Interrupted(_) => None,
         }
+    }
+
+    /// Whether the command has left the work to another pod, before it wrote any standard output.
+    pub(super) fn has_declined(&self) -> bool {
+        self.exit() == Some(DECLINED) && matches!(&self.end, End::Ended(outcome) if outcome.stdout.text.is_empty())
     }
 
     /// Exit code of `guardian run`.

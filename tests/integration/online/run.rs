@@ -348,3 +348,30 @@ fn the_ledger_that_somebody_else_writes_at_the_same_moment_is_read_again() {
     let unclaimed = world.guardian(&["run", "db", "nightly"]);
     assert_eq!((unclaimed.code, world.api.executed().len()), (Some(1), 1), "{}", unclaimed.stderr);
 }
+
+#[test]
+fn a_dump_runs_in_a_ready_replica_and_in_the_primary_only_if_the_replicas_decline() {
+    let exits = |code, stdout| Scene { says: Vec::new(), curtain: Curtain::Outcome(RunResult::Exited { code }, stdout) };
+    let cases = [
+        (vec![exits(0, "rows")], vec!["db-0"], 0),
+        (vec![exits(75, ""), exits(0, "rows")], vec!["db-0", "db-2"], 0),
+        (vec![exits(75, ""), exits(75, "")], vec!["db-0", "db-2"], 75),
+        (vec![exits(75, "some rows")], vec!["db-0"], 75),
+        (vec![exits(1, "")], vec!["db-0"], 1),
+    ];
+    for (scenes, pods, code) in cases {
+        let world = world(3);
+        world.policy("apiVersion: stateful-guardian.io/v1alpha1\nkind: GuardianPolicy\nrole: {command: [role]}\ntasks: {dump: {command: [dump]}}\n");
+        let set = world.stored("db")["metadata"]["uid"].clone();
+        let (mut unready, mut primary) = (pod(&set, 1), pod(&set, 2));
+        unready["status"]["conditions"][0]["status"] = json!("False");
+        primary["metadata"]["labels"][names::ROLE] = json!("primary");
+        world.put("v1", "pods", "shop", "db-1", unready);
+        world.put("v1", "pods", "shop", "db-2", primary);
+        scenes.into_iter().for_each(|scene| world.api.plays(scene));
+        let done = world.guardian(&["run", "db", "dump"]);
+        assert_eq!(done.code, Some(code), "{}", done.stderr);
+        assert_eq!(world.api.executed().into_iter().map(|(pod, _)| pod).collect::<Vec<_>>(), pods);
+        assert!(!world.told().concat().contains("rows"), "the history has data: {:?}", world.told());
+    }
+}

@@ -11,6 +11,7 @@ use super::scenario::{OpenEpisode, RunsIn};
 use super::step::Step;
 use super::target;
 use super::view::{MAX_BACKOFF, Next, View, later, step};
+use crate::ledger::names::DUMP;
 use crate::ledger::{Episode, Record, Run, Verdict};
 use crate::lifecycle::observed::{Loss, Pod, RunEnd};
 use crate::policy::Hook;
@@ -233,6 +234,8 @@ fn judge(hook: &str, outcome: &Outcome) -> End {
         _ if outcome.survivors > 0 => {
             End::Unknown(format!("{words}, but the runner could not end all of its processes ({} are left)", outcome.survivors))
         }
+        // The standard output of a dump is the user's data, which must reach neither the history nor an Event.
+        _ if hook == DUMP => End::Failed(format!("{words}{}", probe::last_words(&outcome.stderr.text))),
         _ => End::Failed(format!("{words}{}", last_words(outcome))),
     }
 }

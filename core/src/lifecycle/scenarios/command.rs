@@ -10,7 +10,7 @@ use guardian_hook::protocol::Outcome;
 use jiff::{SignedDuration, Timestamp};
 
 use super::recreate;
-use crate::ledger::names::{COMMAND, RECREATE};
+use crate::ledger::names::{self, COMMAND, RECREATE};
 use crate::ledger::{Episode, Start, State, Verdict};
 use crate::lifecycle::driver::attempt::{self, HookEnd, HookState};
 use crate::lifecycle::driver::effect::Effect;
@@ -20,6 +20,7 @@ use crate::lifecycle::driver::step::Step;
 use crate::lifecycle::driver::target;
 use crate::lifecycle::driver::view::{Next, View, later, step};
 use crate::lifecycle::observed::{Observed, Pod};
+use crate::lifecycle::upkeep::roles;
 use crate::policy::{Hook, HookKind, OnFailure, Policy, Target, When};
 use crate::reason;
 
@@ -28,6 +29,9 @@ pub(crate) const SCENARIO: Scenario =
 
 /// Name of the scenario.
 pub const NAME: &str = COMMAND;
+
+/// The task that writes a dump. Without a `target`, it runs in a replica if it can: see [`dump_sources`].
+pub const DUMP: &str = names::DUMP;
 
 /// How long the controller leaves a command to its requester before it asks the runner too. The requester connects within 10 s of the claim or
 /// not at all, and the runner waits for the request for another 10 s. The rest allows for clocks that differ.
@@ -205,6 +209,33 @@ pub fn pods(observed: &Observed, policy: &Policy, command: &Command, pod: Option
             view.first(&command.hook, &holders).ok_or_else(|| Refused::NoRole(role.clone())).and_then(one)
         }
     }
+}
+
+/// The ordinals of the pods that can make a dump now, the best one first and the primary last. Pods that are not ready, still have to join,
+/// or are busy are left out.
+///
+/// # Errors
+/// If no pod is left.
+pub fn dump_sources(observed: &Observed, policy: &Policy, ledger: &State, asked: &Asked<'_>) -> Result<Vec<u32>, Refused> {
+    let primary = roles::primary(observed, policy);
+    let mut ordinals: Vec<u32> = observed.set.ordinals.clone().rev().collect();
+    ordinals.sort_by_key(|ordinal| Some(*ordinal) == primary);
+    let check = |ordinal: u32| {
+        claim(observed, policy, ledger, ordinal, asked)?;
+        let is_ready = observed.pods.get(&ordinal).is_some_and(Pod::serves);
+        let is_in_sync = Some(ordinal) == primary || !roles::joins(observed, policy, ledger, ordinal);
+        if is_ready && is_in_sync {
+            return Ok(ordinal);
+        }
+        let why =
+            "is not ready, or has not caught up, and no other pod can make the dump. To use it anyway, select it with --pod";
+        Err(Refused::NotNow { pod: observed.pod_name(ordinal), why: why.to_owned() })
+    };
+    let sources: Vec<u32> = ordinals.iter().filter_map(|ordinal| check(*ordinal).ok()).collect();
+    if sources.is_empty() {
+        check(ordinals.last().copied().unwrap_or(observed.set.ordinals.start))?;
+    }
+    Ok(sources)
 }
 
 /// A request to run a command.
