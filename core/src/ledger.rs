@@ -147,6 +147,9 @@ pub struct State {
     /// The latest snapshot of its volumes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub snapshot: Option<Snapshot>,
+    /// The revision whose update has got the snapshot that `update.snapshot` asks for.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub snapshotted_for: Option<String>,
     /// The pods that have the roles that only one pod has at a time, or had them last, by role.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub holders: BTreeMap<String, Holder>,

@@ -54,6 +54,10 @@ pub const ALLOW_DELETION: &str = "stateful-guardian.io/allow-deletion";
 pub const SNAPSHOT: &str = "stateful-guardian.io/snapshot";
 /// VolumeSnapshot label: the name of that StatefulSet.
 pub const SNAPSHOT_OF: &str = "stateful-guardian.io/snapshot-of";
+/// VolumeSnapshot label: the task that has requested it, or `before.update`. The guardian deletes only VolumeSnapshots that have this label.
+pub const SNAPSHOT_SERIES: &str = "stateful-guardian.io/snapshot-series";
+/// VolumeSnapshot annotation: its snapshot has succeeded, and had this number of VolumeSnapshots.
+pub const SNAPSHOT_COMPLETE: &str = "stateful-guardian.io/snapshot-complete";
 
 /// PVC label with the name of a pod: its volume. A VolumeGroupSnapshot selects the volumes of one pod by it.
 pub const CLAIM_OF: &str = "stateful-guardian.io/volume-of";

@@ -76,13 +76,13 @@ rules:
 - apiGroups: [""]
   resources: [persistentvolumeclaims]
   verbs: [patch]
-# `guardian snapshot`.
+# Snapshots. `delete` is only for the key `keep` of a policy.
 - apiGroups: [snapshot.storage.k8s.io]
   resources: [volumesnapshots]
-  verbs: [get, list, create, patch]
+  verbs: [get, list, create, patch, delete]
 - apiGroups: [groupsnapshot.storage.k8s.io]
   resources: [volumegroupsnapshots]
-  verbs: [get, create]
+  verbs: [get, create, delete]
 # The ledgers. Their names vary, so RBAC cannot restrict the rights to them. A ledger is deleted only after its StatefulSet and the PVCs.
 - apiGroups: [""]
   resources: [configmaps]

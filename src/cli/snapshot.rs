@@ -26,12 +26,14 @@ use crate::known::{of_snapshot, time};
 ///
 /// You need permission to read the StatefulSet, its pods, the policies and their approvals, and to write ConfigMaps in the namespace.
 #[derive(Debug, clap::Args)]
-#[command(after_help = "Exit codes: 0 if every volume was snapshotted, and frozen if the policy has a `freeze` hook; else 1.
+#[command(
+    after_help = "Exit codes: 0 if every VolumeSnapshot is ready to use, and its data was frozen if the policy has a `freeze` hook; else 1.
 
 Examples:
   guardian snapshot -n shop redis
   guardian snapshot -n shop redis --pod redis-2
-  kubectl get volumesnapshots -n shop -l stateful-guardian.io/snapshot=20261121-120000")]
+  kubectl get volumesnapshots -n shop -l stateful-guardian.io/snapshot=20261121-120000"
+)]
 pub(super) struct Args {
     /// The StatefulSet
     #[arg(value_parser = cluster::set_name)]
@@ -126,13 +128,16 @@ impl Args {
 
     /// Waits until it is over, and says why if it does not begin.
     async fn wait(&self, cluster: &Cluster, namespace: &str, (set_uid, name): (&str, &str)) -> Result<Snapshot, Failure> {
-        let mut said = String::new();
+        let (mut said, mut was_pending) = (String::new(), false);
         loop {
             let state = ledger::read(cluster, (namespace, &self.set, set_uid)).await?.state;
             let snapshot = state.snapshot.filter(|snapshot| snapshot.name == name);
             let snapshot = snapshot.ok_or_else(|| format!("snapshot {name} was replaced by another one before it was over"))?;
             if !snapshot.is_open() {
                 return Ok(snapshot);
+            }
+            if snapshot.pending.is_some() && !std::mem::replace(&mut was_pending, true) {
+                say!("all volumes are taken; waiting until their VolumeSnapshots are ready to use");
             }
             let ours = |scenario: &str| scenario.is_empty() || scenario == guardian_core::lifecycle::snapshot::NAME;
             if let Some(hold) = state.holds.into_iter().find(|hold| ours(&hold.scenario) && hold.why != said) {

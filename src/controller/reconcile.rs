@@ -17,7 +17,7 @@ use std::time::Duration;
 use futures::StreamExt as _;
 use futures::channel::mpsc;
 use guardian_core::ledger::{MAX_RECORDS, Record};
-use guardian_core::lifecycle::{Held, Observed, decide};
+use guardian_core::lifecycle::{Held, Observed, decide, snapshot};
 use guardian_core::reason;
 use tokio::time::Instant;
 
@@ -28,6 +28,7 @@ use super::pass::Pass;
 use super::stops::AT_ONCE;
 use super::{Context, SetKey, action};
 use crate::cluster::ledger::StoredLedger;
+use crate::errors;
 
 /// Reconciles one StatefulSet, which has been due since `since`. Returns the time until the next reconciliation, if nothing happens before;
 /// after an error, the caller repeats it after a pause. The queue never reconciles the same StatefulSet twice at a time, and nothing here
@@ -40,7 +41,7 @@ pub(super) async fn reconcile(
 ) -> Result<Option<Duration>, StoreError> {
     let again = pass(key, set, since, context).await?;
     record_own_failures(key, set, context).await?;
-    Ok(again)
+    Ok(again.into_iter().chain(finish_snapshot(key, set, context).await?).min())
 }
 
 async fn pass(key: &SetKey, set: &StatefulSet, since: Instant, context: &Context) -> Result<Option<Duration>, StoreError> {
@@ -147,6 +148,40 @@ async fn record_own_failures(key: &SetKey, set: &StatefulSet, context: &Context)
     }
     context.cluster.own_failures.recorded(key, failures);
     Ok(())
+}
+
+/// Ends a snapshot that only waits until it is ready to use. VolumeSnapshots are not watched, so this returns when to look again.
+async fn finish_snapshot(key: &SetKey, set: &StatefulSet, context: &Context) -> Result<Option<Duration>, StoreError> {
+    let state = context.ledgers.remembered(key);
+    let latest = state.as_ref().and_then(|state| state.snapshot.as_ref());
+    let Some((pending, since)) = latest.and_then(|latest| Some((latest, latest.pending?))) else { return Ok(None) };
+    let Some(observed) = context.cluster.look(set, &context.runs).filter(|observed| observed.set.hold.is_none()) else {
+        return Ok(None);
+    };
+    let (guard, now) = (context.cluster.guard(set), context.clock.now());
+    // An error must not slow down the passes over this StatefulSet, which may have a failover to carry out.
+    let finished =
+        action::snapshot::finish(&context.actions.client, key, guard.policy(), pending, now).await.unwrap_or_else(|error| {
+            tracing::warn!(
+                namespace = key.namespace,
+                set = key.name,
+                error = errors::chain(&error),
+                "the snapshot could not be checked"
+            );
+            None
+        });
+    let Some(finished) = finished else {
+        let waited = Duration::try_from(now.duration_since(since)).unwrap_or_default();
+        return Ok(Some((waited / 10).clamp(Duration::from_secs(1), Duration::from_secs(30))));
+    };
+    let mut stored = context.ledgers.load(key, &observed.set.uid).await?;
+    if stored.ledger.state.snapshot.as_ref() == Some(pending) {
+        let record = snapshot::stored::record(&mut stored.ledger, &finished.snapshot, finished.pruning.as_deref(), now);
+        context.recorder.announce(&observed, [&record].into_iter()).await;
+        context.ledgers.save(key, stored).await?;
+        context.recorder.written(key, &observed, &record);
+    }
+    Ok(Some(Duration::ZERO))
 }
 
 /// Tells the starting pods of the StatefulSets that [`Starts::hurry`](super::starts::Starts::hurry) names, without waiting for a pass.

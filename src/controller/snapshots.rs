@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use group::Group;
+pub(super) use group::group_snapshots;
 use guardian_core::ledger::VolumeSnapshot;
 use guardian_core::lifecycle::snapshot::Taken;
 use guardian_core::names;
@@ -130,7 +131,8 @@ impl Snapshots {
 
     fn labels(&self) -> BTreeMap<String, String> {
         let labels = [(names::SNAPSHOT, &self.name), (names::SNAPSHOT_OF, &self.set)];
-        labels.map(|(name, value)| (name.to_owned(), value.clone())).into()
+        let series = self.series.iter().map(|series| (names::SNAPSHOT_SERIES, series));
+        labels.into_iter().chain(series).map(|(name, value)| (name.to_owned(), value.clone())).collect()
     }
 
     fn object(&self, cut: &VolumeSnapshot) -> DynamicObject {

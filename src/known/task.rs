@@ -80,6 +80,7 @@ pub(crate) fn of_snapshot(snapshot: &Snapshot) -> [String; 3] {
     let count =
         |is_meant: fn(&VolumeSnapshot) -> bool| format!("{} of {all}", snapshot.cuts.iter().filter(|cut| is_meant(cut)).count());
     let volumes = match (snapshot.left.len(), snapshot.failed.len()) {
+        (0, 0) if snapshot.pending.is_some() => format!("{}, not ready to use yet", count(|cut| cut.at.is_some())),
         (0, 0) => count(|cut| cut.at.is_some()),
         (0, failed) => format!("{}, none of {failed} pods", count(|cut| cut.at.is_some())),
         (left, _) => format!("{}, {left} pods left", count(|cut| cut.at.is_some())),

@@ -14,6 +14,12 @@ impl Stage {
     /// Claims a task in a pod, like `guardian run`, with a timeout of one minute. Returns what to start.
     #[must_use]
     pub fn claim_command(&self, ordinal: u32) -> Order {
+        self.claim_task("tasks.nightly", ordinal)
+    }
+
+    /// The same for the task with this name.
+    #[must_use]
+    pub fn claim_task(&self, task: &str, ordinal: u32) -> Order {
         let pod = self.get(&pod_key(ordinal));
         let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
         let now: Timestamp = self.now().parse().expect("a time");
@@ -26,14 +32,14 @@ impl Stage {
         let (pod_name, pod_uid) = (text(&pod["metadata"]["name"]), text(&pod["metadata"]["uid"]));
         let short: String = pod_uid.chars().filter(char::is_ascii_alphanumeric).take(8).collect();
         let subject = format!("{short}-{:x}", now.as_millisecond());
-        let (id, run_id) = (format!("{}-{subject}", command::NAME), format!("tasks.nightly-{subject}-1"));
+        let (id, run_id) = (format!("{}-{subject}", command::NAME), format!("{task}-{subject}-1"));
         let episode: Episode = serde_json::from_value(json!({
-            "scenario": command::NAME, "hook": "tasks.nightly", "scope": Scope::Pod(pod_uid.clone()), "reason": "Requested",
+            "scenario": command::NAME, "hook": task, "scope": Scope::Pod(pod_uid.clone()), "reason": "Requested",
             "why": "requested by alice", "pod": pod_name, "ordinal": ordinal, "start": start, "opened": now, "attempts": 1,
         }))
         .expect("an episode");
         let run: Run = serde_json::from_value(json!({
-            "episode": id, "hook": "tasks.nightly", "pod": pod_name, "podUid": pod_uid, "container": SET, "attempt": 1, "claimed": now,
+            "episode": id, "hook": task, "pod": pod_name, "podUid": pod_uid, "container": SET, "attempt": 1, "claimed": now,
             "timeoutMs": 60_000,
         }))
         .expect("a run");
@@ -45,7 +51,7 @@ impl Stage {
             version: PROTOCOL,
             pod_uid,
             run_id,
-            hook: "tasks.nightly".to_owned(),
+            hook: task.to_owned(),
             program: Program::Command(vec!["backup".to_owned()]),
             env: [].into(),
             timeout_ms: 60_000,

@@ -24,8 +24,8 @@ impl Stage {
         self.create(&Resource::new(GROUPS, "volumegroupsnapshotclasses").named("", "disk"), class);
     }
 
-    /// Takes each VolumeSnapshot and VolumeGroupSnapshot this many seconds after it was requested, for ever.
-    pub async fn take_snapshots(&self, after: u64) {
+    /// Takes each VolumeSnapshot and VolumeGroupSnapshot this many seconds after it was requested, for ever. `are_ready` is their `readyToUse`.
+    pub async fn take_snapshots(&self, after: u64, are_ready: bool) {
         let requests =
             [Resource::new("snapshot.storage.k8s.io/v1", "volumesnapshots"), Resource::new(GROUPS, "volumegroupsnapshots")];
         loop {
@@ -43,12 +43,25 @@ impl Stage {
             }
             seconds(after).await;
             for snapshot in waiting {
-                self.edit(&snapshot, |stored| stored["status"] = json!({"creationTime": self.now(), "readyToUse": false}));
+                self.edit(&snapshot, |stored| stored["status"] = json!({"creationTime": self.now(), "readyToUse": are_ready}));
                 if snapshot.resource.api_version == GROUPS {
                     self.create_members(&snapshot);
                 }
             }
         }
+    }
+
+    /// The names of all VolumeSnapshots.
+    #[must_use]
+    pub fn volume_snapshots(&self) -> Vec<String> {
+        let resource = Resource::new("snapshot.storage.k8s.io/v1", "volumesnapshots");
+        let name = |found: &Value| found["metadata"]["name"].as_str().unwrap_or_default().to_owned();
+        self.api.world(|world| world.list(&resource, NAMESPACE).map(name).collect())
+    }
+
+    /// Sets a field in the status of a VolumeSnapshot.
+    pub fn set_snapshot_status(&self, name: &str, field: &str, value: Value) {
+        self.edit(&key("snapshot.storage.k8s.io/v1", "volumesnapshots", name), |stored| stored["status"][field] = value);
     }
 
     /// How many VolumeSnapshots have the labels of this snapshot.
@@ -71,7 +84,7 @@ impl Stage {
         for claim in selected {
             let member = json!({
                 "spec": {"source": {"persistentVolumeClaimName": claim}},
-                "status": {"creationTime": self.now(), "readyToUse": false, "volumeGroupSnapshotName": group.name},
+                "status": {"creationTime": self.now(), "readyToUse": self.get(group)["status"]["readyToUse"], "volumeGroupSnapshotName": group.name},
             });
             self.create(&key("snapshot.storage.k8s.io/v1", "volumesnapshots", &format!("snapshot-of-{claim}")), member);
         }

@@ -6,8 +6,12 @@ use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use super::{Rest, State};
+use crate::reason;
 
-/// The latest snapshot. It is in progress as long as pods are left.
+/// The series of the snapshots before updates. No task can have this name, because it has a dot.
+const BEFORE_UPDATE: &str = "before.update";
+
+/// The latest snapshot. It is in progress as long as pods are left, or its VolumeSnapshots are not ready to use.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Snapshot {
@@ -20,6 +24,12 @@ pub struct Snapshot {
     /// The task on a schedule that has requested it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub task: Option<String>,
+    /// The revision of the StatefulSet whose update has requested it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub revision: Option<String>,
+    /// Since when all volumes are taken, while it waits until they are ready to use.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub pending: Option<Timestamp>,
     /// The VolumeSnapshotClass; `None` for the default one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub class: Option<String>,
@@ -72,6 +82,9 @@ impl State {
         {
             tick.succeeded = Some(at);
         }
+        if snapshot.revision.is_some() && snapshot.is_complete() {
+            self.snapshotted_for.clone_from(&snapshot.revision);
+        }
         self.snapshot = Some(snapshot.clone());
     }
 }
@@ -86,12 +99,33 @@ impl Snapshot {
     /// Whether it is still in progress.
     #[must_use]
     pub const fn is_open(&self) -> bool {
-        !self.left.is_empty()
+        !self.left.is_empty() || self.pending.is_some()
+    }
+
+    /// The snapshots among which `keep` counts this one: those of its task, or those before updates. `None` if a user has requested it.
+    #[must_use]
+    pub fn series(&self) -> Option<&str> {
+        self.task.as_deref().or(self.revision.as_ref().map(|_| BEFORE_UPDATE))
+    }
+
+    /// The reason code of its records.
+    pub(crate) fn reason(&self) -> String {
+        match (&self.task, &self.revision) {
+            (Some(_), _) => reason::Start::Scheduled.to_string(),
+            (None, Some(_)) => reason::Stop::Update.to_string(),
+            (None, None) => reason::Start::Requested.to_string(),
+        }
+    }
+
+    /// What has gone wrong first, with the name of the pod or PVC.
+    pub(crate) fn first_problem(&self) -> Option<String> {
+        let of_volumes = self.cuts.iter().filter_map(|cut| Some((&cut.claim, cut.problem.as_ref()?)));
+        self.failed.iter().chain(of_volumes).next().map(|(name, why)| format!("{name}: {why}"))
     }
 
     /// Whether it is over, and every volume was snapshotted as it should be.
     #[must_use]
     pub fn is_complete(&self) -> bool {
-        self.left.is_empty() && self.failed.is_empty() && self.cuts.iter().all(|cut| cut.at.is_some() && cut.problem.is_none())
+        !self.is_open() && self.failed.is_empty() && self.cuts.iter().all(|cut| cut.at.is_some() && cut.problem.is_none())
     }
 }

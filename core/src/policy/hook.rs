@@ -110,6 +110,8 @@ pub struct Task {
     pub schedule: Option<Schedule>,
     /// Whether the volumes of its pods are snapshotted instead: the command is empty.
     pub snapshot: bool,
+    /// How many of its snapshots are kept; `None` for all.
+    pub keep: Option<usize>,
 }
 
 /// The schedule of a task. Both texts are valid.

@@ -222,6 +222,10 @@ pub struct Update {
     pub window: Option<Window>,
     /// Whether all pods are replaced at once.
     pub recreate: bool,
+    /// Whether each update waits for a snapshot of all volumes.
+    pub snapshot: bool,
+    /// How many of these snapshots are kept; `None` for all.
+    pub keep: Option<usize>,
 }
 
 /// A weekly period of time.

@@ -380,6 +380,11 @@ pub(super) struct Update {
     pub(super) last: Option<Spanned<String>>,
     /// Maintenance window in which pods may be updated, such as `Sat 02:00-05:00 UTC`
     pub(super) window: Option<Spanned<String>>,
+    /// If `true`, each update waits for a [snapshot](snapshots.md#before-each-update) of all volumes
+    pub(super) snapshot: Option<Spanned<bool>>,
+    /// Number of these snapshots to [keep](snapshots.md#deleting-old-snapshots). Default: all
+    #[schemars(range(min = 1))]
+    pub(super) keep: Option<Spanned<usize>>,
 }
 
 #[derive(Clone, Copy, Debug, Deserialize, JsonSchema)]

@@ -31,6 +31,16 @@ fn redis(name: &str) -> Value {
     set
 }
 
+fn redis_with_log_volume() -> Value {
+    let mut set = redis("app");
+    let mut log = set["spec"]["volumeClaimTemplates"][0].clone();
+    log["metadata"]["name"] = json!("log");
+    set["spec"]["volumeClaimTemplates"].as_array_mut().expect("a list").push(log);
+    let mounts = &mut set["spec"]["template"]["spec"]["containers"][0]["volumeMounts"];
+    mounts.as_array_mut().expect("a list").push(json!({"name": "log", "mountPath": "/log"}));
+    set
+}
+
 /// Writes before and after a snapshot, and returns it.
 async fn snapshotted(ns: &Namespace, hooks: &str) -> Outcome<Value> {
     ns.kubectl.apply_objects(&[policy("app", &policy_text("app", hooks), &[("pause.sh", PAUSE)]), redis("app")]).await?;
@@ -62,12 +72,7 @@ async fn a_copy_has_what_was_written_before_the_snapshot_and_the_original_goes_o
 #[tokio::test]
 async fn both_volumes_of_a_pod_are_taken_at_once_and_a_copy_has_both() -> Outcome {
     namespace::enabled("group", async |ns| {
-        let mut set = redis("app");
-        let mut log = set["spec"]["volumeClaimTemplates"][0].clone();
-        log["metadata"]["name"] = json!("log");
-        set["spec"]["volumeClaimTemplates"].as_array_mut().expect("a list").push(log);
-        let mounts = &mut set["spec"]["template"]["spec"]["containers"][0]["volumeMounts"];
-        mounts.as_array_mut().expect("a list").push(json!({"name": "log", "mountPath": "/log"}));
+        let set = redis_with_log_volume();
         ns.kubectl.apply_objects(&[policy("app", &policy_text("app", ""), &[]), set]).await?;
         ns.settled("app").await?;
         ns.kubectl.exec("app-0", &["sh", "-c", "echo 7 > /data/order && echo 7 > /log/order"]).await?;
@@ -102,6 +107,45 @@ async fn a_snapshot_is_taken_when_its_time_has_come() -> Outcome {
         .map(drop)
     })
     .await
+}
+
+/// With two volumes, the snapshots are VolumeGroupSnapshots.
+#[tokio::test]
+async fn each_update_begins_with_a_snapshot_and_only_the_latest_is_kept() -> Outcome {
+    let with_volumes = async |volumes: usize| {
+        namespace::enabled(&format!("keep-{volumes}"), async |ns| {
+            let set = if volumes == 1 { redis("app") } else { redis_with_log_volume() };
+            let text = policy_text("app", "update: {strategy: guarded, snapshot: true, keep: 1}\n");
+            ns.kubectl.apply_objects(&[policy("app", &text, &[]), set]).await?;
+            ns.settled("app").await?;
+            let mut latest = String::new();
+            for round in ["1", "2"] {
+                ns.kubectl.run(&["set", "env", "statefulset/app", &format!("ROUND={round}")]).await?.ok()?;
+                let is_updated = format!("test \"$ROUND\" = {round}");
+                eventually("the pod is updated", async || ns.kubectl.exec("app-0", &["sh", "-c", &is_updated]).await).await?;
+                let ledger = ns.until_ledger("app", "it can be read", |_| Ok(())).await?;
+                let snapshot = ledger.state.snapshot.expect("a snapshot before the update");
+                assert!(snapshot.is_complete() && snapshot.name != latest, "{snapshot:?}");
+                latest = snapshot.name;
+                ns.settled("app").await?;
+            }
+            eventually("only the latest snapshot is left", async || {
+                let all = ns.kubectl.run(&["get", "volumesnapshots", "-o", "json"]).await?.ok()?.json()?;
+                let items = all["items"].as_array().cloned().unwrap_or_default();
+                let is_kept =
+                    |item: &Value| item["metadata"]["labels"][names::SNAPSHOT] == *latest && item["status"]["readyToUse"] == true;
+                if items.len() == volumes && items.iter().all(is_kept) {
+                    Ok(())
+                } else {
+                    Err(Failure::Unexpected(all.to_string()))
+                }
+            })
+            .await
+        })
+        .await
+    };
+    let (single, group) = tokio::join!(with_volumes(1), with_volumes(2));
+    single.and(group)
 }
 
 /// The rule lasts for as long as the metric reads 1.

@@ -7,6 +7,7 @@
 //! | `set` | annotates a StatefulSet, scales it in, and marks and expands its PVCs |
 //! | `budget`, `service` | the PodDisruptionBudget of a StatefulSet, and the selectors of its Services |
 //! | `lease` | the Leases of evictions and scale-ins that wait |
+//! | `snapshot` | marks a snapshot that is ready to use, and deletes older ones |
 //! | `refusal` | what a refused change means |
 //! | `run_hook`, `ask` | change nothing by themselves: the requests to the runner in a pod, for hooks and for queries |
 
@@ -18,6 +19,7 @@ mod refusal;
 mod run_hook;
 mod service;
 mod set;
+pub(super) mod snapshot;
 
 use std::collections::BTreeMap;
 
@@ -63,7 +65,7 @@ impl Refused {
 
 /// Makes the changes.
 pub(super) struct Actions {
-    client: Client,
+    pub(super) client: Client,
     /// Those of evictions and scale-ins that wait, in the guardian's own namespace.
     leases: Api<Lease>,
     /// Refused actions by StatefulSet and episode, from the last attempt of each.

@@ -39,6 +39,7 @@ pub(crate) fn order(observed: &Observed, policy: Option<&Policy>, state: &State,
             HeldFor::Snapshots(Box::new(Snapshots {
                 set: observed.set.name.clone(),
                 name: snapshot.name.clone(),
+                series: snapshot.series().map(str::to_owned),
                 class: snapshot.class.clone(),
                 cuts: snapshot::cuts(observed, snapshot, episode.ordinal?),
                 ready,

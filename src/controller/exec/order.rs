@@ -53,6 +53,8 @@ pub struct Snapshots {
     pub set: String,
     /// The snapshot to which they belong.
     pub name: String,
+    /// The series in which `keep` counts that snapshot.
+    pub series: Option<String>,
     /// Their VolumeSnapshotClass; `None` for the default one.
     pub class: Option<String>,
     /// One for each volume, before anything is known about them.

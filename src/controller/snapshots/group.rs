@@ -38,17 +38,9 @@ impl Group {
         else {
             return Ok(None);
         };
-        let groups = call("list the groups of the API", client.list_api_groups()).await?.groups;
-        let Some(version) = version(groups) else { return Ok(None) };
-        let resource = |kind: &str, plural: &str| ApiResource {
-            group: API_GROUP.to_owned(),
-            version: version.version.clone(),
-            api_version: version.group_version.clone(),
-            kind: kind.to_owned(),
-            plural: plural.to_owned(),
-        };
-        let classes =
-            Api::<DynamicObject>::all_with(client.clone(), &resource("VolumeGroupSnapshotClass", "volumegroupsnapshotclasses"));
+        let Some(resource) = group_snapshots(client).await? else { return Ok(None) };
+        let (kind, plural) = ("VolumeGroupSnapshotClass".to_owned(), "volumegroupsnapshotclasses".to_owned());
+        let classes = Api::<DynamicObject>::all_with(client.clone(), &ApiResource { kind, plural, ..resource.clone() });
         let classes = call("list the VolumeGroupSnapshotClasses", classes.list(&ListParams::default())).await?.items;
         let defaults = classes.iter().filter(|class| class.annotations().get(DEFAULT).is_some_and(|is| is == "true"));
         let defaults: BTreeSet<&str> = defaults.filter_map(|class| class.data.get("driver")?.as_str()).collect();
@@ -66,7 +58,6 @@ impl Group {
             let label = Patch::Merge(json!({"metadata": {"labels": {(names::CLAIM_OF): pod}}}));
             call("label the PVC", claims.patch_metadata(&cut.claim, &PatchParams::default(), &label)).await?;
         }
-        let resource = resource("VolumeGroupSnapshot", "volumegroupsnapshots");
         let spec = json!({"spec": {"source": {"selector": {"matchLabels": {(names::CLAIM_OF): pod}}}}});
         let mut object = DynamicObject::new(&format!("{pod}-{}", snapshots.name), &resource).data(spec);
         object.metadata.labels = Some(snapshots.labels());
@@ -109,6 +100,18 @@ impl Group {
         }
         Ok(())
     }
+}
+
+/// VolumeGroupSnapshots, if the cluster has them in a usable version.
+pub(in crate::controller) async fn group_snapshots(client: &Client) -> Result<Option<ApiResource>, ApiError> {
+    let groups = call("list the groups of the API", client.list_api_groups()).await?.groups;
+    Ok(version(groups).map(|version| ApiResource {
+        group: API_GROUP.to_owned(),
+        version: version.version,
+        api_version: version.group_version,
+        kind: "VolumeGroupSnapshot".to_owned(),
+        plural: "volumegroupsnapshots".to_owned(),
+    }))
 }
 
 /// The version of the API in which groups are requested. In its first one, which is that of external-snapshotter 8.0 and 8.1, the VolumeSnapshots do not name

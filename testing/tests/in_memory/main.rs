@@ -26,6 +26,7 @@ mod rules;
 mod scale_ins;
 mod schedules;
 mod shutdowns;
+mod snapshot_retention;
 mod snapshots;
 mod starts;
 mod stops;

@@ -28,7 +28,7 @@ async fn with_volumes(stage: &Stage, policy: &str, volumes: &[&str]) {
     };
     tokio::select! {
         () = script => {}
-        () = stage.take_snapshots(1) => {}
+        () = stage.take_snapshots(1, true) => {}
     }
 }
 

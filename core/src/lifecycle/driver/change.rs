@@ -60,6 +60,8 @@ pub enum Change {
         /// The snapshot that it requests.
         snapshot: Option<Box<Snapshot>>,
     },
+    /// Forgets the snapshot before the last update, and requests this one for the next.
+    SnapshotForUpdate(Option<Box<Snapshot>>),
     /// Records why a pod goes.
     Disrupted {
         /// Ordinal of the pod.
@@ -142,6 +144,12 @@ impl Change {
             Self::Rule { key, change } => change.apply(state, key),
             Self::Tick { task, tick, snapshot } => {
                 state.tick(task, tick.clone());
+                if let Some(snapshot) = snapshot {
+                    state.snapshot = Some((**snapshot).clone());
+                }
+            }
+            Self::SnapshotForUpdate(snapshot) => {
+                state.snapshotted_for = None;
                 if let Some(snapshot) = snapshot {
                     state.snapshot = Some((**snapshot).clone());
                 }

@@ -152,6 +152,9 @@ fn snapshot(view: &View<'_>, name: &str, mut tick: TaskRun) -> Option<Next> {
         let why = format!("task {name} is due since {}, but snapshot {} is still in progress", tick.at, open.name);
         return Some(Next::hold(reason::Hold::HeldBy, why));
     }
+    if view.ledger.snapshot.as_ref().is_some_and(|latest| latest.name == Snapshot::name_at(view.now)) {
+        return Some(Next::Wait { until: later(view.now, SignedDuration::from_secs(1)) });
+    }
     let snapshot = Snapshot {
         name: Snapshot::name_at(view.now),
         asked: view.now,

@@ -3,6 +3,10 @@
 //! The request is in the ledger. One run for each pod freezes its data, creates a VolumeSnapshot of each of its volumes, and thaws as soon as the
 //! storage system has taken them. A freeze ends with the connection to its pod, so another controller that continues this begins with a new one, unless there
 //! are VolumeSnapshots already: then it is unknown whether the freeze lasted until they were taken, and the result says so.
+//!
+//! After the last pod, the snapshot waits until its VolumeSnapshots are ready to use: see [`stored`].
+
+pub mod stored;
 
 use std::collections::BTreeMap;
 
@@ -19,7 +23,6 @@ use crate::lifecycle::driver::view::{Next, View, later, step};
 pub use crate::lifecycle::observed::Taken;
 use crate::lifecycle::observed::{Observed, Pod, RunEnd};
 use crate::policy::{DEFAULT_BACKOFF, DEFAULT_TIMEOUT, Hook, OnFailure, Policy, When};
-use crate::reason;
 
 pub(crate) const SCENARIO: Scenario = Scenario { advance, begin, ..Scenario::of(NAME) };
 
@@ -95,9 +98,8 @@ fn next_pod(view: &View<'_>) -> Option<Next> {
     let name = view.observed.pod_name(ordinal);
     let pod_uid = view.observed.pods.get(&ordinal).map_or(&name, |pod| &pod.uid).clone();
     let freezes = view.policy.is_some_and(|policy| policy.hooks.freeze.is_some());
-    let reason = if snapshot.task.is_some() { reason::Start::Scheduled } else { reason::Start::Requested };
     let episode = Episode::about(&name, ordinal, Start { pod_uid, ..Start::default() }, view.now);
-    let episode = episode.of(NAME, if freezes { FREEZE } else { NAME }).because(&reason, snapshot.why.as_str());
+    let episode = episode.of(NAME, if freezes { FREEZE } else { NAME }).because(&snapshot.reason(), snapshot.why.as_str());
     let episode_id = format!("{NAME}-{}-{ordinal}", snapshot.name);
     Some(step(Step::Open { episode_id, episode: Box::new(episode) }))
 }
@@ -132,6 +134,9 @@ fn close(current: &OpenEpisode<'_>, verdict: Verdict, message: &str, change: imp
     let mut snapshot = current.view.ledger.snapshot.clone().unwrap_or_default();
     snapshot.left.retain(|ordinal| *ordinal != current.ordinal);
     change(&mut snapshot);
+    if snapshot.is_complete() {
+        snapshot.pending = Some(current.view.now);
+    }
     let record = current.record(current.run(), verdict, message);
     current.end(record, Effect::Snapshot { snapshot: Box::new(snapshot), at: current.view.now })
 }

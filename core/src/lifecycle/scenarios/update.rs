@@ -9,6 +9,7 @@
 //! | `order` | which pod is next |
 //! | `health` | which pods work, may recover, or are not back |
 //! | `waits` | why no pod may be updated now |
+//! | `backups` | waits for a dump, and for the snapshot before the update |
 //! | `at_once` | which pods are updated although others are not back |
 //! | `prepare` | begins to replace a pod |
 //! | `replace` | removes the old pod, or undoes what has been prepared in it |
@@ -18,6 +19,7 @@
 
 mod at_once;
 mod back;
+mod backups;
 mod by_kubernetes;
 mod health;
 mod order;
@@ -40,10 +42,18 @@ use crate::lifecycle::observed::{Observed, Pod};
 pub(crate) const SCENARIO: Scenario = Scenario { advance, begin, shares_pod, ..Scenario::of(UPDATE) };
 
 fn begin(view: &View<'_>, open: &[OpenEpisode<'_>], all: &mut Vec<Next>) {
-    all.extend(at_once::pods(view).filter(|(_, pod)| !holds(open, &pod.uid)).filter_map(|due| replaced(view, due)));
+    let mut at_once: Vec<_> = at_once::pods(view).filter(|(_, pod)| !holds(open, &pod.uid)).collect();
+    if at_once.iter().any(|(ordinal, pod)| pod.ready && !at_once::is_asked(view, *ordinal))
+        && let Some(first) = backups::come_first(view)
+    {
+        all.push(first);
+        at_once.retain(|(ordinal, pod)| at_once::is_asked(view, *ordinal) || at_once::never_runs(view, *ordinal, pod));
+    }
+    all.extend(at_once.into_iter().filter_map(|due| replaced(view, due)));
     if open.is_empty() && all.is_empty() {
         all.extend(next_pod(view));
     }
+    all.extend(backups::forget_old_snapshot(view));
 }
 
 /// What may wait for ever with the present template does not keep the pod from getting another one: `position` that fails, a `join` or `rejoin` in a container
@@ -76,7 +86,7 @@ fn next_pod(view: &View<'_>) -> Option<Next> {
         return Some(waits::without_partition(view));
     }
     let held = waits::withheld(view, settings, !works && health::is_odd(view));
-    let held = held.or_else(|| waits::for_others(view, (ordinal, pod)).filter(|_| works));
+    let held = held.or_else(|| waits::for_others(view, (ordinal, pod)).or_else(|| backups::come_first(view)).filter(|_| works));
     held.or_else(|| replaced(view, (ordinal, pod)))
 }
 

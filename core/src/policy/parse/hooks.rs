@@ -134,6 +134,7 @@ impl Check<'_> {
             hook.program = Program::Command(Vec::new());
         }
         let task = task.value;
+        let keep = self.keep(&path, task.keep, snapshot.is_some());
         let Some(cron) = task.schedule else {
             let only = [
                 ("timeZone", task.time_zone.map(|zone| zone.referenced)),
@@ -142,7 +143,7 @@ impl Check<'_> {
             for (key, at) in only {
                 at.into_iter().for_each(|at| self.needs(format!("{path}.{key}"), at, false, key, "`schedule`"));
             }
-            return Task { hook, schedule: None, snapshot: false };
+            return Task { hook, schedule: None, snapshot: false, keep };
         };
         if let Some(own) = own {
             self.error(
@@ -162,7 +163,15 @@ impl Check<'_> {
         // A scheduled task is not about any pod.
         let usual = if snapshot.is_some() { Target::All } else { Target::Any };
         hook.target = Some(hook.target.take().unwrap_or(usual));
-        Task { hook, schedule: Some(schedule), snapshot: snapshot.is_some() }
+        Task { hook, schedule: Some(schedule), snapshot: snapshot.is_some(), keep }
+    }
+
+    /// The key `keep` of a task or of `update`.
+    pub(super) fn keep(&mut self, path: &str, keep: Option<Spanned<usize>>, takes_snapshots: bool) -> Option<usize> {
+        let (path, keep) = (format!("{path}.keep"), keep?);
+        self.needs(path.as_str(), keep.referenced, takes_snapshots, "keep", "`snapshot: true`");
+        self.needs(path, keep.referenced, keep.value > 0, "keep", "a number above 0");
+        Some(keep.value)
     }
 
     /// The hook `traffic.drain`.

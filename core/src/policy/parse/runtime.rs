@@ -138,6 +138,7 @@ impl Check<'_> {
         let places = [
             ("approval", is_unblocked, Spanned::place(&update.approval)),
             ("window", is_unblocked, Spanned::place(&update.window)),
+            ("snapshot", is_unblocked, Spanned::place(&update.snapshot)),
             // All at once have no order.
             ("first", is_unblocked || recreate, first),
             ("last", is_unblocked || recreate, last),
@@ -148,12 +149,22 @@ impl Check<'_> {
                 self.error(format!("update.{key}"), place, problem);
             }
         }
+        let snapshot = update.snapshot.is_some_and(|snapshot| snapshot.value);
+        let keep = self.keep("update", update.keep, snapshot);
         if is_unblocked {
             return None;
         }
         let (first, last) = (self.updated("first", update.first), self.updated("last", update.last));
         let window = update.window.and_then(|window| self.window("update.window", &window));
-        Some(Update { first, last, window, approval: update.approval.is_some_and(|approval| approval.value), recreate })
+        Some(Update {
+            first,
+            last,
+            window,
+            approval: update.approval.is_some_and(|approval| approval.value),
+            recreate,
+            snapshot,
+            keep,
+        })
     }
 
     /// A pod that has a place of its own in the order.

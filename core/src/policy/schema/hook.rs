@@ -162,6 +162,9 @@ hook! {
         starting_deadline: Spanned<Time>,
         /// If `true`, the task takes [snapshots](snapshots.md#on-a-schedule) instead of running a command
         snapshot: Spanned<bool>,
+        /// Number of its snapshots to [keep](snapshots.md#deleting-old-snapshots). Default: all
+        #[schemars(range(min = 1))]
+        keep: Spanned<usize>,
     }
 }
 

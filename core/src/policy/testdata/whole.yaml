@@ -62,10 +62,10 @@ tasks:
   unthrottle: {command: [redis-cli, config, set, maxclients, "10000"]}
   nightly: {script: rejoin.sh, target: "role:replica", schedule: "0 3 * * *", timeZone: Europe/Paris, startingDeadline: 1h, timeout: 1h}
   hourly: {script: rejoin.sh, schedule: "0 * * * *"}
-  backup: {snapshot: true, schedule: "0 4 * * *"}
+  backup: {snapshot: true, schedule: "0 4 * * *", keep: 7}
 traffic: {services: [redis-clients], drain: {script: rejoin.sh}}
 members: true
-update: {strategy: guarded, approval: true, first: "ordinal:0", last: "role:primary", window: "Sat,Sun 22:00-05:00 UTC"}
+update: {strategy: guarded, approval: true, first: "ordinal:0", last: "role:primary", window: "Sat,Sun 22:00-05:00 UTC", snapshot: true, keep: 2}
 drill:
   write: {command: [redis-cli, sadd, drill, "1"], timeout: 2s}
   session: {script: rejoin.sh}

@@ -61,7 +61,7 @@ fn one_pod_after_the_other_is_frozen_for_at_most_max() {
         (last.verdict, last.message.as_str()),
         (Verdict::Succeeded, "requested by alice: 2 VolumeSnapshots, freeze held for 1.2 s")
     );
-    assert!(example.ledger.state.snapshot.as_ref().unwrap().is_complete());
+    assert_eq!(example.ledger.state.snapshot.as_ref().unwrap().pending, Some(example.now), "it is not ready to use yet");
     example.assert_at_rest();
 }
 

@@ -19,13 +19,17 @@ pub(super) fn is(view: &View<'_>, ordinal: u32, pod: &Pod) -> bool {
     if said.is_some_and(|said| said.paused) {
         return false;
     }
-    let asked = said.filter(|said| said.at_once.is_some() && said.at_once == set.revision);
-    let is_asked = asked.is_some_and(|said| said.first.is_none_or(|first| first == ordinal));
     // While nothing has ever run, there is nothing that an update could wait for.
     let may = || health::has_never_run(view) && !set.on_delete || withheld(view, settings, health::is_odd(view)).is_none();
     // With its own type `Recreate`, Kubernetes would create no successor for a single evicted pod.
     let is_policy = (settings.recreate || set.recreates) && withheld(view, settings, false).is_none();
-    is_asked || is_policy || never_runs(view, ordinal, pod) && may()
+    is_asked(view, ordinal) || is_policy || never_runs(view, ordinal, pod) && may()
+}
+
+/// Whether a user has asked to update the pod of this ordinal at once.
+pub(super) fn is_asked(view: &View<'_>, ordinal: u32) -> bool {
+    let asked = view.ledger.update.as_ref().filter(|said| said.at_once.is_some() && said.at_once == view.observed.set.revision);
+    asked.is_some_and(|said| said.first.is_none_or(|first| first == ordinal))
 }
 
 /// Whether no pod of this ordinal has ever run, and this one does not. Then there is nothing to protect in it.

@@ -1,0 +1,100 @@
+//! Decides from the VolumeSnapshots that exist whether the latest snapshot is ready to use, and which older ones `keep` removes.
+
+use std::collections::BTreeMap;
+
+use jiff::{SignedDuration, Timestamp};
+
+use crate::ledger::{Ledger, Record, Snapshot, Verdict};
+use crate::policy::Policy;
+
+/// How long a VolumeSnapshot may report an error. The snapshot controller retries, and many errors pass.
+const ERROR_LIMIT: SignedDuration = SignedDuration::from_mins(10);
+/// How long a storage system may take to copy a snapshot to where it is kept.
+const UPLOAD_LIMIT: SignedDuration = SignedDuration::from_hours(24);
+
+/// A VolumeSnapshot of the StatefulSet that is not being deleted.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Stored {
+    /// Its name.
+    pub name: String,
+    /// The snapshot to which it belongs.
+    pub snapshot: String,
+    /// The [series](Snapshot::series) of that snapshot.
+    pub series: Option<String>,
+    /// How many VolumeSnapshots that snapshot had when it succeeded. `None` if it has not succeeded.
+    pub complete: Option<usize>,
+    /// The VolumeGroupSnapshot that owns it.
+    pub group: Option<String>,
+    /// `status.readyToUse`.
+    pub is_ready: bool,
+    /// `status.error.message`.
+    pub error: Option<String>,
+    /// `status.error.time`.
+    pub error_since: Option<Timestamp>,
+}
+
+/// The snapshot as it ends: complete, or with the problems of its volumes. `None` as long as it has to wait for them.
+#[must_use]
+pub fn ended(snapshot: &Snapshot, stored: &[Stored], now: Timestamp) -> Option<Snapshot> {
+    let since = snapshot.pending?;
+    let mut ended = Snapshot { pending: None, ..snapshot.clone() };
+    let mut waits = false;
+    for cut in &mut ended.cuts {
+        cut.problem = match stored.iter().find(|found| found.name == cut.name) {
+            None => Some("its VolumeSnapshot was deleted".to_owned()),
+            Some(found) if found.is_ready => None,
+            Some(Stored { error: Some(error), error_since, .. })
+                if now.duration_since(error_since.unwrap_or(since)) > ERROR_LIMIT =>
+            {
+                Some(format!("its VolumeSnapshot is not ready to use: {error}"))
+            }
+            Some(_) if now.duration_since(since) > UPLOAD_LIMIT => {
+                Some("its VolumeSnapshot was not ready to use within 24 hours".to_owned())
+            }
+            Some(_) => {
+                waits = true;
+                None
+            }
+        };
+    }
+    (!waits || !ended.is_complete()).then_some(ended)
+}
+
+/// The VolumeSnapshots to delete now that `latest` has ended: those of its series that are older than the good snapshots which the policy
+/// keeps. A snapshot is good if it has succeeded, and all of its VolumeSnapshots are still ready to use.
+#[must_use]
+pub fn expired<'s>(policy: &Policy, latest: &Snapshot, stored: &'s [Stored]) -> Vec<&'s Stored> {
+    let keep = match &latest.task {
+        Some(task) => policy.tasks.get(task).and_then(|task| task.keep),
+        None => latest.revision.as_ref().and(policy.update.as_ref()).and_then(|update| update.keep),
+    };
+    let Some(keep) = keep.filter(|_| latest.is_complete()) else { return Vec::new() };
+    // The names of snapshots are times, so they sort by age.
+    let mut earlier: BTreeMap<&str, Vec<&Stored>> = BTreeMap::new();
+    for found in stored.iter().filter(|found| found.series.as_deref() == latest.series() && found.snapshot < latest.name) {
+        earlier.entry(&found.snapshot).or_default().push(found);
+    }
+    let (mut kept, mut expired) = (1, Vec::new());
+    for volumes in earlier.into_values().rev() {
+        if kept >= keep {
+            expired.extend(volumes);
+        } else if volumes.iter().all(|volume| volume.is_ready && volume.complete == Some(volumes.len())) {
+            kept += 1;
+        }
+    }
+    expired
+}
+
+/// Writes the end of a snapshot to the ledger, and returns its record. `pruning` says what has become of older snapshots.
+pub fn record(ledger: &mut Ledger, snapshot: &Snapshot, pruning: Option<&str>, now: Timestamp) -> Record {
+    let (verdict, result) = match snapshot.first_problem() {
+        None => (Verdict::Succeeded, "is ready to use".to_owned()),
+        Some(problem) => (Verdict::Failed, format!("has failed: {problem}")),
+    };
+    let pruning = pruning.map(|pruning| format!("; {pruning}")).unwrap_or_default();
+    let message = format!("{}: snapshot {} {result}{pruning}", snapshot.why, snapshot.name);
+    let record = Record::new("snapshot", &snapshot.reason(), verdict, message, now).of(format!("snapshot-{}", snapshot.name));
+    ledger.state.snapshot(snapshot, now);
+    ledger.record(&record);
+    record
+}
