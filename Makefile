@@ -6,7 +6,7 @@ export PATH := $(cache)/tools/bin:$(PATH)
 
 include e2e/cluster.mk
 
-.PHONY: help build examples fetch fmt lint check stages scripts unit kubectl-tables browser monitoring properties model mutants fuzz fuzz-short rotation upgrade test test-inside test-outside test-all test-vm test-long engines e2e release release-test demo demo-down tools bench bench-build bench-create bench-stop bench-scale bench-restart bench-update bench-failover bench-switchover bench-collect bench-dump bench-fleet bench-instructions bench-instructions-update
+.PHONY: help build examples fetch fmt lint check stages scripts dumps unit kubectl-tables browser monitoring properties model mutants fuzz fuzz-short rotation upgrade test test-inside test-outside test-all test-vm test-long engines e2e release release-test demo demo-down tools bench bench-build bench-create bench-stop bench-scale bench-restart bench-update bench-failover bench-switchover bench-collect bench-dump bench-fleet bench-instructions bench-instructions-update
 
 help: ## This list
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  make %-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -58,6 +58,9 @@ unit: tools ## Every test that needs no cluster and no browser, with all its cas
 scripts: tools ## The scripts of the built-in policies, under dash and BusyBox, which are installed where they are missing
 	e2e/cluster/install.sh dash busybox-static $$(command -v node > /dev/null || echo nodejs)
 	cargo nextest run --workspace --locked -E 'package(guardian-generator) or package(guardian-script-tests)'
+
+dumps: ## Dumps, loads and verifies each database with its real server; needs root: make dumps DATABASES="postgres etcd"
+	e2e/dumps/run.sh $(DATABASES)
 
 browser: tools ## The dashboard in a Chromium, which is installed where it is missing
 	e2e/browser/install.sh

@@ -13,6 +13,7 @@ manifest:
   - scripts/writes.sh
   - scripts/quota.sh
   - scripts/preflight.sh
+  - scripts/backup.sh
   - scripts/drill.sh
 versions:
 - revision: "352f316ae560f957"

@@ -19,6 +19,9 @@ metrics:
   every: 30s
   script: quota.sh
 tasks:
+  dump: {script: backup.sh, timeout: 12h}
+  load: {script: backup.sh, target: any, timeout: 24h}
+  verify: {script: backup.sh, target: any, timeout: 12h}
   preflight: {script: preflight.sh}
 drill:
   write: {script: drill.sh}

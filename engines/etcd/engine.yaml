@@ -14,6 +14,7 @@ manifest:
   - scripts/has-leader.sh
   - scripts/writes.sh
   - scripts/go-on-alone.sh
+  - ../etcd-basic/scripts/backup.sh
   - scripts/drill.sh
 versions:
 - revision: "065e27bb5ce65b6e"

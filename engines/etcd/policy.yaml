@@ -42,6 +42,9 @@ rules:
   when: {metric: etcd_has_leader, below: 1, for: 15s}
   do: [{run: go-on-alone}]
 tasks:
+  dump: {script: backup.sh, timeout: 12h}
+  load: {script: backup.sh, target: any, timeout: 24h}
+  verify: {script: backup.sh, target: any, timeout: 12h}
   go-on-alone:
     script: go-on-alone.sh
     timeout: 5m

@@ -11,6 +11,7 @@ manifest:
   - scripts/writes.sh
   - scripts/metric.sh
   - scripts/preflight.sh
+  - ../mysql-basic/scripts/backup.sh
   - scripts/drill.sh
 versions:
 - revision: "4d7e6971730c3bce"

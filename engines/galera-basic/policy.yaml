@@ -12,6 +12,9 @@ hooks:
   # A state transfer copies all data.
   rejoin: {script: synced.sh, timeout: 12h, firstStart: true}
 tasks:
+  dump: {script: backup.sh, timeout: 12h}
+  load: {script: backup.sh, target: any, timeout: 24h}
+  verify: {script: backup.sh, target: any, timeout: 12h}
   preflight: {script: preflight.sh}
 metrics:
 - name: galera_cluster_size

@@ -16,6 +16,7 @@ manifest:
   - scripts/fence.sh
   - scripts/synced.sh
   - scripts/writes.sh
+  - ../mysql-basic/scripts/backup.sh
   - scripts/drill.sh
 versions:
 - revision: "8bf5c51c099e2143"

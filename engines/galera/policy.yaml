@@ -32,6 +32,10 @@ hooks:
   # The remainder keeps the pause within the hook's timeout, whatever the first ordinal is.
   preStop:
     command: [sh, -c, "sleep $((GUARDIAN_ORDINAL % 9 * 3))"]
+tasks:
+  dump: {script: backup.sh, timeout: 12h}
+  load: {script: backup.sh, target: any, timeout: 24h}
+  verify: {script: backup.sh, target: any, timeout: 12h}
 drill:
   write: {script: drill.sh}
   session: {script: drill.sh}

@@ -13,6 +13,7 @@ manifest:
   - scripts/writes.sh
   - scripts/lag.sh
   - scripts/preflight.sh
+  - scripts/backup.sh
   - scripts/drill.sh
 versions:
 - revision: "f69a80c14316b5a0"

@@ -18,6 +18,9 @@ metrics:
   help: "Time between the last write of the primary and the last one that this member has"
   script: lag.sh
 tasks:
+  dump: {script: backup.sh, timeout: 12h}
+  load: {script: backup.sh, target: "role:primary", timeout: 24h}
+  verify: {script: backup.sh, target: "role:primary", timeout: 12h}
   preflight: {script: preflight.sh, timeout: 60s}
 drill:
   # mongosh needs seconds to start, so there is no client that connects for each write.

@@ -12,6 +12,7 @@ manifest:
   - scripts/forget.sh
   - scripts/member.sh
   - scripts/writes.sh
+  - ../mongodb-basic/scripts/backup.sh
   - scripts/drill.sh
 versions:
 - revision: "73ae29aa15edf1ed"

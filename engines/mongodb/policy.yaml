@@ -22,6 +22,10 @@ metrics:
   type: gauge
   help: "Time of the last write that the member has; the lag is the difference from the primary's"
   script: hello.sh
+tasks:
+  dump: {script: backup.sh, timeout: 12h}
+  load: {script: backup.sh, target: "role:primary", timeout: 24h}
+  verify: {script: backup.sh, target: "role:primary", timeout: 12h}
 drill:
   # mongosh needs seconds to start, so there is no client that connects for each write.
   session: {script: drill.sh, timeout: 30s}

@@ -12,6 +12,7 @@ manifest:
   - scripts/caught-up.sh
   - scripts/metric.sh
   - scripts/preflight.sh
+  - scripts/backup.sh
   - scripts/drill.sh
 versions:
 - revision: "e8f63968c9cd4a3f"

@@ -14,6 +14,9 @@ hooks:
   # A crash recovery, or a replica's backlog, can take hours.
   rejoin: {script: caught-up.sh, timeout: 12h, firstStart: true}
 tasks:
+  dump: {script: backup.sh, timeout: 12h}
+  load: {script: backup.sh, target: "role:primary", timeout: 24h}
+  verify: {script: backup.sh, target: "role:primary", timeout: 12h}
   preflight: {script: preflight.sh}
 metrics:
 - name: mysql_follows

@@ -15,6 +15,7 @@ manifest:
   - scripts/writes.sh
   - scripts/behind.sh
   - scripts/preflight.sh
+  - ../mysql-basic/scripts/backup.sh
   - scripts/drill.sh
 versions:
 - revision: "35cac08c24417520"

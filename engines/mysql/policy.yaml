@@ -20,6 +20,9 @@ hooks:
   leave: {script: group.sh, timeout: 2m, retries: 5}
   preStop: {script: close.sh}
 tasks:
+  dump: {script: backup.sh, timeout: 12h}
+  load: {script: backup.sh, target: "role:primary", timeout: 24h}
+  verify: {script: backup.sh, target: "role:primary", timeout: 12h}
   preflight: {script: preflight.sh}
 metrics:
 - name: mysql_group_transactions_behind

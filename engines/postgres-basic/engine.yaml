@@ -12,6 +12,7 @@ manifest:
   - scripts/caught-up.sh
   - scripts/metric.sh
   - scripts/preflight.sh
+  - scripts/backup.sh
   - scripts/drill.sh
 versions:
 - revision: "229043b00e0a1032"

@@ -14,6 +14,9 @@ hooks:
   # A crash recovery, or a copy of all data by the chart, can take hours.
   rejoin: {script: caught-up.sh, timeout: 12h, firstStart: true}
 tasks:
+  dump: {script: backup.sh, timeout: 12h}
+  load: {script: backup.sh, target: "role:primary", timeout: 24h}
+  verify: {script: backup.sh, target: "role:primary", timeout: 12h}
   preflight: {script: preflight.sh}
 metrics:
 - name: postgres_follows

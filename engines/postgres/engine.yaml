@@ -20,6 +20,7 @@ manifest:
   - scripts/let-go.sh
   - scripts/take-over.sh
   - scripts/preflight.sh
+  - ../postgres-basic/scripts/backup.sh
   - scripts/drill.sh
 versions:
 - revision: "606099a0013e4310"

@@ -57,6 +57,9 @@ hooks:
     after: 30s
     loss: none
 tasks:
+  dump: {script: backup.sh, timeout: 12h}
+  load: {script: backup.sh, target: "role:primary", timeout: 24h}
+  verify: {script: backup.sh, target: "role:primary", timeout: 12h}
   preflight: {script: preflight.sh}
 metrics:
 - name: postgres_follows

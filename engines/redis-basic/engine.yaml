@@ -12,6 +12,7 @@ manifest:
   - scripts/cluster-failover.sh
   - scripts/metrics.sh
   - scripts/preflight.sh
+  - scripts/backup.sh
   - scripts/drill.sh
 versions:
 - revision: "0d936ef402abdfce"

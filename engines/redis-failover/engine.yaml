@@ -18,6 +18,7 @@ manifest:
   - scripts/take-over.sh
   - ../redis/scripts/save.sh
   - scripts/preflight.sh
+  - ../redis-basic/scripts/backup.sh
   - ../redis/scripts/drill.sh
 versions:
 - revision: "1bd8914867274c83"

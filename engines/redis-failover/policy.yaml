@@ -67,6 +67,9 @@ hooks:
     after: 30s
     loss: unreplicated
 tasks:
+  dump: {script: backup.sh, timeout: 12h}
+  load: {script: backup.sh, target: "role:primary", timeout: 24h}
+  verify: {script: backup.sh, target: "role:primary", timeout: 12h}
   preflight: {script: preflight.sh}
 drill:
   write: {script: drill.sh}

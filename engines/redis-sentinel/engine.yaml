@@ -12,6 +12,7 @@ manifest:
   - scripts/switchover.sh
   - ../redis-basic/scripts/metrics.sh
   - scripts/preflight.sh
+  - ../redis-basic/scripts/backup.sh
   - scripts/drill.sh
 versions:
 - revision: "70f65a4622d17303"

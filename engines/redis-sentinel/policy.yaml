@@ -33,6 +33,9 @@ hooks:
     retries: 5
     backoff: 2s
 tasks:
+  dump: {script: backup.sh, timeout: 12h}
+  load: {script: backup.sh, target: "role:primary", timeout: 24h}
+  verify: {script: backup.sh, target: "role:primary", timeout: 12h}
   preflight: {script: preflight.sh}
 metrics:
 - name: redis_connected_clients

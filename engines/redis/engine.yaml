@@ -16,6 +16,7 @@ manifest:
   - scripts/keys.sh
   - scripts/save.sh
   - scripts/preflight.sh
+  - ../redis-basic/scripts/backup.sh
   - scripts/drill.sh
 versions:
 - revision: "5e3cbb2145ee70ca"

@@ -49,6 +49,9 @@ metrics:
   script: keys.sh
   labels: [db]
 tasks:
+  dump: {script: backup.sh, timeout: 12h}
+  load: {script: backup.sh, target: "role:primary", timeout: 24h}
+  verify: {script: backup.sh, target: "role:primary", timeout: 12h}
   preflight: {script: preflight.sh}
 drill:
   write: {script: drill.sh}

@@ -32,6 +32,9 @@ data:
       every: 30s
       script: quota.sh
     tasks:
+      dump: {script: backup.sh, timeout: 12h}
+      load: {script: backup.sh, target: any, timeout: 24h}
+      verify: {script: backup.sh, target: any, timeout: 12h}
       preflight: {script: preflight.sh}
     drill:
       write: {script: drill.sh}
@@ -1102,6 +1105,287 @@ data:
       error "The write check fails: $(reason "$alarms"). $login_advice"
     fi
     check_members
+  backup.sh: |
+    #!/bin/sh
+    # The tasks dump, load and verify. A dump has the keys and values of one revision, each as a request for `etcdctl txn`. Unlike a snapshot
+    # file, that can be streamed, and loaded into a running cluster. It has no history, no users and roles, and no keys with a lease.
+    set -eu
+    # Sets up etcdctl for the etcd in this container, whether that has its settings in flags, in variables or in a file.
+    # Finds the server in this container, and the values with which it was started.
+    export LC_ALL=C
+
+    fail() {
+      echo "$*" >&2
+      exit 1
+    }
+
+    # find_process PROGRAM [PATTERN] sets `server_pid`, and `server_arguments` with one argument on each line. With a pattern, an argument has to match it.
+    find_process() {
+      for process in /proc/[0-9]*; do
+        { read -r program_name < "$process/comm"; } 2> /dev/null || continue
+        [ "$program_name" = "$1" ] || continue
+        server_arguments=$(tr '\0' '\n' < "$process/cmdline") || continue
+        if printf '%s\n' "$server_arguments" | grep -qE "${2:-.}"; then
+          server_pid=${process##*/}
+          return 0
+        fi
+      done
+      server_pid='' server_arguments=''
+      return 1
+    }
+
+    # server_variable NAME prints a variable of the server, which a start script may have set. If the server runs as another user, the container's counts.
+    server_variable() {
+      variable_value=$({ tr '\0' '\n' < "/proc/$server_pid/environ" | sed -n "s/^$1=//p"; } 2> /dev/null) || true
+      [ -n "$variable_value" ] || eval "variable_value=\${$1:-}"
+      printf '%s\n' "$variable_value"
+    }
+
+    # server_path PATH prints a path that is relative to the server's working directory as an absolute one.
+    server_path() {
+      case $1 in
+        "" | [/]*) echo "$1";;
+        *) echo "$(readlink "/proc/$server_pid/cwd" || pwd)/$1";;
+      esac
+    }
+
+    # first_secret NAME... prints the first of these variables that is set, or the content of the file that NAME_FILE names.
+    first_secret() {
+      secret_value='' secret_file=''
+      for secret_name; do
+        eval "secret_value=\${$secret_name:-} secret_file=\${${secret_name}_FILE:-}"
+        if [ -z "$secret_value" ] && [ -r "$secret_file" ]; then secret_value=$(cat "$secret_file"); fi
+        if [ -n "$secret_value" ]; then
+          printf '%s\n' "$secret_value"
+          return
+        fi
+      done
+    }
+
+    # local_address ADDRESS prints the address at which a server that listens on ADDRESS is reached from its own pod.
+    local_address() {
+      case $1 in
+        "" | 0.0.0.0 | :: | "[::]" | "*" | localhost) echo 127.0.0.1;;
+        *) echo "$1";;
+      esac
+    }
+
+    # flag NAME prints the value of a flag of the server, or `true` if it has none.
+    flag() {
+      printf '%s\n' "$server_arguments" | awk -v name="$1" '
+        follows { follows = 0; if (substr($0, 1, 1) != "-") value = $0 }
+        sub("^--?", "") {
+          if ($0 == name) { follows = 1; value = "true" }
+          if (index($0, name "=") == 1) value = substr($0, length(name) + 2)
+        }
+        END { print value }'
+    }
+
+    # file_setting NAME prints a value of the configuration file. It skips the section for peers, whose keys have the same names as those for clients.
+    file_setting() {
+      awk -v name="$1" '
+        $0 ~ "^[a-z]" { section = $1 }
+        section != "peer-transport-security:" && $1 == name ":" { sub("^[^:]*: *", ""); sub(" +#.*", ""); print }' "$config_file" | tr -d "\"' \r"
+    }
+
+    # setting NAME VARIABLE. With a configuration file, etcd ignores flags and variables.
+    setting() {
+      if [ -r "$config_file" ]; then
+        file_setting "$1"
+      else
+        flag "$1" | grep . || server_variable "$2"
+      fi
+    }
+
+    # Prints the URL for this pod among those on which the server listens. One without TLS comes first.
+    own_endpoint() {
+      url=$(setting listen-client-urls ETCD_LISTEN_CLIENT_URLS | tr , '\n' | grep -E '^https?:' | sort | head -n 1)
+      url=${url:-http://127.0.0.1:2379}
+      address=${url#*://}
+      echo "${url%%:*}://$(local_address "${address%:*}"):${address##*:}"
+    }
+
+    # The server's certificate rarely names 127.0.0.1, so it is not verified. Unless etcdctl has a client certificate, it gets that of the server.
+    set_up_tls() {
+      export ETCDCTL_INSECURE_SKIP_TLS_VERIFY=true ETCDCTL_INSECURE_TRANSPORT=false
+      if [ -z "${ETCDCTL_CERT:-}" ] && [ -n "$(setting trusted-ca-file ETCD_TRUSTED_CA_FILE)" ]; then
+        ETCDCTL_CERT=$(server_path "$(setting cert-file ETCD_CERT_FILE)") ETCDCTL_KEY=$(server_path "$(setting key-file ETCD_KEY_FILE)")
+        export ETCDCTL_CERT ETCDCTL_KEY
+      fi
+    }
+
+    set_up_login() {
+      password=$(first_secret ETCDCTL_PASSWORD ETCD_ROOT_PASSWORD)
+      case ${ETCDCTL_USER:-} in *:*) return;; esac
+      if [ -n "$password" ]; then export ETCDCTL_USER="${ETCDCTL_USER:-root}" ETCDCTL_PASSWORD="$password"; fi
+    }
+
+    # Sets `endpoint` and the variables of etcdctl, which refuses a flag whose variable is set, too.
+    read_settings() {
+      config_file=$(server_path "$(flag config-file | grep . || server_variable ETCD_CONFIG_FILE)")
+      endpoint=$(own_endpoint)
+      unset ETCDCTL_ENDPOINTS ETCDCTL_WRITE_OUT ETCDCTL_DISCOVERY_SRV ETCDCTL_API
+      export ETCDCTL_DIAL_TIMEOUT=2s ETCDCTL_COMMAND_TIMEOUT=3s
+      case $endpoint in https:*) set_up_tls;; esac
+      set_up_login
+    }
+
+    find_server() { find_process etcd && read_settings; }
+
+    require_server() {
+      find_server || fail "etcd does not run in $GUARDIAN_POD. Read its log: kubectl logs -n $GUARDIAN_NAMESPACE $GUARDIAN_POD"
+    }
+
+    ask() { etcdctl --endpoints "$endpoint" "$@"; }
+
+    # Leaves the status of this member in `status`, or else the error.
+    read_status() { status=$(ask endpoint status -w fields 2>&1); }
+
+    # field NAME prints a value of that status.
+    field() { echo "$status" | awk -v name="\"$1\"" '$1 == name { print $3; exit }'; }
+
+    is_leader() { [ "$(field Leader)" = "$(field MemberID)" ]; }
+
+    # reason OUTPUT prints the error of etcdctl without the log lines before it.
+    reason() { echo "$1" | grep -v '^{' | tail -n 1; }
+
+    # is_refusal OUTPUT succeeds if etcd has rejected the user or the client certificate.
+    is_refusal() {
+      case $1 in
+        *"authentication failed"* | *"user name is empty"* | *"permission denied"* | *"remote error: tls"*) return 0;;
+        *) return 1;;
+      esac
+    }
+
+    login_advice="Set ETCDCTL_USER and ETCDCTL_PASSWORD in the container to those of root, or with.clientCertificate and with.clientKey in the policy."
+
+    # The common parts of the tasks dump, load and verify. The script that includes this file has a function for each task, and `fail`.
+
+    # The first line of a dump is HEADER with the kind of the database. The number is the version of the format.
+    HEADER='-- stateful-guardian dump 1'
+    END_MARK='stateful-guardian: end of dump'
+    # This file exists from the first change that `load` makes until it has succeeded.
+    INCOMPLETE=/guardian/load-is-incomplete
+
+    # Ends a dump that has printed nothing yet. With this exit code, `guardian run` tries the next pod.
+    decline() {
+      echo "$GUARDIAN_POD may have old data, so it makes no dump: $1." >&2
+      exit 75
+    }
+
+    # read_header KIND reads the first line of the input, and leaves the words after KIND in `header_options`.
+    read_header() {
+      IFS='' read -r header || true
+      case $header in
+        "$HEADER $1" | "$HEADER $1 "*) header_options=${header#"$HEADER $1"};;
+        *) fail "Standard input is not a dump of $1 that the task dump has written. Nothing was changed.";;
+      esac
+    }
+
+    # refuse_data WHAT ends a load into a database that is in use.
+    refuse_data() { fail "The database already has data ($1). Nothing was changed. Load the dump into a new installation."; }
+
+    begin_load() { : > "$INCOMPLETE"; }
+
+    # fail_load REASON ends a load that has begun.
+    fail_load() { fail "The dump was not loaded completely: $1. Delete this installation with its PVCs before you try again."; }
+
+    # report_content COUNT SUMMARY ends `verify`.
+    report_content() {
+      [ "$1" -gt 0 ] || fail "The database is empty: $2."
+      echo "$2"
+    }
+
+    run_task() {
+      case ${GUARDIAN_HOOK#tasks.} in
+        dump) dump;;
+        load)
+          load
+          rm "$INCOMPLETE";;
+        verify)
+          [ ! -e "$INCOMPLETE" ] || fail "The database is incomplete, because the task load has failed or is still running."
+          verify;;
+        *) fail "This script is for the tasks dump, load and verify, and not for $GUARDIAN_HOOK.";;
+      esac
+    }
+
+    # Keys are written as quoted strings of Go, as etcdctl prints and reads them. This is the lowest one.
+    FIRST_KEY='"\x00"'
+    KEYS_PER_PAGE=200
+
+    # Sets `revision` and `keys` with a linearizable read, which a member answers only if it has all that is committed.
+    read_totals() {
+      status=$(ask get '' --from-key --keys-only --limit 1 -w fields 2>&1 < /dev/null) || return 1
+      revision=$(field Revision) keys=$(field Count)
+    }
+
+    require_totals() { read_totals || fail "etcd in $GUARDIAN_POD cannot be read: $(reason "$status")"; }
+
+    # read_page KEY writes the requests for the keys from KEY on to descriptor 3. It prints the key at which the next page begins, or `end`.
+    # A transaction is used because it accepts any bytes in a key.
+    read_page() {
+      printf '\nget --from-key --rev=%s --limit=%s -- %s\n\n\n' "$revision" "$KEYS_PER_PAGE" "$1" | ask txn -w fields | awk '
+        BEGIN { output = "cat >&3" }
+        { colon = index($0, " : "); name = substr($0, 2, colon - 3); text = substr($0, colon + 3) }
+        name == "Key" { key = text }
+        name == "Value" { value = text }
+        name == "Lease" && text == "0" { print "put -- " key " " value | output; has_printed = 1 }
+        name == "More" { more = text }
+        END {
+          if (more == "" || has_printed && close(output) != 0) exit 1
+          print (more == "true" ? substr(key, 1, length(key) - 1) "\\x00\"" : "end")
+        }'
+    }
+
+    print_keys() {
+      next_key=$FIRST_KEY
+      until [ "$next_key" = end ]; do
+        next_key=$(read_page "$next_key") || fail "The keys of revision $revision cannot be read. If it was compacted meanwhile, raise the retention."
+      done 3>&1
+    }
+
+    dump() {
+      if ! read_totals; then
+        if is_refusal "$status"; then fail "etcd refuses the login. $login_advice"; fi
+        decline "$(reason "$status")"
+      fi
+      echo "$HEADER etcd"
+      print_keys
+      echo "$END_MARK"
+    }
+
+    # By default, etcd accepts 128 requests and 1.5 MiB in one transaction.
+    load() {
+      require_totals
+      [ "$keys" = 0 ] || refuse_data "$keys keys"
+      read_header etcd
+      begin_load
+      ETCDCTL_ENDPOINTS=$endpoint awk -v end_mark="$END_MARK" '
+        function commit(  command, n) {
+          command = "etcdctl txn > /dev/null"
+          print "" | command
+          for (n = 1; n <= count; n++) print requests[n] | command
+          print "\n" | command
+          if (close(command) != 0) exit 1
+          count = bytes = 0
+        }
+        $0 == end_mark { commit(); is_complete = 1; exit }
+        count == 100 || bytes + length($0) > 1000000 { commit() }
+        { requests[++count] = $0; bytes += length($0) }
+        END { exit !is_complete }' || fail_load "it is truncated, or etcd has rejected a key"
+    }
+
+    verify() {
+      require_totals
+      alarms=$(ask alarm list)
+      [ -z "$alarms" ] || fail "The database is damaged or full: $alarms"
+      print_keys > /dev/null
+      report_content "$keys" "$keys keys"
+    }
+
+    require_server
+    export ETCDCTL_COMMAND_TIMEOUT=30s
+    run_task
   drill.sh: |
     #!/bin/sh
     # The commands of `guardian drill`, which runs them only in its own copy of the database.

@@ -36,6 +36,10 @@ data:
       type: gauge
       help: "Time of the last write that the member has; the lag is the difference from the primary's"
       script: hello.sh
+    tasks:
+      dump: {script: backup.sh, timeout: 12h}
+      load: {script: backup.sh, target: "role:primary", timeout: 24h}
+      verify: {script: backup.sh, target: "role:primary", timeout: 12h}
     drill:
       # mongosh needs seconds to start, so there is no client that connects for each write.
       session: {script: drill.sh, timeout: 30s}
@@ -547,6 +551,487 @@ data:
         "Look for secondaries that lag with rs.status(), and for an fsyncLock with db.currentOp()."
     fi
     is_true isWritablePrimary || fail "$GUARDIAN_POD is not the primary. rs.status() shows which member is, and its state."
+  backup.sh: |
+    #!/bin/bash
+    # The tasks dump, load and verify. After its first line, a dump is an archive of mongodump, with the users and roles. That of a replica set
+    # also has the oplog of the time that it took, so that all collections are restored as of one moment.
+    set -eu
+    # Finds the port and TLS of the mongod in this container, and sends `hello` in the wire protocol. That needs no login, and no mongosh.
+    # Finds the server in this container, and the values with which it was started.
+    export LC_ALL=C
+
+    fail() {
+      echo "$*" >&2
+      exit 1
+    }
+
+    # find_process PROGRAM [PATTERN] sets `server_pid`, and `server_arguments` with one argument on each line. With a pattern, an argument has to match it.
+    find_process() {
+      for process in /proc/[0-9]*; do
+        { read -r program_name < "$process/comm"; } 2> /dev/null || continue
+        [ "$program_name" = "$1" ] || continue
+        server_arguments=$(tr '\0' '\n' < "$process/cmdline") || continue
+        if printf '%s\n' "$server_arguments" | grep -qE "${2:-.}"; then
+          server_pid=${process##*/}
+          return 0
+        fi
+      done
+      server_pid='' server_arguments=''
+      return 1
+    }
+
+    # server_variable NAME prints a variable of the server, which a start script may have set. If the server runs as another user, the container's counts.
+    server_variable() {
+      variable_value=$({ tr '\0' '\n' < "/proc/$server_pid/environ" | sed -n "s/^$1=//p"; } 2> /dev/null) || true
+      [ -n "$variable_value" ] || eval "variable_value=\${$1:-}"
+      printf '%s\n' "$variable_value"
+    }
+
+    # server_path PATH prints a path that is relative to the server's working directory as an absolute one.
+    server_path() {
+      case $1 in
+        "" | [/]*) echo "$1";;
+        *) echo "$(readlink "/proc/$server_pid/cwd" || pwd)/$1";;
+      esac
+    }
+
+    # first_secret NAME... prints the first of these variables that is set, or the content of the file that NAME_FILE names.
+    first_secret() {
+      secret_value='' secret_file=''
+      for secret_name; do
+        eval "secret_value=\${$secret_name:-} secret_file=\${${secret_name}_FILE:-}"
+        if [ -z "$secret_value" ] && [ -r "$secret_file" ]; then secret_value=$(cat "$secret_file"); fi
+        if [ -n "$secret_value" ]; then
+          printf '%s\n' "$secret_value"
+          return
+        fi
+      done
+    }
+
+    # local_address ADDRESS prints the address at which a server that listens on ADDRESS is reached from its own pod.
+    local_address() {
+      case $1 in
+        "" | 0.0.0.0 | :: | "[::]" | "*" | localhost) echo 127.0.0.1;;
+        *) echo "$1";;
+      esac
+    }
+    # A connection with or without TLS, for scripts that speak a database's protocol themselves.
+    # The server's certificate is not verified: it rarely names 127.0.0.1, and the scripts connect only to pods of their own cluster.
+    uses_tls=false
+    # If the server demands a client certificate, this is a PEM, PKCS #12 or JKS file with that certificate and its key.
+    key_store='' key_store_password='' key_password=''
+    # The seconds for which a server may be silent.
+    patience=5
+
+    is_jks() { [ "$(od -An -N4 -tx1 "$1")" = " fe ed fe ed" ]; }
+
+    # OpenSSL cannot read JKS, so Java converts the file, once for each version of it. The copy is encrypted with the same password.
+    convert_jks() {
+      local copy=/guardian/key-store.p12
+      if [[ ! $copy -nt $key_store ]]; then
+        # `preflight` writes nothing.
+        [ "${may_write:-true}" = true ] || return 1
+        JAVA_TOOL_OPTIONS='' keytool -J-Xmx32m -J-XX:+UseSerialGC -importkeystore -noprompt -srckeystore "$key_store" -srcstorepass:env STORE_PASSWORD \
+          -destkeystore "$copy.$BASHPID" -deststoretype PKCS12 -deststorepass:env STORE_PASSWORD >&2 && mv "$copy.$BASHPID" "$copy" || return 1
+      fi
+      key_store=$copy
+    }
+
+    # Prints the client certificate and its key as PEM. The files that the policy names in `with` come first.
+    print_client_certificate() {
+      if [ -n "${CLIENT_CERTIFICATE_FILE:-}" ]; then
+        awk 1 "$CLIENT_CERTIFICATE_FILE" ${CLIENT_KEY_FILE:+"$CLIENT_KEY_FILE"}
+      elif [ -z "$key_store" ]; then
+        return 0
+      elif grep -q -e '-----BEGIN' "$key_store"; then
+        cat "$key_store"
+      else
+        if is_jks "$key_store"; then convert_jks || return 1; fi
+        openssl pkcs12 -in "$key_store" -passin env:STORE_PASSWORD -nodes || openssl pkcs12 -legacy -in "$key_store" -passin env:STORE_PASSWORD -nodes
+      fi
+    }
+
+    # run_tunnel ADDRESS PEM passes its standard input and output through TLS. The key reaches OpenSSL through a pipe, and never a disk.
+    run_tunnel() {
+      local client=(openssl s_client -quiet -no_ign_eof -nocommands -connect "$1")
+      if [ -z "$2" ]; then exec "${client[@]}"; fi
+      exec "${client[@]}" -cert <(echo "$2") -key <(echo "$2") -CAfile <(echo "$2") -pass env:KEY_PASSWORD
+    }
+
+    # open_connection HOST PORT opens descriptor 3 for requests, and 4 for responses. Call it in a subshell, whose end closes the connection.
+    open_connection() {
+      local pem
+      if ! $uses_tls; then
+        { exec 3<> "/dev/tcp/$1/$2"; } 2> /dev/null || return 1
+        exec 4<&3
+        return
+      fi
+      export STORE_PASSWORD=$key_store_password KEY_PASSWORD=${key_password:-$key_store_password}
+      pem=$(print_client_certificate 2> /dev/null) || return 1
+      coproc tunnel { run_tunnel "$1:$2" "$pem" 2> /dev/null; }
+      tunnel_process=$!
+      trap '{ kill "$tunnel_process"; wait "$tunnel_process"; } 2> /dev/null || true' EXIT
+      { exec 3>&"${tunnel[1]:-}" 4<&"${tunnel[0]:-}"; } 2> /dev/null
+    }
+
+    # receive_bytes COUNT leaves the next bytes in the array `bytes`, as numbers. It is for headers: it starts no process, but is slow.
+    receive_bytes() {
+      local character index
+      bytes=()
+      for ((index = 0; index < $1; index++)); do
+        IFS='' read -r -d '' -n 1 -t "$patience" -u 4 character 2> /dev/null || return 1
+        printf -v "bytes[index]" %d "'$character"
+        bytes[index]=$((bytes[index] & 255))
+      done
+    }
+
+    # Leaves a 32-bit number whose high byte comes first in `received`.
+    receive_int32() {
+      receive_bytes 4 || return 1
+      received=$(((bytes[0] << 24 | bytes[1] << 16 | bytes[2] << 8 | bytes[3]) - (bytes[0] > 127 ? 1 << 32 : 0)))
+    }
+
+    # Prints what may be wrong with TLS, as a sentence for the end of an error message.
+    tls_advice() {
+      if ! $uses_tls; then
+        return
+      elif ! command -v openssl > /dev/null; then
+        echo " The port needs TLS, for which the hooks need the program openssl. Use an image that has it."
+      elif [ -n "$key_store" ] && [ -z "${CLIENT_CERTIFICATE_FILE:-}" ]; then
+        echo " The hooks use $key_store as their client certificate. If that is only valid for servers, name another one in the policy," \
+          "as with.clientCertificate."
+      fi
+    }
+
+    # Ends `preflight` if it could connect only after converting the key store.
+    end_if_jks_is_unconverted() {
+      if $uses_tls && [[ -z ${CLIENT_CERTIFICATE_FILE:-} && -r $key_store && ! /guardian/key-store.p12 -nt $key_store ]] && is_jks "$key_store"; then
+        warning "The connection was not tested, because the hooks first have to convert the JKS file $key_store. Check again once the pod is guarded."
+        exit 0
+      fi
+    }
+    declare -A settings=()
+
+    # Prints each flag of the server as `NAME VALUE`. A flag without a value is `true`.
+    print_flags() {
+      printf '%s\n' "$server_arguments" | awk '
+        name && $0 !~ "^-" { print name, $0 }
+        { name = "" }
+        sub("^--?", "") { if (sub("=", " ")) print; else { name = $0; print name, "true" } }'
+    }
+
+    # Prints each value of a configuration file as `net.port 27017`, or as `port 27017` if the file has the old format.
+    print_file_settings() {
+      awk '
+        { sub("(^|[ \t])#.*", "") }
+        $0 ~ "^[A-Za-z_]+ *=" { sub(" *= *", " "); print; next }
+        match($0, "^ *[A-Za-z.]+:") {
+          key = substr($0, 1, RLENGTH - 1); value = substr($0, RLENGTH + 1); indent = gsub(" ", "", key)
+          while (depth && indents[depth] >= indent) depth--
+          depth++; indents[depth] = indent; paths[depth] = (depth > 1 ? paths[depth - 1] "." : "") key
+          print paths[depth], value
+        }' "$1" | tr -d "\"'\r"
+    }
+
+    add_settings() {
+      local name value
+      while read -r name value; do
+        if [ -n "$value" ]; then settings[$name]=$value; fi
+      done
+    }
+
+    # setting NAME... prints the first of these settings that the server has. Flags win over the file, so they are named first.
+    setting() {
+      local name
+      for name; do
+        if [ -n "${settings[$name]:-}" ]; then printf '%s\n' "${settings[$name]}"; return; fi
+      done
+    }
+
+    # If the server demands a client certificate, the hooks use the one with which it connects to other members.
+    set_up_tls() {
+      uses_tls=true
+      [ -n "$(setting tlsCAFile sslCAFile net.tls.CAFile net.ssl.CAFile tlsUseSystemCA setParameter.tlsUseSystemCA)" ] || return 0
+      [ "$(setting {tls,ssl,net.tls.,net.ssl.}{A,a}llowConnectionsWithoutCertificates)" != true ] || return 0
+      key_store=$(setting {tls,ssl}ClusterFile net.{tls,ssl}.clusterFile) key_password=$(setting {tls,ssl}ClusterPassword net.{tls,ssl}.clusterPassword)
+      if [ -z "$key_store" ]; then
+        key_store=$(setting tlsCertificateKeyFile sslPEMKeyFile net.tls.certificateKeyFile net.ssl.PEMKeyFile)
+        key_password=$(setting tlsCertificateKeyFilePassword sslPEMKeyPassword net.tls.certificateKeyFilePassword net.ssl.PEMKeyPassword)
+      fi
+      key_store=$(server_path "$key_store")
+    }
+
+    # Sets `host` and `port`.
+    choose_port() {
+      local addresses
+      port=$(setting port net.port) addresses=$(setting bind_ip net.bindIp) host=127.0.0.1
+      if [ "$(setting shardsvr)" = true ] || [ "$(setting sharding.clusterRole)" = shardsvr ]; then port=${port:-27018}; fi
+      if [ "$(setting configsvr)" = true ] || [ "$(setting sharding.clusterRole)" = configsvr ]; then port=${port:-27019}; fi
+      port=${port:-27017}
+      if [[ $(setting bind_ip_all net.bindIpAll) != true && ! $addresses =~ 127.0.0.1|localhost|0.0.0.0 ]]; then host=$(local_address "${addresses%%,*}"); fi
+      if [[ $(setting tlsMode sslMode net.tls.mode net.ssl.mode) = require* ]]; then set_up_tls; fi
+    }
+
+    find_server() {
+      local file
+      find_process mongod || return 1
+      settings=()
+      add_settings < <(print_flags)
+      file=$(server_path "$(setting config f)")
+      if [ -r "$file" ]; then add_settings < <(print_file_settings "$file"; print_flags); fi
+      choose_port
+    }
+
+    # send_hello HOST PORT leaves the bytes of the response in `response`, as hexadecimal numbers with a space before each.
+    send_hello() {
+      response=$(
+        open_connection "$1" "$2" || exit 1
+        # An OP_MSG with the document {hello: 1, $db: "admin"}.
+        printf '\x34\0\0\0\x01\0\0\0\0\0\0\0\xdd\x07\0\0\0\0\0\0\0\x1f\0\0\0\x10hello\0\x01\0\0\0\x02$db\0\x06\0\0\0admin\0\0' >&3
+        receive_bytes 4 && ((bytes[2] + bytes[3] == 0)) || exit 1
+        head -c $((bytes[0] + (bytes[1] << 8) - 4)) <&4 | od -An -v -tx1 | tr -d '\n'
+      ) && find_field 08 isWritablePrimary
+    }
+
+    require_hello() {
+      find_server || fail "mongod does not run in $GUARDIAN_POD. Read its log: kubectl -n $GUARDIAN_NAMESPACE logs $GUARDIAN_POD"
+      send_hello "$host" "$port" || fail "mongod does not answer on port $port in $GUARDIAN_POD.$(tls_advice)"
+    }
+
+    # find_field TYPE NAME leaves the bytes from a BSON element's value on in `value`, three characters for each. It fails if there is no such element.
+    find_field() {
+      local pattern=" $1" byte i
+      for ((i = 0; i < ${#2}; i++)); do
+        printf -v byte ' %02x' "'${2:i:1}"
+        pattern+=$byte
+      done
+      [[ $response =~ $pattern\ 00\ (.*) ]] && value=${BASH_REMATCH[1]}
+    }
+
+    is_true() { find_field 08 "$1" && [ "${value:0:2}" = 01 ]; }
+
+    # number_field TYPE NAME prints a 64-bit number, such as a date in milliseconds or a timestamp of the oplog.
+    number_field() {
+      find_field "$1" "$2" && echo $((16#${value:21:2}${value:18:2}${value:15:2}${value:12:2}${value:9:2}${value:6:2}${value:3:2}${value:0:2}))
+    }
+
+    text_field() {
+      find_field 02 "$1" || return 1
+      value=${value:11}
+      value=${value%% 00*}
+      printf '%b\n' "${value// /\\x}"
+    }
+
+    # A server that waits for its replica set has `isreplicaset` in place of `setName`.
+    is_standalone() { ! find_field 02 setName && ! is_true isreplicaset; }
+
+    # On an empty volume, the images first run a standalone server in the background, to create the users.
+    is_temporary_server() { is_standalone && [ "$(setting fork)" = true ]; }
+
+    # Prints the timestamp of the last entry in the oplog. Its upper half is the time in seconds.
+    last_write() { number_field 11 ts; }
+
+    # Prints that timestamp of the primary which this member knows.
+    last_write_of_primary() (
+      primary=$(text_field primary) && send_hello "${primary%:*}" "${primary##*:}" && is_true isWritablePrimary && last_write
+    )
+
+    # Runs JavaScript in mongosh, for the commands that need a login. Passwords stay in the environment.
+
+    functions='
+      const env = process.env;
+      const AUTHENTICATION_FAILED = 18;
+
+      function fail(message) {
+        fs.writeSync(2, message.split("\n")[0] + "\n");
+        quit(1);
+      }
+
+      // Returns the ways to log in: as the root user of the image, and with the key file, as members log in to each other.
+      function logins() {
+        const found = [];
+        if (env.LOGIN_PASSWORD) found.push([env.LOGIN_USER, env.LOGIN_PASSWORD, "admin"]);
+        if (env.LOGIN_KEY_FILE) {
+          const text = fs.readFileSync(env.LOGIN_KEY_FILE, "utf8");
+          found.push(["__system", (text.match(new RegExp("^- (.*)", "m"))?.[1] ?? text).replace(new RegExp("\\s", "g"), ""), "local"]);
+        }
+        return found;
+      }
+
+      function connectTo(address, options) {
+        if (env.LOGIN_TLS === "true") options += "&tls=true&tlsAllowInvalidCertificates=true&tlsAllowInvalidHostnames=true";
+        if (env.LOGIN_CERTIFICATE) options += "&tlsCertificateKeyFile=" + encodeURIComponent(env.LOGIN_CERTIFICATE);
+        if (env.LOGIN_KEY_PASSWORD) options += "&tlsCertificateKeyFilePassword=" + encodeURIComponent(env.LOGIN_KEY_PASSWORD);
+        const open = (login, source) => new Mongo(`mongodb://${login}${address}/?serverSelectionTimeoutMS=5000&${source}${options}`);
+        for (const [user, password, source] of logins()) {
+          try {
+            const client = open(`${encodeURIComponent(user)}:${encodeURIComponent(password)}@`, `authSource=${source}&`);
+            // The client logs in with its first command.
+            client.getDB("admin").runCommand({ ping: 1 });
+            return client;
+          } catch (error) {
+            if (error.code !== AUTHENTICATION_FAILED) throw error;
+          }
+        }
+        return open("", "");
+      }
+
+      const thisMember = () => connectTo(env.LOGIN_ADDRESS, "directConnection=true&readPreference=secondaryPreferred");
+    '
+
+    # run_mongosh PROGRAM. mongosh writes a log into its home folder, which is removed afterwards. `preflight` gives it one in which it cannot write.
+    run_mongosh() {
+      local key_file home=/dev/null status=0
+      if [ "${may_write:-true}" = true ]; then home=$(mktemp -d /guardian/mongosh.XXXXXX) || return 1; fi
+      key_file=$(server_path "$(setting keyFile security.keyFile)")
+      [ -r "$key_file" ] || key_file=''
+      LOGIN_USER=$(first_secret MONGO_INITDB_ROOT_USERNAME MONGODB_INITDB_ROOT_USERNAME MONGODB_ROOT_USER | grep . || echo root) \
+        LOGIN_PASSWORD=$(first_secret MONGO_INITDB_ROOT_PASSWORD MONGODB_INITDB_ROOT_PASSWORD MONGODB_ROOT_PASSWORD) LOGIN_KEY_FILE=$key_file \
+        LOGIN_ADDRESS=$host:$port LOGIN_TLS=$uses_tls LOGIN_CERTIFICATE=${CLIENT_CERTIFICATE_FILE:-$key_store} LOGIN_KEY_PASSWORD=$key_password \
+        HOME=$home mongosh --nodb --quiet --norc --eval "$functions try { $1 } catch (error) { fail(error.message); } quit(0);" || status=$?
+      if [ -d "$home" ]; then rm -rf "$home"; fi
+      return "$status"
+    }
+
+    login_advice="Set MONGO_INITDB_ROOT_USERNAME and MONGO_INITDB_ROOT_PASSWORD in the container to those of a user with the role root or clusterManager."
+
+    # The common parts of the tasks dump, load and verify. The script that includes this file has a function for each task, and `fail`.
+
+    # The first line of a dump is HEADER with the kind of the database. The number is the version of the format.
+    HEADER='-- stateful-guardian dump 1'
+    END_MARK='stateful-guardian: end of dump'
+    # This file exists from the first change that `load` makes until it has succeeded.
+    INCOMPLETE=/guardian/load-is-incomplete
+
+    # Ends a dump that has printed nothing yet. With this exit code, `guardian run` tries the next pod.
+    decline() {
+      echo "$GUARDIAN_POD may have old data, so it makes no dump: $1." >&2
+      exit 75
+    }
+
+    # read_header KIND reads the first line of the input, and leaves the words after KIND in `header_options`.
+    read_header() {
+      IFS='' read -r header || true
+      case $header in
+        "$HEADER $1" | "$HEADER $1 "*) header_options=${header#"$HEADER $1"};;
+        *) fail "Standard input is not a dump of $1 that the task dump has written. Nothing was changed.";;
+      esac
+    }
+
+    # refuse_data WHAT ends a load into a database that is in use.
+    refuse_data() { fail "The database already has data ($1). Nothing was changed. Load the dump into a new installation."; }
+
+    begin_load() { : > "$INCOMPLETE"; }
+
+    # fail_load REASON ends a load that has begun.
+    fail_load() { fail "The dump was not loaded completely: $1. Delete this installation with its PVCs before you try again."; }
+
+    # report_content COUNT SUMMARY ends `verify`.
+    report_content() {
+      [ "$1" -gt 0 ] || fail "The database is empty: $2."
+      echo "$2"
+    }
+
+    run_task() {
+      case ${GUARDIAN_HOOK#tasks.} in
+        dump) dump;;
+        load)
+          load
+          rm "$INCOMPLETE";;
+        verify)
+          [ ! -e "$INCOMPLETE" ] || fail "The database is incomplete, because the task load has failed or is still running."
+          verify;;
+        *) fail "This script is for the tasks dump, load and verify, and not for $GUARDIAN_HOOK.";;
+      esac
+    }
+
+    COLLECTIONS='
+      const client = thisMember();
+      const collections = [];
+      for (const name of client.getDBNames().filter(name => !["config", "local"].includes(name))) {
+        const database = client.getDB(name);
+        for (const found of database.getCollectionInfos({}, { nameOnly: true })) {
+          if (found.type !== "view" && !found.name.startsWith("system.")) collections.push(database.getCollection(found.name));
+        }
+      }
+    '
+
+    # yaml_line KEY VALUE prints a line of the tools' configuration file.
+    yaml_line() {
+      local quote=\'
+      printf "%s: '%s'\n" "$1" "${2//$quote/$quote$quote}"
+    }
+
+    # run_tool PROGRAM [OPTION...] logs in as the root user of the image, or else with the key file. Passwords reach the tool through a pipe.
+    run_tool() {
+      local user password key_file certificate=${CLIENT_CERTIFICATE_FILE:-$key_store}
+      user=$(first_secret MONGO_INITDB_ROOT_USERNAME MONGODB_INITDB_ROOT_USERNAME MONGODB_ROOT_USER)
+      password=$(first_secret MONGO_INITDB_ROOT_PASSWORD MONGODB_INITDB_ROOT_PASSWORD MONGODB_ROOT_PASSWORD)
+      key_file=$(server_path "$(setting keyFile security.keyFile)")
+      if [ -n "$password" ]; then
+        set -- "$@" --username="${user:-root}" --authenticationDatabase=admin
+      elif [ -r "$key_file" ]; then
+        password=$({ sed -n 's/^- //p' "$key_file" | grep -m 1 . || cat "$key_file"; } | tr -d ' \t\r\n')
+        set -- "$@" --username=__system --authenticationDatabase=local
+      fi
+      if $uses_tls; then set -- "$@" --ssl --tlsInsecure ${certificate:+"--sslPEMKeyFile=$certificate"}; fi
+      # One collection at a time keeps the tool's memory small, which counts towards the limit of the server's container.
+      GOMEMLIMIT=64MiB "$@" --host="$host" --port="$port" --archive --numParallelCollections=1 \
+        --config=<(yaml_line password "$password"; yaml_line sslPEMKeyPassword "$key_password")
+    }
+
+    require_tool() { command -v "$1" > /dev/null || fail "The image lacks $1. Use an image that has the MongoDB Database Tools."; }
+
+    require_current_data() {
+      local newest
+      if is_true isWritablePrimary; then return; fi
+      is_true secondary || decline "it is neither the primary nor a secondary"
+      newest=$(last_write_of_primary) || decline "it reaches no primary"
+      (((newest >> 32) - ($(last_write) >> 32) <= 300)) || decline "it is more than 5 minutes behind the primary"
+    }
+
+    dump() {
+      require_tool mongodump
+      [ -z "$(setting shardsvr configsvr sharding.clusterRole)" ] ||
+        fail "$GUARDIAN_POD has only a part of a sharded cluster. Back that up through mongos, or with Percona Backup for MongoDB."
+      if is_standalone; then
+        echo "$HEADER mongodb"
+        run_tool mongodump
+      else
+        require_current_data
+        echo "$HEADER mongodb oplog"
+        run_tool mongodump --oplog --readPreference=secondaryPreferred
+      fi
+    }
+
+    # mongorestore notices a truncated archive. Without --drop, users that exist keep their passwords.
+    load() {
+      require_tool mongorestore
+      is_true isWritablePrimary || fail "$GUARDIAN_POD is not the primary. Load the dump in the primary."
+      used=$(run_mongosh "$COLLECTIONS"'
+        for (const collection of collections) {
+          if (collection.findOne()) print(collection.getFullName());
+        }' < /dev/null)
+      [ -z "$used" ] || refuse_data "collection ${used%%$'\n'*}"
+      read_header mongodb
+      begin_load
+      run_tool mongorestore --stopOnError --batchSize=100 ${header_options:+--oplogReplay} || fail_load "mongorestore has failed"
+    }
+
+    verify() {
+      summary=$(run_mongosh "$COLLECTIONS"'
+        let documents = 0;
+        for (const collection of collections) {
+          const result = collection.validate();
+          if (!result.valid) fail(`The database is damaged: ${collection.getFullName()}: ${result.errors[0]}`);
+          documents += collection.countDocuments();
+        }
+        print(`${documents} documents in ${collections.length} collections`);' < /dev/null)
+      report_content "${summary%% *}" "$summary"
+    }
+
+    require_hello
+    run_task
   drill.sh: |
     #!/bin/sh
     # The commands of `guardian drill`, which runs them only in its own copy of the database.

@@ -27,6 +27,9 @@ data:
       # A crash recovery, or a copy of all data by the chart, can take hours.
       rejoin: {script: caught-up.sh, timeout: 12h, firstStart: true}
     tasks:
+      dump: {script: backup.sh, timeout: 12h}
+      load: {script: backup.sh, target: "role:primary", timeout: 24h}
+      verify: {script: backup.sh, target: "role:primary", timeout: 12h}
       preflight: {script: preflight.sh}
     metrics:
     - name: postgres_follows
@@ -649,6 +652,245 @@ data:
     if find_server; then report_volume "$data_directory"; else echo "warning: The data directory was not found. Set PGDATA in the container."; fi
     report_durability
     if [ "$(sql 'select pg_is_in_recovery()')" = t ]; then report_standby; else report_primary; fi
+  backup.sh: |
+    #!/bin/sh
+    # The tasks dump, load and verify. A dump is the SQL of pg_dumpall, with all roles and databases, so psql can load it, too.
+    set -eu
+    # Finds the login and the server, and has the calls of psql. PGUSER and PGPASSWORD override what it finds.
+    # find_setting NAME... sets `value` to the first of these variables that is set, or to the content of the file that NAME_FILE names.
+    # It fails if there is none.
+    find_setting() {
+      for name; do
+        eval "value=\${$name:-} value_file=\${${name}_FILE:-}"
+        if [ -z "$value" ] && [ -r "$value_file" ]; then value=$(cat "$value_file"); fi
+        if [ -n "$value" ]; then return 0; fi
+      done
+      return 1
+    }
+
+    # read_lock_file DIRECTORY has the client use the socket and the port of the server that runs in this data directory.
+    read_lock_file() {
+      [ -r "$1/postmaster.pid" ] || return 1
+      { read -r _ && read -r directory && read -r _ && read -r port && read -r socket; } < "$1/postmaster.pid" || return 1
+      data_directory=$directory
+      export PGHOST="${socket:-127.0.0.1}" PGPORT="$port"
+      unset PGHOSTADDR
+    }
+
+    # Finds the server of this container. Without PGDATA, it uses the fact that each process of PostgreSQL works in the data directory.
+    find_server() {
+      if [ -n "${PGDATA:-}" ] && read_lock_file "$PGDATA"; then return; fi
+      for process in /proc/[0-9]*; do
+        if read_lock_file "$process/cwd"; then return; fi
+      done
+      return 1
+    }
+
+    # Sets `user` and `password` to the superuser of Patroni or the image. Some images name it apart from the application's user.
+    find_superuser() {
+      user=postgres
+      if find_setting PATRONI_SUPERUSER_PASSWORD PGPASSWORD_SUPERUSER; then
+        user=${PATRONI_SUPERUSER_USERNAME:-${PGUSER_SUPERUSER:-postgres}} password=$value
+      elif find_setting POSTGRES_POSTGRES_PASSWORD POSTGRESQL_POSTGRES_PASSWORD POSTGRESQL_ADMIN_PASSWORD; then
+        password=$value
+      else
+        find_image_user
+      fi
+    }
+
+    find_image_user() {
+      find_setting POSTGRES_USER POSTGRESQL_USERNAME POSTGRES_USERNAME POSTGRESQL_USER || value=postgres
+      user=$value
+      find_setting POSTGRES_PASSWORD POSTGRESQL_PASSWORD || true
+      password=$value
+    }
+
+    find_superuser
+    # If only one of PGUSER and PGPASSWORD is set, it may be that of the application's user.
+    if [ -n "${PGUSER:-}" ]; then
+      [ "$PGUSER" = "$user" ] || find_image_user
+    else
+      [ "${PGPASSWORD:-$password}" = "$password" ] || find_image_user
+    fi
+    export PGUSER="${PGUSER:-$user}" PGPASSWORD="${PGPASSWORD:-$password}" PGDATABASE=postgres PGCONNECT_TIMEOUT=3
+
+    # This query gives 0 in a standby, and the timeline in a primary. The timeline grows with each promotion.
+    TIMELINE="select case when pg_is_in_recovery() then 0 else ('x' || left(pg_walfile_name(pg_current_wal_lsn()), 8))::bit(32)::int end"
+
+    fail() { echo "$1" >&2; exit 1; }
+
+    # sql QUERY asks the server of this pod. If the socket admits only the Unix user of the server, it uses TCP.
+    sql() {
+      find_server || true
+      { error=$(psql -XAtqwc "$1" 2>&1 >&3) && return; } 3>&1
+      case $error in *"Peer authentication failed"*) { error=$(psql -h 127.0.0.1 -XAtqwc "$1" 2>&1 >&3) && return; } 3>&1;; esac
+      echo "$error" >&2
+      return 1
+    }
+
+    # sql_on HOST QUERY asks another server.
+    sql_on() { timeout 5 psql -h "$1" -XAtqwc "$2"; }
+
+    # Succeeds if this message of psql means that the server runs, and does not accept the login.
+    is_refusal() {
+      case $1 in *"authentication failed"* | *"no password supplied"* | *pg_hba.conf* | *"does not exist"* | *certificate*) return 0;; esac
+      return 1
+    }
+
+    first_line() { printf '%s\n' "$1" | head -n 1; }
+
+    # The common parts of the tasks dump, load and verify. The script that includes this file has a function for each task, and `fail`.
+
+    # The first line of a dump is HEADER with the kind of the database. The number is the version of the format.
+    HEADER='-- stateful-guardian dump 1'
+    END_MARK='stateful-guardian: end of dump'
+    # This file exists from the first change that `load` makes until it has succeeded.
+    INCOMPLETE=/guardian/load-is-incomplete
+
+    # Ends a dump that has printed nothing yet. With this exit code, `guardian run` tries the next pod.
+    decline() {
+      echo "$GUARDIAN_POD may have old data, so it makes no dump: $1." >&2
+      exit 75
+    }
+
+    # read_header KIND reads the first line of the input, and leaves the words after KIND in `header_options`.
+    read_header() {
+      IFS='' read -r header || true
+      case $header in
+        "$HEADER $1" | "$HEADER $1 "*) header_options=${header#"$HEADER $1"};;
+        *) fail "Standard input is not a dump of $1 that the task dump has written. Nothing was changed.";;
+      esac
+    }
+
+    # refuse_data WHAT ends a load into a database that is in use.
+    refuse_data() { fail "The database already has data ($1). Nothing was changed. Load the dump into a new installation."; }
+
+    begin_load() { : > "$INCOMPLETE"; }
+
+    # fail_load REASON ends a load that has begun.
+    fail_load() { fail "The dump was not loaded completely: $1. Delete this installation with its PVCs before you try again."; }
+
+    # report_content COUNT SUMMARY ends `verify`.
+    report_content() {
+      [ "$1" -gt 0 ] || fail "The database is empty: $2."
+      echo "$2"
+    }
+
+    run_task() {
+      case ${GUARDIAN_HOOK#tasks.} in
+        dump) dump;;
+        load)
+          load
+          rm "$INCOMPLETE";;
+        verify)
+          [ ! -e "$INCOMPLETE" ] || fail "The database is incomplete, because the task load has failed or is still running."
+          verify;;
+        *) fail "This script is for the tasks dump, load and verify, and not for $GUARDIAN_HOOK.";;
+      esac
+    }
+
+    DATABASES="from pg_database where datallowconn and datname <> 'template0'"
+    # An extension fills its own tables when it is created, so they are not the user's data.
+    TABLES="from pg_class c where relkind = 'r' and relpersistence <> 't' and oid >= 16384
+      and not exists (select from pg_depend where classid = 'pg_class'::regclass and objid = c.oid and deptype = 'e')"
+
+    # A terse error quotes neither a row nor the hash of a password.
+    run_input() { psql -XAtqw -v ON_ERROR_STOP=1 -v VERBOSITY=terse; }
+    query() { printf '%s\n' "$1" | run_input; }
+
+    connect() {
+      find_server || true
+      case $(psql -XAtqwc '' 2>&1) in *"Peer authentication failed"*) export PGHOST=127.0.0.1;; esac
+      export PGOPTIONS='-c statement_timeout=0 -c client_min_messages=error'
+      is_superuser=$(query 'show is_superuser')
+      [ "$is_superuser" = on ] || fail "The user $PGUSER is not a superuser. Set PGUSER and PGPASSWORD in the container to those of one."
+      is_standby=$(query 'select pg_is_in_recovery()')
+    }
+
+    # for_each_table QUERY runs the query for each table of each database. %1$s stands for the table, and %1$L for its name as a string.
+    for_each_table() {
+      databases=$(query "select datname $DATABASES") || return 1
+      printf '%s\n' "$databases" | while IFS='' read -r database; do
+        printf '%s\n' "select format('$1', oid::regclass) $TABLES and (relpersistence = 'p' or not pg_is_in_recovery()) \\gexec" |
+          (export PGDATABASE="$database"; run_input) || exit 1
+      done
+    }
+
+    require_streaming() {
+      is_current=$(query "select pg_last_wal_replay_lsn() >= latest_end_lsn or now() - pg_last_xact_replay_timestamp() < '5 min'
+        from pg_stat_wal_receiver where status = 'streaming'")
+      [ "$is_current" = t ] || decline "it streams from no primary, or is more than 5 minutes behind"
+    }
+
+    reconfigure() { query "alter system $1" && query 'select pg_reload_conf()' > /dev/null; }
+
+    # Without feedback, the primary removes row versions that the dump still needs, and the standby then cancels the dump.
+    send_feedback_meanwhile() {
+      if [ "$(query 'show hot_standby_feedback')" = off ] && reconfigure 'set hot_standby_feedback = on'; then
+        trap 'reconfigure "reset hot_standby_feedback"' EXIT
+        trap 'exit 143' TERM
+      fi
+    }
+
+    dump() {
+      if [ "$is_standby" = t ]; then
+        require_streaming
+        send_feedback_meanwhile
+      fi
+      echo "$HEADER postgresql"
+      query "select '-- database ' || quote_ident(datname) $DATABASES and datname not in ('postgres', 'template1')"
+      # A new pod lacks the directories of tablespaces. A restored subscription would name the replication slot of the original.
+      pg_dumpall --no-password --no-tablespaces --no-subscriptions
+      echo "select '$END_MARK';"
+    }
+
+    is_existing_role() { printf '%s\n' "$roles" | grep -qxF -e "$1"; }
+
+    # Passes the dump on. Its first part is adapted to what the installation has created: roles keep their new passwords, the role of the
+    # hooks stays as it is, and empty databases make way for those of the dump.
+    adapt_dump() {
+      while IFS='' read -r line; do
+        case $line in
+          '-- database '*) line="drop database if exists ${line#-- database } with (force);";;
+          'CREATE ROLE '*)
+            role=${line#CREATE ROLE }
+            if is_existing_role "${role%;}"; then continue; fi;;
+          "ALTER ROLE $own_role WITH "*) continue;;
+          'ALTER ROLE '*' WITH '*" PASSWORD '"*)
+            role=${line#ALTER ROLE }
+            if is_existing_role "${role% WITH *}"; then line="${line% PASSWORD \'*};"; fi;;
+          '-- Databases') break;;
+        esac
+        printf '%s\n' "$line"
+      done
+      cat
+    }
+
+    load() {
+      [ "$is_standby" = f ] || fail "$GUARDIAN_POD is a standby. Load the dump in the primary."
+      used=$(for_each_table 'select %1$L from only %1$s limit 1')
+      [ -z "$used" ] || refuse_data "table $(first_line "$used")"
+      read_header postgresql
+      roles=$(query 'select quote_ident(rolname) from pg_roles')
+      own_role=$(query 'select quote_ident(current_user)')
+      PGOPTIONS="$PGOPTIONS -c log_statement=none -c log_min_error_statement=panic -c log_min_duration_statement=-1"
+      begin_load
+      # The hooks need the database postgres, so only its empty tables make way.
+      query "select format('drop table if exists %s cascade', oid::regclass) $TABLES \\gexec"
+      last=$(adapt_dump | run_input | tail -n 1)
+      [ "$last" = "$END_MARK" ] || fail_load "it is truncated, or PostgreSQL has rejected a statement"
+      for_each_table 'analyze %1$s'
+    }
+
+    # The cast makes the server read each value, also those that are stored outside their row.
+    verify() {
+      counts=$(for_each_table 'select count(row(t.*)::text) from only %1$s t') || fail "The database is damaged: a table cannot be read."
+      rows=$(echo "$counts" | awk '{ sum += $1 } END { printf "%.0f", sum }')
+      report_content "$rows" "$rows rows in $(echo "$counts" | grep -c .) tables"
+    }
+
+    connect
+    run_task
   drill.sh: |
     #!/bin/sh
     # The commands of `guardian drill`, which runs them only in its own copy of the database. The clients use the login of the hooks,

@@ -1,0 +1,79 @@
+# shellcheck shell=bash disable=SC2034,SC2154 # run.sh and the files of the databases share variables with this file.
+# Stand-ins for pods: the image as a read-only root, with processes and volumes of their own, and the user 999. All share one loopback.
+declare -A pid_of port_of
+next_port=7000
+
+die() {
+  echo "FAILED: $*" >&2
+  exit 1
+}
+
+show_logs() { [ $? = 0 ] || tail -n 15 ./*.log >&2; }
+trap show_logs EXIT
+
+# eventually COMMAND... repeats the command until it succeeds.
+eventually() {
+  local deadline=$((SECONDS + 180))
+  until "$@" > waiting.log 2>&1; do
+    ((SECONDS < deadline)) || die "this has not succeeded in time: $*"
+    sleep 0.3
+  done
+}
+
+# fails_with PATTERN COMMAND... expects a failure with this message.
+fails_with() {
+  local message
+  if message=$("${@:2}" 2>&1 > /dev/null); then die "this should have failed: ${*:2}"; fi
+  [[ $message =~ $1 ]] || die "${*:2} should have said '$1', but said: $message"
+}
+
+# new_pod POD [VARIABLE=VALUE...] also reserves the ports from ${port_of[POD]} on.
+new_pod() {
+  port_of[$1]=$((next_port += 10))
+  printf '%s\n' PATH=/usr/local/bin:/usr/sbin:/usr/bin:/bin "GUARDIAN_POD=$1" GUARDIAN_NAMESPACE=test "${@:2}" > "$1.env"
+  mkdir -p image/{data,guardian,run/mysqld}
+  echo '127.0.0.1 localhost' > image/etc/hosts
+  # shellcheck disable=SC2016 # The inner shell expands it.
+  unshare --pid --mount --fork --kill-child bash -ec '
+    mount --bind -o ro image image
+    for directory in data guardian tmp run/mysqld dev; do mount -t tmpfs tmpfs "image/$directory"; done
+    for device in null zero urandom; do touch "image/dev/$device"; mount --bind "/dev/$device" "image/dev/$device"; done
+    mkdir -m 1777 image/dev/shm
+    ln -s /proc/self/fd image/dev/fd
+    mount -t proc proc image/proc
+    touch "$0.started"
+    sleep infinity & wait' "$1" 2> /dev/null &
+  eventually test -e "$1.started"
+  pid_of[$1]=$(pgrep -P $!)
+}
+
+stop_pod() { kill -KILL "${pid_of[$1]}"; }
+
+# in_pod POD [VARIABLE=VALUE...] COMMAND...
+in_pod() {
+  local variables
+  mapfile -t variables < "$1.env"
+  nsenter --target "${pid_of[$1]}" --pid --mount chroot --userspec=999:999 "$PWD/image" /bin/env -i "${variables[@]}" "${@:2}"
+}
+
+# serve POD COMMAND... starts a server.
+serve() { in_pod "$@" < /dev/null >> "$1.log" 2>&1 & }
+
+# script_of POLICY prints backup.sh from the generated policy.
+script_of() { awk '/^  [^ ]/ { is_wanted = $1 == "backup.sh:"; next } is_wanted { print substr($0, 5) }' "$here/../../examples/$1/policy.yaml"; }
+
+# task POD TASK shows the task's standard error only if it fails.
+task() {
+  local interpreter=${script%%$'\n'*} status=0
+  in_pod "$1" "GUARDIAN_HOOK=tasks.$2" "${interpreter#??}" -c "$script" 2> task.stderr || status=$?
+  cat task.stderr >> tasks.log
+  [ $status = 0 ] || cat task.stderr >&2
+  return $status
+}
+
+# declines POD succeeds if the pod leaves the dump to another one.
+declines() {
+  local status=0
+  task "$1" dump > declined || status=$?
+  [ $status = 75 ] && [ ! -s declined ]
+}

@@ -1,0 +1,66 @@
+#!/bin/bash
+# run.sh [DATABASE...]: tests the tasks dump, load and verify with real servers. Needs root, but no cluster.
+#
+# Each database has a file in this directory, which sets `engine`, `image` and `policies`, and has these functions:
+#
+#   install POD PASSWORD   starts an empty server in a new pod, with this password in its Secret
+#   fill POD               writes data of many kinds
+#   content POD            prints that data
+#   more_checks            tests what is special, with the pods `original` and `restored`
+# shellcheck disable=SC2154 # The file of the database sets the variables.
+set -euo pipefail
+here=$(cd "$(dirname "$0")" && pwd)
+
+# Each test gets a network without a way out, and processes and mounts that end with it.
+if [ -z "${DUMP_TEST_DIRECTORY:-}" ]; then
+  [ $# -gt 0 ] || set -- postgres mariadb mysql mongodb redis etcd
+  work=$(mktemp -d)
+  trap 'rm -rf "$work"' EXIT
+  for database; do
+    # shellcheck source=/dev/null
+    archive=$(. "$here/$database.sh" && "$here/image.sh" "$engine")/$(. "$here/$database.sh" && echo "$image").tar
+    mkdir -p "$work/$database/image"
+    tar -xOf "$archive" layer.tar | tar -x -C "$work/$database/image"
+    DUMP_TEST_DIRECTORY=$work/$database timeout -s KILL 900 unshare --net --pid --fork --kill-child --mount-proc "$here/run.sh" "$database"
+    rm -rf "${work:?}/$database"
+  done
+  exit
+fi
+
+. "$here/pods.sh"
+# shellcheck source=/dev/null
+. "$here/$1.sh"
+cd "$DUMP_TEST_DIRECTORY"
+ip link set lo up
+
+script=$(script_of "${policies[0]}")
+for policy in "${policies[@]}"; do
+  [ "$(script_of "$policy")" = "$script" ] || die "$policy has another backup.sh than ${policies[0]}"
+done
+
+install original old-secret
+fails_with 'is empty' task original verify
+fill original
+content original > expected
+task original dump > saved
+fails_with 'already has data' task original load < saved
+content original | cmp - expected
+
+size=$(wc -c < saved)
+# The second length lacks little more than the end mark.
+for length in $((size / 2)) $((size - 45)); do
+  install "cut-$length" new-secret
+  fails_with 'truncated|not loaded completely' task "cut-$length" load < <(head -c "$length" saved)
+  fails_with 'is incomplete|is empty' task "cut-$length" verify
+  stop_pod "cut-$length"
+done
+
+install restored new-secret
+fails_with 'Nothing was changed' task restored load < /dev/null
+fails_with 'Nothing was changed' task restored load <<< 'something else'
+task restored load < <(cat saved)
+content restored | diff - expected
+summary=$(task restored verify)
+more_checks
+if grep -E '(old|new)-secret' tasks.log; then die "a task has printed a password"; fi
+echo "ok: $1 restores $summary from $size bytes, in $SECONDS s"
