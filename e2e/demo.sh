@@ -38,7 +38,7 @@ else
   ours=yes
   can_make_cluster
   begin_record "the Kubernetes on this machine"
-  step "A Kubernetes of three nodes, on this machine" "the messages above, and make cluster-status"
+  step "Start a Kubernetes cluster with three nodes on this machine" "the messages above, and make cluster-status"
   # The first time, Kubernetes is downloaded for minutes, which leaves the processors idle. What fails here fails again below, with its messages.
   nice -n 19 make --no-print-directory -f e2e/cluster.mk image PROFILE=dev > /dev/null 2>&1 & building=$!
   e2e/cluster/status.sh --quiet > /dev/null 2>&1 || note cluster yes
@@ -50,12 +50,12 @@ note KUBECONFIG "$KUBECONFIG"; note PATH "$PATH"
 find_guardian
 [ -n "$there" ] || note installed yes
 if [ -z "$ours" ] && ! noted installed; then
-  step "The guardian is installed there already" "kubectl -n stateful-guardian get pods"
+  step "The guardian is already installed" "kubectl -n stateful-guardian get pods"
   run kubectl -n stateful-guardian rollout status deployment guardian-webhook --timeout=180s
   [ -n "${GUARDIAN:-}" ] || cargo build --quiet --locked --workspace --bin guardian
   guardian=${GUARDIAN:-$(make -s -f e2e/cluster.mk bin)/debug/guardian}
 else
-  step "The guardian: built as a static image, and installed" "the messages above; kubectl -n stateful-guardian get pods"
+  step "Build and install the guardian" "the messages above; kubectl -n stateful-guardian get pods"
   [ -z "$ours" ] || wait "$building" || true
   make --no-print-directory -f e2e/cluster.mk image PROFILE=dev
   built=${CARGO_TARGET_DIR:-target}/image; guardian=$built/guardian
@@ -64,10 +64,10 @@ else
   run kubectl -n stateful-guardian get pods
 fi
 
-step "A namespace that asks for it" "guardian enable demo"
+step "Enable the guardian in the namespace demo" "guardian enable demo"
 if kubectl get namespace demo > /dev/null 2>&1; then
   [ "$(kubectl get namespace demo -o jsonpath='{.metadata.labels.stateful-guardian\.io/demo}')" = true ] ||
-    { hint="the namespace demo is not of an earlier demo: rename or delete it"; false; }
+    { hint="the namespace demo exists, but no earlier demo has created it: use another cluster"; false; }
   kubectl -n demo delete statefulset,service,pvc,pod,configmap,events --all --timeout=60s > /dev/null      # left by an earlier demo
 else
   run kubectl create namespace demo
@@ -77,7 +77,7 @@ fi
 note namespace demo
 run "$guardian" enable demo
 
-step "The tutorial's Redis, and beside it a policy: what its team wants done, in its own words" "kubectl -n demo get events"
+step "Install a Redis with two pods, and this policy" "kubectl -n demo get events"
 sed -n '/^  policy.yaml/,/^  [a-z-]*.sh/p' examples/redis/policy.yaml | sed '$d'                       # without its scripts
 kubectl get priorityclass stateful-critical > /dev/null 2>&1 || note class stateful-critical
 run kubectl -n demo apply -f examples/redis
@@ -86,21 +86,22 @@ step "What the webhook wrote into the StatefulSet" "kubectl -n stateful-guardian
 template() { sed -n '/^  template:/,/^  updateStrategy:/p'; }
 plain=$(kubectl -n default apply --dry-run=server -l app=redis -f examples/redis/statefulset.yaml -o yaml | template)
 guarded=$(kubectl -n demo get statefulset redis-sts -o yaml | template)
-diff -U 2 --label "as the API server would have it" --label "as it is" <(echo "$plain") <(echo "$guarded") | cut_lines |
+diff -U 2 --label "without the guardian" --label "with the guardian" <(echo "$plain") <(echo "$guarded") | cut_lines |
   sed "s/^+.*/$green&$off/; s/^-.*/$red&$off/" || true    # diff returns 1, because they differ
 grep -q guardian-init-hook <<< "$guarded"
 run kubectl -n demo rollout status statefulset redis-sts --timeout=300s
 replication() { kubectl -n demo exec redis-sts-1 -c redis -- redis-cli info replication | tr -d '\r'; }
-linked() { replication | grep -q master_link_status:up; }
-# Redis copies the data after the hook has ended, and only Redis itself shows when it is done.
-until_linked() { for _ in $(seq 400); do ! linked || break; sleep 0.5; done; linked || return; }
-until_linked
+linked() { [[ $(replication) == *master_link_status:up* ]]; }
+succeeded() { "$guardian" history -n demo redis-sts 2> /dev/null | grep -E "redis-sts-1 .* $1 +[0-9]+ +Succeeded" > /dev/null; }
+wait_until() { for _ in $(seq 400); do ! "$@" || return 0; sleep 0.5; done; return 1; }
+# A server that is killed before its join has succeeded runs join again, not rejoin.
+wait_until succeeded join
 run kubectl -n demo get pods -L stateful-guardian.io/role
 
-step "A key" "kubectl -n demo describe pods"
+step "Write a key to the primary" "kubectl -n demo describe pods"
 run kubectl -n demo exec redis-sts-0 -c redis -- redis-cli set greeting "written before the kill"
 
-step "The server of redis-sts-1 is killed: kill -9, from its node" "kubectl -n demo describe pod kill redis-sts-1"
+step "Kill the replica redis-sts-1 with SIGKILL" "kubectl -n demo describe pod kill redis-sts-1"
 id=$(kubectl -n demo get pod redis-sts-1 -o jsonpath='{.status.containerStatuses[0].containerID}'); id=${id#*//}
 restarts=$(kubectl -n demo get pod redis-sts-1 -o jsonpath='{.status.containerStatuses[0].restartCount}')
 node=$(kubectl -n demo get pod redis-sts-1 -o jsonpath='{.spec.nodeName}')
@@ -123,31 +124,27 @@ kubectl -n demo wait pod redis-sts-1 --timeout=180s > /dev/null --for=jsonpath='
 kubectl -n demo logs kill; kubectl -n demo delete pod kill --now > /dev/null
 run kubectl -n demo get pods
 
-step "The controller saw it, and ran the policy's rejoin hook, once" "kubectl -n stateful-guardian logs -l app.kubernetes.io/name=guardian-controller"
-wanted='"hook":"rejoin".*"verdict":"Succeeded".*"pod":"redis-sts-1"'
-exec {history}< <(exec kubectl -n demo get configmap guardian-ledger-redis-sts --watch -o jsonpath='{.data.history}{"\n"}'); watch=$!
-timeout 180 grep -m1 "$wanted" <&$history
-kill $watch || true
-run kubectl -n demo get events.v1.events.k8s.io --field-selector regarding.name=redis-sts-1,reportingController=stateful-guardian.io/controller
+step "The controller notices the crash, and runs the policy's rejoin hook" "kubectl -n stateful-guardian logs -l app.kubernetes.io/name=guardian-controller"
+wait_until succeeded rejoin
+run "$guardian" history -n demo redis-sts
 
-step "The pod is a replica of redis-sts-0, and the key is there" "kubectl -n demo exec redis-sts-1 -c redis -- redis-cli info replication"
-until_linked
+step "The pod replicates from redis-sts-0 again, and has the key" "kubectl -n demo exec redis-sts-1 -c redis -- redis-cli info replication"
+wait_until linked
 replication | grep -E 'role|master_(host|link_status)'
 run kubectl -n demo exec redis-sts-1 -c redis -- redis-cli get greeting
 [ "$(kubectl -n demo exec redis-sts-1 -c redis -- redis-cli get greeting)" = "written before the kill" ]
 
-step "Every decision of the webhook is a line of its log" "kubectl -n stateful-guardian logs -l app.kubernetes.io/name=guardian-webhook"
-# A webhook from before the installation may still be terminating, and its log disappears with it.
-kubectl -n stateful-guardian logs -l app.kubernetes.io/name=guardian-webhook --tail=-1 --ignore-errors | grep '"log":"audit"' | grep '"namespace":"demo"' | sort | tail -2
+step "The state of the database" "guardian check"
+run "$guardian" status -n demo redis-sts
 
 step "Done in $(seconds $(($(now) - begun)))" ""
 cat <<NEXT
 Try next:
   export KUBECONFIG=$KUBECONFIG${ours:+ PATH=${PATH%%:*}:\$PATH}
   kubectl -n demo delete pod redis-sts-0              # a planned stop: preStop saves first
-  kubectl -n demo edit configmap redis-policy         # write nonsense: it is refused, with line and column
+  kubectl -n demo edit configmap redis-policy         # an invalid policy is rejected, with line and column
   kubectl -n demo rollout restart statefulset redis-sts
-  kubectl -n demo get configmap guardian-ledger-redis-sts -o jsonpath='{.data.history}'
-  $guardian inject -f examples/redis -o diff
-  make demo-down                                      # takes away all that the demonstration made
+  $guardian history -n demo redis-sts
+  $guardian dashboard -n demo
+  make demo-down                                      # removes everything that the demo created
 NEXT

@@ -3,7 +3,7 @@
 #   CONTEXT=NAME   a context of your kubeconfig, without a question
 #   CONTEXT=none   a new Kubernetes on this machine, whatever your kubeconfig has
 #
-# Otherwise it asks before it uses the current context. Without a terminal, only an explicit KUBECONFIG counts as an answer.
+# Otherwise it asks before it uses the current context. Without a terminal, it never uses that context: a KUBECONFIG in the environment is no consent.
 record=${DEMO:-$PWD/.demo} made=$record/made
 noted() { grep -qsx "$1=.*" "$made"; }
 note() { noted "$1" || printf '%s=%q\n' "$1" "$2" >> "$made"; }
@@ -11,7 +11,7 @@ refuse() { trap - ERR; printf '%s\n' "$@" >&2; exit 1; }
 # The record is of one cluster: what is on another one has to be taken away first.
 only_on() {                                          # cluster
   local before; before=$(unset where; . "$made" 2> /dev/null; echo "${where:-$1}")
-  [ "$before" = "$1" ] || refuse "an earlier demonstration is still on $before. Take it away first: make demo-down"
+  [ "$before" = "$1" ] || refuse "an earlier demonstration is still on $before. Remove it first: make demo-down"
 }
 begin_record() {                                     # cluster
   mkdir -p "$record"; only_on "$1"
@@ -35,7 +35,7 @@ soonest() (
 
 # Sets `context` and KUBECONFIG for a cluster of the user's; fails if there is none, or if it is not meant.
 users_cluster() {
-  local server answer named=${CONTEXT:-}${KUBECONFIG:-}
+  local server answer named=${CONTEXT:-}
   [ "${CONTEXT:-}" != none ] && [ "${KUBECONFIG:-}" != "$(own_kubeconfig)" ] || return 1
   if ! command -v kubectl > /dev/null; then
     [ -z "$named" ] || refuse "kubectl is missing, and the demonstration needs it to use your cluster"
@@ -52,14 +52,14 @@ users_cluster() {
     echo "The cluster of your current context $context ($server) does not answer, so it is not used."
     return 1
   fi
-  if [ -z "${CONTEXT:-}" ] && [ -t 0 ]; then
+  if [ -z "$named" ] && [ -t 0 ]; then
     echo "Your current context is $context, $server."
     echo "There, the demonstration would install the guardian, make the namespace demo, and kill a Redis server in it from a privileged pod."
-    echo "Other namespaces are not touched, and make demo-down takes it all away."
+    echo "Other namespaces are not touched, and make demo-down removes everything again."
     read -rp "Use this cluster? [y/N] (N makes a new Kubernetes on this machine) " answer
     [[ $answer == [yY]* ]] || return 1
   elif [ -z "$named" ]; then
-    echo "Your current context $context is not used without being named. To use it: make demo CONTEXT=$context"
+    echo "There is no terminal to ask on, so your current context $context is not used. To use it: make demo CONTEXT=$context"
     return 1
   fi
   only_on "the cluster of context $context"          # demo-down still needs the file of another one
