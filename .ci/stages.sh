@@ -68,6 +68,15 @@ database mongodb        900 in-turn
 database mysql          900 in-turn
 database rabbitmq       900 in-turn
 
+# The tasks dump, load and verify with real servers. The third word is the policy that has the script.
+dumps() { stage "dumps-$1" "$2" changed changed "make dumps DATABASES=$1" "examples/$3/policy.yaml" e2e/dumps; }
+dumps postgres  45 postgres-basic
+dumps mariadb   30 mysql-basic
+dumps mysql     60 mysql-basic
+dumps mongodb  250 mongodb-basic
+dumps redis     15 redis-basic
+dumps etcd      25 etcd-basic
+
 # The fixtures that behave like charts. The generated policy has the scripts that it shares with others.
 charts() { stage "charts-$1" "$2" "$3" "$3" "e2e/suite.sh charts $1" "examples/$1" "engines/$1" ":!engines/$1/*.rs" e2e/tests/cluster/charts.rs; }
 charts redis-basic      180 changed

@@ -23,9 +23,9 @@ fill() {
   sql "$1" shop <<'SQL'
 insert into orders (item, picture) with recursive r (n) as (select 1 union all select n + 1 from r where n < 200)
   select concat('größer 🐘 \\ \' ', md5(a.n * b.n)), unhex(sha1(a.n + b.n)) from r a, r b;
-create database `-it's ``odd`;
-create table `-it's ``odd`.`a b` (n int primary key);
-insert into `-it's ``odd`.`a b` values (7);
+create database `-an ``odd`;
+create table `-an ``odd`.`it's` (n int primary key);
+insert into `-an ``odd`.`it's` values (7);
 create definer = app view latest as select max(id) id from orders;
 create procedure count_orders() select count(*) from orders;
 create trigger trimmed before insert on orders for each row set new.item = trim(new.item);
@@ -44,7 +44,7 @@ SQL
 content() {
   sql "$1" shop <<'SQL'
 select sum(crc32(concat(id, hex(item), hex(picture)))) from orders;
-select * from latest, `-it's ``odd`.`a b`;
+select * from latest, `-an ``odd`.`it's`;
 call count_orders();
 select trigger_name from information_schema.triggers where trigger_schema = 'shop';
 SQL

@@ -600,10 +600,11 @@ data:
     ACCOUNTS="from mysql.user where user not in ('root', 'mysql', 'mariadb.sys', 'healthcheck') and user not like 'mysql.%'"
     ACCOUNT="concat(quote(user), '@', quote(host))"
 
+    # In MariaDB, mysql.user is a view whose collation may differ from the client's, so is_role is compared as bytes.
     print_accounts() {
       if $is_mariadb; then
-        query "select concat('CREATE ROLE IF NOT EXISTS ', quote(user), ';') $ACCOUNTS and is_role = 'Y' and user <> 'PUBLIC'"
-        created=$(run_generated "select concat('show create user ', $ACCOUNT, ';') $ACCOUNTS and is_role = 'N'")
+        query "select concat('CREATE ROLE IF NOT EXISTS ', quote(user), ';') $ACCOUNTS and is_role = binary 'Y' and user <> 'PUBLIC'"
+        created=$(run_generated "select concat('show create user ', $ACCOUNT, ';') $ACCOUNTS and is_role = binary 'N'")
       else
         # Roles are locked accounts, and have to exist before the users that have them by default.
         created=$(run_generated "select 'set print_identified_with_as_hex = on;' from dual where version() not like '5.%';
@@ -614,7 +615,7 @@ data:
 
     print_grants() {
       grantee=$ACCOUNT
-      if $is_mariadb; then grantee="if(is_role = 'Y', quote(user), $ACCOUNT)"; fi
+      if $is_mariadb; then grantee="if(is_role = binary 'Y', quote(user), $ACCOUNT)"; fi
       grants=$(run_generated "select concat('show grants for ', $grantee, ';') $ACCOUNTS")
       # The server keeps the privileges on a table that was dropped, but refuses to grant them again.
       dropped=$(query "select concat(' ON ', $(identifier db), '.', $(identifier table_name), ' TO ') from mysql.tables_priv p where not exists
