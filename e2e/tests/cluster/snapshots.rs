@@ -35,9 +35,9 @@ fn redis_with_log_volume() -> Value {
     let mut set = redis("app");
     let mut log = set["spec"]["volumeClaimTemplates"][0].clone();
     log["metadata"]["name"] = json!("log");
-    set["spec"]["volumeClaimTemplates"].as_array_mut().expect("a list").push(log);
+    set["spec"]["volumeClaimTemplates"] = json!([set["spec"]["volumeClaimTemplates"][0], log]);
     let mounts = &mut set["spec"]["template"]["spec"]["containers"][0]["volumeMounts"];
-    mounts.as_array_mut().expect("a list").push(json!({"name": "log", "mountPath": "/log"}));
+    *mounts = mounts.as_array().into_iter().flatten().cloned().chain([json!({"name": "log", "mountPath": "/log"})]).collect();
     set
 }
 

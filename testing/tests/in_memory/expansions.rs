@@ -1,5 +1,7 @@
 //! PVCs grow as far as the policy says and no further, whatever happens to the controller, the pod or the CSI driver.
 
+#![expect(clippy::indexing_slicing, reason = "a missing key of a JSON value gives null")]
+
 use guardian_core::names;
 use guardian_testing::{ANY_FAULT, SILENCE, Stage, Wrong, each_call, play, seconds};
 use serde_json::json;

@@ -1,5 +1,7 @@
 //! The controller's part of `guardian replace`.
 
+#![expect(clippy::indexing_slicing, reason = "a missing key of a JSON value gives null")]
+
 use guardian_testing::{KILLED, SILENCE, Stage, Wrong, each_call, seconds};
 use serde_json::{Value, json};
 

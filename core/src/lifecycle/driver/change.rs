@@ -171,7 +171,7 @@ impl Change {
             Self::LetIn { who, is_seed } => state.let_in(who.clone(), *is_seed),
             Self::Restarted => state.restart = None,
             Self::Expansion { claim, expansion: Some(expansion) } => {
-                drop(state.expansions.insert(claim.clone(), (**expansion).clone()))
+                state.expansions.insert(claim.clone(), (**expansion).clone());
             }
             Self::Expansion { claim, expansion: None } => drop(state.expansions.remove(claim)),
             Self::Replacement(replacement) => state.replacement = replacement.as_deref().cloned(),

@@ -133,7 +133,7 @@ impl Claim<'_> {
         for rule in &self.rules {
             match steps::next(view, rule, disk, self.last) {
                 Ok(Some(step)) => {
-                    by_rules.push(Expansion { file_system: step.file_system, ..expansion(step.to, Some(&rule.name)) })
+                    by_rules.push(Expansion { file_system: step.file_system, ..expansion(step.to, Some(&rule.name)) });
                 }
                 Ok(None) => {}
                 Err(why) => self.cannot_grow(&why, decision),

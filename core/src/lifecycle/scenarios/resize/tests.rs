@@ -1,9 +1,8 @@
 use std::collections::BTreeMap;
 
-use super::super::rules::rule_key;
 use super::*;
 use crate::ledger::Episode;
-use crate::lifecycle::observed::gauge::Gauge;
+use crate::lifecycle::observed::gauge::{Gauge, rule_key};
 use crate::lifecycle::observed::resources::{Amounts, Resizing};
 use crate::lifecycle::tests::example::{Example, policy_of};
 use crate::reason;
