@@ -69,9 +69,11 @@ find_primary() {
 }
 
 # A database that has run without the guardian names no primary. That is the master which this pod replicates, or which it is.
+# In that first restart, Kubernetes may replace the primary at once, and its replicas need up to a minute to find it again.
 adopt_running_primary() {
   find_data_folder
   if [ -n "$with_data$expected" ] || [ "$GUARDIAN_DATA" != member ] || [ -e "$DATA_FOLDER/guardian-epoch" ]; then return; fi
+  [ "$end" -ge $((began + 120)) ] || end=$((began + 120))
   own=$(cli info replication)
   case $own in *master_link_status:up* | *role:master*state=online*) ;; *) return 0;; esac
   for pod in $GUARDIAN_POD $GUARDIAN_PEERS; do
@@ -84,7 +86,8 @@ adopt_running_primary() {
 }
 
 wait_for_primary() {
-  end=$(($(date +%s) + PRIMARY_WAIT))
+  began=$(date +%s)
+  end=$((began + PRIMARY_WAIT))
   until find_primary; do
     adopt_running_primary
     awaited=${expected:-${primary:-$GUARDIAN_POD}}

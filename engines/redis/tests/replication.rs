@@ -47,6 +47,16 @@ fn a_replica_does_not_copy_a_primary_that_has_lost_its_data() {
 }
 
 #[test]
+fn an_adopted_replica_waits_for_the_restart_of_its_primary_and_names_it() {
+    let replica = || {
+        let pod = rejoin(POLICY).env("GUARDIAN_DATA", "member").pods("GUARDIAN_PRIMARY", &[]).each_sleep_takes(10);
+        pod.file(&fact(1, "keys"), "of 0").file(&fact(1, "master"), &host(0))
+    };
+    replica().run().keeps_waiting();
+    replica().file(&fact(0, "keys"), "of 0").run().succeeds().has(&fact(0, "primary"), "redis-sts-0");
+}
+
+#[test]
 fn a_restored_copy_does_not_follow_the_original() {
     let done = rejoin(POLICY).master(1, 0, 1).file(&fact(1, "primary"), "original-0").run();
     done.fails().keeps(&fact(1, "keys")).has(&fact(1, "master"), NOBODY);
