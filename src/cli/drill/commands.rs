@@ -1,9 +1,10 @@
 //! The policy's commands for a drill: as files in the pods of the copy, and as the pod that writes.
 
 use std::collections::BTreeMap;
+use std::path::Path;
 
 use guardian_core::admission::shell_container;
-use guardian_core::kubernetes::{list, name_of};
+use guardian_core::kubernetes::{list, name_of, text};
 use guardian_core::names;
 use guardian_core::policy::{Drill, Policy, Probe, Program};
 use serde_json::{Map, Value, json};
@@ -155,7 +156,10 @@ pub(super) fn client(set: &Value, container: &str, commands: &Drill, variables: 
             )
         })
         .collect();
-    let mounts = [list(database, "/volumeMounts"), &[json!({"name": names::VOLUME, "mountPath": names::MOUNT_PATH})]].concat();
+    let mut mounts = list(database, "/volumeMounts").to_vec();
+    // No init container writes files into the empty volumes here. The kubelet would mount a directory in place of such a file.
+    mounts.retain(|mount| !is_file(mount) || mounted.get(name_of(mount)).is_some_and(|volume| volume.get("emptyDir").is_none()));
+    mounts.push(json!({"name": names::VOLUME, "mountPath": names::MOUNT_PATH}));
     let mut own = picked(database, &OF_CONTAINER);
     let settings = json!({
         "command": [format!("{FOLDER}/client")],
@@ -177,6 +181,11 @@ pub(super) fn client(set: &Value, container: &str, commands: &Drill, variables: 
     });
     json_patch::merge(&mut spec, &settings);
     json!({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": NAME}, "spec": spec})
+}
+
+/// Whether a mount is of a single file, as far as its name shows.
+fn is_file(mount: &Value) -> bool {
+    mount.get("subPath").is_some() && Path::new(text(mount, "/mountPath")).extension().is_some_and(|extension| extension != "d")
 }
 
 fn client_variables(commands: &Drill, variables: &Variables) -> Vec<Value> {
@@ -213,7 +222,11 @@ mod tests {
 
     #[test]
     fn the_client_has_the_secrets_of_the_database_but_not_its_data_or_its_labels() {
-        let mounts = json!([{"name": "data", "mountPath": "/data"}, {"name": "tls", "mountPath": "/tls"}]);
+        let mounts = json!([
+            {"name": "data", "mountPath": "/data", "subPath": "db"},
+            {"name": "data", "mountPath": "/etc/db.conf", "subPath": "db.conf"},
+            {"name": "tls", "mountPath": "/ca.crt", "subPath": "ca.crt"},
+        ]);
         let database =
             json!({"name": "db", "image": "db", "env": [{"name": "PASSWORD"}], "volumeMounts": mounts, "livenessProbe": {}});
         let tls = json!({"name": "tls", "secret": {"secretName": "tls"}});
@@ -237,5 +250,7 @@ mod tests {
         let container = &pod["spec"]["containers"][0];
         assert_eq!(list(container, "/env")[..2], [json!({"name": "PASSWORD"}), json!({"name": "A", "value": "$$(PASSWORD)"})]);
         assert!(container.get("livenessProbe").is_none());
+        let paths: Vec<&str> = list(container, "/volumeMounts").iter().map(|mount| text(mount, "/mountPath")).collect();
+        assert_eq!(paths, ["/data", "/ca.crt", names::MOUNT_PATH]);
     }
 }
