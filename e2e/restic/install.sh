@@ -12,6 +12,8 @@ built=$CLUSTER_CACHE/restic-$(cat "$HERE/archive.sh" "$0" | digest)
 image() { # program, version
   base "$T/$1"
   install "$T/forge/bin/$1" "$T/$1/usr/bin/$1"
+  # They need no library, but they do need the loader.
+  install -D /lib64/ld-linux-x86-64.so.2 "$T/$1/lib64/ld-linux-x86-64.so.2"
   pack "$T/$1" "$1" "{\"Entrypoint\": [\"$1\"], $ENV}" "$1/$1:$2"
 }
 

@@ -4,13 +4,14 @@
 //!
 //! | module | what |
 //! |---|---|
-//! | `schedule`, `rights` | the manifests of the CronJobs, and their permissions |
+//! | `schedule`, `container`, `rights` | the manifests of the CronJobs, with their containers and permissions |
 //! | `database`, `job` | the StatefulSet, and how the result of a backup or proof is recorded for it |
 //! | `create`, `restic` | one backup, and the calls of restic |
 //! | `load`, `task` | a restore, and how its tasks get their standard input |
 //! | `prove`, `source` | one proof, and the backup or snapshot that it restores |
 //! | `live`, `place`, `unreachable` | the objects of its copy, their creation and deletion, and the test of their isolation |
 
+mod container;
 mod create;
 pub(super) mod database;
 mod job;

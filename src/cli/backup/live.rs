@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 
 use super::database::Database;
 use crate::cli::failure::Failure;
-use crate::cli::isolation::objects::Copier;
+use crate::cli::isolation::objects::{Copier, is_policy};
 use crate::cli::isolation::original::{Object, Original};
 use crate::cli::isolation::refusals::{self, Surroundings};
 use crate::cli::{manifests, restore, unpin};
@@ -60,10 +60,6 @@ pub(super) async fn copy_beside(database: &Database, wanted: &restore::FromSnaps
     let mut copier = Copier { surroundings: &Surroundings::default(), notes: &mut BTreeSet::new() };
     let copy = |value: Value| copier.copy(&Object { is_policy: is_policy(&value), place: database.namespace.clone(), value });
     objects.into_iter().filter(|object| text(object, "/kind") != "NetworkPolicy").map(copy).collect()
-}
-
-pub(super) fn is_policy(object: &Value) -> bool {
-    texts(object, "/metadata/labels").contains_key(names::POLICY)
 }
 
 /// Fails if a copy in the same namespace would share more with the original than its Secrets, such as a volume.

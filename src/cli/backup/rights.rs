@@ -10,8 +10,6 @@ use super::live;
 use super::place::Place;
 
 const RBAC: &str = "rbac.authorization.k8s.io";
-/// The user of the guardian's image.
-const USER: u32 = 65532;
 
 /// The rules of a ServiceAccount, by namespace. Those under `None` are about cluster-wide objects.
 #[derive(Default)]
@@ -93,23 +91,4 @@ impl Rights {
         }
         all
     }
-}
-
-/// A container with few resources that meets the Pod Security Standard `restricted`.
-pub(super) fn small_container(name: &str, image: &str, arguments: &Value) -> Value {
-    json!({
-        "name": name,
-        "image": image,
-        "args": arguments,
-        "resources": {"requests": {"cpu": "50m", "memory": "64Mi"}, "limits": {"memory": "256Mi"}},
-        "securityContext": {
-            "runAsNonRoot": true,
-            "runAsUser": USER,
-            "runAsGroup": USER,
-            "readOnlyRootFilesystem": true,
-            "allowPrivilegeEscalation": false,
-            "capabilities": {"drop": ["ALL"]},
-            "seccompProfile": {"type": "RuntimeDefault"},
-        },
-    })
 }

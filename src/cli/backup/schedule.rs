@@ -8,12 +8,13 @@ use k8s_openapi::api::core::v1::Namespace;
 use kube::{Api, ResourceExt as _};
 use serde_json::{Value, json};
 
+use super::container::small_container;
 use super::database::{DUMP, Database, LOAD, Target, VERIFY};
 use super::job::{self, BACKUP, PROOF};
 use super::live;
 use super::place::{PROOF_OF, Place};
 use super::prove::{self, Proof};
-use super::rights::{Rights, small_container};
+use super::rights::Rights;
 use crate::cli::cluster::call;
 use crate::cli::connection::Connection;
 use crate::cli::failure::Failure;

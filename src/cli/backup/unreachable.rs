@@ -12,10 +12,11 @@ use serde_json::{Value, json};
 use tokio::net::TcpStream;
 use tokio::time::{sleep, timeout};
 
+use super::container::small_container;
 use super::database::Database;
-use super::{live, rights};
 use crate::cli::failure::Failure;
 use crate::cli::isolation;
+use crate::cli::isolation::objects::is_policy;
 use crate::cli::manifests::is_set;
 use crate::cli::settled::{View, has_condition};
 
@@ -36,7 +37,7 @@ pub(super) async fn container(original: &Database, image: &str) -> Result<Value,
         return Err(format!("no ready pod of {name} declares a port, so the copy's isolation cannot be tested. {ADVICE}").into());
     }
     let arguments = [vec!["backup".to_owned(), "unreachable".to_owned()], addresses].concat();
-    let mut container = rights::small_container(CONTAINER, image, &json!(arguments));
+    let mut container = small_container(CONTAINER, image, &json!(arguments));
     json_patch::merge(&mut container, &json!({"terminationMessagePolicy": "FallbackToLogsOnError"}));
     Ok(container)
 }
@@ -49,7 +50,7 @@ pub(super) fn add(container: &Value, policy: &Policy, objects: &mut [Value]) -> 
         json_patch::merge(set, &patch);
     }
     let order = json!({"inject": {"initOrder": format!("after:{CONTAINER}")}});
-    for map in objects.iter_mut().filter(|object| live::is_policy(object) && policy.inject.init_order == InitOrder::First) {
+    for map in objects.iter_mut().filter(|object| is_policy(object) && policy.inject.init_order == InitOrder::First) {
         if let Some(Value::String(text)) = map.pointer_mut(&format!("/data/{}", names::POLICY_KEY)) {
             *text = isolation::policy_for_copy(&policy.name, text, |policy| json_patch::merge(policy, &order))?;
         }

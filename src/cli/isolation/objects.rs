@@ -68,6 +68,11 @@ impl Copier<'_> {
     }
 }
 
+/// Whether an object has the label of a policy.
+pub(in crate::cli) fn is_policy(object: &Value) -> bool {
+    texts(object, "/metadata/labels").contains_key(names::POLICY)
+}
+
 /// Keeps only what an author writes, because the manifests may come from `kubectl get`.
 fn as_new(object: &mut Value) {
     let own = |pointer: &str| {
