@@ -56,7 +56,7 @@ const REASONS: &str = "\
     Terminating, Unreadable, ValidPolicy, InvalidPolicy, NotApproved, NotAnswered, NotRecorded, AwaitsApproval, \
     PolicyUnreadable, NotAPolicy, NothingToGuard, BelowMinReplicas, FirstOrdinalChanged, ScaleInByMany, MembersLeave, ShutsDown, DeletionDenied, \
     Held, Exempt, UnknownSet, SwitchChanged, NotGuarded, NotReady, WithoutRole, OnlyReplica, UnknownPod, MembersRejoin, HandingOver, \
-    HandOverExpired, HandOverUnknown, GuardedUpdate, ControllerAway";
+    HandOverExpired, HandOverUnknown, GuardedUpdate, ControllerAway, VolumeSized";
 
 /// Start of the period.
 #[derive(Clone, Copy, Debug)]

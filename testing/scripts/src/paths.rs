@@ -18,7 +18,7 @@ const REDIRECTED: &[&str] = &[
 ];
 
 /// Harmless devices, and words that only look like paths. `/cut-off` is a host name in PostgreSQL's `primary_conninfo`.
-/// The drills name `/api` in a request to RabbitMQ, and the last three are znodes of ZooKeeper.
+/// `/p` ends a command of sed. The drills name `/api` in a request to RabbitMQ, and the last three are znodes of ZooKeeper.
 const UNCHANGED: &[&str] = &[
     "/dev/null",
     "/dev/stderr",
@@ -26,6 +26,7 @@ const UNCHANGED: &[&str] = &[
     "/dev/stdout",
     "/dev/urandom",
     "/cut-off",
+    "/p",
     "/api",
     "/drill-$GUARDIAN_NUMBER",
     "/drill-$number",

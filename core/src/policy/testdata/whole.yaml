@@ -20,7 +20,7 @@ hooks:
   restart: {command: [restart]}
   bootstrap: {command: [bootstrap], target: "ordinal:0", when: running}
   join: {command: [join], parallel: false}
-  rejoin: {script: rejoin.sh, timeout: 60s, retries: 3, backoff: 5s, onFailure: recreate, target: self, when: running, firstStart: true}
+  rejoin: {script: rejoin.sh, timeout: 60s, retries: 3, backoff: 5s, onFailure: recreate, target: self, when: running, parallel: true, firstStart: true}
   reinit: {command: [copy]}
   preStop: {command: [redis-cli, shutdown, save], timeout: 30s, wait: 5s}
   leave: {command: [leave], timeout: 60s, retries: 3, backoff: 5s, onFailure: continue, env: {WAIT: "5"}}
