@@ -140,7 +140,9 @@ async fn a_restricted_pod_with_an_arbitrary_user_becomes_guarded() -> Outcome {
 
 /// The example of the pages. Its socket asks for the password too, so that no command works without one.
 fn postgres() -> Outcome<String> {
-    Ok(read("examples/postgres-basic/statefulset.yaml")?.replace("--auth-local=trust", "--auth-local=scram-sha-256"))
+    let example = read("examples/postgres-basic/statefulset.yaml")?.replace("--auth-local=trust", "--auth-local=scram-sha-256");
+    // Without a CPU request, initdb can take minutes on a busy node.
+    Ok(example.replace("memory: 64Mi\n", "memory: 64Mi\n            cpu: 100m\n"))
 }
 
 /// A working directory, and a namespace that stands for `shop`.
