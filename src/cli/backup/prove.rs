@@ -112,7 +112,7 @@ impl Args {
     async fn prove_snapshot(&self, place: &Place<'_>) -> Result<String, Failure> {
         let database = place.original;
         let (policy, state) = (policy_for_snapshots(database).await?, database.ledger().await?.state);
-        let (time, from) = source::snapshot(database, state.snapshot.as_ref()).await?;
+        let (time, from) = source::snapshot(database).await?;
         let schedules = policy.tasks.iter().filter(|(_, task)| task.snapshot).filter_map(|(name, _)| state.ticks.get(name));
         let snapshot = format!("snapshot {from}");
         source::check_age(&snapshot, time, self.proof.max_age, schedules, process::now())?;

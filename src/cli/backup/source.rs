@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use guardian_core::ledger::{Snapshot, TaskRun};
+use guardian_core::ledger::TaskRun;
 use guardian_core::names;
 use jiff::{SignedDuration, Timestamp};
 use kube::api::{DynamicObject, ListParams};
@@ -30,20 +30,23 @@ pub(super) fn expired<'b>(backups: &'b [Backup], proven: &Backup, days: u16) -> 
     backups.iter().filter(|backup| proven.time.duration_since(backup.time) > kept).collect()
 }
 
-/// The time and name of the newest snapshot whose volumes are all ready to use. `last` is the latest one of the ledger.
-pub(super) async fn snapshot(database: &Database, last: Option<&Snapshot>) -> Result<(Timestamp, String), Failure> {
+/// The time and name of the newest snapshot that has succeeded, and whose volumes are all still ready to use.
+pub(super) async fn snapshot(database: &Database) -> Result<(Timestamp, String), Failure> {
     let api: Api<DynamicObject> = Api::namespaced_with(database.cluster.client.clone(), &database.namespace, &volume_snapshots());
     let of_set = ListParams::default().labels(&format!("{}={}", names::SNAPSHOT_OF, database.name()));
-    // For each snapshot, the time of each volume that is ready.
-    let mut snapshots: BTreeMap<String, Vec<Option<Timestamp>>> = BTreeMap::new();
+    let mut snapshots: BTreeMap<String, Vec<DynamicObject>> = BTreeMap::new();
     for volume in call("list the VolumeSnapshots", api.list(&of_set)).await? {
         let is_ready = volume.data.pointer("/status/readyToUse").is_some_and(|is| is == true);
-        let time = volume.creation_timestamp().filter(|_| is_ready && volume.metadata.deletion_timestamp.is_none());
-        let name = volume.labels().get(names::SNAPSHOT).cloned().unwrap_or_default();
-        snapshots.entry(name).or_default().push(time.map(|time| time.0));
+        if is_ready && volume.metadata.deletion_timestamp.is_none() {
+            let name = volume.labels().get(names::SNAPSHOT).cloned().unwrap_or_default();
+            snapshots.entry(name).or_default().push(volume);
+        }
     }
-    snapshots.retain(|name, _| last.is_none_or(|last| last.name != *name || last.is_complete()));
-    let ready = snapshots.into_iter().filter_map(|(name, times)| Some((times.into_iter().min()??, name)));
+    let ready = snapshots.into_iter().filter_map(|(name, volumes)| {
+        let first = volumes.first()?;
+        let expected: usize = first.annotations().get(names::SNAPSHOT_COMPLETE)?.parse().ok()?;
+        (volumes.len() == expected).then_some((first.creation_timestamp()?.0, name))
+    });
     ready.max().ok_or_else(|| format!("{} has no snapshot that is ready to use", database.full_name()).into())
 }
 

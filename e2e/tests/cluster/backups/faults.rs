@@ -3,9 +3,9 @@
 use guardian_e2e::{Failure, Outcome, application, eventually, namespace, policy};
 use serde_json::json;
 
-use super::WITHIN;
 use super::bucket::{Bucket, with_bucket};
 use super::jobs::{Jobs, kill_controllers, until_only};
+use super::{WITHIN, patiently};
 
 const POLICY: &str = "apiVersion: stateful-guardian.io/v1alpha1
 kind: GuardianPolicy
@@ -50,7 +50,8 @@ impl Jobs<'_> {
     async fn paused_backup(&self) -> Outcome<String> {
         self.dumps(PAUSED).await?;
         let job = self.start("backup").await?;
-        eventually("the dump is paused", async || self.in_pod("test -e /data/paused").await).await?;
+        let is_paused = async || self.in_pod("test -e /data/paused").await;
+        patiently(async || eventually("the dump is paused", is_paused).await).await?;
         Ok(job)
     }
 }
