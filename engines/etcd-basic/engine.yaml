@@ -16,7 +16,7 @@ manifest:
   - scripts/backup.sh
   - scripts/drill.sh
 versions:
-- revision: "352f316ae560f957"
+- revision: "a068182010a442d7"
 with:
   clientCertificate: {variable: ETCDCTL_CERT, is: File, found: true, example: /etc/tls/client.crt}
   clientKey: {variable: ETCDCTL_KEY, is: File, found: true, example: /etc/tls/client.key}

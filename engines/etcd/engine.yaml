@@ -20,7 +20,7 @@ versions:
 - revision: "065e27bb5ce65b6e"
   released: ade2194aa65a157e92a3ee994ed757cf659bdf78c71fb89b4dad8f568b441f77
   harm: can delete a volume's data without a quorum, and lets a restored volume vote with its old Raft log
-- revision: "0efe221209e4095f"
+- revision: "996234e44d26f12d"
   corrects: data is deleted only once the other members show a quorum, and rejoin waits until the member has caught up
   worksBeside: [1]
 needs:

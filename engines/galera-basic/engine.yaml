@@ -14,4 +14,4 @@ manifest:
   - ../mysql-basic/scripts/backup.sh
   - scripts/drill.sh
 versions:
-- revision: "4d7e6971730c3bce"
+- revision: "0bf6bb0fe706eead"

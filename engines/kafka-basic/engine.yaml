@@ -15,7 +15,7 @@ manifest:
   - scripts/preflight.sh
   - scripts/drill.sh
 versions:
-- revision: "865c557b2480345a"
+- revision: "72cdac87d95ae92b"
 with:
   clientCertificate: {variable: CLIENT_CERTIFICATE_FILE, is: File, found: true, example: /etc/tls/client.crt}
   clientKey: {variable: CLIENT_KEY_FILE, is: File, found: true, example: /etc/tls/client.key}

@@ -15,4 +15,4 @@ manifest:
   - scripts/backup.sh
   - scripts/drill.sh
 versions:
-- revision: "e8f63968c9cd4a3f"
+- revision: "0a31c35355bdd5c9"

@@ -13,6 +13,6 @@ manifest:
   - scripts/preflight.sh
   - scripts/drill.sh
 versions:
-- revision: "42236b622642deb8"
+- revision: "0399908a3ae7f806"
 with:
   monitorPort: {variable: HOOK_MONITOR_PORT, is: Port, example: "8222", found: true}

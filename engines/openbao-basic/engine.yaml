@@ -15,7 +15,7 @@ manifest:
   - scripts/preflight.sh
   - scripts/drill.sh
 versions:
-- revision: "c57b438c64a90275"
+- revision: "55e2a35d2076ffee"
 with:
   port: {variable: HOOK_PORT, is: Port, example: "8200", found: true}
   tokenFile: {variable: HOOK_TOKEN_FILE, is: File, example: /etc/vault-token/token, found: true}

@@ -15,4 +15,4 @@ manifest:
   - scripts/backup.sh
   - scripts/drill.sh
 versions:
-- revision: "229043b00e0a1032"
+- revision: "362ddb31fe2b6893"

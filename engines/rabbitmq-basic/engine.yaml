@@ -13,4 +13,4 @@ manifest:
   - scripts/preflight.sh
   - scripts/drill.sh
 versions:
-- revision: "55899de75c090b30"
+- revision: "2098faa995443272"

@@ -15,7 +15,7 @@ manifest:
   - scripts/backup.sh
   - scripts/drill.sh
 versions:
-- revision: "0d936ef402abdfce"
+- revision: "5cee1e7c431937a6"
 with:
   port: {variable: HOOK_PORT, is: Port, example: "6379", found: true}
   user: {variable: HOOK_USER, is: Name, example: default, found: true}

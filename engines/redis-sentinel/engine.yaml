@@ -15,7 +15,7 @@ manifest:
   - ../redis-basic/scripts/backup.sh
   - scripts/drill.sh
 versions:
-- revision: "70f65a4622d17303"
+- revision: "2e5530b5ab6e1cb6"
 with:
   port: {variable: HOOK_PORT, is: Port, example: "6379", found: true}
   user: {variable: HOOK_USER, is: Name, example: default, found: true}

@@ -14,7 +14,7 @@ manifest:
   - scripts/preflight.sh
   - scripts/drill.sh
 versions:
-- revision: "129b8d2761d21b10"
+- revision: "8aa4f8b89cc98ba3"
 with:
   clientCertificate: {variable: CLIENT_CERTIFICATE_FILE, is: File, found: true, example: /etc/tls/client.crt}
   clientKey: {variable: CLIENT_KEY_FILE, is: File, found: true, example: /etc/tls/client.key}
