@@ -41,7 +41,7 @@ stage drills         150 changed usually 'e2e/suite.sh drills' "$harness" e2e/te
 stage lifecycle      300 changed always  'e2e/suite.sh lifecycle' "$harness" e2e/tests/cluster "$product" examples/redis
 stage backups        480 never   never   'e2e/suite.sh backups' 'e2e/tests/cluster/backups*' e2e/restic \
   'src/cli/backup*' 'src/cli/isolation*' 'src/cli/restore*' 'engines/postgres*/scripts/backup.sh'
-stage volumes        240 never   never   'e2e/suite.sh volumes' "$harness" 'e2e/tests/*/volumes.rs' docs/volumes.md src/cli/replace.rs \
+stage volumes        150 changed usually 'e2e/suite.sh volumes' "$harness" 'e2e/tests/*/volumes.rs' docs/volumes.md src/cli/replace.rs \
   'core/src/lifecycle/upkeep/expansion*' 'core/src/lifecycle/scenarios/replace*' core/src/admission/volumes.rs e2e/cluster/addons
 stage lost-node      130 changed always  'e2e/suite.sh lost-node' e2e/tests/alone/lost_primary.rs examples/postgres \
   'core/src/lifecycle/scenarios/failover*' core/src/ledger/failover.rs
