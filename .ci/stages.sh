@@ -48,7 +48,7 @@ stage lost-node      130 changed always  'e2e/suite.sh lost-node' e2e/tests/alon
 stage disruptions      0 never   always  'e2e/suite.sh disruptions'
 stage installation   420 never   usually 'e2e/suite.sh installation' "$harness" e2e/tests/alone core/src/admission src/server manifests
 stage manual         180 changed usually 'e2e/suite.sh manual' "$harness" e2e/tests/alone/pages.rs docs src/cli
-stage task-pages     150 never   never   'e2e/suite.sh task-pages' e2e/src/page.rs e2e/tests/cluster/task_pages.rs docs/tasks \
+stage task-pages     180 changed changed 'e2e/suite.sh task-pages' e2e/src/page.rs e2e/tests/cluster/task_pages.rs docs/tasks \
   src/cli examples/postgres-basic
 stage upgrade          0 never   always  'e2e/suite.sh upgrade'
 stage oldest         120 never   usually 'e2e/suite.sh oldest' manifests core/src/admission src/cluster Cargo.lock
