@@ -1,5 +1,7 @@
 //! Backups, proofs and restores of PostgreSQL with the built-in policies.
 
+use std::fs;
+
 use guardian_e2e::page::root;
 use guardian_e2e::{Failure, Namespace, Outcome, eventually, guardian, namespace, policy, restarts, until_any, until_gone};
 use k8s_openapi::api::batch::v1::Job;
@@ -20,7 +22,12 @@ const INSERT: &str = "insert into orders (note) select repeat(md5(random()::text
 const DIGEST: &str = "select count(*), md5(string_agg(md5(id || note), '' order by id)) from orders";
 
 async fn install(ns: &Namespace, example: &str) -> Outcome {
-    ns.kubectl.apply(&root().join("examples").join(example)).await?;
+    let file = |name| root().join("examples").join(example).join(name);
+    ns.kubectl.apply(&file("policy.yaml")).await?;
+    let manifests = fs::read_to_string(file("statefulset.yaml")).map_err(|error| Failure::Run(example.to_owned(), error))?;
+    // Without a CPU request, the primary can starve beside restic until it is failed over.
+    let manifests = manifests.replace("requests:\n            memory", "requests:\n            cpu: 200m\n            memory");
+    ns.kubectl.with_input(&["apply", "-f", "-"], &manifests).await?.ok()?;
     patiently(async || ns.settled(SET).await).await.map(drop)
 }
 
