@@ -37,7 +37,7 @@ pub(in crate::cli) fn restore(target: &Target, id: &str, of: Option<&str>, conne
         let record = job::record(RESTORE, reason::Start::Requested, &ended);
         let recorded = database.change_ledger(|ledger| ledger.record(&record)).await;
         let advice =
-            "If the database was empty, it may now have a part of the backup: install it on new volumes before you try again.";
+            "A restore needs an empty database. If this one has data or a part of the backup, install another one on new volumes.";
         anstream::println!("{}", ended.map_err(|error| format!("{error}\n{advice}"))?);
         recorded
     })
