@@ -14,4 +14,4 @@ manifest:
   - ../mysql-basic/scripts/backup.sh
   - scripts/drill.sh
 versions:
-- revision: "0bf6bb0fe706eead"
+- revision: "df33dd8d81b75073"

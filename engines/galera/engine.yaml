@@ -22,7 +22,7 @@ versions:
 - revision: "8bf5c51c099e2143"
   released: 935796f1e56054fd3103bd1f317cf0e45f12602f063c8ddb6ae33a58417a75a1
   harm: can restart the cluster from older data if a member cannot tell its position
-- revision: "7bc7c8a58e8e1452"
+- revision: "f83365be7773c807"
   corrects: an unknown position is waited for, wsrep_gtid_mode and any first ordinal work, and init scripts run
   worksBeside: [1]
 with:

@@ -15,4 +15,4 @@ manifest:
   - scripts/backup.sh
   - scripts/drill.sh
 versions:
-- revision: "0a31c35355bdd5c9"
+- revision: "feb38334367b3a4b"

@@ -21,7 +21,7 @@ versions:
 - revision: "35cac08c24417520"
   released: 09bc390d74801e0c742000b166862046163ed3803436631329daf19274f631d5
   harm: can start an empty database on a member's volume, and readmit a member that has different rows
-- revision: "62d306e7e65f48f2"
+- revision: "b695072fdbe8cb3e"
   corrects: updates to a newer MySQL end, a member with different rows is cloned, and init scripts run
   worksBeside: [1]
 with:
