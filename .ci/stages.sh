@@ -39,7 +39,7 @@ stage metrics        120 changed usually 'e2e/suite.sh metrics' "$harness" e2e/t
   'core/src/metric*' 'core/src/lifecycle/scenarios/rules*' 'src/controller/collect*' 'src/controller/metrics*' hook manifests/monitoring
 stage drills         150 changed usually 'e2e/suite.sh drills' "$harness" e2e/tests/cluster/drills.rs 'src/cli/drill*'
 stage lifecycle      300 changed always  'e2e/suite.sh lifecycle' "$harness" e2e/tests/cluster "$product" examples/redis
-stage backups        480 never   never   'e2e/suite.sh backups' 'e2e/tests/cluster/backups*' e2e/restic \
+stage backups        600 never   changed 'e2e/suite.sh backups' 'e2e/tests/cluster/backups*' e2e/restic \
   'src/cli/backup*' 'src/cli/isolation*' 'src/cli/restore*' 'engines/postgres*/scripts/backup.sh'
 stage volumes        150 changed usually 'e2e/suite.sh volumes' "$harness" 'e2e/tests/*/volumes.rs' docs/volumes.md src/cli/replace.rs \
   'core/src/lifecycle/upkeep/expansion*' 'core/src/lifecycle/scenarios/replace*' core/src/admission/volumes.rs e2e/cluster/addons
