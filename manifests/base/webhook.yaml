@@ -194,7 +194,7 @@ spec:
           periodSeconds: 1
         resources:
           requests:
-            cpu: 20m
+            cpu: 100m
             memory: 32Mi
           limits:
             memory: 256Mi

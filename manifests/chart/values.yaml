@@ -16,13 +16,13 @@ webhook:
     port: 8443
     probePort: 8444
   resources:
-    requests: {cpu: 20m, memory: 32Mi}
+    requests: {cpu: 100m, memory: 32Mi}
     limits: {memory: 256Mi}
 # Runs the hooks. One of the replicas acts, the others take over.
 controller:
   replicas: 2
   resources:
-    requests: {cpu: 20m, memory: 32Mi}
+    requests: {cpu: 100m, memory: 32Mi}
     limits: {memory: 128Mi}
 # Creates and renews the webhook's certificate.
 certs:
