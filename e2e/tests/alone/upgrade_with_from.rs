@@ -22,6 +22,9 @@ async fn alone_an_upgrade_from_the_last_release_restarts_no_pod_and_loses_no_wri
         every_webhook_writes(probes, &released.image).await?;
         // In each eviction, the controller runs `switchover` under the approval that the release has stored, beside the release's `init`.
         let mut drill = Drill::of("postgres", "manual,evict:primary,manual,evict:primary").await?;
+        // postgres@1 may run pg_rewind before the checkpoint of a promotion has ended, which @2 corrects. Fast checkpoints avoid that race.
+        drill.manifests =
+            drill.manifests.replace("- --wal_keep_size", "- --checkpoint_completion_target=0\n        - --wal_keep_size");
         drill.policy = released.run(&["new", "--for", "postgres"]).await?;
         expect(drill.policy.contains("from: postgres@"), &format!("the policy has no `from`: {}", drill.policy))?;
         // Installs the other version, and applies the StatefulSet again, as a pipeline does.
