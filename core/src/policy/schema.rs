@@ -382,7 +382,7 @@ pub(super) struct Update {
     pub(super) window: Option<Spanned<String>>,
     /// If `true`, each update waits for a [snapshot](snapshots.md#before-each-update) of all volumes
     pub(super) snapshot: Option<Spanned<bool>>,
-    /// Number of these snapshots to [keep](snapshots.md#deleting-old-snapshots). Default: all
+    /// Number of snapshots from before updates to [keep](snapshots.md#deleting-old-snapshots). Default: all
     #[schemars(range(min = 1))]
     pub(super) keep: Option<Spanned<usize>>,
 }
