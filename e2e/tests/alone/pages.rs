@@ -28,9 +28,9 @@ const PAGES: [&str; 11] = [
     "metrics",
     "administration",
 ];
-/// Their commands install the guardian, guard a database that runs already, or drill one: the tests of the tutorial, `cluster::pages`,
-/// `cluster::charts` and `cluster::engines` run them.
-const BEGINNING: [&str; 4] = ["getting-started", "charts", "databases", "drill"];
+/// Other tests run the commands of these pages: those of the tutorial, `cluster::pages`, `cluster::charts`, `cluster::engines` and
+/// `cluster::volumes`.
+const WITH_OWN_TESTS: [&str; 5] = ["getting-started", "charts", "databases", "drill", "volumes"];
 /// The beginnings of commands that need something else than a running Redis.
 const ELSEWHERE: [&str; 10] = [
     // cluster::lives: volumes that are older than the policy
@@ -68,7 +68,7 @@ async fn alone_every_command_on_a_page_works_as_written() -> Outcome {
     for entry in fs::read_dir(root().join("docs")).map_err(|error| Failure::Run("reading docs".to_owned(), error))?.flatten() {
         let name = entry.file_name().to_string_lossy().into_owned();
         let Some(page) = name.strip_suffix(".md") else { continue };
-        let is_run = PAGES.contains(&page) || BEGINNING.contains(&page);
+        let is_run = PAGES.contains(&page) || WITH_OWN_TESTS.contains(&page);
         assert!(is_run || typed(&read(&format!("docs/{name}"))?).is_empty(), "{name} has commands that no test runs");
     }
     namespace::enabled_within("pages", Duration::from_secs(600), async |ns| {
