@@ -54,7 +54,6 @@ const SET: &str = "redis";
 const MORE: &str = "    traffic: {services: [redis-clients]}
     tasks:
       nightly: {script: backup.sh, target: \"role:replica\", schedule: \"0 3 * * *\"}
-      dump: {command: [cat, /data/dump.rdb], target: any}
 ";
 const CLIENTS: &str = "apiVersion: v1
 kind: Service
