@@ -53,7 +53,7 @@ const SET: &str = "redis";
 /// What some pages assume that the policy has.
 const MORE: &str = "    traffic: {services: [redis-clients]}
     tasks:
-      nightly: {script: backup.sh, target: \"role:replica\", schedule: \"0 3 * * *\"}
+      nightly: {script: nightly.sh, target: \"role:replica\", schedule: \"0 3 * * *\"}
 ";
 const CLIENTS: &str = "apiVersion: v1
 kind: Service
@@ -110,7 +110,7 @@ impl Reader<'_> {
         let own = self.folder.join(&self.ns.name);
         fs::create_dir(&own).map_err(cannot)?;
         let policy = read("examples/redis-failover/policy.yaml")?.replace("redis-policy", SET).replace("    tasks:\n", MORE);
-        let policy = format!("{policy}  backup.sh: |\n    #!/bin/sh\n    redis-cli save\n");
+        let policy = format!("{policy}  nightly.sh: |\n    #!/bin/sh\n    redis-cli save\n");
         let set = read("examples/redis-failover/statefulset.yaml")?.replace("redis-sts", SET);
         fs::write(own.join("redis.yaml"), format!("{policy}---\n{CLIENTS}---\n{set}")).map_err(cannot)?;
         self.ns.kubectl.apply(&own).await?;
@@ -148,7 +148,7 @@ impl Reader<'_> {
             guardian(&["enable", &self.ns.name]).await?.ok()?;
         }
         let done = done?.ok()?;
-        assert!(!line.contains("--dry-run") || done.stdout.ends_with(": script backup.sh (dry run)\n"), "{}", done.stdout);
+        assert!(!line.contains("--dry-run") || done.stdout.ends_with(": script nightly.sh (dry run)\n"), "{}", done.stdout);
         if let Some((_, taken)) = done.stdout.split_once("data-redis-0-") {
             self.snapshot = taken.split_whitespace().next().unwrap_or_default().to_owned();
         }
