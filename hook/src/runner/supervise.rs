@@ -60,7 +60,7 @@ pub(super) enum Output {
     Kept,
     /// To the tails, and to the client while the process runs ([`Stream`]).
     Streamed,
-    /// The same, with standard output in large pieces that are not encoded.
+    /// Like `Streamed`, with standard output in large pieces that are not encoded.
     Raw,
     /// Like `Streamed`, but the process ends as soon as the client lets it go or is gone.
     Held,

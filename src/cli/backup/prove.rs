@@ -56,7 +56,7 @@ pub(super) struct Proof {
 }
 
 impl Proof {
-    /// The same flags for a CronJob, which may not read the installation's image.
+    /// The flags of this proof for a CronJob, which may not read the installation's image.
     pub(super) fn flags(&self, image: &str) -> Vec<String> {
         let flags = [
             self.snapshots.then(|| "--snapshots".to_owned()),
