@@ -72,7 +72,7 @@ summary() {
 echo '| dump | client | MB/s | memory of the client, MiB | memory of the runner, MiB | complete |'
 echo '|---|---|---|---|---|---|'
 for size in $sizes; do
-  in_pod 'cat > /data/blocks' <<< "$((size / 10))"
+  in_pod "echo $((size / 10)) > /data/blocks" < /dev/null
   for _ in $(seq "$rounds"); do
     measure 'kubectl exec' "$size" kubectl -n "$ns" exec app-0 -c app -- sh /data/dump.sh
     measure 'guardian run' "$size" "$guardian" run -n "$ns" app dump
