@@ -40,5 +40,5 @@ END {
   }
   printf "<svg xmlns=\"http://www.w3.org/2000/svg\" width=\"740\" height=\"%d\" font-family=\"sans-serif\" font-size=\"13\" fill=\"#1f2328\">\n", y + 12
   print "<rect width=\"100%\" height=\"100%\" fill=\"white\"/>"
-  print text(16, 28, "Seconds without writes: median and range", "font-size=\"17\"") body "</svg>"
+  print text(16, 28, "Seconds without writes", "font-size=\"17\"") body "</svg>"
 }
