@@ -17,7 +17,7 @@ impl Stage {
         self.claim_task("tasks.nightly", ordinal)
     }
 
-    /// The same for the task with this name.
+    /// Claims the task with this name in a pod, and returns what to start.
     #[must_use]
     pub fn claim_task(&self, task: &str, ordinal: u32) -> Order {
         let pod = self.get(&pod_key(ordinal));
