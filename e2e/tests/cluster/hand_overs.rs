@@ -21,8 +21,10 @@ async fn one_replica_takes_over_although_the_service_of_the_primary_has_not_noti
         })
         .await?;
         let mut promoted = Vec::new();
+        // Without the Service, the rejoin of the other standby fails, so its pod may be recreated at any moment.
         for pod in ["postgres-1", "postgres-2"] {
-            promoted.push(ns.kubectl.exec(pod, &["psql", "-XAtqc", "select not pg_is_in_recovery()"]).await?);
+            let is_primary = async || ns.kubectl.exec(pod, &["psql", "-XAtqc", "select not pg_is_in_recovery()"]).await;
+            promoted.push(eventually("the server answers", is_primary).await?);
         }
         promoted.sort();
         if promoted == ["f\n", "t\n"] { Ok(()) } else { Err(Failure::Unexpected(format!("promoted: {promoted:?}"))) }
