@@ -69,15 +69,16 @@ run_selection() { # check or ci
 }
 
 summary() {
-  local name due=()
+  local name due=() unreached=()
   printf '\n=== Summary\n'
   printf '%s\n' "${times[@]}" "$(printf '%-20s %6s' total "$(clock $SECONDS)")"
   if [ -s "$RETRIED" ]; then echo "Retried after a timeout:" && sed 's/^/  /' "$RETRIED"; else echo "No test was retried."; fi
   for name in "${wanted[@]}"; do
     [ -z "${has_run[$name]:-}" ] || continue
-    printf 'Left out: %-20s %s\n' "$name" "${left_out[$name]:-the run ended before it}"
+    if [ -n "${left_out[$name]:-}" ]; then printf 'Left out: %-20s %s\n' "$name" "${left_out[$name]}"; else unreached+=("$name"); fi
     [[ ${left_out[$name]:-} != *"does not fit"* ]] || due+=("$name")
   done
+  [ ${#unreached[@]} = 0 ] || echo "The run ended before: ${unreached[*]}"
   [ ${#due[@]} = 0 ] || echo "Run what did not fit with: make stages STAGES='${due[*]}'"
 }
 

@@ -31,6 +31,8 @@ run "$filter" "$@" || status=$?
 late=$(failed_by_timeout true) final=$(failed_by_timeout false)
 if [ -n "$final" ] || [ -z "$late" ]; then
   printf 'These tests have failed for another reason than a timeout, so nothing is retried:\n%s\n' "$final" >&2
+  # The complete output of each test is far above, in the middle of the log.
+  jq -r 'select(.type == "test" and .event == "failed") | .stdout // ""' "$events" | grep -E -A4 '^Error: |panicked at' >&2 || true
   exit $status
 fi
 for test in $late; do

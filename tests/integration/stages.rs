@@ -107,7 +107,8 @@ fn a_stage_that_fails_ends_the_run_and_stays_due() {
     }
     machine.write("broken", "");
     let run = machine.stages("check");
-    assert_eq!((run.stages(), run.why_left_out("kafka"), run.1), (vec!["first"], "the run ended before it", false));
+    assert_eq!((run.stages(), run.1), (vec!["first"], false));
+    assert!(run.0.lines().any(|line| line.starts_with("The run ended before: ") && line.contains("kafka")), "{}", run.0);
 }
 
 #[test]
