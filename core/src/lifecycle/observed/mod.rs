@@ -2,7 +2,8 @@
 //!
 //! | module | what it describes |
 //! |---|---|
-//! | `stateful_set` | the StatefulSet with its pods, nodes, volumes and running hooks |
+//! | `stateful_set` | the StatefulSet with its volumes and running hooks |
+//! | `pod` | a pod with its node and its containers |
 //! | `around` | its PodDisruptionBudgets and Services, and the changes that they need |
 //! | `disk` | the sizes of its PVCs, and where they are mounted |
 //! | `gauge` | the values that rules measure in a pod |
@@ -13,12 +14,12 @@
 pub(super) mod around;
 pub(super) mod disk;
 pub(super) mod gauge;
+mod pod;
 pub(super) mod resources;
 mod stateful_set;
 pub(super) mod toggles;
 mod writes;
 
-pub use stateful_set::{
-    Container, Departed, HandOver, Loss, Node, Observed, Pending, Pod, RunEnd, ScaleIn, Set, Taken, Terminated, Volume,
-};
+pub use pod::{Container, Departed, Node, Pending, Pod, Terminated};
+pub use stateful_set::{HandOver, Loss, Observed, RunEnd, ScaleIn, Set, Taken, Volume};
 pub use writes::{WriteReport, WriteResult};
