@@ -43,8 +43,8 @@ use trial::Trials;
 
 /// Test a policy on a copy of your StatefulSet: cause real incidents under writes, and count what is lost
 ///
-/// Installs the manifests in a new namespace, writes all the time, and causes one incident after the other. After each one, it waits until the
-/// StatefulSet is whole, and compares every member with the acknowledged writes. At the end it deletes the namespace, also after Ctrl-C.
+/// Installs the manifests in a new namespace, writes continuously, and causes one incident at a time. After each one, it waits until the
+/// StatefulSet has recovered, and compares every member with the acknowledged writes. At the end it deletes the namespace, also after Ctrl-C.
 ///
 /// Manifests that could reach outside of that namespace are refused. You need permission to create a namespace, to enable it, and to manage it.
 #[derive(Debug, clap::Args)]
@@ -54,7 +54,7 @@ use trial::Trials;
   lose-volume    the pod is deleted together with its volumes
   lag            the server is stopped while fresh data is written
 These six take a target: crash:primary, crash:replica, crash:all, or an ordinal as in crash:2.
-  switchover     the policy's switchover runs, and the former primary lives on
+  switchover     the policy's switchover runs, and the former primary keeps running
   update         all pods are replaced by a change of their template
   scale-out[:N]  N pods are added (default: 1), and removed again
   scale-in[:N]   N pods are removed, and added again
@@ -63,8 +63,7 @@ These six take a target: crash:primary, crash:replica, crash:all, or an ordinal 
   manual         the drill waits while you cause something, such as the loss of a node
 A plus joins faults that happen together: lag:replica+evict:primary.
 
-Exit codes: 0 the policy has kept its promise; 1 the drill cannot run; 2 usage error; 3 a write was lost,
-or the StatefulSet has not become whole; 130 or 143 the drill was interrupted.
+Exit codes: 0 the policy has kept its promise; 1 the drill cannot run; 2 usage error; 3 a write was lost, or the StatefulSet has not recovered; 130 or 143 the drill was interrupted.
 
 Examples:
   guardian drill -f examples/postgres
@@ -101,7 +100,7 @@ pub(super) struct Args {
     /// Node of the clients, for a `manual` incident that hits another node
     #[arg(long, value_name = "NODE")]
     client_node: Option<String>,
-    /// How long the StatefulSet may take to become whole after an incident
+    /// How long the StatefulSet may take to recover from an incident
     #[arg(long, value_name = "DURATION", value_parser = duration, default_value = "10m")]
     timeout: Duration,
     /// Cause the incidents without the guardian, for comparison

@@ -18,11 +18,12 @@ use super::scale::LOOK;
 use super::table::{self, Output, Report, or_dash};
 use crate::known::{of_snapshot, time};
 
-/// Take a snapshot of a StatefulSet's volumes, with its data frozen meanwhile
+/// Take snapshots of a StatefulSet's volumes
 ///
-/// Of one pod after another: the policy's `freeze` hook stops the writes, each volume gets a VolumeSnapshot, and the writes go on as soon as the storage
-/// system has taken them, which may be long before they are ready to use. Without a `freeze` hook they are crash-consistent: as after a power failure. If
-/// you interrupt this command, the guardian goes on, and `guardian status` shows the result.
+/// The guardian handles one pod at a time. The policy's `freeze` hook stops writes, and each volume gets a VolumeSnapshot. Writes
+/// resume as soon as the storage system has taken the snapshots, which may be long before they are ready to use. Without a `freeze`
+/// hook, the snapshots are crash-consistent, like a disk after a power failure. If you interrupt this command, the guardian continues,
+/// and `guardian status` shows the result.
 ///
 /// You need permission to read the StatefulSet, its pods, the policies and their approvals, and to write ConfigMaps in the namespace.
 #[derive(Debug, clap::Args)]
@@ -38,7 +39,7 @@ pub(super) struct Args {
     /// The StatefulSet
     #[arg(value_parser = cluster::set_name)]
     set: String,
-    /// Only the volumes of this pod; can be repeated
+    /// Take snapshots of this pod only; repeatable
     #[arg(long = "pod", value_name = "POD")]
     pods: Vec<String>,
     /// VolumeSnapshotClass (default: that of the cluster, or a VolumeGroupSnapshot for a pod with several volumes, if there is a class for it)
@@ -50,7 +51,7 @@ pub(super) struct Args {
     /// Only request the snapshot
     #[arg(long, conflicts_with = "output")]
     no_wait: bool,
-    /// Only show which VolumeSnapshots there would be
+    /// Only show which VolumeSnapshots would be created
     #[arg(long)]
     dry_run: bool,
     #[command(flatten)]
