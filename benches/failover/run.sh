@@ -51,8 +51,13 @@ client() {                                           # name, node, first number,
   local image=redis:7-alpine; [ "$(set_of)" = redis-sts ] || image=postgres:15
   k run "$1" --image=$image --restart=Never --env="HOST=${4:-}" --overrides="{\"spec\": {\"nodeName\": \"$2\", \"terminationGracePeriodSeconds\": 0}}" \
     --command -- sh -c "$(commands)"$'\n'"n=$3; while :; do ! put \$n > /dev/null 2>&1 || echo \$n; n=\$((n + 1)); sleep 0.2; done" > /dev/null
+  # One stream for each client, because a kubectl for each poll would take the processors from the failovers. It ends with the pod.
+  k wait "pod/$1" --for=condition=Ready --timeout=2m > /dev/null
+  k logs "$1" --follow --request-timeout=15m > "$work/$prefix-$system-$1" 2> /dev/null &
 }
 
+# The webhook fails open, and one of its pods may just have been moved.
+would_be_guarded() { k apply --dry-run=server -f "$1" -o yaml | grep guardian-init; }
 first_pod() {
   kubectl create namespace "$prefix-$system" > /dev/null
   local example=examples/${system/redis/redis-failover} manifest=benches/failover/$system.yaml policy=policy.yaml
@@ -61,14 +66,15 @@ first_pod() {
     "$guardian" enable "$prefix-$system" > /dev/null
     within 60 sh -c "sed 's/after: 30s/after: 20s/; s/^\( *\)loss: none/&\n\1recovery: 0s/' $example/$policy | kubectl --namespace $prefix-$system apply -f -"
     manifest=$example/statefulset.yaml
+    within 60 would_be_guarded "$manifest"
   fi
   sed 's/^  replicas: 3/  replicas: 1/' "$manifest" | k apply -f - > /dev/null
   within 60 k wait "pod/$(set_of)-0" --for=condition=PodScheduled
 }
-has_replicas() { [ "$(ask replicas)" = 2 ] && writes far; }
+has_replicas() { writes far && [ "$(ask replicas)" = 2 ]; }
 has_standby() { k get configmap patroni-sync -o jsonpath='{.metadata.annotations.sync_standby}' | grep -q postgres; }
 has_sentinels() { [ "$(k exec redis-sts-2 -c sentinel -- redis-cli -p 26379 sentinel replicas db | grep -c '^name$')" = 2 ]; }
-writes() { k logs "$1" --since=2s | grep -q .; }
+writes() { find "$work/$prefix-$system-$1" -size +0 -newermt '2 seconds ago' | grep -q .; }
 other_pods() {
   k scale statefulset "$(set_of)" --replicas=3 > /dev/null
   # A Sentinel that survives: its clients know several.
@@ -82,12 +88,13 @@ other_pods() {
 start() {
   kubectl cordon node-1 > /dev/null
   kubectl -n stateful-guardian delete pods --field-selector spec.nodeName=node-1 > /dev/null
-  kubectl -n stateful-guardian wait deployments --all --for=condition=Available > /dev/null
+  kubectl -n stateful-guardian rollout status deployments --timeout=2m > /dev/null
   kubectl uncordon node-1 > /dev/null; kubectl cordon node-0 node-2 > /dev/null
   each first_pod
   kubectl uncordon node-0 node-2 > /dev/null; kubectl cordon node-1 > /dev/null
   each other_pods
   kubectl uncordon node-1 > /dev/null
+  sleep 3 # The hooks of the first start end.
 }
 
 is_silent() { ! writes far; }
@@ -102,7 +109,8 @@ killed() {
   each takes_over
   k delete pod kill --now > /dev/null
 }
-power() { e2e/cluster/node-kill.sh 1 > /dev/null; each takes_over; e2e/cluster/node-start.sh 1 > /dev/null; }
+# The network goes first, because a machine without power does not close its connections.
+power() { e2e/cluster/node-freeze.sh 1; e2e/cluster/node-kill.sh 1 > /dev/null; each takes_over; e2e/cluster/node-start.sh 1 > /dev/null; }
 near() { client near node-1 1000000 "$(k get pod "$(set_of)-0" -o jsonpath='{.status.podIP}')"; within 60 writes near; }
 cut() {
   each near
