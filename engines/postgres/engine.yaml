@@ -26,7 +26,7 @@ versions:
 - revision: "606099a0013e4310"
   released: 3c861214ffb5d76371d0a77327bfa0f578a01bf7827cb9762457dc7dc82362b4
   harm: can lose acknowledged writes, and logs the superuser's password, which you should change
-- revision: "9f8ac09cec64ee1c"
+- revision: "542281666663a878"
   corrects: safe scale-ins and switchovers, a reliable pg_rewind, and no password in the log
   worksBeside: [1]
 with:

@@ -6,7 +6,10 @@ set -eu
 . ./replication.sh
 . ./asynchronous.sh
 # The addresses are used because a DNS failure would make every primary look dead.
-for address in $GUARDIAN_NEW_IP $GUARDIAN_OLD_IP; do
+addresses="$GUARDIAN_NEW_IP $GUARDIAN_OLD_IP"
+# The first run has tried them a moment ago. The proof of the second run holds whether or not the primary answers by now.
+if [ "$GUARDIAN_REASON" = NodeLost ] && grep -qs "^primary_conninfo = 'host=/cut-off" "$PGDATA/postgresql.auto.conf"; then addresses=''; fi
+for address in $addresses; do
   if timeout 1 pg_isready -q -h "$address"; then fail "$GUARDIAN_ABOUT answers"; fi
 done
 [ "$(sql 'select pg_is_in_recovery()')" = t ] || fail "this pod is a primary"
@@ -21,7 +24,7 @@ follow_here /cut-off
 since=$(sql 'select now()')
 until [ "$(sql "select pg_last_wal_receive_lsn() is not null and not exists
   (select from pg_stat_activity where backend_type = 'walreceiver' and backend_start < '$since')")" = t ]
-do sleep 0.1; done
+do sleep 0.03; done
 timeline=$(own_timeline)
-end=$(sql "select greatest(pg_last_wal_receive_lsn(), pg_last_wal_replay_lsn()) - '0/0'")
-echo "$(sql 'select system_identifier from pg_control_system()') $((timeline << 48 | end))"
+row=$(sql "select system_identifier, greatest(pg_last_wal_receive_lsn(), pg_last_wal_replay_lsn()) - '0/0' from pg_control_system()")
+echo "${row%|*} $((timeline << 48 | ${row#*|}))"

@@ -154,8 +154,7 @@ fn fence() -> Script {
           *'alter system'*) ;;
           *'now()'*) echo 2026-01-01;;
           *walreceiver*) echo t;;
-          *greatest*) echo 48;;
-          *system_identifier*) echo 77;;
+          *greatest*) echo '77|48';;
           *) unexpected;;
         esac"#;
     script(POLICY, "let-go.sh", "fence")
@@ -182,6 +181,14 @@ fn a_standby_goes_on_following_unless_the_primary_cannot_acknowledge_writes() {
         .says("may still acknowledge writes")
         .never_calls("cut-off");
     fence().env("IN_RECOVERY", "f").run().fails().says("this pod is a primary").never_calls("cut-off");
+}
+
+#[test]
+fn only_the_proof_of_a_fenced_standby_does_not_try_the_primary_again() {
+    let fenced = || fence().file(&data("/postgresql.auto.conf"), "primary_conninfo = 'host=/cut-off'\n");
+    fenced().run().succeeds().never_calls("pg_isready").calls("walreceiver");
+    fenced().env("ASYNCHRONOUS", "synchronous_commit is off").run().fails().says("may still acknowledge writes");
+    fenced().env("GUARDIAN_REASON", "Failover").stub("pg_isready", "").run().fails().says("postgres-0 answers");
 }
 
 fn take_over(peer_in_recovery: &str) -> Script {

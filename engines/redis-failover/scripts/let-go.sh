@@ -25,7 +25,10 @@ is_empty_replica() {
 }
 
 # The addresses are used because a DNS failure would make every primary look dead. A wrong password is an answer, too.
-for address in $GUARDIAN_NEW_IP $GUARDIAN_OLD_IP; do
+addresses="$GUARDIAN_NEW_IP $GUARDIAN_OLD_IP"
+# The first run has tried them a moment ago. The proof of the second run holds whether or not the primary answers by now.
+if [ "$GUARDIAN_REASON" = NodeLost ] && [ "$(field master_host "$(cli info replication)")" = 127.0.0.1 ]; then addresses=''; fi
+for address in $addresses; do
   case $(timeout 1 $REDIS_CLI -h "$address" ping 2> /dev/null) in "" | LOADING*) ;; *) is_empty_replica "$address" || fail "$GUARDIAN_ABOUT answers";; esac
 done
 info=$(cli info)

@@ -178,6 +178,14 @@ fn a_replica_goes_on_following_a_primary_that_may_accept_writes() {
 }
 
 #[test]
+fn only_the_proof_of_a_fenced_replica_does_not_try_the_primary_again() {
+    let fenced = || fence(POLICY).master(0, 0, 1).replica(1, 0, 1).file(&fact(1, "master"), "127.0.0.1");
+    fenced().run().succeeds().never_calls("10.0.0.0").calls("sleep 5");
+    fenced().env("MIN_REPLICAS", "0").run().fails().says("may still accept writes");
+    fenced().env("GUARDIAN_REASON", "Failover").run().fails().says("redis-sts-0 answers");
+}
+
+#[test]
 fn a_primary_is_not_made_a_replica_by_the_fence() {
     fence(POLICY).promoted(1, 0, 1).run().fails().says("this pod is a primary").lacks(&fact(1, "master"));
 }

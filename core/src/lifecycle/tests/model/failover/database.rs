@@ -143,7 +143,9 @@ impl Database {
 
     /// `fence`: how new the data is, unless it refuses.
     pub(super) fn fence(&mut self, n: usize, lost: usize, is_proof: bool, broken: Option<Broken>) -> Option<u32> {
-        let is_heard = self.hears(n, lost) && broken != Some(Broken::Question);
+        // As in the built-in scripts, a replica that is cut off already gives its proof without trying the primary again.
+        let tries_primary = !(is_proof && self.servers[n].is_cut_off) && broken != Some(Broken::Question);
+        let is_heard = tries_primary && self.hears(n, lost);
         if is_heard || self.servers[n].version > 0 || is_proof && !self.is_synchronous {
             return None;
         }
