@@ -15,7 +15,7 @@ manifest:
   - ../redis-basic/scripts/backup.sh
   - scripts/drill.sh
 versions:
-- revision: "2e5530b5ab6e1cb6"
+- revision: "1ce81198527ac21a"
 with:
   port: {variable: HOOK_PORT, is: Port, example: "6379", found: true}
   user: {variable: HOOK_USER, is: Name, example: default, found: true}

@@ -6,7 +6,8 @@ set -eu
 . ./sentinel.sh
 
 is_known_to_sentinel() {
-  find_own_sentinel || { obstacle=$(why_no_sentinel); return 1; }
+  # The start script of Sentinel may have written or renamed its configuration since this hook began.
+  find_own_sentinel || { obstacle=$(why_no_sentinel); find_files; return 1; }
   read_group "$info"
   if [ "$(field role "$info")" = master ]; then
     obstacle="This pod is a master, but Sentinel names another primary, and has not made it a replica. Check the log of Sentinel"

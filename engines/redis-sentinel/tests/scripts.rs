@@ -67,3 +67,15 @@ fn a_master_has_rejoined_only_if_sentinel_names_it_and_knows_another_sentinel() 
     rejoin().env("NAMED", "other").run().fails().says("names another primary");
     rejoin().env("SENTINELS", "").run().fails().says("knows no other Sentinel");
 }
+
+/// The hook begins as soon as the container of Redis runs, which may be before the start script of Sentinel has ended.
+#[test]
+fn a_rejoin_finds_a_configuration_of_sentinel_that_appears_or_is_renamed_later() {
+    for draft in ["/etc/redis/draft-sentinel.conf", "/etc/redis/draft"] {
+        let starting = format!(
+            "case $* in '-e ping') mv {draft} /etc/redis/sentinel.conf;; *'-p 26400 '*) ;; *sentinel*) exit 1;; esac\n{SERVERS}"
+        );
+        let rejoin = script("rejoin").file(draft, "port 26400\n").stub("redis-cli", &starting).each_sleep_takes(70);
+        rejoin.run().succeeds().calls("-p 26400 -e sentinel sentinels");
+    }
+}
