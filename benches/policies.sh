@@ -1,7 +1,11 @@
 #!/bin/bash
 # policies.sh [EXAMPLE...]: drills the example of each built-in policy with and without the guardian, on the cluster of KUBECONFIG,
-# and prints one row for each incident. The cluster needs the images of the databases. INCIDENTS replaces the drill's usual
-# incidents, TIMEOUT (3m) limits each one, and GUARDIAN is another binary. REPORTS is a folder that keeps the reports.
+# and prints one row for each incident. The cluster needs the images of the databases.
+#
+#   INCIDENTS  crash,update by default, which apply to every policy
+#   TIMEOUT    the time in which a database has to recover (3m)
+#   REPORTS    a folder that keeps the reports. A drill whose report is there already is not repeated
+#   GUARDIAN   another binary
 set -euo pipefail
 cd "$(dirname "$0")/.."
 [ $# -gt 0 ] || set -- examples/*/
@@ -9,9 +13,20 @@ guardian=${GUARDIAN:-guardian} work=$(mktemp -d)
 reports=${REPORTS:-$work}
 trap 'rm -rf "$work"' EXIT
 
+# An example that needs options of `guardian new` names them in a comment.
+policy_of() { # example
+  local manifests=examples/$1/statefulset.yaml options
+  read -ra options <<< "$(sed -n 's/^# new: //p' "$manifests")"
+  if [ ${#options[@]} = 0 ]; then cat "examples/$1/policy.yaml"; else "$guardian" new -f "$manifests" "${options[@]}"; fi
+}
+
 # Exit code 3 means that a write was lost or that the StatefulSet did not recover, which is a result here.
-drill() { # example, options...
-  "$guardian" drill -f "examples/$1" ${INCIDENTS:+--incident "$INCIDENTS"} --timeout "${TIMEOUT:-3m}" "${@:2}" -o json || [ $? = 3 ]
+drill() { # example, kind of report, options...
+  local report=$reports/$1.$2.json
+  [ ! -s "$report" ] || return 0
+  policy_of "$1" | "$guardian" drill -f "examples/$1/statefulset.yaml" -f - \
+    --incident "${INCIDENTS:-crash,update}" --timeout "${TIMEOUT:-3m}" "${@:3}" -o json > "$work/report" || [ $? = 3 ]
+  mv "$work/report" "$report"
 }
 
 row() { printf '%-18s%-22s%-36s%s\n' "$@"; }
@@ -19,11 +34,11 @@ row() { printf '%-18s%-22s%-36s%s\n' "$@"; }
 row POLICY INCIDENT 'GUARDED: PAUSE, LOST WRITES' 'UNGUARDED: PAUSE, LOST WRITES'
 for example; do
   name=$(basename "$example")
-  drill "$name" > "$reports/$name.guarded.json"
-  drill "$name" --without-guardian > "$reports/$name.unguarded.json"
+  drill "$name" guarded
+  drill "$name" unguarded --without-guardian
   jq -r --slurp '
     def result:
-      if .result == "skipped" then "skipped"
+      if . == null or .result == "skipped" then "skipped"
       elif .wholeAfterMs == null then "did not recover, \(.lost // "?")"
       else "\((.longestPauseMs // 0) / 100 | round / 10) s, \(.lost // "?")" end;
     map(.incidents | map(select(.incident | IN("start", "guardian-removed") | not))) | transpose[]
