@@ -186,7 +186,7 @@ fn a_standby_goes_on_following_unless_the_primary_cannot_acknowledge_writes() {
 #[test]
 fn only_the_proof_of_a_fenced_standby_does_not_try_the_primary_again() {
     let fenced = || fence().file(&data("/postgresql.auto.conf"), "primary_conninfo = 'host=/cut-off'\n");
-    fenced().run().succeeds().never_calls("pg_isready").calls("walreceiver");
+    fenced().run().succeeds().never_calls("pg_isready").calls("host=/cut-off");
     fenced().env("ASYNCHRONOUS", "synchronous_commit is off").run().fails().says("may still acknowledge writes");
     fenced().env("GUARDIAN_REASON", "Failover").stub("pg_isready", "").run().fails().says("postgres-0 answers");
 }
