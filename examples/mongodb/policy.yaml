@@ -152,7 +152,9 @@ data:
       // Returns the answer of a server to `hello`, or an empty object if it does not answer.
       function hello(host) {
         try {
-          return connectTo(host).hello();
+          // mongosh would not catch the error of a call that is returned directly.
+          const answer = connectTo(host).hello();
+          return answer;
         } catch (error) {
           report(`${host}: ${error.message}`);
           return {};
@@ -338,7 +340,9 @@ data:
       // Returns the answer of a server to `hello`, or an empty object if it does not answer.
       function hello(host) {
         try {
-          return connectTo(host).hello();
+          // mongosh would not catch the error of a call that is returned directly.
+          const answer = connectTo(host).hello();
+          return answer;
         } catch (error) {
           report(`${host}: ${error.message}`);
           return {};

@@ -43,7 +43,9 @@ functions='
   // Returns the answer of a server to `hello`, or an empty object if it does not answer.
   function hello(host) {
     try {
-      return connectTo(host).hello();
+      // mongosh would not catch the error of a call that is returned directly.
+      const answer = connectTo(host).hello();
+      return answer;
     } catch (error) {
       report(`${host}: ${error.message}`);
       return {};

@@ -23,3 +23,15 @@ fn names_only_absolute_paths_that_the_harness_redirects() {
         assert!(!redirected.lines().any(|line| line.contains("/dev/tcp/") && !line.trim_start().starts_with('#')), "{name}");
     }
 }
+
+/// mongosh waits for a call to the server only when its result is used, so the error of `try { return call(); }` is not caught.
+/// The stub of mongosh answers at once, and would not show that.
+#[test]
+fn no_program_for_mongosh_returns_a_call_from_a_try_block() {
+    for (name, text) in every_script() {
+        for block in text.split("try {").skip(1).filter_map(|rest| rest.split("} catch").next()) {
+            let mut returned = block.split("return ").skip(1).filter_map(|rest| rest.split(';').next());
+            assert_eq!(returned.find(|value| value.ends_with(')')), None, "{name}");
+        }
+    }
+}
