@@ -37,7 +37,7 @@ stage admission      120 changed usually 'e2e/suite.sh admission' "$harness" e2e
 stage commands       120 changed usually 'e2e/suite.sh commands' "$harness" e2e/tests/cluster src/cli src/known docs
 stage metrics        120 changed usually 'e2e/suite.sh metrics' "$harness" e2e/tests/cluster \
   'core/src/metric*' 'core/src/lifecycle/scenarios/rules*' 'src/controller/collect*' 'src/controller/metrics*' hook manifests/monitoring
-stage drills         150 changed usually 'e2e/suite.sh drills' "$harness" e2e/tests/cluster/drills.rs 'src/cli/drill*'
+stage drills         230 changed usually 'e2e/suite.sh drills' "$harness" e2e/tests/cluster/drills.rs 'src/cli/drill*'
 stage lifecycle      300 changed always  'e2e/suite.sh lifecycle' "$harness" e2e/tests/cluster "$product" examples/redis
 stage backups        600 never   changed 'e2e/suite.sh backups' 'e2e/tests/cluster/backups*' e2e/restic \
   'src/cli/backup*' 'src/cli/isolation*' 'src/cli/restore*' 'engines/postgres*/scripts/backup.sh'
@@ -88,8 +88,7 @@ charts galera-basic     180 changed
 charts etcd-basic       120 changed
 charts zookeeper-basic  150 changed
 charts nats-basic       120 changed
-# These drills have not passed yet, so only `make test-all` runs them.
-charts kafka-basic      300 never
-charts mongodb-basic    300 never
-charts rabbitmq-basic   400 never
-charts openbao-basic    600 never
+charts kafka-basic      150 changed
+charts mongodb-basic    240 changed
+charts rabbitmq-basic   240 changed
+charts openbao-basic    150 changed

@@ -32,9 +32,10 @@ data:
       shutdownTimeoutMillisForSignaledShutdown: 1000
   # A server without users accepts the first two commands from its own pod without a login.
   create.js: |
+    // mongosh does not wait for the call in `return action()`, so its error would not be caught.
     function retry(action) {
       for (;;) {
-        try { return action(); } catch (error) { sleep(1000); }
+        try { const result = action(); return result; } catch (error) { sleep(1000); }
       }
     }
     const admin = retry(() => connect("mongodb://127.0.0.1/admin?directConnection=true"));
