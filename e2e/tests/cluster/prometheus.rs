@@ -4,8 +4,12 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::time::{Duration, Instant};
 
+use guardian_core::ledger::{self, Ledger};
 use guardian_core::names;
 use guardian_e2e::{Failure, Namespace, Outcome, Prometheus, application, eventually, monitoring, namespace, policy};
+use jiff::Timestamp;
+use k8s_openapi::api::core::v1::ConfigMap;
+use kube::api::PostParams;
 use serde_json::{Value, json};
 
 use crate::admission::policy_text;
@@ -44,6 +48,7 @@ async fn a_prometheus_has_a_new_metric_within_two_intervals_and_evaluates_every_
         let limit = 2 * (COLLECT + SCRAPE);
         assert!(took < limit, "two intervals of collect and scrape, {limit:?}: {took:?}");
         let failed = failed(ns, &prometheus).await?;
+        backed_up(ns, &prometheus).await?;
         let alerts = alerts(ns, &prometheus).await?;
         let panels = panels(ns, &prometheus).await?;
         eprintln!(
@@ -110,6 +115,29 @@ async fn failed(ns: &Namespace, prometheus: &Prometheus) -> Outcome<Duration> {
     })
     .await?;
     Ok(took)
+}
+
+/// Notes a backup and a proven restore in the ledger, as their jobs do, and waits until Prometheus has both times.
+async fn backed_up(ns: &Namespace, prometheus: &Prometheus) -> Outcome {
+    const STEPS: [(&str, i64); 2] = [("backup", 1_700_000_000), ("proof", 1_700_003_600)];
+    let (maps, name) = (ns.api::<ConfigMap>(), ledger::name_for("app"));
+    let unusable = |error: ledger::LedgerError| Failure::Unexpected(error.to_string());
+    eventually("the ledger is written without a conflict", async || {
+        let mut map = maps.get(&name).await?;
+        let data = map.data.get_or_insert_default();
+        let mut ledger = Ledger::read(data).map_err(unusable)?;
+        for (step, second) in STEPS {
+            ledger.state.backups.entry(step.to_owned()).or_default().succeeded = Timestamp::from_second(second).ok();
+        }
+        ledger.write(data).map_err(unusable)?;
+        Ok(maps.replace(&name, &PostParams::default(), &map).await?)
+    })
+    .await?;
+    for (step, second) in STEPS {
+        let series = format!(r#"guardian_backup_succeeded_timestamp_seconds{{namespace="{}",set="app",step="{step}"}}"#, ns.name);
+        valued(prometheus, &series, &second.to_string()).await?;
+    }
+    Ok(())
 }
 
 /// Checks that every alert can be evaluated, and which ones have a result. Returns the number of alerts.
