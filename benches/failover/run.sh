@@ -1,6 +1,8 @@
 #!/bin/bash
-# run.sh [SYSTEM...]: what a client sees when the primary is lost, on our own cluster: PostgreSQL guarded and with Patroni, Redis guarded and with Sentinel, all at
-# the same time and with a patience of 20 s. Both PostgreSQLs have none with a server that has crashed (`recovery`, `primary_start_timeout`). Each line is the median of ROUNDS (5), with the lowest and the highest, of INCIDENTS:
+# run.sh [SYSTEM[,SYSTEM...]...]: what a client sees when the primary is lost, on our own cluster. Systems that are joined by commas suffer the same fault at the
+# same time. By default, each guarded database runs beside its peer, because all five systems at once would saturate two cores.
+# Each system waits 20 s for a silent primary. Neither PostgreSQL waits for a server that has crashed (`recovery`, `primary_start_timeout`).
+# Each line is the median of ROUNDS (5), with the lowest and the highest value. The INCIDENTS are:
 #   killed  the server is killed at each start
 #   power   its node has no power
 #   cut     its node is cut off, and is back after CUT (120) seconds
@@ -9,8 +11,8 @@
 # A second table divides the pauses of the guarded systems into phases, by the times in their history. The systems `postgres-v1` and `redis-v1` have version 1
 # of the built-in policies. The system `unguarded` is a Redis without any failover. CHART names an SVG file for a picture of the first table.
 set -euo pipefail; cd "$(dirname "$0")/../.."
-[ $# -gt 0 ] || set -- postgres patroni redis sentinel unguarded
-systems=("$@") rounds=${ROUNDS:-5} incidents=${INCIDENTS:-killed power cut} guardian=${GUARDIAN:-guardian} work=$(mktemp -d) prefix=''
+[ $# -gt 0 ] || set -- postgres,patroni redis,sentinel,unguarded
+systems=() rounds=${ROUNDS:-5} incidents=${INCIDENTS:-killed power cut} guardian=${GUARDIAN:-guardian} work=$(mktemp -d) prefix=''
 finish() {
   e2e/cluster/node-thaw.sh 1 > /dev/null 2>&1 || e2e/cluster/node-start.sh 1 > /dev/null 2>&1 || true
   kubectl uncordon node-0 node-1 node-2 > /dev/null; [ -n "${KEEP:-}" ] || remove; rm -rf "$work"
@@ -149,10 +151,14 @@ spread() { awk -v c="$2" '{ print $c }' "$1" | sort -n | awk '{ v[NR] = $1 } END
 
 for ((round = 0; round < rounds; round++)); do
   for incident in $incidents; do
-    prefix=failover-$$-$round-$incident
-    start; "$incident"; each measure "$incident"; [ -n "${KEEP:-}" ] || remove
+    for group; do
+      IFS=, read -ra systems <<< "$group"
+      prefix=failover-$$-$round-$incident
+      start; "$incident"; each measure "$incident"; [ -n "${KEEP:-}" ] || remove
+    done
   done
 done
+IFS=', ' read -ra systems <<< "$*"
 printf '%-10s%-14s%24s%16s%24s%18s\n' INCIDENT SYSTEM 'SECONDS WITHOUT WRITES' 'WRITES LOST' 'SECONDS WITH TWO' 'NEEDED A PERSON' | tee "$work/table"
 for incident in $incidents; do
   for system in "${systems[@]}"; do
