@@ -6,7 +6,7 @@ export PATH := $(cache)/tools/bin:$(PATH)
 
 include e2e/cluster.mk
 
-.PHONY: help build examples fetch fmt lint check stages scripts dumps unit kubectl-tables browser monitoring properties model mutants fuzz fuzz-short rotation upgrade test test-inside test-outside test-all test-vm test-long engines e2e release release-test demo demo-down tools bench bench-build bench-create bench-stop bench-scale bench-restart bench-update bench-failover bench-switchover bench-collect bench-dump bench-fleet bench-instructions bench-instructions-update
+.PHONY: help build examples fetch fmt lint check stages scripts dumps unit kubectl-tables browser monitoring properties model mutants fuzz fuzz-short rotation upgrade test test-inside test-outside test-all test-vm test-long engines e2e release release-test demo demo-down tools bench bench-build bench-create bench-stop bench-policies bench-update bench-failover bench-switchover bench-collect bench-dump bench-fleet bench-instructions bench-instructions-update
 
 help: ## This list
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  make %-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -135,12 +135,6 @@ bench-create: bench-build ## What the webhook adds to a create, on the cluster o
 
 bench-stop: bench-build ## How long after a deletion preStop knows its reason, on the cluster of KUBECONFIG: make bench-stop STOP="--pods 8"
 	@$(bin)/release/bench-admission stop --guardian $(bin)/release/guardian $(STOP)
-
-bench-scale: build ## etcd scaled in and out 20 times while somebody writes, on the cluster of KUBECONFIG: make bench-scale ROUNDS="3 rabbitmq"
-	@GUARDIAN=$(bin)/debug/guardian benches/scale.sh $(ROUNDS)
-
-bench-restart: build ## Galera or PostgreSQL whose members are all killed at once under writes, on the cluster of KUBECONFIG: make bench-restart ROUNDS="10 postgres 2"
-	@GUARDIAN=$(bin)/debug/guardian benches/restart.sh $(ROUNDS)
 
 bench-update: build ## What a client sees while a database is updated, evicted or killed, with both update strategies, on the cluster of KUBECONFIG: make bench-update EXAMPLES="postgres"
 	@GUARDIAN=$(bin)/debug/guardian benches/update.sh $(EXAMPLES)
