@@ -10,13 +10,13 @@ use jiff::SignedDuration;
 use super::view::View;
 use crate::ledger::names::REINIT;
 use crate::ledger::{Adopted, Episode, Start, Unfinished};
-use crate::lifecycle::observed::Pod;
+use crate::lifecycle::observed::{Pod, Volume};
 
 /// How long after its PVC a pod may have been created and still count as the first one on it. The StatefulSet controller creates the PVC and then
 /// the pod, in the same second; a quota or an unavailable admission webhook may delay the pod by a few retries.
 const FIRST_POD_WITHIN: SignedDuration = SignedDuration::from_secs(60);
-/// The same if the StatefulSet has been changed since it was created: it may have had other pods, and no pod is stopped, deleted and
-/// recreated faster than this.
+/// The same if the pod template may have changed since the PVC was created. Then an unguarded pod may have used the PVC, and no pod is stopped,
+/// deleted and recreated faster than this.
 const FIRST_POD_OF_CHANGED_SET_WITHIN: SignedDuration = SignedDuration::from_secs(1);
 
 /// Whose data a pod has.
@@ -61,7 +61,7 @@ pub(crate) fn of_data(view: &View<'_>, ordinal: u32, pod: &Pod) -> DataOrigin {
         // Answered before volumes were recorded, or while the StatefulSet had none.
         None => ledger.set_uid == set.uid,
     });
-    let within = if set.unchanged { FIRST_POD_WITHIN } else { FIRST_POD_OF_CHANGED_SET_WITHIN };
+    let within = if has_first_template(view, ordinal, pod, volume) { FIRST_POD_WITHIN } else { FIRST_POD_OF_CHANGED_SET_WITHIN };
     match ledger.volumes.get(&volume.uid) {
         _ if is_known || volume.is_member => DataOrigin::GoesOn,
         Some(Adopted::Member) => DataOrigin::GoesOn,
@@ -82,6 +82,13 @@ pub(crate) fn of_data(view: &View<'_>, ordinal: u32, pod: &Pod) -> DataOrigin {
         }
         None => DataOrigin::New,
     }
+}
+
+/// Whether a pod has the template that was in force when its PVC was created. A scale-out changes the StatefulSet but not its template, which an
+/// older pod with the same revision shows. Only a lower ordinal counts, because a partition gives a new template to the higher ones first.
+fn has_first_template(view: &View<'_>, ordinal: u32, pod: &Pod, volume: &Volume) -> bool {
+    let shows_it = |other: &Pod| other.revision == pod.revision && other.created < volume.created;
+    view.observed.set.unchanged || view.observed.pods.range(..ordinal).any(|(_, other)| shows_it(other))
 }
 
 /// Whether an ordinal may have the data of a member.

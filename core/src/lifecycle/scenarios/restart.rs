@@ -16,7 +16,7 @@ use crate::ledger::names::{RECREATE, RESTART};
 use crate::ledger::{Answer, Episode, LetIn, Record, Verdict};
 use crate::lifecycle::driver::attempt::{self, HookEnd, HookState};
 use crate::lifecycle::driver::change::Change;
-use crate::lifecycle::driver::data_origin::{self, may_have_member_data};
+use crate::lifecycle::driver::data_origin::{self, DataOrigin, may_have_member_data};
 use crate::lifecycle::driver::effect::Effect;
 use crate::lifecycle::driver::position;
 use crate::lifecycle::driver::scenario::{OpenEpisode, Scenario};
@@ -201,6 +201,13 @@ fn settled(current: &OpenEpisode<'_>) -> Effect {
 
 /// Has a pod start the cluster: once its `restart` hook has run, if there is one.
 fn choose(view: &View<'_>, ordinal: u32, answer: &Answer, why: &str) -> Option<Next> {
+    // No member has reported any data. If this volume has never belonged to a member either, there is no cluster to restart.
+    if answer.position.is_none()
+        && data_origin::matters(view)
+        && let DataOrigin::Unknown(why) = data_origin::of(view, ordinal, view.observed.pods.get(&ordinal)?)
+    {
+        return Some(view.ask_person(reason::Hold::UnknownHistory, bootstrap::adopt(view, &why)));
+    }
     match view.policy.and_then(|policy| policy.hooks.restart.as_ref()) {
         Some(hook) => run(view, ordinal, (NAME, hook), why),
         None => {

@@ -531,3 +531,40 @@ fn half_a_copy_starts_no_cluster() {
     cluster.play();
     assert_eq!(cluster.start(), [2]);
 }
+
+/// A new StatefulSet is scaled out before its first pod has started, and the second pod is created some seconds after its PVC.
+fn scaled_out_early(seconds: i64, revision: &str) -> Cluster {
+    let mut cluster = Cluster::of(&[], &format!("{HOOKS}, join: {{command: [copy]}}"));
+    cluster.says = vec!["none"; 2];
+    cluster.example.new_volume(0);
+    cluster.comes(0);
+    cluster.example.later(3);
+    (cluster.example.observed.set.unchanged, cluster.example.observed.set.ordinals) = (false, 0..2);
+    cluster.example.new_volume(1);
+    cluster.example.later(seconds);
+    cluster.comes(1);
+    revision.clone_into(&mut cluster.pod(1).revision);
+    cluster.play();
+    cluster
+}
+
+#[test]
+fn a_pod_that_is_created_late_in_a_scale_out_has_a_new_volume() {
+    for seconds in [0, 2, 60] {
+        let mut cluster = scaled_out_early(seconds, "r1");
+        assert_eq!((cluster.runs("position"), cluster.start()), (vec![], vec![0, 1]), "{seconds} s");
+    }
+}
+
+#[test]
+fn an_empty_volume_with_an_unknown_history_starts_no_cluster_until_a_person_has_answered() {
+    for (seconds, revision) in [(61, "r1"), (2, "r2")] {
+        let mut cluster = scaled_out_early(seconds, revision);
+        assert_eq!((cluster.runs("restart"), cluster.start()), (vec![], vec![]), "{seconds} s");
+        assert_eq!(cluster.example.held_by(), [Hold::UnknownHistory]);
+        let volume = cluster.example.observed.volumes[&1].uid.clone();
+        cluster.example.ledger.state.adopt(vec![volume], crate::ledger::Adopted::New);
+        cluster.play();
+        assert_eq!(cluster.start(), [0, 1]);
+    }
+}
