@@ -150,6 +150,9 @@ impl Editor<'_> {
         if object.kind() == "Service" {
             self.edit_service(&mut value);
         }
+        if object.is_policy && object.name() == self.original.policy.name {
+            self.edit_policy(&mut value)?;
+        }
         Ok(value)
     }
 
@@ -172,6 +175,19 @@ impl Editor<'_> {
         for container in containers.filter(|container| name_of(container) == self.original.container) {
             mounts.iter().for_each(|mount| push(container, "volumeMounts", mount.clone()));
         }
+    }
+
+    /// A Service that was moved to the role label would lead nowhere once the guardian has been removed.
+    fn edit_policy(&self, map: &mut Value) -> Result<(), Failure> {
+        let policy = &self.original.policy;
+        if self.changes.without_guardian
+            && policy.role.as_ref().is_some_and(|role| role.moves_pinned)
+            && let Some(Value::String(text)) = map.pointer_mut(&format!("/data/{}", names::POLICY_KEY))
+        {
+            let only_report = |keys: &mut Value| json_patch::merge(keys, &json!({"role": {"pinned": "report"}}));
+            *text = isolation::policy_for_copy(&policy.name, text, only_report)?;
+        }
+        Ok(())
     }
 
     fn edit_service(&mut self, service: &mut Value) {
@@ -269,6 +285,20 @@ mod tests {
         let selector = &find(&postgres, "Service", "postgres-primary").unwrap()["spec"]["selector"];
         assert!(postgres.starts_guarded);
         assert_eq!(*selector, json!({"app": "postgres", (POD_NAME): "postgres-0"}));
+    }
+
+    #[test]
+    fn without_the_guardian_no_policy_makes_a_service_depend_on_role_labels() {
+        let moves = |engine, without_guardian| {
+            let copy = copied(built_in(engine), without_guardian);
+            let stored = find(&copy, "ConfigMap", &copy.policy.name);
+            let role = stored.and_then(|map| policy::parse("policy", &texts(map, "/data")).unwrap().role);
+            role.is_some_and(|role| role.moves_pinned)
+        };
+        assert!(moves("redis-failover", false));
+        for engine in Engine::all() {
+            assert!(!moves(engine.name, true), "{}", engine.name);
+        }
     }
 
     #[test]
