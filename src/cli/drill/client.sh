@@ -24,6 +24,8 @@ connect_each_time() {
   while sleep 0.1; do
     if GUARDIAN_NUMBER=$number timeout -s KILL "$WRITE_TIMEOUT" "$commands/write" > "$scratch/write.log" 2>&1; then
       acknowledged
+    elif [ $? = 137 ]; then
+      failed write "no answer within $WRITE_TIMEOUT s"
     else
       read -r error < "$scratch/write.log"
       failed write "${error:-no answer}"
