@@ -38,7 +38,8 @@ for example; do
   drill "$name" unguarded --without-guardian
   jq -r --slurp '
     def result:
-      if . == null or .result == "skipped" then "skipped"
+      if .why == "the StatefulSet is not whole" then "broken before this incident"
+      elif . == null or .result == "skipped" then "skipped"
       elif .wholeAfterMs == null then "did not recover, \(.lost // "?")"
       else "\((.longestPauseMs // 0) / 100 | round / 10) s, \(.lost // "?")" end;
     map(.incidents | map(select(.incident | IN("start", "guardian-removed") | not))) | transpose[]
