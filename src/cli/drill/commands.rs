@@ -126,6 +126,11 @@ pub(super) fn mount() -> Value {
     json!({"name": NAME, "mountPath": FOLDER, "readOnly": true})
 }
 
+/// The volume and the mount of the directory in which scripts keep temporary files. A guarded pod gets them from the webhook.
+pub(super) fn scratch() -> [Value; 2] {
+    [json!({"name": names::VOLUME, "emptyDir": {}}), json!({"name": names::VOLUME, "mountPath": names::MOUNT_PATH})]
+}
+
 /// The init container that installs the shell of `image` for a container of this pod, its volume, and the mount for that container.
 pub(super) fn shell(image: &str, pod: &Value, container: &Value) -> [Value; 3] {
     let security = |of: &Value| of.get("securityContext").cloned().unwrap_or_default();
@@ -159,7 +164,10 @@ pub(super) fn client(set: &Value, container: &str, commands: &Drill, variables: 
     let mut mounts = list(database, "/volumeMounts").to_vec();
     // No init container writes files into the empty volumes here. The kubelet would mount a directory in place of such a file.
     mounts.retain(|mount| !is_file(mount) || mounted.get(name_of(mount)).is_some_and(|volume| volume.get("emptyDir").is_none()));
-    mounts.push(json!({"name": names::VOLUME, "mountPath": names::MOUNT_PATH}));
+    let [_, scratch] = scratch();
+    if !mounts.contains(&scratch) {
+        mounts.push(scratch);
+    }
     let mut own = picked(database, &OF_CONTAINER);
     let settings = json!({
         "command": [format!("{FOLDER}/client")],

@@ -61,7 +61,8 @@ impl Copy {
             has_shell: original.policy.inject.shell.is_some(),
         };
         let moving = changes.surroundings.moving(&original, changes.namespace);
-        let mut editor = Editor { original: &original, changes, notes: original.left_out.iter().cloned().collect() };
+        let mut editor =
+            Editor { original: &original, changes, starts_guarded, notes: original.left_out.iter().cloned().collect() };
         let mut objects = vec![commands::files(&original.policy, original.commands.as_ref())];
         for object in original.objects.iter().filter(|object| starts_guarded || !object.is_policy) {
             objects.push(editor.edited(object)?);
@@ -132,6 +133,7 @@ fn service_for_writers(original: &Original, chosen: Option<&str>) -> Result<Stri
 struct Editor<'a> {
     original: &'a Original,
     changes: &'a Changes<'a>,
+    starts_guarded: bool,
     notes: BTreeSet<String>,
 }
 
@@ -163,6 +165,11 @@ impl Editor<'_> {
         }
         push(pod, "volumes", commands::volume());
         let mut mounts = vec![commands::mount()];
+        if !self.starts_guarded {
+            let [volume, mount] = commands::scratch();
+            push(pod, "volumes", volume);
+            mounts.push(mount);
+        }
         let database =
             kubernetes::list(pod, "/containers").iter().find(|container| name_of(container) == self.original.container);
         if let Some((image, database)) = self.original.policy.inject.shell.as_ref().zip(database) {
@@ -298,6 +305,16 @@ mod tests {
         assert!(moves("redis-failover", false));
         for engine in Engine::all() {
             assert!(!moves(engine.name, true), "{}", engine.name);
+        }
+    }
+
+    #[test]
+    fn the_commands_have_one_scratch_directory_in_each_pod_that_the_webhook_does_not_change() {
+        let count = |pod: &Value| pod.to_string().matches(r#""mountPath":"/guardian""#).count();
+        for (engine, without_guardian) in Engine::all().iter().flat_map(|engine| [(engine.name, false), (engine.name, true)]) {
+            let copy = copied(built_in(engine), without_guardian);
+            assert_eq!(count(find(&copy, "StatefulSet", copy.set()).unwrap()), usize::from(!copy.starts_guarded), "{engine}");
+            assert_eq!(count(&copy.client.unwrap()), 1, "{engine}");
         }
     }
 
