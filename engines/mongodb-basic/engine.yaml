@@ -16,7 +16,7 @@ manifest:
   - scripts/backup.sh
   - scripts/drill.sh
 versions:
-- revision: "4f67b359ecb3a6c8"
+- revision: "4d932f7e37d7cb00"
 with:
   clientCertificate: {variable: CLIENT_CERTIFICATE_FILE, is: File, found: true, example: /etc/tls/client.pem}
   drillPort: {variable: DRILL_PORT, is: Port, found: true, example: "27017"}

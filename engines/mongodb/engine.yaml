@@ -18,7 +18,7 @@ versions:
 - revision: "73ae29aa15edf1ed"
   released: 4d56dde639605981e16f0c96c45e18d0c97358216cfbc27c732286444ef08a78
   harm: can empty a restored volume that has the last copy, and let an empty member vote
-- revision: "cc82828bd86d3269"
+- revision: "9194bc9b78f287e9"
   corrects: volumes that are emptied before a primary answers, empty members that vote, and hooks that leak connections while they wait
   worksBeside: [1]
 with:

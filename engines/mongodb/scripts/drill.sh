@@ -17,6 +17,8 @@ program='
     // The driver finds a new primary by itself. After six errors in a row, it may know only members that are gone.
     for (let errors = 0, size; errors < 6 && (size = fs.readSync(input, line)) > 0; ) {
       const number = Number(line.toString("utf8", 0, size));
+      // The driver has to see whether the server closed the connection during the blocking read. Otherwise, it waits forever for an answer.
+      sleep(1);
       try {
         numbers.replaceOne({ _id: number }, { at: new Date() }, { upsert: true });
         fs.writeSync(1, `${number}\n`);
