@@ -15,8 +15,8 @@ use crate::lifecycle::observed::{Pod, Volume};
 /// How long after its PVC a pod may have been created and still count as the first one on it. The StatefulSet controller creates the PVC and then
 /// the pod, in the same second; a quota or an unavailable admission webhook may delay the pod by a few retries.
 const FIRST_POD_WITHIN: SignedDuration = SignedDuration::from_secs(60);
-/// The same if the pod template may have changed since the PVC was created. Then an unguarded pod may have used the PVC, and no pod is stopped,
-/// deleted and recreated faster than this.
+/// The shorter limit for a pod whose template may have changed since its PVC was created. An unguarded pod may then have used the PVC, but no pod
+/// is stopped, deleted and recreated within this time.
 const FIRST_POD_OF_CHANGED_SET_WITHIN: SignedDuration = SignedDuration::from_secs(1);
 
 /// Whose data a pod has.
