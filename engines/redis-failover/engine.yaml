@@ -24,7 +24,7 @@ versions:
 - revision: "1bd8914867274c83"
   released: cc26bf1cb6a8463ec9b4f44f9bad5d468d7d56b9c8ab609eec5667ad5d7c82e3
   harm: can promote an empty or stale replica, and so lose data
-- revision: "2e83ec80d36060be"
+- revision: "7d34a7fa2da2b077"
   corrects: a failover asks every replica, also a restarted one, and replicas join only with a complete copy
   worksBeside: [1]
 with:

@@ -22,7 +22,7 @@ versions:
 - revision: "5e3cbb2145ee70ca"
   released: 5e4d73821e9a0cc3ed9f2d0969de84856a0c141a7e834f2610fa28d8895ea741
   harm: can let replicas copy a primary that has lost its data
-- revision: "7a3e8dbcae7229b8"
+- revision: "c05567af624d7797"
   corrects: replicas keep their data until the primary has shown its own, and join only with a complete copy
   worksBeside: [1]
 with:

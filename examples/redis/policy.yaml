@@ -291,6 +291,20 @@ data:
       find_connection "${GUARDIAN_HOST:-}";;
     *) find_connection 127.0.0.1;;
     esac
+    # A primary's new pod has a new IP address, but DNS gives the old one for a few more seconds. Nothing answers there, and a replica
+    # waits for repl-timeout (60 s) before it resolves the name again. REPLICAOF would end that wait, too, but could undo a `fence`.
+
+    # adjust_repl_timeout INFO lowers repl-timeout while this replica waits for a TCP connection, and restores it afterwards.
+    adjust_repl_timeout() {
+      saved=/guardian/redis-repl-timeout link=''
+      case $1 in *master_link_status:down*) link=$(cli role | sed -n 4p);; esac
+      if [ "$link" = connecting ]; then
+        [ -s $saved ] || cli config get repl-timeout | sed -n 2p | grep . > $saved || return 0
+        cli config set repl-timeout 2
+      elif [ -s $saved ]; then
+        cli config set repl-timeout "$(cat $saved)" && rm $saved
+      fi
+    }
 
     # `init` cannot read the data. This file tells it that the volume is a member's, and which primaries are older than its data.
     note_epoch() {
@@ -301,11 +315,12 @@ data:
     }
 
     info=$(cli info)
+    # In a pod that is not guarded, `guardian check` runs this script, which must then change nothing.
+    if [ -d /guardian ]; then adjust_repl_timeout "$info" > /dev/null 2>&1 || true; fi
     named=$(cli hmget guardian primary epoch)
     set -- $named
     primary=${1:-} epoch=${2:-0}
     # FLUSHALL has deleted the name. A new volume has none either, but nobody has flushed it. The time is later than any earlier epoch.
-    # In a pod that is not guarded, `guardian check` runs this script, which must then write nothing.
     if [ -z "$primary" ] && [ -d /guardian ] && cli info commandstats | grep -q '^cmdstat_flush'; then
       case $info in *role:master*connected_slaves:[1-9]*)
         primary=$GUARDIAN_POD epoch=$(date +%s)

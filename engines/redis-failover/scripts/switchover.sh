@@ -38,15 +38,22 @@ DISCONNECT_WRITERS='
     $REDIS_CLI role | grep -qx slave && $REDIS_CLI client kill type normal
   done &'
 
+# Writes stay paused until the successor reports its offset, which it does only once a second unless it is asked. The request has no
+# reply, and only --pipe does not wait for one.
+request_acknowledgement() {
+  printf 'replconf getack *\r\n' | cli_on "$successor" --pipe > /dev/null 2>&1 || true
+}
+
 switch_over() {
   complete_replica_settings
-  # After a restart of the primary, its replicas need up to a minute to find its new address. The hook's timeout ends the wait.
+  # After a restart of the primary, its replicas need time to find its new address. The hook's timeout ends the wait.
   until goal=$(field master_repl_offset "$(cli info replication)") && { find_successor || { sleep 0.3; find_successor; }; }; do sleep 0.7; done
   epoch=$(cli hget guardian epoch)
   cli failover to "$address" "$port" timeout 15000
   end=$(($(date +%s) + 20))
   until state=$(cli info replication) && [ "$(field master_failover_state "$state")" = no-failover ]; do
     if [ "$(date +%s)" -ge $end ]; then cli failover abort || true; state=$(cli info replication); break; fi
+    request_acknowledgement
     sleep 0.02
   done
   [ "$(field role "$state")" = slave ] || fail "Redis has given up the failover, so this pod is still the primary"

@@ -123,6 +123,12 @@ fn the_primary_keeps_its_data_and_its_replicas_if_redis_gives_up_the_failover() 
 }
 
 #[test]
+fn a_switchover_asks_the_successor_for_its_offset_instead_of_waiting() {
+    let done = switchover().replica(0, 1, 1).master(1, 1, 1).replica(2, 1, 1).file("/tmp/servers/unacknowledged", "").run();
+    done.succeeds().deletes("/tmp/servers/unacknowledged").never_calls("failover abort");
+}
+
+#[test]
 fn a_switchover_does_nothing_in_a_replica() {
     switchover().master(0, 0, 1).replica(1, 0, 1).replica(2, 0, 1).run().succeeds().keeps("/tmp/servers");
 }

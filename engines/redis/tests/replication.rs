@@ -275,3 +275,33 @@ mod known_faults {
         script.run().succeeds().has(&fact(9, "master"), &host(1));
     }
 }
+
+const SAVED_TIMEOUT: &str = "/guardian/redis-repl-timeout";
+
+/// `role` in a replica whose primary does not answer. `link` is the state that ROLE reports.
+fn disconnected_replica(link: &str, timeout: &str) -> Script {
+    script(POLICY, "role.sh", "role").replica(1, 0, 1).env("LINK_STATE", link).file(&fact(1, "repl-timeout"), timeout)
+}
+
+#[test]
+fn a_replica_soon_gives_up_an_address_that_does_not_answer() {
+    for pod in [disconnected_replica("connecting", "90"), disconnected_replica("connecting", "2").file(SAVED_TIMEOUT, "90")] {
+        pod.run().prints("replica").has(&fact(1, "repl-timeout"), "2").has(SAVED_TIMEOUT, "90").never_calls("replicaof");
+    }
+}
+
+#[test]
+fn repl_timeout_is_restored_however_the_wait_ends() {
+    let promoted = script(POLICY, "role.sh", "role").promoted(1, 0, 1);
+    let connected = disconnected_replica("connected", "2").master(0, 0, 1);
+    for pod in [disconnected_replica("connect", "2"), disconnected_replica("sync", "2"), connected, promoted] {
+        pod.file(SAVED_TIMEOUT, "90").run().succeeds().has(&fact(1, "repl-timeout"), "90").deletes(SAVED_TIMEOUT);
+    }
+}
+
+#[test]
+fn repl_timeout_is_not_changed_during_a_copy_or_if_it_cannot_be_read() {
+    for pod in [disconnected_replica("sync", "90"), disconnected_replica("connecting", "90").env("FORBIDS_CONFIG", "yes")] {
+        pod.run().prints("replica").never_calls("config set");
+    }
+}

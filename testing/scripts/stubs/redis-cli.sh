@@ -6,6 +6,7 @@
 # replicates, `received` its total_net_repl_input_bytes, and `offset` its replication offset. As in Redis, REPLICAOF replaces the
 # data set as soon as the new master can be reached, except in a server with the file `slow`, whose transfer never ends.
 # `heartbeat` has the time, the replication id and the offset that the write check has left in the hash.
+# A FAILOVER does not end while the file /tmp/servers/unacknowledged exists.
 servers=/tmp/servers pod=$GUARDIAN_POD
 if [ "${1:-}" = -e ]; then shift; fi
 if [ "${1:-}" = -h ]; then
@@ -59,7 +60,8 @@ info() {
     done
     printf 'role:master\r\nconnected_slaves:%s\r\n%b' $replicas "$lines"
   fi
-  printf 'master_failover_state:no-failover\r\nmaster_replid:history\r\nmaster_repl_offset:%s\r\n' "${offset:-0}"
+  if [ -e "$servers/unacknowledged" ]; then failover=waiting-for-sync; else failover=no-failover; fi
+  printf 'master_failover_state:%s\r\nmaster_replid:history\r\nmaster_repl_offset:%s\r\n' $failover "${offset:-0}"
   if [ -e keys ]; then printf 'db0:keys=1\r\n'; fi
 }
 
@@ -68,12 +70,15 @@ case $* in
   hset* | hincrby*) if [ -n "$master" ]; then echo 'READONLY You cannot write against a read only replica.' >&2; exit 1; fi;;
 esac
 case $* in
+  --pipe) if grep -q '^replconf getack'; then rm -f "$servers/unacknowledged"; fi;;
   ping) echo PONG;;
   save) touch saved;;
-  role) if [ -n "$master" ]; then echo slave; else echo master; fi;;
+  role) if [ -n "$master" ]; then printf '%s\n' slave "$master" 6379 "${LINK_STATE:-connect}"; else echo master; fi;;
   info | 'info replication') info;;
   'info commandstats') if [ -e flushed ]; then echo cmdstat_flushall:calls=1; fi;;
   'client info') echo "id=3 addr=10.0.0.9:40000 laddr=10.0.0.${pod##*-}:6379 fd=8";;
+  'config get repl-timeout') echo "$3"; cat repl-timeout;;
+  'config set repl-timeout '*) echo "$4" > repl-timeout;;
   'client kill type normal' | 'config set '*) ;;
   'hget guardian beat') echo "${heartbeat%% *}";;
   'hmget guardian beat replid offset') echo "$heartbeat";;
