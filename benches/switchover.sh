@@ -31,7 +31,7 @@ for example; do
       | ($client.pauseBegan | time) as $began
       | ($began + $client.longestPauseMs / 1000) as $ended
       | (.history | map(select(.hook == "switchover")) | last.at | time) as $hook
-      | ($endpoints | map(select(.namespace == $namespace and .at > $hook).at) | first // $hook) as $endpoint
+      | ($endpoints | map(select(.namespace == $namespace and .at > $hook and .at < $ended).at) | first // $hook) as $endpoint
       | {times: [$ended - $began, $hook - $began, $endpoint - $hook, $ended - $endpoint], lost})
     | (map(.times) | transpose | map(spread)) + [map(.lost) | add] | @tsv' "$work/report" |
     while IFS=$'\t' read -r -a figures; do row "$example" "${figures[@]}"; done
