@@ -17,7 +17,7 @@ pub(super) fn kept(view: &View<'_>, rules: TakeOver<'_>, failover: &Failover) ->
     doubts.extend(removed_members(view).map(|n| format!("{} was scaled in without a `leave` hook", view.observed.pod_name(n))));
     let kept = match rules.loss {
         Loss::None if doubts.is_empty() => "with every write that was replicated synchronously",
-        Loss::Unreplicated if doubts.is_empty() => "without the writes that had reached no replica",
+        Loss::Unreplicated if doubts.is_empty() => "without the writes that had not reached it. No replica reported newer data",
         _ if failover.running.is_empty() => "without the writes that had not reached it when the old primary stopped",
         Loss::Unbounded => "without proof that the old primary has stopped: any writes that it still accepts are lost",
         _ => "without the writes that had not reached it when the old primary was fenced",

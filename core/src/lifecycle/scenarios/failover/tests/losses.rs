@@ -60,6 +60,19 @@ fn with_loss_lag_the_history_names_the_member_that_may_have_had_more() {
     );
 }
 
+/// A position can be coarse, such as the heartbeat of a restarted Redis, so equal positions do not prove equal data.
+#[test]
+fn with_loss_unreplicated_the_history_claims_only_what_the_replicas_reported() {
+    for other in [7, 8] {
+        let mut example = cluster(3, "loss: unreplicated");
+        example.falls_silent(0);
+        example.after(30);
+        example.answers(&[(1, 8), (2, other)]);
+        let said = example.ends_with_promotion();
+        assert!(said.ends_with("without the writes that had not reached it. No replica reported newer data"), "{said}");
+    }
+}
+
 #[test]
 fn after_a_scale_in_without_leave_the_history_promises_nothing() {
     let mut example = cluster(3, "loss: none");
