@@ -78,10 +78,10 @@ properties = admission::tests::properties lifecycle::tests::property role::tests
 # Optimised, and in a target directory of its own: with a debug build, so many cases take hours.
 properties: ## The properties over 100,000 cases each, other ones each time (`make unit`: a few thousand, always the same)
 	export PROPTEST_RNG_SEED=$$RANDOM$$RANDOM && echo "PROPTEST_RNG_SEED=$$PROPTEST_RNG_SEED" && \
-	CARGO_PROFILE_DEV_OPT_LEVEL=2 PROPTEST_CASES=100000 cargo test -p guardian-core --locked --lib --target-dir $(built)/properties -- $(properties)
+	CARGO_PROFILE_DEV_OPT_LEVEL=2 PROPTEST_CASES=100000 cargo test -p guardian-core --locked --lib --target-dir $(built)/optimised -- $(properties)
 
 model: ## Every order in which some faults can come to a small set, explored (`make unit`: fewer of them)
-	CARGO_PROFILE_DEV_OPT_LEVEL=2 cargo test -p guardian-core --locked --lib --target-dir $(built)/model -- lifecycle::tests::model --ignored --nocapture
+	CARGO_PROFILE_DEV_OPT_LEVEL=2 cargo test -p guardian-core --locked --lib --target-dir $(built)/optimised -- lifecycle::tests::model --ignored --nocapture
 
 # Without the tests that take many seconds each, and with fewer cases of the properties: a mutant that only they would reveal survives.
 mutants: ## Small changes of the core that no test notices: make mutants MUTANTS="--file 'core/src/lifecycle/**'"
