@@ -118,7 +118,7 @@ fn rewrite_template(
     verdict.question = if is_doubtful && !facts.policies_asked {
         Some(Question::Policies)
     } else {
-        policy.and_then(|policy| question(policy, (verdict.reason, template), &review.namespace, facts))
+        policy.and_then(|policy| question(policy, (verdict.reason, template), review, facts))
     };
     Ok(verdict)
 }
@@ -129,15 +129,24 @@ fn is_unreadable(policy: &str, review: &Review<'_>, facts: &ClusterFacts) -> boo
 }
 
 /// What else has to be known to write what a policy asks for.
-fn question(policy: &Policy, (reason, template): (Reason, Json<'_>), namespace: &str, facts: &ClusterFacts) -> Option<Question> {
-    let lacks_limits = reason == Reason::Injected && !facts.limits.contains_key(namespace);
-    if lacks_limits && policy.collect == Collect::Agent {
+fn question(
+    policy: &Policy,
+    (reason, template): (Reason, Json<'_>),
+    review: &Review<'_>,
+    facts: &ClusterFacts,
+) -> Option<Question> {
+    let (template, wants_agent) = (View::Original(template), policy.collect == Collect::Agent);
+    // An agent that was left out stays out while the limits are unknown, although its obstacle may be gone by now.
+    let may_gain_agent =
+        wants_agent && reason == Reason::AlreadyInjected && review.verb == Verb::Update && plan::can_add_agent(template);
+    let lacks_limits = (reason == Reason::Injected || may_gain_agent) && !facts.limits.contains_key(review.namespace.as_ref());
+    if lacks_limits && wants_agent {
         return Some(Question::Limits);
     }
     let is_known = |class: &&String| facts.priority_classes.as_ref().is_none_or(|known| known.contains(*class));
     let class = policy.protect.priority_class_name.as_ref().filter(|class| !is_known(class));
     // Without this answer the pods only reserve more, so it is asked last.
-    let may_request_less = || lacks_limits && items(View::Original(template), "containers").any(plan::can_request_less);
+    let may_request_less = || lacks_limits && items(template, "containers").any(plan::can_request_less);
     class.map(|class| Question::PriorityClass(class.clone())).or_else(|| may_request_less().then_some(Question::Limits))
 }
 

@@ -47,6 +47,11 @@ pub(super) fn change(cx: &Context<'_>, place: usize, draft: &mut Draft<'_>) -> R
     Ok(())
 }
 
+/// Whether the template has no sidecar yet, and nothing in it rules one out.
+pub(in crate::admission) fn can_add_agent(template: View<'_>) -> bool {
+    hindrance(template).is_none()
+}
+
 /// Why this pod cannot have the sidecar. All containers of a pod share its ports.
 fn hindrance(template: View<'_>) -> Option<String> {
     let host_network = template.at(&["spec", "hostNetwork"]).map(View::value);

@@ -33,6 +33,7 @@ use super::template::{self, is_named, items, list};
 use super::tree::{Tree, View};
 use crate::names;
 
+pub(super) use agent::can_add_agent;
 pub(super) use draft::{Agent, Context};
 use draft::{Draft, InitContainer, MOUNT};
 pub use grace::stop_seconds;

@@ -5,8 +5,18 @@ use std::collections::BTreeMap;
 use serde_json::{Value, json};
 
 use super::{ask, body, facts, patched, policy, set};
-use crate::admission::{ClusterFacts, Limits, Question};
+use crate::admission::{ClusterFacts, Limits, Question, Verdict};
 use crate::names;
+
+/// The verdict of a webhook that reads the namespace's limits only if the first verdict asks for them.
+pub(super) fn ask_with_limits(body: &str, known: ClusterFacts, image: &str, limits: Limits) -> Verdict {
+    let known = ClusterFacts { policies_asked: true, ..known };
+    let verdict = ask(body, &known, image);
+    if verdict.question != Some(Question::Limits) {
+        return verdict;
+    }
+    ask(body, &ClusterFacts { limits: BTreeMap::from([("redis".to_owned(), limits)]), ..known }, image)
+}
 
 /// What the webhook writes for a set of three pods in a namespace with these objects: the sidecar's resources, or the warning that it is left out.
 fn sidecar(spec: &Value, objects: &[Value]) -> Result<Value, String> {
@@ -78,6 +88,39 @@ fn it_shares_the_resources_that_a_pod_has_as_a_whole() {
     assert_eq!(sidecar(&pod, &[]), Ok(json!({})));
     let why = sidecar(&pod, &[range(&json!({"type": "Container", "defaultRequest": {"memory": "64Mi"}}))]).unwrap_err();
     assert!(why.contains("the defaults that a LimitRange gives it"), "{why}");
+}
+
+#[test]
+fn a_sidecar_that_was_left_out_comes_with_the_first_template_change_after_its_obstacle_is_gone() {
+    let known = facts(Some(&policy("collect: agent\nrole: {command: [role]}")));
+    let store = |new: &Value, old: &Value, limits: &[Value]| {
+        let body = body(if old.is_null() { "CREATE" } else { "UPDATE" }, &new.to_string(), &old.to_string());
+        patched(new, &ask_with_limits(&body, known.clone(), "guardian:1", Limits::read(limits)))
+    };
+    let has_sidecar = |set: &Value| set["spec"]["template"]["spec"]["initContainers"][1]["name"] == names::AGENT;
+    // `kubectl apply` and `kubectl rollout restart` keep the guardian's part in the template.
+    let changed = |old: &Value, port: u16, host_network: bool| {
+        let mut new = old.clone();
+        let template = &mut new["spec"]["template"];
+        template["spec"]["containers"][0]["ports"] = json!([{"containerPort": port}]);
+        template["spec"]["hostNetwork"] = json!(host_network);
+        let restarted = &mut template["metadata"]["annotations"]["restarted"];
+        *restarted = json!(if restarted.is_null() { "once" } else { "twice" });
+        new
+    };
+    let own = set(&json!({"spec": container(&json!({"requests": {"memory": "16Mi"}}))}));
+    for (port, host_network, limits) in [
+        (9188, false, vec![]),
+        (80, true, vec![]),
+        (80, false, vec![quota("memory", "4Gi", "4Gi")]),
+        (80, false, vec![range(&json!({"type": "Pod", "max": {"memory": "32Mi"}}))]),
+    ] {
+        let old = store(&changed(&own, port, host_network), &Value::Null, &limits);
+        let case = format!("port {port}, hostNetwork {host_network}, {limits:?}");
+        assert!(!has_sidecar(&store(&old, &old, &[])), "without a template change: {case}");
+        assert!(!has_sidecar(&store(&changed(&old, port, host_network), &old, &limits)), "with the obstacle: {case}");
+        assert!(has_sidecar(&store(&changed(&old, 80, false), &old, &[])), "without the obstacle: {case}");
+    }
 }
 
 /// As `guardian status` does.

@@ -6,11 +6,12 @@ use proptest::prelude::{
 use proptest::strategy::BoxedStrategy;
 use serde_json::{Value, json};
 
+use super::limits::ask_with_limits;
 use super::{ask, body, facts, patched, policy, set};
 use crate::admission::record::{self, InjectionRecord, complete};
 use crate::admission::strip::{self, drop_empties};
 use crate::admission::tree::{Tree, View};
-use crate::admission::{Decision, Reason, Verdict, digest};
+use crate::admission::{Decision, Limits, Reason, Verdict, digest};
 use crate::names;
 use crate::policy::Policy;
 
@@ -156,7 +157,7 @@ fn create(template: &Value, policy: Option<&Policy>) -> Verdict {
 }
 
 fn update(old: &Value, new: &Value, policy: Option<&Policy>, image: &str) -> Verdict {
-    ask(&body("UPDATE", &set(new).to_string(), &set(old).to_string()), &facts(policy), image)
+    ask_with_limits(&body("UPDATE", &set(new).to_string(), &set(old).to_string()), facts(policy), image, Limits::default())
 }
 
 /// The template after the patch.
@@ -264,8 +265,10 @@ proptest! {
 
     #[test]
     fn a_template_that_the_user_changed_is_written_as_if_it_were_new(
-        template in template(), policy in policies(), edited in policies(), changed in template(), how in prop::sample::select(vec![0, 1, 2, 5, 7]),
+        template in template(), policy in policies(), edited in prop::option::of(policies()), changed in template(),
+        how in prop::sample::select(vec![0, 1, 2, 5, 7]),
     ) {
+        let edited = edited.unwrap_or_else(|| policy.clone());
         prop_assume!(plain(&template) != plain(&changed));
         let old = injected(&template, &policy);
         // A value that happens to equal what was written counts as the guardian's.
