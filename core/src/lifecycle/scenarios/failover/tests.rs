@@ -1,3 +1,4 @@
+mod endings;
 mod losses;
 mod ordered;
 

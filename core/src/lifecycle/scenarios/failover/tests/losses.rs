@@ -51,6 +51,19 @@ fn a_member_without_a_position_counts_as_missing_where_every_replica_is_needed()
     }
 }
 
+/// The replica may have been the only one that confirmed a write. Then only the primary's volume still has that write.
+#[test]
+fn a_replica_that_has_lost_its_volume_prevents_a_failover_only_with_loss_none() {
+    for (loss, is_prevented) in [("none", true), ("unreplicated", false), ("lag", false)] {
+        let mut example = cluster(3, &format!("loss: {loss}"));
+        example.observed.volumes.remove(&2);
+        example.has_stopped(2);
+        example.falls_silent(0);
+        assert_eq!(example.after(30).is_empty(), is_prevented, "{loss}");
+        assert_eq!(example.no_failover().contains("redis-2 has lost its volume"), is_prevented, "{loss}");
+    }
+}
+
 #[test]
 fn with_loss_lag_the_history_names_the_member_that_may_have_had_more() {
     let said = with_uncertain_replica("lag").ends_with_promotion();
