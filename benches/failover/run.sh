@@ -23,7 +23,7 @@ k() { kubectl --namespace "$prefix-$system" "$@"; }
 each() { local system pids=() pid; for system in "${systems[@]}"; do "$@" & pids+=($!); done; for pid in "${pids[@]}"; do wait "$pid"; done; }
 within() {                                           # seconds, command
   local end=$((SECONDS + $1))
-  until "${@:2}" > /dev/null 2>&1; do [ $SECONDS -lt $end ] || { echo "${system:-all}: not within $1 s: ${*:2}" >&2; return 1; }; sleep 1; done
+  until "${@:2}" > /dev/null 2>&1; do [ $SECONDS -lt $end ] || { echo "${system:-all}: not within $1 s: ${*:2}" >&2; return 1; }; sleep "${poll:-1}"; done
 }
 set_of() { case $system in postgres* | patroni) echo postgres;; *) echo redis-sts;; esac; }
 
@@ -100,7 +100,8 @@ start() {
 }
 
 is_silent() { ! writes far; }
-takes_over() { within 60 is_silent && { [ "$system" = unguarded ] || within 120 writes far || touch "$work/person-$system"; }; }
+# A client counts as silent after 2 s, and the shortest pauses are hardly longer.
+takes_over() { poll=0.1 within 60 is_silent && { [ "$system" = unguarded ] || within 120 writes far || touch "$work/person-$system"; }; }
 uid() { k get pod "$(set_of)-0" -o jsonpath='{.metadata.uid}{"\n"}'; }
 killed() {
   local system=${systems[0]} pods kill
@@ -129,6 +130,7 @@ measure() {                                          # incident
   { k logs far --timestamps; [ "$1" != cut ] || k logs near --timestamps; } > "$log"
   ask numbers | awk -v person=$person -v pause="$work/pause-$system" 'FILENAME == "-" { has[$1]; next }
     { split($1, t, /[T:Z]/); now = t[2] * 3600 + t[3] * 60 + t[4]; lost += !($2 in has) }
+    now < before - 43200 { now += 86400 } # Midnight has passed.
     $2 >= 1000000 { near = now; next }
     before && now - before > gap { gap = now - before; again = now }
     { before = now }
@@ -139,7 +141,7 @@ measure() {                                          # incident
 phases() {
   local from to; read -r from to < "$work/pause-$system"
   "$guardian" history -n "$prefix-$system" "$(set_of)" -o json | jq -r --argjson from "$from" --argjson to "$to" '
-    def time: .at[11:-1] | split(":") | map(tonumber) | .[0] * 3600 + .[1] * 60 + .[2];
+    def time: .at[11:-1] | split(":") | map(tonumber) | .[0] * 3600 + .[1] * 60 + .[2] | if . < $from - 43200 then . + 86400 else . end;
     [.. | objects | select(.hook and .at) | select(time > $from and time < $to)] | sort_by(time)
     | (map(select(.hook == "failover" and .attempt)) | last) as $hook
     | select($hook)
