@@ -86,7 +86,8 @@ model: ## Every order in which some faults can come to a small set, explored (`m
 # Without the tests that take many seconds each, and with fewer cases of the properties: a mutant that only they would reveal survives.
 mutants: ## Small changes of the core that no test notices: make mutants MUTANTS="--file 'core/src/lifecycle/**'"
 	@e2e/tools.sh $(cache)/tools cargo-mutants
-	PROPTEST_CASES=100 nice -n 19 cargo run --quiet --locked --package guardian-mutants -- \
+	SWEEP_ONE_IN=30 PROPTEST_CASES=100 nice -n 19 cargo run --quiet --locked --package guardian-mutants -- \
+	  --test guardian-core --test guardian-testing --skip webhook:: --skip certificates:: --skip storms:: \
 	  --skip lifecycle::tests::model --skip a_million_keys --skip of_five_hundred_sets -- --package guardian-core $(MUTANTS)
 
 fuzz: ## Each fuzz target for SECONDS (60), all at once

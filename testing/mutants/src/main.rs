@@ -5,7 +5,7 @@
 //! which changes it reaches. Then each change runs the tests that reach it until one fails. Left out are changes that do not compile, and those of constants,
 //! which are computed before there is a switch.
 //!
-//! `make mutants` tests the core with its own tests. The tests of `guardian-testing` notice more, for example of the controller's part of the ledger:
+//! `make mutants` changes the core, and runs its tests and those of `guardian-testing`. This command changes the controller's part of the ledger instead:
 //! `cargo run -p guardian-mutants -- --test guardian-testing --skip webhook -- --package stateful-guardian --file src/controller/ledger.rs`
 //!
 //! # Changes of the core that no test can notice
