@@ -75,7 +75,7 @@ kubectl-tables: ## Are the tables in tests/kubectl what kubectl reads? The tests
 	cd tests/kubectl && go run . check
 
 properties = admission::tests::properties lifecycle::tests::property role::tests::whatever rehearse::tests::whatever metric::tests::served::whatever
-# Optimised, and in a target directory of its own: with a debug build, so many cases take hours.
+# The properties and the models share an optimised build, because so many cases take hours with a debug build.
 properties: ## The properties over 100,000 cases each, other ones each time (`make unit`: a few thousand, always the same)
 	export PROPTEST_RNG_SEED=$$RANDOM$$RANDOM && echo "PROPTEST_RNG_SEED=$$PROPTEST_RNG_SEED" && \
 	CARGO_PROFILE_DEV_OPT_LEVEL=2 PROPTEST_CASES=100000 cargo test -p guardian-core --locked --lib --target-dir $(built)/optimised -- $(properties)
