@@ -21,6 +21,7 @@ versions:
   released: ade2194aa65a157e92a3ee994ed757cf659bdf78c71fb89b4dad8f568b441f77
   harm: can delete a volume's data without a quorum, and lets a restored volume vote with its old Raft log
 - revision: "996234e44d26f12d"
+  released: faf96a057bff2b35f6ef5d0c2701f0878bf1d5335f706034cd3c5b3764226aca
   corrects: data is deleted only once the other members show a quorum, and rejoin waits until the member has caught up
   worksBeside: [1]
 needs:

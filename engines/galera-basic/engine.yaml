@@ -15,3 +15,4 @@ manifest:
   - scripts/drill.sh
 versions:
 - revision: "df33dd8d81b75073"
+  released: 7ffa2b7cd2f003e1d544b259d952c84986c18d6df9588dacaabdd41bfa77f622

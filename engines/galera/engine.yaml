@@ -23,6 +23,7 @@ versions:
   released: 935796f1e56054fd3103bd1f317cf0e45f12602f063c8ddb6ae33a58417a75a1
   harm: can restart the cluster from older data if a member cannot tell its position
 - revision: "f83365be7773c807"
+  released: 3515bb1cf01d09007e72008008829e305dd0ad9c16bbc3e0de9e02c925783253
   corrects: an unknown position is waited for, wsrep_gtid_mode and any first ordinal work, and init scripts run
   worksBeside: [1]
 with:

@@ -16,6 +16,7 @@ manifest:
   - scripts/drill.sh
 versions:
 - revision: "72cdac87d95ae92b"
+  released: 84078854240d7b82cea58add2e46571129bb3c8128556df5852b9a2103e8c714
 with:
   clientCertificate: {variable: CLIENT_CERTIFICATE_FILE, is: File, found: true, example: /etc/tls/client.crt}
   clientKey: {variable: CLIENT_KEY_FILE, is: File, found: true, example: /etc/tls/client.key}

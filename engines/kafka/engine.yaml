@@ -17,6 +17,7 @@ versions:
   released: 858a0e0dac47a49f5d493496eec17e584708649fd4e0cc06ddcb992b5388022d
   harm: can start an empty broker that wipes partitions, and delete the only copy of a restored one
 - revision: "51fe4e426a3ae737"
+  released: 4696a438f4b1ea94127c70eafa670666e526da389e3a348944627c52d7e020a6
   corrects: empty brokers that become leaders, deleted logs that no other broker has, and checks that ACLs or other node ids mislead
   worksBeside: [1]
 with:

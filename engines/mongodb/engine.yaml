@@ -19,6 +19,7 @@ versions:
   released: 4d56dde639605981e16f0c96c45e18d0c97358216cfbc27c732286444ef08a78
   harm: can empty a restored volume that has the last copy, and let an empty member vote
 - revision: "9194bc9b78f287e9"
+  released: 73837c93129969e62bbf2a005d40d8a6cfd8c0d61a9d7cf5fd5a9c22b8add101
   corrects: volumes that are emptied before a primary answers, empty members that vote, and hooks that leak connections while they wait
   worksBeside: [1]
 with:

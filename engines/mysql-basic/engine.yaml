@@ -16,3 +16,4 @@ manifest:
   - scripts/drill.sh
 versions:
 - revision: "feb38334367b3a4b"
+  released: 2542feb5af36dcc5a46630c1a7af8b75489644de9fa518a4274a46e4a603ccea

@@ -22,6 +22,7 @@ versions:
   released: 09bc390d74801e0c742000b166862046163ed3803436631329daf19274f631d5
   harm: can start an empty database on a member's volume, and readmit a member that has different rows
 - revision: "b695072fdbe8cb3e"
+  released: d08e14d5ff8d75d2eb0085ef4e4b31043704545c305080b237b3e5298b28c143
   corrects: updates to a newer MySQL end, a member with different rows is cloned, and init scripts run
   worksBeside: [1]
 with:

@@ -14,5 +14,6 @@ manifest:
   - scripts/drill.sh
 versions:
 - revision: "0399908a3ae7f806"
+  released: a43268ed843d6280a211afa4a590b6c940f4a75828d08e41263470710b5a8970
 with:
   monitorPort: {variable: HOOK_MONITOR_PORT, is: Port, example: "8222", found: true}

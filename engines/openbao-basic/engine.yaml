@@ -16,6 +16,7 @@ manifest:
   - scripts/drill.sh
 versions:
 - revision: "55e2a35d2076ffee"
+  released: 1ec50254a6745b0c976d8388848624454bf3bcf091a8da841fbe41de69397cd2
 with:
   port: {variable: HOOK_PORT, is: Port, example: "8200", found: true}
   tokenFile: {variable: HOOK_TOKEN_FILE, is: File, example: /etc/vault-token/token, found: true}

@@ -16,3 +16,4 @@ manifest:
   - scripts/drill.sh
 versions:
 - revision: "362ddb31fe2b6893"
+  released: 1ee2e9e2fcaa9468890aa8406c30249885f94ce188ea60b66060f4c73e8ff651

@@ -27,6 +27,7 @@ versions:
   released: 3c861214ffb5d76371d0a77327bfa0f578a01bf7827cb9762457dc7dc82362b4
   harm: can lose acknowledged writes, and logs the superuser's password, which you should change
 - revision: "542281666663a878"
+  released: f3e696d64cc8f38d00dd2849184a614217b3de61347eff91e57c774d5aeafa16
   corrects: safe scale-ins and switchovers, a reliable pg_rewind, and no password in the log
   worksBeside: [1]
 with:

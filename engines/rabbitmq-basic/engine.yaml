@@ -14,3 +14,4 @@ manifest:
   - scripts/drill.sh
 versions:
 - revision: "2098faa995443272"
+  released: 00d9b1a19d02a790ab3652a513fc02f1635b999fb8dca34f9f4ab24f395e180a

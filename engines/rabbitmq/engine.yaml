@@ -22,6 +22,7 @@ versions:
   released: c4d6d36246fc9545d9eadb4d5286e05248a62fa2e15d38445c3562d57cf98d16
   harm: can delete the only replicas of a queue, and lets a restored volume outvote confirmed messages
 - revision: "a7e23a7b2422f698"
+  released: 36d934b5320b1a7f1ad9580d1b3b7cf000f24d547aaba56c153cca2d0e510857
   corrects: data is deleted only once every queue has a majority without it, and rejoin waits until the replicas have caught up
   worksBeside: [1]
 with:

@@ -25,6 +25,7 @@ versions:
   released: cc26bf1cb6a8463ec9b4f44f9bad5d468d7d56b9c8ab609eec5667ad5d7c82e3
   harm: can promote an empty or stale replica, and so lose data
 - revision: "7d34a7fa2da2b077"
+  released: 17c937bfd2cffca49599256953e8bc2d90ac54d59244a2648aa8f9532106dc02
   corrects: a failover asks every replica, also a restarted one, and replicas join only with a complete copy
   worksBeside: [1]
 with:

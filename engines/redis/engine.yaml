@@ -23,6 +23,7 @@ versions:
   released: 5e4d73821e9a0cc3ed9f2d0969de84856a0c141a7e834f2610fa28d8895ea741
   harm: can let replicas copy a primary that has lost its data
 - revision: "c05567af624d7797"
+  released: 314d240a6d56cef6550fedebce1bc3c61fa360c71c672496790f35d8175d1997
   corrects: replicas keep their data until the primary has shown its own, and join only with a complete copy
   worksBeside: [1]
 with:

@@ -15,6 +15,7 @@ manifest:
   - scripts/drill.sh
 versions:
 - revision: "8aa4f8b89cc98ba3"
+  released: 94293f902d3a672e6c54bfd952aa13bff4bf3e25f81efe25029741b7f4f87f3f
 with:
   clientCertificate: {variable: CLIENT_CERTIFICATE_FILE, is: File, found: true, example: /etc/tls/client.crt}
   clientKey: {variable: CLIENT_KEY_FILE, is: File, found: true, example: /etc/tls/client.key}

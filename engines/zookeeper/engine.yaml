@@ -21,6 +21,7 @@ versions:
   released: 7e27638f7c801b3d0bc73665635f0d1e04e21fe9c17442161b4d7e4b7c8a519d
   harm: can delete a member's data if its member list is unreadable, and lets a restored volume vote with old data
 - revision: "a5a00a011a31c92b"
+  released: 66a0347ed82b0631194a33c928c3eeb24a2a56a73999458f18eeb0848ece76ae
   corrects: no server votes with lost or outdated data, and rejoin waits until the member has synchronized with a leader
   worksBeside: [1]
 with:
