@@ -18,6 +18,9 @@ manifest:
 versions:
 - revision: "a068182010a442d7"
   released: bd395e8acaa91d2519f7a59db88a02f844a65b99e640f0beffc225611b9f298d
+- revision: ""
+  corrects: backups work in images without a shell
+  worksBeside: [1]
 with:
   clientCertificate: {variable: ETCDCTL_CERT, is: File, found: true, example: /etc/tls/client.crt}
   clientKey: {variable: ETCDCTL_KEY, is: File, found: true, example: /etc/tls/client.key}

@@ -24,6 +24,9 @@ versions:
   released: faf96a057bff2b35f6ef5d0c2701f0878bf1d5335f706034cd3c5b3764226aca
   corrects: data is deleted only once the other members show a quorum, and rejoin waits until the member has caught up
   worksBeside: [1]
+- revision: ""
+  corrects: backups work in images without a shell
+  worksBeside: [1, 2]
 needs:
 - {variable: POD_NAME, versions: [1], write: set it from metadata.name}
 - {variable: ETCD_NAME, write: "set it to the pod's name, and remove the flag --name if there is one: etcd refuses to start with both"}

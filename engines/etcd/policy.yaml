@@ -45,6 +45,7 @@ tasks:
   dump: {script: backup.sh, timeout: 12h}
   load: {script: backup.sh, target: any, timeout: 24h}
   verify: {script: backup.sh, target: any, timeout: 12h}
+  inventory: {script: backup.sh, target: any, timeout: 10m}
   go-on-alone:
     script: go-on-alone.sh
     timeout: 5m

@@ -16,3 +16,7 @@ manifest:
 versions:
 - revision: "df33dd8d81b75073"
   released: 7ffa2b7cd2f003e1d544b259d952c84986c18d6df9588dacaabdd41bfa77f622
+  harm: makes dumps that lack MariaDB's row history, and whose events may be switched off
+- revision: ""
+  corrects: dumps with events, row history and whole accounts, and loads that never replace data
+  worksBeside: [1]

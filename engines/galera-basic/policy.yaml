@@ -15,6 +15,7 @@ tasks:
   dump: {script: backup.sh, timeout: 12h}
   load: {script: backup.sh, target: any, timeout: 24h}
   verify: {script: backup.sh, target: any, timeout: 12h}
+  inventory: {script: backup.sh, target: any, timeout: 10m}
   preflight: {script: preflight.sh}
 metrics:
 - name: galera_cluster_size

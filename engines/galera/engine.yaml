@@ -26,6 +26,10 @@ versions:
   released: 3515bb1cf01d09007e72008008829e305dd0ad9c16bbc3e0de9e02c925783253
   corrects: an unknown position is waited for, wsrep_gtid_mode and any first ordinal work, and init scripts run
   worksBeside: [1]
+  harm: makes dumps that lack MariaDB's row history, and whose events may be switched off
+- revision: ""
+  corrects: dumps with events, row history and whole accounts, and loads that never replace data
+  worksBeside: [1, 2]
 with:
   clientService: {variable: CLIENT_SERVICE, is: Service, example: galera-client}
   dataFolder: {variable: DATA_FOLDER, is: Folder, example: /var/lib/mysql/data}

@@ -36,6 +36,7 @@ tasks:
   dump: {script: backup.sh, timeout: 12h}
   load: {script: backup.sh, target: any, timeout: 24h}
   verify: {script: backup.sh, target: any, timeout: 12h}
+  inventory: {script: backup.sh, target: any, timeout: 10m}
 drill:
   write: {script: drill.sh}
   session: {script: drill.sh}

@@ -21,6 +21,7 @@ tasks:
   dump: {script: backup.sh, timeout: 12h}
   load: {script: backup.sh, target: "role:primary", timeout: 24h}
   verify: {script: backup.sh, target: "role:primary", timeout: 12h}
+  inventory: {script: backup.sh, target: "role:primary", timeout: 10m}
   preflight: {script: preflight.sh, timeout: 60s}
 drill:
   # mongosh needs seconds to start, so there is no client that connects for each write.

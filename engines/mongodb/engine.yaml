@@ -22,6 +22,9 @@ versions:
   released: 73837c93129969e62bbf2a005d40d8a6cfd8c0d61a9d7cf5fd5a9c22b8add101
   corrects: volumes that are emptied before a primary answers, empty members that vote, and hooks that leak connections while they wait
   worksBeside: [1]
+- revision: ""
+  corrects: backups of collections with validators restore, and loads never replace data
+  worksBeside: [1, 2]
 with:
   dataFolder: {variable: DATA_FOLDER, is: Folder, example: /data/db}
 needs:

@@ -26,6 +26,7 @@ tasks:
   dump: {script: backup.sh, timeout: 12h}
   load: {script: backup.sh, target: "role:primary", timeout: 24h}
   verify: {script: backup.sh, target: "role:primary", timeout: 12h}
+  inventory: {script: backup.sh, target: "role:primary", timeout: 10m}
 drill:
   # mongosh needs seconds to start, so there is no client that connects for each write.
   session: {script: drill.sh, timeout: 30s}

@@ -17,3 +17,7 @@ manifest:
 versions:
 - revision: "362ddb31fe2b6893"
   released: 1ee2e9e2fcaa9468890aa8406c30249885f94ce188ea60b66060f4c73e8ff651
+  harm: leaves databases that refuse connections, and the settings and grants of the database postgres, out of its dumps
+- revision: ""
+  corrects: dumps that are complete or fail, and loads that never replace data
+  worksBeside: [1]

@@ -17,6 +17,9 @@ manifest:
 versions:
 - revision: "5cee1e7c431937a6"
   released: b041cebb2b0144bbe1d53fce3a1d25b353ab06ac10ebf2827436541ff604293f
+- revision: ""
+  corrects: backups with module types, indexes and field expiry, and expired keys no longer fail a proof
+  worksBeside: [1]
 with:
   port: {variable: HOOK_PORT, is: Port, example: "6379", found: true}
   user: {variable: HOOK_USER, is: Name, example: default, found: true}

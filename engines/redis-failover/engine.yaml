@@ -28,6 +28,9 @@ versions:
   released: 17c937bfd2cffca49599256953e8bc2d90ac54d59244a2648aa8f9532106dc02
   corrects: a failover asks every replica, also a restarted one, and replicas join only with a complete copy
   worksBeside: [1]
+- revision: ""
+  corrects: backups with module types, indexes and field expiry, and expired keys no longer fail a proof
+  worksBeside: [1, 2]
 with:
   dataFolder: {variable: DATA_FOLDER, is: Folder, example: /data}
   port: {variable: HOOK_PORT, is: Port, example: "6379", found: true}

@@ -17,6 +17,9 @@ manifest:
 versions:
 - revision: "1ce81198527ac21a"
   released: cf3dc426d7a8b02586d2918d3d64080fca4389c18b06c38043d2a6b221d264d8
+- revision: ""
+  corrects: backups with module types, indexes and field expiry, and expired keys no longer fail a proof
+  worksBeside: [1]
 with:
   port: {variable: HOOK_PORT, is: Port, example: "6379", found: true}
   user: {variable: HOOK_USER, is: Name, example: default, found: true}

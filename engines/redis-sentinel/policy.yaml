@@ -36,6 +36,7 @@ tasks:
   dump: {script: backup.sh, timeout: 12h}
   load: {script: backup.sh, target: "role:primary", timeout: 24h}
   verify: {script: backup.sh, target: "role:primary", timeout: 12h}
+  inventory: {script: backup.sh, target: "role:primary", timeout: 10m}
   preflight: {script: preflight.sh}
 metrics:
 - name: redis_connected_clients

@@ -26,6 +26,9 @@ versions:
   released: 314d240a6d56cef6550fedebce1bc3c61fa360c71c672496790f35d8175d1997
   corrects: replicas keep their data until the primary has shown its own, and join only with a complete copy
   worksBeside: [1]
+- revision: ""
+  corrects: backups with module types, indexes and field expiry, and expired keys no longer fail a proof
+  worksBeside: [1, 2]
 with:
   dataFolder: {variable: DATA_FOLDER, is: Folder, example: /data}
   port: {variable: HOOK_PORT, is: Port, example: "6379", found: true}

@@ -1,5 +1,8 @@
 # shellcheck shell=sh
-# The common parts of the tasks dump, load and verify. The script that includes this file has a function for each task, and `fail`.
+# The common parts of the tasks dump, load, verify and inventory. The script that includes this file has a function for each task, and `fail`.
+#
+# GUARDIAN_DATABASE names the one database that `load` restores. With GUARDIAN_REPLACE=true, `load` replaces existing data, and
+# `dump` saves that data first, even if an earlier load has left it incomplete.
 
 # The first line of a dump is HEADER with the kind of the database. The number is the version of the format.
 HEADER='-- stateful-guardian dump 1'
@@ -8,11 +11,14 @@ END_MARK='stateful-guardian: end of dump'
 # This file exists from the first change that `load` makes until it has succeeded.
 INCOMPLETE=/guardian/load-is-incomplete
 
-# Ends a dump that has printed nothing yet. With this exit code, `guardian run` tries the next pod.
+# Ends a dump that has printed nothing yet. With this exit code, the guardian tries the next pod.
 decline() {
-  echo "$GUARDIAN_POD may have old data, so it makes no dump: $1." >&2
+  echo "$GUARDIAN_POD makes no dump: $1." >&2
   exit 75
 }
+
+# warn SENTENCE names something that a dump does not carry, or that a load has left out. The guardian stores these lines with the backup.
+warn() { printf 'Warning: %s\n' "$1" >&2; }
 
 # read_header KIND reads the first line of the input, and leaves the words after KIND in `header_options`.
 # shellcheck disable=SC2034 # Not every format has options.
@@ -24,13 +30,22 @@ read_header() {
   esac
 }
 
-# refuse_data WHAT ends a load into a database that is in use.
-refuse_data() { fail "The database already has data ($1). Nothing was changed. Load the dump into a new installation."; }
+may_replace() { [ "${GUARDIAN_REPLACE:-}" = true ]; }
 
-begin_load() { : > "$INCOMPLETE"; }
+# refuse_data WHAT ends a load into a database that is in use.
+refuse_data() { fail "The database already has data ($1). Nothing was changed."; }
+
+# refuse_unknown WHAT ends a load into a database of which a part cannot be inspected, and may therefore have data.
+refuse_unknown() { fail "It is unknown whether the database has data: $1. Nothing was changed."; }
+
+# Precedes the first change. A load that fails without this line has changed nothing.
+begin_load() {
+  : > "$INCOMPLETE"
+  echo 'The load has begun.' >&2
+}
 
 # fail_load REASON ends a load that has begun.
-fail_load() { fail "The dump was not loaded completely: $1. Delete this installation with its PVCs before you try again."; }
+fail_load() { fail "The dump was not loaded completely: $1."; }
 
 # report_content COUNT SUMMARY ends `verify`.
 report_content() {
@@ -38,15 +53,20 @@ report_content() {
   echo "$2"
 }
 
+require_complete() { [ ! -e "$INCOMPLETE" ] || fail "The database is incomplete, because the task load has failed or is still running."; }
+
 run_task() {
   case ${GUARDIAN_HOOK#tasks.} in
-    dump) dump;;
+    dump)
+      may_replace || require_complete
+      dump;;
     load)
       load
       rm "$INCOMPLETE";;
     verify)
-      [ ! -e "$INCOMPLETE" ] || fail "The database is incomplete, because the task load has failed or is still running."
+      require_complete
       verify;;
-    *) fail "This script is for the tasks dump, load and verify, and not for $GUARDIAN_HOOK.";;
+    inventory) inventory;;
+    *) fail "This script is for the tasks dump, load, verify and inventory, and not for $GUARDIAN_HOOK.";;
   esac
 }
