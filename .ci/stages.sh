@@ -34,22 +34,22 @@ stage smoke            0 always  always  'e2e/suite.sh smoke'
 stage runner-size     10 changed always  'e2e/suite.sh runner-size' hook Cargo.lock
 stage admission      120 changed usually 'e2e/suite.sh admission' "$harness" e2e/tests/cluster \
   core/src/admission core/src/policy 'src/webhook*' src/server src/cluster webhook-certs manifests
-stage commands       120 changed usually 'e2e/suite.sh commands' "$harness" e2e/tests/cluster src/cli src/known docs
+stage commands       120 changed usually 'e2e/suite.sh commands' "$harness" e2e/tests/cluster src/cli src/ops src/known docs
 stage metrics        120 changed usually 'e2e/suite.sh metrics' "$harness" e2e/tests/cluster \
   'core/src/metric*' 'core/src/lifecycle/scenarios/rules*' 'src/controller/collect*' 'src/controller/metrics*' hook manifests/monitoring
-stage drills         230 changed usually 'e2e/suite.sh drills' "$harness" e2e/tests/cluster/drills.rs 'src/cli/drill*'
+stage drills         230 changed usually 'e2e/suite.sh drills' "$harness" e2e/tests/cluster/drills.rs 'src/cli/drill*' 'src/ops/isolation*'
 stage lifecycle      300 changed always  'e2e/suite.sh lifecycle' "$harness" e2e/tests/cluster "$product" examples/redis
 stage backups        600 never   changed 'e2e/suite.sh backups' 'e2e/tests/cluster/backups*' e2e/restic \
-  'src/cli/backup*' 'src/cli/isolation*' 'src/cli/restore*' 'engines/postgres*/scripts/backup.sh'
+  'core/src/backup*' 'src/cli/backup*' 'src/cli/restore*' src/ops 'src/cli/run*' hook/src examples/postgres-basic/policy.yaml
 stage volumes        150 changed usually 'e2e/suite.sh volumes' "$harness" 'e2e/tests/*/volumes.rs' docs/volumes.md src/cli/replace.rs \
   'core/src/lifecycle/upkeep/expansion*' 'core/src/lifecycle/scenarios/replace*' core/src/admission/volumes.rs e2e/cluster/addons
 stage lost-node      130 changed always  'e2e/suite.sh lost-node' e2e/tests/alone/lost_primary.rs examples/postgres \
   'core/src/lifecycle/scenarios/failover*' core/src/ledger/failover.rs
 stage disruptions      0 never   always  'e2e/suite.sh disruptions'
 stage installation   420 never   usually 'e2e/suite.sh installation' "$harness" e2e/tests/alone core/src/admission src/server manifests
-stage manual         180 changed usually 'e2e/suite.sh manual' "$harness" e2e/tests/alone/pages.rs docs src/cli
+stage manual         180 changed usually 'e2e/suite.sh manual' "$harness" e2e/tests/alone/pages.rs docs src/cli src/ops
 stage task-pages     180 changed changed 'e2e/suite.sh task-pages' e2e/src/page.rs e2e/tests/cluster/task_pages.rs docs/tasks \
-  src/cli examples/postgres-basic
+  src/cli src/ops examples/postgres-basic
 stage upgrade          0 never   always  'e2e/suite.sh upgrade'
 stage oldest         120 never   usually 'e2e/suite.sh oldest' manifests core/src/admission src/cluster Cargo.lock
 stage demo            60 changed changed 'e2e/suite.sh demo' 'e2e/demo*' examples/redis manifests

@@ -19,7 +19,7 @@ lifecycle="(binary(cluster) - $(modules backups charts drills engines task_pages
 volumes='test(/^volumes::/)'
 lost_node='test(lost_primary::)'
 rotation='test(alone_certificates_are_rotated)'
-upgrade='test(upgrade_with_from::)'
+upgrade='test(/^upgrade_(with_from|of_backups)::/)'
 upgrades='test(alone_an_upgrade)'
 installation="(binary(alone) and test(/^(chart|clients|large|pinning|priority)::/) - $upgrades)"
 manual='(binary(alone) and test(/^pages::/))'
@@ -53,6 +53,7 @@ upgrade_from() { # filter, arguments of released.sh...
   export GUARDIAN_RELEASED
   while read -r release; do e2e/cluster/image-load.sh "$release/stateful-guardian.tar"; done <<< "$GUARDIAN_RELEASED"
   e2e/cluster/databases.sh postgres
+  e2e/restic/install.sh
   one_at_a_time "$1"
 }
 

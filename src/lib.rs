@@ -9,6 +9,7 @@
 //! | [`controller`] | watches guarded pods, runs hooks, and records what happened |
 //! | **command line** | |
 //! | [`cli`] | the subcommands, one file each |
+//! | `ops` | what the subcommands do in a cluster |
 //! | `dashboard` | the web page that users run on their own machine |
 //! | `known` | what is known about a StatefulSet, for `guardian status` and the dashboard |
 //! | **shared** | |
@@ -22,6 +23,9 @@
 //!
 //! All decisions are made in `guardian_core`, which is pure. This crate collects the facts and carries out the
 //! decisions.
+
+#[macro_use]
+mod ops;
 
 pub mod cli;
 mod cluster;

@@ -15,6 +15,7 @@
 //! | `volume` | expansions of PVCs, and the replacement of a member's volumes |
 //! | `history` | the records for people |
 
+mod content;
 mod episode;
 mod failover;
 mod former;
@@ -40,6 +41,7 @@ use serde_json::Value;
 
 use names::{JOIN, LEAVE, REINIT};
 
+pub use content::{Content, Fingerprint, Load, Suspicion};
 pub use episode::{Episode, Run, Scope};
 pub use failover::{Candidate, Failover, Outage, Setback, Stage};
 pub use former::DepartedMember;
@@ -180,6 +182,12 @@ pub struct State {
     /// The `backup` and its `proof`, as `guardian backup` has recorded them. The controller only reports them.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub backups: BTreeMap<String, TaskRun>,
+    /// The digest of the announcement from which the schedules in `backups` were last taken.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub announced: Option<String>,
+    /// What backups and restores have found out about the data.
+    #[serde(default, skip_serializing_if = "Content::is_empty")]
+    pub content: Content,
     /// The latest expansion of each PVC, by its name.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub expansions: BTreeMap<String, Expansion>,

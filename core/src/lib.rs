@@ -9,6 +9,7 @@
 //! | `policy` | the policy language |
 //! | `admission` | the webhooks: from a request to the answer |
 //! | `lifecycle`, `ledger` | what a StatefulSet needs next, and what was done before |
+//! | `backup` | which backup is restored, trusted or deleted, and the manifests of their schedule |
 //! | `cause`, `stop`, `role`, `metric`, `probe` | why pods start and stop, which role each has, and what commands in them measure |
 //! | `pinned` | selectors of Services that choose one pod, and how they are moved to a role |
 //! | `guard_status`, `pending`, `reason` | what people are told: how a StatefulSet is guarded, what waits, and why |
@@ -17,6 +18,7 @@
 //! | `kubernetes`, `names`, `quantity`, `retention`, `sha256` | objects, names and quantities of Kubernetes, data that it deletes, and digests |
 
 pub mod admission;
+pub mod backup;
 pub mod cause;
 pub mod guard_status;
 pub mod kubernetes;

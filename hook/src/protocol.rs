@@ -135,6 +135,9 @@ pub struct Request {
     /// because Kubernetes may discard the output that is still in transit when an exec ends. Older runners ignore this field.
     #[serde(default, skip_serializing_if = "is_false")]
     pub raw: bool,
+    /// With `raw`: the program is ended when the client is gone, because nobody else needs its output. Older runners ignore this field.
+    #[serde(default, skip_serializing_if = "is_false")]
+    pub ends_with_client: bool,
     /// For `guardian-hook hold`: what undoes the program. Without it, the program lasts as long as what it holds.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub undo: Option<Program>,

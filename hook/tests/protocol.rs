@@ -22,6 +22,7 @@ fn request() -> Request {
         timeout_ms: 60_000,
         stream: false,
         raw: false,
+        ends_with_client: false,
         undo: None,
         undo_timeout_ms: None,
     }

@@ -9,6 +9,7 @@ use std::io::{BufRead, BufReader, Read, Write};
 use std::process::{Child, Stdio};
 
 use guardian_hook::protocol::{EMPTY_COMMAND, MAX_TAIL, Outcome, Request, RunResult, Streamed, frame};
+
 use pod::{Pod, command, exited, outcome, script, until, watches};
 
 fn streamed(run_id: &str, text: &str) -> Request {
@@ -134,4 +135,16 @@ fn raw_output_arrives_byte_for_byte_and_the_runner_stays_until_the_client_has_it
     assert!(runner.try_wait().unwrap().is_none());
     drop(connection);
     assert!(runner.wait().unwrap().success());
+}
+
+#[test]
+fn a_run_that_ends_with_its_client_is_asked_to_clean_up_when_that_is_gone() {
+    let pod = Pod::new();
+    let text = "trap 'echo > cleaned; exit' TERM; echo > started; sleep 600";
+    let mut runner = pod.start_run(&Request { raw: true, ends_with_client: true, ..streamed("r", text) });
+    until("the command has started", || pod.path("started").exists());
+    drop((runner.stdin.take(), runner.stdout.take()));
+    runner.wait().unwrap();
+    let ended: Outcome = serde_json::from_str(&pod.read("run/r.json")).unwrap();
+    assert_eq!((ended.result, pod.path("cleaned").exists()), (RunResult::Interrupted, true));
 }

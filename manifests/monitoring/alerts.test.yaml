@@ -325,6 +325,28 @@ tests:
     eval_time: 50m
     exp_samples:
     - {labels: 'ALERTS{alertname="GuardianBackupOverdue",alertstate="firing",namespace="shop",set="redis",severity="warning",step="proof"}', value: 1}
+- name: 'GuardianDataInDoubt: a backup shrinks after half an hour'
+  interval: 1m
+  input_series:
+  - {series: 'guardian_backup_problem{namespace="shop",set="redis",problem="DataLoss"}', values: '_x30 1+0x60'}
+  - {series: 'guardian_backup_problem{namespace="shop",set="search",problem="CheckFailed"}', values: '1+0x90'}
+  promql_expr_test:
+  - {expr: 'ALERTS{alertname="GuardianDataInDoubt",alertstate="firing"}', eval_time: 29m, exp_samples: []}
+  - expr: 'ALERTS{alertname="GuardianDataInDoubt",alertstate="firing"}'
+    eval_time: 35m
+    exp_samples:
+    - {labels: 'ALERTS{alertname="GuardianDataInDoubt",alertstate="firing",namespace="shop",problem="DataLoss",set="redis",severity="critical"}', value: 1}
+- name: 'GuardianRepositoryFails: retention fails after half an hour'
+  interval: 1m
+  input_series:
+  - {series: 'guardian_backup_problem{namespace="shop",set="redis",problem="RetentionFailed"}', values: '_x30 1+0x60'}
+  - {series: 'guardian_backup_problem{namespace="shop",set="search",problem="DataLoss"}', values: '1+0x90'}
+  promql_expr_test:
+  - {expr: 'ALERTS{alertname="GuardianRepositoryFails",alertstate="firing"}', eval_time: 29m, exp_samples: []}
+  - expr: 'ALERTS{alertname="GuardianRepositoryFails",alertstate="firing"}'
+    eval_time: 50m
+    exp_samples:
+    - {labels: 'ALERTS{alertname="GuardianRepositoryFails",alertstate="firing",namespace="shop",problem="RetentionFailed",set="redis",severity="warning"}', value: 1}
 - name: 'GuardianFailoverUnready: a replica is away after half an hour'
   interval: 1m
   input_series:

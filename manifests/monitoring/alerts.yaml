@@ -208,6 +208,28 @@ groups:
       command: guardian status -n {{ $labels.namespace }} {{ $labels.set }}
       runbook: docs/runbook.md#guardianbackupoverdue
       runbook_url: '{{ with "" }}{{ . }}#guardianbackupoverdue{{ end }}'
+  - alert: GuardianDataInDoubt
+    expr: max by (namespace, set, problem) (guardian_backup_problem{problem=~"DataLoss|IncompleteRestore"}) > 0
+    for: 1m
+    labels:
+      severity: critical
+    annotations:
+      summary: '{{ $labels.namespace }}/{{ $labels.set }} may have lost data ({{ $labels.problem }}).'
+      description: A backup has shrunk sharply or is of other data, or a restore has failed halfway. No backup is deleted until a person restores the data or accepts it.
+      command: guardian status -n {{ $labels.namespace }} {{ $labels.set }}
+      runbook: docs/runbook.md#guardiandataindoubt
+      runbook_url: '{{ with "" }}{{ . }}#guardiandataindoubt{{ end }}'
+  - alert: GuardianRepositoryFails
+    expr: max by (namespace, set, problem) (guardian_backup_problem{problem=~"RetentionFailed|CheckFailed"}) > 0
+    for: 15m
+    labels:
+      severity: warning
+    annotations:
+      summary: The backup repository of {{ $labels.namespace }}/{{ $labels.set }} needs attention ({{ $labels.problem }}).
+      description: Expired backups could not be deleted, or the weekly check of the repository has failed.
+      command: guardian status -n {{ $labels.namespace }} {{ $labels.set }}
+      runbook: docs/runbook.md#guardianrepositoryfails
+      runbook_url: '{{ with "" }}{{ . }}#guardianrepositoryfails{{ end }}'
   - alert: GuardianHookFailed
     expr: time() - max by (namespace, set, hook) (guardian_hook_failed_timestamp_seconds) < 3600
     labels:

@@ -10,14 +10,14 @@ use kube::api::ListParams;
 use kube::{Api, ResourceExt as _};
 use serde_json::Value;
 
-use super::cluster::{self, Cluster, call, dry};
 use super::confirm::confirm;
 use super::connection::Connection;
-use super::failure::Failure;
-use super::ledger::{change, decision};
-use super::process;
 use super::scale::wanted;
 use crate::marks;
+use crate::ops::cluster::{self, Cluster, call, dry};
+use crate::ops::failure::Failure;
+use crate::ops::ledger::{change, decision};
+use crate::ops::now;
 
 /// Tell the guardian whether the volumes of a StatefulSet hold cluster data or are new
 ///
@@ -74,7 +74,7 @@ struct Volume {
 }
 
 pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
-    cluster::run(connection, async |cluster| {
+    connection.run(async |cluster| {
         let namespace = cluster.namespace_or_default(args.namespace.as_deref());
         let set = cluster.set(&namespace, &args.set).await?;
         let volumes = volumes(&cluster, &namespace, &set).await?;
@@ -112,7 +112,7 @@ impl Args {
             |volume: &&Volume| self.what.bootstrapped && volume.ordinal.is_some_and(|ordinal| !(first..end).contains(&ordinal));
         ledger.state.adopt(volumes.values().map(|volume| volume.uid.clone()), self.adopted());
         for volume in volumes.values().filter(is_left) {
-            ledger.state.left_before(volume.ordinal.unwrap_or_default(), volume.uid.clone(), process::now());
+            ledger.state.left_before(volume.ordinal.unwrap_or_default(), volume.uid.clone(), now());
         }
         let (left, own): (Vec<_>, Vec<_>) = volumes.iter().partition(|(_, volume)| is_left(volume));
         let what = match self.adopted() {

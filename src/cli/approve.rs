@@ -14,12 +14,12 @@ use kube::{Api, ResourceExt as _};
 use serde_json::{Value, json};
 use tokio::time::Instant;
 
-use super::cluster::{self, Cluster, POLICY_WEBHOOK, call, dry};
 use super::confirm::ask;
 use super::connection::Connection;
-use super::failure::Failure;
-use super::process;
 use super::table::{Output, Report};
+use crate::ops::cluster::{Cluster, POLICY_WEBHOOK, call, dry};
+use crate::ops::failure::Failure;
+use crate::ops::now;
 
 /// Time limit for the namespace's label to reach the API server, which takes about a second.
 const WAIT: Duration = Duration::from_secs(10);
@@ -54,7 +54,7 @@ pub(super) struct Args {
 }
 
 pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
-    cluster::run(connection, async |cluster| {
+    connection.run(async |cluster| {
         let approver =
             Approver { namespace: cluster.namespace_or_default(args.namespace.as_deref()), cluster, dry_run: args.dry_run };
         let found = approver.find(&args.report.installation).await?;
@@ -250,7 +250,7 @@ impl Approver {
     async fn approve(&self, found: &Found) -> Result<(), Failure> {
         let patch = json!({"metadata": {
             "resourceVersion": found.map.metadata.resource_version,
-            "annotations": {names::APPROVE: format!("{} {}", found.digest, process::now())},
+            "annotations": {names::APPROVE: format!("{} {}", found.digest, now())},
         }});
         let params = PatchParams { dry_run: self.dry_run, ..PatchParams::default() };
         let name = found.name();

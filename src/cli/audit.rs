@@ -11,12 +11,13 @@ use futures::stream::select_all;
 use jiff::{SignedDuration, Timestamp};
 use serde_json::json;
 
-use super::cluster::{self, Cluster};
 use super::connection::Connection;
-use super::failure::Failure;
 use super::table::{Output, Report};
-use super::{diff, process};
 use crate::known;
+use crate::ops::cluster::Cluster;
+use crate::ops::failure::Failure;
+use crate::ops::now;
+use crate::ops::yaml;
 use entry::{Entry, Filter};
 use source::Source;
 
@@ -69,14 +70,14 @@ pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
     args.report.output.follows(args.follow)?;
     let since = args.since.map(|since| match since {
         Since::Time(time) => time,
-        Since::Ago(ago) => process::now().checked_sub(ago).unwrap_or(Timestamp::MIN),
+        Since::Ago(ago) => now().checked_sub(ago).unwrap_or(Timestamp::MIN),
     });
     let mut filter = args.filter.clone();
     filter.since = since;
     let out = anstream::AutoStream::auto(io::stdout().lock());
     let mut out = Printer { out, output: args.report.output, printed: 0, complete_from: None };
     let malformed = if args.files.is_empty() {
-        cluster::run(connection, async |cluster| {
+        connection.run(async |cluster| {
             let sources = from_cluster(args, since, &cluster).await?;
             out.complete_from = complete_from(args, &cluster).await?;
             if let Some(from) = out.complete_from.filter(|from| since.is_none_or(|since| since < *from)) {
@@ -90,7 +91,7 @@ pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
         })?
     } else {
         let sources = args.files.iter().map(|path| Source::file(path)).collect::<Result<Vec<_>, _>>()?;
-        cluster::runtime()?.block_on(print(args, sources, &filter, &mut out))?
+        super::connection::runtime()?.block_on(print(args, sources, &filter, &mut out))?
     };
     if malformed > 0 {
         say!("guardian: audit lines that could not be read: {malformed}");
@@ -138,7 +139,7 @@ async fn complete_from(args: &Args, cluster: &Cluster) -> Result<Option<Timestam
                     // The container has not restarted, or not started yet.
                     Err(error) if matches!(error.code(), Some(400 | 404)) => None,
                     // Its node may be gone, with all that was logged there.
-                    Err(error) if !matches!(error.code(), Some(401 | 403)) => Some(process::now()),
+                    Err(error) if !matches!(error.code(), Some(401 | 403)) => Some(now()),
                     oldest => oldest?,
                 };
             }
@@ -210,7 +211,7 @@ impl<W: Write> Printer<W> {
             Output::Table => writeln!(self.out, "{}", entry.row())?,
             Output::Json => write!(self.out, "{}\n  {}", if self.printed == 0 { "" } else { "," }, entry.line)?,
             // A list with one item, which continues the previous one.
-            Output::Yaml => write!(self.out, "\n{}", diff::yaml(&json!([entry.line]))?.trim_end())?,
+            Output::Yaml => write!(self.out, "\n{}", yaml::text(&json!([entry.line]))?.trim_end())?,
         }
         self.printed += 1;
         self.out.flush()

@@ -1,56 +1,74 @@
 //! `guardian backup`: stores the output of the policy's task `dump` with restic, and proves that it restores.
-//!
-//! All of this runs in the user's CronJobs or terminal. The controller only reports what these record in the ledger.
-//!
-//! | module | what |
-//! |---|---|
-//! | `schedule`, `container`, `rights` | the manifests of the CronJobs, with their containers and permissions |
-//! | `database`, `job` | the StatefulSet, and how the result of a backup or proof is recorded for it |
-//! | `create`, `restic` | one backup, and the calls of restic |
-//! | `load`, `task` | a restore, and how its tasks get their standard input |
-//! | `prove`, `source` | one proof, and the backup or snapshot that it restores |
-//! | `live`, `place`, `unreachable` | the objects of its copy, their creation and deletion, and the test of their isolation |
 
-mod container;
-mod create;
-pub(super) mod database;
-mod job;
-mod live;
-pub(super) mod load;
-mod place;
-mod prove;
-mod restic;
-mod rights;
+mod flags;
+mod list;
 mod schedule;
-mod source;
-mod task;
-mod unreachable;
 
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::{env, fs};
 
-use super::cluster;
-use super::connection::Connection;
-use super::failure::Failure;
-use database::Target;
+use super::connection::{Connection, runtime};
+use super::target::Target;
+use crate::ops::backup::{self, create, isolation_test, restic};
+use crate::ops::failure::Failure;
+use crate::ops::messages::printable;
+use flags::{ClusterName, ProofFlags, StepFlags};
 
 /// Back up a database with restic, and prove that the backups restore
 #[derive(Debug, clap::Subcommand)]
 #[command(after_help = "Examples:
   guardian backup schedule -n shop postgres --secret backups/restic | kubectl apply -f -
   guardian backup create -n shop postgres
+  guardian backup list -n shop postgres
   guardian restore -n shop postgres --backup latest")]
 pub(super) enum Command {
-    Schedule(schedule::Args),
-    Create(create::Args),
-    Prove(prove::Args),
+    Schedule(Box<schedule::Args>),
+    /// Store one backup now
+    ///
+    /// Streams the output of the policy's task `dump` into restic, stores the database's inventory beside it, and records the result for `guardian status`.
+    /// A dump that fails, is cut off or is empty is not stored, and is tried again in another pod, and finally in the primary.
+    ///
+    /// You need restic 0.17 or newer with its usual variables, such as RESTIC_REPOSITORY, and the permissions of `guardian run`.
+    Create {
+        #[command(flatten)]
+        target: Target,
+        #[command(flatten)]
+        cluster_name: ClusterName,
+        #[command(flatten)]
+        step: StepFlags,
+    },
+    /// Prove now that the latest backup or snapshot restores
+    ///
+    /// Starts an isolated copy of the StatefulSet, loads the latest backup, runs the policy's task `verify`, compares the copy with the backup's inventory,
+    /// and deletes the copy. A backup that is empty, old, damaged, much smaller than before or of other data fails the proof. After a success, the repository
+    /// is checked once a week, and expired backups are deleted.
+    ///
+    /// The output of `guardian backup schedule` must have been applied, because it prepares the place for the copy.
+    Prove {
+        #[command(flatten)]
+        target: Target,
+        #[command(flatten)]
+        proof: ProofFlags,
+        #[command(flatten)]
+        step: StepFlags,
+    },
+    List(list::Args),
+    /// Say that the database's data is right, although a backup has shrunk, is of other data, or a restore has failed
+    ///
+    /// Backups are then proven and deleted again, so the backups with the earlier data will expire as usual.
+    Accept(Target),
     /// Stop expecting backups and proofs, after you have deleted their CronJobs. No backup is deleted
     Unschedule(Target),
     /// Copy this program to a file, from which the container with restic runs it
     #[command(hide = true)]
     Install {
         path: PathBuf,
+    },
+    /// Pass on the data that another process of the guardian sends to restic
+    #[command(hide = true)]
+    Relay {
+        directory: PathBuf,
     },
     /// Fail if one of these addresses accepts connections
     #[command(hide = true)]
@@ -62,10 +80,32 @@ pub(super) enum Command {
 pub(super) fn run(command: &Command, connection: &Connection) -> Result<(), Failure> {
     match command {
         Command::Schedule(args) => schedule::run(args, connection),
-        Command::Create(args) => create::run(args, connection),
-        Command::Prove(args) => prove::run(args, connection),
-        Command::Unschedule(target) => target.open(connection, job::unschedule),
+        Command::Create { target, cluster_name, step } => target.open(connection, async |set| {
+            print(&create::create(&set, &step.settings(), cluster_name.of(&set.cluster).as_deref()).await?);
+            Ok(())
+        }),
+        Command::Prove { target, proof, step } => {
+            target.open(connection, async |set| proof.proof().run(&set, &step.settings(), print).await)
+        }
+        Command::List(args) => list::run(args, connection),
+        Command::Accept(target) => target.open(connection, async |set| {
+            print(&match backup::accept(&set).await? {
+                Some(doubt) => format!("The data of {} is accepted, although {doubt}.", set.full_name()),
+                None => format!("The data of {} is not in doubt.", set.full_name()),
+            });
+            Ok(())
+        }),
+        Command::Unschedule(target) => target.open(connection, async |set| {
+            backup::unschedule(&set).await?;
+            print(&format!("Backups of {} are no longer expected, until one of their CronJobs runs again.", set.full_name()));
+            Ok(())
+        }),
         Command::Install { path } => Ok(fs::copy(env::current_exe()?, path).map(drop)?),
-        Command::Unreachable { addresses } => cluster::runtime()?.block_on(unreachable::check(addresses)),
+        Command::Relay { directory } => restic::relay::run(directory),
+        Command::Unreachable { addresses } => runtime()?.block_on(isolation_test::check(addresses)),
     }
+}
+
+fn print(result: &str) {
+    anstream::println!("{}", printable(result));
 }

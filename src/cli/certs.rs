@@ -6,8 +6,9 @@ use tokio_util::sync::CancellationToken;
 use webhook_certs::{Config, Lives, Published};
 
 use super::connection::Connection;
-use super::failure::Failure;
 use super::process::{self, Flags, Probes, Retries};
+use crate::ops::failure::Failure;
+use crate::ops::now;
 use crate::server::probe::Probe;
 
 /// Create and renew the webhook's certificate
@@ -71,7 +72,7 @@ async fn keep(client: kube::Client, args: &Args, shutdown: CancellationToken) ->
     }
     config.lives.check()?;
     if args.once {
-        let pass = webhook_certs::ensure_once(client, config, process::now()).await?;
+        let pass = webhook_certs::ensure_once(client, config, now()).await?;
         let missing = [(pass.mutating, "mutating"), (pass.validating, "validating")];
         if let Some((_, which)) = missing.into_iter().find(|(published, _)| *published == Published::Missing) {
             let name = &args.webhooks;
@@ -83,7 +84,7 @@ async fn keep(client: kube::Client, args: &Args, shutdown: CancellationToken) ->
     let registry = Registry::new();
     let probe = Probe::new(registry.clone());
     let probes = Probes::bind(&args.flags, &registry)?;
-    tokio::join!(webhook_certs::run(client, config, process::now, shutdown.clone()), probes.serve(probe, shutdown.clone()),);
+    tokio::join!(webhook_certs::run(client, config, now, shutdown.clone()), probes.serve(probe, shutdown.clone()),);
     Ok(())
 }
 

@@ -25,11 +25,12 @@ use anstyle::{AnsiColor, Style};
 use guardian_core::quantity::counted;
 use serde_json::json;
 
-use super::cluster::{self, Cluster};
 use super::connection::Connection;
-use super::failure::Failure;
 use super::table::Report;
 use crate::known::Namespace;
+use crate::ops::cluster::{self, Cluster};
+use crate::ops::failure::Failure;
+use crate::ops::now;
 use configurations::Configurations;
 use result::{Check, State};
 
@@ -66,7 +67,7 @@ pub(super) struct Args {
 }
 
 pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
-    let checks = cluster::run(connection, async |cluster| match &args.set {
+    let checks = connection.run(async |cluster| match &args.set {
         Some(name) => {
             let namespace = cluster.namespace_or_default(args.namespace.as_deref());
             set::check(&cluster, &namespace, name, &args.files, &args.report.installation).await
@@ -88,7 +89,7 @@ pub(super) async fn failures(cluster: &Cluster, installation: &str, webhooks: &s
     }
     let configurations = Configurations::read(cluster, webhooks).await;
     let mut checks = installation::running(cluster, installation, &configurations).await;
-    checks.extend(certificates::check(&configurations, super::process::now()));
+    checks.extend(certificates::check(&configurations, now()));
     checks.extend(configurations.check(namespaces));
     for namespace in namespaces.iter().filter(|namespace| namespace.enabled) {
         checks.push(namespaces::binding(cluster, installation, &namespace.name).await);
@@ -100,7 +101,7 @@ pub(super) async fn failures(cluster: &Cluster, installation: &str, webhooks: &s
 async fn look(args: &Args, cluster: &Cluster) -> Vec<Check> {
     let configurations = Configurations::read(cluster, &args.webhooks).await;
     let mut checks = installation::check(cluster, &args.report.installation, &configurations).await;
-    checks.extend(certificates::check(&configurations, super::process::now()));
+    checks.extend(certificates::check(&configurations, now()));
     let namespaces = match &args.namespace {
         Some(namespace) => cluster.namespace(namespace).await.map(|namespace| vec![namespace]),
         None => cluster.enabled().await,

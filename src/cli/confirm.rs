@@ -2,8 +2,8 @@
 
 use std::io::{self, BufRead as _, IsTerminal as _, Write as _};
 
-use super::cluster::Cluster;
-use super::failure::Failure;
+use crate::ops::cluster::Cluster;
+use crate::ops::failure::Failure;
 
 /// Lists the affected objects and the consequence, and continues only after a yes. `danger` is the reason for the question, for the error
 /// without a terminal.

@@ -9,8 +9,12 @@ use http::{HeaderValue, Request, Response, StatusCode};
 use kube::client::{AuthError, Body, ClientBuilder};
 use kube::config::{InClusterError, KubeConfigOptions, Kubeconfig, KubeconfigError};
 use kube::{Client, Config};
+use tokio::runtime::Runtime;
 use tower::BoxError;
 use tower::util::MapErrLayer;
+
+use crate::ops::cluster::Cluster;
+use crate::ops::failure::Failure;
 
 /// Who the API server's audit log says it is, and, up to the slash, the manager of the fields that it writes (`metadata.managedFields`).
 const AGENT: &str = concat!("guardian/", env!("CARGO_PKG_VERSION"));
@@ -115,14 +119,6 @@ fn pause(answer: &Response<Body>) -> Option<Duration> {
 }
 
 impl Connection {
-    /// The flags with which another `guardian` process uses the same cluster, as the same user.
-    pub(super) fn flags(&self) -> Vec<String> {
-        let context = self.context.iter().map(|name| format!("--context={name}"));
-        let kubeconfig = self.kubeconfig.iter().map(|path| format!("--kubeconfig={}", path.display()));
-        let user = self.as_user.iter().map(|user| format!("--as={user}"));
-        context.chain(kubeconfig).chain(user).chain(self.as_groups.iter().map(|group| format!("--as-group={group}"))).collect()
-    }
-
     /// The configuration of the connection, and a name of the cluster for people.
     pub(super) async fn open(&self) -> Result<(Config, String), ConnectionError> {
         let (mut config, name) = self.select().await?;
@@ -183,6 +179,22 @@ fn of_environment() -> Result<Kubeconfig, KubeconfigError> {
         return Kubeconfig::read();
     }
     there.iter().try_fold(Kubeconfig::default(), |merged, path| merged.merge(Kubeconfig::read_from(path)?))
+}
+
+impl Connection {
+    /// Runs `body` with a client for the selected cluster.
+    pub(super) fn run<T>(&self, body: impl AsyncFnOnce(Cluster) -> Result<T, Failure>) -> Result<T, Failure> {
+        runtime()?.block_on(async {
+            let (config, name) = self.open().await?;
+            let client = client(config, &name)?;
+            body(Cluster { client, name }).await
+        })
+    }
+}
+
+/// The runtime for commands that wait for responses.
+pub(super) fn runtime() -> Result<Runtime, Failure> {
+    tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(|error| format!("cannot start: {error}").into())
 }
 
 #[cfg(test)]

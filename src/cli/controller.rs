@@ -4,9 +4,9 @@ use prometheus::Registry;
 use tokio_util::sync::CancellationToken;
 
 use super::connection::Connection;
-use super::failure::Failure;
 use super::process::{self, Flags, Probes, Retries};
 use crate::controller::{self, Bounds, Clock, Config, Samples};
+use crate::ops::failure::Failure;
 use crate::server::probe::Probe;
 
 /// Run the controller: watch guarded pods, run hooks, record what was done

@@ -8,11 +8,11 @@ use tokio::net::TcpListener;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio_util::sync::CancellationToken;
 
-use super::cluster::{self, Cluster};
 use super::connection::Connection;
-use super::failure::Failure;
 use crate::controller::Clock;
 use crate::dashboard::{self, Config, Scope, Secret};
+use crate::ops::cluster::Cluster;
+use crate::ops::failure::Failure;
 
 /// Show `status` and `history` as a live web page on this machine
 ///
@@ -42,7 +42,7 @@ pub(super) struct Args {
 }
 
 pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
-    cluster::run(connection, async |cluster| serve(args, cluster).await)
+    connection.run(async |cluster| serve(args, cluster).await)
 }
 
 async fn serve(args: &Args, cluster: Cluster) -> Result<(), Failure> {

@@ -2,16 +2,16 @@
 
 use std::io::{self, Write};
 
-use serde::{Serialize, Serializer};
 use serde_json::{Value, json};
-use serde_saphyr::DoubleQuoted;
+
+use crate::ops::yaml;
 
 /// Maximum length in bytes of a text that is shown completely: what fits on a line of a terminal next to its key.
 const SHOWN: usize = 80;
 
 /// Writes a unified diff with colours. `anstream` removes them if there is no terminal.
 pub(super) fn write(out: &mut impl Write, [from, to]: [&str; 2], before: &Value, after: &Value) -> io::Result<()> {
-    let (before, after) = (yaml(&shortened(before))?, yaml(&shortened(after))?);
+    let (before, after) = (yaml::text(&shortened(before))?, yaml::text(&shortened(after))?);
     let diff = similar::TextDiff::from_lines(&before, &after);
     let text = diff.unified_diff().context_radius(3).header(from, to).to_string();
     for line in text.lines() {
@@ -24,25 +24,6 @@ pub(super) fn write(out: &mut impl Write, [from, to]: [&str; 2], before: &Value,
         writeln!(out, "{on}{line}{off}")?;
     }
     Ok(())
-}
-
-/// Converts to YAML that `kubectl` reads as the same value.
-pub(super) fn yaml(value: &Value) -> io::Result<String> {
-    serde_saphyr::to_string(&Written(value)).map_err(io::Error::other)
-}
-
-/// `kubectl` refuses a block that begins with a tab, so such a text is written in quotes.
-struct Written<'v>(&'v Value);
-
-impl Serialize for Written<'_> {
-    fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
-        match self.0 {
-            Value::Array(items) => to.collect_seq(items.iter().map(Written)),
-            Value::Object(members) => to.collect_map(members.iter().map(|(key, value)| (key, Written(value)))),
-            Value::String(text) if text.trim_start_matches([' ', '\n']).starts_with('\t') => DoubleQuoted(text).serialize(to),
-            scalar => scalar.serialize(to),
-        }
-    }
 }
 
 /// A copy for display, in which long texts are replaced by their beginning and their length.

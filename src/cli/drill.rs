@@ -3,7 +3,7 @@
 //! | module | what |
 //! |---|---|
 //! | `incident` | what can happen to the copy, and how `--incident` names it |
-//! | `copy`, `commands` | what the drill adds to an [isolated copy](super::isolation), and the policy's commands as files and as a client |
+//! | `copy`, `commands` | what the drill adds to an [isolated copy](crate::ops::isolation), and the policy's commands as files and as a client |
 //! | `sandbox` | the namespace. Every request that changes something goes through it |
 //! | `trial`, `cause`, `whole` | one incident from its beginning to its row, how it is caused, and when it is over |
 //! | `writes`, `report` | what was acknowledged and lost, and the output |
@@ -26,14 +26,14 @@ use guardian_core::policy::{self, Resource};
 use guardian_core::quantity;
 use tokio::time::Instant;
 
-use super::cluster::{self, Cluster};
 use super::connection::Connection;
-use super::failure::Failure;
-use super::isolation::original::Original;
-use super::isolation::refusals;
-use super::manifests::Files;
-use super::signals::Signals;
 use super::table;
+use crate::cli::files::Files;
+use crate::ops::cluster::{self, Cluster};
+use crate::ops::failure::Failure;
+use crate::ops::isolation::original::Original;
+use crate::ops::isolation::refusals;
+use crate::ops::signals::Signals;
 use cause::Options;
 use copy::{Changes, Copy};
 use incident::{Fault, Incident};
@@ -131,13 +131,13 @@ fn megabytes(text: &str) -> Result<u64, String> {
 
 /// Returns the exit code.
 pub(super) fn run(args: &Args, connection: &Connection) -> Result<u8, Failure> {
-    let original = Original::read(&args.manifests, args.set.as_deref(), args.namespace.as_deref())?;
+    let original = Original::read(&args.manifests.files, &args.manifests.policy, args.set.as_deref(), args.namespace.as_deref())?;
     if args.fill.is_some() && original.commands.as_ref().is_none_or(|commands| commands.fill.is_none()) {
         return Err(Failure::usage(format!("--fill needs the command drill.fill in policy {}", original.policy.name)));
     }
     // What the manifests alone show is refused before a cluster is needed.
     refusals::check(&original, &refusals::Surroundings::default())?;
-    cluster::run(connection, async |cluster| {
+    connection.run(async |cluster| {
         let surroundings = refusals::Surroundings::read(&cluster).await;
         refusals::check(&original, &surroundings)?;
         let namespace = args.new_namespace.clone().unwrap_or_else(sandbox::new_name);

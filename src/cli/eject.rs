@@ -12,10 +12,10 @@ use serde::Deserialize as _;
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 
-use super::cluster::{self, Cluster, dry};
 use super::confirm::confirm;
-use super::failure::Failure;
 use crate::managers;
+use crate::ops::cluster::{self, Cluster, dry};
+use crate::ops::failure::Failure;
 
 /// Each API server notices only after a moment that a namespace is disabled: usually milliseconds, sometimes seconds. Until then, the webhook
 /// restores what is removed.

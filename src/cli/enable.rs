@@ -1,6 +1,5 @@
 //! `guardian enable` and `guardian disable` for a namespace.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use guardian_core::kubernetes::{self, list, name_of};
@@ -8,23 +7,21 @@ use guardian_core::names;
 use guardian_hook::protocol::FOREVER;
 use k8s_openapi::api::core::v1::{Namespace, Service};
 use k8s_openapi::api::policy::v1::PodDisruptionBudget;
-use k8s_openapi::api::rbac::v1::{RoleBinding, RoleRef, Subject};
-use kube::api::{DeleteParams, ListParams, ObjectMeta, Patch, PatchParams, PostParams};
+use k8s_openapi::api::rbac::v1::{RoleBinding, Subject};
+use kube::api::{DeleteParams, ListParams, Patch, PatchParams, PostParams};
 use kube::{Api, ResourceExt as _};
 use serde_json::{Value, json};
 
-use super::cluster::{self, Cluster, call, dry};
 use super::confirm::confirm;
 use super::connection::Connection;
 use super::eject::Ejection;
-use super::failure::Failure;
 use super::{approve, unpin};
 use crate::managers;
+use crate::ops::cluster::{Cluster, call, dry};
+use crate::ops::failure::Failure;
+use crate::ops::namespace::{CONTROLLER, ROLE, controller_binding, is_for};
+use crate::ops::pinned;
 
-/// ClusterRole with the controller's permissions in an enabled namespace; part of the installation.
-const ROLE: &str = "guardian-namespace";
-/// Name of the RoleBinding, and of the controller's ServiceAccount in the installation.
-const CONTROLLER: &str = "guardian-controller";
 /// Interval between attempts to change something that the webhook restores as long as an API server still calls it, and their maximum number.
 /// An API server notices a changed label within milliseconds; this allows 10 s for a slow one.
 const MOMENT: Duration = Duration::from_millis(200);
@@ -89,11 +86,11 @@ pub(super) fn enable(args: &EnableArgs, connection: &Connection) -> Result<(), F
         let why = "the webhooks ignore it, so that the cluster can always be repaired";
         return Err(format!("{} cannot be enabled: {why}", target.namespace).into());
     }
-    cluster::run(connection, async |cluster| {
+    connection.run(async |cluster| {
         let post = PostParams { dry_run: target.dry_run, ..PostParams::default() };
         let bindings: Api<RoleBinding> = cluster.api(&target.namespace);
         let what = format!("create the RoleBinding {CONTROLLER} in {}", target.namespace);
-        match call(what, bindings.create(&post, &binding(&target.installation))).await {
+        match call(what, bindings.create(&post, &controller_binding(&target.installation))).await {
             Err(error) if error.code() == Some(409) => {
                 // If it was deleted in the meantime, report the conflict.
                 target.belongs(&cluster.find(&target.namespace, CONTROLLER).await?.ok_or(error)?)?;
@@ -108,7 +105,7 @@ pub(super) fn enable(args: &EnableArgs, connection: &Connection) -> Result<(), F
 
 pub(super) fn disable(args: &DisableArgs, connection: &Connection) -> Result<(), Failure> {
     let target = &args.target;
-    cluster::run(connection, async |cluster| {
+    connection.run(async |cluster| {
         // Asks before anything is changed, because pods will be restarted, or may never start again.
         let ejection = match args.eject {
             true => Some(Ejection::confirmed(&cluster, &target.namespace, args.yes, target.dry_run).await?),
@@ -143,7 +140,7 @@ pub(super) fn disable(args: &DisableArgs, connection: &Connection) -> Result<(),
 
 /// The merge patch that takes the guardian's labels out of the selector of a Service.
 fn without_guardian(service: &Service) -> Value {
-    let mut patch = unpin::patch(service).unwrap_or_else(|| json!({}));
+    let mut patch = pinned::moved_back(service).unwrap_or_else(|| json!({}));
     json_patch::merge(&mut patch, &json!({"metadata": {"uid": service.uid()}, "spec": {"selector": {}}}));
     if let Some(selector) = patch.pointer_mut("/spec/selector").and_then(Value::as_object_mut) {
         selector.insert(names::SERVING.to_owned(), Value::Null);
@@ -156,34 +153,6 @@ fn waits_forever(set: &Value) -> bool {
     let mut inits = list(set, "/spec/template/spec/initContainers").iter();
     let hook = inits.find(|container| name_of(container) == names::INIT_HOOK);
     hook.is_some_and(|hook| list(hook, "/command").windows(2).any(|pair| *pair == ["--wait", FOREVER]))
-}
-
-/// The RoleBinding that gives the controller of this installation its permissions in a namespace.
-pub(super) fn binding(installation: &str) -> RoleBinding {
-    RoleBinding {
-        metadata: ObjectMeta {
-            name: Some(CONTROLLER.to_owned()),
-            labels: Some(BTreeMap::from([("app.kubernetes.io/part-of".to_owned(), "stateful-guardian".to_owned())])),
-            ..ObjectMeta::default()
-        },
-        role_ref: RoleRef {
-            api_group: "rbac.authorization.k8s.io".to_owned(),
-            kind: "ClusterRole".to_owned(),
-            name: ROLE.to_owned(),
-        },
-        subjects: Some(vec![Subject {
-            kind: "ServiceAccount".to_owned(),
-            name: CONTROLLER.to_owned(),
-            namespace: Some(installation.to_owned()),
-            ..Subject::default()
-        }]),
-    }
-}
-
-/// Whether a RoleBinding gives the controller of this installation its permissions.
-pub(super) fn is_for(binding: &RoleBinding, installation: &str) -> bool {
-    let is_ours = |subject: &Subject| subject.name == CONTROLLER && subject.namespace.as_deref() == Some(installation);
-    binding.role_ref.name == ROLE && binding.subjects.iter().flatten().any(is_ours)
 }
 
 impl Target {
@@ -224,7 +193,7 @@ impl Target {
         let all: Vec<Service> = cluster.list("Services", &self.namespace, &ListParams::default()).await?;
         let asks = |service: &&Service| {
             let selector = service.spec.as_ref().and_then(|spec| spec.selector.as_ref());
-            selector.is_some_and(|selector| selector.contains_key(names::SERVING)) || unpin::patch(service).is_some()
+            selector.is_some_and(|selector| selector.contains_key(names::SERVING)) || pinned::moved_back(service).is_some()
         };
         let mut kept = Vec::new();
         for service in all.iter().filter(asks) {

@@ -11,13 +11,13 @@ use guardian_core::kubernetes;
 use guardian_core::quantity::counted;
 use serde_json::{Value, json};
 
-use super::cluster::{self, Cluster};
 use super::connection::Connection;
 use super::diff;
-use super::failure::Failure;
 use super::inject::{Manifests, applied};
-use super::manifests::stored;
 use super::table::Output;
+use crate::ops::cluster::{self, Cluster};
+use crate::ops::failure::Failure;
+use crate::ops::manifests::stored;
 use crate::{known, limits};
 
 /// Show what the guardian adds to a StatefulSet and why, field by field
@@ -74,7 +74,7 @@ pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
     }
     let explained = match &args.set {
         None => from_files(args)?,
-        Some(set) => vec![cluster::run(connection, async |cluster| from_cluster(args, set, &cluster).await)?],
+        Some(set) => vec![connection.run(async |cluster| from_cluster(args, set, &cluster).await)?],
     };
     let sets = || explained.iter().map(Explained::document).collect::<Vec<_>>();
     Ok(args.output.print(|out| explained.iter().try_for_each(|set| set.text(out)), || json!({"sets": sets()}))?)

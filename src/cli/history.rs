@@ -11,14 +11,15 @@ use k8s_openapi::api::core::v1::ConfigMap;
 use kube::runtime::{WatchStreamExt as _, watcher};
 use serde_json::{Value, json};
 
-use super::cluster::{self, Cluster};
 use super::connection::Connection;
-use super::failure::Failure;
-use super::ledger::parse;
 use super::status;
-use super::table::{self, Output, or_dash, printable};
+use super::table::{self, Output, or_dash};
 use crate::errors;
 use crate::known::{Operation, Set, time};
+use crate::ops::cluster::{self, Cluster};
+use crate::ops::failure::Failure;
+use crate::ops::ledger::parse;
+use crate::ops::messages::printable;
 
 /// Show what happened to a StatefulSet, and what the guardian did about it
 ///
@@ -48,7 +49,7 @@ pub(super) struct Args {
 
 pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
     args.output.follows(args.follow)?;
-    cluster::run(connection, async |cluster| {
+    connection.run(async |cluster| {
         let namespace = cluster.namespace_or_default(args.namespace.as_deref());
         if args.follow {
             return follow(args, &cluster, &namespace, &mut anstream::AutoStream::auto(io::stdout().lock())).await;

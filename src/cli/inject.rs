@@ -11,8 +11,10 @@ use guardian_core::{guard_status, kubernetes, names};
 use serde_json::{Map, Value, json};
 
 use super::diff;
-use super::failure::Failure;
-use super::manifests::{self, Document, Files, Found, is_set};
+use crate::cli::files::Files;
+use crate::ops::failure::Failure;
+use crate::ops::manifests::{self, Document, Found, is_set};
+use crate::ops::yaml;
 
 /// Print manifests as the webhook would rewrite them, without a cluster
 ///
@@ -239,10 +241,10 @@ impl<W: io::Write> Printer<W> {
     fn print(&mut self, name: &str, document: &Document, verdict: Option<&Verdict>, after: Option<&Value>) -> io::Result<()> {
         let changed = verdict.filter(|v| !v.patch.is_empty()).and(after);
         match (self.output, changed) {
-            (Output::Yaml, Some(after)) => self.yaml(&diff::yaml(after)?),
+            (Output::Yaml, Some(after)) => self.yaml(&yaml::text(after)?),
             (Output::Yaml, None) => match document.text() {
                 Some(text) => self.yaml(text),
-                None => self.yaml(&diff::yaml(&document.value)?),
+                None => self.yaml(&yaml::text(&document.value)?),
             },
             (Output::Json, _) => writeln!(self.out, "{}", after.unwrap_or(&document.value)),
             (Output::Patch, _) => verdict.map_or(Ok(()), |verdict| writeln!(self.out, "{}", verdict.patch.json())),

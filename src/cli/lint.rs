@@ -10,9 +10,10 @@ use guardian_core::kubernetes;
 use guardian_core::lint::{self, Level, Objects, Subject};
 use guardian_core::quantity::counted;
 
-use super::failure::Failure;
-use super::manifests::{self, Files};
 use super::table::Output;
+use crate::cli::files::Files;
+use crate::ops::failure::Failure;
+use crate::ops::manifests::{self};
 use read::{Item, Located, Manifests};
 use report::Checked;
 

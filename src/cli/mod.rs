@@ -4,23 +4,11 @@
 //!
 //! | module | what several subcommands share |
 //! |---|---|
-//! | `connection`, `cluster` | the selected cluster, and what is read there |
+//! | `connection`, `target`, `files`, `job` | the flags that select a cluster, a StatefulSet and manifests, and those of a Job |
 //! | `process` | what the long-running subcommands have in common |
-//! | `manifests` | objects in files |
-//! | `ledger`, `scale` | changes of a ledger, and of the number of replicas |
-//! | `failure`, `confirm`, `signals` | why a command failed, questions to the user, and Ctrl-C |
-//! | `isolation` | what keeps a copy of a StatefulSet away from the original |
-//! | `settled` | whether Kubernetes and the guardian have finished with a StatefulSet |
-//! | `table`, `diff` | output |
+//! | `scale` | changes of the number of replicas |
+//! | `confirm`, `table`, `diff` | questions to the user, and output |
 //! | `eject` | the part of `disable` that changes pod templates |
-
-/// Writes a line to standard error. If that is closed or full, the command continues.
-macro_rules! say {
-    ($($text:tt)*) => {{
-        use std::io::Write as _;
-        let _ = writeln!(anstream::stderr(), $($text)*);
-    }};
-}
 
 mod adopt;
 mod approve;
@@ -28,7 +16,6 @@ mod audit;
 mod backup;
 mod certs;
 mod check;
-mod cluster;
 mod completion;
 mod confirm;
 mod connection;
@@ -38,15 +25,12 @@ mod diff;
 mod drill;
 mod eject;
 mod enable;
-mod exec;
 mod explain;
-mod failure;
+mod files;
 mod history;
 mod inject;
-mod isolation;
-mod ledger;
+mod job;
 mod lint;
-mod manifests;
 mod new;
 mod process;
 mod rehearse;
@@ -54,14 +38,13 @@ mod replace;
 mod restore;
 mod run;
 mod scale;
-mod settled;
 mod shed;
 mod shutdown;
-mod signals;
 mod snapshot;
 mod start;
 mod status;
 mod table;
+mod target;
 mod unpin;
 mod update;
 mod webhook;
@@ -72,8 +55,8 @@ use std::process::{ExitCode, Termination};
 
 use clap::{CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
 
+use crate::ops::failure::Failure;
 use connection::Connection;
-use failure::Failure;
 
 /// Keeps databases in StatefulSets healthy through crashes, updates and node drains.
 ///
@@ -112,7 +95,7 @@ enum Command {
     Snapshot(snapshot::Args),
     #[command(subcommand)]
     Backup(backup::Command),
-    Restore(restore::Args),
+    Restore(Box<restore::Args>),
     Replace(replace::Args),
     Shed(shed::Args),
     Run(run::Args),

@@ -24,10 +24,10 @@ use guardian_core::policy::Engine;
 use guardian_core::recognition::{self, Recognised, Unknown};
 use serde_json::Value;
 
-use super::cluster::{self, Cluster};
 use super::connection::Connection;
-use super::failure::Failure;
-use super::manifests::{self, Document, is_set, the_set};
+use crate::ops::cluster::{self, Cluster};
+use crate::ops::failure::Failure;
+use crate::ops::manifests::{self, Document, is_set, the_set};
 use short::Short;
 
 /// Write a first policy for a StatefulSet, or for each one in manifests or a namespace
@@ -128,7 +128,7 @@ pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
         _ if !args.files.is_empty() => of_files(args)?,
         (Some(engine), None, None) => vec![of_example(engine, args)?],
         (Some(_), None, Some(_)) => return Err(Failure::usage("--for is for one StatefulSet: add its name, or leave out --for")),
-        _ => cluster::run(connection, async |cluster| of_cluster(&cluster, args).await)?,
+        _ => connection.run(async |cluster| of_cluster(&cluster, args).await)?,
     };
     let manifests: Vec<String> = policies.into_iter().map(|policy| policy.manifest).collect();
     Ok(io::stdout().lock().write_all(manifests.join("---\n").as_bytes())?)

@@ -17,8 +17,7 @@ use tracing_subscriber::filter::LevelFilter;
 pub(super) use client::Retries;
 
 use super::connection::Connection;
-use super::failure::Failure;
-use crate::controller::Clock;
+use crate::ops::failure::Failure;
 use crate::server::{self, probe};
 
 /// Maximum number of worker threads, however many processors a node has, because each may hold the tree of a review in memory.
@@ -98,11 +97,6 @@ impl Probes {
     pub(super) async fn serve(self, probe: probe::Probe, shutdown: CancellationToken) {
         probe::serve(self.listener, probe, self.metrics, shutdown).await;
     }
-}
-
-/// The current time.
-pub(super) fn now() -> jiff::Timestamp {
-    Clock::system().now()
 }
 
 #[cfg(test)]

@@ -13,12 +13,13 @@ use guardian_core::policy::Policy;
 use guardian_core::rehearse::{self, Fails, Options, Rehearsal, Scenario, Script};
 use serde_json::{Value, json};
 
-use super::cluster;
-use super::failure::Failure;
 use super::inject::{Manifests, applied};
-use super::manifests::{Files, stored, the_set};
 use super::table::Output;
+use crate::cli::files::Files;
 use crate::known;
+use crate::ops::cluster;
+use crate::ops::failure::Failure;
+use crate::ops::manifests::{stored, the_set};
 use options::{Scenarios, fails, lasts, position, role, time};
 
 /// Simulate a failure without a cluster: which hooks run where, when and why

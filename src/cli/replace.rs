@@ -15,14 +15,15 @@ use kube::Api;
 use kube::api::DeleteParams;
 use tokio::time::{Instant, sleep};
 
-use super::cluster::{self, Cluster, Namespaced, call};
 use super::confirm::confirm;
 use super::connection::Connection;
-use super::failure::Failure;
-use super::run::{in_force, look};
 use super::scale::LOOK;
-use super::{ledger, process};
 use crate::cluster::if_unchanged;
+use crate::ops::cluster::{self, Cluster, Namespaced, call};
+use crate::ops::failure::Failure;
+use crate::ops::ledger;
+use crate::ops::now;
+use crate::ops::set::Set;
 
 /// How long the controller has to acknowledge the request. After a crash, another controller takes over within 20 s.
 const ACKNOWLEDGED_WITHIN: Duration = Duration::from_secs(45);
@@ -63,7 +64,7 @@ pub(super) struct Args {
 }
 
 pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
-    cluster::run(connection, async |cluster| {
+    connection.run(async |cluster| {
         let namespace = cluster.namespace_or_default(args.namespace.as_deref());
         let member = Member::find(args, &cluster, &namespace).await?;
         let state = member.ledger().await?.state;
@@ -86,8 +87,9 @@ struct Member<'a> {
 
 impl<'a> Member<'a> {
     async fn find(args: &'a Args, cluster: &'a Cluster, namespace: &str) -> Result<Self, Failure> {
-        let view = look(&args.set, cluster, namespace).await?;
-        let policy = in_force(&view, cluster, namespace, &args.installation).await?;
+        let set = Set::open(cluster, &args.installation, namespace, &args.set).await?;
+        let view = set.observe().await?;
+        let policy = set.policy(&view).await?;
         let observed = view.observed().clone();
         let Args { set, pod, .. } = args;
         let ordinal = kubernetes::ordinal(set, pod)
@@ -191,7 +193,7 @@ impl<'a> Member<'a> {
     /// Writes the request to the ledger. The compare-and-swap keeps two users from replacing two members at once.
     async fn record(&self, replacement: &Replacement) -> Result<(), Failure> {
         let (user, ahead) = (self.cluster.whoami().await, self.cluster.ahead().await);
-        let requested = process::now().saturating_add(ahead)?;
+        let requested = now().saturating_add(ahead)?;
         let claims = replacement.claims.keys().map(String::as_str).collect::<Vec<_>>().join(", ");
         let message = format!("{user} requested new volumes in place of {claims}");
         let record = Record::new(replace::NAME, &reason::Start::Requested, Verdict::Noted, message, requested)

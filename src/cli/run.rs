@@ -6,28 +6,22 @@
 
 mod printer;
 mod report;
-mod wait;
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use futures::FutureExt as _;
-use guardian_core::ledger::{Ledger, State};
-use guardian_core::lifecycle::command::{self, Asked, Command, Refused};
-use guardian_core::lifecycle::{Observed, Step};
-use guardian_core::policy::{self, MAX_TIMEOUT, Policy};
-use guardian_hook::protocol::Outcome;
-use jiff::{SignedDuration, Timestamp};
-use serde_json::Value;
+use guardian_core::lifecycle::command::{self, Command};
+use guardian_core::policy::{self, MAX_TIMEOUT};
 
-use super::cluster::{self, Cluster};
 use super::connection::Connection;
-use super::failure::Failure;
-use super::ledger::{self, change};
-use super::process;
-use super::signals::Signals;
 use super::table::Output;
-use crate::controller::{Guard, Order, PodExec, SetView, prepared};
+use crate::controller::SetView;
+use crate::mutex::Mutex;
+use crate::ops::cluster::{self, Cluster};
+use crate::ops::failure::Failure;
+use crate::ops::runner::{Runner, refused};
+use crate::ops::set::Set;
+use crate::ops::signals::Signals;
 use printer::Printer;
 use report::{Done, End};
 
@@ -83,14 +77,10 @@ pub(super) struct Args {
     installation: String,
 }
 
-fn refused(refused: Refused) -> Failure {
-    Failure::of(refused.is_usage(), refused)
-}
-
 /// Returns the exit code.
 pub(super) fn run(args: &Args, connection: &Connection) -> Result<u8, Failure> {
-    cluster::run(connection, async |cluster| {
-        let mut caller = Caller::new(args, cluster).await?;
+    connection.run(async |cluster| {
+        let mut caller = Caller::new(args, &cluster).await?;
         let ordinals = caller.pods().await?;
         if args.dry_run {
             return caller.rehearse(&ordinals).await;
@@ -103,62 +93,36 @@ pub(super) fn run(args: &Args, connection: &Connection) -> Result<u8, Failure> {
     })
 }
 
-/// Runs a hook in the pods of its target without printing its output, and returns the exit code.
-pub(super) async fn quietly(cluster: Cluster, namespace: &str, set: &str, hook: &str, installation: &str) -> Result<u8, Failure> {
-    let (namespace, [set, name, installation]) = (Some(namespace.to_owned()), [set, hook, installation].map(str::to_owned));
-    let args = Args { set, name, pod: None, namespace, timeout: None, dry_run: false, output: Output::Json, installation };
-    let mut caller = Caller::new(&args, cluster).await?;
-    let ordinals = command::pods(caller.view.observed(), &caller.policy, &caller.command, None).map_err(refused)?;
-    let mut done = Vec::new();
-    let stopped = caller.run_all(&ordinals, &mut done).await?;
-    Ok(stopped.unwrap_or_else(|| done.last().map_or(1, Done::exit_code)))
-}
-
 /// The caller's request and everything that it needs.
 struct Caller<'a> {
     args: &'a Args,
-    cluster: Cluster,
-    namespace: String,
-    who: String,
-    /// How far the API server's clock is ahead of this machine's.
-    ahead: SignedDuration,
+    runner: Runner,
     view: SetView,
-    policy: Arc<Policy>,
     command: Command,
 }
 
 impl<'a> Caller<'a> {
-    async fn new(args: &'a Args, cluster: Cluster) -> Result<Self, Failure> {
+    async fn new(args: &'a Args, cluster: &Cluster) -> Result<Self, Failure> {
         let namespace = cluster.namespace_or_default(args.namespace.as_deref());
-        let view = look(&args.set, &cluster, &namespace).await?;
-        let policy = in_force(&view, &cluster, &namespace, &args.installation).await?;
-        let command = command::find(&policy, &args.name).map_err(refused)?;
-        let who = cluster.whoami().await;
-        let ahead = cluster.ahead().await;
-        Ok(Self { args, namespace, who, ahead, view, policy, command, cluster })
-    }
-
-    fn observed(&self) -> &Observed {
-        self.view.observed()
-    }
-
-    fn now(&self) -> Timestamp {
-        process::now().saturating_add(self.ahead).unwrap_or(Timestamp::MAX)
+        let runner = Runner::of(Set::open(cluster, &args.installation, &namespace, &args.set).await?).await?;
+        let mut command = command::find(&runner.policy, &args.name).map_err(refused)?;
+        command.hook.timeout = args.timeout.unwrap_or(command.hook.timeout);
+        Ok(Self { args, view: runner.set.observe().await?, runner, command })
     }
 
     /// Whether the command is a dump for which neither the user nor the policy has chosen among several pods.
     fn chooses_source(&self) -> bool {
-        let is_open = self.args.pod.is_none() && self.command.hook.target.is_none();
-        self.command.name == command::DUMP && is_open && self.observed().set.ordinals.len() > 1
+        self.args.pod.is_none() && command::has_alternatives(self.view.observed(), &self.command)
     }
 
     /// The ordinals of the pods in which the command runs. For a dump, they are alternatives.
     async fn pods(&self) -> Result<Vec<u32>, Failure> {
+        let (Runner { set, policy, .. }, observed) = (&self.runner, self.view.observed());
         if !self.chooses_source() {
-            return command::pods(self.observed(), &self.policy, &self.command, self.args.pod.as_deref()).map_err(refused);
+            return command::pods(observed, policy, &self.command, self.args.pod.as_deref()).map_err(refused);
         }
-        let state = ledger::read(&self.cluster, self.key()).await?.state;
-        let mut sources = command::dump_sources(self.observed(), &self.policy, &state, &self.asked()).map_err(refused)?;
+        let state = set.ledger().await?.state;
+        let mut sources = command::dump_sources(observed, policy, &state, &self.runner.asked(&self.command)).map_err(refused)?;
         if self.args.dry_run {
             sources.truncate(1);
         }
@@ -175,7 +139,7 @@ impl<'a> Caller<'a> {
             }
             if !done.is_empty() {
                 // Reads the pods again, because earlier runs may have taken long.
-                self.view = look(&self.args.set, &self.cluster, &self.namespace).await?;
+                self.view = self.runner.set.observe().await?;
             }
             let ended = self.carry_out(*ordinal, ordinals.len() > 1, &mut signals).await?;
             let goes_on = if are_alternatives { ended.has_declined() } else { ended.exit_code() == 0 };
@@ -188,114 +152,30 @@ impl<'a> Caller<'a> {
     }
 
     async fn carry_out(&self, ordinal: u32, is_one_of_several: bool, signals: &mut Signals) -> Result<Done, Failure> {
-        let (state, run_id) = self.claim(ordinal).await?;
-        let order = self.order(&state, &run_id)?;
-        let mut printer = Printer::new(self.args.output == Output::Table, &self.command.name, &order, is_one_of_several);
-        let end = wait::wait(&PodExec::new(self.cluster.client.clone()), &order, &mut printer, signals).await;
+        let (observed, is_streamed) = (self.view.observed(), self.args.output == Output::Table);
+        let (mut order, ()) = self.runner.claim(observed, ordinal, &self.command, |_| Ok(())).await?;
+        (order.request.stream, order.request.raw) = (is_streamed, is_streamed);
+        let printer = Mutex::new(Printer::new(is_streamed, &self.command.name, &order, is_one_of_several));
+        let end = tokio::select! {
+            ended = self.runner.wait(&order, &printer) => ended.map_or_else(End::Lost, End::Ended),
+            number = signals.recv() => End::Interrupted(number),
+        };
         let closed = match &end {
-            End::Ended(outcome) => self.close(&run_id, outcome).await,
+            End::Ended(outcome) => self.runner.close(observed, &order, outcome, |_| ()).await,
             End::Lost(_) | End::Interrupted(_) => Ok(false),
         };
-        let damage = printer.end(&end);
+        let damage = printer.lock().end(&end);
         let done = Done { order, end, damage };
         report::complain(self, &done, &closed);
         Ok(done)
     }
 
-    fn asked(&self) -> Asked<'_> {
-        Asked { command: &self.command, who: &self.who, timeout: self.args.timeout, now: self.now() }
-    }
-
-    /// Records the run in the ledger before it starts.
-    async fn claim(&self, ordinal: u32) -> Result<(State, String), Failure> {
-        let claim = |ledger: &mut Ledger| self.claimed(ledger, ordinal);
-        let (ledger, run_id) = change(&self.cluster, self.key(), false, claim).await?;
-        Ok((ledger.state, run_id))
-    }
-
-    /// Adds the run to the ledger, and returns its ID.
-    fn claimed(&self, ledger: &mut Ledger, ordinal: u32) -> Result<String, Failure> {
-        let step = command::claim(self.observed(), &self.policy, &ledger.state, ordinal, &self.asked()).map_err(refused)?;
-        step.apply(ledger);
-        Ok(step.starts().unwrap_or_default().to_owned())
-    }
-
-    /// The namespace, name and UID of the StatefulSet.
-    fn key(&self) -> (&str, &str, &str) {
-        (&self.namespace, &self.args.set, &self.observed().set.uid)
-    }
-
-    fn order(&self, state: &State, run_id: &str) -> Result<Order, Failure> {
-        let order = prepared(self.observed(), &self.policy, state, run_id, &self.command.hook);
-        let mut order = order.ok_or_else(|| refused(Refused::NotThere(run_id.to_owned())))?;
-        order.request.stream = self.args.output == Output::Table;
-        order.request.raw = order.request.stream;
-        Ok(order)
-    }
-
-    /// Records the outcome in the ledger, unless the controller has already done so. Returns whether the controller recreates the pod because of it.
-    async fn close(&self, run_id: &str, outcome: &Outcome) -> Result<bool, Failure> {
-        let close = |ledger: &mut Ledger| {
-            let step = command::close(self.observed(), &self.policy, &ledger.state, run_id, outcome, self.now());
-            step.iter().for_each(|step| step.apply(ledger));
-            Ok(matches!(step, Some(Step::Proceed { .. })))
-        };
-        change(&self.cluster, self.key(), false, close).await.map(|(_, recreates)| recreates)
-    }
-
     /// Shows what would run and where, or why it cannot.
     async fn rehearse(&self, ordinals: &[u32]) -> Result<u8, Failure> {
-        let mut orders = Vec::new();
-        let present = ledger::read(&self.cluster, self.key()).await?;
-        for ordinal in ordinals {
-            let mut ledger = present.clone();
-            let run_id = self.claimed(&mut ledger, *ordinal)?;
-            orders.push(self.order(&ledger.state, &run_id)?);
-        }
-        report::rehearsed(self, &orders)?;
+        let ledger = self.runner.set.ledger().await?;
+        let plan = |ordinal: &u32| self.runner.plan(self.view.observed(), &mut ledger.clone(), *ordinal, &self.command);
+        report::rehearsed(self, &ordinals.iter().map(plan).collect::<Result<Vec<_>, _>>()?)?;
         Ok(0)
-    }
-}
-
-/// The current state of the StatefulSet. Fails if the namespace is not enabled.
-pub(super) async fn look(name: &str, cluster: &Cluster, namespace: &str) -> Result<SetView, Failure> {
-    let found = cluster.namespace(namespace).await?;
-    if !found.enabled {
-        return Err(format!(
-            "namespace {namespace} is not enabled, so nothing can be run there: enable it with `guardian enable {namespace}`"
-        )
-        .into());
-    }
-    let set: Value = cluster.set(namespace, name).await?;
-    let pods = cluster.guarded_pods(namespace).await?;
-    let claims = match cluster.claims(namespace).await {
-        Err(error) if error.code() == Some(403) => {
-            say!("guardian: GUARDIAN_DATA, GUARDIAN_CLUSTER and the peers are not known to the hook: {error}");
-            Vec::new()
-        }
-        claims => claims?,
-    };
-    let view = SetView::of(namespace, found.hold.as_deref(), &set, pods, claims);
-    let what = format!("the API server's response for StatefulSet {name} and its pods");
-    view.map_err(|error| format!("{what} cannot be read: {error}").into())
-}
-
-/// The policy that guards it.
-pub(super) async fn in_force(
-    view: &SetView,
-    cluster: &Cluster,
-    namespace: &str,
-    installation: &str,
-) -> Result<Arc<Policy>, Failure> {
-    let approvals = cluster.known_approvals(installation).await?;
-    let (policies, _) = cluster.stored_policies(namespace, approvals).await?;
-    match view.guard(&policies) {
-        Guard::Policy(policy, _) => Ok(policy),
-        Guard::NoPolicy => {
-            let set = &view.observed().set.name;
-            Err(format!("no policy guards StatefulSet {set}: `guardian status` shows which StatefulSets are guarded").into())
-        }
-        Guard::Held(_, why) => Err(why.into()),
     }
 }
 

@@ -10,10 +10,10 @@ use kube::api::{Patch, PatchParams};
 use serde_json::json;
 use tokio::time::sleep;
 
-use super::cluster::{self, Cluster, call};
-use super::failure::Failure;
-use super::ledger;
 use crate::managers;
+use crate::ops::cluster::{self, Cluster, call};
+use crate::ops::failure::Failure;
+use crate::ops::ledger;
 
 /// Pause between two looks at a StatefulSet.
 pub(super) const LOOK: Duration = Duration::from_secs(1);

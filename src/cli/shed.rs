@@ -10,10 +10,10 @@ use kube::runtime::wait::{self, Condition, await_condition};
 use kube::{Api, ResourceExt as _};
 use serde_json::json;
 
-use super::cluster::{self, call};
 use super::connection::Connection;
-use super::failure::Failure;
-use super::process;
+use crate::ops::cluster::call;
+use crate::ops::failure::Failure;
+use crate::ops::now;
 use crate::{errors, known};
 
 /// Time limit for the controller to follow the request. It usually takes a tenth of a second.
@@ -52,7 +52,7 @@ pub(super) struct Args {
 }
 
 pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
-    cluster::run(connection, async |cluster| {
+    connection.run(async |cluster| {
         let namespace = cluster.namespace_or_default(args.namespace.as_deref());
         let pods: Api<Pod> = cluster.api(&namespace);
         let found = call(format!("read the pod {} in {namespace}", args.pod), pods.get_opt(&args.pod)).await?;
@@ -63,7 +63,7 @@ pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
         }
         // The API server's clock counts: with a local clock that is an hour behind, a short time would already be over.
         let until = match args.time {
-            Some(time) => (process::now() + cluster.ahead().await).checked_add(time).ok(),
+            Some(time) => (now() + cluster.ahead().await).checked_add(time).ok(),
             None => None,
         };
         let request = until.map(|until| format!("{until} {}", args.because).trim_end().to_owned());

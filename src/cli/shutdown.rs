@@ -5,12 +5,13 @@ use guardian_core::ledger::{Ledger, State, Verdict};
 use guardian_core::{reason, retention};
 use serde_json::Value;
 
-use super::cluster::{self, Cluster, dry};
 use super::confirm::confirm;
 use super::connection::Connection;
-use super::failure::Failure;
-use super::ledger::{self, change, decision};
-use super::scale::{self, LOOK, Progress, Selection};
+use super::scale::Progress;
+use super::scale::{self, LOOK, Selection};
+use crate::ops::cluster::{Cluster, dry};
+use crate::ops::failure::Failure;
+use crate::ops::ledger::{self, change, decision};
 
 /// Name of the scenario and of its hook.
 const SHUTDOWN: &str = "shutdown";
@@ -44,7 +45,7 @@ pub(super) struct Args {
 }
 
 pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
-    cluster::run(connection, async |cluster| {
+    connection.run(async |cluster| {
         let namespace = cluster.namespace_or_default(args.selection.namespace.as_deref());
         let sets = args.selection.names(&cluster, &namespace).await?;
         if !args.lose_data {

@@ -8,15 +8,15 @@ use guardian_core::names;
 use serde_json::json;
 use tokio::time::sleep;
 
-use super::cluster::{self, Cluster};
 use super::connection::Connection;
-use super::failure::Failure;
-use super::ledger::{self, change};
-use super::process;
-use super::run::{in_force, look};
 use super::scale::LOOK;
 use super::table::{self, Output, Report, or_dash};
 use crate::known::{of_snapshot, time};
+use crate::ops::cluster::{self, Cluster};
+use crate::ops::failure::Failure;
+use crate::ops::ledger::{self, change};
+use crate::ops::now;
+use crate::ops::set::Set;
 
 /// Take snapshots of a StatefulSet's volumes
 ///
@@ -59,12 +59,13 @@ pub(super) struct Args {
 }
 
 pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
-    cluster::run(connection, async |cluster| {
+    connection.run(async |cluster| {
         let namespace = cluster.namespace_or_default(args.namespace.as_deref());
-        let view = look(&args.set, &cluster, &namespace).await?;
-        let policy = in_force(&view, &cluster, &namespace, &args.report.installation).await?;
+        let set = Set::open(&cluster, &args.report.installation, &namespace, &args.set).await?;
+        let view = set.observe().await?;
+        let policy = set.policy(&view).await?;
         let (observed, freezes) = (view.observed(), policy.hooks.freeze.is_some());
-        let asked = process::now().saturating_add(cluster.ahead().await).unwrap_or(process::now());
+        let asked = now().saturating_add(cluster.ahead().await).unwrap_or(now());
         let who = cluster.whoami().await;
         let snapshot = Snapshot {
             name: Snapshot::name_at(asked),

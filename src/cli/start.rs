@@ -5,12 +5,13 @@ use std::collections::BTreeSet;
 use guardian_core::ledger::{Ledger, Verdict};
 use guardian_core::{kubernetes, reason};
 
-use super::cluster::{self, Cluster, dry};
 use super::confirm::confirm;
 use super::connection::Connection;
-use super::failure::Failure;
-use super::ledger::{self, change, decision};
-use super::scale::{self, Progress, Selection};
+use super::scale::Progress;
+use super::scale::{self, Selection};
+use crate::ops::cluster::{Cluster, dry};
+use crate::ops::failure::Failure;
+use crate::ops::ledger::{self, change, decision};
 
 /// Start StatefulSets after a shutdown, or start a cluster that waits for a lost member
 ///
@@ -41,7 +42,7 @@ pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
     if args.selection.sets.len() > 1 && !args.without.is_empty() {
         return Err(Failure::usage("--without is about the pods of one StatefulSet: name only that one"));
     }
-    cluster::run(connection, async |cluster| {
+    connection.run(async |cluster| {
         let namespace = cluster.namespace_or_default(args.selection.namespace.as_deref());
         for set in args.selection.names(&cluster, &namespace).await? {
             args.start(&cluster, &namespace, &set).await?;

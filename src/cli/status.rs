@@ -13,12 +13,14 @@ use kube::ResourceExt as _;
 use serde_json::{Value, json};
 
 use super::check;
-use super::cluster::{self, Cluster, Progress};
 use super::connection::Connection;
-use super::failure::Failure;
-use super::process;
-use super::table::{self, Report, or_dash, printable};
+use super::table::{self, Report, or_dash};
 use crate::known::{self, Member, Namespace, Run, Set, StoredLedger, Task};
+use crate::ops::cluster::{self, Cluster};
+use crate::ops::failure::Failure;
+use crate::ops::messages::Progress;
+use crate::ops::messages::printable;
+use crate::ops::now;
 
 /// Show the state of StatefulSets and their pods
 ///
@@ -56,7 +58,7 @@ pub(super) struct Args {
 type Found = (Vec<Set>, Vec<String>);
 
 pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
-    let (sets, problems) = cluster::run(connection, async |cluster| look(args, &cluster).await)?;
+    let (sets, problems) = connection.run(async |cluster| look(args, &cluster).await)?;
     Ok(args.report.output.print(|out| text(out, args.set.is_some(), &sets, &problems), || document(&sets, &problems))?)
 }
 
@@ -161,11 +163,11 @@ fn details(out: &mut impl Write, set: &Set) -> io::Result<()> {
     let members = set.members(&operations);
     section(out, ["POD", "READY", "ROLE", "RESTARTS", "IN PROGRESS"], members.iter().map(pod_cells))?;
     let headings = ["TASK", "SCHEDULE", "LAST SUCCESS", "NEXT RUN", "LAST RUN", "VERDICT", "MESSAGE"];
-    section(out, headings, set.tasks(process::now()).iter().map(task_cells))?;
+    section(out, headings, set.tasks(now()).iter().map(task_cells))?;
     section(
         out,
         ["BACKUPS", "SCHEDULE", "LAST SUCCESS", "AGE", "VERDICT", "MESSAGE"],
-        set.backups(process::now()).iter().map(backup_cells),
+        set.backups(now()).iter().map(backup_cells),
     )?;
     section(out, ["LAST SNAPSHOT", "REQUESTED", "VOLUMES", "FROZEN", "PROBLEMS"], set.snapshot().map(snapshot_cells))?;
     let restart = set.last_restart().map(|(at, pod, data)| [known::time(at), pod.to_owned(), data.to_owned()]);
@@ -188,7 +190,7 @@ fn section<const N: usize>(
 }
 
 fn document(sets: &[Set], problems: &[String]) -> Value {
-    json!({"sets": sets.iter().map(|set| set.document(process::now())).collect::<Vec<_>>(), "problems": problems})
+    json!({"sets": sets.iter().map(|set| set.document(now())).collect::<Vec<_>>(), "problems": problems})
 }
 
 fn cells(set: &Set) -> [String; 9] {
@@ -209,7 +211,7 @@ fn cells(set: &Set) -> [String; 9] {
             let outcome = known::outcome(last).map(|outcome| format!(", {outcome}")).unwrap_or_default();
             format!("{} {} {}{outcome}", known::time(last.at), last.pod, last.reason)
         })),
-        because.chain(set.troubles()).chain(set.overdue_backups(process::now())).collect::<Vec<_>>().join("; "),
+        because.chain(set.troubles()).chain(set.overdue_backups(now())).collect::<Vec<_>>().join("; "),
     ]
 }
 
@@ -243,7 +245,7 @@ fn task_cells(task: &Task<'_>) -> [String; 7] {
 /// Backup or proof, its schedule, when it last succeeded and how long ago, and its last run.
 fn backup_cells(job: &Task<'_>) -> [String; 6] {
     let [name, schedule, succeeded, _, _, verdict, message] = task_cells(job);
-    let age = job.tick.succeeded.map(|at| known::age(at, process::now()));
+    let age = job.tick.succeeded.map(|at| known::age(at, now()));
     [name, or_dash(Some(schedule).filter(|schedule| !schedule.is_empty())), succeeded, or_dash(age), verdict, message]
 }
 

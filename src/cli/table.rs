@@ -5,8 +5,10 @@ use std::io::{self, StdoutLock, Write};
 use anstream::AutoStream;
 use serde_json::Value;
 
-use super::diff;
-use super::failure::Failure;
+use crate::ops::failure::Failure;
+use crate::ops::manifests;
+use crate::ops::messages::printable;
+use crate::ops::yaml;
 
 /// Output format, the same for all commands.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
@@ -56,15 +58,16 @@ impl Output {
     /// Writes a document for scripts: as YAML if requested, otherwise as JSON.
     pub(super) fn document(self, out: &mut impl Write, document: &Value) -> io::Result<()> {
         match self {
-            Self::Yaml => write!(out, "{}", diff::yaml(document)?),
+            Self::Yaml => write!(out, "{}", yaml::text(document)?),
             Self::Json | Self::Table => writeln!(out, "{document:#}"),
         }
     }
 }
 
-/// Replaces control characters, which a terminal would execute. Much of the shown text was written by others.
-pub(super) fn printable(text: &str) -> String {
-    text.chars().map(|c| if c.is_control() { ' ' } else { c }).collect()
+/// Prints objects for `kubectl apply`.
+pub(super) fn print_manifests(objects: &[Value]) -> io::Result<()> {
+    let mut out = AutoStream::auto(io::stdout().lock());
+    objects.iter().try_for_each(|object| write!(out, "---\n{}", yaml::text(&manifests::stored(object))?))
 }
 
 /// A cell that may be empty.

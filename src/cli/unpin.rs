@@ -4,26 +4,23 @@ use std::time::Duration;
 
 use guardian_core::kubernetes::{self, sends_to, texts};
 use guardian_core::names;
-use guardian_core::pinned::{self, Pin, Selector};
+use guardian_core::pinned::Pin;
 use k8s_openapi::api::core::v1::{Pod, Service};
 use kube::ResourceExt as _;
 use kube::api::ListParams;
 use serde_json::Value;
 
-use super::cluster::{Cluster, dry};
-use super::failure::Failure;
-use super::run;
+use crate::ops::cluster::{Cluster, dry};
+use crate::ops::failure::Failure;
+use crate::ops::pinned::{moved_back, selector};
+use crate::ops::runner::Runner;
+use crate::ops::set::Set;
 
 /// How often, and at which interval, the first pod is checked for its role label after a switchover.
 const LOOKS: u32 = 60;
 const MOMENT: Duration = Duration::from_millis(500);
 /// The hook chooses the successor, and passes over the first pod while that lags.
 const SWITCHOVERS: u32 = 2;
-
-/// The merge patch that restores a Service. `None` if the guardian has not moved it.
-pub(super) fn patch(service: &Service) -> Option<Value> {
-    Some(pinned::to_pod(&selector(service), service.annotations().get(names::PINNED)?))
-}
 
 /// Runs `switchover` where a restored Service would lead to a replica. If the first pod does not become the primary, that is an
 /// error, or a warning with `yes`.
@@ -35,7 +32,7 @@ pub(super) async fn hand_back(
     yes: bool,
 ) -> Result<(), Failure> {
     let services: Vec<Service> = cluster.list("Services", namespace, &ListParams::default()).await?;
-    if services.iter().all(|service| patch(service).is_none()) {
+    if services.iter().all(|service| moved_back(service).is_none()) {
         return Ok(());
     }
     let sets = cluster.sets(namespace).await?;
@@ -63,10 +60,6 @@ pub(super) async fn hand_back(
     Ok(())
 }
 
-fn selector(service: &Service) -> Selector {
-    service.spec.as_ref().and_then(|spec| spec.selector.clone()).unwrap_or_default()
-}
-
 /// A Service that selects a role in place of a pod.
 struct Moved {
     service: String,
@@ -90,8 +83,11 @@ impl Moved {
     /// Whether `switchover` has made the first pod the primary.
     async fn switch_back(&self, cluster: &Cluster, namespace: &str, installation: &str) -> Result<bool, Failure> {
         for _ in 0..SWITCHOVERS {
-            let code = run::quietly(cluster.clone(), namespace, &self.set, "switchover", installation).await;
-            if !matches!(code.inspect_err(|error| say!("guardian: {error}")), Ok(0)) {
+            let run = async {
+                Runner::of(Set::open(cluster, installation, namespace, &self.set).await?).await?.run_quietly("switchover").await
+            };
+            if let Err(error) = run.await {
+                say!("guardian: {error}");
                 break;
             }
             if self.gets_role(cluster, namespace).await? {

@@ -6,13 +6,14 @@ use guardian_core::kubernetes::{self, StatefulSet};
 use guardian_core::ledger::{Ledger, State, Verdict};
 use guardian_core::reason;
 
-use super::cluster::{self, Cluster, dry};
 use super::connection::Connection;
-use super::failure::Failure;
-use super::ledger::{change, decision};
-use super::scale::{self, Progress};
+use super::scale::Progress;
+use super::scale::{self};
 use super::status;
 use crate::known::Set;
+use crate::ops::cluster::{self, Cluster, dry};
+use crate::ops::failure::Failure;
+use crate::ops::ledger::{change, decision};
 
 /// Pause, resume, approve, roll back or wait for a guarded update
 ///
@@ -67,7 +68,7 @@ enum Action {
 }
 
 pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
-    cluster::run(connection, async |cluster| {
+    connection.run(async |cluster| {
         let namespace = cluster.namespace_or_default(args.namespace.as_deref());
         if (args.recreate || args.first.is_some()) && !matches!(args.action, Action::Resume | Action::Approve) {
             return Err("--first and --recreate are for `guardian update resume` and `approve`".into());

@@ -10,8 +10,9 @@ use prometheus::Registry;
 use tokio_util::sync::CancellationToken;
 
 use super::connection::Connection;
-use super::failure::Failure;
 use super::process::{self, Flags, Probes, Retries};
+use crate::ops::failure::Failure;
+use crate::ops::now;
 use crate::server::clients::Clients;
 use crate::server::tls::{self, Certificates, Oldest};
 use crate::server::{self, Bounds, probe::Probe};
@@ -71,7 +72,7 @@ async fn serve(client: kube::Client, args: &Args, shutdown: CancellationToken) -
     let store = Store::new(client, &args.flags.installation, &registry)?;
     let audit = Audit::start(std::io::stdout(), &registry)?;
     let settings = Settings { image: args.image.clone() };
-    let handler = Arc::new(Webhook::new(Arc::clone(&paths), Arc::clone(&store), settings, audit, process::now, &registry)?);
+    let handler = Arc::new(Webhook::new(Arc::clone(&paths), Arc::clone(&store), settings, audit, now, &registry)?);
 
     let name = args.server_name.clone().unwrap_or_else(|| format!("guardian-webhook.{}.svc", args.flags.installation));
     let certificates = Certificates::new(&args.certificates, &[name], &registry)?;
@@ -86,7 +87,7 @@ async fn serve(client: kube::Client, args: &Args, shutdown: CancellationToken) -
         let (clients, paths) = (clients.clone(), Arc::clone(&paths));
         Probe::new(registry.clone())
             .check("store", move || store.ready())
-            .check("certificate", move || certificates.ready(process::now()))
+            .check("certificate", move || certificates.ready(now()))
             .check("paths", move || paths.ready())
             .check("clients", move || clients.as_ref().map_or(Ok(()), |clients| clients.ready()))
             .check("running", move || if shutdown.is_cancelled() { Err("shutting down".to_owned()) } else { Ok(()) })
@@ -110,8 +111,8 @@ async fn serve(client: kube::Client, args: &Args, shutdown: CancellationToken) -
         stop.run_until_cancelled(paths.learn()),
         stop.run_until_cancelled(configured.watch()),
         stop.run_until_cancelled(store.watch()),
-        stop.run_until_cancelled(store.sweep(process::now)),
-        stop.run_until_cancelled(certificates.watch(tls::POLL, process::now)),
+        stop.run_until_cancelled(store.sweep(now)),
+        stop.run_until_cancelled(certificates.watch(tls::POLL, now)),
         server::serve(listener, tls, handler, Bounds::default(), metrics, stop.clone()),
         probes.serve(probe, stop.clone()),
     );

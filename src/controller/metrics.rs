@@ -43,6 +43,8 @@ pub(super) struct Metrics {
     /// By step.
     backup_succeeded: OfSets,
     backup_overdue: OfSets,
+    /// By problem.
+    backup_problems: OfSets,
     /// By hook.
     failures: OfSets,
     guarded: OfSets,
@@ -166,6 +168,12 @@ impl Metrics {
                 GAUGE,
                 &["step"],
             )?,
+            backup_problems: of_sets(
+                "guardian_backup_problem",
+                "1 while backups suggest a loss of data, a restore is incomplete, or retention or the repository's check has failed",
+                GAUGE,
+                &["problem"],
+            )?,
             failures: of_sets(
                 "guardian_hook_failed_timestamp_seconds",
                 "When a hook last failed for good in a pod in which it has not succeeded since",
@@ -227,6 +235,7 @@ impl Metrics {
         let overdue = |(task, tick): (&'s String, &'s TaskRun)| Some(([task.as_str()], tick.overdue()?.as_second()));
         self.overdue.show(set, state.ticks.iter().filter_map(overdue));
         self.backup_overdue.show(set, state.backups.iter().filter_map(overdue));
+        self.backup_problems.show(set, state.backup_problems().map(|problem| ([problem], 1)));
     }
 
     /// Sets the latest failures of a StatefulSet according to its history, which a new leader knows too.
@@ -255,6 +264,7 @@ impl Metrics {
             &self.overdue,
             &self.backup_succeeded,
             &self.backup_overdue,
+            &self.backup_problems,
             &self.guarded,
         ] {
             gauges.forget(set);

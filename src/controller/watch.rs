@@ -10,6 +10,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use futures::channel::mpsc;
 use futures::stream::BoxStream;
 use futures::{Stream, StreamExt as _, TryStreamExt as _, future, stream};
+use guardian_core::backup::announcement::{self, Announcement};
 use guardian_core::lifecycle::{self, Departed, Observed};
 use guardian_core::names;
 use jiff::Timestamp;
@@ -46,6 +47,7 @@ pub(super) struct Cluster {
     claims: Store<Claim>,
     budgets: Store<Budget>,
     services: Store<Service>,
+    announcements: Store<ConfigMap>,
     nodes: Store<Node>,
     namespaces: Store<Namespace>,
     policies: Mutex<WatchedPolicies>,
@@ -73,6 +75,7 @@ pub(super) struct Writers {
     claims: Writer<Claim>,
     budgets: Writer<Budget>,
     services: Writer<Service>,
+    announcements: Writer<ConfigMap>,
     nodes: Writer<Node>,
     namespaces: Writer<Namespace>,
 }
@@ -89,6 +92,7 @@ impl Cluster {
             claims: writers.claims.as_reader(),
             budgets: writers.budgets.as_reader(),
             services: writers.services.as_reader(),
+            announcements: writers.announcements.as_reader(),
             nodes: writers.nodes.as_reader(),
             namespaces: writers.namespaces.as_reader(),
             policies: Mutex::new(policies),
@@ -166,6 +170,14 @@ impl Cluster {
         let services = events(Api::<Service>::all(client.clone()), all()).modify(Service::slim);
         let services = keep(services, writers.services, "Services", |service| service.metadata.namespace.clone());
 
+        // Nothing waits until they are listed, because a missing one changes nothing.
+        let announcements = events(Api::<ConfigMap>::all(client.clone()), labelled(announcement::LABEL));
+        let announcements = announcements.modify(|map| {
+            (map.metadata.managed_fields, map.metadata.annotations, map.binary_data) = (None, None, None);
+            map.data.iter_mut().for_each(Announcement::keep_known);
+        });
+        let announcements = keep(announcements, writers.announcements, "schedules of backups", announced_set);
+
         // 0.4 kB each. Nothing waits until they are listed, and a change of a node triggers no reconciliation: a pod that should have stopped
         // is checked repeatedly anyway.
         let seen = Arc::clone(&self);
@@ -189,7 +201,7 @@ impl Cluster {
 
         let whole = stream::select_all([namespaces, budgets, services, policies.boxed(), approvals.boxed()]);
         let whole = whole.flat_map(move |namespace| stream::iter(self.sets_of(&namespace)));
-        stream::select_all([sets, pods, claims.boxed(), waiting, nodes, whole.boxed()])
+        stream::select_all([sets, pods, claims.boxed(), waiting, announcements, nodes, whole.boxed()])
     }
 
     /// A StatefulSet with its pods and runs. `None` if its namespace is not enabled or there is nothing to do.
@@ -232,12 +244,19 @@ impl Cluster {
             scale_in: waiting.iter().find_map(|lease| hand_over::scale_in(lease, &observed.uid, set.metadata.generation)),
             budgets: budgets.filter_map(|budget| budget.observed(set)).collect(),
             services: self.services(set, observed.serves),
+            announcement: self.announcement(&key),
             running,
             ends,
             namespace: key.namespace,
             set: observed,
             ..Observed::default()
         })
+    }
+
+    /// When the backups of a StatefulSet are due, if their manifests say so.
+    fn announcement(&self, set: &SetKey) -> Option<Announcement> {
+        let maps = announcement::names(&set.name).map(|name| self.announcements.get(&set.beside(&name)));
+        Announcement::read(maps.iter().flatten().filter_map(|map| map.data.as_ref()))
     }
 
     /// The Services that select pods of a StatefulSet, and those that ask for the label `serving` and select none at all. `serves`: whether its pods have the
@@ -368,6 +387,11 @@ impl Cluster {
         self.policies_listed.send_modify(|(_, approvals)| *approvals |= complete);
         concerned
     }
+}
+
+fn announced_set(map: &ConfigMap) -> Option<SetKey> {
+    let name = announcement::set_of(map.metadata.name.as_ref()?)?.to_owned();
+    Some(SetKey { namespace: map.metadata.namespace.clone()?, name })
 }
 
 /// Keeps a store up to date, and yields what each change affects.

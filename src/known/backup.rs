@@ -23,6 +23,20 @@ impl Set {
         overdue.map(|(step, since)| format!("the {step} is overdue since {}", time(since))).collect()
     }
 
+    /// What backups and restores have found wrong with the data.
+    pub(crate) fn doubts_about_data(&self) -> Vec<String> {
+        let Some(state) = self.ledger().map(|ledger| &ledger.state) else { return Vec::new() };
+        let (namespace, set) = (&self.namespace.name, &self.object.name);
+        let loss = state.content.suspicion.iter().map(|suspicion| suspicion.advice(namespace, set));
+        loss.chain(state.failed_load().map(|load| load.advice(namespace, set))).collect()
+    }
+
+    pub(super) fn outdated_cron_jobs(&self) -> Option<String> {
+        let advice =
+            "an older guardian has written the CronJobs of its backups: repeat `guardian backup schedule`, and apply the output";
+        self.ledger()?.state.has_outdated_cron_jobs().then(|| advice.to_owned())
+    }
+
     pub(super) fn failed_backups(&self) -> impl Iterator<Item = String> {
         self.backup_steps().filter(|(_, run)| run.failed).map(|(step, _)| format!("the last {step} has failed"))
     }

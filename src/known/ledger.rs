@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use guardian_core::ledger::{Episode, Ledger, Record, State, Verdict};
+use guardian_core::lifecycle::command::DUMP;
 use guardian_core::policy::HookKind;
 use guardian_core::reason::Start;
 use k8s_openapi::api::core::v1::ConfigMap;
@@ -32,7 +33,8 @@ impl StoredLedger {
     /// Whether a hook has failed, and what it was to do has been done since. A task on a schedule runs in any pod.
     pub(super) fn is_made_good(&self, failed: &Record) -> bool {
         let is_scheduled = failed.hook.strip_prefix("tasks.").is_some_and(|task| self.state.ticks.contains_key(task));
-        let is_later = |record: &&Record| record.at > failed.at && (is_scheduled || record.pod == failed.pod);
+        let is_later =
+            |record: &&Record| record.at > failed.at && (is_scheduled || failed.hook == DUMP || record.pod == failed.pod);
         let mut later = self.records.iter().filter(is_later).filter(|record| record.verdict == Verdict::Succeeded);
         failed.verdict == Verdict::Failed && later.any(|record| HookKind::makes_good(&record.hook, &failed.hook))
     }

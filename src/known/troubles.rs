@@ -17,9 +17,9 @@ impl Set {
     pub(crate) fn troubles(&self) -> Vec<String> {
         let stuck = self.pods.iter().filter_map(|pod| self.stuck(pod));
         let mut all: Vec<String> = self
-            .no_writes()
-            .cloned()
+            .doubts_about_data()
             .into_iter()
+            .chain(self.no_writes().cloned())
             .chain(self.not_created())
             .chain(self.vacant_role())
             .chain(self.failed_hooks())
@@ -27,6 +27,7 @@ impl Set {
             .chain(self.failed_backups())
             .chain(stuck)
             .chain(self.out_of_services())
+            .chain(self.outdated_cron_jobs())
             .collect();
         if all.len() > MOST {
             let more = all.split_off(MOST - 1).len();
@@ -92,7 +93,9 @@ impl Set {
             last.insert((&record.pod_uid, &record.hook), record);
         }
         // A `preStop` is over: the pod has started again, or is gone.
-        let is_there = |record: &&Record| record.hook != "preStop" && self.pods.iter().any(|pod| pod.uid == record.pod_uid);
+        // A refused `load` is no problem, and one that has changed the database is reported with its remedy.
+        let is_over = |record: &Record| ["preStop", "tasks.load"].contains(&record.hook.as_str());
+        let is_there = |record: &&Record| !is_over(record) && self.pods.iter().any(|pod| pod.uid == record.pod_uid);
         let is_made_good = |record: &Record| self.ledger().is_some_and(|ledger| ledger.is_made_good(record));
         let failed =
             last.into_values().filter(|record| record.verdict == Verdict::Failed && !is_made_good(record)).filter(is_there);

@@ -57,6 +57,7 @@ impl Stage {
             timeout_ms: 60_000,
             stream: true,
             raw: false,
+            ends_with_client: false,
             undo: None,
             undo_timeout_ms: None,
         };

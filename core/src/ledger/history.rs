@@ -89,7 +89,11 @@ pub fn failures<R: Borrow<Record>>(records: impl IntoIterator<Item = R>) -> impl
         let record = found.borrow();
         match record.verdict {
             Verdict::Failed => drop(failed.insert((record.pod.clone(), record.hook.clone()), found)),
-            Verdict::Succeeded => failed.retain(|(pod, hook), _| *pod != record.pod || !HookKind::makes_good(&record.hook, hook)),
+            Verdict::Succeeded => {
+                // A dump is as good from one pod as from another.
+                let is_elsewhere = |pod: &String| *pod != record.pod && record.hook != super::names::DUMP;
+                failed.retain(|(pod, hook), _| is_elsewhere(pod) || !HookKind::makes_good(&record.hook, hook));
+            }
             _ => {}
         }
     }

@@ -19,6 +19,8 @@ pub(crate) const RESTART: &str = "restart";
 
 /// The task that writes a dump to its standard output.
 pub(crate) const DUMP: &str = "tasks.dump";
+/// The task that reads a dump from its standard input.
+pub(crate) const LOAD: &str = "tasks.load";
 /// The action that evicts a pod, where other episodes name a hook.
 pub(crate) const RECREATE: &str = "recreate";
 /// The hook that runs once the pod of a member that has left is gone.

@@ -4,7 +4,7 @@ mod tree;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::engine::{Engine, Kind, Setting};
+use super::engine::{Engine, Kind, Setting, Version};
 use super::problem::{PolicyError, Problem};
 use super::yaml::nearest;
 use crate::kubernetes::is_dns_label;
@@ -33,9 +33,15 @@ impl Origin {
     /// What each newer version corrects, as the end of a sentence about the policy.
     #[must_use]
     pub fn corrections(&self) -> Vec<String> {
-        let versions = Engine::find(self.engine).map(|engine| engine.card.versions.as_slice()).unwrap_or_default();
-        let newer = (1..).zip(versions).skip(self.version);
-        newer.map(|(n, version): (usize, _)| format!("lacks what {}@{n} corrects: {}", self.engine, version.corrects)).collect()
+        let engine = Engine::find(self.engine);
+        let versions = engine.map(|engine| engine.card.versions.as_slice()).unwrap_or_default();
+        // A CronJob keeps its image, and that guardian does not know a newer version.
+        let has_backups = engine.and_then(|engine| engine.data(self.version)).is_some_and(|data| data.contains_key("backup.sh"));
+        let first =
+            if has_backups { ". If it has backups, repeat `guardian backup schedule` before you change `from`" } else { "" };
+        let lacks =
+            |(n, version): (usize, &Version)| format!("lacks what {}@{n} corrects: {}{first}", self.engine, version.corrects);
+        (1..).zip(versions).skip(self.version).map(lacks).collect()
     }
 }
 

@@ -10,6 +10,7 @@
 //! | `limits`, `problem` | limits and defaults, and everything that can be wrong, with the messages |
 //! | `yaml`, `schema`, `parse` | text to typed document, the types of that document with their JSON Schema, document to [`Policy`] |
 //! | `engine`, `from` | the policies that come with the guardian, and how one that names them is written out |
+//! | `newest` | the newest built-in tasks, which a restore runs for every version |
 //! | `approval`, `in_force` | which contents are approved, and which revision of each policy is in force |
 //! | `opt_out` | how a StatefulSet is excluded |
 //! | `programs`, `template_revision` | all programs of a policy, and a digest of what it writes into pod templates |
@@ -22,6 +23,7 @@ mod hook;
 mod hooks;
 mod in_force;
 mod limits;
+mod newest;
 pub mod opt_out;
 mod parse;
 mod parts;
@@ -178,7 +180,13 @@ impl Policy {
         let (name, version) = self.engine()?;
         let engine = Engine::find(name)?;
         let harm = engine.card.versions.get(version.checked_sub(1)?)?.harm.as_ref()?;
-        Some(format!("{name}@{version} {harm}: write `from: {}`, then restart the pods", engine.newest()))
+        let newest = engine.newest();
+        Some(if self.tasks.contains_key(crate::backup::DUMP) {
+            // A CronJob keeps its image, and that guardian does not know a newer version.
+            format!("{name}@{version} {harm}: repeat `guardian backup schedule`, then write `from: {newest}`")
+        } else {
+            format!("{name}@{version} {harm}: write `from: {newest}`, then restart the pods")
+        })
     }
 
     /// The commands of `guardian drill`. The first versions of the built-in policies have none, so they get those of the newest version.

@@ -14,6 +14,7 @@ mod pinning;
 mod priority;
 mod rotation;
 mod upgrade;
+mod upgrade_of_backups;
 mod upgrade_with_from;
 mod volumes;
 mod writes;

@@ -165,7 +165,7 @@ async fn reads_from_only_if_it_is_written_out(ns: &Namespace) -> Outcome {
     }
     let file = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("{}.yaml", ns.name));
     // Later versions have keys that such a webhook does not know.
-    std::fs::write(&file, short.stdout.replace("from: redis@2", "from: redis@1"))
+    std::fs::write(&file, short.stdout.replace("from: redis@3", "from: redis@1"))
         .map_err(|error| Failure::Unexpected(error.to_string()))?;
     let long = guardian(&["explain", "--full", "-f", &file.display().to_string()]).await?.ok()?.stdout;
     ns.kubectl.with_input(&["apply", "--dry-run=server", "-f", "-"], &long).await?.ok().map(drop)

@@ -109,7 +109,7 @@ fn carry_out(home: &Home, env: &Environment, request: &Request, holds: bool) -> 
     };
     let output = match &undo {
         None if holds => Output::Held,
-        None if request.stream && request.raw => Output::Raw,
+        None if request.stream && request.raw => Output::Raw { ends_with_client: request.ends_with_client },
         None if request.stream => Output::Streamed,
         _ => Output::Kept,
     };

@@ -61,7 +61,10 @@ pub(super) enum Output {
     /// To the tails, and to the client while the process runs ([`Stream`]).
     Streamed,
     /// Like `Streamed`, with standard output in large pieces that are not encoded.
-    Raw,
+    Raw {
+        /// Whether the process ends as soon as the client is gone.
+        ends_with_client: bool,
+    },
     /// Like `Streamed`, but the process ends as soon as the client lets it go or is gone.
     Held,
     /// To tails of limited size, only for the client: the process is killed if the client is gone ([`caller_is_gone`]).
@@ -109,6 +112,11 @@ pub(super) fn supervise(program: Result<Program, RunResult>, room: Option<FreeMe
             if output == Output::Held && !matches!(result, RunResult::Exited { .. } | RunResult::Signaled { .. }) {
                 child.ask_to_end();
             }
+            if result == RunResult::Interrupted && output == (Output::Raw { ends_with_client: true }) {
+                // A shell runs its trap only after its present command has ended.
+                let _ = kill_process_group(child.pid, Signal::TERM);
+                child.await_undoing();
+            }
             let daemons = child.daemons(&result, output);
             let survivors = kill_descendants(daemons.as_ref(), &earlier);
             child.drain();
@@ -122,7 +130,7 @@ pub(super) fn supervise(program: Result<Program, RunResult>, room: Option<FreeMe
 
 fn start(program: &Program, output: Output) -> Result<Child, RunResult> {
     let keeps = match output {
-        Output::Passed | Output::Kept | Output::Streamed | Output::Raw | Output::Held => {
+        Output::Passed | Output::Kept | Output::Streamed | Output::Raw { .. } | Output::Held => {
             [TailBuffer::default(), TailBuffer::default()]
         }
         Output::Asked { stdout, stderr } => [TailBuffer::last(stdout), TailBuffer::last(stderr)],
@@ -139,7 +147,7 @@ fn start(program: &Program, output: Output) -> Result<Child, RunResult> {
     let child = Child { passes: output == Output::Passed, ..Child::new(pid, [out, err], keeps) };
     Ok(match output {
         Output::Streamed => child.streamed(Stream::lossless()),
-        Output::Raw => Child { stream: Some(Stream::raw()), ..child },
+        Output::Raw { .. } => Child { stream: Some(Stream::raw()), ..child },
         Output::Held => child.streamed(Stream::of_hold()),
         _ => child,
     })
@@ -187,6 +195,10 @@ impl Child {
     /// Lets the process undo what it holds before it is killed.
     fn ask_to_end(&self) {
         let _ = kill_process(self.pid, Signal::TERM);
+        self.await_undoing();
+    }
+
+    fn await_undoing(&self) {
         if let Some(pidfd) = &self.pidfd {
             let _ = poll(&mut [PollFd::new(pidfd, PollFlags::IN)], Some(&timespec(UNDO_MS)));
             return;
@@ -201,7 +213,7 @@ impl Child {
     /// Waits until the process ends, its deadline has passed, or the client lets it go or is gone.
     fn attend(&mut self, deadline: u64, output: Output) -> RunResult {
         let asked = match output {
-            Output::Asked { .. } => Some(PollFlags::empty()),
+            Output::Asked { .. } | Output::Raw { ends_with_client: true } => Some(PollFlags::empty()),
             Output::Held => Some(PollFlags::IN),
             _ => None,
         };

@@ -167,6 +167,7 @@ pub fn request(run_id: &str, program: Program) -> Request {
         timeout_ms: PATIENCE_MS,
         stream: false,
         raw: false,
+        ends_with_client: false,
         undo: None,
         undo_timeout_ms: None,
     }

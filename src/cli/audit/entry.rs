@@ -4,8 +4,8 @@ use jiff::Timestamp;
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::super::cluster;
 use crate::known;
+use crate::ops::cluster;
 
 /// Selects decisions.
 #[derive(Clone, Debug, Default, clap::Args)]

@@ -12,9 +12,9 @@ use k8s_openapi::api::core::v1::Pod;
 use kube::Api;
 use kube::api::LogParams;
 
-use super::super::cluster::{self, Cluster};
-use super::super::failure::Failure;
 use super::entry::{self, Entry, Filter, Read};
+use crate::ops::cluster::{self, Cluster};
+use crate::ops::failure::Failure;
 
 /// Maximum length of a line in bytes. An audit line is shorter than 8 KiB: names of at most 253 bytes, a user of some hundred, and at most a
 /// dozen warnings of 200 bytes each. So a longer line is not one.
@@ -159,7 +159,7 @@ mod tests {
     use super::*;
 
     fn next(source: &mut Source) -> Option<Entry> {
-        cluster::runtime().unwrap().block_on(source.next(&Filter::default())).unwrap()
+        crate::cli::connection::runtime().unwrap().block_on(source.next(&Filter::default())).unwrap()
     }
 
     fn source(text: impl Into<Vec<u8>>) -> Source {

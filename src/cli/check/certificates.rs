@@ -5,9 +5,9 @@ use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject as _;
 use x509_parser::parse_x509_certificate;
 
-use super::super::failure::Failure;
 use super::configurations::{Configuration, Configurations, Webhook};
 use super::result::Check;
+use crate::ops::failure::Failure;
 
 /// A CA that has not been replaced this long before it expires (or a twelfth of its lifetime, if that is shorter) was probably not renewed.
 const LATE: SignedDuration = SignedDuration::from_hours(24);

@@ -15,10 +15,10 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::super::cluster::{Cluster, call};
-use super::super::failure::Failure;
 use super::result::Check;
 use crate::known::Namespace;
+use crate::ops::cluster::{Cluster, call};
+use crate::ops::failure::Failure;
 use crate::webhook::configured::POLICIES;
 
 const SHIPPED: &str = include_str!("../../../manifests/base/webhook-configurations.yaml");

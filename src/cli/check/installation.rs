@@ -5,9 +5,9 @@ use k8s_openapi::api::discovery::v1::EndpointSlice;
 use kube::Api;
 use kube::api::ListParams;
 
-use super::super::cluster::{Cluster, call};
 use super::configurations::Configurations;
 use super::result::Check;
+use crate::ops::cluster::{Cluster, call};
 
 /// This Deployment does not exist if cert-manager creates the certificates, because only one of them may write the caBundle.
 const CERTS: (&str, &str) = ("guardian-certs", "certificates are not renewed");

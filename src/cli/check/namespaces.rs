@@ -8,11 +8,11 @@ use k8s_openapi::api::rbac::v1::RoleBinding;
 use kube::Api;
 use kube::api::{ObjectMeta, PostParams};
 
-use super::super::cluster::{Cluster, POLICY_WEBHOOK, Progress, call};
-use super::super::enable;
-use super::super::failure::Failure;
 use super::result::Check;
 use crate::known::Namespace;
+use crate::ops::cluster::{Cluster, POLICY_WEBHOOK, call};
+use crate::ops::failure::Failure;
+use crate::ops::messages::Progress;
 
 const CONTROLLER: &str = "guardian-controller";
 
@@ -57,7 +57,7 @@ pub(super) async fn binding(cluster: &Cluster, installation: &str, namespace: &s
             Check::failed("namespace", namespace, message, remedy)
         }
         Ok(Some(binding)) => {
-            if enable::is_for(&binding, installation) {
+            if crate::ops::namespace::is_for(&binding, installation) {
                 return Check::ok("namespace", namespace, "enabled, and the controller has its permissions");
             }
             let message = format!("the RoleBinding {CONTROLLER} belongs to another installation than {installation}");

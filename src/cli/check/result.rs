@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 
-use super::super::failure::Failure;
+use crate::ops::failure::Failure;
 
 /// Result of one check.
 #[derive(Debug, Serialize)]

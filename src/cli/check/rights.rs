@@ -10,10 +10,11 @@ use kube::Api;
 use kube::api::PostParams;
 use serde_json::Value;
 
-use super::super::cluster::{Cluster, Progress, call};
-use super::super::failure::Failure;
 use super::result::Check;
 use crate::known::Namespace;
+use crate::ops::cluster::{Cluster, call};
+use crate::ops::failure::Failure;
+use crate::ops::messages::Progress;
 
 /// The manifests with the roles of the controller and of the webhook.
 const CONTROLLER: &str = include_str!("../../../manifests/base/controller-rights.yaml");

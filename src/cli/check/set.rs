@@ -12,12 +12,12 @@ use kube::ResourceExt as _;
 use kube::api::ListParams;
 use serde_json::Value;
 
-use super::super::cluster::Cluster;
-use super::super::exec::Exec;
-use super::super::failure::Failure;
-use super::super::manifests;
 use super::findings::{self, Endpoints};
 use super::result::Check;
+use crate::ops::cluster::Cluster;
+use crate::ops::exec::Exec;
+use crate::ops::failure::Failure;
+use crate::ops::manifests;
 
 /// The task that tests a policy's assumptions.
 const PREFLIGHT: &str = "preflight";

@@ -16,14 +16,16 @@ use serde_json::{Value, json};
 use tokio::sync::oneshot;
 use tokio::time::{Instant, sleep};
 
-use super::super::cluster::call;
-use super::super::failure::Failure;
-use super::super::settled::{View, container_id};
-use super::super::{process, run};
 use super::commands;
 use super::copy::Copy;
 use super::incident::{FRESH_MEGABYTES, Fault, Incident, Target};
 use super::sandbox::Sandbox;
+use crate::ops::cluster::call;
+use crate::ops::failure::Failure;
+use crate::ops::now;
+use crate::ops::runner::Runner;
+use crate::ops::set::Set;
+use crate::ops::settled::{View, container_id};
 
 /// How long a server hangs, after the time for which a failover waits.
 const HANG: Duration = Duration::from_secs(30);
@@ -258,16 +260,17 @@ impl Cause<'_> {
 
     async fn switch_over(&self) -> Result<Vec<Awaited>, Stop> {
         let Sandbox { cluster, namespace, .. } = self.sandbox;
-        match run::quietly(cluster.clone(), namespace, self.copy.set(), "hooks.switchover", self.options.installation).await {
-            Ok(0) => Ok(vec![Awaited::Demotion(self.primary)]),
-            Ok(code) => Err(Stop::Failed(format!("switchover has ended with the exit code {code}"))),
-            Err(error) => Err(Stop::Failed(format!("switchover has not run: {error}"))),
-        }
+        let run = async {
+            let set = Set::open(cluster, self.options.installation, namespace, self.copy.set()).await?;
+            Runner::of(set).await?.run_quietly("hooks.switchover").await
+        };
+        run.await.map_err(|error| Stop::Failed(format!("switchover has not succeeded: {error}")))?;
+        Ok(vec![Awaited::Demotion(self.primary)])
     }
 
     /// Changes the template as `kubectl rollout restart` does, together with the strategic merge patch `more`.
     async fn restart(&self, mut more: Value) -> Result<(), Failure> {
-        let annotations = json!({"kubectl.kubernetes.io/restartedAt": process::now()});
+        let annotations = json!({"kubectl.kubernetes.io/restartedAt": now()});
         json_patch::merge(&mut more, &json!({"spec": {"template": {"metadata": {"annotations": annotations}}}}));
         let (sets, patch) = (self.sandbox.api::<StatefulSet>(), Patch::Strategic(more));
         call("change the template of the StatefulSet", sets.patch(self.copy.set(), &PatchParams::default(), &patch))

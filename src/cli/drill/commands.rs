@@ -218,7 +218,7 @@ mod tests {
     use std::time::Duration;
 
     use super::*;
-    use crate::cli::isolation::original::example;
+    use crate::ops::isolation::original::example;
 
     #[test]
     fn the_arguments_of_a_command_stay_text() {

@@ -7,13 +7,13 @@ use guardian_core::names;
 use guardian_core::policy::{Drill, Loss, Policy};
 use serde_json::{Value, json};
 
-use super::super::failure::Failure;
-use super::super::isolation;
-use super::super::isolation::objects::Copier;
-use super::super::isolation::original::{Object, Original, pod_spec};
-use super::super::isolation::refusals::{COPIED, Surroundings};
-use super::super::manifests::is_set;
 use super::commands::{self, Variables};
+use crate::ops::failure::Failure;
+use crate::ops::isolation;
+use crate::ops::isolation::objects::Copier;
+use crate::ops::isolation::original::{Object, Original, pod_spec};
+use crate::ops::isolation::refusals::{COPIED, Surroundings};
+use crate::ops::manifests::is_set;
 
 /// The label by which a Service selects one pod of a StatefulSet.
 const POD_NAME: &str = "statefulset.kubernetes.io/pod-name";
@@ -221,7 +221,7 @@ mod tests {
     use guardian_core::policy::{self, Engine};
 
     use super::*;
-    use crate::cli::isolation::original::{example, parsed};
+    use crate::ops::isolation::original::{example, parsed};
 
     fn copied(original: Original, without_guardian: bool) -> Copy {
         let surroundings = &Surroundings::default();

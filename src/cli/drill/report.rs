@@ -8,9 +8,10 @@ use guardian_core::ledger::{Record, Verdict};
 use serde_json::{Value, json};
 
 use super::super::history;
-use super::super::table::{self, or_dash, printable};
+use super::super::table::{self, or_dash};
 use super::copy::Copy;
 use super::writes::{Client, Mark, Pause};
+use crate::ops::messages::printable;
 
 /// The most lost numbers that a document lists for one member.
 const LISTED: usize = 100;

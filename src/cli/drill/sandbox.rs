@@ -11,15 +11,15 @@ use kube::{Api, ResourceExt as _};
 use serde_json::{Value, json};
 use tokio::time::sleep;
 
-use super::super::cluster::{Cluster, Namespaced, call};
-use super::super::exec::{Exec, ExecError};
-use super::super::failure::Failure;
-use super::super::settled::View;
-use super::super::{approve, enable};
+use super::super::approve;
 use super::commands;
 use super::copy::Copy;
 use super::incident::Right;
 use crate::cluster::if_unchanged;
+use crate::ops::cluster::{Cluster, Namespaced, call};
+use crate::ops::exec::{Exec, ExecError};
+use crate::ops::failure::Failure;
+use crate::ops::settled::View;
 
 /// The label of the namespace, by which a person finds what a killed drill has left.
 const LABEL: &str = "stateful-guardian.io/drill";
@@ -63,7 +63,7 @@ impl Sandbox {
     /// Creates the objects of the copy, and its client.
     pub(super) async fn install(&self, copy: &Copy, installation: &str) -> Result<(), Failure> {
         if copy.starts_guarded {
-            let (bindings, binding) = (self.api::<RoleBinding>(), enable::binding(installation));
+            let (bindings, binding) = (self.api::<RoleBinding>(), crate::ops::namespace::controller_binding(installation));
             call("give the guardian its permissions in the namespace", bindings.create(&PostParams::default(), &binding)).await?;
             approve::until_judged(self.cluster.clone(), &self.namespace).await?;
         }

@@ -12,11 +12,7 @@ use kube::ResourceExt as _;
 use kube::api::LogParams;
 use tokio::time::{Instant, sleep};
 
-use super::super::cluster::call;
-use super::super::failure::Failure;
-use super::super::settled::{View, container_id, container_status, has_condition};
-use super::super::table::printable;
-use super::super::{process, status};
+use super::super::status;
 use super::cause::{Awaited, Cause, Options, Stop, find_primary, send_signal};
 use super::commands;
 use super::copy::Copy;
@@ -26,6 +22,10 @@ use super::sandbox::Sandbox;
 use super::whole::Members;
 use super::writes::{Client, Mark, Writes};
 use crate::known::Set;
+use crate::ops::cluster::call;
+use crate::ops::failure::Failure;
+use crate::ops::messages::printable;
+use crate::ops::settled::{View, container_id, container_status, has_condition};
 
 /// The first start gets at least this time, because it may have to pull images and to provision volumes.
 const FIRST_START: Duration = Duration::from_mins(5);
@@ -319,7 +319,7 @@ impl<'a> Trials<'a> {
         if !self.is_whole {
             trial.row.whole_after = None;
             self.read_writes().await?;
-            now = process::now().checked_add(self.sandbox.cluster.ahead().await).ok();
+            now = crate::ops::now().checked_add(self.sandbox.cluster.ahead().await).ok();
             if let Some(members) = self.members() {
                 let (goal, numbers) = (self.writes.mark(), members.numbers(&view).await);
                 self.note_lost(&mut trial, &goal, &numbers);

@@ -7,9 +7,9 @@ use guardian_core::names;
 use guardian_core::policy::Drill;
 use kube::ResourceExt as _;
 
-use super::super::settled::View;
 use super::copy::Copy;
 use super::sandbox::Sandbox;
+use crate::ops::settled::View;
 
 /// What `list` prints in a member that is not meant to have the numbers.
 const HAS_NO_REPLICA: &str = "none";

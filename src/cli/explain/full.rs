@@ -8,15 +8,15 @@ use kube::ResourceExt as _;
 use serde_json::{Value, json};
 
 use super::Args;
-use crate::cli::cluster::{self, Cluster};
 use crate::cli::connection::Connection;
-use crate::cli::diff;
-use crate::cli::failure::Failure;
-use crate::cli::manifests::{self, Found, stored};
+use crate::ops::cluster::Cluster;
+use crate::ops::failure::Failure;
+use crate::ops::manifests::{self, Found, stored};
+use crate::ops::yaml;
 
 pub(super) fn print(args: &Args, connection: &Connection) -> Result<(), Failure> {
     let maps = match &args.set {
-        Some(set) => cluster::run(connection, async |cluster| of_set(&cluster, args, set).await)?,
+        Some(set) => connection.run(async |cluster| of_set(&cluster, args, set).await)?,
         None => {
             let documents = manifests::read(if args.policy.is_empty() { &args.files } else { &args.policy })?;
             let policies = documents.iter().filter(|document| matches!(document.policy(), Some(Found::Policy(_))));
@@ -27,7 +27,7 @@ pub(super) fn print(args: &Args, connection: &Connection) -> Result<(), Failure>
         return Err("there is no policy: it is a ConfigMap with the label stateful-guardian.io/policy: \"true\"".into());
     }
     let maps = maps.iter().map(written_out).collect::<Result<Vec<_>, _>>()?;
-    let texts = maps.iter().map(diff::yaml).collect::<Result<Vec<_>, _>>().map_err(|error| error.to_string())?;
+    let texts = maps.iter().map(yaml::text).collect::<Result<Vec<_>, _>>().map_err(|error| error.to_string())?;
     Ok(args.output.print(
         |out| out.write_all(texts.join("---\n").as_bytes()),
         || json!({"apiVersion": "v1", "kind": "List", "items": maps}),

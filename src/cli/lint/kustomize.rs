@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use guardian_core::names;
 use serde_json::Value;
 
-use super::super::manifests;
+use crate::ops::manifests;
 
 /// The files that are no objects of their own.
 #[derive(Default)]

@@ -9,8 +9,8 @@ use guardian_core::names;
 use guardian_core::policy::{self, Policy, PolicyError};
 use serde_json::Value;
 
-use super::super::manifests::{self, Document, Found, ManifestError, Wrong};
 use super::kustomize::Kustomize;
+use crate::ops::manifests::{self, Document, Found, ManifestError, Wrong};
 
 /// All objects that were read.
 pub(super) struct Manifests {

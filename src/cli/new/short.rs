@@ -10,8 +10,8 @@ use guardian_core::{kubernetes, names};
 
 use super::adapt::{Fit, head, metadata, selector};
 use super::{Choice, Objects, failover, services};
-use crate::cli::failure::Failure;
-use crate::cli::manifests;
+use crate::ops::failure::Failure;
+use crate::ops::manifests;
 
 /// The image from which a shell is copied into images that have none.
 const SHELL: &str = "busybox:1.37-musl";

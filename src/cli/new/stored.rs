@@ -10,8 +10,8 @@ use kube::api::{ListParams, ObjectMeta, PostParams};
 use serde::Serialize;
 use serde_json::Value;
 
-use crate::cli::cluster::{self, Cluster, Namespaced};
-use crate::cli::failure::Failure;
+use crate::ops::cluster::{self, Cluster, Namespaced};
+use crate::ops::failure::Failure;
 
 /// The objects of a namespace that tell what its StatefulSets do. Secrets are not read.
 pub(super) async fn objects(cluster: &Cluster, namespace: &str) -> Result<Vec<Value>, Failure> {

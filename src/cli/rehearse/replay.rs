@@ -13,9 +13,9 @@ use jiff::Timestamp;
 use serde::Serialize;
 use serde_json::Value;
 
-use super::super::failure::Failure;
-use super::super::manifests::{self, stored};
 use super::super::table;
+use crate::ops::failure::Failure;
+use crate::ops::manifests::{self, stored};
 
 /// Something that happened to a pod, and what follows from it.
 #[derive(Debug, Serialize)]

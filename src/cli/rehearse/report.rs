@@ -6,7 +6,8 @@ use anstyle::Style;
 use guardian_core::rehearse::{Ended, Report};
 use serde_json::{Value, json};
 
-use super::super::table::{self, or_dash, printable};
+use super::super::table::{self, or_dash};
+use crate::ops::messages::printable;
 
 const HEADINGS: [&str; 3] = ["AFTER", "POD", "WHAT"];
 

@@ -5,9 +5,10 @@ use std::time::Instant;
 
 use guardian_hook::protocol::{Outcome, Streamed, Tail};
 
-use super::super::cluster::Progress;
 use super::report::End;
 use crate::controller::Order;
+use crate::ops::messages::Progress;
+use crate::ops::runner::Listener;
 
 /// Passes on the output of one run.
 pub(super) struct Printer {
@@ -46,49 +47,13 @@ impl Printer {
         }
     }
 
-    /// Updates the status line.
-    pub(super) fn show(&mut self) {
-        let seconds = self.began.elapsed().as_secs();
-        if let Some(progress) = &mut self.progress {
-            progress.say(&format!("{} ({seconds} s)", self.what));
-        }
-    }
-
-    /// Passes on output that has arrived.
-    pub(super) fn take(&mut self, streamed: &Streamed) {
-        self.has_streamed = true;
-        if let Streamed::Dropped { stdout, stderr } = streamed {
-            self.missing([*stdout, *stderr], "it was not read in time");
-        }
-        match streamed.bytes() {
-            Some((is_stderr, bytes)) => self.pass_on(is_stderr, &bytes),
-            None if matches!(streamed, Streamed::Stdout { .. }) => self.damaged("a part of it was garbled".to_owned()),
-            None => {}
-        }
-    }
-
-    /// Passes on standard output that has arrived without encoding.
-    pub(super) fn take_raw(&mut self, bytes: &[u8]) {
-        self.has_streamed = true;
-        self.pass_on(false, bytes);
-    }
-
-    /// The connection was lost, and will be opened again.
-    pub(super) fn lost(&mut self, why: &str) {
-        self.was_lost = true;
-        if self.is_on {
-            self.progress = None;
-            say!("guardian: {why}; reconnecting");
-        }
-    }
-
     /// The run has ended. Returns why standard output is incomplete, if it is.
-    pub(super) fn end(mut self, end: &End) -> Option<String> {
+    pub(super) fn end(&mut self, end: &End) -> Option<String> {
         self.progress = None;
         if let End::Ended(outcome) = end {
             self.complete_from(outcome);
         }
-        self.damage
+        self.damage.take()
     }
 
     /// Output that did not arrive while the command ran is taken from the outcome, as far as it is there.
@@ -142,6 +107,40 @@ impl Printer {
         {
             self.is_closed = true;
             self.damaged(format!("it could not be written: {error}"));
+        }
+    }
+}
+
+impl Listener for Printer {
+    fn tick(&mut self) {
+        let seconds = self.began.elapsed().as_secs();
+        if let Some(progress) = &mut self.progress {
+            progress.say(&format!("{} ({seconds} s)", self.what));
+        }
+    }
+
+    fn take(&mut self, streamed: &Streamed) {
+        self.has_streamed = true;
+        if let Streamed::Dropped { stdout, stderr } = streamed {
+            self.missing([*stdout, *stderr], "it was not read in time");
+        }
+        match streamed.bytes() {
+            Some((is_stderr, bytes)) => self.pass_on(is_stderr, &bytes),
+            None if matches!(streamed, Streamed::Stdout { .. }) => self.damaged("a part of it was garbled".to_owned()),
+            None => {}
+        }
+    }
+
+    fn take_raw(&mut self, bytes: &[u8]) {
+        self.has_streamed = true;
+        self.pass_on(false, bytes);
+    }
+
+    fn lost(&mut self, why: &str) {
+        self.was_lost = true;
+        if self.is_on {
+            self.progress = None;
+            say!("guardian: {why}; reconnecting");
         }
     }
 }

@@ -2,18 +2,16 @@
 
 use std::io::{self, Write as _};
 
+use guardian_core::lifecycle::command::DECLINED;
 use guardian_core::lifecycle::in_words;
 use guardian_core::names;
 use guardian_hook::protocol::{EMPTY_COMMAND, Outcome, Program, RunResult};
 use serde_json::{Value, json};
 
-use super::super::failure::Failure;
 use super::super::table::Output;
 use super::Caller;
 use crate::controller::Order;
-
-/// The exit code with which a dump leaves the work to another pod (`EX_TEMPFAIL`).
-const DECLINED: u8 = 75;
+use crate::ops::failure::Failure;
 
 /// A run and how it ended.
 pub(super) struct Done {
@@ -74,7 +72,7 @@ fn exit(result: &RunResult) -> u8 {
 /// Prints what the command's own output does not say. `closed`: whether the controller recreates the pod, or why the outcome could not be recorded.
 pub(super) fn complain(caller: &Caller<'_>, done: &Done, closed: &Result<bool, Failure>) {
     let Order { pod, request, .. } = &done.order;
-    let history = format!("guardian history -n {} {}", caller.namespace, caller.args.set);
+    let history = format!("guardian history -n {} {}", caller.runner.set.namespace, caller.args.set);
     match &done.end {
         End::Ended(outcome) => {
             if outcome.result != (RunResult::Exited { code: 0 }) {
@@ -139,11 +137,11 @@ fn write(caller: &Caller<'_>, document: &Value) -> io::Result<()> {
 
 fn document(caller: &Caller<'_>, exit: Option<u8>, runs: &[Value]) -> Value {
     json!({
-        "namespace": caller.namespace,
+        "namespace": caller.runner.set.namespace,
         "set": caller.args.set,
         "name": caller.command.name,
-        "policy": caller.policy.name,
-        "revision": caller.policy.revision,
+        "policy": caller.runner.policy.name,
+        "revision": caller.runner.policy.revision,
         "dryRun": caller.args.dry_run,
         "exit": exit,
         "runs": runs,

@@ -13,11 +13,11 @@ use serde::Deserialize as _;
 use serde_json::{Value, json};
 
 use super::Args;
-use crate::cli::cluster::{Cluster, call, dry};
-use crate::cli::failure::Failure;
-use crate::cli::ledger::{change, decision};
 use crate::cluster::revision::{REVISION, template};
 use crate::managers;
+use crate::ops::cluster::{Cluster, call, dry};
+use crate::ops::failure::Failure;
+use crate::ops::ledger::{change, decision};
 
 impl Args {
     pub(super) async fn abort(&self, cluster: &Cluster, namespace: &str) -> Result<(), Failure> {

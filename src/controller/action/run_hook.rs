@@ -101,6 +101,7 @@ fn addressed(observed: &Observed, run: &Run, run_id: &str, program: Program, env
             timeout_ms: run.timeout_ms,
             stream: false,
             raw: false,
+            ends_with_client: false,
             undo: None,
             undo_timeout_ms: None,
         },

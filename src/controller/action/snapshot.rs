@@ -66,6 +66,7 @@ fn read(object: &DynamicObject) -> Option<Stored> {
         series: object.labels().get(names::SNAPSHOT_SERIES).cloned(),
         complete: object.annotations().get(names::SNAPSHOT_COMPLETE).and_then(|count| count.parse().ok()),
         group: text("/status/volumeGroupSnapshotName"),
+        is_taken: text("/status/creationTime").is_some(),
         is_ready: object.data.pointer("/status/readyToUse") == Some(&Value::Bool(true)),
         error: text("/status/error/message"),
         error_since: text("/status/error/time").and_then(|time| time.parse().ok()),

@@ -176,6 +176,7 @@ async fn a_command_starts_over_an_open_connection_and_its_outcome_comes_over_it(
         timeout_ms: 1000,
         stream: false,
         raw: false,
+        ends_with_client: false,
         undo: None,
         undo_timeout_ms: None,
     };

@@ -25,6 +25,7 @@ fn order(n: usize, (hook, minutes, attempt): (&str, u64, u32)) -> Order {
             timeout_ms: minutes * 60_000,
             stream: false,
             raw: false,
+            ends_with_client: false,
             undo: None,
             undo_timeout_ms: None,
         },

@@ -1,5 +1,6 @@
 //! Tasks on a schedule, whatever happens to the controller.
 
+use guardian_core::backup::announcement::Announcement;
 use guardian_testing::{KILLED, Stage, Wrong, each_call, play, seconds};
 
 /// It is 08:00.
@@ -34,4 +35,19 @@ async fn several_controllers_run_it_once() {
     let stage = Stage::new();
     stage.play(3, until(&stage, 200)).await;
     assert_eq!((stage.hooks().len(), stage.told().len()), (3, 3), "{:#?}", stage.history());
+}
+
+#[test]
+fn backups_that_are_announced_and_never_run_become_overdue() {
+    play(async |stage| {
+        stage.at_rest("").await;
+        let schedules = [("backup".to_owned(), "0 9 * * * UTC".to_owned())].into();
+        let map = Announcement { schedules, generation: 1 }.manifest("shop", "redis");
+        stage.api.put("v1", "configmaps", "shop", "guardian-backups-redis", &map);
+        stage.until("the ledger expects backups", |stage| stage.state().pointer("/backups/backup/since").is_some()).await;
+        seconds(5).await;
+        let overdue = stage.counted("guardian_backup_overdue_timestamp_seconds");
+        assert_eq!(overdue, ["{namespace=\"shop\",set=\"redis\",step=\"backup\"} 1800090000"], "at 09:00 of the next day");
+        stage.assert_silence().await;
+    });
 }

@@ -97,6 +97,7 @@ fn a_snapshot_that_never_becomes_ready_deletes_nothing_and_the_update_waits_for_
             with_storage(&stage, (&policy, "before.update"), false, async {
                 stage.change_set(2, "r2");
                 until_taken(&stage).await;
+                stage.set_snapshot_status(&taken(&stage)[0], "creationTime", Value::Null);
                 stage.set_snapshot_status(&taken(&stage)[0], "error", json!({"message": "the quota is used up"}));
                 seconds(700).await;
                 assert!(stage.state()["holds"].to_string().contains("the quota is used up"), "{}", stage.state());
@@ -109,6 +110,22 @@ fn a_snapshot_that_never_becomes_ready_deletes_nothing_and_the_update_waits_for_
             .await;
         });
     }
+}
+
+#[test]
+fn an_error_that_stays_in_the_status_during_a_long_upload_does_not_fail_the_snapshot() {
+    play(async |stage| {
+        with_storage(&stage, (BEFORE_UPDATES, "before.update"), false, async {
+            stage.change_set(2, "r2");
+            until_taken(&stage).await;
+            stage.set_snapshot_status(&taken(&stage)[0], "error", json!({"message": "a timeout", "time": stage.time()}));
+            seconds(3 * 3600).await;
+            taken(&stage).iter().for_each(|name| stage.set_snapshot_status(name, "readyToUse", json!(true)));
+            stage.let_evicted_pod_go(1).await;
+            assert_eq!(taken(&stage).len(), 2, "no second snapshot was needed");
+        })
+        .await;
+    });
 }
 
 #[test]

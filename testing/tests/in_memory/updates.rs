@@ -85,15 +85,24 @@ async fn several_controllers_and_one_that_is_killed_at_any_call_update_each_pod_
 }
 
 #[test]
-fn no_pod_is_updated_while_a_dump_runs_in_any_of_them() {
-    for (strategy, ordinal) in [("guarded", 0), ("guarded", 1), ("recreate", 0)] {
+fn no_pod_is_updated_while_a_dump_or_a_load_runs_in_any_of_them() {
+    for (strategy, ordinal, task, word) in [
+        ("guarded", 0, "dump", "dump"),
+        ("guarded", 1, "dump", "dump"),
+        ("recreate", 0, "dump", "dump"),
+        ("guarded", 0, "load", "restore"),
+    ] {
         play(async |stage| {
             stage.at_rest(&format!("update: {{strategy: {strategy}}}\n")).await;
-            let dump = stage.claim_task("tasks.dump", ordinal);
+            let dump = stage.claim_task(&format!("tasks.{task}"), ordinal);
             stage.change_set(2, "r2");
             seconds(20).await;
             assert!(!stage.is_evicted(0) && !stage.is_evicted(1));
-            assert!(stage.state()["holds"].to_string().contains("the update waits for the dump"), "{}", stage.state());
+            assert!(
+                stage.state()["holds"].to_string().contains(&format!("the update waits for the {word}")),
+                "{}",
+                stage.state()
+            );
             stage.start_and_close(&dump).await;
             stage.let_evicted_pod_go(1).await;
         });

@@ -87,9 +87,33 @@ fn status_shows_old_and_failed_backups_until_they_are_unscheduled() {
         "proof": {"schedule": "", "at": long_ago, "failed": true},
     });
     world.ledger(&state, &[]);
-    assert_eq!(shown(&world).1, r#"["the last proof has failed","the backup is overdue since 2020-01-03T03:00:00Z"]"#);
+    let outdated =
+        "an older guardian has written the CronJobs of its backups: repeat `guardian backup schedule`, and apply the output";
+    assert_eq!(
+        shown(&world).1,
+        json!(["the last proof has failed", outdated, "the backup is overdue since 2020-01-03T03:00:00Z"]).to_string()
+    );
     let text = world.guardian(&["status", "db"]).stdout;
     assert!(text.contains("BACKUPS") && text.contains(long_ago), "{text}");
     assert_eq!(world.guardian(&["backup", "unschedule", "db"]).code, Some(0));
     assert_eq!(shown(&world).1, "[]");
+}
+
+#[test]
+fn a_loss_of_data_and_a_failed_restore_are_shown_until_a_person_accepts_them() {
+    let suspicion = json!({"why": "it has shrunk", "lastGood": "4f1c9a2e", "newest": {"bytes": 7}});
+    for (content, remedy) in [
+        (json!({"suspicion": suspicion}), "`guardian restore -n shop db --backup 4f1c9a2e --replace`"),
+        (json!({"incomplete": {"backup": "4f1c9a2e"}}), "Repeat that restore with --replace"),
+    ] {
+        let (world, mut state) = (world(), state());
+        state["content"] = content;
+        world.ledger(&state, &[]);
+        assert_eq!(world.guardian(&["backup", "unschedule", "db"]).code, Some(0));
+        let (_, problems) = shown(&world);
+        assert!(problems.contains(remedy) && problems.contains("`guardian backup accept -n shop db`"), "{problems}");
+        assert!(world.guardian(&["backup", "accept", "db"]).stdout.contains("is accepted, although"));
+        assert_eq!(shown(&world).1, "[]");
+        assert!(world.guardian(&["backup", "accept", "db"]).stdout.contains("is not in doubt"));
+    }
 }

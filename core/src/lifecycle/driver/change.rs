@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 
+use crate::backup::announcement::Announcement;
 use crate::ledger::{
     Expansion, Failures, Holder, LetIn, Outage, Replacement, Shed, Shutdown, Snapshot, Start, State, TaskRun, TriggeredRule,
 };
@@ -60,6 +61,15 @@ pub enum Change {
         /// The snapshot that it requests.
         snapshot: Option<Box<Snapshot>>,
     },
+    /// Records the schedules of backups that the user's manifests announce.
+    Announced {
+        /// The schedules.
+        announcement: Announcement,
+        /// When they were first seen.
+        at: Timestamp,
+    },
+    /// Forgets a failed load, because the volumes that it had changed are gone.
+    LoadForgotten,
     /// Forgets the snapshot before the last update, and requests this one for the next.
     SnapshotForUpdate(Option<Box<Snapshot>>),
     /// Records why a pod goes.
@@ -148,6 +158,8 @@ impl Change {
                     state.snapshot = Some((**snapshot).clone());
                 }
             }
+            Self::Announced { announcement, at } => announcement.apply(state, *at),
+            Self::LoadForgotten => state.content.incomplete = None,
             Self::SnapshotForUpdate(snapshot) => {
                 state.snapshotted_for = None;
                 if let Some(snapshot) = snapshot {

@@ -12,6 +12,7 @@ use super::disk::{Disk, Mounts};
 use super::gauge::Gauge;
 use super::pod::{Departed, Pod};
 use super::writes::WriteReport;
+use crate::backup::announcement::Announcement;
 use crate::ledger::VolumeSnapshot;
 use crate::role::RoleReport;
 
@@ -48,6 +49,8 @@ pub struct Observed {
     pub budgets: Vec<Budget>,
     /// The Services of the namespace that select its pods.
     pub services: Vec<Service>,
+    /// When its backups are due, if their manifests say so.
+    pub announcement: Option<Announcement>,
     /// Ids of the runs that this process is carrying out.
     pub running: BTreeSet<String>,
     /// How runs of this process ended, by id. Kept until the ledger has it.

@@ -4,8 +4,6 @@
 //! and closes the episode. The controller never starts a command. If the requester disappears before the end, the controller asks the runner for
 //! the outcome and closes the episode.
 
-use std::time::Duration;
-
 use guardian_hook::protocol::Outcome;
 use jiff::{SignedDuration, Timestamp};
 
@@ -32,6 +30,9 @@ pub const NAME: &str = COMMAND;
 
 /// The task that writes a dump. Without a `target`, it runs in a replica if it can: see [`dump_sources`].
 pub const DUMP: &str = names::DUMP;
+
+/// The exit code with which a dump leaves the work to another pod (`EX_TEMPFAIL`).
+pub const DECLINED: u8 = 75;
 
 /// How long the controller leaves a command to its requester before it asks the runner too. The requester connects within 10 s of the claim or
 /// not at all, and the runner waits for the request for another 10 s. The rest allows for clocks that differ.
@@ -211,6 +212,12 @@ pub fn pods(observed: &Observed, policy: &Policy, command: &Command, pod: Option
     }
 }
 
+/// Whether a command is a dump for which the policy has not chosen among several pods, so that [`dump_sources`] does.
+#[must_use]
+pub fn has_alternatives(observed: &Observed, command: &Command) -> bool {
+    command.name == DUMP && command.hook.target.is_none() && observed.set.ordinals.len() > 1
+}
+
 /// The ordinals of the pods that can make a dump now, the best one first and the primary last. Pods that are not ready, still have to join,
 /// or are busy are left out.
 ///
@@ -245,8 +252,6 @@ pub struct Asked<'a> {
     pub command: &'a Command,
     /// The user's name.
     pub who: &'a str,
-    /// Overrides the timeout in the policy.
-    pub timeout: Option<Duration>,
     /// The current time.
     pub now: Timestamp,
 }
@@ -261,7 +266,7 @@ pub fn claim(observed: &Observed, policy: &Policy, ledger: &State, ordinal: u32,
     if let Some(failover) = &ledger.outage.failover {
         return Err(Refused::Failover(observed.pod_name(failover.lost)));
     }
-    let hook = Hook { timeout: asked.timeout.unwrap_or(asked.command.hook.timeout), ..asked.command.hook.clone() };
+    let hook = asked.command.hook.clone();
     let pod = view.ready_for(&hook, ordinal)?;
     let start = pod.start(view.container(&hook, pod)).ok_or_else(|| Refused::NotThere(pod.name.clone()))?;
     let volume = observed.volumes.get(&ordinal).map(|volume| volume.uid.clone());

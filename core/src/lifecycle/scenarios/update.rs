@@ -9,7 +9,7 @@
 //! | `order` | which pod is next |
 //! | `health` | which pods work, may recover, or are not back |
 //! | `waits` | why no pod may be updated now |
-//! | `backups` | waits for a dump, and for the snapshot before the update |
+//! | `backups` | waits for a dump or a load, and for the snapshot before the update |
 //! | `at_once` | which pods are updated although others are not back |
 //! | `prepare` | begins to replace a pod |
 //! | `replace` | removes the old pod, or undoes what has been prepared in it |
@@ -28,8 +28,6 @@ mod replace;
 mod told;
 mod waits;
 
-use prepare::{AFTER, BEFORE, replaced};
-
 use super::{leave, restart, scale_in, shutdown};
 use crate::ledger::names::{RECREATE, UPDATE};
 use crate::ledger::{Episode, Start, Verdict};
@@ -38,6 +36,7 @@ use crate::lifecycle::driver::effect::Effect;
 use crate::lifecycle::driver::scenario::{OpenEpisode, Scenario, holds};
 use crate::lifecycle::driver::view::{Next, View};
 use crate::lifecycle::observed::{Observed, Pod};
+use prepare::{AFTER, BEFORE, replaced};
 
 pub(crate) const SCENARIO: Scenario = Scenario { advance, begin, shares_pod, ..Scenario::of(UPDATE) };
 

@@ -260,7 +260,7 @@ impl Example {
     pub(in crate::lifecycle) fn by_hand(&mut self, name: &str, ordinal: u32) -> String {
         let policy = self.policy.clone().unwrap();
         let command = command::find(&policy, name).unwrap();
-        let asked = command::Asked { command: &command, who: "ann", timeout: None, now: self.now };
+        let asked = command::Asked { command: &command, who: "ann", now: self.now };
         let step = command::claim(&self.observed, &policy, &self.ledger.state, ordinal, &asked).unwrap();
         step.apply(&mut self.ledger);
         step.starts().unwrap().to_owned()

@@ -79,7 +79,7 @@ impl World {
         example.now += SignedDuration::from_millis(1);
         let policy = example.policy.clone().unwrap();
         let command = command::find(&policy, "rejoin").unwrap();
-        let asked = command::Asked { command: &command, who: "alice", timeout: None, now: example.now };
+        let asked = command::Asked { command: &command, who: "alice", now: example.now };
         let Ok(step) = command::claim(&example.observed, &policy, &example.ledger.state, ordinal, &asked) else { return };
         let run = step.starts().unwrap().to_owned();
         assert!(!example.claimed.contains(&run), "{run} is claimed twice");

@@ -7,10 +7,12 @@
 //! | `pinned` | makes a Service that selects the first pod lead to the primary |
 //! | `budget` | derives the PodDisruptionBudget from the quorum |
 //! | `expansion` | expands PVCs |
+//! | `backups` | records when backups are due |
 //! | `members` | lists the members for the programs in the pods |
 //! | `writes` | reports a database that does not accept writes |
 //! | `readiness`, `stuck` | report pods whose readiness flaps, and pods that do not start or stop |
 
+pub(super) mod backups;
 pub(super) mod budget;
 pub(super) mod expansion;
 pub(super) mod members;

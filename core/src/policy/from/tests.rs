@@ -118,7 +118,7 @@ fn each_error_is_at_what_the_user_has_written() {
     let bomb: String = (1..30).map(|n| format!("a{n}: &a{n} [*a{0}, *a{0}]\n", n - 1)).collect();
     let with = |more: &str| format!("{POSTGRES}\n{more}");
     for (body, said) in [
-        ("from: postgres".to_owned(), "3:7: from: `postgres` is not one of the values that are possible here: etcd@2, "),
+        ("from: postgres".to_owned(), "3:7: from: `postgres` is not one of the values that are possible here: etcd@3, "),
         ("from: postgres@99".to_owned(), "3:7: from: `postgres@99` is not one"),
         (
             "from: postgres@1".to_owned(),

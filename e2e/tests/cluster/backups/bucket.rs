@@ -4,7 +4,7 @@ use guardian_e2e::page::root;
 use guardian_e2e::{Done, Namespace, Outcome, namespace, shell};
 use serde_json::{Value, json};
 
-use super::WITHIN;
+use super::jobs::WITHIN;
 
 const KEY: &str = "key-of-the-test-bucket";
 
@@ -19,9 +19,10 @@ pub(super) async fn with_bucket(body: impl AsyncFnOnce(&Bucket<'_>) -> Outcome) 
 
 impl<'n> Bucket<'n> {
     async fn start(ns: &'n Namespace) -> Outcome<Self> {
-        let serve = format!("rclone serve s3 /tmp/s3 --addr :9000 --auth-key test,{KEY} --dir-cache-time 0s");
-        let script =
-            format!("mkdir /tmp/s3; while sleep 1; do [ -e /tmp/down ] || {{ {serve} & echo $! > /tmp/pid; wait; }}; done");
+        let serve = format!("rclone serve s3 /tmp/s3 --addr :9000 --auth-key test,{KEY} --dir-cache-time 0s $(cat /tmp/flags)");
+        let script = format!(
+            "mkdir /tmp/s3; : > /tmp/flags; while sleep 1; do [ -e /tmp/down ] || {{ {serve} & echo $! > /tmp/pid; wait; }}; done"
+        );
         let resources = json!({"requests": {"cpu": "100m"}});
         let probe = json!({"tcpSocket": {"port": 9000}, "periodSeconds": 1});
         let server = json!({
@@ -57,7 +58,16 @@ impl<'n> Bucket<'n> {
 
     /// The number of backups in the repository.
     pub(super) async fn count(&self) -> Outcome<usize> {
-        Ok(self.shell("restic snapshots --no-lock --json").await?.json()?.as_array().map_or(0, Vec::len))
+        Ok(self.shell("restic snapshots --no-lock --json --path /dump").await?.json()?.as_array().map_or(0, Vec::len))
+    }
+
+    /// Starts the server again with these flags.
+    pub(super) async fn restart(&self, flags: &str) -> Outcome {
+        let restart = format!(
+            "echo '{flags}' > /tmp/flags; old=$(cat /tmp/pid); kill -9 $old; while grep -qx $old /tmp/pid; do sleep 1; done"
+        );
+        self.on_server(&restart).await?;
+        self.count().await.map(drop)
     }
 
     /// Runs a script in the server's pod, in the directory with the repository's data files.

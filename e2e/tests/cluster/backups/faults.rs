@@ -1,6 +1,8 @@
 //! What goes wrong with dumps, buckets and proofs. The database is one file, so that a test can stop its dump in the middle.
 
-use guardian_e2e::{Failure, Outcome, application, eventually, namespace, policy};
+use futures::future::try_join;
+use guardian_core::ledger::Verdict;
+use guardian_e2e::{Outcome, application, eventually, namespace, policy};
 use serde_json::json;
 
 use super::bucket::{Bucket, with_bucket};
@@ -11,7 +13,7 @@ const POLICY: &str = "apiVersion: stateful-guardian.io/v1alpha1
 kind: GuardianPolicy
 tasks:
   dump: {command: [sh, /data/dump], timeout: 10m}
-  load: {command: [sh, -c, 'cat > /data/loaded'], timeout: 5m}
+  load: {command: [sh, -c, ': $GUARDIAN_REPLACE; [ ! -e /data/before-load ] || . /data/before-load; cat > /data/loaded'], timeout: 5m}
   verify: {command: [md5sum, /data/loaded], timeout: 1m}";
 
 /// Prints more than restic keeps before it uploads, and waits until the test lets it go on.
@@ -62,11 +64,11 @@ async fn a_dump_that_fails_or_is_cut_off_is_not_stored_but_one_without_a_control
         jobs.dumps("echo half; echo the disk is broken >&2; exit 3").await?;
         jobs.fails("backup", "the disk is broken").await?;
         jobs.dumps("true").await?;
-        jobs.fails("backup", "no data read").await?;
+        jobs.fails("backup", "has printed nothing").await?;
 
         let (job, pod) = (jobs.paused_backup().await?, jobs.ns.ready("db-0").await?);
         jobs.ns.kubectl.run(&["delete", "pod", "db-0", "--wait=false"]).await?.ok()?;
-        jobs.ends(&job, false, "`restic backup` has failed").await?;
+        jobs.ends(&job, false, "`dump` in db-0").await?;
         jobs.ns.replaced(&pod).await?;
         assert_eq!(bucket.count().await?, 0);
 
@@ -84,18 +86,10 @@ async fn a_dump_that_fails_or_is_cut_off_is_not_stored_but_one_without_a_control
 async fn a_bucket_that_fails_in_the_middle_leaves_no_backup_and_the_next_one_works() -> Outcome {
     with_file(&["--no-proof"], async |bucket, jobs| {
         let name = jobs.paused_backup().await?;
-        let job = format!("job/{name}");
         eventually("a part is uploaded", async || bucket.on_server("find . -size +1000k | grep .").await).await?;
         bucket.on_server("touch /tmp/down; kill -9 $(cat /tmp/pid)").await?;
         jobs.in_pod("rm /data/paused").await?;
-        eventually("restic notices", async || {
-            let log = bucket.ns.kubectl.run(&["logs", &job]).await?.stdout;
-            if log.contains("retrying") { Ok(()) } else { Err(Failure::Unexpected(log)) }
-        })
-        .await?;
-        // restic would retry for 15 minutes, so the Job gets the signal that its deadline would bring.
-        bucket.ns.kubectl.run(&["exec", &job, "--", "kill", "1"]).await?;
-        jobs.ends(&name, false, "interrupted").await?;
+        jobs.ends(&name, false, "the repository refuses requests, or does not answer").await?;
         let backup = jobs.status().await?["backups"]["backup"].take();
         assert!(backup["failed"] == true && backup["succeeded"].is_null(), "{backup}");
 
@@ -104,6 +98,67 @@ async fn a_bucket_that_fails_in_the_middle_leaves_no_backup_and_the_next_one_wor
         jobs.dumps("echo rows").await?;
         jobs.succeeds("backup", "(5 bytes)").await?;
         assert_eq!(bucket.shell("restic dump latest /dump").await?.ok()?.stdout, "rows\n");
+
+        // Credentials that can only read make no backup, but can restore one.
+        bucket.restart("--read-only").await?;
+        jobs.fails("backup", "the repository refuses writes").await?;
+        let id = bucket.shell("restic snapshots --no-lock --json --path /dump").await?.json()?[0]["short_id"].take();
+        let restored = bucket.shell(&format!("guardian restore -n {} db --backup {id}", jobs.ns.name)).await?.ok()?;
+        assert!(restored.stderr.contains("read without a lock"), "{restored:?}");
+        assert_eq!(jobs.in_pod("cat /data/loaded").await?, "rows\n");
+        Ok(())
+    })
+    .await
+}
+
+#[tokio::test]
+async fn a_second_backup_waits_and_a_deleted_job_leaves_no_dump_and_no_lock() -> Outcome {
+    with_file(&["--no-proof"], async |bucket, jobs| {
+        let first = jobs.paused_backup().await?;
+        let second = jobs.start("backup").await?;
+        patiently(async || jobs.until_logged(&second, "another dump has been running").await).await?;
+        assert_eq!(jobs.status().await?["problems"].to_string(), "[]");
+
+        // The first dump stays paused, so the second one can only run once the first has been ended.
+        jobs.in_pod("echo 'echo rows' > /data/next; mv /data/next /data/dump").await?;
+        bucket.ns.kubectl.run(&["delete", "job", &first, "--cascade=foreground"]).await?.ok()?;
+        jobs.ends(&second, true, "(5 bytes)").await?;
+        assert_eq!(bucket.count().await?, 1);
+        assert_eq!(bucket.shell("restic list locks --no-lock").await?.ok()?.stdout, "");
+        let dumps: Vec<Verdict> =
+            jobs.ns.ledger("db").await?.records().filter(|run| run.hook == "tasks.dump").map(|run| run.verdict).collect();
+        assert_eq!(dumps, [Verdict::Failed, Verdict::Succeeded]);
+        Ok(())
+    })
+    .await
+}
+
+#[tokio::test]
+async fn two_restores_never_meet_and_a_half_loaded_database_is_not_backed_up() -> Outcome {
+    with_file(&["--no-proof"], async |bucket, jobs| {
+        jobs.dumps("echo rows").await?;
+        jobs.succeeds("backup", "stored").await?;
+        let restore = format!("guardian restore -n {} db --backup latest --replace --yes", jobs.ns.name);
+        jobs.in_pod("echo 'echo The load has begun. >&2; touch /data/paused; while [ -e /data/paused ]; do sleep 1; done; exit 3' > /data/before-load").await?;
+        let second = async {
+            patiently(async || eventually("the load is paused", async || jobs.in_pod("test -e /data/paused").await).await).await?;
+            let refused = bucket.shell(&restore).await?;
+            jobs.in_pod("rm /data/paused /data/before-load").await.map(|_| refused)
+        };
+        let (first, second) = try_join(bucket.shell(&restore), second).await?;
+        assert!(second.code == Some(1) && second.stderr.contains("a restore has been running in pod db-0"), "{second:?}");
+        assert!(first.code == Some(1) && first.stderr.contains("may be half loaded"), "{first:?}");
+        jobs.fails("backup", "the database is incomplete").await?;
+
+        // Nothing is replaced that could not be saved.
+        jobs.dumps("exit 1").await?;
+        let unsaved = bucket.shell(&restore).await?;
+        assert!(unsaved.stderr.contains("nothing was replaced") && jobs.in_pod("test -e /data/loaded").await.is_err(), "{unsaved:?}");
+        jobs.dumps("echo half").await?;
+        bucket.shell(&restore).await?.ok()?;
+        assert_eq!(jobs.in_pod("cat /data/loaded").await?, "rows\n");
+        jobs.succeeds("backup", "stored").await?;
+        assert_eq!(jobs.status().await?["problems"].to_string(), "[]");
         Ok(())
     })
     .await

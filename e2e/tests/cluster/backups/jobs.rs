@@ -1,13 +1,25 @@
 //! Applies the output of `guardian backup schedule`, and runs its CronJobs.
 
 use std::panic::{AssertUnwindSafe, resume_unwind};
+use std::time::Duration;
 
 use futures::FutureExt as _;
 use guardian_e2e::{Failure, Kubectl, Namespace, Outcome, eventually, guardian, installation, until};
 use k8s_openapi::api::batch::v1::Job;
 use serde_json::{Value, json};
 
-use super::patiently;
+/// How long one of these tests may take.
+pub(super) const WITHIN: Duration = Duration::from_mins(13);
+
+/// Waits as long as the test may take, because a Job can need longer than a single wait.
+pub(super) async fn patiently<T>(wait: impl AsyncFn() -> Outcome<T>) -> Outcome<T> {
+    loop {
+        match wait().await {
+            Err(failure) if failure.is_timeout() => {}
+            ended => return ended,
+        }
+    }
+}
 
 /// The CronJobs of a StatefulSet.
 pub(super) struct Jobs<'n> {
@@ -20,12 +32,22 @@ pub(super) struct Jobs<'n> {
 impl Jobs<'_> {
     /// Runs `body` while the CronJobs exist. They are suspended and do not retry, so that the test decides what runs.
     pub(super) async fn scheduled(&self, flags: &[&str], body: impl AsyncFnOnce() -> Outcome) -> Outcome {
+        let command = self.schedule_command(flags);
+        self.applied(&guardian(&Vec::from_iter(command.iter().map(String::as_str))).await?.ok()?.stdout, body).await
+    }
+
+    /// The arguments of `guardian` that write the CronJobs.
+    pub(super) fn schedule_command(&self, flags: &[&str]) -> Vec<String> {
         let secret = if flags.contains(&"--snapshots") { None } else { Some(format!("--secret={}/restic", self.home.name)) };
         // The test cluster does not enforce NetworkPolicies.
-        let mut command = vec!["backup", "schedule", "-n", &self.ns.name, self.set, "--skip-isolation-test"];
-        command.extend(flags.iter().copied().chain(secret.as_deref()));
+        let command = ["backup", "schedule", "-n", &self.ns.name, self.set, "--skip-isolation-test"];
+        command.iter().chain(flags).map(|word| (*word).to_owned()).chain(secret).collect()
+    }
+
+    /// Like [`Self::scheduled`], for the output of that command.
+    pub(super) async fn applied(&self, output: &str, body: impl AsyncFnOnce() -> Outcome) -> Outcome {
         let mut manifests = String::new();
-        for document in guardian(&command).await?.ok()?.stdout.split("---\n").skip(1) {
+        for document in output.split("---\n").skip(1) {
             let mut object: Value = serde_saphyr::from_str(document).map_err(|error| Failure::Unexpected(error.to_string()))?;
             if object["kind"] == "CronJob" {
                 object["spec"]["suspend"] = json!(true);
@@ -36,7 +58,7 @@ impl Jobs<'_> {
         let anywhere = Kubectl { namespace: String::new() };
         anywhere.with_input(&["apply", "-f", "-"], &manifests).await?.ok()?;
         let ended = AssertUnwindSafe(Box::pin(body())).catch_unwind().await;
-        anywhere.with_input(&["delete", "--wait=false", "-f", "-"], &manifests).await?;
+        anywhere.with_input(&["delete", "--wait=false", "--ignore-not-found", "-f", "-"], &manifests).await?;
         ended.unwrap_or_else(|panic| resume_unwind(panic))
     }
 
@@ -67,6 +89,14 @@ impl Jobs<'_> {
         assert!(result(&ended) == Some(succeeds) && log.contains(words), "{job}: expected {succeeds} and `{words}`:\n{log}");
         assert!(!log.contains("-of-the-test-"), "a credential is in the log:\n{log}");
         Ok(())
+    }
+
+    pub(super) async fn until_logged(&self, job: &str, words: &str) -> Outcome {
+        eventually("the Job says so", async || {
+            let log = self.home.kubectl.run(&["logs", &format!("job/{job}")]).await?.stdout;
+            if log.contains(words) { Ok(()) } else { Err(Failure::Unexpected(log)) }
+        })
+        .await
     }
 
     pub(super) async fn succeeds(&self, step: &str, words: &str) -> Outcome {

@@ -13,15 +13,15 @@ use super::jobs::{Jobs, kill_controllers, objects, until_only};
 use super::{WITHIN, patiently};
 use crate::metrics::scrape;
 
-const SET: &str = "postgres";
-const FIRST: &str = "postgres-0";
+pub(super) const SET: &str = "postgres";
+pub(super) const FIRST: &str = "postgres-0";
 const FIRST_MEBIBYTES: u32 = 100;
-const CREATE: &str = "create table orders (id serial primary key, note text)";
+pub(super) const CREATE: &str = "create table orders (id serial primary key, note text)";
 /// Writes about 10 MB.
-const INSERT: &str = "insert into orders (note) select repeat(md5(random()::text), 30) from generate_series(1, 10000)";
-const DIGEST: &str = "select count(*), md5(string_agg(md5(id || note), '' order by id)) from orders";
+pub(super) const INSERT: &str = "insert into orders (note) select repeat(md5(random()::text), 30) from generate_series(1, 10000)";
+pub(super) const DIGEST: &str = "select count(*), md5(string_agg(md5(id || note), '' order by id)) from orders";
 
-async fn install(ns: &Namespace, example: &str) -> Outcome {
+pub(super) async fn install(ns: &Namespace, example: &str) -> Outcome {
     let file = |name| root().join("examples").join(example).join(name);
     ns.kubectl.apply(&file("policy.yaml")).await?;
     let manifests = fs::read_to_string(file("statefulset.yaml")).map_err(|error| Failure::Run(example.to_owned(), error))?;
@@ -35,7 +35,7 @@ async fn install(ns: &Namespace, example: &str) -> Outcome {
 async fn install_small(ns: &Namespace) -> Outcome {
     let rule = "{name: full, when: {usage: disk, above: 50%}, do: [resize], resize: {disk: {by: 100%, max: 1Gi}}}";
     let text =
-        format!("apiVersion: stateful-guardian.io/v1alpha1\nkind: GuardianPolicy\nfrom: postgres-basic@1\nrules: [{rule}]");
+        format!("apiVersion: stateful-guardian.io/v1alpha1\nkind: GuardianPolicy\nfrom: postgres-basic@2\nrules: [{rule}]");
     ns.kubectl.apply_objects(&[policy(SET, &text, &[])]).await?;
     // The files on a volume of this class count as the container's memory.
     let manifests = include_str!("../../../../examples/postgres-basic/statefulset.yaml")
@@ -56,7 +56,7 @@ async fn outgrow_volume(ns: &Namespace) -> Outcome {
     Ok(())
 }
 
-async fn sql(ns: &Namespace, pod: &str, statement: &str) -> Outcome<String> {
+pub(super) async fn sql(ns: &Namespace, pod: &str, statement: &str) -> Outcome<String> {
     ns.kubectl.exec(pod, &["sh", "-c", r#"psql -U "${POSTGRES_USER:-postgres}" -d postgres -Atc "$0""#, statement]).await
 }
 
@@ -103,7 +103,7 @@ async fn check_permissions(jobs: &Jobs<'_>) -> Outcome {
 }
 
 async fn check_metrics(jobs: &Jobs<'_>) -> Outcome {
-    for (step, run) in jobs.ns.ledger(SET).await?.state.backups {
+    for (step, run) in jobs.ns.ledger(SET).await?.state.backups.into_iter().filter(|(_, run)| !run.schedule.is_empty()) {
         for (what, time) in [("succeeded", run.succeeded), ("overdue", run.overdue())] {
             let labels = format!(r#"namespace="{}",set="{SET}",step="{step}""#, jobs.ns.name);
             let line = format!("guardian_backup_{what}_timestamp_seconds{{{labels}}} {}\n", time.unwrap_or_default().as_second());
@@ -132,7 +132,7 @@ async fn a_single_pod_outgrows_its_disk_and_is_backed_up_and_proven_and_restored
                 backed_up = (ns.name.clone(), sql(ns, FIRST, DIGEST).await?);
                 jobs.succeeds("backup", "stored").await?;
                 sql(ns, FIRST, INSERT).await?;
-                jobs.succeeds("proof", "restores").await?;
+                jobs.succeeds("proof", "nothing is missing of the inventory").await?;
                 assert_eq!(jobs.status().await?["problems"].to_string(), "[]");
                 check_metrics(&jobs).await?;
                 until_only(&jobs.copy(), "").await

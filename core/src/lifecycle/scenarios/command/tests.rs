@@ -1,3 +1,5 @@
+use std::time::Duration;
+
 use guardian_hook::protocol::{EMPTY_COMMAND, RunResult};
 
 use super::*;
@@ -34,7 +36,7 @@ impl Example {
     fn claimable(&self, name: &str, ordinal: u32) -> Result<Step, Refused> {
         let policy = policy();
         let command = find(&policy, name)?;
-        let asked = Asked { command: &command, who: "alice", timeout: None, now: self.now };
+        let asked = Asked { command: &command, who: "alice", now: self.now };
         claim(&self.observed, &policy, &self.ledger.state, ordinal, &asked)
     }
 
@@ -152,7 +154,8 @@ fn the_longest_name_of_a_task_still_names_a_run() {
     pod.uid = "0f1e2d3c-0f1e-2d3c-0f1e-2d3c0f1e2d3c".into();
     pod.containers.get_mut("redis").unwrap().id = format!("containerd://{}", "f".repeat(64));
     let command = find(&policy, &name).unwrap();
-    let asked = Asked { command: &command, who: "alice", timeout: Some(Duration::from_secs(1)), now: example.now };
+    let command = Command { hook: Hook { timeout: Duration::from_secs(1), ..command.hook }, ..command };
+    let asked = Asked { command: &command, who: "alice", now: example.now };
     let step = claim(&example.observed, &policy, &example.ledger.state, 0, &asked).unwrap();
     let run = step.starts().unwrap();
     assert!(guardian_hook::protocol::valid_run_id(run), "{} characters: {run}", run.len());

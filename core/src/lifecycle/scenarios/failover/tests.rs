@@ -289,7 +289,7 @@ fn a_failover_waits_for_no_task_and_no_command_starts_meanwhile() {
     assert_eq!(example.after(1), ["fence redis-1", "fence redis-2"]);
     let policy = example.policy.clone().unwrap();
     let command = command::find(&policy, "rejoin").unwrap();
-    let asked = command::Asked { command: &command, who: "ann", timeout: None, now: example.now };
+    let asked = command::Asked { command: &command, who: "ann", now: example.now };
     let refused = command::claim(&example.observed, &policy, &example.ledger.state, 0, &asked);
     assert_eq!(refused, Err(command::Refused::Failover("redis-0".to_owned())));
 }

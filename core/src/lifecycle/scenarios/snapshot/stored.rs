@@ -25,6 +25,8 @@ pub struct Stored {
     pub complete: Option<usize>,
     /// The VolumeGroupSnapshot that owns it.
     pub group: Option<String>,
+    /// Whether it has `status.creationTime`: the storage system has taken it, and may still be uploading it.
+    pub is_taken: bool,
     /// `status.readyToUse`.
     pub is_ready: bool,
     /// `status.error.message`.
@@ -43,13 +45,15 @@ pub fn ended(snapshot: &Snapshot, stored: &[Stored], now: Timestamp) -> Option<S
         cut.problem = match stored.iter().find(|found| found.name == cut.name) {
             None => Some("its VolumeSnapshot was deleted".to_owned()),
             Some(found) if found.is_ready => None,
-            Some(Stored { error: Some(error), error_since, .. })
+            // An error that has passed stays in the status until the upload has ended.
+            Some(Stored { error: Some(error), error_since, is_taken: false, .. })
                 if now.duration_since(error_since.unwrap_or(since)) > ERROR_LIMIT =>
             {
                 Some(format!("its VolumeSnapshot is not ready to use: {error}"))
             }
-            Some(_) if now.duration_since(since) > UPLOAD_LIMIT => {
-                Some("its VolumeSnapshot was not ready to use within 24 hours".to_owned())
+            Some(Stored { error, .. }) if now.duration_since(since) > UPLOAD_LIMIT => {
+                let error = error.as_ref().map(|error| format!(": {error}")).unwrap_or_default();
+                Some(format!("its VolumeSnapshot was not ready to use within 24 hours{error}"))
             }
             Some(_) => {
                 waits = true;

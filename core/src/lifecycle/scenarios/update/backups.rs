@@ -1,9 +1,9 @@
-//! An update waits for a running dump, and for the snapshot that `update.snapshot` asks for.
+//! An update waits for a running dump or load, and for the snapshot that `update.snapshot` asks for.
 
 use jiff::SignedDuration;
 
 use crate::ledger::Snapshot;
-use crate::ledger::names::DUMP;
+use crate::ledger::names::{DUMP, LOAD};
 use crate::lifecycle::driver::change::Change;
 use crate::lifecycle::driver::view::{Next, View, later, note};
 use crate::reason;
@@ -13,13 +13,14 @@ const RETRY: SignedDuration = SignedDuration::from_hours(1);
 
 /// What has to happen before a pod that works is replaced.
 pub(super) fn come_first(view: &View<'_>) -> Option<Next> {
-    running_dump(view).or_else(|| snapshot(view))
+    running_task(view).or_else(|| snapshot(view))
 }
 
-/// The other pods wait, too: the pod of the dump may replicate from them, or may have to become the primary.
-fn running_dump(view: &View<'_>) -> Option<Next> {
-    let run = view.ledger.runs.values().find(|run| run.hook == DUMP)?;
-    let why = format!("the update waits for the dump that has been running in pod {} since {}", run.pod, run.claimed);
+/// The other pods wait, too: the pod of the task may replicate from them, or may have to become the primary.
+fn running_task(view: &View<'_>) -> Option<Next> {
+    let run = view.ledger.runs.values().find(|run| [DUMP, LOAD].contains(&run.hook.as_str()))?;
+    let task = if run.hook == DUMP { "dump" } else { "restore" };
+    let why = format!("the update waits for the {task} that has been running in pod {} since {}", run.pod, run.claimed);
     Some(Next::hold(reason::Hold::HeldBy, why))
 }
 

@@ -1,0 +1,34 @@
+//! The decisions about backups, proofs and restores. The code that calls restic and the pods is in the main crate's `ops::backup`.
+//!
+//! | module | decides |
+//! |---|---|
+//! | `stored` | which of restic's snapshots are backups, and what is known about each |
+//! | `inventory` | what a backup contains, and what a restored copy lacks |
+//! | `loss` | whether the backups show that the database has lost data |
+//! | `choice` | which backup a user means |
+//! | `retention` | which backups are deleted |
+//! | `loading` | when a dump or a load may start, and whether a load has left the database incomplete |
+//! | `steps` | what the ledger records about schedules and results, and when a backup is too old |
+//! | `repository` | from restic's messages, whether the repository still works |
+//! | `announcement`, `jobs`, `rights` | the manifests of a schedule |
+
+pub mod announcement;
+pub mod choice;
+pub mod inventory;
+pub mod jobs;
+pub mod loading;
+pub mod loss;
+pub mod repository;
+pub mod retention;
+pub mod rights;
+pub mod steps;
+pub mod stored;
+
+/// The task of a policy that writes a backup to its standard output.
+pub const DUMP: &str = "dump";
+/// The task that reads a backup from its standard input.
+pub const LOAD: &str = "load";
+/// The task that checks a restored database.
+pub const VERIFY: &str = "verify";
+/// The task that lists what a database contains.
+pub const INVENTORY: &str = "inventory";

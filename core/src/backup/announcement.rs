@@ -1,0 +1,119 @@
+//! A ConfigMap among the manifests of a schedule tells the controller when backups are due. So an alert also fires for a CronJob that
+//! has never run.
+
+use std::collections::BTreeMap;
+
+use jiff::Timestamp;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+
+use super::steps::{self, BACKUP, PROOF};
+use crate::ledger::State;
+
+/// The label of the ConfigMap, with the value `true`.
+pub const LABEL: &str = "stateful-guardian.io/backup-schedule";
+const PREFIXES: [&str; 2] = ["guardian-backups-", "guardian-snapshot-proofs-"];
+const GENERATION: &str = "generation";
+
+/// When the CronJobs of a StatefulSet run.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Announcement {
+    /// The schedule of each step that has one, with its time zone.
+    pub schedules: BTreeMap<String, String>,
+    /// The [`steps::generation`] of the guardian that has written the CronJobs.
+    pub generation: u32,
+}
+
+/// The names of a StatefulSet's ConfigMaps: that for its backups, and that for the proofs of its snapshots.
+#[must_use]
+pub fn names(set: &str) -> [String; 2] {
+    PREFIXES.map(|prefix| format!("{prefix}{set}"))
+}
+
+/// The StatefulSet that a ConfigMap with this name is about.
+#[must_use]
+pub fn set_of(name: &str) -> Option<&str> {
+    PREFIXES.iter().find_map(|prefix| name.strip_prefix(prefix))
+}
+
+impl Announcement {
+    /// Removes from the data of a ConfigMap what no announcement has, so that a watch need not keep it.
+    pub fn keep_known(data: &mut BTreeMap<String, String>) {
+        data.retain(|key, value| [BACKUP, PROOF, GENERATION].contains(&key.as_str()) && value.len() <= 200);
+    }
+
+    /// Reads the data of a StatefulSet's ConfigMaps. It has two if its snapshots are proven, too. A schedule that is not valid is left out.
+    pub fn read<'d>(maps: impl IntoIterator<Item = &'d BTreeMap<String, String>>) -> Option<Self> {
+        let one = |data: &BTreeMap<String, String>| {
+            let schedule = |step: &str| Some((step.to_owned(), steps::schedule(data.get(step)?.trim()).ok()?));
+            let generation = data.get(GENERATION).and_then(|number| number.parse().ok()).unwrap_or_default();
+            Self { schedules: [BACKUP, PROOF].into_iter().filter_map(schedule).collect(), generation }
+        };
+        maps.into_iter().map(one).reduce(|first, mut other| {
+            other.schedules.extend(first.schedules);
+            Self { generation: first.generation.min(other.generation), ..other }
+        })
+    }
+
+    /// The ConfigMap.
+    #[must_use]
+    pub fn manifest(&self, namespace: &str, set: &str) -> Value {
+        let mut data = self.schedules.clone();
+        data.insert(GENERATION.to_owned(), self.generation.to_string());
+        let [of_backups, of_snapshots] = names(set);
+        let name = if self.schedules.contains_key(BACKUP) { of_backups } else { of_snapshots };
+        let metadata = json!({"name": name, "namespace": namespace, "labels": {LABEL: "true"}});
+        json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": data})
+    }
+
+    /// A short form for the ledger. Each announcement is applied once, so that a CronJob whose flags were edited has the last word.
+    #[must_use]
+    pub fn digest(&self) -> String {
+        crate::sha256::digits([json!(self).to_string()], 8)
+    }
+
+    /// Makes the ledger expect these steps, and no others.
+    pub fn apply(&self, state: &mut State, now: Timestamp) {
+        state.backups.values_mut().for_each(|run| run.generation = self.generation);
+        for step in [BACKUP, PROOF] {
+            match (self.schedules.get(step), state.backups.get_mut(step)) {
+                (Some(schedule), _) => state.expect_step(step, schedule, self.generation, now),
+                (None, Some(run)) if state.announced.is_some() => run.schedule.clear(),
+                (None, _) => {}
+            }
+        }
+        state.announced = Some(self.digest());
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::kubernetes::texts;
+
+    fn of(steps: &[(&str, &str)]) -> Announcement {
+        Announcement { schedules: steps.iter().map(|(step, at)| ((*step).to_owned(), (*at).to_owned())).collect(), generation: 7 }
+    }
+
+    #[test]
+    fn the_manifest_reads_as_it_was_written_without_what_is_not_valid() {
+        let written = of(&[(BACKUP, "7 3 * * * UTC"), (PROOF, "soon"), ("other", "7 3 * * * UTC")]).manifest("shop", "db");
+        assert_eq!(Announcement::read([&texts(&written, "/data")]), Some(of(&[(BACKUP, "7 3 * * * UTC")])));
+        let of_snapshots = of(&[(PROOF, "7 5 * * * UTC")]).manifest("shop", "db");
+        assert_ne!(of_snapshots["metadata"]["name"], written["metadata"]["name"]);
+        let both = Announcement::read([&texts(&written, "/data"), &texts(&of_snapshots, "/data")]);
+        assert_eq!(both, Some(of(&[(BACKUP, "7 3 * * * UTC"), (PROOF, "7 5 * * * UTC")])));
+    }
+
+    #[test]
+    fn a_step_that_never_runs_becomes_overdue_until_it_is_no_longer_announced() {
+        let (mut state, now) = (State::new("uid"), "2027-01-01T12:00:00Z".parse().unwrap());
+        of(&[(BACKUP, "7 3 * * * UTC"), (PROOF, "7 5 * * * UTC")]).apply(&mut state, now);
+        assert_eq!(state.backups[PROOF].overdue(), "2027-01-03T05:07:00Z".parse().ok());
+        of(&[(BACKUP, "7 3 * * * UTC")]).apply(&mut state, Timestamp::MAX);
+        assert_eq!(
+            (state.backups[BACKUP].overdue(), state.backups[PROOF].overdue()),
+            ("2027-01-03T03:07:00Z".parse().ok(), None)
+        );
+    }
+}

@@ -1,0 +1,171 @@
+//! What the pods of backups, proofs and restores may do.
+
+use std::collections::BTreeMap;
+
+use serde_json::{Value, json};
+
+use crate::{ledger, names};
+
+const RBAC: &str = "rbac.authorization.k8s.io";
+
+/// A guarded StatefulSet.
+#[derive(Clone, Copy, Debug)]
+pub struct Original<'a> {
+    /// Its namespace.
+    pub namespace: &'a str,
+    /// Its name.
+    pub set: &'a str,
+    /// The namespace of the guardian.
+    pub installation: &'a str,
+}
+
+/// The copy in which a proof restores.
+#[derive(Clone, Copy, Debug)]
+pub struct ProofCopy<'a> {
+    /// Its namespace. That of a snapshot's copy is the original's.
+    pub namespace: &'a str,
+    /// The name of its StatefulSet.
+    pub set: &'a str,
+    /// The name of the ConfigMap that owns it, and of its NetworkPolicy.
+    pub owner: &'a str,
+    /// The Secrets that its pods need.
+    pub secrets: &'a [&'a str],
+}
+
+/// The rules of a ServiceAccount, by namespace.
+#[derive(Clone, Debug, Default)]
+pub struct Rights(BTreeMap<String, Vec<Value>>);
+
+impl Rights {
+    /// What it takes to run a task, and to record its result. A restore needs no more.
+    #[must_use]
+    pub fn of_backup(original: Original<'_>) -> Self {
+        let mut rights = Self::default();
+        rights.run_tasks(original.namespace, original.set);
+        rights.allow(original.namespace, "update", "configmaps", &[&ledger::name_for(original.set)]);
+        rights.allow(original.installation, "get", "configmaps", &[names::APPROVALS]);
+        rights
+    }
+
+    /// A proof also reads what it copies, and creates the copy.
+    #[must_use]
+    pub fn of_proof(original: Original<'_>, copy: ProofCopy<'_>) -> Self {
+        let mut rights = Self::of_backup(original);
+        rights.run_tasks(copy.namespace, copy.set);
+        rights.allow(original.namespace, "list", "services", &[]);
+        for resource in ["statefulsets.apps", "services", "configmaps", "persistentvolumeclaims"] {
+            rights.allow(copy.namespace, "create", resource, &[]);
+        }
+        rights.allow(copy.namespace, "get", "networkpolicies.networking.k8s.io", &[copy.owner]);
+        rights.allow(copy.namespace, "delete", "configmaps", &[copy.owner]);
+        // Some clusters require this of whoever sets `blockOwnerDeletion`.
+        rights.allow(copy.namespace, "update", "configmaps/finalizers", &[copy.owner]);
+        if copy.namespace == original.namespace {
+            rights.allow(original.namespace, "list", "volumesnapshots.snapshot.storage.k8s.io", &[]);
+            rights.allow(original.namespace, "get", "persistentvolumeclaims", &[]);
+        } else {
+            rights.allow(copy.namespace, "create", "serviceaccounts", &[]);
+            for secret in copy.secrets {
+                rights.allow(original.namespace, "get", "secrets", &[secret]);
+                rights.allow(copy.namespace, "create", "secrets", &[]);
+            }
+        }
+        rights
+    }
+
+    fn run_tasks(&mut self, namespace: &str, set: &str) {
+        // A Role can allow its own namespace to be read, so no ClusterRole is needed.
+        self.allow(namespace, "get", "namespaces", &[namespace]);
+        self.allow(namespace, "get", "statefulsets.apps", &[set]);
+        self.allow(namespace, "list", "pods", &[]);
+        self.allow(namespace, "list", "persistentvolumeclaims", &[]);
+        self.allow(namespace, "get list", "configmaps", &[]);
+        // It cannot be limited to some pods, because only a user with this permission in the whole namespace may write a ledger.
+        self.allow(namespace, "get create", "pods/exec", &[]);
+    }
+
+    /// Without `names`, the rule is about all objects of the resource.
+    fn allow(&mut self, namespace: &str, verbs: &str, resource: &str, names: &[&str]) {
+        let (resource, group) = resource.split_once('.').unwrap_or((resource, ""));
+        let mut rule = json!({"apiGroups": [group], "resources": [resource], "verbs": Vec::from_iter(verbs.split(' '))});
+        json_patch::merge(&mut rule, &json!({"resourceNames": Some(names).filter(|names| !names.is_empty())}));
+        let rules = self.0.entry(namespace.to_owned()).or_default();
+        if !rules.contains(&rule) {
+            rules.push(rule);
+        }
+    }
+
+    /// The ServiceAccount `account` in the namespace `home`, with its Roles and their bindings.
+    #[must_use]
+    pub fn manifests(&self, home: &str, account: &str) -> Vec<Value> {
+        let (version, name) = (format!("{RBAC}/v1"), format!("guardian:{home}:{account}"));
+        let mut all =
+            vec![json!({"apiVersion": "v1", "kind": "ServiceAccount", "metadata": {"name": account, "namespace": home}})];
+        for (namespace, rules) in &self.0 {
+            let metadata = json!({"name": name, "namespace": namespace});
+            all.push(json!({"apiVersion": version, "kind": "Role", "metadata": metadata, "rules": rules}));
+            all.push(json!({
+                "apiVersion": version,
+                "kind": "RoleBinding",
+                "metadata": metadata,
+                "roleRef": {"apiGroup": RBAC, "kind": "Role", "name": name},
+                "subjects": [{"kind": "ServiceAccount", "name": account, "namespace": home}],
+            }));
+        }
+        all
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::kubernetes::{list, text};
+
+    const SHOP: Original<'_> = Original { namespace: "shop", set: "db", installation: "guardian" };
+
+    /// Whether the manifests allow a request such as `shop get secrets login`.
+    fn allows(rights: &Rights, request: &str) -> bool {
+        let words: Vec<&str> = request.split(' ').collect();
+        let has = |rule: &Value, key: &str, word: &str| list(rule, key).iter().any(|item| item == word || item == "*");
+        let manifests = rights.manifests("backups", "job");
+        assert!(manifests.iter().all(|object| !text(object, "/kind").starts_with("Cluster")));
+        let roles = manifests.iter().filter(|object| text(object, "/metadata/namespace") == words[0]);
+        roles.flat_map(|role| list(role, "/rules")).any(|rule| {
+            let is_named =
+                rule.get("resourceNames").is_none() || words.get(3).is_some_and(|name| has(rule, "/resourceNames", name));
+            has(rule, "/verbs", words[1]) && has(rule, "/resources", words[2]) && is_named
+        })
+    }
+
+    #[test]
+    fn each_job_may_do_its_work_and_none_may_change_the_original() {
+        let copy = ProofCopy { namespace: "proof", set: "db", owner: "owner", secrets: &["login"] };
+        let beside = ProofCopy { namespace: "shop", set: "db-proof", ..copy };
+        let jobs = [Rights::of_backup(SHOP), Rights::of_proof(SHOP, copy), Rights::of_proof(SHOP, beside)];
+        let ledger = ledger::name_for("db");
+        // Whether a backup or restore, the proof of a backup, and the proof of a snapshot may do it.
+        for (request, expected) in [
+            ("shop create pods/exec", [true, true, true]),
+            (&format!("shop update configmaps {ledger}"), [true, true, true]),
+            (&format!("proof update configmaps {ledger}"), [false; 3]),
+            ("shop get secrets login", [false, true, false]),
+            ("proof create statefulsets", [false, true, false]),
+            ("shop create statefulsets", [false, false, true]),
+            ("shop delete configmaps owner", [false, false, true]),
+            ("shop get secrets other", [false; 3]),
+            ("shop list secrets", [false; 3]),
+            ("shop create pods", [false; 3]),
+            ("shop update configmaps policy", [false; 3]),
+            ("shop delete configmaps policy", [false; 3]),
+            ("backups get secrets restic", [false; 3]),
+            (&format!("guardian update configmaps {}", names::APPROVALS), [false; 3]),
+        ] {
+            assert_eq!(jobs.each_ref().map(|rights| allows(rights, request)), expected, "{request}");
+        }
+        for verb in ["update", "patch", "delete", "deletecollection"] {
+            for object in ["statefulsets db", "persistentvolumeclaims data-db-0", "pods db-0", "services db", "secrets login"] {
+                assert!(!jobs.iter().any(|rights| allows(rights, &format!("shop {verb} {object}"))), "{verb} {object}");
+            }
+        }
+    }
+}

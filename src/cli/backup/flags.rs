@@ -1,0 +1,141 @@
+//! The flags of backups and proofs, which `schedule` passes on to its CronJobs.
+
+use std::time::Duration;
+
+use guardian_core::backup::loss::SHRINK_LIMIT;
+use guardian_core::backup::retention::Keep;
+use guardian_core::backup::steps::{self, BACKUP, PROOF};
+use guardian_core::policy;
+
+use crate::cli::target::new_name;
+use crate::ops::backup::prove::Proof;
+use crate::ops::backup::step::Settings;
+use crate::ops::cluster::Cluster;
+
+fn duration(text: &str) -> Result<Duration, String> {
+    let time = policy::duration(text).filter(|time| (Duration::from_secs(1)..=Duration::from_hours(8760)).contains(time));
+    time.ok_or_else(|| "write a whole number and a unit, such as 90s, 30m or 36h, from 1s to 8760h".to_owned())
+}
+
+fn flag(name: &str, value: Option<impl ToString>) -> Option<String> {
+    value.map(|value| format!("--{name}={}", value.to_string()))
+}
+
+#[derive(Debug, clap::Args)]
+pub(in crate::cli) struct Bounds {
+    /// How long a backup or a proof may take
+    #[arg(long, value_name = "DURATION", value_parser = duration, default_value = "6h")]
+    pub(super) timeout: Duration,
+    /// Report a loss of data if a backup has less than this share of the last one's size; 0 never does, as for a cache or a queue
+    #[arg(long, value_name = "PERCENT", default_value_t = SHRINK_LIMIT, value_parser = clap::value_parser!(u8).range(..100))]
+    shrink_limit: u8,
+}
+
+impl Bounds {
+    pub(super) fn flags(&self) -> Vec<String> {
+        let limit = flag("shrink-limit", Some(self.shrink_limit).filter(|limit| *limit != SHRINK_LIMIT));
+        [format!("--timeout={}s", self.timeout.as_secs())].into_iter().chain(limit).collect()
+    }
+}
+
+// Each CronJob passes both schedules, so that an alert also fires if the other one never starts.
+#[derive(Debug, clap::Args)]
+pub(in crate::cli) struct StepFlags {
+    #[command(flatten)]
+    bounds: Bounds,
+    /// Record when backups are due, such as "0 3 * * * UTC", so that missing ones raise an alert
+    #[arg(long, value_name = "SCHEDULE", value_parser = steps::schedule)]
+    expect_backups: Option<String>,
+    /// Record when proofs are due
+    #[arg(long, value_name = "SCHEDULE", value_parser = steps::schedule)]
+    expect_proofs: Option<String>,
+}
+
+impl StepFlags {
+    pub(super) fn settings(&self) -> Settings {
+        let schedules = [(BACKUP, &self.expect_backups), (PROOF, &self.expect_proofs)];
+        let schedules = schedules.into_iter().filter_map(|(step, schedule)| Some((step, schedule.clone()?))).collect();
+        Settings { timeout: self.bounds.timeout, schedules, shrink_limit: self.bounds.shrink_limit }
+    }
+}
+
+#[derive(Debug, clap::Args)]
+pub(in crate::cli) struct ClusterName {
+    /// The name by which `guardian backup list` tells this cluster's backups from others (default: the kubeconfig's context)
+    #[arg(long, value_name = "NAME")]
+    cluster_name: Option<String>,
+}
+
+impl ClusterName {
+    pub(super) fn of(&self, cluster: &Cluster) -> Option<String> {
+        self.cluster_name
+            .clone()
+            .or_else(|| cluster.name.strip_prefix("context ").map(str::to_owned))
+            .filter(|name| !name.is_empty())
+    }
+}
+
+#[derive(Debug, clap::Args)]
+#[command(group = clap::ArgGroup::new("keep").multiple(true).conflicts_with("snapshots"))]
+pub(in crate::cli) struct ProofFlags {
+    /// Prove the latest volume snapshot instead of a backup
+    #[arg(long)]
+    pub(super) snapshots: bool,
+    /// Fail the proof if the backup is older (default: if its schedule has been due twice since, or 48h without a schedule)
+    #[arg(long, value_name = "DURATION", value_parser = duration)]
+    max_age: Option<Duration>,
+    /// After a successful proof, keep all backups of this many days before the proven one. Without any --keep flag, none is deleted
+    #[arg(long, value_name = "N", group = "keep", value_parser = clap::value_parser!(u16).range(1..))]
+    keep_days: Option<u16>,
+    /// Keep one backup for each of the last N days
+    #[arg(long, value_name = "N", group = "keep", value_parser = clap::value_parser!(u16).range(1..))]
+    keep_daily: Option<u16>,
+    /// Keep one backup for each of the last N weeks
+    #[arg(long, value_name = "N", group = "keep", value_parser = clap::value_parser!(u16).range(1..))]
+    keep_weekly: Option<u16>,
+    /// Keep one backup for each of the last N months
+    #[arg(long, value_name = "N", group = "keep", value_parser = clap::value_parser!(u16).range(1..))]
+    keep_monthly: Option<u16>,
+    /// Start the copy even if it can reach the original, as in a cluster that does not enforce NetworkPolicies
+    #[arg(long)]
+    skip_isolation_test: bool,
+    /// The StorageClass of the copy's volumes (default: that of the original)
+    #[arg(long, value_name = "CLASS")]
+    proof_storage_class: Option<String>,
+    /// Beginning of the names of the CronJobs and of the copy's namespace (default: NAMESPACE-SET)
+    #[arg(long, value_parser = new_name)]
+    pub(super) name: Option<String>,
+    /// The guardian's image (default: that of the installation)
+    #[arg(long)]
+    pub(super) image: Option<String>,
+}
+
+impl ProofFlags {
+    pub(super) fn proof(&self) -> Proof {
+        Proof {
+            of_snapshot: self.snapshots,
+            max_age: self.max_age,
+            keep: Keep { days: self.keep_days, daily: self.keep_daily, weekly: self.keep_weekly, monthly: self.keep_monthly },
+            tests_isolation: !self.skip_isolation_test,
+            stem: self.name.clone(),
+            image: self.image.clone(),
+            storage_class: self.proof_storage_class.clone(),
+        }
+    }
+
+    /// The flags of this proof for a CronJob, which may not read the installation's image.
+    pub(super) fn flags(&self, image: &str) -> Vec<String> {
+        let flags = [
+            self.snapshots.then(|| "--snapshots".to_owned()),
+            flag("max-age", self.max_age.map(|age| format!("{}s", age.as_secs()))),
+            flag("keep-days", self.keep_days),
+            flag("keep-daily", self.keep_daily),
+            flag("keep-weekly", self.keep_weekly),
+            flag("keep-monthly", self.keep_monthly),
+            flag("proof-storage-class", self.proof_storage_class.as_ref()),
+            flag("name", self.name.as_ref()),
+            Some(if self.skip_isolation_test { "--skip-isolation-test".to_owned() } else { format!("--image={image}") }),
+        ];
+        flags.into_iter().flatten().collect()
+    }
+}

@@ -1,0 +1,48 @@
+//! The flags that name one StatefulSet in a cluster.
+
+use super::connection::Connection;
+use crate::ops::cluster;
+use crate::ops::failure::Failure;
+use crate::ops::set::Set;
+
+#[derive(Debug, clap::Args)]
+pub(super) struct Target {
+    /// The StatefulSet
+    #[arg(value_parser = cluster::set_name)]
+    pub(super) set: String,
+    /// Namespace (default: the current namespace)
+    #[arg(short, long)]
+    pub(super) namespace: Option<String>,
+    /// Namespace in which the guardian is installed
+    #[arg(long, env = "GUARDIAN_INSTALLATION", default_value = "stateful-guardian", value_name = "NAMESPACE")]
+    pub(super) installation: String,
+}
+
+impl Target {
+    /// Connects to the cluster, and runs `body` with the StatefulSet.
+    pub(super) fn open<T>(
+        &self,
+        connection: &Connection,
+        body: impl AsyncFnOnce(Set) -> Result<T, Failure>,
+    ) -> Result<T, Failure> {
+        connection.run(async |cluster| {
+            let namespace = cluster.namespace_or_default(self.namespace.as_deref());
+            Box::pin(body(Set::open(&cluster, &self.installation, &namespace, &self.set).await?)).await
+        })
+    }
+}
+
+/// The arguments with which another `guardian` process means this StatefulSet.
+pub(super) fn arguments(set: &Set) -> Vec<String> {
+    vec![set.name().to_owned(), format!("--namespace={}", set.namespace), format!("--installation={}", set.installation)]
+}
+
+/// Checks a name that a StatefulSet, its pods and its Service can have, and a CronJob too.
+pub(super) fn new_name(text: &str) -> Result<String, String> {
+    let is_inner = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-';
+    let is_one = text.len() <= 52
+        && text.chars().all(is_inner)
+        && text.starts_with(|c: char| c.is_ascii_lowercase())
+        && !text.ends_with('-');
+    if is_one { Ok(text.to_owned()) } else { Err("write at most 52 of a-z, 0-9 and -, with a letter in front".to_owned()) }
+}

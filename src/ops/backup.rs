@@ -1,0 +1,71 @@
+//! Stores the output of the policy's task `dump` with restic, proves that it restores, and restores it. `guardian_core::backup` decides.
+//!
+//! All of this runs in the user's CronJobs or terminal. The controller only reports what these record in the ledger.
+//!
+//! | module | what |
+//! |---|---|
+//! | `schedule`, `remote` | the manifests of the CronJobs, and a single command as a Job |
+//! | `step` | the time limit of a backup or proof, and the record of its result |
+//! | `create`, `dump` | one backup, and one attempt at its dump |
+//! | `restore`, `load`, `input` | one restore, the load that it shares with a proof, and how that gets its standard input |
+//! | `prove`, `maintain` | one proof, and the check and retention that follow it |
+//! | `live`, `site`, `isolation_test` | the objects of a proof's copy, their creation and deletion, and the test of their isolation |
+//! | `task`, `restic` | the output of the policy's tasks, and the calls of restic |
+
+pub(crate) mod create;
+mod dump;
+mod input;
+pub(crate) mod isolation_test;
+mod live;
+mod load;
+mod maintain;
+pub(crate) mod prove;
+pub(crate) mod remote;
+pub(crate) mod restic;
+pub(crate) mod restore;
+pub(crate) mod schedule;
+mod site;
+pub(crate) mod step;
+mod task;
+
+use guardian_core::ledger::{Fingerprint, Ledger, Verdict};
+use guardian_core::reason;
+
+use super::failure::Failure;
+use super::ledger;
+use super::set::Set;
+
+/// Which data the StatefulSet has now, as far as its objects tell.
+async fn fingerprint(set: &Set) -> Result<Fingerprint, Failure> {
+    let volumes = set.observe().await?.observed().volumes.values().map(|volume| Fingerprint::short(&volume.uid)).collect();
+    Ok(Fingerprint { time: super::now(), installation: set.uid().to_owned(), volumes, ..Fingerprint::default() })
+}
+
+/// Records that a person holds the present data to be right. Returns what was doubted, if anything.
+pub(crate) async fn accept(set: &Set) -> Result<Option<String>, Failure> {
+    let who = set.cluster.whoami().await;
+    let accept = |ledger: &mut Ledger| {
+        ledger.state.refuse_running_load()?;
+        let content = ledger.state.content.clone();
+        let incomplete = content.incomplete.map(|load| format!("the restore of backup {} has not succeeded", load.backup));
+        let doubt = content.suspicion.map(|suspicion| suspicion.why).or(incomplete);
+        if let Some(doubt) = doubt.as_ref().filter(|_| ledger.state.content.accept()) {
+            let message = format!("{who} accepts the data, although {doubt}");
+            ledger.record(&ledger::decision("accept", &reason::Start::Requested, Verdict::Noted, message));
+        }
+        Ok(doubt)
+    };
+    let (_, doubt) = set.change_ledger(accept).await?;
+    load::remove_marks(set).await?;
+    Ok(doubt)
+}
+
+/// Stops expecting backups and proofs. What is known about the data stays.
+pub(crate) async fn unschedule(set: &Set) -> Result<(), Failure> {
+    let announcements = schedule::announcements(set).await?;
+    if !announcements.is_empty() {
+        let delete = format!("kubectl delete configmap -n {} {}", set.namespace, announcements.join(" "));
+        return Err(format!("the manifests of the schedule still announce it: delete them, or run `{delete}`").into());
+    }
+    set.note(|ledger| (ledger.state.backups, ledger.state.announced) = Default::default()).await.map(drop)
+}

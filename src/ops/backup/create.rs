@@ -1,0 +1,169 @@
+//! One backup: chooses a pod, streams its dump into restic, and stores the inventory beside it.
+
+use std::time::Duration;
+
+use guardian_core::backup::inventory::Inventory;
+use guardian_core::backup::loading::REPLACE_VARIABLE;
+use guardian_core::backup::steps::{BACKUP, PROOF};
+use guardian_core::backup::stored::{self, Backup, DUMP_FILE, Hosts, Note};
+use guardian_core::backup::{DUMP, INVENTORY};
+use guardian_core::lifecycle::command::{self, Command};
+
+use super::dump::{self, NoDump};
+use super::restic::Restic;
+use super::step::{Settings, unless_stopped};
+use super::{fingerprint, maintain, task};
+use crate::ops::failure::Failure;
+use crate::ops::runner::{Runner, refused};
+use crate::ops::set::Set;
+use crate::ops::wait::{self, Found};
+
+/// After this many failed dumps, the other replicas are skipped, so that time is left for the primary.
+const TRIED_REPLICAS: usize = 2;
+/// How long a backup waits while no pod is free.
+const BUSY: Duration = Duration::from_hours(24);
+
+/// Stores a backup and records the result. Returns a sentence about it. `cluster` is the name by which people know the cluster.
+pub(crate) async fn create(set: &Set, settings: &Settings, cluster: Option<&str>) -> Result<String, Failure> {
+    let summary = settings.run(set, BACKUP, async |stop| {
+        let (runner, restic, hosts) = (Runner::of(set.clone()).await?, Restic::new(stop), Hosts::of(&set.full_name()));
+        let (dump, inventory) = (task::own(&runner.policy, DUMP)?, task::own(&runner.policy, INVENTORY).ok());
+        let maker = Maker { runner: &runner, restic: &restic, dump, inventory, host: &hosts.backups, cluster };
+        let (id, inventory) = maker.first_that_succeeds(&unless_stopped(stop, maker.sources()).await?).await?;
+        let backups = restic.list(&hosts).await?;
+        let backup = find(&backups, &id)?;
+        let ledger = set.note(|ledger| ledger.state.content.review(&backups, set.uid(), settings.shrink_limit)).await?;
+        let suspicion = ledger.state.content.suspicion;
+        suspicion.iter().for_each(|suspicion| say!("Warning: {}", suspicion.advice(&set.namespace, set.name())));
+        let described =
+            restic.note(&hosts, backup, Note::Description { is_suspect: suspicion.is_some() }, &inventory.to_string()).await;
+        described.map_err(|error| format!("{backup} is stored, but its inventory is not: {error}"))?;
+        Ok(summary(backup, &inventory))
+    });
+    let summary = summary.await?;
+    // Without proofs, nothing else would check the repository. Its failure is recorded, and is no reason to repeat the backup.
+    let is_scheduled = |step| settings.schedules.iter().any(|(scheduled, _)| *scheduled == step);
+    if is_scheduled(BACKUP) && !is_scheduled(PROOF) {
+        maintain::check_if_due(set, settings).await.unwrap_or_else(|error| say!("Warning: {error}"));
+    }
+    Ok(summary)
+}
+
+/// Stores what a restore is about to replace. It uses the primary and the newest built-in `dump`, which leaves nothing out in silence.
+pub(super) async fn of_replaced_data(runner: &Runner, restic: &Restic, primary: u32) -> Result<Backup, Failure> {
+    let (hosts, mut dump) = (Hosts::of(&runner.set.full_name()), task::newest(&runner.policy, DUMP)?);
+    dump.hook.env.insert(REPLACE_VARIABLE.to_owned(), "true".to_owned());
+    let inventory = task::newest(&runner.policy, INVENTORY).ok();
+    let maker = Maker { runner, restic, dump, inventory, host: &hosts.replaced, cluster: None };
+    let (id, inventory) = maker.first_that_succeeds(&[vec![primary]]).await?;
+    let backup = find(&restic.list(&hosts).await?, &id)?.clone();
+    restic.note(&hosts, &backup, Note::Description { is_suspect: false }, &inventory.to_string()).await?;
+    Ok(backup)
+}
+
+fn find<'b>(backups: &'b [Backup], id: &str) -> Result<&'b Backup, Failure> {
+    let stored = backups.iter().find(|backup| backup.id.starts_with(id));
+    stored.ok_or_else(|| "restic has succeeded, but the repository does not list the backup: run `restic check`".into())
+}
+
+fn summary(backup: &Backup, inventory: &Inventory) -> String {
+    match inventory.warnings.as_slice() {
+        [] => format!("stored {backup}"),
+        [warning] => format!("stored {backup}, with a warning: {warning}"),
+        all => format!("stored {backup}, with {} warnings: {}", all.len(), all.join(" ")),
+    }
+}
+
+struct Maker<'a> {
+    runner: &'a Runner,
+    restic: &'a Restic,
+    dump: Command,
+    inventory: Option<Command>,
+    host: &'a str,
+    cluster: Option<&'a str>,
+}
+
+impl Maker<'_> {
+    /// Where the dump can run, the best choice first. A choice has several pods only if the task's `target` is `all`.
+    async fn sources(&self) -> Result<Vec<Vec<u32>>, Failure> {
+        let Runner { set, policy, .. } = self.runner;
+        wait::until("a pod for the dump", BUSY, async || {
+            let (view, state) = (set.observe().await?, set.ledger().await?.state);
+            state.may_dump(false, &set.namespace, set.name())?;
+            if let Some(other) = state.running_dump() {
+                return Ok(Found::Pending(format!("another dump has been running in {} since {:.0}", other.pod, other.opened)));
+            }
+            let sources = if command::has_alternatives(view.observed(), &self.dump) {
+                let sources = command::dump_sources(view.observed(), policy, &state, &self.runner.asked(&self.dump));
+                sources.map(|ordinals| ordinals.into_iter().map(|ordinal| vec![ordinal]).collect())
+            } else {
+                command::pods(view.observed(), policy, &self.dump, None).map(|ordinals| vec![ordinals])
+            };
+            match sources {
+                Err(why) if dump::is_passing(&why) => Ok(Found::Pending(why.to_string())),
+                sources => sources.map(Found::Done).map_err(refused),
+            }
+        })
+        .await
+    }
+
+    /// Returns the ID of the backup, and its inventory.
+    async fn first_that_succeeds(&self, sources: &[Vec<u32>]) -> Result<(String, Inventory), Failure> {
+        let (mut reasons, mut failures) = (Vec::new(), 0);
+        for (pods, left) in sources.iter().zip((0..sources.len()).rev()) {
+            if failures >= TRIED_REPLICAS && left > 0 {
+                continue;
+            }
+            let reason = match self.attempt(pods).await {
+                Ok(stored) => return Ok(stored),
+                Err(NoDump::Final(error)) => return Err(error),
+                Err(NoDump::Declined(error)) => error,
+                Err(NoDump::Failed(error)) => {
+                    failures += 1;
+                    error
+                }
+            };
+            if left > 0 {
+                say!("{reason}\nThe dump is tried in another pod.");
+            }
+            reasons.push(reason.to_string());
+        }
+        // The last reason is the primary's, and the history keeps only the beginning of a long message.
+        reasons.reverse();
+        Err(reasons.join(". Before that, ").into())
+    }
+
+    async fn attempt(&self, pods: &[u32]) -> Result<(String, Inventory), NoDump> {
+        let before = self.inventory_in(pods).await;
+        let mut data = fingerprint(&self.runner.set).await?;
+        data.identity = before.as_ref().ok().and_then(|inventory| inventory.identity.clone());
+        let tags = stored::tags(&data, self.cluster);
+        let stored = self.restic.store(self.host, &tags, DUMP_FILE, async |sink, stop| {
+            let mut warnings = Vec::new();
+            for ordinal in pods {
+                warnings.extend(dump::run(self.runner, *ordinal, &self.dump, sink, stop).await?);
+            }
+            Ok(warnings)
+        });
+        let (id, warnings) = stored.await?;
+        // A backup without an inventory is better than none.
+        let mut inventory = match (before, self.inventory_in(pods).await) {
+            (Ok(before), Ok(after)) => before.common(&after),
+            (Err(error), _) | (_, Err(error)) => {
+                say!("Warning: the backup has no inventory: {error}");
+                Inventory::parse(&format!("warning\tThe backup has no inventory: {error}"))
+            }
+        };
+        inventory.warnings.extend(warnings);
+        Ok((id, inventory))
+    }
+
+    async fn inventory_in(&self, pods: &[u32]) -> Result<Inventory, Failure> {
+        match (&self.inventory, pods) {
+            (Some(command), [ordinal]) => {
+                unless_stopped(&self.restic.stop, task::inventory(self.runner, *ordinal, command)).await
+            }
+            _ => Ok(Inventory::default()),
+        }
+    }
+}

@@ -1,0 +1,121 @@
+//! One run of the task `dump`, whose output is passed on as it arrives.
+
+use std::future::poll_fn;
+use std::pin::pin;
+use std::task::Poll;
+use std::time::Duration;
+
+use guardian_core::backup::loading::REPLACE_VARIABLE;
+use guardian_core::ledger::State;
+use guardian_core::lifecycle::command::{Command, DECLINED, Refused};
+use guardian_hook::protocol::{Outcome, RunResult};
+use tokio::io::{AsyncWrite, AsyncWriteExt as _};
+use tokio_util::sync::CancellationToken;
+
+use super::step::unless_stopped;
+use super::task::Transcript;
+use crate::controller::Order;
+use crate::mutex::Mutex;
+use crate::ops::failure::Failure;
+use crate::ops::runner::Runner;
+use crate::ops::wait::{self, Found};
+
+/// How long a dump waits for a pod that is busy. The limit of the whole backup usually ends the wait sooner.
+const BUSY: Duration = Duration::from_hours(24);
+
+/// Why there is no dump.
+pub(super) enum NoDump {
+    /// The pod has left the dump to another one.
+    Declined(Failure),
+    /// The dump has failed in this pod, and may succeed in another.
+    Failed(Failure),
+    /// No pod would do better.
+    Final(Failure),
+}
+
+impl From<Failure> for NoDump {
+    fn from(failure: Failure) -> Self {
+        Self::Final(failure)
+    }
+}
+
+/// Whether a refusal ends by itself, so that it is worth waiting.
+pub(super) const fn is_passing(refused: &Refused) -> bool {
+    matches!(refused, Refused::HeldBy { .. } | Refused::Failover(_))
+}
+
+/// Runs the dump in a pod, and returns its warnings. `stop` ends the dump in the pod, too.
+pub(super) async fn run(
+    runner: &Runner,
+    ordinal: u32,
+    command: &Command,
+    sink: &mut (impl AsyncWrite + Unpin),
+    stop: &CancellationToken,
+) -> Result<Vec<String>, NoDump> {
+    let set = &runner.set;
+    let is_for_replacement = command.hook.env.contains_key(REPLACE_VARIABLE);
+    let may_dump = |state: &mut State| state.may_dump(is_for_replacement, &set.namespace, set.name());
+    let claim = wait::until("the dump", BUSY, async || {
+        let view = unless_stopped(stop, set.observe()).await?;
+        match runner.claim(view.observed(), ordinal, command, may_dump).await {
+            Err(error) if error.cause().is_some_and(is_passing) => Ok(Found::Pending(error.to_string())),
+            claimed => Ok(Found::Done((view, claimed?.0))),
+        }
+    });
+    let of_this_pod =
+        |error: Failure| if error.cause::<Refused>().is_some() { NoDump::Failed(error) } else { NoDump::Final(error) };
+    let (view, mut order) = claim.await.map_err(of_this_pod)?;
+    order.request.ends_with_client = true;
+
+    let transcript = Mutex::new(Transcript::default());
+    let streamed = stop.run_until_cancelled(stream(runner, &order, &transcript, sink)).await.flatten();
+    let outcome = match &streamed {
+        Some((ended, _)) => ended.clone().ok(),
+        None => runner.abandoned(&order).await,
+    };
+    if let Some(outcome) = &outcome
+        && let Err(error) = runner.close(view.observed(), &order, outcome, |_| ()).await
+    {
+        say!("Warning: the end of the dump is not in the history yet: {error}");
+    }
+    let (ended, bytes) = streamed.ok_or_else(|| NoDump::Final("the dump was stopped".into()))?;
+
+    let mut transcript = std::mem::take(&mut *transcript.lock());
+    let has_declined = bytes == 0 && outcome.is_some_and(|outcome| outcome.result == RunResult::Exited { code: DECLINED.into() });
+    transcript.end(&order, &ended).map_err(if has_declined { NoDump::Declined } else { NoDump::Failed })?;
+    if transcript.is_damaged {
+        return Err(NoDump::Failed(format!("a part of the dump in {} has not arrived", order.pod).into()));
+    }
+    if bytes == 0 && transcript.output.is_empty() {
+        return Err(NoDump::Failed(format!("`dump` in {} has printed nothing", order.pod).into()));
+    }
+    sink.write_all(&transcript.output).await.map_err(Failure::from)?;
+    Ok(transcript.warnings)
+}
+
+/// Writes the standard output of a run to `sink`. Returns how the run has ended and the number of bytes, or `None` if `sink` has failed.
+///
+/// The run is not read while `sink` is blocked, so a slow bucket slows the dump down, and memory stays constant.
+async fn stream(
+    runner: &Runner,
+    order: &Order,
+    transcript: &Mutex<Transcript>,
+    sink: &mut (impl AsyncWrite + Unpin),
+) -> Option<(Result<Outcome, String>, usize)> {
+    let (mut run, mut piece, mut bytes) = (pin!(runner.wait(order, transcript)), Vec::new(), 0);
+    loop {
+        let ended = poll_fn(|context| match run.as_mut().poll(context) {
+            Poll::Pending if transcript.lock().output.is_empty() => Poll::Pending,
+            Poll::Pending => Poll::Ready(None),
+            Poll::Ready(ended) => Poll::Ready(Some(ended)),
+        });
+        let ended = ended.await;
+        piece.clear();
+        std::mem::swap(&mut piece, &mut transcript.lock().output);
+        sink.write_all(&piece).await.ok()?;
+        bytes += piece.len();
+        if let Some(ended) = ended {
+            return Some((ended, bytes));
+        }
+    }
+}

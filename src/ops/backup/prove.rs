@@ -1,0 +1,174 @@
+//! One proof: restores the newest backup or snapshot into an isolated copy, and checks it.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use guardian_core::backup::retention::Keep;
+use guardian_core::backup::steps::{self, BACKUP, PROOF};
+use guardian_core::backup::stored::{self, Backup, Hosts, Note};
+use guardian_core::backup::{LOAD, VERIFY};
+use guardian_core::names;
+use guardian_core::policy::Policy;
+use jiff::Timestamp;
+use kube::api::{DynamicObject, ListParams};
+use kube::{Api, ResourceExt as _};
+use serde_json::Value;
+
+use super::load::{self, Loader, Scope};
+use super::restic::Restic;
+use super::site::ProofSite;
+use super::step::{Settings, unless_stopped};
+use super::{isolation_test, live, maintain, task};
+use crate::controller::volume_snapshots;
+use crate::ops::cluster::call;
+use crate::ops::failure::Failure;
+use crate::ops::now;
+use crate::ops::runner::Runner;
+use crate::ops::set::Set;
+use crate::ops::snapshot_copy::FromSnapshot;
+
+/// What is proven, and where.
+#[derive(Clone, Debug)]
+pub(crate) struct Proof {
+    /// Whether it is a volume snapshot instead of a backup.
+    pub(crate) of_snapshot: bool,
+    pub(crate) max_age: Option<Duration>,
+    pub(crate) keep: Keep,
+    pub(crate) tests_isolation: bool,
+    /// What replaces `NAMESPACE-SET` in the name of the copy's namespace.
+    pub(crate) stem: Option<String>,
+    /// The guardian's image, if it is not that of the installation.
+    pub(crate) image: Option<String>,
+    /// The StorageClass of the copy's volumes, if it is not that of the original.
+    pub(crate) storage_class: Option<String>,
+}
+
+impl Proof {
+    /// Runs the proof, and after its success the repository's check and the retention. `report` gets a line about each result.
+    pub(crate) async fn run(&self, set: &Set, settings: &Settings, report: impl Fn(&str)) -> Result<(), Failure> {
+        let (site, mut proven) = (self.site(set), None);
+        let ended = settings.run(set, PROOF, async |stop| {
+            let original = Runner::of(set.clone()).await?;
+            if self.of_snapshot {
+                return unless_stopped(stop, self.prove_snapshot(&original.policy, &site, settings)).await;
+            }
+            let (backup, summary) = self.prove_backup(&original.policy, &site, settings, &Restic::new(stop)).await?;
+            Ok(format!("{} restores: {summary}", proven.insert(backup)))
+        });
+        let ended = ended.await.map(|summary| report(&summary));
+        ended.and(site.remove().await)?;
+        let Some(proven) = proven else { return Ok(()) };
+        maintain::check_if_due(set, settings)
+            .await
+            .map_err(|error| format!("{error}\nNo backup is deleted from this repository."))?;
+        let deleted = maintain::delete_expired(set, settings, &proven, self.keep).await?;
+        deleted.iter().for_each(|backup| report(&format!("deleted {backup}")));
+        Ok(())
+    }
+
+    pub(super) fn site<'s>(&self, set: &'s Set) -> ProofSite<'s> {
+        if self.of_snapshot { ProofSite::for_snapshots(set) } else { ProofSite::for_backups(set, self.stem.as_deref()) }
+    }
+
+    /// Fails for what would fail every proof. Otherwise it returns the objects of a backup's copy.
+    pub(super) async fn check(&self, policy: &Policy, site: &ProofSite<'_>) -> Result<Vec<Value>, Failure> {
+        if !self.of_snapshot {
+            task::newest(policy, LOAD).and(task::newest(policy, VERIFY))?;
+            return live::empty_copy(site.original, &site.namespace, self.storage_class.as_deref()).await;
+        }
+        task::own(policy, VERIFY)?;
+        if policy.hooks.bootstrap.is_some() || policy.hooks.join.is_some() {
+            let why = "has a `bootstrap` or `join` hook, so a copy of a snapshot would wait for `guardian adopt`";
+            return Err(format!("policy {} {why}: make and prove backups instead", policy.name).into());
+        }
+        live::check_copy_beside(site.original).await.map(|()| Vec::new())
+    }
+
+    /// Returns the backup, and a sentence about what was checked.
+    async fn prove_backup(
+        &self,
+        policy: &Policy,
+        site: &ProofSite<'_>,
+        settings: &Settings,
+        restic: &Restic,
+    ) -> Result<(Backup, String), Failure> {
+        let (set, hosts) = (site.original, Hosts::of(&site.original.full_name()));
+        let backups = restic.list(&hosts).await?;
+        let backup = stored::newest(&backups, set.uid());
+        let backup = backup.ok_or_else(|| format!("no backup of {} has been stored since it was installed", set.full_name()))?;
+        let state = set.note(|ledger| ledger.state.content.review(&backups, set.uid(), settings.shrink_limit)).await?.state;
+        if let Some(suspicion) = &state.content.suspicion {
+            return Err(suspicion.advice(&set.namespace, set.name()).into());
+        }
+        steps::check_age(&backup.to_string(), backup.data.time, self.max_age, state.backups.get(BACKUP), now())?;
+        let inventory = restic.inventory(backup).await?;
+        let copy = unless_stopped(&restic.stop, self.install(policy, site, self.check(policy, site).await?, settings)).await?;
+        let restore = async {
+            let scope = Scope::default();
+            let loader = Loader::new(&copy, restic, &scope)?;
+            loader.load_into_copy(backup, loader.primary().await?).await?;
+            loader.check(inventory).await
+        };
+        let (summary, _) = restore.await.map_err(|error| failed_in_copy(&backup.to_string(), site, &error))?;
+        if !backup.is_proven {
+            let noted = restic.note(&hosts, backup, Note::Proof, &format!("{summary}\n")).await;
+            noted.unwrap_or_else(|error| say!("Warning: `guardian backup list` will not show this proof: {error}"));
+        }
+        Ok((backup.clone(), summary))
+    }
+
+    async fn prove_snapshot(&self, policy: &Policy, site: &ProofSite<'_>, settings: &Settings) -> Result<String, Failure> {
+        self.check(policy, site).await?;
+        let (set, state) = (site.original, site.original.ledger().await?.state);
+        let (time, from) = newest_snapshot(set).await?;
+        let schedules = policy.tasks.iter().filter(|(_, task)| task.snapshot).filter_map(|(name, _)| state.ticks.get(name));
+        let snapshot = format!("snapshot {from}");
+        steps::check_age(&snapshot, time, self.max_age, schedules, now())?;
+        let wanted = FromSnapshot { set: set.name().to_owned(), from, to: site.set.clone() };
+        let objects = live::copy_beside(set, &wanted, self.storage_class.as_deref()).await?;
+        let summary = load::verify(&self.install(policy, site, objects, settings).await?).await;
+        Ok(format!("{snapshot} restores: {}", summary.map_err(|error| failed_in_copy(&snapshot, site, &error))?))
+    }
+
+    async fn install(
+        &self,
+        policy: &Policy,
+        site: &ProofSite<'_>,
+        mut objects: Vec<Value>,
+        settings: &Settings,
+    ) -> Result<Runner, Failure> {
+        if self.tests_isolation {
+            let image = site.original.image(self.image.as_deref()).await?;
+            isolation_test::add(&isolation_test::container(site.original, &image).await?, policy, &mut objects)?;
+        }
+        Runner::of(site.install(objects, settings.timeout).await?).await
+    }
+}
+
+/// This message is shown in the status of the original, whose pods may have the same names as those of the copy.
+fn failed_in_copy(what: &str, site: &ProofSite<'_>, error: &Failure) -> String {
+    format!(
+        "{what} is not proven. The database itself was not touched. In its temporary copy {}/{}, {error}",
+        site.namespace, site.set
+    )
+}
+
+/// The time and name of the newest snapshot that has succeeded, and whose volumes are all still ready to use.
+async fn newest_snapshot(set: &Set) -> Result<(Timestamp, String), Failure> {
+    let api: Api<DynamicObject> = Api::namespaced_with(set.cluster.client.clone(), &set.namespace, &volume_snapshots());
+    let of_set = ListParams::default().labels(&format!("{}={}", names::SNAPSHOT_OF, set.name()));
+    let mut snapshots: BTreeMap<String, Vec<DynamicObject>> = BTreeMap::new();
+    for volume in call("list the VolumeSnapshots", api.list(&of_set)).await? {
+        let is_ready = volume.data.pointer("/status/readyToUse").is_some_and(|is| is == true);
+        if is_ready && volume.metadata.deletion_timestamp.is_none() {
+            let name = volume.labels().get(names::SNAPSHOT).cloned().unwrap_or_default();
+            snapshots.entry(name).or_default().push(volume);
+        }
+    }
+    let ready = snapshots.into_iter().filter_map(|(name, volumes)| {
+        let first = volumes.first()?;
+        let expected: usize = first.annotations().get(names::SNAPSHOT_COMPLETE)?.parse().ok()?;
+        (volumes.len() == expected).then_some((first.creation_timestamp()?.0, name))
+    });
+    ready.max().ok_or_else(|| format!("{} has no snapshot that is ready to use", set.full_name()).into())
+}

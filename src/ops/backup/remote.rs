@@ -1,0 +1,143 @@
+//! Runs one command of the guardian as a Job beside the bucket's Secret, for users who have neither restic nor the credentials.
+
+use std::time::Duration;
+
+use futures::{AsyncBufReadExt as _, StreamExt as _};
+use guardian_core::backup::jobs::{RESTIC, Worker};
+use guardian_core::backup::rights::{Original, Rights};
+use k8s_openapi::api::batch::v1::Job;
+use k8s_openapi::api::core::v1::{ContainerState, Pod};
+use kube::ResourceExt as _;
+use kube::api::{ListParams, LogParams, PostParams};
+use serde_json::{Value, json};
+
+use crate::ops::cluster::{Cluster, call};
+use crate::ops::failure::Failure;
+use crate::ops::messages::printable;
+use crate::ops::set::Set;
+use crate::ops::settled::container_status;
+use crate::ops::wait::{self, Found};
+
+/// How long the Job's pod may take to start.
+const START: Duration = Duration::from_mins(10);
+/// The Job's command has its own limits.
+const LONGEST: Duration = Duration::from_hours(30 * 24);
+
+pub(crate) fn original(set: &Set) -> Original<'_> {
+    Original { namespace: &set.namespace, set: set.name(), installation: &set.installation }
+}
+
+/// The Job, after its ServiceAccount and Roles.
+pub(crate) fn manifests(worker: &Worker, rights: &Rights) -> Vec<Value> {
+    [rights.manifests(&worker.namespace, &worker.name), vec![worker.job()]].concat()
+}
+
+/// What is wrong with running this pod in its namespace, as far as the caller may find out.
+pub(super) async fn warnings(cluster: &Cluster, worker: &Worker) -> Vec<String> {
+    let home = &worker.namespace;
+    let is_exposed = worker.restic.is_some() && cluster.namespace(home).await.is_ok_and(|namespace| namespace.enabled);
+    let exposed = is_exposed
+        .then(|| format!("{home} is enabled, so the controller may exec into the pods that have the bucket's credentials"));
+    exposed.into_iter().chain(refusal(cluster, worker).await).collect()
+}
+
+/// Why a quota, a LimitRange or an admission policy refuses the pod, according to a dry run.
+async fn refusal(cluster: &Cluster, worker: &Worker) -> Option<String> {
+    let mut pod: Pod = serde_json::from_value(json!({"metadata": {"generateName": "guardian-"}, "spec": worker.pod()})).ok()?;
+    // Its own ServiceAccount does not exist yet.
+    pod.spec.as_mut()?.service_account_name = None;
+    let (pods, dry_run) = (cluster.api::<Pod>(&worker.namespace), PostParams { dry_run: true, ..PostParams::default() });
+    let error = call(format!("create the pod in {}", worker.namespace), pods.create(&dry_run, &pod)).await.err()?;
+    let is_about_the_caller = ["cannot create resource", "serviceaccount"].iter().any(|words| error.to_string().contains(words));
+    (matches!(error.code(), Some(400 | 403 | 422)) && !is_about_the_caller)
+        .then(|| format!("{error}. --cpu and --memory set the pod's limits"))
+}
+
+/// Creates the Job, passes on each line of its log, and deletes it with its permissions when it has ended.
+pub(crate) async fn run(cluster: &Cluster, worker: &Worker, rights: &Rights, print: impl Fn(&str)) -> Result<(), Failure> {
+    let (Worker { namespace, name, .. }, objects) = (worker, manifests(worker, rights));
+    if let Some(refusal) = refusal(cluster, worker).await {
+        return Err(refusal.into());
+    }
+    let logs = format!("kubectl logs -n {namespace} -f job/{name}");
+    if let Some(earlier) = cluster.find::<Job>(namespace, name).await? {
+        if result(&earlier).is_none() {
+            let delete = format!("kubectl delete job -n {namespace} {name}");
+            return Err(format!("the Job {name} is still running: follow it with `{logs}`, or end it with `{delete}`").into());
+        }
+        cluster.delete(&worker.job()).await?;
+    }
+    let ended = async {
+        for object in &objects {
+            cluster.apply(object).await?;
+        }
+        say!("The Job {namespace}/{name} continues if you interrupt this command. Its log is in `{logs}`.");
+        wait::until("the Job's pod", START, async || pod_of(cluster, worker).await).await
+    };
+    let ended = match ended.await {
+        // While the outcome is unknown, the Job must keep its permissions.
+        Ok(pod) => {
+            follow(cluster, worker, &pod, print).await?.then_some(()).ok_or_else(|| format!("the Job {name} has failed").into())
+        }
+        Err(error) => Err(error),
+    };
+    for object in objects.iter().rev() {
+        cluster.delete(object).await.unwrap_or_else(|error| say!("Warning: {error}"));
+    }
+    ended
+}
+
+/// Whether a Job has succeeded, once it has ended.
+fn result(job: &Job) -> Option<bool> {
+    let status = job.status.as_ref()?;
+    (status.succeeded > Some(0) || status.failed > Some(0)).then_some(status.succeeded > Some(0))
+}
+
+/// The name of the Job's pod, once its command has started.
+async fn pod_of(cluster: &Cluster, Worker { namespace, name, .. }: &Worker) -> Result<Found<String>, Failure> {
+    let job: Job = cluster.find(namespace, name).await?.ok_or_else(|| format!("the Job {name} was deleted"))?;
+    let own = ListParams::default().labels(&format!("batch.kubernetes.io/controller-uid={}", job.uid().unwrap_or_default()));
+    let pods: Vec<Pod> = cluster.list("pods", namespace, &own).await?;
+    let state = pods.first().and_then(|pod| Some((pod, container_status(pod, RESTIC)?.state.as_ref()?)));
+    match state {
+        Some((pod, ContainerState { waiting: None, .. })) => Ok(Found::Done(pod.name_any())),
+        _ if result(&job).is_some() => Err(format!("the pod of the Job {name} has failed before its command started").into()),
+        Some((pod, _)) => {
+            let all = pod
+                .status
+                .iter()
+                .flat_map(|status| status.init_container_statuses.iter().chain(&status.container_statuses))
+                .flatten();
+            let why = all.filter_map(|status| status.state.as_ref()?.waiting.as_ref()?.message.clone()).next();
+            Ok(Found::Pending(why.unwrap_or_else(|| "it is starting".to_owned())))
+        }
+        None => Ok(Found::Pending("it is starting".to_owned())),
+    }
+}
+
+/// Passes on the pod's log, also across lost connections. Returns whether the Job has succeeded.
+async fn follow(
+    cluster: &Cluster,
+    Worker { namespace, name, .. }: &Worker,
+    pod: &str,
+    print: impl Fn(&str),
+) -> Result<bool, Failure> {
+    let (pods, mut printed) = (cluster.api::<Pod>(namespace), 0);
+    let whole_log = LogParams { container: Some(RESTIC.to_owned()), follow: true, ..LogParams::default() };
+    wait::until("the Job", LONGEST, async || {
+        let job: Job = cluster.find(namespace, name).await?.ok_or_else(|| format!("the Job {name} was deleted"))?;
+        match call(format!("read the log of {pod}"), pods.log_stream(pod, &whole_log)).await {
+            Ok(log) => {
+                let mut lines = log.lines().skip(printed);
+                while let Some(Ok(line)) = lines.next().await {
+                    print(&printable(&line));
+                    printed += 1;
+                }
+            }
+            Err(error) if result(&job).is_none() => return Ok(Found::Pending(error.to_string())),
+            Err(_) => {}
+        }
+        Ok(result(&job).map_or_else(|| Found::Pending(String::new()), Found::Done))
+    })
+    .await
+}

@@ -1,0 +1,129 @@
+//! One restore: chooses the backup, saves what it replaces, loads it, and checks the result.
+
+use std::time::Duration;
+
+use guardian_core::backup::INVENTORY;
+use guardian_core::backup::choice::{self, Wanted};
+use guardian_core::backup::inventory::Inventory;
+use guardian_core::backup::stored::{Backup, Hosts};
+use guardian_core::ledger::{Fingerprint, Verdict};
+use guardian_core::reason;
+
+use super::load::Loader;
+pub(crate) use super::load::Scope;
+use super::restic::Restic;
+use super::{create, fingerprint, step, task};
+use crate::ops::failure::Failure;
+use crate::ops::ledger;
+use crate::ops::messages::printable;
+use crate::ops::runner::Runner;
+
+const RESTORE: &str = "restore";
+/// The tasks have their own timeouts, which end a restore sooner.
+const LONGEST: Duration = Duration::from_hours(30 * 24);
+
+/// What a user wants restored.
+#[derive(Clone, Debug)]
+pub(crate) struct Request {
+    /// `latest`, or the beginning of an ID.
+    pub(crate) id: String,
+    /// `NAMESPACE/SET` of the backup, if that is another StatefulSet.
+    pub(crate) of: Option<String>,
+    pub(crate) scope: Scope,
+}
+
+/// A backup that has been found, with what it says about itself.
+pub(crate) struct Chosen {
+    pub(crate) backup: Backup,
+    host: String,
+    inventory: Inventory,
+}
+
+impl Request {
+    /// Finds the backup. This changes nothing.
+    pub(crate) async fn choose(&self, runner: &Runner) -> Result<Chosen, Failure> {
+        let restic = Restic::default();
+        Loader::new(runner, &restic, &self.scope)?;
+        runner.set.ledger().await?.state.refuse_running_load()?;
+        let host = self.of.clone().unwrap_or_else(|| runner.set.full_name());
+        let (backups, target) = (restic.list(&Hosts::of(&host)).await?, fingerprint(&runner.set).await?);
+        let backup =
+            choice::choose(&backups, &Wanted { id: &self.id, of: &host, target: &target, replaces: self.scope.replaces })?
+                .clone();
+        // A damaged note must not stand between a user and a sound backup.
+        let inventory =
+            restic.inventory(&backup).await.inspect_err(|error| say!("Warning: the inventory cannot be read: {error}"));
+        let inventory = inventory.unwrap_or_default();
+        self.scope.database.iter().try_for_each(|database| inventory.require(database)).map_err(|why| printable(&why))?;
+        inventory.warnings.iter().for_each(|warning| say!("Warning of the backup: {}", printable(warning)));
+        Ok(Chosen { backup, host, inventory })
+    }
+
+    /// One line about each database that the restore would replace.
+    pub(crate) async fn replaced(&self, runner: &Runner) -> Result<Vec<String>, Failure> {
+        let Ok(command) = task::newest(&runner.policy, INVENTORY) else {
+            return Ok(vec![format!("all data: policy {} has no task `inventory` that could list it", runner.policy.name)]);
+        };
+        let primary = Loader::new(runner, &Restic::default(), &self.scope)?.primary().await?;
+        let all = task::inventory(runner, primary, &command).await?;
+        let lines = self.scope.database.iter().fold(all, |all, database| all.only(database)).overview();
+        let unlisted =
+            || vec![self.scope.database.as_ref().map_or("all data".to_owned(), |name| format!("database {name}, if it exists"))];
+        Ok(Some(lines).filter(|lines| !lines.is_empty()).unwrap_or_else(unlisted).iter().map(|line| printable(line)).collect())
+    }
+
+    /// Restores the backup, and records that. Returns a sentence about the result.
+    pub(crate) async fn restore(&self, runner: &Runner, chosen: Chosen) -> Result<String, Failure> {
+        let (set, backup) = (&runner.set, chosen.backup.clone());
+        let ended =
+            step::interruptible(RESTORE, LONGEST, async |stop| self.carry_out(runner, &Restic::new(stop), chosen).await).await;
+        let ended = ended.map(|summary| format!("restored {backup}: {summary}"));
+        let record = step::record(RESTORE, reason::Start::Requested, &ended);
+        let recorded = set.note(|ledger| ledger.record(&record)).await;
+        let error = match (ended, &recorded) {
+            (Ok(summary), Ok(_)) => return Ok(summary),
+            (Ok(summary), Err(error)) => return Err(format!("{summary}, but that could not be recorded: {error}").into()),
+            (Err(error), _) => error,
+        };
+        let advice = match recorded.as_ref().ok().and_then(|ledger| ledger.state.content.incomplete.as_ref()) {
+            Some(_) => {
+                "\nThe database may be half loaded, and is not backed up. When the cause is gone, repeat this restore with --replace."
+            }
+            None if !self.scope.replaces && error.to_string().contains("already has data") => {
+                "\nTo replace that data, add --replace. It shows what will go, and backs that up first."
+            }
+            None => "",
+        };
+        Err(format!("{error}{advice}").into())
+    }
+
+    async fn carry_out(
+        &self,
+        runner: &Runner,
+        restic: &Restic,
+        Chosen { backup, host, inventory }: Chosen,
+    ) -> Result<String, Failure> {
+        let (set, loader) = (&runner.set, Loader::new(runner, restic, &self.scope)?);
+        let primary = loader.primary().await?;
+        let mut begins = format!("{} loads {backup} of {host}", runner.who);
+        begins.extend(self.scope.database.iter().map(|database| format!(", only the database {database}")));
+        if self.scope.replaces {
+            let saved = create::of_replaced_data(runner, restic, primary).await;
+            let saved = saved
+                .map_err(|error| format!("nothing was replaced, because the present data could not be backed up: {error}"))?;
+            say!("The present data is in {saved}. Retention never deletes it.");
+            begins = format!("{begins}, in place of the data that is now in {saved}");
+        }
+        set.note(|ledger| ledger.record(&ledger::decision(RESTORE, &reason::Start::Requested, Verdict::Noted, begins.clone())))
+            .await?;
+        // The primary may have changed during the dump.
+        loader.load(&backup, if self.scope.replaces { loader.primary().await? } else { primary }).await?;
+        say!("Checking the restored data.");
+        let (summary, identity) = loader.check(inventory).await.map_err(|error| format!("{backup} is loaded, but {error}"))?;
+        if self.scope.database.is_none() {
+            let restored = Fingerprint { bytes: backup.data.bytes, identity, ..fingerprint(set).await? };
+            set.note(|ledger| ledger.state.accept_restored(restored.clone())).await?;
+        }
+        Ok(summary)
+    }
+}

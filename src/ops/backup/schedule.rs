@@ -1,0 +1,149 @@
+//! The manifests of the CronJobs that make and prove backups.
+
+use std::time::Duration;
+
+use guardian_core::backup::DUMP;
+use guardian_core::backup::announcement::{self, Announcement};
+use guardian_core::backup::jobs::{Limits, Restic, Worker};
+use guardian_core::backup::rights::{ProofCopy, Rights};
+use guardian_core::backup::steps::{self, BACKUP, PROOF};
+use guardian_core::names;
+use guardian_core::policy::Policy;
+use k8s_openapi::api::core::v1::{ConfigMap, Namespace};
+use kube::{Api, ResourceExt as _};
+use serde_json::{Value, json};
+
+use super::prove::Proof;
+use super::site::{PROOF_OF, ProofSite};
+use super::{live, remote, task};
+use crate::ops::cluster::call;
+use crate::ops::failure::Failure;
+use crate::ops::isolation::refusals::{Surroundings, claims};
+use crate::ops::namespace::controller_binding;
+use crate::ops::set::Set;
+
+const POD_SECURITY: &str = "pod-security.kubernetes.io/enforce";
+/// How often a failed backup is tried again, as when the bucket was away. A proof is tried again once.
+const RETRIES: u32 = 3;
+
+/// When a CronJob runs, and the arguments of its `guardian`.
+pub(crate) struct Entry {
+    pub(crate) cron: String,
+    pub(crate) arguments: Vec<String>,
+}
+
+/// The CronJobs of one StatefulSet.
+pub(crate) struct Schedule {
+    /// The namespace of the CronJobs.
+    pub(crate) home: String,
+    /// The beginning of their names.
+    pub(crate) stem: String,
+    pub(crate) image: String,
+    pub(crate) restic: Option<Restic>,
+    pub(crate) limits: Limits,
+    pub(crate) time_zone: String,
+    pub(crate) timeout: Duration,
+    pub(crate) backups: Option<Entry>,
+    pub(crate) proofs: Option<(Entry, Proof)>,
+}
+
+/// The beginning of the names of a StatefulSet's CronJobs, and of the namespace for its proofs.
+pub(crate) fn stem(set: &Set, named: Option<&str>) -> String {
+    ProofSite::stem(set, named)
+}
+
+/// The names of the ConfigMaps that announce the schedules of a StatefulSet.
+pub(super) async fn announcements(set: &Set) -> Result<Vec<String>, Failure> {
+    let mut found = Vec::new();
+    for name in announcement::names(set.name()) {
+        found.extend(set.cluster.find::<ConfigMap>(&set.namespace, &name).await?.map(|_| name));
+    }
+    Ok(found)
+}
+
+impl Schedule {
+    /// What would fail every backup or proof is refused here already.
+    pub(crate) async fn manifests(&self, set: &Set) -> Result<Vec<Value>, Failure> {
+        let policy = set.policy(&set.observe().await?).await?;
+        let (mut all, mut announcement) =
+            (Vec::new(), Announcement { generation: steps::generation(), ..Announcement::default() });
+        let mut add = |step: &str, entry: &Entry, rights: Rights, retries| {
+            let worker = self.worker(step, entry.arguments.clone());
+            announcement.schedules.insert(step.to_owned(), format!("{} {}", entry.cron, self.time_zone));
+            [
+                rights.manifests(&self.home, &worker.name),
+                vec![worker.cron_job(&entry.cron, &self.time_zone, retries, self.timeout)],
+            ]
+            .concat()
+        };
+        if let Some(entry) = &self.backups {
+            task::own(&policy, DUMP)?;
+            all.extend(add(BACKUP, entry, Rights::of_backup(remote::original(set)), RETRIES));
+        }
+        if let Some((entry, proof)) = &self.proofs {
+            let (site, secrets) = (proof.site(set), Vec::from_iter(live::secrets(&set.object)));
+            all.extend(site_manifests(&site, &policy, proof).await?);
+            let copy = ProofCopy { namespace: &site.namespace, set: &site.set, owner: &site.name(), secrets: &secrets };
+            all.extend(add(PROOF, entry, Rights::of_proof(remote::original(set), copy), 1));
+        }
+        all.push(announcement.manifest(&set.namespace, set.name()));
+        remote::warnings(&set.cluster, &self.worker(BACKUP, Vec::new()))
+            .await
+            .iter()
+            .for_each(|warning| say!("Warning: {warning}"));
+        Ok(all)
+    }
+
+    fn worker(&self, step: &str, arguments: Vec<String>) -> Worker {
+        let Self { home, stem, image, restic, limits, .. } = self;
+        Worker {
+            namespace: home.clone(),
+            name: format!("{stem}-{step}"),
+            image: image.clone(),
+            restic: restic.clone(),
+            limits: *limits,
+            arguments,
+        }
+    }
+}
+
+/// What has to exist before a proof can create its copy.
+async fn site_manifests(site: &ProofSite<'_>, policy: &Policy, proof: &Proof) -> Result<Vec<Value>, Failure> {
+    let without = if proof.of_snapshot { "" } else { "\nWith --no-proof, backups are made but not proven." };
+    let copy = proof.check(policy, site).await.map_err(|error| format!("{error}{without}"))?;
+    if proof.storage_class.is_none() {
+        refuse_retained_volumes(site.original, copy.iter().chain([&site.original.object])).await?;
+    }
+    let namespace = if site.is_beside_original() { Vec::new() } else { namespace_for_copies(site).await?.into() };
+    Ok([namespace, vec![site.network_policy()]].concat())
+}
+
+/// Kubernetes would keep the disks of each proof, with the real data on them.
+async fn refuse_retained_volumes(set: &Set, objects: impl Iterator<Item = &Value>) -> Result<(), Failure> {
+    let cluster = Surroundings::read(&set.cluster).await;
+    let mut classes = objects.flat_map(claims).filter_map(|claim| cluster.class_of(claim));
+    let Some(class) = classes.find(|class| class.reclaim_policy.as_deref() == Some("Retain")) else { return Ok(()) };
+    Err(format!(
+        "StorageClass {0} has `reclaimPolicy: Retain`, so each proof would leave its disks behind, with a copy of the data. Name a class \
+         with `Delete` in --proof-storage-class. If you delete those disks yourself, name {0} there",
+        class.name_any()
+    )
+    .into())
+}
+
+/// An enabled namespace. Its Pod Security Standard limits what the permission to create StatefulSets there can be used for.
+async fn namespace_for_copies(site: &ProofSite<'_>) -> Result<[Value; 2], Failure> {
+    let (Set { cluster, namespace, installation, .. }, name) = (site.original, &site.namespace);
+    let (namespaces, original) = (Api::<Namespace>::all(cluster.client.clone()), site.original.full_name());
+    let existing = call(format!("read the namespace {name}"), namespaces.get_opt(name)).await?;
+    if existing.is_some_and(|existing| existing.annotations().get(PROOF_OF) != Some(&original)) {
+        return Err(format!("the namespace {name} exists, and is not for proofs of {original}: choose another --name").into());
+    }
+    let own = call(format!("read the namespace {namespace}"), namespaces.get(namespace)).await?;
+    let labels =
+        json!({(names::ENABLED): "true", POD_SECURITY: own.labels().get(POD_SECURITY).map_or("baseline", String::as_str)});
+    let metadata = json!({"name": name, "labels": labels, "annotations": {PROOF_OF: original}});
+    let mut binding = controller_binding(installation);
+    binding.metadata.namespace = Some(name.clone());
+    Ok([json!({"apiVersion": "v1", "kind": "Namespace", "metadata": metadata}), json!(binding)])
+}

@@ -1,0 +1,176 @@
+//! Where the copy of a proof runs.
+//!
+//! One ConfigMap owns every object of the copy, and Kubernetes deletes them with it. So a proof needs no permission to delete or change
+//! a StatefulSet or a volume, and cannot hit those of the original. The NetworkPolicy stays, because it must outlast the pods.
+
+use std::cell::OnceCell;
+use std::time::Duration;
+
+use guardian_core::kubernetes::{self, list, ordinal};
+use guardian_core::{guard_status, names};
+use jiff::Timestamp;
+use k8s_openapi::api::core::v1::ConfigMap;
+use k8s_openapi::api::networking::v1::NetworkPolicy;
+use kube::ResourceExt as _;
+use kube::api::{DeleteParams, PostParams, PropagationPolicy};
+use serde_json::{Value, json};
+
+use crate::cluster::if_unchanged;
+use crate::ops::cluster::call;
+use crate::ops::failure::Failure;
+use crate::ops::isolation;
+use crate::ops::manifests::is_set;
+use crate::ops::now;
+use crate::ops::set::Set;
+use crate::ops::snapshot_copy;
+use crate::ops::wait::{self, Found};
+
+/// The annotation of the NetworkPolicy and of the namespace for a copy, with the name of the original.
+pub(super) const PROOF_OF: &str = "stateful-guardian.io/proof-of";
+/// The key of the owner with the time at which its proof has ended at the latest.
+const UNTIL: &str = "until";
+/// How long the deletion of the previous copy may take.
+const DELETION: Duration = Duration::from_hours(1);
+
+pub(super) struct ProofSite<'d> {
+    pub(super) original: &'d Set,
+    pub(super) namespace: String,
+    /// The name of the copy's StatefulSet.
+    pub(super) set: String,
+    /// The UID of the owner, once this process has created it.
+    owner: OnceCell<String>,
+}
+
+impl<'d> ProofSite<'d> {
+    /// A backup is restored in a namespace of its own. `stem` replaces `NAMESPACE-SET` in its name.
+    pub(super) fn for_backups(original: &'d Set, stem: Option<&str>) -> Self {
+        let namespace = format!("{}-proof", Self::stem(original, stem));
+        Self { original, namespace, set: original.name().to_owned(), owner: OnceCell::new() }
+    }
+
+    /// A VolumeSnapshot can only be restored in its own namespace.
+    pub(super) fn for_snapshots(original: &'d Set) -> Self {
+        Self {
+            original,
+            namespace: original.namespace.clone(),
+            set: format!("{}-proof", original.name()),
+            owner: OnceCell::new(),
+        }
+    }
+
+    pub(super) fn stem(original: &Set, named: Option<&str>) -> String {
+        named.map_or_else(|| format!("{}-{}", original.namespace, original.name()), str::to_owned)
+    }
+
+    pub(super) fn is_beside_original(&self) -> bool {
+        self.namespace == self.original.namespace
+    }
+
+    /// The name of the owner and of the NetworkPolicy.
+    pub(super) fn name(&self) -> String {
+        format!("guardian-proof-{}", self.original.name())
+    }
+
+    /// Unlike that of a drill, this copy has real data, so only its own pods and the guardian may connect to it.
+    pub(super) fn network_policy(&self) -> Value {
+        let pods =
+            if self.is_beside_original() { json!({"matchLabels": {(snapshot_copy::INSTANCE): self.set}}) } else { json!({}) };
+        let metadata =
+            json!({"name": self.name(), "namespace": self.namespace, "annotations": {PROOF_OF: self.original.full_name()}});
+        let mut policy = isolation::network_policy(&metadata, &pods, &[]);
+        let guardian = json!({"matchLabels": {"kubernetes.io/metadata.name": self.original.installation}});
+        let ingress = json!([{"from": [{"podSelector": pods}, {"namespaceSelector": guardian}]}]);
+        json_patch::merge(&mut policy, &json!({"spec": {"policyTypes": ["Ingress", "Egress"], "ingress": ingress}}));
+        policy
+    }
+
+    /// Creates the copy for at most this time.
+    pub(super) async fn install(&self, objects: Vec<Value>, time: Duration) -> Result<Set, Failure> {
+        let (Self { namespace, .. }, Set { cluster, installation, .. }) = (self, self.original);
+        let isolation: Option<NetworkPolicy> = cluster.find(namespace, &self.name()).await?;
+        if isolation.is_none_or(|policy| policy.annotations().get(PROOF_OF) != Some(&self.original.full_name())) {
+            return Err(
+                format!("{namespace} is not prepared for this proof: apply the output of `guardian backup schedule`").into()
+            );
+        }
+        self.remove_previous().await?;
+        self.check_volumes().await?;
+        let owner = self.create_owner(time).await?;
+        for mut object in objects {
+            json_patch::merge(&mut object, &json!({"metadata": {"ownerReferences": [owner]}}));
+            if is_set(&object) {
+                let spec = json!({"persistentVolumeClaimRetentionPolicy": {"whenDeleted": "Delete"}});
+                json_patch::merge(
+                    &mut object,
+                    &json!({"metadata": {"annotations": {(names::ALLOW_DELETION): "true"}}, "spec": spec}),
+                );
+            }
+            cluster.create(namespace, &object).await?;
+        }
+        let copy = Set::open(cluster, installation, namespace, &self.set).await?;
+        if guard_status::record(&copy.object).is_none() {
+            return Err(format!("the webhook has not guarded the copy in {namespace}: `guardian check` says why").into());
+        }
+        Ok(copy)
+    }
+
+    /// Deletes what a killed proof has left, and waits until the previous copy is gone.
+    async fn remove_previous(&self) -> Result<(), Failure> {
+        let (namespace, name) = (&self.namespace, self.name());
+        wait::until(&format!("the previous copy in {namespace}"), DELETION, async || {
+            let Some(owner) = self.original.cluster.find::<ConfigMap>(namespace, &name).await? else {
+                return Ok(Found::Done(()));
+            };
+            if owner.metadata.deletion_timestamp.is_none() {
+                let until: Option<Timestamp> = owner.data.as_ref().and_then(|data| data.get(UNTIL)?.parse().ok());
+                if until.is_none_or(|until| now() < until) {
+                    let command = format!("kubectl delete configmap -n {namespace} {name} --cascade=foreground");
+                    return Err(format!("another proof may still be running. If it was killed, run: {command}").into());
+                }
+                self.delete(owner.uid()).await?;
+            }
+            Ok(Found::Pending("it is being deleted".to_owned()))
+        })
+        .await
+    }
+
+    /// A StatefulSet uses existing PVCs that have the right names, and these would be deleted with the copy.
+    async fn check_volumes(&self) -> Result<(), Failure> {
+        let templates = list(&self.original.object, "/spec/volumeClaimTemplates");
+        let prefixes: Vec<String> =
+            templates.iter().map(|template| format!("{}-{}", kubernetes::name(template), self.set)).collect();
+        let claims = self.original.cluster.claims(&self.namespace).await?;
+        match claims.iter().map(kubernetes::name).find(|name| prefixes.iter().any(|prefix| ordinal(prefix, name).is_some())) {
+            Some(name) => {
+                Err(format!("the copy needs the name of the PVC {name} in {}: delete it if it is not needed", self.namespace)
+                    .into())
+            }
+            None => Ok(()),
+        }
+    }
+
+    /// Creates the ConfigMap that owns the copy, and returns the ownerReference to it.
+    async fn create_owner(&self, time: Duration) -> Result<Value, Failure> {
+        let until = now().checked_add(time)?;
+        let owner: ConfigMap = serde_json::from_value(json!({"metadata": {"name": self.name()}, "data": {UNTIL: until}}))?;
+        let maps = self.original.cluster.api(&self.namespace);
+        let created = call(format!("create the ConfigMap {}", self.name()), maps.create(&PostParams::default(), &owner)).await?;
+        let uid = self.owner.get_or_init(|| created.uid().unwrap_or_default());
+        Ok(json!({"apiVersion": "v1", "kind": "ConfigMap", "name": self.name(), "uid": uid, "blockOwnerDeletion": true}))
+    }
+
+    /// Begins the deletion of the copy, if this process has created one.
+    pub(super) async fn remove(&self) -> Result<(), Failure> {
+        let Some(uid) = self.owner.get() else { return Ok(()) };
+        self.delete(Some(uid.clone())).await
+    }
+
+    async fn delete(&self, uid: Option<String>) -> Result<(), Failure> {
+        let with_dependents = DeleteParams { propagation_policy: Some(PropagationPolicy::Foreground), ..if_unchanged(uid, None) };
+        let maps = self.original.cluster.api::<ConfigMap>(&self.namespace);
+        match call(format!("delete the copy in {}", self.namespace), maps.delete(&self.name(), &with_dependents)).await {
+            Err(error) if !matches!(error.code(), Some(404 | 409)) => Err(error),
+            _ => Ok(()),
+        }
+    }
+}

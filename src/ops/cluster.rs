@@ -1,0 +1,323 @@
+//! Access to the cluster with the caller's permissions. Each request has a time limit.
+
+use std::borrow::Cow;
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::Debug;
+
+use guardian_core::kubernetes::{StatefulSet, name, text};
+use guardian_core::names;
+use guardian_core::policy::{self, Approvals};
+use jiff::SignedDuration;
+use k8s_openapi::api::apps::v1::Deployment;
+use k8s_openapi::api::authentication::v1::SelfSubjectReview;
+use k8s_openapi::api::core::v1::{self as core, ConfigMap, Event, Pod};
+use k8s_openapi::api::scheduling::v1::PriorityClass;
+use kube::api::{ApiResource, DeleteParams, DynamicObject, GroupVersionKind, ListParams, Patch, PatchParams, PostParams};
+use kube::client::Body;
+use kube::core::NamespaceResourceScope;
+use kube::{Api, Client, Resource, ResourceExt};
+use serde::de::DeserializeOwned;
+use serde_json::Value;
+
+use super::failure::Failure;
+use super::now;
+use crate::cluster::DEADLINE;
+use crate::cluster::ledger::LEDGER;
+use crate::known::{self, Namespace, Policies};
+
+/// The webhook that checks policies. The API server includes this name in its error messages.
+pub(crate) const POLICY_WEBHOOK: &str = "policies.stateful-guardian.io";
+/// Objects per page of a list. With 20 kB per StatefulSet, a response has 10 MB.
+const PAGE: u32 = 500;
+
+/// The name of a StatefulSet, also if it is written like an argument of `kubectl`: `sts/redis`.
+pub(crate) fn set_name(text: &str) -> Result<String, String> {
+    let name = match text.split_once('/') {
+        Some(("sts" | "statefulset" | "statefulsets" | "statefulset.apps" | "statefulsets.apps", name)) => name,
+        _ => text,
+    };
+    let is_one = !name.is_empty() && !name.contains('/');
+    if is_one { Ok(name.to_owned()) } else { Err("write the name of a StatefulSet, such as redis or sts/redis".to_owned()) }
+}
+
+/// Waits for the response to a request.
+pub(crate) async fn call<T>(
+    what: impl Into<Cow<'static, str>>,
+    request: impl Future<Output = kube::Result<T>>,
+) -> Result<T, Failure> {
+    Ok(crate::cluster::call(what, request).await?)
+}
+
+/// A connection to the API server.
+#[derive(Clone)]
+pub(crate) struct Cluster {
+    pub(crate) client: Client,
+    /// Name of the cluster, for questions: a user with several clusters may be using the wrong one.
+    pub(crate) name: String,
+}
+
+/// A kind of object that belongs to a namespace.
+pub(crate) trait Namespaced:
+    Resource<DynamicType = (), Scope = NamespaceResourceScope> + Clone + Debug + DeserializeOwned
+{
+}
+
+impl<K> Namespaced for K where K: Resource<DynamicType = (), Scope = NamespaceResourceScope> + Clone + Debug + DeserializeOwned {}
+
+/// What is added to messages about changes that are not stored.
+pub(crate) const fn dry(is_dry_run: bool) -> &'static str {
+    if is_dry_run { " (dry run)" } else { "" }
+}
+
+impl Cluster {
+    /// `named`, or the namespace of the kubeconfig.
+    pub(crate) fn namespace_or_default(&self, named: Option<&str>) -> String {
+        named.unwrap_or_else(|| self.client.default_namespace()).to_owned()
+    }
+
+    /// The objects of a kind in a namespace.
+    pub(crate) fn api<K: Namespaced>(&self, namespace: &str) -> Api<K> {
+        Api::namespaced(self.client.clone(), namespace)
+    }
+
+    /// The object with this name, if there is one.
+    pub(crate) async fn find<K: Namespaced>(&self, namespace: &str, name: &str) -> Result<Option<K>, Failure> {
+        call(format!("read the {} {name} in {namespace}", K::kind(&())), self.api(namespace).get_opt(name)).await
+    }
+
+    /// The objects that `select` selects. `what` is their plural, for errors.
+    pub(crate) async fn list<K: Namespaced>(&self, what: &str, namespace: &str, select: &ListParams) -> Result<Vec<K>, Failure> {
+        Ok(call(format!("list the {what} in {namespace}"), self.api(namespace).list(select)).await?.items)
+    }
+
+    /// The objects of the same kind as this one, in a namespace.
+    pub(crate) fn api_of(&self, namespace: &str, object: &Value) -> Api<DynamicObject> {
+        let api_version = text(object, "/apiVersion");
+        let (group, version) = api_version.rsplit_once('/').unwrap_or(("", api_version));
+        let resource = ApiResource::from_gvk(&GroupVersionKind::gvk(group, version, text(object, "/kind")));
+        Api::namespaced_with(self.client.clone(), namespace, &resource)
+    }
+
+    /// Creates an object of any kind.
+    pub(crate) async fn create(&self, namespace: &str, object: &Value) -> Result<(), Failure> {
+        let (api, what) = (self.api_of(namespace, object), format!("create the {} {}", text(object, "/kind"), name(object)));
+        let object = serde_json::from_value(object.clone()).map_err(|error| format!("cannot {what}: {error}"))?;
+        call(what, api.create(&PostParams::default(), &object)).await.map(drop)
+    }
+
+    /// Creates or updates an object in the namespace that it names.
+    pub(crate) async fn apply(&self, object: &Value) -> Result<(), Failure> {
+        let (api, what) = self.api_to("apply", object);
+        call(what, api.patch(name(object), &PatchParams::apply("guardian").force(), &Patch::Apply(object))).await.map(drop)
+    }
+
+    /// Deletes an object and what it owns in the namespace that it names, if it exists.
+    pub(crate) async fn delete(&self, object: &Value) -> Result<(), Failure> {
+        let (api, what) = self.api_to("delete", object);
+        match call(what, api.delete(name(object), &DeleteParams::background())).await {
+            Err(error) if error.code() != Some(404) => Err(error),
+            _ => Ok(()),
+        }
+    }
+
+    fn api_to(&self, verb: &str, object: &Value) -> (Api<DynamicObject>, String) {
+        let namespace = text(object, "/metadata/namespace");
+        (self.api_of(namespace, object), format!("{verb} the {} {} in {namespace}", text(object, "/kind"), name(object)))
+    }
+
+    /// A namespace.
+    pub(crate) async fn namespace(&self, name: &str) -> Result<Namespace, Failure> {
+        let api: Api<core::Namespace> = Api::all(self.client.clone());
+        let found = call(format!("read the namespace {name}"), api.get_metadata_opt(name)).await?;
+        found.as_ref().map(Namespace::from).ok_or_else(|| format!("there is no namespace {name}").into())
+    }
+
+    /// All enabled namespaces, sorted by name, except for those that are being deleted: nothing can be created in them any more.
+    pub(crate) async fn enabled(&self) -> Result<Vec<Namespace>, Failure> {
+        let api: Api<core::Namespace> = Api::all(self.client.clone());
+        let enabled = ListParams::default().labels(&format!("{}=true", names::ENABLED));
+        let found = call("list the namespaces", api.list_metadata(&enabled)).await?;
+        let staying = found.items.iter().filter(|namespace| namespace.metadata.deletion_timestamp.is_none());
+        let mut namespaces: Vec<Namespace> = staying.map(Namespace::from).collect();
+        namespaces.sort_by(|a, b| a.name.cmp(&b.name));
+        Ok(namespaces)
+    }
+
+    /// The StatefulSets of a namespace, sorted by name, as the API server returned them.
+    pub(crate) async fn sets(&self, namespace: &str) -> Result<Vec<Value>, Failure> {
+        let what = format!("list the StatefulSets in {namespace}");
+        self.all(&what, &format!("/apis/apps/v1/namespaces/{namespace}/statefulsets?limit={PAGE}")).await
+    }
+
+    /// The guarded pods of a namespace, sorted by name, as the API server returned them.
+    pub(crate) async fn guarded_pods(&self, namespace: &str) -> Result<Vec<Value>, Failure> {
+        let what = format!("list the pods in {namespace}");
+        let label = format!("{}%3Dtrue", names::GUARDED.replace('/', "%2F"));
+        self.all(&what, &format!("/api/v1/namespaces/{namespace}/pods?limit={PAGE}&labelSelector={label}")).await
+    }
+
+    /// The PVCs of a namespace, as the API server returned them.
+    pub(crate) async fn claims(&self, namespace: &str) -> Result<Vec<Value>, Failure> {
+        let what = format!("list the PersistentVolumeClaims in {namespace}");
+        self.all(&what, &format!("/api/v1/namespaces/{namespace}/persistentvolumeclaims?limit={PAGE}")).await
+    }
+
+    /// All pages of a list, sorted by name.
+    async fn all(&self, what: &str, path: &str) -> Result<Vec<Value>, Failure> {
+        let mut objects: Vec<Value> = Vec::new();
+        let mut from = String::new();
+        loop {
+            let mut page: Value = self.raw(what.to_owned(), &format!("{path}{from}")).await?;
+            objects.extend(page.get_mut("items").and_then(Value::as_array_mut).into_iter().flat_map(std::mem::take));
+            match page.pointer("/metadata/continue").and_then(Value::as_str).filter(|token| !token.is_empty()) {
+                Some(token) => from = format!("&continue={token}"),
+                None => break,
+            }
+        }
+        objects.sort_by(|a, b| name(a).cmp(name(b)));
+        Ok(objects)
+    }
+
+    /// A StatefulSet as the API server returned it.
+    pub(crate) async fn set(&self, namespace: &str, name: &str) -> Result<Value, Failure> {
+        let what = format!("read the StatefulSet {name} in {namespace}");
+        let found = self.raw(what, &format!("/apis/apps/v1/namespaces/{namespace}/statefulsets/{name}")).await;
+        found.map_err(|error| match error.code() {
+            Some(404) => format!("there is no StatefulSet {name} in {namespace}").into(),
+            _ => error,
+        })
+    }
+
+    /// What a StatefulSet says.
+    pub(crate) async fn read_set(&self, namespace: &str, name: &str) -> Result<StatefulSet, Failure> {
+        Ok(StatefulSet::of(&self.set(namespace, name).await?))
+    }
+
+    async fn raw(&self, what: String, path: &str) -> Result<Value, Failure> {
+        // This fails only if the name given by the caller cannot be part of a path; the API server would not find such an object either.
+        let request = http::Request::get(path).body(Vec::new());
+        call(what, async { self.client.request(request.map_err(kube::Error::HttpError)?).await }).await
+    }
+
+    /// The approvals of this installation, and what is wrong with them. They are unknown if the caller may not read them, or if there is no guardian
+    /// in that namespace. If only their ConfigMap is missing, nothing is approved.
+    pub(crate) async fn approvals(&self, installation: &str) -> Result<(Option<Approvals>, Option<String>), Failure> {
+        let error = match self.known_approvals(installation).await {
+            Ok(approvals) => return Ok((Some(approvals), None)),
+            Err(error) => error,
+        };
+        let assumed = "all policies are assumed to be approved";
+        match error.code() {
+            Some(403) => Ok((None, Some(format!("{error}; {assumed}")))),
+            Some(404) if matches!(self.webhook(installation).await, Ok(None)) => Ok((
+                None,
+                Some(format!(
+                    "there is no guardian in namespace {installation}: name its namespace with --installation; {assumed}"
+                )),
+            )),
+            Some(404) => Ok((Some(Approvals::default()), Some(known::without_approvals()))),
+            _ => Err(error),
+        }
+    }
+
+    /// The same, for callers that must not assume that a policy is approved.
+    pub(crate) async fn known_approvals(&self, installation: &str) -> Result<Approvals, Failure> {
+        let what = format!("read the approvals in the ConfigMap {} in {installation}", names::APPROVALS);
+        let map = call(what, self.api::<ConfigMap>(installation).get(names::APPROVALS)).await?;
+        Ok(map.data.as_ref().map(Approvals::read).unwrap_or_default())
+    }
+
+    /// The policies of a namespace, and the existing PriorityClasses if the caller may list them.
+    pub(crate) async fn policies(&self, namespace: &str, approvals: Option<&Approvals>) -> Result<Policies, Failure> {
+        let maps = self.policy_maps(namespace).await?;
+        let classes: Api<PriorityClass> = Api::all(self.client.clone());
+        let classes = call("list the PriorityClasses", classes.list_metadata(&ListParams::default())).await.ok();
+        let classes = classes.map(|list| list.items.iter().map(ResourceExt::name_any).collect::<BTreeSet<_>>());
+        Ok(Policies::of(namespace, &maps, approvals, classes))
+    }
+
+    /// The guarded pods of a namespace, as typed objects.
+    pub(crate) async fn pods(&self, namespace: &str) -> Result<Vec<Pod>, Failure> {
+        self.list("pods", namespace, &ListParams::default().labels(&format!("{}=true", names::GUARDED))).await
+    }
+
+    /// Why Kubernetes could not create a pod, by the name of its StatefulSet, as far as the caller may read Events. They are kept for an hour.
+    pub(crate) async fn refusals(&self, namespace: &str) -> BTreeMap<String, String> {
+        let refused = ListParams::default().fields("involvedObject.kind=StatefulSet,reason=FailedCreate");
+        let mut events: Vec<Event> = self.list("Events", namespace, &refused).await.unwrap_or_default();
+        events.sort_by_key(|event| event.last_timestamp.as_ref().map(|time| time.0));
+        let refusals = events.into_iter().filter_map(|event| Some((event.involved_object.name?, event.message?)));
+        refusals.collect()
+    }
+
+    /// What keeps pods from starting, by their UID, as far as the caller may read Events.
+    pub(crate) async fn complaints(&self, namespace: &str) -> BTreeMap<String, String> {
+        let warnings = ListParams::default().fields("involvedObject.kind=Pod,type=Warning");
+        known::complaints(&self.list("Events", namespace, &warnings).await.unwrap_or_default())
+    }
+
+    /// The ConfigMaps with the ledgers of a namespace.
+    pub(crate) async fn ledgers(&self, namespace: &str) -> Result<Vec<ConfigMap>, Failure> {
+        self.list("ledgers", namespace, &ListParams::default().labels(&format!("{LEDGER}=true"))).await
+    }
+
+    /// The stored policies of a namespace, given these approvals, and the errors of those that cannot be read.
+    pub(crate) async fn stored_policies(
+        &self,
+        namespace: &str,
+        approvals: Approvals,
+    ) -> Result<(policy::Policies, Vec<String>), Failure> {
+        Ok(known::stored(namespace, &self.policy_maps(namespace).await?, approvals))
+    }
+
+    /// The ConfigMaps with the policies of a namespace.
+    pub(crate) async fn policy_maps(&self, namespace: &str) -> Result<Vec<ConfigMap>, Failure> {
+        self.list("policies", namespace, &ListParams::default().labels(&format!("{}=true", names::POLICY))).await
+    }
+
+    /// The caller's username according to the API server (SelfSubjectReview, KEP-3325), if it knows that.
+    pub(crate) async fn whoami(&self) -> String {
+        let reviews: Api<SelfSubjectReview> = Api::all(self.client.clone());
+        let asked = call("ask who you are", reviews.create(&PostParams::default(), &SelfSubjectReview::default())).await.ok();
+        let user = asked.and_then(|review| review.status?.user_info?.username);
+        user.unwrap_or_else(|| "somebody".to_owned())
+    }
+
+    /// How far the API server's clock is ahead of this machine's, according to the `Date` header of a response. Times that are compared must
+    /// come from one clock, and that of a laptop may be wrong. The header has a resolution of one second, and the response takes some time,
+    /// so differences of up to two seconds count as none.
+    pub(crate) async fn ahead(&self) -> SignedDuration {
+        let Ok(request) = http::Request::get("/version").body(Body::empty()) else { return SignedDuration::ZERO };
+        let Ok(Ok(answer)) = tokio::time::timeout(DEADLINE, self.client.send(request)).await else { return SignedDuration::ZERO };
+        let date = answer.headers().get(http::header::DATE).and_then(|date| date.to_str().ok());
+        let Some(date) = date.and_then(|date| jiff::fmt::rfc2822::parse(date).ok()) else { return SignedDuration::ZERO };
+        let ahead = date.timestamp().duration_since(now());
+        if ahead.abs() <= SignedDuration::from_secs(2) { SignedDuration::ZERO } else { ahead }
+    }
+
+    /// Names of the webhook's pods, sorted.
+    pub(crate) async fn webhook_pods(&self, installation: &str) -> Result<Vec<String>, Failure> {
+        let labelled = ListParams::default().labels("app.kubernetes.io/name=guardian-webhook");
+        let pods =
+            call(format!("list the pods in {installation}"), self.api::<Pod>(installation).list_metadata(&labelled)).await?;
+        let mut names: Vec<String> = pods.items.iter().map(ResourceExt::name_any).collect();
+        names.sort();
+        Ok(names)
+    }
+
+    /// The Deployment of the webhook.
+    pub(crate) async fn webhook(&self, installation: &str) -> Result<Option<Deployment>, Failure> {
+        call("read the webhook's Deployment", self.api(installation).get_opt("guardian-webhook")).await
+    }
+
+    /// The image that the webhook of this installation writes into templates, if the caller may read it.
+    pub(crate) async fn image(&self, installation: &str) -> Option<String> {
+        known::image(&self.webhook(installation).await.ok()??)
+    }
+
+    /// The named image, or else that of the installation.
+    pub(crate) async fn image_or(&self, named: Option<&str>, installation: &str) -> Result<String, Failure> {
+        let image = if named.is_some() { named.map(str::to_owned) } else { self.image(installation).await };
+        image.ok_or_else(|| format!("cannot read the guardian's image in {installation}: name it with --image").into())
+    }
+}

@@ -1,0 +1,63 @@
+//! Which StatefulSet among manifests is meant, and which policy guards it.
+
+use guardian_core::kubernetes::{self, texts};
+use guardian_core::policy::Policy;
+use serde_json::Value;
+
+use super::{Document, Found};
+use crate::ops::failure::Failure;
+
+/// Whether this is a StatefulSet.
+pub(crate) fn is_set(object: &Value) -> bool {
+    kubernetes::text(object, "/kind") == "StatefulSet" && kubernetes::text(object, "/apiVersion") == "apps/v1"
+}
+
+/// The StatefulSet with this name, or the only one.
+pub(crate) fn the_set<'d>(name: Option<&str>, documents: &'d [Document]) -> Result<&'d Document, Failure> {
+    let sets: Vec<&Document> = documents.iter().filter(|document| is_set(&document.value)).collect();
+    let names = |between: &str| sets.iter().map(|set| kubernetes::name(&set.value)).collect::<Vec<_>>().join(between);
+    let is_meant = |set: &Document| name.is_none_or(|name| kubernetes::name(&set.value) == name);
+    let meant: Vec<&Document> = sets.iter().copied().filter(|set| is_meant(set)).collect();
+    match meant.as_slice() {
+        _ if sets.is_empty() => Err("there is no StatefulSet (apps/v1) among the manifests".into()),
+        [] => {
+            let (name, there) = (name.unwrap_or_default(), names(", "));
+            Err(Failure::usage(format!("there is no StatefulSet {name} among the manifests, only {there}")))
+        }
+        [set] => Ok(set),
+        [first, second, ..] if kubernetes::name(&first.value) == kubernetes::name(&second.value) => {
+            let (name, first, second) = (kubernetes::name(&first.value), first.file_and_line(), second.file_and_line());
+            Err(format!("StatefulSet {name} is defined twice, at {first} and {second}: leave one out").into())
+        }
+        _ => {
+            let there = names(" or ");
+            Err(Failure::usage(format!("there are several StatefulSets among the manifests: select {there}")))
+        }
+    }
+}
+
+/// The policy among the documents that guards the StatefulSet.
+pub(crate) fn policy_of(set: &Value, documents: &[Document]) -> Result<Policy, Failure> {
+    let mut policies = Vec::new();
+    for document in documents {
+        let place = document.file_and_line();
+        match document.policy() {
+            Some(Found::Policy(read)) => {
+                policies.push(*read.map_err(|wrong| format!("{place}: the policy is invalid: {wrong}"))?);
+            }
+            Some(Found::Bare | Found::WithoutLabel) => {
+                return Err(format!("{place}: this policy would have no effect. `guardian lint` says what it lacks").into());
+            }
+            None => {}
+        }
+    }
+    let chosen = Policy::choose(&policies, &texts(set, "/metadata/labels"), &texts(set, "/metadata/annotations"));
+    chosen.map(|(policy, _)| policy.clone()).ok_or_else(|| {
+        let advice = if policies.is_empty() {
+            "add one with -f; `guardian new` writes it"
+        } else {
+            "compare its labels with the selector"
+        };
+        format!("no policy among the manifests guards StatefulSet {}: {advice}", kubernetes::name(set)).into()
+    })
+}

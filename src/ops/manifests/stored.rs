@@ -1,0 +1,43 @@
+//! An object as the API server stores it.
+
+use serde_json::{Map, Value};
+
+/// The maps of texts in which a key without a value has an empty text. Anywhere else, it counts as not written.
+const TEXTS: [&str; 5] = ["labels", "annotations", "matchLabels", "nodeSelector", "data"];
+
+/// The object without keys that have no value, such as the `resources:` that charts print.
+pub(crate) fn stored(object: &Value) -> Value {
+    match object {
+        Value::Object(members) => Value::Object(members.iter().filter_map(member).collect()),
+        Value::Array(items) => items.iter().map(stored).collect(),
+        other => other.clone(),
+    }
+}
+
+fn member((key, value): (&String, &Value)) -> Option<(String, Value)> {
+    let value = match value {
+        Value::Null => return None,
+        Value::Object(texts) if TEXTS.contains(&key.as_str()) => texts.iter().map(text).collect::<Map<_, _>>().into(),
+        value => stored(value),
+    };
+    Some((key.clone(), value))
+}
+
+fn text((key, value): (&String, &Value)) -> (String, Value) {
+    (key.clone(), if value.is_null() { "".into() } else { value.clone() })
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    #[test]
+    fn keys_without_a_value_are_not_written_or_an_empty_text() {
+        let written = json!({
+            "metadata": {"labels": {"app": null, "a": "b"}, "annotations": null},
+            "spec": {"containers": [{"resources": null, "args": [null]}]},
+        });
+        let stored = json!({"metadata": {"labels": {"app": "", "a": "b"}}, "spec": {"containers": [{"args": [null]}]}});
+        assert_eq!(super::stored(&written), stored);
+    }
+}

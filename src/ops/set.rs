@@ -1,0 +1,111 @@
+//! One StatefulSet in a cluster, with its pods, its policy and its ledger.
+
+use std::sync::Arc;
+
+use guardian_core::kubernetes::{self, text};
+use guardian_core::ledger::Ledger;
+use guardian_core::policy::Policy;
+use serde_json::Value;
+
+use super::cluster::Cluster;
+use super::failure::Failure;
+use super::ledger;
+use super::settled::View;
+use crate::controller::{Guard, SetView};
+
+/// A StatefulSet in a cluster.
+#[derive(Clone)]
+pub(crate) struct Set {
+    pub(crate) cluster: Cluster,
+    /// The namespace in which the guardian is installed.
+    pub(crate) installation: String,
+    pub(crate) namespace: String,
+    /// The StatefulSet as the API server returned it when this handle was made.
+    pub(crate) object: Value,
+}
+
+impl Set {
+    pub(crate) async fn open(cluster: &Cluster, installation: &str, namespace: &str, name: &str) -> Result<Self, Failure> {
+        let object = cluster.set(namespace, name).await?;
+        Ok(Self { cluster: cluster.clone(), installation: installation.to_owned(), namespace: namespace.to_owned(), object })
+    }
+
+    pub(crate) fn name(&self) -> &str {
+        kubernetes::name(&self.object)
+    }
+
+    /// `NAMESPACE/SET`.
+    pub(crate) fn full_name(&self) -> String {
+        format!("{}/{}", self.namespace, self.name())
+    }
+
+    pub(crate) fn uid(&self) -> &str {
+        text(&self.object, "/metadata/uid")
+    }
+
+    /// The StatefulSet with its pods and its ledger, as Kubernetes has them now.
+    pub(crate) async fn view(&self) -> Result<View, Failure> {
+        View::read(&self.cluster, &self.namespace, self.name()).await
+    }
+
+    /// The StatefulSet as the controller would see it now. Fails if the namespace is not enabled.
+    pub(crate) async fn observe(&self) -> Result<SetView, Failure> {
+        let (Self { cluster, namespace, .. }, name) = (self, self.name());
+        let found = cluster.namespace(namespace).await?;
+        if !found.enabled {
+            let remedy = format!("enable it with `guardian enable {namespace}`");
+            return Err(format!("namespace {namespace} is not enabled, so nothing can be run there: {remedy}").into());
+        }
+        let (set, pods) = (cluster.set(namespace, name).await?, cluster.guarded_pods(namespace).await?);
+        let claims = match cluster.claims(namespace).await {
+            Err(error) if error.code() == Some(403) => {
+                say!("guardian: GUARDIAN_DATA, GUARDIAN_CLUSTER and the peers are not known to the hook: {error}");
+                Vec::new()
+            }
+            claims => claims?,
+        };
+        let view = SetView::of(namespace, found.hold.as_deref(), &set, pods, claims);
+        let what = format!("the API server's response for StatefulSet {name} and its pods");
+        view.map_err(|error| format!("{what} cannot be read: {error}").into())
+    }
+
+    /// The approved policy that guards it.
+    pub(crate) async fn policy(&self, view: &SetView) -> Result<Arc<Policy>, Failure> {
+        let approvals = self.cluster.known_approvals(&self.installation).await?;
+        let (policies, _) = self.cluster.stored_policies(&self.namespace, approvals).await?;
+        match view.guard(&policies) {
+            Guard::Policy(policy, _) => Ok(policy),
+            Guard::NoPolicy => {
+                let set = self.name();
+                Err(format!("no policy guards StatefulSet {set}: `guardian status` shows which StatefulSets are guarded").into())
+            }
+            Guard::Held(_, why) => Err(why.into()),
+        }
+    }
+
+    /// The guardian's image: the named one, or that of the installation.
+    pub(crate) async fn image(&self, named: Option<&str>) -> Result<String, Failure> {
+        self.cluster.image_or(named, &self.installation).await
+    }
+
+    pub(crate) async fn ledger(&self) -> Result<Ledger, Failure> {
+        ledger::read(&self.cluster, (&self.namespace, self.name(), self.uid())).await
+    }
+
+    /// Changes the ledger by compare-and-swap, and returns what is stored now, with the result of `change`.
+    pub(crate) async fn change_ledger<T>(
+        &self,
+        change: impl Fn(&mut Ledger) -> Result<T, Failure>,
+    ) -> Result<(Ledger, T), Failure> {
+        ledger::change(&self.cluster, (&self.namespace, self.name(), self.uid()), false, change).await
+    }
+
+    /// Makes a change of the ledger that cannot be refused.
+    pub(crate) async fn note(&self, change: impl Fn(&mut Ledger)) -> Result<Ledger, Failure> {
+        let change = |ledger: &mut Ledger| {
+            change(ledger);
+            Ok(())
+        };
+        Ok(self.change_ledger(change).await?.0)
+    }
+}

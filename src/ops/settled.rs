@@ -1,0 +1,117 @@
+//! Looks at a StatefulSet, and says what Kubernetes or the guardian still has to do for it.
+
+use std::collections::BTreeMap;
+
+use guardian_core::kubernetes::{StatefulSet, ordinal};
+use guardian_core::ledger::{self, Ledger};
+use guardian_core::names;
+use guardian_core::policy::Policy;
+use k8s_openapi::api::core::v1::{ConfigMap, ContainerStatus, Pod};
+use kube::ResourceExt as _;
+use kube::api::ListParams;
+use serde_json::Value;
+
+use super::cluster::Cluster;
+use super::failure::Failure;
+use super::ledger::parse;
+use crate::cluster::revision::REVISION;
+
+/// A StatefulSet at one moment.
+pub(crate) struct View {
+    /// The StatefulSet as the API server has returned it.
+    pub(crate) stored: Value,
+    pub(crate) set: StatefulSet,
+    /// Its pods, by ordinal.
+    pub(crate) pods: BTreeMap<u32, Pod>,
+    pub(crate) ledger: Option<Ledger>,
+}
+
+impl View {
+    pub(crate) async fn read(cluster: &Cluster, namespace: &str, name: &str) -> Result<Self, Failure> {
+        let stored = cluster.set(namespace, name).await?;
+        let pods: Vec<Pod> = cluster.list("pods", namespace, &ListParams::default()).await?;
+        let ledger: Option<ConfigMap> = cluster.find(namespace, &ledger::name_for(name)).await?;
+        Ok(Self {
+            set: StatefulSet::of(&stored),
+            stored,
+            pods: pods.into_iter().filter_map(|pod| Some((ordinal(name, &pod.name_any())?, pod))).collect(),
+            ledger: ledger.map(|map| parse(name, map.data.as_ref())).transpose()?,
+        })
+    }
+
+    /// Whether the guardian acts on the StatefulSet now.
+    pub(crate) fn is_guarded(&self) -> bool {
+        guardian_core::guard_status::record(&self.stored).is_some()
+    }
+
+    /// The pods with the primary's role.
+    pub(crate) fn labelled_primaries(&self, policy: &Policy) -> Vec<u32> {
+        let is_primary = |pod: &Pod| pod.labels().get(names::ROLE).is_some_and(|role| policy.is_primary(role));
+        self.pods.iter().filter(|(_, pod)| is_primary(pod)).map(|(ordinal, _)| *ordinal).collect()
+    }
+
+    /// What Kubernetes or the guardian still has to do.
+    pub(crate) fn unsettled(&self, policy: &Policy) -> Option<String> {
+        let Some(revision) = self.set.present_revision() else {
+            return Some("Kubernetes has not seen the change of the StatefulSet".to_owned());
+        };
+        let surplus = self.pods.keys().filter(|ordinal| !self.set.ordinals.contains(ordinal)).copied();
+        let of_pods = surplus.chain(self.set.ordinals.clone()).find_map(|ordinal| {
+            let why = match self.pods.get(&ordinal) {
+                None => "does not exist",
+                Some(pod) if pod.metadata.deletion_timestamp.is_some() || !self.set.ordinals.contains(&ordinal) => {
+                    "has not stopped"
+                }
+                Some(pod) if !has_condition(pod, "Ready", "True") => "is not ready",
+                Some(_) => return None,
+            };
+            Some(format!("{} {why}", names::pod(&self.set.name, ordinal)))
+        });
+        let outdated = self.pods.values().rfind(|pod| pod.labels().get(REVISION) != Some(revision));
+        of_pods
+            .or_else(|| self.is_guarded().then(|| self.guardian_at_work(policy)).flatten())
+            .or_else(|| outdated.map(|pod| format!("{} is not updated", pod.name_any())))
+    }
+
+    fn guardian_at_work(&self, policy: &Policy) -> Option<String> {
+        let Some(Ledger { state, .. }) = &self.ledger else { return Some("the controller has not seen the pods".to_owned()) };
+        if let Some(episode) = state.episodes.values().next() {
+            return Some(format!(
+                "{} has not ended{}",
+                episode.hook,
+                if episode.pod.is_empty() { String::new() } else { format!(" in {}", episode.pod) }
+            ));
+        }
+        if state.outage.failover.is_some() || state.restart.is_some() {
+            return Some("a failover or a restart of the whole cluster is in progress".to_owned());
+        }
+        let of_starts = self.pods.iter().find_map(|(ordinal, pod)| {
+            let is_current = |start: &&ledger::Start| container_id(pod, &start.container) == Some(&start.container_id);
+            match state.answered.get(ordinal).filter(is_current) {
+                None => {
+                    let hold = state.holds.first().map(|hold| format!(": {}", hold.why)).unwrap_or_default();
+                    Some(format!("the guardian has not finished with the start of {}{hold}", pod.name_any()))
+                }
+                Some(start) => {
+                    start.unfinished.as_ref().map(|due| format!("{} has not succeeded in {}", due.hook, pod.name_any()))
+                }
+            }
+        });
+        let role = policy.hooks.switchover.as_ref().and_then(|hook| hook.role());
+        let primaries = self.labelled_primaries(policy).len();
+        of_starts.or_else(|| role.filter(|_| primaries != 1).map(|role| format!("{primaries} pods have the role {role}")))
+    }
+}
+
+pub(crate) fn has_condition(pod: &Pod, kind: &str, status: &str) -> bool {
+    let mut conditions = pod.status.iter().flat_map(|status| status.conditions.iter().flatten());
+    conditions.any(|condition| condition.type_ == kind && condition.status == status)
+}
+
+pub(crate) fn container_status<'p>(pod: &'p Pod, container: &str) -> Option<&'p ContainerStatus> {
+    pod.status.as_ref()?.container_statuses.as_ref()?.iter().find(|status| status.name == container)
+}
+
+pub(crate) fn container_id<'p>(pod: &'p Pod, container: &str) -> Option<&'p String> {
+    container_status(pod, container)?.container_id.as_ref()
+}
