@@ -1,0 +1,176 @@
+# shellcheck shell=sh disable=SC2154 # The other parts of backup.sh set the variables.
+# The task dump. The lines that only `load` reads are comments that begin with a random key, so no data can be taken for them:
+#
+#   HEADER postgresql KEY
+#   -- database NAME                    the databases that the load of earlier policy versions drops
+#   -- KEY version NUMBER               the server's version
+#   -- KEY database ID OPTIONS          each database, with the options of CREATE DATABASE
+#   -- KEY extension ID VERSION NAME    its extensions
+#   -- KEY role ID ROLE_ID              the roles that it needs
+#   the roles, from pg_dumpall
+#   -- KEY content
+#   -- KEY begin ID ... -- KEY end      each database, from pg_dump, and then its properties
+#   -- KEY complete, and the end mark
+
+# The roles that own or may use something in the current database, their members, and the groups of all these.
+NEEDED_ROLES="with recursive here as (select oid, datdba from pg_database where datname = current_database()),
+  users (role) as (
+    select refobjid from pg_shdepend, here
+      where refclassid = 'pg_authid'::regclass and (dbid = here.oid or classid = 'pg_database'::regclass and objid = here.oid)
+    union select setrole from pg_db_role_setting, here where setdatabase = here.oid
+    union select member from pg_auth_members join users on roleid = role),
+  needed (role) as (
+    select role from users
+    union select roleid from pg_auth_members join needed on member = role)
+  select rolname from pg_roles where oid = 10 or oid in (select role from needed) or oid in (select member from pg_auth_members
+    where roleid::regrole::text in ('pg_read_all_data', 'pg_write_all_data'))"
+
+# The policies, repmgr and Patroni set the excepted settings for replication.
+SERVER_OMISSIONS="select format('The dump lacks the tablespace %s. Its tables and indexes are restored into the default tablespace.', to_json(spcname))
+    from pg_tablespace where oid >= 16384
+  union all select format('The dump lacks the subscription %s of the database %s, because a copy would use the replication slot of the original.',
+    to_json(subname), to_json(datname)) from pg_subscription join pg_database d on d.oid = subdbid
+  union all select format('The dump lacks the logical replication slot %s of the database %s.', to_json(slot_name), to_json(database))
+    from pg_replication_slots where slot_type = 'logical' and not temporary
+  union all select format('The dump lacks the changes of the prepared transaction %s in the database %s.', to_json(gid), to_json(database))
+    from pg_prepared_xacts where prepared < now() - interval '1 s'
+  union all select format('The dump lacks the database %s, which an interrupted DROP DATABASE has made invalid.', to_json(datname))
+    from pg_database where datconnlimit = -2
+  union all select distinct format('The dump lacks the setting %s, which ALTER SYSTEM has set.', name) from pg_file_settings
+    where sourcefile like '%/postgresql.auto.conf' and name not in ('primary_conninfo', 'primary_slot_name', 'recovery_target_timeline', 'hot_standby_feedback')"
+
+DATABASE_OMISSIONS="select to_json(current_database()) as database \\gset
+  select format('The dump lacks the index %s in the database %s, because it is invalid.', to_json(indexrelid::regclass), :'database')
+    from pg_index join pg_class c on c.oid = indexrelid where not indisvalid and relkind = 'i';
+  select format('The dump lacks the function %s in the database %s, because it is in the schema pg_catalog.', to_json(oid::regprocedure), :'database')
+    from pg_proc p where pronamespace = 'pg_catalog'::regnamespace and $(is_users pg_proc p.oid);
+  select distinct format('The dump lacks %s in the database %s, because its table belongs to the extension %s.',
+      translate(pg_describe_object(classid, objid, 0), E'\\n', ' '), :'database', extname)
+    $EXTENSION_TABLES join pg_depend d on refclassid = 'pg_class'::regclass and refobjid = name and deptype = 'a' and age(d.xmin) < extension_age
+    where classid in ('pg_class'::regclass, 'pg_trigger'::regclass, 'pg_constraint'::regclass);
+  $(rows_beyond_dumps "format('The dump lacks the rows that were added or changed in the table %s in the database %s, because the extension %s excludes them from dumps.',
+    to_json(name), :'database', extname)")"
+
+warn_each() { printf '%s\n' "$1" | while IFS='' read -r sentence; do [ -z "$sentence" ] || warn "$sentence"; done; }
+
+# fail_dump ID ERROR
+fail_dump() { fail "The database $(name_of "$1") cannot be dumped: $2"; }
+
+require_good_standby() {
+  is_current=$(query "select pg_last_wal_replay_lsn() >= latest_end_lsn or now() - pg_last_xact_replay_timestamp() < '5 min'
+    from pg_stat_wal_receiver where status = 'streaming'")
+  [ "$is_current" = t ] || decline "it streams from no primary, or is more than 5 minutes behind"
+  for id in $ids; do
+    unlogged=$(query_in "$id" "select to_json(oid::regclass) from pg_class where relpersistence = 'u' and relkind in ('r', 'S') order by relkind desc limit 1")
+    [ -z "$unlogged" ] || decline "it is a standby, and lacks the data of the unlogged relation $unlogged in the database $(name_of "$id")"
+  done
+}
+
+reconfigure() { query "alter system $1" && query 'select pg_reload_conf()' > /dev/null; }
+
+# Without feedback, the primary removes row versions that the dump still needs, and the standby then cancels the dump.
+send_feedback_meanwhile() {
+  [ "$(query 'show hot_standby_feedback')" = off ] || return 0
+  trap 'reconfigure "reset hot_standby_feedback" 2> /dev/null || true' EXIT
+  trap 'exit 143' HUP INT PIPE TERM
+  reconfigure 'set hot_standby_feedback = on' 2> /dev/null || true
+}
+
+# Prints nothing for a database that the dump leaves to the new installation.
+describe_database() {
+  query_in "$1" "select not $IS_ONLY_FOR_REPMGR as is_wanted \\gset
+    \\if :is_wanted
+    select '-- $key database $1 ' || $CREATE_OPTIONS from pg_database d where datname = current_database();
+    select format('-- $key extension $1 %s %s', extversion, extname) from pg_extension;
+    select '-- $key role $1 ' || encode(textsend(rolname), 'hex') from ($NEEDED_ROLES) roles;
+    \\endif"
+}
+
+# TimescaleDB can load its catalog only into the same version of the extension, and only in its restore mode.
+add_timescaledb_mode() {
+  while IFS='' read -r line; do
+    case $line in
+      'CREATE EXTENSION IF NOT EXISTS timescaledb WITH SCHEMA '*)
+        schema=${line#* WITH SCHEMA }
+        printf '%s\n' "${line%;} VERSION '$1';" "SELECT ${schema%;}.timescaledb_pre_restore();"
+        break;;
+    esac
+    printf '%s\n' "$line"
+  done
+  cat
+}
+
+# Prints the SQL that ends the restore mode, which also starts the background jobs.
+end_timescaledb_mode() {
+  printf '%s\n' "SELECT format('SELECT %s.timescaledb_post_restore()', extnamespace::regnamespace) FROM pg_extension WHERE extname = 'timescaledb' \\gexec"
+}
+
+# A new pod lacks the directories of tablespaces. The tables of repmgr have the addresses of the original's pods.
+run_pg_dump() {
+  target=$(uri_of "$1") encoding=$(query_in "$1" 'show server_encoding') || return
+  if [ -n "$(extension_version "$1" repmgr)" ]; then set -- --exclude-table-data='repmgr.(nodes|events|monitoring_history|voting_term)'; else set --; fi
+  pg_dump --no-password --no-tablespaces --no-subscriptions --encoding="$encoding" --dbname="$target" "$@"
+}
+
+# dump_content ID passes the output of pg_dump on, and turns its messages into a failure or into warnings.
+dump_content() {
+  timescaledb=$(extension_version "$1" timescaledb)
+  {
+    messages=$({
+      if [ -z "$timescaledb" ]; then
+        run_pg_dump "$1" || echo "$key failed" >&2
+      else
+        { run_pg_dump "$1" || echo "$key failed" >&2; } | add_timescaledb_mode "$timescaledb" || echo "$key failed" >&2
+      fi
+    } 2>&1 >&3)
+  } 3>&1
+  case $messages in *"$key failed"*)
+    messages=$(printf '%s\n' "$messages" | sed -n "/^$key/d; /[Cc]ommand was:/q; /[Qq]uery was:/q; /^pg_dump: error:/,\$p" | sed 's/^pg_dump: [a-z]*: //' | tr '\n' ' ')
+    fail_dump "$1" "${messages:-pg_dump was ended, or could not write.}";;
+  esac
+  # The first two warnings concern only dumps without the schema, and an omission that has been named already.
+  messages=$(printf '%s\n' "$messages" | sed -n '/circular foreign-key/d; /subscriptions not dumped/d; s/^pg_dump: warning: //p')
+  [ -z "$messages" ] || warn "pg_dump reports for the database $(name_of "$1"): $(printf %s "$messages" | tr '\n' ';')."
+}
+
+# `load` sets the psql variable target_ID to a database that it has prepared. Without it, psql creates the database.
+dump_database() {
+  printf '%s\n' '' "-- $key begin $1" '\encoding SQL_ASCII' "\\set database $(quoted "$1")" "\\echo $LOADING $1" \
+    "\\if :{?target_$1}" "\\connect :target_$1" '\else'
+  query "select format('SELECT format(%L, :''database'', %L) WHERE NOT EXISTS (SELECT FROM pg_database WHERE datname = :''database'') \\gexec',
+    'CREATE DATABASE %I TEMPLATE template0 %s', $CREATE_OPTIONS) from pg_database d where $ID = '$1'"
+  printf '%s\n' "\\connect -reuse-previous=on $(uri_of "$1")" '\endif' 'SET default_transaction_read_only = off;'
+  dump_content "$1"
+  if [ -n "$timescaledb" ]; then printf '%s\n' "\\if :{?target_$1}" '\else' "$(end_timescaledb_mode)" '\endif'; fi
+  print_properties "$1"
+  echo "-- $key end"
+}
+
+dump() {
+  may_replace || require_finished_load
+  require_open_databases
+  ids=$(database_ids)
+  if [ "$is_standby" = t ]; then
+    require_good_standby
+    send_feedback_meanwhile
+  fi
+  key=$(random_key)
+  omissions=$(query "$SERVER_OMISSIONS")
+  warn_each "$omissions"
+  contents=$(for id in $ids; do describe_database "$id" || exit; done)
+  ids=$(listed database | cut -d ' ' -f 1)
+
+  echo "$HEADER postgresql $key"
+  query "select '-- database ' || translate(quote_ident(datname), E'\\n\\r', '  ') $DATABASES and datname not in ('postgres', 'template1')
+    and $ID = any (regexp_split_to_array('$ids', '\\s'))"
+  printf '%s\n' "-- $key version $version" "$contents"
+  pg_dumpall --no-password --roles-only --database=postgres --encoding="$(query 'show server_encoding')"
+  query "$(settings_of 0 '')"
+  printf '%s\n' '-- Databases' "-- $key content"
+  for id in $ids; do
+    omissions=$(query_in "$id" "$DATABASE_OMISSIONS" 2>&1) || fail_dump "$id" "$(cause_of "$(last_line "$omissions")")."
+    warn_each "$omissions"
+    dump_database "$id"
+  done
+  printf '%s\n' "-- $key complete" "select '$END_MARK';"
+}

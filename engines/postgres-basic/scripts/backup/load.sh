@@ -1,0 +1,167 @@
+# shellcheck shell=sh disable=SC2034,SC2154 # The parts of backup.sh share their variables.
+# The task load. Each database is loaded under another name, and gets its own when the whole dump has arrived. So an application can
+# neither see a part of the data nor disturb the load. Until the former databases are dropped, a failure undoes all changes.
+
+# Sets `wanted` to the databases that are loaded, `checked` to those that have to be empty, and `leaving` to those that are dropped.
+plan_load() {
+  only=$(id_of "${GUARDIAN_DATABASE:-}")
+  if [ -n "$only" ]; then
+    is_among "$only" "$dumped" || fail "The dump has no database \"$GUARDIAN_DATABASE\". It has $(for id in $dumped; do name_of "$id"; done | tr '\n' ' ' | sed 's/" "/", "/g; s/ $//'). Nothing was changed."
+    dumped=$only
+  fi
+  checked=$(database_ids "'$only' in ('', $ID)")
+  with_repmgr='' kept='' wanted='' leaving=''
+  for id in $(database_ids "datallowconn and '$only' in ('', $ID)"); do
+    use=$(query_in "$id" "select $HAS_REPMGR, $IS_ONLY_FOR_REPMGR" 2>&1) || refuse_unknown "the database $(name_of "$id") cannot be inspected ($(cause_of "$use"))"
+    case $use in t*) with_repmgr="$with_repmgr $id";; esac
+    [ "$use" = 't|t' ] || continue
+    # Dumps of earlier policy versions have repmgr's own database, too.
+    if ! is_among "$id" "$dumped" || [ "$key$id" = "$(id_of repmgr)" ]; then kept="$kept $id"; fi
+  done
+  for id in $dumped; do is_among "$id" "$kept" || wanted="$wanted $id"; done
+  for id in $checked; do
+    if is_among "$id" "$wanted" || { may_replace && ! is_among "$id" "$kept $POSTGRES $TEMPLATE1"; }; then leaving="$leaving $id"; fi
+  done
+}
+
+# Succeeds for a database that has to be loaded under its own name: pg_dumpall connects by name, and pg_cron checks the name.
+is_loaded_in_place() { [ -z "$key" ] || [ -n "$(extension_version "$1" pg_cron)" ]; }
+
+# Creates the database that takes the name of this one until the load ends, and prints its ID. It prints nothing if none is needed.
+prepare_database() {
+  if [ -n "$key" ]; then
+    create_database "$(staging_of "$1")" "$(listed "database $1")" || return
+    if is_loaded_in_place "$1"; then
+      staging_of "$1"
+    elif is_among "$1" "$leaving" && [ "$1" != "$TEMPLATE1" ] && ! is_among "$1" "$with_repmgr"; then
+      create_placeholder "$(placeholder_of "$1")" && placeholder_of "$1"
+    fi
+  elif is_among "$1" "$POSTGRES $TEMPLATE1"; then
+    # pg_dumpall neither creates these two nor has their properties, so they keep those of this installation.
+    create_database "$(staging_of "$1")" "$(query "select $CREATE_OPTIONS from pg_database d where $ID = '$1'")" || return
+    if is_among "$1" "$leaving"; then print_properties "$1" | run_in "$(staging_of "$1")" || return; fi
+    staging_of "$1"
+  fi
+}
+
+# Prints the SQL that registers the nodes which repmgr has in this database now.
+print_repmgr_nodes() {
+  query_in "$1" "select 'create extension if not exists repmgr; truncate repmgr.nodes, repmgr.voting_term;';
+    select format('insert into repmgr.nodes select * from json_populate_recordset(null::repmgr.nodes, %L);', json_agg(n)) from repmgr.nodes n;
+    select format('insert into repmgr.voting_term values (%s);', term) from repmgr.voting_term"
+}
+
+# Gives the databases in `moved` their names back, and removes what the load has created.
+undo() {
+  for id in $moved; do
+    exchange "$id" "$(aside_of "undone $id")" "$(aside_of "$id")" && discard "$id" "$(aside_of "undone $id")" || return
+  done
+  home=$POSTGRES
+  drop_staging_databases || return
+  [ -n "$was_incomplete" ] || { drop_database "$WORK_ID" && rm "$INCOMPLETE"; }
+}
+
+# give_up WHAT ERROR ends a load that has not dropped anything yet.
+give_up() {
+  undo || fail_load "$1 ($(cause_of "$2")), and the former databases could not be put back"
+  fail "The dump was not loaded: $1 ($(cause_of "$2")). Nothing was changed."
+}
+
+# Moves the former databases aside, and makes sure that nothing was written to them since the first check.
+make_way() {
+  successors='' moved=''
+  for id in $wanted; do
+    successor=$(prepare_database "$id" 2>&1) || give_up "the database $(name_of "$id") cannot be created" "$successor"
+    successors="$successors $id=$successor "
+  done
+  for id in $leaving $wanted; do
+    if is_among "$id" "$moved"; then continue; fi
+    successor=$(echo "$successors" | sed -n "s/.* $id=\([0-9a-f]*\) .*/\1/p")
+    # repmgrd would take a database without its tables for a failed primary, so that one stays until its successor is complete.
+    if is_among "$id" "$with_repmgr" && is_among "$id" "$wanted" && ! is_loaded_in_place "$id"; then continue; fi
+    message=$(exchange "$id" "$(aside_of "$id")" "$successor" 2>&1) || give_up "the database $(name_of "$id") cannot be renamed" "$message"
+    moved="$moved $id"
+    if ! may_replace && database_exists "$(aside_of "$id")" && ! is_empty "$(aside_of "$id")"; then
+      refusal=$(refuse_database "$id" 2>&1) || undo || fail_load "a client has written to the database $(name_of "$id"), which could not be put back"
+      fail "$refusal"
+    fi
+  done
+}
+
+# Runs the SQL of the databases, and ends the load unless psql reaches the end mark.
+load_databases() {
+  outcome=$({
+    for id in $wanted; do
+      if is_loaded_in_place "$id"; then target=$id; else target=$(staging_of "$id"); fi
+      printf '%s\n' "\\set target_$id $(uri_of "$target")"
+    done
+    select_databases
+  } 2> /dev/null | run_in "$home" 2>&1 | awk -v loading="$LOADING" -v end="$END_MARK" '
+    $1 == loading && NF == 2 && error == "" { id = $2 }
+    error == "" && /^(psql:|(ERROR|FATAL|PANIC): |invalid command|\\)/ && !/(WARNING|NOTICE|INFO): / { error = $0 }
+    { last = $0 }
+    END { if (last != end) print id ":" error }')
+  [ -n "$outcome" ] || return 0
+  place=${outcome%%:*} cause=$(cause_of "${outcome#*:}")
+  place=${place:+" in the database $(name_of "$place")"}
+  [ -n "$cause" ] || fail_load "it is truncated$place"
+  fail_load "psql has stopped$place ($cause)"
+}
+
+# The parents of foreign tables are left out, because ANALYZE would read from the foreign server.
+ANALYZE="select format('analyze %s', oid::regclass) from pg_class c where relkind in ('r', 'm', 'p') and relispopulated and not relispartition and oid >= 16384
+    and not (relhassubclass and exists (select from pg_inherits join pg_foreign_table on ftrelid = inhrelid))
+  union all select format('analyze %s', oid::regclass) from pg_class where relkind = 'r' and relispartition
+    and exists (select from pg_inherits join pg_foreign_table on ftrelid = inhrelid) \\gexec"
+
+# finish_database ID gives a loaded database its name.
+finish_database() {
+  if is_loaded_in_place "$1"; then loaded=$1; else loaded=$(staging_of "$1"); fi
+  message=$(query_in "$loaded" "$ANALYZE" 2>&1) || warn "The database $(name_of "$1") lacks statistics, because ANALYZE has failed: $(cause_of "$message")."
+  if is_among "$1" "$with_repmgr"; then
+    query_in "$loaded" "$(printf '%s\n' "$nodes" | sed -n "s/^$1 //p")" || return
+  fi
+  if [ "$loaded" != "$1" ]; then
+    exchange "$1" "$(aside_of "last $1")" "$loaded" && discard "$1" "$(aside_of "last $1")" || return
+  fi
+  query_in "$1" "$(end_timescaledb_mode)" > /dev/null
+}
+
+# After a failure, the partial copies go, and the empty databases that have taken the names become ordinary ones.
+clean_up() {
+  drop_staging_databases || true
+  for id in $moved; do unlock_placeholder "$id" || true; done
+}
+
+load() {
+  [ "$is_standby" = f ] || fail "$GUARDIAN_POD is a standby. Load the dump in the primary."
+  read_contents
+  plan_load
+  for id in $checked; do
+    require_replaceable "$id"
+    may_replace || is_empty "$id" || refuse_database "$id"
+  done
+  require_suitable_server
+  nodes=$(for id in $with_repmgr; do print_repmgr_nodes "$id" | sed "s/^/$id /"; done)
+  # The statements have the hashes of passwords. Dumps of earlier policy versions do not switch the restore mode of TimescaleDB on.
+  override log_statement=none log_min_error_statement=panic log_min_duration_statement=-1 default_tablespace=
+  [ -n "$key" ] || override timescaledb.restoring=on
+  key_of_run=$(random_key) moved='' was_incomplete=''
+  if [ -e "$INCOMPLETE" ] || database_exists "$WORK_ID"; then was_incomplete=yes; fi
+
+  begin_load
+  drop_staging_databases
+  database_exists "$WORK_ID" || message=$(create_database "$WORK_ID" 2>&1) || give_up "no database can be created" "$message"
+  home=$WORK_ID
+  make_way
+  message=$(restore_roles 2>&1) || give_up "the roles cannot be restored" "$message"
+
+  trap 'clean_up > /dev/null 2>&1' EXIT
+  trap 'exit 143' HUP INT TERM
+  for id in $moved; do drop_database "$(aside_of "$id")" || fail_load "the former database $(name_of "$id") cannot be dropped"; done
+  load_databases
+  for id in $wanted; do finish_database "$id" || fail_load "the database $(name_of "$id") cannot be put into service"; done
+  trap - EXIT
+  home=$POSTGRES
+  drop_database "$WORK_ID"
+}

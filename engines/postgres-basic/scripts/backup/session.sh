@@ -1,0 +1,54 @@
+# shellcheck shell=sh disable=SC2034 # The other parts of backup.sh read the variables.
+# The sessions of the backup tasks. The name of a database can have any characters, so these scripts pass it around as an ID: its bytes
+# in hexadecimal digits.
+export LC_ALL=C PGCLIENTENCODING=SQL_ASCII PGAPPNAME=stateful-guardian
+
+id_of() { printf %s "$1" | od -An -v -tx1 | tr -d ' \n'; }
+uri_of() { echo "postgresql:///$(echo "$1" | sed 's/../%&/g')"; }
+# Prints the name in the quotes of a psql command. With an E in front, that is an SQL string.
+quoted() { printf "'%s'" "$(echo "$1" | sed 's/../\\x&/g')"; }
+# Prints the name for a message.
+name_of() { query "select to_json(E$(quoted "$1")::text)"; }
+
+random_key() { od -An -N16 -tx1 /dev/urandom | tr -d ' \n'; }
+
+# is_among WORD LIST
+is_among() {
+  for candidate in $2; do [ "$candidate" != "$1" ] || return 0; done
+  return 1
+}
+
+POSTGRES=$(id_of postgres) TEMPLATE1=$(id_of template1)
+# `query` connects to this database.
+home=$POSTGRES
+
+# run_in ID runs standard input. A terse error quotes neither a row nor a statement.
+run_in() { psql -XAtqw -v ON_ERROR_STOP=1 -v VERBOSITY=terse -d "$(uri_of "$1")"; }
+query_in() { printf '%s\n' "$2" | run_in "$1"; }
+query() { query_in "$home" "$1"; }
+
+# Prints the first line of an error without its prefix, and without the text that a syntax error quotes, which may be a password.
+cause_of() { first_line "$1" | sed -E 's/^(psql|pg_dump|pg_dumpall):[^ ]* //; s/^(error|ERROR): +//; s/ at or near .*//; s/\.$//'; }
+
+last_line() { printf '%s\n' "$1" | tail -n 1; }
+
+override() { for setting; do PGOPTIONS="${PGOPTIONS:-} -c $setting"; done; }
+
+connect() {
+  find_server || true
+  unset PGOPTIONS PGSERVICE
+  case $(psql -XAtqwc '' 2>&1) in *"Peer authentication failed"*) export PGHOST=127.0.0.1;; esac
+  # A busy server may take longer to accept a connection than the hooks can wait.
+  export PGCONNECT_TIMEOUT=30 PGOPTIONS=''
+  version=$(query '\echo :SERVER_VERSION_NUM')
+  # These options take precedence over the defaults of the server, its databases and its roles.
+  override statement_timeout=0 lock_timeout=0 idle_in_transaction_session_timeout=0 default_transaction_read_only=off role=none \
+    'default_transaction_isolation=read\ committed' search_path=pg_catalog standard_conforming_strings=on client_min_messages=error \
+    quote_all_identifiers=off exit_on_error=off jit=off
+  [ "$version" -lt 140000 ] || override idle_session_timeout=0
+  [ "$version" -lt 170000 ] || override transaction_timeout=0
+  [ "$(query 'show is_superuser')" = on ] || fail "The user $PGUSER is not a superuser. Set PGUSER and PGPASSWORD in the container to those of one."
+  # A trigger on login could write, or reject the session.
+  [ "$version" -lt 170000 ] || override event_triggers=off
+  is_standby=$(query 'select pg_is_in_recovery()')
+}
