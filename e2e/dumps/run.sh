@@ -1,5 +1,5 @@
 #!/bin/bash
-# run.sh [DATABASE...]: tests the tasks dump, load and verify with real servers. Needs root, but no cluster.
+# run.sh [DATABASE...]: tests the tasks dump, load, verify and inventory with real servers. Needs root, but no cluster.
 #
 # Each database has a file in this directory, which sets `engine`, `image` and `policies`, and has these functions:
 #
@@ -7,20 +7,33 @@
 #   fill POD               writes data of many kinds
 #   content POD            prints that data
 #   more_checks            tests what is special, with the pods `original` and `restored`
+#
+# In place of `engine` and `image`, it can set the array `root_builder` to a command that prints the directory of a root file system.
 # shellcheck disable=SC2154 # The file of the database sets the variables.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 
+# unpack_image DATABASE DIRECTORY
+unpack_image() (
+  # shellcheck source=/dev/null
+  . "$here/$1.sh"
+  mkdir -p "$2"
+  if [ -n "${root_builder+set}" ]; then
+    built=$("${root_builder[@]}")
+    cp -a "$built/." "$2"
+  else
+    built=$("$here/image.sh" "$engine")
+    tar -xOf "$built/$image.tar" layer.tar | tar -x -C "$2"
+  fi
+)
+
 # Each test gets a network without a way out, and processes and mounts that end with it.
 if [ -z "${DUMP_TEST_DIRECTORY:-}" ]; then
-  [ $# -gt 0 ] || set -- postgres mariadb mysql mongodb redis etcd
+  [ $# -gt 0 ] || set -- postgres{,-13,-18,-extensions} mariadb mysql mongodb redis etcd
   work=$(mktemp -d)
   trap 'rm -rf "$work"' EXIT
   for database; do
-    # shellcheck source=/dev/null
-    archive=$(. "$here/$database.sh" && "$here/image.sh" "$engine")/$(. "$here/$database.sh" && echo "$image").tar
-    mkdir -p "$work/$database/image"
-    tar -xOf "$archive" layer.tar | tar -x -C "$work/$database/image"
+    unpack_image "$database" "$work/$database/image"
     DUMP_TEST_DIRECTORY=$work/$database timeout -s KILL 900 unshare --net --pid --fork --kill-child --mount-proc "$here/run.sh" "$database"
     rm -rf "${work:?}/$database"
   done

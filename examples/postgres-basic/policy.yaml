@@ -948,6 +948,7 @@ data:
     # Prints the statements that give the database in the psql variable `database` the owner, privileges and settings of the current one.
     PROPERTIES="select oid as oid from pg_database where datname = current_database() \\gset
       select format('ALTER DATABASE :\"database\" OWNER TO %s;
+    ALTER DATABASE :\"database\" RESET ALL;
     ALTER DATABASE :\"database\" IS_TEMPLATE %s CONNECTION LIMIT %s;
     COMMENT ON DATABASE :\"database\" IS %L;', datdba::regrole, datistemplate::text, datconnlimit, shobj_description(oid, 'pg_database'))
         from pg_database where oid = :oid;
@@ -1053,16 +1054,26 @@ data:
         \\endif"
     }
 
-    # TimescaleDB can load its catalog only into the same version of the extension, and only in its restore mode.
-    add_timescaledb_mode() {
+    # Has a line with a statement of pg_dump, a tab, and its replacement. pg_dump loses the owner of an extension, who can be a superuser or,
+    # for a trusted one, the database's owner. TimescaleDB can load its catalog only into the same version, and only in its restore mode.
+    EXTENSION_AMENDMENTS="select statement || E';\\t' || concat(
+        format('DO %L; ', format('BEGIN EXECUTE format(%L, current_database(), %L); END', 'ALTER DATABASE %I OWNER TO %I', rolname)),
+        format('SELECT set_config(''role'', rolname, false) FROM pg_roles WHERE rolname = %L AND (rolsuper OR %L); ', rolname,
+          exists (select from pg_available_extension_versions v where name = extname and version = extversion and trusted)),
+        statement, case extname when 'timescaledb' then format(' VERSION %L', extversion) end, '; RESET ROLE;',
+        case extname when 'timescaledb' then format(' SELECT %s.timescaledb_pre_restore();', extnamespace::regnamespace) end)
+      from pg_extension e join pg_roles r on r.oid = extowner,
+        format('CREATE EXTENSION IF NOT EXISTS %I WITH SCHEMA %s', extname, extnamespace::regnamespace) statement
+      where e.oid >= 16384 and rolname <> session_user or extname = 'timescaledb'"
+
+    # The extensions precede all data, which `cat` passes on.
+    amend_extensions() {
       while IFS='' read -r line; do
-        case $line in
-          'CREATE EXTENSION IF NOT EXISTS timescaledb WITH SCHEMA '*)
-            schema=${line#* WITH SCHEMA }
-            printf '%s\n' "${line%;} VERSION '$1';" "SELECT ${schema%;}.timescaledb_pre_restore();"
-            break;;
+        case $line in 'CREATE EXTENSION '*)
+          line=$(printf '%s\n' "$amendments" | LINE=$line awk -F '\t' 'BEGIN { line = ENVIRON["LINE"] } $1 == line { line = $2 } END { print line }');;
         esac
         printf '%s\n' "$line"
+        case $line in 'CREATE TABLE '* | 'COPY '* | 'BEGIN;') break;; esac
       done
       cat
     }
@@ -1075,19 +1086,19 @@ data:
     # A new pod lacks the directories of tablespaces. The tables of repmgr have the addresses of the original's pods.
     run_pg_dump() {
       target=$(uri_of "$1") encoding=$(query_in "$1" 'show server_encoding') || return
-      if [ -n "$(extension_version "$1" repmgr)" ]; then set -- --exclude-table-data='repmgr.(nodes|events|monitoring_history|voting_term)'; else set --; fi
+      if has_extension "$1" repmgr; then set -- --exclude-table-data='repmgr.(nodes|events|monitoring_history|voting_term)'; else set --; fi
       pg_dump --no-password --no-tablespaces --no-subscriptions --encoding="$encoding" --dbname="$target" "$@"
     }
 
     # dump_content ID passes the output of pg_dump on, and turns its messages into a failure or into warnings.
     dump_content() {
-      timescaledb=$(extension_version "$1" timescaledb)
+      amendments=$(query_in "$1" "$EXTENSION_AMENDMENTS")
       {
         messages=$({
-          if [ -z "$timescaledb" ]; then
+          if [ -z "$amendments" ]; then
             run_pg_dump "$1" || echo "$key failed" >&2
           else
-            { run_pg_dump "$1" || echo "$key failed" >&2; } | add_timescaledb_mode "$timescaledb" || echo "$key failed" >&2
+            { run_pg_dump "$1" || echo "$key failed" >&2; } | amend_extensions || echo "$key failed" >&2
           fi
         } 2>&1 >&3)
       } 3>&1
@@ -1106,9 +1117,9 @@ data:
         "\\if :{?target_$1}" "\\connect :target_$1" '\else'
       query "select format('SELECT format(%L, :''database'', %L) WHERE NOT EXISTS (SELECT FROM pg_database WHERE datname = :''database'') \\gexec',
         'CREATE DATABASE %I TEMPLATE template0 %s', $CREATE_OPTIONS) from pg_database d where $ID = '$1'"
-      printf '%s\n' "\\connect -reuse-previous=on $(uri_of "$1")" '\endif' 'SET default_transaction_read_only = off;'
+      printf '%s\n' "\\connect -reuse-previous=on $(uri_of "$1")" '\endif' '\unset database' 'SET default_transaction_read_only = off;'
       dump_content "$1"
-      if [ -n "$timescaledb" ]; then printf '%s\n' "\\if :{?target_$1}" '\else' "$(end_timescaledb_mode)" '\endif'; fi
+      if has_extension "$1" timescaledb; then printf '%s\n' "\\if :{?target_$1}" '\else' "$(end_timescaledb_mode)" '\endif'; fi
       print_properties "$1"
       echo "-- $key end"
     }
@@ -1149,7 +1160,7 @@ data:
 
     # listed KIND prints the rest of these lines in the table of contents.
     listed() { printf '%s\n' "$contents" | sed -n "s/^-- $key $1 //p"; }
-    extension_version() { listed "extension $1" | sed -n "s/ $2\$//p"; }
+    has_extension() { listed "extension $1" | grep -q " $2\$"; }
 
     # Unlike other programs, `read` takes no more from a pipe than it needs.
     read_until() {
@@ -1307,7 +1318,9 @@ data:
         elsif command ~ ($$^ALTER ROLE $$ || role_pattern || $$ WITH $$) and subject = any (existing) then
           if (select replaces from options) then execute format($$alter role %I reset all$$, subject); end if;
           continue when subject in (session_user, pg_get_userbyid(10));
-          command := regexp_replace(command, $$ PASSWORD \x27(?:[^\x27]|\x27\x27)*\x27$$, $$$$);
+          if (select rolpassword is not null from pg_authid where rolname = subject) then
+            command := regexp_replace(command, $$ PASSWORD \x27(?:[^\x27]|\x27\x27)*\x27$$, $$$$);
+          end if;
         end if;
         if command ~ $$^GRANT .* GRANTED BY $$ then
           -- Since version 16, a grantor needs the ADMIN option, unless it is the superuser that initdb has created in this installation.
@@ -1434,7 +1447,7 @@ data:
     }
 
     # Succeeds for a database that has to be loaded under its own name: pg_dumpall connects by name, and pg_cron checks the name.
-    is_loaded_in_place() { [ -z "$key" ] || [ -n "$(extension_version "$1" pg_cron)" ]; }
+    is_loaded_in_place() { [ -z "$key" ] || has_extension "$1" pg_cron; }
 
     # Creates the database that takes the name of this one until the load ends, and prints its ID. It prints nothing if none is needed.
     prepare_database() {
@@ -1463,6 +1476,7 @@ data:
     # Gives the databases in `moved` their names back, and removes what the load has created.
     undo() {
       for id in $moved; do
+        if is_among "$id" "$leaving" && ! database_exists "$(aside_of "$id")"; then continue; fi
         exchange "$id" "$(aside_of "undone $id")" "$(aside_of "$id")" && discard "$id" "$(aside_of "undone $id")" || return
       done
       home=$POSTGRES
@@ -1488,8 +1502,8 @@ data:
         successor=$(echo "$successors" | sed -n "s/.* $id=\([0-9a-f]*\) .*/\1/p")
         # repmgrd would take a database without its tables for a failed primary, so that one stays until its successor is complete.
         if is_among "$id" "$with_repmgr" && is_among "$id" "$wanted" && ! is_loaded_in_place "$id"; then continue; fi
-        message=$(exchange "$id" "$(aside_of "$id")" "$successor" 2>&1) || give_up "the database $(name_of "$id") cannot be renamed" "$message"
         moved="$moved $id"
+        message=$(exchange "$id" "$(aside_of "$id")" "$successor" 2>&1) || give_up "the database $(name_of "$id") cannot be renamed" "$message"
         if ! may_replace && database_exists "$(aside_of "$id")" && ! is_empty "$(aside_of "$id")"; then
           refusal=$(refuse_database "$id" 2>&1) || undo || fail_load "a client has written to the database $(name_of "$id"), which could not be put back"
           fail "$refusal"
@@ -1499,15 +1513,17 @@ data:
 
     # Runs the SQL of the databases, and ends the load unless psql reaches the end mark.
     load_databases() {
-      outcome=$({
+      # The installation script of PostGIS's geocoder looks for functions in the session's initial search path.
+      outcome=$(override search_path=public; {
         for id in $wanted; do
           if is_loaded_in_place "$id"; then target=$id; else target=$(staging_of "$id"); fi
           printf '%s\n' "\\set target_$id $(uri_of "$target")"
         done
         select_databases
-      } 2> /dev/null | run_in "$home" 2>&1 | awk -v loading="$LOADING" -v end="$END_MARK" '
-        $1 == loading && NF == 2 && error == "" { id = $2 }
-        error == "" && /^(psql:|(ERROR|FATAL|PANIC): |invalid command|\\)/ && !/(WARNING|NOTICE|INFO): / { error = $0 }
+      } 2> /dev/null | { run_in "$home" 2>&1 || echo failed; } | awk -v loading="$LOADING" -v end="$END_MARK" '
+        $1 == loading && NF == 2 { id = $2 }
+        /^(ERROR|FATAL|PANIC): / && error == "" { error = $0 }
+        $0 == "failed" && error == "" { error = last }
         { last = $0 }
         END { if (last != end) print id ":" error }')
       [ -n "$outcome" ] || return 0
@@ -1536,8 +1552,10 @@ data:
       query_in "$1" "$(end_timescaledb_mode)" > /dev/null
     }
 
-    # After a failure, the partial copies go, and the empty databases that have taken the names become ordinary ones.
+    # After a failure, the partial copies go, and the empty databases that have taken the names become ordinary ones. If a switchover has
+    # ended the load, this server must not be written to, and the next load cleans up.
     clean_up() {
+      [ "$(query "select count(*) from pg_file_settings where name = 'default_transaction_read_only' and setting = 'on'")" = 0 ] || return 0
       drop_staging_databases || true
       for id in $moved; do unlock_placeholder "$id" || true; done
     }
@@ -1559,6 +1577,7 @@ data:
       if [ -e "$INCOMPLETE" ] || database_exists "$WORK_ID"; then was_incomplete=yes; fi
 
       begin_load
+      trap 'undo; exit 143' HUP INT TERM
       drop_staging_databases
       database_exists "$WORK_ID" || message=$(create_database "$WORK_ID" 2>&1) || give_up "no database can be created" "$message"
       home=$WORK_ID

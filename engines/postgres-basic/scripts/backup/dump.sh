@@ -86,16 +86,26 @@ describe_database() {
     \\endif"
 }
 
-# TimescaleDB can load its catalog only into the same version of the extension, and only in its restore mode.
-add_timescaledb_mode() {
+# Has a line with a statement of pg_dump, a tab, and its replacement. pg_dump loses the owner of an extension, who can be a superuser or,
+# for a trusted one, the database's owner. TimescaleDB can load its catalog only into the same version, and only in its restore mode.
+EXTENSION_AMENDMENTS="select statement || E';\\t' || concat(
+    format('DO %L; ', format('BEGIN EXECUTE format(%L, current_database(), %L); END', 'ALTER DATABASE %I OWNER TO %I', rolname)),
+    format('SELECT set_config(''role'', rolname, false) FROM pg_roles WHERE rolname = %L AND (rolsuper OR %L); ', rolname,
+      exists (select from pg_available_extension_versions v where name = extname and version = extversion and trusted)),
+    statement, case extname when 'timescaledb' then format(' VERSION %L', extversion) end, '; RESET ROLE;',
+    case extname when 'timescaledb' then format(' SELECT %s.timescaledb_pre_restore();', extnamespace::regnamespace) end)
+  from pg_extension e join pg_roles r on r.oid = extowner,
+    format('CREATE EXTENSION IF NOT EXISTS %I WITH SCHEMA %s', extname, extnamespace::regnamespace) statement
+  where e.oid >= 16384 and rolname <> session_user or extname = 'timescaledb'"
+
+# The extensions precede all data, which `cat` passes on.
+amend_extensions() {
   while IFS='' read -r line; do
-    case $line in
-      'CREATE EXTENSION IF NOT EXISTS timescaledb WITH SCHEMA '*)
-        schema=${line#* WITH SCHEMA }
-        printf '%s\n' "${line%;} VERSION '$1';" "SELECT ${schema%;}.timescaledb_pre_restore();"
-        break;;
+    case $line in 'CREATE EXTENSION '*)
+      line=$(printf '%s\n' "$amendments" | LINE=$line awk -F '\t' 'BEGIN { line = ENVIRON["LINE"] } $1 == line { line = $2 } END { print line }');;
     esac
     printf '%s\n' "$line"
+    case $line in 'CREATE TABLE '* | 'COPY '* | 'BEGIN;') break;; esac
   done
   cat
 }
@@ -108,19 +118,19 @@ end_timescaledb_mode() {
 # A new pod lacks the directories of tablespaces. The tables of repmgr have the addresses of the original's pods.
 run_pg_dump() {
   target=$(uri_of "$1") encoding=$(query_in "$1" 'show server_encoding') || return
-  if [ -n "$(extension_version "$1" repmgr)" ]; then set -- --exclude-table-data='repmgr.(nodes|events|monitoring_history|voting_term)'; else set --; fi
+  if has_extension "$1" repmgr; then set -- --exclude-table-data='repmgr.(nodes|events|monitoring_history|voting_term)'; else set --; fi
   pg_dump --no-password --no-tablespaces --no-subscriptions --encoding="$encoding" --dbname="$target" "$@"
 }
 
 # dump_content ID passes the output of pg_dump on, and turns its messages into a failure or into warnings.
 dump_content() {
-  timescaledb=$(extension_version "$1" timescaledb)
+  amendments=$(query_in "$1" "$EXTENSION_AMENDMENTS")
   {
     messages=$({
-      if [ -z "$timescaledb" ]; then
+      if [ -z "$amendments" ]; then
         run_pg_dump "$1" || echo "$key failed" >&2
       else
-        { run_pg_dump "$1" || echo "$key failed" >&2; } | add_timescaledb_mode "$timescaledb" || echo "$key failed" >&2
+        { run_pg_dump "$1" || echo "$key failed" >&2; } | amend_extensions || echo "$key failed" >&2
       fi
     } 2>&1 >&3)
   } 3>&1
@@ -139,9 +149,9 @@ dump_database() {
     "\\if :{?target_$1}" "\\connect :target_$1" '\else'
   query "select format('SELECT format(%L, :''database'', %L) WHERE NOT EXISTS (SELECT FROM pg_database WHERE datname = :''database'') \\gexec',
     'CREATE DATABASE %I TEMPLATE template0 %s', $CREATE_OPTIONS) from pg_database d where $ID = '$1'"
-  printf '%s\n' "\\connect -reuse-previous=on $(uri_of "$1")" '\endif' 'SET default_transaction_read_only = off;'
+  printf '%s\n' "\\connect -reuse-previous=on $(uri_of "$1")" '\endif' '\unset database' 'SET default_transaction_read_only = off;'
   dump_content "$1"
-  if [ -n "$timescaledb" ]; then printf '%s\n' "\\if :{?target_$1}" '\else' "$(end_timescaledb_mode)" '\endif'; fi
+  if has_extension "$1" timescaledb; then printf '%s\n' "\\if :{?target_$1}" '\else' "$(end_timescaledb_mode)" '\endif'; fi
   print_properties "$1"
   echo "-- $key end"
 }

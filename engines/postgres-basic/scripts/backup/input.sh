@@ -6,7 +6,7 @@ LOADING=loading
 
 # listed KIND prints the rest of these lines in the table of contents.
 listed() { printf '%s\n' "$contents" | sed -n "s/^-- $key $1 //p"; }
-extension_version() { listed "extension $1" | sed -n "s/ $2\$//p"; }
+has_extension() { listed "extension $1" | grep -q " $2\$"; }
 
 # Unlike other programs, `read` takes no more from a pipe than it needs.
 read_until() {

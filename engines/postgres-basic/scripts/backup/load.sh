@@ -25,7 +25,7 @@ plan_load() {
 }
 
 # Succeeds for a database that has to be loaded under its own name: pg_dumpall connects by name, and pg_cron checks the name.
-is_loaded_in_place() { [ -z "$key" ] || [ -n "$(extension_version "$1" pg_cron)" ]; }
+is_loaded_in_place() { [ -z "$key" ] || has_extension "$1" pg_cron; }
 
 # Creates the database that takes the name of this one until the load ends, and prints its ID. It prints nothing if none is needed.
 prepare_database() {
@@ -54,6 +54,7 @@ print_repmgr_nodes() {
 # Gives the databases in `moved` their names back, and removes what the load has created.
 undo() {
   for id in $moved; do
+    if is_among "$id" "$leaving" && ! database_exists "$(aside_of "$id")"; then continue; fi
     exchange "$id" "$(aside_of "undone $id")" "$(aside_of "$id")" && discard "$id" "$(aside_of "undone $id")" || return
   done
   home=$POSTGRES
@@ -79,8 +80,8 @@ make_way() {
     successor=$(echo "$successors" | sed -n "s/.* $id=\([0-9a-f]*\) .*/\1/p")
     # repmgrd would take a database without its tables for a failed primary, so that one stays until its successor is complete.
     if is_among "$id" "$with_repmgr" && is_among "$id" "$wanted" && ! is_loaded_in_place "$id"; then continue; fi
-    message=$(exchange "$id" "$(aside_of "$id")" "$successor" 2>&1) || give_up "the database $(name_of "$id") cannot be renamed" "$message"
     moved="$moved $id"
+    message=$(exchange "$id" "$(aside_of "$id")" "$successor" 2>&1) || give_up "the database $(name_of "$id") cannot be renamed" "$message"
     if ! may_replace && database_exists "$(aside_of "$id")" && ! is_empty "$(aside_of "$id")"; then
       refusal=$(refuse_database "$id" 2>&1) || undo || fail_load "a client has written to the database $(name_of "$id"), which could not be put back"
       fail "$refusal"
@@ -90,15 +91,17 @@ make_way() {
 
 # Runs the SQL of the databases, and ends the load unless psql reaches the end mark.
 load_databases() {
-  outcome=$({
+  # The installation script of PostGIS's geocoder looks for functions in the session's initial search path.
+  outcome=$(override search_path=public; {
     for id in $wanted; do
       if is_loaded_in_place "$id"; then target=$id; else target=$(staging_of "$id"); fi
       printf '%s\n' "\\set target_$id $(uri_of "$target")"
     done
     select_databases
-  } 2> /dev/null | run_in "$home" 2>&1 | awk -v loading="$LOADING" -v end="$END_MARK" '
-    $1 == loading && NF == 2 && error == "" { id = $2 }
-    error == "" && /^(psql:|(ERROR|FATAL|PANIC): |invalid command|\\)/ && !/(WARNING|NOTICE|INFO): / { error = $0 }
+  } 2> /dev/null | { run_in "$home" 2>&1 || echo failed; } | awk -v loading="$LOADING" -v end="$END_MARK" '
+    $1 == loading && NF == 2 { id = $2 }
+    /^(ERROR|FATAL|PANIC): / && error == "" { error = $0 }
+    $0 == "failed" && error == "" { error = last }
     { last = $0 }
     END { if (last != end) print id ":" error }')
   [ -n "$outcome" ] || return 0
@@ -127,8 +130,10 @@ finish_database() {
   query_in "$1" "$(end_timescaledb_mode)" > /dev/null
 }
 
-# After a failure, the partial copies go, and the empty databases that have taken the names become ordinary ones.
+# After a failure, the partial copies go, and the empty databases that have taken the names become ordinary ones. If a switchover has
+# ended the load, this server must not be written to, and the next load cleans up.
 clean_up() {
+  [ "$(query "select count(*) from pg_file_settings where name = 'default_transaction_read_only' and setting = 'on'")" = 0 ] || return 0
   drop_staging_databases || true
   for id in $moved; do unlock_placeholder "$id" || true; done
 }
@@ -150,6 +155,7 @@ load() {
   if [ -e "$INCOMPLETE" ] || database_exists "$WORK_ID"; then was_incomplete=yes; fi
 
   begin_load
+  trap 'undo; exit 143' HUP INT TERM
   drop_staging_databases
   database_exists "$WORK_ID" || message=$(create_database "$WORK_ID" 2>&1) || give_up "no database can be created" "$message"
   home=$WORK_ID

@@ -47,7 +47,9 @@ begin
     elsif command ~ ($$^ALTER ROLE $$ || role_pattern || $$ WITH $$) and subject = any (existing) then
       if (select replaces from options) then execute format($$alter role %I reset all$$, subject); end if;
       continue when subject in (session_user, pg_get_userbyid(10));
-      command := regexp_replace(command, $$ PASSWORD \x27(?:[^\x27]|\x27\x27)*\x27$$, $$$$);
+      if (select rolpassword is not null from pg_authid where rolname = subject) then
+        command := regexp_replace(command, $$ PASSWORD \x27(?:[^\x27]|\x27\x27)*\x27$$, $$$$);
+      end if;
     end if;
     if command ~ $$^GRANT .* GRANTED BY $$ then
       -- Since version 16, a grantor needs the ADMIN option, unless it is the superuser that initdb has created in this installation.

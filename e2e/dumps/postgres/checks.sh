@@ -1,0 +1,241 @@
+# shellcheck shell=bash disable=SC2016,SC2034,SC2154 # run.sh and pods.sh share variables with this file.
+# The tests for each version of PostgreSQL.
+# shellcheck source=server.sh
+. "$here/postgres/server.sh"
+
+install() {
+  initialize "$@"
+  sql "$1" -v "password=$2" < "$here/postgres/installation.sql"
+}
+
+fill() { sql "$1" < "$here/postgres/features.sql" > /dev/null; }
+reads_as() { in_pod "$1" "PGPASSWORD=$3" psql -Xw -h /tmp -p "${port_of[$1]}" -U "$2" -c 'table orders limit 1' shop > /dev/null; }
+expect_shop() { diff <(content_of original shop) <(content_of "$1" shop); }
+
+keeps_new_passwords() {
+  reads_as restored app new-secret
+  reads_as restored "report's reader" reads
+}
+
+describes_itself() {
+  task original dump > /dev/null
+  expect_silence 'a good dump'
+  objects_of original > objects
+  objects_of restored | diff - objects
+  task original inventory > described
+  grep -qx "identity.$(sql original -c 'select system_identifier from pg_control_system()')" described
+  awk -F '\t' '$1 == "database" && $2 == "shop" && $3 > 2000000 { found = 1 } END { exit !found }' described
+  grep -qx 'object.latin.table.public."größen"' described
+  sql restored -d shop -c 'revoke select on orders from readers' -c 'drop index sales.items_data_idx' -c 'alter database postgres reset timezone'
+  [ "$(objects_of restored | comm -13 - objects | cut -f 3 | xargs)" = 'setting grant index' ] || die "the inventory does not show what is missing"
+}
+
+# The application is a superuser, connects again at once, and runs its migrations. The hooks keep asking the database postgres.
+replaces_while_in_use() {
+  local database clients=()
+  sql restored -c 'create database later is_template true' -c "insert into notes values ('later')" -c 'alter role app set timezone = utc'
+  touch in-use
+  for database in shop postgres; do
+    while [ -e in-use ]; do
+      sql restored -d $database -c 'create table if not exists public.notes (t text)' -c "select pg_sleep(0.5)" > /dev/null 2>&1 || sleep 0.1
+    done &
+    clients+=($!)
+  done
+  replacing restored load < saved
+  rm in-use
+  wait "${clients[@]}"
+  sql restored -d shop -c 'drop table if exists notes'
+  content restored | diff - expected
+  if grep 'database "postgres" does not exist' -A 1 restored.log | grep -vE 'does not exist|just been dropped or renamed|^--'; then
+    die "the database postgres was missing for a while"
+  fi
+}
+
+# expect_refusal PATTERN [RUNNER] expects that a load into the pod `target` fails before it begins.
+expect_refusal() {
+  fails_with "$1.*Nothing was changed" "${2:-task}" target load < saved
+  if grep 'has begun' task.stderr; then die "the load has begun before it refused"; fi
+}
+
+refuses_what_is_not_empty() {
+  install target new-secret
+  sql target -d shop -c "select lo_from_bytea(7, 'x')" > /dev/null
+  expect_refusal 'large object 7 in the database "shop"'
+  sql target -d shop -c 'select lo_unlink(7)' > /dev/null
+  sql target -d template1 -c 'create materialized view filled as select 1'
+  expect_refusal 'materialized view public.filled in the database "template1"'
+  sql target -d template1 -c 'drop materialized view filled' -c 'create table own (n int)' -c 'alter extension hstore add table own' -c 'insert into own values (1)'
+  expect_refusal 'table public.own of the extension hstore' replacing
+  sql target -d template1 -c 'delete from own' -c 'alter database shop allow_connections false'
+  expect_refusal 'unknown.*"shop" has ALLOW_CONNECTIONS false'
+  expect_refusal 'unknown.*"shop" has ALLOW_CONNECTIONS false' replacing
+  fails_with '"shop" cannot be read' task target dump
+  sql target -c 'alter database shop allow_connections true' -c "begin; insert into notes values ('x'); prepare transaction 'order 1'"
+  expect_refusal 'unknown.*prepared transaction "order 1"' replacing
+  sql target -c "rollback prepared 'order 1'" -c "create subscription feed connection 'host=/nowhere' publication changes with (connect = false, slot_name = none)"
+  expect_refusal 'subscription "feed"' replacing
+  sql target -c 'drop subscription feed'
+  fails_with 'older version.*Nothing was changed' task target load < <(sed -E 's/^(-- [0-9a-f]{32} version) .*/\1 990000/' saved)
+  fails_with 'extension absent.*Nothing was changed' task target load < <(sed -E 's/^(-- [0-9a-f]{32} extension .*) hstore/\1 absent/' saved)
+}
+
+is_waiting_for_lock() { answers_true target "select count(*) > 0 from pg_locks where not granted"; }
+
+# The lock holds the load between its check and its first change, and the row is committed then.
+keeps_a_late_write() {
+  content target | grep -v 'public.orders' > before
+  {
+    echo "begin; insert into orders (item) values ('late'); lock pg_database in share mode;"
+    eventually is_waiting_for_lock
+    echo 'commit;'
+  } | sql target -d shop &
+  eventually answers_true target "select count(*) > 0 from pg_locks where relation = 'pg_database'::regclass and mode = 'ShareLock'"
+  fails_with 'already has data \(table public.orders in the database "shop"\). Nothing was changed' task target load < saved
+  wait $!
+  task target verify | grep -q '^1 rows'
+  content target | grep -v 'public.orders' | diff <(grep -v orders_id_seq before) <(grep -v orders_id_seq)
+}
+
+restores_one_database() {
+  fails_with 'has no database "shop. or true --".*Nothing was changed' task_with "GUARDIAN_DATABASE=shop' or true --" target load < saved
+  fails_with 'already has data' task_with GUARDIAN_DATABASE=shop target load < saved
+  sql target -c "insert into notes values ('stays')"
+  content_of target postgres > before
+  task_with $'GUARDIAN_DATABASE=shop\nGUARDIAN_REPLACE=true' target load < saved
+  expect_shop target
+  reads_as target "report's reader" reads
+  expect_true target "select to_regrole('outsider') is null and not exists (select from pg_db_role_setting) and rolvaliduntil is null from pg_roles where rolname = 'app'"
+  expect_true target "select array_agg(datname::text order by datname) = '{postgres,shop,template0,template1,template_maps}' from pg_database"
+  task_with "GUARDIAN_DATABASE=it's = \"odd\" \\ größer" target load < saved
+  expect_true target "select datdba = 'outsider'::regrole from pg_database where datname like 'it''s%'"
+  content_of target postgres | diff - before
+}
+
+recovers_from_a_failed_load() {
+  fails_with 'not loaded completely: psql has stopped in the database "shop" \(relation "public.absent" does not exist' \
+    replacing target load < <(sed 's/^COPY public.orders /COPY public.absent /' saved)
+  # A new pod lacks this file.
+  in_pod target rm /guardian/load-is-incomplete
+  fails_with 'is incomplete' task target dump
+  replacing target dump > /dev/null
+  task target load < saved
+  content target | diff - expected
+  stop_pod target
+}
+
+loads_with_another_superuser() {
+  local superuser=admin
+  initialize renamed new-secret
+  task renamed load < saved
+  objects_of renamed | comm -13 - objects | diff - /dev/null
+  reads_as renamed "report's reader" reads
+  stop_pod renamed
+}
+
+works_with_the_released_script() {
+  # That script cannot cope with these settings and this table, and loses the owners of extensions.
+  sql original -c 'alter database latin reset all'
+  sql original -d shop -c 'drop foreign table far' -c 'drop extension btree_gist cascade'
+  released original dump > old
+  install upgraded new-secret
+  sql upgraded -c "alter database postgres set work_mem = '6MB'"
+  task_with GUARDIAN_DATABASE=shop upgraded load < old
+  expect_shop upgraded
+  expect_true upgraded "select not exists (table notes) and not exists (select from pg_database where datname = 'latin')"
+  replacing upgraded load < old
+  for database in shop postgres template1 latin; do diff <(content_of original $database) <(content_of upgraded $database); done
+  expect_true upgraded "select current_setting('work_mem') = '6MB'"
+  reads_as upgraded app new-secret
+  stop_pod upgraded
+
+  initialize downgraded new-secret
+  task original dump > new
+  released downgraded load < new
+  diff <(content original) <(content downgraded)
+  stop_pod downgraded
+}
+
+names_what_it_leaves_out() {
+  in_pod restored mkdir /data/fast
+  sql restored > /dev/null <<'SQL'
+create tablespace fast location '/data/fast';
+create table placed tablespace fast as select 1 as n;
+create subscription feed connection 'host=/nowhere password=old-secret' publication changes with (connect = false);
+select pg_create_logical_replication_slot('reader', 'pgoutput');
+alter system set work_mem = '7MB';
+create database "two
+lines";
+\c template1
+create table own (n int);
+alter extension hstore add table own;
+insert into own values (1);
+create index on own (n);
+begin; insert into inherited values (2); prepare transaction 'order 2';
+SQL
+  eventually answers_true restored "select prepared < now() - interval '1 s' from pg_prepared_xacts"
+  task restored dump > incomplete
+  for omission in 'tablespace "fast"' 'subscription "feed"' 'slot "reader"' 'setting work_mem' 'transaction "order 2"' 'rows .* "public.own"' 'index public.own_n_idx'; do
+    expect_message "^Warning: The dump lacks .*$omission"
+  done
+  [ "$(wc -l < task.stderr)" = 7 ] || die "the dump has said more: $(cat task.stderr)"
+  objects_of restored > named
+  initialize plain new-secret
+  task plain load < incomplete
+  objects_of plain | diff - named
+  stop_pod plain
+}
+
+# The primary removes rows while the standby's dump waits for its reader.
+vacuum_while_reading() {
+  sed '/^COPY public.orders/q' > /dev/null
+  eventually answers_true original 'select backend_xmin is not null from pg_stat_replication'
+  sql original -d shop -c 'delete from orders where id between 2 and 10000' -c 'vacuum (truncate off) orders' -c 'create table later ()'
+  eventually sql standby -d shop -c 'table later'
+  cat > /dev/null
+}
+
+truncate_while_reading() {
+  sed '/^COPY public.orders/q' > /dev/null
+  sql original -d shop -c 'truncate later' -c 'create table latest ()'
+  eventually sql standby -d shop -c 'table latest'
+  cat > /dev/null
+}
+
+dump_during() { task standby dump | "$1"; }
+
+dumps_in_a_standby() {
+  prepare standby old-secret
+  in_pod standby PGPASSWORD=old-secret pg_basebackup -h 127.0.0.1 -p "${port_of[original]}" -D /data/pg -R -c fast
+  start standby -c max_standby_streaming_delay=0 -c wal_receiver_status_interval=1
+  eventually task standby dump
+  expect_silence 'a good dump in a standby'
+  diff <(objects_of original) <(objects_of standby)
+  dump_during vacuum_while_reading
+  fails_with '"shop" cannot be dumped: .*(conflict with recovery|closed the connection)' dump_during truncate_while_reading
+  eventually answers_true standby "select current_setting('hot_standby_feedback') = 'off'"
+  task standby verify > /dev/null
+  fails_with 'is a standby' task standby load < saved
+  sql original -c 'create unlogged table cache as select 1'
+  eventually declines standby
+  expect_message 'unlogged relation "public.cache"'
+  task standby inventory > /dev/null
+  stop_pod original
+  eventually answers_true standby "select not exists (select from pg_stat_wal_receiver where status = 'streaming')"
+  declines standby
+  expect_message 'streams from no primary'
+}
+
+finds_damage() {
+  local file
+  file=$(sql restored -d shop -c "select pg_relation_filepath('orders')")
+  in_pod restored pg_ctl stop > /dev/null
+  in_pod restored sh -c "yes | dd of=/data/pg/$file bs=1024 seek=80 count=8 conv=notrunc" 2> /dev/null
+  start restored
+  fails_with 'is damaged.*"shop"' task restored verify
+  fails_with '"shop" cannot be dumped.*invalid page' task restored dump
+}
+
+more_checks() {
+  run_checks keeps_new_passwords describes_itself replaces_while_in_use refuses_what_is_not_empty keeps_a_late_write restores_one_database \
+    recovers_from_a_failed_load loads_with_another_superuser works_with_the_released_script names_what_it_leaves_out dumps_in_a_standby finds_damage
+}
