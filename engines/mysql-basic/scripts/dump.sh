@@ -1,0 +1,90 @@
+# shellcheck shell=sh disable=SC2154 # The files of backup.sh share their variables.
+# The task dump. It prints the accounts, the databases, the grants and the events, in this order.
+
+require_current_data() {
+  read_replica_status
+  if [ -n "$status" ]; then
+    is_replicating || decline "its replication has stopped"
+    [ "$(field Seconds_Behind_Source)" -le 300 ] || decline "it is more than 5 minutes behind its source"
+  fi
+  if query "show global variables like 'wsrep_on'" | grep -q 'ON$'; then
+    query "show global status like 'wsrep_local_state_comment'" | grep -q 'Synced$' || decline "it is not synced with its cluster"
+  fi
+  if [ -n "$(query "show global variables like 'group_replication_group_name'" | cut -f 2)" ]; then
+    state=$(query 'select member_state from performance_schema.replication_group_members where member_id = @@server_uuid')
+    [ "$state" = ONLINE ] || decline "it is not an online member of its group"
+  fi
+}
+
+require_readable_databases() {
+  odd=$(query "select $(one_line schema_name) $DATABASES and instr(schema_name, char(10)) limit 1")
+  [ -z "$odd" ] || fail "The database $odd cannot be dumped, because its name has a line break."
+  ! $sees_everything || return 0
+  unreadable=$(print_restricted_databases)
+  hidden=$(print_hidden_databases) || warn "The dump lacks any database that the user $user may not see, and the data directory cannot be read to tell whether there is one."
+  unreadable=$(printf '%s\n' "$unreadable" "$hidden" | join_lines)
+  [ -z "$unreadable" ] || fail "The user $user may not read everything in these databases: $unreadable. $LOGIN_ADVICE"
+  warn "The dump lacks the accounts and their privileges, because the user $user may not read them. $LOGIN_ADVICE"
+}
+
+# run_mysqldump OPTION... dumps the databases in `databases`, without the views in `invalid_views`.
+run_mysqldump() {
+  if command -v mariadb-dump > /dev/null; then set -- mariadb-dump "$@"; else set -- mysqldump "$@"; fi
+  # The restored server has a history of its own, which its replicas follow.
+  $is_mariadb || set -- "$@" --set-gtid-purged=OFF
+  if "$1" --help | grep -q -e '--init-command='; then set -- "$@" --init-command="$SESSION"; fi
+  # With no-autocommit, each table would be loaded as one transaction, whose size Galera limits.
+  set -- "$@" --single-transaction --quick --hex-blob --no-tablespaces --skip-add-locks --skip-no-autocommit --comments
+  printf '%s\n' "$invalid_views" '--databases' -- "$databases" | {
+    while IFS='' read -r argument; do set -- "$@" ${argument:+"$argument"}; done
+    on_socket "$@"
+  }
+}
+
+print_databases() {
+  databases=$(query "select schema_name $DATABASES")
+  [ -n "$databases" ] || return 0
+  set -- --routines --triggers --add-drop-database
+  if $is_mariadb && can_dump_history; then
+    set -- "$@" --dump-history
+    # mariadb-dump counts a history of transaction IDs as an error, and goes on without it only with --force. Any other error still fails the dump.
+    if [ -n "$lost_histories" ]; then
+      errors=$(run_mysqldump "$@" --force 2>&1 >&3) || [ $? = 6 ] || fail "mariadb-dump has failed. $errors"
+      errors=$(printf '%s\n' "$errors" | grep -v 'with transaction-precise history$') || true
+      [ -z "$errors" ] || fail "$errors"
+      return
+    fi
+  fi
+  run_mysqldump "$@"
+} 3>&1
+
+# A column can name a spatial reference system that the user has defined.
+print_reference_systems() {
+  $is_mysql_8 || return 0
+  query "select concat('CREATE SPATIAL REFERENCE SYSTEM IF NOT EXISTS ', srs_id, ' NAME ', quote(srs_name), ' DEFINITION ', quote($(one_line definition)),
+      if(organization is null, '', concat(' ORGANIZATION ', quote(organization), ' IDENTIFIED BY ', organization_coordsys_id)),
+      if(description is null, '', concat(' DESCRIPTION ', quote($(one_line description)))), ';')
+    from information_schema.st_spatial_reference_systems where srs_id <> 0 and not (organization <=> 'EPSG' and organization_coordsys_id <=> srs_id)"
+}
+
+dump() {
+  require_current_data
+  may_replace || require_finished_load
+  find_event_statuses
+  require_readable_databases
+  lost_histories=$(print_lost_histories)
+  invalid_views=$(query "select concat('--ignore-table=', table_schema, '.', table_name) $RELATIONS and $IS_INVALID_VIEW")
+  warn_of_omissions_in_databases
+  if $sees_everything; then warn_of_omissions_in_server; fi
+
+  echo "$HEADER $kind"
+  echo 'SET NAMES utf8mb4;'
+  run_generated "select concat('select concat(''-- Invalid view '', ', quote($(one_line "concat($TABLE)")), ', '': '', ', $(bytes "$(one_line view_definition)"),
+    ') from information_schema.views where table_schema = ', quote(table_schema), ' and table_name = ', quote(table_name), ';') $RELATIONS and $IS_INVALID_VIEW"
+  print_reference_systems
+  if $sees_everything; then print_accounts; fi
+  print_databases
+  if $sees_everything; then print_grants; fi
+  print_events
+  echo "select '$END_MARK';"
+}
