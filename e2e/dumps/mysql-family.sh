@@ -1,58 +1,57 @@
 # shellcheck shell=bash disable=SC2016,SC2034,SC2154 # run.sh and pods.sh share variables with this file.
-# What the tests of MySQL and MariaDB have in common. They set `client`, and have the function `start_new`.
+# What the tests of MySQL and MariaDB have in common. They set `client` and `product`, and have the functions `initialize`, `start` and `follow`.
 policies=(mysql-basic mysql galera-basic galera)
 socket=--socket=/run/mysqld/mysqld.sock
+fixtures=$here/mysql-family
+# The tests have no network, so this is fetched when run.sh first reads this file.
+applications=$("$fixtures/applications.sh")
+. "$here/mysql-family/checks.sh"
 
-sql() { in_pod "$1" sh -c 'MYSQL_PWD=$MYSQL_ROOT_PASSWORD "$@"' sh "$client" "$socket" -uroot -BN --default-character-set=utf8mb4 "${@:2}"; }
+sql() { in_pod "$1" sh -c 'MYSQL_PWD=$MYSQL_ROOT_PASSWORD "$@"' sh "$client" "$socket" -uroot -BN --comments --default-character-set=utf8mb4 "${@:2}"; }
 
-# Like a chart, it creates a user, a database and an empty table.
+# Like a chart, it creates users, a database and an empty table. All servers start from a copy of the first one's system tables.
 install() {
   new_pod "$1" "MYSQL_ROOT_PASSWORD=$2"
+  if [ -e system-tables.tar ]; then
+    in_pod "$1" tar -xC /data < system-tables.tar
+  else
+    initialize "$1" >> "$1.log" 2>&1
+    in_pod "$1" rm -f /data/db/auto.cnf
+    in_pod "$1" tar -cC /data db > system-tables.tar
+  fi
   in_pod "$1" tee /tmp/init.sql > /dev/null <<SQL
 set sql_log_bin = 0;
 alter user root@localhost identified by '$2';
-create user app identified by '$2';
+drop user if exists root@'127.0.0.1', root@'::1';
+create user root identified by '$2', app identified by '$2', secure identified by '$2';
+grant all on *.* to root with grant option;
 create database shop;
-create table shop.orders (id serial, item text, picture blob) charset utf8mb4;
+grant all on shop.* to app;
+create table shop.orders (id serial primary key, item text, picture longblob) charset utf8mb4;
 SQL
-  start_new "$1" --datadir=/data/db "$socket" --port="${port_of[$1]}" --server-id="${port_of[$1]}" --log-bin=log --init-file=/tmp/init.sql
+  start "$1" --datadir=/data/db "$socket" --port="${port_of[$1]}" --server-id="${port_of[$1]}" --log-bin=log --init-file=/tmp/init.sql \
+    --skip-name-resolve --event-scheduler=ON
   eventually sql "$1" -e 'select 1'
 }
 
 fill() {
-  sql "$1" shop <<'SQL'
-insert into orders (item, picture) with recursive r (n) as (select 1 union all select n + 1 from r where n < 200)
-  select concat('größer 🐘 \\ \' ', md5(a.n * b.n)), unhex(sha1(a.n + b.n)) from r a, r b;
-create database `-an ``odd`;
-create table `-an ``odd`.`it's` (n int primary key);
-insert into `-an ``odd`.`it's` values (7);
-create definer = app view latest as select max(id) id from orders;
-create procedure count_orders() select count(*) from orders;
-create trigger trimmed before insert on orders for each row set new.item = trim(new.item);
-create role reports;
-create user reader identified by 'reads';
-grant select on orders to reports;
-grant reports to reader;
-grant all on shop.* to app;
-create table dropped (n int primary key);
-grant select on dropped to reader;
-drop table dropped;
-SQL
-  sql "$1" -e "$set_default_role"
+  sql "$1" -e 'revoke all on shop.* from app'
+  cat "$fixtures/features.sql" "$fixtures/features-$product.sql" | sql "$1"
 }
 
+# MariaDB shows the password in the grants, and their columns in any order.
 content() {
-  sql "$1" shop <<'SQL'
-select sum(crc32(concat(id, hex(item), hex(picture)))) from orders;
-select * from latest, `-an ``odd`.`it's`;
-call count_orders();
-select trigger_name from information_schema.triggers where trigger_schema = 'shop';
-SQL
+  sql "$1" < "$fixtures/content.sql" > catalogue
+  { grep -v '^/\* next' catalogue; grep '^/\* next' catalogue | sed 's/\\\\/\\/g' | sql "$1"; } |
+    sed "s/ IDENTIFIED BY PASSWORD '[^']*'//; /^GRANT/ s/ ([^)]*)//g" | LC_ALL=C sort
 }
 
-reads_as() { in_pod restored "MYSQL_PWD=$2" "$client" "$socket" "-u$1" -e 'select 1 from shop.orders limit 1' > /dev/null; }
-
-check_accounts() {
-  reads_as app new-secret
-  reads_as reader reads
+# CHECKS selects some of them.
+more_checks() {
+  local check
+  install copy new-secret
+  for check in ${CHECKS:-accounts_work group_member exact_copy one_database released_dump replacement late_writer refusals limited_login omissions replica $product}; do
+    "check_$check"
+    echo "ok: ${check//_/ }, after $SECONDS s"
+  done
 }

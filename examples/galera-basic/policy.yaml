@@ -839,7 +839,11 @@ data:
       printf '%s\n' "$created" | sed 's/^CREATE USER /&IF NOT EXISTS /; s/..*/&;/'
     }
 
-    print_grants() {
+    # MariaDB knows privileges on packages only in Oracle mode.
+    with_oracle_mode() { sed 's|^GRANT .* ON PACKAGE .*|SET sql_mode = ORACLE; & SET sql_mode = NO_AUTO_CREATE_USER;|'; }
+
+    # Sets `grants`.
+    find_grants() {
       grantee=$ACCOUNT
       if $is_mariadb; then grantee="if(is_role = binary 'Y', quote(user), $ACCOUNT)"; fi
       grants=$(run_generated "select concat('show grants for ', $grantee, ';') $ACCOUNTS")
@@ -847,9 +851,9 @@ data:
       # MariaDB repeats the password in the first grant of each account.
       grants=$(printf '%s\n' "$grants" | sed -nE 's/ IDENTIFIED (BY|VIA) .* WITH GRANT OPTION.*/ WITH GRANT OPTION/; s/ IDENTIFIED (BY|VIA) .*//; s/.+/&;/p' |
         awk "$GRANT_FUNCTIONS"'{ printf "%s", split_grant($0) }')
-      printf '%s\n' "$stale" -- "$grants" | awk '
+      grants=$(printf '%s\n' "$stale" -- "$grants" | awk '
         !is_grant { if ($0 == "--") is_grant = 1; else if (NF) stale[$0]; next }
-        { for (object in stale) if (index($0, object)) next; print }'
+        { for (object in stale) if (index($0, object)) next; print }')
       printf '%s\n' "$stale" | sort -u | sed -n 's/^ \(.*\) TO $/\1/p' | while IFS='' read -r object; do
         warn "The dump lacks the privileges $object, because that object no longer exists or is invalid."
       done
@@ -986,7 +990,7 @@ data:
       warn_lacks tablespace name "from information_schema.innodb_tablespaces where space_type = 'General' and name <> 'mysql'" '. Its tables are restored outside of it'
     }
 
-    # The task dump. It prints the accounts, the databases, the grants and the events, in this order.
+    # The task dump.
 
     require_current_data() {
       read_replica_status
@@ -1069,9 +1073,15 @@ data:
       run_generated "select concat('select concat(''-- Invalid view '', ', quote($(one_line "concat($TABLE)")), ', '': '', ', $(bytes "$(one_line view_definition)"),
         ') from information_schema.views where table_schema = ', quote(table_schema), ' and table_name = ', quote(table_name), ';') $RELATIONS and $IS_INVALID_VIEW"
       print_reference_systems
-      if $sees_everything; then print_accounts; fi
+      grants=''
+      if $sees_everything; then
+        print_accounts
+        find_grants
+      fi
+      # A view needs the privileges of its definer, but a grant on a table needs that table.
+      printf '%s\n' "$grants" | sed '/`\.`/d'
       print_databases
-      if $sees_everything; then print_grants; fi
+      printf '%s\n' "$grants" | sed -n '/`\.`/p' | with_oracle_mode
       print_events
       echo "select '$END_MARK';"
     }
@@ -1309,6 +1319,7 @@ data:
 
     part == "" && /^CREATE (USER|ROLE) IF NOT EXISTS / { read_account(); next }
     part == "" && /^ALTER USER / { account = accounts[account_count]; options[account] = options[account] $0 "\n"; has_late_options[account]; next }
+    part == "" && sub(/^SET sql_mode = ORACLE; /, "") { sub(/ SET sql_mode = [A-Z_]*;$/, "") }
     part == "" && /^(GRANT|REVOKE|SET DEFAULT ROLE) / { read_grant(); next }
     $0 == "select \047" ENVIRON["END_MARK"] "\047;" { is_complete = 1; next }
     { emit($0) }
@@ -1476,7 +1487,7 @@ data:
         for peer in ${GUARDIAN_PEERS:-}; do ask "$peer" 'set global partial_revokes = on' || true; done
         warn "partial_revokes was switched on, because accounts of the dump need it. Add it to the configuration of all members."
       fi
-      output=$({ echo "/*M!100000 set sql_mode = 'NO_AUTO_CREATE_USER' */;"; cat "$work/grants"; echo "select '$END_MARK';"; } | run_input --force 2>&1) || true
+      output=$({ echo '/*M!100000 set sql_mode = NO_AUTO_CREATE_USER */;'; with_oracle_mode < "$work/grants"; echo "select '$END_MARK';"; } | run_input --force 2>&1) || true
       printf '%s\n' "$output" | grep '^ERROR [0-9]' | while IFS='' read -r error; do
         line=${error#* at line }
         line=${line%%:*}

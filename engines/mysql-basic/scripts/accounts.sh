@@ -68,7 +68,11 @@ print_accounts() {
   printf '%s\n' "$created" | sed 's/^CREATE USER /&IF NOT EXISTS /; s/..*/&;/'
 }
 
-print_grants() {
+# MariaDB knows privileges on packages only in Oracle mode.
+with_oracle_mode() { sed 's|^GRANT .* ON PACKAGE .*|SET sql_mode = ORACLE; & SET sql_mode = NO_AUTO_CREATE_USER;|'; }
+
+# Sets `grants`.
+find_grants() {
   grantee=$ACCOUNT
   if $is_mariadb; then grantee="if(is_role = binary 'Y', quote(user), $ACCOUNT)"; fi
   grants=$(run_generated "select concat('show grants for ', $grantee, ';') $ACCOUNTS")
@@ -76,9 +80,9 @@ print_grants() {
   # MariaDB repeats the password in the first grant of each account.
   grants=$(printf '%s\n' "$grants" | sed -nE 's/ IDENTIFIED (BY|VIA) .* WITH GRANT OPTION.*/ WITH GRANT OPTION/; s/ IDENTIFIED (BY|VIA) .*//; s/.+/&;/p' |
     awk "$GRANT_FUNCTIONS"'{ printf "%s", split_grant($0) }')
-  printf '%s\n' "$stale" -- "$grants" | awk '
+  grants=$(printf '%s\n' "$stale" -- "$grants" | awk '
     !is_grant { if ($0 == "--") is_grant = 1; else if (NF) stale[$0]; next }
-    { for (object in stale) if (index($0, object)) next; print }'
+    { for (object in stale) if (index($0, object)) next; print }')
   printf '%s\n' "$stale" | sort -u | sed -n 's/^ \(.*\) TO $/\1/p' | while IFS='' read -r object; do
     warn "The dump lacks the privileges $object, because that object no longer exists or is invalid."
   done

@@ -1,5 +1,5 @@
-# shellcheck shell=sh disable=SC2154 # The files of backup.sh share their variables.
-# The task dump. It prints the accounts, the databases, the grants and the events, in this order.
+# shellcheck shell=sh disable=SC2016,SC2154 # The files of backup.sh share their variables.
+# The task dump.
 
 require_current_data() {
   read_replica_status
@@ -82,9 +82,15 @@ dump() {
   run_generated "select concat('select concat(''-- Invalid view '', ', quote($(one_line "concat($TABLE)")), ', '': '', ', $(bytes "$(one_line view_definition)"),
     ') from information_schema.views where table_schema = ', quote(table_schema), ' and table_name = ', quote(table_name), ';') $RELATIONS and $IS_INVALID_VIEW"
   print_reference_systems
-  if $sees_everything; then print_accounts; fi
+  grants=''
+  if $sees_everything; then
+    print_accounts
+    find_grants
+  fi
+  # A view needs the privileges of its definer, but a grant on a table needs that table.
+  printf '%s\n' "$grants" | sed '/`\.`/d'
   print_databases
-  if $sees_everything; then print_grants; fi
+  printf '%s\n' "$grants" | sed -n '/`\.`/p' | with_oracle_mode
   print_events
   echo "select '$END_MARK';"
 }

@@ -58,7 +58,7 @@ run_grants() {
     for peer in ${GUARDIAN_PEERS:-}; do ask "$peer" 'set global partial_revokes = on' || true; done
     warn "partial_revokes was switched on, because accounts of the dump need it. Add it to the configuration of all members."
   fi
-  output=$({ echo "/*M!100000 set sql_mode = 'NO_AUTO_CREATE_USER' */;"; cat "$work/grants"; echo "select '$END_MARK';"; } | run_input --force 2>&1) || true
+  output=$({ echo '/*M!100000 set sql_mode = NO_AUTO_CREATE_USER */;'; with_oracle_mode < "$work/grants"; echo "select '$END_MARK';"; } | run_input --force 2>&1) || true
   printf '%s\n' "$output" | grep '^ERROR [0-9]' | while IFS='' read -r error; do
     line=${error#* at line }
     line=${line%%:*}

@@ -232,6 +232,7 @@ $0 == "/*!40103 SET TIME_ZONE=@OLD_TIME_ZONE */;" { part = "" }
 
 part == "" && /^CREATE (USER|ROLE) IF NOT EXISTS / { read_account(); next }
 part == "" && /^ALTER USER / { account = accounts[account_count]; options[account] = options[account] $0 "\n"; has_late_options[account]; next }
+part == "" && sub(/^SET sql_mode = ORACLE; /, "") { sub(/ SET sql_mode = [A-Z_]*;$/, "") }
 part == "" && /^(GRANT|REVOKE|SET DEFAULT ROLE) / { read_grant(); next }
 $0 == "select \047" ENVIRON["END_MARK"] "\047;" { is_complete = 1; next }
 { emit($0) }
