@@ -1108,8 +1108,9 @@ data:
     check_members
   backup.sh: |
     #!/bin/sh
-    # The tasks dump, load and verify. A dump has the keys and values of one revision, each as a request for `etcdctl txn`. Unlike a snapshot
+    # The tasks dump, load, verify and inventory. A dump has the keys and values of one revision, each as a request for `etcdctl txn`. Unlike a snapshot
     # file, that can be streamed, and loaded into a running cluster. It has no history, no users and roles, and no keys with a lease.
+    # etcd's own image has no shell at the usual path, so awk cannot start commands: only the script makes pipes.
     set -eu
     # Sets up etcdctl for the etcd in this container, whether that has its settings in flags, in variables or in a file.
     # Finds the server in this container, and the values with which it was started.
@@ -1330,78 +1331,197 @@ data:
       esac
     }
 
-    # Keys are written as quoted strings of Go, as etcdctl prints and reads them. This is the lowest one.
-    FIRST_KEY='"\x00"'
-    KEYS_PER_PAGE=200
+    # Reads the keys in pages. Keys and values are quoted strings of Go, as etcdctl prints and reads them.
+    LOWEST_KEY='"\x00"'
+    TAB=$(printf '\t')
+    # This key exists from the first change that `load` makes until it has succeeded. Unlike a file, it reaches all members, and outlasts their pods.
+    LOAD_MARK=stateful-guardian/load-is-incomplete
 
-    # Sets `revision` and `keys` with a linearizable read, which a member answers only if it has all that is committed.
+    # Sets `revision`, `keys` and `marks` with linearizable reads, which a member answers only if it has all that is committed.
     read_totals() {
+      status=$(ask get "$LOAD_MARK" -w fields 2>&1 < /dev/null) || return 1
+      marks=$(field Count)
       status=$(ask get '' --from-key --keys-only --limit 1 -w fields 2>&1 < /dev/null) || return 1
-      revision=$(field Revision) keys=$(field Count)
+      revision=$(field Revision) keys=$(($(field Count) - marks))
     }
 
     require_totals() { read_totals || fail "etcd in $GUARDIAN_POD cannot be read: $(reason "$status")"; }
 
-    # read_page KEY writes the requests for the keys from KEY on to descriptor 3. It prints the key at which the next page begins, or `end`.
-    # A transaction is used because it accepts any bytes in a key.
-    read_page() {
-      printf '\nget --from-key --rev=%s --limit=%s -- %s\n\n\n' "$revision" "$KEYS_PER_PAGE" "$1" | ask txn -w fields | awk '
-        BEGIN { output = "cat >&3" }
-        { colon = index($0, " : "); name = substr($0, 2, colon - 3); text = substr($0, colon + 3) }
-        name == "Key" { key = text }
-        name == "Value" { value = text }
-        name == "Lease" && text == "0" { print "put -- " key " " value | output; has_printed = 1 }
-        name == "More" { more = text }
-        END {
-          if (more == "" || has_printed && close(output) != 0) exit 1
-          print (more == "true" ? substr(key, 1, length(key) - 1) "\\x00\"" : "end")
-        }'
+    require_finished_load() {
+      [ "$marks" = 0 ] || fail "The database is incomplete, because the task load has failed or is still running: it has the key $LOAD_MARK."
     }
 
-    print_keys() {
-      next_key=$FIRST_KEY
+    # read_page VERB REVISION writes the requests for one page to descriptor 3, and prints a report for `take_report`, or else the error.
+    # A transaction is used because it accepts any bytes in a key. etcd limits only the number of keys in a response, so that number follows their size.
+    read_page() {
+      read_at=$2
+      [ "$1" = put ] || read_at=0
+      printf '\nget --from-key --rev=%s --limit=%s -- %s\n\n\n' "$read_at" "$page_size" "$next_key" | ask txn -w fields 2>&1 |
+        awk -v verb="$1" -v revision="$2" -v page_size="$page_size" -v mark="\"$LOAD_MARK\"" '
+          function report(line) { print line > "/dev/stderr" }
+          substr($0, 1, 1) != "\"" { error = $0; next }
+          { colon = index($0, " : "); name = substr($0, 2, colon - 3); text = substr($0, colon + 3); bytes += length(text) }
+          name == "Key" { key = text }
+          name == "ModRevision" { is_old = text + 0 <= revision + 0 }
+          name == "Value" { value = text; if (length(value) > 2097152) large_key = key }
+          name == "Lease" && text != "0" { if (!leased++) leased_key = key }
+          name == "Lease" && text == "0" && is_old && key != mark { if (verb == "put") print "put -- " key " " value; else print "del -- " key }
+          name == "More" { more = text }
+          END {
+            if (more == "") { report(error); exit 1 }
+            fitting = int(page_size * 8000000 / bytes)
+            page_size = fitting < 1 ? 1 : fitting < 4 * page_size ? fitting : 4 * page_size
+            next_key = more == "true" ? substr(key, 1, length(key) - 1) "\\x00\"" : "end"
+            report((page_size > 200 ? 200 : page_size) "\t" next_key "\t" (leased + 0) "\t" leased_key "\t" large_key)
+          }' 2>&1 >&3
+    }
+
+    # take_report REPORT reads the fields that `read_page` has printed. A quoted key has no tab.
+    take_report() {
+      page_size=${1%%"$TAB"*} rest=${1#*"$TAB"}
+      next_key=${rest%%"$TAB"*} rest=${rest#*"$TAB"}
+      leased_keys=$((leased_keys + ${rest%%"$TAB"*})) rest=${rest#*"$TAB"}
+      leased_key=${leased_key:-${rest%"$TAB"*}} large_key=${large_key:-${rest#*"$TAB"}}
+    }
+
+    # print_requests VERB REVISION prints a request for each key without a lease: `put` for those of that revision, or `del` for those that have not
+    # changed since. It counts the other keys in `leased_keys`, and leaves one in `leased_key`. `large_key` is one whose value may exceed 2 MiB.
+    print_requests() {
+      next_key=$LOWEST_KEY page_size=12 leased_keys=0 leased_key='' large_key=''
       until [ "$next_key" = end ]; do
-        next_key=$(read_page "$next_key") || fail "The keys of revision $revision cannot be read. If it was compacted meanwhile, raise the retention."
+        page=$(read_page "$@") || case $page in
+          *compacted*) fail "etcd has compacted revision $2 while it was being read. Keep the history for longer: --auto-compaction-retention.";;
+          *) fail "The keys of etcd in $GUARDIAN_POD cannot be read: $page";;
+        esac
+        take_report "$page"
       done 3>&1
+    }
+
+    # limit FLAG VARIABLE DEFAULT prints a numeric setting of the server.
+    limit() { setting "$1" "$2" | grep -x '[1-9][0-9]*' || echo "$3"; }
+
+    request_limit() { limit max-request-bytes ETCD_MAX_REQUEST_BYTES 1572864; }
+
+    # Without this flag, etcdctl sends at most 2 MiB.
+    can_send_large_requests() { etcdctl --max-request-bytes=1 version > /dev/null 2>&1; }
+
+    # The task dump.
+
+    # warn_of_accounts KIND names the users or the roles. A chart that sets ETCD_ROOT_PASSWORD creates root in each installation.
+    warn_of_accounts() {
+      if ! names=$(ask "$1" list 2>&1 < /dev/null); then
+        warn "The dump has no $1s, and those of etcd cannot be listed: $(reason "$names")."
+        return
+      fi
+      if [ -n "$(first_secret ETCD_ROOT_PASSWORD)" ]; then names=$(printf '%s\n' "$names" | grep -vx root || true); fi
+      names=$(printf '%s\n' "$names" | awk 'NF && substr($0, 1, 1) != "{" { printf "%s%s", (count++ ? ", " : ""), $0 }')
+      [ -z "$names" ] || warn "The dump lacks these $1s of etcd, which have to be created again after a restore: $names."
+    }
+
+    warn_of_omissions() {
+      warn_of_accounts user
+      warn_of_accounts role
+      [ "$leased_keys" = 0 ] || warn "The dump lacks the keys that have a lease: $leased_keys in all, such as $leased_key."
+      [ "$(setting enable-v2 ETCD_ENABLE_V2)" != true ] || warn "The dump lacks the keys of the v2 API, which --enable-v2 serves."
+      if [ -n "$large_key" ] && [ "$(request_limit)" -gt 2097152 ] && ! can_send_large_requests; then
+        warn "The value of $large_key may exceed 2 MiB. Such a value can be restored only in an image whose etcdctl has the flag --max-request-bytes."
+      fi
     }
 
     dump() {
       if ! read_totals; then
-        if is_refusal "$status"; then fail "etcd refuses the login. $login_advice"; fi
+        if is_refusal "$status"; then fail "etcd refuses the login: $(reason "$status"). $login_advice"; fi
         decline "$(reason "$status")"
       fi
+      may_replace || require_finished_load
       echo "$HEADER etcd"
-      print_keys
+      print_requests put "$revision"
+      warn_of_omissions
       echo "$END_MARK"
     }
 
-    # By default, etcd accepts 128 requests and 1.5 MiB in one transaction.
-    load() {
-      require_totals
-      [ "$keys" = 0 ] || refuse_data "$keys keys"
-      read_header etcd
-      begin_load
-      ETCDCTL_ENDPOINTS=$endpoint awk -v end_mark="$END_MARK" '
-        function commit(  command, n) {
-          command = "etcdctl txn > /dev/null"
-          print "" | command
-          for (n = 1; n <= count; n++) print requests[n] | command
-          print "\n" | command
-          if (close(command) != 0) exit 1
+    # The task load.
+
+    # print_transactions ONLY_NEW groups the requests of its input within the server's limits. It prints the size of each transaction on a line before
+    # it, and `end` for the end mark. If ONLY_NEW is true, a transaction changes nothing unless all of its keys are absent.
+    print_transactions() {
+      awk -v only_new="$1" -v end_mark="$END_MARK" -v mark="\"$LOAD_MARK\"" -v most_bytes="$(request_limit)" \
+        -v most_requests="$(limit max-txn-ops ETCD_MAX_TXN_OPS 128)" '
+        function commit(  n) {
+          if (!count) return
+          print bytes + 3
+          print conditions
+          for (n = 1; n <= count; n++) print requests[n]
+          print "\n"
           count = bytes = 0
+          conditions = ""
         }
-        $0 == end_mark { commit(); is_complete = 1; exit }
-        count == 100 || bytes + length($0) > 1000000 { commit() }
-        { requests[++count] = $0; bytes += length($0) }
-        END { exit !is_complete }' || fail_load "it is truncated, or etcd has rejected a key"
+        BEGIN { most_bytes = (most_bytes > 1572864 ? 1572864 : most_bytes) * 0.8 }
+        $0 == end_mark { commit(); print "end"; exit }
+        !match($0, "^(put|del) -- \"([^\"\\\\]|\\\\.)*\"") { exit }
+        { key = substr($0, 8, RLENGTH - 7) }
+        key != mark {
+          condition = only_new == "true" ? "create(" key ") = \"0\"\n" : ""
+          size = length(condition) + length($0) + 1
+          if (count == most_requests || bytes + size > most_bytes) commit()
+          conditions = conditions condition
+          requests[++count] = $0
+          bytes += size
+        }'
+    }
+
+    # apply_requests ONLY_NEW. dd takes exactly one transaction from the pipe, which `head` would not.
+    apply_requests() {
+      print_transactions "$1" | {
+        while read -r size; do
+          [ "$size" != end ] || exit 0
+          result=$(dd bs="$size" count=1 iflag=fullblock 2> /dev/null | ask txn 2>&1) || fail_load "etcd has rejected a transaction ($(reason "$result"))"
+          case $result in *SUCCESS*) ;; *) fail_load "an application has written one of its keys to etcd meanwhile";; esac
+        done
+        fail_load "it is truncated or damaged"
+      }
+    }
+
+    # The keys of the dump overwrite the old ones before any is deleted, so a truncated dump deletes nothing. Keys with a lease stay, because the
+    # backup that precedes the load lacks them.
+    replace_keys() {
+      apply_requests false
+      { print_requests del "$revision" && echo "$END_MARK"; } | apply_requests false
+    }
+
+    load() {
+      [ -z "${GUARDIAN_DATABASE:-}" ] || fail "etcd has no databases, so only the whole dump can be restored. Nothing was changed."
+      read_header etcd
+      read_totals || refuse_unknown "the keys of etcd cannot be read ($(reason "$status"))"
+      may_replace || [ "$keys" = 0 ] || refuse_data "$keys keys in etcd"
+      alarms=$(ask alarm list 2>&1 < /dev/null) || fail "etcd accepts no writes: $(reason "$alarms"). Nothing was changed."
+      case $alarms in *alarm:*) fail "etcd accepts no writes, because it has the alarm ${alarms##*alarm:}. Nothing was changed.";; esac
+      if can_send_large_requests; then
+        ETCDCTL_MAX_REQUEST_BYTES=$(($(request_limit) + 524288))
+        export ETCDCTL_MAX_REQUEST_BYTES
+      fi
+      begin_load
+      result=$(ask put "$LOAD_MARK" "$GUARDIAN_POD" 2>&1 < /dev/null) || fail_load "etcd accepts no writes ($(reason "$result"))"
+      if may_replace; then replace_keys; else apply_requests true; fi
+      result=$(ask del "$LOAD_MARK" 2>&1 < /dev/null) || fail_load "etcd has not removed the key $LOAD_MARK ($(reason "$result"))"
     }
 
     verify() {
       require_totals
+      require_finished_load
       alarms=$(ask alarm list)
       [ -z "$alarms" ] || fail "The database is damaged or full: $alarms"
-      print_keys > /dev/null
+      print_requests put "$revision" > /dev/null
       report_content "$keys" "$keys keys"
+    }
+
+    # etcd has no databases, and its cluster ID is no identity of the data: an empty cluster with the same peer URLs gets the same one.
+    # The size of etcd's file includes the history, and falls with each compaction. So the size is the number of keys times a nominal size.
+    inventory() {
+      require_totals
+      read_status || fail "The status of etcd in $GUARDIAN_POD cannot be read: $(reason "$status")"
+      printf 'version\t%s\n' "$(field Version | tr -d '"')"
+      printf 'database\t\t%s\t%s\n' "$((keys * 1024))" "$keys"
     }
 
     require_server
