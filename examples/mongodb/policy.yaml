@@ -558,8 +558,8 @@ data:
     is_true isWritablePrimary || fail "$GUARDIAN_POD is not the primary. rs.status() shows which member is, and its state."
   backup.sh: |
     #!/bin/bash
-    # The tasks dump, load and verify. After its first line, a dump is an archive of mongodump, with the users and roles. That of a replica set
-    # also has the oplog of the time that it took, so that all collections are restored as of one moment.
+    # The tasks dump, load, verify and inventory. After its first line, a dump is an archive of mongodump, with the users and roles. That of a replica
+    # set also has the oplog of the time that it took, so that all collections are restored as of one moment.
     set -eu
     # Finds the port and TLS of the mongod in this container, and sends `hello` in the wire protocol. That needs no login, and no mongosh.
     # Finds the server in this container, and the values with which it was started.
@@ -970,16 +970,94 @@ data:
       esac
     }
 
-    COLLECTIONS='
-      const client = thisMember();
-      const collections = [];
-      for (const name of client.getDBNames().filter(name => !["config", "local"].includes(name))) {
-        const database = client.getDB(name);
-        for (const found of database.getCollectionInfos({}, { nameOnly: true })) {
-          if (found.type !== "view" && !found.name.startsWith("system.")) collections.push(database.getCollection(found.name));
-        }
+    # Starts mongosh and the Database Tools. The JavaScript files are pasted between single quotes, so they have none.
+
+    CATALOG='
+    // What all backup tasks need in mongosh: the login, and the collections of the user.
+    const NAMESPACE_NOT_FOUND = 26;
+    // These collections in admin exist only during a load, or after one that has failed. Unlike a file, they reach all members, and outlast their pods.
+    const LOAD_MARKS = "guardian.incompleteLoads";
+    const STAGED = { "system.users": "guardian.stagedUsers", "system.roles": "guardian.stagedRoles" };
+    const BOOKKEEPING = [LOAD_MARKS, ...Object.values(STAGED)];
+    const mayReplace = env.GUARDIAN_REPLACE === "true";
+    const onlyDatabase = env.GUARDIAN_DATABASE ?? "";
+    let client, admin;
+
+    /** Prints a line of fields. @param {...(string|number)} fields */
+    function report(...fields) {
+      fs.writeFileSync(4, fields.map(field => String(field).replace(/[\t\r\n]/g, " ")).join("\t") + "\n");
+    }
+
+    /**
+     * Connects as the root user of the image, or with the key file if that user lacks the role root.
+     * @param {boolean} prefersKey - Replaying an oplog can need more privileges than root has.
+     * @returns {"password"|"key"|"none"}
+     */
+    function logIn(prefersKey) {
+      const open = () => {
+        client = thisMember();
+        admin = client.getDB("admin");
+        return admin.runCommand({ connectionStatus: 1 }).authInfo;
+      };
+      let login = open();
+      const password = env.LOGIN_PASSWORD;
+      if (password && env.LOGIN_KEY_FILE && (prefersKey || !login.authenticatedUserRoles.some(({ role }) => role === "root"))) {
+        env.LOGIN_PASSWORD = "";
+        login = open();
+        env.LOGIN_PASSWORD = password;
+        if (!login.authenticatedUsers.length) login = open();
       }
+      const [user] = login.authenticatedUsers;
+      return !user ? "none" : user.db === "local" ? "key" : "password";
+    }
+
+    /** Adds the subject to an error. @template T @param {string} subject @param {() => T} read @returns {T} */
+    function inspect(subject, read) {
+      try {
+        return read();
+      } catch (error) {
+        throw new Error(`${subject} in MongoDB cannot be read: ${error.message.replace(/ to execute command.*/s, "")}`);
+      }
+    }
+
+    /** By default, MongoDB lists only the databases that the login may use. This fails instead. @returns {string[]} */
+    function databaseNames() {
+      const command = { listDatabases: 1, nameOnly: true, authorizedDatabases: false };
+      const { databases } = inspect("The list of databases", () => admin.runCommand(command));
+      return databases.map(({ name }) => name).filter(name => name !== "config" && name !== "local");
+    }
+
+    /** @typedef {{name: string, type: string, options: object}} CollectionInfo */
+
+    /** @param {string} database @returns {CollectionInfo[]} */
+    function allCollections(database) {
+      return inspect(`The database ${database}`, () => client.getDB(database).getCollectionInfos());
+    }
+
+    /** Returns the collections, time series and views of the user, without the temporary ones of $out. @param {string} database @returns {CollectionInfo[]} */
+    function userCollections(database) {
+      const isOurs = name => database === "admin" && BOOKKEEPING.includes(name);
+      return allCollections(database).filter(({ name, options }) => !name.startsWith("system.") && !options.temp && !isOurs(name));
+    }
+
+    /** @param {string} database @param {string} name @returns {boolean} */
+    function hasDocuments(database, name) {
+      return inspect(`The collection ${database}.${name}`, () => client.getDB(database).getCollection(name).findOne({}, { _id: 1 }) !== null);
+    }
+
+    function requireFinishedLoad() {
+      if (hasDocuments("admin", LOAD_MARKS)) {
+        fail(`The database is incomplete, because the task load has failed or is still running: it has the collection admin.${LOAD_MARKS}.`);
+      }
+    }
+
+    function dropStagedAccounts() {
+      for (const name of Object.values(STAGED)) admin.getCollection(name).drop();
+    }
     '
+
+    # run_program JAVASCRIPT. The program prints to descriptor 4, so that no notice of mongosh gets into its output. Descriptor 3 is its input.
+    run_program() { run_mongosh "(() => { $CATALOG $1 })();" 3<&0 4>&1 < /dev/null > /dev/null; }
 
     # yaml_line KEY VALUE prints a line of the tools' configuration file.
     yaml_line() {
@@ -987,75 +1065,812 @@ data:
       printf "%s: '%s'\n" "$1" "${2//$quote/$quote$quote}"
     }
 
-    # run_tool PROGRAM [OPTION...] logs in as the root user of the image, or else with the key file. Passwords reach the tool through a pipe.
+    # run_tool LOGIN PROGRAM [OPTION...] logs in as mongosh did: LOGIN is `password`, `key` or `none`. Passwords reach the tool through a pipe.
     run_tool() {
-      local user password key_file certificate=${CLIENT_CERTIFICATE_FILE:-$key_store}
-      user=$(first_secret MONGO_INITDB_ROOT_USERNAME MONGODB_INITDB_ROOT_USERNAME MONGODB_ROOT_USER)
-      password=$(first_secret MONGO_INITDB_ROOT_PASSWORD MONGODB_INITDB_ROOT_PASSWORD MONGODB_ROOT_PASSWORD)
-      key_file=$(server_path "$(setting keyFile security.keyFile)")
-      if [ -n "$password" ]; then
-        set -- "$@" --username="${user:-root}" --authenticationDatabase=admin
-      elif [ -r "$key_file" ]; then
-        password=$({ sed -n 's/^- //p' "$key_file" | grep -m 1 . || cat "$key_file"; } | tr -d ' \t\r\n')
-        set -- "$@" --username=__system --authenticationDatabase=local
-      fi
+      local login=$1 user password='' key_file certificate=${CLIENT_CERTIFICATE_FILE:-$key_store}
+      shift
+      case $login in
+        password)
+          user=$(first_secret MONGO_INITDB_ROOT_USERNAME MONGODB_INITDB_ROOT_USERNAME MONGODB_ROOT_USER)
+          password=$(first_secret MONGO_INITDB_ROOT_PASSWORD MONGODB_INITDB_ROOT_PASSWORD MONGODB_ROOT_PASSWORD)
+          set -- "$@" --username="${user:-root}" --authenticationDatabase=admin;;
+        key)
+          key_file=$(server_path "$(setting keyFile security.keyFile)")
+          password=$({ sed -n 's/^- //p' "$key_file" | awk 'NR == 1; END { exit !NR }' || cat "$key_file"; } | tr -d ' \t\r\n')
+          set -- "$@" --username=__system --authenticationDatabase=local;;
+      esac
       if $uses_tls; then set -- "$@" --ssl --tlsInsecure ${certificate:+"--sslPEMKeyFile=$certificate"}; fi
       # One collection at a time keeps the tool's memory small, which counts towards the limit of the server's container.
       GOMEMLIMIT=64MiB "$@" --host="$host" --port="$port" --archive --numParallelCollections=1 \
         --config=<(yaml_line password "$password"; yaml_line sslPEMKeyPassword "$key_password")
     }
 
-    require_tool() { command -v "$1" > /dev/null || fail "The image lacks $1. Use an image that has the MongoDB Database Tools."; }
+    # Reduces the log of a tool to its error, or else to its last line. An error can quote a document, such as that of a user, so it ends before one.
+    # The duplicates of each collection come first, on lines of their own. mongorestore goes on after other rejected documents, but this fails then.
+    summarize_log() {
+      awk '
+        { sub("^[0-9][^\t]*\t", "") }
+        sub("^continuing through error: ", "") {
+          if (match($0, "^E11000 duplicate key error collection: ") && index($0, " dup key: { _id: ")) {
+            name = substr($0, RLENGTH + 1)
+            sub(" (index|dup key): .*", "", name)
+            duplicates[name]++
+          } else if (rejection == "") rejection = $0
+        }
+        sub("^Failed: ", "") { failure = $0 }
+        NF { last = $0 }
+        END {
+          for (name in duplicates) print "duplicates", duplicates[name], name
+          error = failure != "" ? failure : rejection != "" ? rejection : last
+          sub("( dup key:)? *[{].*", "", error)
+          sub("[.]$", "", error)
+          print "error: " error
+          exit rejection != ""
+        }'
+    }
 
-    require_current_data() {
+    require_tool() { command -v "$1" > /dev/null || fail "The image lacks $1. Use an image that has mongosh and the MongoDB Database Tools."; }
+
+    require_no_shard() {
+      [ -z "$(setting shardsvr configsvr sharding.clusterRole)" ] ||
+        fail "$GUARDIAN_POD has only a part of a sharded cluster. Back that up and restore it through mongos, or with Percona Backup for MongoDB."
+    }
+
+    # The task dump.
+
+    OMISSIONS='
+    // Runs before mongodump, which silently leaves out what its login cannot see. Prints the login, and then a sentence for each thing that a dump lacks.
+    const SERVER_COLLECTIONS = {
+      local: /^(system\.|replset\.|oplog\.|startup_log$|temp_oplog_buffer$)/,
+      config: /^(system\.|cache\.|(transactions|image_collection|settings|version|clusterParameters|external_validation_keys)$)|^(sampledQueries|analyzeShardKey|query|tenantMigration)/,
+    };
+
+    /** Reports what `find` returns, or that the login may not ask. @param {string} subject @param {() => string[]} find */
+    function reportOmissions(subject, find) {
+      try {
+        for (const name of find()) report(`The dump lacks ${name}.`);
+      } catch (error) {
+        report(`The dump lacks ${subject}, and it is unknown whether there are any: ${error.codeName ?? error.message}.`);
+      }
+    }
+
+    report(logIn(false));
+    databaseNames();
+    if (!mayReplace) requireFinishedLoad();
+
+    for (const [database, isOfServer] of Object.entries(SERVER_COLLECTIONS)) {
+      reportOmissions(`the collections of applications in the database ${database}`, () => {
+        const names = allCollections(database).map(({ name }) => name).filter(name => !isOfServer.test(name) && hasDocuments(database, name));
+        return names.map(name => `the collection ${database}.${name}, because the database ${database} belongs to the server`);
+      });
+    }
+    reportOmissions("the cluster parameters", () => {
+      const parameters = client.getDB("config").clusterParameters.find({}, { _id: 1 }).toArray();
+      return parameters.map(({ _id }) => `the cluster parameter ${_id}`);
+    });
+    reportOmissions("the defaults of setDefaultRWConcern", () => {
+      const defaults = client.getDB("config").settings.findOne({ _id: "ReadWriteConcernDefaults" }) ?? {};
+      return ["defaultReadConcern", "defaultWriteConcern"].filter(name => defaults[name]).map(name => `the ${name} that setDefaultRWConcern has set`);
+    });
+    reportOmissions("the search indexes", () => {
+      const { mongotHost } = admin.runCommand({ getParameter: "*" });
+      return mongotHost ? ["the search indexes and vector search indexes of mongot"] : [];
+    });
+    '
+
+    require_good_source() {
       local newest
       if is_true isWritablePrimary; then return; fi
       is_true secondary || decline "it is neither the primary nor a secondary"
+      if find_field 08 buildIndexes && ! is_true buildIndexes; then decline "it builds no indexes"; fi
+      if find_field 10 secondaryDelaySecs; then decline "it is a delayed secondary"; fi
       newest=$(last_write_of_primary) || decline "it reaches no primary"
       (((newest >> 32) - ($(last_write) >> 32) <= 300)) || decline "it is more than 5 minutes behind the primary"
     }
 
+    # Sets `login`, and prints the warnings.
+    inspect_source() {
+      local reports
+      reports=$(run_program "$OMISSIONS")
+      login=${reports%%$'\n'*}
+      printf '%s\n' "$reports" | tail -n +2 | while read -r omission; do warn "$omission"; done
+    }
+
+    # write_archive [OPTION...]
+    write_archive() {
+      local log
+      { log=$(run_tool "$login" mongodump "$@" 2>&1 >&3 | summarize_log); } 3>&1 || case $log in
+        *"while renames occur"*)
+          fail "A collection was renamed during the dump, as by renameCollection, \$out or mapReduce, so mongodump cannot dump one moment." \
+            "Schedule the backup for a time without such jobs.";;
+        *"oplog overflow"*) fail "The oplog does not reach back to the start of the dump. Enlarge it with replSetResizeOplog.";;
+        *) fail "mongodump has failed: ${log#error: }.";;
+      esac
+    }
+
     dump() {
       require_tool mongodump
-      [ -z "$(setting shardsvr configsvr sharding.clusterRole)" ] ||
-        fail "$GUARDIAN_POD has only a part of a sharded cluster. Back that up through mongos, or with Percona Backup for MongoDB."
+      require_tool mongosh
+      require_no_shard
+      is_standalone || require_good_source
+      inspect_source
       if is_standalone; then
         echo "$HEADER mongodb"
-        run_tool mongodump
+        write_archive
       else
-        require_current_data
         echo "$HEADER mongodb oplog"
-        run_tool mongodump --oplog --readPreference=secondaryPreferred
+        write_archive --oplog --readPreference=secondaryPreferred
       fi
     }
 
-    # mongorestore notices a truncated archive. Without --drop, users that exist keep their passwords.
-    load() {
-      require_tool mongorestore
-      is_true isWritablePrimary || fail "$GUARDIAN_POD is not the primary. Load the dump in the primary."
-      used=$(run_mongosh "$COLLECTIONS"'
-        for (const collection of collections) {
-          if (collection.findOne()) print(collection.getFullName());
-        }' < /dev/null)
-      [ -z "$used" ] || refuse_data "collection ${used%%$'\n'*}"
-      read_header mongodb
-      begin_load
-      run_tool mongorestore --stopOnError --batchSize=100 ${header_options:+--oplogReplay} || fail_load "mongorestore has failed"
+    # The task load. mongosh reads the archive's list of collections, prepares the server, and passes the archive on to mongorestore.
+
+    # These files are modules for Node.js. mongosh rewrites the code that it evaluates itself, which would make them too slow.
+    ARCHIVE_MODULE='
+    // Takes BSON documents apart and puts them together, without decoding the values. So all that is not changed keeps its bytes.
+    const DOUBLE = 1, STRING = 2, DOCUMENT = 3, ARRAY = 4, BINARY = 5, BOOLEAN = 8, REGEX = 11, POINTER = 12, INT64 = 18;
+    const FIXED_SIZES = { [DOUBLE]: 8, 6: 0, 7: 12, [BOOLEAN]: 1, 9: 8, 10: 0, 16: 4, 17: 8, [INT64]: 8, 19: 16, 127: 0, 255: 0 };
+    // The other types begin with a length, which leaves out this many bytes.
+    const UNCOUNTED_BYTES = { [STRING]: 4, [DOCUMENT]: 0, [ARRAY]: 0, [BINARY]: 5, [POINTER]: 16, 13: 4, 14: 4, 15: 0 };
+    const DAMAGED = "it is truncated or damaged";
+
+    /** @typedef {Map<string, {type: number, bytes: Buffer}>} Fields */
+
+    /** @param {Buffer} document @returns {Fields} */
+    function parse(document) {
+      const fields = new Map();
+      for (let at = 4; at < document.length - 1;) {
+        const type = document[at], start = document.indexOf(0, at + 1) + 1;
+        const size = type === REGEX ? document.indexOf(0, document.indexOf(0, start) + 1) + 1 - start
+          : FIXED_SIZES[type] ?? document.readInt32LE(start) + UNCOUNTED_BYTES[type];
+        if (!(start > at && size >= 0 && start + size < document.length)) throw new Error(DAMAGED);
+        fields.set(document.toString("utf8", at + 1, start - 1), { type, bytes: document.subarray(start, start + size) });
+        at = start + size;
+      }
+      return fields;
     }
+
+    /** @param {Iterable<[string|number, {type: number, bytes: Buffer}]>} fields @returns {Buffer} */
+    function serialize(fields) {
+      const parts = [...fields].flatMap(([name, { type, bytes }]) => [Buffer.of(type), Buffer.from(`${name}\0`), bytes]);
+      const document = Buffer.concat([Buffer.alloc(4), ...parts, Buffer.of(0)]);
+      document.writeInt32LE(document.length);
+      return document;
+    }
+
+    /** @param {Fields} fields @param {string} name @returns {string|undefined} */
+    function textOf(fields, name) {
+      const field = fields.get(name);
+      return field?.type === STRING ? field.bytes.toString("utf8", 4, field.bytes.length - 1) : undefined;
+    }
+
+    /** @param {string} text @returns {{type: number, bytes: Buffer}} */
+    function textField(text) {
+      const bytes = Buffer.from(`\0\0\0\0${text}\0`);
+      bytes.writeInt32LE(bytes.length - 4);
+      return { type: STRING, bytes };
+    }
+    // Reads and writes an archive of mongodump in constant memory. After a magic number, it has blocks: a header, documents, and a terminator. The
+    // first block lists the collections. Each other one has documents of one collection, or ends that collection with a checksum.
+    const MAGIC = Buffer.from("6de29981", "hex"), TERMINATOR = Buffer.from("ffffffff", "hex");
+    const LARGEST_DOCUMENT = 17 << 20, CHUNK = 1 << 18;
+
+    /** Repeats a read or write on a descriptor that does not block. @param {() => number} transfer @returns {number} */
+    function patiently(transfer) {
+      for (;;) {
+        try {
+          return transfer();
+        } catch (error) {
+          if (error.code !== "EAGAIN") throw error;
+          Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1);
+        }
+      }
+    }
+
+    class Input {
+      buffer = Buffer.allocUnsafeSlow(LARGEST_DOCUMENT + CHUNK);
+      start = 0;
+      end = 0;
+
+      /** @param {number} size @returns {boolean} whether the input has that many more bytes */
+      has(size) {
+        if (this.end - this.start >= size) return true;
+        this.end = this.buffer.copy(this.buffer, 0, this.start, this.end);
+        this.start = 0;
+        while (this.end < size) {
+          const count = patiently(() => fs.readSync(3, this.buffer, this.end, CHUNK, null));
+          if (!count) return false;
+          this.end += count;
+        }
+        return true;
+      }
+
+      /** @param {number} size @returns {Buffer} bytes that are valid until the next call */
+      take(size) {
+        if (size < 4 || size > LARGEST_DOCUMENT || !this.has(size)) throw new Error(DAMAGED);
+        return this.buffer.subarray(this.start, this.start += size);
+      }
+
+      /** @returns {Buffer|null} the next document, or null for a terminator */
+      document() {
+        if (!this.has(4)) throw new Error(DAMAGED);
+        const size = this.buffer.readInt32LE(this.start);
+        if (size !== -1) return this.take(size);
+        this.start += 4;
+        return null;
+      }
+
+      /** @returns {Fields} */
+      header() {
+        const document = this.document();
+        if (!document) throw new Error(DAMAGED);
+        return parse(Buffer.from(document));
+      }
+    }
+
+    class Output {
+      buffer = Buffer.allocUnsafeSlow(CHUNK);
+      size = 0;
+
+      /** @param {Buffer} bytes */
+      write(bytes) {
+        if (this.size + bytes.length > CHUNK) this.flush();
+        if (bytes.length > CHUNK) this.send(bytes); else this.size += bytes.copy(this.buffer, this.size);
+      }
+
+      flush() {
+        this.send(this.buffer.subarray(0, this.size));
+        this.size = 0;
+      }
+
+      /** @param {Buffer} bytes */
+      send(bytes) {
+        for (let at = 0; at < bytes.length;) at += patiently(() => fs.writeSync(4, bytes, at));
+      }
+    }
+
+    // CRC-64/XZ. The table has the low and the high half of each entry.
+    const CRC_TABLE = new Int32Array(512);
+    for (let byte = 0; byte < 256; byte++) {
+      let entry = BigInt(byte);
+      for (let bit = 0; bit < 8; bit++) entry = entry >> 1n ^ (entry & 1n ? 0xc96c5795d7870f42n : 0n);
+      CRC_TABLE.set([Number(entry & 0xffffffffn), Number(entry >> 32n)], 2 * byte);
+    }
+
+    class Checksum {
+      low = -1;
+      high = -1;
+
+      /** @param {Buffer} bytes */
+      add(bytes) {
+        let { low, high } = this;
+        for (let at = 0; at < bytes.length; at++) {
+          const entry = 2 * ((low ^ bytes[at]) & 255);
+          low = (low >>> 8 | high << 24) ^ CRC_TABLE[entry];
+          high = high >>> 8 ^ CRC_TABLE[entry + 1];
+        }
+        Object.assign(this, { low, high });
+      }
+
+      /** @returns {Buffer} */
+      bytes() {
+        const bytes = Buffer.alloc(8);
+        bytes.writeInt32LE(~this.low);
+        bytes.writeInt32LE(~this.high, 4);
+        return bytes;
+      }
+    }
+    // Rewrites the oplog of an archive. mongorestore can replay only a whole oplog, and validates the documents while it does so. But a document may
+    // have bypassed its validator, or be invalid halfway through the replay. So a validator is switched off while its collection gets entries.
+    class Oplog {
+      read = new Checksum();
+      written = new Checksum();
+      /** The namespaces whose validators are switched off. @type {Set<string>} */
+      suspended = new Set();
+
+      /** @param {Selection} selection @param {Output} output */
+      constructor(selection, output) {
+        Object.assign(this, { selection, output });
+      }
+
+      /** @param {Buffer} entry */
+      pass(entry) {
+        this.read.add(entry);
+        const rewritten = this.rewrite(entry);
+        if (rewritten) this.write(rewritten);
+      }
+
+      /** Writes the last block. @param {Fields} header */
+      close(header) {
+        if (!this.read.bytes().equals(header.get("CRC").bytes)) throw new Error(DAMAGED);
+        if (this.suspended.size) {
+          this.output.write(serialize(new Map(header).set("EOF", { type: BOOLEAN, bytes: Buffer.of(0) })));
+          this.resumeValidators();
+          this.output.write(TERMINATOR);
+        }
+        this.output.write(serialize(header.set("CRC", { type: INT64, bytes: this.written.bytes() })));
+      }
+
+      /** @param {Buffer} entry */
+      write(entry) {
+        this.written.add(entry);
+        this.output.write(entry);
+      }
+
+      /** @param {Buffer} entry @returns {Buffer|null} */
+      rewrite(entry) {
+        const fields = parse(entry), namespace = textOf(fields, "ns"), operation = textOf(fields, "op");
+        if (operation === "n") return null;
+        const [database, collection] = splitNamespace(namespace);
+        if (operation === "c") return this.rewriteCommand(database, fields);
+        const destination = this.selection.destination(database, collection);
+        if (!destination) return null;
+        if (destination !== collection) return serialize(fields.set("ns", textField(`${database}.${destination}`)));
+        if ((this.selection.validationLevels.get(namespace) ?? "off") !== "off" && !this.suspended.has(namespace)) {
+          this.setValidationLevel(namespace, "off");
+          this.suspended.add(namespace);
+        }
+        return entry;
+      }
+
+      /** @param {string} database @param {Fields} fields @returns {Buffer|null} */
+      rewriteCommand(database, fields) {
+        const command = parse(fields.get("o").bytes), [name] = command.keys(), collection = textOf(command, name);
+        if (name === "applyOps") {
+          const entries = [...parse(command.get(name).bytes).values()].map(({ bytes }) => this.rewrite(bytes)).filter(Boolean);
+          command.set(name, { type: ARRAY, bytes: serialize(entries.map((bytes, index) => [index, { type: DOCUMENT, bytes }])) });
+          return serialize(fields.set("o", { type: DOCUMENT, bytes: serialize(command) }));
+        }
+        if (name.endsWith("Transaction")) return serialize(fields);
+        const namespace = `${database}.${collection}`, levels = this.selection.validationLevels;
+        if (name === "create" && command.has("temp")) this.selection.temporary.add(namespace);
+        if (collection === undefined ? !this.selection.hasDatabase(database) : this.selection.destination(database, collection) !== collection) return null;
+        if (["create", "collMod", "drop", "dropDatabase"].includes(name)) this.resumeValidators();
+        if (name === "drop") levels.delete(namespace);
+        if (name === "dropDatabase") for (const known of levels.keys()) if (known.startsWith(`${database}.`)) levels.delete(known);
+        if ((command.has("validator") || command.has("validationLevel")) && !command.has("encryptedFields") && !collection.startsWith("system.")) {
+          levels.set(namespace, textOf(command, "validationLevel") ?? levels.get(namespace) ?? "strict");
+        }
+        return serialize(fields);
+      }
+
+      resumeValidators() {
+        for (const namespace of this.suspended) this.setValidationLevel(namespace, this.selection.validationLevels.get(namespace));
+        this.suspended.clear();
+      }
+
+      /** @param {string} namespace @param {string} level */
+      setValidationLevel(namespace, level) {
+        const [database, collection] = splitNamespace(namespace);
+        const command = serialize([["collMod", textField(collection)], ["validationLevel", textField(level)]]);
+        this.write(serialize([["op", textField("c")], ["ns", textField(`${database}.$cmd`)], ["o", { type: DOCUMENT, bytes: command }]]));
+      }
+    }
+
+    /** @param {string} namespace @returns {[string, string]} */
+    function splitNamespace(namespace) {
+      const dot = namespace.indexOf(".");
+      return [namespace.slice(0, dot), namespace.slice(dot + 1)];
+    }
+    // Passes on the part of an archive that is restored. Users and roles go to staging collections, from which accounts.js takes them.
+
+    /** @typedef {{database: string, name: string, options: object}} DumpedCollection - The options are in canonical Extended JSON. */
+
+    class Selection {
+      input = new Input();
+      output = new Output();
+      /** @type {DumpedCollection[]} */
+      collections = [];
+      /** The databases of the whole archive. @type {Set<string>} */
+      databases = new Set();
+      /** @type {Map<string, string>} */
+      validationLevels = new Map();
+      /** The namespaces that $out was filling during the dump. @type {Set<string>} */
+      temporary = new Set();
+
+      /** Reads the list of collections. @param {{onlyDatabase: string, staged: Object<string, string>, bookkeeping: string[]}} settings */
+      constructor(settings) {
+        Object.assign(this, settings);
+        if (!this.input.take(4).equals(MAGIC)) throw new Error(DAMAGED);
+        this.prelude = [MAGIC, serialize(this.input.header())];
+        for (let document; (document = this.input.document());) this.addCollection(parse(document));
+        this.prelude.push(TERMINATOR);
+      }
+
+      /** @param {string} database @returns {boolean} */
+      hasDatabase(database) {
+        return this.onlyDatabase ? database === this.onlyDatabase : database !== "config" && database !== "local";
+      }
+
+      /** @param {string} database @param {string} collection @returns {string|null} the name under which a collection is restored */
+      destination(database, collection) {
+        if (database === "admin" && Object.hasOwn(this.staged, collection)) return this.staged[collection];
+        if (database === "admin" && this.bookkeeping.includes(collection)) return null;
+        if (collection.startsWith("system.") && !/^system\.(js$|views$|buckets\.)/.test(collection)) return null;
+        return this.hasDatabase(database) && !this.temporary.has(`${database}.${collection}`) ? collection : null;
+      }
+
+      /** @param {Fields} fields */
+      addCollection(fields) {
+        const database = textOf(fields, "db"), name = textOf(fields, "collection"), metadata = textOf(fields, "metadata");
+        if (!database) return void this.prelude.push(serialize(fields));
+        const options = JSON.parse(metadata || "{}").options ?? {}, namespace = `${database}.${name}`;
+        if (options.temp) this.temporary.add(namespace).add(`${database}.system.buckets.${name}`);
+        if (database !== "config" && (name === "system.js" || !name.startsWith("system."))) this.databases.add(database);
+        const destination = this.destination(database, name);
+        if (!destination) return;
+        if (destination !== name) {
+          fields.set("collection", textField(destination)).set("metadata", textField(JSON.stringify({ indexes: [] })));
+        } else {
+          this.collections.push({ database, name, options });
+          if (options.validator && !options.encryptedFields) this.validationLevels.set(namespace, options.validationLevel ?? "strict");
+          // No bucket of a time series may expire before the oplog has updated it. finish.js sets the expiry.
+          if (options.timeseries && options.expireAfterSeconds) fields.set("metadata", textField(metadata.replace(/,"expireAfterSeconds":\{[^}]*\}/, "")));
+        }
+        this.prelude.push(serialize(fields));
+      }
+
+      passOn() {
+        const { input, output } = this, oplog = new Oplog(this, output);
+        for (const part of this.prelude) output.write(part);
+        output.flush();
+        while (input.has(1)) {
+          const header = input.header(), database = textOf(header, "db"), collection = textOf(header, "collection");
+          const isOplog = database === "", destination = isOplog ? collection : this.destination(database, collection);
+          if (isOplog && header.get("EOF").bytes[0]) oplog.close(header);
+          else if (destination) output.write(serialize(header.set("collection", textField(destination))));
+          for (let document; (document = input.document());) {
+            if (isOplog) oplog.pass(document); else if (destination) output.write(document);
+          }
+          if (destination) output.write(TERMINATOR);
+        }
+        output.flush();
+      }
+    }
+    '
+
+    PREPARE='
+    // The first part of a load. It prints reports for `follow_preparation`, and then the archive for mongorestore.
+    const NAMESPACE_EXISTS = 48;
+
+    /** Runs a step, and ends with a report if it fails. @template T @param {string} kind @param {(reason: string) => string} say @param {() => T} run */
+    function step(kind, say, run) {
+      try {
+        return run();
+      } catch (error) {
+        report(kind, say(error.message));
+        quit(1);
+      }
+    }
+
+    /** Decodes canonical Extended JSON. EJSON alone would take the operator $regex for a value. @param {*} value @returns {*} */
+    function decode(value) {
+      if (Array.isArray(value)) return value.map(decode);
+      if (value === null || typeof value !== "object") return value;
+      const isValue = /^\$(number(Int|Long|Double|Decimal)|date|oid|binary|regularExpression|timestamp|m(in|ax)Key|code|symbol)$/.test(Object.keys(value)[0]);
+      return isValue ? EJSON.deserialize(value, { relaxed: false }) : Object.fromEntries(Object.entries(value).map(([key, part]) => [key, decode(part)]));
+    }
+
+    /** @returns {Map<string, CollectionInfo[]>} the collections of each database that the load concerns */
+    function inspectServer() {
+      const names = databaseNames().filter(name => !onlyDatabase || name === onlyDatabase);
+      const existing = new Map();
+      for (const database of names) {
+        existing.set(database, userCollections(database));
+        for (const { name, type } of existing.get(database)) {
+          if (type === "view" || !hasDocuments(database, name) || mayReplace) continue;
+          report("data", `the MongoDB collection ${database}.${name}`);
+          quit(1);
+        }
+      }
+      return existing;
+    }
+
+    /** After the rename, no application can write between the check and the drop. A time series cannot be renamed. @param {string} database @param {CollectionInfo} info */
+    function dropIfEmpty(database, { name, type, options }) {
+      const rename = (from, to) => admin.runCommand({ renameCollection: `${database}.${from}`, to: `${database}.${to}` });
+      const checked = type === "collection" && !options.encryptedFields ? `guardian.${new ObjectId().toHexString()}` : name;
+      if (checked !== name) rename(name, checked);
+      if (type !== "view" && hasDocuments(database, checked)) {
+        if (checked !== name) step("failure", () => `an application has written documents meanwhile, which are in ${database}.${checked}`, () => rename(checked, name));
+        throw new Error(`an application has written to the collection ${database}.${name} meanwhile`);
+      }
+      client.getDB(database).runCommand({ drop: checked });
+    }
+
+    /** mongorestore would keep the options and indexes of a collection that exists. @param {string} database @param {CollectionInfo[]} collections */
+    function clear(database, collections) {
+      const handle = client.getDB(database);
+      for (const collection of collections) {
+        if (mayReplace) handle.getCollection(collection.name).drop(); else dropIfEmpty(database, collection);
+      }
+      handle.getCollection("system.js").deleteMany({});
+      // The profiler has a collection that no dump carries.
+      const isRest = ({ name }) => name === "system.js" || name === "system.views";
+      if (mayReplace && database !== "admin" && allCollections(database).every(isRest)) handle.dropDatabase();
+    }
+
+    /** Creates a collection at once, before an insert of the application creates it without its options. @param {DumpedCollection} collection */
+    function create({ database, name, options }) {
+      const { autoIndexId, ...settings } = decode(options);
+      const createAs = collection => client.getDB(database).runCommand({ create: collection, ...settings });
+      try {
+        createAs(name);
+      } catch (error) {
+        if (error.code !== NAMESPACE_EXISTS) throw new Error(`the collection ${database}.${name} cannot be created (${error.message})`);
+        if (!mayReplace) throw new Error(`an application has created the collection ${database}.${name} meanwhile`);
+        const substitute = `guardian.${new ObjectId().toHexString()}`;
+        createAs(substitute);
+        admin.runCommand({ renameCollection: `${database}.${substitute}`, to: `${database}.${name}`, dropTarget: true });
+      }
+    }
+
+    const archive = step("refusal", () => "The dump of MongoDB is truncated or damaged.", () => {
+      const Selection = require("vm").runInThisContext(`fs => { ${env.ARCHIVE_CODE} return Selection; }`)(require("fs"));
+      return new Selection({ onlyDatabase, staged: STAGED, bookkeeping: BOOKKEEPING });
+    });
+    if (onlyDatabase && !archive.databases.has(onlyDatabase)) {
+      report("refusal", `The dump has no database ${JSON.stringify(onlyDatabase)}. It has: ${[...archive.databases].sort().join(", ") || "none"}.`);
+      quit(1);
+    }
+    const asClause = reason => reason.replace(/^The /, "the ");
+    const login = step("unknown", asClause, () => logIn(true));
+    const existing = step("unknown", asClause, inspectServer);
+
+    report("begin");
+    while (!fs.existsSync(env.BEGUN_FILE)) sleep(10);
+    step("failure", asClause, () => {
+      const timeSeries = archive.collections.filter(({ options }) => options.timeseries);
+      const marks = admin.getCollection(LOAD_MARKS);
+      marks.replaceOne({ _id: onlyDatabase }, { timeSeries: JSON.stringify(timeSeries) }, { upsert: true });
+      dropStagedAccounts();
+      for (const name of Object.values(STAGED)) admin.createCollection(name);
+      for (const [database, collections] of existing) {
+        if (mayReplace || archive.databases.has(database)) clear(database, collections);
+      }
+      // mongorestore insists on creating time series itself.
+      for (const collection of archive.collections) {
+        const { options } = collection;
+        if (Object.keys(options).length && !options.timeseries && !options.viewOn) create(collection);
+      }
+    });
+
+    report("archive", login);
+    try {
+      archive.passOn();
+    } catch (error) {
+      // If mongorestore has ended, it has the reason.
+      if (error.code === "EPIPE") quit(1);
+      fail(`The dump of MongoDB cannot be read: ${error.message}.`);
+    }
+    '
+
+    FINISH='
+    // Restores the users and roles from their staging collections. Those that exist keep their passwords.
+
+    /** @typedef {{_id: string, db: string, roles: {db: string, role: string}[], privileges?: {resource: {db?: string}}[]}} Account */
+
+    /** @param {{db: string, role: string}} granted @returns {string} */
+    const roleId = ({ db, role }) => `${db}.${role}`;
+
+    /** Returns the accounts that are defined in a database or have rights that name it, and their roles. @param {Account[]} users @param {Account[]} roles */
+    function accountsOf(database, users, roles) {
+      const byId = new Map(roles.map(role => [role._id, role]));
+      const withInherited = account => {
+        const found = new Set([account]);
+        for (const holder of found) for (const granted of holder.roles) if (byId.has(roleId(granted))) found.add(byId.get(roleId(granted)));
+        return [...found];
+      };
+      const namesDatabase = ({ db, roles: granted, privileges }) =>
+        [db, ...granted.map(role => role.db), ...(privileges ?? []).map(({ resource }) => resource.db)].includes(database);
+      return new Set([...users, ...roles].map(withInherited).filter(accounts => accounts.some(namesDatabase)).flat());
+    }
+
+    /** Gives an existing user what the dump has. Administrators lose no access, because the hooks and the chart log in as them. @param {Account} user */
+    function updateUser(user, present) {
+      const update = { roles: user.roles, customData: user.customData, authenticationRestrictions: user.authenticationRestrictions };
+      if (present._id === `admin.${env.LOGIN_USER}` || present.roles.some(granted => roleId(granted) === "admin.root")) {
+        update.roles = [...new Map([...user.roles, ...present.roles].map(granted => [roleId(granted), granted])).values()];
+        update.authenticationRestrictions = present.authenticationRestrictions;
+        if (JSON.stringify(user.authenticationRestrictions ?? []) !== JSON.stringify(present.authenticationRestrictions ?? [])) {
+          report(`The administrator ${user._id} keeps the authenticationRestrictions of this installation, and has not got those of the dump.`);
+        }
+      }
+      if (present.customData) update.customData ??= {};
+      if (present.authenticationRestrictions) update.authenticationRestrictions ??= [];
+      client.getDB(user.db).runCommand({ updateUser: user.user, ...Object.fromEntries(Object.entries(update).filter(([, value]) => value)) });
+    }
+
+    /** @param {Account} role @param {Account} present */
+    function updateRole({ db, role, privileges, roles, authenticationRestrictions }, present) {
+      const restrictions = authenticationRestrictions ?? (present.authenticationRestrictions && []);
+      client.getDB(db).runCommand({ updateRole: role, privileges, roles, ...(restrictions && { authenticationRestrictions: restrictions }) });
+    }
+
+    function restoreAccounts() {
+      // Without this option, numbers in customData would change their types.
+      const read = name => admin.getCollection(name).find({}, {}, { promoteValues: false }).toArray();
+      const kinds = [["system.roles", updateRole], ["system.users", updateUser]].map(([name, update]) => ({ name, update }));
+      for (const kind of kinds) {
+        kind.dumped = read(STAGED[kind.name]);
+        kind.present = new Map(read(kind.name).map(account => [account._id, account]));
+      }
+      const needed = onlyDatabase && accountsOf(onlyDatabase, kinds[1].dumped, kinds[0].dumped);
+      for (const kind of kinds) {
+        kind.missing = kind.dumped.filter(account => !kind.present.has(account._id) && (!needed || needed.has(account))).map(({ _id }) => _id);
+        admin.getCollection(STAGED[kind.name]).deleteMany({ _id: { $nin: kind.missing } });
+      }
+      // mongorestore uses this command, too. It only logs an account that it cannot add.
+      const [tempUsersCollection, tempRolesCollection] = ["system.users", "system.roles"].map(name => `admin.${STAGED[name]}`);
+      admin.runCommand({ _mergeAuthzCollections: 1, tempUsersCollection, tempRolesCollection, drop: false, db: "" });
+      for (const { name, update, dumped, present, missing } of kinds) {
+        const added = new Set(admin.getCollection(name).distinct("_id"));
+        for (const id of missing) if (!added.has(id)) throw new Error(`MongoDB has rejected ${id} in admin.${name}. Its log has the reason.`);
+        if (!onlyDatabase) for (const account of dumped) if (present.has(account._id)) update(account, present.get(account._id));
+      }
+    }
+    // The last part of a load. It prints a sentence for each warning.
+
+    /** @param {DumpedCollection} collection */
+    function finishTimeSeries({ database, name, options }) {
+      const [found] = client.getDB(database).getCollectionInfos({ name });
+      // The oplog may have dropped the collection, or changed its expiry.
+      if (!found) return;
+      if (found.type !== "timeseries") throw new Error(`An application has created ${database}.${name} during the load, so it is no time series.`);
+      if (options.expireAfterSeconds && !("expireAfterSeconds" in found.options)) {
+        client.getDB(database).runCommand({ collMod: name, expireAfterSeconds: EJSON.deserialize(options.expireAfterSeconds, { relaxed: false }) });
+      }
+    }
+
+    logIn(true);
+    const marks = admin.getCollection(LOAD_MARKS);
+    try {
+      for (const collection of JSON.parse(marks.findOne({ _id: onlyDatabase }).timeSeries)) finishTimeSeries(collection);
+      restoreAccounts();
+    } finally {
+      dropStagedAccounts();
+    }
+    // The load of one database does not complete another load that has failed.
+    marks.deleteMany(onlyDatabase ? { _id: onlyDatabase } : {});
+    if (!marks.findOne()) marks.drop();
+    '
+
+    # Follows the reports of prepare.js up to the archive, and sets `login`.
+    follow_preparation() {
+      local kind text
+      while read -r kind text; do
+        case $kind in
+          data) refuse_data "$text";;
+          unknown) refuse_unknown "$text";;
+          refusal) fail "$text Nothing was changed.";;
+          begin) begin_load;;
+          failure) fail_load "$text";;
+          archive) login=$text; return;;
+        esac
+      done
+      fail "mongosh has ended before MongoDB was ready for the dump. It needs 200 MiB of the container's memory."
+    }
+
+    # A document that is deleted and inserted again during a dump can be in it twice, so mongorestore must not stop at a duplicate. A validator may be
+    # newer than the documents of its collection.
+    restore_archive() {
+      local log kind count collection
+      follow_preparation
+      log=$(run_tool "$login" mongorestore --bypassDocumentValidation --batchSize=100 ${header_options:+--oplogReplay} 2>&1 | summarize_log) || {
+        run_program 'logIn(true); dropStagedAccounts();' < /dev/null || true
+        fail_load "mongorestore has failed (${log#*error: })"
+      }
+      printf '%s\n' "$log" | while read -r kind count collection; do
+        [ "$kind" != duplicates ] ||
+          warn "The _id of $count documents was already in $collection. They were written during the dump, or an application has written them meanwhile."
+      done
+    }
+
+    load() {
+      local warnings
+      require_tool mongorestore
+      require_tool mongosh
+      require_no_shard
+      is_true isWritablePrimary || fail "$GUARDIAN_POD is not the primary. Load the dump in the primary."
+      read_header mongodb
+      ARCHIVE_CODE=$ARCHIVE_MODULE BEGUN_FILE=$INCOMPLETE run_program "$PREPARE" | restore_archive || exit 1
+      warnings=$(run_program "$FINISH" < /dev/null) || fail_load "its documents are in MongoDB, but the last steps have failed"
+      [ -z "$warnings" ] || printf '%s\n' "$warnings" | while read -r omission; do warn "$omission"; done
+    }
+
+    VERIFY='
+    // Prints the number of documents that the database has or had, and then the summary.
+    logIn(false);
+    const databases = databaseNames();
+    requireFinishedLoad();
+    let documents = 0, collections = 0, canExpire = false;
+    for (const database of databases) {
+      for (const { name, type, options } of userCollections(database)) {
+        if (type === "view") continue;
+        const collection = client.getDB(database).getCollection(name);
+        const result = collection.validate();
+        if (!result.valid) fail(`The database is damaged: ${database}.${name}: ${result.errors[0]}`);
+        documents += collection.countDocuments();
+        collections++;
+        if (!documents && !canExpire) canExpire = [options, ...collection.getIndexes()].some(settings => "expireAfterSeconds" in settings);
+      }
+    }
+    // A backup whose documents have all expired since is not empty.
+    const expired = !documents && canExpire ? Number(admin.serverStatus().metrics.ttl.deletedDocuments) : 0;
+    report(`${documents + expired} ${documents} documents in ${collections} collections${expired ? `, after ${expired} have expired` : ""}`);
+    '
+
+    INVENTORY='
+    // Prints the inventory.
+
+    /** @param {CollectionInfo} collection @returns {string} */
+    function collectionKind({ type, options }) {
+      if (type !== "collection") return type === "view" ? "view" : "time series";
+      return options.capped ? "capped collection" : options.clusteredIndex ? "clustered collection" : "collection";
+    }
+
+    /** @param {string} database @param {string} collection */
+    function reportIndexes(database, collection) {
+      try {
+        for (const index of client.getDB(database).getCollection(collection).getIndexes()) {
+          const kind = "expireAfterSeconds" in index ? "TTL index" : index.unique ? "unique index" : "index";
+          if (index.name !== "_id_" && !index.clustered) report("object", database, kind, `${collection}.${index.name}`);
+        }
+      } catch (error) {
+        if (error.code !== NAMESPACE_NOT_FOUND) throw error;
+      }
+    }
+
+    /** @param {string} database */
+    function reportDatabase(database) {
+      const collections = userCollections(database);
+      const storedFunctions = client.getDB(database).getCollection("system.js").find({}, { _id: 1 }).toArray();
+      if (!collections.length && !storedFunctions.length) return;
+      const { dataSize, objects } = client.getDB(database).runCommand({ dbStats: 1 });
+      report("database", database, Math.round(Number(dataSize)), Number(objects));
+      for (const collection of collections) {
+        const { name, type, options } = collection;
+        report("object", database, collectionKind(collection), name);
+        if (Object.keys(options.validator ?? {}).length) report("object", database, "validator", name);
+        if (options.collation) report("object", database, "collation", name);
+        if (typeof options.expireAfterSeconds !== "string" && "expireAfterSeconds" in options) report("object", database, "expiry", name);
+        if (type !== "view") reportIndexes(database, name);
+      }
+      for (const { _id } of storedFunctions) report("object", database, "stored function", _id);
+    }
+
+    /** @param {"account"|"role"} kind @param {string} collection */
+    function reportAccounts(kind, collection) {
+      for (const { _id, roles, privileges } of admin.getCollection(collection).find({}, { roles: 1, privileges: 1 }).toArray()) {
+        report("object", "", kind, _id);
+        for (const { db, role } of roles) report("object", "", "grant", `${db}.${role} to ${kind} ${_id}`);
+        for (const { resource, actions } of privileges ?? []) {
+          const target = "db" in resource ? `${resource.db || "*"}.${resource.collection || resource.system_buckets || "*"}` : Object.keys(resource)[0];
+          for (const action of actions) report("object", "", "grant", `${action} on ${target} to role ${_id}`);
+        }
+      }
+    }
+
+    logIn(false);
+    const databases = databaseNames();
+    // replSetInitiate creates this ID, and each later configuration keeps it.
+    if (admin.runCommand({ hello: 1 }).setName) report("identity", admin.runCommand({ replSetGetConfig: 1 }).config.settings.replicaSetId.toHexString());
+    report("version", admin.runCommand({ buildInfo: 1 }).version);
+    for (const database of databases) reportDatabase(database);
+    reportAccounts("account", "system.users");
+    reportAccounts("role", "system.roles");
+    '
 
     verify() {
-      summary=$(run_mongosh "$COLLECTIONS"'
-        let documents = 0;
-        for (const collection of collections) {
-          const result = collection.validate();
-          if (!result.valid) fail(`The database is damaged: ${collection.getFullName()}: ${result.errors[0]}`);
-          documents += collection.countDocuments();
-        }
-        print(`${documents} documents in ${collections.length} collections`);' < /dev/null)
-      report_content "${summary%% *}" "$summary"
+      local summary
+      summary=$(run_program "$VERIFY")
+      report_content "${summary%% *}" "${summary#* }"
     }
 
+    inventory() { run_program "$INVENTORY"; }
+
     require_hello
+    set -o pipefail
     run_task
   drill.sh: |
     #!/bin/sh
