@@ -126,7 +126,7 @@ check_released_dump_after_init_script() {
 
 check_limited_login() {
   printf '%s\n' MONGO_INITDB_ROOT_USERNAME=analyst MONGO_INITDB_ROOT_PASSWORD=counts >> standalone.env
-  fails_with 'list of databases.*not authorized' task standalone dump
+  fails_with 'list of databases.*cannot be read' task standalone dump
   fails_with 'It is unknown.*list of databases' with GUARDIAN_REPLACE=true standalone load < saved
   stop_pod standalone
 }
@@ -141,6 +141,9 @@ check_expired_documents() {
   task sessions load < saved-sessions
   js sessions 'await until(async () => (await admin.command({ serverStatus: 1 })).metrics.ttl.deletedDocuments > 0)'
   [[ $(task sessions verify) = '0 documents'*'1 have expired' ]] || die "verify has not counted the expired document"
+  js sessions 'await client.db("local").collection("mine").insertOne({})'
+  task sessions dump > /dev/null
+  has_warned 'collection local.mine'
   stop_pod sessions
 }
 

@@ -1014,7 +1014,9 @@ data:
     /** Adds the subject to an error. @template T @param {string} subject @param {() => T} read @returns {T} */
     function inspect(subject, read) {
       try {
-        return read();
+        // mongosh does not wait for a call that is returned directly, so `catch` would miss its error.
+        const result = read();
+        return result;
       } catch (error) {
         throw new Error(`${subject} in MongoDB cannot be read: ${error.message.replace(/ to execute command.*/s, "")}`);
       }
@@ -1536,7 +1538,8 @@ data:
     /** Runs a step, and ends with a report if it fails. @template T @param {string} kind @param {(reason: string) => string} say @param {() => T} run */
     function step(kind, say, run) {
       try {
-        return run();
+        const result = run();
+        return result;
       } catch (error) {
         report(kind, say(error.message));
         quit(1);

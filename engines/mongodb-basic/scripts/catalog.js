@@ -39,7 +39,9 @@ function logIn(prefersKey) {
 /** Adds the subject to an error. @template T @param {string} subject @param {() => T} read @returns {T} */
 function inspect(subject, read) {
   try {
-    return read();
+    // mongosh does not wait for a call that is returned directly, so `catch` would miss its error.
+    const result = read();
+    return result;
   } catch (error) {
     throw new Error(`${subject} in MongoDB cannot be read: ${error.message.replace(/ to execute command.*/s, "")}`);
   }

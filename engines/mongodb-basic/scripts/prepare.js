@@ -4,7 +4,8 @@ const NAMESPACE_EXISTS = 48;
 /** Runs a step, and ends with a report if it fails. @template T @param {string} kind @param {(reason: string) => string} say @param {() => T} run */
 function step(kind, say, run) {
   try {
-    return run();
+    const result = run();
+    return result;
   } catch (error) {
     report(kind, say(error.message));
     quit(1);
