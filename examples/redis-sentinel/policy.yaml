@@ -1975,7 +1975,7 @@ data:
     check_sentinel
   backup.sh: |
     #!/bin/sh
-    # The tasks dump, load and verify, for Redis 7 or newer and Valkey. A dump is an RDB file, which a server can also load at its start.
+    # The tasks dump, load, verify and inventory, for Redis 7 or newer and Valkey. A dump is an RDB file, which a server can also load at its start.
     set -eu
     # Finds out how to reach Redis or Valkey, and sets REDIS_PORT, REDISCLI_AUTH and REDIS_CLI. The last is the client with its options
     # for port, TLS and user. Use it without quotes where the function `cli` does not fit: timeout 1 $REDIS_CLI -h HOST ping
@@ -2262,84 +2262,942 @@ data:
       esac
     }
 
-    # has_own_key CLIENT succeeds if the key `guardian` is the one in which the full policies name the primary.
-    has_own_key() { [ "$("$1" hmget guardian primary epoch 2> /dev/null | grep -c .)" = 2 ]; }
+    # Functions that tell what a server contains. They change nothing. CLIENT is `cli` for the real server, or `converter`.
 
+    # This set exists while a load is incomplete, and has `all` or the number of the database. Unlike the file $INCOMPLETE, it reaches the
+    # replicas, and outlasts the pod.
+    INCOMPLETE_KEY=stateful-guardian:load-is-incomplete
+    # After a load, this file has the server's run_id, the keys in the dump, and the count of expirations at which all of them are gone.
+    LOAD_RECORD=/guardian/redis-last-load
+
+    # setting NAME prints a setting, and fails if CONFIG is renamed or forbidden.
+    setting() { _reply=$(cli config get "$1" 2> /dev/null) && printf '%s\n' "$_reply" | sed -n 2p; }
+
+    # optional CLIENT COMMAND... prints the reply, or nothing if the server has no such command. Every other error is a failure.
+    optional() {
+      if _reply=$("$@" 2>&1); then printf '%s\n' "$_reply"; return; fi
+      case $_reply in *"unknown command"*) ;; *) echo "The command $2 has failed: $_reply" >&2; return 1;; esac
+    }
+
+    # Succeeds if the server writes snapshots by itself, which is the default.
+    has_save_points() {
+      if _points=$(setting save); then [ -n "$_points" ]; return; fi
+      ! grep -Eqs "^ *save +(\"\"|'')" $config_files /dev/null
+    }
+
+    # has_own_key CLIENT succeeds if the key `guardian` is the hash in which the full policies name the primary, and not an application's.
+    has_own_key() {
+      case $("$1" hlen guardian 2> /dev/null) in [2-5]) ;; *) return 1;; esac
+      case $("$1" hkeys guardian | sort | tr '\n' ' ') in
+        'epoch primary ' | 'beat offset replid ' | 'beat epoch offset primary replid ') ;;
+        *) return 1;;
+      esac
+    }
+
+    # count_keys [NUMBER] reads `info` again, and sets `keys` to the number of the application's keys in one database or in all.
     count_keys() {
-      keys=$(echo "$info" | awk -F '[=,]' '/^db[0-9]+:/ { sum += $2 } END { printf "%.0f", sum }')
-      if has_own_key cli; then keys=$((keys - 1)); fi
+      _own=0
+      if [ "${1:-0}" = 0 ]; then
+        _own=$(cli exists "$INCOMPLETE_KEY")
+        if has_own_key cli; then _own=$((_own + 1)); fi
+      fi
+      info=$(cli info)
+      keys=$(echo "$info" | awk -F '[:=,]' -v only="${1:-}" -v own="$_own" '
+        /^db[0-9]+:/ && (only == "" || $1 == "db" only) { sum += $3 }
+        END { printf "%.0f", (sum > own ? sum - own : 0) }')
+    }
+
+    # list_databases CLIENT prints the numbers of the databases that have keys.
+    list_databases() { _reply=$("$1" info keyspace) && echo "$_reply" | sed -n 's/^db\([0-9]*\):.*/\1/p'; }
+
+    # list_functions CLIENT prints a line `LIBRARY FUNCTION` for each function. These names have only letters, digits and underscores.
+    list_functions() {
+      _reply=$(optional "$1" -2 --json function list) || return
+      printf '%s\n' "$_reply" | tr '[' '\n' | awk -F '"' '$2 == "library_name" { library = $4 } $2 == "name" && $6 == "description" { print library, $4 }'
+    }
+
+    list_indexes() { optional "$1" ft._list; }
+
+    require_no_failed_load() {
+      _found=$(cli exists "$INCOMPLETE_KEY")
+      [ "$_found" = 0 ] || fail "The database is incomplete, because the task load has failed or is still running. The key $INCOMPLETE_KEY records that."
+    }
+
+    # Prints how many keys and hash fields have expired since the server's start, according to `info`.
+    count_expirations() { echo "$info" | awk -F : '/^expired_(keys|subkeys|fields):/ { sum += $2 } END { printf "%.0f", sum }'; }
+
+    # Succeeds if the last load had keys, and each of them has expired. Sets `keys_in_dump`.
+    have_loaded_keys_expired() {
+      [ -e "$LOAD_RECORD" ] && read -r _run keys_in_dump _expirations < "$LOAD_RECORD" &&
+        [ "$_run" = "$(field run_id "$info")" ] && [ "$keys_in_dump" -gt 0 ] && [ "$(count_expirations)" -ge "$_expirations" ]
+    }
+
+    # The task dump. The server sends an RDB file as it does to a new replica.
+
+    # The user of the hooks belongs to the installation, and so does the default user.
+    own_user() { case $REDIS_CLI in *" --user "*) echo "${REDIS_CLI##* --user }";; *) echo default;; esac; }
+
+    # ACL SETUSER is not replicated, so a replica also asks its primary.
+    warn_of_users() {
+      users=$(optional cli acl users 2> /dev/null) || warn "The dump has no ACL users, and the user $(own_user) may not list them."
+      if [ "$(field role "$info")" = slave ]; then
+        users=$users$NEWLINE$(timeout 3 $REDIS_CLI -e -h "$(field master_host "$info")" -p "$(field master_port "$info")" acl users 2> /dev/null) || true
+      fi
+      printf '%s\n' "$users" | sort -u | while read -r user; do
+        case $user in "" | default | "$(own_user)") continue;; esac
+        warn "The dump does not have the ACL user $user. A restored server has it only if its configuration creates it."
+      done
+    }
+
+    # `valkey-cli --rdb` names no version, and so gets the format of Valkey 8, which cannot hold hash fields that expire.
+    needs_newest_format() {
+      [ "$product" = Valkey ] && cli info keyspace commandstats | grep -Eq 'keys_with_volatile_items=[1-9]|^cmdstat_h(p?expire(at)?|[gs]etex):calls=[1-9]'
+    }
+
+    can_connect_directly() {
+      case $REDIS_CLI in *--tls*) return 1;; esac
+      command -v bash > /dev/null || command -v nc > /dev/null
+    }
+
+    # Connects standard input and output to the server. Images that are based on Debian have bash, and those based on Alpine have nc.
+    connect_directly() {
+      if command -v bash > /dev/null; then exec bash -c 'exec 3<> "/dev/tcp/127.0.0.1/$0" || exit; cat <&0 >&3 & exec cat <&3' "$REDIS_PORT"; fi
+      exec nc 127.0.0.1 "$REDIS_PORT"
+    }
+
+    # request COMMAND... writes to descriptor 3, and sets `reply` to the first line from descriptor 4 that is not a keepalive.
+    request() {
+      { printf '*%s\r\n' $#; for word; do printf '$%s\r\n%s\r\n' "$(printf %s "$word" | wc -c)" "$word"; done; } >&3
+      reply=''
+      until [ -n "$reply" ]; do read -r reply <&4 || fail "$product has closed the connection after the command $1. Its log has the cause."; done
+      reply=${reply%?}
+      case $reply in -*) return 1;; esac
+    }
+
+    # Does what `valkey-cli --rdb` does, but names the server's version. The server closes the connection after the file.
+    dump_as_replica() {
+      pipes=$(mktemp -d /guardian/dump.XXXXXX)
+      trap 'rm -r "$pipes"' EXIT
+      mkfifo "$pipes/requests" "$pipes/replies" "$pipes/copy"
+      connect_directly < "$pipes/requests" > "$pipes/replies" &
+      exec 3> "$pipes/requests" 4< "$pipes/replies"
+      [ -z "${REDISCLI_AUTH:-}" ] || request auth "$(own_user)" "$REDISCLI_AUTH" || true
+      if ! { request replconf version "$version" && request replconf capa eof rdb-only 1 && request sync; }; then
+        exec 3>&- 4<&-
+        dump_from_file
+        return
+      fi
+      # The reply has the length of the file, or a random mark that follows its end.
+      case $reply in
+        ?EOF:*) expected=${reply#?EOF:}; tail -c 40 < "$pipes/copy" > "$pipes/end" &;;
+        *) expected=${reply#?}; wc -c < "$pipes/copy" > "$pipes/end" &;;
+      esac
+      tee "$pipes/copy" <&4
+      wait $!
+      [ "$(tr -d '\0' < "$pipes/end")" = "$expected" ] || fail "$product has ended the transfer of the dump early. Its log has the cause."
+    }
+
+    free_kilobytes() { df -Pk "$DATA_FOLDER" | awk 'END { print $4 }'; }
+
+    # save_in_background sets `obstacle` if it fails. SAVE would block the server, which could then lose the role of the primary.
+    save_in_background() {
+      until began=$(date +%s) && obstacle=$(cli bgsave 2>&1); do
+        case $obstacle in *"in progress"* | *"child process"*) sleep 0.5;; *) return 1;; esac
+      done
+      while state=$(cli info persistence) && [ "$(field rdb_bgsave_in_progress "$state")" = 1 ]; do sleep 0.2; done
+      obstacle='see the log of the server'
+      [ "$(field rdb_last_bgsave_status "$state")" = ok ] && [ "$(field rdb_last_save_time "$state")" -ge "$began" ]
+    }
+
+    # The last resort, because it needs room on the volume. A server whose volume is full refuses writes.
+    dump_from_file() {
+      find_data_folder
+      name=$(setting dbfilename) || name=dump.rdb
+      snapshot=$DATA_FOLDER/$name needed=$(($(field used_memory_dataset "$info") / 1024))
+      [ "$(free_kilobytes)" -gt $needed ] || fail "This dump needs BGSAVE, and $DATA_FOLDER has less than the $needed KiB free that it may take."
+      # A server without persistence would load a snapshot that stays behind at its next start, however old it is by then.
+      is_temporary=false
+      [ -e "$snapshot" ] || has_save_points || is_temporary=true
+      trap 'if $is_temporary; then cli bgsave cancel > /dev/null 2>&1 || true; rm -f "$snapshot"; fi; exit 143' TERM
+      stamp=$(ls -i "$snapshot" 2> /dev/null) || true
+      save_in_background || fail "This dump needs BGSAVE, which has failed: $obstacle."
+      [ "$(ls -i "$snapshot" 2> /dev/null)" != "$stamp" ] || fail "BGSAVE has not written $snapshot, and CONFIG GET does not tell the name of its file."
+      exec < "$snapshot"
+      if $is_temporary; then rm "$snapshot"; fi
+      cat
     }
 
     dump() {
       if [ "$(field role "$info")" = slave ] && [ "$(field master_link_status "$info")" != up ]; then decline "it is not connected to its primary"; fi
       if [ "$(field role "$info")" = master ] && [ "${GUARDIAN_ROLE:-}" = replica ]; then decline "it does not replicate yet"; fi
-      cli --rdb -
+      may_replace || require_no_failed_load
+      warn_of_users
+      trap 'exit 143' TERM
+      if needs_newest_format; then
+        if can_connect_directly; then dump_as_replica; else dump_from_file; fi
+      # The client reports each step on standard error.
+      elif ! { messages=$(cli --rdb - 2>&1 >&3); } 3>&1; then
+        case $messages in
+          *"SYNC with "*" failed"*"unknown command"* | *"SYNC with "*" failed"*NOPERM*) dump_from_file;;
+          *) fail "$product has not sent a complete dump: ${messages##*"$NEWLINE"}";;
+        esac
+      fi
     }
 
-    converter() { (unset REDISCLI_AUTH; "$client_program" -e -s /guardian/converter.sock "$@"); }
+    # The task load. It sends ordinary commands, so the server stays the primary, and its replicas and its append-only file get the data.
+    # It uses neither FLUSHALL nor FLUSHDB, which charts disable, and which would delete the key `guardian`.
+    # A running server cannot load an RDB file. So a second server without a network, the converter, loads it and writes it to files of
+    # commands. It ends before the real server gets them, so the data of the dump is never in memory twice.
+    #
+    # A key becomes one RESTORE, which is exact for every type. That takes several times its size in memory, and blocks the server. So
+    # large keys are left to BGREWRITEAOF, which adds their elements in small portions, but does not know all types.
 
-    # Starts a second server without a network, which loads the dump and checks its checksum. It has another name, so that the hooks do not
-    # take it for the real one.
+    LARGE_KEY_BYTES=$((4 << 20))
+
+    converter() { (unset REDISCLI_AUTH; "$client_program" -e -s "$converter_socket" "$@"); }
+
+    # The converter has another name than the server, so that the hooks do not take it for the real one.
+    link_server_program() { ln -s "$(readlink "$server_process/exe" || command -v redis-server || command -v valkey-server)" "$work/$1"; }
+
+    # Prints a line `NAME PATH ARGUMENTS` for each module of the server. Without the command MODULE, the server's memory map has the files.
+    list_modules() {
+      if _reply=$(cli module list 2> /dev/null); then
+        printf '%s\nname\n' "$_reply" | awk '
+          $0 == "name" { if (path ~ /[.]so/) print name, path arguments; path = arguments = ""; line = 0 }
+          ++line == 2 { name = $0 } line == 6 { path = $0 } line > 7 { arguments = arguments " " $0 }'
+      else
+        awk '$6 ~ /[.]so$/ && !seen[$6]++ { print $6 }' "$server_process/maps" 2> /dev/null | while read -r path; do
+          if grep -Eq '(Redis|Valkey)Module_OnLoad' "$path"; then echo "${path##*/} $path"; fi
+        done
+      fi
+    }
+
+    configure_converter() {
+      databases=$(setting databases) || true
+      printf '%s\n' 'port 0' "unixsocket $converter_socket" 'save ""' 'aof-use-rdb-preamble no' "databases $((${databases:-0} > 1024 ? databases : 1024))"
+      # With the same encodings, the data takes as much memory as in the real server.
+      cli config get '*-max-listpack-*' '*-max-intset-*' list-compress-depth 2> /dev/null | awk 'NR % 2 { name = $0; next } { print name, $0 }'
+      list_modules | while read -r name path arguments; do
+        case $path in /*) ;; *) path=$DATA_FOLDER/$path;; esac
+        # Otherwise DUMP leaves out the compaction rules of a time series. The module spells the option like this.
+        case $name in *timeseries*) arguments="$arguments DEUBG_FORCE_RULE_DUMP enable";; esac
+        echo "loadmodule $path $arguments"
+      done
+    }
+
+    # The converter checks the checksum of the dump.
     start_converter() {
-      ln -s "$(readlink "$server_process/exe" || command -v redis-server || command -v valkey-server)" "$work/converter"
-      databases=$(cli config get databases 2> /dev/null | sed -n 2p)
-      set -- --port 0 --unixsocket /guardian/converter.sock --dir "$work" --save '' --aof-use-rdb-preamble no --databases "${databases:-16}"
-      for module in $(cli module list 2> /dev/null | grep '[.]so$'); do set -- "$@" --loadmodule "$module"; done
-      "$work/converter" "$@" > "$work/log" 2>&1 &
+      link_server_program converter
+      configure_converter > "$work/settings"
+      "$work/converter" "$work/settings" --dir "$work" > "$work/log" 2>&1 &
       converter_pid=$!
       until [ "$(converter ping 2> /dev/null)" = PONG ]; do
-        kill -0 "$converter_pid" 2> /dev/null ||
-          fail "The dump is truncated or damaged, or from a newer version. Nothing was changed. $(grep ' # ' "$work/log" | tail -n 1)"
+        kill -0 "$converter_pid" 2> /dev/null || explain_unreadable_dump
+        sleep 0.1
+      done
+    }
+
+    explain_unreadable_dump() {
+      cause=$(sed -n '/ # /{/WARNING/d;/Server initialized/d;s/^[^#]* # //p;}' "$work/log" | tail -n 2 | tr '\n' ' ')
+      cause=${cause% }
+      case $cause in
+        *"no matching module"* | *"module data I can't load"*) give_up "it has data of a module that this server lacks ($cause)";;
+        *"RDB format version"*) give_up "it is damaged, or $product $version is too old for it ($cause)";;
+        *) give_up "it is truncated or damaged, or not of $product ($cause)";;
+      esac
+    }
+
+    # The converter has nothing to save, and would not notice SIGTERM during a script.
+    stop_converter() {
+      if [ -n "$converter_pid" ] && kill -KILL "$converter_pid" 2> /dev/null; then wait "$converter_pid" 2> /dev/null || true; fi
+      converter_pid=''
+    }
+
+    # The arguments are the size from which a key is large, the size of the largest key that fits into memory during RESTORE, and the
+    # server's proto-max-bulk-len.
+    LUA_PLAN='
+    local large, largest, bulk_limit = tonumber(ARGV[1]), tonumber(ARGV[2]), tonumber(ARGV[3])
+    local REWRITABLE = {string = true, list = true, set = true, zset = true, hash = true, stream = true}
+
+    -- Commands cannot create a pending entry whose message has been deleted or trimmed.
+    local function has_pending_deleted_message(stream)
+      for _, group in ipairs(redis.call("xinfo", "groups", stream)) do
+        local from = "-"
+        repeat
+          local entries = redis.call("xpending", stream, group[2], from, "+", 1000)
+          for _, entry in ipairs(entries) do
+            if #redis.call("xrange", stream, entry[1], entry[1]) == 0 then return true end
+            from = "(" .. entry[1]
+          end
+        until #entries == 0
+      end
+    end
+
+    -- Returns the size of a key, its type, and whether only RESTORE gives an exact copy of it.
+    local function inspect(key)
+      local size, kind = redis.call("memory", "usage", key, "samples", 0) or 0, redis.call("type", key).ok
+      if kind == "none" then return 0, kind end
+      return size, kind, not REWRITABLE[kind] or kind == "stream" and size > large and has_pending_deleted_message(key)
+    end'
+
+    # Returns the bytes of one database, and then lines that begin with `warning` or `error`.
+    LUA_SURVEY='
+    local findings, bytes, cursor = {}, 0, "0"
+    local function note(level, text, key) findings[#findings + 1] = level .. " " .. text:format((key:sub(1, 200):gsub("%c", " "))) end
+    repeat
+      local page = redis.call("scan", cursor, "count", 1000)
+      cursor = page[1]
+      for _, key in ipairs(page[2]) do
+        local size, kind, needs_restore = inspect(key)
+        bytes = bytes + size
+        if kind == "string" and size > bulk_limit and redis.call("strlen", key) > bulk_limit then
+          note("error", "the key %s is larger than the proto-max-bulk-len of this server", key)
+        elseif needs_restore and size > largest and kind == "stream" then
+          note("warning", "The stream %s is restored without the pending entries of deleted messages, because RESTORE cannot take it.", key)
+        elseif needs_restore and largest == 0 then
+          note("error", "the key %s needs the command RESTORE, which this server does not allow", key)
+        elseif needs_restore and size > largest then
+          note("error", "the key %s needs a higher memory limit of the container, because RESTORE copies it as a whole", key)
+        end
+      end
+    until cursor == "0"
+    return {bytes, findings}'
+
+    # Removes about 2 MiB of keys from the cursor ARGV[4] on. Returns a line with the next cursor or `end`, and then their commands.
+    LUA_EXPORT='
+    local output, bytes, cursor, option = {""}, 0, ARGV[4], ARGV[5]
+    local function export(key)
+      local size, _, needs_restore = inspect(key)
+      if size == 0 or size > (needs_restore and largest or large) then return end
+      local value, expiry = redis.call("dump", key), redis.call("pexpiretime", key)
+      if #value > bulk_limit then error("the key " .. key .. " is larger than the proto-max-bulk-len of this server") end
+      -- The numbers of Lua round a time that is millions of years ahead, and it must not overflow.
+      expiry = string.format("%.0f", math.min(math.max(expiry, 0), 2 ^ 63 - 1024))
+      output[#output + 1] = (option == "" and "*5" or "*6") .. "\r\n$7\r\nRESTORE\r\n$" .. #key .. "\r\n" .. key .. "\r\n$" .. #expiry .. "\r\n" .. expiry .. "\r\n$" .. #value .. "\r\n"
+      output[#output + 1] = value
+      output[#output + 1] = "\r\n$6\r\nABSTTL\r\n" .. (option == "" and "" or "$7\r\nREPLACE\r\n")
+      bytes = bytes + #key + #value + 100
+      redis.call("del", key)
+    end
+    repeat
+      local page = redis.call("scan", cursor, "count", 100)
+      for _, key in ipairs(page[2]) do
+        if bytes > 2 ^ 21 then output[1] = cursor .. "\n" return output end
+        export(key)
+      end
+      cursor = page[1]
+    until cursor == "0"
+    output[1] = "end\n"
+    return output'
+
+    # Sets the arguments of LUA_PLAN.
+    find_size_limits() {
+      bulk_limit=$(setting proto-max-bulk-len) || bulk_limit=$((512 << 20))
+      large=$LARGE_KEY_BYTES largest=$(($(free_memory) / 4))
+      [ $largest -ge $large ] || largest=$large
+      # The invalid payload creates no key.
+      case $(cli restore "$INCOMPLETE_KEY" 0 '' 2>&1) in *"unknown command"* | *NOPERM*) large=0 largest=0;; esac
+      [ "$large" -le "$bulk_limit" ] || large=$((bulk_limit / 2))
+    }
+
+    # Sets `dump_bytes` to the memory that the keys of `numbers` take, and ends the load if one of them cannot be restored.
+    survey_keys() {
+      dump_bytes=0
+      for number in $numbers; do
+        converter -n "$number" eval "$LUA_PLAN$LUA_SURVEY" 0 "$large" "$largest" "$bulk_limit" > "$work/survey"
+        {
+          read -r bytes
+          while read -r level text; do
+            case $level in warning) warn "$text It is in database $number.";; error) give_up "in database $number, $text";; esac
+          done
+        } < "$work/survey"
+        dump_bytes=$((dump_bytes + bytes))
+      done
+    }
+
+    # Writes the files keys.1 to keys.$batches. The first line of each is the number of its database.
+    export_small_keys() {
+      batches=0 option=''
+      if may_replace; then option=replace; fi
+      for number in $numbers; do
+        cursor=0
+        until [ "$cursor" = end ]; do
+          batches=$((batches + 1))
+          {
+            echo "$number" && converter -n "$number" -d '' eval "$LUA_PLAN$LUA_EXPORT" 0 "$large" "$largest" "$bulk_limit" "$cursor" "$option"
+          } > "$work/keys.$batches" 2> "$work/log" || give_up "database $number cannot be converted: $(why_not_written)"
+          # The client does not report a failed write, so the end of the last command has to be there.
+          tail -c 12 "$work/keys.$batches" | grep -Eq '^(ABSTTL|REPLACE|end)' || give_up "database $number cannot be converted: $DATA_FOLDER is full"
+          { read -r _ && read -r cursor; } < "$work/keys.$batches"
+        done
+      done
+    }
+
+    why_not_written() { if [ "$(free_kilobytes)" -lt 4096 ]; then echo "$DATA_FOLDER is full"; else tail -n 1 "$work/log"; fi; }
+
+    # Writes the file large-keys, with all keys that are still in the converter.
+    export_large_keys() {
+      converter bgrewriteaof > /dev/null
+      while state=$(converter info persistence) && [ "$(field aof_rewrite_in_progress "$state")" = 1 ]; do sleep 0.1; done
+      [ "$(field aof_last_bgrewrite_status "$state")" = ok ] || give_up "its large keys cannot be rewritten as commands. Check the free space in $DATA_FOLDER"
+      mv "$work"/appendonlydir/*.base.aof "$work/large-keys"
+    }
+
+    # Checks that a dump fits into memory. Beyond the container's limit, the kernel ends the server, and beyond maxmemory, the server evicts keys.
+
+    # Prints the bytes that are left below the memory limit of the container, with cgroup v2 or v1. The page cache counts as free.
+    free_memory() {
+      cat /sys/fs/cgroup/memory.max /sys/fs/cgroup/memory.stat /sys/fs/cgroup/memory/memory.limit_in_bytes /sys/fs/cgroup/memory/memory.stat 2> /dev/null |
+        awk -v none=$((1 << 50)) '
+          /^[0-9]+$/ && $1 < none + 0 { limit = $1 }
+          $1 ~ /^(anon|shmem|total_rss|total_shmem)$/ { used += $2 }
+          END { printf "%.0f", (limit ? limit - used : none) }'
+    }
+
+    mebibytes() { echo "$((($1 >> 20) + 1)) MiB"; }
+
+    # The converter needs about as much memory as the original server had. If only the data that is replaced is in the way, that goes first.
+    make_room_for_converter() {
+      # The server's program checks files if it has this name.
+      checker=$(echo "$product" | tr RV rv)-check-rdb
+      link_server_program "$checker"
+      head -c 512 "$work/dump.rdb" > "$work/start.rdb"
+      needed=$("$work/$checker" "$work/start.rdb" 2> /dev/null | sed -n "s/.*AUX FIELD used-mem = '\([0-9]*\)'.*/\1/p")
+      room=$(free_memory)
+      [ "${needed:-0}" -gt "$room" ] || return 0
+      if may_replace && [ -z "$only" ]; then room=$((room + $(field used_memory "$info"))); fi
+      [ "$needed" -le "$room" ] ||
+        give_up "reading it takes about $(mebibytes "$needed") of memory, and the container has $(mebibytes "$room") left. Raise its memory limit"
+      "$work/$checker" "$work/dump.rdb" > /dev/null 2>&1 || give_up "it is truncated or damaged, or $product $version is too old for it"
+      begin_changes
+      until [ "$(field lazyfree_pending_objects "$(cli info memory)")" = 0 ]; do sleep 0.1; done
+      cli memory purge > /dev/null 2>&1 || true
+    }
+
+    # Prints the bytes that the server uses for what stays beside the dump.
+    count_remaining_memory() {
+      if [ -z "$only" ]; then field used_memory_startup "$info"; return; fi
+      list_keys "$only" | sed 's/^/memory usage /' | cli -n "$only" | awk -v all="$(field used_memory "$info")" '{ all -= $1 } END { printf "%.0f", all }'
+    }
+
+    require_room_below_maxmemory() {
+      limit=$(field maxmemory "$info")
+      [ "$limit" != 0 ] && [ $(($(field used_memory "$info") + dump_bytes)) -gt "$limit" ] || return 0
+      needed=$(($(count_remaining_memory) + dump_bytes))
+      [ $needed -le "$limit" ] || give_up "the server would need about $(mebibytes $needed), and its maxmemory is $(field maxmemory_human "$info")"
+    }
+
+    # Sets `evicted`. A cache that was full may lose a few keys again. The keys of other databases must not go, so a load of one stops at once.
+    check_evictions() {
+      evicted=$(($(field evicted_keys "$1") - evicted_before))
+      [ $evicted = 0 ] || { [ -z "$only" ] && [ $evicted -le $((keys_in_dump / 20)) ]; } || fail_load "it does not fit into maxmemory, and $evicted keys were evicted"
+    }
+
+    # Search indexes are not keys, and no command copies them. So `load` creates them again from what the converter tells about them.
+
+    # The search module writes its indexes before the first key of an RDB file, and its dictionaries after the last one. This many bytes
+    # of each end are searched.
+    SEARCH_DATA_BYTES=$((4 << 20))
+
+    # `encode` turns the words of a command into the protocol, as `redis-cli --pipe` reads it.
+    LUA_ENCODE='
+    local function encode(words)
+      local parts = {"*" .. #words .. "\r\n"}
+      for n, word in ipairs(words) do parts[n + 1] = "$" .. #word .. "\r\n" .. word .. "\r\n" end
+      return table.concat(parts)
+    end'
+
+    # No command lists aliases and dictionaries, so their names have to come from the file. `read_module_values` returns the numbers and
+    # strings that follow each occurrence of a module type's ID in a part of an RDB file.
+    LUA_RDB='
+    local INDEXES, DICTIONARIES = "\247\129\126\223\226\157\215\177", "\247\129\177\199\109\202\151\180"
+    local function read_module_values(file, id)
+      local at, values = 1, {}
+      local function take(count)
+        at = at + count
+        assert(at <= #file + 1)
+        return file:sub(at - count, at - 1)
+      end
+      -- Returns a length, or nil and the number of a special encoding.
+      local function length()
+        local first = take(1):byte()
+        if first < 64 then return first elseif first < 128 then return (first - 64) * 256 + take(1):byte() end
+        if first >= 192 then return nil, first - 192 end
+        return (struct.unpack(first == 128 and ">I4" or ">I8", take(first == 128 and 4 or 8)))
+      end
+      local function decompress_lzf(stop)
+        local bytes = {}
+        while at < stop do
+          local control = take(1):byte()
+          if control < 32 then
+            for _ = 0, control do bytes[#bytes + 1] = take(1) end
+          else
+            local count = math.floor(control / 32)
+            if count == 7 then count = count + take(1):byte() end
+            local distance = control % 32 * 256 + take(1):byte()
+            for _ = 1, count + 2 do bytes[#bytes + 1] = bytes[#bytes - distance] end
+          end
+        end
+        return table.concat(bytes)
+      end
+      local function text()
+        local count, encoding = length()
+        if count then return take(count) end
+        if encoding < 3 then return tostring((struct.unpack("<i" .. 2 ^ encoding, take(2 ^ encoding)))) end
+        count = length()
+        length()
+        return (decompress_lzf(at + count))
+      end
+      local function read_values()
+        take(10)
+        local kind = length()
+        while kind ~= 0 do
+          values[#values + 1] = kind == 5 and text():gsub("%z$", "") or kind == 4 and take(8) or kind == 3 and take(4) or length()
+          kind = length()
+        end
+      end
+      while file:find(id, at, true) do
+        at = file:find(id, at, true)
+        pcall(read_values)
+      end
+      return values
+    end
+
+    -- Lua gets many strings of the module as tables with the field `ok`.
+    local function plain(reply)
+      if type(reply) ~= "table" then return tostring(reply) end
+      if reply.ok then return reply.ok end
+      for n, item in ipairs(reply) do reply[n] = plain(item) end
+      return reply
+    end
+    local function try(...) return plain(redis.pcall(...)) end
+    local function by_name(list)
+      local map = {}
+      for n = 1, #list, 2 do map[list[n]] = list[n + 1] end
+      return map
+    end
+    local function append(words, more) for _, word in ipairs(more) do words[#words + 1] = word end end'
+
+    # Returns a line `CHECKSUM NAME` for the definition of each index in the RDB file ARGV[1]. The order of its parts is arbitrary.
+    LUA_CHECKSUMS='
+    local parts, lines, current = {}, {}, {}
+    for _, name in ipairs(try("ft._list")) do parts[name] = {} end
+    for _, value in ipairs(read_module_values(ARGV[1], INDEXES)) do
+      current = parts[value] or current
+      current[#current + 1] = tostring(value)
+    end
+    for name, values in pairs(parts) do
+      table.sort(values)
+      lines[#lines + 1] = redis.sha1hex(table.concat(values, " ")) .. " " .. name
+    end
+    return lines'
+
+    # Returns the commands for the indexes, with their synonyms and aliases, and drops the indexes, which would slow the conversion down.
+    LUA_INDEXES='
+    local FLAGS = {CASESENSITIVE = 1, NOSTEM = 1, WITHSUFFIXTRIE = 1, INDEXEMPTY = 1, INDEXMISSING = 1, SORTABLE = 2, UNF = 2, NOINDEX = 2}
+    local OPTIONS = {filter = "FILTER", default_language = "LANGUAGE", language_field = "LANGUAGE_FIELD", default_score = "SCORE",
+      score_field = "SCORE_FIELD", payload_field = "PAYLOAD_FIELD"}
+    local PARAMETERS = {data_type = "TYPE", reduced_dim = "REDUCE"}
+
+    -- FT.INFO lacks some parameters of an HNSW index.
+    local function add_search_parameters(index, field, properties)
+      local details = by_name(by_name(try("ft.debug", "vecsim_info", index, field)).BACKEND_INDEX or {})
+      properties.ef_runtime, properties.epsilon = properties.ef_runtime or details.EF_RUNTIME, details.EPSILON
+    end
+
+    local function define_field(index, description)
+      local words = {description[2], "AS", description[4], description[6]}
+      local field, kind, properties, flags, n = description[4], description[6], {}, {{}, {}}, 7
+      if field == description[2] then words = {field, kind} end
+      while description[n] do
+        local word = description[n]
+        if FLAGS[word] then append(flags[FLAGS[word]], {word}) n = n + 1 else properties[word] = description[n + 1] n = n + 2 end
+      end
+      if kind == "VECTOR" then
+        local algorithm, parameters = properties.algorithm, {}
+        if algorithm == "HNSW" then add_search_parameters(index, field, properties) end
+        if properties.compression == "NO_COMPRESSION" then properties.compression = nil end
+        properties.algorithm = nil
+        for name, value in pairs(properties) do append(parameters, {PARAMETERS[name] or name:upper(), value}) end
+        append(words, {algorithm, tostring(#parameters)})
+        append(words, parameters)
+      else
+        for name, value in pairs(properties) do
+          if name == "coord_system" then append(words, {value}) elseif value ~= "" then append(words, {name, value}) end
+        end
+      end
+      -- Only a query shows that a field is phonetic. The module uses the same algorithm for all languages.
+      if kind == "TEXT" and type(try("ft.explain", index, "@" .. field:gsub("[%p%s]", "\\%0") .. ":(x)=>{$phonetic:true}")) == "string" then
+        append(words, {"PHONETIC", "dm:en"})
+      end
+      append(words, flags[1])
+      append(words, flags[2])
+      return words
+    end
+
+    local function define_index(index)
+      local about = by_name(try("ft.info", index))
+      local definition = by_name(about.index_definition)
+      local words = {"FT.CREATE", index, "ON", definition.key_type, "PREFIX", tostring(#definition.prefixes)}
+      append(words, definition.prefixes)
+      for name, option in pairs(OPTIONS) do
+        if definition[name] then append(words, {option, definition[name]}) end
+      end
+      if definition.indexes_all == "true" then append(words, {"INDEXALL", "ENABLE"}) end
+      append(words, about.index_options)
+      if about.stopwords_list then
+        append(words, {"STOPWORDS", tostring(#about.stopwords_list)})
+        append(words, about.stopwords_list)
+      end
+      append(words, {"SCHEMA"})
+      for _, description in ipairs(about.attributes) do append(words, define_field(index, description)) end
+      return words
+    end
+
+    local commands, indexes = {}, try("ft._list")
+    for _, index in ipairs(indexes) do
+      local is_understood, words = pcall(define_index, index)
+      if is_understood then append(commands, {encode(words)}) end
+      for term, groups in pairs(by_name(try("ft.syndump", index))) do
+        for _, group in ipairs(groups) do append(commands, {encode({"FT.SYNUPDATE", index, group, "SKIPINITIALSCAN", term})}) end
+      end
+    end
+    for _, name in ipairs(read_module_values(ARGV[1], INDEXES)) do
+      local index = type(name) == "string" and not name:find("%z") and by_name(try("ft.info", name)).index_name
+      if index and index ~= name then append(commands, {encode({"FT.ALIASUPDATE", name, index})}) end
+    end
+    -- Without this option, a temporary index would take its documents with it.
+    for _, index in ipairs(indexes) do try("ft.dropindex", index, "_FORCEKEEPDOCS") end
+    return commands'
+
+    LUA_DICTIONARIES='
+    local commands, seen = {}, {}
+    for _, name in ipairs(read_module_values(ARGV[1], DICTIONARIES)) do
+      if type(name) == "string" and not seen[name] and not name:find("%z") then
+        seen[name] = true
+        for _, term in ipairs(try("ft.dictdump", name)) do append(commands, {encode({"FT.DICTADD", name, term})}) end
+      end
+    end
+    return commands'
+
+    # read_search_data head|tail SCRIPT [OPTION...] runs a script with one end of the converter's RDB file.
+    read_search_data() {
+      _end=$1 _script=$2
+      shift 2
+      "$_end" -c $SEARCH_DATA_BYTES "$work/dump.rdb" | converter "$@" -x eval "$LUA_ENCODE$LUA_RDB$_script" 0
+    }
+
+    # Sets `indexes` to their names, and writes the file indexes, unless the server has no search module.
+    export_indexes() {
+      indexes='' changed_indexes=''
+      includes_database_0 && indexes=$(converter ft._list 2> /dev/null) || return 0
+      read_search_data head "$LUA_CHECKSUMS" > "$work/checksums"
+      { read_search_data head "$LUA_INDEXES" -d '' && read_search_data tail "$LUA_DICTIONARIES" -d ''; } > "$work/indexes"
+    }
+
+    # FT.INFO does not show every option. So the converter, which no longer needs its keys, creates the indexes again and saves them.
+    # Sets `changed_indexes` to those whose definition then differs from that in the dump.
+    compare_indexes() {
+      [ -n "$indexes" ] || return 0
+      converter flushall > /dev/null
+      converter --pipe < "$work/indexes" > /dev/null 2>&1 || true
+      converter save > /dev/null
+      read_search_data head "$LUA_CHECKSUMS" > "$work/new-checksums"
+      changed_indexes=$(grep -vxFf "$work/new-checksums" "$work/checksums" | cut -d ' ' -f 2-)
+    }
+
+    # is_listed NAME LINES
+    is_listed() { case $NEWLINE$2$NEWLINE in *"$NEWLINE$1$NEWLINE"*) [ -n "$1" ];; *) return 1;; esac; }
+
+    # drop_indexes LINES keeps their documents.
+    drop_indexes() {
+      printf '%s\n' "$1" | while IFS='' read -r index; do
+        [ -z "$index" ] || cli ft.dropindex "$index" _FORCEKEEPDOCS > /dev/null 2>&1 || reply=$(cli ft.dropindex "$index" 2>&1) ||
+          fail_load "the search index $index cannot be replaced ($reply)"
+      done
+    }
+
+    # This precedes the keys, so that each is indexed as it arrives. An index that the server rejects does not keep the data from being restored.
+    load_indexes() {
+      [ -e "$work/indexes" ] || return 0
+      printf '%s\n' "$old_indexes" | while IFS='' read -r index; do
+        if is_listed "$index" "$indexes"; then drop_indexes "$index"; fi
+      done
+      send < "$work/indexes" || warn "The server has rejected a command for the search indexes: $obstacle"
+      created=$(list_indexes cli)
+      printf '%s\n' "$indexes" | while IFS='' read -r index; do
+        if [ -n "$index" ] && ! is_listed "$index" "$created"; then
+          warn "The search index $index was not restored. Create it again with FT.CREATE."
+        elif is_listed "$index" "$changed_indexes"; then
+          warn "The search index $index was restored without an option that FT.INFO does not show, such as TEMPORARY or BLOCK_SIZE."
+        fi
+      done
+    }
+
+    # give_up REASON ends the load, before or after its first change.
+    give_up() { if $has_begun; then fail_load "$1"; else fail "The dump cannot be loaded: $1. Nothing was changed."; fi; }
+
+    # Sets `only` to the number of the one database that is restored, or to nothing.
+    choose_database() {
+      only=${GUARDIAN_DATABASE:-}
+      case $only in *[!0-9]* | 0?*) give_up "the databases of $product have numbers such as 0, and none is called $only";; esac
+    }
+
+    # Search indexes exist only in database 0.
+    includes_database_0() { [ "${only:-0}" = 0 ]; }
+
+    require_empty() {
+      count_keys "$only"
+      case $info in *"# Keyspace"*) ;; *) refuse_unknown "INFO does not list the databases";; esac
+      may_replace || [ "$keys" = 0 ] || refuse_data "$keys keys${only:+ in database $only}"
+    }
+
+    # Redis checks SETRANGE like every write, but an empty value creates no key.
+    require_writable() {
+      [ "$(field role "$info")" = master ] || fail "$GUARDIAN_POD is a replica. Load the dump in the primary."
+      reply=$(cli setrange stateful-guardian:write-check 0 '' 2>&1) || case $reply in
+        *OOM*) may_replace || give_up "the server has reached its maxmemory";;
+        *) give_up "the server refuses writes ($reply)";;
+      esac
+    }
+
+    # The folder is on the volume, because it gets as large as the data. A load that was killed has left its folder behind.
+    create_work_folder() {
+      find_data_folder
+      for work in "$DATA_FOLDER"/guardian-load.*; do [ -d "/proc/${work##*.}" ] || rm -rf "$work"; done
+      work=$DATA_FOLDER/guardian-load.$$ converter_socket=/guardian/converter.$$.sock converter_pid=''
+      trap 'stop_converter; rm -rf "$work" "$converter_socket"' EXIT
+      trap 'exit 143' TERM
+      rm -rf "$work"
+      mkdir -m 700 "$work" || give_up "$DATA_FOLDER is not writable"
+    }
+
+    # Removes the guardian's own keys from the converter, and sets `keys_in_dump`, which includes the keys that have expired since the dump.
+    leave_out_own_keys() {
+      state=$(converter info persistence)
+      expired=$(field rdb_last_load_keys_expired "$state")
+      keys_in_dump=$(($(field rdb_last_load_keys_loaded "$state") + expired))
+      if has_own_key converter; then keys_in_dump=$((keys_in_dump - $(converter del guardian))); fi
+      if [ "$(converter del "$INCOMPLETE_KEY")" = 1 ]; then
+        keys_in_dump=$((keys_in_dump - 1))
+        warn "The dump was made of a database whose load was incomplete."
+      fi
+      if includes_database_0 && [ "$(converter exists guardian)" = 1 ] && has_own_key cli; then
+        give_up "it has an application's key with the name guardian, in which this server's policy names the primary"
+      fi
+    }
+
+    # Sets `numbers` to the databases that are restored.
+    find_databases() {
+      numbers=$(list_databases converter)
+      if [ -n "$only" ]; then
+        if ! echo "$numbers" | grep -qx "$only"; then
+          others=$(printf %s "$numbers" | tr '\n' ' ')
+          give_up "it has no keys in database $only, or they have expired. Its databases with keys are: ${others:-none}"
+        fi
+        keys_in_dump=$(converter -n "$only" dbsize)
+      fi
+      for number in ${only:-$numbers}; do
+        [ "$number" = 0 ] || reply=$(cli select "$number" 2>&1) || give_up "this server has no database $number. Raise its setting databases ($reply)"
+      done
+    }
+
+    # Functions belong to no database, so a load of one database leaves them alone.
+    export_functions() {
+      functions=''
+      [ -n "$only" ] || functions=$(list_functions converter)
+      if [ -n "$functions" ]; then
+        reply=$(cli function list 2>&1) || give_up "it has functions, and this server does not allow the command FUNCTION ($reply)"
+        converter -D '' function dump > "$work/functions"
+      fi
+      converter function flush > /dev/null
+    }
+
+    convert_dump() {
+      start_converter
+      leave_out_own_keys
+      find_databases
+      export_indexes
+      rm "$work/dump.rdb"
+      export_functions
+      for number in $numbers; do [ "$number" = "${only:-$number}" ] || converter -n "$number" flushdb > /dev/null; done
+      numbers=${only:-$numbers}
+      find_size_limits
+      survey_keys
+      require_room_below_maxmemory
+      export_small_keys
+      export_large_keys
+      compare_indexes
+      stop_converter
+    }
+
+    # Sends the commands on standard input to the server, and sets `obstacle` if one fails. The arguments are options of the client.
+    send() {
+      cli "$@" --pipe --pipe-timeout 0 > "$work/log" 2>&1 && return
+      obstacle=$(grep -Ev '^(All data transferred|Last reply received)' "$work/log" | head -n 1)
+      case $obstacle in
+        BUSYKEY*) obstacle="a client has written one of its keys meanwhile, and that value was kept";;
+        OOM*) obstacle="it does not fit into maxmemory";;
+      esac
+      return 1
+    }
+
+    # list_keys NUMBER prints the keys of a database in quotes, as the server reads them in a line of text.
+    list_keys() { cli -n "$1" --no-raw --scan; }
+
+    delete_keys() {
+      for number in ${only:-$(list_databases cli)}; do
+        list_keys "$number" > "$work/old-keys" 2> "$work/log" || fail_load "the keys of database $number cannot be listed: $(why_not_written)"
+        own=''
+        if [ "$number" = 0 ] && has_own_key cli; then own='"guardian"'; fi
+        # The server reads only lines of up to 64 KiB, so the client has to translate longer ones.
+        : > "$work/long-keys"
+        awk -v own="$own" -v mark="\"$INCOMPLETE_KEY\"" -v long="$work/long-keys" '
+          $0 == own || $0 == mark || $0 == "" { next }
+          length($0) > 60000 { print "unlink", $0 > long; next }
+          { print "unlink", $0 }' "$work/old-keys" | send_or_fail "$number"
+        cli -n "$number" < "$work/long-keys" > /dev/null
+        rm "$work/old-keys"
+      done
+    }
+
+    send_or_fail() { send -n "$1" || fail_load "in database $1, $obstacle"; }
+
+    mark_as_incomplete() { cli sadd "$INCOMPLETE_KEY" "${only:-all}" > /dev/null; }
+
+    # Without GUARDIAN_REPLACE, no key is ever deleted.
+    begin_changes() {
+      ! $has_begun || return 0
+      # The conversion has taken time, in which an application may have started.
+      require_empty
+      require_writable
+      old_functions='' old_indexes=''
+      [ -n "$only" ] || old_functions=$(list_functions cli) || refuse_unknown "its functions cannot be listed"
+      ! includes_database_0 || old_indexes=$(list_indexes cli) || refuse_unknown "its search indexes cannot be listed"
+      if may_replace; then
+        reply=$(cli scan 0 2>&1 && cli unlink stateful-guardian:write-check 2>&1) ||
+          give_up "replacing the data needs the commands SCAN and UNLINK (${reply##*"$NEWLINE"})"
+      fi
+      replicas=$(echo "$info" | grep -c '^slave[0-9]*:') || true
+      begin_load
+      has_begun=true
+      rm -f "$LOAD_RECORD"
+      if may_replace; then
+        # A server at its maxmemory accepts the mark only when its keys are gone.
+        mark_as_incomplete 2> /dev/null || true
+        drop_indexes "$old_indexes"
+        old_indexes=''
+        delete_keys
+      fi
+      mark_as_incomplete
+    }
+
+    # A library of the installation gives way if the dump has its name, or that of one of its functions.
+    load_functions() {
+      printf '%s\n' "$functions" -- "$old_functions" | awk -v all="${GUARDIAN_REPLACE:-}" '
+        $0 == "--" { is_old = 1 }
+        NF != 2 { next }
+        !is_old { libraries[$1]; names[tolower($2)]; next }
+        (all == "true" || $1 in libraries || tolower($2) in names) && !seen[$1]++ { print "function delete", $1 }' | send_or_fail 0
+      [ -z "$functions" ] || reply=$(cli -x function restore < "$work/functions" 2>&1) || fail_load "its functions were rejected ($reply)"
+    }
+
+    # Waiting for the replicas after each batch keeps their output buffers small. The server would otherwise disconnect them.
+    load_keys() {
+      state=$(cli info stats replication) batch=0 can_wait=true
+      evicted_before=$(field evicted_keys "$state")
+      cli wait 0 1 > /dev/null 2>&1 || can_wait=false
+      while [ $((batch += 1)) -le "$batches" ]; do
+        online=$(echo "$state" | grep -c '^slave[0-9]*:.*state=online.*lag=[0-2]\b') || true
+        {
+          read -r number && read -r _
+          { cat; if $can_wait; then printf 'wait %s 5000\r\n' "$online"; fi; } | send_or_fail "$number"
+        } < "$work/keys.$batch"
+        rm "$work/keys.$batch"
+        state=$(cli info stats replication)
+        check_evictions "$state"
+      done
+      send < "$work/large-keys" || fail_load "$obstacle"
+      rm "$work/large-keys"
+      check_evictions "$(cli info stats)"
+      [ "$evicted" = 0 ] || warn "The server has reached its maxmemory during the load, and has evicted $evicted of $keys_in_dump keys."
+    }
+
+    # Waits for as many replicas as were connected before the load, as long as one of them is being sent a full copy, and else for a minute.
+    wait_for_replicas() {
+      goal=$(field master_repl_offset "$(cli info replication)") tries=0
+      while state=$(cli info replication); do
+        complete=$(echo "$state" | awk -F 'offset=' -v goal="$goal" '/^slave[0-9]+:.*state=online/ && $2 + 0 >= goal + 0 { n++ } END { print n + 0 }')
+        [ "$complete" -lt "$replicas" ] || return 0
+        case $state in *state=wait_bgsave* | *state=send_bulk*) ;; *) tries=$((tries + 1));; esac
+        if [ $tries -gt 300 ]; then
+          warn "Only $complete of $replicas replicas have confirmed the restored data so far."
+          return
+        fi
         sleep 0.2
       done
     }
 
-    stop_converter() {
-      if [ -n "$converter_pid" ] && kill "$converter_pid" 2> /dev/null; then wait "$converter_pid" || true; fi
-      converter_pid=''
-    }
-
-    # A running server cannot load an RDB file, so the converter rewrites it as commands. It ends before the real server gets them, so the
-    # data is never in memory twice.
-    convert_to_commands() {
-      start_converter
-      rm "$work/dump.rdb"
-      if has_own_key converter; then converter del guardian > /dev/null; fi
-      converter bgrewriteaof > /dev/null
-      while state=$(converter info persistence) && [ "$(field aof_rewrite_in_progress "$state")" = 1 ]; do sleep 0.2; done
-      [ "$(field aof_last_bgrewrite_status "$state")" = ok ] ||
-        fail "The dump cannot be rewritten as commands. Nothing was changed. Check the free space in $DATA_FOLDER."
-      stop_converter
+    finish_load() {
+      if [ -n "$only" ]; then cli srem "$INCOMPLETE_KEY" "$only"; else cli del "$INCOMPLETE_KEY"; fi > /dev/null
+      count_keys "$only"
+      echo "$(field run_id "$info") $keys_in_dump $(($(count_expirations) + keys))" > "$LOAD_RECORD"
+      # The next save point may be an hour away.
+      if has_save_points; then
+        save_in_background || warn "The restored data is not in a snapshot until the next save point, because BGSAVE has failed: $obstacle."
+      fi
+      wait_for_replicas
     }
 
     load() {
-      [ "$(field role "$info")" = master ] || fail "$GUARDIAN_POD is a replica. Load the dump in the primary."
-      count_keys
-      [ "$keys" = 0 ] || refuse_data "$keys keys"
-      find_data_folder
-      work=$(mktemp -d "$DATA_FOLDER/guardian-load.XXXXXX") converter_pid=''
-      trap 'stop_converter; rm -r "$work"' EXIT
-      cat > "$work/dump.rdb"
-      convert_to_commands
-      begin_load
-      set -- "$work"/appendonlydir/*.base.aof
-      cli --pipe --pipe-timeout 0 < "$1" > "$work/log" 2>&1 || fail_load "$(head -n 1 "$work/log")"
-      [ "$(field evicted_keys "$(cli info stats)")" = "$(field evicted_keys "$info")" ] || fail_load "it does not fit into maxmemory"
-      rm "$1"
-      # The next save point may be an hour away. The command fails if the server is saving already.
-      if [ -n "$(cli config get save 2> /dev/null | sed -n 2p)" ]; then cli save > /dev/null || true; fi
+      has_begun=false
+      choose_database
+      require_writable
+      require_empty
+      create_work_folder
+      cat > "$work/dump.rdb" || give_up "it does not fit into $DATA_FOLDER"
+      case $(head -c 5 "$work/dump.rdb" | tr -d '\0') in REDIS | VALKE) ;; *) give_up "standard input is not an RDB file";; esac
+      make_room_for_converter
+      convert_dump
+      begin_changes
+      load_functions
+      load_indexes
+      load_keys
+      finish_load
     }
 
     # A server does not start with damaged files, so it is enough that it answers with data.
     verify() {
+      require_no_failed_load
       count_keys
-      report_content "$keys" "$keys keys"
+      if [ "$keys" = 0 ] && have_loaded_keys_expired; then
+        echo "0 keys, because all $keys_in_dump keys of the backup have expired since it was made"
+      else
+        report_content "$keys" "$keys keys"
+      fi
+    }
+
+    # Any numbered database may be empty by the time of a restore, because keys expire. So there is only one line with the totals.
+    inventory() {
+      count_keys
+      bytes=$(field used_memory_dataset "$info")
+      [ "$keys" != 0 ] || bytes=0
+      functions=$(list_functions cli)
+      indexes=$(list_indexes cli)
+      printf 'version\t%s\ndatabase\t\t%s\t%s\n' "$product $version" "$bytes" "$keys"
+      printf '%s\n' "$functions" | awk 'NF && !seen[$1]++ { print "object\t\tfunction library\t" $1 } NF > 1 { print "object\t\tfunction\t" $2 }'
+      printf '%s\n' "$indexes" | awk 'NF { gsub(/[\t\r]/, " "); print "object\t\tsearch index\t" $0 }'
     }
 
     wait_for_server < /dev/null
-    info=$(cli info)
+    if ! info=$(cli info 2>&1); then
+      [ "$GUARDIAN_HOOK" != tasks.load ] || refuse_unknown "INFO has failed ($info)"
+      fail "Redis does not answer INFO: $info"
+    fi
+    product=Valkey version=$(field valkey_version "$info")
+    [ -n "$version" ] || product=Redis version=$(field redis_version "$info")
     [ "$(field cluster_enabled "$info")" != 1 ] || fail "$GUARDIAN_POD has only one shard of a Redis Cluster. Back that up with guardian snapshot."
-    case $(field redis_version "$info") in [1-6].*) fail "This task needs Redis 7 or newer. Back older versions up with guardian snapshot.";; esac
+    case $version in [1-6].*) fail "This task needs Redis 7 or newer. Back older versions up with guardian snapshot.";; esac
     run_task
   drill.sh: |
     #!/bin/sh

@@ -1,0 +1,71 @@
+# shellcheck shell=sh disable=SC2034,SC2154 # The files of backup.sh share their variables.
+# Functions that tell what a server contains. They change nothing. CLIENT is `cli` for the real server, or `converter`.
+
+# This set exists while a load is incomplete, and has `all` or the number of the database. Unlike the file $INCOMPLETE, it reaches the
+# replicas, and outlasts the pod.
+INCOMPLETE_KEY=stateful-guardian:load-is-incomplete
+# After a load, this file has the server's run_id, the keys in the dump, and the count of expirations at which all of them are gone.
+LOAD_RECORD=/guardian/redis-last-load
+
+# setting NAME prints a setting, and fails if CONFIG is renamed or forbidden.
+setting() { _reply=$(cli config get "$1" 2> /dev/null) && printf '%s\n' "$_reply" | sed -n 2p; }
+
+# optional CLIENT COMMAND... prints the reply, or nothing if the server has no such command. Every other error is a failure.
+optional() {
+  if _reply=$("$@" 2>&1); then printf '%s\n' "$_reply"; return; fi
+  case $_reply in *"unknown command"*) ;; *) echo "The command $2 has failed: $_reply" >&2; return 1;; esac
+}
+
+# Succeeds if the server writes snapshots by itself, which is the default.
+has_save_points() {
+  if _points=$(setting save); then [ -n "$_points" ]; return; fi
+  # shellcheck disable=SC2086 # It is a list.
+  ! grep -Eqs "^ *save +(\"\"|'')" $config_files /dev/null
+}
+
+# has_own_key CLIENT succeeds if the key `guardian` is the hash in which the full policies name the primary, and not an application's.
+has_own_key() {
+  case $("$1" hlen guardian 2> /dev/null) in [2-5]) ;; *) return 1;; esac
+  case $("$1" hkeys guardian | sort | tr '\n' ' ') in
+    'epoch primary ' | 'beat offset replid ' | 'beat epoch offset primary replid ') ;;
+    *) return 1;;
+  esac
+}
+
+# count_keys [NUMBER] reads `info` again, and sets `keys` to the number of the application's keys in one database or in all.
+count_keys() {
+  _own=0
+  if [ "${1:-0}" = 0 ]; then
+    _own=$(cli exists "$INCOMPLETE_KEY")
+    if has_own_key cli; then _own=$((_own + 1)); fi
+  fi
+  info=$(cli info)
+  keys=$(echo "$info" | awk -F '[:=,]' -v only="${1:-}" -v own="$_own" '
+    /^db[0-9]+:/ && (only == "" || $1 == "db" only) { sum += $3 }
+    END { printf "%.0f", (sum > own ? sum - own : 0) }')
+}
+
+# list_databases CLIENT prints the numbers of the databases that have keys.
+list_databases() { _reply=$("$1" info keyspace) && echo "$_reply" | sed -n 's/^db\([0-9]*\):.*/\1/p'; }
+
+# list_functions CLIENT prints a line `LIBRARY FUNCTION` for each function. These names have only letters, digits and underscores.
+list_functions() {
+  _reply=$(optional "$1" -2 --json function list) || return
+  printf '%s\n' "$_reply" | tr '[' '\n' | awk -F '"' '$2 == "library_name" { library = $4 } $2 == "name" && $6 == "description" { print library, $4 }'
+}
+
+list_indexes() { optional "$1" ft._list; }
+
+require_no_failed_load() {
+  _found=$(cli exists "$INCOMPLETE_KEY")
+  [ "$_found" = 0 ] || fail "The database is incomplete, because the task load has failed or is still running. The key $INCOMPLETE_KEY records that."
+}
+
+# Prints how many keys and hash fields have expired since the server's start, according to `info`.
+count_expirations() { echo "$info" | awk -F : '/^expired_(keys|subkeys|fields):/ { sum += $2 } END { printf "%.0f", sum }'; }
+
+# Succeeds if the last load had keys, and each of them has expired. Sets `keys_in_dump`.
+have_loaded_keys_expired() {
+  [ -e "$LOAD_RECORD" ] && read -r _run keys_in_dump _expirations < "$LOAD_RECORD" &&
+    [ "$_run" = "$(field run_id "$info")" ] && [ "$keys_in_dump" -gt 0 ] && [ "$(count_expirations)" -ge "$_expirations" ]
+}

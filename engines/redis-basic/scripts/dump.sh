@@ -1,0 +1,114 @@
+# shellcheck shell=sh disable=SC2154 # The files of backup.sh share their variables.
+# The task dump. The server sends an RDB file as it does to a new replica.
+
+# The user of the hooks belongs to the installation, and so does the default user.
+own_user() { case $REDIS_CLI in *" --user "*) echo "${REDIS_CLI##* --user }";; *) echo default;; esac; }
+
+# ACL SETUSER is not replicated, so a replica also asks its primary.
+warn_of_users() {
+  users=$(optional cli acl users 2> /dev/null) || warn "The dump has no ACL users, and the user $(own_user) may not list them."
+  if [ "$(field role "$info")" = slave ]; then
+    # shellcheck disable=SC2086 # REDIS_CLI has options.
+    users=$users$NEWLINE$(timeout 3 $REDIS_CLI -e -h "$(field master_host "$info")" -p "$(field master_port "$info")" acl users 2> /dev/null) || true
+  fi
+  printf '%s\n' "$users" | sort -u | while read -r user; do
+    case $user in "" | default | "$(own_user)") continue;; esac
+    warn "The dump does not have the ACL user $user. A restored server has it only if its configuration creates it."
+  done
+}
+
+# `valkey-cli --rdb` names no version, and so gets the format of Valkey 8, which cannot hold hash fields that expire.
+needs_newest_format() {
+  [ "$product" = Valkey ] && cli info keyspace commandstats | grep -Eq 'keys_with_volatile_items=[1-9]|^cmdstat_h(p?expire(at)?|[gs]etex):calls=[1-9]'
+}
+
+can_connect_directly() {
+  case $REDIS_CLI in *--tls*) return 1;; esac
+  command -v bash > /dev/null || command -v nc > /dev/null
+}
+
+# Connects standard input and output to the server. Images that are based on Debian have bash, and those based on Alpine have nc.
+connect_directly() {
+  # shellcheck disable=SC2016 # bash expands it.
+  if command -v bash > /dev/null; then exec bash -c 'exec 3<> "/dev/tcp/127.0.0.1/$0" || exit; cat <&0 >&3 & exec cat <&3' "$REDIS_PORT"; fi
+  exec nc 127.0.0.1 "$REDIS_PORT"
+}
+
+# request COMMAND... writes to descriptor 3, and sets `reply` to the first line from descriptor 4 that is not a keepalive.
+request() {
+  { printf '*%s\r\n' $#; for word; do printf '$%s\r\n%s\r\n' "$(printf %s "$word" | wc -c)" "$word"; done; } >&3
+  reply=''
+  until [ -n "$reply" ]; do read -r reply <&4 || fail "$product has closed the connection after the command $1. Its log has the cause."; done
+  reply=${reply%?}
+  case $reply in -*) return 1;; esac
+}
+
+# Does what `valkey-cli --rdb` does, but names the server's version. The server closes the connection after the file.
+dump_as_replica() {
+  pipes=$(mktemp -d /guardian/dump.XXXXXX)
+  trap 'rm -r "$pipes"' EXIT
+  mkfifo "$pipes/requests" "$pipes/replies" "$pipes/copy"
+  connect_directly < "$pipes/requests" > "$pipes/replies" &
+  exec 3> "$pipes/requests" 4< "$pipes/replies"
+  [ -z "${REDISCLI_AUTH:-}" ] || request auth "$(own_user)" "$REDISCLI_AUTH" || true
+  if ! { request replconf version "$version" && request replconf capa eof rdb-only 1 && request sync; }; then
+    exec 3>&- 4<&-
+    dump_from_file
+    return
+  fi
+  # The reply has the length of the file, or a random mark that follows its end.
+  case $reply in
+    ?EOF:*) expected=${reply#?EOF:}; tail -c 40 < "$pipes/copy" > "$pipes/end" &;;
+    *) expected=${reply#?}; wc -c < "$pipes/copy" > "$pipes/end" &;;
+  esac
+  tee "$pipes/copy" <&4
+  wait $!
+  [ "$(tr -d '\0' < "$pipes/end")" = "$expected" ] || fail "$product has ended the transfer of the dump early. Its log has the cause."
+}
+
+free_kilobytes() { df -Pk "$DATA_FOLDER" | awk 'END { print $4 }'; }
+
+# save_in_background sets `obstacle` if it fails. SAVE would block the server, which could then lose the role of the primary.
+save_in_background() {
+  until began=$(date +%s) && obstacle=$(cli bgsave 2>&1); do
+    case $obstacle in *"in progress"* | *"child process"*) sleep 0.5;; *) return 1;; esac
+  done
+  while state=$(cli info persistence) && [ "$(field rdb_bgsave_in_progress "$state")" = 1 ]; do sleep 0.2; done
+  obstacle='see the log of the server'
+  [ "$(field rdb_last_bgsave_status "$state")" = ok ] && [ "$(field rdb_last_save_time "$state")" -ge "$began" ]
+}
+
+# The last resort, because it needs room on the volume. A server whose volume is full refuses writes.
+dump_from_file() {
+  find_data_folder
+  name=$(setting dbfilename) || name=dump.rdb
+  snapshot=$DATA_FOLDER/$name needed=$(($(field used_memory_dataset "$info") / 1024))
+  [ "$(free_kilobytes)" -gt $needed ] || fail "This dump needs BGSAVE, and $DATA_FOLDER has less than the $needed KiB free that it may take."
+  # A server without persistence would load a snapshot that stays behind at its next start, however old it is by then.
+  is_temporary=false
+  [ -e "$snapshot" ] || has_save_points || is_temporary=true
+  trap 'if $is_temporary; then cli bgsave cancel > /dev/null 2>&1 || true; rm -f "$snapshot"; fi; exit 143' TERM
+  stamp=$(ls -i "$snapshot" 2> /dev/null) || true
+  save_in_background || fail "This dump needs BGSAVE, which has failed: $obstacle."
+  [ "$(ls -i "$snapshot" 2> /dev/null)" != "$stamp" ] || fail "BGSAVE has not written $snapshot, and CONFIG GET does not tell the name of its file."
+  exec < "$snapshot"
+  if $is_temporary; then rm "$snapshot"; fi
+  cat
+}
+
+dump() {
+  if [ "$(field role "$info")" = slave ] && [ "$(field master_link_status "$info")" != up ]; then decline "it is not connected to its primary"; fi
+  if [ "$(field role "$info")" = master ] && [ "${GUARDIAN_ROLE:-}" = replica ]; then decline "it does not replicate yet"; fi
+  may_replace || require_no_failed_load
+  warn_of_users
+  trap 'exit 143' TERM
+  if needs_newest_format; then
+    if can_connect_directly; then dump_as_replica; else dump_from_file; fi
+  # The client reports each step on standard error.
+  elif ! { messages=$(cli --rdb - 2>&1 >&3); } 3>&1; then
+    case $messages in
+      *"SYNC with "*" failed"*"unknown command"* | *"SYNC with "*" failed"*NOPERM*) dump_from_file;;
+      *) fail "$product has not sent a complete dump: ${messages##*"$NEWLINE"}";;
+    esac
+  fi
+}
