@@ -37,10 +37,10 @@ stage admission      120 changed usually 'e2e/suite.sh admission' "$harness" e2e
 stage commands       120 changed usually 'e2e/suite.sh commands' "$harness" e2e/tests/cluster src/cli src/ops src/known docs
 stage metrics        120 changed usually 'e2e/suite.sh metrics' "$harness" e2e/tests/cluster \
   'core/src/metric*' 'core/src/lifecycle/scenarios/rules*' 'src/controller/collect*' 'src/controller/metrics*' hook manifests/monitoring
-stage drills         230 changed usually 'e2e/suite.sh drills' "$harness" e2e/tests/cluster/drills.rs 'src/cli/drill*' 'src/ops/isolation*'
+stage drills         230 changed usually 'e2e/suite.sh drills' "$harness" e2e/tests/cluster/drills.rs 'src/cli/drill*' 'core/src/copy*'
 stage lifecycle      300 changed always  'e2e/suite.sh lifecycle' "$harness" e2e/tests/cluster "$product" examples/redis
 stage backups        600 never   changed 'e2e/suite.sh backups' 'e2e/tests/cluster/backups*' e2e/restic \
-  'core/src/backup*' 'src/cli/backup*' 'src/cli/restore*' src/ops 'src/cli/run*' hook/src examples/postgres-basic/policy.yaml
+  'core/src/backup*' 'core/src/copy*' 'src/cli/backup*' 'src/cli/restore*' src/ops 'src/cli/run*' hook/src examples/postgres-basic/policy.yaml
 stage volumes        150 changed usually 'e2e/suite.sh volumes' "$harness" 'e2e/tests/*/volumes.rs' docs/volumes.md src/cli/replace.rs \
   'core/src/lifecycle/upkeep/expansion*' 'core/src/lifecycle/scenarios/replace*' core/src/admission/volumes.rs e2e/cluster/addons
 stage lost-node      130 changed always  'e2e/suite.sh lost-node' e2e/tests/alone/lost_primary.rs examples/postgres \
@@ -78,7 +78,8 @@ dumps redis     15 redis-basic
 dumps etcd      25 etcd-basic
 
 # The fixtures that behave like charts. The generated policy has the scripts that it shares with others.
-charts() { stage "charts-$1" "$2" "$3" "$3" "e2e/suite.sh charts $1" "examples/$1" "engines/$1" ":!engines/$1/*.rs" e2e/tests/cluster/charts.rs; }
+charts() { stage "charts-$1" "$2" "$3" "$3" "e2e/suite.sh charts $1" "examples/$1" "engines/$1" ":!engines/$1/*.rs" e2e/tests/cluster/charts.rs \
+  'core/src/recognition*' 'src/cli/new*'; }
 charts redis-basic      180 changed
 charts redis-failover   180 changed
 charts redis-sentinel   150 changed

@@ -25,7 +25,7 @@ drill() { # example, kind of report, options...
   local report=$reports/$1.$2.json
   [ ! -s "$report" ] || return 0
   policy_of "$1" | "$guardian" drill -f "examples/$1/statefulset.yaml" -f - \
-    --incident "${INCIDENTS:-crash,update}" --timeout "${TIMEOUT:-3m}" "${@:3}" -o json > "$work/report" || [ $? = 3 ]
+    --incident "${INCIDENTS:-crash,update}" --timeout "${TIMEOUT:-3m}" "${@:3}" -o json > "$work/report" || [[ $? = [34] ]]
   mv "$work/report" "$report"
 }
 

@@ -10,16 +10,18 @@
 //! | `admission` | the webhooks: from a request to the answer |
 //! | `lifecycle`, `ledger` | what a StatefulSet needs next, and what was done before |
 //! | `backup` | which backup is restored, trusted or deleted, and the manifests of their schedule |
+//! | `copy` | the copies of a StatefulSet for drills, proofs and restores |
 //! | `cause`, `stop`, `role`, `metric`, `probe` | why pods start and stop, which role each has, and what commands in them measure |
 //! | `pinned` | selectors of Services that choose one pod, and how they are moved to a role |
 //! | `guard_status`, `pending`, `reason` | what people are told: how a StatefulSet is guarded, what waits, and why |
 //! | `lint`, `rehearse`, `simulated` | findings in policies and manifests, the simulation of a failure, and the cluster that it shares with the tests |
 //! | `recognition` | which database a StatefulSet runs, who forms its cluster, and which built-in policy fits |
-//! | `kubernetes`, `names`, `quantity`, `retention`, `sha256` | objects, names and quantities of Kubernetes, data that it deletes, and digests |
+//! | `kubernetes`, `names`, `quantity`, `retention`, `sha256`, `yaml` | objects, names and quantities of Kubernetes, data that it deletes, digests, and YAML for `kubectl` |
 
 pub mod admission;
 pub mod backup;
 pub mod cause;
+pub mod copy;
 pub mod guard_status;
 pub mod kubernetes;
 pub mod ledger;
@@ -40,3 +42,4 @@ pub mod role;
 mod sha256;
 mod simulated;
 pub mod stop;
+pub mod yaml;

@@ -121,8 +121,8 @@ impl Drill {
         tokio::try_join!(follow, async { stdout.read_to_string(&mut output).await.map_err(cannot) })?;
         let status = child.wait().await.map_err(cannot)?;
         let report: Value = serde_json::from_str(&output).unwrap_or_default();
-        match (status.code(), report["failed"].as_bool()) {
-            (Some(0), Some(false)) | (Some(3), Some(true)) => Ok(report),
+        match (status.code(), report["failed"].as_bool(), report["incomplete"].as_bool()) {
+            (Some(0), Some(false), Some(false)) | (Some(3), Some(true), _) | (Some(4), Some(false), Some(true)) => Ok(report),
             _ => Err(Failure::Unexpected(format!("the drill has ended with {status}, see its output"))),
         }
     }

@@ -8,6 +8,7 @@ use std::path::PathBuf;
 
 use futures::StreamExt as _;
 use futures::stream::select_all;
+use guardian_core::yaml;
 use jiff::{SignedDuration, Timestamp};
 use serde_json::json;
 
@@ -17,7 +18,6 @@ use crate::known;
 use crate::ops::cluster::Cluster;
 use crate::ops::failure::Failure;
 use crate::ops::now;
-use crate::ops::yaml;
 use entry::{Entry, Filter};
 use source::Source;
 

@@ -2,9 +2,8 @@
 
 use std::io::{self, Write};
 
+use guardian_core::yaml;
 use serde_json::{Value, json};
-
-use crate::ops::yaml;
 
 /// Maximum length in bytes of a text that is shown completely: what fits on a line of a terminal next to its key.
 const SHOWN: usize = 80;

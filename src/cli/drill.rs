@@ -3,40 +3,43 @@
 //! | module | what |
 //! |---|---|
 //! | `incident` | what can happen to the copy, and how `--incident` names it |
-//! | `copy`, `commands` | what the drill adds to an [isolated copy](crate::ops::isolation), and the policy's commands as files and as a client |
+//! | `original`, `copy`, `commands` | the manifests, what the drill adds to their [isolated copy](guardian_core::copy), and the policy's commands as files and as a client |
 //! | `sandbox` | the namespace. Every request that changes something goes through it |
-//! | `trial`, `cause`, `whole` | one incident from its beginning to its row, how it is caused, and when it is over |
+//! | `trial`, `cause`, `members` | one incident from its beginning to its row, how it is caused, and when it is over |
 //! | `writes`, `report` | what was acknowledged and lost, and the output |
 
 mod cause;
 mod commands;
 mod copy;
 mod incident;
+mod members;
+mod original;
 mod report;
 mod sandbox;
 mod trial;
-mod whole;
 mod writes;
 
 use std::path::Path;
 use std::time::Duration;
 
 use fastrand::Rng;
+use guardian_core::copy::ClusterInfo;
 use guardian_core::policy::{self, Resource};
 use guardian_core::quantity;
 use tokio::time::Instant;
 
 use super::connection::Connection;
 use super::table;
+use super::target::WithoutVolumes;
 use crate::cli::files::Files;
 use crate::ops::cluster::{self, Cluster};
+use crate::ops::copy::cluster_info;
 use crate::ops::failure::Failure;
-use crate::ops::isolation::original::Original;
-use crate::ops::isolation::refusals;
 use crate::ops::signals::Signals;
 use cause::Options;
 use copy::{Changes, Copy};
 use incident::{Fault, Incident};
+use original::Original;
 use report::{Report, Row};
 use sandbox::Sandbox;
 use trial::Trials;
@@ -63,7 +66,7 @@ These six take a target: crash:primary, crash:replica, crash:all, or an ordinal 
   manual         the drill waits while you cause something, such as the loss of a node
 A plus joins faults that happen together: lag:replica+evict:primary.
 
-Exit codes: 0 the policy has kept its promise; 1 the drill cannot run; 2 usage error; 3 a write was lost, or the StatefulSet has not recovered; 130 or 143 the drill was interrupted.
+Exit codes: 0 the policy has kept its promise; 1 the drill cannot run; 2 usage error; 3 a write was lost, or the StatefulSet has not recovered; 4 an incident of --incident was skipped, or all were; 130 or 143 the drill was interrupted.
 
 Examples:
   guardian drill -f examples/postgres
@@ -109,6 +112,8 @@ pub(super) struct Args {
     /// Name of the namespace to create, which must not exist (default: guardian-drill- and five letters)
     #[arg(long, value_name = "NAME")]
     new_namespace: Option<String>,
+    #[command(flatten)]
+    without: WithoutVolumes,
     /// Do not delete the namespace at the end
     #[arg(long)]
     keep: bool,
@@ -118,6 +123,8 @@ pub(super) struct Args {
 
 /// The exit code if an incident has failed.
 const BROKEN: u8 = 3;
+/// The exit code if the drill has not tested what it was asked for.
+const INCOMPLETE: u8 = 4;
 
 fn duration(text: &str) -> Result<Duration, String> {
     let time = policy::duration(text).filter(|time| !time.is_zero() && *time <= Duration::from_hours(24));
@@ -136,22 +143,22 @@ pub(super) fn run(args: &Args, connection: &Connection) -> Result<u8, Failure> {
         return Err(Failure::usage(format!("--fill needs the command drill.fill in policy {}", original.policy.name)));
     }
     // What the manifests alone show is refused before a cluster is needed.
-    refusals::check(&original, &refusals::Surroundings::default())?;
+    let namespace = args.new_namespace.clone().unwrap_or_else(sandbox::new_name);
+    args.changes(&namespace, &ClusterInfo::default()).plan(&original)?;
     connection.run(async |cluster| {
-        let surroundings = refusals::Surroundings::read(&cluster).await;
-        refusals::check(&original, &surroundings)?;
-        let namespace = args.new_namespace.clone().unwrap_or_else(sandbox::new_name);
-        let copy = Copy::of(original, &args.changes(&namespace, &surroundings))?;
+        let copy = Copy::of(original, &args.changes(&namespace, &cluster_info(&cluster).await))?;
         copy.notes.iter().for_each(|note| say!("Note: {note}"));
+        copy.warnings.iter().for_each(|warning| say!("Warning: {warning}"));
         args.in_sandbox(cluster, &namespace, &copy).await
     })
 }
 
 impl Args {
-    fn changes<'a>(&'a self, namespace: &'a str, surroundings: &'a refusals::Surroundings) -> Changes<'a> {
+    fn changes<'a>(&'a self, namespace: &'a str, cluster: &'a ClusterInfo) -> Changes<'a> {
         Changes {
             namespace,
-            surroundings,
+            cluster,
+            without_volumes: &self.without.volumes,
             service: self.service.as_deref(),
             client_node: self.client_node.as_deref(),
             sends_signals: self.candidates().iter().any(Incident::sends_signals),
@@ -174,6 +181,7 @@ impl Args {
         let sandbox = Sandbox::create(cluster, namespace, copy.starts_guarded).await?;
         let seed = self.random.map(|_| self.seed.unwrap_or_else(|| fastrand::u32(..)));
         let mut report = Report::new(namespace, copy, !self.without_guardian, seed);
+        report.needs_every_incident = !self.incidents.is_empty();
         let ended = tokio::select! {
             ended = Box::pin(self.drill(&sandbox, copy, &mut report)) => ended.map(|()| None),
             number = signals.recv() => Ok(Some(128 + number)),
@@ -187,7 +195,11 @@ impl Args {
         }
         let interrupted = ended?;
         removed?;
-        Ok(interrupted.unwrap_or(if report.has_failed() { BROKEN } else { 0 }))
+        Ok(interrupted.unwrap_or(match (report.has_failed(), report.is_incomplete()) {
+            (true, _) => BROKEN,
+            (false, true) => INCOMPLETE,
+            (false, false) => 0,
+        }))
     }
 
     async fn drill(&self, sandbox: &Sandbox, copy: &Copy, report: &mut Report) -> Result<(), Failure> {
@@ -205,6 +217,7 @@ impl Args {
         for preparation in eject.into_iter().chain(self.fill.map(Fault::Fill)) {
             report.add(trials.run(&Incident(vec![preparation])).await?);
         }
+        report.preparations = report.rows.len();
         match self.random.zip(report.seed) {
             None => {
                 for incident in self.candidates() {
@@ -213,7 +226,7 @@ impl Args {
             }
             Some((time, seed)) => {
                 let (end, mut random, mut candidates) = (Instant::now() + time, Rng::with_seed(seed.into()), self.candidates());
-                while Instant::now() < end && trials.is_whole() && !candidates.is_empty() {
+                while Instant::now() < end && trials.has_recovered() && !candidates.is_empty() {
                     let incident = candidates.remove(random.usize(..candidates.len()));
                     let row: Row = trials.run(&incident).await?;
                     // An incident that does not apply is not drawn again.

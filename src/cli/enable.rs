@@ -20,7 +20,6 @@ use crate::managers;
 use crate::ops::cluster::{Cluster, call, dry};
 use crate::ops::failure::Failure;
 use crate::ops::namespace::{CONTROLLER, ROLE, controller_binding, is_for};
-use crate::ops::pinned;
 
 /// Interval between attempts to change something that the webhook restores as long as an API server still calls it, and their maximum number.
 /// An API server notices a changed label within milliseconds; this allows 10 s for a slow one.
@@ -140,7 +139,7 @@ pub(super) fn disable(args: &DisableArgs, connection: &Connection) -> Result<(),
 
 /// The merge patch that takes the guardian's labels out of the selector of a Service.
 fn without_guardian(service: &Service) -> Value {
-    let mut patch = pinned::moved_back(service).unwrap_or_else(|| json!({}));
+    let mut patch = unpin::moved_back(service).unwrap_or_else(|| json!({}));
     json_patch::merge(&mut patch, &json!({"metadata": {"uid": service.uid()}, "spec": {"selector": {}}}));
     if let Some(selector) = patch.pointer_mut("/spec/selector").and_then(Value::as_object_mut) {
         selector.insert(names::SERVING.to_owned(), Value::Null);
@@ -193,7 +192,7 @@ impl Target {
         let all: Vec<Service> = cluster.list("Services", &self.namespace, &ListParams::default()).await?;
         let asks = |service: &&Service| {
             let selector = service.spec.as_ref().and_then(|spec| spec.selector.as_ref());
-            selector.is_some_and(|selector| selector.contains_key(names::SERVING)) || pinned::moved_back(service).is_some()
+            selector.is_some_and(|selector| selector.contains_key(names::SERVING)) || unpin::moved_back(service).is_some()
         };
         let mut kept = Vec::new();
         for service in all.iter().filter(asks) {

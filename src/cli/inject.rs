@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use guardian_core::admission::{ClusterFacts, Decision, Limits, Reason, Settings, Verdict};
 use guardian_core::policy::Policy;
+use guardian_core::yaml;
 use guardian_core::{guard_status, kubernetes, names};
 use serde_json::{Map, Value, json};
 
@@ -14,7 +15,6 @@ use super::diff;
 use crate::cli::files::Files;
 use crate::ops::failure::Failure;
 use crate::ops::manifests::{self, Document, Found, is_set};
-use crate::ops::yaml;
 
 /// Print manifests as the webhook would rewrite them, without a cluster
 ///

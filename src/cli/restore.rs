@@ -7,14 +7,14 @@ use super::confirm::confirm;
 use super::connection::Connection;
 use super::job::AsJob;
 use super::table::print_manifests;
-use super::target::{self, Target, new_name};
+use super::target::{self, Target, WithoutVolumes, new_name};
 use crate::ops::backup::remote;
 use crate::ops::backup::restore::{Request, Scope};
+use crate::ops::copy;
 use crate::ops::failure::Failure;
 use crate::ops::messages::printable;
 use crate::ops::runner::Runner;
 use crate::ops::set::Set;
-use crate::ops::snapshot_copy::FromSnapshot;
 
 /// Load a backup into a database, or write the manifests of a copy with the data of a snapshot
 ///
@@ -24,7 +24,8 @@ use crate::ops::snapshot_copy::FromSnapshot;
 ///
 /// With --from: prints a StatefulSet like the original, the PersistentVolumeClaims that are filled from the snapshot, and a copy of each Service. No Service of the
 /// original sends traffic to the copy, and a NetworkPolicy lets its pods reach nothing but each other and DNS, so that they cannot join the original. Where
-/// the original names its pods and Services in commands, arguments, variables, ConfigMaps and its policy, the copy names its own. Secrets are shared.
+/// the original names its pods and Services in commands, arguments, variables, ConfigMaps and its policy, the copy names its own. Secrets are shared;
+/// a volume that would be shared is refused.
 /// You need permission to read the StatefulSet, its Services, ConfigMaps and VolumeSnapshots.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
@@ -38,7 +39,7 @@ pub(super) struct Args {
     #[command(flatten)]
     target: Target,
     /// The backup to load: `latest`, or an ID that `guardian backup list` shows
-    #[arg(long, value_name = "ID", conflicts_with_all = ["from", "to"])]
+    #[arg(long, value_name = "ID", conflicts_with_all = ["from", "to", "volumes"])]
     backup: Option<String>,
     /// The StatefulSet of which the backup was made (default: this one)
     #[arg(long, value_name = "NAMESPACE/SET", conflicts_with = "from")]
@@ -59,6 +60,8 @@ pub(super) struct Args {
     #[arg(long, value_name = "NAME", value_parser = new_name, requires = "from")]
     to: Option<String>,
     #[command(flatten)]
+    without: WithoutVolumes,
+    #[command(flatten)]
     job: AsJob,
     /// Print the manifests of the Job instead of running it
     #[arg(long, requires = "secret")]
@@ -68,9 +71,10 @@ pub(super) struct Args {
 pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
     match (&args.backup, args.from.clone().zip(args.to.clone())) {
         (Some(id), _) => args.target.open(connection, async |set| args.restore(set, id).await),
-        (None, Some((from, to))) => {
-            print_copy(&FromSnapshot { set: args.target.set.clone(), from, to }, &args.target, connection)
-        }
+        (None, Some((_, to))) if to == args.target.set => Err(Failure::usage(format!("a copy needs another name than {to}"))),
+        (None, Some((from, to))) => args.target.open(connection, async |set| {
+            Ok(print_manifests(&copy::of_snapshot(&set, &from, &to, &args.without.volumes).await?)?)
+        }),
         (None, None) => Err(Failure::usage("name a backup with --backup, or a snapshot with --from and --to")),
     }
 }
@@ -120,17 +124,4 @@ impl Args {
         let replace = ["--replace", "--yes"].into_iter().filter(|_| self.replace).map(str::to_owned);
         ["restore".to_owned()].into_iter().chain(target::arguments(set)).chain(flags).chain(replace).collect()
     }
-}
-
-fn print_copy(copy: &FromSnapshot, target: &Target, connection: &Connection) -> Result<(), Failure> {
-    if copy.to == copy.set {
-        return Err(Failure::usage(format!("a copy needs another name than {}", copy.to)));
-    }
-    connection.run(async |cluster| {
-        let namespace = cluster.namespace_or_default(target.namespace.as_deref());
-        let (objects, warnings) = copy.checked_manifests(&cluster, &namespace).await?;
-        print_manifests(&objects)?;
-        warnings.iter().for_each(|warning| say!("Warning: {warning}"));
-        Ok(())
-    })
 }

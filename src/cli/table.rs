@@ -3,12 +3,12 @@
 use std::io::{self, StdoutLock, Write};
 
 use anstream::AutoStream;
+use guardian_core::yaml;
 use serde_json::Value;
 
 use crate::ops::failure::Failure;
 use crate::ops::manifests;
 use crate::ops::messages::printable;
-use crate::ops::yaml;
 
 /// Output format, the same for all commands.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]

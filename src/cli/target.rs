@@ -32,6 +32,14 @@ impl Target {
     }
 }
 
+// The flag of every command that makes a copy.
+#[derive(Debug, clap::Args)]
+pub(super) struct WithoutVolumes {
+    /// Give the copy an empty directory in place of this volume, which it would share with the original; repeatable
+    #[arg(long = "without-volume", value_name = "NAME")]
+    pub(super) volumes: Vec<String>,
+}
+
 /// The arguments with which another `guardian` process means this StatefulSet.
 pub(super) fn arguments(set: &Set) -> Vec<String> {
     vec![set.name().to_owned(), format!("--namespace={}", set.namespace), format!("--installation={}", set.installation)]

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use guardian_core::kubernetes::{self, sends_to, texts};
 use guardian_core::names;
-use guardian_core::pinned::Pin;
+use guardian_core::pinned::{self, Pin, Selector};
 use k8s_openapi::api::core::v1::{Pod, Service};
 use kube::ResourceExt as _;
 use kube::api::ListParams;
@@ -12,7 +12,6 @@ use serde_json::Value;
 
 use crate::ops::cluster::{Cluster, dry};
 use crate::ops::failure::Failure;
-use crate::ops::pinned::{moved_back, selector};
 use crate::ops::runner::Runner;
 use crate::ops::set::Set;
 
@@ -21,6 +20,15 @@ const LOOKS: u32 = 60;
 const MOMENT: Duration = Duration::from_millis(500);
 /// The hook chooses the successor, and passes over the first pod while that lags.
 const SWITCHOVERS: u32 = 2;
+
+/// The merge patch that restores a Service. `None` if the guardian has not moved it.
+pub(super) fn moved_back(service: &Service) -> Option<Value> {
+    Some(pinned::to_pod(&selector(service), service.annotations().get(names::PINNED)?))
+}
+
+fn selector(service: &Service) -> Selector {
+    service.spec.as_ref().and_then(|spec| spec.selector.clone()).unwrap_or_default()
+}
 
 /// Runs `switchover` where a restored Service would lead to a replica. If the first pod does not become the primary, that is an
 /// error, or a warning with `yes`.

@@ -9,14 +9,13 @@
 //! | `create`, `dump` | one backup, and one attempt at its dump |
 //! | `restore`, `load`, `input` | one restore, the load that it shares with a proof, and how that gets its standard input |
 //! | `prove`, `maintain` | one proof, and the check and retention that follow it |
-//! | `live`, `site`, `isolation_test` | the objects of a proof's copy, their creation and deletion, and the test of their isolation |
+//! | `site`, `isolation_test` | the creation and deletion of a proof's copy, and the test of its isolation |
 //! | `task`, `restic` | the output of the policy's tasks, and the calls of restic |
 
 pub(crate) mod create;
 mod dump;
 mod input;
 pub(crate) mod isolation_test;
-mod live;
 mod load;
 mod maintain;
 pub(crate) mod prove;

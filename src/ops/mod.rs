@@ -7,9 +7,9 @@
 //! | `settled`, `wait` | whether Kubernetes and the guardian have finished with a StatefulSet, and how to wait for something |
 //! | `runner`, `exec` | a command in a pod, with the runner and without it |
 //! | `backup` | backups, proofs and restores |
-//! | `isolation`, `snapshot_copy` | copies of a StatefulSet |
-//! | `namespace`, `pinned` | the controller's permissions in a namespace, and Services that the guardian has moved to a role |
-//! | `manifests`, `yaml` | objects in files, read and written |
+//! | `copy` | the facts from which the core plans a copy of a StatefulSet |
+//! | `namespace` | the controller's permissions in a namespace |
+//! | `manifests` | objects in files |
 //! | `failure`, `messages`, `signals` | why an operation has failed, what it says meanwhile, and Ctrl-C |
 
 #[macro_use]
@@ -17,20 +17,17 @@ pub(crate) mod messages;
 
 pub(crate) mod backup;
 pub(crate) mod cluster;
+pub(crate) mod copy;
 pub(crate) mod exec;
 pub(crate) mod failure;
-pub(crate) mod isolation;
 pub(crate) mod ledger;
 pub(crate) mod manifests;
 pub(crate) mod namespace;
-pub(crate) mod pinned;
 pub(crate) mod runner;
 pub(crate) mod set;
 pub(crate) mod settled;
 pub(crate) mod signals;
-pub(crate) mod snapshot_copy;
 pub(crate) mod wait;
-pub(crate) mod yaml;
 
 use crate::controller::Clock;
 

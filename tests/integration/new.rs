@@ -320,3 +320,17 @@ fn for_a_set_that_others_have_written_the_short_form_has_its_values_and_lint_say
     }
     assert_eq!(examples().into_iter().filter(|engine| !engines.contains(engine)).collect::<Vec<_>>(), [""; 0]);
 }
+
+#[test]
+fn a_namespace_that_looks_like_another_type_stays_a_text() {
+    for namespace in ["no", "on", "123"] {
+        let set = fs::read_to_string("examples/redis-basic/statefulset.yaml").expect("an example");
+        let set =
+            set.replace("kind: StatefulSet\nmetadata:\n", &format!("kind: StatefulSet\nmetadata:\n  namespace: '{namespace}'\n"));
+        let written = guardian(&["new", "-f", "-"], &set).stdout;
+        assert!(
+            ["'", "\""].iter().any(|quote| written.contains(&format!("  namespace: {quote}{namespace}{quote}\n"))),
+            "{written}"
+        );
+    }
+}

@@ -7,7 +7,7 @@ use guardian_core::backup::retention::Keep;
 use guardian_core::backup::steps::{self, BACKUP, PROOF};
 use guardian_core::policy;
 
-use crate::cli::target::new_name;
+use crate::cli::target::{WithoutVolumes, new_name};
 use crate::ops::backup::prove::Proof;
 use crate::ops::backup::step::Settings;
 use crate::ops::cluster::Cluster;
@@ -102,6 +102,8 @@ pub(in crate::cli) struct ProofFlags {
     /// The StorageClass of the copy's volumes (default: that of the original)
     #[arg(long, value_name = "CLASS")]
     proof_storage_class: Option<String>,
+    #[command(flatten)]
+    without: WithoutVolumes,
     /// Beginning of the names of the CronJobs and of the copy's namespace (default: NAMESPACE-SET)
     #[arg(long, value_parser = new_name)]
     pub(super) name: Option<String>,
@@ -120,6 +122,7 @@ impl ProofFlags {
             stem: self.name.clone(),
             image: self.image.clone(),
             storage_class: self.proof_storage_class.clone(),
+            without_volumes: self.without.volumes.clone(),
         }
     }
 
@@ -136,6 +139,6 @@ impl ProofFlags {
             flag("name", self.name.as_ref()),
             Some(if self.skip_isolation_test { "--skip-isolation-test".to_owned() } else { format!("--image={image}") }),
         ];
-        flags.into_iter().flatten().collect()
+        flags.into_iter().flatten().chain(self.without.volumes.iter().map(|name| format!("--without-volume={name}"))).collect()
     }
 }

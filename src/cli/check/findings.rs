@@ -3,12 +3,10 @@
 use std::collections::BTreeMap;
 
 use guardian_core::names;
+use guardian_core::names::POD_NAME;
 use guardian_core::policy::Policy;
 
 use super::result::{Check, State};
-
-/// The label by which a Service selects one pod of a StatefulSet.
-const POD_NAME: &str = "statefulset.kubernetes.io/pod-name";
 
 /// A Service of the StatefulSet, and the running pods that it selects.
 pub(super) struct Endpoints {

@@ -2,33 +2,50 @@
 
 use std::collections::BTreeSet;
 
+use guardian_core::copy::{self, ClusterInfo, Destination, Object, Plan, Purpose, Request, pod_spec};
 use guardian_core::kubernetes::{self, StatefulSet, name_of, sends_to, text, texts};
-use guardian_core::names;
+use guardian_core::names::{self, POD_NAME};
 use guardian_core::policy::{Drill, Loss, Policy};
 use serde_json::{Value, json};
 
 use super::commands::{self, Variables};
+use super::original::Original;
+use crate::ops::copy::planned;
 use crate::ops::failure::Failure;
-use crate::ops::isolation;
-use crate::ops::isolation::objects::Copier;
-use crate::ops::isolation::original::{Object, Original, pod_spec};
-use crate::ops::isolation::refusals::{COPIED, Surroundings};
 use crate::ops::manifests::is_set;
 
-/// The label by which a Service selects one pod of a StatefulSet.
-const POD_NAME: &str = "statefulset.kubernetes.io/pod-name";
 /// Words in the names of Services that are not for writers.
 const NOT_FOR_WRITERS: [&str; 7] = ["read", "readonly", "ro", "replica", "replicas", "metrics", "exporter"];
 
 /// How the copy differs from the manifests.
 pub(super) struct Changes<'a> {
     pub(super) namespace: &'a str,
-    pub(super) surroundings: &'a Surroundings,
+    pub(super) cluster: &'a ClusterInfo,
+    pub(super) without_volumes: &'a [String],
     pub(super) service: Option<&'a str>,
     pub(super) client_node: Option<&'a str>,
     /// Whether an incident sends signals to the server.
     pub(super) sends_signals: bool,
     pub(super) without_guardian: bool,
+}
+
+impl Changes<'_> {
+    fn request(&self) -> Request<'_> {
+        Request {
+            purpose: Purpose::Drill,
+            destination: Destination::Namespace(self.namespace),
+            network_policy: commands::NAME,
+            installation: "",
+            without_volumes: self.without_volumes,
+            storage_class: None,
+            isolation_test: None,
+        }
+    }
+
+    /// The isolated copy, without what the drill adds to it.
+    pub(super) fn plan(&self, original: &Original) -> Result<Plan, Failure> {
+        planned(&original.source, &self.request(), self.cluster)
+    }
 }
 
 /// The copy of a StatefulSet, with everything that it needs.
@@ -39,6 +56,8 @@ pub(super) struct Copy {
     pub(super) client: Option<Value>,
     /// Sentences about what differs from the manifests.
     pub(super) notes: Vec<String>,
+    /// Sentences about what the copy may still reach.
+    pub(super) warnings: Vec<String>,
     /// Whether the guardian is needed at the start. Even without it, the policy has to create a database that nothing else creates.
     pub(super) starts_guarded: bool,
     pub(super) variables: Variables,
@@ -49,37 +68,34 @@ pub(super) struct Copy {
 
 impl Copy {
     pub(super) fn of(original: Original, changes: &Changes<'_>) -> Result<Self, Failure> {
+        let Plan { network_policy, objects: planned, notes, warnings } = changes.plan(&original)?;
         let hooks = &original.policy.hooks;
         let starts_guarded = !changes.without_guardian || hooks.init.is_some() || hooks.bootstrap.is_some();
         let variables = Variables {
             namespace: changes.namespace.to_owned(),
-            set: kubernetes::name(&original.set).to_owned(),
-            governing: text(&original.set, "/spec/serviceName").to_owned(),
+            set: kubernetes::name(original.source.stateful_set()).to_owned(),
+            governing: text(original.source.stateful_set(), "/spec/serviceName").to_owned(),
             host: service_for_writers(&original, changes.service)?,
             own: original.commands.iter().flat_map(|commands| commands.env.clone()).collect(),
             of_role: original.policy.role.iter().flat_map(|role| role.env.clone()).collect(),
             has_shell: original.policy.inject.shell.is_some(),
         };
-        let moving = changes.surroundings.moving(&original, changes.namespace);
-        let mut editor =
-            Editor { original: &original, changes, starts_guarded, notes: original.left_out.iter().cloned().collect() };
-        let mut objects = vec![commands::files(&original.policy, original.commands.as_ref())];
-        for object in original.objects.iter().filter(|object| starts_guarded || !object.is_policy) {
+        let mut files = commands::files(&original.policy, original.commands.as_ref());
+        changes.request().move_hosts(&original.source, changes.cluster, &mut files);
+        let mut editor = Editor { original: &original, changes, starts_guarded, notes: notes.into_iter().collect() };
+        let mut objects = vec![network_policy, files];
+        for object in
+            planned.into_iter().filter(|object| starts_guarded || !texts(object, "/metadata/labels").contains_key(names::POLICY))
+        {
             objects.push(editor.edited(object)?);
         }
-        objects.iter_mut().for_each(|object| drop(moving.apply(object)));
-        objects.sort_by_key(|object| COPIED.iter().position(|(_, kind)| *kind == text(object, "/kind")));
-        // Only a pod with a RoleBinding has a reason to call the API server.
-        let api_servers =
-            if original.of_kind("RoleBinding").next().is_some() { changes.surroundings.api_servers.as_slice() } else { &[] };
-        objects.insert(0, isolation::network_policy(&json!({"name": commands::NAME}), &json!({}), api_servers));
         let set = objects.iter().find(|object| is_set(object) && kubernetes::name(object) == variables.set);
         let client = set
             .zip(original.commands.as_ref())
             .map(|(set, commands)| commands::client(set, &original.container, commands, &variables, changes.client_node));
         let notes = editor.notes.into_iter().collect();
         let Original { container, policy, commands, .. } = original;
-        Ok(Self { objects, client, notes, starts_guarded, variables, container, policy, commands })
+        Ok(Self { objects, client, notes, warnings, starts_guarded, variables, container, policy, commands })
     }
 
     /// The name of the StatefulSet.
@@ -102,18 +118,18 @@ impl Copy {
 /// The Service through which an application writes. Of those that select the pods, it is the one that is most likely meant for that.
 fn service_for_writers(original: &Original, chosen: Option<&str>) -> Result<String, Failure> {
     if let Some(name) = chosen {
-        let is_there = original.of_kind("Service").any(|service| service.name() == name);
+        let is_there = original.source.of_kind("Service").any(|service| service.name() == name);
         return if is_there {
             Ok(name.to_owned())
         } else {
             Err(Failure::usage(format!("there is no Service {name} among the manifests")))
         };
     }
-    let pods = texts(&original.set, "/spec/template/metadata/labels");
+    let pods = texts(original.source.stateful_set(), "/spec/template/metadata/labels");
     let in_policy: Vec<&String> = original.policy.origin.iter().flat_map(|origin| origin.with.values()).collect();
     let rank = |service: &&Object| {
         let selector = texts(&service.value, "/spec/selector");
-        let role = selector.get(names::ROLE).map(|role| ["primary", "master", "leader"].contains(&role.as_str()));
+        let role = selector.get(names::ROLE).map(|role| original.policy.is_primary(role));
         (
             role != Some(true),
             !in_policy.iter().any(|name| *name == service.name()),
@@ -122,7 +138,7 @@ fn service_for_writers(original: &Original, chosen: Option<&str>) -> Result<Stri
             !selector.contains_key(POD_NAME),
         )
     };
-    let services = original.of_kind("Service").filter(|service| sends_to(&texts(&service.value, "/spec/selector"), &pods));
+    let services = original.source.of_kind("Service").filter(|service| sends_to(&texts(&service.value, "/spec/selector"), &pods));
     match services.min_by_key(rank) {
         Some(service) => Ok(service.name().to_owned()),
         None if original.commands.is_none() => Ok(String::new()),
@@ -138,22 +154,23 @@ struct Editor<'a> {
 }
 
 impl Editor<'_> {
-    fn edited(&mut self, object: &Object) -> Result<Value, Failure> {
-        let mut value = Copier { surroundings: self.changes.surroundings, notes: &mut self.notes }.copy(object)?;
-        let is_drilled = is_set(&value) && object.name() == kubernetes::name(&self.original.set);
+    fn edited(&mut self, mut value: Value) -> Result<Value, Failure> {
+        let name = kubernetes::name(&value).to_owned();
+        let is_drilled = is_set(&value) && name == self.original.source.set;
         if let Some(pod) = pod_spec(&value).and_then(|path| value.pointer_mut(path)).filter(|_| is_drilled) {
             self.prepare_for_incidents(pod);
         }
         // With `OnDelete`, a guarded update waits for a person's approval, and an unguarded one never happens.
         if is_set(&value) && text(&value, "/spec/updateStrategy/type") == "OnDelete" {
-            self.notes.insert(format!("StatefulSet {} gets RollingUpdate, so that its update needs no approval", object.name()));
+            self.notes.insert(format!("StatefulSet {name} gets RollingUpdate, so that its update needs no approval"));
             json_patch::merge(&mut value, &json!({"spec": {"updateStrategy": {"type": "RollingUpdate"}}}));
         }
-        if object.kind() == "Service" {
+        if text(&value, "/kind") == "Service" {
             self.edit_service(&mut value);
         }
-        if object.is_policy && object.name() == self.original.policy.name {
-            self.edit_policy(&mut value)?;
+        // A Service that was moved to the role label would lead nowhere once the guardian has been removed.
+        if self.changes.without_guardian && name == self.original.policy.name && self.original.policy.moves_pinned_services() {
+            copy::edit_policy(&mut value, |policy| json_patch::merge(policy, &json!({"role": {"pinned": "report"}})))?;
         }
         Ok(value)
     }
@@ -184,22 +201,12 @@ impl Editor<'_> {
         }
     }
 
-    /// A Service that was moved to the role label would lead nowhere once the guardian has been removed.
-    fn edit_policy(&self, map: &mut Value) -> Result<(), Failure> {
-        let policy = &self.original.policy;
-        if self.changes.without_guardian
-            && policy.role.as_ref().is_some_and(|role| role.moves_pinned)
-            && let Some(Value::String(text)) = map.pointer_mut(&format!("/data/{}", names::POLICY_KEY))
-        {
-            let only_report = |keys: &mut Value| json_patch::merge(keys, &json!({"role": {"pinned": "report"}}));
-            *text = isolation::policy_for_copy(&policy.name, text, only_report)?;
-        }
-        Ok(())
-    }
-
     fn edit_service(&mut self, service: &mut Value) {
         if self.changes.without_guardian && texts(service, "/spec/selector").contains_key(names::ROLE) {
-            let first = names::pod(kubernetes::name(&self.original.set), StatefulSet::of(&self.original.set).ordinals.start);
+            let first = names::pod(
+                kubernetes::name(self.original.source.stateful_set()),
+                StatefulSet::of(self.original.source.stateful_set()).ordinals.start,
+            );
             self.notes.insert(format!(
                 "Service {} selects {first}, because only the guardian labels pods with roles",
                 kubernetes::name(service)
@@ -217,16 +224,23 @@ fn push(object: &mut Value, key: &str, item: Value) {
 }
 
 #[cfg(test)]
-mod tests {
+pub(super) mod tests {
     use guardian_core::policy::{self, Engine};
 
+    use super::super::original::{example, parsed};
     use super::*;
-    use crate::ops::isolation::original::{example, parsed};
 
-    fn copied(original: Original, without_guardian: bool) -> Copy {
-        let surroundings = &Surroundings::default();
-        let changes =
-            Changes { namespace: "drill", surroundings, service: None, client_node: None, sends_signals: true, without_guardian };
+    pub(in crate::cli::drill) fn copied(original: Original, without_guardian: bool) -> Copy {
+        let cluster = &ClusterInfo::default();
+        let changes = Changes {
+            namespace: "drill",
+            cluster,
+            without_volumes: &[],
+            service: None,
+            client_node: None,
+            sends_signals: true,
+            without_guardian,
+        };
         Copy::of(original, &changes).unwrap()
     }
 
@@ -316,6 +330,11 @@ mod tests {
             assert_eq!(count(find(&copy, "StatefulSet", copy.set()).unwrap()), usize::from(!copy.starts_guarded), "{engine}");
             assert_eq!(count(&copy.client.unwrap()), 1, "{engine}");
         }
+    }
+
+    #[test]
+    fn each_built_in_policy_has_commands_for_a_drill() {
+        assert!(Engine::all().iter().all(|engine| built_in(engine.name).commands.is_some()));
     }
 
     #[test]

@@ -24,6 +24,10 @@ pub(super) struct Report {
     checks_data: bool,
     pub(super) seed: Option<u32>,
     pub(super) rows: Vec<Row>,
+    /// How many of the rows precede the incidents, such as the start.
+    pub(super) preparations: usize,
+    /// Whether the user has named the incidents.
+    pub(super) needs_every_incident: bool,
 }
 
 /// The result of one incident.
@@ -213,6 +217,8 @@ impl Report {
             checks_data: copy.commands.is_some(),
             seed,
             rows: Vec::new(),
+            preparations: 0,
+            needs_every_incident: false,
         }
     }
 
@@ -232,6 +238,13 @@ impl Report {
 
     pub(super) fn has_failed(&self) -> bool {
         self.rows.iter().any(|row| matches!(row.outcome, Outcome::Failed(_)))
+    }
+
+    /// Whether an incident that the user has named was skipped, or none has run at all.
+    pub(super) fn is_incomplete(&self) -> bool {
+        let (preparations, incidents) = self.rows.split_at_checked(self.preparations).unwrap_or_default();
+        let lacks_one = |rows: &[Row]| rows.iter().any(Row::is_skipped);
+        lacks_one(preparations) || incidents.iter().all(Row::is_skipped) || self.needs_every_incident && lacks_one(incidents)
     }
 
     pub(super) fn text(&self, out: &mut impl Write) -> io::Result<()> {
@@ -258,6 +271,7 @@ impl Report {
             "dataChecked": self.checks_data,
             "seed": self.seed,
             "failed": self.has_failed(),
+            "incomplete": self.is_incomplete(),
             "incidents": self.rows.iter().map(Row::document).collect::<Vec<_>>(),
         })
     }
@@ -275,6 +289,29 @@ mod tests {
         let mut row = Row::new("crash".to_owned());
         row.judge(Losses::of([("db-0".to_owned(), [lost].into())].into(), &writes.mark(), may_lose));
         row.outcome
+    }
+
+    #[test]
+    fn a_drill_is_incomplete_if_it_skips_a_named_incident_or_all() {
+        let row = |has_run| Row {
+            outcome: if has_run { Outcome::Passed } else { Outcome::Skipped(String::new()) },
+            ..Row::new(String::new())
+        };
+        let copy = crate::cli::drill::copy::tests::copied(crate::cli::drill::original::example("", ""), false);
+        for (rows, are_named, expected) in [
+            ([true, true, true], true, false),
+            ([true, true, false], true, true),
+            ([true, true, false], false, false),
+            ([true, false, false], false, true),
+        ] {
+            let report = Report {
+                rows: rows.map(row).into(),
+                preparations: 1,
+                needs_every_incident: are_named,
+                ..Report::new("drill", &copy, true, None)
+            };
+            assert_eq!(report.is_incomplete(), expected, "{rows:?} {are_named}");
+        }
     }
 
     #[test]

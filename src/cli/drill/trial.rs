@@ -17,15 +17,16 @@ use super::cause::{Awaited, Cause, Options, Stop, find_primary, send_signal};
 use super::commands;
 use super::copy::Copy;
 use super::incident::{Fault, Incident};
+use super::members::Members;
 use super::report::{Losses, Outcome, Row};
 use super::sandbox::Sandbox;
-use super::whole::Members;
 use super::writes::{Client, Mark, Writes};
 use crate::known::Set;
 use crate::ops::cluster::call;
 use crate::ops::failure::Failure;
 use crate::ops::messages::printable;
 use crate::ops::settled::{View, container_id, container_status, has_condition};
+use crate::ops::wait::{self, Found};
 
 /// The first start gets at least this time, because it may have to pull images and to provision volumes.
 const FIRST_START: Duration = Duration::from_mins(5);
@@ -54,7 +55,7 @@ pub(super) struct Trials<'a> {
     reported: BTreeSet<u64>,
     /// The history at the end of the last incident.
     history: Vec<Record>,
-    is_whole: bool,
+    has_recovered: bool,
 }
 
 /// What is known about an incident in progress.
@@ -81,12 +82,12 @@ impl<'a> Trials<'a> {
             verified: Mark::default(),
             reported: BTreeSet::new(),
             history: Vec::new(),
-            is_whole: false,
+            has_recovered: false,
         }
     }
 
-    pub(super) const fn is_whole(&self) -> bool {
-        self.is_whole
+    pub(super) const fn has_recovered(&self) -> bool {
+        self.has_recovered
     }
 
     /// Waits for the first start of the copy.
@@ -98,11 +99,11 @@ impl<'a> Trials<'a> {
 
     pub(super) async fn run(&mut self, incident: &Incident) -> Result<Row, Failure> {
         let skipped = |why: String| Row { outcome: Outcome::Skipped(why), ..Row::new(incident.to_string()) };
-        if !self.is_whole {
+        if !self.has_recovered {
             return Ok(skipped("the StatefulSet is not whole".to_owned()));
         }
         let (sandbox, copy) = (self.sandbox, self.copy);
-        let view = sandbox.view(copy).await?;
+        let view = self.observe().await?;
         let primary = find_primary(sandbox, copy, &view).await;
         let replicas: Vec<u32> = view.pods.keys().copied().filter(|ordinal| *ordinal != primary).collect();
         let replica = self.random.as_mut().map_or(replicas.last(), |random| random.choice(&replicas)).copied();
@@ -110,13 +111,22 @@ impl<'a> Trials<'a> {
         if let Some(why) = cause.obstacle(incident).await {
             return Ok(skipped(why));
         }
-        self.read_writes().await?;
+        self.observe().await?;
         let mut trial = self.begin(&incident.to_string());
         let targets = incident.0.iter().filter_map(|fault| fault.target()).flat_map(|target| cause.ordinals(target));
         trial.row.pods = targets.collect::<BTreeSet<_>>().into_iter().map(|ordinal| cause.pod(ordinal)).collect();
         say!("{incident}{}", if trial.row.pods.is_empty() { String::new() } else { format!(" ({})", trial.row.pods.join(", ")) });
-        let ended = self.suffer(&mut trial, &cause, incident).await;
+        let ended = self.inject_faults(&mut trial, &cause, incident).await;
         self.end(trial, ended, incident.is_planned()).await
+    }
+
+    /// Reads the copy and the log of the clients. An error of the API server that passes must not end a drill of many hours.
+    async fn observe(&mut self) -> Result<View, Failure> {
+        wait::until("the API server", self.options.timeout, async || {
+            let view = self.sandbox.view(self.copy).await?;
+            self.read_writes().await.map(|()| Found::Done(view))
+        })
+        .await
     }
 
     fn begin(&self, name: &str) -> Trial {
@@ -124,7 +134,7 @@ impl<'a> Trials<'a> {
         Trial { row: Row::new(name.to_owned()), began: Instant::now(), before, replicated, lost: BTreeMap::new(), added: 0..0 }
     }
 
-    async fn suffer(&mut self, trial: &mut Trial, cause: &Cause<'_>, incident: &Incident) -> Result<(), Stop> {
+    async fn inject_faults(&mut self, trial: &mut Trial, cause: &Cause<'_>, incident: &Incident) -> Result<(), Stop> {
         let (mut awaited, mut skipped) = (Vec::new(), None);
         for fault in &incident.0 {
             match cause.fault(*fault).await {
@@ -313,12 +323,11 @@ impl<'a> Trials<'a> {
             Err(Stop::Failed(why)) => Outcome::Failed(why),
             Err(Stop::Error(error)) => return Err(error),
         };
-        let view = self.sandbox.view(self.copy).await?;
-        self.is_whole = !matches!(trial.row.outcome, Outcome::Failed(_));
+        let view = self.observe().await?;
+        self.has_recovered = !matches!(trial.row.outcome, Outcome::Failed(_));
         let mut now = None;
-        if !self.is_whole {
+        if !self.has_recovered {
             trial.row.whole_after = None;
-            self.read_writes().await?;
             now = crate::ops::now().checked_add(self.sandbox.cluster.ahead().await).ok();
             if let Some(members) = self.members() {
                 let (goal, numbers) = (self.writes.mark(), members.numbers(&view).await);

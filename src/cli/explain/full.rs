@@ -4,6 +4,7 @@ use std::io::Write as _;
 
 use guardian_core::kubernetes::{self, texts};
 use guardian_core::policy::{self, Policy};
+use guardian_core::yaml;
 use kube::ResourceExt as _;
 use serde_json::{Value, json};
 
@@ -12,7 +13,6 @@ use crate::cli::connection::Connection;
 use crate::ops::cluster::Cluster;
 use crate::ops::failure::Failure;
 use crate::ops::manifests::{self, Found, stored};
-use crate::ops::yaml;
 
 pub(super) fn print(args: &Args, connection: &Connection) -> Result<(), Failure> {
     let maps = match &args.set {

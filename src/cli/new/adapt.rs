@@ -6,7 +6,8 @@ use std::fmt::Write as _;
 use guardian_core::kubernetes::{self, image_name, list, text};
 use guardian_core::policy::Engine;
 use guardian_core::recognition::{Database, is_basic};
-use serde_json::{Map, Value};
+use guardian_core::yaml;
+use serde_json::{Map, Value, json};
 
 use super::services::{self, Service};
 use super::{Choice, Objects, failover};
@@ -106,7 +107,9 @@ pub(super) fn head(decisions: &[String]) -> String {
 
 /// The lines with the name and the namespace of the policy for a StatefulSet.
 pub(super) fn metadata(set: &Value) -> String {
-    let namespace = set.pointer("/metadata/namespace").and_then(Value::as_str).map(|name| format!("  namespace: {name}\n"));
+    // kubectl would read a name such as `no` or `123` as a boolean or a number.
+    let line = |name| format!("  {}", yaml::text(&json!({"namespace": name})).unwrap_or_default());
+    let namespace = set.pointer("/metadata/namespace").and_then(Value::as_str).map(line);
     format!("  name: {}-policy\n{}", kubernetes::name(set), namespace.unwrap_or_default())
 }
 

@@ -5,22 +5,16 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use guardian_core::backup::jobs::{self, Limits};
-use guardian_core::kubernetes::list;
-use guardian_core::names;
-use guardian_core::policy::{InitOrder, Policy};
+use guardian_core::copy::TEST_CONTAINER;
 use k8s_openapi::api::core::v1::Pod;
 use serde_json::{Value, json};
 use tokio::net::TcpStream;
 use tokio::time::{sleep, timeout};
 
 use crate::ops::failure::Failure;
-use crate::ops::isolation;
-use crate::ops::isolation::objects::is_policy;
-use crate::ops::manifests::is_set;
 use crate::ops::set::Set;
 use crate::ops::settled::has_condition;
 
-const CONTAINER: &str = "isolation-test";
 const CONNECT: Duration = Duration::from_secs(3);
 /// A network plugin may need some seconds to apply a NetworkPolicy to a new pod.
 const TRIES: u32 = 10;
@@ -37,25 +31,9 @@ pub(super) async fn container(original: &Set, image: &str) -> Result<Value, Fail
         return Err(format!("no ready pod of {name} declares a port, so the copy's isolation cannot be tested. {ADVICE}").into());
     }
     let arguments = [vec!["backup".to_owned(), "unreachable".to_owned()], addresses].concat();
-    let mut container = jobs::container(CONTAINER, image, &arguments, Limits::SMALL);
+    let mut container = jobs::container(TEST_CONTAINER, image, &arguments, Limits::SMALL);
     json_patch::merge(&mut container, &json!({"terminationMessagePolicy": "FallbackToLogsOnError"}));
     Ok(container)
-}
-
-/// Makes the test the first init container of the copy, also ahead of the policy's `init` hook.
-pub(super) fn add(container: &Value, policy: &Policy, objects: &mut [Value]) -> Result<(), Failure> {
-    for set in objects.iter_mut().filter(|object| is_set(object)) {
-        let inits: Vec<&Value> = [container].into_iter().chain(list(set, "/spec/template/spec/initContainers")).collect();
-        let patch = json!({"spec": {"template": {"spec": {"initContainers": inits}}}});
-        json_patch::merge(set, &patch);
-    }
-    let order = json!({"inject": {"initOrder": format!("after:{CONTAINER}")}});
-    for map in objects.iter_mut().filter(|object| is_policy(object) && policy.inject.init_order == InitOrder::First) {
-        if let Some(Value::String(text)) = map.pointer_mut(&format!("/data/{}", names::POLICY_KEY)) {
-            *text = isolation::policy_for_copy(&policy.name, text, |policy| json_patch::merge(policy, &order))?;
-        }
-    }
-    Ok(())
 }
 
 fn addresses(pod: &Pod) -> impl Iterator<Item = String> {
@@ -79,7 +57,7 @@ pub(crate) async fn check(addresses: &[SocketAddr]) -> Result<(), Failure> {
 /// Fails if the test has failed in this pod.
 pub(super) fn require_passed(pod: &Pod) -> Result<(), Failure> {
     let inits = pod.status.iter().flat_map(|status| status.init_container_statuses.iter().flatten());
-    let states = inits.filter(|init| init.name == CONTAINER).flat_map(|init| [&init.state, &init.last_state]).flatten();
+    let states = inits.filter(|init| init.name == TEST_CONTAINER).flat_map(|init| [&init.state, &init.last_state]).flatten();
     let Some(failed) = states.filter_map(|state| state.terminated.as_ref()).find(|end| end.exit_code != 0) else { return Ok(()) };
     let why = failed.message.as_deref().unwrap_or("its isolation test has failed").trim().trim_start_matches("guardian: ");
     Err(format!("the copy was not started: {why}. {ADVICE}").into())

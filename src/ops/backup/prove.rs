@@ -7,6 +7,7 @@ use guardian_core::backup::retention::Keep;
 use guardian_core::backup::steps::{self, BACKUP, PROOF};
 use guardian_core::backup::stored::{self, Backup, Hosts, Note};
 use guardian_core::backup::{LOAD, VERIFY};
+use guardian_core::copy::{Destination, Plan, Purpose, Request, Snapshot};
 use guardian_core::names;
 use guardian_core::policy::Policy;
 use jiff::Timestamp;
@@ -18,14 +19,14 @@ use super::load::{self, Loader, Scope};
 use super::restic::Restic;
 use super::site::ProofSite;
 use super::step::{Settings, unless_stopped};
-use super::{isolation_test, live, maintain, task};
+use super::{isolation_test, maintain, task};
 use crate::controller::volume_snapshots;
 use crate::ops::cluster::call;
+use crate::ops::copy;
 use crate::ops::failure::Failure;
 use crate::ops::now;
 use crate::ops::runner::Runner;
 use crate::ops::set::Set;
-use crate::ops::snapshot_copy::FromSnapshot;
 
 /// What is proven, and where.
 #[derive(Clone, Debug)]
@@ -41,6 +42,8 @@ pub(crate) struct Proof {
     pub(crate) image: Option<String>,
     /// The StorageClass of the copy's volumes, if it is not that of the original.
     pub(crate) storage_class: Option<String>,
+    /// The volumes in whose place the copy gets empty directories.
+    pub(crate) without_volumes: Vec<String>,
 }
 
 impl Proof {
@@ -70,18 +73,35 @@ impl Proof {
         if self.of_snapshot { ProofSite::for_snapshots(set) } else { ProofSite::for_backups(set, self.stem.as_deref()) }
     }
 
-    /// Fails for what would fail every proof. Otherwise it returns the objects of a backup's copy.
-    pub(super) async fn check(&self, policy: &Policy, site: &ProofSite<'_>) -> Result<Vec<Value>, Failure> {
-        if !self.of_snapshot {
+    /// Plans the copy, and fails for what would fail every proof. A snapshot without volumes is enough to find that out.
+    pub(super) async fn plan(
+        &self,
+        policy: &Policy,
+        site: &ProofSite<'_>,
+        snapshot: &Snapshot,
+        test: Option<Value>,
+    ) -> Result<Plan, Failure> {
+        let destination = if self.of_snapshot {
+            task::own(policy, VERIFY)?;
+            if policy.hooks.bootstrap.is_some() || policy.hooks.join.is_some() {
+                let why = "has a `bootstrap` or `join` hook, so a copy of a snapshot would wait for `guardian adopt`";
+                return Err(format!("policy {} {why}: make and prove backups instead", policy.name).into());
+            }
+            Destination::Beside { name: &site.set, snapshot }
+        } else {
             task::newest(policy, LOAD).and(task::newest(policy, VERIFY))?;
-            return live::empty_copy(site.original, &site.namespace, self.storage_class.as_deref()).await;
-        }
-        task::own(policy, VERIFY)?;
-        if policy.hooks.bootstrap.is_some() || policy.hooks.join.is_some() {
-            let why = "has a `bootstrap` or `join` hook, so a copy of a snapshot would wait for `guardian adopt`";
-            return Err(format!("policy {} {why}: make and prove backups instead", policy.name).into());
-        }
-        live::check_copy_beside(site.original).await.map(|()| Vec::new())
+            Destination::Namespace(&site.namespace)
+        };
+        let request = Request {
+            purpose: Purpose::Proof,
+            destination,
+            network_policy: &site.name(),
+            installation: &site.original.installation,
+            without_volumes: &self.without_volumes,
+            storage_class: self.storage_class.as_deref(),
+            isolation_test: test,
+        };
+        copy::plan(site.original, &request).await.inspect(copy::tell)
     }
 
     /// Returns the backup, and a sentence about what was checked.
@@ -102,7 +122,7 @@ impl Proof {
         }
         steps::check_age(&backup.to_string(), backup.data.time, self.max_age, state.backups.get(BACKUP), now())?;
         let inventory = restic.inventory(backup).await?;
-        let copy = unless_stopped(&restic.stop, self.install(policy, site, self.check(policy, site).await?, settings)).await?;
+        let copy = unless_stopped(&restic.stop, self.install(policy, site, &Snapshot::default(), settings)).await?;
         let restore = async {
             let scope = Scope::default();
             let loader = Loader::new(&copy, restic, &scope)?;
@@ -118,15 +138,12 @@ impl Proof {
     }
 
     async fn prove_snapshot(&self, policy: &Policy, site: &ProofSite<'_>, settings: &Settings) -> Result<String, Failure> {
-        self.check(policy, site).await?;
         let (set, state) = (site.original, site.original.ledger().await?.state);
         let (time, from) = newest_snapshot(set).await?;
         let schedules = policy.tasks.iter().filter(|(_, task)| task.snapshot).filter_map(|(name, _)| state.ticks.get(name));
         let snapshot = format!("snapshot {from}");
         steps::check_age(&snapshot, time, self.max_age, schedules, now())?;
-        let wanted = FromSnapshot { set: set.name().to_owned(), from, to: site.set.clone() };
-        let objects = live::copy_beside(set, &wanted, self.storage_class.as_deref()).await?;
-        let summary = load::verify(&self.install(policy, site, objects, settings).await?).await;
+        let summary = load::verify(&self.install(policy, site, &copy::snapshot(set, &from).await?, settings).await?).await;
         Ok(format!("{snapshot} restores: {}", summary.map_err(|error| failed_in_copy(&snapshot, site, &error))?))
     }
 
@@ -134,14 +151,14 @@ impl Proof {
         &self,
         policy: &Policy,
         site: &ProofSite<'_>,
-        mut objects: Vec<Value>,
+        snapshot: &Snapshot,
         settings: &Settings,
     ) -> Result<Runner, Failure> {
+        let mut test = None;
         if self.tests_isolation {
-            let image = site.original.image(self.image.as_deref()).await?;
-            isolation_test::add(&isolation_test::container(site.original, &image).await?, policy, &mut objects)?;
+            test = Some(isolation_test::container(site.original, &site.original.image(self.image.as_deref()).await?).await?);
         }
-        Runner::of(site.install(objects, settings.timeout).await?).await
+        Runner::of(site.install(self.plan(policy, site, snapshot, test).await?.objects, settings.timeout).await?).await
     }
 }
 
@@ -155,10 +172,8 @@ fn failed_in_copy(what: &str, site: &ProofSite<'_>, error: &Failure) -> String {
 
 /// The time and name of the newest snapshot that has succeeded, and whose volumes are all still ready to use.
 async fn newest_snapshot(set: &Set) -> Result<(Timestamp, String), Failure> {
-    let api: Api<DynamicObject> = Api::namespaced_with(set.cluster.client.clone(), &set.namespace, &volume_snapshots());
-    let of_set = ListParams::default().labels(&format!("{}={}", names::SNAPSHOT_OF, set.name()));
     let mut snapshots: BTreeMap<String, Vec<DynamicObject>> = BTreeMap::new();
-    for volume in call("list the VolumeSnapshots", api.list(&of_set)).await? {
+    for volume in copy::volume_snapshots_of(set).await? {
         let is_ready = volume.data.pointer("/status/readyToUse").is_some_and(|is| is == true);
         if is_ready && volume.metadata.deletion_timestamp.is_none() {
             let name = volume.labels().get(names::SNAPSHOT).cloned().unwrap_or_default();

@@ -7,6 +7,7 @@ use guardian_core::backup::announcement::{self, Announcement};
 use guardian_core::backup::jobs::{Limits, Restic, Worker};
 use guardian_core::backup::rights::{ProofCopy, Rights};
 use guardian_core::backup::steps::{self, BACKUP, PROOF};
+use guardian_core::copy::{Snapshot, secrets};
 use guardian_core::names;
 use guardian_core::policy::Policy;
 use k8s_openapi::api::core::v1::{ConfigMap, Namespace};
@@ -15,10 +16,10 @@ use serde_json::{Value, json};
 
 use super::prove::Proof;
 use super::site::{PROOF_OF, ProofSite};
-use super::{live, remote, task};
+use super::{remote, task};
 use crate::ops::cluster::call;
+use crate::ops::copy::cluster_info;
 use crate::ops::failure::Failure;
-use crate::ops::isolation::refusals::{Surroundings, claims};
 use crate::ops::namespace::controller_binding;
 use crate::ops::set::Set;
 
@@ -81,7 +82,8 @@ impl Schedule {
             all.extend(add(BACKUP, entry, Rights::of_backup(remote::original(set)), RETRIES));
         }
         if let Some((entry, proof)) = &self.proofs {
-            let (site, secrets) = (proof.site(set), Vec::from_iter(live::secrets(&set.object)));
+            refuse_second_proof(set, proof).await?;
+            let (site, secrets) = (proof.site(set), Vec::from_iter(secrets(&set.object)));
             all.extend(site_manifests(&site, &policy, proof).await?);
             let copy = ProofCopy { namespace: &site.namespace, set: &site.set, owner: &site.name(), secrets: &secrets };
             all.extend(add(PROOF, entry, Rights::of_proof(remote::original(set), copy), 1));
@@ -110,25 +112,39 @@ impl Schedule {
 /// What has to exist before a proof can create its copy.
 async fn site_manifests(site: &ProofSite<'_>, policy: &Policy, proof: &Proof) -> Result<Vec<Value>, Failure> {
     let without = if proof.of_snapshot { "" } else { "\nWith --no-proof, backups are made but not proven." };
-    let copy = proof.check(policy, site).await.map_err(|error| format!("{error}{without}"))?;
+    let copy = proof.plan(policy, site, &Snapshot::default(), None).await.map_err(|error| format!("{error}{without}"))?;
     if proof.storage_class.is_none() {
-        refuse_retained_volumes(site.original, copy.iter().chain([&site.original.object])).await?;
+        refuse_retained_volumes(site.original, &copy.objects).await?;
     }
     let namespace = if site.is_beside_original() { Vec::new() } else { namespace_for_copies(site).await?.into() };
-    Ok([namespace, vec![site.network_policy()]].concat())
+    Ok([namespace, vec![site.marked(copy.network_policy)]].concat())
 }
 
 /// Kubernetes would keep the disks of each proof, with the real data on them.
-async fn refuse_retained_volumes(set: &Set, objects: impl Iterator<Item = &Value>) -> Result<(), Failure> {
-    let cluster = Surroundings::read(&set.cluster).await;
-    let mut classes = objects.flat_map(claims).filter_map(|claim| cluster.class_of(claim));
-    let Some(class) = classes.find(|class| class.reclaim_policy.as_deref() == Some("Retain")) else { return Ok(()) };
+async fn refuse_retained_volumes(set: &Set, objects: &[Value]) -> Result<(), Failure> {
+    let cluster = cluster_info(&set.cluster).await;
+    let Some(class) = objects.iter().flat_map(|object| cluster.retaining(object)).next() else { return Ok(()) };
     Err(format!(
-        "StorageClass {0} has `reclaimPolicy: Retain`, so each proof would leave its disks behind, with a copy of the data. Name a class \
-         with `Delete` in --proof-storage-class. If you delete those disks yourself, name {0} there",
-        class.name_any()
+        "StorageClass {class} has `reclaimPolicy: Retain`, so each proof would leave its disks behind, with a copy of the data. Name a class \
+         with `Delete` in --proof-storage-class. If you delete those disks yourself, name {class} there"
     )
     .into())
+}
+
+/// The proofs of backups and of snapshots share one record, in which the success of one would hide the failure of the other.
+async fn refuse_second_proof(set: &Set, proof: &Proof) -> Result<(), Failure> {
+    let [of_backups, of_snapshots] = announcement::names(set.name());
+    let (name, proven) = if proof.of_snapshot { (of_backups, "backups") } else { (of_snapshots, "snapshots") };
+    let other: Option<ConfigMap> = set.cluster.find(&set.namespace, &name).await?;
+    if other.and_then(|map| map.data).is_some_and(|data| data.contains_key(PROOF)) {
+        let remedy = format!("delete the manifests with the ConfigMap {name} first, or make backups with --no-proof");
+        return Err(format!(
+            "the {proven} of {} are proven already, and a StatefulSet has only one proof: {remedy}",
+            set.full_name()
+        )
+        .into());
+    }
+    Ok(())
 }
 
 /// An enabled namespace. Its Pod Security Standard limits what the permission to create StatefulSets there can be used for.

@@ -18,11 +18,9 @@ use serde_json::{Value, json};
 use crate::cluster::if_unchanged;
 use crate::ops::cluster::call;
 use crate::ops::failure::Failure;
-use crate::ops::isolation;
 use crate::ops::manifests::is_set;
 use crate::ops::now;
 use crate::ops::set::Set;
-use crate::ops::snapshot_copy;
 use crate::ops::wait::{self, Found};
 
 /// The annotation of the NetworkPolicy and of the namespace for a copy, with the name of the original.
@@ -71,17 +69,10 @@ impl<'d> ProofSite<'d> {
         format!("guardian-proof-{}", self.original.name())
     }
 
-    /// Unlike that of a drill, this copy has real data, so only its own pods and the guardian may connect to it.
-    pub(super) fn network_policy(&self) -> Value {
-        let pods =
-            if self.is_beside_original() { json!({"matchLabels": {(snapshot_copy::INSTANCE): self.set}}) } else { json!({}) };
-        let metadata =
-            json!({"name": self.name(), "namespace": self.namespace, "annotations": {PROOF_OF: self.original.full_name()}});
-        let mut policy = isolation::network_policy(&metadata, &pods, &[]);
-        let guardian = json!({"matchLabels": {"kubernetes.io/metadata.name": self.original.installation}});
-        let ingress = json!([{"from": [{"podSelector": pods}, {"namespaceSelector": guardian}]}]);
-        json_patch::merge(&mut policy, &json!({"spec": {"policyTypes": ["Ingress", "Egress"], "ingress": ingress}}));
-        policy
+    /// Marks a NetworkPolicy as that of this proof.
+    pub(super) fn marked(&self, mut network_policy: Value) -> Value {
+        json_patch::merge(&mut network_policy, &json!({"metadata": {"annotations": {PROOF_OF: self.original.full_name()}}}));
+        network_policy
     }
 
     /// Creates the copy for at most this time.

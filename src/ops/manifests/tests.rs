@@ -1,9 +1,9 @@
 //! Files as people save them.
 
+use guardian_core::yaml;
 use serde_json::json;
 
 use super::*;
-use crate::ops::yaml;
 
 /// What kubectl reads: written down by `tests/kubectl`.
 const SCALARS: &str = include_str!("../../../tests/kubectl/scalars.tsv");

@@ -83,6 +83,12 @@ fn check_primary(view: &View<'_>, policy: &Policy, ordinal: u32, in_sync: &[&Pod
     if policy.role.is_some() && pod.is_some_and(|pod| pod.serves() && pod.role.is_none()) {
         return Err("it is ready but has not reported its role, so it may be the primary".to_owned());
     }
+    // With one primary for each shard, none is remembered, and nothing says whose replicas the others are.
+    if pod.is_none_or(|pod| pod.role.is_none()) && in_sync.iter().filter(|pod| is_primary(pod)).count() > 1 {
+        return Err(
+            "it reports no role, and several other pods are primaries, so it may have the only copy of a shard".to_owned()
+        );
+    }
     if holder.is_some() && !in_sync.iter().any(|pod| is_primary(pod)) {
         return Err("no primary is ready and in sync, so this pod may have the newest data".to_owned());
     }

@@ -96,3 +96,15 @@ fn a_pod_is_not_let_in_on_one_old_and_one_new_volume() {
         assert_eq!(entry(&example.observed, example.policy.as_ref(), &example.ledger.state, 2), expected);
     }
 }
+
+#[test]
+fn a_pod_that_is_down_may_be_the_only_copy_of_a_shard() {
+    let mut shards = example(4);
+    shards.ledger.state.holders.clear();
+    pod(&mut shards, 1).role = Some("primary".into());
+    assert_eq!(checked(&shards, 3), Ok(3), "a running replica says what it is");
+    (pod(&mut shards, 3).role, pod(&mut shards, 3).ready) = (None, false);
+    assert!(checked(&shards, 3).unwrap_err().contains("only copy of a shard"));
+    shards.observed.pods.remove(&3);
+    assert!(checked(&shards, 3).unwrap_err().contains("only copy of a shard"));
+}

@@ -33,7 +33,8 @@ impl Names<'_> {
     pub(super) fn renamed(&self, text: &str) -> String {
         let is_of_name = |c: char| c.is_ascii_alphanumeric() || c == '-';
         let mut out = String::with_capacity(text.len());
-        for piece in text.split_inclusive(|c| !is_of_name(c)) {
+        let mut pieces = text.split_inclusive(|c| !is_of_name(c)).peekable();
+        while let Some(piece) = pieces.next() {
             let word = piece.trim_end_matches(|c| !is_of_name(c));
             let ordinal = word.strip_prefix(self.set).and_then(|rest| rest.strip_prefix('-'));
             let is_pod = ordinal.is_some_and(|n| !n.is_empty() && n.chars().all(|c| c.is_ascii_digit()));
@@ -42,7 +43,10 @@ impl Names<'_> {
                 out.strip_suffix('.').is_some_and(is_in_host) || ["//", "@", "host="].iter().any(|before| out.ends_with(before));
             let is_path = out.ends_with('/') && !out.ends_with("//");
             let is_named = is_host || word.contains('-') && !is_path && !out.ends_with("container: ");
-            if is_pod {
+            // `mysql-8.0` is a version.
+            let is_version =
+                piece.ends_with('.') && pieces.peek().is_some_and(|next| next.starts_with(|c: char| c.is_ascii_digit()));
+            if is_pod && !is_path && !is_version {
                 out.push_str(&self.own(word));
             } else if self.services.contains(word) && is_named {
                 out.push_str(&self.service(word));
@@ -76,6 +80,7 @@ mod tests {
             ("gcomm://etcd, wget etcd-client/é keys", "gcomm://copy, wget copy-client/é keys"),
             ("http://keys:2379", "http://copy-keys:2379"),
             ("etcd-client --config /etc/etcd-client/a host=etcd", "copy-client --config /etc/etcd-client/a host=copy"),
+            ("/opt/etcd-3.5.0/bin /data/etcd-0 etcd-3.5 //etcd-0", "/opt/etcd-3.5.0/bin /data/etcd-0 etcd-3.5 //copy-0"),
             ("", ""),
         ] {
             assert_eq!(names.renamed(text), expected);

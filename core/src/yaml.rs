@@ -7,7 +7,10 @@ use serde_json::Value;
 use serde_saphyr::DoubleQuoted;
 
 /// Converts to YAML that `kubectl` reads as the same value.
-pub(crate) fn text(value: &Value) -> io::Result<String> {
+///
+/// # Errors
+/// If the serializer refuses the value.
+pub fn text(value: &Value) -> io::Result<String> {
     serde_saphyr::to_string(&Written(value)).map_err(io::Error::other)
 }
 

@@ -3,29 +3,29 @@
 
 use std::collections::BTreeSet;
 
-use k8s_openapi::ByteString;
+use base64_simd::STANDARD;
 use serde_json::{Value, json};
 
 /// Moves manifests from one namespace to another.
-pub(crate) struct Move<'a> {
-    pub(crate) from: &'a str,
-    pub(crate) to: &'a str,
+pub(super) struct Move<'a> {
+    pub(super) from: &'a str,
+    pub(super) to: &'a str,
     /// The Services among the manifests.
-    pub(crate) services: BTreeSet<&'a str>,
+    pub(super) services: BTreeSet<&'a str>,
     /// The namespaces of the cluster, as far as they are known. Only they tell `db.prod` from a domain.
-    pub(crate) namespaces: &'a BTreeSet<String>,
+    pub(super) namespaces: &'a BTreeSet<String>,
 }
 
 /// A namespace that a field names, other than that of the manifests.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) struct Foreign {
-    pub(crate) path: String,
-    pub(crate) namespace: String,
+pub(super) struct Foreign {
+    pub(super) path: String,
+    pub(super) namespace: String,
 }
 
 impl Move<'_> {
     /// Writes the new namespace into every field of the object that names the old one, and returns the fields that name others.
-    pub(crate) fn apply(&self, object: &mut Value) -> Vec<Foreign> {
+    pub(super) fn apply(&self, object: &mut Value) -> Vec<Foreign> {
         let mut foreign = Vec::new();
         let is_secret = object.get("kind").is_some_and(|kind| kind == "Secret");
         for (key, value) in object.as_object_mut().into_iter().flatten() {
@@ -40,10 +40,10 @@ impl Move<'_> {
     }
 
     fn in_base64(&self, key: &str, value: &mut Value, foreign: &mut Vec<Foreign>) {
-        let bytes = serde_json::from_value::<ByteString>(value.clone()).ok();
-        let Some(mut text) = bytes.and_then(|bytes| String::from_utf8(bytes.0).ok()) else { return };
+        let bytes = value.as_str().and_then(|encoded| STANDARD.decode_to_vec(encoded).ok());
+        let Some(mut text) = bytes.and_then(|bytes| String::from_utf8(bytes).ok()) else { return };
         self.in_field(&format!("data.{key}"), key, &mut text, foreign);
-        *value = json!(ByteString(text.into_bytes()));
+        *value = json!(STANDARD.encode_to_string(text));
     }
 
     /// `name` says what the value is: its key, or the name of its variable.
@@ -179,7 +179,7 @@ mod tests {
 
     #[test]
     fn secrets_are_decoded_and_binary_ones_stay() {
-        let encoded = |bytes: &[u8]| json!(ByteString(bytes.to_vec()));
+        let encoded = |bytes: &[u8]| json!(STANDARD.encode_to_string(bytes));
         let secret = |url: &str| json!({"kind": "Secret", "data": {"url": encoded(url.as_bytes()), "key": encoded(&[0xff, 0])}});
         assert_eq!(moved(secret("pg://a:b@db.shop.svc/x")), (secret("pg://a:b@db.drill.svc/x"), vec![]));
         assert_eq!(moved(secret("pg://a:b@db.prod.svc/x")).1, ["data.url prod"]);

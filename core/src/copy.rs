@@ -1,0 +1,121 @@
+//! Plans every copy of a StatefulSet: that of a drill, those of both proofs, and that of `restore --from`.
+//!
+//! A copy shares no storage, no selector and no host network with its original. [`plan`] is the only way to one, so a new safeguard
+//! is one edit, in `refuse` or `detach`.
+//!
+//! | module | what |
+//! |---|---|
+//! | `purpose` | the table of what each purpose may keep |
+//! | `source`, `running` | the original from manifests, and from a cluster |
+//! | `refuse` | what would be shared, or could reach outside of the copy |
+//! | `detach` | what is removed from each object |
+//! | `hosts` | host names, for a copy in another namespace |
+//! | `beside`, `names` | the objects and their names, for a copy on a snapshot in the same namespace |
+//! | `isolate` | the NetworkPolicy, and the test that it is enforced |
+
+mod beside;
+mod detach;
+mod hosts;
+mod isolate;
+mod names;
+mod purpose;
+mod refuse;
+mod running;
+mod source;
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeSet;
+
+use serde_json::Value;
+
+pub use beside::{INSTANCE, Snapshot, Volume, config_maps};
+pub use detach::edit_policy;
+pub use isolate::TEST_CONTAINER;
+pub use purpose::Purpose;
+pub use running::{Running, secrets};
+pub use source::{ClusterInfo, Object, Source, claims, pod_spec};
+
+/// Where a copy runs, and with which data.
+#[derive(Clone, Copy, Debug)]
+pub enum Destination<'a> {
+    /// In this other namespace, under the same names and on empty volumes.
+    Namespace(&'a str),
+    /// In the original's namespace, because a VolumeSnapshot belongs to that, and so under another name.
+    Beside {
+        /// The name of its StatefulSet.
+        name: &'a str,
+        /// Its data.
+        snapshot: &'a Snapshot,
+    },
+}
+
+/// The copy that is wanted.
+#[derive(Clone, Debug)]
+pub struct Request<'a> {
+    /// What it is for.
+    pub purpose: Purpose,
+    /// Where it runs.
+    pub destination: Destination<'a>,
+    /// The name of its NetworkPolicy.
+    pub network_policy: &'a str,
+    /// The namespace of the guardian, which may connect to it.
+    pub installation: &'a str,
+    /// The volumes of the pods in whose place it gets empty directories.
+    pub without_volumes: &'a [String],
+    /// The StorageClass of its PVCs, if it is not that of the original.
+    pub storage_class: Option<&'a str>,
+    /// The init container that keeps a pod from starting if it can reach the original.
+    pub isolation_test: Option<Value>,
+}
+
+/// The manifests of a copy.
+#[derive(Clone, Debug)]
+pub struct Plan {
+    /// It has to exist before the pods, and to outlast them.
+    pub network_policy: Value,
+    /// The other objects, in the order in which they are created.
+    pub objects: Vec<Value>,
+    /// Sentences about what differs from the original.
+    pub notes: Vec<String>,
+    /// Sentences about what the copy lacks, or may still reach.
+    pub warnings: Vec<String>,
+}
+
+/// Plans a copy.
+///
+/// # Errors
+/// With everything that the copy would share with its original or could reach, and the way to go on in each case.
+pub fn plan(source: &Source, request: &Request<'_>, cluster: &ClusterInfo) -> Result<Plan, String> {
+    let mut notes: BTreeSet<String> = source.left_out.iter().cloned().collect();
+    let source = &detach::from_shared(source, request, &mut notes)?;
+    let as_manifests = running::as_manifests(source, request);
+    refuse::check(&as_manifests, request, cluster)?;
+    let (objects, mut warnings) = match request.destination {
+        Destination::Namespace(_) => (as_manifests.objects, Vec::new()),
+        Destination::Beside { name, snapshot } => {
+            let copy = beside::Beside::new(source, name, snapshot);
+            (copy.objects()?, copy.gaps())
+        }
+    };
+    let mut detached = Vec::new();
+    for object in objects {
+        let mut value = detach::from_cluster(object, request, cluster, &mut notes)?;
+        request.move_hosts(source, cluster, &mut value);
+        detached.push(value);
+    }
+    detached.sort_by_key(refuse::creation_order);
+    isolate::add_test(request, &mut detached)?;
+    warnings.extend(isolate::warnings(request, cluster));
+    let network_policy = isolate::network_policy(source, request, cluster);
+    Ok(Plan { network_policy, objects: detached, notes: notes.into_iter().collect(), warnings })
+}
+
+impl Request<'_> {
+    /// Writes the copy's namespace into each text of an object that names the original's.
+    pub fn move_hosts(&self, source: &Source, cluster: &ClusterInfo, object: &mut Value) {
+        if let Destination::Namespace(to) = self.destination {
+            source.moving(to, cluster).apply(object);
+        }
+    }
+}

@@ -1,0 +1,56 @@
+//! What each kind of copy may keep of its original. None may keep its storage, its selectors or the host's network.
+
+/// What a copy is for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Purpose {
+    /// A drill causes faults in it. It is made of the user's manifests, and has no real data.
+    Drill,
+    /// A proof restores a backup or a snapshot into it, unattended.
+    Proof,
+    /// `restore --from` prints it. The user reads it, and may replace the original with it.
+    Restore,
+}
+
+/// One row of the table.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Rules {
+    /// Its PriorityClass, its annotations, and the approval and window of its updates.
+    pub(super) keeps_production_settings: bool,
+    /// Privileged containers, and the node's processes.
+    pub(super) keeps_node_access: bool,
+    /// Host names of other namespaces. The NetworkPolicy blocks them all the same.
+    pub(super) keeps_other_namespaces: bool,
+    /// Whether `hostNetwork` and `hostPort` are removed with a note. Otherwise they are refused.
+    pub(super) removes_host_network: bool,
+    /// Whether its pods may reach the API server, if they have a RoleBinding.
+    pub(super) may_call_api_server: bool,
+    /// Whether others than its own pods and the guardian may connect to it.
+    pub(super) accepts_clients: bool,
+    /// Whether a pod does not start where NetworkPolicies are not enforced, unless the user skips that test. Otherwise there is a warning.
+    pub(super) tests_isolation: bool,
+}
+
+impl Purpose {
+    pub(super) const fn rules(self) -> Rules {
+        const YES: bool = true;
+        const NO: bool = false;
+        // The columns are a drill, a proof and a restore.
+        Rules {
+            keeps_production_settings: self.pick([NO, NO, YES]),
+            keeps_node_access: self.pick([NO, NO, YES]),
+            keeps_other_namespaces: self.pick([NO, NO, YES]),
+            removes_host_network: self.pick([NO, NO, YES]),
+            may_call_api_server: self.pick([YES, NO, NO]),
+            accepts_clients: self.pick([YES, NO, YES]),
+            tests_isolation: self.pick([NO, YES, NO]),
+        }
+    }
+
+    const fn pick(self, [drill, proof, restore]: [bool; 3]) -> bool {
+        match self {
+            Self::Drill => drill,
+            Self::Proof => proof,
+            Self::Restore => restore,
+        }
+    }
+}

@@ -1,0 +1,309 @@
+//! Each safeguard is tested for every kind of copy. `UPDATE_EXPECT=1` rewrites the golden files.
+
+use expect_test::expect_file;
+use serde_json::{Value, json};
+
+use super::*;
+use crate::kubernetes::{list, text};
+use crate::policy::Engine;
+use crate::yaml;
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+enum Kind {
+    Drill,
+    BackupProof,
+    SnapshotProof,
+    Restore,
+}
+
+const ALL: [Kind; 4] = [Kind::Drill, Kind::BackupProof, Kind::SnapshotProof, Kind::Restore];
+
+/// The release in `testdata/chart.yaml`, and what is wanted of it.
+struct Case {
+    objects: Vec<Value>,
+    cluster: ClusterInfo,
+    name: &'static str,
+    without_volumes: Vec<String>,
+    snapshot: Snapshot,
+}
+
+fn parsed(text: &str) -> Value {
+    serde_saphyr::from_str(text).unwrap()
+}
+
+impl Case {
+    /// `pod` is merged into the pod's `spec`.
+    fn with_pod(pod: &str) -> Self {
+        let mut objects: Vec<Value> = serde_saphyr::from_str(include_str!("testdata/chart.yaml")).unwrap();
+        json_patch::merge(&mut objects.last_mut().unwrap()["spec"]["template"]["spec"], &parsed(&format!("{{{pod}}}")));
+        let volume = |n| Volume {
+            name: format!("data-db-{n}-now"),
+            claim: format!("data-db-{n}"),
+            sizes: vec!["2Gi".into()],
+            is_taken: true,
+        };
+        let snapshot = Snapshot { name: "now".to_owned(), volumes: vec![volume(0), volume(1)] };
+        let storage_classes = vec![parsed("{metadata: {name: local}, provisioner: kubernetes.io/no-provisioner}")];
+        let cluster =
+            ClusterInfo { storage_classes, api_servers: vec!["192.0.2.1:6443".parse().unwrap()], ..ClusterInfo::default() };
+        Self { objects, cluster, name: "copy", without_volumes: Vec::new(), snapshot }
+    }
+
+    fn with_object(object: &str) -> Self {
+        let mut case = Self::with_pod("");
+        case.objects.insert(0, parsed(object));
+        case
+    }
+
+    fn source(&self, kind: Kind) -> Source {
+        if kind == Kind::Drill {
+            let objects = self.objects.iter().map(|value| Object { value: value.clone(), location: "chart.yaml:1".to_owned() });
+            return Source::of_manifests("shop", "db", objects.collect());
+        }
+        let of = |kind: &str| Vec::from_iter(self.objects.iter().filter(|object| object["kind"] == kind).cloned());
+        let mut running = Running {
+            set: of("StatefulSet").remove(0),
+            services: of("Service"),
+            config_maps: of("ConfigMap"),
+            ..Running::default()
+        };
+        if kind == Kind::BackupProof {
+            (running.secrets, running.claims) = (of("Secret"), of("PersistentVolumeClaim"));
+        }
+        Source::of_running("shop", running)
+    }
+
+    fn plan(&self, kind: Kind) -> Result<Plan, String> {
+        let beside = Destination::Beside { name: self.name, snapshot: &self.snapshot };
+        let (purpose, destination) = match kind {
+            Kind::Drill => (Purpose::Drill, Destination::Namespace("elsewhere")),
+            Kind::BackupProof => (Purpose::Proof, Destination::Namespace("elsewhere")),
+            Kind::SnapshotProof => (Purpose::Proof, beside),
+            Kind::Restore => (Purpose::Restore, beside),
+        };
+        let request = Request {
+            purpose,
+            destination,
+            network_policy: "isolation",
+            installation: "guardian",
+            without_volumes: &self.without_volumes,
+            storage_class: None,
+            isolation_test: (purpose == Purpose::Proof).then(|| json!({"name": TEST_CONTAINER})),
+        };
+        plan(&self.source(kind), &request, &self.cluster)
+    }
+
+    fn refusal(&self, kind: Kind) -> String {
+        self.plan(kind).err().unwrap_or_default()
+    }
+}
+
+#[test]
+fn each_kind_of_copy_is_as_in_its_golden_file() {
+    let files = [
+        expect_file!["testdata/drill.golden"],
+        expect_file!["testdata/backup-proof.golden"],
+        expect_file!["testdata/snapshot-proof.golden"],
+        expect_file!["testdata/restore.golden"],
+    ];
+    for (kind, file) in ALL.into_iter().zip(files) {
+        let Plan { network_policy, objects, notes, warnings } = Case::with_pod("").plan(kind).unwrap();
+        let said: String = notes.iter().chain(&warnings).map(|sentence| format!("# {sentence}\n")).collect();
+        let documents =
+            [network_policy].into_iter().chain(objects).map(|object| format!("---\n{}", yaml::text(&object).unwrap()));
+        file.assert_eq(&(said + &documents.collect::<String>()));
+    }
+}
+
+#[test]
+fn no_copy_shares_storage_and_the_refusal_names_the_way_to_go_on() {
+    for volume in [
+        "hostPath: {path: /wal}",
+        "nfs: {server: nas, path: /wal}",
+        "csi: {driver: s3}",
+        "persistentVolumeClaim: {claimName: wal}",
+    ] {
+        let mut case = Case::with_pod(&format!("volumes: [{{name: archive, {volume}}}]"));
+        for kind in ALL {
+            assert!(case.refusal(kind).contains("--without-volume archive"), "{kind:?} {volume}: {}", case.refusal(kind));
+        }
+        case.without_volumes = vec!["archive".to_owned()];
+        for kind in ALL {
+            let objects = case.plan(kind).unwrap().objects;
+            assert_eq!(
+                objects.last().unwrap()["spec"]["template"]["spec"]["volumes"],
+                json!([{"name": "archive", "emptyDir": {}}])
+            );
+        }
+        case.without_volumes.push("archiv".to_owned());
+        assert!(case.refusal(Kind::Restore).contains("names archiv,"));
+    }
+}
+
+#[test]
+fn a_copy_in_another_namespace_gets_its_own_empty_version_of_a_shared_claim() {
+    let mut case = Case::with_pod("volumes: [{name: archive, persistentVolumeClaim: {claimName: wal}}]");
+    case.objects
+        .insert(0, parsed("{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: wal}, spec: {volumeName: pv-7}}"));
+    let copy = json!(case.plan(Kind::BackupProof).unwrap().objects).to_string();
+    assert!(copy.contains("PersistentVolumeClaim") && !copy.contains("pv-7"), "{copy}");
+}
+
+#[test]
+fn no_claim_template_leads_to_an_existing_volume() {
+    for (key, value) in [
+        ("volumeName", json!("pv-7")),
+        ("selector", json!({"matchLabels": {"disk": "pv-7"}})),
+        ("dataSource", json!({"name": "pv-7"})),
+    ] {
+        let mut case = Case::with_pod("");
+        case.objects.last_mut().unwrap()["spec"]["volumeClaimTemplates"][0]["spec"][key] = value;
+        assert!(case.refusal(Kind::Drill).contains(&format!("`{key}` of a claim")));
+        for kind in [Kind::BackupProof, Kind::SnapshotProof, Kind::Restore] {
+            assert!(!json!(case.plan(kind).unwrap().objects).to_string().contains("pv-7"), "{kind:?} {key}");
+        }
+    }
+}
+
+#[test]
+fn no_copy_has_the_hosts_network() {
+    for (pod, word) in [("hostNetwork: true", "hostNetwork"), ("initContainers: [{name: a, ports: [{hostPort: 1}]}]", "hostPort")]
+    {
+        let case = Case::with_pod(pod);
+        assert!(
+            [Kind::Drill, Kind::BackupProof, Kind::SnapshotProof].iter().all(|kind| case.refusal(*kind).contains(word)),
+            "{pod}"
+        );
+        let restore = case.plan(Kind::Restore).unwrap();
+        assert!(!json!(restore.objects).to_string().contains(word) && restore.notes[0].contains(word), "{restore:?}");
+    }
+}
+
+#[test]
+fn only_a_restore_keeps_access_to_the_node_and_names_of_other_namespaces() {
+    for (pod, why) in [
+        ("hostPID: true", "`hostPID` reaches into the node"),
+        ("initContainers: [{name: a, securityContext: {privileged: true}}]", "container a is privileged"),
+        ("initContainers: [{name: a, args: [db.prod.svc]}]", "names the namespace prod"),
+    ] {
+        assert_eq!(ALL.map(|kind| Case::with_pod(pod).refusal(kind).contains(why)), [true, true, true, false], "{pod}");
+    }
+}
+
+#[test]
+fn a_copy_beside_its_original_takes_no_label_that_is_in_use() {
+    let labels = format!("{{{INSTANCE}: copy}}");
+    for neighbour in [
+        format!("{{kind: Pod, metadata: {{name: web, labels: {labels}}}}}"),
+        format!("{{kind: Deployment, metadata: {{name: web}}, spec: {{template: {{metadata: {{labels: {labels}}}}}}}}}"),
+        format!("{{kind: Service, metadata: {{name: web}}, spec: {{selector: {labels}}}}}"),
+    ] {
+        let mut case = Case::with_pod("");
+        case.cluster.neighbours.push(parsed(&neighbour));
+        assert!([Kind::SnapshotProof, Kind::Restore].iter().all(|kind| case.refusal(*kind).contains(" web ")), "{neighbour}");
+        // What the previous proof has left is being deleted.
+        let owners = json!([{"kind": "ConfigMap", "name": "isolation"}]);
+        json_patch::merge(&mut case.cluster.neighbours[0], &json!({"metadata": {"ownerReferences": owners}}));
+        assert_eq!(case.refusal(Kind::SnapshotProof), "");
+    }
+    let own_release = Case { name: "store", ..Case::with_pod("") };
+    assert!(own_release.refusal(Kind::Restore).contains("StatefulSet db already uses the label"));
+}
+
+#[test]
+fn a_drill_with_a_role_binding_reaches_only_the_port_of_the_api_server() {
+    let case = Case::with_object("{apiVersion: rbac.authorization.k8s.io/v1, kind: RoleBinding, metadata: {name: a}}");
+    let rule = json!({"to": [{"ipBlock": {"cidr": "192.0.2.1/32"}}], "ports": [{"port": 6443, "protocol": "TCP"}]});
+    assert_eq!(
+        ALL.map(|kind| list(&case.plan(kind).unwrap().network_policy, "/spec/egress").contains(&rule)),
+        [true, false, false, false]
+    );
+}
+
+#[test]
+fn a_restore_warns_of_what_its_snapshot_lacks_and_of_network_policies_that_allow_more() {
+    let mut case = Case::with_pod("");
+    case.snapshot.volumes.remove(0);
+    case.snapshot.volumes[0].is_taken = false;
+    case.cluster.neighbours = [
+        "{kind: NetworkPolicy, metadata: {name: open}, spec: {podSelector: {}, egress: [{}]}}",
+        "{kind: NetworkPolicy, metadata: {name: web}, spec: {podSelector: {matchLabels: {app: web}}, egress: [{}]}}",
+        "{kind: NetworkPolicy, metadata: {name: closed}, spec: {podSelector: {}, policyTypes: [Egress]}}",
+    ]
+    .map(parsed)
+    .into();
+    let warnings = case.plan(Kind::Restore).unwrap().warnings;
+    let expected = [
+        "has no data of db-0, so the copy has fewer pods (1)",
+        "has not taken data-db-1-now",
+        "is not tested",
+        "NetworkPolicy open",
+    ];
+    assert!(
+        warnings.len() == expected.len() && warnings.iter().zip(expected).all(|(said, words)| said.contains(words)),
+        "{warnings:?}"
+    );
+}
+
+#[test]
+fn an_object_of_the_manifests_that_could_reach_outside_is_refused() {
+    let object = |kind: &str, rest: &str| format!("{{apiVersion: v1, kind: {kind}, metadata: {{name: x}}, {rest}}}");
+    let binding = |subject| format!("{{apiVersion: rbac.authorization.k8s.io/v1, kind: RoleBinding, subjects: [{subject}]}}");
+    for (other, why) in [
+        (object("ClusterRoleBinding", ""), "it is cluster-wide"),
+        (object("PersistentVolume", ""), "it is cluster-wide"),
+        (object("Endpoints", ""), "cannot tell what this kind reaches"),
+        ("{apiVersion: serving.knative.dev/v1, kind: Service}".to_owned(), "cannot tell what this kind reaches"),
+        (object("Service", "spec: {type: LoadBalancer}"), "it is a load balancer"),
+        (object("Service", "spec: {type: NodePort}"), "a port on every node"),
+        (object("Service", "spec: {type: ExternalName}"), "a host outside"),
+        (object("Service", "spec: {externalIPs: [192.0.2.1]}"), "`externalIPs`"),
+        (object("PersistentVolumeClaim", "spec: {dataSource: {name: data}}"), "`dataSource` of a claim"),
+        (object("PersistentVolumeClaim", "spec: {storageClassName: ''}"), "would bind an existing volume"),
+        (object("PersistentVolumeClaim", "spec: {storageClassName: local}"), "would bind an existing volume"),
+        (object("Pod", "spec: {hostIPC: true}"), "`hostIPC`"),
+        (object("Pod", "spec: {serviceAccountName: app}"), "need the ServiceAccount app"),
+        (object("Pod", "spec: {volumes: [{name: a, secret: {secretName: tls}}]}"), "need the Secret tls"),
+        (
+            object("Pod", "spec: {volumes: [{name: a, ephemeral: {volumeClaimTemplate: {spec: {volumeName: a}}}}]}"),
+            "`volumeName` of a claim",
+        ),
+        ("{apiVersion: v1, kind: Secret, metadata: {name: x, namespace: prod}}".to_owned(), "names the namespace prod"),
+        (binding("{kind: ServiceAccount, name: a, namespace: prod}"), "names the namespace prod"),
+        (binding("{kind: Group, name: everyone}"), "gives rights to the Group everyone"),
+    ] {
+        let message = Case::with_object(&other).refusal(Kind::Drill);
+        assert!(message.contains("\n  chart.yaml:1: ") && message.contains(why), "{other}: {message}");
+    }
+}
+
+#[test]
+fn the_defaults_that_charts_print_are_accepted() {
+    let mut case = Case::with_pod(
+        "hostNetwork: false, volumes: [{name: a, secret: {secretName: a, optional: true}}, {name: b, persistentVolumeClaim: {claimName: x}}]",
+    );
+    let claim =
+        "{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: x}, spec: {selector: {matchLabels: {}}, volumeName: ''}}";
+    case.objects.push(parsed(claim));
+    assert_eq!(case.refusal(Kind::Drill), "");
+}
+
+#[test]
+fn a_refusal_does_not_quote_a_secret() {
+    let secret = "{apiVersion: v1, kind: Secret, metadata: {name: x}, stringData: {url: 'pg://app:hunter2@db.prod.svc/app'}}";
+    let message = Case::with_object(secret).refusal(Kind::Drill);
+    assert!(message.contains("stringData.url names the namespace prod") && !message.contains("hunter2"), "{message}");
+}
+
+#[test]
+fn each_example_can_be_copied_for_each_purpose() {
+    for engine in Engine::all() {
+        let documents = format!("{}\n---\n{}", engine.set, engine.example());
+        let mut objects: Vec<Value> = documents.split("\n---\n").map(parsed).filter(Value::is_object).collect();
+        let set = objects.iter_mut().find(|object| object["kind"] == "StatefulSet").unwrap();
+        let name = text(set, "/metadata/name").to_owned();
+        set["metadata"]["name"] = json!("db");
+        let case = Case { objects, snapshot: Snapshot::default(), ..Case::with_pod("") };
+        assert_eq!(ALL.map(|kind| case.refusal(kind)), [""; 4], "{} {name}", engine.name);
+    }
+}

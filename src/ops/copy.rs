@@ -1,0 +1,153 @@
+//! Reads from the cluster what `guardian_core::copy` needs to plan a copy.
+
+use std::collections::BTreeSet;
+use std::net::SocketAddr;
+
+use guardian_core::copy::{self, ClusterInfo, Destination, Plan, Purpose, Request, Running, Snapshot, Source, Volume};
+use guardian_core::kubernetes::{self, sends_to, text, texts};
+use guardian_core::names;
+use k8s_openapi::api::apps::v1::{Deployment, StatefulSet};
+use k8s_openapi::api::core::v1::{ConfigMap, Namespace, PersistentVolumeClaim, Pod, Secret, Service};
+use k8s_openapi::api::discovery::v1::EndpointSlice;
+use k8s_openapi::api::networking::v1::NetworkPolicy;
+use k8s_openapi::api::storage::v1::StorageClass;
+use kube::api::{DynamicObject, ListParams};
+use kube::{Api, ResourceExt};
+use serde::Serialize;
+use serde_json::{Value, json};
+
+use super::cluster::{Cluster, Namespaced, call};
+use super::failure::Failure;
+use super::messages::printable;
+use super::set::Set;
+use crate::controller::volume_snapshots;
+
+/// Plans a copy of a running StatefulSet.
+pub(crate) async fn plan(set: &Set, request: &Request<'_>) -> Result<Plan, Failure> {
+    let is_beside = matches!(request.destination, Destination::Beside { .. });
+    let mut info = cluster_info(&set.cluster).await;
+    if is_beside {
+        info.neighbours = neighbours(&set.cluster, &set.namespace).await;
+    }
+    planned(&Source::of_running(&set.namespace, running(set, is_beside).await?), request, &info)
+}
+
+/// The plan, or its refusals as lines that a terminal can show.
+pub(crate) fn planned(source: &Source, request: &Request<'_>, info: &ClusterInfo) -> Result<Plan, Failure> {
+    Ok(copy::plan(source, request, info).map_err(|why| Vec::from_iter(why.lines().map(printable)).join("\n"))?)
+}
+
+/// Prints the notes and warnings of a plan.
+pub(crate) fn tell(plan: &Plan) {
+    plan.notes.iter().for_each(|note| say!("Note: {}", printable(note)));
+    plan.warnings.iter().for_each(|warning| say!("Warning: {}", printable(warning)));
+}
+
+/// The manifests of `restore --from`. It refuses names that are taken, because applying it would change those objects.
+pub(crate) async fn of_snapshot(set: &Set, from: &str, to: &str, without_volumes: &[String]) -> Result<Vec<Value>, Failure> {
+    let snapshot = snapshot(set, from).await?;
+    let request = Request {
+        purpose: Purpose::Restore,
+        destination: Destination::Beside { name: to, snapshot: &snapshot },
+        network_policy: to,
+        installation: &set.installation,
+        without_volumes,
+        storage_class: None,
+        isolation_test: None,
+    };
+    let plan = plan(set, &request).await?;
+    for object in [&plan.network_policy].into_iter().chain(&plan.objects) {
+        require_free(set, object).await?;
+    }
+    tell(&plan);
+    Ok([vec![plan.network_policy], plan.objects].concat())
+}
+
+async fn require_free(set: &Set, object: &Value) -> Result<(), Failure> {
+    let (kind, name) = (text(object, "/kind"), kubernetes::name(object));
+    match call(format!("read the {kind} {name}"), set.cluster.api_of(&set.namespace, object).get_metadata_opt(name)).await {
+        Ok(Some(_)) => Err(format!("{kind} {name} exists already: delete it, or name the copy otherwise with --to").into()),
+        // A user who may not read it may not overwrite it either.
+        Err(error) if error.code() != Some(403) => Err(error),
+        _ => Ok(()),
+    }
+}
+
+/// What the caller may read of the namespaces, StorageClasses and API servers.
+pub(crate) async fn cluster_info(cluster: &Cluster) -> ClusterInfo {
+    let all = ListParams::default();
+    let namespaces = call("list the namespaces", Api::<Namespace>::all(cluster.client.clone()).list_metadata(&all)).await;
+    let classes = call("list the StorageClasses", Api::<StorageClass>::all(cluster.client.clone()).list(&all)).await;
+    let slice = cluster.find::<EndpointSlice>("default", "kubernetes").await.ok().flatten().unwrap_or_default();
+    let ports: Vec<u16> = slice.ports.iter().flatten().filter_map(|port| port.port?.try_into().ok()).collect();
+    let addresses = slice.endpoints.iter().flat_map(|endpoint| &endpoint.addresses).filter_map(|address| address.parse().ok());
+    ClusterInfo {
+        namespaces: namespaces.iter().flatten().map(ResourceExt::name_any).collect(),
+        storage_classes: classes.iter().flatten().map(|class| json!(class)).collect(),
+        api_servers: addresses.flat_map(|ip| ports.iter().map(move |port| SocketAddr::new(ip, *port))).collect(),
+        neighbours: Vec::new(),
+    }
+}
+
+/// The objects of a namespace that have or select labels of pods, as far as the caller may list them.
+async fn neighbours(cluster: &Cluster, namespace: &str) -> Vec<Value> {
+    async fn all<K: Namespaced + Serialize>(cluster: &Cluster, namespace: &str) -> Vec<Value> {
+        let objects: Vec<K> = cluster.list(&K::plural(&()), namespace, &ListParams::default()).await.unwrap_or_default();
+        objects.iter().map(|object| json!(object)).collect()
+    }
+    [
+        all::<Pod>(cluster, namespace).await,
+        all::<StatefulSet>(cluster, namespace).await,
+        all::<Deployment>(cluster, namespace).await,
+        all::<Service>(cluster, namespace).await,
+        all::<NetworkPolicy>(cluster, namespace).await,
+    ]
+    .concat()
+}
+
+/// A copy beside the original uses its Secrets, so only another one needs them and the PVCs.
+async fn running(Set { cluster, namespace, object, .. }: &Set, is_beside: bool) -> Result<Running, Failure> {
+    let services: Vec<Service> = cluster.list("Services", namespace, &ListParams::default()).await?;
+    let (governing, pods) = (text(object, "/spec/serviceName"), texts(object, "/spec/template/metadata/labels"));
+    let is_its = |service: &Value| kubernetes::name(service) == governing || sends_to(&texts(service, "/spec/selector"), &pods);
+    let services = services.iter().map(|service| json!(service)).filter(is_its).collect();
+    let mut running = Running { set: object.clone(), services, ..Running::default() };
+    for name in copy::config_maps(object) {
+        running.config_maps.extend(cluster.find::<ConfigMap>(namespace, &name).await?.map(|map| json!(map)));
+    }
+    if !is_beside {
+        for name in copy::secrets(object) {
+            running.secrets.extend(cluster.find::<Secret>(namespace, name).await?.map(|secret| json!(secret)));
+        }
+        running.claims = cluster.claims(namespace).await?;
+    }
+    Ok(running)
+}
+
+/// The VolumeSnapshots of a StatefulSet.
+pub(crate) async fn volume_snapshots_of(set: &Set) -> Result<Vec<DynamicObject>, Failure> {
+    let api: Api<DynamicObject> = Api::namespaced_with(set.cluster.client.clone(), &set.namespace, &volume_snapshots());
+    let of_set = ListParams::default().labels(&format!("{}={}", names::SNAPSHOT_OF, set.name()));
+    Ok(call(format!("list the VolumeSnapshots in {}", set.namespace), api.list(&of_set)).await?.items)
+}
+
+/// The snapshot with this name.
+pub(crate) async fn snapshot(set: &Set, name: &str) -> Result<Snapshot, Failure> {
+    let (all, mut volumes) = (volume_snapshots_of(set).await?, Vec::new());
+    let snapshot_of = |object: &DynamicObject| object.labels().get(names::SNAPSHOT).cloned().unwrap_or_default();
+    for object in all.iter().filter(|object| snapshot_of(object) == name) {
+        let claim = text(&object.data, "/spec/source/persistentVolumeClaimName").to_owned();
+        // The PVC may be gone, and not every user may read it.
+        let original: Option<PersistentVolumeClaim> = set.cluster.find(&set.namespace, &claim).await.ok().flatten();
+        let capacity = original.and_then(|claim| claim.status?.capacity?.remove("storage")).map(|capacity| capacity.0);
+        let needed = Some(text(&object.data, "/status/restoreSize").to_owned()).filter(|size| !size.is_empty() && size != "0");
+        let is_taken = !text(&object.data, "/status/creationTime").is_empty();
+        volumes.push(Volume { name: object.name_any(), claim, sizes: needed.into_iter().chain(capacity).collect(), is_taken });
+    }
+    if volumes.is_empty() {
+        let there: BTreeSet<String> = all.iter().map(snapshot_of).collect();
+        let there = if there.is_empty() { "none".to_owned() } else { Vec::from_iter(there).join(", ") };
+        return Err(Failure::usage(format!("StatefulSet {} has no snapshot {name}; it has {there}", set.name())));
+    }
+    Ok(Snapshot { name: name.to_owned(), volumes })
+}
