@@ -858,10 +858,11 @@ data:
         quote_all_identifiers=off exit_on_error=off jit=off
       [ "$version" -lt 140000 ] || override idle_session_timeout=0
       [ "$version" -lt 170000 ] || override transaction_timeout=0
-      [ "$(query 'show is_superuser')" = on ] || fail "The user $PGUSER is not a superuser. Set PGUSER and PGPASSWORD in the container to those of one."
+      answer=$(query "select current_setting('is_superuser'), pg_is_in_recovery()")
+      is_standby=${answer#*|}
+      [ "${answer%|*}" = on ] || fail "The user $PGUSER is not a superuser. Set PGUSER and PGPASSWORD in the container to those of one."
       # A trigger on login could write, or reject the session.
       [ "$version" -lt 170000 ] || override event_triggers=off
-      is_standby=$(query 'select pg_is_in_recovery()')
     }
 
     # The parts of queries that several tasks have to agree on.
@@ -1085,7 +1086,7 @@ data:
 
     # A new pod lacks the directories of tablespaces. The tables of repmgr have the addresses of the original's pods.
     run_pg_dump() {
-      target=$(uri_of "$1") encoding=$(query_in "$1" 'show server_encoding') || return
+      target=$(uri_of "$1") encoding=$(listed "database $1" | cut -d "'" -f 2)
       if has_extension "$1" repmgr; then set -- --exclude-table-data='repmgr.(nodes|events|monitoring_history|voting_term)'; else set --; fi
       pg_dump --no-password --no-tablespaces --no-subscriptions --encoding="$encoding" --dbname="$target" "$@"
     }
@@ -1115,8 +1116,8 @@ data:
     dump_database() {
       printf '%s\n' '' "-- $key begin $1" '\encoding SQL_ASCII' "\\set database $(quoted "$1")" "\\echo $LOADING $1" \
         "\\if :{?target_$1}" "\\connect :target_$1" '\else'
-      query "select format('SELECT format(%L, :''database'', %L) WHERE NOT EXISTS (SELECT FROM pg_database WHERE datname = :''database'') \\gexec',
-        'CREATE DATABASE %I TEMPLATE template0 %s', $CREATE_OPTIONS) from pg_database d where $ID = '$1'"
+      printf '%s\n' "SELECT format('CREATE DATABASE %I TEMPLATE template0 %s', :'database', \$options\$$(listed "database $1")\$options\$)" \
+        "  WHERE NOT EXISTS (SELECT FROM pg_database WHERE datname = :'database') \\gexec"
       printf '%s\n' "\\connect -reuse-previous=on $(uri_of "$1")" '\endif' '\unset database' 'SET default_transaction_read_only = off;'
       dump_content "$1"
       if has_extension "$1" timescaledb; then printf '%s\n' "\\if :{?target_$1}" '\else' "$(end_timescaledb_mode)" '\endif'; fi
@@ -1455,7 +1456,10 @@ data:
         create_database "$(staging_of "$1")" "$(listed "database $1")" || return
         if is_loaded_in_place "$1"; then
           staging_of "$1"
-        elif is_among "$1" "$leaving" && [ "$1" != "$TEMPLATE1" ] && ! is_among "$1" "$with_repmgr"; then
+        elif [ "$1" = "$TEMPLATE1" ]; then
+          # A new database would inherit the trigger of a placeholder.
+          create_database "$(placeholder_of "$1")" "$(listed "database $1") is_template true" && placeholder_of "$1"
+        elif is_among "$1" "$leaving" && ! is_among "$1" "$with_repmgr"; then
           create_placeholder "$(placeholder_of "$1")" && placeholder_of "$1"
         fi
       elif is_among "$1" "$POSTGRES $TEMPLATE1"; then
@@ -1588,6 +1592,9 @@ data:
       trap 'exit 143' HUP INT TERM
       for id in $moved; do drop_database "$(aside_of "$id")" || fail_load "the former database $(name_of "$id") cannot be dropped"; done
       load_databases
+      for id in $kept; do
+        if is_among "$id" "$dumped"; then warn "The database repmgr was not loaded, so that the nodes of this installation stay registered."; fi
+      done
       for id in $wanted; do finish_database "$id" || fail_load "the database $(name_of "$id") cannot be put into service"; done
       trap - EXIT
       home=$POSTGRES

@@ -111,12 +111,32 @@ restores_one_database() {
   content_of target postgres | diff - before
 }
 
-recovers_from_a_failed_load() {
+leaves_a_usable_server_after_a_failure() {
   fails_with 'not loaded completely: psql has stopped in the database "shop" \(relation "public.absent" does not exist' \
     replacing target load < <(sed 's/^COPY public.orders /COPY public.absent /' saved)
   # A new pod lacks this file.
   in_pod target rm /guardian/load-is-incomplete
   fails_with 'is incomplete' task target dump
+  replacing target dump > /dev/null
+  sql target -d shop -c 'create table usable ()' -c 'create database possible' -c 'drop database possible'
+}
+
+kill_load() {
+  in_pod target sh -c 'for process in /proc/[0-9]*; do
+    if grep -qs GUARDIAN_HOOK=tasks.load $process/environ; then kill -KILL ${process#/proc/}; fi
+  done' || true
+}
+
+# The input pauses within the rows of a table.
+recovers_from_a_killed_load() {
+  {
+    sed '/^5000\t/q' saved
+    eventually answers_true target "select count(*) > 0 from pg_stat_activity where query like 'COPY public.orders%'"
+    fails_with 'has not finished restoring' sql target -d shop -c 'create table migrations ()'
+    kill_load
+    touch killed
+  } | task target load 2> /dev/null || true
+  [ -e killed ] || die "the load was not interrupted"
   replacing target dump > /dev/null
   task target load < saved
   content target | diff - expected
@@ -237,5 +257,6 @@ finds_damage() {
 
 more_checks() {
   run_checks keeps_new_passwords describes_itself replaces_while_in_use refuses_what_is_not_empty keeps_a_late_write restores_one_database \
-    recovers_from_a_failed_load loads_with_another_superuser works_with_the_released_script names_what_it_leaves_out dumps_in_a_standby finds_damage
+    leaves_a_usable_server_after_a_failure recovers_from_a_killed_load loads_with_another_superuser works_with_the_released_script \
+    names_what_it_leaves_out dumps_in_a_standby finds_damage
 }

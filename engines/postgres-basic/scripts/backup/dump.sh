@@ -117,7 +117,7 @@ end_timescaledb_mode() {
 
 # A new pod lacks the directories of tablespaces. The tables of repmgr have the addresses of the original's pods.
 run_pg_dump() {
-  target=$(uri_of "$1") encoding=$(query_in "$1" 'show server_encoding') || return
+  target=$(uri_of "$1") encoding=$(listed "database $1" | cut -d "'" -f 2)
   if has_extension "$1" repmgr; then set -- --exclude-table-data='repmgr.(nodes|events|monitoring_history|voting_term)'; else set --; fi
   pg_dump --no-password --no-tablespaces --no-subscriptions --encoding="$encoding" --dbname="$target" "$@"
 }
@@ -147,8 +147,8 @@ dump_content() {
 dump_database() {
   printf '%s\n' '' "-- $key begin $1" '\encoding SQL_ASCII' "\\set database $(quoted "$1")" "\\echo $LOADING $1" \
     "\\if :{?target_$1}" "\\connect :target_$1" '\else'
-  query "select format('SELECT format(%L, :''database'', %L) WHERE NOT EXISTS (SELECT FROM pg_database WHERE datname = :''database'') \\gexec',
-    'CREATE DATABASE %I TEMPLATE template0 %s', $CREATE_OPTIONS) from pg_database d where $ID = '$1'"
+  printf '%s\n' "SELECT format('CREATE DATABASE %I TEMPLATE template0 %s', :'database', \$options\$$(listed "database $1")\$options\$)" \
+    "  WHERE NOT EXISTS (SELECT FROM pg_database WHERE datname = :'database') \\gexec"
   printf '%s\n' "\\connect -reuse-previous=on $(uri_of "$1")" '\endif' '\unset database' 'SET default_transaction_read_only = off;'
   dump_content "$1"
   if has_extension "$1" timescaledb; then printf '%s\n' "\\if :{?target_$1}" '\else' "$(end_timescaledb_mode)" '\endif'; fi

@@ -33,7 +33,10 @@ prepare_database() {
     create_database "$(staging_of "$1")" "$(listed "database $1")" || return
     if is_loaded_in_place "$1"; then
       staging_of "$1"
-    elif is_among "$1" "$leaving" && [ "$1" != "$TEMPLATE1" ] && ! is_among "$1" "$with_repmgr"; then
+    elif [ "$1" = "$TEMPLATE1" ]; then
+      # A new database would inherit the trigger of a placeholder.
+      create_database "$(placeholder_of "$1")" "$(listed "database $1") is_template true" && placeholder_of "$1"
+    elif is_among "$1" "$leaving" && ! is_among "$1" "$with_repmgr"; then
       create_placeholder "$(placeholder_of "$1")" && placeholder_of "$1"
     fi
   elif is_among "$1" "$POSTGRES $TEMPLATE1"; then
@@ -166,6 +169,9 @@ load() {
   trap 'exit 143' HUP INT TERM
   for id in $moved; do drop_database "$(aside_of "$id")" || fail_load "the former database $(name_of "$id") cannot be dropped"; done
   load_databases
+  for id in $kept; do
+    if is_among "$id" "$dumped"; then warn "The database repmgr was not loaded, so that the nodes of this installation stay registered."; fi
+  done
   for id in $wanted; do finish_database "$id" || fail_load "the database $(name_of "$id") cannot be put into service"; done
   trap - EXIT
   home=$POSTGRES

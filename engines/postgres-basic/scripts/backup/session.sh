@@ -47,8 +47,9 @@ connect() {
     quote_all_identifiers=off exit_on_error=off jit=off
   [ "$version" -lt 140000 ] || override idle_session_timeout=0
   [ "$version" -lt 170000 ] || override transaction_timeout=0
-  [ "$(query 'show is_superuser')" = on ] || fail "The user $PGUSER is not a superuser. Set PGUSER and PGPASSWORD in the container to those of one."
+  answer=$(query "select current_setting('is_superuser'), pg_is_in_recovery()")
+  is_standby=${answer#*|}
+  [ "${answer%|*}" = on ] || fail "The user $PGUSER is not a superuser. Set PGUSER and PGPASSWORD in the container to those of one."
   # A trigger on login could write, or reject the session.
   [ "$version" -lt 170000 ] || override event_triggers=off
-  is_standby=$(query 'select pg_is_in_recovery()')
 }
