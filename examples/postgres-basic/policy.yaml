@@ -1298,9 +1298,11 @@ data:
     APPLY_STATEMENTS='do $body$
     declare
       role_pattern constant text := $$("(?:[^"]|"")+"|[^ ;"]+)$$;
-      is_partial constant boolean := (select is_partial from options);
+      is_partial constant boolean := (select o.is_partial from options o);
+      ignored constant text := (select o.ignored from options o);
       existing constant text[] := array(select rolname::text from pg_roles);
       added text[] := array[]::text[];
+      has_other_grantor boolean := false;
       command text;
       subject text;
       grantee text;
@@ -1308,13 +1310,14 @@ data:
       for command in select statement from statements order by position loop
         subject := (parse_ident(substring(command from $$^(?:CREATE ROLE|ALTER ROLE|COMMENT ON ROLE|SECURITY LABEL FOR \S+ ON ROLE|GRANT) $$ || role_pattern || $$(?:;| WITH | SET | IS | TO )$$)))[1];
         grantee := (parse_ident(substring(command from $$^(?:GRANT|REVOKE) (?:"(?:[^"]|"")+"|[^"]+) (?:TO|FROM) $$ || role_pattern)))[1];
-        continue when (select ignored from options) in (subject, grantee);
+        continue when ignored in (subject, grantee);
         if command like $$CREATE ROLE %$$ then
           continue when subject = any (existing);
           continue when exists (select from needed) and subject not in (select name from needed);
           added := added || subject;
         elsif is_partial then
-          continue when not coalesce(subject = any (added) or grantee = any (added), false);
+          if command ~ $$^(RE)?SET SESSION AUTHORIZATION$$ then has_other_grantor := command like $$SET%$$; end if;
+          continue when has_other_grantor or not coalesce(subject = any (added) or grantee = any (added), false);
           continue when not array_remove(array[subject, grantee], null) <@ (existing || added);
         elsif command ~ ($$^ALTER ROLE $$ || role_pattern || $$ WITH $$) and subject = any (existing) then
           if (select replaces from options) then execute format($$alter role %I reset all$$, subject); end if;
@@ -1575,7 +1578,7 @@ data:
       require_suitable_server
       nodes=$(for id in $with_repmgr; do print_repmgr_nodes "$id" | sed "s/^/$id /"; done)
       # The statements have the hashes of passwords. Dumps of earlier policy versions do not switch the restore mode of TimescaleDB on.
-      override log_statement=none log_min_error_statement=panic log_min_duration_statement=-1 default_tablespace=
+      override log_statement=none log_error_verbosity=terse log_min_error_statement=panic log_min_duration_statement=-1 default_tablespace=
       [ -n "$key" ] || override timescaledb.restoring=on
       key_of_run=$(random_key) moved='' was_incomplete=''
       if [ -e "$INCOMPLETE" ] || database_exists "$WORK_ID"; then was_incomplete=yes; fi

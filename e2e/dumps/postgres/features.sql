@@ -108,11 +108,14 @@ grant select on large object 4711 to app;
 create function audit() returns event_trigger language plpgsql as 'begin end';
 create event trigger audit on ddl_command_end execute function audit();
 \if :since_15
-grant set on parameter log_min_messages to app;
+grant set on parameter log_min_messages to app with grant option;
+set role app;
+grant set on parameter log_min_messages to outsider;
+reset role;
 create view own_orders with (security_invoker) as table orders;
 create function twice(n int) returns int return 2 * n;
 create table single (n int unique nulls not distinct);
-create database sorted template template0 locale_provider icu icu_locale 'de';
+select $$create database sorted template template0 locale_provider icu icu_locale 'de'$$ from pg_collation where collname = 'de-x-icu' \gexec
 \endif
 \if :since_18
 create table prices (id int, valid daterange, net int, gross int generated always as (net * 2) virtual, primary key (id, valid without overlaps));

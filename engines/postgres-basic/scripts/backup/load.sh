@@ -152,7 +152,7 @@ load() {
   require_suitable_server
   nodes=$(for id in $with_repmgr; do print_repmgr_nodes "$id" | sed "s/^/$id /"; done)
   # The statements have the hashes of passwords. Dumps of earlier policy versions do not switch the restore mode of TimescaleDB on.
-  override log_statement=none log_min_error_statement=panic log_min_duration_statement=-1 default_tablespace=
+  override log_statement=none log_error_verbosity=terse log_min_error_statement=panic log_min_duration_statement=-1 default_tablespace=
   [ -n "$key" ] || override timescaledb.restoring=on
   key_of_run=$(random_key) moved='' was_incomplete=''
   if [ -e "$INCOMPLETE" ] || database_exists "$WORK_ID"; then was_incomplete=yes; fi
