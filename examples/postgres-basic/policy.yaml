@@ -858,10 +858,11 @@ data:
         quote_all_identifiers=off exit_on_error=off jit=off
       [ "$version" -lt 140000 ] || override idle_session_timeout=0
       [ "$version" -lt 170000 ] || override transaction_timeout=0
-      [ "$(query 'show is_superuser')" = on ] || fail "The user $PGUSER is not a superuser. Set PGUSER and PGPASSWORD in the container to those of one."
+      answer=$(query "select current_setting('is_superuser'), pg_is_in_recovery()")
+      is_standby=${answer#*|}
+      [ "${answer%|*}" = on ] || fail "The user $PGUSER is not a superuser. Set PGUSER and PGPASSWORD in the container to those of one."
       # A trigger on login could write, or reject the session.
       [ "$version" -lt 170000 ] || override event_triggers=off
-      is_standby=$(query 'select pg_is_in_recovery()')
     }
 
     # The parts of queries that several tasks have to agree on.
@@ -1085,7 +1086,7 @@ data:
 
     # A new pod lacks the directories of tablespaces. The tables of repmgr have the addresses of the original's pods.
     run_pg_dump() {
-      target=$(uri_of "$1") encoding=$(query_in "$1" 'show server_encoding') || return
+      target=$(uri_of "$1") encoding=$(listed "database $1" | cut -d "'" -f 2)
       if has_extension "$1" repmgr; then set -- --exclude-table-data='repmgr.(nodes|events|monitoring_history|voting_term)'; else set --; fi
       pg_dump --no-password --no-tablespaces --no-subscriptions --encoding="$encoding" --dbname="$target" "$@"
     }
@@ -1115,8 +1116,8 @@ data:
     dump_database() {
       printf '%s\n' '' "-- $key begin $1" '\encoding SQL_ASCII' "\\set database $(quoted "$1")" "\\echo $LOADING $1" \
         "\\if :{?target_$1}" "\\connect :target_$1" '\else'
-      query "select format('SELECT format(%L, :''database'', %L) WHERE NOT EXISTS (SELECT FROM pg_database WHERE datname = :''database'') \\gexec',
-        'CREATE DATABASE %I TEMPLATE template0 %s', $CREATE_OPTIONS) from pg_database d where $ID = '$1'"
+      printf '%s\n' "SELECT format('CREATE DATABASE %I TEMPLATE template0 %s', :'database', \$options\$$(listed "database $1")\$options\$)" \
+        "  WHERE NOT EXISTS (SELECT FROM pg_database WHERE datname = :'database') \\gexec"
       printf '%s\n' "\\connect -reuse-previous=on $(uri_of "$1")" '\endif' '\unset database' 'SET default_transaction_read_only = off;'
       dump_content "$1"
       if has_extension "$1" timescaledb; then printf '%s\n' "\\if :{?target_$1}" '\else' "$(end_timescaledb_mode)" '\endif'; fi
@@ -1297,9 +1298,11 @@ data:
     APPLY_STATEMENTS='do $body$
     declare
       role_pattern constant text := $$("(?:[^"]|"")+"|[^ ;"]+)$$;
-      is_partial constant boolean := (select is_partial from options);
+      is_partial constant boolean := (select o.is_partial from options o);
+      ignored constant text := (select o.ignored from options o);
       existing constant text[] := array(select rolname::text from pg_roles);
       added text[] := array[]::text[];
+      has_other_grantor boolean := false;
       command text;
       subject text;
       grantee text;
@@ -1307,13 +1310,14 @@ data:
       for command in select statement from statements order by position loop
         subject := (parse_ident(substring(command from $$^(?:CREATE ROLE|ALTER ROLE|COMMENT ON ROLE|SECURITY LABEL FOR \S+ ON ROLE|GRANT) $$ || role_pattern || $$(?:;| WITH | SET | IS | TO )$$)))[1];
         grantee := (parse_ident(substring(command from $$^(?:GRANT|REVOKE) (?:"(?:[^"]|"")+"|[^"]+) (?:TO|FROM) $$ || role_pattern)))[1];
-        continue when (select ignored from options) in (subject, grantee);
+        continue when ignored in (subject, grantee);
         if command like $$CREATE ROLE %$$ then
           continue when subject = any (existing);
           continue when exists (select from needed) and subject not in (select name from needed);
           added := added || subject;
         elsif is_partial then
-          continue when not coalesce(subject = any (added) or grantee = any (added), false);
+          if command ~ $$^(RE)?SET SESSION AUTHORIZATION$$ then has_other_grantor := command like $$SET%$$; end if;
+          continue when has_other_grantor or not coalesce(subject = any (added) or grantee = any (added), false);
           continue when not array_remove(array[subject, grantee], null) <@ (existing || added);
         elsif command ~ ($$^ALTER ROLE $$ || role_pattern || $$ WITH $$) and subject = any (existing) then
           if (select replaces from options) then execute format($$alter role %I reset all$$, subject); end if;
@@ -1455,7 +1459,10 @@ data:
         create_database "$(staging_of "$1")" "$(listed "database $1")" || return
         if is_loaded_in_place "$1"; then
           staging_of "$1"
-        elif is_among "$1" "$leaving" && [ "$1" != "$TEMPLATE1" ] && ! is_among "$1" "$with_repmgr"; then
+        elif [ "$1" = "$TEMPLATE1" ]; then
+          # A new database would inherit the trigger of a placeholder.
+          create_database "$(placeholder_of "$1")" "$(listed "database $1") is_template true" && placeholder_of "$1"
+        elif is_among "$1" "$leaving" && ! is_among "$1" "$with_repmgr"; then
           create_placeholder "$(placeholder_of "$1")" && placeholder_of "$1"
         fi
       elif is_among "$1" "$POSTGRES $TEMPLATE1"; then
@@ -1571,7 +1578,7 @@ data:
       require_suitable_server
       nodes=$(for id in $with_repmgr; do print_repmgr_nodes "$id" | sed "s/^/$id /"; done)
       # The statements have the hashes of passwords. Dumps of earlier policy versions do not switch the restore mode of TimescaleDB on.
-      override log_statement=none log_min_error_statement=panic log_min_duration_statement=-1 default_tablespace=
+      override log_statement=none log_error_verbosity=terse log_min_error_statement=panic log_min_duration_statement=-1 default_tablespace=
       [ -n "$key" ] || override timescaledb.restoring=on
       key_of_run=$(random_key) moved='' was_incomplete=''
       if [ -e "$INCOMPLETE" ] || database_exists "$WORK_ID"; then was_incomplete=yes; fi
@@ -1588,6 +1595,9 @@ data:
       trap 'exit 143' HUP INT TERM
       for id in $moved; do drop_database "$(aside_of "$id")" || fail_load "the former database $(name_of "$id") cannot be dropped"; done
       load_databases
+      for id in $kept; do
+        if is_among "$id" "$dumped"; then warn "The database repmgr was not loaded, so that the nodes of this installation stay registered."; fi
+      done
       for id in $wanted; do finish_database "$id" || fail_load "the database $(name_of "$id") cannot be put into service"; done
       trap - EXIT
       home=$POSTGRES

@@ -33,7 +33,10 @@ prepare_database() {
     create_database "$(staging_of "$1")" "$(listed "database $1")" || return
     if is_loaded_in_place "$1"; then
       staging_of "$1"
-    elif is_among "$1" "$leaving" && [ "$1" != "$TEMPLATE1" ] && ! is_among "$1" "$with_repmgr"; then
+    elif [ "$1" = "$TEMPLATE1" ]; then
+      # A new database would inherit the trigger of a placeholder.
+      create_database "$(placeholder_of "$1")" "$(listed "database $1") is_template true" && placeholder_of "$1"
+    elif is_among "$1" "$leaving" && ! is_among "$1" "$with_repmgr"; then
       create_placeholder "$(placeholder_of "$1")" && placeholder_of "$1"
     fi
   elif is_among "$1" "$POSTGRES $TEMPLATE1"; then
@@ -149,7 +152,7 @@ load() {
   require_suitable_server
   nodes=$(for id in $with_repmgr; do print_repmgr_nodes "$id" | sed "s/^/$id /"; done)
   # The statements have the hashes of passwords. Dumps of earlier policy versions do not switch the restore mode of TimescaleDB on.
-  override log_statement=none log_min_error_statement=panic log_min_duration_statement=-1 default_tablespace=
+  override log_statement=none log_error_verbosity=terse log_min_error_statement=panic log_min_duration_statement=-1 default_tablespace=
   [ -n "$key" ] || override timescaledb.restoring=on
   key_of_run=$(random_key) moved='' was_incomplete=''
   if [ -e "$INCOMPLETE" ] || database_exists "$WORK_ID"; then was_incomplete=yes; fi
@@ -166,6 +169,9 @@ load() {
   trap 'exit 143' HUP INT TERM
   for id in $moved; do drop_database "$(aside_of "$id")" || fail_load "the former database $(name_of "$id") cannot be dropped"; done
   load_databases
+  for id in $kept; do
+    if is_among "$id" "$dumped"; then warn "The database repmgr was not loaded, so that the nodes of this installation stay registered."; fi
+  done
   for id in $wanted; do finish_database "$id" || fail_load "the database $(name_of "$id") cannot be put into service"; done
   trap - EXIT
   home=$POSTGRES
