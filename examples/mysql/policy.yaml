@@ -1178,6 +1178,8 @@ data:
       group_concat_max_len = 1073741824, wait_timeout = 86400 /*M!100101 , max_statement_time = 0 */ /*!50708 , max_execution_time = 0 */
       /*!80003 , information_schema_stats_expiry = 0 */"
 
+    lines() { printf '%s\n' "$@"; }
+
     # on_socket PROGRAM [OPTION...] runs a client against the server of this pod.
     on_socket() {
       client_program=$1
@@ -1189,7 +1191,7 @@ data:
 
     # Without --binary-mode, the client removes carriage returns from stored programs, and runs commands of its own.
     run_input() { on_socket "$program" --batch --raw --skip-column-names --comments --binary-mode --skip-reconnect --init-command="$SESSION" "$@"; }
-    query() { printf '%s\n' "$1" | run_input; }
+    query() { lines "$1" | run_input; }
 
     # ask HOST QUERY [OPTION...] asks another member. That fails if it admits the login only on its socket.
     ask() {
@@ -1203,7 +1205,7 @@ data:
 
     # These print SQL expressions: the value of a column as a quoted name or on a single line, and a text of the shell as bytes.
     identifier() { echo "concat('\`', replace($1, '\`', '\`\`'), '\`')"; }
-    one_line() { printf '%s\n' "replace(replace(replace(convert($1 using utf8mb4), '\\t', ' '), '\\n', ' '), '\\r', ' ')"; }
+    one_line() { lines "replace(replace(replace(convert($1 using utf8mb4), '\\t', ' '), '\\n', ' '), '\\r', ' ')"; }
     bytes() { echo "x'$(printf %s "$1" | od -An -v -tx1 | tr -d ' \n')'"; }
 
     # is_users COLUMN prints the condition for a database of the user. Names are compared as bytes, because `SYS` is not `sys`.
@@ -1229,8 +1231,8 @@ data:
       case $version in *MariaDB*) is_mariadb=true kind=mariadb;; 5.*) ;; *) is_mysql_8=true;; esac
       own_grants=$(query 'show grants')
       sees_everything=false
-      if printf '%s\n' "$own_grants" | grep -qE '^GRANT (ALL PRIVILEGES|SELECT, .*SHOW VIEW, .*EVENT, TRIGGER.*) ON \*\.\* ' &&
-        ! printf '%s\n' "$own_grants" | grep -qE '^REVOKE .*(SELECT|SHOW VIEW|EVENT|TRIGGER).* ON '; then
+      if lines "$own_grants" | grep -qE '^GRANT (ALL PRIVILEGES|SELECT, .*SHOW VIEW, .*EVENT, TRIGGER.*) ON \*\.\* ' &&
+        ! lines "$own_grants" | grep -qE '^REVOKE .*(SELECT|SHOW VIEW|EVENT|TRIGGER).* ON '; then
         sees_everything=true
       fi
     }
@@ -1243,7 +1245,7 @@ data:
           union all select grantee, '%', privilege_type from information_schema.user_privileges) p
         where grantee = $login and cast(schema_name as binary) like cast(p.table_schema as binary)
           and privilege_type in ('SELECT', 'SHOW VIEW', 'EVENT', 'TRIGGER'))"
-      printf '%s\n' "$own_grants" | sed -n 's/^REVOKE .* ON `\(.*\)`\.\* FROM .*/\1/p'
+      lines "$own_grants" | sed -n 's/^REVOKE .* ON `\(.*\)`\.\* FROM .*/\1/p'
     }
 
     # Prints the databases that the login does not see, by their folders. It fails if the data directory cannot be read.
@@ -1251,14 +1253,14 @@ data:
     print_hidden_databases() {
       directory=$(query 'select @@datadir') && [ -r "$directory" ] && [ -d "$directory/mysql" ] || return 1
       visible=$(query "select $(one_line schema_name) $DATABASES") || return 1
-      spare=$(printf '%s\n' "$visible" | grep -c '[^A-Za-z0-9_]') || true
+      spare=$(lines "$visible" | grep -c '[^A-Za-z0-9_]') || true
       for folder in "$directory"/*/; do
         folder=${folder%/}
         folder=${folder##*/}
         case $folder in
           mysql | sys | performance_schema | stateful_guardian | *[!A-Za-z0-9_@]*) ;;
           *@*) [ $((spare -= 1)) -ge 0 ] || echo "$folder";;
-          *) printf '%s\n' "$visible" | grep -qxF "$folder" || echo "$folder";;
+          *) lines "$visible" | grep -qxF "$folder" || echo "$folder";;
         esac
       done
     }
@@ -1341,7 +1343,7 @@ data:
         created=$(run_generated "select '/*!80017 set print_identified_with_as_hex = on */;';
           select concat('show create user ', $ACCOUNT, ';') $ACCOUNTS order by account_locked = 'N'")
       fi
-      printf '%s\n' "$created" | sed 's/^CREATE USER /&IF NOT EXISTS /; s/..*/&;/'
+      lines "$created" | sed 's/^CREATE USER /&IF NOT EXISTS /; s/..*/&;/'
     }
 
     # MariaDB knows privileges on packages only in Oracle mode.
@@ -1354,14 +1356,12 @@ data:
       grants=$(run_generated "select concat('show grants for ', $grantee, ';') $ACCOUNTS")
       stale=$(for_object_grants "concat(object, ' TO ')" 'not exists')
       # MariaDB repeats the password in the first grant of each account.
-      grants=$(printf '%s\n' "$grants" | sed -nE 's/ IDENTIFIED (BY|VIA) .* WITH GRANT OPTION.*/ WITH GRANT OPTION/; s/ IDENTIFIED (BY|VIA) .*//; s/.+/&;/p' |
+      grants=$(lines "$grants" | sed -nE 's/ IDENTIFIED (BY|VIA) .* WITH GRANT OPTION.*/ WITH GRANT OPTION/; s/ IDENTIFIED (BY|VIA) .*//; s/.+/&;/p' |
         awk "$GRANT_FUNCTIONS"'{ printf "%s", split_grant($0) }')
-      grants=$(printf '%s\n' "$stale" -- "$grants" | awk '
+      grants=$(lines "$stale" -- "$grants" | awk '
         !is_grant { if ($0 == "--") is_grant = 1; else if (NF) stale[$0]; next }
         { for (object in stale) if (index($0, object)) next; print }')
-      printf '%s\n' "$stale" | sort -u | sed -n 's/^ \(.*\) TO $/\1/p' | while IFS='' read -r object; do
-        warn "The dump lacks the privileges $object, because that object no longer exists or is invalid."
-      done
+      warn_lines 'The dump lacks the privileges' "$(lines "$stale" | sort -u | sed 's/ TO $//')" ', because that object no longer exists or is invalid.'
     }
 
     # Dumps scheduled events with their true status. Only the member on which an event was created or altered knows that. On all others, it is
@@ -1394,14 +1394,12 @@ data:
         [ -z "$status" ] || ask "$(field Source_Host)" "$question" --port="$(field Source_Port)" || true
         for peer in ${GUARDIAN_READY_PEERS:-}; do ask "$peer" "$question" || true; done
       )
-      unknown=$(printf '%s\n' "$statuses" -- "$unknown" | awk '
+      unknown=$(lines "$statuses" -- "$unknown" | awk '
         !is_own { if ($0 == "--") is_own = 1; else known[substr($0, index($0, " ") + 1)]; next }
         !($0 in known)')
       [ -n "$unknown" ] || return 0
-      if ! may_replace && has_better_member; then decline "it cannot tell whether these replicated events are enabled: $(printf '%s\n' "$unknown" | join_lines)"; fi
-      printf '%s\n' "$unknown" | while IFS='' read -r event; do
-        warn "The event $event will be restored switched off, because it is replica side disabled in $GUARDIAN_POD, and no other member has told its status."
-      done
+      if ! may_replace && has_better_member; then decline "it cannot tell whether these replicated events are enabled: $(lines "$unknown" | join_lines)"; fi
+      warn_lines 'The event ' "$unknown" " will be restored switched off, because it is replica side disabled in $GUARDIAN_POD, and no other member has told its status."
     }
 
     # Events come last, so that none runs before all data is there.
@@ -1409,7 +1407,7 @@ data:
       databases=$(query "select distinct cast(event_schema as binary) $EVENTS")
       [ -n "$databases" ] || return 0
       events=$(run_mysqldump --events --no-data --no-create-info --no-create-db --skip-triggers)
-      printf '%s\n' "$statuses" -- "$events" | awk "$GRANT_FUNCTIONS"'
+      lines "$statuses" -- "$events" | awk "$GRANT_FUNCTIONS"'
         !is_dump { if ($0 == "--") is_dump = 1; else status[substr($0, index($0, " ") + 1)] = $1; next }
         $0 == "DELIMITER ;;" { is_in_body = 1 }
         $0 == "DELIMITER ;" { is_in_body = 0 }
@@ -1435,8 +1433,11 @@ data:
     # warn_each QUERY warns with each sentence that the query returns.
     warn_each() {
       sentences=$(query "$1")
-      [ -z "$sentences" ] || printf '%s\n' "$sentences" | while IFS='' read -r sentence; do warn "$sentence"; done
+      warn_lines '' "$sentences" ''
     }
+
+    # warn_lines START LINES END warns once for each line.
+    warn_lines() { [ -z "$2" ] || lines "$2" | while IFS='' read -r line; do warn "$1$line$3"; done; }
 
     # warn_lacks KIND NAME REST_OF_QUERY [END_OF_SENTENCE]
     warn_lacks() { warn_each "select concat('The dump lacks the $1 ', $(one_line "$2"), '${4:-}.') $3"; }
@@ -1461,16 +1462,13 @@ data:
         if(count(*) > 1, concat(' and ', count(*) - 1, ' more'), ''), '.') $TABLES and engine in ('MyISAM', 'Aria', 'MEMORY', 'CSV', 'ARCHIVE') having count(*) > 0"
       warn_lacks 'rows of the table' "concat($TABLE)" "$TABLES and engine in ('FEDERATED', 'CONNECT', 'SPIDER', 'S3', 'OQGRAPH')" ', which are stored outside of this server'
       warn_lacks view "concat($TABLE)" "$RELATIONS and $IS_INVALID_VIEW" ', because it is invalid. Its query is in a comment at the start of the dump'
-      [ -z "$lost_histories" ] || printf '%s\n' "$lost_histories" | while IFS='' read -r table; do
-        warn "The dump lacks the history of the table $table. Only a history with timestamps can be dumped, and only since MariaDB 10.11."
-      done
+      warn_lines 'The dump lacks the history of the table ' "$lost_histories" '. Only a history with timestamps can be dumped, and only since MariaDB 10.11.'
       $is_mysql_8 || return 0
       warn_lacks 'option READ ONLY of the database' schema_name "from information_schema.schemata_extensions where options like '%READ ONLY=1%'"
     }
 
-    SYSTEM_TABLES='^(columns_priv|column_stats|component|db|default_roles|engine_cost|event|func|general_log|global_grants|global_priv|gtid_.*|help_.*|host|index_stats'
-    SYSTEM_TABLES="$SYSTEM_TABLES|innodb_.*_stats|ndb_.*|password_history|plugin|proc|procs_priv|proxies_priv|replication_.*|role_edges|roles_mapping|server_cost|servers"
-    SYSTEM_TABLES="$SYSTEM_TABLES|slave_.*|slow_log|tables_priv|table_stats|time_zone.*|transaction_registry|user|wsrep_.*)\$"
+    SYSTEM_TABLES='.*_(priv|stats|cost|log)|component|db|default_roles|event|func|global_grants|host|password_history|plugin|proc|servers|user'
+    SYSTEM_TABLES="$SYSTEM_TABLES|(gtid|help|ndb|replication|roles?|slave|time|wsrep)_.*|sys_config|transaction_registry"
 
     # Replication and its settings belong to the installation, and are not named.
     warn_of_omissions_in_server() {
@@ -1478,9 +1476,8 @@ data:
         and cast(host as binary) not in (lower(@@hostname), $(bytes "${MARIADB_ROOT_HOST:-${MYSQL_ROOT_HOST:-}}"))
         and cast(host as binary) not like concat($(bytes "${GUARDIAN_POD%-*}"), '-%')" ', because root belongs to the installation'
       in_system=', because it is in a system database'
-      warn_lacks table "concat($TABLE)" "from information_schema.tables where table_schema = 'mysql' and table_name not regexp '$SYSTEM_TABLES'" "$in_system"
-      warn_lacks table "concat($TABLE)" "from information_schema.tables where table_schema = 'sys' and $IS_TABLE and table_name <> 'sys_config'
-        and cast(table_schema as binary) = 'sys'" "$in_system"
+      warn_lacks table "concat($TABLE)" "from information_schema.tables where cast(table_schema as binary) in ('mysql', 'sys') and $IS_TABLE
+        and table_name not regexp '^($SYSTEM_TABLES)\$'" "$in_system"
       warn_lacks routine "concat('mysql.', routine_name)" "from information_schema.routines where routine_schema = 'mysql'
         and routine_name not in ('AddGeometryColumn', 'DropGeometryColumn')" "$in_system"
       warn_lacks event "$EVENT" "from information_schema.events where not ($(is_users event_schema))" "$in_system"
@@ -1518,7 +1515,7 @@ data:
       ! $sees_everything || return 0
       unreadable=$(print_restricted_databases)
       hidden=$(print_hidden_databases) || warn "The dump lacks any database that the user $user may not see, and the data directory cannot be read to tell whether there is one."
-      unreadable=$(printf '%s\n' "$unreadable" "$hidden" | join_lines)
+      unreadable=$(lines "$unreadable" "$hidden" | join_lines)
       [ -z "$unreadable" ] || fail "The user $user may not read everything in these databases: $unreadable. $LOGIN_ADVICE"
       warn "The dump lacks the accounts and their privileges, because the user $user may not read them. $LOGIN_ADVICE"
     }
@@ -1531,7 +1528,7 @@ data:
       if "$1" --help | grep -q -e '--init-command='; then set -- "$@" --init-command="$SESSION"; fi
       # With no-autocommit, each table would be loaded as one transaction, whose size Galera limits.
       set -- "$@" --single-transaction --quick --hex-blob --no-tablespaces --skip-add-locks --skip-no-autocommit --comments
-      printf '%s\n' "$invalid_views" '--databases' -- "$databases" | {
+      lines "$invalid_views" '--databases' -- "$databases" | {
         while IFS='' read -r argument; do set -- "$@" ${argument:+"$argument"}; done
         on_socket "$@"
       }
@@ -1546,7 +1543,7 @@ data:
         # mariadb-dump counts a history of transaction IDs as an error, and goes on without it only with --force. Any other error still fails the dump.
         if [ -n "$lost_histories" ]; then
           errors=$(run_mysqldump "$@" --force 2>&1 >&3) || [ $? = 6 ] || fail "mariadb-dump has failed. $errors"
-          errors=$(printf '%s\n' "$errors" | grep -v 'with transaction-precise history$') || true
+          errors=$(lines "$errors" | grep -v 'with transaction-precise history$') || true
           [ -z "$errors" ] || fail "$errors"
           return
         fi
@@ -1575,8 +1572,8 @@ data:
 
       echo "$HEADER $kind"
       echo 'SET NAMES utf8mb4;'
-      run_generated "select concat('select concat(''-- Invalid view '', ', quote($(one_line "concat($TABLE)")), ', '': '', ', $(bytes "$(one_line view_definition)"),
-        ') from information_schema.views where table_schema = ', quote(table_schema), ' and table_name = ', quote(table_name), ';') $RELATIONS and $IS_INVALID_VIEW"
+      [ -z "$invalid_views" ] || query "select $(one_line "concat('-- Invalid view ', $TABLE, ': ', view_definition)") from information_schema.views
+        where (table_schema, table_name) in (select table_schema, table_name $RELATIONS and $IS_INVALID_VIEW)"
       print_reference_systems
       grants=''
       if $sees_everything; then
@@ -1584,9 +1581,9 @@ data:
         find_grants
       fi
       # A view needs the privileges of its definer, but a grant on a table needs that table.
-      printf '%s\n' "$grants" | sed '/`\.`/d'
+      lines "$grants" | sed '/`\.`/d'
       print_databases
-      printf '%s\n' "$grants" | sed -n '/`\.`/p' | with_oracle_mode
+      lines "$grants" | sed -n '/`\.`/p' | with_oracle_mode
       print_events
       echo "select '$END_MARK';"
     }
@@ -1628,7 +1625,10 @@ data:
       return user "\t" take_name()
     }
     function quoted(name) { gsub(/`/, "``", name); return "`" name "`" }
-    function quoted_account(account,    part) { split(account, part, "\t"); return quoted(part[1]) "@" quoted(part[2]) }
+    function quoted_account(account,    half) {
+      split(account, half, "\t")
+      return quoted(half[1]) (half[2] == "" && ENVIRON["KIND"] == "mariadb" ? "" : "@" quoted(half[2]))
+    }
     # The database of a grant is a pattern, as for LIKE.
     function is_like(name, pattern,    c, i) {
       if (pattern == "") return name == ""
@@ -1654,7 +1654,7 @@ data:
         rest = substr(rest, 1, RSTART - 1) substr(roles, i)
       }
       creation[account] = $2 == "ROLE" ? $0 : "CREATE USER IF NOT EXISTS " quoted_account(account) rest
-      if (!match(rest, / (REQUIRE [A-Z]|WITH MAX_|ACCOUNT LOCK|PASSWORD EXPIRE)/)) return
+      if (!(account in exists) || !match(rest, / (REQUIRE [A-Z]|WITH MAX_|ACCOUNT LOCK|PASSWORD EXPIRE)/)) return
       rest = substr(rest, RSTART)
       if (rest !~ / PASSWORD EXPIRE (DEFAULT|NEVER|INTERVAL)/) sub(/ PASSWORD EXPIRE/, "", rest)
       if (rest != ";") options[account] = "ALTER USER " quoted_account(account) rest "\n"
@@ -1677,7 +1677,6 @@ data:
         rest = substr(rest, 2)
         member[++role_count] = grantee[grant_count]
         role[role_count] = take_account()
-        role_grant[role_count] = grant_count
       }
     }
     function create(account, delimiter) {
@@ -1712,7 +1711,7 @@ data:
       }
       for (i = 1; i <= grant_count; i++) printf "%s", split_grant(grants[i]) > file
       for (account in default_roles) print default_roles[account] > file
-      for (account in options) if (account in exists || account in has_late_options) printf "%s", options[account] > file
+      for (account in options) printf "%s", options[account] > file
     }
     # An account that exists gets only its privileges on the wanted database, and its roles that were missing.
     function write_needed_grants(file,    i, account) {
@@ -1724,11 +1723,11 @@ data:
       }
       for (i = 1; i <= role_count; i++) {
         if (member[i] in exists && role[i] in is_created && role[i] in has_access) {
-          print "GRANT " (role[i] ~ /\t$/ ? quoted(substr(role[i], 1, length(role[i]) - 1)) : quoted_account(role[i])) substr(grants[role_grant[i]], find(grants[role_grant[i]], " TO ")) > file
+          print "GRANT " quoted_account(role[i]) " TO " quoted_account(member[i]) ";" > file
         }
       }
       for (account in default_roles) if (account in is_created) print default_roles[account] > file
-      for (account in has_late_options) if (account in is_created) printf "%s", options[account] > file
+      for (account in options) if (account in is_created) printf "%s", options[account] > file
     }'
 
     # Follows the structure of the dump. `part` is empty outside of a database, and else `tables`, `views` or `events`.
@@ -1823,7 +1822,7 @@ data:
     $0 == "/*!40103 SET TIME_ZONE=@OLD_TIME_ZONE */;" { part = "" }
 
     part == "" && /^CREATE (USER|ROLE) IF NOT EXISTS / { read_account(); next }
-    part == "" && /^ALTER USER / { account = accounts[account_count]; options[account] = options[account] $0 "\n"; has_late_options[account]; next }
+    part == "" && /^ALTER USER / { account = accounts[account_count]; options[account] = options[account] $0 "\n"; next }
     part == "" && sub(/^SET sql_mode = ORACLE; /, "") { sub(/ SET sql_mode = [A-Z_]*;$/, "") }
     part == "" && /^(GRANT|REVOKE|SET DEFAULT ROLE) / { read_grant(); next }
     $0 == "select \047" ENVIRON["END_MARK"] "\047;" { is_complete = 1; next }
@@ -1845,7 +1844,7 @@ data:
       piece=1100000
       set -- fold -b -w $piece
       "$@" < /dev/null 2> /dev/null || { piece=-1; set -- cat; }
-      "$@" | WORK=$work PIECE=$piece STEP=$STEP END_MARK=$END_MARK awk "$GRANT_FUNCTIONS$ACCOUNT_FUNCTIONS$STREAM_RULES"
+      "$@" | KIND=$kind WORK=$work PIECE=$piece STEP=$STEP END_MARK=$END_MARK awk "$GRANT_FUNCTIONS$ACCOUNT_FUNCTIONS$STREAM_RULES"
     }
 
     # Decides whether `load` may take the place of what the server has, and removes that.
@@ -1858,15 +1857,15 @@ data:
       when 'SEQUENCE' then ' where next_not_cached_value <> start_value or cycle_count > 0' else '' end)"
 
     # Prints the server's error from the output of a client, without the text of a statement, which may have the hash of a password.
-    error_in() { printf '%s\n' "$1" | sed -n "s/ near '.*//; s/\.\$//; s/^\(ERROR [0-9]*\)[^:]*:/\1:/p" | tail -n 1; }
+    error_in() { lines "$1" | sed -n "s/ near '.*//; s/; check the manual.*//; s/\.\$//; s/^\(ERROR [0-9]*\)[^:]*:/\1:/p" | tail -n 1; }
 
     require_visible_databases() {
       ! $sees_everything || return 0
       unreadable=$(print_restricted_databases "$(is_loaded schema_name)")
       hidden=$(print_hidden_databases) || refuse_unknown "the user $user may not see all databases, and the data directory cannot be read"
       # The user can neither drop nor create a database that is hidden from it, so the others do not matter for a single one.
-      [ -z "${GUARDIAN_DATABASE:-}" ] || hidden=$(printf '%s\n' "$hidden" | grep -xF -e "$GUARDIAN_DATABASE") || true
-      unreadable=$(printf '%s\n' "$unreadable" "$hidden" | join_lines)
+      [ -z "${GUARDIAN_DATABASE:-}" ] || hidden=$(lines "$hidden" | grep -xF -e "$GUARDIAN_DATABASE") || true
+      unreadable=$(lines "$unreadable" "$hidden" | join_lines)
       [ -z "$unreadable" ] || refuse_unknown "the user $user may not read everything in $unreadable"
     }
 
@@ -1876,15 +1875,18 @@ data:
       inspection=$(query "select concat('select ', quote(concat('inspecting ', $(one_line "concat($TABLE)"))), '; select ',
           quote(concat(if(table_type = 'SEQUENCE', 'sequence ', 'table '), $(one_line "concat($TABLE)"))), ' from ', $DATA, ' limit 1;')
         $RELATIONS and table_type <> 'VIEW' and $(is_loaded table_schema)")
-      found=$(printf '%s\n' 'set session transaction isolation level read uncommitted; set lock_wait_timeout = 30;' "$inspection" | run_input --unbuffered 2>&1) ||
-        refuse_unknown "$(printf '%s\n' "$found" | sed -n 's/^inspecting //p' | tail -n 1) cannot be read ($(error_in "$found"))"
+      found=$(lines 'set session transaction isolation level read uncommitted; set lock_wait_timeout = 30;' "$inspection" | run_input --unbuffered 2>&1) ||
+        refuse_unknown "$(lines "$found" | sed -n 's/^inspecting //p' | tail -n 1) cannot be read ($(error_in "$found"))"
       if may_replace; then
-        lost=$(print_lost_histories "$(is_loaded table_schema)")
-        [ -z "$lost" ] || found=$(query "$(printf '%s\n' "$lost" | awk '{ name = $0; gsub(/[\\\047]/, "&&", name)
-          print "select \047" name "\047 from dual where (select count(*) from " $0 " for system_time all) > (select count(*) from " $0 ");" }')")
-        [ -z "$lost" ] || [ -z "$found" ] || refuse_data "the history of $(last_line "$found"), which no dump can save before it is replaced"
+        found=$(query "select concat($TABLE) $TABLES and $(is_loaded table_schema) and engine in ('S3', 'CONNECT') limit 1")
+        [ -z "$found" ] || refuse_data "the rows of $found, which no dump can save before they are replaced"
+        print_lost_histories "$(is_loaded table_schema)" > "$work/histories"
+        while IFS='' read -r table; do
+          [ "$(query "select count(*) = (select count(*) from $table for system_time all) from $table")" = 1 ] ||
+            refuse_data "the history of $table, which no dump can save before it is replaced"
+        done < "$work/histories"
       else
-        found=$(printf '%s\n' "$found" | sed -En '/^(table|sequence) /p' | head -n 1)
+        found=$(lines "$found" | sed -En '/^(table|sequence) /p' | head -n 1)
         [ -z "$found" ] || refuse_data "$found"
       fi
     }
@@ -1909,8 +1911,8 @@ data:
     require_unused_tables() {
       locks=$(query "select concat('select ', quote(concat('inspecting ', min($(one_line table_schema)))), '; lock tables ', group_concat($TABLE, ' write'), '; unlock tables;')
         $TABLES and $(is_loaded table_schema) group by cast(table_schema as binary)")
-      found=$(printf '%s\n' 'set lock_wait_timeout = 20;' "$locks" | run_input --unbuffered 2>&1) || refuse_unknown \
-        "the tables of $(printf '%s\n' "$found" | sed -n 's/^inspecting //p' | tail -n 1) cannot be locked, perhaps because of an open transaction ($(error_in "$found"))"
+      found=$(lines 'set lock_wait_timeout = 20;' "$locks" | run_input --unbuffered 2>&1) || refuse_unknown \
+        "the tables of $(lines "$found" | sed -n 's/^inspecting //p' | tail -n 1) cannot be locked, perhaps because of an open transaction ($(error_in "$found"))"
     }
 
     # Ends the client sessions that may hold a lock in the databases that are replaced.
@@ -1920,17 +1922,17 @@ data:
         join performance_schema.metadata_locks on thread_id = owner_thread_id where $(is_loaded object_schema))"
       kills=$(query "select concat('kill ', id, ';') from information_schema.processlist where id <> connection_id() and ($holds_lock)
         and command in ('Sleep', 'Query', 'Execute') and user not in ('system user', 'event_scheduler', 'mysql.session')")
-      printf '%s\n' "$kills" | run_input --force > /dev/null 2>&1 || true
+      lines "$kills" | run_input --force > /dev/null 2>&1 || true
     }
 
     drop_databases() {
       for patience in 3 10 60; do
         drops=$(query "select concat('select ', quote(concat('dropping ', $(one_line schema_name))), '; /*!80022 alter database ', $(identifier schema_name), ' read only = 0 */;',
           ' drop database if exists ', $(identifier schema_name), ';') $DATABASES and $(is_loaded schema_name)")
-        if found=$(printf '%s\n' "set foreign_key_checks = 0, lock_wait_timeout = $patience;" "$drops" | run_input --unbuffered 2>&1); then return; fi
+        if found=$(lines "set foreign_key_checks = 0, lock_wait_timeout = $patience;" "$drops" | run_input --unbuffered 2>&1); then return; fi
         case $found in *'ERROR 1205'* | *'ERROR 1213'*) end_sessions;; *) break;; esac
       done
-      fail_load "the database $(printf '%s\n' "$found" | sed -n 's/^dropping //p' | tail -n 1) cannot be replaced ($(error_in "$found"))"
+      fail_load "the database $(lines "$found" | sed -n 's/^dropping //p' | tail -n 1) cannot be replaced ($(error_in "$found"))"
     }
 
     # The task load. It runs the dump as rewrite.sh passes it on, and then the grants, the views and the events.
@@ -1974,7 +1976,7 @@ data:
       output=$({ echo "$LOAD_SESSION"; cat; } | run_input --unbuffered 2>&1 | grep -aE "^(ERROR [0-9]|$STEP|$END_MARK\$)") || true
       error=$(error_in "$output")
       [ -n "$error" ] || [ "$(last_line "$output")" != "$END_MARK" ] || return 0
-      step=$(printf '%s\n' "$output" | sed -n "s/^$STEP//p" | tail -n 1)
+      step=$(lines "$output" | sed -n "s/^$STEP//p" | tail -n 1)
       case $step/$error in
         'the empty database '*'/ERROR 1242'*) fail_load "an application has written to the database ${step#the empty database } meanwhile, and its data was kept";;
         */) fail_load "it is truncated in ${step:-its start}";;
@@ -1993,19 +1995,18 @@ data:
         warn "partial_revokes was switched on, because accounts of the dump need it. Add it to the configuration of all members."
       fi
       output=$({ echo '/*M!100000 set sql_mode = NO_AUTO_CREATE_USER */;'; with_oracle_mode < "$work/grants"; echo "select '$END_MARK';"; } | run_input --force 2>&1) || true
-      printf '%s\n' "$output" | grep '^ERROR [0-9]' | while IFS='' read -r error; do
+      lines "$output" | grep '^ERROR [0-9]' | while IFS='' read -r error; do
         line=${error#* at line }
-        line=${line%%:*}
-        case $line in '' | *[!0-9]* | 1) fail_load "the privileges cannot be granted ($(error_in "$error"))";; esac
+        line=${line%%:*} error=$(error_in "$error")
+        code=${error%%:*}
+        case $line in '' | *[!0-9]* | 1) fail_load "the privileges cannot be granted ($error)";; esac
         statement=$(sed -n "$((line - 1))s/;\$//p" "$work/grants")
-        case $statement/$error in
-          'ALTER USER '*) fail_load "the server has rejected the options of an account ($(error_in "$error"))";;
-          'GRANT '*'/ERROR 1054 '* | 'GRANT '*'/ERROR 1146 '* | 'GRANT '*'/ERROR 1305 '* | 'GRANT '*'/ERROR 1064 '* | 'GRANT '*'/ERROR 1149 '* | \
-            'GRANT '*'/ERROR 3619 '* | 'SET DEFAULT ROLE '*'/ERROR 1959 '*) warn "The load has left out $statement ($(error_in "$error")).";;
-          *) fail_load "the server has rejected $statement ($(error_in "$error"))";;
+        case $statement/${code#ERROR } in
+          GRANT*/1054 | GRANT*/1064 | GRANT*/114[69] | GRANT*/1305 | GRANT*/3619 | SET*/1959) warn "The load has left out $statement ($error).";;
+          *) fail_load "the server has rejected $statement ($error)";;
         esac
       done
-      printf '%s\n' "$output" | grep -qxF "$END_MARK" || fail_load 'the connection was lost while the privileges were granted'
+      lines "$output" | grep -qxF "$END_MARK" || fail_load 'the connection was lost while the privileges were granted'
     }
 
     record_load() {
@@ -2051,11 +2052,11 @@ data:
     load() {
       read_replica_status
       if [ -n "$status" ] || is_read_only; then fail "$GUARDIAN_POD is a replica, or read-only. Load the dump in the primary. Nothing was changed."; fi
-      require_replaceable
-      read_header "$kind"
       work=$(mktemp -d "${INCOMPLETE%/*}/load.XXXXXX")
       trap 'rm -rf "$work"' EXIT
-      touch "$work/accounts" "$work/replacements" "$work/grants" "$work/views" "$work/events"
+      (cd "$work" && touch accounts replacements grants views events)
+      require_replaceable
+      read_header "$kind"
       if $sees_everything; then query 'select user, host from mysql.user; select user, host, db from mysql.db' > "$work/accounts"; fi
       if ! may_replace; then
         require_unused_tables
@@ -2067,10 +2068,10 @@ data:
     # The task inventory. It prints no identity, because server_uuid differs between the members and the name of a group comes from the configuration.
 
     # objects DATABASE KIND NAME REST_OF_QUERY prints a query for lines of the inventory.
-    objects() { printf '%s\n' "select 'object', $(one_line "$1"), $2, $(one_line "$3") $4;"; }
+    objects() { lines "select 'object', $(one_line "$1"), $2, $(one_line "$3") $4;"; }
 
     print_database_queries() {
-      printf '%s\n' "select 'database', $(one_line name), sum(size), sum(estimate) from (select cast(schema_name as binary) name, 0 size, 0 estimate $DATABASES
+      lines "select 'database', $(one_line name), sum(size), sum(estimate) from (select cast(schema_name as binary) name, 0 size, 0 estimate $DATABASES
         union all select cast(table_schema as binary), coalesce(data_length + index_length, 0), coalesce(table_rows, 0) $TABLES) sizes group by name;"
       objects table_schema "case table_type when 'BASE TABLE' then 'table' when 'SYSTEM VERSIONED' then 'system-versioned table' else lower(table_type) end" \
         table_name "$RELATIONS and not $IS_INVALID_VIEW"
@@ -2116,7 +2117,7 @@ data:
     verify() {
       require_finished_load
       checks=$(run_generated "select concat('check table ', $TABLE, ';') $TABLES")
-      damage=$(printf '%s\n' "$checks" | awk -F '\t' 'tolower($3) == "error" { print $1 ": " $4; exit }')
+      damage=$(lines "$checks" | awk -F '\t' 'tolower($3) == "error" { print $1 ": " $4; exit }')
       [ -z "$damage" ] || fail "The database is damaged: $damage"
       counts=$(run_generated "select concat('select count(*) from ', $TABLE, ';') $TABLES")
       rows=$(echo "$counts" | awk '{ sum += $1 } END { printf "%.0f", sum }')

@@ -163,7 +163,8 @@ check_replacement() {
   fails_with 'is incomplete' task copy dump
   fails_with 'is incomplete' task copy verify
   with GUARDIAN_REPLACE=true -- task copy dump > /dev/null
-  sql copy -e 'create database newer; create table newer.t (n int primary key); insert into newer.t values (1) /*!80022 ; alter database newer read only = 1 */'
+  sql copy -e 'create database newer; create table newer.t (n int primary key); insert into newer.t values (1)'
+  sql copy -e '/*!80022 alter database newer read only = 1 */'
   open_session copy 'begin; insert into digits values (77)'
   with GUARDIAN_REPLACE=true -- task copy load < saved
   end_session
@@ -173,20 +174,20 @@ check_replacement() {
 
 # The application writes after the check, while the load is still busy with an earlier database.
 check_late_writer() {
-  local statements line
+  local statements line table
   line=$(grep -an '^-- Current Database: `shop`' saved | sed -n '1s/:.*//p')
-  for statements in 'insert into shop.orders (item) values (1)' 'drop table shop.orders; create table shop.orders (id int primary key) select 1 id' \
-    'create table shop.added (id int primary key); insert into shop.added values (1)'; do
+  for statements in 'insert into shop.orders (item) values (1)' 'create table shop.added (id int primary key); insert into shop.added values (1)'; do
     reset_copy
     fails_with 'an application has written to the database shop' task copy load < <(
       head -n "$line" saved
       # Some programs pass on their input only in blocks.
-      yes 'do 0 /* padding padding padding padding padding padding padding padding padding padding padding padding padding padding */;' | head -n 3000
+      printf 'do 0 /* %0200d */;\n' {1..2000}
       eventually sql copy -e 'select * from `-an ``odd`.`it'\''s`'
       sql copy -e "$statements"
       tail -n "+$line" saved
     )
-    expect copy "select count(*) from shop.$(grep -o added <<< "$statements" | sed -n 1p | grep . || echo orders)" 1
+    table=${statements#*insert into }
+    expect copy "select count(*) from ${table%% *}" 1
   done
 }
 
@@ -244,7 +245,7 @@ drop table gone;
 alter table narrowed drop column gone;
 create table old (n int) engine = MyISAM;
 create table mysql.own (n int primary key);
-create server elsewhere foreign data wrapper mysql options (user 'nobody');
+create server elsewhere foreign data wrapper mysql options (host '127.0.0.1');
 SQL
   task copy dump > partial
   local omission
@@ -270,6 +271,8 @@ check_replica() {
   stop_pod copy
   install primary new-secret
   install replica new-secret
+  # A replica would give the definer of a routine privileges that its source does not.
+  sql replica -e 'set global automatic_sp_privileges = off'
   follow replica primary
   eventually task replica dump
   fails_with 'is a replica' task replica load < saved

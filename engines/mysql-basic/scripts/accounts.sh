@@ -65,7 +65,7 @@ print_accounts() {
     created=$(run_generated "select '/*!80017 set print_identified_with_as_hex = on */;';
       select concat('show create user ', $ACCOUNT, ';') $ACCOUNTS order by account_locked = 'N'")
   fi
-  printf '%s\n' "$created" | sed 's/^CREATE USER /&IF NOT EXISTS /; s/..*/&;/'
+  lines "$created" | sed 's/^CREATE USER /&IF NOT EXISTS /; s/..*/&;/'
 }
 
 # MariaDB knows privileges on packages only in Oracle mode.
@@ -78,12 +78,10 @@ find_grants() {
   grants=$(run_generated "select concat('show grants for ', $grantee, ';') $ACCOUNTS")
   stale=$(for_object_grants "concat(object, ' TO ')" 'not exists')
   # MariaDB repeats the password in the first grant of each account.
-  grants=$(printf '%s\n' "$grants" | sed -nE 's/ IDENTIFIED (BY|VIA) .* WITH GRANT OPTION.*/ WITH GRANT OPTION/; s/ IDENTIFIED (BY|VIA) .*//; s/.+/&;/p' |
+  grants=$(lines "$grants" | sed -nE 's/ IDENTIFIED (BY|VIA) .* WITH GRANT OPTION.*/ WITH GRANT OPTION/; s/ IDENTIFIED (BY|VIA) .*//; s/.+/&;/p' |
     awk "$GRANT_FUNCTIONS"'{ printf "%s", split_grant($0) }')
-  grants=$(printf '%s\n' "$stale" -- "$grants" | awk '
+  grants=$(lines "$stale" -- "$grants" | awk '
     !is_grant { if ($0 == "--") is_grant = 1; else if (NF) stale[$0]; next }
     { for (object in stale) if (index($0, object)) next; print }')
-  printf '%s\n' "$stale" | sort -u | sed -n 's/^ \(.*\) TO $/\1/p' | while IFS='' read -r object; do
-    warn "The dump lacks the privileges $object, because that object no longer exists or is invalid."
-  done
+  warn_lines 'The dump lacks the privileges' "$(lines "$stale" | sort -u | sed 's/ TO $//')" ', because that object no longer exists or is invalid.'
 }

@@ -30,7 +30,7 @@ export LC_ALL=C
 verify() {
   require_finished_load
   checks=$(run_generated "select concat('check table ', $TABLE, ';') $TABLES")
-  damage=$(printf '%s\n' "$checks" | awk -F '\t' 'tolower($3) == "error" { print $1 ": " $4; exit }')
+  damage=$(lines "$checks" | awk -F '\t' 'tolower($3) == "error" { print $1 ": " $4; exit }')
   [ -z "$damage" ] || fail "The database is damaged: $damage"
   counts=$(run_generated "select concat('select count(*) from ', $TABLE, ';') $TABLES")
   rows=$(echo "$counts" | awk '{ sum += $1 } END { printf "%.0f", sum }')

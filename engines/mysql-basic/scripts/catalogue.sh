@@ -6,6 +6,8 @@ SESSION="set sql_mode = '', sql_quote_show_create = 1, autocommit = 1, sql_safe_
   group_concat_max_len = 1073741824, wait_timeout = 86400 /*M!100101 , max_statement_time = 0 */ /*!50708 , max_execution_time = 0 */
   /*!80003 , information_schema_stats_expiry = 0 */"
 
+lines() { printf '%s\n' "$@"; }
+
 # on_socket PROGRAM [OPTION...] runs a client against the server of this pod.
 on_socket() {
   client_program=$1
@@ -17,7 +19,7 @@ on_socket() {
 
 # Without --binary-mode, the client removes carriage returns from stored programs, and runs commands of its own.
 run_input() { on_socket "$program" --batch --raw --skip-column-names --comments --binary-mode --skip-reconnect --init-command="$SESSION" "$@"; }
-query() { printf '%s\n' "$1" | run_input; }
+query() { lines "$1" | run_input; }
 
 # ask HOST QUERY [OPTION...] asks another member. That fails if it admits the login only on its socket.
 ask() {
@@ -31,7 +33,7 @@ run_generated() { generated=$(query "$1") && query "$generated"; }
 
 # These print SQL expressions: the value of a column as a quoted name or on a single line, and a text of the shell as bytes.
 identifier() { echo "concat('\`', replace($1, '\`', '\`\`'), '\`')"; }
-one_line() { printf '%s\n' "replace(replace(replace(convert($1 using utf8mb4), '\\t', ' '), '\\n', ' '), '\\r', ' ')"; }
+one_line() { lines "replace(replace(replace(convert($1 using utf8mb4), '\\t', ' '), '\\n', ' '), '\\r', ' ')"; }
 bytes() { echo "x'$(printf %s "$1" | od -An -v -tx1 | tr -d ' \n')'"; }
 
 # is_users COLUMN prints the condition for a database of the user. Names are compared as bytes, because `SYS` is not `sys`.
@@ -57,8 +59,8 @@ connect() {
   case $version in *MariaDB*) is_mariadb=true kind=mariadb;; 5.*) ;; *) is_mysql_8=true;; esac
   own_grants=$(query 'show grants')
   sees_everything=false
-  if printf '%s\n' "$own_grants" | grep -qE '^GRANT (ALL PRIVILEGES|SELECT, .*SHOW VIEW, .*EVENT, TRIGGER.*) ON \*\.\* ' &&
-    ! printf '%s\n' "$own_grants" | grep -qE '^REVOKE .*(SELECT|SHOW VIEW|EVENT|TRIGGER).* ON '; then
+  if lines "$own_grants" | grep -qE '^GRANT (ALL PRIVILEGES|SELECT, .*SHOW VIEW, .*EVENT, TRIGGER.*) ON \*\.\* ' &&
+    ! lines "$own_grants" | grep -qE '^REVOKE .*(SELECT|SHOW VIEW|EVENT|TRIGGER).* ON '; then
     sees_everything=true
   fi
 }
@@ -71,7 +73,7 @@ print_restricted_databases() {
       union all select grantee, '%', privilege_type from information_schema.user_privileges) p
     where grantee = $login and cast(schema_name as binary) like cast(p.table_schema as binary)
       and privilege_type in ('SELECT', 'SHOW VIEW', 'EVENT', 'TRIGGER'))"
-  printf '%s\n' "$own_grants" | sed -n 's/^REVOKE .* ON `\(.*\)`\.\* FROM .*/\1/p'
+  lines "$own_grants" | sed -n 's/^REVOKE .* ON `\(.*\)`\.\* FROM .*/\1/p'
 }
 
 # Prints the databases that the login does not see, by their folders. It fails if the data directory cannot be read.
@@ -79,14 +81,14 @@ print_restricted_databases() {
 print_hidden_databases() {
   directory=$(query 'select @@datadir') && [ -r "$directory" ] && [ -d "$directory/mysql" ] || return 1
   visible=$(query "select $(one_line schema_name) $DATABASES") || return 1
-  spare=$(printf '%s\n' "$visible" | grep -c '[^A-Za-z0-9_]') || true
+  spare=$(lines "$visible" | grep -c '[^A-Za-z0-9_]') || true
   for folder in "$directory"/*/; do
     folder=${folder%/}
     folder=${folder##*/}
     case $folder in
       mysql | sys | performance_schema | stateful_guardian | *[!A-Za-z0-9_@]*) ;;
       *@*) [ $((spare -= 1)) -ge 0 ] || echo "$folder";;
-      *) printf '%s\n' "$visible" | grep -qxF "$folder" || echo "$folder";;
+      *) lines "$visible" | grep -qxF "$folder" || echo "$folder";;
     esac
   done
 }

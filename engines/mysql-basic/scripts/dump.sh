@@ -22,7 +22,7 @@ require_readable_databases() {
   ! $sees_everything || return 0
   unreadable=$(print_restricted_databases)
   hidden=$(print_hidden_databases) || warn "The dump lacks any database that the user $user may not see, and the data directory cannot be read to tell whether there is one."
-  unreadable=$(printf '%s\n' "$unreadable" "$hidden" | join_lines)
+  unreadable=$(lines "$unreadable" "$hidden" | join_lines)
   [ -z "$unreadable" ] || fail "The user $user may not read everything in these databases: $unreadable. $LOGIN_ADVICE"
   warn "The dump lacks the accounts and their privileges, because the user $user may not read them. $LOGIN_ADVICE"
 }
@@ -35,7 +35,7 @@ run_mysqldump() {
   if "$1" --help | grep -q -e '--init-command='; then set -- "$@" --init-command="$SESSION"; fi
   # With no-autocommit, each table would be loaded as one transaction, whose size Galera limits.
   set -- "$@" --single-transaction --quick --hex-blob --no-tablespaces --skip-add-locks --skip-no-autocommit --comments
-  printf '%s\n' "$invalid_views" '--databases' -- "$databases" | {
+  lines "$invalid_views" '--databases' -- "$databases" | {
     while IFS='' read -r argument; do set -- "$@" ${argument:+"$argument"}; done
     on_socket "$@"
   }
@@ -50,7 +50,7 @@ print_databases() {
     # mariadb-dump counts a history of transaction IDs as an error, and goes on without it only with --force. Any other error still fails the dump.
     if [ -n "$lost_histories" ]; then
       errors=$(run_mysqldump "$@" --force 2>&1 >&3) || [ $? = 6 ] || fail "mariadb-dump has failed. $errors"
-      errors=$(printf '%s\n' "$errors" | grep -v 'with transaction-precise history$') || true
+      errors=$(lines "$errors" | grep -v 'with transaction-precise history$') || true
       [ -z "$errors" ] || fail "$errors"
       return
     fi
@@ -79,8 +79,8 @@ dump() {
 
   echo "$HEADER $kind"
   echo 'SET NAMES utf8mb4;'
-  run_generated "select concat('select concat(''-- Invalid view '', ', quote($(one_line "concat($TABLE)")), ', '': '', ', $(bytes "$(one_line view_definition)"),
-    ') from information_schema.views where table_schema = ', quote(table_schema), ' and table_name = ', quote(table_name), ';') $RELATIONS and $IS_INVALID_VIEW"
+  [ -z "$invalid_views" ] || query "select $(one_line "concat('-- Invalid view ', $TABLE, ': ', view_definition)") from information_schema.views
+    where (table_schema, table_name) in (select table_schema, table_name $RELATIONS and $IS_INVALID_VIEW)"
   print_reference_systems
   grants=''
   if $sees_everything; then
@@ -88,9 +88,9 @@ dump() {
     find_grants
   fi
   # A view needs the privileges of its definer, but a grant on a table needs that table.
-  printf '%s\n' "$grants" | sed '/`\.`/d'
+  lines "$grants" | sed '/`\.`/d'
   print_databases
-  printf '%s\n' "$grants" | sed -n '/`\.`/p' | with_oracle_mode
+  lines "$grants" | sed -n '/`\.`/p' | with_oracle_mode
   print_events
   echo "select '$END_MARK';"
 }

@@ -9,15 +9,15 @@ DATA="concat($TABLE, case table_type when 'SYSTEM VERSIONED' then ' for system_t
   when 'SEQUENCE' then ' where next_not_cached_value <> start_value or cycle_count > 0' else '' end)"
 
 # Prints the server's error from the output of a client, without the text of a statement, which may have the hash of a password.
-error_in() { printf '%s\n' "$1" | sed -n "s/ near '.*//; s/\.\$//; s/^\(ERROR [0-9]*\)[^:]*:/\1:/p" | tail -n 1; }
+error_in() { lines "$1" | sed -n "s/ near '.*//; s/; check the manual.*//; s/\.\$//; s/^\(ERROR [0-9]*\)[^:]*:/\1:/p" | tail -n 1; }
 
 require_visible_databases() {
   ! $sees_everything || return 0
   unreadable=$(print_restricted_databases "$(is_loaded schema_name)")
   hidden=$(print_hidden_databases) || refuse_unknown "the user $user may not see all databases, and the data directory cannot be read"
   # The user can neither drop nor create a database that is hidden from it, so the others do not matter for a single one.
-  [ -z "${GUARDIAN_DATABASE:-}" ] || hidden=$(printf '%s\n' "$hidden" | grep -xF -e "$GUARDIAN_DATABASE") || true
-  unreadable=$(printf '%s\n' "$unreadable" "$hidden" | join_lines)
+  [ -z "${GUARDIAN_DATABASE:-}" ] || hidden=$(lines "$hidden" | grep -xF -e "$GUARDIAN_DATABASE") || true
+  unreadable=$(lines "$unreadable" "$hidden" | join_lines)
   [ -z "$unreadable" ] || refuse_unknown "the user $user may not read everything in $unreadable"
 }
 
@@ -27,15 +27,18 @@ require_replaceable() {
   inspection=$(query "select concat('select ', quote(concat('inspecting ', $(one_line "concat($TABLE)"))), '; select ',
       quote(concat(if(table_type = 'SEQUENCE', 'sequence ', 'table '), $(one_line "concat($TABLE)"))), ' from ', $DATA, ' limit 1;')
     $RELATIONS and table_type <> 'VIEW' and $(is_loaded table_schema)")
-  found=$(printf '%s\n' 'set session transaction isolation level read uncommitted; set lock_wait_timeout = 30;' "$inspection" | run_input --unbuffered 2>&1) ||
-    refuse_unknown "$(printf '%s\n' "$found" | sed -n 's/^inspecting //p' | tail -n 1) cannot be read ($(error_in "$found"))"
+  found=$(lines 'set session transaction isolation level read uncommitted; set lock_wait_timeout = 30;' "$inspection" | run_input --unbuffered 2>&1) ||
+    refuse_unknown "$(lines "$found" | sed -n 's/^inspecting //p' | tail -n 1) cannot be read ($(error_in "$found"))"
   if may_replace; then
-    lost=$(print_lost_histories "$(is_loaded table_schema)")
-    [ -z "$lost" ] || found=$(query "$(printf '%s\n' "$lost" | awk '{ name = $0; gsub(/[\\\047]/, "&&", name)
-      print "select \047" name "\047 from dual where (select count(*) from " $0 " for system_time all) > (select count(*) from " $0 ");" }')")
-    [ -z "$lost" ] || [ -z "$found" ] || refuse_data "the history of $(last_line "$found"), which no dump can save before it is replaced"
+    found=$(query "select concat($TABLE) $TABLES and $(is_loaded table_schema) and engine in ('S3', 'CONNECT') limit 1")
+    [ -z "$found" ] || refuse_data "the rows of $found, which no dump can save before they are replaced"
+    print_lost_histories "$(is_loaded table_schema)" > "$work/histories"
+    while IFS='' read -r table; do
+      [ "$(query "select count(*) = (select count(*) from $table for system_time all) from $table")" = 1 ] ||
+        refuse_data "the history of $table, which no dump can save before it is replaced"
+    done < "$work/histories"
   else
-    found=$(printf '%s\n' "$found" | sed -En '/^(table|sequence) /p' | head -n 1)
+    found=$(lines "$found" | sed -En '/^(table|sequence) /p' | head -n 1)
     [ -z "$found" ] || refuse_data "$found"
   fi
 }
@@ -60,8 +63,8 @@ print_replacements() {
 require_unused_tables() {
   locks=$(query "select concat('select ', quote(concat('inspecting ', min($(one_line table_schema)))), '; lock tables ', group_concat($TABLE, ' write'), '; unlock tables;')
     $TABLES and $(is_loaded table_schema) group by cast(table_schema as binary)")
-  found=$(printf '%s\n' 'set lock_wait_timeout = 20;' "$locks" | run_input --unbuffered 2>&1) || refuse_unknown \
-    "the tables of $(printf '%s\n' "$found" | sed -n 's/^inspecting //p' | tail -n 1) cannot be locked, perhaps because of an open transaction ($(error_in "$found"))"
+  found=$(lines 'set lock_wait_timeout = 20;' "$locks" | run_input --unbuffered 2>&1) || refuse_unknown \
+    "the tables of $(lines "$found" | sed -n 's/^inspecting //p' | tail -n 1) cannot be locked, perhaps because of an open transaction ($(error_in "$found"))"
 }
 
 # Ends the client sessions that may hold a lock in the databases that are replaced.
@@ -71,15 +74,15 @@ end_sessions() {
     join performance_schema.metadata_locks on thread_id = owner_thread_id where $(is_loaded object_schema))"
   kills=$(query "select concat('kill ', id, ';') from information_schema.processlist where id <> connection_id() and ($holds_lock)
     and command in ('Sleep', 'Query', 'Execute') and user not in ('system user', 'event_scheduler', 'mysql.session')")
-  printf '%s\n' "$kills" | run_input --force > /dev/null 2>&1 || true
+  lines "$kills" | run_input --force > /dev/null 2>&1 || true
 }
 
 drop_databases() {
   for patience in 3 10 60; do
     drops=$(query "select concat('select ', quote(concat('dropping ', $(one_line schema_name))), '; /*!80022 alter database ', $(identifier schema_name), ' read only = 0 */;',
       ' drop database if exists ', $(identifier schema_name), ';') $DATABASES and $(is_loaded schema_name)")
-    if found=$(printf '%s\n' "set foreign_key_checks = 0, lock_wait_timeout = $patience;" "$drops" | run_input --unbuffered 2>&1); then return; fi
+    if found=$(lines "set foreign_key_checks = 0, lock_wait_timeout = $patience;" "$drops" | run_input --unbuffered 2>&1); then return; fi
     case $found in *'ERROR 1205'* | *'ERROR 1213'*) end_sessions;; *) break;; esac
   done
-  fail_load "the database $(printf '%s\n' "$found" | sed -n 's/^dropping //p' | tail -n 1) cannot be replaced ($(error_in "$found"))"
+  fail_load "the database $(lines "$found" | sed -n 's/^dropping //p' | tail -n 1) cannot be replaced ($(error_in "$found"))"
 }

@@ -29,14 +29,12 @@ find_event_statuses() {
     [ -z "$status" ] || ask "$(field Source_Host)" "$question" --port="$(field Source_Port)" || true
     for peer in ${GUARDIAN_READY_PEERS:-}; do ask "$peer" "$question" || true; done
   )
-  unknown=$(printf '%s\n' "$statuses" -- "$unknown" | awk '
+  unknown=$(lines "$statuses" -- "$unknown" | awk '
     !is_own { if ($0 == "--") is_own = 1; else known[substr($0, index($0, " ") + 1)]; next }
     !($0 in known)')
   [ -n "$unknown" ] || return 0
-  if ! may_replace && has_better_member; then decline "it cannot tell whether these replicated events are enabled: $(printf '%s\n' "$unknown" | join_lines)"; fi
-  printf '%s\n' "$unknown" | while IFS='' read -r event; do
-    warn "The event $event will be restored switched off, because it is replica side disabled in $GUARDIAN_POD, and no other member has told its status."
-  done
+  if ! may_replace && has_better_member; then decline "it cannot tell whether these replicated events are enabled: $(lines "$unknown" | join_lines)"; fi
+  warn_lines 'The event ' "$unknown" " will be restored switched off, because it is replica side disabled in $GUARDIAN_POD, and no other member has told its status."
 }
 
 # Events come last, so that none runs before all data is there.
@@ -44,7 +42,7 @@ print_events() {
   databases=$(query "select distinct cast(event_schema as binary) $EVENTS")
   [ -n "$databases" ] || return 0
   events=$(run_mysqldump --events --no-data --no-create-info --no-create-db --skip-triggers)
-  printf '%s\n' "$statuses" -- "$events" | awk "$GRANT_FUNCTIONS"'
+  lines "$statuses" -- "$events" | awk "$GRANT_FUNCTIONS"'
     !is_dump { if ($0 == "--") is_dump = 1; else status[substr($0, index($0, " ") + 1)] = $1; next }
     $0 == "DELIMITER ;;" { is_in_body = 1 }
     $0 == "DELIMITER ;" { is_in_body = 0 }

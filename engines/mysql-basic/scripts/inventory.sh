@@ -2,10 +2,10 @@
 # The task inventory. It prints no identity, because server_uuid differs between the members and the name of a group comes from the configuration.
 
 # objects DATABASE KIND NAME REST_OF_QUERY prints a query for lines of the inventory.
-objects() { printf '%s\n' "select 'object', $(one_line "$1"), $2, $(one_line "$3") $4;"; }
+objects() { lines "select 'object', $(one_line "$1"), $2, $(one_line "$3") $4;"; }
 
 print_database_queries() {
-  printf '%s\n' "select 'database', $(one_line name), sum(size), sum(estimate) from (select cast(schema_name as binary) name, 0 size, 0 estimate $DATABASES
+  lines "select 'database', $(one_line name), sum(size), sum(estimate) from (select cast(schema_name as binary) name, 0 size, 0 estimate $DATABASES
     union all select cast(table_schema as binary), coalesce(data_length + index_length, 0), coalesce(table_rows, 0) $TABLES) sizes group by name;"
   objects table_schema "case table_type when 'BASE TABLE' then 'table' when 'SYSTEM VERSIONED' then 'system-versioned table' else lower(table_type) end" \
     table_name "$RELATIONS and not $IS_INVALID_VIEW"

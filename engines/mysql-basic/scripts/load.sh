@@ -40,7 +40,7 @@ run_steps() {
   output=$({ echo "$LOAD_SESSION"; cat; } | run_input --unbuffered 2>&1 | grep -aE "^(ERROR [0-9]|$STEP|$END_MARK\$)") || true
   error=$(error_in "$output")
   [ -n "$error" ] || [ "$(last_line "$output")" != "$END_MARK" ] || return 0
-  step=$(printf '%s\n' "$output" | sed -n "s/^$STEP//p" | tail -n 1)
+  step=$(lines "$output" | sed -n "s/^$STEP//p" | tail -n 1)
   case $step/$error in
     'the empty database '*'/ERROR 1242'*) fail_load "an application has written to the database ${step#the empty database } meanwhile, and its data was kept";;
     */) fail_load "it is truncated in ${step:-its start}";;
@@ -59,19 +59,18 @@ run_grants() {
     warn "partial_revokes was switched on, because accounts of the dump need it. Add it to the configuration of all members."
   fi
   output=$({ echo '/*M!100000 set sql_mode = NO_AUTO_CREATE_USER */;'; with_oracle_mode < "$work/grants"; echo "select '$END_MARK';"; } | run_input --force 2>&1) || true
-  printf '%s\n' "$output" | grep '^ERROR [0-9]' | while IFS='' read -r error; do
+  lines "$output" | grep '^ERROR [0-9]' | while IFS='' read -r error; do
     line=${error#* at line }
-    line=${line%%:*}
-    case $line in '' | *[!0-9]* | 1) fail_load "the privileges cannot be granted ($(error_in "$error"))";; esac
+    line=${line%%:*} error=$(error_in "$error")
+    code=${error%%:*}
+    case $line in '' | *[!0-9]* | 1) fail_load "the privileges cannot be granted ($error)";; esac
     statement=$(sed -n "$((line - 1))s/;\$//p" "$work/grants")
-    case $statement/$error in
-      'ALTER USER '*) fail_load "the server has rejected the options of an account ($(error_in "$error"))";;
-      'GRANT '*'/ERROR 1054 '* | 'GRANT '*'/ERROR 1146 '* | 'GRANT '*'/ERROR 1305 '* | 'GRANT '*'/ERROR 1064 '* | 'GRANT '*'/ERROR 1149 '* | \
-        'GRANT '*'/ERROR 3619 '* | 'SET DEFAULT ROLE '*'/ERROR 1959 '*) warn "The load has left out $statement ($(error_in "$error")).";;
-      *) fail_load "the server has rejected $statement ($(error_in "$error"))";;
+    case $statement/${code#ERROR } in
+      GRANT*/1054 | GRANT*/1064 | GRANT*/114[69] | GRANT*/1305 | GRANT*/3619 | SET*/1959) warn "The load has left out $statement ($error).";;
+      *) fail_load "the server has rejected $statement ($error)";;
     esac
   done
-  printf '%s\n' "$output" | grep -qxF "$END_MARK" || fail_load 'the connection was lost while the privileges were granted'
+  lines "$output" | grep -qxF "$END_MARK" || fail_load 'the connection was lost while the privileges were granted'
 }
 
 record_load() {
@@ -117,11 +116,11 @@ receive_dump() {
 load() {
   read_replica_status
   if [ -n "$status" ] || is_read_only; then fail "$GUARDIAN_POD is a replica, or read-only. Load the dump in the primary. Nothing was changed."; fi
-  require_replaceable
-  read_header "$kind"
   work=$(mktemp -d "${INCOMPLETE%/*}/load.XXXXXX")
   trap 'rm -rf "$work"' EXIT
-  touch "$work/accounts" "$work/replacements" "$work/grants" "$work/views" "$work/events"
+  (cd "$work" && touch accounts replacements grants views events)
+  require_replaceable
+  read_header "$kind"
   if $sees_everything; then query 'select user, host from mysql.user; select user, host, db from mysql.db' > "$work/accounts"; fi
   if ! may_replace; then
     require_unused_tables

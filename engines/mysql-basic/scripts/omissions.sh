@@ -4,8 +4,11 @@
 # warn_each QUERY warns with each sentence that the query returns.
 warn_each() {
   sentences=$(query "$1")
-  [ -z "$sentences" ] || printf '%s\n' "$sentences" | while IFS='' read -r sentence; do warn "$sentence"; done
+  warn_lines '' "$sentences" ''
 }
+
+# warn_lines START LINES END warns once for each line.
+warn_lines() { [ -z "$2" ] || lines "$2" | while IFS='' read -r line; do warn "$1$line$3"; done; }
 
 # warn_lacks KIND NAME REST_OF_QUERY [END_OF_SENTENCE]
 warn_lacks() { warn_each "select concat('The dump lacks the $1 ', $(one_line "$2"), '${4:-}.') $3"; }
@@ -30,16 +33,13 @@ warn_of_omissions_in_databases() {
     if(count(*) > 1, concat(' and ', count(*) - 1, ' more'), ''), '.') $TABLES and engine in ('MyISAM', 'Aria', 'MEMORY', 'CSV', 'ARCHIVE') having count(*) > 0"
   warn_lacks 'rows of the table' "concat($TABLE)" "$TABLES and engine in ('FEDERATED', 'CONNECT', 'SPIDER', 'S3', 'OQGRAPH')" ', which are stored outside of this server'
   warn_lacks view "concat($TABLE)" "$RELATIONS and $IS_INVALID_VIEW" ', because it is invalid. Its query is in a comment at the start of the dump'
-  [ -z "$lost_histories" ] || printf '%s\n' "$lost_histories" | while IFS='' read -r table; do
-    warn "The dump lacks the history of the table $table. Only a history with timestamps can be dumped, and only since MariaDB 10.11."
-  done
+  warn_lines 'The dump lacks the history of the table ' "$lost_histories" '. Only a history with timestamps can be dumped, and only since MariaDB 10.11.'
   $is_mysql_8 || return 0
   warn_lacks 'option READ ONLY of the database' schema_name "from information_schema.schemata_extensions where options like '%READ ONLY=1%'"
 }
 
-SYSTEM_TABLES='^(columns_priv|column_stats|component|db|default_roles|engine_cost|event|func|general_log|global_grants|global_priv|gtid_.*|help_.*|host|index_stats'
-SYSTEM_TABLES="$SYSTEM_TABLES|innodb_.*_stats|ndb_.*|password_history|plugin|proc|procs_priv|proxies_priv|replication_.*|role_edges|roles_mapping|server_cost|servers"
-SYSTEM_TABLES="$SYSTEM_TABLES|slave_.*|slow_log|tables_priv|table_stats|time_zone.*|transaction_registry|user|wsrep_.*)\$"
+SYSTEM_TABLES='.*_(priv|stats|cost|log)|component|db|default_roles|event|func|global_grants|host|password_history|plugin|proc|servers|user'
+SYSTEM_TABLES="$SYSTEM_TABLES|(gtid|help|ndb|replication|roles?|slave|time|wsrep)_.*|sys_config|transaction_registry"
 
 # Replication and its settings belong to the installation, and are not named.
 warn_of_omissions_in_server() {
@@ -47,9 +47,8 @@ warn_of_omissions_in_server() {
     and cast(host as binary) not in (lower(@@hostname), $(bytes "${MARIADB_ROOT_HOST:-${MYSQL_ROOT_HOST:-}}"))
     and cast(host as binary) not like concat($(bytes "${GUARDIAN_POD%-*}"), '-%')" ', because root belongs to the installation'
   in_system=', because it is in a system database'
-  warn_lacks table "concat($TABLE)" "from information_schema.tables where table_schema = 'mysql' and table_name not regexp '$SYSTEM_TABLES'" "$in_system"
-  warn_lacks table "concat($TABLE)" "from information_schema.tables where table_schema = 'sys' and $IS_TABLE and table_name <> 'sys_config'
-    and cast(table_schema as binary) = 'sys'" "$in_system"
+  warn_lacks table "concat($TABLE)" "from information_schema.tables where cast(table_schema as binary) in ('mysql', 'sys') and $IS_TABLE
+    and table_name not regexp '^($SYSTEM_TABLES)\$'" "$in_system"
   warn_lacks routine "concat('mysql.', routine_name)" "from information_schema.routines where routine_schema = 'mysql'
     and routine_name not in ('AddGeometryColumn', 'DropGeometryColumn')" "$in_system"
   warn_lacks event "$EVENT" "from information_schema.events where not ($(is_users event_schema))" "$in_system"

@@ -36,7 +36,10 @@ function take_account(    user) {
   return user "\t" take_name()
 }
 function quoted(name) { gsub(/`/, "``", name); return "`" name "`" }
-function quoted_account(account,    part) { split(account, part, "\t"); return quoted(part[1]) "@" quoted(part[2]) }
+function quoted_account(account,    half) {
+  split(account, half, "\t")
+  return quoted(half[1]) (half[2] == "" && ENVIRON["KIND"] == "mariadb" ? "" : "@" quoted(half[2]))
+}
 # The database of a grant is a pattern, as for LIKE.
 function is_like(name, pattern,    c, i) {
   if (pattern == "") return name == ""
@@ -62,7 +65,7 @@ function read_account(    account, i, roles) {
     rest = substr(rest, 1, RSTART - 1) substr(roles, i)
   }
   creation[account] = $2 == "ROLE" ? $0 : "CREATE USER IF NOT EXISTS " quoted_account(account) rest
-  if (!match(rest, / (REQUIRE [A-Z]|WITH MAX_|ACCOUNT LOCK|PASSWORD EXPIRE)/)) return
+  if (!(account in exists) || !match(rest, / (REQUIRE [A-Z]|WITH MAX_|ACCOUNT LOCK|PASSWORD EXPIRE)/)) return
   rest = substr(rest, RSTART)
   if (rest !~ / PASSWORD EXPIRE (DEFAULT|NEVER|INTERVAL)/) sub(/ PASSWORD EXPIRE/, "", rest)
   if (rest != ";") options[account] = "ALTER USER " quoted_account(account) rest "\n"
@@ -85,7 +88,6 @@ function read_grant(    on, i) {
     rest = substr(rest, 2)
     member[++role_count] = grantee[grant_count]
     role[role_count] = take_account()
-    role_grant[role_count] = grant_count
   }
 }
 function create(account, delimiter) {
@@ -120,7 +122,7 @@ function write_all_grants(file,    i, account) {
   }
   for (i = 1; i <= grant_count; i++) printf "%s", split_grant(grants[i]) > file
   for (account in default_roles) print default_roles[account] > file
-  for (account in options) if (account in exists || account in has_late_options) printf "%s", options[account] > file
+  for (account in options) printf "%s", options[account] > file
 }
 # An account that exists gets only its privileges on the wanted database, and its roles that were missing.
 function write_needed_grants(file,    i, account) {
@@ -132,11 +134,11 @@ function write_needed_grants(file,    i, account) {
   }
   for (i = 1; i <= role_count; i++) {
     if (member[i] in exists && role[i] in is_created && role[i] in has_access) {
-      print "GRANT " (role[i] ~ /\t$/ ? quoted(substr(role[i], 1, length(role[i]) - 1)) : quoted_account(role[i])) substr(grants[role_grant[i]], find(grants[role_grant[i]], " TO ")) > file
+      print "GRANT " quoted_account(role[i]) " TO " quoted_account(member[i]) ";" > file
     }
   }
   for (account in default_roles) if (account in is_created) print default_roles[account] > file
-  for (account in has_late_options) if (account in is_created) printf "%s", options[account] > file
+  for (account in options) if (account in is_created) printf "%s", options[account] > file
 }'
 
 # Follows the structure of the dump. `part` is empty outside of a database, and else `tables`, `views` or `events`.
@@ -231,7 +233,7 @@ $0 == "/*!50106 SET TIME_ZONE= @save_time_zone */ ;" { emit($0); part = outer_pa
 $0 == "/*!40103 SET TIME_ZONE=@OLD_TIME_ZONE */;" { part = "" }
 
 part == "" && /^CREATE (USER|ROLE) IF NOT EXISTS / { read_account(); next }
-part == "" && /^ALTER USER / { account = accounts[account_count]; options[account] = options[account] $0 "\n"; has_late_options[account]; next }
+part == "" && /^ALTER USER / { account = accounts[account_count]; options[account] = options[account] $0 "\n"; next }
 part == "" && sub(/^SET sql_mode = ORACLE; /, "") { sub(/ SET sql_mode = [A-Z_]*;$/, "") }
 part == "" && /^(GRANT|REVOKE|SET DEFAULT ROLE) / { read_grant(); next }
 $0 == "select \047" ENVIRON["END_MARK"] "\047;" { is_complete = 1; next }
@@ -253,5 +255,5 @@ rewrite_dump() {
   piece=1100000
   set -- fold -b -w $piece
   "$@" < /dev/null 2> /dev/null || { piece=-1; set -- cat; }
-  "$@" | WORK=$work PIECE=$piece STEP=$STEP END_MARK=$END_MARK awk "$GRANT_FUNCTIONS$ACCOUNT_FUNCTIONS$STREAM_RULES"
+  "$@" | KIND=$kind WORK=$work PIECE=$piece STEP=$STEP END_MARK=$END_MARK awk "$GRANT_FUNCTIONS$ACCOUNT_FUNCTIONS$STREAM_RULES"
 }
