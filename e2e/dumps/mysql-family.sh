@@ -12,12 +12,13 @@ sql() { in_pod "$1" sh -c 'MYSQL_PWD=$MYSQL_ROOT_PASSWORD "$@"' sh "$client" "$s
 # Like a chart, it creates users, a database and an empty table. All servers start from a copy of the first one's system tables.
 install() {
   new_pod "$1" "MYSQL_ROOT_PASSWORD=$2"
+  local volume=/proc/${pid_of[$1]}/root$PWD/image/data
   if [ -e system-tables.tar ]; then
-    in_pod "$1" tar -xC /data < system-tables.tar
+    tar -xC "$volume" < system-tables.tar
   else
     initialize "$1" >> "$1.log" 2>&1
     in_pod "$1" rm -f /data/db/auto.cnf
-    in_pod "$1" tar -cC /data db > system-tables.tar
+    tar -cC "$volume" db > system-tables.tar
   fi
   in_pod "$1" tee /tmp/init.sql > /dev/null <<SQL
 set sql_log_bin = 0;

@@ -1219,8 +1219,14 @@ data:
     RELATIONS="from information_schema.tables where $(is_users table_schema)"
     IS_TABLE="table_type in ('BASE TABLE', 'SYSTEM VERSIONED')"
     TABLES="$RELATIONS and $IS_TABLE"
-    # The server puts its error in place of the comment.
-    IS_INVALID_VIEW="(table_type = 'VIEW' and table_comment <> 'VIEW')"
+
+    # Sets the condition `is_invalid_view`. Such a view has an error in place of its comment, or no columns, depending on the server.
+    find_invalid_views() {
+      names=$(run_generated "select concat('select ', quote(concat(',0x', hex(concat($TABLE)))), ' from dual where ', table_comment <> 'VIEW',
+        ' or not exists (select 1 from information_schema.columns where table_schema = ', quote(table_schema), ' and table_name = ', quote(table_name), ');')
+        $RELATIONS and table_type = 'VIEW'")
+      is_invalid_view="(cast(concat($TABLE) as binary) in (0x00 $(lines "$names" | tr -d '\n')))"
+    }
 
     connect() {
       find_socket
@@ -1324,7 +1330,7 @@ data:
       on_table="' ON ', $(identifier db), '.', $(identifier table_name)"
       run_generated "select concat('select ', quote($1), ' from dual where $2 (select 1 from information_schema.', place, ');') from (
         select user, host, db, convert(concat($on_table) using utf8mb4) object,
-          convert(concat('tables', $in_table, $(bytes " and not $IS_INVALID_VIEW")) using utf8mb4) place from mysql.tables_priv where table_priv <> ''
+          convert(concat('tables', $in_table, $(bytes " and not $is_invalid_view")) using utf8mb4) place from mysql.tables_priv where table_priv <> ''
         union all select user, host, db, convert(concat(' (', $(identifier column_name), ')', $on_table) using utf8mb4),
           convert(concat('columns', $in_table, ' and column_name = ', quote(column_name)) using utf8mb4) from mysql.columns_priv
         union all select user, host, db, convert(concat(' ON ', routine_type, ' ', $(identifier db), '.', $(identifier routine_name)) using utf8mb4),
@@ -1461,7 +1467,7 @@ data:
       warn_each "select concat('Tables without transactions are not dumped as of the same moment as the others: ', min(concat($TABLE)),
         if(count(*) > 1, concat(' and ', count(*) - 1, ' more'), ''), '.') $TABLES and engine in ('MyISAM', 'Aria', 'MEMORY', 'CSV', 'ARCHIVE') having count(*) > 0"
       warn_lacks 'rows of the table' "concat($TABLE)" "$TABLES and engine in ('FEDERATED', 'CONNECT', 'SPIDER', 'S3', 'OQGRAPH')" ', which are stored outside of this server'
-      warn_lacks view "concat($TABLE)" "$RELATIONS and $IS_INVALID_VIEW" ', because it is invalid. Its query is in a comment at the start of the dump'
+      warn_lacks view "concat($TABLE)" "$RELATIONS and $is_invalid_view" ', because it is invalid. Its query is in a comment at the start of the dump'
       warn_lines 'The dump lacks the history of the table ' "$lost_histories" '. Only a history with timestamps can be dumped, and only since MariaDB 10.11.'
       $is_mysql_8 || return 0
       warn_lacks 'option READ ONLY of the database' schema_name "from information_schema.schemata_extensions where options like '%READ ONLY=1%'"
@@ -1535,7 +1541,7 @@ data:
     }
 
     print_databases() {
-      databases=$(query "select schema_name $DATABASES")
+      databases=$(query "select schema_name $DATABASES order by cast(schema_name as binary)")
       [ -n "$databases" ] || return 0
       set -- --routines --triggers --add-drop-database
       if $is_mariadb && can_dump_history; then
@@ -1565,15 +1571,15 @@ data:
       may_replace || require_finished_load
       find_event_statuses
       require_readable_databases
+      find_invalid_views
       lost_histories=$(print_lost_histories)
-      invalid_views=$(query "select concat('--ignore-table=', table_schema, '.', table_name) $RELATIONS and $IS_INVALID_VIEW")
+      invalid_views=$(query "select concat('--ignore-table=', table_schema, '.', table_name) $RELATIONS and $is_invalid_view")
       warn_of_omissions_in_databases
       if $sees_everything; then warn_of_omissions_in_server; fi
 
       echo "$HEADER $kind"
       echo 'SET NAMES utf8mb4;'
-      [ -z "$invalid_views" ] || query "select $(one_line "concat('-- Invalid view ', $TABLE, ': ', view_definition)") from information_schema.views
-        where (table_schema, table_name) in (select table_schema, table_name $RELATIONS and $IS_INVALID_VIEW)"
+      [ -z "$invalid_views" ] || query "select $(one_line "concat('-- Invalid view ', $TABLE, ': ', view_definition)") from information_schema.views where $is_invalid_view"
       print_reference_systems
       grants=''
       if $sees_everything; then
@@ -1937,9 +1943,9 @@ data:
 
     # The task load. It runs the dump as rewrite.sh passes it on, and then the grants, the views and the events.
 
-    # The original server has accepted everything in the dump, so the checks of the new one are switched off.
-    LOAD_SESSION="set lock_wait_timeout = 600, foreign_key_checks = 0, time_zone = '+00:00', net_read_timeout = 86400
-      /*!80013 , sql_require_primary_key = off */ /*!80030 , sql_generate_invisible_primary_key = off */, innodb_strict_mode = off;"
+    LOAD_SESSION="set lock_wait_timeout = 600, foreign_key_checks = 0, time_zone = '+00:00', net_read_timeout = 86400;"
+    # The original server has accepted everything in the dump. Only an administrator may switch these checks off.
+    NO_CHECKS='set innodb_strict_mode = off /*!80013 , sql_require_primary_key = off */ /*!80030 , sql_generate_invisible_primary_key = off */;'
 
     # A server with a binary log refuses such a function unless log_bin_trust_function_creators is on, and so does the replica that gets it.
     UNSAFE_FUNCTIONS="select count(*) from information_schema.routines where routine_type = 'FUNCTION' and is_deterministic = 'NO'
@@ -1973,7 +1979,7 @@ data:
     # run_steps runs its input, which has to end with END_MARK.
     run_steps() {
       # The client quotes a statement that fails, which may have rows or the hash of a password.
-      output=$({ echo "$LOAD_SESSION"; cat; } | run_input --unbuffered 2>&1 | grep -aE "^(ERROR [0-9]|$STEP|$END_MARK\$)") || true
+      output=$({ echo "$LOAD_SESSION"; ! $sees_everything || echo "$NO_CHECKS"; cat; } | run_input --unbuffered 2>&1 | grep -aE "^(ERROR [0-9]|$STEP|$END_MARK\$)") || true
       error=$(error_in "$output")
       [ -n "$error" ] || [ "$(last_line "$output")" != "$END_MARK" ] || return 0
       step=$(lines "$output" | sed -n "s/^$STEP//p" | tail -n 1)
@@ -2074,7 +2080,7 @@ data:
       lines "select 'database', $(one_line name), sum(size), sum(estimate) from (select cast(schema_name as binary) name, 0 size, 0 estimate $DATABASES
         union all select cast(table_schema as binary), coalesce(data_length + index_length, 0), coalesce(table_rows, 0) $TABLES) sizes group by name;"
       objects table_schema "case table_type when 'BASE TABLE' then 'table' when 'SYSTEM VERSIONED' then 'system-versioned table' else lower(table_type) end" \
-        table_name "$RELATIONS and not $IS_INVALID_VIEW"
+        table_name "$RELATIONS and not $is_invalid_view"
       objects table_schema "'index'" "concat(table_name, '.', index_name)" "from information_schema.statistics where $(is_users table_schema) and seq_in_index = 1"
       constraints="from information_schema.table_constraints where $(is_users table_schema) and constraint_type"
       objects table_schema "'foreign key'" "concat(table_name, '.', constraint_name)" "$constraints = 'FOREIGN KEY'"
@@ -2108,6 +2114,7 @@ data:
 
     inventory() {
       printf 'version\t%s\n' "$version"
+      find_invalid_views
       print_database_queries | run_input --quick
       $sees_everything || return 0
       print_account_queries | run_input --quick

@@ -41,15 +41,18 @@ end_session() {
   wait "$session_pid" || true
 }
 
-# has_inventory_of ORIGINAL COPY compares as the proof does.
+# take_inventory POD writes what the proof compares to the file POD.objects.
+take_inventory() {
+  task "$1" inventory > inventory
+  was_silent
+  awk -F '\t' '!($1 == "version" && NF == 2 || $1 == "database" && NF == 4 && $3 ~ /^[0-9]+$/ || $1 == "object" && NF == 4) { print; exit 1 }' inventory
+  awk -F '\t' '$1 == "object" { print } $1 == "database" { print $2 }' inventory | LC_ALL=C sort > "$1.objects"
+}
+
+# has_inventory_of ORIGINAL COPY
 has_inventory_of() {
-  local pod
-  for pod; do
-    task "$pod" inventory > inventory
-    was_silent
-    awk -F '\t' '!($1 == "version" && NF == 2 || $1 == "database" && NF == 4 && $3 ~ /^[0-9]+$/ || $1 == "object" && NF == 4) { print; exit 1 }' inventory
-    awk -F '\t' '$1 == "object" { print } $1 == "database" { print $2 }' inventory | LC_ALL=C sort > "$pod.objects"
-  done
+  take_inventory "$1"
+  take_inventory "$2"
   if LC_ALL=C comm -23 "$1.objects" "$2.objects" | grep .; then die "$2 lacks these objects of $1"; fi
 }
 
@@ -181,7 +184,7 @@ check_late_writer() {
     fails_with 'an application has written to the database shop' task copy load < <(
       head -n "$line" saved
       # Some programs pass on their input only in blocks.
-      printf 'do 0 /* %0200d */;\n' {1..2000}
+      printf 'do 0 /* %050000d */;\n' {1..100}
       eventually sql copy -e 'select * from `-an ``odd`.`it'\''s`'
       sql copy -e "$statements"
       tail -n "+$line" saved
@@ -253,13 +256,13 @@ SQL
     has_said "^Warning: .*$omission"
   done
   grep -q '^-- Invalid view `shop`.`invalid`: select' partial
-  has_inventory_of copy
+  take_inventory copy
   mv copy.objects partial.objects
   sql copy -e "drop view shop.invalid, shop.orphan; drop user root@'10.%'; drop table mysql.own; drop server elsewhere"
   released_task copy dump > released
   reset_copy
   task copy load < partial
-  has_inventory_of copy
+  take_inventory copy
   diff partial.objects copy.objects
   reset_copy
   task copy load < released

@@ -46,7 +46,7 @@ for_object_grants() {
   on_table="' ON ', $(identifier db), '.', $(identifier table_name)"
   run_generated "select concat('select ', quote($1), ' from dual where $2 (select 1 from information_schema.', place, ');') from (
     select user, host, db, convert(concat($on_table) using utf8mb4) object,
-      convert(concat('tables', $in_table, $(bytes " and not $IS_INVALID_VIEW")) using utf8mb4) place from mysql.tables_priv where table_priv <> ''
+      convert(concat('tables', $in_table, $(bytes " and not $is_invalid_view")) using utf8mb4) place from mysql.tables_priv where table_priv <> ''
     union all select user, host, db, convert(concat(' (', $(identifier column_name), ')', $on_table) using utf8mb4),
       convert(concat('columns', $in_table, ' and column_name = ', quote(column_name)) using utf8mb4) from mysql.columns_priv
     union all select user, host, db, convert(concat(' ON ', routine_type, ' ', $(identifier db), '.', $(identifier routine_name)) using utf8mb4),

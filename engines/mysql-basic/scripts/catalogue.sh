@@ -47,8 +47,14 @@ DATABASES="from information_schema.schemata where $(is_users schema_name)"
 RELATIONS="from information_schema.tables where $(is_users table_schema)"
 IS_TABLE="table_type in ('BASE TABLE', 'SYSTEM VERSIONED')"
 TABLES="$RELATIONS and $IS_TABLE"
-# The server puts its error in place of the comment.
-IS_INVALID_VIEW="(table_type = 'VIEW' and table_comment <> 'VIEW')"
+
+# Sets the condition `is_invalid_view`. Such a view has an error in place of its comment, or no columns, depending on the server.
+find_invalid_views() {
+  names=$(run_generated "select concat('select ', quote(concat(',0x', hex(concat($TABLE)))), ' from dual where ', table_comment <> 'VIEW',
+    ' or not exists (select 1 from information_schema.columns where table_schema = ', quote(table_schema), ' and table_name = ', quote(table_name), ');')
+    $RELATIONS and table_type = 'VIEW'")
+  is_invalid_view="(cast(concat($TABLE) as binary) in (0x00 $(lines "$names" | tr -d '\n')))"
+}
 
 connect() {
   find_socket

@@ -42,7 +42,7 @@ run_mysqldump() {
 }
 
 print_databases() {
-  databases=$(query "select schema_name $DATABASES")
+  databases=$(query "select schema_name $DATABASES order by cast(schema_name as binary)")
   [ -n "$databases" ] || return 0
   set -- --routines --triggers --add-drop-database
   if $is_mariadb && can_dump_history; then
@@ -72,15 +72,15 @@ dump() {
   may_replace || require_finished_load
   find_event_statuses
   require_readable_databases
+  find_invalid_views
   lost_histories=$(print_lost_histories)
-  invalid_views=$(query "select concat('--ignore-table=', table_schema, '.', table_name) $RELATIONS and $IS_INVALID_VIEW")
+  invalid_views=$(query "select concat('--ignore-table=', table_schema, '.', table_name) $RELATIONS and $is_invalid_view")
   warn_of_omissions_in_databases
   if $sees_everything; then warn_of_omissions_in_server; fi
 
   echo "$HEADER $kind"
   echo 'SET NAMES utf8mb4;'
-  [ -z "$invalid_views" ] || query "select $(one_line "concat('-- Invalid view ', $TABLE, ': ', view_definition)") from information_schema.views
-    where (table_schema, table_name) in (select table_schema, table_name $RELATIONS and $IS_INVALID_VIEW)"
+  [ -z "$invalid_views" ] || query "select $(one_line "concat('-- Invalid view ', $TABLE, ': ', view_definition)") from information_schema.views where $is_invalid_view"
   print_reference_systems
   grants=''
   if $sees_everything; then

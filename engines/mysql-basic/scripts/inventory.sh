@@ -8,7 +8,7 @@ print_database_queries() {
   lines "select 'database', $(one_line name), sum(size), sum(estimate) from (select cast(schema_name as binary) name, 0 size, 0 estimate $DATABASES
     union all select cast(table_schema as binary), coalesce(data_length + index_length, 0), coalesce(table_rows, 0) $TABLES) sizes group by name;"
   objects table_schema "case table_type when 'BASE TABLE' then 'table' when 'SYSTEM VERSIONED' then 'system-versioned table' else lower(table_type) end" \
-    table_name "$RELATIONS and not $IS_INVALID_VIEW"
+    table_name "$RELATIONS and not $is_invalid_view"
   objects table_schema "'index'" "concat(table_name, '.', index_name)" "from information_schema.statistics where $(is_users table_schema) and seq_in_index = 1"
   constraints="from information_schema.table_constraints where $(is_users table_schema) and constraint_type"
   objects table_schema "'foreign key'" "concat(table_name, '.', constraint_name)" "$constraints = 'FOREIGN KEY'"
@@ -42,6 +42,7 @@ print_account_queries() {
 
 inventory() {
   printf 'version\t%s\n' "$version"
+  find_invalid_views
   print_database_queries | run_input --quick
   $sees_everything || return 0
   print_account_queries | run_input --quick

@@ -1,9 +1,9 @@
 # shellcheck shell=sh disable=SC2154 # The files of backup.sh share their variables.
 # The task load. It runs the dump as rewrite.sh passes it on, and then the grants, the views and the events.
 
-# The original server has accepted everything in the dump, so the checks of the new one are switched off.
-LOAD_SESSION="set lock_wait_timeout = 600, foreign_key_checks = 0, time_zone = '+00:00', net_read_timeout = 86400
-  /*!80013 , sql_require_primary_key = off */ /*!80030 , sql_generate_invisible_primary_key = off */, innodb_strict_mode = off;"
+LOAD_SESSION="set lock_wait_timeout = 600, foreign_key_checks = 0, time_zone = '+00:00', net_read_timeout = 86400;"
+# The original server has accepted everything in the dump. Only an administrator may switch these checks off.
+NO_CHECKS='set innodb_strict_mode = off /*!80013 , sql_require_primary_key = off */ /*!80030 , sql_generate_invisible_primary_key = off */;'
 
 # A server with a binary log refuses such a function unless log_bin_trust_function_creators is on, and so does the replica that gets it.
 UNSAFE_FUNCTIONS="select count(*) from information_schema.routines where routine_type = 'FUNCTION' and is_deterministic = 'NO'
@@ -37,7 +37,7 @@ restore_limits() {
 # run_steps runs its input, which has to end with END_MARK.
 run_steps() {
   # The client quotes a statement that fails, which may have rows or the hash of a password.
-  output=$({ echo "$LOAD_SESSION"; cat; } | run_input --unbuffered 2>&1 | grep -aE "^(ERROR [0-9]|$STEP|$END_MARK\$)") || true
+  output=$({ echo "$LOAD_SESSION"; ! $sees_everything || echo "$NO_CHECKS"; cat; } | run_input --unbuffered 2>&1 | grep -aE "^(ERROR [0-9]|$STEP|$END_MARK\$)") || true
   error=$(error_in "$output")
   [ -n "$error" ] || [ "$(last_line "$output")" != "$END_MARK" ] || return 0
   step=$(lines "$output" | sed -n "s/^$STEP//p" | tail -n 1)

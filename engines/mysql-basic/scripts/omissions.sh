@@ -32,7 +32,7 @@ warn_of_omissions_in_databases() {
   warn_each "select concat('Tables without transactions are not dumped as of the same moment as the others: ', min(concat($TABLE)),
     if(count(*) > 1, concat(' and ', count(*) - 1, ' more'), ''), '.') $TABLES and engine in ('MyISAM', 'Aria', 'MEMORY', 'CSV', 'ARCHIVE') having count(*) > 0"
   warn_lacks 'rows of the table' "concat($TABLE)" "$TABLES and engine in ('FEDERATED', 'CONNECT', 'SPIDER', 'S3', 'OQGRAPH')" ', which are stored outside of this server'
-  warn_lacks view "concat($TABLE)" "$RELATIONS and $IS_INVALID_VIEW" ', because it is invalid. Its query is in a comment at the start of the dump'
+  warn_lacks view "concat($TABLE)" "$RELATIONS and $is_invalid_view" ', because it is invalid. Its query is in a comment at the start of the dump'
   warn_lines 'The dump lacks the history of the table ' "$lost_histories" '. Only a history with timestamps can be dumped, and only since MariaDB 10.11.'
   $is_mysql_8 || return 0
   warn_lacks 'option READ ONLY of the database' schema_name "from information_schema.schemata_extensions where options like '%READ ONLY=1%'"
