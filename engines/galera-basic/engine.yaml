@@ -18,5 +18,5 @@ versions:
   released: 7ffa2b7cd2f003e1d544b259d952c84986c18d6df9588dacaabdd41bfa77f622
   harm: makes dumps that lack MariaDB's row history, and whose events may be switched off
 - revision: ""
-  corrects: dumps with events, row history and whole accounts, and loads that never replace data
+  corrects: dumps keep row history and the status of events, and loads restore whole accounts and large values
   worksBeside: [1]

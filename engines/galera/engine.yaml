@@ -28,7 +28,7 @@ versions:
   worksBeside: [1]
   harm: makes dumps that lack MariaDB's row history, and whose events may be switched off
 - revision: ""
-  corrects: dumps with events, row history and whole accounts, and loads that never replace data
+  corrects: dumps keep row history and the status of events, and loads restore whole accounts and large values
   worksBeside: [1, 2]
 with:
   clientService: {variable: CLIENT_SERVICE, is: Service, example: galera-client}

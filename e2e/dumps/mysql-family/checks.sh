@@ -43,10 +43,10 @@ end_session() {
 
 # take_inventory POD writes what the proof compares to the file POD.objects.
 take_inventory() {
-  task "$1" inventory > inventory
+  task "$1" inventory > listing
   was_silent
-  awk -F '\t' '!($1 == "version" && NF == 2 || $1 == "database" && NF == 4 && $3 ~ /^[0-9]+$/ || $1 == "object" && NF == 4) { print; exit 1 }' inventory
-  awk -F '\t' '$1 == "object" { print } $1 == "database" { print $2 }' inventory | LC_ALL=C sort > "$1.objects"
+  awk -F '\t' '!($1 == "version" && NF == 2 || $1 == "database" && NF == 4 && $3 ~ /^[0-9]+$/ || $1 == "object" && NF == 4) { print; exit 1 }' listing
+  awk -F '\t' '$1 == "object" { print } $1 == "database" { print $2 }' listing | LC_ALL=C sort > "$1.objects"
 }
 
 # has_inventory_of ORIGINAL COPY
