@@ -169,7 +169,7 @@ check_busy_secondary() {
   install busy new-secret
   js busy 'await runInitScript(shop)'
   task busy load < saved-busy
-  has_warned 'already in shop.ballast'
+  has_warned 'duplicate _ids in shop.ballast'
   content busy | diff - expected
   can_log_in busy shop app:new-secret
   stop_pod busy

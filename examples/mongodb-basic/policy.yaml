@@ -2468,6 +2468,7 @@ data:
     const LOAD_MARKS = "guardian.incompleteLoads";
     const STAGED = { "system.users": "guardian.stagedUsers", "system.roles": "guardian.stagedRoles" };
     const BOOKKEEPING = [LOAD_MARKS, ...Object.values(STAGED)];
+    const REPLAY_ROLE = "guardianOplogReplay";
     const mayReplace = env.GUARDIAN_REPLACE === "true";
     const onlyDatabase = env.GUARDIAN_DATABASE ?? "";
     let client, admin;
@@ -2477,11 +2478,7 @@ data:
       fs.writeFileSync(4, fields.map(field => String(field).replace(/[\t\r\n]/g, " ")).join("\t") + "\n");
     }
 
-    /**
-     * Connects as the root user of the image, or with the key file if that user lacks the role root.
-     * @param {boolean} prefersKey - Replaying an oplog can need more privileges than root has.
-     * @returns {"password"|"key"|"none"}
-     */
+    /** Connects as the root user of the image, or with the key file if that user lacks the role root. @param {boolean} prefersKey */
     function logIn(prefersKey) {
       const open = () => {
         client = thisMember();
@@ -2525,7 +2522,7 @@ data:
       return inspect(`The database ${database}`, () => client.getDB(database).getCollectionInfos());
     }
 
-    /** Returns the collections, time series and views of the user, without the temporary ones of $out. @param {string} database @returns {CollectionInfo[]} */
+    /** Includes time series and views, but not the temporary collections of $out. @param {string} database */
     function userCollections(database) {
       const isOurs = name => database === "admin" && BOOKKEEPING.includes(name);
       return allCollections(database).filter(({ name, options }) => !name.startsWith("system.") && !options.temp && !isOurs(name));
@@ -2542,8 +2539,9 @@ data:
       }
     }
 
-    function dropStagedAccounts() {
+    function cleanUp() {
       for (const name of Object.values(STAGED)) admin.getCollection(name).drop();
+      if (admin.getRole(REPLAY_ROLE)) admin.dropRole(REPLAY_ROLE);
     }
     '
 
@@ -3024,13 +3022,13 @@ data:
     // The first part of a load. It prints reports for `follow_preparation`, and then the archive for mongorestore.
     const NAMESPACE_EXISTS = 48;
 
-    /** Runs a step, and ends with a report if it fails. @template T @param {string} kind @param {(reason: string) => string} say @param {() => T} run */
-    function step(kind, say, run) {
+    /** Ends with a report of this kind if the step fails. @template T @param {string} kind @param {() => T} run @returns {T} */
+    function step(kind, run) {
       try {
         const result = run();
         return result;
       } catch (error) {
-        report(kind, say(error.message));
+        report(kind, error.message);
         quit(1);
       }
     }
@@ -3058,14 +3056,20 @@ data:
       return existing;
     }
 
-    /** After the rename, no application can write between the check and the drop. A time series cannot be renamed. @param {string} database @param {CollectionInfo} info */
+    // After the rename, no application can write between the check and the drop. A time series cannot be renamed.
+    /** @param {string} database @param {CollectionInfo} info */
     function dropIfEmpty(database, { name, type, options }) {
       const rename = (from, to) => admin.runCommand({ renameCollection: `${database}.${from}`, to: `${database}.${to}` });
       const checked = type === "collection" && !options.encryptedFields ? `guardian.${new ObjectId().toHexString()}` : name;
       if (checked !== name) rename(name, checked);
       if (type !== "view" && hasDocuments(database, checked)) {
-        if (checked !== name) step("failure", () => `an application has written documents meanwhile, which are in ${database}.${checked}`, () => rename(checked, name));
-        throw new Error(`an application has written to the collection ${database}.${name} meanwhile`);
+        const failure = `an application has written to the collection ${database}.${name} meanwhile`;
+        try {
+          if (checked !== name) rename(checked, name);
+        } catch {
+          throw new Error(`${failure}, and some of its documents are in ${checked} now`);
+        }
+        throw new Error(failure);
       }
       client.getDB(database).runCommand({ drop: checked });
     }
@@ -3097,25 +3101,29 @@ data:
       }
     }
 
-    const archive = step("refusal", () => "The dump of MongoDB is truncated or damaged.", () => {
+    const archive = step("unreadable", () => {
       const Selection = require("vm").runInThisContext(`fs => { ${env.ARCHIVE_CODE} return Selection; }`)(require("fs"));
       return new Selection({ onlyDatabase, staged: STAGED, bookkeeping: BOOKKEEPING });
     });
     if (onlyDatabase && !archive.databases.has(onlyDatabase)) {
-      report("refusal", `The dump has no database ${JSON.stringify(onlyDatabase)}. It has: ${[...archive.databases].sort().join(", ") || "none"}.`);
+      report("absent", `${JSON.stringify(onlyDatabase)}. It has: ${[...archive.databases].sort().join(", ") || "none"}`);
       quit(1);
     }
-    const asClause = reason => reason.replace(/^The /, "the ");
-    const login = step("unknown", asClause, () => logIn(true));
-    const existing = step("unknown", asClause, inspectServer);
+    const login = step("unknown", () => logIn(true));
+    const existing = step("unknown", inspectServer);
 
     report("begin");
     while (!fs.existsSync(env.BEGUN_FILE)) sleep(10);
-    step("failure", asClause, () => {
+    step("failure", () => {
       const timeSeries = archive.collections.filter(({ options }) => options.timeseries);
       const marks = admin.getCollection(LOAD_MARKS);
       marks.replaceOne({ _id: onlyDatabase }, { timeSeries: JSON.stringify(timeSeries) }, { upsert: true });
-      dropStagedAccounts();
+      cleanUp();
+      // Replaying an oplog can need more privileges than root has. The key file has them all.
+      if (login === "password" && env.HAS_OPLOG) {
+        admin.createRole({ role: REPLAY_ROLE, privileges: [{ resource: { anyResource: true }, actions: ["anyAction"] }], roles: [] });
+        admin.grantRolesToUser(env.LOGIN_USER, [REPLAY_ROLE]);
+      }
       for (const name of Object.values(STAGED)) admin.createCollection(name);
       for (const [database, collections] of existing) {
         if (mayReplace || archive.databases.has(database)) clear(database, collections);
@@ -3145,8 +3153,8 @@ data:
     /** @param {{db: string, role: string}} granted @returns {string} */
     const roleId = ({ db, role }) => `${db}.${role}`;
 
-    /** Returns the accounts that are defined in a database or have rights that name it, and their roles. @param {Account[]} users @param {Account[]} roles */
-    function accountsOf(database, users, roles) {
+    /** Returns the accounts that belong to onlyDatabase or have rights on it, and their roles. @param {Account[]} users @param {Account[]} roles */
+    function neededAccounts(users, roles) {
       const byId = new Map(roles.map(role => [role._id, role]));
       const withInherited = account => {
         const found = new Set([account]);
@@ -3154,7 +3162,7 @@ data:
         return [...found];
       };
       const namesDatabase = ({ db, roles: granted, privileges }) =>
-        [db, ...granted.map(role => role.db), ...(privileges ?? []).map(({ resource }) => resource.db)].includes(database);
+        [db, ...granted.map(role => role.db), ...(privileges ?? []).map(({ resource }) => resource.db)].includes(onlyDatabase);
       return new Set([...users, ...roles].map(withInherited).filter(accounts => accounts.some(namesDatabase)).flat());
     }
 
@@ -3187,7 +3195,7 @@ data:
         kind.dumped = read(STAGED[kind.name]);
         kind.present = new Map(read(kind.name).map(account => [account._id, account]));
       }
-      const needed = onlyDatabase && accountsOf(onlyDatabase, kinds[1].dumped, kinds[0].dumped);
+      const needed = onlyDatabase && neededAccounts(kinds[1].dumped, kinds[0].dumped);
       for (const kind of kinds) {
         kind.missing = kind.dumped.filter(account => !kind.present.has(account._id) && (!needed || needed.has(account))).map(({ _id }) => _id);
         admin.getCollection(STAGED[kind.name]).deleteMany({ _id: { $nin: kind.missing } });
@@ -3220,7 +3228,7 @@ data:
       for (const collection of JSON.parse(marks.findOne({ _id: onlyDatabase }).timeSeries)) finishTimeSeries(collection);
       restoreAccounts();
     } finally {
-      dropStagedAccounts();
+      cleanUp();
     }
     // The load of one database does not complete another load that has failed.
     marks.deleteMany(onlyDatabase ? { _id: onlyDatabase } : {});
@@ -3233,8 +3241,9 @@ data:
       while read -r kind text; do
         case $kind in
           data) refuse_data "$text";;
-          unknown) refuse_unknown "$text";;
-          refusal) fail "$text Nothing was changed.";;
+          unknown) refuse_unknown "${text/#The/the}";;
+          unreadable) fail "The dump of MongoDB cannot be read: $text. Nothing was changed.";;
+          absent) fail "The dump has no database $text. Nothing was changed.";;
           begin) begin_load;;
           failure) fail_load "$text";;
           archive) login=$text; return;;
@@ -3249,12 +3258,12 @@ data:
       local log kind count collection
       follow_preparation
       log=$(run_tool "$login" mongorestore --bypassDocumentValidation --batchSize=100 ${header_options:+--oplogReplay} 2>&1 | summarize_log) || {
-        run_program 'logIn(true); dropStagedAccounts();' < /dev/null || true
+        run_program 'logIn(true); cleanUp();' < /dev/null || true
         fail_load "mongorestore has failed (${log#*error: })"
       }
       printf '%s\n' "$log" | while read -r kind count collection; do
         [ "$kind" != duplicates ] ||
-          warn "The _id of $count documents was already in $collection. They were written during the dump, or an application has written them meanwhile."
+          warn "The load has skipped duplicate _ids in $collection ($count): the documents were written during the dump or the load."
       done
     }
 
@@ -3265,7 +3274,7 @@ data:
       require_no_shard
       is_true isWritablePrimary || fail "$GUARDIAN_POD is not the primary. Load the dump in the primary."
       read_header mongodb
-      ARCHIVE_CODE=$ARCHIVE_MODULE BEGUN_FILE=$INCOMPLETE run_program "$PREPARE" | restore_archive || exit 1
+      HAS_OPLOG=$header_options ARCHIVE_CODE=$ARCHIVE_MODULE BEGUN_FILE=$INCOMPLETE run_program "$PREPARE" | restore_archive || exit 1
       warnings=$(run_program "$FINISH" < /dev/null) || fail_load "its documents are in MongoDB, but the last steps have failed"
       [ -z "$warnings" ] || printf '%s\n' "$warnings" | while read -r omission; do warn "$omission"; done
     }

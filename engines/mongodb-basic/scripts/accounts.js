@@ -5,8 +5,8 @@
 /** @param {{db: string, role: string}} granted @returns {string} */
 const roleId = ({ db, role }) => `${db}.${role}`;
 
-/** Returns the accounts that are defined in a database or have rights that name it, and their roles. @param {Account[]} users @param {Account[]} roles */
-function accountsOf(database, users, roles) {
+/** Returns the accounts that belong to onlyDatabase or have rights on it, and their roles. @param {Account[]} users @param {Account[]} roles */
+function neededAccounts(users, roles) {
   const byId = new Map(roles.map(role => [role._id, role]));
   const withInherited = account => {
     const found = new Set([account]);
@@ -14,7 +14,7 @@ function accountsOf(database, users, roles) {
     return [...found];
   };
   const namesDatabase = ({ db, roles: granted, privileges }) =>
-    [db, ...granted.map(role => role.db), ...(privileges ?? []).map(({ resource }) => resource.db)].includes(database);
+    [db, ...granted.map(role => role.db), ...(privileges ?? []).map(({ resource }) => resource.db)].includes(onlyDatabase);
   return new Set([...users, ...roles].map(withInherited).filter(accounts => accounts.some(namesDatabase)).flat());
 }
 
@@ -47,7 +47,7 @@ function restoreAccounts() {
     kind.dumped = read(STAGED[kind.name]);
     kind.present = new Map(read(kind.name).map(account => [account._id, account]));
   }
-  const needed = onlyDatabase && accountsOf(onlyDatabase, kinds[1].dumped, kinds[0].dumped);
+  const needed = onlyDatabase && neededAccounts(kinds[1].dumped, kinds[0].dumped);
   for (const kind of kinds) {
     kind.missing = kind.dumped.filter(account => !kind.present.has(account._id) && (!needed || needed.has(account))).map(({ _id }) => _id);
     admin.getCollection(STAGED[kind.name]).deleteMany({ _id: { $nin: kind.missing } });

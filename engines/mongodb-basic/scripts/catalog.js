@@ -4,6 +4,7 @@ const NAMESPACE_NOT_FOUND = 26;
 const LOAD_MARKS = "guardian.incompleteLoads";
 const STAGED = { "system.users": "guardian.stagedUsers", "system.roles": "guardian.stagedRoles" };
 const BOOKKEEPING = [LOAD_MARKS, ...Object.values(STAGED)];
+const REPLAY_ROLE = "guardianOplogReplay";
 const mayReplace = env.GUARDIAN_REPLACE === "true";
 const onlyDatabase = env.GUARDIAN_DATABASE ?? "";
 let client, admin;
@@ -13,11 +14,7 @@ function report(...fields) {
   fs.writeFileSync(4, fields.map(field => String(field).replace(/[\t\r\n]/g, " ")).join("\t") + "\n");
 }
 
-/**
- * Connects as the root user of the image, or with the key file if that user lacks the role root.
- * @param {boolean} prefersKey - Replaying an oplog can need more privileges than root has.
- * @returns {"password"|"key"|"none"}
- */
+/** Connects as the root user of the image, or with the key file if that user lacks the role root. @param {boolean} prefersKey */
 function logIn(prefersKey) {
   const open = () => {
     client = thisMember();
@@ -61,7 +58,7 @@ function allCollections(database) {
   return inspect(`The database ${database}`, () => client.getDB(database).getCollectionInfos());
 }
 
-/** Returns the collections, time series and views of the user, without the temporary ones of $out. @param {string} database @returns {CollectionInfo[]} */
+/** Includes time series and views, but not the temporary collections of $out. @param {string} database */
 function userCollections(database) {
   const isOurs = name => database === "admin" && BOOKKEEPING.includes(name);
   return allCollections(database).filter(({ name, options }) => !name.startsWith("system.") && !options.temp && !isOurs(name));
@@ -78,6 +75,7 @@ function requireFinishedLoad() {
   }
 }
 
-function dropStagedAccounts() {
+function cleanUp() {
   for (const name of Object.values(STAGED)) admin.getCollection(name).drop();
+  if (admin.getRole(REPLAY_ROLE)) admin.dropRole(REPLAY_ROLE);
 }

@@ -17,7 +17,7 @@ try {
   for (const collection of JSON.parse(marks.findOne({ _id: onlyDatabase }).timeSeries)) finishTimeSeries(collection);
   restoreAccounts();
 } finally {
-  dropStagedAccounts();
+  cleanUp();
 }
 // The load of one database does not complete another load that has failed.
 marks.deleteMany(onlyDatabase ? { _id: onlyDatabase } : {});

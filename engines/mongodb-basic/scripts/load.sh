@@ -24,8 +24,9 @@ follow_preparation() {
   while read -r kind text; do
     case $kind in
       data) refuse_data "$text";;
-      unknown) refuse_unknown "$text";;
-      refusal) fail "$text Nothing was changed.";;
+      unknown) refuse_unknown "${text/#The/the}";;
+      unreadable) fail "The dump of MongoDB cannot be read: $text. Nothing was changed.";;
+      absent) fail "The dump has no database $text. Nothing was changed.";;
       begin) begin_load;;
       failure) fail_load "$text";;
       archive) login=$text; return;;
@@ -40,12 +41,12 @@ restore_archive() {
   local log kind count collection
   follow_preparation
   log=$(run_tool "$login" mongorestore --bypassDocumentValidation --batchSize=100 ${header_options:+--oplogReplay} 2>&1 | summarize_log) || {
-    run_program 'logIn(true); dropStagedAccounts();' < /dev/null || true
+    run_program 'logIn(true); cleanUp();' < /dev/null || true
     fail_load "mongorestore has failed (${log#*error: })"
   }
   printf '%s\n' "$log" | while read -r kind count collection; do
     [ "$kind" != duplicates ] ||
-      warn "The _id of $count documents was already in $collection. They were written during the dump, or an application has written them meanwhile."
+      warn "The load has skipped duplicate _ids in $collection ($count): the documents were written during the dump or the load."
   done
 }
 
@@ -56,7 +57,7 @@ load() {
   require_no_shard
   is_true isWritablePrimary || fail "$GUARDIAN_POD is not the primary. Load the dump in the primary."
   read_header mongodb
-  ARCHIVE_CODE=$ARCHIVE_MODULE BEGUN_FILE=$INCOMPLETE run_program "$PREPARE" | restore_archive || exit 1
+  HAS_OPLOG=$header_options ARCHIVE_CODE=$ARCHIVE_MODULE BEGUN_FILE=$INCOMPLETE run_program "$PREPARE" | restore_archive || exit 1
   warnings=$(run_program "$FINISH" < /dev/null) || fail_load "its documents are in MongoDB, but the last steps have failed"
   [ -z "$warnings" ] || printf '%s\n' "$warnings" | while read -r omission; do warn "$omission"; done
 }

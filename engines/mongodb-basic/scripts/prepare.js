@@ -1,13 +1,13 @@
 // The first part of a load. It prints reports for `follow_preparation`, and then the archive for mongorestore.
 const NAMESPACE_EXISTS = 48;
 
-/** Runs a step, and ends with a report if it fails. @template T @param {string} kind @param {(reason: string) => string} say @param {() => T} run */
-function step(kind, say, run) {
+/** Ends with a report of this kind if the step fails. @template T @param {string} kind @param {() => T} run @returns {T} */
+function step(kind, run) {
   try {
     const result = run();
     return result;
   } catch (error) {
-    report(kind, say(error.message));
+    report(kind, error.message);
     quit(1);
   }
 }
@@ -35,14 +35,20 @@ function inspectServer() {
   return existing;
 }
 
-/** After the rename, no application can write between the check and the drop. A time series cannot be renamed. @param {string} database @param {CollectionInfo} info */
+// After the rename, no application can write between the check and the drop. A time series cannot be renamed.
+/** @param {string} database @param {CollectionInfo} info */
 function dropIfEmpty(database, { name, type, options }) {
   const rename = (from, to) => admin.runCommand({ renameCollection: `${database}.${from}`, to: `${database}.${to}` });
   const checked = type === "collection" && !options.encryptedFields ? `guardian.${new ObjectId().toHexString()}` : name;
   if (checked !== name) rename(name, checked);
   if (type !== "view" && hasDocuments(database, checked)) {
-    if (checked !== name) step("failure", () => `an application has written documents meanwhile, which are in ${database}.${checked}`, () => rename(checked, name));
-    throw new Error(`an application has written to the collection ${database}.${name} meanwhile`);
+    const failure = `an application has written to the collection ${database}.${name} meanwhile`;
+    try {
+      if (checked !== name) rename(checked, name);
+    } catch {
+      throw new Error(`${failure}, and some of its documents are in ${checked} now`);
+    }
+    throw new Error(failure);
   }
   client.getDB(database).runCommand({ drop: checked });
 }
@@ -74,25 +80,29 @@ function create({ database, name, options }) {
   }
 }
 
-const archive = step("refusal", () => "The dump of MongoDB is truncated or damaged.", () => {
+const archive = step("unreadable", () => {
   const Selection = require("vm").runInThisContext(`fs => { ${env.ARCHIVE_CODE} return Selection; }`)(require("fs"));
   return new Selection({ onlyDatabase, staged: STAGED, bookkeeping: BOOKKEEPING });
 });
 if (onlyDatabase && !archive.databases.has(onlyDatabase)) {
-  report("refusal", `The dump has no database ${JSON.stringify(onlyDatabase)}. It has: ${[...archive.databases].sort().join(", ") || "none"}.`);
+  report("absent", `${JSON.stringify(onlyDatabase)}. It has: ${[...archive.databases].sort().join(", ") || "none"}`);
   quit(1);
 }
-const asClause = reason => reason.replace(/^The /, "the ");
-const login = step("unknown", asClause, () => logIn(true));
-const existing = step("unknown", asClause, inspectServer);
+const login = step("unknown", () => logIn(true));
+const existing = step("unknown", inspectServer);
 
 report("begin");
 while (!fs.existsSync(env.BEGUN_FILE)) sleep(10);
-step("failure", asClause, () => {
+step("failure", () => {
   const timeSeries = archive.collections.filter(({ options }) => options.timeseries);
   const marks = admin.getCollection(LOAD_MARKS);
   marks.replaceOne({ _id: onlyDatabase }, { timeSeries: JSON.stringify(timeSeries) }, { upsert: true });
-  dropStagedAccounts();
+  cleanUp();
+  // Replaying an oplog can need more privileges than root has. The key file has them all.
+  if (login === "password" && env.HAS_OPLOG) {
+    admin.createRole({ role: REPLAY_ROLE, privileges: [{ resource: { anyResource: true }, actions: ["anyAction"] }], roles: [] });
+    admin.grantRolesToUser(env.LOGIN_USER, [REPLAY_ROLE]);
+  }
   for (const name of Object.values(STAGED)) admin.createCollection(name);
   for (const [database, collections] of existing) {
     if (mayReplace || archive.databases.has(database)) clear(database, collections);
