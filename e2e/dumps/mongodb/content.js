@@ -13,7 +13,7 @@ async function describeDatabase(database) {
   const { collections: hashes } = await database.command({ dbHash: 1 });
   for (const { name, type, options } of await database.listCollections({}, { promoteValues: false }).toArray()) {
     if (/^system\.(?!js$)/.test(name)) continue;
-    const subject = `${database.databaseName}.${name}`;
+    const subject = `${database.databaseName}.${name.replace("\n", " ")}`;
     // collMod spells out the defaults.
     const defaults = options.validator ? { validationLevel: "strict", validationAction: "error" } : {};
     lines.push(`${subject} ${type} ${text(sorted({ ...defaults, ...options }))}`);
