@@ -126,7 +126,7 @@ check_released_dump_after_init_script() {
 
 check_limited_login() {
   printf '%s\n' MONGO_INITDB_ROOT_USERNAME=analyst MONGO_INITDB_ROOT_PASSWORD=counts >> standalone.env
-  fails_with 'list of databases.*cannot be read' task standalone dump
+  fails_with 'list of databases.*lacks the role root' task standalone dump
   fails_with 'It is unknown.*list of databases' with GUARDIAN_REPLACE=true standalone load < saved
   stop_pod standalone
 }
@@ -185,8 +185,19 @@ check_one_database() {
   stop_pod partial
 }
 
+# delay_secondary SECONDS
+delay_secondary() {
+  js original "const { config } = await admin.command({ replSetGetConfig: 1 });
+    config.members[1].secondaryDelaySecs = $1;
+    await admin.command({ replSetReconfig: { ...config, version: config.version + 1 } })"
+  js secondary "await until(async () => ((await admin.command({ hello: 1 })).secondaryDelaySecs ?? 0) === $1)"
+}
+
 check_cancelled_dumps() {
   fails_with 'renamed during the dump' while_dumping secondary 'await shop.collection("names").aggregate([{ $out: "report" }]).toArray()'
+  delay_secondary 60
+  declines secondary
+  delay_secondary 0
   stop_pod original
   eventually declines secondary
 }

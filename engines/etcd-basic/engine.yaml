@@ -19,7 +19,7 @@ versions:
 - revision: "a068182010a442d7"
   released: bd395e8acaa91d2519f7a59db88a02f844a65b99e640f0beffc225611b9f298d
 - revision: ""
-  corrects: backups work in images without a shell
+  corrects: backups work in images without a shell, and name the users, roles and leased keys that they lack
   worksBeside: [1]
 with:
   clientCertificate: {variable: ETCDCTL_CERT, is: File, found: true, example: /etc/tls/client.crt}

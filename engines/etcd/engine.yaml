@@ -25,7 +25,7 @@ versions:
   corrects: data is deleted only once the other members show a quorum, and rejoin waits until the member has caught up
   worksBeside: [1]
 - revision: ""
-  corrects: backups work in images without a shell
+  corrects: backups work in images without a shell, and name the users, roles and leased keys that they lack
   worksBeside: [1, 2]
 needs:
 - {variable: POD_NAME, versions: [1], write: set it from metadata.name}

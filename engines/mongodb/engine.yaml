@@ -23,7 +23,7 @@ versions:
   corrects: volumes that are emptied before a primary answers, empty members that vote, and hooks that leak connections while they wait
   worksBeside: [1]
 - revision: ""
-  corrects: backups of collections with validators restore, and loads never replace data
+  corrects: dumps fail if the login cannot see all databases, and restores cope with validators and init scripts
   worksBeside: [1, 2]
 with:
   dataFolder: {variable: DATA_FOLDER, is: Folder, example: /data/db}

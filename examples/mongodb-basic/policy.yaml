@@ -2504,7 +2504,8 @@ data:
         const result = read();
         return result;
       } catch (error) {
-        throw new Error(`${subject} in MongoDB cannot be read: ${error.message.replace(/ to execute command.*/s, "")}`);
+        const reason = error.codeName === "Unauthorized" ? "the login lacks the role root" : error.message;
+        throw new Error(`${subject} in MongoDB cannot be read: ${reason}`);
       }
     }
 
@@ -3274,7 +3275,7 @@ data:
       require_no_shard
       is_true isWritablePrimary || fail "$GUARDIAN_POD is not the primary. Load the dump in the primary."
       read_header mongodb
-      HAS_OPLOG=$header_options ARCHIVE_CODE=$ARCHIVE_MODULE BEGUN_FILE=$INCOMPLETE run_program "$PREPARE" | restore_archive || exit 1
+      HAS_OPLOG=$header_options ARCHIVE_CODE=$ARCHIVE_MODULE BEGUN_FILE=$INCOMPLETE run_program "$PREPARE" | restore_archive
       warnings=$(run_program "$FINISH" < /dev/null) || fail_load "its documents are in MongoDB, but the last steps have failed"
       [ -z "$warnings" ] || printf '%s\n' "$warnings" | while read -r omission; do warn "$omission"; done
     }

@@ -40,7 +40,8 @@ function inspect(subject, read) {
     const result = read();
     return result;
   } catch (error) {
-    throw new Error(`${subject} in MongoDB cannot be read: ${error.message.replace(/ to execute command.*/s, "")}`);
+    const reason = error.codeName === "Unauthorized" ? "the login lacks the role root" : error.message;
+    throw new Error(`${subject} in MongoDB cannot be read: ${reason}`);
   }
 }
 
