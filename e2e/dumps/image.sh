@@ -3,9 +3,8 @@
 set -euo pipefail
 # shellcheck source=/dev/null
 . "$(dirname "$0")/../cluster/env.sh"
-if [ "$1" = redis ]; then
-  [ -d "$IMAGES" ] || { "$HERE/install.sh" && "$HERE/build.sh" && "$HERE/images.sh"; } >&2
-  echo "$IMAGES"
+if [[ $1 = redis* || $1 = valkey* ]]; then
+  "$(dirname "$0")/redis/image.sh" "$1"
 else
   BUILD_ONLY=1 "$HERE/databases.sh" "$1" >&2
   database "$1"

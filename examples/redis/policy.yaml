@@ -2799,21 +2799,20 @@ data:
       ! grep -Eqs "^ *save +(\"\"|'')" $config_files /dev/null
     }
 
-    # has_own_key CLIENT succeeds if the key `guardian` is the hash in which the full policies name the primary, and not an application's.
-    has_own_key() {
-      case $("$1" hlen guardian 2> /dev/null) in [2-5]) ;; *) return 1;; esac
-      case $("$1" hkeys guardian | sort | tr '\n' ' ') in
-        'epoch primary ' | 'beat offset replid ' | 'beat epoch offset primary replid ') ;;
-        *) return 1;;
-      esac
-    }
+    # The full policies name the primary in the hash `guardian`. An application may have a key of that name, or further fields in it.
+    OWN_FIELDS='primary epoch beat replid offset'
+
+    # count_fields CLIENT FIELD... prints how many of these fields that hash has.
+    count_fields() { _client=$1; shift; "$_client" hmget guardian "$@" 2> /dev/null | grep -c . || true; }
+    has_own_fields() { [ "$(count_fields "$1" primary epoch)" = 2 ] || [ "$(count_fields "$1" beat replid offset)" = 3 ]; }
+    has_only_own_fields() { has_own_fields "$1" && [ "$("$1" hlen guardian)" -le "$(count_fields "$1" $OWN_FIELDS)" ]; }
 
     # count_keys [NUMBER] reads `info` again, and sets `keys` to the number of the application's keys in one database or in all.
     count_keys() {
       _own=0
       if [ "${1:-0}" = 0 ]; then
         _own=$(cli exists "$INCOMPLETE_KEY")
-        if has_own_key cli; then _own=$((_own + 1)); fi
+        if has_only_own_fields cli; then _own=$((_own + 1)); fi
       fi
       info=$(cli info)
       keys=$(echo "$info" | awk -F '[:=,]' -v only="${1:-}" -v own="$_own" '
@@ -2875,8 +2874,9 @@ data:
 
     # Connects standard input and output to the server. Images that are based on Debian have bash, and those based on Alpine have nc.
     connect_directly() {
-      if command -v bash > /dev/null; then exec bash -c 'exec 3<> "/dev/tcp/127.0.0.1/$0" || exit; cat <&0 >&3 & exec cat <&3' "$REDIS_PORT"; fi
-      exec nc 127.0.0.1 "$REDIS_PORT"
+      command -v bash > /dev/null || exec nc 127.0.0.1 "$REDIS_PORT"
+      # A cat that uses sendfile would lock the pipe while it waits for the server.
+      exec bash -c 'exec 3<> "/dev/tcp/127.0.0.1/$0" 2> /dev/null || exit; dd bs=64k <&0 >&3 & exec dd bs=64k <&3' "$REDIS_PORT"
     }
 
     # request COMMAND... writes to descriptor 3, and sets `reply` to the first line from descriptor 4 that is not a keepalive.
@@ -2891,9 +2891,10 @@ data:
     # Does what `valkey-cli --rdb` does, but names the server's version. The server closes the connection after the file.
     dump_as_replica() {
       pipes=$(mktemp -d /guardian/dump.XXXXXX)
-      trap 'rm -r "$pipes"' EXIT
       mkfifo "$pipes/requests" "$pipes/replies" "$pipes/copy"
       connect_directly < "$pipes/requests" > "$pipes/replies" &
+      connection=$!
+      trap 'kill "$connection" 2> /dev/null || true; rm -r "$pipes"' EXIT
       exec 3> "$pipes/requests" 4< "$pipes/replies"
       [ -z "${REDISCLI_AUTH:-}" ] || request auth "$(own_user)" "$REDISCLI_AUTH" || true
       if ! { request replconf version "$version" && request replconf capa eof rdb-only 1 && request sync; }; then
@@ -3081,7 +3082,9 @@ data:
     LUA_EXPORT='
     local output, bytes, cursor, option = {""}, 0, ARGV[4], ARGV[5]
     local function export(key)
-      local size, _, needs_restore = inspect(key)
+      local size, kind, needs_restore = inspect(key)
+      -- The fields of an application are added to the hash that names the primary.
+      if key == "guardian" and kind == "hash" then return end
       if size == 0 or size > (needs_restore and largest or large) then return end
       local value, expiry = redis.call("dump", key), redis.call("pexpiretime", key)
       if #value > bulk_limit then error("the key " .. key .. " is larger than the proto-max-bulk-len of this server") end
@@ -3170,19 +3173,31 @@ data:
 
     mebibytes() { echo "$((($1 >> 20) + 1)) MiB"; }
 
-    # The converter needs about as much memory as the original server had. If only the data that is replaced is in the way, that goes first.
-    make_room_for_converter() {
-      # The server's program checks files if it has this name.
+    # Prints the memory that the original server used. The field used-mem of an RDB file has four bytes after the code 194, or else digits.
+    read_used_memory() {
+      head -c 256 "$work/dump.rdb" | od -An -v -tu1 | tr -s ' \n' '  ' | sed -n 's/.* 117 115 101 100 45 109 101 109 //p' | awk '
+        $1 == 194 { bytes = $2 + 256 * ($3 + 256 * ($4 + 256 * $5)) }
+        $1 < 20 { for (n = 2; n <= $1 + 1; n++) bytes = bytes * 10 + $n - 48 }
+        END { printf "%.0f", bytes }'
+    }
+
+    # This takes little memory. The check never ends for a file that stops within the data of a module, so it has a limit of CPU time.
+    is_dump_intact() (
       checker=$(echo "$product" | tr RV rv)-check-rdb
       link_server_program "$checker"
-      head -c 512 "$work/dump.rdb" > "$work/start.rdb"
-      needed=$("$work/$checker" "$work/start.rdb" 2> /dev/null | sed -n "s/.*AUX FIELD used-mem = '\([0-9]*\)'.*/\1/p")
+      ulimit -t $((5 + (needed >> 21)))
+      "$work/$checker" "$work/dump.rdb"
+    ) > /dev/null 2>&1
+
+    # The converter needs about as much memory as the original server had. If only the data that is replaced is in the way, that goes first.
+    make_room_for_converter() {
+      needed=$(read_used_memory)
       room=$(free_memory)
-      [ "${needed:-0}" -gt "$room" ] || return 0
+      [ "$needed" -gt "$room" ] || return 0
       if may_replace && [ -z "$only" ]; then room=$((room + $(field used_memory "$info"))); fi
       [ "$needed" -le "$room" ] ||
         give_up "reading it takes about $(mebibytes "$needed") of memory, and the container has $(mebibytes "$room") left. Raise its memory limit"
-      "$work/$checker" "$work/dump.rdb" > /dev/null 2>&1 || give_up "it is truncated or damaged, or $product $version is too old for it"
+      is_dump_intact || give_up "it is truncated or damaged, or $product $version is too old for it"
       begin_changes
       until [ "$(field lazyfree_pending_objects "$(cli info memory)")" = 0 ]; do sleep 0.1; done
       cli memory purge > /dev/null 2>&1 || true
@@ -3489,16 +3504,20 @@ data:
     # Removes the guardian's own keys from the converter, and sets `keys_in_dump`, which includes the keys that have expired since the dump.
     leave_out_own_keys() {
       state=$(converter info persistence)
-      expired=$(field rdb_last_load_keys_expired "$state")
-      keys_in_dump=$(($(field rdb_last_load_keys_loaded "$state") + expired))
-      if has_own_key converter; then keys_in_dump=$((keys_in_dump - $(converter del guardian))); fi
+      # Only the log of Valkey counts the hashes whose fields have all expired.
+      expired_hashes=$(sed -n 's/.*all fields expired hashes: \([0-9]*\).*/\1/p' "$work/log")
+      keys_in_dump=$(($(field rdb_last_load_keys_loaded "$state") + $(field rdb_last_load_keys_expired "$state") + ${expired_hashes:-0}))
+      if has_only_own_fields converter; then keys_in_dump=$((keys_in_dump - 1)); fi
+      if has_own_fields converter; then converter hdel guardian $OWN_FIELDS > /dev/null; fi
       if [ "$(converter del "$INCOMPLETE_KEY")" = 1 ]; then
         keys_in_dump=$((keys_in_dump - 1))
         warn "The dump was made of a database whose load was incomplete."
       fi
-      if includes_database_0 && [ "$(converter exists guardian)" = 1 ] && has_own_key cli; then
-        give_up "it has an application's key with the name guardian, in which this server's policy names the primary"
-      fi
+      includes_database_0 && has_own_fields cli || return 0
+      case $(converter type guardian)/$(count_fields converter $OWN_FIELDS) in
+        none/* | hash/0) ;;
+        *) give_up "it has an application's key with the name guardian, in which this server's policy names the primary";;
+      esac
     }
 
     # Sets `numbers` to the databases that are restored.
@@ -3563,7 +3582,10 @@ data:
       for number in ${only:-$(list_databases cli)}; do
         list_keys "$number" > "$work/old-keys" 2> "$work/log" || fail_load "the keys of database $number cannot be listed: $(why_not_written)"
         own=''
-        if [ "$number" = 0 ] && has_own_key cli; then own='"guardian"'; fi
+        if [ "$number" = 0 ] && has_own_fields cli; then
+          own='"guardian"'
+          cli --no-raw hkeys guardian | sed 's/^[^"]*//' | grep -Evx "\"($(echo "$OWN_FIELDS" | tr ' ' '|'))\"" | sed 's/^/hdel guardian /' | send_or_fail 0
+        fi
         # The server reads only lines of up to 64 KiB, so the client has to translate longer ones.
         : > "$work/long-keys"
         awk -v own="$own" -v mark="\"$INCOMPLETE_KEY\"" -v long="$work/long-keys" '
@@ -3592,7 +3614,8 @@ data:
         reply=$(cli scan 0 2>&1 && cli unlink stateful-guardian:write-check 2>&1) ||
           give_up "replacing the data needs the commands SCAN and UNLINK (${reply##*"$NEWLINE"})"
       fi
-      replicas=$(echo "$info" | grep -c '^slave[0-9]*:') || true
+      # A client that fetches a dump has the port 0.
+      replicas=$(echo "$info" | grep -c '^slave[0-9]*:.*,port=[1-9]') || true
       begin_load
       has_begun=true
       rm -f "$LOAD_RECORD"
@@ -3622,7 +3645,7 @@ data:
       evicted_before=$(field evicted_keys "$state")
       cli wait 0 1 > /dev/null 2>&1 || can_wait=false
       while [ $((batch += 1)) -le "$batches" ]; do
-        online=$(echo "$state" | grep -c '^slave[0-9]*:.*state=online.*lag=[0-2]\b') || true
+        online=$(echo "$state" | grep -c '^slave[0-9]*:.*state=online.*lag=[0-2][^0-9]') || true
         {
           read -r number && read -r _
           { cat; if $can_wait; then printf 'wait %s 5000\r\n' "$online"; fi; } | send_or_fail "$number"

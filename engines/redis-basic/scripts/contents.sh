@@ -23,21 +23,21 @@ has_save_points() {
   ! grep -Eqs "^ *save +(\"\"|'')" $config_files /dev/null
 }
 
-# has_own_key CLIENT succeeds if the key `guardian` is the hash in which the full policies name the primary, and not an application's.
-has_own_key() {
-  case $("$1" hlen guardian 2> /dev/null) in [2-5]) ;; *) return 1;; esac
-  case $("$1" hkeys guardian | sort | tr '\n' ' ') in
-    'epoch primary ' | 'beat offset replid ' | 'beat epoch offset primary replid ') ;;
-    *) return 1;;
-  esac
-}
+# The full policies name the primary in the hash `guardian`. An application may have a key of that name, or further fields in it.
+OWN_FIELDS='primary epoch beat replid offset'
+
+# count_fields CLIENT FIELD... prints how many of these fields that hash has.
+count_fields() { _client=$1; shift; "$_client" hmget guardian "$@" 2> /dev/null | grep -c . || true; }
+has_own_fields() { [ "$(count_fields "$1" primary epoch)" = 2 ] || [ "$(count_fields "$1" beat replid offset)" = 3 ]; }
+# shellcheck disable=SC2086 # It is a list.
+has_only_own_fields() { has_own_fields "$1" && [ "$("$1" hlen guardian)" -le "$(count_fields "$1" $OWN_FIELDS)" ]; }
 
 # count_keys [NUMBER] reads `info` again, and sets `keys` to the number of the application's keys in one database or in all.
 count_keys() {
   _own=0
   if [ "${1:-0}" = 0 ]; then
     _own=$(cli exists "$INCOMPLETE_KEY")
-    if has_own_key cli; then _own=$((_own + 1)); fi
+    if has_only_own_fields cli; then _own=$((_own + 1)); fi
   fi
   info=$(cli info)
   keys=$(echo "$info" | awk -F '[:=,]' -v only="${1:-}" -v own="$_own" '

@@ -120,7 +120,9 @@ return {bytes, findings}'
 LUA_EXPORT='
 local output, bytes, cursor, option = {""}, 0, ARGV[4], ARGV[5]
 local function export(key)
-  local size, _, needs_restore = inspect(key)
+  local size, kind, needs_restore = inspect(key)
+  -- The fields of an application are added to the hash that names the primary.
+  if key == "guardian" and kind == "hash" then return end
   if size == 0 or size > (needs_restore and largest or large) then return end
   local value, expiry = redis.call("dump", key), redis.call("pexpiretime", key)
   if #value > bulk_limit then error("the key " .. key .. " is larger than the proto-max-bulk-len of this server") end

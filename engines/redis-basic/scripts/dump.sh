@@ -29,9 +29,10 @@ can_connect_directly() {
 
 # Connects standard input and output to the server. Images that are based on Debian have bash, and those based on Alpine have nc.
 connect_directly() {
+  command -v bash > /dev/null || exec nc 127.0.0.1 "$REDIS_PORT"
+  # A cat that uses sendfile would lock the pipe while it waits for the server.
   # shellcheck disable=SC2016 # bash expands it.
-  if command -v bash > /dev/null; then exec bash -c 'exec 3<> "/dev/tcp/127.0.0.1/$0" || exit; cat <&0 >&3 & exec cat <&3' "$REDIS_PORT"; fi
-  exec nc 127.0.0.1 "$REDIS_PORT"
+  exec bash -c 'exec 3<> "/dev/tcp/127.0.0.1/$0" 2> /dev/null || exit; dd bs=64k <&0 >&3 & exec dd bs=64k <&3' "$REDIS_PORT"
 }
 
 # request COMMAND... writes to descriptor 3, and sets `reply` to the first line from descriptor 4 that is not a keepalive.
@@ -46,9 +47,10 @@ request() {
 # Does what `valkey-cli --rdb` does, but names the server's version. The server closes the connection after the file.
 dump_as_replica() {
   pipes=$(mktemp -d /guardian/dump.XXXXXX)
-  trap 'rm -r "$pipes"' EXIT
   mkfifo "$pipes/requests" "$pipes/replies" "$pipes/copy"
   connect_directly < "$pipes/requests" > "$pipes/replies" &
+  connection=$!
+  trap 'kill "$connection" 2> /dev/null || true; rm -r "$pipes"' EXIT
   exec 3> "$pipes/requests" 4< "$pipes/replies"
   [ -z "${REDISCLI_AUTH:-}" ] || request auth "$(own_user)" "$REDISCLI_AUTH" || true
   if ! { request replconf version "$version" && request replconf capa eof rdb-only 1 && request sync; }; then

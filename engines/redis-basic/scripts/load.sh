@@ -48,16 +48,22 @@ create_work_folder() {
 # Removes the guardian's own keys from the converter, and sets `keys_in_dump`, which includes the keys that have expired since the dump.
 leave_out_own_keys() {
   state=$(converter info persistence)
-  expired=$(field rdb_last_load_keys_expired "$state")
-  keys_in_dump=$(($(field rdb_last_load_keys_loaded "$state") + expired))
-  if has_own_key converter; then keys_in_dump=$((keys_in_dump - $(converter del guardian))); fi
+  # Only the log of Valkey counts the hashes whose fields have all expired.
+  expired_hashes=$(sed -n 's/.*all fields expired hashes: \([0-9]*\).*/\1/p' "$work/log")
+  keys_in_dump=$(($(field rdb_last_load_keys_loaded "$state") + $(field rdb_last_load_keys_expired "$state") + ${expired_hashes:-0}))
+  if has_only_own_fields converter; then keys_in_dump=$((keys_in_dump - 1)); fi
+  # shellcheck disable=SC2086 # It is a list.
+  if has_own_fields converter; then converter hdel guardian $OWN_FIELDS > /dev/null; fi
   if [ "$(converter del "$INCOMPLETE_KEY")" = 1 ]; then
     keys_in_dump=$((keys_in_dump - 1))
     warn "The dump was made of a database whose load was incomplete."
   fi
-  if includes_database_0 && [ "$(converter exists guardian)" = 1 ] && has_own_key cli; then
-    give_up "it has an application's key with the name guardian, in which this server's policy names the primary"
-  fi
+  includes_database_0 && has_own_fields cli || return 0
+  # shellcheck disable=SC2086 # It is a list.
+  case $(converter type guardian)/$(count_fields converter $OWN_FIELDS) in
+    none/* | hash/0) ;;
+    *) give_up "it has an application's key with the name guardian, in which this server's policy names the primary";;
+  esac
 }
 
 # Sets `numbers` to the databases that are restored.
@@ -122,7 +128,10 @@ delete_keys() {
   for number in ${only:-$(list_databases cli)}; do
     list_keys "$number" > "$work/old-keys" 2> "$work/log" || fail_load "the keys of database $number cannot be listed: $(why_not_written)"
     own=''
-    if [ "$number" = 0 ] && has_own_key cli; then own='"guardian"'; fi
+    if [ "$number" = 0 ] && has_own_fields cli; then
+      own='"guardian"'
+      cli --no-raw hkeys guardian | sed 's/^[^"]*//' | grep -Evx "\"($(echo "$OWN_FIELDS" | tr ' ' '|'))\"" | sed 's/^/hdel guardian /' | send_or_fail 0
+    fi
     # The server reads only lines of up to 64 KiB, so the client has to translate longer ones.
     : > "$work/long-keys"
     awk -v own="$own" -v mark="\"$INCOMPLETE_KEY\"" -v long="$work/long-keys" '
@@ -151,7 +160,8 @@ begin_changes() {
     reply=$(cli scan 0 2>&1 && cli unlink stateful-guardian:write-check 2>&1) ||
       give_up "replacing the data needs the commands SCAN and UNLINK (${reply##*"$NEWLINE"})"
   fi
-  replicas=$(echo "$info" | grep -c '^slave[0-9]*:') || true
+  # A client that fetches a dump has the port 0.
+  replicas=$(echo "$info" | grep -c '^slave[0-9]*:.*,port=[1-9]') || true
   begin_load
   has_begun=true
   rm -f "$LOAD_RECORD"
@@ -181,7 +191,7 @@ load_keys() {
   evicted_before=$(field evicted_keys "$state")
   cli wait 0 1 > /dev/null 2>&1 || can_wait=false
   while [ $((batch += 1)) -le "$batches" ]; do
-    online=$(echo "$state" | grep -c '^slave[0-9]*:.*state=online.*lag=[0-2]\b') || true
+    online=$(echo "$state" | grep -c '^slave[0-9]*:.*state=online.*lag=[0-2][^0-9]') || true
     {
       read -r number && read -r _
       { cat; if $can_wait; then printf 'wait %s 5000\r\n' "$online"; fi; } | send_or_fail "$number"

@@ -12,19 +12,32 @@ free_memory() {
 
 mebibytes() { echo "$((($1 >> 20) + 1)) MiB"; }
 
-# The converter needs about as much memory as the original server had. If only the data that is replaced is in the way, that goes first.
-make_room_for_converter() {
-  # The server's program checks files if it has this name.
+# Prints the memory that the original server used. The field used-mem of an RDB file has four bytes after the code 194, or else digits.
+read_used_memory() {
+  head -c 256 "$work/dump.rdb" | od -An -v -tu1 | tr -s ' \n' '  ' | sed -n 's/.* 117 115 101 100 45 109 101 109 //p' | awk '
+    $1 == 194 { bytes = $2 + 256 * ($3 + 256 * ($4 + 256 * $5)) }
+    $1 < 20 { for (n = 2; n <= $1 + 1; n++) bytes = bytes * 10 + $n - 48 }
+    END { printf "%.0f", bytes }'
+}
+
+# This takes little memory. The check never ends for a file that stops within the data of a module, so it has a limit of CPU time.
+is_dump_intact() (
   checker=$(echo "$product" | tr RV rv)-check-rdb
   link_server_program "$checker"
-  head -c 512 "$work/dump.rdb" > "$work/start.rdb"
-  needed=$("$work/$checker" "$work/start.rdb" 2> /dev/null | sed -n "s/.*AUX FIELD used-mem = '\([0-9]*\)'.*/\1/p")
+  # shellcheck disable=SC3045 # dash and BusyBox have this option.
+  ulimit -t $((5 + (needed >> 21)))
+  "$work/$checker" "$work/dump.rdb"
+) > /dev/null 2>&1
+
+# The converter needs about as much memory as the original server had. If only the data that is replaced is in the way, that goes first.
+make_room_for_converter() {
+  needed=$(read_used_memory)
   room=$(free_memory)
-  [ "${needed:-0}" -gt "$room" ] || return 0
+  [ "$needed" -gt "$room" ] || return 0
   if may_replace && [ -z "$only" ]; then room=$((room + $(field used_memory "$info"))); fi
   [ "$needed" -le "$room" ] ||
     give_up "reading it takes about $(mebibytes "$needed") of memory, and the container has $(mebibytes "$room") left. Raise its memory limit"
-  "$work/$checker" "$work/dump.rdb" > /dev/null 2>&1 || give_up "it is truncated or damaged, or $product $version is too old for it"
+  is_dump_intact || give_up "it is truncated or damaged, or $product $version is too old for it"
   begin_changes
   until [ "$(field lazyfree_pending_objects "$(cli info memory)")" = 0 ]; do sleep 0.1; done
   cli memory purge > /dev/null 2>&1 || true
