@@ -9,7 +9,7 @@ application_options=(search)
 fill_special() {
   fill_expiring_fields "$1"
   commands "$1" <<'COMMANDS'
-ft.create books on hash prefix 2 book: "old book:" filter "@year > 1900" language german language_field lang score 0.5 score_field rank stopwords 2 der die schema title as name text weight 2.5 nostem withsuffixtrie sortable unf author text phonetic dm:en indexempty indexmissing tags tag separator ";" casesensitive sortable year numeric sortable place geo area geoshape flat note text sortable noindex near vector hnsw 14 type float32 dim 2 distance_metric cosine m 8 ef_construction 50 ef_runtime 33 epsilon 0.02 exact vector flat 6 type float64 dim 2 distance_metric l2
+ft.create books on hash prefix 2 book: "old book:" filter "@year > 1900" language german language_field lang score 0.5 score_field rank stopwords 2 der die schema title as name text weight 2.5 nostem withsuffixtrie sortable unf author text phonetic dm:en indexempty indexmissing tags tag separator ";" casesensitive sortable year numeric sortable place geo area geoshape flat note text sortable noindex near vector hnsw 12 type float32 dim 2 distance_metric cosine m 8 ef_construction 50 ef_runtime 33 exact vector flat 6 type float64 dim 2 distance_metric l2
 ft.create "all users" on json prefix 1 user: nooffsets nofreqs maxtextfields stopwords 0 schema $.name as name text $.tags[*] as tags tag $.age numeric
 ft.aliasadd library-library-library-library-library books
 ft.aliasadd 12345 "all users"
@@ -44,7 +44,7 @@ special_content() {
   done
   cli "$1" --json ft.syndump books | jq -cS .
   cli "$1" ft._list | sort
-  cli "$1" ft.debug vecsim_info books near | grep -A 1 -E 'EF_RUNTIME|EPSILON'
+  cli "$1" ft.debug vecsim_info books near | grep -A 1 EF_RUNTIME
   cli "$1" <<'COMMANDS'
 ft.search library-library-library-library-library "@name:wagen" nocontent
 ft.search books "@author:Meier" nocontent
@@ -83,7 +83,7 @@ check_index_of_installation() {
 }
 
 special_checks() {
-  grep -qx $'object\t\tsearch index\tall users' inventory || die "the inventory lacks a search index"
+  grep -qx $'object\t\tsearch index\tall users' listed || die "the inventory lacks a search index"
   check_expired_fields
   check_index_of_installation
   server_options=() install without-modules new-secret

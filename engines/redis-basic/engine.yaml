@@ -18,7 +18,7 @@ versions:
 - revision: "5cee1e7c431937a6"
   released: b041cebb2b0144bbe1d53fce3a1d25b353ab06ac10ebf2827436541ff604293f
 - revision: ""
-  corrects: backups with module types, indexes and field expiry, and expired keys no longer fail a proof
+  corrects: a restore brings back module types and search indexes, Valkey dumps hash fields that expire, and expired keys fail no proof
   worksBeside: [1]
 with:
   port: {variable: HOOK_PORT, is: Port, example: "6379", found: true}

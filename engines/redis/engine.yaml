@@ -27,7 +27,7 @@ versions:
   corrects: replicas keep their data until the primary has shown its own, and join only with a complete copy
   worksBeside: [1]
 - revision: ""
-  corrects: backups with module types, indexes and field expiry, and expired keys no longer fail a proof
+  corrects: a restore brings back module types and search indexes, Valkey dumps hash fields that expire, and expired keys fail no proof
   worksBeside: [1, 2]
 with:
   dataFolder: {variable: DATA_FOLDER, is: Folder, example: /data}

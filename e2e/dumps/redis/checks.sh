@@ -45,10 +45,10 @@ check_quiet_dump() {
 }
 
 check_inventory() {
-  task original inventory > inventory
-  task restored inventory | grep ^object | sort | diff - <(grep ^object inventory | sort)
+  task original inventory > listed
+  task restored inventory | grep ^object | sort | diff - <(grep ^object listed | sort)
   for line in $'object\t\tfunction library\tshop' $'object\t\tfunction\tanswer' $'version\t(Redis|Valkey) [0-9.]+' $'database\t\t[1-9][0-9]+\t'"${summary% keys}"; do
-    grep -Eqx "$line" inventory || die "the inventory lacks the line $line"
+    grep -Eqx "$line" listed || die "the inventory lacks the line $line"
   done
 }
 
@@ -82,7 +82,7 @@ check_replicas_and_hooks() {
   equals "$(cli follower hgetall guardian | xargs)" 'primary primary epoch 1 beat 1 replid a offset 2'
   equals "$(info_field primary sync_full)" 1
   if cli primary info commandstats | grep -E '^cmdstat_(replicaof|slaveof|flush|save)'; then die "the load has used a command that disturbs the hooks"; fi
-  task follower inventory | grep ^object | sort | diff - <(grep ^object inventory | sort) || die "a replica has another inventory"
+  task follower inventory | grep ^object | sort | diff - <(grep ^object listed | sort) || die "a replica has another inventory"
   cli primary debug loadaof > /dev/null
   is_restored primary
   stop_pod follower

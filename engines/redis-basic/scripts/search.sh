@@ -105,10 +105,9 @@ local OPTIONS = {filter = "FILTER", default_language = "LANGUAGE", language_fiel
   score_field = "SCORE_FIELD", payload_field = "PAYLOAD_FIELD"}
 local PARAMETERS = {data_type = "TYPE", reduced_dim = "REDUCE"}
 
--- FT.INFO lacks some parameters of an HNSW index.
-local function add_search_parameters(index, field, properties)
-  local details = by_name(by_name(try("ft.debug", "vecsim_info", index, field)).BACKEND_INDEX or {})
-  properties.ef_runtime, properties.epsilon = properties.ef_runtime or details.EF_RUNTIME, details.EPSILON
+-- Older versions of FT.INFO lack this parameter of an HNSW index.
+local function find_ef_runtime(index, field)
+  return by_name(by_name(try("ft.debug", "vecsim_info", index, field)).BACKEND_INDEX or {}).EF_RUNTIME
 end
 
 local function define_field(index, description)
@@ -121,7 +120,7 @@ local function define_field(index, description)
   end
   if kind == "VECTOR" then
     local algorithm, parameters = properties.algorithm, {}
-    if algorithm == "HNSW" then add_search_parameters(index, field, properties) end
+    if algorithm == "HNSW" then properties.ef_runtime = properties.ef_runtime or find_ef_runtime(index, field) end
     if properties.compression == "NO_COMPRESSION" then properties.compression = nil end
     properties.algorithm = nil
     for name, value in pairs(properties) do append(parameters, {PARAMETERS[name] or name:upper(), value}) end
@@ -235,7 +234,7 @@ load_indexes() {
     if [ -n "$index" ] && ! is_listed "$index" "$created"; then
       warn "The search index $index was not restored. Create it again with FT.CREATE."
     elif is_listed "$index" "$changed_indexes"; then
-      warn "The search index $index was restored without an option that FT.INFO does not show, such as TEMPORARY or BLOCK_SIZE."
+      warn "The search index $index was restored without an option that FT.INFO does not show, such as TEMPORARY."
     fi
   done
 }
