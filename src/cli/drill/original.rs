@@ -5,7 +5,6 @@ use std::path::{Path, PathBuf};
 use guardian_core::copy::{Object, Source};
 use guardian_core::kubernetes::{self, list, name_of, text};
 use guardian_core::policy::{Drill, Policy};
-use serde_json::Value;
 
 use crate::ops::failure::Failure;
 use crate::ops::manifests::{self, Document, stored, the_set};
