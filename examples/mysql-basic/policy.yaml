@@ -1361,9 +1361,9 @@ data:
       echo "$HEADER $kind"
       echo 'SET NAMES utf8mb4;'
       [ -z "$invalid_views" ] || query "select $(one_line "concat('-- Invalid view ', $TABLE, ': ', view_definition)") from information_schema.views where $is_invalid_view"
-      print_reference_systems
       grants=''
       if $sees_everything; then
+        print_reference_systems
         print_accounts
         find_grants
       fi
