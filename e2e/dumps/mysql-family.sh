@@ -11,6 +11,8 @@ sql() { in_pod "$1" sh -c 'MYSQL_PWD=$MYSQL_ROOT_PASSWORD "$@"' sh "$client" "$s
 
 # Like a chart, it creates users, a database and an empty table. All servers start from a copy of the first one's system tables.
 install() {
+  # An earlier pod may have had this name.
+  rm -f "$1.started"
   new_pod "$1" "MYSQL_ROOT_PASSWORD=$2"
   local volume=/proc/${pid_of[$1]}/root$PWD/image/data
   if [ -e system-tables.tar ]; then
