@@ -82,11 +82,16 @@ check_index_of_installation() {
   stop_pod indexed
 }
 
+check_missing_module() {
+  local server_options=()
+  install without-modules new-secret
+  refuses 'module that this server lacks' task without-modules load < saved
+  stop_pod without-modules
+}
+
 special_checks() {
   grep -qx $'object\t\tsearch index\tall users' listed || die "the inventory lacks a search index"
   check_expired_fields
   check_index_of_installation
-  server_options=() install without-modules new-secret
-  refuses 'module that this server lacks' task without-modules load < saved
-  stop_pod without-modules
+  check_missing_module
 }
