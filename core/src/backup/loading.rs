@@ -7,6 +7,8 @@ use crate::ledger::{Episode, Fingerprint, Load, State};
 
 /// The line with which a built-in `load` precedes its first change.
 pub const BEGUN: &str = "The load has begun.";
+/// The end of the last line of a `load` that has refused, or has undone its changes.
+pub const UNCHANGED: &str = "Nothing was changed.";
 /// The variable with which `load` replaces data, and `dump` saves even a half-loaded database.
 pub const REPLACE_VARIABLE: &str = "GUARDIAN_REPLACE";
 /// The variable with the one database that `load` restores.

@@ -216,7 +216,7 @@ impl<'a> Beside<'a> {
         let pods = json!({"metadata": {"labels": self.labels}});
         let own = json!({"replicas": replicas, "serviceName": self.names.to, "selector": {"matchLabels": self.labels}, "template": pods});
         json_patch::merge(&mut spec, &own);
-        let mut metadata = self.metadata(&self.names.to);
+        let mut metadata = self.metadata(self.names.to);
         if let Some(record) = guard_status::record(set) {
             let policy =
                 if config.contains_key(&*record.policy) { self.names.own(&record.policy) } else { record.policy.into_owned() };

@@ -58,7 +58,7 @@ pub(super) fn add_test(request: &Request<'_>, objects: &mut [Value]) -> Result<(
         let parsed = is_policy(object).then(|| policy::parse(kubernetes::name(object), &texts(object, "/data")).ok()).flatten();
         if parsed.is_some_and(|policy| policy.inject.init_order == InitOrder::First) {
             edit_policy(object, |policy| {
-                json_patch::merge(policy, &json!({"inject": {"initOrder": format!("after:{TEST_CONTAINER}")}}))
+                json_patch::merge(policy, &json!({"inject": {"initOrder": format!("after:{TEST_CONTAINER}")}}));
             })?;
         }
     }

@@ -217,8 +217,8 @@ mod tests {
     use std::process::Command;
     use std::time::Duration;
 
+    use super::super::original::example;
     use super::*;
-    use crate::ops::isolation::original::example;
 
     #[test]
     fn the_arguments_of_a_command_stay_text() {

@@ -11,8 +11,8 @@ use guardian_core::copy::{Destination, Plan, Purpose, Request, Snapshot};
 use guardian_core::names;
 use guardian_core::policy::Policy;
 use jiff::Timestamp;
-use kube::api::DynamicObject;
 use kube::ResourceExt as _;
+use kube::api::DynamicObject;
 use serde_json::Value;
 
 use super::load::{self, Loader, Scope};

@@ -1,7 +1,7 @@
 //! Finds the tasks of a backup in the policy, and keeps what they print.
 
 use guardian_core::backup::inventory::Inventory;
-use guardian_core::backup::loading::BEGUN;
+use guardian_core::backup::loading::{BEGUN, UNCHANGED};
 use guardian_core::lifecycle::command::Command;
 use guardian_core::lifecycle::in_words;
 use guardian_core::policy::{Hook, Policy};
@@ -65,7 +65,7 @@ pub(super) struct Transcript {
     /// Whether standard output is incomplete.
     pub(super) is_damaged: bool,
     pub(super) warnings: Vec<String>,
-    /// Whether a `load` has said that it begins to change the database.
+    /// Whether a `load` has said that it begins to change the database, and not that it has undone that.
     pub(super) has_begun: bool,
     has_streamed: bool,
     line: Vec<u8>,
@@ -85,6 +85,7 @@ impl Transcript {
         }
         self.take_errors(b"\n");
         self.has_begun |= outcome.stderr.dropped > 0 || outcome.stderr.text.contains(BEGUN);
+        self.has_begun &= !outcome.stderr.text.trim_end().ends_with(UNCHANGED);
         match &outcome.result {
             RunResult::Exited { code: 0 } => Ok(()),
             RunResult::Exited { code } => Err(format!("{task} has failed with exit code {code}: {}", self.errors).into()),
