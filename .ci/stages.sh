@@ -39,7 +39,7 @@ stage metrics        120 changed usually 'e2e/suite.sh metrics' "$harness" e2e/t
   'core/src/metric*' 'core/src/lifecycle/scenarios/rules*' 'src/controller/collect*' 'src/controller/metrics*' hook manifests/monitoring
 stage drills         230 changed usually 'e2e/suite.sh drills' "$harness" e2e/tests/cluster/drills.rs 'src/cli/drill*' 'core/src/copy*'
 stage lifecycle      300 changed always  'e2e/suite.sh lifecycle' "$harness" e2e/tests/cluster "$product" examples/redis
-stage backups        600 never   changed 'e2e/suite.sh backups' 'e2e/tests/cluster/backups*' e2e/restic \
+stage backups        900 never   changed 'e2e/suite.sh backups' 'e2e/tests/cluster/backups*' e2e/restic \
   'core/src/backup*' 'core/src/copy*' 'src/cli/backup*' 'src/cli/restore*' src/ops 'src/cli/run*' hook/src examples/postgres-basic/policy.yaml
 stage volumes        150 changed usually 'e2e/suite.sh volumes' "$harness" 'e2e/tests/*/volumes.rs' docs/volumes.md src/cli/replace.rs \
   'core/src/lifecycle/upkeep/expansion*' 'core/src/lifecycle/scenarios/replace*' core/src/admission/volumes.rs e2e/cluster/addons
@@ -68,14 +68,21 @@ database mongodb        900 in-turn
 database mysql          900 in-turn
 database rabbitmq       900 in-turn
 
-# The tasks dump, load and verify with real servers. The third word is the policy that has the script.
+# The tasks dump, load, verify and inventory with real servers. The third word is the policy that has the script.
 dumps() { stage "dumps-$1" "$2" changed changed "make dumps DATABASES=$1" "examples/$3/policy.yaml" e2e/dumps; }
-dumps postgres  45 postgres-basic
-dumps mariadb   30 mysql-basic
-dumps mysql     60 mysql-basic
-dumps mongodb  250 mongodb-basic
-dumps redis     15 redis-basic
-dumps etcd      25 etcd-basic
+dumps postgres            160 postgres-basic
+dumps postgres-13         100 postgres-basic
+dumps postgres-18         150 postgres-basic
+dumps postgres-extensions 240 postgres-basic
+dumps mariadb             100 mysql-basic
+dumps mysql               250 mysql-basic
+dumps mongodb             330 mongodb-basic
+dumps redis               120 redis-basic
+dumps redis-8             120 redis-basic
+dumps valkey              120 redis-basic
+dumps etcd                 40 etcd-basic
+# The only build of Redis Stack that we can install is not from its makers, so this stage runs only on request.
+stage dumps-redis-stack 150 never never 'make dumps DATABASES=redis-stack'
 
 # The fixtures that behave like charts. The generated policy has the scripts that it shares with others.
 charts() { stage "charts-$1" "$2" "$3" "$3" "e2e/suite.sh charts $1" "examples/$1" "engines/$1" ":!engines/$1/*.rs" e2e/tests/cluster/charts.rs \

@@ -29,7 +29,7 @@ unpack_image() (
 
 # Each test gets a network without a way out, and processes and mounts that end with it.
 if [ -z "${DUMP_TEST_DIRECTORY:-}" ]; then
-  [ $# -gt 0 ] || set -- postgres{,-13,-18,-extensions} mariadb mysql mongodb redis etcd
+  [ $# -gt 0 ] || set -- postgres{,-13,-18,-extensions} mariadb mysql mongodb redis redis-8 valkey etcd
   work=$(mktemp -d)
   trap 'rm -rf "$work"' EXIT
   for database; do

@@ -25,8 +25,8 @@ versions:
   released: d08e14d5ff8d75d2eb0085ef4e4b31043704545c305080b237b3e5298b28c143
   corrects: updates to a newer MySQL end, a member with different rows is cloned, and init scripts run
   worksBeside: [1]
-  harm: makes dumps whose events may be switched off, and that lack persisted settings without a warning
-- revision: ""
+  harm: makes dumps whose events may be switched off
+- revision: "eeaafad5794b7cf7"
   corrects: dumps keep the status of events and name what they lack, and loads restore whole accounts and large values
   worksBeside: [1, 2]
 with:

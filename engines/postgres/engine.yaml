@@ -30,8 +30,8 @@ versions:
   released: f3e696d64cc8f38d00dd2849184a614217b3de61347eff91e57c774d5aeafa16
   corrects: safe scale-ins and switchovers, a reliable pg_rewind, and no password in the log
   worksBeside: [1]
-  harm: leaves databases that refuse connections, and the settings and grants of the database postgres, out of its dumps
-- revision: ""
+  harm: can leave databases, grants and settings out of its dumps
+- revision: "b03cbbb52ba0b176"
   corrects: dumps that are complete or fail, and loads that never replace data
   worksBeside: [1, 2]
 with:

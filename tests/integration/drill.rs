@@ -21,7 +21,7 @@ fn everything_that_could_reach_outside_is_listed_with_its_place() {
     let done = drill(&["-f", "examples/postgres", "-f", "-"], others);
     assert_eq!((done.code, done.stdout.as_str()), (Some(1), ""));
     for line in [
-        "nothing was created",
+        "so none was made",
         "standard input:1: Service public: it is a load balancer",
         "standard input:3: ConfigMap peers: data.primary names the namespace production",
     ] {

@@ -219,10 +219,10 @@ fn what_is_ejected_leaves_the_set_as_its_owner_wrote_it() {
 fn between_two_versions_of_a_built_in_policy_it_is_said_which_hooks_run() {
     let from = |version| with_policies(&[("p", &format!("from: postgres@{version}\nwith: {{primaryService: rw}}"))]);
     let written = |version| of_new(&set(), NAMESPACE, &from(version), &settings("guardian:1")).unwrap().after;
-    let moving = stored(&written(1), &from(2));
+    let moving = stored(&written(1), &from(3));
     let said =
-        "the controller runs the hooks of postgres@2, but the pods still have init and preStop of postgres@1: they change with";
+        "the controller runs the hooks of postgres@3, but the pods still have init and preStop of postgres@1: they change with";
     assert!(moving.state == State::Pending && moving.because().starts_with(said), "{}", moving.because());
-    assert_eq!(stored(&moving.after, &from(2)).state, State::Guarded);
-    assert!(stored(&written(2), &from(1)).because().contains("still have init and preStop of postgres@2"));
+    assert_eq!(stored(&moving.after, &from(3)).state, State::Guarded);
+    assert!(stored(&written(3), &from(1)).because().contains("still have init and preStop of postgres@3"));
 }

@@ -6,6 +6,7 @@ use guardian_hook::protocol::FACTS;
 
 use super::objects::{Finding, Objects, Subject};
 use super::rule::MISSING_VARIABLE;
+use crate::backup::loading::{DATABASE_VARIABLE, REPLACE_VARIABLE};
 use crate::kubernetes::{list, name_of};
 use crate::policy::{HookKind, Policy, Program, StartedBy, nearest};
 
@@ -26,8 +27,8 @@ const RUN: [&str; 9] = [
     "GUARDIAN_ROLE",
 ];
 
-/// What only the commands of a drill get. They can share a script with hooks.
-const OF_DRILLS: &str = "GUARDIAN_HOST";
+/// Only the commands of a drill and the task `load` get these variables. They can share a script with hooks.
+const OF_COMMANDS: [&str; 3] = ["GUARDIAN_HOST", DATABASE_VARIABLE, REPLACE_VARIABLE];
 
 /// Reports each variable that a shell would find empty, once for each command.
 pub(super) fn check(policy: &Policy, subject: Subject, objects: &Objects<'_>) -> Vec<Finding> {
@@ -35,7 +36,7 @@ pub(super) fn check(policy: &Policy, subject: Subject, objects: &Objects<'_>) ->
     for (path, program) in policy.programs() {
         let given = given(&path);
         for (name, has_default) in used(program) {
-            let exists = name == OF_DRILLS || given_by_controller().any(|other| other == name);
+            let exists = OF_COMMANDS.contains(&name) || given_by_controller().any(|other| other == name);
             // A script that several hooks share may ask which one it is.
             let is_meant = exists && (has_default || mentions(program, "GUARDIAN_HOOK"));
             if is_meant || given.contains(&name) || is_set_elsewhere(program, name, objects) {
@@ -62,6 +63,8 @@ fn given(path: &str) -> Vec<&'static str> {
         PLACE.to_vec()
     } else if matches!(by, Some(StartedBy::Start | StartedBy::Stop)) {
         PLACE.into_iter().chain(FACTS.map(|(name, _)| name)).collect()
+    } else if path == "tasks.load" {
+        given_by_controller().chain([DATABASE_VARIABLE, REPLACE_VARIABLE]).collect()
     } else {
         given_by_controller().collect()
     }
