@@ -27,7 +27,8 @@ use relay::Relay;
 
 /// How long a command waits for a locked repository. restic takes a lock for stale after 30 minutes.
 const LOCKED: Duration = Duration::from_hours(1);
-const LOCK_PAUSE: Duration = Duration::from_secs(5);
+/// The pause between two tries grows to this. Each try derives the repository's key again, which takes half a second of processor time.
+const LONGEST_PAUSE: Duration = Duration::from_secs(30);
 /// The size of the pieces in which a backup is read.
 const BUFFER: usize = 256 << 10;
 
@@ -153,7 +154,13 @@ impl Restic {
     }
 
     /// Checks that the repository has every file that a backup needs.
+    ///
+    /// The first try takes no lock, so it holds up nobody and waits for nobody. A prune at the same time can make it fail, so only
+    /// a second try with a lock counts as a failure.
     pub(super) async fn check(&self) -> Result<(), Failure> {
+        if process::run(&["check", "--quiet", "--no-lock"], &mut io::sink(), &self.stop).await.is_ok() {
+            return Ok(());
+        }
         Ok(locking(&["check", "--quiet"], &mut io::sink(), &self.stop).await?)
     }
 }
@@ -200,7 +207,7 @@ async fn locking(
                     );
                 }
                 if tries > 1 {
-                    stop.run_until_cancelled(sleep(LOCK_PAUSE)).await;
+                    stop.run_until_cancelled(sleep(Duration::from_secs(tries).min(LONGEST_PAUSE))).await;
                 }
                 // If this fails, the next try says whether the lock is still there.
                 drop(process::run(&["unlock", "--quiet"], &mut io::sink(), stop).await);
