@@ -97,7 +97,8 @@ async fn a_bucket_that_fails_in_the_middle_leaves_no_backup_and_the_next_one_wor
         assert_eq!(bucket.count().await?, 0);
         jobs.dumps("echo rows").await?;
         jobs.succeeds("backup", "(5 bytes)").await?;
-        assert_eq!(bucket.shell("restic dump latest /dump").await?.ok()?.stdout, "rows\n");
+        let without_the_guardian = format!("restic dump --host {}/db latest /dump", jobs.ns.name);
+        assert_eq!(bucket.shell(&without_the_guardian).await?.ok()?.stdout, "rows\n");
 
         // Credentials that can only read make no backup, but can restore one.
         bucket.restart("--read-only").await?;
