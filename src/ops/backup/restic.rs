@@ -36,6 +36,8 @@ const BUFFER: usize = 256 << 10;
 #[derive(Default)]
 pub(crate) struct Restic {
     pub(super) stop: CancellationToken,
+    /// Whether a lock could not be written. It can take half a minute to find that out, so it is remembered.
+    is_read_only: Cell<bool>,
 }
 
 /// The dump of a backup, as restic reads it.
@@ -47,7 +49,7 @@ pub(super) struct Download<'a> {
 
 impl Restic {
     pub(crate) fn new(stop: &CancellationToken) -> Self {
-        Self { stop: stop.clone() }
+        Self { stop: stop.clone(), ..Self::default() }
     }
 
     /// The backups of a StatefulSet, oldest first.
@@ -109,7 +111,7 @@ impl Restic {
     /// The inventory and the warnings of a backup. Both are empty if it has no description.
     pub(super) async fn inventory(&self, backup: &Backup) -> Result<Inventory, Failure> {
         let (Some(id), mut text) = (&backup.description, Vec::new()) else { return Ok(Inventory::default()) };
-        read_file(id, NOTE_FILE, &mut text, &self.stop).await?;
+        self.read_file(id, NOTE_FILE, &mut text, &self.stop).await?;
         Ok(Inventory::parse(&String::from_utf8_lossy(&text)))
     }
 
@@ -121,7 +123,7 @@ impl Restic {
     ) -> Result<(), Failure> {
         let (stop, is_complete, (mut pipe, data)) = (self.stop.child_token(), Cell::new(false), io::duplex(BUFFER));
         let restic = async {
-            let ended = read_file(&backup.id, DUMP_FILE, &mut pipe, &stop).await;
+            let ended = self.read_file(&backup.id, DUMP_FILE, &mut pipe, &stop).await;
             is_complete.set(ended.is_ok());
             drop(pipe);
             ended
@@ -137,6 +139,26 @@ impl Restic {
             (Ok(()) | Err(ResticError { problem: Problem::Stopped, .. }), taken) => taken,
             (Err(error), _) => Err(error.into()),
         }
+    }
+
+    /// The lock keeps a prune from moving the data meanwhile. Credentials that can only read get the file without it.
+    async fn read_file(
+        &self,
+        id: &str,
+        file: &str,
+        to: &mut (impl AsyncWrite + Unpin),
+        stop: &CancellationToken,
+    ) -> Result<(), ResticError> {
+        if !self.is_read_only.get() {
+            match locking(&["dump", "--quiet", id, file], to, stop).await {
+                Err(ResticError { problem: Problem::ReadOnly, .. }) => self.is_read_only.set(true),
+                ended => return ended,
+            }
+            say!(
+                "Warning: the repository cannot be locked, so it is read without a lock. A prune at the same time could end that."
+            );
+        }
+        process::run(&["dump", "--quiet", "--no-lock", id, file], to, stop).await
     }
 
     /// Deletes backups with their notes, and then the data that no other backup needs.
@@ -169,24 +191,6 @@ fn snapshot_id(output: &[u8]) -> Result<String, Failure> {
     let events = output.split(|byte| *byte == b'\n').flat_map(serde_json::from_slice::<Value>);
     let id = events.map(|event| text(&event, "/snapshot_id").to_owned()).rfind(|id| !id.is_empty());
     id.ok_or_else(|| "restic has succeeded, but has named no snapshot".into())
-}
-
-/// The lock keeps a prune from moving the data meanwhile. Credentials that can only read get the file without it.
-async fn read_file(
-    id: &str,
-    file: &str,
-    to: &mut (impl AsyncWrite + Unpin),
-    stop: &CancellationToken,
-) -> Result<(), ResticError> {
-    match locking(&["dump", "--quiet", id, file], to, stop).await {
-        Err(ResticError { problem: Problem::ReadOnly, .. }) => {
-            say!(
-                "Warning: the repository cannot be locked, so it is read without a lock. A prune at the same time could end that."
-            );
-            process::run(&["dump", "--quiet", "--no-lock", id, file], to, stop).await
-        }
-        ended => ended,
-    }
 }
 
 /// Runs a command that needs a lock. While it waits, it removes the locks that killed processes have left, as soon as they are stale.

@@ -1,7 +1,9 @@
 //! An S3 server with a restic repository, in the namespace in which the CronJobs run.
 
+use std::time::Duration;
+
 use guardian_e2e::page::root;
-use guardian_e2e::{Done, Namespace, Outcome, namespace, shell};
+use guardian_e2e::{Done, Namespace, Outcome, namespace, shell_within};
 use serde_json::{Value, json};
 
 use super::jobs::WITHIN;
@@ -53,7 +55,7 @@ impl<'n> Bucket<'n> {
         let variables: String =
             self.variables.as_object().into_iter().flatten().map(|(name, value)| format!("{name}={value} ")).collect();
         let cache = r#"RESTIC_CACHE_DIR=$(mktemp -d); trap 'rm -r "$RESTIC_CACHE_DIR"' EXIT"#;
-        shell(&root(), &format!("export {variables}{cache}\n{line}")).await
+        shell_within(&root(), &format!("export {variables}{cache}\n{line}"), Duration::from_mins(3)).await
     }
 
     /// The number of backups in the repository.

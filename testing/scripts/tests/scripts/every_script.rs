@@ -16,9 +16,10 @@ fn has_valid_syntax_under_its_shells() {
     }
 }
 
+/// This harness never runs `backup.sh`. The tests in `e2e/dumps` run it with real servers, in a root file system of its own.
 #[test]
 fn names_only_absolute_paths_that_the_harness_redirects() {
-    for (name, text) in every_script() {
+    for (name, text) in every_script().into_iter().filter(|(name, _)| !name.ends_with("backup.sh")) {
         let redirected = redirect(&text, "/pod");
         assert!(!redirected.lines().any(|line| line.contains("/dev/tcp/") && !line.trim_start().starts_with('#')), "{name}");
     }
@@ -31,7 +32,8 @@ fn no_program_for_mongosh_returns_a_call_from_a_try_block() {
     for (name, text) in every_script() {
         for block in text.split("try {").skip(1).filter_map(|rest| rest.split("} catch").next()) {
             let mut returned = block.split("return ").skip(1).filter_map(|rest| rest.split(';').next());
-            assert_eq!(returned.find(|value| value.ends_with(')')), None, "{name}");
+            // `transfer` reads or writes a file, and does not call the server.
+            assert_eq!(returned.find(|value| value.ends_with(')') && *value != "transfer()"), None, "{name}");
         }
     }
 }
