@@ -140,7 +140,7 @@ fn raw_output_arrives_byte_for_byte_and_the_runner_stays_until_the_client_has_it
 #[test]
 fn a_run_that_ends_with_its_client_is_asked_to_clean_up_when_that_is_gone() {
     let pod = Pod::new();
-    let text = format!("cd '{}'; trap 'echo > cleaned; exit' TERM; echo > started; sleep 600", pod.path("").display());
+    let text = format!("cd '{}'; trap 'echo > cleaned; exit' TERM; sleep 600 & echo > started; wait", pod.path("").display());
     let request = Request { raw: true, ends_with_client: true, ..streamed("r", &text) };
     let mut runner = pod.command("run").stdin(Stdio::piped()).spawn().unwrap();
     runner.stdin.as_mut().unwrap().write_all(&frame(&request).unwrap()).unwrap();
