@@ -17,6 +17,6 @@ versions:
 - revision: "df33dd8d81b75073"
   released: 7ffa2b7cd2f003e1d544b259d952c84986c18d6df9588dacaabdd41bfa77f622
   harm: makes dumps that lack MariaDB's row history, and whose events may be switched off
-- revision: "8e12d91f70ef0d37"
+- revision: "f44a9dad1cfe1776"
   corrects: dumps keep row history and the status of events, and loads restore whole accounts and large values
   worksBeside: [1]

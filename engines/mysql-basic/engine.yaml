@@ -18,6 +18,6 @@ versions:
 - revision: "feb38334367b3a4b"
   released: 2542feb5af36dcc5a46630c1a7af8b75489644de9fa518a4274a46e4a603ccea
   harm: makes dumps that lack MariaDB's row history, and whose events may be switched off
-- revision: "13961562b11861f3"
+- revision: "693405bb186dd447"
   corrects: dumps keep row history and the status of events, and loads restore whole accounts and large values
   worksBeside: [1]

@@ -26,7 +26,7 @@ versions:
   corrects: updates to a newer MySQL end, a member with different rows is cloned, and init scripts run
   worksBeside: [1]
   harm: makes dumps whose events may be switched off
-- revision: "eeaafad5794b7cf7"
+- revision: "2a1e0c9ebafb8da6"
   corrects: dumps keep the status of events and name what they lack, and loads restore whole accounts and large values
   worksBeside: [1, 2]
 with:

@@ -1680,13 +1680,14 @@ data:
 
     # Prints the name of each database as a comment, and then the statements that drop it if it is still empty. They hold a lock from the check
     # until the tables are gone. A check that finds something fails with error 1242, because its subquery has two rows.
+    # Each table has its own DROP TABLE, because MySQL 8 fails if one statement drops a locked table and then another one that refers to it.
     print_replacements() {
       check="'set @none = (select 1 union all select 1 from '"
       in_scope="$RELATIONS and $(is_loaded table_schema)"
       query "select statements from (
         select cast(schema_name as binary) name, 1 step, cast(concat('-- ', $(identifier schema_name)) as binary) statements $DATABASES and $(is_loaded schema_name)
         union all select cast(table_schema as binary), 2, cast(concat('lock tables ', group_concat($TABLE, ' write'), '; ',
-            group_concat($check, $DATA, ' limit 2);' separator ' '), ' drop table ', group_concat($TABLE), '; unlock tables;') as binary)
+            group_concat($check, $DATA, ' limit 2);' separator ' '), group_concat(' drop table ', $TABLE, ';' separator ''), ' unlock tables;') as binary)
           $in_scope and $IS_TABLE group by 1
         union all select cast(table_schema as binary), 3, cast(concat($check, $DATA, ' limit 2);') as binary) $in_scope and table_type = 'SEQUENCE'
         union all select cast(schema_name as binary), 4, cast(concat($check, 'information_schema.tables where table_schema = ', quote(schema_name), ' and ',

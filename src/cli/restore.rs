@@ -117,7 +117,7 @@ impl Args {
         confirm(&runner.set.cluster, "--replace deletes data", &[], warning)
     }
 
-    /// The same restore for a Job, which cannot ask.
+    /// Returns the arguments with which a Job runs this restore. A Job cannot ask for confirmation.
     fn arguments(&self, set: &Set, id: &str) -> Vec<String> {
         let values = [("backup", Some(id)), ("of", self.of.as_deref()), ("database", self.database.as_deref())];
         let flags = values.into_iter().filter_map(|(flag, value)| Some(format!("--{flag}={}", value?)));

@@ -58,7 +58,7 @@ pub(super) async fn open(Runner { set, policy, .. }: &Runner, order: &mut Order)
     })
 }
 
-/// The same program with the pipe at `path` as its standard input. A script becomes the argument of its interpreter's `-c`.
+/// Wraps a program, so that it reads the pipe at `path` as its standard input. A script becomes the argument of its interpreter's `-c`.
 fn reading(program: &Program, shell: &str, path: &str) -> Program {
     let words: Vec<&str> = match program {
         Program::Command(words) => words.iter().map(String::as_str).collect(),
