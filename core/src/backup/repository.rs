@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 /// How long a request may keep failing. With the time that restic gets to stop, a backup fails within a minute.
-pub const PATIENCE: Duration = Duration::from_secs(30);
+pub const PATIENCE: Duration = Duration::from_secs(20);
 
 /// The requests that restic is repeating.
 #[derive(Clone, Debug, Default)]
@@ -66,7 +66,7 @@ mod tests {
     #[test]
     fn a_write_that_is_refused_or_keeps_failing_ends_restic() {
         assert!(is_ended(&["Save(<data/4f1c9a2e00>) failed: client.PutObject: Access Denied"], 0));
-        assert_eq!([29, 30].map(|seconds| is_ended(&[RETRY, RETRY, RETRY], seconds)), [false, true]);
+        assert_eq!([19, 20].map(|seconds| is_ended(&[RETRY, RETRY, RETRY], seconds)), [false, true]);
         assert!(is_ended(&[RETRY, "Save(<data/ffffffff00>) operation successful after 1 retries"], 30));
     }
 

@@ -36,7 +36,7 @@ const BUFFER: usize = 256 << 10;
 #[derive(Default)]
 pub(crate) struct Restic {
     pub(super) stop: CancellationToken,
-    /// Whether a lock could not be written. It can take half a minute to find that out, so it is remembered.
+    /// Whether a lock could not be written. Finding that out takes as long as a failing request, so it is remembered.
     is_read_only: Cell<bool>,
 }
 
