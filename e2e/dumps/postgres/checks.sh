@@ -214,10 +214,11 @@ vacuum_while_reading() {
   cat > /dev/null
 }
 
+# PostgreSQL cannot cancel a query that is blocked while it writes to its client. The replay then waits for the lock until the reader continues.
 truncate_while_reading() {
   sed '/^COPY public.orders/q' > /dev/null
   sql original -d shop -c 'truncate later' -c 'create table latest ()'
-  eventually sql standby -d shop -c 'table latest'
+  eventually answers_true standby "select to_regclass('latest') is not null or exists (select from pg_locks where not granted)" -d shop
   cat > /dev/null
 }
 
