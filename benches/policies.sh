@@ -38,7 +38,7 @@ for example; do
   drill "$name" unguarded --without-guardian
   jq -r --slurp '
     def result:
-      if .why == "the StatefulSet is not whole" then "broken before this incident"
+      if .why == "the StatefulSet has not recovered" then "broken before this incident"
       elif . == null or .result == "skipped" then "skipped"
       elif .wholeAfterMs == null then "did not recover, \(.lost // "?")"
       else "\((.longestPauseMs // 0) / 100 | round / 10) s, \(.lost // "?")" end;

@@ -8,8 +8,8 @@
 //! | **controller** | |
 //! | [`controller`] | watches guarded pods, runs hooks, and records what happened |
 //! | **command line** | |
-//! | [`cli`] | the subcommands, one file each |
-//! | `ops` | what the subcommands do in a cluster |
+//! | [`cli`] | the flags and the output of each subcommand |
+//! | `ops` | what the subcommands do |
 //! | `dashboard` | the web page that users run on their own machine |
 //! | `known` | what is known about a StatefulSet, for `guardian status` and the dashboard |
 //! | **shared** | |

@@ -24,11 +24,4 @@ pub mod rights;
 pub mod steps;
 pub mod stored;
 
-/// The task of a policy that writes a backup to its standard output.
-pub const DUMP: &str = "dump";
-/// The task that reads a backup from its standard input.
-pub const LOAD: &str = "load";
-/// The task that checks a restored database.
-pub const VERIFY: &str = "verify";
-/// The task that lists what a database contains.
-pub const INVENTORY: &str = "inventory";
+pub use crate::policy::tasks::{DUMP, INVENTORY, LOAD, VERIFY};

@@ -27,11 +27,12 @@ mod tests;
 
 use std::collections::BTreeSet;
 
+use k8s_openapi::api::core::v1::Container;
 use serde_json::Value;
 
 pub use beside::{INSTANCE, Snapshot, Volume, config_maps};
 pub use detach::edit_policy;
-pub use isolate::TEST_CONTAINER;
+pub use isolate::{TEST_CONTAINER, UNTESTED};
 pub use purpose::Purpose;
 pub use running::{Running, secrets};
 pub use source::{ClusterInfo, Object, Source, claims, pod_spec};
@@ -66,7 +67,7 @@ pub struct Request<'a> {
     /// The StorageClass of its PVCs, if it is not that of the original.
     pub storage_class: Option<&'a str>,
     /// The init container that keeps a pod from starting if it can reach the original.
-    pub isolation_test: Option<Value>,
+    pub isolation_test: Option<Container>,
 }
 
 /// The manifests of a copy.

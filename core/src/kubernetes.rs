@@ -1,8 +1,12 @@
 //! Reads objects of Kubernetes, for rehearsals, lint, the command line and the dashboard. The webhook has a faster reader of its own.
+//!
+//! The objects that the guardian creates are built from the types of `k8s_openapi`. A user's object is read and edited as JSON, because those
+//! types would drop the fields of a newer Kubernetes.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
 
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use serde::de::DeserializeOwned;
 use serde_json::{Error, Value};
 
@@ -53,6 +57,18 @@ pub fn list<'o>(object: &'o Value, pointer: &str) -> &'o [Value] {
 pub fn texts(object: &Value, pointer: &str) -> BTreeMap<String, String> {
     let members = object.pointer(pointer).and_then(Value::as_object).into_iter().flatten();
     members.filter_map(|(key, value)| Some((key.clone(), value.as_str()?.to_owned()))).collect()
+}
+
+/// The metadata of a new object.
+#[must_use]
+pub fn metadata(namespace: Option<&str>, name: &str) -> ObjectMeta {
+    ObjectMeta { name: Some(name.to_owned()), namespace: namespace.map(str::to_owned), ..ObjectMeta::default() }
+}
+
+/// Labels or annotations for a new object.
+#[must_use]
+pub fn entries<const N: usize>(entries: [(&str, &str); N]) -> BTreeMap<String, String> {
+    entries.into_iter().map(|(key, value)| (key.to_owned(), value.to_owned())).collect()
 }
 
 /// Whether a text can be one part of a DNS name, apart from its length.

@@ -9,19 +9,21 @@
 //! | `policy` | the policy language |
 //! | `admission` | the webhooks: from a request to the answer |
 //! | `lifecycle`, `ledger` | what a StatefulSet needs next, and what was done before |
+//! | `request` | what commands such as `shutdown` and `update` write into the ledger, and when they have ended |
 //! | `backup` | which backup is restored, trusted or deleted, and the manifests of their schedule |
-//! | `copy` | the copies of a StatefulSet for drills, proofs and restores |
-//! | `cause`, `stop`, `role`, `metric`, `probe` | why pods start and stop, which role each has, and what commands in them measure |
+//! | `copy`, `drill` | the copies of a StatefulSet for drills, proofs and restores; the incidents of a drill, and what they have lost |
+//! | `stop`, `role`, `metric`, `probe` | why pods stop, which role each has, and what commands in them measure |
 //! | `pinned` | selectors of Services that choose one pod, and how they are moved to a role |
 //! | `guard_status`, `pending`, `reason` | what people are told: how a StatefulSet is guarded, what waits, and why |
-//! | `lint`, `rehearse`, `simulated` | findings in policies and manifests, the simulation of a failure, and the cluster that it shares with the tests |
+//! | `checks`, `lint`, `rehearse`, `simulated` | findings in policies and manifests, the simulation of a failure, and the cluster that it shares with the tests |
 //! | `recognition` | which database a StatefulSet runs, who forms its cluster, and which built-in policy fits |
 //! | `kubernetes`, `names`, `quantity`, `retention`, `sha256`, `yaml` | objects, names and quantities of Kubernetes, data that it deletes, digests, and YAML for `kubectl` |
 
 pub mod admission;
 pub mod backup;
-pub mod cause;
+mod checks;
 pub mod copy;
+pub mod drill;
 pub mod guard_status;
 pub mod kubernetes;
 pub mod ledger;
@@ -37,6 +39,7 @@ pub mod quantity;
 pub mod reason;
 pub mod recognition;
 pub mod rehearse;
+pub mod request;
 pub mod retention;
 pub mod role;
 mod sha256;

@@ -31,8 +31,6 @@ pub use served::{Place, Served, Wanted, WantedPod, windows};
 
 /// Labels of every series of an application.
 pub const OWN_LABELS: [&str; 3] = ["namespace", "set", "pod"];
-/// Labels that policies may not use: [`OWN_LABELS`], and those that Prometheus adds when it scrapes.
-pub const RESERVED_LABELS: [&str; 5] = ["namespace", "set", "pod", "job", "instance"];
 
 /// Maximum number of series of one StatefulSet. Series beyond this limit and the next two are dropped and counted.
 pub const MAX_SERIES_OF_SET: usize = 1_000;

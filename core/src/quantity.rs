@@ -3,7 +3,17 @@
 
 use std::fmt::Display;
 
-use crate::policy::Resource;
+use serde::{Deserialize, Serialize};
+
+/// A resource with a limit.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub enum Resource {
+    /// In thousandths of a core.
+    Cpu,
+    /// In bytes.
+    Memory,
+}
 
 /// Suffixes with their factors, as numerator and denominator.
 const UNITS: [(&str, u128, u128); 15] = [

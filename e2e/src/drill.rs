@@ -16,7 +16,7 @@ use crate::{Failure, Namespace, Outcome, Violation, guardian, installation};
 
 /// The time limit of a drill in a test. Members copy all data, and come back one after the other.
 const WITHIN: Duration = Duration::from_mins(13);
-/// How long the database may take to become whole after one incident.
+/// How long the database may take to recover from one incident.
 const TIMEOUT: &str = "8m";
 
 /// A drill that a test wants to run.
@@ -144,7 +144,7 @@ pub fn has_passed(row: &Value) -> Outcome {
     match (lost.into_iter().next(), row["result"].as_str()) {
         (Some((member, lost)), _) => Err(Failure::from(Violation::LostWrite { member, lost }).during(what)),
         (None, Some("passed")) => Ok(()),
-        (None, Some("failed")) if why.contains("it is not whole after") => {
+        (None, Some("failed")) if why.contains("it has not recovered after") => {
             Err(Failure::NotInTime { what, within: WITHIN, last: why })
         }
         _ => Err(Failure::Unexpected(format!("{what}: {why}"))),
@@ -160,7 +160,7 @@ mod tests {
     /// A timeout is retried, so it must not hide a lost write.
     #[test]
     fn a_database_that_is_not_whole_is_a_timeout_only_if_it_has_lost_nothing() {
-        let row = |lost: Value| json!({"result": "failed", "why": "it is not whole after 300 s", "lostNumbers": lost});
+        let row = |lost: Value| json!({"result": "failed", "why": "it has not recovered after 300 s", "lostNumbers": lost});
         assert!(has_passed(&row(json!({}))).unwrap_err().is_timeout());
         assert!(has_passed(&row(json!({"db-0": [7]}))).unwrap_err().is_violation());
     }

@@ -10,12 +10,11 @@ use alloc::collections::BTreeMap;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use serde::{Deserialize, Serialize};
-
 pub use parse::{Malformed, parse};
 pub use text::{Family, Text};
 
 use crate::protocol::MAX_ANSWER;
+pub use crate::protocol::MetricKind;
 
 /// Maximum bytes of an output. As JSON it takes at most 31 KiB: six bytes for each byte of it and of 1 KiB of standard error, and the names.
 pub const MAX_OUTPUT: usize = MAX_ANSWER;
@@ -28,16 +27,6 @@ pub const UP: Family<'static> = (
     MetricKind::Gauge,
     "1 if the last run of a metric's command in a pod succeeded and its values are current and exported, else 0",
 );
-
-/// The type of a metric in Prometheus.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub enum MetricKind {
-    /// Can go up and down.
-    Gauge,
-    /// Only increases.
-    Counter,
-}
 
 /// What the output of a command should contain.
 #[derive(Clone, Copy, Debug)]

@@ -1,25 +1,20 @@
 //! `guardian audit`: the webhook's decisions, from its log.
 
-mod entry;
-mod source;
-
 use std::io::{self, Write};
 use std::path::PathBuf;
 
 use futures::StreamExt as _;
-use futures::stream::select_all;
 use guardian_core::yaml;
 use jiff::{SignedDuration, Timestamp};
 use serde_json::json;
 
-use super::connection::Connection;
-use super::table::{Output, Report};
+use super::flags::set_name;
+use super::output::Output;
 use crate::known;
-use crate::ops::cluster::Cluster;
+use crate::ops::audit::{self, Entry, Filter, Source};
+use crate::ops::connection::{Connection, runtime};
 use crate::ops::failure::Failure;
 use crate::ops::now;
-use entry::{Entry, Filter};
-use source::Source;
 
 /// Show what the webhook decided, from the audit trail in its log
 ///
@@ -33,8 +28,21 @@ use source::Source;
   guardian audit --follow
   kubectl logs -n stateful-guardian POD | guardian audit -f -")]
 pub(super) struct Args {
-    #[command(flatten)]
-    filter: Filter,
+    /// Only in this namespace
+    #[arg(short, long, value_name = "NAMESPACE")]
+    namespace: Option<String>,
+    /// Only about this StatefulSet
+    #[arg(long, value_name = "NAME", value_parser = set_name)]
+    set: Option<String>,
+    /// Only what this user asked for
+    #[arg(long, value_name = "NAME")]
+    user: Option<String>,
+    /// Only with this decision
+    #[arg(long, value_parser = ["allowed", "patched", "denied"])]
+    decision: Option<String>,
+    /// Only for this reason, such as DeletionDenied
+    #[arg(long, value_name = "REASON")]
+    reason: Option<String>,
     /// Only decisions newer than this duration or time, such as 90m or 2027-01-31T12:00:00Z
     #[arg(long, value_name = "TIME", value_parser = since)]
     since: Option<Since>,
@@ -47,8 +55,9 @@ pub(super) struct Args {
     /// Include the logs of containers before their last restart
     #[arg(long, conflicts_with = "files")]
     previous: bool,
-    #[command(flatten)]
-    report: Report,
+    /// Output format
+    #[arg(short = 'o', long, value_enum, default_value_t = Output::Table)]
+    output: Output,
 }
 
 /// The reasons of all decisions, in the order of `docs/commands.md`.
@@ -67,19 +76,20 @@ enum Since {
 }
 
 pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
-    args.report.output.follows(args.follow)?;
+    args.output.follows(args.follow)?;
     let since = args.since.map(|since| match since {
         Since::Time(time) => time,
         Since::Ago(ago) => now().checked_sub(ago).unwrap_or(Timestamp::MIN),
     });
-    let mut filter = args.filter.clone();
-    filter.since = since;
+    let [namespace, set, user, decision, reason] =
+        [&args.namespace, &args.set, &args.user, &args.decision, &args.reason].map(Clone::clone);
+    let filter = Filter { namespace, set, user, decision, reason, since };
     let out = anstream::AutoStream::auto(io::stdout().lock());
-    let mut out = Printer { out, output: args.report.output, printed: 0, complete_from: None };
+    let mut out = Printer { out, output: args.output, printed: 0, complete_from: None };
     let malformed = if args.files.is_empty() {
         connection.run(async |cluster| {
-            let sources = from_cluster(args, since, &cluster).await?;
-            out.complete_from = complete_from(args, &cluster).await?;
+            let sources = audit::logs(&cluster, since, args.previous, args.follow).await?;
+            out.complete_from = audit::complete_from(&cluster, args.previous).await?;
             if let Some(from) = out.complete_from.filter(|from| since.is_none_or(|since| since < *from)) {
                 say!(
                     "guardian: complete only since {}: earlier decisions may be missing, because nodes keep only the newest part of a log, and \
@@ -91,12 +101,12 @@ pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
         })?
     } else {
         let sources = args.files.iter().map(|path| Source::file(path)).collect::<Result<Vec<_>, _>>()?;
-        super::connection::runtime()?.block_on(print(args, sources, &filter, &mut out))?
+        runtime()?.block_on(print(args, sources, &filter, &mut out))?
     };
     if malformed > 0 {
         say!("guardian: audit lines that could not be read: {malformed}");
     }
-    if out.printed == 0 && args.report.output == Output::Table {
+    if out.printed == 0 && args.output == Output::Table {
         let unknown = filter.reason.as_deref().filter(|reason| REASONS.split(", ").all(|known| known != *reason));
         let hint = unknown.map(|reason| format!(": {reason} is none of the reasons {REASONS}")).unwrap_or_default();
         say!("no decisions found{hint}");
@@ -104,89 +114,21 @@ pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
     Ok(())
 }
 
-/// The log of each replica. With --previous, preceded by the log of its container before the last restart, if there is one.
-async fn from_cluster(args: &Args, since: Option<Timestamp>, cluster: &Cluster) -> Result<Vec<Source>, Failure> {
-    let pods = cluster.webhook_pods(&args.report.installation).await?;
-    if pods.is_empty() {
-        let help = "if the guardian is installed in another one, name it with --installation";
-        return Err(format!("there are no webhook pods in namespace {}: {help}", args.report.installation).into());
-    }
-    let mut sources = Vec::new();
-    for pod in &pods {
-        if args.previous {
-            sources.extend(Source::previous(cluster, &args.report.installation, pod, since).await?);
-        }
-        match Source::log(cluster, &args.report.installation, pod, since, args.follow).await {
-            Ok(source) => sources.push(source),
-            // A replica that has not started yet, or whose node is gone, must not hide the others.
-            Err(error) if pods.len() > 1 && !matches!(error.code(), Some(401 | 403)) => {
-                say!("guardian: {error}");
-            }
-            Err(error) => return Err(error),
-        }
-    }
-    if sources.is_empty() { Err("the log of no webhook can be read".into()) } else { Ok(sources) }
-}
-
-/// The time since which the log of each replica is there. Before that, one of them was not running yet, or has lost lines.
-async fn complete_from(args: &Args, cluster: &Cluster) -> Result<Option<Timestamp>, Failure> {
-    let mut from = None;
-    for pod in cluster.webhook_pods(&args.report.installation).await? {
-        let mut oldest = None;
-        for previous in [true, false] {
-            if oldest.is_none() && (args.previous || !previous) {
-                oldest = match Source::oldest(cluster, &args.report.installation, &pod, previous).await {
-                    // The container has not restarted, or not started yet.
-                    Err(error) if matches!(error.code(), Some(400 | 404)) => None,
-                    // Its node may be gone, with all that was logged there.
-                    Err(error) if !matches!(error.code(), Some(401 | 403)) => Some(now()),
-                    oldest => oldest?,
-                };
-            }
-        }
-        from = from.max(oldest);
-    }
-    Ok(from)
-}
-
 /// Prints the entries of all sources. Returns the number of audit lines that could not be read.
 async fn print(args: &Args, sources: Vec<Source>, filter: &Filter, out: &mut Printer<impl Write>) -> Result<u64, Failure> {
-    if args.follow { follow(sources, filter, out).await } else { sorted(sources, filter, out).await }
-}
-
-/// Prints them in order of time. Within a file they may be in any order, such as one replica after the other.
-async fn sorted(mut sources: Vec<Source>, filter: &Filter, out: &mut Printer<impl Write>) -> Result<u64, Failure> {
-    let mut entries = Vec::new();
-    for source in &mut sources {
-        while let Some(entry) = source.next(filter).await? {
-            entries.push(entry);
+    if args.follow {
+        out.begin()?;
+        let mut entries = audit::follow(sources, filter);
+        while let Some(entry) = entries.next().await {
+            out.print(&entry?)?;
         }
+        return Ok(0);
     }
-    entries.sort_by_key(|entry| entry.time);
+    let (entries, malformed) = audit::sorted(sources, filter).await?;
     out.begin()?;
     entries.iter().try_for_each(|entry| out.print(entry))?;
-    let malformed = sources.iter().map(|source| source.malformed).sum();
     out.end(malformed)?;
     Ok(malformed)
-}
-
-/// Prints them as they arrive.
-async fn follow(sources: Vec<Source>, filter: &Filter, out: &mut Printer<impl Write>) -> Result<u64, Failure> {
-    out.begin()?;
-    let streams = sources.into_iter().map(|source| {
-        let entries = futures::stream::unfold(source, |mut source| async move {
-            match source.next(filter).await {
-                Ok(entry) => entry.map(|entry| (Ok(entry), source)),
-                Err(error) => Some((Err(error), source)),
-            }
-        });
-        entries.boxed_local()
-    });
-    let mut entries = select_all(streams);
-    while let Some(entry) = entries.next().await {
-        out.print(&entry?)?;
-    }
-    Ok(0)
 }
 
 struct Printer<W> {
@@ -200,7 +142,7 @@ struct Printer<W> {
 impl<W: Write> Printer<W> {
     fn begin(&mut self) -> io::Result<()> {
         match self.output {
-            Output::Table => writeln!(self.out, "{}", entry::HEADINGS),
+            Output::Table => writeln!(self.out, "{HEADINGS}"),
             Output::Json => write!(self.out, "{{\"entries\": ["),
             Output::Yaml => write!(self.out, "entries:"),
         }
@@ -208,7 +150,7 @@ impl<W: Write> Printer<W> {
 
     fn print(&mut self, entry: &Entry) -> io::Result<()> {
         match self.output {
-            Output::Table => writeln!(self.out, "{}", entry.row())?,
+            Output::Table => writeln!(self.out, "{}", row(entry))?,
             Output::Json => write!(self.out, "{}\n  {}", if self.printed == 0 { "" } else { "," }, entry.line)?,
             // A list with one item, which continues the previous one.
             Output::Yaml => write!(self.out, "\n{}", yaml::text(&json!([entry.line]))?.trim_end())?,
@@ -227,6 +169,36 @@ impl<W: Write> Printer<W> {
             }
         }
     }
+}
+
+/// Headings of the columns of [`row`]. The columns have fixed widths, because the longest value is not known in advance.
+const HEADINGS: &str =
+    "TIME                   DECISION   REASON              OPERATION   OBJECT                                     USER   MESSAGE";
+
+/// One line of text. Control characters in names and messages are escaped.
+fn row(entry: &Entry) -> String {
+    let f = &entry.fields;
+    let kind = f.kind.rsplit('/').next().unwrap_or_default();
+    let subresource = f.subresource.as_ref().map(|s| format!("/{s}")).unwrap_or_default();
+    let namespace = if f.namespace.is_empty() { String::new() } else { format!("{}/", f.namespace) };
+    let object = format!("{kind}{subresource} {namespace}{}", f.name);
+    let mut said: Vec<String> = f.message.iter().chain(&f.warnings).cloned().collect();
+    if !f.changes.is_empty() {
+        said.push(format!("changed {}", f.changes.join(", ")));
+    }
+    if f.dropped > 0 {
+        said.push(format!("{} lines before this one were lost", f.dropped));
+    }
+    let operation = if f.dry_run { format!("{} dry", f.operation) } else { f.operation.clone() };
+    let time = known::time(entry.time);
+    let row = format!(
+        "{time:<20}   {:<8}   {:<17}   {operation:<10}  {object:<40}   {}   {}",
+        f.decision,
+        f.reason,
+        f.user,
+        said.join("; ")
+    );
+    row.trim_end().chars().flat_map(|c| if c.is_control() { c.escape_default().collect() } else { vec![c] }).collect()
 }
 
 fn since(text: &str) -> Result<Since, String> {

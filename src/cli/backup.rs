@@ -8,10 +8,11 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::{env, fs};
 
-use super::connection::{Connection, runtime};
-use super::target::Target;
-use crate::ops::backup::{self, create, isolation_test, restic};
+use crate::cli::flags::target::Target;
+use crate::ops::backup::{self, create, restic};
+use crate::ops::connection::{Connection, runtime};
 use crate::ops::failure::Failure;
+use crate::ops::isolation;
 use crate::ops::messages::printable;
 use flags::{ClusterName, ProofFlags, StepFlags};
 
@@ -102,7 +103,7 @@ pub(super) fn run(command: &Command, connection: &Connection) -> Result<(), Fail
         }),
         Command::Install { path } => Ok(fs::copy(env::current_exe()?, path).map(drop)?),
         Command::Relay { directory } => restic::relay::run(directory),
-        Command::Unreachable { addresses } => runtime()?.block_on(isolation_test::check(addresses)),
+        Command::Unreachable { addresses } => runtime()?.block_on(isolation::check(addresses)),
     }
 }
 

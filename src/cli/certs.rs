@@ -1,15 +1,12 @@
 //! `guardian certs`.
 
 use jiff::SignedDuration;
-use prometheus::Registry;
-use tokio_util::sync::CancellationToken;
-use webhook_certs::{Config, Lives, Published};
+use webhook_certs::{Config, Lives};
 
-use super::connection::Connection;
-use super::process::{self, Flags, Probes, Retries};
+use super::flags::process::ProcessFlags;
+use crate::ops::connection::Connection;
 use crate::ops::failure::Failure;
-use crate::ops::now;
-use crate::server::probe::Probe;
+use crate::ops::process::certs::{self, Work};
 
 /// Create and renew the webhook's certificate
 ///
@@ -23,7 +20,7 @@ use crate::server::probe::Probe;
   guardian certs --only-paths     # the certificate comes from cert-manager")]
 pub(super) struct Args {
     #[command(flatten)]
-    flags: Flags,
+    flags: ProcessFlags,
     /// Check and renew once, then exit
     #[arg(long)]
     once: bool,
@@ -51,41 +48,20 @@ pub(super) struct Args {
 }
 
 pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
-    process::run(&args.flags, connection, Retries::Client, |client, shutdown| keep(client, args, shutdown))
-}
-
-async fn keep(client: kube::Client, args: &Args, shutdown: CancellationToken) -> Result<(), Failure> {
     let config = Config {
-        namespace: args.flags.installation.clone(),
+        namespace: connection.installation.clone(),
         secret: args.secret.clone(),
         service: args.service.clone(),
         mutating: args.webhooks.clone(),
         validating: args.webhooks.clone(),
         lives: Lives { ca: args.ca_life, leaf: args.leaf_life, settle: args.settle },
     };
-    if args.only_paths {
-        let registry = Registry::new();
-        let probes = Probes::bind(&args.flags, &registry)?;
-        let kept = webhook_certs::keep_paths(client, &config.mutating, &config.validating, shutdown.clone());
-        tokio::join!(kept, probes.serve(Probe::new(registry), shutdown.clone()));
-        return Ok(());
-    }
-    config.lives.check()?;
-    if args.once {
-        let pass = webhook_certs::ensure_once(client, config, now()).await?;
-        let missing = [(pass.mutating, "mutating"), (pass.validating, "validating")];
-        if let Some((_, which)) = missing.into_iter().find(|(published, _)| *published == Published::Missing) {
-            let name = &args.webhooks;
-            return Err(format!("there is no {which} webhook configuration {name}: install the manifests first").into());
-        }
-        tracing::info!(not_after = %pass.not_after, renewed = ?pass.renewed, "the certificate is in order");
-        return Ok(());
-    }
-    let registry = Registry::new();
-    let probe = Probe::new(registry.clone());
-    let probes = Probes::bind(&args.flags, &registry)?;
-    tokio::join!(webhook_certs::run(client, config, now, shutdown.clone()), probes.serve(probe, shutdown.clone()),);
-    Ok(())
+    let work = match (args.once, args.only_paths) {
+        (true, _) => Work::Once,
+        (false, true) => Work::OnlyPaths,
+        (false, false) => Work::Everything,
+    };
+    certs::run(&args.flags.process(connection), config, work)
 }
 
 #[cfg(test)]

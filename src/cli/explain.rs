@@ -11,12 +11,13 @@ use guardian_core::kubernetes;
 use guardian_core::quantity::counted;
 use serde_json::{Value, json};
 
-use super::connection::Connection;
-use super::diff;
-use super::inject::{Manifests, applied};
-use super::table::Output;
+use super::flags::set_name;
+use super::output::Output;
+use super::output::diff;
 use crate::ops::cluster::{self, Cluster};
+use crate::ops::connection::Connection;
 use crate::ops::failure::Failure;
+use crate::ops::inject::{Manifests, applied};
 use crate::ops::manifests::stored;
 use crate::{known, limits};
 
@@ -32,7 +33,7 @@ use crate::{known, limits};
   guardian explain --full -f policy.yaml")]
 pub(super) struct Args {
     /// Name of a StatefulSet in the cluster
-    #[arg(value_parser = cluster::set_name)]
+    #[arg(value_parser = set_name)]
     set: Option<String>,
     /// Namespace (default: the current namespace)
     #[arg(short, long, conflicts_with = "files")]
@@ -52,9 +53,6 @@ pub(super) struct Args {
     /// Image of the init container guardian-init (default in a cluster: that of the installation)
     #[arg(long, env = "GUARDIAN_IMAGE")]
     image: Option<String>,
-    /// Namespace in which the guardian is installed
-    #[arg(long, env = "GUARDIAN_INSTALLATION", default_value = "stateful-guardian", value_name = "NAMESPACE")]
-    installation: String,
 }
 
 /// A StatefulSet and its state.
@@ -98,14 +96,14 @@ async fn from_cluster(args: &Args, set: &str, cluster: &Cluster) -> Result<Expla
     let namespace = cluster.namespace_or_default(args.namespace.as_deref());
     let mut before = cluster.set(&namespace, set).await?;
     let found = cluster.namespace(&namespace).await;
-    let (approvals, unknown) = cluster.approvals(&args.installation).await?;
+    let (approvals, unknown) = cluster.approvals().await?;
     let mut policies = cluster.policies(&namespace, approvals.as_ref()).await?;
     // Without the permission to read them, the sidecar's resources are those of a namespace without limits.
     let limits = cluster::call("read the limits of the namespace", limits::read(&cluster.client, &namespace)).await;
     policies.facts.limits.extend(limits.ok().map(|limits| (namespace.clone(), limits)));
     let image = match &args.image {
         Some(image) => Some(image.clone()),
-        None => cluster.image(&args.installation).await,
+        None => cluster.image().await,
     };
     let settings = known::settings(image.as_deref(), &before);
     let guard = guard_status::of_stored(&before, &namespace, &policies.facts, &settings);

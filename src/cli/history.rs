@@ -2,23 +2,20 @@
 
 use std::collections::BTreeSet;
 use std::io::{self, Write};
-use std::pin::pin;
 
-use futures::TryStreamExt as _;
 use guardian_core::kubernetes::ordinal;
-use guardian_core::ledger::{self, Episode, Ledger, Record, State};
-use k8s_openapi::api::core::v1::ConfigMap;
-use kube::runtime::{WatchStreamExt as _, watcher};
+use guardian_core::ledger::{Episode, Ledger, Record};
 use serde_json::{Value, json};
 
-use super::connection::Connection;
-use super::status;
-use super::table::{self, Output, or_dash};
-use crate::errors;
-use crate::known::{Operation, Set, time};
-use crate::ops::cluster::{self, Cluster};
+use super::flags::target::Target;
+use super::output::Output;
+use super::output::records::{HEADINGS, cells};
+use super::output::table::{self, or_dash};
+use crate::known::{Operation, time};
+use crate::ops::cluster::Cluster;
+use crate::ops::connection::Connection;
 use crate::ops::failure::Failure;
-use crate::ops::ledger::parse;
+use crate::ops::history;
 use crate::ops::messages::printable;
 
 /// Show what happened to a StatefulSet, and what the guardian did about it
@@ -30,12 +27,8 @@ use crate::ops::messages::printable;
   guardian history -n shop redis --pod redis-1 -o json
   guardian history -n shop redis --follow")]
 pub(super) struct Args {
-    /// The StatefulSet
-    #[arg(value_parser = cluster::set_name)]
-    set: String,
-    /// Namespace (default: the current namespace)
-    #[arg(short, long)]
-    namespace: Option<String>,
+    #[command(flatten)]
+    target: Target,
     /// Show only this pod
     #[arg(long)]
     pod: Option<String>,
@@ -50,61 +43,30 @@ pub(super) struct Args {
 pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
     args.output.follows(args.follow)?;
     connection.run(async |cluster| {
-        let namespace = cluster.namespace_or_default(args.namespace.as_deref());
+        let namespace = cluster.namespace_or_default(args.target.namespace.as_deref());
         if args.follow {
             return follow(args, &cluster, &namespace, &mut anstream::AutoStream::auto(io::stdout().lock())).await;
         }
-        let ledger = read(args, &cluster, &namespace).await?;
-        let operations = operations(args, &cluster, &namespace, &ledger.state).await;
+        let (ledger, operations) = history::read(&cluster, &namespace, &args.target.set).await?;
         let document = || document(args, &namespace, &ledger, &operations);
         Ok(args.output.print(|out| text(args, &ledger, &operations, out), document)?)
     })
 }
 
-async fn read(args: &Args, cluster: &Cluster, namespace: &str) -> Result<Ledger, Failure> {
-    let (set, name) = (&args.set, ledger::name_for(&args.set));
-    let found: Option<ConfigMap> = cluster.find(namespace, &name).await?;
-    let nothing = || {
-        format!(
-            "nothing is recorded for StatefulSet {set} in {namespace}: there is no ConfigMap {name}. The controller creates it when \
-             it first sees a guarded pod start: `guardian status -n {namespace} {set}` shows whether the StatefulSet is guarded"
-        )
-    };
-    parse(set, found.ok_or_else(nothing)?.data.as_ref())
-}
-
 /// Prints the existing records, then each new one as it is written.
 async fn follow(args: &Args, cluster: &Cluster, namespace: &str, out: &mut impl Write) -> Result<(), Failure> {
-    let this = watcher::Config::default().fields(&format!("metadata.name={}", ledger::name_for(&args.set)));
-    let mut changes = pin!(watcher(cluster.api::<ConfigMap>(namespace), this).default_backoff().applied_objects());
     let mut printed = BTreeSet::new();
     writeln!(out, "{}", HEADINGS.join("  "))?;
     out.flush()?;
-    let ended = |error| format!("the watch of the ledger ended: {}", errors::watch(&error));
-    while let Some(map) = changes.try_next().await.map_err(ended)? {
-        let ledger = parse(&args.set, map.data.as_ref())?;
-        for record in ledger.records().filter(|record| args.shows(&record.pod)) {
-            let row = printable(&cells(&record).join("  "));
-            // Every change brings the whole ledger with its last 200 records. Lines that were already printed are skipped.
-            if printed.insert(row.clone()) {
-                writeln!(out, "{row}")?;
-            }
+    history::watch(cluster, namespace, &args.target.set, |ledger| {
+        let rows = ledger.records().filter(|record| args.shows(&record.pod)).map(|record| printable(&cells(&record).join("  ")));
+        // Every change brings the whole ledger with its last 200 records.
+        for row in rows.filter(|row| printed.insert(row.clone())) {
+            writeln!(out, "{row}")?;
         }
-        out.flush()?;
-    }
-    Ok(())
-}
-
-const HEADINGS: [&str; 7] = ["TIME", "POD", "REASON", "HOOK", "ATTEMPT", "VERDICT", "MESSAGE"];
-
-/// What is done with the StatefulSet as a whole, as `guardian status` says it. Nothing if it is gone, or the caller may not read enough.
-async fn operations(args: &Args, cluster: &Cluster, namespace: &str, state: &State) -> Vec<Operation> {
-    if state.restart.is_none() && state.shutdown.is_none() && state.holds.is_empty() && state.episodes.is_empty() {
-        return Vec::new(); // at rest, the ledger is all that has to be read
-    }
-    let Ok(namespace) = cluster.namespace(namespace).await else { return Vec::new() };
-    let (sets, _) = status::read(cluster, &namespace, Some(&args.set), (None, None)).await.unwrap_or_default();
-    sets.iter().flat_map(Set::operations).collect()
+        out.flush()
+    })
+    .await
 }
 
 fn text(args: &Args, ledger: &Ledger, operations: &[Operation], out: &mut impl Write) -> io::Result<()> {
@@ -118,23 +80,6 @@ fn text(args: &Args, ledger: &Ledger, operations: &[Operation], out: &mut impl W
         return Ok(());
     }
     table::write(out, HEADINGS, &rows)
-}
-
-/// Writes records as `guardian history` does.
-pub(super) fn table(out: &mut impl Write, records: &[Record]) -> io::Result<()> {
-    table::write(out, HEADINGS, &records.iter().map(cells).collect::<Vec<_>>())
-}
-
-fn cells(record: &Record) -> [String; 7] {
-    [
-        time(record.at),
-        record.pod.clone(),
-        record.reason.clone(),
-        record.hook.clone(),
-        or_dash(record.attempt),
-        record.verdict.as_str().to_owned(),
-        record.message.clone(),
-    ]
 }
 
 /// The row of an operation in progress, which has no record yet.
@@ -159,7 +104,7 @@ fn document(args: &Args, namespace: &str, ledger: &Ledger, operations: &[Operati
     let open: serde_json::Map<String, Value> = open.map(|(id, episode)| (id.clone(), json!(episode))).collect();
     json!({
         "namespace": namespace,
-        "set": args.set,
+        "set": args.target.set,
         "bootstrapped": ledger.state.bootstrapped,
         "records": records,
         "open": open,
@@ -172,7 +117,7 @@ impl Args {
     /// The row of something that is done with the whole StatefulSet, or how it stands with the requested pod.
     fn about(&self, operation: &Operation) -> Option<[String; 7]> {
         let message = match &self.pod {
-            Some(pod) => operation.pods.get(&ordinal(&self.set, pod)?)?.clone(),
+            Some(pod) => operation.pods.get(&ordinal(&self.target.set, pod)?)?.clone(),
             None => operation.text(),
         };
         Some([

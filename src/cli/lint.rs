@@ -1,21 +1,17 @@
 //! `guardian lint`: finds mistakes in policies, and dangerous combinations of a StatefulSet and its policy, without a cluster.
 
-mod kustomize;
-mod read;
-mod report;
-
 use std::collections::BTreeMap;
+use std::io::{self, Write};
 
-use guardian_core::kubernetes;
-use guardian_core::lint::{self, Level, Objects, Subject};
+use anstyle::{AnsiColor, Style};
+use guardian_core::lint::{Level, Rule};
 use guardian_core::quantity::counted;
+use serde_json::{Value, json};
 
-use super::table::Output;
-use crate::cli::files::Files;
+use super::flags::files::Files;
+use super::output::Output;
 use crate::ops::failure::Failure;
-use crate::ops::manifests::{self};
-use read::{Item, Located, Manifests};
-use report::Checked;
+use crate::ops::lint::{self, Checked, Located};
 
 /// Find mistakes in policies and the StatefulSets that they guard, without a cluster
 ///
@@ -38,61 +34,64 @@ pub(super) struct Args {
 }
 
 pub(super) fn run(args: &Args) -> Result<(), Failure> {
-    let manifests = read::manifests(&args.manifests.files, &args.manifests.policy)?;
-    if manifests.found.is_empty() && !manifests.has_objects() {
-        return Err(format!("there is no object of Kubernetes in {}", counted(manifests.files, "file")).into());
-    }
-    let mut found = check(&manifests);
-    let checked = Checked::of(&manifests);
-    found.extend(manifests.found);
-    found.sort_by(|a, b| (&a.file, a.line, a.rule.name).cmp(&(&b.file, b.line, b.rule.name)));
-    args.output.print(|out| report::text(out, &found, &checked), || report::document(&found, &checked))?;
+    let checked = lint::lint(&args.manifests.files, &args.manifests.policy)?;
+    args.output.print(|out| text(out, &checked), || document(&checked))?;
     let bad = |finding: &&Located| finding.rule.level == Level::Error || (args.strict && finding.rule.level == Level::Warning);
-    match found.iter().filter(bad).count() {
+    match checked.found.iter().filter(bad).count() {
         0 => Ok(()),
         // The findings have already been printed.
-        n => Err(format!("{} in {}", counted(n, "problem"), counted(manifests.files, "file")).into()),
+        n => Err(format!("{} in {}", counted(n, "problem"), counted(checked.files, "file")).into()),
     }
 }
 
-/// Applies the rules to each namespace. Returns each finding with its position in a file.
-fn check(manifests: &Manifests) -> Vec<Located> {
-    let mut namespaces: BTreeMap<&str, (Objects<'_>, BTreeMap<Subject, &Item>)> = BTreeMap::new();
-    let unnamed = manifests::namespace_of_unnamed(manifests.items.iter().map(|item| &item.document));
-    for item in &manifests.items {
-        let (objects, items) = namespaces.entry(item.document.namespace(unnamed)).or_default();
-        objects.has_unusable_policy |= item.is_unusable_policy();
-        let value = &item.document.value;
-        let subject = match (&item.policy, kubernetes::text(value, "/kind")) {
-            (Some(policy), _) => Subject::Policy(add(&mut objects.policies, policy)),
-            (None, "StatefulSet") => Subject::Set(add(&mut objects.sets, value)),
-            (None, "Service") => Subject::Service(add(&mut objects.services, value)),
-            (None, "PodDisruptionBudget") => Subject::Budget(add(&mut objects.budgets, value)),
-            _ => {
-                objects.others.push(value);
-                continue;
-            }
-        };
-        items.insert(subject, item);
+/// One line per finding, grouped by file, followed by one explanation per rule.
+fn text(out: &mut impl Write, checked: &Checked) -> io::Result<()> {
+    let (found, mut file) = (&checked.found, None);
+    for finding in found {
+        if file.replace(&finding.file).is_some_and(|before| *before != finding.file) {
+            writeln!(out)?;
+        }
+        let Located { file, line, rule, message, .. } = finding;
+        let style = style(rule.level);
+        writeln!(out, "{file}:{line}: {style}{}{style:#} {}: {message}", rule.level.as_str(), rule.name)?;
     }
-    let classes: Vec<&str> = manifests.items.iter().filter_map(priority_class).collect();
-    namespaces.values_mut().for_each(|(objects, _)| objects.classes.clone_from(&classes));
-    let doubts = manifests.items.iter().flat_map(Item::doubts);
-    let found = namespaces.values().flat_map(|(objects, items)| {
-        let found = lint::check(objects).into_iter();
-        found.filter_map(|finding| Some(items.get(&finding.subject)?.locate(finding.rule, &finding.path, finding.message)))
-    });
-    doubts.chain(found).collect()
+    let rules: BTreeMap<(Level, &str), &Rule> = found.iter().map(|f| ((f.rule.level, f.rule.name), f.rule)).collect();
+    for rule in rules.values() {
+        writeln!(out, "\n{}\n  why: {}\n  do:  {}", rule.name, rule.reason, rule.remedy)?;
+    }
+    if !found.is_empty() {
+        writeln!(out)?;
+    }
+    let [errors, warnings, notes] = counts(found);
+    let counts = [counted(errors, "error"), counted(warnings, "warning"), counted(notes, "note")].join(", ");
+    writeln!(out, "{counts} (valid policies: {}, StatefulSets: {})", checked.policies, checked.sets)
 }
 
-/// Adds an object, and returns its index.
-fn add<T>(list: &mut Vec<T>, object: T) -> usize {
-    list.push(object);
-    list.len() - 1
+fn document(checked: &Checked) -> Value {
+    let found = &checked.found;
+    let finding = |f: &Located| {
+        json!({
+            "file": f.file, "line": f.line, "column": f.column, "object": f.object, "path": f.path,
+            "rule": f.rule.name, "level": f.rule.level.as_str(), "message": f.message,
+            "reason": f.rule.reason, "remedy": f.rule.remedy, "link": f.rule.link(),
+        })
+    };
+    let [errors, warnings, notes] = counts(found);
+    json!({
+        "findings": found.iter().map(finding).collect::<Vec<_>>(),
+        "errors": errors, "warnings": warnings, "notes": notes, "policies": checked.policies, "sets": checked.sets,
+    })
 }
 
-/// The object's name if it is a PriorityClass.
-fn priority_class(item: &Item) -> Option<&str> {
-    let value = &item.document.value;
-    (kubernetes::text(value, "/kind") == "PriorityClass").then(|| kubernetes::name(value))
+fn counts(found: &[Located]) -> [usize; 3] {
+    [Level::Error, Level::Warning, Level::Note].map(|level| found.iter().filter(|f| f.rule.level == level).count())
+}
+
+fn style(level: Level) -> Style {
+    let colour = match level {
+        Level::Error => AnsiColor::Red,
+        Level::Warning => AnsiColor::Yellow,
+        Level::Note => AnsiColor::Cyan,
+    };
+    Style::new().fg_color(Some(colour.into())).bold()
 }

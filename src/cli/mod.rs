@@ -2,13 +2,8 @@
 //! success, 1 failure (the reason is on standard error), 2 usage error. `run` returns the exit code of the command that it ran,
 //! `rehearse` returns 3 if something is left to do, and `drill` if an incident has failed.
 //!
-//! | module | what several subcommands share |
-//! |---|---|
-//! | `connection`, `target`, `files`, `job` | the flags that select a cluster, a StatefulSet and manifests, and those of a Job |
-//! | `process` | what the long-running subcommands have in common |
-//! | `scale` | changes of the number of replicas |
-//! | `confirm`, `table`, `diff` | questions to the user, and output |
-//! | `eject` | the part of `disable` that changes pod templates |
+//! A command has only its flags and its printing, and calls [`ops`](crate::ops) for the work. It imports no other command: what several of
+//! them have is in `flags` and `output`.
 
 mod adopt;
 mod approve;
@@ -17,35 +12,27 @@ mod backup;
 mod certs;
 mod check;
 mod completion;
-mod confirm;
-mod connection;
 mod controller;
 mod dashboard;
-mod diff;
+mod disable;
 mod drill;
-mod eject;
 mod enable;
 mod explain;
-mod files;
+mod flags;
 mod history;
 mod inject;
-mod job;
 mod lint;
 mod new;
-mod process;
+mod output;
 mod rehearse;
 mod replace;
 mod restore;
 mod run;
-mod scale;
 mod shed;
 mod shutdown;
 mod snapshot;
 mod start;
 mod status;
-mod table;
-mod target;
-mod unpin;
 mod update;
 mod webhook;
 
@@ -55,8 +42,9 @@ use std::process::{ExitCode, Termination};
 
 use clap::{CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
 
+use crate::ops::connection::Connection;
 use crate::ops::failure::Failure;
-use connection::Connection;
+use flags::cluster::ClusterFlags;
 
 /// Keeps databases in StatefulSets healthy through crashes, updates and node drains.
 ///
@@ -69,7 +57,7 @@ pub struct Cli {
     #[command(subcommand)]
     command: Command,
     #[command(flatten)]
-    connection: Connection,
+    cluster: ClusterFlags,
 }
 
 #[derive(Debug, Subcommand)]
@@ -85,8 +73,8 @@ enum Command {
     Dashboard(dashboard::Args),
     Audit(audit::Args),
     Check(check::Args),
-    Enable(enable::EnableArgs),
-    Disable(enable::DisableArgs),
+    Enable(enable::Args),
+    Disable(disable::Args),
     Approve(approve::Args),
     Adopt(adopt::Args),
     Shutdown(shutdown::Args),
@@ -145,7 +133,7 @@ impl Cli {
     /// Runs the subcommand.
     #[must_use]
     pub fn run(self) -> ExitCode {
-        let connection = &self.connection;
+        let connection = &Connection::from(self.cluster);
         match self.command {
             Command::New(args) => finish(new::run(&args, connection)),
             Command::Inject(args) => finish(inject::run(&args)),
@@ -158,8 +146,8 @@ impl Cli {
             Command::Dashboard(args) => finish(dashboard::run(&args, connection)),
             Command::Check(args) => finish(check::run(&args, connection)),
             Command::Audit(args) => finish(audit::run(&args, connection)),
-            Command::Enable(args) => finish(enable::enable(&args, connection)),
-            Command::Disable(args) => finish(enable::disable(&args, connection)),
+            Command::Enable(args) => finish(enable::run(&args, connection)),
+            Command::Disable(args) => finish(disable::run(&args, connection)),
             Command::Approve(args) => finish(approve::run(&args, connection)),
             Command::Adopt(args) => finish(adopt::run(&args, connection)),
             Command::Shutdown(args) => finish(shutdown::run(&args, connection)),

@@ -24,8 +24,9 @@ use guardian_core::policy::Engine;
 use guardian_core::recognition::{self, Recognised, Unknown};
 use serde_json::Value;
 
-use super::connection::Connection;
-use crate::ops::cluster::{self, Cluster};
+use super::flags::set_name;
+use crate::ops::cluster::Cluster;
+use crate::ops::connection::Connection;
 use crate::ops::failure::Failure;
 use crate::ops::manifests::{self, Document, is_set, the_set};
 use short::Short;
@@ -52,7 +53,7 @@ pub(super) struct Args {
     #[arg(long, value_name = "IMAGE", value_parser = image, conflicts_with = "full")]
     shell: Option<String>,
     /// Name of a StatefulSet in the manifests or, without -f, in the cluster (default: all)
-    #[arg(value_parser = cluster::set_name)]
+    #[arg(value_parser = set_name)]
     set: Option<String>,
     /// Namespace (default: the current namespace)
     #[arg(short, long, conflicts_with = "files")]

@@ -1,25 +1,20 @@
 //! `guardian rehearse`: simulates what a policy does in a certain event, without a cluster.
 
 mod options;
-mod replay;
 mod report;
 
 use std::path::PathBuf;
 use std::time::Duration;
 
-use guardian_core::guard_status::{self, GuardStatus, State};
-use guardian_core::kubernetes;
-use guardian_core::policy::Policy;
-use guardian_core::rehearse::{self, Fails, Options, Rehearsal, Scenario, Script};
-use serde_json::{Value, json};
+use guardian_core::rehearse::{Fails, MAX_TIMES, Options, Scenario, Script};
+use serde_json::json;
 
-use super::inject::{Manifests, applied};
-use super::table::Output;
-use crate::cli::files::Files;
-use crate::known;
-use crate::ops::cluster;
+use super::flags::files::Files;
+use super::flags::set_name;
+use super::output::Output;
 use crate::ops::failure::Failure;
-use crate::ops::manifests::{stored, the_set};
+use crate::ops::inject::Manifests;
+use crate::ops::rehearse;
 use options::{Scenarios, fails, lasts, position, role, time};
 
 /// Simulate a failure without a cluster: which hooks run where, when and why
@@ -40,7 +35,7 @@ Examples:
   helm template redis ./chart | guardian rehearse -f - --policy policy.yaml --scenario first-start")]
 pub(super) struct Args {
     /// Name of the StatefulSet, if there are several among the manifests
-    #[arg(value_parser = cluster::set_name)]
+    #[arg(value_parser = set_name)]
     set: Option<String>,
     #[command(flatten)]
     manifests: Files,
@@ -74,7 +69,7 @@ pub(super) struct Args {
     #[arg(long, value_name = "HOOK=DURATION", value_parser = time)]
     hook_time: Vec<(String, Duration)>,
     /// Number of failures, for `crash`, `oom` and `liveness`
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=i64::from(rehearse::MAX_TIMES)))]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=i64::from(MAX_TIMES)))]
     times: Option<u32>,
     /// Time between two failures (default: 1m)
     #[arg(long, value_name = "DURATION", value_parser = lasts, requires = "times")]
@@ -93,64 +88,13 @@ const LEFT: u8 = 3;
 pub(super) fn run(args: &Args) -> Result<u8, Failure> {
     let manifests = Manifests::read(&args.manifests.files, &args.manifests.policy)?;
     if let Some(path) = &args.ledger {
-        let ledger = replay::read(path)?;
-        let events = with_rehearsal(args, &manifests, |rehearsal| replay::replay(&ledger, rehearsal, &args.options()))?;
-        args.output.print(|out| replay::text(out, &events), || json!({"events": events}))?;
+        let events = rehearse::replay(&manifests, args.set.as_deref(), path, &args.options())?;
+        args.output.print(|out| report::replayed(out, &events), || json!({"events": events}))?;
         return Ok(0);
     }
-    let report = with_rehearsal(args, &manifests, |rehearsal| {
-        rehearse::rehearse(rehearsal, &args.options()).map_err(|error| Failure::of(error.is_usage(), error))
-    })?;
+    let report = rehearse::scenario(&manifests, args.set.as_deref(), &args.options())?;
     args.output.print(|out| report::text(out, &report), || report::document(&report))?;
     Ok(if report.is_quiet() { 0 } else { LEFT })
-}
-
-/// Reads the StatefulSet as it would be admitted, with its policy and what is around it.
-fn with_rehearsal<T>(
-    args: &Args,
-    manifests: &Manifests,
-    play: impl FnOnce(&Rehearsal<'_>) -> Result<T, Failure>,
-) -> Result<T, Failure> {
-    let document = the_set(args.set.as_deref(), &manifests.documents)?;
-    let (set, namespace) = (applied(stored(&document.value)), manifests.namespace(document));
-    let name = kubernetes::name(&set);
-    let settings = known::settings(None, &Value::Null);
-    let status = guard_status::of_new(&set, namespace, &manifests.facts, &settings);
-    let status = status.map_err(|error| format!("StatefulSet {name}: {error}"))?;
-    for warning in &status.warnings {
-        say!("Warning: {name}: {warning}");
-    }
-    let of_kind = |kind: &str| -> Vec<Value> {
-        let nearby = manifests.documents.iter().filter(|document| manifests.namespace(document) == namespace);
-        let of_kind = nearby.filter(|document| kubernetes::text(&document.value, "/kind") == kind);
-        of_kind.map(|document| stored(&document.value)).collect()
-    };
-    let rehearsal = Rehearsal {
-        set: &status.after,
-        namespace,
-        policy: guard(name, &status, manifests.policies(namespace).collect())?,
-        services: &of_kind("Service"),
-        budgets: &of_kind("PodDisruptionBudget"),
-        others: &of_kind("StatefulSet").into_iter().filter(|other| kubernetes::name(other) != name).collect::<Vec<_>>(),
-    };
-    play(&rehearsal)
-}
-
-/// The policy that applies to the StatefulSet.
-fn guard<'p>(set: &str, status: &GuardStatus, policies: Vec<&'p Policy>) -> Result<&'p Policy, Failure> {
-    let not = |because: String| Failure::from(format!("no policy guards StatefulSet {set}: {because}"));
-    let Some((name, _)) = &status.policy else {
-        let names: Vec<&str> = policies.iter().map(|policy| policy.name.as_str()).collect();
-        return Err(not(if names.is_empty() {
-            "there is no policy in its namespace".to_owned()
-        } else {
-            format!("compare its labels with the selector of {}", names.join(", "))
-        }));
-    };
-    if status.state == State::NotApplicable {
-        return Err(not(status.because()));
-    }
-    policies.into_iter().find(|policy| policy.name == *name).ok_or_else(|| not(status.because()))
 }
 
 impl Args {

@@ -3,13 +3,13 @@
 use clap::builder::NonEmptyStringValueParser;
 use guardian_core::backup::rights::Rights;
 
-use super::confirm::confirm;
-use super::connection::Connection;
-use super::job::AsJob;
-use super::table::print_manifests;
-use super::target::{self, Target, WithoutVolumes, new_name};
+use super::flags::job::AsJob;
+use super::flags::target::{self, Target, WithoutVolumes, new_name};
+use super::output::confirm::confirm;
+use super::output::print_manifests;
 use crate::ops::backup::remote;
 use crate::ops::backup::restore::{Request, Scope};
+use crate::ops::connection::Connection;
 use crate::ops::copy;
 use crate::ops::failure::Failure;
 use crate::ops::messages::printable;
@@ -84,7 +84,7 @@ impl Args {
         let scope = Scope { database: self.database.clone(), replaces: self.replace };
         let request = Request { id: id.to_owned(), of: self.of.clone(), scope };
         let name = [&format!("{}-{}", set.namespace, set.name()), "restore"];
-        let worker = self.job.worker(&set.cluster, &set.installation, name, self.arguments(&set, id)).await?;
+        let worker = self.job.worker(&set.cluster, name, self.arguments(&set, id)).await?;
         let runner = Runner::of(set).await?;
         let Some(worker) = worker else {
             let chosen = request.choose(&runner).await?;

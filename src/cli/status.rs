@@ -1,26 +1,21 @@
 //! `guardian status`: which StatefulSets are guarded by which policy, what waits for their next template change, and the state of their pods.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::io::{self, Write};
-use std::sync::Arc;
 
-use guardian_core::kubernetes;
-use guardian_core::ledger::{self, Hold, Snapshot};
-use guardian_core::policy::Approvals;
+use guardian_core::ledger::{Hold, Snapshot};
 use jiff::Timestamp;
-use k8s_openapi::api::core::v1::ConfigMap;
-use kube::ResourceExt as _;
 use serde_json::{Value, json};
 
-use super::check;
-use super::connection::Connection;
-use super::table::{self, Report, or_dash};
-use crate::known::{self, Member, Namespace, Run, Set, StoredLedger, Task};
-use crate::ops::cluster::{self, Cluster};
+use super::flags::set_name;
+use super::output::Output;
+use super::output::table::{self, or_dash};
+use crate::known::{self, Member, Run, Set, Task};
+use crate::ops::connection::Connection;
 use crate::ops::failure::Failure;
-use crate::ops::messages::Progress;
 use crate::ops::messages::printable;
 use crate::ops::now;
+use crate::ops::status::{self, Status};
 
 /// Show the state of StatefulSets and their pods
 ///
@@ -39,7 +34,7 @@ use crate::ops::now;
   guardian status -n shop redis")]
 pub(super) struct Args {
     /// Show only this StatefulSet, with its pods
-    #[arg(conflicts_with = "all_namespaces", value_parser = cluster::set_name)]
+    #[arg(conflicts_with = "all_namespaces", value_parser = set_name)]
     set: Option<String>,
     /// Namespace (default: the current namespace)
     #[arg(short, long)]
@@ -47,81 +42,20 @@ pub(super) struct Args {
     /// Every enabled namespace
     #[arg(short = 'A', long, conflicts_with = "namespace")]
     all_namespaces: bool,
-    #[command(flatten)]
-    report: Report,
+    /// Output format
+    #[arg(short = 'o', long, value_enum, default_value_t = Output::Table)]
+    output: Output,
     /// Name of the webhook configurations
     #[arg(long, default_value = "stateful-guardian", value_name = "NAME")]
     webhooks: String,
 }
 
-/// StatefulSets, and problems with reading them.
-type Found = (Vec<Set>, Vec<String>);
-
 pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
-    let (sets, problems) = connection.run(async |cluster| look(args, &cluster).await)?;
-    Ok(args.report.output.print(|out| text(out, args.set.is_some(), &sets, &problems), || document(&sets, &problems))?)
-}
-
-async fn look(args: &Args, cluster: &Cluster) -> Result<Found, Failure> {
-    let namespaces = if args.all_namespaces {
-        cluster.enabled().await?
-    } else {
-        vec![cluster.namespace(&cluster.namespace_or_default(args.namespace.as_deref())).await?]
-    };
-    let image = cluster.image(&args.report.installation).await;
-    let (approvals, unknown) = cluster.approvals(&args.report.installation).await?;
-    let (mut shown, mut problems) = (Vec::new(), Vec::from_iter(unknown));
-    problems.extend(check::failures(cluster, &args.report.installation, &args.webhooks, &namespaces).await);
-    let mut progress = Progress::start();
-    let all = namespaces.len();
-    for (n, namespace) in namespaces.into_iter().enumerate() {
-        progress.say(&format!("reading namespace {} ({} of {all})", namespace.name, n + 1));
-        match read(cluster, &namespace, args.set.as_deref(), (approvals.as_ref(), image.as_deref())).await {
-            Ok((mut here, mut wrong)) => {
-                shown.append(&mut here);
-                problems.append(&mut wrong);
-            }
-            // The others are shown all the same.
-            Err(error) if args.all_namespaces => problems.push(error.to_string()),
-            Err(error) => return Err(error),
-        }
-    }
-    Ok((shown, problems))
-}
-
-/// Reads the StatefulSets of a namespace, or one of them, given the approvals and the image of the installation, if they are known.
-pub(super) async fn read(
-    cluster: &Cluster,
-    namespace: &Namespace,
-    set: Option<&str>,
-    (approvals, image): (Option<&Approvals>, Option<&str>),
-) -> Result<Found, Failure> {
-    let sets = match set {
-        Some(set) => vec![cluster.set(&namespace.name, set).await?],
-        None => cluster.sets(&namespace.name).await?,
-    };
-    let policies = cluster.policies(&namespace.name, approvals).await?;
-    let pods = cluster.pods(&namespace.name).await?;
-    let complaints = if pods.iter().any(known::is_vague) { cluster.complaints(&namespace.name).await } else { BTreeMap::new() };
-    let pods = known::by_set(&pods, &complaints);
-    let ledgers: BTreeMap<String, ConfigMap> =
-        cluster.ledgers(&namespace.name).await?.into_iter().map(|map| (map.name_any(), map)).collect();
-    let (mut here, mut problems) = (Vec::new(), Vec::new());
-    for set in &sets {
-        problems.extend(policies.shadowed(&namespace.name, set));
-        let guard = known::guard(set, namespace, &policies, image);
-        let ledger = ledgers.get(&ledger::name_for(kubernetes::name(set))).map(|map| Arc::new(StoredLedger::read(map)));
-        let set = Set::of(namespace, set, guard, &policies, &pods, ledger);
-        problems.extend(set.ledger_error().cloned());
-        here.push(set);
-    }
-    if here.iter().any(Set::lacks_pods) {
-        let mut refusals = cluster.refusals(&namespace.name).await;
-        here.iter_mut().for_each(|set| set.refused = refusals.remove(&set.object.name));
-    }
-    problems.extend(policies.corrections(&namespace.name));
-    problems.extend(policies.problems);
-    Ok((here, problems))
+    let Status { sets, problems } = connection.run(async |cluster| {
+        let namespace = (!args.all_namespaces).then(|| cluster.namespace_or_default(args.namespace.as_deref()));
+        status::read(&cluster, namespace.as_deref(), args.set.as_deref(), &args.webhooks).await
+    })?;
+    Ok(args.output.print(|out| text(out, args.set.is_some(), &sets, &problems), || document(&sets, &problems))?)
 }
 
 fn text(out: &mut impl Write, with_pods: bool, sets: &[Set], problems: &[String]) -> io::Result<()> {
@@ -258,61 +192,4 @@ fn snapshot_cells(snapshot: &Snapshot) -> [String; 5] {
 /// Reason, since when, and why.
 fn hold_cells(hold: &Hold) -> [String; 3] {
     [hold.reason.clone(), known::time(hold.since), hold.why.clone()]
-}
-
-#[cfg(test)]
-mod tests {
-    use std::convert::Infallible;
-
-    use http::{Request, Response};
-    use http_body_util::Full;
-    use hyper::body::Bytes;
-    use kube::Client;
-    use kube::client::Body;
-
-    use super::super::table::Output;
-    use super::*;
-
-    /// What an API server answers that has three enabled namespaces. `bank` is forbidden, and `old` is being deleted.
-    fn answer(path: &str) -> Response<Full<Bytes>> {
-        let namespaces = json!([
-            {"metadata": {"name": "bank"}},
-            {"metadata": {"name": "old", "deletionTimestamp": "2026-01-01T00:00:00Z"}},
-            {"metadata": {"name": "shop"}},
-        ]);
-        let (code, body) = match path {
-            "/api/v1/namespaces" => (200, json!({"metadata": {}, "items": namespaces})),
-            "/apis/apps/v1/namespaces/shop/statefulsets" => (200, json!({"items": [{"metadata": {"name": "redis"}}]})),
-            path if path.contains("/shop/") || path.ends_with("/priorityclasses") => (200, json!({"metadata": {}, "items": []})),
-            _ => {
-                (403, json!({"status": "Failure", "code": 403, "message": format!("{path} is forbidden"), "reason": "Forbidden"}))
-            }
-        };
-        let mut response = Response::new(Full::from(body.to_string()));
-        *response.status_mut() = http::StatusCode::from_u16(code).unwrap();
-        response
-    }
-
-    #[tokio::test]
-    async fn a_namespace_that_cannot_be_read_does_not_hide_the_others() {
-        let service = tower::service_fn(|request: Request<Body>| {
-            let answer = answer(request.uri().path());
-            async { Ok::<_, Infallible>(answer) }
-        });
-        let cluster = Cluster { client: Client::new(service, "default"), name: "test".to_owned() };
-        let args = Args {
-            set: None,
-            namespace: None,
-            all_namespaces: true,
-            report: Report { output: Output::Table, installation: "stateful-guardian".to_owned() },
-            webhooks: "stateful-guardian".to_owned(),
-        };
-        let (sets, problems) = look(&args, &cluster).await.unwrap();
-        assert_eq!(
-            sets.iter().map(|set| (set.namespace.name.as_str(), set.object.name.as_str())).collect::<Vec<_>>(),
-            [("shop", "redis")]
-        );
-        let named = |namespace: &str| problems.iter().any(|problem| problem.contains(&format!(" in {namespace}")));
-        assert!(named("bank") && !named("old"), "{problems:#?}");
-    }
 }

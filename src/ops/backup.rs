@@ -9,13 +9,12 @@
 //! | `create`, `dump` | one backup, and one attempt at its dump |
 //! | `restore`, `load`, `input` | one restore, the load that it shares with a proof, and how that gets its standard input |
 //! | `prove`, `maintain` | one proof, and the check and retention that follow it |
-//! | `site`, `isolation_test` | the creation and deletion of a proof's copy, and the test of its isolation |
+//! | `site` | the creation and deletion of a proof's copy |
 //! | `task`, `restic` | the output of the policy's tasks, and the calls of restic |
 
 pub(crate) mod create;
 mod dump;
 mod input;
-pub(crate) mod isolation_test;
 mod load;
 mod maintain;
 pub(crate) mod prove;

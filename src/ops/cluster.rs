@@ -4,7 +4,7 @@ use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Debug;
 
-use guardian_core::kubernetes::{StatefulSet, name, text};
+use guardian_core::kubernetes::{name, text};
 use guardian_core::names;
 use guardian_core::policy::{self, Approvals};
 use jiff::SignedDuration;
@@ -30,16 +30,6 @@ pub(crate) const POLICY_WEBHOOK: &str = "policies.stateful-guardian.io";
 /// Objects per page of a list. With 20 kB per StatefulSet, a response has 10 MB.
 const PAGE: u32 = 500;
 
-/// The name of a StatefulSet, also if it is written like an argument of `kubectl`: `sts/redis`.
-pub(crate) fn set_name(text: &str) -> Result<String, String> {
-    let name = match text.split_once('/') {
-        Some(("sts" | "statefulset" | "statefulsets" | "statefulset.apps" | "statefulsets.apps", name)) => name,
-        _ => text,
-    };
-    let is_one = !name.is_empty() && !name.contains('/');
-    if is_one { Ok(name.to_owned()) } else { Err("write the name of a StatefulSet, such as redis or sts/redis".to_owned()) }
-}
-
 /// Waits for the response to a request.
 pub(crate) async fn call<T>(
     what: impl Into<Cow<'static, str>>,
@@ -54,6 +44,8 @@ pub(crate) struct Cluster {
     pub(crate) client: Client,
     /// Name of the cluster, for questions: a user with several clusters may be using the wrong one.
     pub(crate) name: String,
+    /// The namespace in which the guardian is installed.
+    pub(crate) installation: String,
 }
 
 /// A kind of object that belongs to a namespace.
@@ -63,11 +55,6 @@ pub(crate) trait Namespaced:
 }
 
 impl<K> Namespaced for K where K: Resource<DynamicType = (), Scope = NamespaceResourceScope> + Clone + Debug + DeserializeOwned {}
-
-/// What is added to messages about changes that are not stored.
-pub(crate) const fn dry(is_dry_run: bool) -> &'static str {
-    if is_dry_run { " (dry run)" } else { "" }
-}
 
 impl Cluster {
     /// `named`, or the namespace of the kubeconfig.
@@ -188,11 +175,6 @@ impl Cluster {
         })
     }
 
-    /// What a StatefulSet says.
-    pub(crate) async fn read_set(&self, namespace: &str, name: &str) -> Result<StatefulSet, Failure> {
-        Ok(StatefulSet::of(&self.set(namespace, name).await?))
-    }
-
     async fn raw(&self, what: String, path: &str) -> Result<Value, Failure> {
         // This fails only if the name given by the caller cannot be part of a path; the API server would not find such an object either.
         let request = http::Request::get(path).body(Vec::new());
@@ -201,15 +183,16 @@ impl Cluster {
 
     /// The approvals of this installation, and what is wrong with them. They are unknown if the caller may not read them, or if there is no guardian
     /// in that namespace. If only their ConfigMap is missing, nothing is approved.
-    pub(crate) async fn approvals(&self, installation: &str) -> Result<(Option<Approvals>, Option<String>), Failure> {
-        let error = match self.known_approvals(installation).await {
+    pub(crate) async fn approvals(&self) -> Result<(Option<Approvals>, Option<String>), Failure> {
+        let installation = &self.installation;
+        let error = match self.known_approvals().await {
             Ok(approvals) => return Ok((Some(approvals), None)),
             Err(error) => error,
         };
         let assumed = "all policies are assumed to be approved";
         match error.code() {
             Some(403) => Ok((None, Some(format!("{error}; {assumed}")))),
-            Some(404) if matches!(self.webhook(installation).await, Ok(None)) => Ok((
+            Some(404) if matches!(self.webhook().await, Ok(None)) => Ok((
                 None,
                 Some(format!(
                     "there is no guardian in namespace {installation}: name its namespace with --installation; {assumed}"
@@ -220,8 +203,9 @@ impl Cluster {
         }
     }
 
-    /// The same, for callers that must not assume that a policy is approved.
-    pub(crate) async fn known_approvals(&self, installation: &str) -> Result<Approvals, Failure> {
+    /// The approvals, for callers that must not assume that a policy is approved.
+    pub(crate) async fn known_approvals(&self) -> Result<Approvals, Failure> {
+        let installation = &self.installation;
         let what = format!("read the approvals in the ConfigMap {} in {installation}", names::APPROVALS);
         let map = call(what, self.api::<ConfigMap>(installation).get(names::APPROVALS)).await?;
         Ok(map.data.as_ref().map(Approvals::read).unwrap_or_default())
@@ -295,29 +279,27 @@ impl Cluster {
         if ahead.abs() <= SignedDuration::from_secs(2) { SignedDuration::ZERO } else { ahead }
     }
 
-    /// Names of the webhook's pods, sorted.
-    pub(crate) async fn webhook_pods(&self, installation: &str) -> Result<Vec<String>, Failure> {
+    /// The webhook's pods, sorted by name.
+    pub(crate) async fn webhook_pods(&self) -> Result<Vec<Pod>, Failure> {
         let labelled = ListParams::default().labels("app.kubernetes.io/name=guardian-webhook");
-        let pods =
-            call(format!("list the pods in {installation}"), self.api::<Pod>(installation).list_metadata(&labelled)).await?;
-        let mut names: Vec<String> = pods.items.iter().map(ResourceExt::name_any).collect();
-        names.sort();
-        Ok(names)
+        let mut pods: Vec<Pod> = self.list("pods", &self.installation, &labelled).await?;
+        pods.sort_by_key(ResourceExt::name_any);
+        Ok(pods)
     }
 
     /// The Deployment of the webhook.
-    pub(crate) async fn webhook(&self, installation: &str) -> Result<Option<Deployment>, Failure> {
-        call("read the webhook's Deployment", self.api(installation).get_opt("guardian-webhook")).await
+    pub(crate) async fn webhook(&self) -> Result<Option<Deployment>, Failure> {
+        call("read the webhook's Deployment", self.api(&self.installation).get_opt("guardian-webhook")).await
     }
 
     /// The image that the webhook of this installation writes into templates, if the caller may read it.
-    pub(crate) async fn image(&self, installation: &str) -> Option<String> {
-        known::image(&self.webhook(installation).await.ok()??)
+    pub(crate) async fn image(&self) -> Option<String> {
+        known::image(&self.webhook().await.ok()??)
     }
 
     /// The named image, or else that of the installation.
-    pub(crate) async fn image_or(&self, named: Option<&str>, installation: &str) -> Result<String, Failure> {
-        let image = if named.is_some() { named.map(str::to_owned) } else { self.image(installation).await };
-        image.ok_or_else(|| format!("cannot read the guardian's image in {installation}: name it with --image").into())
+    pub(crate) async fn image_or(&self, named: Option<&str>) -> Result<String, Failure> {
+        let image = if named.is_some() { named.map(str::to_owned) } else { self.image().await };
+        image.ok_or_else(|| format!("cannot read the guardian's image in {}: name it with --image", self.installation).into())
     }
 }

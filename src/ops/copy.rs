@@ -50,7 +50,7 @@ pub(crate) async fn of_snapshot(set: &Set, from: &str, to: &str, without_volumes
         purpose: Purpose::Restore,
         destination: Destination::Beside { name: to, snapshot: &snapshot },
         network_policy: to,
-        installation: &set.installation,
+        installation: &set.cluster.installation,
         without_volumes,
         storage_class: None,
         isolation_test: None,

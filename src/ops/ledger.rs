@@ -24,7 +24,7 @@ type Key<'a> = (&'a str, &'a str, &'a str);
 const TRIES: u32 = 5;
 
 /// Reads the ledger. It is a new one if there is none.
-pub(crate) async fn read(cluster: &Cluster, key: Key<'_>) -> Result<Ledger, Failure> {
+pub(super) async fn read(cluster: &Cluster, key: Key<'_>) -> Result<Ledger, Failure> {
     Ok(stored(cluster, key).await?.0)
 }
 
@@ -35,7 +35,7 @@ pub(crate) fn parse(set: &str, data: Option<&BTreeMap<String, String>>) -> Resul
 }
 
 /// Changes the ledger, again if it is written meanwhile, and returns what is stored now. Nothing is written if `change` changes nothing.
-pub(crate) async fn change<T>(
+pub(super) async fn change<T>(
     cluster: &Cluster,
     key: Key<'_>,
     dry_run: bool,
@@ -44,9 +44,9 @@ pub(crate) async fn change<T>(
     for _ in 0..TRIES {
         let (mut ledger, map) = stored(cluster, key).await?;
         let before = ledger.clone();
-        let told = change(&mut ledger)?;
+        let result = change(&mut ledger)?;
         if ledger == before || write(cluster, key, &ledger, map, dry_run).await? {
-            return Ok((ledger, told));
+            return Ok((ledger, result));
         }
     }
     Err(format!("the ledger of {} was changed at the same time: check it, and try again", key.1).into())

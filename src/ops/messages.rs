@@ -17,6 +17,11 @@ pub(crate) fn printable(text: &str) -> String {
     text.chars().map(|c| if c.is_control() { ' ' } else { c }).collect()
 }
 
+/// What is added to messages about changes that are not stored.
+pub(crate) const fn dry(is_dry_run: bool) -> &'static str {
+    if is_dry_run { " (dry run)" } else { "" }
+}
+
 /// Shows on a terminal what is being read, if it takes long.
 pub(crate) struct Progress {
     started: Instant,

@@ -1,32 +1,56 @@
-//! What the commands do in a cluster, without their flags. An operation collects facts, lets the core decide, and acts with the
-//! caller's permissions.
+//! What the commands do, without their flags. An operation collects facts, lets the core decide, and acts with the caller's permissions.
+//! It returns its results, and writes only progress and warnings to standard error.
+//!
+//! Most modules have the name of their command. These are shared:
 //!
 //! | module | what |
 //! |---|---|
-//! | `cluster`, `set`, `ledger` | the API server, one StatefulSet in it, and that StatefulSet's ledger |
-//! | `settled`, `wait` | whether Kubernetes and the guardian have finished with a StatefulSet, and how to wait for something |
+//! | `connection`, `cluster` | the way to the API server, and requests to it |
+//! | `set`, `ledger`, `settled` | one StatefulSet, its ledger, and whether Kubernetes and the guardian have finished with it |
+//! | `wait` | how to wait for something |
 //! | `runner`, `exec` | a command in a pod, with the runner and without it |
-//! | `backup` | backups, proofs and restores |
-//! | `copy` | the facts from which the core plans a copy of a StatefulSet |
-//! | `namespace` | the controller's permissions in a namespace |
+//! | `copy`, `isolation` | the facts from which the core plans a copy of a StatefulSet, and the test that it is isolated |
+//! | `namespace`, `scale` | enabling a namespace, and `shutdown` and `start` |
 //! | `manifests` | objects in files |
+//! | `process` | the webhook, the controller and `certs` as processes |
 //! | `failure`, `messages`, `signals` | why an operation has failed, what it says meanwhile, and Ctrl-C |
 
 #[macro_use]
 pub(crate) mod messages;
 
+pub(crate) mod adopt;
+pub(crate) mod approve;
+pub(crate) mod audit;
 pub(crate) mod backup;
+pub(crate) mod check;
 pub(crate) mod cluster;
+pub(crate) mod connection;
 pub(crate) mod copy;
+pub(crate) mod dashboard;
+pub(crate) mod disable;
+pub(crate) mod drill;
 pub(crate) mod exec;
 pub(crate) mod failure;
+pub(crate) mod history;
+pub(crate) mod inject;
+pub(crate) mod isolation;
 pub(crate) mod ledger;
+pub(crate) mod lint;
 pub(crate) mod manifests;
 pub(crate) mod namespace;
+pub(crate) mod process;
+pub(crate) mod rehearse;
+pub(crate) mod replace;
+pub(crate) mod run;
 pub(crate) mod runner;
+pub(crate) mod scale;
 pub(crate) mod set;
 pub(crate) mod settled;
+pub(crate) mod shed;
 pub(crate) mod signals;
+pub(crate) mod snapshot;
+pub(crate) mod status;
+pub(crate) mod update;
 pub(crate) mod wait;
 
 use crate::controller::Clock;

@@ -1,12 +1,19 @@
-//! The RoleBinding that gives the controller its permissions in an enabled namespace.
+//! Enables a namespace: a label for the webhooks, and a RoleBinding that gives the controller its permissions there.
 
 use std::collections::BTreeMap;
 
+use guardian_core::names;
+use k8s_openapi::api::core::v1::Namespace;
 use k8s_openapi::api::rbac::v1::{RoleBinding, RoleRef, Subject};
-use kube::api::ObjectMeta;
+use kube::Api;
+use kube::api::{ObjectMeta, Patch, PatchParams, PostParams};
+use serde_json::json;
+
+use super::cluster::{Cluster, call};
+use super::failure::Failure;
 
 /// ClusterRole with the controller's permissions in an enabled namespace; part of the installation.
-pub(crate) const ROLE: &str = "guardian-namespace";
+const ROLE: &str = "guardian-namespace";
 /// Name of the RoleBinding, and of the controller's ServiceAccount in the installation.
 pub(crate) const CONTROLLER: &str = "guardian-controller";
 
@@ -36,4 +43,52 @@ pub(crate) fn controller_binding(installation: &str) -> RoleBinding {
 pub(crate) fn is_for(binding: &RoleBinding, installation: &str) -> bool {
     let is_ours = |subject: &Subject| subject.name == CONTROLLER && subject.namespace.as_deref() == Some(installation);
     binding.role_ref.name == ROLE && binding.subjects.iter().flatten().any(is_ours)
+}
+
+/// Refuses the namespaces that cannot be enabled.
+pub(crate) fn require_allowed(namespace: &str, installation: &str) -> Result<(), Failure> {
+    if ["kube-system", "kube-node-lease", installation].contains(&namespace) {
+        return Err(
+            format!("{namespace} cannot be enabled: the webhooks ignore it, so that the cluster can always be repaired").into()
+        );
+    }
+    Ok(())
+}
+
+pub(crate) async fn enable(cluster: &Cluster, namespace: &str, dry_run: bool) -> Result<(), Failure> {
+    let (bindings, post) = (cluster.api::<RoleBinding>(namespace), PostParams { dry_run, ..PostParams::default() });
+    let binding = controller_binding(&cluster.installation);
+    match call(format!("create the RoleBinding {CONTROLLER} in {namespace}"), bindings.create(&post, &binding)).await {
+        Err(error) if error.code() == Some(409) => {
+            // If the binding was deleted in the meantime, the conflict is reported.
+            require_ours(&cluster.find(namespace, CONTROLLER).await?.ok_or(error)?, namespace, &cluster.installation)?;
+        }
+        other => drop(other?),
+    }
+    label(cluster, namespace, true, dry_run).await
+}
+
+pub(super) async fn label(cluster: &Cluster, namespace: &str, is_enabled: bool, dry_run: bool) -> Result<(), Failure> {
+    let (namespaces, params) = (Api::<Namespace>::all(cluster.client.clone()), PatchParams { dry_run, ..PatchParams::default() });
+    let patch = Patch::Merge(json!({"metadata": {"labels": {names::ENABLED: is_enabled.then_some("true")}}}));
+    call(format!("label the namespace {namespace}"), namespaces.patch(namespace, &params, &patch)).await.map(drop)
+}
+
+fn require_ours(binding: &RoleBinding, namespace: &str, installation: &str) -> Result<(), Failure> {
+    if is_for(binding, installation) {
+        return Ok(());
+    }
+    let subject = |subject: &Subject| match &subject.namespace {
+        Some(namespace) => format!("{} in {namespace}", subject.name),
+        None => subject.name.clone(),
+    };
+    let others: Vec<String> = binding.subjects.iter().flatten().map(subject).collect();
+    let others = if others.is_empty() { "nobody".to_owned() } else { others.join(", ") };
+    let others = if binding.role_ref.name == ROLE { others } else { format!("{others} (the role {})", binding.role_ref.name) };
+    Err(format!(
+        "the RoleBinding {CONTROLLER} in {namespace} gives its permissions to {others}, not to {CONTROLLER} in \
+         {installation}: name that installation with --installation, or, if it no longer exists, first run `kubectl -n \
+         {namespace} delete rolebinding {CONTROLLER}`"
+    )
+    .into())
 }

@@ -2,32 +2,49 @@
 
 use std::sync::Arc;
 
-use guardian_core::kubernetes::{self, text};
-use guardian_core::ledger::Ledger;
+use guardian_core::kubernetes::{self, StatefulSet, text};
+use guardian_core::ledger::{Ledger, State};
+use guardian_core::names;
 use guardian_core::policy::Policy;
+use guardian_core::request::{Progress, Requester};
 use serde_json::Value;
 
 use super::cluster::Cluster;
 use super::failure::Failure;
 use super::ledger;
 use super::settled::View;
+use super::wait::{self, Found};
 use crate::controller::{Guard, SetView};
 
 /// A StatefulSet in a cluster.
 #[derive(Clone)]
 pub(crate) struct Set {
     pub(crate) cluster: Cluster,
-    /// The namespace in which the guardian is installed.
-    pub(crate) installation: String,
     pub(crate) namespace: String,
     /// The StatefulSet as the API server returned it when this handle was made.
     pub(crate) object: Value,
+    /// Whether the API server only validates the changes that are made through this handle.
+    pub(crate) is_dry_run: bool,
 }
 
 impl Set {
-    pub(crate) async fn open(cluster: &Cluster, installation: &str, namespace: &str, name: &str) -> Result<Self, Failure> {
+    pub(crate) async fn open(cluster: &Cluster, namespace: &str, name: &str) -> Result<Self, Failure> {
         let object = cluster.set(namespace, name).await?;
-        Ok(Self { cluster: cluster.clone(), installation: installation.to_owned(), namespace: namespace.to_owned(), object })
+        Ok(Self { cluster: cluster.clone(), namespace: namespace.to_owned(), object, is_dry_run: false })
+    }
+
+    pub(crate) fn with_dry_run(self, is_dry_run: bool) -> Self {
+        Self { is_dry_run, ..self }
+    }
+
+    /// Reads the StatefulSet again.
+    pub(crate) async fn reread(&self) -> Result<Self, Failure> {
+        Ok(Self::open(&self.cluster, &self.namespace, self.name()).await?.with_dry_run(self.is_dry_run))
+    }
+
+    /// Its replicas and its status, as they were when this handle was made.
+    pub(crate) fn facts(&self) -> StatefulSet {
+        StatefulSet::of(&self.object)
     }
 
     pub(crate) fn name(&self) -> &str {
@@ -41,6 +58,11 @@ impl Set {
 
     pub(crate) fn uid(&self) -> &str {
         text(&self.object, "/metadata/uid")
+    }
+
+    /// The names of the pods that it should have.
+    pub(crate) fn pod_names(&self) -> impl Iterator<Item = String> {
+        self.facts().ordinals.map(|ordinal| names::pod(self.name(), ordinal))
     }
 
     /// The StatefulSet with its pods and its ledger, as Kubernetes has them now.
@@ -71,7 +93,7 @@ impl Set {
 
     /// The approved policy that guards it.
     pub(crate) async fn policy(&self, view: &SetView) -> Result<Arc<Policy>, Failure> {
-        let approvals = self.cluster.known_approvals(&self.installation).await?;
+        let approvals = self.cluster.known_approvals().await?;
         let (policies, _) = self.cluster.stored_policies(&self.namespace, approvals).await?;
         match view.guard(&policies) {
             Guard::Policy(policy, _) => Ok(policy),
@@ -85,7 +107,32 @@ impl Set {
 
     /// The guardian's image: the named one, or that of the installation.
     pub(crate) async fn image(&self, named: Option<&str>) -> Result<String, Failure> {
-        self.cluster.image_or(named, &self.installation).await
+        self.cluster.image_or(named).await
+    }
+
+    /// The caller, for the history.
+    pub(crate) async fn requester(&self) -> Requester {
+        Requester { name: self.cluster.whoami().await, now: super::now() }
+    }
+
+    /// Waits until `progress` says that a request has ended, and returns the StatefulSet as it is then. It gets no state if the caller may not read the ledger.
+    pub(crate) async fn follow(
+        &self,
+        report: impl FnMut(&str),
+        mut progress: impl FnMut(&StatefulSet, Option<&State>) -> Progress,
+    ) -> Result<StatefulSet, Failure> {
+        let mut latest = self.facts();
+        wait::follow(report, async || {
+            let set = self.reread().await?;
+            let ledger = match set.ledger().await {
+                Err(error) if error.is_passing() => return Err(error),
+                ledger => ledger.ok(),
+            };
+            latest = set.facts();
+            Found::of(progress(&latest, ledger.as_ref().map(|ledger| &ledger.state)))
+        })
+        .await?;
+        Ok(latest)
     }
 
     pub(crate) async fn ledger(&self) -> Result<Ledger, Failure> {
@@ -97,7 +144,7 @@ impl Set {
         &self,
         change: impl Fn(&mut Ledger) -> Result<T, Failure>,
     ) -> Result<(Ledger, T), Failure> {
-        ledger::change(&self.cluster, (&self.namespace, self.name(), self.uid()), false, change).await
+        ledger::change(&self.cluster, (&self.namespace, self.name(), self.uid()), self.is_dry_run, change).await
     }
 
     /// Makes a change of the ledger that cannot be refused.

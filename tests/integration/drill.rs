@@ -58,7 +58,7 @@ fn the_client_says_why_a_write_has_failed() {
     ] {
         let folder = tempfile::tempdir().unwrap();
         let (client, write) = (folder.path().join("client"), folder.path().join("write"));
-        fs::copy("src/cli/drill/client.sh", &client).unwrap();
+        fs::copy("src/ops/drill/client.sh", &client).unwrap();
         fs::write(&write, format!("#!/bin/sh\n{command}\n")).unwrap();
         fs::set_permissions(&write, Permissions::from_mode(0o755)).unwrap();
         let mut shell = Command::new("sh");

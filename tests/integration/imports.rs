@@ -1,4 +1,4 @@
-//! Files that import each other can only be understood together. So none of the product's folders has such a ring.
+//! The layers of the product. Files or folders that import each other can only be understood together, so there is no such circle.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -74,31 +74,43 @@ impl Crate {
         Some(at)
     }
 
-    /// Who imports whom. A module and those below it may know each other.
-    fn imports(&self) -> BTreeMap<&Module, BTreeSet<Module>> {
-        let of = |(from, named): (_, &Named)| {
-            let from: &Module = from;
-            let all = named.paths.iter().filter_map(|path| self.target(from, path));
-            (from, all.filter(|to| !to.starts_with(from) && !from.starts_with(to)).collect())
-        };
-        self.0.iter().map(of).collect()
+    /// Each file with a file that it imports. A module and those below it may know each other.
+    fn imports(&self) -> BTreeSet<(Module, Module)> {
+        let all = self.0.iter().flat_map(|(from, named)| named.paths.iter().map(move |path| (from, self.target(from, path))));
+        let all = all.filter_map(|(from, to)| Some((from.clone(), to?)));
+        all.filter(|(from, to)| !to.starts_with(from) && !from.starts_with(to)).collect()
     }
 
-    /// The imports that are part of a ring.
-    fn rings(&self) -> Vec<String> {
-        let imports = self.imports();
-        let leads_to = |from: &Module, to: &Module| {
-            let (mut seen, mut next) = (BTreeSet::from([from]), vec![from]);
-            while let Some(at) = next.pop() {
-                next.extend(imports[at].iter().filter(|on| seen.insert(on)));
-            }
-            seen.contains(to)
-        };
-        let all = imports.iter().flat_map(|(from, to)| to.iter().map(move |to| (*from, to)));
-        all.filter(|(from, to)| leads_to(to, from))
-            .map(|(from, to)| format!("{} -> {}", from.join("::"), to.join("::")))
-            .collect()
+    /// The files below a top-level module that name one of these other crates.
+    fn users_of(&self, module: &str, crates: &[&str]) -> Vec<String> {
+        let uses = |named: &Named| named.paths.iter().any(|path| crates.contains(&path[0].as_str()));
+        let below = self.0.iter().filter(|(from, _)| from.first().is_some_and(|first| first == module));
+        below.filter(|(_, named)| uses(named)).map(|(from, _)| from.join("::")).collect()
     }
+}
+
+/// The two files or folders, side by side in one folder, between which an import leads.
+fn neighbours((from, to): &(Module, Module)) -> (&[String], &[String]) {
+    let shared = from.iter().zip(to).take_while(|(from, to)| from == to).count();
+    (&from[..=shared], &to[..=shared])
+}
+
+/// The imports that are part of a circle, between files or between the folders that contain them.
+fn circles(imports: &BTreeSet<(Module, Module)>) -> Vec<String> {
+    let edges: BTreeSet<_> = imports.iter().map(neighbours).collect();
+    let is_in_circle = |import: &&(Module, Module)| {
+        let (from, to) = neighbours(import);
+        let (mut seen, mut next) = (BTreeSet::from([to]), vec![to]);
+        while let Some(at) = next.pop() {
+            next.extend(edges.iter().filter(|(from, _)| *from == at).map(|(_, on)| *on).filter(|on| seen.insert(on)));
+        }
+        seen.contains(from)
+    };
+    imports.iter().filter(is_in_circle).map(shown).collect()
+}
+
+fn shown((from, to): &(Module, Module)) -> String {
+    format!("{} -> {}", from.join("::"), to.join("::"))
 }
 
 fn is_test(attributes: &[Attribute]) -> bool {
@@ -146,9 +158,29 @@ impl<'ast> Visit<'ast> for Named {
 }
 
 #[test]
-fn no_file_imports_one_that_imports_it_back() {
-    for src in ["core/src", "hook/src", "src", "webhook-certs/src"] {
-        let rings = Crate::read(src).rings();
-        assert!(rings.is_empty(), "{src}: move what these files share into one below them:\n{}", rings.join("\n"));
-    }
+fn no_file_or_folder_imports_one_that_imports_it_back() {
+    let of_crate = |src| circles(&Crate::read(src).imports()).into_iter().map(move |import| format!("{src}: {import}"));
+    let found: Vec<String> = ["core/src", "hook/src", "src", "webhook-certs/src"].into_iter().flat_map(of_crate).collect();
+    assert!(found.is_empty(), "move what these share into a module below them:\n{}", found.join("\n"));
+}
+
+#[test]
+fn a_circle_between_folders_is_found_although_their_files_have_none() {
+    let module = |path: &str| path.split("::").map(str::to_owned).collect();
+    let imports = [("a::x", "b::y"), ("b::z", "a::w"), ("a::x", "c")].map(|(from, to)| (module(from), module(to)));
+    assert_eq!(circles(&imports.into()), ["a::x -> b::y", "b::z -> a::w"]);
+}
+
+#[test]
+fn no_command_imports_another_one() {
+    let is_between_commands = |import: &&(Module, Module)| matches!(neighbours(import).1, [cli, to] if cli == "cli" && !["flags", "output"].contains(&to.as_str()));
+    let found: Vec<String> = Crate::read("src").imports().iter().filter(is_between_commands).map(shown).collect();
+    assert!(found.is_empty(), "move what they share into `ops`, `cli::flags` or `cli::output`:\n{}", found.join("\n"));
+}
+
+#[test]
+fn the_command_line_makes_no_request_and_the_operations_have_no_flags() {
+    let product = Crate::read("src");
+    assert_eq!(product.users_of("cli", &["kube", "k8s_openapi", "http", "tokio"]), [""; 0], "move that work into `ops`");
+    assert_eq!(product.users_of("ops", &["clap"]), [""; 0], "move those flags into `cli`");
 }

@@ -2,6 +2,7 @@
 
 mod dashboard;
 mod decisions;
+mod drill;
 mod history;
 mod logs;
 mod run;

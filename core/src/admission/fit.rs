@@ -18,7 +18,7 @@ use super::tree::View;
 use super::verdict::{Reason, Verdict};
 use crate::policy::{Policy, Quorum};
 use crate::recognition::{self, Database};
-use crate::{lint, names};
+use crate::{checks, names};
 
 /// `kubectl` prints each warning on a line, and `guardian lint` has the rest.
 const MOST_ERRORS: usize = 3;
@@ -83,9 +83,9 @@ fn refused(mut verdict: Verdict, warning: String) -> Verdict {
 /// Adds a warning for each error that lint finds in the StatefulSet alone.
 pub(super) fn with_lint_errors(mut verdict: Verdict, policy: Option<&Policy>, set: StatefulSet<'_>) -> Verdict {
     let policy = policy.filter(|policy| verdict.reason != Reason::NotApplicable && depends_on_the_set(policy));
-    let errors = policy.and_then(|policy| Some(lint::errors_of(&parsed(set)?, policy))).unwrap_or_default();
+    let errors = policy.and_then(|policy| Some(checks::errors_of(&parsed(set)?, policy))).unwrap_or_default();
     // A warning is cut at 200 bytes, and half of an advice could do harm. So it has only the problem.
-    let warning = |error: &lint::Finding| {
+    let warning = |error: &checks::objects::Finding| {
         format!("`guardian lint` reports {}: {}", error.rule.name, error.message.split(": ").next().unwrap_or_default())
     };
     verdict.warnings.extend(errors.iter().take(MOST_ERRORS).map(warning));

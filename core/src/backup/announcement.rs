@@ -4,10 +4,13 @@
 use std::collections::BTreeMap;
 
 use jiff::Timestamp;
+use k8s_openapi::api::core::v1::ConfigMap;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::steps::{self, BACKUP, PROOF};
+use crate::kubernetes::{entries, metadata};
 use crate::ledger::State;
 
 /// The label of the ConfigMap, with the value `true`.
@@ -62,8 +65,8 @@ impl Announcement {
         data.insert(GENERATION.to_owned(), self.generation.to_string());
         let [of_backups, of_snapshots] = names(set);
         let name = if self.schedules.contains_key(BACKUP) { of_backups } else { of_snapshots };
-        let metadata = json!({"name": name, "namespace": namespace, "labels": {LABEL: "true"}});
-        json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": data})
+        let metadata = ObjectMeta { labels: Some(entries([(LABEL, "true")])), ..metadata(Some(namespace), &name) };
+        json!(ConfigMap { metadata, data: Some(data), ..ConfigMap::default() })
     }
 
     /// A short form for the ledger. Each announcement is applied once, so that a CronJob whose flags were edited has the last word.

@@ -2,13 +2,19 @@
 
 use std::time::Duration;
 
-use serde_json::{Value, json};
+use k8s_openapi::api::batch::v1::{CronJob, CronJobSpec, Job, JobSpec, JobTemplateSpec};
+use k8s_openapi::api::core::v1::{
+    Capabilities, Container, EmptyDirVolumeSource, EnvFromSource, EnvVar, PodSpec, PodTemplateSpec, ResourceRequirements,
+    SeccompProfile, SecretEnvSource, SecurityContext, Volume, VolumeMount,
+};
+use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 
+use crate::kubernetes::metadata;
 use crate::policy::Resource;
 use crate::{quantity, sha256};
 
 /// The user of the guardian's image.
-const USER: u32 = 65532;
+const USER: i64 = 65532;
 /// Where the container with restic finds the guardian.
 const PROGRAM: &str = "/tmp/guardian";
 /// The name of the container that runs restic.
@@ -27,30 +33,36 @@ impl Limits {
     /// Enough for the guardian without restic.
     pub const SMALL: Self = Self { cpu: 500, memory: 256 << 20 };
 
-    fn resources(self) -> Value {
-        let of = |cpu, memory| json!({"cpu": quantity::text(cpu, Resource::Cpu), "memory": quantity::size(memory)});
-        json!({"requests": of(self.cpu.min(50), self.memory / 4), "limits": of(self.cpu, self.memory)})
+    fn resources(self) -> ResourceRequirements {
+        let of = |cpu, memory| {
+            let both = [("cpu", quantity::text(cpu, Resource::Cpu)), ("memory", quantity::size(memory))];
+            Some(both.map(|(name, amount)| (name.to_owned(), Quantity(amount))).into())
+        };
+        ResourceRequirements { requests: of(self.cpu.min(50), self.memory / 4), limits: of(self.cpu, self.memory), claims: None }
     }
 }
 
 /// A container that meets the Pod Security Standard `restricted`.
 #[must_use]
-pub fn container(name: &str, image: &str, arguments: &[String], limits: Limits) -> Value {
-    json!({
-        "name": name,
-        "image": image,
-        "args": arguments,
-        "resources": limits.resources(),
-        "securityContext": {
-            "runAsNonRoot": true,
-            "runAsUser": USER,
-            "runAsGroup": USER,
-            "readOnlyRootFilesystem": true,
-            "allowPrivilegeEscalation": false,
-            "capabilities": {"drop": ["ALL"]},
-            "seccompProfile": {"type": "RuntimeDefault"},
-        },
-    })
+pub fn container(name: &str, image: &str, arguments: &[String], limits: Limits) -> Container {
+    let security = SecurityContext {
+        run_as_non_root: Some(true),
+        run_as_user: Some(USER),
+        run_as_group: Some(USER),
+        read_only_root_filesystem: Some(true),
+        allow_privilege_escalation: Some(false),
+        capabilities: Some(Capabilities { drop: Some(vec!["ALL".to_owned()]), add: None }),
+        seccomp_profile: Some(SeccompProfile { type_: "RuntimeDefault".to_owned(), localhost_profile: None }),
+        ..SecurityContext::default()
+    };
+    Container {
+        name: name.to_owned(),
+        image: Some(image.to_owned()),
+        args: Some(arguments.to_vec()),
+        resources: Some(limits.resources()),
+        security_context: Some(security),
+        ..Container::default()
+    }
 }
 
 /// A daily schedule within this hour. The minute comes from the name, so that the databases of a cluster do not all start at once.
@@ -98,70 +110,88 @@ pub struct Restic {
 impl Worker {
     /// A CronJob whose Jobs are tried again `retries` times, and may each take `timeout`.
     #[must_use]
-    pub fn cron_job(&self, cron: &str, time_zone: &str, retries: u32, timeout: Duration) -> Value {
+    pub fn cron_job(&self, cron: &str, time_zone: &str, retries: i32, timeout: Duration) -> CronJob {
         // Without a deadline, a pod that never starts would keep all later Jobs from running.
-        let job =
-            json!({"backoffLimit": retries, "activeDeadlineSeconds": 2 * timeout.as_secs(), "template": {"spec": self.pod()}});
-        json!({
-            "apiVersion": "batch/v1",
-            "kind": "CronJob",
-            "metadata": {"name": self.name, "namespace": self.namespace},
-            "spec": {"schedule": cron, "timeZone": time_zone, "concurrencyPolicy": "Forbid", "jobTemplate": {"spec": job}},
-        })
+        let job = JobSpec { active_deadline_seconds: i64::try_from(2 * timeout.as_secs()).ok(), ..self.job_spec(retries) };
+        let spec = CronJobSpec {
+            schedule: cron.to_owned(),
+            time_zone: Some(time_zone.to_owned()),
+            concurrency_policy: Some("Forbid".to_owned()),
+            job_template: JobTemplateSpec { metadata: None, spec: Some(job) },
+            ..CronJobSpec::default()
+        };
+        CronJob { metadata: metadata(Some(&self.namespace), &self.name), spec: Some(spec), status: None }
     }
 
     /// A Job that runs once. Kubernetes deletes it a day after its end.
     #[must_use]
-    pub fn job(&self) -> Value {
-        json!({
-            "apiVersion": "batch/v1",
-            "kind": "Job",
-            "metadata": {"name": self.name, "namespace": self.namespace},
-            "spec": {"backoffLimit": 0, "ttlSecondsAfterFinished": 24 * 3600, "template": {"spec": self.pod()}},
-        })
+    pub fn job(&self) -> Job {
+        let spec = JobSpec { ttl_seconds_after_finished: Some(24 * 3600), ..self.job_spec(0) };
+        Job { metadata: metadata(Some(&self.namespace), &self.name), spec: Some(spec), status: None }
+    }
+
+    fn job_spec(&self, retries: i32) -> JobSpec {
+        let template = PodTemplateSpec { metadata: None, spec: Some(self.pod()) };
+        JobSpec { backoff_limit: Some(retries), template, ..JobSpec::default() }
     }
 
     /// The `spec` of the pod.
     #[must_use]
-    pub fn pod(&self) -> Value {
+    pub fn pod(&self) -> PodSpec {
         // Kubernetes would replace `$(NAME)` in an argument by a variable of the Secret.
         let arguments: Vec<String> = self.arguments.iter().map(|argument| argument.replace('$', "$$")).collect();
-        let mut pod = match &self.restic {
+        let pod = match &self.restic {
             Some(restic) => self.pod_with(restic, &arguments),
-            None => json!({"containers": [container("guardian", &self.image, &arguments, self.limits)]}),
+            None => {
+                PodSpec { containers: vec![container("guardian", &self.image, &arguments, self.limits)], ..PodSpec::default() }
+            }
         };
-        json_patch::merge(
-            &mut pod,
-            &json!({"serviceAccountName": self.name, "restartPolicy": "Never", "enableServiceLinks": false}),
-        );
-        pod
+        PodSpec {
+            service_account_name: Some(self.name.clone()),
+            restart_policy: Some("Never".to_owned()),
+            enable_service_links: Some(false),
+            ..pod
+        }
     }
 
-    fn pod_with(&self, restic: &Restic, arguments: &[String]) -> Value {
-        let mounts = json!([{"name": "tmp", "mountPath": "/tmp"}]);
-        let mut install = container("install", &self.image, &["backup", "install", PROGRAM].map(str::to_owned), self.limits);
-        json_patch::merge(&mut install, &json!({"volumeMounts": mounts}));
+    fn pod_with(&self, restic: &Restic, arguments: &[String]) -> PodSpec {
+        let volume = Volume { name: "tmp".to_owned(), empty_dir: Some(EmptyDirVolumeSource::default()), ..Volume::default() };
+        let mounts =
+            Some(vec![VolumeMount { name: volume.name.clone(), mount_path: "/tmp".to_owned(), ..VolumeMount::default() }]);
+        let install = Container {
+            volume_mounts: mounts.clone(),
+            ..container("install", &self.image, &["backup", "install", PROGRAM].map(str::to_owned), self.limits)
+        };
         // restic sizes its buffers by the processors of the node, and collects garbage only when its memory has doubled.
         let variables = [
             ("HOME", "/tmp".to_owned()),
             ("GOMAXPROCS", self.limits.cpu.div_ceil(1000).to_string()),
             ("GOMEMLIMIT", (self.limits.memory / 4 * 3).to_string()),
         ];
-        let mut main = container(RESTIC, &restic.image, arguments, self.limits);
-        let settings = json!({
-            "command": [PROGRAM],
-            "env": variables.map(|(name, value)| json!({"name": name, "value": value})),
-            "envFrom": [{"secretRef": {"name": restic.secret}}],
-            "volumeMounts": mounts,
-        });
-        json_patch::merge(&mut main, &settings);
-        json!({"initContainers": [install], "containers": [main], "volumes": [{"name": "tmp", "emptyDir": {}}]})
+        let secret = SecretEnvSource { name: restic.secret.clone(), optional: None };
+        let main = Container {
+            command: Some(vec![PROGRAM.to_owned()]),
+            env: Some(
+                variables.map(|(name, value)| EnvVar { name: name.to_owned(), value: Some(value), value_from: None }).into(),
+            ),
+            env_from: Some(vec![EnvFromSource { secret_ref: Some(secret), ..EnvFromSource::default() }]),
+            volume_mounts: mounts,
+            ..container(RESTIC, &restic.image, arguments, self.limits)
+        };
+        PodSpec {
+            init_containers: Some(vec![install]),
+            containers: vec![main],
+            volumes: Some(vec![volume]),
+            ..PodSpec::default()
+        }
     }
 }
 
 #[cfg(test)]
 mod tests {
     use std::collections::BTreeSet;
+
+    use serde_json::json;
 
     use super::*;
     use crate::kubernetes::list;
@@ -176,8 +206,8 @@ mod tests {
             limits: Limits { cpu: 20, memory: 1 << 30 },
             arguments: vec!["--database=$(RESTIC_PASSWORD)".to_owned()],
         };
-        for pod in
-            [None, Some(Restic { image: "restic".to_owned(), secret: "bucket".to_owned() })].map(|restic| worker(restic).pod())
+        for pod in [None, Some(Restic { image: "restic".to_owned(), secret: "bucket".to_owned() })]
+            .map(|restic| json!(worker(restic).pod()))
         {
             let expected = json!({"requests": {"cpu": "20m", "memory": "256Mi"}, "limits": {"cpu": "20m", "memory": "1Gi"}});
             assert!(

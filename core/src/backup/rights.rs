@@ -2,8 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use k8s_openapi::api::core::v1::ServiceAccount;
+use k8s_openapi::api::rbac::v1::{PolicyRule, Role, RoleBinding, RoleRef, Subject};
 use serde_json::{Value, json};
 
+use crate::kubernetes::metadata;
 use crate::{ledger, names};
 
 const RBAC: &str = "rbac.authorization.k8s.io";
@@ -34,7 +37,7 @@ pub struct ProofCopy<'a> {
 
 /// The rules of a ServiceAccount, by namespace.
 #[derive(Clone, Debug, Default)]
-pub struct Rights(BTreeMap<String, Vec<Value>>);
+pub struct Rights(BTreeMap<String, Vec<PolicyRule>>);
 
 impl Rights {
     /// What it takes to run a task, and to record its result. A restore needs no more.
@@ -87,8 +90,13 @@ impl Rights {
     /// Without `names`, the rule is about all objects of the resource.
     fn allow(&mut self, namespace: &str, verbs: &str, resource: &str, names: &[&str]) {
         let (resource, group) = resource.split_once('.').unwrap_or((resource, ""));
-        let mut rule = json!({"apiGroups": [group], "resources": [resource], "verbs": Vec::from_iter(verbs.split(' '))});
-        json_patch::merge(&mut rule, &json!({"resourceNames": Some(names).filter(|names| !names.is_empty())}));
+        let rule = PolicyRule {
+            api_groups: Some(vec![group.to_owned()]),
+            resources: Some(vec![resource.to_owned()]),
+            verbs: verbs.split(' ').map(str::to_owned).collect(),
+            resource_names: (!names.is_empty()).then(|| names.iter().map(ToString::to_string).collect()),
+            ..PolicyRule::default()
+        };
         let rules = self.0.entry(namespace.to_owned()).or_default();
         if !rules.contains(&rule) {
             rules.push(rule);
@@ -98,19 +106,19 @@ impl Rights {
     /// The ServiceAccount `account` in the namespace `home`, with its Roles and their bindings.
     #[must_use]
     pub fn manifests(&self, home: &str, account: &str) -> Vec<Value> {
-        let (version, name) = (format!("{RBAC}/v1"), format!("guardian:{home}:{account}"));
-        let mut all =
-            vec![json!({"apiVersion": "v1", "kind": "ServiceAccount", "metadata": {"name": account, "namespace": home}})];
+        let name = format!("guardian:{home}:{account}");
+        let role = RoleRef { api_group: RBAC.to_owned(), kind: "Role".to_owned(), name: name.clone() };
+        let subject = Subject {
+            kind: "ServiceAccount".to_owned(),
+            name: account.to_owned(),
+            namespace: Some(home.to_owned()),
+            api_group: None,
+        };
+        let mut all = vec![json!(ServiceAccount { metadata: metadata(Some(home), account), ..ServiceAccount::default() })];
         for (namespace, rules) in &self.0 {
-            let metadata = json!({"name": name, "namespace": namespace});
-            all.push(json!({"apiVersion": version, "kind": "Role", "metadata": metadata, "rules": rules}));
-            all.push(json!({
-                "apiVersion": version,
-                "kind": "RoleBinding",
-                "metadata": metadata,
-                "roleRef": {"apiGroup": RBAC, "kind": "Role", "name": name},
-                "subjects": [{"kind": "ServiceAccount", "name": account, "namespace": home}],
-            }));
+            let metadata = metadata(Some(namespace), &name);
+            all.push(json!(Role { metadata: metadata.clone(), rules: Some(rules.clone()) }));
+            all.push(json!(RoleBinding { metadata, role_ref: role.clone(), subjects: Some(vec![subject.clone()]) }));
         }
         all
     }

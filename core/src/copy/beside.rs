@@ -2,13 +2,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use k8s_openapi::api::core::v1::{ConfigMap, Service, ServiceSpec};
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use serde_json::{Map, Value, json};
 
 use super::detach::edit_policy;
 use super::names::Names;
-use super::running::{internal_ports, without_data};
+use super::running::{internal_spec, without_data};
 use super::source::{Object, Source, is_policy, items, plain};
-use crate::kubernetes::{self, StatefulSet, list, text, texts};
+use crate::kubernetes::{self, StatefulSet, entries, list, text, texts};
 use crate::policy::Selector;
 use crate::{guard_status, names, quantity};
 
@@ -63,7 +65,7 @@ pub(super) struct Beside<'a> {
     snapshot: &'a Snapshot,
     names: Names<'a>,
     /// The only labels of its pods, so that nothing selects them that selects the original.
-    labels: Value,
+    labels: BTreeMap<String, String>,
 }
 
 impl<'a> Beside<'a> {
@@ -71,7 +73,13 @@ impl<'a> Beside<'a> {
         let set = source.stateful_set();
         let governing = text(set, "/spec/serviceName");
         let services = source.of_kind("Service").map(Object::name).filter(|name| *name != governing).map(str::to_owned).collect();
-        Self { source, set, snapshot, names: Names { set: &source.set, governing, services, to }, labels: json!({INSTANCE: to}) }
+        Self {
+            source,
+            set,
+            snapshot,
+            names: Names { set: &source.set, governing, services, to },
+            labels: entries([(INSTANCE, to)]),
+        }
     }
 
     pub(super) fn objects(&self) -> Result<Vec<Object>, String> {
@@ -108,32 +116,32 @@ impl<'a> Beside<'a> {
         missing.into_iter().chain(not_taken).collect()
     }
 
-    fn metadata(&self, name: &str) -> Value {
-        json!({"name": name, "namespace": self.source.namespace, "labels": self.labels})
+    fn metadata(&self, name: &str) -> ObjectMeta {
+        ObjectMeta { labels: Some(self.labels.clone()), ..kubernetes::metadata(Some(&self.source.namespace), name) }
     }
 
     /// The governing Service, and one for each other Service of the original.
     fn services(&self) -> Vec<Value> {
-        let service = |name: &str, spec: Value| json!({"apiVersion": "v1", "kind": "Service", "metadata": self.metadata(name), "spec": spec});
+        let service = |name: &str, spec| json!(Service { metadata: self.metadata(name), spec: Some(spec), status: None });
         let (governing, others): (Vec<_>, Vec<_>) =
             self.source.of_kind("Service").partition(|service| service.name() == self.names.governing);
-        let ports = governing.first().map(|governing| internal_ports(&governing.value));
-        let spec = json!({"clusterIP": "None", "publishNotReadyAddresses": true, "selector": self.labels, "ports": ports});
+        let headless = ServiceSpec {
+            cluster_ip: Some("None".to_owned()),
+            publish_not_ready_addresses: Some(true),
+            selector: Some(self.labels.clone()),
+            ports: governing.first().and_then(|governing| internal_spec(&governing.value).ports),
+            ..ServiceSpec::default()
+        };
         let own = |other: &Object| {
+            let mut spec = internal_spec(&other.value);
             // The selector keeps the role, for example.
-            let mut selector = texts(&other.value, "/spec/selector");
+            let selector = spec.selector.get_or_insert_default();
             selector.retain(|key, _| names::PER_POD.contains(&key.as_str()));
             selector.entry(names::POD_NAME.to_owned()).and_modify(|pod| *pod = self.names.renamed(pod));
-            selector.insert(INSTANCE.to_owned(), self.names.to.to_owned());
-            let spec = json!({
-                "clusterIP": other.value.pointer("/spec/clusterIP").filter(|ip| *ip == "None"),
-                "publishNotReadyAddresses": other.value.pointer("/spec/publishNotReadyAddresses"),
-                "selector": selector,
-                "ports": internal_ports(&other.value),
-            });
+            selector.extend(self.labels.clone());
             service(&self.names.service(other.name()), spec)
         };
-        [service(self.names.to, spec)].into_iter().chain(others.into_iter().map(own)).collect()
+        [service(self.names.to, headless)].into_iter().chain(others.into_iter().map(own)).collect()
     }
 
     /// Its own policy, and versions of those ConfigMaps that name pods or Services of the original, by the names of these ConfigMaps.
@@ -149,8 +157,11 @@ impl<'a> Beside<'a> {
                 continue;
             }
             let mut metadata = self.metadata(&self.names.own(map.name()));
-            json_patch::merge(&mut metadata, &json!({"labels": {(names::POLICY): is_policy.then_some("true")}}));
-            let mut own = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": data, "binaryData": map.value.get("binaryData")});
+            if is_policy {
+                metadata.labels.get_or_insert_default().extend(entries([(names::POLICY, "true")]));
+            }
+            let binary_data = kubernetes::read(&map.value, "/binaryData").unwrap_or_default();
+            let mut own = json!(ConfigMap { metadata, data: Some(data), binary_data, immutable: None });
             edit_policy(&mut own, |policy| self.select_the_copy(policy))?;
             all.insert(map.name().to_owned(), own);
         }
@@ -220,7 +231,7 @@ impl<'a> Beside<'a> {
         if let Some(record) = guard_status::record(set) {
             let policy =
                 if config.contains_key(&*record.policy) { self.names.own(&record.policy) } else { record.policy.into_owned() };
-            json_patch::merge(&mut metadata, &json!({"annotations": {(names::POLICY): policy}}));
+            metadata.annotations = Some(entries([(names::POLICY, &policy)]));
         }
         Ok(json!({"apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": metadata, "spec": spec}))
     }

@@ -1,18 +1,28 @@
 //! Keeps a copy's pods from reaching anything but each other.
 
-use std::collections::BTreeMap;
+use std::net::SocketAddr;
 
+use k8s_openapi::api::networking::v1::{
+    IPBlock, NetworkPolicy, NetworkPolicyEgressRule, NetworkPolicyIngressRule, NetworkPolicyPeer, NetworkPolicyPort,
+    NetworkPolicySpec,
+};
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::{LabelSelector, ObjectMeta};
+use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 use serde_json::{Value, json};
 
 use super::beside::INSTANCE;
 use super::detach::edit_policy;
 use super::source::{ClusterInfo, Source, is_policy};
 use super::{Destination, Request};
-use crate::kubernetes::{self, list, text, texts};
+use crate::kubernetes::{self, entries, list, metadata, text, texts};
 use crate::policy::{self, InitOrder, Selector};
 
 /// The name of the init container that tests the isolation.
 pub const TEST_CONTAINER: &str = "isolation-test";
+
+/// The warning about a copy whose isolation is not tested.
+pub const UNTESTED: &str = "only a NetworkPolicy isolates the copy, and that is not tested. If this cluster enforces none, the copy can reach \
+    every address in its configuration, with the original's Secrets";
 
 /// Where DNS listens: its Service, and its pods, whose port counts where a network looks behind the Service. That is 53 in most clusters, 5353 in OpenShift and
 /// 8053 in Gardener.
@@ -20,35 +30,48 @@ const DNS: [u16; 3] = [53, 5353, 8053];
 
 pub(super) fn network_policy(source: &Source, request: &Request<'_>, cluster: &ClusterInfo) -> Value {
     let (rules, name) = (request.purpose.rules(), request.network_policy);
-    let (metadata, pods) = match request.destination {
-        Destination::Namespace(namespace) => (json!({"name": name, "namespace": namespace}), json!({})),
-        Destination::Beside { name: copy, .. } => (
-            json!({"name": name, "namespace": source.namespace, "labels": {INSTANCE: copy}}),
-            json!({"matchLabels": {INSTANCE: copy}}),
-        ),
+    let metadata = match request.destination {
+        Destination::Namespace(namespace) => metadata(Some(namespace), name),
+        Destination::Beside { name: copy, .. } => {
+            ObjectMeta { labels: Some(entries([(INSTANCE, copy)])), ..metadata(Some(&source.namespace), name) }
+        }
     };
-    let dns: Vec<Value> =
-        DNS.iter().flat_map(|port| ["UDP", "TCP"].map(|protocol| json!({"port": port, "protocol": protocol}))).collect();
-    let mut egress = vec![json!({"to": [{"podSelector": pods}]}), json!({"ports": dns})];
-    // Only a pod with a RoleBinding has a reason to call the API server. Its address may be a node's, so the rule names the port.
+    let pods = LabelSelector { match_labels: metadata.labels.clone(), match_expressions: None };
+    let own = NetworkPolicyPeer { pod_selector: Some(pods.clone()), ..NetworkPolicyPeer::default() };
+    let dns = DNS.iter().flat_map(|number| ["UDP", "TCP"].map(|protocol| port(*number, protocol))).collect();
+    let mut egress = vec![
+        NetworkPolicyEgressRule { to: Some(vec![own.clone()]), ports: None },
+        NetworkPolicyEgressRule { to: None, ports: Some(dns) },
+    ];
+    // Only a pod with a RoleBinding has a reason to call the API server.
     if rules.may_call_api_server && source.of_kind("RoleBinding").next().is_some() {
-        egress.extend(cluster.api_servers.iter().map(|server| {
-            let cidr = format!("{}/{}", server.ip(), if server.is_ipv6() { 128 } else { 32 });
-            json!({"to": [{"ipBlock": {"cidr": cidr}}], "ports": [{"port": server.port(), "protocol": "TCP"}]})
-        }));
+        egress.extend(cluster.api_servers.iter().map(to_api_server));
     }
-    let mut spec = json!({"podSelector": pods, "policyTypes": ["Egress"], "egress": egress});
-    if !rules.accepts_clients {
-        let guardian = json!({"matchLabels": {"kubernetes.io/metadata.name": request.installation}});
-        let ingress = json!([{"from": [{"podSelector": pods}, {"namespaceSelector": guardian}]}]);
-        json_patch::merge(&mut spec, &json!({"policyTypes": ["Ingress", "Egress"], "ingress": ingress}));
-    }
-    json!({"apiVersion": "networking.k8s.io/v1", "kind": "NetworkPolicy", "metadata": metadata, "spec": spec})
+    let ingress = (!rules.accepts_clients).then(|| {
+        let name = entries([("kubernetes.io/metadata.name", request.installation)]);
+        let namespace = LabelSelector { match_labels: Some(name), match_expressions: None };
+        let guardian = NetworkPolicyPeer { namespace_selector: Some(namespace), ..NetworkPolicyPeer::default() };
+        vec![NetworkPolicyIngressRule { from: Some(vec![own, guardian]), ports: None }]
+    });
+    let types = ingress.is_some().then_some("Ingress").into_iter().chain(["Egress"]).map(str::to_owned).collect();
+    let spec = NetworkPolicySpec { pod_selector: pods.into(), policy_types: Some(types), egress: Some(egress), ingress };
+    json!(NetworkPolicy { metadata, spec: Some(spec) })
+}
+
+/// The address of an API server may be that of a node, so the rule also names the port.
+fn to_api_server(server: &SocketAddr) -> NetworkPolicyEgressRule {
+    let address = IPBlock { cidr: format!("{}/{}", server.ip(), if server.is_ipv6() { 128 } else { 32 }), except: None };
+    let peer = NetworkPolicyPeer { ip_block: Some(address), ..NetworkPolicyPeer::default() };
+    NetworkPolicyEgressRule { to: Some(vec![peer]), ports: Some(vec![port(server.port(), "TCP")]) }
+}
+
+fn port(number: u16, protocol: &str) -> NetworkPolicyPort {
+    NetworkPolicyPort { port: Some(IntOrString::Int(number.into())), protocol: Some(protocol.to_owned()), end_port: None }
 }
 
 /// Makes the test the first init container of the copy, also ahead of the policy's `init` hook.
 pub(super) fn add_test(request: &Request<'_>, objects: &mut [Value]) -> Result<(), String> {
-    let Some(test) = &request.isolation_test else { return Ok(()) };
+    let Some(test) = &request.isolation_test.as_ref().map(|container| json!(container)) else { return Ok(()) };
     for object in objects {
         if text(object, "/kind") == "StatefulSet" {
             let inits: Vec<&Value> = [test].into_iter().chain(list(object, "/spec/template/spec/initContainers")).collect();
@@ -70,12 +93,10 @@ pub(super) fn warnings(request: &Request<'_>, cluster: &ClusterInfo) -> Vec<Stri
     if request.purpose.rules().tests_isolation {
         return Vec::new();
     }
-    let untested = "only a NetworkPolicy isolates the copy, and that is not tested. If this cluster enforces none, the copy can reach \
-        every address in its configuration, with the original's Secrets";
-    let mut warnings = vec![untested.to_owned()];
+    let mut warnings = vec![UNTESTED.to_owned()];
     if let Destination::Beside { name, .. } = request.destination {
         // What several NetworkPolicies allow adds up.
-        let labels = BTreeMap::from([(INSTANCE.to_owned(), name.to_owned())]);
+        let labels = entries([(INSTANCE, name)]);
         let lets_out = |policy: &&Value| {
             let selector = policy.pointer("/spec/podSelector").and_then(Selector::read).unwrap_or_default();
             text(policy, "/kind") == "NetworkPolicy" && !list(policy, "/spec/egress").is_empty() && selector.matches(&labels)

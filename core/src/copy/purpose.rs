@@ -26,7 +26,7 @@ pub(super) struct Rules {
     pub(super) may_call_api_server: bool,
     /// Whether others than its own pods and the guardian may connect to it.
     pub(super) accepts_clients: bool,
-    /// Whether a pod does not start where NetworkPolicies are not enforced, unless the user skips that test. Otherwise there is a warning.
+    /// Whether the caller tests that NetworkPolicies are enforced. If they are not, a proof ends, and a drill warns. Without a test, there is always a warning.
     pub(super) tests_isolation: bool,
 }
 
@@ -42,7 +42,7 @@ impl Purpose {
             removes_host_network: self.pick([NO, NO, YES]),
             may_call_api_server: self.pick([YES, NO, NO]),
             accepts_clients: self.pick([YES, NO, YES]),
-            tests_isolation: self.pick([NO, YES, NO]),
+            tests_isolation: self.pick([YES, YES, NO]),
         }
     }
 

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use k8s_openapi::api::core::v1::{Service, ServiceAccount, ServicePort, ServiceSpec};
 use serde_json::{Value, json};
 
 use super::source::{Object, Source, items, plain, references};
@@ -59,7 +60,9 @@ pub(super) fn as_manifests(source: &Source, request: &Request<'_>) -> Source {
         values.extend(claims.iter().filter(is_mounted).map(empty_claim));
         // The account is new, so it has neither the permissions nor the cloud identity of the original.
         let account = Some(text(set, &format!("{POD}/serviceAccountName"))).filter(|name| !["", "default"].contains(name));
-        values.extend(account.map(|name| json!({"apiVersion": "v1", "kind": "ServiceAccount", "metadata": {"name": name}})));
+        values.extend(
+            account.map(|name| json!(ServiceAccount { metadata: kubernetes::metadata(None, name), ..ServiceAccount::default() })),
+        );
     }
     values.extend(source.objects.iter().map(|object| match object.kind() {
         "Service" => internal(&object.value),
@@ -87,22 +90,22 @@ fn without_owner(mut object: Value) -> Value {
     object
 }
 
-/// The ports of a Service without those of the nodes, which are taken.
-pub(super) fn internal_ports(service: &Value) -> Value {
-    let mut ports = service.pointer("/spec/ports").cloned().unwrap_or_default();
-    items(&mut ports, "").for_each(|port| json_patch::merge(port, &json!({"nodePort": null})));
-    ports
+/// The `spec` of a Service without a load balancer, addresses or ports of nodes, which are the original's.
+pub(super) fn internal_spec(service: &Value) -> ServiceSpec {
+    let spec: ServiceSpec = kubernetes::read(service, "/spec").unwrap_or_default();
+    ServiceSpec {
+        cluster_ip: spec.cluster_ip.filter(|address| address == "None"),
+        publish_not_ready_addresses: spec.publish_not_ready_addresses,
+        selector: spec.selector,
+        ports: spec.ports.map(|ports| ports.into_iter().map(|port| ServicePort { node_port: None, ..port }).collect()),
+        ..ServiceSpec::default()
+    }
 }
 
-/// The Service without a load balancer or ports of nodes, and with the selector that its author wrote.
+/// The Service for clients in the cluster, with the selector that its author wrote.
 fn internal(service: &Value) -> Value {
-    let spec = json!({
-        "clusterIP": service.pointer("/spec/clusterIP"),
-        "publishNotReadyAddresses": service.pointer("/spec/publishNotReadyAddresses"),
-        "selector": service.pointer("/spec/selector"),
-        "ports": internal_ports(service),
-    });
-    let mut internal = json!({"apiVersion": "v1", "kind": "Service", "metadata": service.get("metadata"), "spec": spec});
+    let metadata = kubernetes::metadata(None, kubernetes::name(service));
+    let mut internal = json!(Service { metadata, spec: Some(internal_spec(service)), status: None });
     if let Some(pin) = texts(service, "/metadata/annotations").get(names::PINNED) {
         json_patch::merge(&mut internal, &pinned::to_pod(&texts(service, "/spec/selector"), pin));
     }

@@ -88,7 +88,8 @@ impl Case {
             installation: "guardian",
             without_volumes: &self.without_volumes,
             storage_class: None,
-            isolation_test: (purpose == Purpose::Proof).then(|| json!({"name": TEST_CONTAINER})),
+            isolation_test: (purpose == Purpose::Proof)
+                .then(|| Container { name: TEST_CONTAINER.to_owned(), ..Container::default() }),
         };
         plan(&self.source(kind), &request, &self.cluster)
     }

@@ -7,8 +7,8 @@ use super::driver::data_origin::{self, DataOrigin};
 use super::driver::view::View;
 use super::observed::{Observed, Pod, Volume};
 use super::scenarios::{bootstrap, start};
-use crate::cause::Cause;
 use crate::ledger::{Adopted, Start, State};
+use crate::lifecycle::cause::Cause;
 use crate::policy::Policy;
 
 /// How much older than a pod the volume of another ordinal may be if both are of a new cluster, whose pods are created together.

@@ -8,6 +8,7 @@
 //! | `scenarios/` | the events that the guardian acts on, such as a start, a failover, an update or a [`command`] |
 //! | `upkeep/` | what is corrected or reported in every pass, such as role labels and the PodDisruptionBudget |
 //! | `driver/` | what all scenarios share: it runs hooks, and turns their progress into the [`Step`]s of a [`Decision`] |
+//! | [`cause`] | why a container has started |
 //! | `observed/` | the input: what is [known](Observed) about a StatefulSet |
 //!
 //! A module imports only from its own row and the rows below it. The `mod.rs` of each folder lists its files.
@@ -28,6 +29,7 @@
 //! action of a rule also needs a variant of `Action` in `policy/rule.rs`, and its place in `rules`. New permissions belong in `manifests/base`, from where
 //! `guardian check` reads them.
 
+pub mod cause;
 mod decide;
 mod driver;
 mod facts;

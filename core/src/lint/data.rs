@@ -2,10 +2,10 @@
 
 use serde_json::Value;
 
-use super::objects::{Finding, Guarded, Objects, Subject, in_container};
-use super::ordering::pods;
-use super::rule::{BLIND_INIT, CLAIMS_DELETED, DATA_ON_EMPTY_DIR, FIRST_POD_LEADS, JOIN_TOO_LATE, REINIT_WITHOUT_ROLE};
-use super::stopping::{runs, text};
+use super::stopping::runs;
+use crate::checks::objects::{Finding, Guarded, Objects, Subject, as_shell, in_container};
+use crate::checks::ordering::pods;
+use crate::checks::rule::{BLIND_INIT, CLAIMS_DELETED, DATA_ON_EMPTY_DIR, FIRST_POD_LEADS, JOIN_TOO_LATE, REINIT_WITHOUT_ROLE};
 use crate::kubernetes::{self, list, name_of};
 use crate::policy::{Hook, OnFailure, Policy};
 use crate::retention::{self, ShortLived};
@@ -34,9 +34,9 @@ fn blind_init(set: &Guarded<'_>) -> Option<Finding> {
         |variable: &Value| name_of(variable).ends_with("PROCESS_ROLES") && kubernetes::text(variable, "/value") == "broker";
     let is_broker = set.containers().any(|(_, container)| list(container, "/env").iter().any(is_broker));
     let has_vote = !is_broker && (!init.mentions(&[WITHOUT_VOTE]) || init.mentions(&WITH_VOTE));
-    let creates = || has_vote && runs(&text(&init.program), &CREATES).is_some();
+    let creates = || has_vote && runs(&as_shell(&init.program), &CREATES).is_some();
     // The official images have a directory `docker-entrypoint-initdb.d`, for scripts.
-    let makes = || MAKES.iter().any(|command| text(&init.program).replace("initdb.d", "").contains(command));
+    let makes = || MAKES.iter().any(|command| as_shell(&init.program).replace("initdb.d", "").contains(command));
     // `GUARDIAN_DATA` is `new` in both cases.
     let makes_blindly = (makes() || creates()) && !init.mentions(&["GUARDIAN_CLUSTER"]);
     let is_blind = makes_blindly || init.mentions(&COPIES) && !init.mentions(&["GUARDIAN_CLUSTER", "GUARDIAN_DATA"]);
@@ -70,7 +70,7 @@ pub(super) fn first_pod_leads(policy: &Policy, subject: Subject, objects: &Objec
     let sets: Vec<&str> = objects.guarded_by(policy).map(|set| set.name).collect();
     let leads = |hook: &Hook| {
         let asks = ["GUARDIAN_PRIMARY", "GUARDIAN_PEERS", "GUARDIAN_READY_PEERS"];
-        let text = text(&hook.program);
+        let text = as_shell(&hook.program);
         let is_first_alone = |set: &&str| pods(&text, set).into_iter().max() == Some(0);
         let names_first = hook.mentions(&["$GUARDIAN_SET-0", "${GUARDIAN_SET}-0"]) || sets.iter().any(is_first_alone);
         names_first && !hook.mentions(&asks)

@@ -4,42 +4,28 @@
 //! and suppress findings by it, and `docs/lint.md` has a section for each. A rule is an error if it is certain, a warning if it depends on
 //! something that manifests do not show, and a note if nothing is wrong but something could not be checked.
 //!
+//! The rules of which the webhook also warns are in `checks`. The others are here, and some of them ask the webhook:
+//!
 //! | module | what |
 //! |---|---|
-//! | [`rule`] | all rules, with their texts |
-//! | `objects` | what is checked together, and what is found |
 //! | `policies`, `variables` | the policies themselves |
 //! | `readable`, `template` | whether the webhook can read a StatefulSet, and write into its pods |
-//! | `ordering`, `stopping` | how pods start and stop |
-//! | `fit` | whether the policy suits the database, the chart and the image |
-//! | `engine` | what a policy with `from` expects of the StatefulSet |
-//! | `failover` | whether a replica could take over |
-//! | `data`, `network`, `availability` | volumes, Services, and how many pods may be away |
+//! | `stopping` | how pods stop |
+//! | `data`, `network` | volumes and Services |
 
-mod availability;
 mod data;
-mod engine;
-mod failover;
-mod fit;
-mod login;
 mod network;
-mod objects;
-mod ordering;
 mod policies;
 mod readable;
-pub mod rule;
 mod stopping;
 mod template;
 #[cfg(test)]
 mod tests;
 mod variables;
 
-use serde_json::Value;
-
-use crate::policy::Policy;
-
-pub use objects::{Finding, Objects, Subject};
-pub use rule::{Level, RULES, Rule};
+pub use crate::checks::objects::{Finding, Objects, Subject};
+pub use crate::checks::rule::{self, Level, RULES, Rule};
+use crate::checks::{availability, engine, failover, fit, ordering};
 
 /// All findings of all rules about these objects, in the order of the objects.
 #[must_use]
@@ -64,20 +50,4 @@ pub fn check(objects: &Objects<'_>) -> Vec<Finding> {
     }
     findings.sort_by_key(|finding| finding.subject);
     findings
-}
-
-/// The errors that show in a StatefulSet alone, and of which the webhook does not warn by itself. These rules do not ask the webhook.
-pub(crate) fn errors_of(set: &Value, policy: &Policy) -> Vec<Finding> {
-    let objects = Objects { policies: vec![policy], sets: vec![set], ..Objects::default() };
-    let Some(guarded) = objects.guarded().next() else { return Vec::new() };
-    if let Some(finding) = fit::check(&guarded) {
-        return vec![finding];
-    }
-    let all = [
-        engine::check(&guarded, &objects),
-        ordering::check(&guarded),
-        failover::check(&guarded),
-        availability::check(&guarded, &objects),
-    ];
-    all.into_iter().flatten().filter(|finding| finding.rule.level == Level::Error).collect()
 }

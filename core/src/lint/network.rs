@@ -2,8 +2,8 @@
 
 use serde_json::Value;
 
-use super::objects::{Finding, Guarded, Objects, Subject};
-use super::rule::{HEADLESS_SERVICE_HIDES_UNREADY, SERVICE_NOT_GIVEN, SERVICE_NOT_HEADLESS, TRAFFIC_NOT_SELECTED};
+use crate::checks::objects::{Finding, Guarded, Objects, Subject};
+use crate::checks::rule::{HEADLESS_SERVICE_HIDES_UNREADY, SERVICE_NOT_GIVEN, SERVICE_NOT_HEADLESS, TRAFFIC_NOT_SELECTED};
 use crate::kubernetes::{name, sends_to, text, texts};
 use crate::policy::{HookKind, Policy, Program, StartedBy, nearest};
 

@@ -1,8 +1,9 @@
 //! The policies themselves, and which StatefulSets they guard.
 
-use super::objects::{Finding, Guarded, Objects, Subject};
-use super::rule::{DOUBTFUL_POLICY, NOT_GUARDED, OPT_OUT_IN_VAIN, POLICY_SELECTS_NOTHING, POLICY_WITHOUT_SELECTOR};
-use super::{data, engine, network, variables};
+use super::{data, network, variables};
+use crate::checks::engine;
+use crate::checks::objects::{Finding, Guarded, Objects, Subject};
+use crate::checks::rule::{DOUBTFUL_POLICY, NOT_GUARDED, OPT_OUT_IN_VAIN, POLICY_SELECTS_NOTHING, POLICY_WITHOUT_SELECTOR};
 use crate::kubernetes::{image_name, texts};
 use crate::names;
 use crate::policy::{Collect, Labels, Policy, Program, Selector, opt_out};

@@ -4,9 +4,9 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use super::objects::{Finding, Guarded};
-use super::rule::INVALID_STATEFUL_SET;
 use crate::admission::{Reason, ReviewError, Settings, Verdict};
+use crate::checks::objects::{Finding, Guarded};
+use crate::checks::rule::INVALID_STATEFUL_SET;
 use crate::guard_status;
 
 /// Maps of texts, in which YAML reads `true` and `1` as something else.

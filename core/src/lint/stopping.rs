@@ -1,16 +1,16 @@
 //! What runs when a pod stops: the policy's hook, the user's own handler, and the time for both.
 
-use std::borrow::Cow;
-
 use serde_json::Value;
 
-use super::objects::{Finding, Guarded, in_container};
-use super::rule::{DEFAULT_GRACE_STAYS, GRACE_UNDER_PRE_STOP, OWN_PRE_STOP_STAYS, PRE_STOP_ENDS_SERVER, PRE_STOP_LEAVES_CLUSTER};
 use crate::admission::stop_seconds;
+use crate::checks::objects::{Finding, Guarded, as_shell, in_container};
+use crate::checks::rule::{
+    DEFAULT_GRACE_STAYS, GRACE_UNDER_PRE_STOP, OWN_PRE_STOP_STAYS, PRE_STOP_ENDS_SERVER, PRE_STOP_LEAVES_CLUSTER,
+};
 use crate::guard_status;
 use crate::kubernetes::{self, list, name_of};
 use crate::names;
-use crate::policy::{OwnPreStop, Policy, Program};
+use crate::policy::{OwnPreStop, Policy};
 
 const GRACE: &str = "terminationGracePeriodSeconds";
 /// The default of the API server. In an object that was read from it, this does not count as the user's choice.
@@ -67,7 +67,7 @@ fn pre_stop(set: &Guarded<'_>, policy: &Policy) -> Option<Vec<Finding>> {
             return Some(vec![set.find(OWN_PRE_STOP_STAYS, &path, message)]);
         }
         Some((_, handler)) if own != OwnPreStop::Replace => {
-            if let Some(command) = runs(&text(&hook.program), &STOPS).filter(|_| own == OwnPreStop::Chain) {
+            if let Some(command) = runs(&as_shell(&hook.program), &STOPS).filter(|_| own == OwnPreStop::Chain) {
                 let (container, policy) = (name_of(container), &policy.name);
                 let message = format!(
                     "hooks.preStop of policy {policy} runs `{command}`, so the preStop of container {container} never runs"
@@ -110,7 +110,7 @@ pub(super) fn leaves_cluster(set: &Guarded<'_>) -> Option<Finding> {
     };
     let policy = set.policy.and_then(|policy| Some((policy, policy.hooks.pre_stop.as_ref()?)));
     let of_policy =
-        policy.and_then(|(policy, hook)| find(&[], format!("hooks.preStop of policy {}", policy.name), &text(&hook.program)));
+        policy.and_then(|(policy, hook)| find(&[], format!("hooks.preStop of policy {}", policy.name), &as_shell(&hook.program)));
     let replaced = policy.filter(|(policy, _)| policy.own_pre_stop() == OwnPreStop::Replace);
     let replaced = replaced.and_then(|(_, hook)| set.hook_container(hook.container.as_ref())).map(|(at, _)| at);
     let own = || {
@@ -121,14 +121,6 @@ pub(super) fn leaves_cluster(set: &Guarded<'_>) -> Option<Finding> {
         })
     };
     of_policy.or_else(own)
-}
-
-/// What a program says, as a shell would read it.
-pub(super) fn text(program: &Program) -> Cow<'_, str> {
-    match program {
-        Program::Command(argv) => argv.join(" ").into(),
-        Program::Script { text, .. } => text.into(),
-    }
 }
 
 /// The first line that runs one of these commands.

@@ -4,14 +4,13 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-use super::objects::{Finding, Guarded, in_container};
-use super::rule::{
+use super::{readable, stopping};
+use crate::admission::{Reason, patience, ready_within};
+use crate::checks::objects::{Finding, Guarded, as_shell, in_container};
+use crate::checks::rule::{
     INIT_TOO_EARLY, LIVENESS_UNDER_HOOK, MISSING_CONTAINER, NO_RESOURCES, OWN_STARTUP_PROBE_STAYS, PRIORITY_CLASS_NOT_GIVEN,
     RESERVED_NAME, RESERVED_PRIORITY_CLASS, RESIZE_OF_NO_USE, SEVERAL_POLICIES, STAYS_UNGUARDED,
 };
-use super::stopping::text;
-use super::{readable, stopping};
-use crate::admission::{Reason, patience, ready_within};
 use crate::kubernetes::{self, list, name_of};
 use crate::lifecycle::{ContainerSpec, obstacles};
 use crate::names;
@@ -149,7 +148,7 @@ fn resize_of_no_use(set: &Guarded<'_>, policy: &Policy) -> Vec<Finding> {
 fn init_too_early(set: &Guarded<'_>, policy: &Policy) -> Option<Finding> {
     let hook = policy.hooks.init.as_ref().filter(|_| policy.inject.init_order == InitOrder::First)?;
     let (_, container) = set.hook_container(hook.container.as_ref())?;
-    let command = text(&hook.program);
+    let command = as_shell(&hook.program);
     list(container, "/volumeMounts").iter().find_map(|mount| {
         let volume = name_of(mount);
         let path = mount.get("mountPath").and_then(Value::as_str)?.trim_end_matches('/');

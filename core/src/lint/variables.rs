@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 
 use guardian_hook::protocol::FACTS;
 
-use super::objects::{Finding, Objects, Subject};
-use super::rule::MISSING_VARIABLE;
 use crate::backup::loading::{DATABASE_VARIABLE, REPLACE_VARIABLE};
+use crate::checks::objects::{Finding, Objects, Subject};
+use crate::checks::rule::MISSING_VARIABLE;
 use crate::kubernetes::{list, name_of};
 use crate::policy::{HookKind, Policy, Program, StartedBy, nearest};
 

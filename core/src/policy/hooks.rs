@@ -11,8 +11,8 @@ use serde_saphyr::Location;
 
 use super::hook::{Hook, When};
 use super::limits::{MAX_TIMEOUT, START_WAIT, STOP_WAIT};
-use super::schema::hook::{self as written, WrittenHook};
-use super::schema::value::Spanned;
+use super::written::hook::{self as written, WrittenHook};
+use super::written::value::Spanned;
 
 /// Declares the hooks. A row consists of the field, the name in policies, the type with the keys of the hook, and what does not hold for
 /// [every hook](HookKind::of).

@@ -8,7 +8,7 @@
 //! | `hook`, `rule`, `parts`, `selector` | one hook or task, one rule, everything else that a policy consists of, and which StatefulSets it selects |
 //! | `drill` | the commands of `guardian drill` |
 //! | `limits`, `problem` | limits and defaults, and everything that can be wrong, with the messages |
-//! | `yaml`, `schema`, `parse` | text to typed document, the types of that document with their JSON Schema, document to [`Policy`] |
+//! | `yaml`, `schema`, `written`, `parse` | text to typed document, the types of that document with their JSON Schema, document to [`Policy`] |
 //! | `engine`, `from` | the policies that come with the guardian, and how one that names them is written out |
 //! | `newest` | the newest built-in tasks, which a restore runs for every version |
 //! | `approval`, `in_force` | which contents are approved, and which revision of each policy is in force |
@@ -32,9 +32,11 @@ mod programs;
 mod rule;
 mod schema;
 mod selector;
+pub(crate) mod tasks;
 mod template_revision;
 #[cfg(test)]
 mod tests;
+mod written;
 mod yaml;
 
 use std::collections::BTreeMap;
@@ -57,8 +59,10 @@ pub use parts::{
     WriteCheck,
 };
 pub use problem::{Invalid, PolicyError, Problem};
-pub use rule::{Action, Amount, Budget, Condition, Growth, LEAST_BYTES, Resource, Rule, Stride, Threshold, Until, Usage};
+pub use rule::{Action, Amount, Budget, Condition, Growth, LEAST_BYTES, Rule, Stride, Threshold, Until, Usage};
 pub use schema::json_schema;
+
+pub use crate::quantity::Resource;
 pub use selector::{Labels, Requirement, Selector};
 pub(crate) use yaml::nearest;
 
@@ -181,7 +185,7 @@ impl Policy {
         let engine = Engine::find(name)?;
         let harm = engine.card.versions.get(version.checked_sub(1)?)?.harm.as_ref()?;
         let newest = engine.newest();
-        Some(if self.tasks.contains_key(crate::backup::DUMP) {
+        Some(if self.tasks.contains_key(tasks::DUMP) {
             // A CronJob keeps its image, and that guardian does not know a newer version.
             format!("{name}@{version} {harm}: repeat `guardian backup schedule`, then write `from: {newest}`")
         } else {

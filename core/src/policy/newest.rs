@@ -3,8 +3,8 @@
 //! A user who keeps a released policy version must not keep a `load` that can destroy data. These tasks run only on request, with the
 //! permissions of whoever asks, so they need no approval.
 
+use super::tasks::LOAD;
 use super::{Engine, Hook, Policy, Program, parse};
-use crate::backup::LOAD;
 
 impl Policy {
     /// A task for a restore or a proof. If the policy has the built-in one, or its version has none, this is the newest built-in one,

@@ -4,8 +4,9 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
 
+use crate::quantity::Resource;
 use crate::reason;
 
 /// Takes actions while a condition holds.
@@ -157,16 +158,6 @@ impl Usage {
             Self::Disk => "disk",
         }
     }
-}
-
-/// A resource with a limit.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub enum Resource {
-    /// In thousandths of a core.
-    Cpu,
-    /// In bytes.
-    Memory,
 }
 
 /// An action of a rule.

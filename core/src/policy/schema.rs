@@ -4,8 +4,6 @@
 //! them, so their comments are shown by editors and in the reference of `docs/policy.md`.
 
 pub(super) mod drill;
-pub(super) mod hook;
-pub(super) mod value;
 
 use std::collections::BTreeMap;
 
@@ -16,8 +14,8 @@ use super::hooks::WrittenHooks;
 use super::limits::{API_VERSION, KIND};
 use super::parts::{Collect, Deletion, OwnPreStop, ReadyAfter};
 use super::rule::Usage;
-use hook::{Hook, Task};
-use value::{Scalar, Spanned, Time};
+use super::written::hook::{Hook, Task};
+use super::written::value::{Scalar, Spanned, Time};
 
 /// The JSON Schema of the document (draft 2020-12), for editors. It checks the structure. [`super::parse`] checks the rest, such as
 /// whether a name is declared.

@@ -6,7 +6,7 @@
 //!
 //! The guardian's part is the real code: [`decide`](crate::lifecycle::decide) decides, its steps are written to a [`Ledger`](crate::ledger::Ledger),
 //! evictions and scaling are requested from the webhook's own [`validate`](crate::admission::validate), and the reasons come from
-//! [`cause`](crate::cause) and [`stop`](crate::stop). Only the cluster is simulated, with figures that each rehearsal states.
+//! [`cause`](crate::lifecycle::cause) and [`stop`](crate::stop). Only the cluster is simulated, with figures that each rehearsal states.
 //!
 //! | module | what |
 //! |---|---|
@@ -16,6 +16,7 @@
 //! | `kubernetes`, `requests` | what Kubernetes does with pods, and how the API server answers |
 //! | `carry_out`, `measure` | what the guardian does, and the values of its rules |
 //! | `line`, `transcript`, `report` | what is told, what is counted, and the result |
+//! | `replay` | one rehearsal for each event in a ledger |
 //! | `assumptions`, `assumed` | what is assumed, in figures and in sentences |
 
 mod assumed;
@@ -27,6 +28,7 @@ mod line;
 mod measure;
 mod options;
 mod participants;
+mod replay;
 mod report;
 mod requests;
 mod scenario;
@@ -50,6 +52,7 @@ use world::{End, Id, World};
 pub use error::RehearsalError;
 pub use line::{Line, What};
 pub use options::{EVERY, MAX_TIMES, Options, Rehearsal};
+pub use replay::{Replayed, replay};
 pub use report::{Ended, Failed, LeftHeld, LeftOpen, Report};
 pub use scenario::{NoScenario, Scenario};
 pub use script::{Fails, Script};

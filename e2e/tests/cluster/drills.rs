@@ -45,7 +45,7 @@ async fn reports(drill: Drill, name: &str, judge: impl FnOnce(&Value) -> Outcome
 }
 
 /// A busy machine can keep the pods from getting as far as the planted fault, so another reason counts as a timeout.
-fn is_not_whole(row: &Value, words: &str) -> Outcome {
+fn has_not_recovered(row: &Value, words: &str) -> Outcome {
     assert_eq!((&row["result"], &row["wholeAfterMs"]), (&json!("failed"), &Value::Null), "{row:#}");
     let why = row["why"].to_string();
     if why.contains(words) {
@@ -77,9 +77,9 @@ async fn a_rejoin_that_does_nothing_is_reported_with_the_member_that_does_not_re
     drill.policy = drill.policy.replace("    from: ", "    hooks: {rejoin: {command: ['true']}}\n    from: ");
     reports(drill, "drill-rejoin", |report| {
         let [_, crash, update] = rows(report) else { panic!("{report:#}") };
-        is_not_whole(crash, "redis-sts-1 lacks the latest writes")?;
+        has_not_recovered(crash, "redis-sts-1 lacks the latest writes")?;
         assert!(crash["history"].to_string().contains("rejoin succeeded"), "{crash:#}");
-        assert_eq!(update["why"], "the StatefulSet is not whole");
+        assert_eq!(update["why"], "the StatefulSet has not recovered");
         Ok(())
     })
     .await
@@ -91,7 +91,7 @@ async fn a_service_that_is_pinned_to_the_first_pod_is_reported_with_the_error_of
     drill.manifests =
         drill.manifests.replace("stateful-guardian.io/role: primary", "statefulset.kubernetes.io/pod-name: redis-sts-0");
     drill.policy = drill.policy.replace("    from: ", "    role: {pinned: report}\n    from: ");
-    reports(drill, "drill-pinned", |report| is_not_whole(&rows(report)[1], "cannot write: READONLY")).await
+    reports(drill, "drill-pinned", |report| has_not_recovered(&rows(report)[1], "cannot write: READONLY")).await
 }
 
 #[tokio::test]
@@ -142,7 +142,7 @@ async fn a_database_that_needs_its_policy_is_created_with_it_and_shown_not_to_re
     reports(drill, "drill-removed", |report| {
         let removed = &rows(report)[1];
         assert_eq!(removed["incident"], "guardian-removed");
-        is_not_whole(removed, "redis-sts-1 lacks the latest writes")
+        has_not_recovered(removed, "redis-sts-1 lacks the latest writes")
     })
     .await
 }
@@ -174,4 +174,16 @@ async fn a_drill_takes_no_existing_namespace_and_deletes_its_own_after_ctrl_c() 
         Ok(())
     })
     .await
+}
+
+/// The test cluster enforces no NetworkPolicies.
+#[tokio::test]
+async fn a_drill_warns_of_a_copy_that_is_not_isolated_and_continues() -> Outcome {
+    let folder = tempfile::tempdir().map_err(|error| Failure::Run("a temporary folder".to_owned(), error))?;
+    let file = folder.path().join("all.yaml").display().to_string();
+    std::fs::write(&file, format!("{SINGLE_POD}---\n{}", own_policy(COMMANDS)))
+        .map_err(|error| Failure::Run(file.clone(), error))?;
+    let ended = guardian(&["drill", "-f", &file, "--installation", &installation(), "--incident", "crash"]).await?;
+    assert!(ended.code == Some(0) && ended.stderr.contains("does not enforce the NetworkPolicy"), "{ended:?}");
+    Ok(())
 }

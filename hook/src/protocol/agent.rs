@@ -8,7 +8,6 @@ use alloc::vec::Vec;
 use serde::{Deserialize, Serialize};
 
 use super::{MAX_ANSWER, MAX_PROBES, MAX_TIMEOUT_MS, PROTOCOL, Probe, impossible};
-use crate::metric::MetricKind;
 
 /// Name of the file in `/guardian` with an [`Agenda`]; at most [`MAX_PUT`](super::MAX_PUT) bytes of JSON.
 pub const AGENDA: &str = "agent.json";
@@ -86,4 +85,14 @@ impl Agenda {
         };
         self.questions.iter().find_map(of_question)
     }
+}
+
+/// The type of a metric in Prometheus.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub enum MetricKind {
+    /// Can go up and down.
+    Gauge,
+    /// Only increases.
+    Counter,
 }

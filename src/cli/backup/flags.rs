@@ -5,17 +5,15 @@ use std::time::Duration;
 use guardian_core::backup::loss::SHRINK_LIMIT;
 use guardian_core::backup::retention::Keep;
 use guardian_core::backup::steps::{self, BACKUP, PROOF};
-use guardian_core::policy;
 
-use crate::cli::target::{WithoutVolumes, new_name};
+use crate::cli::flags::duration;
+use crate::cli::flags::target::{WithoutVolumes, new_name};
 use crate::ops::backup::prove::Proof;
 use crate::ops::backup::step::Settings;
 use crate::ops::cluster::Cluster;
 
-fn duration(text: &str) -> Result<Duration, String> {
-    let time = policy::duration(text).filter(|time| (Duration::from_secs(1)..=Duration::from_hours(8760)).contains(time));
-    time.ok_or_else(|| "write a whole number and a unit, such as 90s, 30m or 36h, from 1s to 8760h".to_owned())
-}
+/// The longest time that a flag takes, in hours.
+const YEAR: u64 = 8760;
 
 fn flag(name: &str, value: Option<impl ToString>) -> Option<String> {
     value.map(|value| format!("--{name}={}", value.to_string()))
@@ -24,7 +22,7 @@ fn flag(name: &str, value: Option<impl ToString>) -> Option<String> {
 #[derive(Debug, clap::Args)]
 pub(in crate::cli) struct Bounds {
     /// How long a backup or a proof may take
-    #[arg(long, value_name = "DURATION", value_parser = duration, default_value = "6h")]
+    #[arg(long, value_name = "DURATION", value_parser = duration(YEAR), default_value = "6h")]
     pub(super) timeout: Duration,
     /// Report a loss of data if a backup has less than this share of the last one's size; 0 never does, as for a cache or a queue
     #[arg(long, value_name = "PERCENT", default_value_t = SHRINK_LIMIT, value_parser = clap::value_parser!(u8).range(..100))]
@@ -82,7 +80,7 @@ pub(in crate::cli) struct ProofFlags {
     #[arg(long)]
     pub(super) snapshots: bool,
     /// Fail the proof if the backup is older (default: if its schedule has been due twice since, or 48h without a schedule)
-    #[arg(long, value_name = "DURATION", value_parser = duration)]
+    #[arg(long, value_name = "DURATION", value_parser = duration(YEAR))]
     max_age: Option<Duration>,
     /// After a successful proof, keep all backups of this many days before the proven one. Without any --keep flag, none is deleted
     #[arg(long, value_name = "N", group = "keep", value_parser = clap::value_parser!(u16).range(1..))]

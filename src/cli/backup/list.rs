@@ -10,14 +10,15 @@ use guardian_core::kubernetes::text;
 use guardian_core::ledger::Fingerprint;
 use serde_json::{Value, json};
 
-use crate::cli::connection::{Connection, runtime};
-use crate::cli::job::AsJob;
-use crate::cli::table::{self, Output, or_dash};
-use crate::cli::target::Target;
+use crate::cli::flags::job::AsJob;
+use crate::cli::flags::target::Target;
+use crate::cli::output::Output;
+use crate::cli::output::table::{self, or_dash};
 use crate::known;
 use crate::ops::backup::remote;
 use crate::ops::backup::restic::Restic;
 use crate::ops::cluster::Cluster;
+use crate::ops::connection::{Connection, runtime};
 use crate::ops::failure::Failure;
 
 /// List the backups of a StatefulSet, with their size, their origin, and whether they were proven
@@ -73,7 +74,7 @@ impl Args {
         let output = self.output.to_possible_value().map(|value| format!("--output={}", value.get_name())).unwrap_or_default();
         let arguments = ["backup", "list", set, &format!("--namespace={namespace}"), &format!("--present={present}"), &output];
         let name = [&format!("{namespace}-{set}"), "list"];
-        let worker = self.job.worker(cluster, &self.target.installation, name, arguments.map(str::to_owned).into()).await?;
+        let worker = self.job.worker(cluster, name, arguments.map(str::to_owned).into()).await?;
         let Some(worker) = worker else { return Ok(()) };
         remote::run(cluster, &worker, &Rights::default(), |line| anstream::println!("{line}")).await
     }

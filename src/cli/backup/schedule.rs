@@ -4,11 +4,11 @@ use guardian_core::backup::jobs::daily_within;
 use guardian_core::backup::steps::{self, BACKUP};
 
 use super::flags::{Bounds, ClusterName, ProofFlags};
-use crate::cli::connection::Connection;
-use crate::cli::job::{self, Pod, Secret};
-use crate::cli::table::print_manifests;
-use crate::cli::target::{self, Target, new_name};
+use crate::cli::flags::job::{self, Pod, Secret};
+use crate::cli::flags::target::{self, Target, new_name};
+use crate::cli::output::print_manifests;
 use crate::ops::backup::schedule::{self, Entry, Schedule};
+use crate::ops::connection::Connection;
 use crate::ops::failure::Failure;
 use crate::ops::set::Set;
 

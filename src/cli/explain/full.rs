@@ -9,8 +9,8 @@ use kube::ResourceExt as _;
 use serde_json::{Value, json};
 
 use super::Args;
-use crate::cli::connection::Connection;
 use crate::ops::cluster::Cluster;
+use crate::ops::connection::Connection;
 use crate::ops::failure::Failure;
 use crate::ops::manifests::{self, Found, stored};
 

@@ -3,10 +3,11 @@
 use std::io::{self, Write};
 
 use anstyle::Style;
-use guardian_core::rehearse::{Ended, Report};
+use guardian_core::quantity::counted;
+use guardian_core::rehearse::{Ended, Replayed, Report};
 use serde_json::{Value, json};
 
-use super::super::table::{self, or_dash};
+use crate::cli::output::table::{self, or_dash};
 use crate::ops::messages::printable;
 
 const HEADINGS: [&str; 3] = ["AFTER", "POD", "WHAT"];
@@ -37,6 +38,18 @@ pub(super) fn document(report: &Report) -> Value {
         members.insert("quiet".to_owned(), json!(report.is_quiet()));
     }
     document
+}
+
+/// The events of a ledger, with the hooks that ran and those that would run.
+pub(super) fn replayed(out: &mut impl Write, events: &[Replayed]) -> io::Result<()> {
+    let or_nothing = |hooks: &[String]| if hooks.is_empty() { "nothing".to_owned() } else { hooks.join(", ") };
+    let rows = events.iter().map(|event| {
+        let now = if event.same { "the same".to_owned() } else { or_nothing(&event.now) };
+        [event.at.to_string(), event.pod.clone(), event.reason.clone(), or_nothing(&event.recorded), now]
+    });
+    table::write(out, ["TIME", "POD", "REASON", "RAN", "WITH THIS POLICY"], &rows.collect::<Vec<_>>())?;
+    let changed = events.iter().filter(|event| !event.same).count();
+    writeln!(out, "\n{changed} of {} would have been different.", counted(events.len(), "event"))
 }
 
 fn how(report: &Report) -> String {

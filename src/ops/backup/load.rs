@@ -10,17 +10,19 @@ use guardian_core::ledger::{Load, State};
 use guardian_core::lifecycle::command::Command;
 use guardian_core::names;
 use guardian_core::policy::Policy;
+use guardian_core::policy::Program;
 use guardian_hook::protocol::{Outcome, RunResult};
 use kube::ResourceExt as _;
 
 use super::restic::{Download, Restic};
 use super::step::unless_stopped;
 use super::task::{self, Transcript};
-use super::{fingerprint, input, isolation_test};
+use super::{fingerprint, input};
 use crate::controller::Order;
 use crate::mutex::Mutex;
-use crate::ops::exec::Exec;
+use crate::ops::exec::Direct;
 use crate::ops::failure::Failure;
+use crate::ops::isolation;
 use crate::ops::messages::printable;
 use crate::ops::runner::{Runner, not_started};
 use crate::ops::set::Set;
@@ -183,9 +185,15 @@ pub(super) async fn remove_marks(set: &Set) -> Result<(), Failure> {
     let Ok(load) = task::newest(&runner.policy, LOAD) else { return Ok(()) };
     for ordinal in set.view().await?.pods.into_keys() {
         let Ok(Order { pod, container, .. }) = runner.unrecorded(ordinal, &load).await else { continue };
-        let command = vec![input::tool(&runner.policy, "rm"), "-f".to_owned(), MARK.to_owned()];
-        let remove = Exec { pod: &pod, container: &container, command, input: "", within: Duration::from_secs(30) };
-        drop(remove.run(&set.cluster.api(&set.namespace)).await);
+        let program = Program::Command(vec![input::tool(&runner.policy, "rm"), "-f".to_owned(), MARK.to_owned()]);
+        let remove = Direct {
+            name: "accept",
+            program: &program,
+            container: &container,
+            env: &[].into(),
+            timeout: Duration::from_secs(30),
+        };
+        drop(remove.run(set, &pod, runner.policy.inject.shell.as_ref().map(|_| names::SHELL_PATH)).await);
     }
     Ok(())
 }
@@ -205,7 +213,7 @@ fn without_role(view: &View, policy: &Policy) -> Option<String> {
 async fn wait_for(Runner { set, policy, .. }: &Runner, obstacle: impl Fn(&View) -> Option<String>) -> Result<u32, Failure> {
     wait::until(&set.full_name(), START, async || {
         let view = set.view().await?;
-        view.pods.values().try_for_each(isolation_test::require_passed)?;
+        view.pods.values().try_for_each(isolation::require_passed)?;
         let primary = || Found::Done(view.labelled_primaries(policy).first().copied().unwrap_or(view.set.ordinals.start));
         Ok(obstacle(&view).map_or_else(primary, Found::Pending))
     })

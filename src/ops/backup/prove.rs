@@ -11,17 +11,18 @@ use guardian_core::copy::{Destination, Plan, Purpose, Request, Snapshot};
 use guardian_core::names;
 use guardian_core::policy::Policy;
 use jiff::Timestamp;
+use k8s_openapi::api::core::v1::Container;
 use kube::ResourceExt as _;
 use kube::api::DynamicObject;
-use serde_json::Value;
 
 use super::load::{self, Loader, Scope};
 use super::restic::Restic;
 use super::site::ProofSite;
 use super::step::{Settings, unless_stopped};
-use super::{isolation_test, maintain, task};
+use super::{maintain, task};
 use crate::ops::copy;
 use crate::ops::failure::Failure;
+use crate::ops::isolation;
 use crate::ops::now;
 use crate::ops::runner::Runner;
 use crate::ops::set::Set;
@@ -77,7 +78,7 @@ impl Proof {
         policy: &Policy,
         site: &ProofSite<'_>,
         snapshot: &Snapshot,
-        test: Option<Value>,
+        test: Option<Container>,
     ) -> Result<Plan, Failure> {
         let destination = if self.of_snapshot {
             task::own(policy, VERIFY)?;
@@ -94,7 +95,7 @@ impl Proof {
             purpose: Purpose::Proof,
             destination,
             network_policy: &site.name(),
-            installation: &site.original.installation,
+            installation: &site.original.cluster.installation,
             without_volumes: &self.without_volumes,
             storage_class: self.storage_class.as_deref(),
             isolation_test: test,
@@ -154,7 +155,7 @@ impl Proof {
     ) -> Result<Runner, Failure> {
         let mut test = None;
         if self.tests_isolation {
-            test = Some(isolation_test::container(site.original, &site.original.image(self.image.as_deref()).await?).await?);
+            test = Some(isolation::init_container(site.original, &site.original.image(self.image.as_deref()).await?).await?);
         }
         Runner::of(site.install(self.plan(policy, site, snapshot, test).await?.objects, settings.timeout).await?).await
     }

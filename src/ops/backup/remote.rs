@@ -6,9 +6,9 @@ use futures::{AsyncBufReadExt as _, StreamExt as _};
 use guardian_core::backup::jobs::{RESTIC, Worker};
 use guardian_core::backup::rights::{Original, Rights};
 use k8s_openapi::api::batch::v1::Job;
-use k8s_openapi::api::core::v1::{ContainerState, Pod};
+use k8s_openapi::api::core::v1::{ContainerState, Pod, PodSpec};
 use kube::ResourceExt as _;
-use kube::api::{ListParams, LogParams, PostParams};
+use kube::api::{ListParams, LogParams, ObjectMeta, PostParams};
 use serde_json::{Value, json};
 
 use crate::ops::cluster::{Cluster, call};
@@ -24,12 +24,12 @@ const START: Duration = Duration::from_mins(10);
 const LONGEST: Duration = Duration::from_hours(30 * 24);
 
 pub(crate) fn original(set: &Set) -> Original<'_> {
-    Original { namespace: &set.namespace, set: set.name(), installation: &set.installation }
+    Original { namespace: &set.namespace, set: set.name(), installation: &set.cluster.installation }
 }
 
 /// The Job, after its ServiceAccount and Roles.
 pub(crate) fn manifests(worker: &Worker, rights: &Rights) -> Vec<Value> {
-    [rights.manifests(&worker.namespace, &worker.name), vec![worker.job()]].concat()
+    [rights.manifests(&worker.namespace, &worker.name), vec![json!(worker.job())]].concat()
 }
 
 /// What is wrong with running this pod in its namespace, as far as the caller may find out.
@@ -43,9 +43,10 @@ pub(super) async fn warnings(cluster: &Cluster, worker: &Worker) -> Vec<String> 
 
 /// Why a quota, a LimitRange or an admission policy refuses the pod, according to a dry run.
 async fn refusal(cluster: &Cluster, worker: &Worker) -> Option<String> {
-    let mut pod: Pod = serde_json::from_value(json!({"metadata": {"generateName": "guardian-"}, "spec": worker.pod()})).ok()?;
     // Its own ServiceAccount does not exist yet.
-    pod.spec.as_mut()?.service_account_name = None;
+    let spec = PodSpec { service_account_name: None, ..worker.pod() };
+    let metadata = ObjectMeta { generate_name: Some("guardian-".to_owned()), ..ObjectMeta::default() };
+    let pod = Pod { metadata, spec: Some(spec), status: None };
     let (pods, dry_run) = (cluster.api::<Pod>(&worker.namespace), PostParams { dry_run: true, ..PostParams::default() });
     let error = call(format!("create the pod in {}", worker.namespace), pods.create(&dry_run, &pod)).await.err()?;
     let is_about_the_caller = ["cannot create resource", "serviceaccount"].iter().any(|words| error.to_string().contains(words));
@@ -65,7 +66,7 @@ pub(crate) async fn run(cluster: &Cluster, worker: &Worker, rights: &Rights, pri
             let delete = format!("kubectl delete job -n {namespace} {name}");
             return Err(format!("the Job {name} is still running: follow it with `{logs}`, or end it with `{delete}`").into());
         }
-        cluster.delete(&worker.job()).await?;
+        cluster.delete(&json!(worker.job())).await?;
     }
     let ended = async {
         for object in &objects {

@@ -8,6 +8,7 @@ use guardian_core::backup::jobs::{Limits, Restic, Worker};
 use guardian_core::backup::rights::{ProofCopy, Rights};
 use guardian_core::backup::steps::{self, BACKUP, PROOF};
 use guardian_core::copy::{Snapshot, secrets};
+use guardian_core::kubernetes::{entries, metadata};
 use guardian_core::names;
 use guardian_core::policy::Policy;
 use k8s_openapi::api::core::v1::{ConfigMap, Namespace};
@@ -25,7 +26,7 @@ use crate::ops::set::Set;
 
 const POD_SECURITY: &str = "pod-security.kubernetes.io/enforce";
 /// How often a failed backup is tried again, as when the bucket was away. A proof is tried again once.
-const RETRIES: u32 = 3;
+const RETRIES: i32 = 3;
 
 /// When a CronJob runs, and the arguments of its `guardian`.
 pub(crate) struct Entry {
@@ -73,7 +74,7 @@ impl Schedule {
             announcement.schedules.insert(step.to_owned(), format!("{} {}", entry.cron, self.time_zone));
             [
                 rights.manifests(&self.home, &worker.name),
-                vec![worker.cron_job(&entry.cron, &self.time_zone, retries, self.timeout)],
+                vec![json!(worker.cron_job(&entry.cron, &self.time_zone, retries, self.timeout))],
             ]
             .concat()
         };
@@ -85,6 +86,12 @@ impl Schedule {
             refuse_second_proof(set, proof).await?;
             let (site, secrets) = (proof.site(set), Vec::from_iter(secrets(&set.object)));
             all.extend(site_manifests(&site, &policy, proof).await?);
+            if site.is_beside_original() {
+                say!(
+                    "Warning: the proof may create StatefulSets in {}, so its ServiceAccount can mount every Secret there",
+                    site.namespace
+                );
+            }
             let copy = ProofCopy { namespace: &site.namespace, set: &site.set, owner: &site.name(), secrets: &secrets };
             all.extend(add(PROOF, entry, Rights::of_proof(remote::original(set), copy), 1));
         }
@@ -149,17 +156,18 @@ async fn refuse_second_proof(set: &Set, proof: &Proof) -> Result<(), Failure> {
 
 /// An enabled namespace. Its Pod Security Standard limits what the permission to create StatefulSets there can be used for.
 async fn namespace_for_copies(site: &ProofSite<'_>) -> Result<[Value; 2], Failure> {
-    let (Set { cluster, namespace, installation, .. }, name) = (site.original, &site.namespace);
+    let (Set { cluster, namespace, .. }, name) = (site.original, &site.namespace);
     let (namespaces, original) = (Api::<Namespace>::all(cluster.client.clone()), site.original.full_name());
     let existing = call(format!("read the namespace {name}"), namespaces.get_opt(name)).await?;
     if existing.is_some_and(|existing| existing.annotations().get(PROOF_OF) != Some(&original)) {
         return Err(format!("the namespace {name} exists, and is not for proofs of {original}: choose another --name").into());
     }
     let own = call(format!("read the namespace {namespace}"), namespaces.get(namespace)).await?;
-    let labels =
-        json!({(names::ENABLED): "true", POD_SECURITY: own.labels().get(POD_SECURITY).map_or("baseline", String::as_str)});
-    let metadata = json!({"name": name, "labels": labels, "annotations": {PROOF_OF: original}});
-    let mut binding = controller_binding(installation);
+    let standard = own.labels().get(POD_SECURITY).map_or("baseline", String::as_str);
+    let mut copies = Namespace { metadata: metadata(None, name), ..Namespace::default() };
+    copies.labels_mut().extend(entries([(names::ENABLED, "true"), (POD_SECURITY, standard)]));
+    copies.annotations_mut().insert(PROOF_OF.to_owned(), original);
+    let mut binding = controller_binding(&cluster.installation);
     binding.metadata.namespace = Some(name.clone());
-    Ok([json!({"apiVersion": "v1", "kind": "Namespace", "metadata": metadata}), json!(binding)])
+    Ok([json!(copies), json!(binding)])
 }

@@ -6,13 +6,14 @@
 use std::cell::OnceCell;
 use std::time::Duration;
 
-use guardian_core::kubernetes::{self, list, ordinal};
+use guardian_core::kubernetes::{self, entries, list, metadata, ordinal};
 use guardian_core::{guard_status, names};
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::ConfigMap;
 use k8s_openapi::api::networking::v1::NetworkPolicy;
-use kube::ResourceExt as _;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use kube::api::{DeleteParams, PostParams, PropagationPolicy};
+use kube::{Resource as _, ResourceExt as _};
 use serde_json::{Value, json};
 
 use crate::cluster::if_unchanged;
@@ -77,7 +78,7 @@ impl<'d> ProofSite<'d> {
 
     /// Creates the copy for at most this time.
     pub(super) async fn install(&self, objects: Vec<Value>, time: Duration) -> Result<Set, Failure> {
-        let (Self { namespace, .. }, Set { cluster, installation, .. }) = (self, self.original);
+        let (Self { namespace, .. }, Set { cluster, .. }) = (self, self.original);
         let isolation: Option<NetworkPolicy> = cluster.find(namespace, &self.name()).await?;
         if isolation.is_none_or(|policy| policy.annotations().get(PROOF_OF) != Some(&self.original.full_name())) {
             return Err(
@@ -98,7 +99,7 @@ impl<'d> ProofSite<'d> {
             }
             cluster.create(namespace, &object).await?;
         }
-        let copy = Set::open(cluster, installation, namespace, &self.set).await?;
+        let copy = Set::open(cluster, namespace, &self.set).await?;
         if guard_status::record(&copy.object).is_none() {
             return Err(format!("the webhook has not guarded the copy in {namespace}: `guardian check` says why").into());
         }
@@ -141,13 +142,15 @@ impl<'d> ProofSite<'d> {
     }
 
     /// Creates the ConfigMap that owns the copy, and returns the ownerReference to it.
-    async fn create_owner(&self, time: Duration) -> Result<Value, Failure> {
+    async fn create_owner(&self, time: Duration) -> Result<OwnerReference, Failure> {
         let until = now().checked_add(time)?;
-        let owner: ConfigMap = serde_json::from_value(json!({"metadata": {"name": self.name()}, "data": {UNTIL: until}}))?;
+        let data = Some(entries([(UNTIL, &until.to_string())]));
+        let owner = ConfigMap { metadata: metadata(None, &self.name()), data, ..ConfigMap::default() };
         let maps = self.original.cluster.api(&self.namespace);
         let created = call(format!("create the ConfigMap {}", self.name()), maps.create(&PostParams::default(), &owner)).await?;
-        let uid = self.owner.get_or_init(|| created.uid().unwrap_or_default());
-        Ok(json!({"apiVersion": "v1", "kind": "ConfigMap", "name": self.name(), "uid": uid, "blockOwnerDeletion": true}))
+        let reference = created.owner_ref(&()).ok_or("the API server has returned a ConfigMap without a UID")?;
+        self.owner.get_or_init(|| reference.uid.clone());
+        Ok(OwnerReference { block_owner_deletion: Some(true), ..reference })
     }
 
     /// Begins the deletion of the copy, if this process has created one.

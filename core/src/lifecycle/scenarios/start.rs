@@ -9,9 +9,9 @@ use jiff::SignedDuration;
 
 use super::unfinished::{self, Caution};
 use super::{bootstrap, hand_over, recreate, reinit, restart};
-use crate::cause::{self, Cause, Evidence};
 use crate::ledger::names::{JOIN, RECREATE, REINIT, REJOIN, START};
 use crate::ledger::{Episode, Overdue, Record, Start, Unfinished, Verdict};
+use crate::lifecycle::cause::{self, Cause, Evidence};
 use crate::lifecycle::driver::attempt::{self, HookEnd, HookState};
 use crate::lifecycle::driver::change::Change;
 use crate::lifecycle::driver::data_origin::{self, DataOrigin};

@@ -10,9 +10,9 @@
 use jiff::SignedDuration;
 
 use super::bootstrap;
-use crate::cause::Cause;
 use crate::ledger::names::{REINIT, REJOIN};
 use crate::ledger::{Overdue, Start, Unfinished, Verdict};
+use crate::lifecycle::cause::Cause;
 use crate::lifecycle::driver::attempt::{HookEnd, backoff, overdue};
 use crate::lifecycle::driver::data_origin::{self, DataOrigin};
 use crate::lifecycle::driver::repeats;

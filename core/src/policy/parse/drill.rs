@@ -6,7 +6,7 @@ use super::Check;
 use crate::policy::drill::Drill;
 use crate::policy::hook::Probe;
 use crate::policy::schema::drill as schema;
-use crate::policy::schema::value::Spanned;
+use crate::policy::written::value::Spanned;
 
 /// The default timeout of one write. After it, the client connects again, as an application does.
 const WRITE_TIMEOUT: Duration = Duration::from_secs(5);

@@ -8,8 +8,8 @@ use super::Check;
 use crate::policy::Policy;
 use crate::policy::hook::{FailoverTerms, Hook, Target};
 use crate::policy::limits::MAX_TIMEOUT;
-use crate::policy::schema::hook::Failover;
-use crate::policy::schema::value::Spanned;
+use crate::policy::written::hook::Failover;
+use crate::policy::written::value::Spanned;
 
 const PATH: &str = "hooks.failover";
 

@@ -13,8 +13,8 @@ use crate::policy::limits::{
     DEFAULT_BACKOFF, DEFAULT_TIMEOUT, MAX_GRACE, MAX_RETRIES, MAX_TIMEOUT, START_WAIT, STOP_TIME, STOP_WAIT,
 };
 use crate::policy::problem::{PolicyError, Problem};
-use crate::policy::schema::hook::{self as written, WrittenHook};
-use crate::policy::schema::value::{Spanned, Time};
+use crate::policy::written::hook::{self as written, WrittenHook};
+use crate::policy::written::value::{Spanned, Time};
 
 /// Longest time for a hook of a pod that stops.
 const LONGEST_STOP: Duration = MAX_GRACE.saturating_sub(STOP_TIME);

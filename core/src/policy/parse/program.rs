@@ -7,7 +7,7 @@ use super::Check;
 use crate::names::POLICY_KEY;
 use crate::policy::limits::MAX_SCRIPT_BYTES;
 use crate::policy::problem::{Problem, quote};
-use crate::policy::schema::value::Spanned;
+use crate::policy::written::value::Spanned;
 use crate::policy::yaml;
 
 /// Programs that read a text as commands.

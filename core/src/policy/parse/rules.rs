@@ -9,8 +9,9 @@ use serde_saphyr::Location;
 use super::{Check, scalars};
 use crate::policy::limits::{MAX_FAILURES, MAX_RULES, MAX_TIMEOUT};
 use crate::policy::problem::Problem;
-use crate::policy::rule::{Action, Amount, Budget, Condition, Growth, Resource, Rule, Stride, Threshold, Until, Usage};
-use crate::policy::schema::value::{Scalar, Spanned, Time};
+use crate::policy::rule::{Action, Amount, Budget, Condition, Growth, Rule, Stride, Threshold, Until, Usage};
+use crate::quantity::Resource;
+use crate::policy::written::value::{Scalar, Spanned, Time};
 use crate::policy::{schema, yaml};
 use crate::{quantity, reason};
 

@@ -8,13 +8,13 @@ use guardian_hook::metric::MetricKind;
 
 use super::Check;
 use super::failover::ROLE_TIMEOUT;
-use crate::metric::RESERVED_LABELS;
 use crate::policy::hook::{Probe, Target};
+use crate::policy::limits::RESERVED_LABELS;
 use crate::policy::limits::{MAX_METRICS, MAX_TIMEOUT};
 use crate::policy::parts::{Metric, Role, Traffic, Update, WriteCheck};
 use crate::policy::problem::Problem;
 use crate::policy::schema;
-use crate::policy::schema::value::Spanned;
+use crate::policy::written::value::Spanned;
 use crate::role::is_label_value;
 
 /// Default interval of the role and of the write check.

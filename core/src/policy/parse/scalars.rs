@@ -10,8 +10,9 @@ use crate::kubernetes::is_dns_label;
 use crate::policy::hook::Target;
 use crate::policy::parts::{InitOrder, Quorum, Window};
 use crate::policy::problem::Problem;
-use crate::policy::rule::{Amount, LEAST_BYTES, Resource, Usage};
-use crate::policy::schema::value::{Scalar, Spanned, Time};
+use crate::policy::rule::{Amount, LEAST_BYTES, Usage};
+use crate::quantity::Resource;
+use crate::policy::written::value::{Scalar, Spanned, Time};
 use crate::quantity;
 use crate::role::is_label_value;
 

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::Check;
 use crate::policy::problem::Problem;
 use crate::policy::schema;
-use crate::policy::schema::value::{Scalar, Spanned};
+use crate::policy::written::value::{Scalar, Spanned};
 use crate::quantity;
 
 /// A smaller size is a mistake, such as `200` for `200Gi`.

@@ -1,0 +1,164 @@
+//! A policy with `from`: what the scripts of its engine expect of the StatefulSet, and what the user has of them.
+
+use std::path::Path;
+
+use serde_json::Value;
+
+use super::login::has_only_password_hashes;
+use super::objects::{Finding, Guarded, Objects, Subject};
+use super::rule::{ENGINE_CANNOT_WORK, ENGINE_CHANGED, ENGINE_NEEDS, ENGINE_UNSAFE};
+use crate::kubernetes::{list, name, name_of, sends_to, text, texts};
+use crate::names;
+use crate::policy::{Engine, Kind, Need, Policy, Setting};
+use crate::recognition::{Arrangement, SENTINEL_HOST, Settings, lacks_shell};
+
+/// Reports what keeps corrections from reaching the policy.
+pub(crate) fn changed(policy: &Policy, subject: Subject) -> Vec<Finding> {
+    let harm = policy.harm().map(|harm| Finding::new(ENGINE_UNSAFE, subject, &[], format!("policy {}: {harm}", policy.name)));
+    let Some(origin) = &policy.origin else { return harm.into_iter().collect() };
+    let (engine, version) = (origin.engine, origin.version);
+    let replaced =
+        origin.replaced.iter().map(|script| format!("runs its own command in place of {script} of {engine}@{version}"));
+    let all = replaced.chain(origin.corrections());
+    all.map(|what| Finding::new(ENGINE_CHANGED, subject, &[], format!("policy {} {what}", policy.name))).chain(harm).collect()
+}
+
+pub(crate) fn check(set: &Guarded<'_>, objects: &Objects<'_>) -> Vec<Finding> {
+    let origin = set.policy.and_then(|policy| policy.origin.as_ref());
+    let (Some(origin), Some((_, container))) = (origin, set.hook_container(None)) else { return Vec::new() };
+    let Some(engine) = Engine::find(origin.engine) else { return Vec::new() };
+    let pod = Pod { container, spec: own_spec(set.set), settings: set.settings(container) };
+    let needs = engine.card.needs.iter().filter(|need| need.versions.is_empty() || need.versions.contains(&origin.version));
+    let needs = needs.filter_map(|need| {
+        let Lack { what, is_certain } = pod.lacks(need)?;
+        Some(Lack { what: format!("{what}: {}", need.write), is_certain: is_certain && !need.uncertain })
+    });
+    let values = engine.card.with.iter().filter_map(|(key, setting)| match (setting.is, origin.with.get(key)) {
+        (Kind::Service, value) => service(set, objects, setting, value?),
+        (Kind::Folder, None) if setting.found => None,
+        (Kind::Folder, value) => folder(set, &pod, key, value.unwrap_or(&setting.example)),
+        (Kind::Name, None) if key == SENTINEL_HOST => sentinel_host(set),
+        (Kind::File, None) if key == "passwordFile" && engine.name.starts_with("redis") => redis_password(set, &pod),
+        (Kind::Port | Kind::File | Kind::Name, _) => None,
+    });
+    // These were warnings when the first versions of the full policies were released, and their users' pipelines must not break.
+    let is_strict = origin.version > 1 || set.has_basic_policy();
+    let found = |Lack { what, is_certain }| {
+        let rule = if is_certain && is_strict { ENGINE_CANNOT_WORK } else { ENGINE_NEEDS };
+        set.find(rule, &["spec"], format!("for {}@{}, StatefulSet {} {what}", engine.name, origin.version, set.name))
+    };
+    let at_root = pod.postgres_at_volume_root(set).filter(|_| engine.name == "postgres");
+    needs.chain(values).chain(shell(set, container)).chain(at_root).map(found).collect()
+}
+
+/// Something that the scripts miss.
+struct Lack {
+    /// As the end of a sentence about the StatefulSet.
+    what: String,
+    /// Whether nothing outside of the files can make up for it.
+    is_certain: bool,
+}
+
+/// The container in which the scripts run, and what is around it.
+struct Pod<'a> {
+    container: &'a Value,
+    /// The `spec` of the StatefulSet as JSON.
+    spec: String,
+    settings: Settings,
+}
+
+/// The `spec` without the guardian's init containers, which have the text of scripts.
+fn own_spec(set: &Value) -> String {
+    let mut spec = set.get("spec").cloned().unwrap_or_default();
+    if let Some(Value::Array(containers)) = spec.pointer_mut("/template/spec/initContainers") {
+        containers.retain(|container| !names::INIT_CONTAINERS.contains(&name_of(container)));
+    }
+    spec.to_string()
+}
+
+impl Pod<'_> {
+    /// `initdb` has to own its directory, and the root of a new volume belongs to root.
+    fn postgres_at_volume_root(&self, set: &Guarded<'_>) -> Option<Lack> {
+        let folder = Path::new(self.settings.variables().get("PGDATA")?);
+        let user = self.container.pointer("/securityContext/runAsUser");
+        user.or(set.set.pointer("/spec/template/spec/securityContext/runAsUser"))?.as_u64().filter(|user| *user != 0)?;
+        let is_root = list(self.container, "/volumeMounts").iter().any(|mount| Path::new(text(mount, "/mountPath")) == folder);
+        let what = "has PGDATA at the root of its volume, where initdb fails on most new volumes: use a subdirectory only if no pod has data \
+                    yet, because PostgreSQL would not find existing data there";
+        is_root.then(|| Lack { what: what.to_owned(), is_certain: false })
+    }
+
+    fn lacks(&self, need: &Need) -> Option<Lack> {
+        let Self { container, spec, settings } = self;
+        if !need.given.is_empty() && !need.given.iter().any(|word| spec.contains(word)) {
+            return None;
+        }
+        let has = |items: &str, key: &str, value: Value| list(container, items).iter().any(|item| item.get(key) == Some(&value));
+        let lack = |what: String, is_certain: bool| Lack { what, is_certain };
+        let unless = if settings.has_unseen_variables { ", unless envFrom sets it" } else { "" };
+        let variable = need.variable.as_deref().filter(|variable| !settings.variables().contains_key(*variable));
+        let port =
+            need.port.filter(|port| !list(container, "/ports").is_empty() && !has("/ports", "containerPort", (*port).into()));
+        let mount = need.mount.as_deref().filter(|path| !has("/volumeMounts", "mountPath", (*path).into()));
+        let word = need.word.as_deref().filter(|word| !spec.contains(word) && !settings.says(word.trim_start_matches('-')));
+        // A script in a ConfigMap can have the word in a branch that never runs.
+        let not = need.not.as_deref().filter(|word| spec.contains(word) || settings.contains(word));
+        (variable.map(|variable| lack(format!("lacks the variable {variable}{unless}"), unless.is_empty())))
+            .or(port.map(|port| lack(format!("lacks the port {port}"), true)))
+            .or(mount.map(|path| lack(format!("lacks a volume at {path}"), true)))
+            .or(word.map(|word| lack(format!("lacks `{word}`"), settings.is_complete() || FIELDS.contains(&word))))
+            .or(not.map(|word| lack(format!("has `{word}`"), spec.contains(word))))
+    }
+}
+
+/// Words of the StatefulSet itself, which no ConfigMap can provide.
+const FIELDS: [&str; 2] = ["Parallel", "runAsUser"];
+
+/// A Service that is not among the files may be in the cluster, unless others are there.
+fn service(set: &Guarded<'_>, objects: &Objects<'_>, setting: &Setting, wanted: &str) -> Option<Lack> {
+    let mut selector = texts(set.set, "/spec/selector/matchLabels");
+    selector.extend(setting.role.clone().map(|role| (names::ROLE.to_owned(), role)));
+    let like = serde_json::to_string(&selector).unwrap_or_default();
+    let Some(service) = objects.services.iter().find(|service| name(service) == wanted) else {
+        let what = format!("lacks the Service {wanted}: create it with the selector {like}");
+        return (!objects.services.is_empty()).then_some(Lack { what, is_certain: false });
+    };
+    let own = texts(service, "/spec/selector");
+    let fits = sends_to(&own, &set.pod_labels()) && own.get(names::ROLE) == setting.role.as_ref();
+    let is_for_ready = service.pointer("/spec/publishNotReadyAddresses") != Some(&Value::Bool(true));
+    let what = format!("needs the Service {wanted} with the selector {like}, and for ready pods only");
+    (!fits || !is_for_ready).then_some(Lack { what, is_certain: true })
+}
+
+/// Reports scripts that look for the data in another folder than the server, or outside of the volume.
+fn folder(set: &Guarded<'_>, pod: &Pod<'_>, key: &str, path: &str) -> Option<Lack> {
+    let named = set.recognised().and_then(|found| pod.settings.data_folder(found.database));
+    if let Some(named) = named.filter(|named| *named != path) {
+        let what = format!("has its data in {named}, but the scripts look in {path}: write `with: {{{key}: {named}}}`");
+        return Some(Lack { what, is_certain: true });
+    }
+    let claims: Vec<&str> = list(set.set, "/spec/volumeClaimTemplates").iter().map(name).collect();
+    let mounts = list(pod.container, "/volumeMounts").iter().filter(|mount| claims.contains(&name_of(mount)));
+    let mounts: Vec<&str> = mounts.map(|mount| text(mount, "/mountPath")).collect();
+    let first = mounts.first().filter(|_| !mounts.iter().any(|mount| Path::new(path).starts_with(mount)))?;
+    let what = format!("has its volume at {first}, but the scripts look in {path}: write the folder of the data as `with.{key}`");
+    Some(Lack { what, is_certain: true })
+}
+
+/// The scripts look for Sentinel in their own pod.
+fn sentinel_host(set: &Guarded<'_>) -> Option<Lack> {
+    let what = format!("has no Sentinel in its pods: write the name of the Sentinels' Service as `with.{SENTINEL_HOST}`");
+    (set.recognised()?.arrangement == Arrangement::Sentinel { is_in_pod: false }).then_some(Lack { what, is_certain: true })
+}
+
+fn redis_password(set: &Guarded<'_>, pod: &Pod<'_>) -> Option<Lack> {
+    let what = "has only hashes of its passwords, so the hooks cannot log in: mount the Secret with the password in the server's \
+                container, or set the variable REDISCLI_AUTH there";
+    has_only_password_hashes(set.set, pod.container, &pod.settings)
+        .then(|| Lack { what: what.to_owned(), is_certain: pod.settings.is_complete() })
+}
+
+fn shell(set: &Guarded<'_>, container: &Value) -> Option<Lack> {
+    let what = "has an image without a shell: write `inject: {shell: \"busybox:1.37-musl\"}` in the policy".to_owned();
+    (set.policy?.inject.shell.is_none() && lacks_shell(container)).then_some(Lack { what, is_certain: true })
+}

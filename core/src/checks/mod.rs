@@ -1,0 +1,41 @@
+//! The checks of a StatefulSet and its policy that both the webhook and [`lint`](crate::lint) make.
+//!
+//! | module | what |
+//! |---|---|
+//! | `rule` | all rules of `lint`, with their texts |
+//! | `objects` | what is checked together, and what is found |
+//! | `fit` | whether the policy suits the database, the chart and the image |
+//! | `engine`, `login` | what a policy with `from` expects of the StatefulSet |
+//! | `ordering` | how pods start |
+//! | `failover`, `availability` | whether a replica could take over, and how many pods may be away |
+
+pub(crate) mod availability;
+pub(crate) mod engine;
+pub(crate) mod failover;
+pub(crate) mod fit;
+mod login;
+pub(crate) mod objects;
+pub(crate) mod ordering;
+pub mod rule;
+
+use serde_json::Value;
+
+use crate::policy::Policy;
+use objects::{Finding, Objects};
+use rule::Level;
+
+/// The errors that show in a StatefulSet alone, and of which the webhook does not warn by itself.
+pub(crate) fn errors_of(set: &Value, policy: &Policy) -> Vec<Finding> {
+    let objects = Objects { policies: vec![policy], sets: vec![set], ..Objects::default() };
+    let Some(guarded) = objects.guarded().next() else { return Vec::new() };
+    if let Some(finding) = fit::check(&guarded) {
+        return vec![finding];
+    }
+    let all = [
+        engine::check(&guarded, &objects),
+        ordering::check(&guarded),
+        failover::check(&guarded),
+        availability::check(&guarded, &objects),
+    ];
+    all.into_iter().flatten().filter(|finding| finding.rule.level == Level::Error).collect()
+}

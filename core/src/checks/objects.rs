@@ -1,0 +1,175 @@
+//! What is checked together, and what is found.
+
+use std::borrow::Cow;
+use std::cell::OnceCell;
+use std::collections::BTreeMap;
+
+use serde_json::Value;
+
+use super::rule::Rule;
+use crate::kubernetes::{list, name, name_of, text, texts};
+use crate::policy::{Policy, Program, opt_out};
+use crate::recognition::{self, Recognised, Settings};
+
+/// The objects of one namespace that were given. Others may exist in the cluster.
+#[derive(Clone, Debug, Default)]
+pub struct Objects<'a> {
+    /// Its policies; all of them valid.
+    pub policies: Vec<&'a Policy>,
+    /// Whether there is a policy that cannot be used: it is invalid, has no label, or is not in a ConfigMap.
+    pub has_unusable_policy: bool,
+    /// Its StatefulSets.
+    pub sets: Vec<&'a Value>,
+    /// Its Services.
+    pub services: Vec<&'a Value>,
+    /// Its PodDisruptionBudgets.
+    pub budgets: Vec<&'a Value>,
+    /// Its other objects, such as ConfigMaps and Jobs, which tell what the pods do.
+    pub others: Vec<&'a Value>,
+    /// The names of the PriorityClasses of the cluster, which belong to no namespace.
+    pub classes: Vec<&'a str>,
+}
+
+impl<'a> Objects<'a> {
+    /// The StatefulSets, each with its policy.
+    pub(crate) fn guarded(&'a self) -> impl Iterator<Item = Guarded<'a>> {
+        self.sets.iter().enumerate().map(|(at, set)| Guarded::new(at, set, self))
+    }
+
+    /// The StatefulSets that this policy guards.
+    pub(crate) fn guarded_by(&'a self, policy: &Policy) -> impl Iterator<Item = Guarded<'a>> {
+        self.guarded().filter(|set| set.policy.is_some_and(|guard| guard.name == policy.name))
+    }
+}
+
+/// The object of a finding, as an index into the list of [`Objects`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Subject {
+    /// A policy.
+    Policy(usize),
+    /// A StatefulSet.
+    Set(usize),
+    /// A Service.
+    Service(usize),
+    /// A PodDisruptionBudget.
+    Budget(usize),
+}
+
+/// Something that a rule has found.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Finding {
+    /// The rule.
+    pub rule: &'static Rule,
+    /// The object.
+    pub subject: Subject,
+    /// The path in the object, from the outermost member; empty for the object as a whole.
+    pub path: Vec<String>,
+    /// What was found, with names and numbers.
+    pub message: String,
+}
+
+impl Finding {
+    pub(crate) fn new(rule: &'static Rule, subject: Subject, path: &[&str], message: String) -> Self {
+        Self { rule, subject, path: path.iter().map(ToString::to_string).collect(), message }
+    }
+}
+
+/// A StatefulSet and the policy that guards it, if one does.
+pub(crate) struct Guarded<'a> {
+    at: usize,
+    pub(crate) set: &'a Value,
+    pub(crate) name: &'a str,
+    /// Whether its owner has excluded it from every policy.
+    pub(crate) is_out: bool,
+    pub(crate) policy: Option<&'a Policy>,
+    /// The other policies that select it.
+    pub(crate) others: Vec<&'a str>,
+    /// The StatefulSets and the other objects of its namespace.
+    around: [&'a [&'a Value]; 2],
+    recognised: OnceCell<Option<Recognised<'a>>>,
+}
+
+impl<'a> Guarded<'a> {
+    fn new(at: usize, set: &'a Value, objects: &'a Objects<'a>) -> Self {
+        let annotations = texts(set, "/metadata/annotations");
+        let is_out = opt_out::is_out(&annotations);
+        let chosen = Policy::choose(objects.policies.iter().copied(), &texts(set, "/metadata/labels"), &annotations);
+        let (policy, others) = chosen.map_or((None, Vec::new()), |(policy, others)| (Some(policy), others));
+        let around = [objects.sets.as_slice(), objects.others.as_slice()];
+        Self { at, set, name: name(set), is_out, policy, others, around, recognised: OnceCell::new() }
+    }
+
+    /// Its database, if that is one for which there are built-in policies.
+    pub(crate) fn recognised(&self) -> Option<&Recognised<'a>> {
+        self.recognised.get_or_init(|| recognition::recognise(self.set, &self.around.concat()).ok()).as_ref()
+    }
+
+    /// The settings of its pods, with the variables of this container.
+    pub(crate) fn settings(&self, container: &Value) -> Settings {
+        Settings::of(self.set, container, &self.around.concat())
+    }
+
+    /// Whether its policy is a built-in one, or a copy of one.
+    pub(crate) fn has_built_in_policy(&self) -> bool {
+        self.policy.and_then(Policy::engine).is_some()
+    }
+
+    /// Whether its policy is a built-in one that leaves the cluster to the chart.
+    pub(crate) fn has_basic_policy(&self) -> bool {
+        self.policy.and_then(Policy::engine).is_some_and(|(engine, _)| recognition::is_basic(engine))
+    }
+
+    pub(crate) fn find(&self, rule: &'static Rule, path: &[&str], message: String) -> Finding {
+        Finding::new(rule, Subject::Set(self.at), path, message)
+    }
+
+    /// Its replicas. The default of the API server is 1.
+    pub(crate) fn replicas(&self) -> u64 {
+        self.set.pointer("/spec/replicas").and_then(Value::as_u64).unwrap_or(1)
+    }
+
+    /// Whether each pod is created only once the previous one is ready. That is the default of the API server.
+    pub(crate) fn is_ordered(&self) -> bool {
+        ["", "OrderedReady"].contains(&text(self.set, "/spec/podManagementPolicy"))
+    }
+
+    /// The containers of its template, each with its index.
+    pub(crate) fn containers(&self) -> impl Iterator<Item = (String, &'a Value)> + use<'a> {
+        list(self.set, "/spec/template/spec/containers").iter().enumerate().map(|(at, container)| (at.to_string(), container))
+    }
+
+    /// Whether the volume with this name is an emptyDir.
+    pub(crate) fn is_empty_dir(&self, name: &str) -> bool {
+        let mut volumes = list(self.set, "/spec/template/spec/volumes").iter();
+        volumes.any(|volume| name_of(volume) == name && volume.get("emptyDir").is_some())
+    }
+
+    /// The container in which a hook runs that names `own`; `None` if the template does not have it.
+    pub(crate) fn hook_container(&self, own: Option<&String>) -> Option<(String, &'a Value)> {
+        let wanted = own.or(self.policy.and_then(|policy| policy.container.as_ref()));
+        self.containers().find(|(_, container)| wanted.is_none_or(|wanted| name_of(container) == wanted))
+    }
+
+    /// Its own labels, by which policies select.
+    pub(crate) fn labels(&self) -> BTreeMap<String, String> {
+        texts(self.set, "/metadata/labels")
+    }
+
+    /// The labels of its pods.
+    pub(crate) fn pod_labels(&self) -> BTreeMap<String, String> {
+        texts(self.set, "/spec/template/metadata/labels")
+    }
+}
+
+/// The path of a container's member in a StatefulSet.
+pub(crate) fn in_container<'p>(at: &'p str, rest: &[&'p str]) -> Vec<&'p str> {
+    [&["spec", "template", "spec", "containers", at], rest].concat()
+}
+
+/// What a program says, as a shell would read it.
+pub(crate) fn as_shell(program: &Program) -> Cow<'_, str> {
+    match program {
+        Program::Command(argv) => argv.join(" ").into(),
+        Program::Script { text, .. } => text.into(),
+    }
+}

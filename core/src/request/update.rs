@@ -1,0 +1,149 @@
+//! `guardian update`: a person pauses, allows or rolls back a guarded update, or waits for it.
+
+use super::{Progress, Requester, holds};
+use crate::kubernetes::{self, StatefulSet};
+use crate::ledger::{Ledger, State, Verdict};
+use crate::reason;
+
+/// The name of the scenario.
+const UPDATE: &str = "update";
+/// How many looks in a row may find a stopped update. The controller may not have seen the latest change yet.
+const STOPPED: u32 = 5;
+
+/// What happens to an update.
+#[derive(Clone, Copy, Debug)]
+pub enum Decision<'a> {
+    /// No further pod is replaced.
+    Pause,
+    /// It continues after a pause or a failed hook.
+    Resume(Order<'a>),
+    /// It may begin without waiting for its window.
+    Approve(Order<'a>),
+}
+
+/// The order in which the remaining pods are replaced.
+#[derive(Clone, Copy, Debug)]
+pub enum Order<'a> {
+    /// One pod at a time, each when the others have recovered.
+    Usual,
+    /// The pod with this name comes next, whatever the state of the others.
+    First(&'a str),
+    /// All pods are replaced at once.
+    AtOnce,
+}
+
+/// Writes the decision into the ledger, and returns what becomes of the update, such as `is paused`.
+///
+/// # Errors
+/// If the decision names a pod that does not exist, or needs a revision that Kubernetes has not seen yet.
+pub fn decide(ledger: &mut Ledger, set: &StatefulSet, decision: Decision<'_>, by: &Requester) -> Result<String, String> {
+    let unseen = || format!("Kubernetes has not seen the latest change of StatefulSet {} yet: try again", set.name);
+    let (revision, state) = (set.present_revision().ok_or_else(unseen), &mut ledger.state);
+    let (mut result, order) = match decision {
+        Decision::Pause => {
+            state.update.get_or_insert_default().paused = true;
+            ("is paused".to_owned(), Order::Usual)
+        }
+        Decision::Resume(order) => {
+            state.resume_update();
+            ("goes on".to_owned(), order)
+        }
+        Decision::Approve(order) => {
+            let revision = revision.clone()?;
+            state.update.get_or_insert_default().approved = Some(revision.clone());
+            (format!("to revision {revision} may begin"), order)
+        }
+    };
+    let exception = match order {
+        Order::Usual => None,
+        Order::AtOnce => Some((None, "all pods at once".to_owned())),
+        Order::First(pod) => {
+            let ordinal = kubernetes::ordinal(&set.name, pod).filter(|ordinal| set.ordinals.contains(ordinal));
+            Some((Some(ordinal.ok_or_else(|| format!("StatefulSet {} has no pod {pod}", set.name))?), format!("pod {pod}")))
+        }
+    };
+    if let Some((first, pods)) = exception {
+        let update = state.update.get_or_insert_default();
+        (update.at_once, update.first) = (Some(revision?.clone()), first);
+        result = format!("{result} with {pods}");
+    }
+    record(ledger, &result, by);
+    Ok(result)
+}
+
+/// Approves the way back to an earlier revision, so that it waits for no window, and returns what becomes of the update. A pause stays
+/// until the template has changed.
+pub fn roll_back(ledger: &mut Ledger, revision: &str, by: &Requester) -> String {
+    ledger.state.update.get_or_insert_default().approved = Some(revision.to_owned());
+    let result = format!("is taken back to revision {revision}");
+    record(ledger, &result, by);
+    result
+}
+
+fn record(ledger: &mut Ledger, result: &str, by: &Requester) {
+    by.record(ledger, UPDATE, &reason::Stop::Update, Verdict::Noted, &format!("the update {result}"));
+}
+
+/// Follows an update from one look to the next.
+#[derive(Debug, Default)]
+pub struct Watch {
+    /// How many looks in a row have found that it has stopped.
+    stopped: u32,
+}
+
+impl Watch {
+    /// How far the update is. There is no state if the user may not read the ledger.
+    pub fn progress(&mut self, set: &StatefulSet, state: Option<&State>) -> Progress {
+        // Until Kubernetes has seen the change, it counts the pods that have the previous template.
+        if set.present_revision().is_none() {
+            return Progress::Pending("the update begins".to_owned());
+        }
+        // Kubernetes counts the last pod as soon as it is ready, before its `afterUpdate`.
+        let is_open = state.is_some_and(|state| state.episodes.values().any(|episode| episode.scenario == UPDATE));
+        let to_update = set.replicas().saturating_sub(set.partition);
+        if set.updated >= to_update && set.ready >= set.replicas() && !is_open {
+            return Progress::Done;
+        }
+        let held = |reason| {
+            holds(state, reason).find(|hold| hold.scenario.is_empty() || hold.scenario == UPDATE).map(|hold| hold.why.clone())
+        };
+        let stop = held(reason::Hold::UpdateStopped);
+        self.stopped = if stop.is_some() { self.stopped + 1 } else { 0 };
+        if let Some(why) = stop.filter(|_| self.stopped > STOPPED) {
+            return Progress::Failed(why);
+        }
+        let hold = [reason::Hold::UpdateWaits, reason::Hold::Quorum, reason::Hold::OnHold].into_iter().find_map(held);
+        Progress::Pending(
+            hold.unwrap_or_else(|| format!("{} of {to_update} pods are updated, and {} are ready", set.updated, set.ready)),
+        )
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::tests::{held, jane, set};
+    use super::*;
+
+    #[test]
+    fn a_decision_about_one_revision_waits_until_kubernetes_has_seen_it() {
+        let unseen = StatefulSet { is_observed: false, ..set(0..2) };
+        for (decision, is_allowed) in [
+            (Decision::Pause, true),
+            (Decision::Resume(Order::Usual), true),
+            (Decision::Resume(Order::AtOnce), false),
+            (Decision::Resume(Order::First("db-1")), false),
+            (Decision::Approve(Order::Usual), false),
+        ] {
+            assert_eq!(decide(&mut Ledger::new("uid"), &unseen, decision, &jane()).is_ok(), is_allowed, "{decision:?}");
+            assert!(decide(&mut Ledger::new("uid"), &set(0..2), decision, &jane()).is_ok(), "{decision:?}");
+        }
+    }
+
+    #[test]
+    fn the_wait_fails_only_if_the_update_stays_stopped() {
+        let (mut watch, stopped) = (Watch::default(), held(UPDATE, reason::Hold::UpdateStopped));
+        let mut fails_after = |looks, state| (0..looks).any(|_| matches!(watch.progress(&set(0..2), state), Progress::Failed(_)));
+        assert!(!fails_after(STOPPED, Some(&stopped)) && !fails_after(1, None) && !fails_after(STOPPED, Some(&stopped)));
+        assert!(fails_after(1, Some(&stopped)));
+    }
+}

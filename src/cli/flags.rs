@@ -1,0 +1,32 @@
+//! The flags that several commands have.
+
+pub(super) mod cluster;
+pub(super) mod files;
+pub(super) mod job;
+pub(super) mod process;
+pub(super) mod selection;
+pub(super) mod target;
+
+use std::time::Duration;
+
+use guardian_core::policy;
+
+/// Parses a duration of more than zero and at most `hours`.
+pub(super) fn duration(hours: u64) -> impl Fn(&str) -> Result<Duration, String> + Clone {
+    move |text| {
+        let time = policy::duration(text).filter(|time| !time.is_zero() && *time <= Duration::from_hours(hours));
+        time.ok_or_else(|| {
+            format!("write a whole number and a unit, such as 30s, 5m or 1h30m, of more than 0 and at most {hours}h")
+        })
+    }
+}
+
+/// The name of a StatefulSet, also if it is written like an argument of `kubectl`: `sts/redis`.
+pub(super) fn set_name(text: &str) -> Result<String, String> {
+    let name = match text.split_once('/') {
+        Some(("sts" | "statefulset" | "statefulsets" | "statefulset.apps" | "statefulsets.apps", name)) => name,
+        _ => text,
+    };
+    let is_one = !name.is_empty() && !name.contains('/');
+    if is_one { Ok(name.to_owned()) } else { Err("write the name of a StatefulSet, such as redis or sts/redis".to_owned()) }
+}

@@ -1,0 +1,83 @@
+//! The flags of the pods that run restic in the cluster.
+
+use guardian_core::backup::jobs::{self, Limits, Restic, Worker};
+use guardian_core::policy::Resource;
+use guardian_core::quantity;
+
+use crate::ops::cluster::Cluster;
+use crate::ops::failure::Failure;
+
+/// The namespace and the name of a Secret.
+pub(in crate::cli) type Secret = (String, String);
+
+pub(in crate::cli) fn secret(text: &str) -> Result<Secret, String> {
+    let parts = text.split_once('/').filter(|(namespace, name)| !namespace.is_empty() && !name.is_empty() && !name.contains('/'));
+    let (namespace, name) = parts.ok_or("write the namespace and the name of the Secret, such as backups/restic")?;
+    Ok((namespace.to_owned(), name.to_owned()))
+}
+
+#[derive(Debug, clap::Args)]
+pub(in crate::cli) struct Pod {
+    /// An image with restic 0.17 or newer
+    #[arg(long, value_name = "IMAGE", default_value = "restic/restic:0.18.1")]
+    restic_image: String,
+    /// The memory limit of the pod. restic needs more for a larger repository
+    #[arg(long, value_name = "QUANTITY", value_parser = memory, default_value = "1Gi")]
+    memory: u64,
+    /// The CPU limit of the pod
+    #[arg(long, value_name = "QUANTITY", value_parser = cpu, default_value = "1")]
+    cpu: u64,
+}
+
+fn memory(text: &str) -> Result<u64, String> {
+    let bytes = quantity::parse(text, Resource::Memory).filter(|bytes| *bytes >= 128 << 20);
+    bytes.ok_or_else(|| "write at least 128Mi, such as 512Mi or 2Gi".to_owned())
+}
+
+fn cpu(text: &str) -> Result<u64, String> {
+    quantity::parse(text, Resource::Cpu).filter(|cpu| *cpu > 0).ok_or_else(|| "write a quantity such as 500m or 2".to_owned())
+}
+
+impl Pod {
+    pub(in crate::cli) const fn limits(&self) -> Limits {
+        Limits { cpu: self.cpu, memory: self.memory }
+    }
+
+    pub(in crate::cli) fn restic(&self, (_, secret): &Secret) -> Restic {
+        Restic { image: self.restic_image.clone(), secret: secret.clone() }
+    }
+}
+
+// The flags of a command that can run as a Job instead of on the user's machine.
+#[derive(Debug, clap::Args)]
+#[command(next_help_heading = "As a Job")]
+pub(in crate::cli) struct AsJob {
+    /// Run as a Job beside this Secret with restic's variables, so that you need neither restic nor the credentials
+    #[arg(long, value_name = "NAMESPACE/NAME", value_parser = secret)]
+    pub(in crate::cli) secret: Option<Secret>,
+    /// The guardian's image (default: that of the installation)
+    #[arg(long, requires = "secret")]
+    image: Option<String>,
+    #[command(flatten)]
+    pod: Pod,
+}
+
+impl AsJob {
+    /// The pod that runs `guardian` with these arguments, if the user wants a Job. `about` and `verb` give its name.
+    pub(in crate::cli) async fn worker(
+        &self,
+        cluster: &Cluster,
+        [about, verb]: [&str; 2],
+        arguments: Vec<String>,
+    ) -> Result<Option<Worker>, Failure> {
+        let Some(secret) = &self.secret else { return Ok(None) };
+        Ok(Some(Worker {
+            namespace: secret.0.clone(),
+            name: jobs::name(about, verb),
+            image: cluster.image_or(self.image.as_deref()).await?,
+            restic: Some(self.pod.restic(secret)),
+            limits: self.pod.limits(),
+            arguments,
+        }))
+    }
+}

@@ -1,0 +1,65 @@
+//! The output that several commands have: text for people, or a document for scripts.
+
+pub(super) mod approvals;
+pub(super) mod confirm;
+pub(super) mod diff;
+pub(super) mod records;
+pub(super) mod table;
+
+use std::io::{self, StdoutLock, Write};
+
+use anstream::AutoStream;
+use guardian_core::yaml;
+use serde_json::Value;
+
+use crate::ops::failure::Failure;
+use crate::ops::manifests;
+
+/// Output format, the same for all commands.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
+pub(super) enum Output {
+    /// Human-readable text
+    #[value(alias = "text")]
+    Table,
+    /// One JSON document
+    Json,
+    /// One YAML document
+    Yaml,
+}
+
+impl Output {
+    /// Checks whether the output may go on forever.
+    pub(super) fn follows(self, forever: bool) -> Result<(), Failure> {
+        if forever && self != Self::Table {
+            let why = "--follow works only with -o table: JSON and YAML are one document, which would never end";
+            return Err(Failure::usage(why));
+        }
+        Ok(())
+    }
+
+    /// Prints a result as text for people, or as a document for scripts. The reader of standard output may have seen enough, such as `head`: the exit code
+    /// still says what was found.
+    pub(super) fn print(
+        self,
+        text: impl FnOnce(&mut AutoStream<StdoutLock<'static>>) -> io::Result<()>,
+        document: impl FnOnce() -> Value,
+    ) -> io::Result<()> {
+        let mut out = AutoStream::auto(io::stdout().lock());
+        let printed = if self == Self::Table { text(&mut out) } else { self.document(&mut out, &document()) };
+        printed.or_else(|error| if error.kind() == io::ErrorKind::BrokenPipe { Ok(()) } else { Err(error) })
+    }
+
+    /// Writes a document for scripts: as YAML if requested, otherwise as JSON.
+    pub(super) fn document(self, out: &mut impl Write, document: &Value) -> io::Result<()> {
+        match self {
+            Self::Yaml => write!(out, "{}", yaml::text(document)?),
+            Self::Json | Self::Table => writeln!(out, "{document:#}"),
+        }
+    }
+}
+
+/// Prints objects for `kubectl apply`.
+pub(super) fn print_manifests(objects: &[Value]) -> io::Result<()> {
+    let mut out = AutoStream::auto(io::stdout().lock());
+    objects.iter().try_for_each(|object| write!(out, "---\n{}", yaml::text(&manifests::stored(object))?))
+}

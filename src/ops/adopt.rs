@@ -1,0 +1,43 @@
+//! Finds the volumes whose history the guardian does not know, and records what a person says about them.
+
+use guardian_core::kubernetes::{self, list, ordinal};
+use guardian_core::ledger::Adopted;
+use guardian_core::request::adopt::{self, Volume};
+use k8s_openapi::api::core::v1::PersistentVolumeClaim;
+use kube::ResourceExt as _;
+use kube::api::ListParams;
+
+use super::cluster::call;
+use super::failure::Failure;
+use super::set::Set;
+use crate::marks;
+
+/// The StatefulSet's PVCs that are not marked as its data yet. Without volumeClaimTemplates, the StatefulSet itself.
+pub(crate) async fn volumes(set: &Set) -> Result<Vec<Volume>, Failure> {
+    let name = set.name();
+    let Some(template) = list(&set.object, "/spec/volumeClaimTemplates").first().map(kubernetes::name) else {
+        return Ok(vec![Volume { name: format!("StatefulSet {name}"), uid: set.uid().to_owned(), ordinal: None }]);
+    };
+    let (prefix, claims) = (format!("{template}-{name}"), set.cluster.api::<PersistentVolumeClaim>(&set.namespace));
+    let all = call(format!("list the PVCs in {}", set.namespace), claims.list_metadata(&ListParams::default())).await?;
+    let unmarked = all.items.iter().filter(|claim| marks::member_of(&claim.metadata) != Some(name));
+    let mut volumes: Vec<Volume> = unmarked
+        .filter_map(|claim| {
+            let ordinal = ordinal(&prefix, &claim.name_any())?;
+            Some(Volume { name: claim.name_any(), uid: claim.uid().unwrap_or_default(), ordinal: Some(ordinal) })
+        })
+        .collect();
+    volumes.sort_by_key(|volume| volume.ordinal);
+    if volumes.is_empty() {
+        let why =
+            "they do not exist yet, or are already known to hold its data. To have the cluster created again, delete the PVCs";
+        return Err(format!("StatefulSet {name} has no PVCs to adopt: {why}").into());
+    }
+    Ok(volumes)
+}
+
+/// Records the decision, and returns it as a sentence.
+pub(crate) async fn adopt(set: &Set, volumes: &[Volume], adopted: Adopted) -> Result<String, Failure> {
+    let (facts, by) = (set.facts(), set.requester().await);
+    Ok(set.change_ledger(|ledger| Ok(adopt::decide(ledger, &facts, volumes, adopted, &by))).await?.1)
+}

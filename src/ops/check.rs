@@ -1,0 +1,63 @@
+//! Checks whether the installation works, and what to do if it does not.
+//!
+//! | module | what |
+//! |---|---|
+//! | `installation` | the Deployments, and the endpoints of the webhook |
+//! | `configurations`, `certificates` | the webhook configurations, and the CAs in them |
+//! | `rights` | permissions of the user and of the guardian |
+//! | `namespaces` | the enabled namespaces, and their policies |
+//! | `set`, `findings` | with the name of a StatefulSet: what its policy assumes, in the running pods |
+//! | `result` | the result of one check |
+
+mod certificates;
+mod configurations;
+mod findings;
+mod installation;
+mod namespaces;
+mod result;
+mod rights;
+mod set;
+
+use super::cluster::Cluster;
+use super::now;
+use crate::known::Namespace;
+use configurations::Configurations;
+pub(crate) use result::{Check, State};
+pub(crate) use set::check as of_set;
+
+/// What keeps the guardian from working in these namespaces, for other commands. Nothing if there is no guardian in that namespace, or if the
+/// caller may not see it.
+pub(super) async fn failures(cluster: &Cluster, webhooks: &str, namespaces: &[Namespace]) -> Vec<String> {
+    if !matches!(cluster.webhook().await, Ok(Some(_))) {
+        return Vec::new();
+    }
+    let (configurations, installation) = (Configurations::read(cluster, webhooks).await, &cluster.installation);
+    let mut checks = installation::running(cluster, installation, &configurations).await;
+    checks.extend(certificates::check(&configurations, now()));
+    checks.extend(configurations.check(namespaces));
+    for namespace in namespaces.iter().filter(|namespace| namespace.enabled) {
+        checks.push(namespaces::binding(cluster, installation, &namespace.name).await);
+    }
+    let failed = checks.into_iter().filter(|check| check.state == State::Failed);
+    failed.map(|Check { subject, message, remedy, .. }| format!("{subject}: {message}; {remedy}")).collect()
+}
+
+/// Checks the installation, with one namespace or all enabled ones. `webhooks` is the name of the webhook configurations.
+pub(crate) async fn of_installation(cluster: &Cluster, webhooks: &str, namespace: Option<&str>) -> Vec<Check> {
+    let (configurations, installation) = (Configurations::read(cluster, webhooks).await, &cluster.installation);
+    let mut checks = installation::check(cluster, installation, &configurations).await;
+    checks.extend(certificates::check(&configurations, now()));
+    let namespaces = match namespace {
+        Some(namespace) => cluster.namespace(namespace).await.map(|namespace| vec![namespace]),
+        None => cluster.enabled().await,
+    };
+    checks.extend(configurations.check(namespaces.as_deref().unwrap_or_default()));
+    match namespaces {
+        Ok(namespaces) => {
+            checks.extend(rights::check(cluster, installation, webhooks, &namespaces).await);
+            checks.extend(namespaces::check(cluster, installation, &namespaces).await);
+        }
+        Err(error) => checks.push(Check::unread("namespaces", "", &error)),
+    }
+    checks
+}

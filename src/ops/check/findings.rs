@@ -1,0 +1,146 @@
+//! Turns what the pods of a StatefulSet have said into the results of `guardian check SET`.
+
+use std::collections::BTreeMap;
+
+use guardian_core::names;
+use guardian_core::names::POD_NAME;
+use guardian_core::policy::Policy;
+
+use super::result::{Check, State};
+use crate::ops::exec::NOT_A_SHELL_SCRIPT;
+use crate::ops::messages::printable;
+
+/// A Service of the StatefulSet, and the running pods that it selects.
+pub(super) struct Endpoints {
+    pub(super) service: String,
+    pub(super) selector: BTreeMap<String, String>,
+    pub(super) pods: Vec<String>,
+}
+
+pub(super) fn role(pod: &str, role: &str) -> Check {
+    match role {
+        "" => Check::failed("role", pod, "the command prints no role", "correct the policy's `role`"),
+        _ => Check::ok("role", pod, shown(role)),
+    }
+}
+
+/// The lines of a `preflight` task that begin with `ok:`, `warning:` or `error:`.
+pub(super) fn preflight(pod: &str, output: &str) -> Vec<Check> {
+    let finding = |line: &str| {
+        let (word, sentence) = line.split_once(": ")?;
+        let state = match word {
+            "ok" => State::Ok,
+            "warning" => State::Warning,
+            "error" => State::Failed,
+            _ => return None,
+        };
+        Some(Check { state, ..Check::ok("preflight", pod, shown(sentence)) })
+    };
+    let findings: Vec<Check> = output.lines().filter_map(finding).collect();
+    if findings.is_empty() {
+        let remedy = "let it print lines that begin with `ok: `, `warning: ` or `error: `";
+        return vec![Check::failed("preflight", pod, "the task has reported nothing", remedy)];
+    }
+    findings
+}
+
+/// The result for a command that has failed, or could not be started.
+pub(super) fn not_run(name: &'static str, pod: &str, error: &str, brings_shell: bool) -> Check {
+    if error == NOT_A_SHELL_SCRIPT {
+        Check::skipped(name, pod, error, "run it with `guardian run`")
+    } else if error.contains("403 Forbidden") {
+        Check::skipped(name, pod, "you may not run commands in this pod", "ask for the permission `create` on `pods/exec`")
+    } else if !error.contains(r#""env": executable file not found"#) {
+        Check::failed(name, pod, shown(error), "")
+    } else if brings_shell {
+        Check::skipped(name, pod, "the image has no shell", "check again after the restart that adds the shell of `inject.shell`")
+    } else {
+        Check::failed(name, pod, "the image has no shell", "add `inject: {shell: busybox:1.37-musl}` to the policy")
+    }
+}
+
+/// Whether clients that write reach the primary. Only a Service that selects one pod or the primary's role is known to be meant for
+/// them, and a Service for each pod is meant for the members.
+pub(super) fn services(policy: &Policy, services: &[Endpoints], primaries: &[&String]) -> Vec<Check> {
+    let [primary] = primaries else { return Vec::new() };
+    let is_pinned = |service: &&Endpoints| service.selector.contains_key(POD_NAME);
+    let pinned: Vec<&Endpoints> = services.iter().filter(is_pinned).collect();
+    let pinned = pinned.iter().copied().filter(|service| pinned.iter().all(|other| other.pods == service.pods));
+    let by_role = services.iter().filter(|service| service.selector.get(names::ROLE).is_some_and(|role| policy.is_primary(role)));
+    let check = |Endpoints { service, selector, pods }: &Endpoints| match pods.as_slice() {
+        [only] if only == *primary => Check::ok("service", service, format!("it leads to the primary {primary}")),
+        [] if !selector.contains_key(POD_NAME) => Check {
+            state: State::Warning,
+            ..Check::failed(
+                "service",
+                service,
+                "it leads to no pod",
+                format!("it will once {primary} is guarded, and has its role label"),
+            )
+        },
+        _ => Check::failed(
+            "service",
+            service,
+            format!("it does not lead to the primary {primary}, so writes through it fail"),
+            "move the primary to the pod that it selects, or correct its selector",
+        ),
+    };
+    pinned.chain(by_role).map(check).collect()
+}
+
+/// Joins the results that differ only in their pod.
+pub(super) fn merged(checks: Vec<Check>) -> Vec<Check> {
+    let mut merged: Vec<Check> = Vec::new();
+    for check in checks {
+        let is_same = |other: &&mut Check| (other.name, other.state, &other.message) == (check.name, check.state, &check.message);
+        match merged.iter_mut().find(is_same) {
+            Some(other) => other.subject.extend([", ", &check.subject]),
+            None => merged.push(check),
+        }
+    }
+    merged
+}
+
+/// A pod must not send control sequences or pages of text to the terminal.
+fn shown(text: &str) -> String {
+    printable(text).chars().take(1000).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use guardian_core::policy;
+
+    use super::*;
+
+    fn states(checks: &[Check]) -> Vec<(State, &str)> {
+        checks.iter().map(|check| (check.state, check.subject.as_str())).collect()
+    }
+
+    #[test]
+    fn pods_that_say_the_same_share_a_line() {
+        let said = [("db-0", "ok: Logs in.\nnoise: x\nerror: No volume."), ("db-1", "ok: Logs in.\nwarning: No \u{1b}[2Jlog.")];
+        let checks = merged(said.into_iter().flat_map(|(pod, output)| preflight(pod, output)).collect());
+        assert_eq!(states(&checks), [(State::Ok, "db-0, db-1"), (State::Failed, "db-0"), (State::Warning, "db-1")]);
+        assert_eq!(checks[2].message, "No  [2Jlog.");
+    }
+
+    #[test]
+    fn a_task_that_reports_nothing_has_not_passed() {
+        assert_eq!(states(&preflight("db-0", "done\n")), [(State::Failed, "db-0")]);
+    }
+
+    #[test]
+    fn a_service_that_is_pinned_to_a_replica_fails_unless_each_pod_has_one() {
+        let text = format!("apiVersion: {}\nkind: {}\n", policy::API_VERSION, policy::KIND);
+        let policy = policy::parse("db", &BTreeMap::from([(names::POLICY_KEY.to_owned(), text)])).unwrap();
+        let pinned = |pod: &str| Endpoints {
+            service: format!("to-{pod}"),
+            selector: BTreeMap::from([(POD_NAME.to_owned(), pod.to_owned())]),
+            pods: vec![pod.to_owned()],
+        };
+        let primary = "db-1".to_owned();
+        assert_eq!(states(&services(&policy, &[pinned("db-0")], &[&primary])), [(State::Failed, "to-db-0")]);
+        assert_eq!(states(&services(&policy, &[pinned("db-1")], &[&primary])), [(State::Ok, "to-db-1")]);
+        assert_eq!(states(&services(&policy, &[pinned("db-0"), pinned("db-1")], &[&primary])), []);
+    }
+}

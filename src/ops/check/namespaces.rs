@@ -1,0 +1,167 @@
+//! Checks the enabled namespaces: the controller's permissions, and whether the API server calls the webhook.
+
+use k8s_openapi::api::rbac::v1::RoleBinding;
+use kube::Api;
+
+use super::result::Check;
+use crate::known::Namespace;
+use crate::ops::approve::submit_invalid_policy;
+use crate::ops::cluster::{Cluster, POLICY_WEBHOOK, call};
+use crate::ops::failure::Failure;
+use crate::ops::messages::Progress;
+use crate::ops::namespace::{CONTROLLER, is_for};
+
+pub(super) async fn check(cluster: &Cluster, installation: &str, namespaces: &[Namespace]) -> Vec<Check> {
+    let mut checks = Vec::new();
+    let mut progress = Progress::start();
+    for namespace in namespaces {
+        progress.say(&format!("checking namespace {}", namespace.name));
+        if namespace.enabled {
+            checks.push(binding(cluster, installation, &namespace.name).await);
+        } else {
+            let message = "it is not enabled: nothing is guarded there";
+            checks.push(Check::skipped(
+                "namespace",
+                &namespace.name,
+                message,
+                format!("run: guardian enable {}", namespace.name),
+            ));
+        }
+    }
+    checks.extend(approved(cluster, namespaces).await);
+    checks.push(match namespaces.iter().find(|namespace| namespace.enabled) {
+        Some(namespace) => asked(submit_invalid_policy(cluster, &namespace.name).await, &namespace.name, installation),
+        None => Check::skipped(
+            "webhook is called",
+            "",
+            "there is no enabled namespace in which this could be tested",
+            "enable one: guardian enable NAMESPACE",
+        ),
+    });
+    checks
+}
+
+/// Whether the controller may work there.
+pub(super) async fn binding(cluster: &Cluster, installation: &str, namespace: &str) -> Check {
+    let bindings: Api<RoleBinding> = cluster.api(namespace);
+    let remedy = format!("run: guardian enable {namespace}");
+    match call(format!("read the RoleBindings of {namespace}"), bindings.get_opt(CONTROLLER)).await {
+        Err(error) => Check::unread("namespace", namespace, &error),
+        Ok(None) => {
+            let message = format!("the RoleBinding {CONTROLLER} is missing, so no hooks run there");
+            Check::failed("namespace", namespace, message, remedy)
+        }
+        Ok(Some(binding)) => {
+            if is_for(&binding, installation) {
+                return Check::ok("namespace", namespace, "enabled, and the controller has its permissions");
+            }
+            let message = format!("the RoleBinding {CONTROLLER} belongs to another installation than {installation}");
+            Check::failed("namespace", namespace, message, format!("delete it, then {remedy}"))
+        }
+    }
+}
+
+/// Checks whether the policies of the enabled namespaces are in force.
+async fn approved(cluster: &Cluster, namespaces: &[Namespace]) -> Vec<Check> {
+    let name = "policies";
+    let approvals = match cluster.approvals().await {
+        Ok((Some(approvals), None)) => approvals,
+        Ok((Some(_), Some(lost))) => {
+            let remedy =
+                "apply the manifests again: kubectl apply -k manifests/base, or your overlay; then run `guardian approve`";
+            return vec![Check::failed(name, "", lost, remedy)];
+        }
+        Ok((None, unknown)) => {
+            let remedy =
+                "name the namespace of the guardian with --installation, or ask somebody who has the permission to read it";
+            return vec![Check::skipped(name, "", unknown.unwrap_or_default(), remedy)];
+        }
+        Err(error) => return vec![Check::unread(name, "", &error)],
+    };
+    let mut checks = Vec::new();
+    for Namespace { name: namespace, .. } in namespaces.iter().filter(|namespace| namespace.enabled) {
+        checks.push(match cluster.policies(namespace, Some(&approvals)).await {
+            Err(error) => Check::unread(name, namespace, &error),
+            Ok(policies) => match policies.facts.waiting.get(namespace) {
+                None => {
+                    let in_force = policies.facts.policies.get(namespace).into_iter().flatten();
+                    let short: Vec<&str> = in_force.filter(|(_, it)| it.origin.is_some()).map(|(name, _)| name.as_str()).collect();
+                    let older = (!short.is_empty()).then(|| {
+                        format!(
+                            ". A guardian without `from` cannot read {}: before a downgrade, apply what `guardian explain --full` prints",
+                            short.join(", ")
+                        )
+                    });
+                    Check::ok(name, namespace, format!("all are approved{}", older.unwrap_or_default()))
+                }
+                Some(waiting) => {
+                    let names = waiting.keys().map(String::as_str).collect::<Vec<_>>().join(" ");
+                    let message = format!("not approved, so not in force as stored: {names}");
+                    Check::failed(name, namespace, message, format!("run: guardian approve -n {namespace} {names}"))
+                }
+            },
+        });
+    }
+    checks
+}
+
+/// What the API server's answer says about the webhook.
+fn asked(answer: Result<(), Failure>, namespace: &str, installation: &str) -> Check {
+    let name = "webhook is called";
+    let Err(error) = answer else {
+        let message = "an invalid policy was accepted: the API server does not call the webhook for this namespace";
+        let remedy = "compare the namespaceSelector of the ValidatingWebhookConfiguration with the namespace's labels";
+        return Check::failed(name, namespace, message, remedy);
+    };
+    let text = without_secret(&error.to_string());
+    if text.contains("failed calling webhook") || text.contains("failed to call webhook") {
+        let remedy = format!(
+            "check whether the webhook's pods are ready and reachable: kubectl -n {installation} get pods,endpointslices"
+        );
+        return Check::failed(name, namespace, text, remedy);
+    }
+    if text.contains(POLICY_WEBHOOK) {
+        return Check::ok(name, namespace, "it rejected an invalid policy, as it should");
+    }
+    Check::unread(name, namespace, &error)
+}
+
+/// The API server's message contains the URL of the webhook, with its secret path.
+fn without_secret(message: &str) -> String {
+    let is_secret = |word: &&str| webhook_certs::is_secret(Some(word));
+    let secrets: Vec<&str> = message.split(|c: char| !c.is_ascii_hexdigit()).filter(is_secret).collect();
+    secrets.iter().fold(message.to_owned(), |text, secret| text.replace(secret, "..."))
+}
+
+#[cfg(test)]
+mod tests {
+    use kube::core::Status;
+
+    use super::super::result::State;
+    use super::*;
+    use crate::cluster::ApiError;
+
+    fn refused(code: u16, message: &str) -> Failure {
+        let status = Status { code, message: message.to_owned(), ..Status::default() };
+        ApiError::Failed { what: "try".into(), source: kube::Error::Api(Box::new(status)) }.into()
+    }
+
+    #[test]
+    fn a_refusal_of_ours_alone_shows_that_we_are_asked() {
+        let cases = [
+            (Err(refused(422, "admission webhook \"policies.stateful-guardian.io\" denied the request: no")), State::Ok),
+            (Ok(()), State::Failed),
+            (
+                Err(refused(500, "failed calling webhook \"policies.stateful-guardian.io\": no endpoints available")),
+                State::Failed,
+            ),
+            (Err(refused(403, "configmaps is forbidden: User \"a\" cannot create")), State::Skipped),
+            (Err(refused(503, "too busy")), State::Failed),
+        ];
+        for (answer, state) in cases {
+            let check = asked(answer, "shop", "stateful-guardian");
+            assert_eq!(check.state, state, "{check:?}");
+            assert_eq!(check.remedy.is_empty(), state == State::Ok, "{check:?}");
+        }
+    }
+}

@@ -1,0 +1,142 @@
+//! Checks whether what a policy assumes is true in the running pods. They need not be guarded yet.
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use guardian_core::kubernetes::{list, name_of, sends_to, texts};
+use guardian_core::names;
+use guardian_core::policy::Policy;
+use k8s_openapi::api::core::v1::{Pod, Service};
+use kube::ResourceExt as _;
+use kube::api::ListParams;
+
+use super::findings::{self, Endpoints};
+use super::result::Check;
+use crate::ops::exec::Direct;
+use crate::ops::failure::Failure;
+use crate::ops::manifests;
+use crate::ops::set::Set;
+
+/// The task that tests a policy's assumptions.
+const PREFLIGHT: &str = "preflight";
+
+/// A running StatefulSet, and the policy that is checked against it.
+struct Subject<'a> {
+    set: &'a Set,
+    policy: Policy,
+}
+
+/// Checks a StatefulSet against the policy in the files, or else against the one that guards it in the cluster.
+pub(crate) async fn check(set: &Set, files: &[PathBuf]) -> Result<Vec<Check>, Failure> {
+    let policy =
+        if files.is_empty() { approved_policy(set).await? } else { manifests::policy_of(&set.object, &manifests::read(files)?)? };
+    let subject = Subject { set, policy };
+    let (mut checks, pods) = subject.running_pods().await?;
+    let (roles, failures) = subject.roles(&pods).await;
+    checks.extend(failures);
+    checks.extend(subject.services(&pods, &roles).await);
+    checks.extend(subject.preflight(&pods).await);
+    Ok(findings::merged(checks))
+}
+
+/// The policy's commands run with the caller's permissions, so a policy that nobody has approved must not count.
+async fn approved_policy(set: &Set) -> Result<Policy, Failure> {
+    let approvals = set.cluster.known_approvals().await.map_err(|error| format!("{error}. Name the policy with -f"))?;
+    let (stored, _) = set.cluster.stored_policies(&set.namespace, approvals).await?;
+    let in_force = stored.in_force().remove(&set.namespace).unwrap_or_default();
+    let (labels, annotations) = (texts(&set.object, "/metadata/labels"), texts(&set.object, "/metadata/annotations"));
+    let chosen = Policy::choose(in_force.values().map(AsRef::as_ref), &labels, &annotations);
+    chosen.map(|(policy, _)| policy.clone()).ok_or_else(|| {
+        format!("no approved policy selects StatefulSet {}: name one with -f. `guardian new` writes it", set.name()).into()
+    })
+}
+
+impl Subject<'_> {
+    /// The pods that run, and a result for each one that does not.
+    async fn running_pods(&self) -> Result<(Vec<Check>, Vec<Pod>), Failure> {
+        let (mut checks, mut pods) = (Vec::new(), Vec::new());
+        for name in self.set.pod_names() {
+            let found = self.set.cluster.find::<Pod>(&self.set.namespace, &name).await?;
+            match found.filter(|pod| pod.status.as_ref().and_then(|status| status.phase.as_deref()) == Some("Running")) {
+                Some(pod) => pods.push(pod),
+                None => checks.push(Check::skipped("pod", name, "it is not running", "check again when it runs")),
+            }
+        }
+        if pods.is_empty() {
+            return Err(format!("no pod of StatefulSet {} is running, so nothing can be checked", self.set.name()).into());
+        }
+        Ok((checks, pods))
+    }
+
+    /// The role that each pod prints, and the results of asking.
+    async fn roles(&self, pods: &[Pod]) -> (BTreeMap<String, String>, Vec<Check>) {
+        let (mut roles, mut checks) = (BTreeMap::new(), Vec::new());
+        let Some(role) = &self.policy.role else { return (roles, checks) };
+        let (probe, env) = (&role.probe, &role.env);
+        // The first connection of an exec takes longer than the timeout of a role that a failover relies on.
+        let timeout = probe.timeout + Duration::from_secs(10);
+        let command =
+            Direct { name: "role", program: &probe.program, container: self.container(probe.container.as_ref()), env, timeout };
+        for pod in pods {
+            match self.run(pod, &command).await {
+                Ok(output) => {
+                    let role = output.split_whitespace().next().unwrap_or_default().to_owned();
+                    checks.push(findings::role(&pod.name_any(), &role));
+                    roles.insert(pod.name_any(), role);
+                }
+                Err(check) => checks.push(check),
+            }
+        }
+        (roles, checks)
+    }
+
+    /// Whether the Services that select a single pod lead to the primary.
+    async fn services(&self, pods: &[Pod], roles: &BTreeMap<String, String>) -> Vec<Check> {
+        let services: Vec<Service> = match self.set.cluster.list("Services", &self.set.namespace, &ListParams::default()).await {
+            Ok(services) => services,
+            Err(error) => return vec![Check::unread("service", "", &error)],
+        };
+        let template = texts(&self.set.object, "/spec/template/metadata/labels");
+        let of_this_set = services.into_iter().filter_map(|service| {
+            let (name, selector) = (service.name_any(), service.spec?.selector?);
+            let selects = |pod: &&Pod| selector.iter().all(|(key, value)| pod.labels().get(key) == Some(value));
+            let pods: Vec<String> = pods.iter().filter(selects).map(Pod::name_any).collect();
+            (!pods.is_empty() || sends_to(&selector, &template)).then_some(Endpoints { service: name, selector, pods })
+        });
+        let primaries: Vec<&String> = roles.iter().filter(|(_, role)| self.policy.is_primary(role)).map(|(pod, _)| pod).collect();
+        findings::services(&self.policy, &of_this_set.collect::<Vec<_>>(), &primaries)
+    }
+
+    async fn preflight(&self, pods: &[Pod]) -> Vec<Check> {
+        let Some(hook) = self.policy.tasks.get(PREFLIGHT).map(|task| &task.hook) else {
+            let message = format!("policy {} has no task `{PREFLIGHT}`", self.policy.name);
+            return vec![Check::skipped(PREFLIGHT, "", message, "`guardian drill` tests the whole policy on a copy")];
+        };
+        let (program, container, env) = (&hook.program, self.container(hook.container.as_ref()), &hook.env);
+        let command = Direct { name: PREFLIGHT, program, container, env, timeout: hook.timeout };
+        let mut checks = Vec::new();
+        for pod in pods {
+            match self.run(pod, &command).await {
+                Ok(output) => checks.extend(findings::preflight(&pod.name_any(), &output)),
+                Err(check) => checks.push(check),
+            }
+        }
+        checks
+    }
+
+    /// The container in which a command runs that names `own`.
+    fn container<'s>(&'s self, own: Option<&'s String>) -> &'s str {
+        let first = list(&self.set.object, "/spec/template/spec/containers").first().map(name_of).unwrap_or_default();
+        own.or(self.policy.container.as_ref()).map_or(first, String::as_str)
+    }
+
+    /// Runs a command in a pod, and returns its output.
+    async fn run(&self, pod: &Pod, command: &Direct<'_>) -> Result<String, Check> {
+        let mut inits = pod.spec.iter().flat_map(|spec| spec.init_containers.iter().flatten());
+        let tools = inits.any(|init| init.name == names::INIT_SHELL).then_some(names::SHELL_PATH);
+        let (name, brings_shell) = (pod.name_any(), self.policy.inject.shell.is_some());
+        let output = command.run(self.set, &name, tools).await;
+        output.map_err(|error| findings::not_run(command.name, &name, &error.to_string(), brings_shell))
+    }
+}

@@ -1,0 +1,123 @@
+//! Disables a namespace, and removes what would do harm without the controller.
+
+pub(crate) mod eject;
+pub(crate) mod unpin;
+
+use std::time::Duration;
+
+use guardian_core::kubernetes::{self, list, name_of};
+use guardian_core::names;
+use guardian_hook::protocol::FOREVER;
+use k8s_openapi::api::core::v1::Service;
+use k8s_openapi::api::policy::v1::PodDisruptionBudget;
+use k8s_openapi::api::rbac::v1::RoleBinding;
+use kube::ResourceExt as _;
+use kube::api::{DeleteParams, ListParams, Patch, PatchParams};
+use serde_json::{Value, json};
+
+use super::cluster::{Cluster, call};
+use super::failure::Failure;
+use super::namespace::{CONTROLLER, label};
+use super::wait::{Found, Wait};
+use crate::managers;
+
+/// The webhook restores the selector of a Service until every API server has noticed that the namespace is disabled. That usually takes milliseconds.
+const NOTICED: Wait = Wait::within(Duration::from_secs(10)).every(Duration::from_millis(200));
+
+/// The names of the StatefulSets whose pods may never start again without the controller.
+pub(crate) async fn waiting_sets(cluster: &Cluster, namespace: &str) -> Result<Vec<String>, Failure> {
+    Ok(cluster
+        .sets(namespace)
+        .await?
+        .iter()
+        .filter(|set| waits_forever(set))
+        .map(|set| kubernetes::name(set).to_owned())
+        .collect())
+}
+
+/// Whether the pods of a StatefulSet wait for the controller when they start, however long that takes.
+fn waits_forever(set: &Value) -> bool {
+    let mut inits = list(set, "/spec/template/spec/initContainers").iter();
+    let hook = inits.find(|container| name_of(container) == names::INIT_HOOK);
+    hook.is_some_and(|hook| list(hook, "/command").windows(2).any(|pair| *pair == ["--wait", FOREVER]))
+}
+
+pub(crate) async fn disable(cluster: &Cluster, namespace: &str, dry_run: bool) -> Result<(), Failure> {
+    // The label goes first. From then on, the guardian does nothing there, even if it still has its permissions.
+    label(cluster, namespace, false, dry_run).await?;
+    let (bindings, delete) = (cluster.api::<RoleBinding>(namespace), DeleteParams { dry_run, ..DeleteParams::default() });
+    match call(format!("delete the RoleBinding {CONTROLLER} in {namespace}"), bindings.delete(CONTROLLER, &delete)).await {
+        Err(error) if error.code() == Some(404) => {}
+        other => drop(other?),
+    }
+    // Without its permissions, the controller cannot create new budgets.
+    let (budgets, ours) = (cluster.api::<PodDisruptionBudget>(namespace), ListParams::default().labels(names::BUDGET));
+    call(format!("delete the guardian's PodDisruptionBudgets in {namespace}"), budgets.delete_collection(&delete, &ours)).await?;
+    let (services, mut kept) = (cluster.list::<Service>("Services", namespace, &ListParams::default()).await?, Vec::new());
+    for service in services.iter().filter(|service| needs_guardian(service)) {
+        if !restore_selector(cluster, namespace, service, dry_run).await? {
+            kept.push(service.name_any());
+        }
+    }
+    if kept.is_empty() {
+        return Ok(());
+    }
+    let problem = "the webhook keeps restoring the guardian's labels in the selectors of these Services";
+    Err(format!("{problem}: {}. Run `guardian disable {namespace}` again", kept.join(", ")).into())
+}
+
+/// Whether a Service selects pods by a label that only the controller sets.
+fn needs_guardian(service: &Service) -> bool {
+    let selector = service.spec.as_ref().and_then(|spec| spec.selector.as_ref());
+    selector.is_some_and(|selector| selector.contains_key(names::SERVING)) || unpin::moved_back(service).is_some()
+}
+
+/// Gives a Service the selector that its author wrote, and returns whether that has lasted. Otherwise a pod that was taken out would stay out.
+async fn restore_selector(cluster: &Cluster, namespace: &str, service: &Service, dry_run: bool) -> Result<bool, Failure> {
+    let (services, name) = (cluster.api::<Service>(namespace), service.name_any());
+    let (params, patch) = (PatchParams { dry_run, ..PatchParams::default() }, Patch::Merge(without_guardian(service)));
+    let attempt = async || {
+        let stored =
+            call(format!("change the selector of the Service {name} in {namespace}"), services.patch(&name, &params, &patch))
+                .await?;
+        Ok(if dry_run || !needs_guardian(&stored) { Found::Done(stored) } else { Found::Pending(String::new()) })
+    };
+    let Found::Done(stored) = NOTICED.poll(|_| (), attempt).await? else { return Ok(false) };
+    if !dry_run {
+        let restored = managers::restore(&services, &stored.metadata, managers::others(&service.metadata));
+        call(format!("give the selector of the Service {name} back"), restored).await?;
+    }
+    Ok(true)
+}
+
+/// The merge patch that takes the guardian's labels out of the selector of a Service.
+fn without_guardian(service: &Service) -> Value {
+    let mut patch = unpin::moved_back(service).unwrap_or_else(|| json!({}));
+    json_patch::merge(&mut patch, &json!({"metadata": {"uid": service.uid()}, "spec": {"selector": {}}}));
+    if let Some(selector) = patch.pointer_mut("/spec/selector").and_then(Value::as_object_mut) {
+        selector.insert(names::SERVING.to_owned(), Value::Null);
+    }
+    patch
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_pods_that_wait_without_an_end_need_the_controller_to_start() {
+        let set = |name: &str, command: &[&str]| {
+            let inits = json!([{"name": "own"}, {"name": name, "command": command}]);
+            json!({"spec": {"template": {"spec": {"initContainers": inits}}}})
+        };
+        for (name, command, waits) in [
+            (names::INIT_HOOK, ["/guardian/guardian-hook", "init", "--wait", "forever"], true),
+            (names::INIT_HOOK, ["/guardian/guardian-hook", "init", "--wait", "30s"], false),
+            (names::INIT_HOOK, ["/guardian/guardian-hook", "init", "--", "forever"], false),
+            ("own-too", ["tool", "init", "--wait", "forever"], false),
+        ] {
+            assert_eq!(waits_forever(&set(name, &command)), waits, "{name} {command:?}");
+        }
+        assert!(!waits_forever(&json!({})));
+    }
+}

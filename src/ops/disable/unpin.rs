@@ -1,0 +1,106 @@
+//! The part of `guardian disable` that makes Services select their first pod again, after `role.pinned: move`.
+
+use std::time::Duration;
+
+use guardian_core::kubernetes::{self, sends_to, texts};
+use guardian_core::names;
+use guardian_core::pinned::{self, Pin, Selector};
+use k8s_openapi::api::core::v1::{Pod, Service};
+use kube::ResourceExt as _;
+use kube::api::ListParams;
+use serde_json::Value;
+
+use crate::ops::cluster::Cluster;
+use crate::ops::failure::Failure;
+use crate::ops::messages::dry;
+use crate::ops::runner::Runner;
+use crate::ops::set::Set;
+use crate::ops::wait::Wait;
+
+/// How long the first pod may take to get its role label after a switchover.
+const LABELLED: Wait = Wait::within(Duration::from_secs(30)).every(Duration::from_millis(500));
+/// The hook chooses the successor, and passes over the first pod while that lags.
+const SWITCHOVERS: u32 = 2;
+
+/// The merge patch that restores a Service. `None` if the guardian has not moved it.
+pub(super) fn moved_back(service: &Service) -> Option<Value> {
+    Some(pinned::to_pod(&selector(service), service.annotations().get(names::PINNED)?))
+}
+
+fn selector(service: &Service) -> Selector {
+    service.spec.as_ref().and_then(|spec| spec.selector.clone()).unwrap_or_default()
+}
+
+/// Runs `switchover` where a restored Service would lead to a replica. If the first pod does not become the primary, that is an
+/// error, or a warning with `yes`.
+pub(crate) async fn hand_back(cluster: &Cluster, namespace: &str, dry_run: bool, yes: bool) -> Result<(), Failure> {
+    let services: Vec<Service> = cluster.list("Services", namespace, &ListParams::default()).await?;
+    if services.iter().all(|service| moved_back(service).is_none()) {
+        return Ok(());
+    }
+    let sets = cluster.sets(namespace).await?;
+    for moved in services.iter().filter_map(|service| Moved::of(service, &sets)) {
+        let Moved { service, set, pod, role } = &moved;
+        if moved.has_role(cluster, namespace).await? {
+            continue;
+        }
+        say!("Service {service} will select {pod} again, so StatefulSet {set} runs switchover first{}", dry(dry_run));
+        if dry_run {
+            continue;
+        }
+        if moved.switch_back(cluster, namespace).await? {
+            continue;
+        }
+        let problem = format!("{pod} does not have the role {role}, so Service {service} would accept no writes");
+        if !yes {
+            return Err(format!(
+                "{problem}. The namespace stays enabled: check {pod} with `guardian status -n {namespace} {set}`, or add --yes to go on"
+            )
+            .into());
+        }
+        say!("warning: {problem}. Check that {pod} has the newest data, and promote it with the database's own command");
+    }
+    Ok(())
+}
+
+/// A Service that selects a role in place of a pod.
+struct Moved {
+    service: String,
+    set: String,
+    pod: String,
+    role: String,
+}
+
+impl Moved {
+    fn of(service: &Service, sets: &[Value]) -> Option<Self> {
+        let (pin, selector) = (Pin::parse(service.annotations().get(names::PINNED)?)?, selector(service));
+        let set = kubernetes::name(sets.iter().find(|set| sends_to(&selector, &texts(set, "/spec/template/metadata/labels")))?);
+        Some(Self {
+            service: service.name_any(),
+            set: set.to_owned(),
+            pod: pin.pod(set),
+            role: selector.get(names::ROLE)?.clone(),
+        })
+    }
+
+    /// Whether `switchover` has made the first pod the primary.
+    async fn switch_back(&self, cluster: &Cluster, namespace: &str) -> Result<bool, Failure> {
+        for _ in 0..SWITCHOVERS {
+            let run =
+                async { Runner::of(Set::open(cluster, namespace, &self.set).await?).await?.run_quietly("switchover").await };
+            if let Err(error) = run.await {
+                say!("guardian: {error}");
+                break;
+            }
+            if LABELLED.is_met(async || self.has_role(cluster, namespace).await).await? {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    async fn has_role(&self, cluster: &Cluster, namespace: &str) -> Result<bool, Failure> {
+        let pod: Option<Pod> = cluster.find(namespace, &self.pod).await?;
+        Ok(pod.is_some_and(|pod| pod.labels().get(names::ROLE) == Some(&self.role)))
+    }
+}

@@ -1,0 +1,165 @@
+//! Installs a copy of a StatefulSet in a new namespace, writes to it, and causes one incident after the other. [`guardian_core::drill`]
+//! judges the result.
+//!
+//! | module | what |
+//! |---|---|
+//! | `original`, `copy`, `commands` | the manifests, what the drill adds to their [isolated copy](guardian_core::copy), and the policy's commands as files and as a client |
+//! | `sandbox`, `isolation` | the namespace, through which every change goes, and the test that it is isolated |
+//! | `trial`, `cause`, `members` | one incident from its beginning to its row, how it is caused, and when it is over |
+
+mod cause;
+mod commands;
+mod copy;
+mod isolation;
+mod members;
+mod original;
+mod sandbox;
+mod trial;
+
+use std::time::Duration;
+
+use fastrand::Rng;
+use guardian_core::copy::ClusterInfo;
+use guardian_core::drill::incident::{Fault, Incident};
+use guardian_core::drill::report::{Report, Row};
+use tokio::time::Instant;
+
+use super::cluster::Cluster;
+use super::copy::cluster_info;
+use super::failure::Failure;
+use super::signals::Signals;
+use copy::{Changes, Copy};
+pub(crate) use original::Original;
+use sandbox::Sandbox;
+pub(crate) use sandbox::new_namespace;
+use trial::Trials;
+
+/// The user's choices. The flags of `guardian drill` describe them.
+pub(crate) struct Drill<'a> {
+    pub(crate) namespace: String,
+    pub(crate) incidents: &'a [Incident],
+    /// For how long incidents are drawn at random, and the seed.
+    pub(crate) random: Option<(Duration, u32)>,
+    /// Megabytes.
+    pub(crate) fill: Option<u64>,
+    pub(crate) update_to: Option<&'a str>,
+    pub(crate) service: Option<&'a str>,
+    pub(crate) client_node: Option<&'a str>,
+    pub(crate) timeout: Duration,
+    pub(crate) without_guardian: bool,
+    pub(crate) without_volumes: &'a [String],
+    pub(crate) keeps_namespace: bool,
+    /// Whether the manifests came from standard input, so that a `manual` incident has to ask the terminal.
+    pub(crate) has_used_stdin: bool,
+}
+
+/// A drill whose namespace was created. It has a report even if it could not go on.
+pub(crate) struct Ended {
+    pub(crate) report: Report,
+    /// The number of the signal that has ended it early, or the error that has.
+    pub(crate) interrupted: Result<Option<u8>, Failure>,
+}
+
+impl Drill<'_> {
+    /// Refuses what the manifests alone show, before a cluster is needed.
+    pub(crate) fn check(&self, original: &Original) -> Result<(), Failure> {
+        if self.fill.is_some() && original.commands.as_ref().is_none_or(|commands| commands.fill.is_none()) {
+            return Err(Failure::usage(format!("--fill needs the command drill.fill in policy {}", original.policy.name)));
+        }
+        self.changes(&ClusterInfo::default()).plan(original).map(drop)
+    }
+
+    /// Runs the drill, and gives each row to `progress` as soon as it is known.
+    pub(crate) async fn run(&self, cluster: Cluster, original: Original, progress: impl Fn(&Row)) -> Result<Ended, Failure> {
+        let copy = Copy::of(original, &self.changes(&cluster_info(&cluster).await))?;
+        copy.notes.iter().for_each(|note| say!("Note: {note}"));
+        // A signal during the creation of the namespace is noticed after it, so that the namespace is deleted.
+        let mut signals = Signals::new()?;
+        let sandbox = Sandbox::create(cluster, &self.namespace, copy.starts_guarded).await?;
+        let mut report = self.empty_report(&copy);
+        let add = |row: Row| {
+            progress(&row);
+            report.rows.push(row);
+        };
+        let ended = tokio::select! {
+            ended = Box::pin(self.cause_incidents(&sandbox, &copy, add)) => ended.map(|()| None),
+            number = signals.recv() => Ok(Some(number)),
+        };
+        let removed = if self.keeps_namespace { sandbox.keep().await } else { sandbox.remove().await };
+        if let (Err(_), Err(not_removed)) = (&ended, &removed) {
+            say!("guardian: {not_removed}");
+        }
+        Ok(Ended { report, interrupted: ended.and_then(|signal| removed.map(|()| signal)) })
+    }
+
+    fn changes<'a>(&'a self, cluster: &'a ClusterInfo) -> Changes<'a> {
+        Changes {
+            namespace: &self.namespace,
+            cluster,
+            without_volumes: self.without_volumes,
+            service: self.service,
+            client_node: self.client_node,
+            sends_signals: self.candidates().iter().any(Incident::sends_signals),
+            without_guardian: self.without_guardian,
+        }
+    }
+
+    /// The incidents that run, or from which `--random` draws.
+    fn candidates(&self) -> Vec<Incident> {
+        match (self.incidents.is_empty(), self.random) {
+            (false, _) => self.incidents.to_vec(),
+            (true, None) => Incident::usual(),
+            (true, Some(_)) => Incident::varied(),
+        }
+    }
+
+    /// What is done between the first start and the incidents.
+    fn preparations(&self, copy: &Copy) -> Vec<Fault> {
+        (self.without_guardian && copy.starts_guarded)
+            .then_some(Fault::Eject)
+            .into_iter()
+            .chain(self.fill.map(Fault::Fill))
+            .collect()
+    }
+
+    fn empty_report(&self, copy: &Copy) -> Report {
+        Report {
+            namespace: self.namespace.clone(),
+            set: copy.set().to_owned(),
+            policy: copy.policy.name.clone(),
+            is_guarded: !self.without_guardian,
+            checks_data: copy.commands.is_some(),
+            seed: self.random.map(|(_, seed)| seed),
+            rows: Vec::new(),
+            preparations: 1 + self.preparations(copy).len(),
+            needs_every_incident: !self.incidents.is_empty(),
+        }
+    }
+
+    async fn cause_incidents(&self, sandbox: &Sandbox, copy: &Copy, mut add: impl FnMut(Row)) -> Result<(), Failure> {
+        let began = Instant::now();
+        sandbox.install(copy).await?;
+        let mut trials = Trials::new(sandbox, copy, self);
+        let (start, ()) = tokio::join!(trials.start(began), isolation::warn_unless_isolated(sandbox));
+        add(start?);
+        for preparation in self.preparations(copy) {
+            add(trials.run(&Incident(vec![preparation])).await?);
+        }
+        let mut candidates = self.candidates();
+        let Some((time, seed)) = self.random else {
+            for incident in &candidates {
+                add(trials.run(incident).await?);
+            }
+            return Ok(());
+        };
+        let (end, mut random) = (Instant::now() + time, Rng::with_seed(seed.into()));
+        while Instant::now() < end && trials.has_recovered() && !candidates.is_empty() {
+            let incident = candidates.remove(random.usize(..candidates.len()));
+            let row = trials.run(&incident).await?;
+            // An incident that does not apply is not drawn again.
+            candidates.extend((!row.is_skipped()).then_some(incident));
+            add(row);
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,344 @@
+//! The objects that a drill creates: the user's manifests in another namespace, without what could disturb the rest of the cluster.
+
+use std::collections::BTreeSet;
+
+use guardian_core::copy::{self, ClusterInfo, Destination, Object, Plan, Purpose, Request, pod_spec};
+use guardian_core::kubernetes::{self, StatefulSet, name_of, sends_to, text, texts};
+use guardian_core::names::{self, POD_NAME};
+use guardian_core::policy::{Drill, Loss, Policy};
+use serde_json::{Value, json};
+
+use super::commands::{self, Variables};
+use super::original::Original;
+use crate::ops::copy::planned;
+use crate::ops::failure::Failure;
+use crate::ops::manifests::is_set;
+
+/// Words in the names of Services that are not for writers.
+const NOT_FOR_WRITERS: [&str; 7] = ["read", "readonly", "ro", "replica", "replicas", "metrics", "exporter"];
+
+/// How the copy differs from the manifests.
+pub(super) struct Changes<'a> {
+    pub(super) namespace: &'a str,
+    pub(super) cluster: &'a ClusterInfo,
+    pub(super) without_volumes: &'a [String],
+    pub(super) service: Option<&'a str>,
+    pub(super) client_node: Option<&'a str>,
+    /// Whether an incident sends signals to the server.
+    pub(super) sends_signals: bool,
+    pub(super) without_guardian: bool,
+}
+
+impl Changes<'_> {
+    fn request(&self) -> Request<'_> {
+        Request {
+            purpose: Purpose::Drill,
+            destination: Destination::Namespace(self.namespace),
+            network_policy: commands::NAME,
+            installation: "",
+            without_volumes: self.without_volumes,
+            storage_class: None,
+            isolation_test: None,
+        }
+    }
+
+    /// The isolated copy, without what the drill adds to it.
+    pub(super) fn plan(&self, original: &Original) -> Result<Plan, Failure> {
+        planned(&original.source, &self.request(), self.cluster)
+    }
+}
+
+/// The copy of a StatefulSet, with everything that it needs.
+pub(super) struct Copy {
+    /// The objects, in the order in which they are created.
+    pub(super) objects: Vec<Value>,
+    /// The pod that writes, if the policy has commands for that.
+    pub(super) client: Option<Value>,
+    /// Sentences about what differs from the manifests.
+    pub(super) notes: Vec<String>,
+    /// Whether the guardian is needed at the start. Even without it, the policy has to create a database that nothing else creates.
+    pub(super) starts_guarded: bool,
+    pub(super) variables: Variables,
+    pub(super) container: String,
+    pub(super) policy: Policy,
+    pub(super) commands: Option<Drill>,
+}
+
+impl Copy {
+    pub(super) fn of(original: Original, changes: &Changes<'_>) -> Result<Self, Failure> {
+        let Plan { network_policy, objects: planned, notes, .. } = changes.plan(&original)?;
+        let hooks = &original.policy.hooks;
+        let starts_guarded = !changes.without_guardian || hooks.init.is_some() || hooks.bootstrap.is_some();
+        let variables = Variables {
+            namespace: changes.namespace.to_owned(),
+            set: kubernetes::name(original.source.stateful_set()).to_owned(),
+            governing: text(original.source.stateful_set(), "/spec/serviceName").to_owned(),
+            host: service_for_writers(&original, changes.service)?,
+            own: original.commands.iter().flat_map(|commands| commands.env.clone()).collect(),
+            of_role: original.policy.role.iter().flat_map(|role| role.env.clone()).collect(),
+            has_shell: original.policy.inject.shell.is_some(),
+        };
+        let mut files = commands::files(&original.policy, original.commands.as_ref());
+        changes.request().move_hosts(&original.source, changes.cluster, &mut files);
+        let mut editor = Editor { original: &original, changes, starts_guarded, notes: notes.into_iter().collect() };
+        let mut objects = vec![network_policy, files];
+        for object in
+            planned.into_iter().filter(|object| starts_guarded || !texts(object, "/metadata/labels").contains_key(names::POLICY))
+        {
+            objects.push(editor.edited(object)?);
+        }
+        let set = objects.iter().find(|object| is_set(object) && kubernetes::name(object) == variables.set);
+        let client = set
+            .zip(original.commands.as_ref())
+            .map(|(set, commands)| commands::client(set, &original.container, commands, &variables, changes.client_node));
+        let notes = editor.notes.into_iter().collect();
+        let Original { container, policy, commands, .. } = original;
+        Ok(Self { objects, client, notes, starts_guarded, variables, container, policy, commands })
+    }
+
+    /// The name of the StatefulSet.
+    pub(super) fn set(&self) -> &str {
+        &self.variables.set
+    }
+
+    /// Whether the policy says that an unplanned incident may lose the latest writes.
+    pub(super) fn may_lose(&self) -> bool {
+        let own = self.commands.as_ref().and_then(|commands| commands.loss);
+        own.or_else(|| Some(self.policy.take_over()?.loss)).unwrap_or_default() != Loss::None
+    }
+}
+
+/// The Service through which an application writes. Of those that select the pods, it is the one that is most likely meant for that.
+fn service_for_writers(original: &Original, chosen: Option<&str>) -> Result<String, Failure> {
+    if let Some(name) = chosen {
+        let is_there = original.source.of_kind("Service").any(|service| service.name() == name);
+        return if is_there {
+            Ok(name.to_owned())
+        } else {
+            Err(Failure::usage(format!("there is no Service {name} among the manifests")))
+        };
+    }
+    let pods = texts(original.source.stateful_set(), "/spec/template/metadata/labels");
+    let in_policy: Vec<&String> = original.policy.origin.iter().flat_map(|origin| origin.with.values()).collect();
+    let rank = |service: &&Object| {
+        let selector = texts(&service.value, "/spec/selector");
+        let role = selector.get(names::ROLE).map(|role| original.policy.is_primary(role));
+        (
+            role != Some(true),
+            !in_policy.iter().any(|name| *name == service.name()),
+            role == Some(false) || service.name().rsplit('-').next().is_some_and(|word| NOT_FOR_WRITERS.contains(&word)),
+            text(&service.value, "/spec/clusterIP") == "None",
+            !selector.contains_key(POD_NAME),
+        )
+    };
+    let services = original.source.of_kind("Service").filter(|service| sends_to(&texts(&service.value, "/spec/selector"), &pods));
+    match services.min_by_key(rank) {
+        Some(service) => Ok(service.name().to_owned()),
+        None if original.commands.is_none() => Ok(String::new()),
+        None => Err("no Service among the manifests selects the pods, so no client could write: add it with -f".into()),
+    }
+}
+
+struct Editor<'a> {
+    original: &'a Original,
+    changes: &'a Changes<'a>,
+    starts_guarded: bool,
+    notes: BTreeSet<String>,
+}
+
+impl Editor<'_> {
+    fn edited(&mut self, mut value: Value) -> Result<Value, Failure> {
+        let name = kubernetes::name(&value).to_owned();
+        let is_drilled = is_set(&value) && name == self.original.source.set;
+        if let Some(pod) = pod_spec(&value).and_then(|path| value.pointer_mut(path)).filter(|_| is_drilled) {
+            self.prepare_for_incidents(pod);
+        }
+        // With `OnDelete`, a guarded update waits for a person's approval, and an unguarded one never happens.
+        if is_set(&value) && text(&value, "/spec/updateStrategy/type") == "OnDelete" {
+            self.notes.insert(format!("StatefulSet {name} gets RollingUpdate, so that its update needs no approval"));
+            json_patch::merge(&mut value, &json!({"spec": {"updateStrategy": {"type": "RollingUpdate"}}}));
+        }
+        if text(&value, "/kind") == "Service" {
+            self.edit_service(&mut value);
+        }
+        // A Service that was moved to the role label would lead nowhere once the guardian has been removed.
+        if self.changes.without_guardian && name == self.original.policy.name && self.original.policy.moves_pinned_services() {
+            copy::edit_policy(&mut value, |policy| json_patch::merge(policy, &json!({"role": {"pinned": "report"}})))?;
+        }
+        Ok(value)
+    }
+
+    fn prepare_for_incidents(&self, pod: &mut Value) {
+        if self.changes.sends_signals {
+            // The server is then not process 1, so an ordinary exec can kill and stop it.
+            json_patch::merge(pod, &json!({"shareProcessNamespace": true}));
+        }
+        push(pod, "volumes", commands::volume());
+        let mut mounts = vec![commands::mount()];
+        if !self.starts_guarded {
+            let [volume, mount] = commands::scratch();
+            push(pod, "volumes", volume);
+            mounts.push(mount);
+        }
+        let database =
+            kubernetes::list(pod, "/containers").iter().find(|container| name_of(container) == self.original.container);
+        if let Some((image, database)) = self.original.policy.inject.shell.as_ref().zip(database) {
+            let [init, volume, mount] = commands::shell(image, pod, database);
+            push(pod, "initContainers", init);
+            push(pod, "volumes", volume);
+            mounts.push(mount);
+        }
+        let containers = pod.get_mut("containers").and_then(Value::as_array_mut).into_iter().flatten();
+        for container in containers.filter(|container| name_of(container) == self.original.container) {
+            mounts.iter().for_each(|mount| push(container, "volumeMounts", mount.clone()));
+        }
+    }
+
+    fn edit_service(&mut self, service: &mut Value) {
+        if self.changes.without_guardian && texts(service, "/spec/selector").contains_key(names::ROLE) {
+            let first = names::pod(
+                kubernetes::name(self.original.source.stateful_set()),
+                StatefulSet::of(self.original.source.stateful_set()).ordinals.start,
+            );
+            self.notes.insert(format!(
+                "Service {} selects {first}, because only the guardian labels pods with roles",
+                kubernetes::name(service)
+            ));
+            json_patch::merge(service, &json!({"spec": {"selector": {(names::ROLE): null, (POD_NAME): first}}}));
+        }
+    }
+}
+
+fn push(object: &mut Value, key: &str, item: Value) {
+    let list = object.as_object_mut().map(|fields| fields.entry(key).or_insert_with(|| json!([])));
+    if let Some(Value::Array(items)) = list {
+        items.push(item);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use guardian_core::policy::{self, Engine};
+
+    use super::super::original::{example, parsed};
+    use super::*;
+
+    fn copied(original: Original, without_guardian: bool) -> Copy {
+        let cluster = &ClusterInfo::default();
+        let changes = Changes {
+            namespace: "drill",
+            cluster,
+            without_volumes: &[],
+            service: None,
+            client_node: None,
+            sends_signals: true,
+            without_guardian,
+        };
+        Copy::of(original, &changes).unwrap()
+    }
+
+    fn find<'c>(copy: &'c Copy, kind: &str, name: &str) -> Option<&'c Value> {
+        copy.objects.iter().find(|object| object["kind"] == kind && object["metadata"]["name"] == name)
+    }
+
+    fn built_in(name: &str) -> Original {
+        let engine = Engine::find(name).unwrap();
+        parsed(&format!("{}\n---\n{}", engine.set, engine.example())).unwrap()
+    }
+
+    #[test]
+    fn the_copy_is_isolated_before_its_pods_exist_and_names_only_its_own_namespace() {
+        let others = "{apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {name: open}}
+---
+{apiVersion: batch/v1, kind: CronJob, metadata: {name: upload}}
+---
+{apiVersion: v1, kind: Pod, metadata: {name: test, annotations: {helm.sh/hook: test}}}
+---
+{apiVersion: v1, kind: Service, metadata: {name: dns, uid: a, annotations: {external-dns.alpha.kubernetes.io/hostname: db.example}}}";
+        let copy = copied(example("initContainers: [{name: a, args: [db-0.db.shop.svc]}]", others), false);
+        let kinds: Vec<&str> = copy.objects.iter().map(|object| text(object, "/kind")).collect();
+        assert_eq!(kinds, ["NetworkPolicy", "ConfigMap", "ConfigMap", "Service", "Service", "StatefulSet"]);
+        assert_eq!(copy.objects[0]["spec"]["podSelector"], json!({}));
+        let all = json!([copy.objects, copy.client]).to_string();
+        assert!(
+            all.contains("db-0.db.drill.svc") && !["shop", "db.example", "\"uid\""].iter().any(|word| all.contains(word)),
+            "{all}"
+        );
+    }
+
+    #[test]
+    fn the_copy_has_no_schedule_and_no_priority_and_its_update_does_not_wait() {
+        let copy = copied(example("priorityClassName: critical", ""), false);
+        assert!(!json!(copy.objects).to_string().contains("critical"));
+        let policy = policy::parse("policy", &texts(find(&copy, "ConfigMap", "policy").unwrap(), "/data")).unwrap();
+        assert_eq!(
+            policy.tasks.iter().map(|(name, task)| (name.as_str(), task.schedule.is_some())).collect::<Vec<_>>(),
+            [("upload", false)]
+        );
+        assert_eq!(policy.update, Some(policy::Update::default()));
+    }
+
+    #[test]
+    fn the_clients_write_through_the_service_for_writers() {
+        for (engine, host) in [("postgres", "postgres-primary"), ("galera", "galera-client"), ("kafka", "kafka")] {
+            assert_eq!(copied(built_in(engine), false).variables.host, host);
+        }
+        let service = |name, more| {
+            format!("{{apiVersion: v1, kind: Service, metadata: {{name: {name}}}, spec: {{selector: {{app: db{more}}}}}}}\n---\n")
+        };
+        let chart =
+            service("db-read", "") + &service("db-all", "") + &service("db-write", ", statefulset.kubernetes.io/pod-name: db-0");
+        assert_eq!(copied(example("", &chart), false).variables.host, "db-write");
+    }
+
+    #[test]
+    fn without_the_guardian_it_only_creates_a_database_that_nothing_else_creates() {
+        let plain = copied(example("", ""), true);
+        assert!(!plain.starts_guarded && find(&plain, "ConfigMap", "policy").is_none());
+        let postgres = copied(built_in("postgres"), true);
+        let selector = &find(&postgres, "Service", "postgres-primary").unwrap()["spec"]["selector"];
+        assert!(postgres.starts_guarded);
+        assert_eq!(*selector, json!({"app": "postgres", (POD_NAME): "postgres-0"}));
+    }
+
+    #[test]
+    fn without_the_guardian_no_policy_makes_a_service_depend_on_role_labels() {
+        let moves = |engine, without_guardian| {
+            let copy = copied(built_in(engine), without_guardian);
+            let stored = find(&copy, "ConfigMap", &copy.policy.name);
+            let role = stored.and_then(|map| policy::parse("policy", &texts(map, "/data")).unwrap().role);
+            role.is_some_and(|role| role.moves_pinned)
+        };
+        assert!(moves("redis-failover", false));
+        for engine in Engine::all() {
+            assert!(!moves(engine.name, true), "{}", engine.name);
+        }
+    }
+
+    #[test]
+    fn the_commands_have_one_scratch_directory_in_each_pod_that_the_webhook_does_not_change() {
+        let count = |pod: &Value| pod.to_string().matches(r#""mountPath":"/guardian""#).count();
+        for (engine, without_guardian) in Engine::all().iter().flat_map(|engine| [(engine.name, false), (engine.name, true)]) {
+            let copy = copied(built_in(engine), without_guardian);
+            assert_eq!(count(find(&copy, "StatefulSet", copy.set()).unwrap()), usize::from(!copy.starts_guarded), "{engine}");
+            assert_eq!(count(&copy.client.unwrap()), 1, "{engine}");
+        }
+    }
+
+    #[test]
+    fn each_built_in_policy_has_commands_for_a_drill() {
+        assert!(Engine::all().iter().all(|engine| built_in(engine.name).commands.is_some()));
+    }
+
+    #[test]
+    fn only_a_policy_that_says_so_may_lose_writes() {
+        let lossy: Vec<&str> =
+            Engine::all().iter().map(|engine| engine.name).filter(|name| copied(built_in(name), false).may_lose()).collect();
+        let is_lossy = |name| lossy.contains(&name);
+        assert!(["redis", "redis-failover"].into_iter().all(is_lossy), "{lossy:?}");
+        assert!(
+            !["etcd", "galera", "kafka", "mongodb", "mysql", "postgres", "rabbitmq", "zookeeper"].into_iter().any(is_lossy),
+            "{lossy:?}"
+        );
+    }
+}

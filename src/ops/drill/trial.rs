@@ -1,0 +1,379 @@
+//! One incident, from its beginning to its row of the report.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+use std::time::Duration;
+
+use fastrand::Rng;
+use guardian_core::drill::incident::{Fault, Incident};
+use guardian_core::drill::report::{Losses, Outcome, Row};
+use guardian_core::drill::writes::{Client, Mark, Writes};
+use guardian_core::ledger::{Ledger, Record};
+use guardian_core::names;
+use k8s_openapi::api::core::v1::Pod;
+use kube::ResourceExt as _;
+use kube::api::LogParams;
+use tokio::time::{Instant, sleep};
+
+use super::Drill;
+use super::cause::{Awaited, Cause, Stop};
+use super::commands;
+use super::copy::Copy;
+use super::members::{Answers, Members};
+use super::sandbox::Sandbox;
+use crate::ops::cluster::call;
+use crate::ops::failure::Failure;
+use crate::ops::messages::printable;
+use crate::ops::settled::{View, container_id, container_status, has_condition};
+use crate::ops::status;
+use crate::ops::wait::{self, Found, Wait};
+
+/// The first start gets at least this time, because it may have to pull images and to provision volumes.
+const FIRST_START: Duration = Duration::from_mins(5);
+/// The pause before the members are asked again.
+const ASK_AGAIN: Duration = Duration::from_secs(2);
+/// The interval at which a long wait says what it waits for.
+const PROGRESS: Duration = Duration::from_secs(15);
+/// A scale-out is taken back if a pod has found no node within this part of the timeout.
+const SCHEDULING_SHARE: u32 = 4;
+/// The number of lines that a failure shows of each container's log.
+const LOG_LINES: i64 = 8;
+
+/// Runs the incidents of one drill, and remembers what was written and lost.
+pub(super) struct Trials<'a> {
+    sandbox: &'a Sandbox,
+    copy: &'a Copy,
+    options: &'a Drill<'a>,
+    /// Chooses the replica of a random drill.
+    random: Option<Rng>,
+    writes: Writes,
+    /// The writes that every member had at the last comparison.
+    verified: Mark,
+    /// The numbers that an earlier row has reported as lost.
+    reported: BTreeSet<u64>,
+    /// The history at the end of the last incident.
+    history: Vec<Record>,
+    has_recovered: bool,
+}
+
+/// What is known about an incident in progress.
+struct Trial {
+    row: Row,
+    began: Instant,
+    /// The writes before it.
+    before: Mark,
+    /// The writes that every member had before it.
+    replicated: Mark,
+    lost: BTreeMap<String, BTreeSet<u64>>,
+    /// The ordinals that a scale-out has added.
+    added: Range<u32>,
+}
+
+impl<'a> Trials<'a> {
+    pub(super) fn new(sandbox: &'a Sandbox, copy: &'a Copy, options: &'a Drill<'a>) -> Self {
+        Self {
+            sandbox,
+            copy,
+            options,
+            random: options.random.map(|(_, seed)| Rng::with_seed(seed.into())),
+            writes: Writes::new(copy.commands.iter().flat_map(Client::all_of).map(|(client, _)| client)),
+            verified: Mark::default(),
+            reported: BTreeSet::new(),
+            history: Vec::new(),
+            has_recovered: false,
+        }
+    }
+
+    pub(super) const fn has_recovered(&self) -> bool {
+        self.has_recovered
+    }
+
+    /// Waits for the first start of the copy.
+    pub(super) async fn start(&mut self, began: Instant) -> Result<Row, Failure> {
+        let mut trial = Trial { began, ..self.begin("start") };
+        let ended = self.recover(&mut trial, Vec::new(), self.options.timeout.max(FIRST_START)).await;
+        self.end(trial, ended, true).await
+    }
+
+    pub(super) async fn run(&mut self, incident: &Incident) -> Result<Row, Failure> {
+        let skipped = |why: String| Row { outcome: Outcome::Skipped(why), ..Row::new(incident.to_string()) };
+        if !self.has_recovered {
+            return Ok(skipped("the StatefulSet has not recovered".to_owned()));
+        }
+        let (sandbox, copy) = (self.sandbox, self.copy);
+        let view = self.observe().await?;
+        let members = Members::of(sandbox, copy, &view);
+        let primary = members.primary().await;
+        let replicas: Vec<u32> = view.pods.keys().copied().filter(|ordinal| *ordinal != primary).collect();
+        let replica = self.random.as_mut().map_or(replicas.last(), |random| random.choice(&replicas)).copied();
+        let cause = Cause { sandbox, copy, members, options: self.options, view: &view, primary, replica };
+        if let Some(why) = cause.obstacle(incident).await {
+            return Ok(skipped(why));
+        }
+        self.observe().await?;
+        let mut trial = self.begin(&incident.to_string());
+        let targets = incident.0.iter().filter_map(|fault| fault.target()).flat_map(|target| cause.ordinals(target));
+        trial.row.pods = targets.collect::<BTreeSet<_>>().into_iter().map(|ordinal| cause.pod(ordinal)).collect();
+        say!("{incident}{}", if trial.row.pods.is_empty() { String::new() } else { format!(" ({})", trial.row.pods.join(", ")) });
+        let ended = self.inject_faults(&mut trial, &cause, incident).await;
+        self.end(trial, ended, incident.is_planned()).await
+    }
+
+    /// Reads the copy and the log of the clients. An error of the API server that passes must not end a drill of many hours.
+    async fn observe(&mut self) -> Result<View, Failure> {
+        wait::until("the API server", self.options.timeout, async || {
+            let view = self.sandbox.view(self.copy).await?;
+            self.read_writes().await.map(|()| Found::Done(view))
+        })
+        .await
+    }
+
+    fn begin(&self, name: &str) -> Trial {
+        let (before, replicated) = (self.writes.mark(), self.verified.clone());
+        Trial { row: Row::new(name.to_owned()), began: Instant::now(), before, replicated, lost: BTreeMap::new(), added: 0..0 }
+    }
+
+    async fn inject_faults(&mut self, trial: &mut Trial, cause: &Cause<'_>, incident: &Incident) -> Result<(), Stop> {
+        let (mut awaited, mut skipped) = (Vec::new(), None);
+        for fault in &incident.0 {
+            match cause.fault(*fault).await {
+                Ok(more) => awaited.extend(more),
+                // The faults before this one have to be over before the next incident.
+                Err(skip @ Stop::Skipped(_)) => {
+                    skipped = Some(skip);
+                    break;
+                }
+                Err(stop) => return Err(stop),
+            }
+            match *fault {
+                Fault::Manual => trial.began = Instant::now(),
+                Fault::ScaleOut(count) => trial.added = cause.view.set.ordinals.end..cause.view.set.ordinals.end + count,
+                _ => {}
+            }
+        }
+        let has_scaled = awaited.iter().any(|awaited| matches!(awaited, Awaited::Replicas(_)));
+        let recovered = self.recover(trial, awaited, self.options.timeout).await;
+        if has_scaled && matches!(recovered, Ok(()) | Err(Stop::Skipped(_))) {
+            trial.added = 0..0;
+            let awaited = cause.scale(cause.view.set.replicas()).await.map_err(|stop| match stop {
+                Stop::Skipped(why) => Stop::Failed(why),
+                stop => stop,
+            })?;
+            self.recover(trial, awaited, self.options.timeout).await?;
+        }
+        recovered.and(skipped.map_or(Ok(()), Err))
+    }
+
+    /// Waits until the StatefulSet has recovered: its pods are ready, the guardian has finished, the clients write, and every member has
+    /// their latest writes.
+    async fn recover(&mut self, trial: &mut Trial, mut awaited: Vec<Awaited>, within: Duration) -> Result<(), Stop> {
+        let (began, mut reported, mut settled) = (Instant::now(), Instant::now(), None);
+        let look = async || match self.look(trial, &mut awaited, &mut settled, began).await {
+            Ok(None) => Ok(Found::Done(Ok(()))),
+            Ok(Some(why)) => {
+                if reported.elapsed() >= PROGRESS {
+                    say!("  {} s: {}", trial.began.elapsed().as_secs(), printable(&why));
+                    reported = Instant::now();
+                }
+                Ok(Found::Pending(why))
+            }
+            Err(Stop::Error(error)) => Err(error),
+            Err(stop) => Ok(Found::Done(Err(stop))),
+        };
+        match Wait::within(within).poll(|_| (), look).await.map_err(Stop::Error)? {
+            Found::Done(ended) => ended,
+            Found::Pending(why) => Err(Stop::Failed(format!("it has not recovered after {} s: {why}", within.as_secs()))),
+        }
+    }
+
+    /// Says why the StatefulSet has not recovered yet. `settled` has the writes at the moment since which its pods are in order.
+    async fn look(
+        &mut self,
+        trial: &mut Trial,
+        awaited: &mut Vec<Awaited>,
+        settled: &mut Option<Mark>,
+        began: Instant,
+    ) -> Result<Option<String>, Stop> {
+        let looked = Instant::now();
+        let view = self.sandbox.view(self.copy).await.map_err(Stop::Error)?;
+        self.read_writes().await.map_err(Stop::Error)?;
+        let mut added = view.pods.iter().filter(|(ordinal, _)| trial.added.contains(ordinal)).map(|(_, pod)| pod);
+        if let Some(pod) = added.find(|pod| has_condition(pod, "PodScheduled", "False"))
+            && began.elapsed() >= self.options.timeout / SCHEDULING_SHARE
+        {
+            return Err(Stop::Skipped(format!("no node has room for {}", pod.name_any())));
+        }
+        let pending = self.pending(&view, awaited).await;
+        if view.set.replicas() == 0 && view.pods.is_empty() && pending.is_none() {
+            return Ok(None);
+        }
+        if let Some(why) = pending.or_else(|| view.unsettled(&self.copy.policy)) {
+            *settled = None;
+            return Ok(Some(why));
+        }
+        if let Some(why) = self.writes.stalled_since(settled.get_or_insert_with(|| self.writes.mark())) {
+            return Ok(Some(why));
+        }
+        if let Some(why) = self.compare(trial, &view).await {
+            *settled = None;
+            sleep(ASK_AGAIN).await;
+            return Ok(Some(why));
+        }
+        trial.row.recovered_after = Some(looked.duration_since(trial.began));
+        Ok(None)
+    }
+
+    /// Forgets what has happened, wakes a server whose hang is over, and says what is still awaited.
+    async fn pending(&self, view: &View, awaited: &mut Vec<Awaited>) -> Option<String> {
+        let name = |ordinal: &u32| names::pod(self.copy.set(), ordinal);
+        let mut first = None;
+        for one in std::mem::take(awaited) {
+            let why = match &one {
+                Awaited::End { ordinal, container_id: id, wake } => {
+                    let is_same = view.pods.get(ordinal).and_then(|pod| container_id(pod, &self.copy.container)) == Some(id);
+                    let is_due = is_same && wake.is_some_and(|wake| wake <= Instant::now());
+                    if !is_same
+                        || is_due && Members::of(self.sandbox, self.copy, view).signal(&name(ordinal), "CONT").await.is_ok()
+                    {
+                        continue;
+                    }
+                    Some(format!("{} {}", name(ordinal), if wake.is_some() { "hangs" } else { "has not restarted" }))
+                }
+                Awaited::Demotion(ordinal) if !view.labelled_primaries(&self.copy.policy).contains(ordinal) => continue,
+                Awaited::Demotion(ordinal) => Some(format!("{} is still the primary", name(ordinal))),
+                Awaited::Replicas(count) => (view.set.replicas() != *count).then(|| "members have not left".to_owned()),
+            };
+            first = first.or(why);
+            awaited.push(one);
+        }
+        first
+    }
+
+    async fn read_writes(&mut self) -> Result<(), Failure> {
+        if self.copy.client.is_none() {
+            return Ok(());
+        }
+        let pods = self.sandbox.api::<Pod>();
+        let pod = call("read the pod of the clients", pods.get(commands::NAME)).await?;
+        let state = container_status(&pod, &self.copy.container).and_then(|status| status.state.as_ref());
+        if state.is_none_or(|state| state.waiting.is_some()) {
+            return Ok(());
+        }
+        // The API server drops the fraction of a second, so some lines are read again.
+        let since = self.writes.read_until.and_then(|time| time.checked_sub(Duration::from_secs(1)).ok());
+        let options = LogParams {
+            timestamps: true,
+            since_time: since,
+            container: Some(self.copy.container.clone()),
+            ..LogParams::default()
+        };
+        let log = call("read the log of the clients", pods.logs(commands::NAME, &options)).await?;
+        if let Some(end) = state.and_then(|state| state.terminated.as_ref()) {
+            let why = printable(end.message.as_deref().or(log.lines().last()).unwrap_or_default());
+            return Err(format!("the pod of the clients has ended. It needs a shell in the database's image: {why}").into());
+        }
+        self.writes.read(&log);
+        Ok(())
+    }
+
+    /// Compares the members with the acknowledged writes, and notes what they have lost. Says which one has not caught up.
+    async fn compare(&mut self, trial: &mut Trial, view: &View) -> Option<String> {
+        let (commands, goal) = (self.copy.commands.as_ref()?, self.writes.mark());
+        let members = Members::of(self.sandbox, self.copy, view);
+        if let Some(why) = members.miscounted(commands).await {
+            return Some(why);
+        }
+        let mut numbers = members.numbers(commands).await;
+        if numbers.is_empty() {
+            return Some("drill.list prints `none` in every pod".to_owned());
+        }
+        // A replica may apply writes out of order, and may lag a little. So whatever is missing gets a second chance.
+        let is_complete = |numbers: &Answers| behind(&goal, numbers).is_none() && self.newly_lost(&goal, numbers).is_empty();
+        if !is_complete(&numbers) {
+            sleep(ASK_AGAIN).await;
+            numbers = members.numbers(commands).await;
+        }
+        if let Some(why) = behind(&goal, &numbers) {
+            return Some(why);
+        }
+        self.note_lost(trial, &goal, &numbers);
+        self.verified = goal;
+        None
+    }
+
+    fn newly_lost(&self, goal: &Mark, numbers: &Answers) -> BTreeMap<String, BTreeSet<u64>> {
+        let mut lost = goal.lost(&numbers.iter().map(|(pod, numbers)| (pod.clone(), numbers.clone().ok())).collect());
+        lost.values_mut().for_each(|numbers| numbers.retain(|number| !self.reported.contains(number)));
+        lost.retain(|_, numbers| !numbers.is_empty());
+        lost
+    }
+
+    fn note_lost(&self, trial: &mut Trial, goal: &Mark, numbers: &Answers) {
+        for (pod, lost) in self.newly_lost(goal, numbers) {
+            trial.lost.entry(pod).or_default().extend(lost);
+        }
+    }
+
+    async fn end(&mut self, mut trial: Trial, ended: Result<(), Stop>, is_planned: bool) -> Result<Row, Failure> {
+        trial.row.outcome = match ended {
+            Ok(()) => Outcome::Passed,
+            Err(Stop::Skipped(why)) => Outcome::Skipped(why),
+            Err(Stop::Failed(why)) => Outcome::Failed(why),
+            Err(Stop::Error(error)) => return Err(error),
+        };
+        let view = self.observe().await?;
+        self.has_recovered = !matches!(trial.row.outcome, Outcome::Failed(_));
+        let mut now = None;
+        if !self.has_recovered {
+            trial.row.recovered_after = None;
+            now = crate::ops::now().checked_add(self.sandbox.cluster.ahead().await).ok();
+            if let Some(commands) = &self.copy.commands {
+                let (goal, numbers) = (self.writes.mark(), Members::of(self.sandbox, self.copy, &view).numbers(commands).await);
+                self.note_lost(&mut trial, &goal, &numbers);
+                trial.row.unchecked = numbers.into_iter().filter_map(|(pod, numbers)| numbers.is_err().then_some(pod)).collect();
+            }
+        }
+        let Trial { mut row, before, replicated, lost, .. } = trial;
+        row.clients = self.writes.since(&before, now).collect();
+        self.reported.extend(lost.values().flatten());
+        row.judge(Losses::of(lost, &replicated, !is_planned && self.copy.may_lose()));
+        let history: Vec<Record> = view.ledger.iter().flat_map(Ledger::records).collect();
+        row.history = history.iter().filter(|record| !self.history.contains(record)).cloned().collect();
+        self.history = history;
+        if matches!(row.outcome, Outcome::Failed(_)) {
+            row.details = self.details(&view).await;
+        }
+        Ok(row)
+    }
+
+    /// What `guardian status` says, and the end of the log of each container that is not ready.
+    async fn details(&self, view: &View) -> Vec<String> {
+        let Sandbox { cluster, namespace, .. } = self.sandbox;
+        let mut details = Vec::new();
+        if view.is_guarded()
+            && let Some(known) = status::of_set(cluster, namespace, self.copy.set()).await
+        {
+            details.extend(known.troubles());
+            let holds: Vec<String> =
+                known.holds().iter().map(|hold| hold.why.clone()).filter(|why| !details.contains(why)).collect();
+            details.extend(holds);
+        }
+        for pod in view.pods.values().filter(|pod| !has_condition(pod, "Ready", "True")) {
+            let name = pod.name_any();
+            for container in [names::INIT_HOOK, &self.copy.container] {
+                let options =
+                    LogParams { container: Some(container.to_owned()), tail_lines: Some(LOG_LINES), ..LogParams::default() };
+                let log = call("read a log", self.sandbox.api::<Pod>().logs(&name, &options)).await.unwrap_or_default();
+                details.extend(log.lines().map(|line| format!("{name}/{container}: {line}")));
+            }
+        }
+        details
+    }
+}
+
+fn behind(goal: &Mark, numbers: &Answers) -> Option<String> {
+    numbers.iter().find_map(|(pod, numbers)| match numbers {
+        Err(why) => Some(why.clone()),
+        Ok(numbers) => (!goal.is_reached_by(numbers)).then(|| format!("{pod} lacks the latest writes, so it does not replicate")),
+    })
+}

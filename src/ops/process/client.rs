@@ -1,0 +1,117 @@
+//! The client of long-running processes. It notices within seconds that the machine of an API server is gone.
+
+use std::time::Duration;
+
+use hyper_util::client::legacy::connect::HttpConnector;
+use hyper_util::rt::TokioExecutor;
+use kube::client::retry::RetryPolicy;
+use kube::client::{ClientBuilder, ConfigExt as _};
+use kube::{Client, Config};
+use tower::retry::RetryLayer;
+use tower::{BoxError, ServiceBuilder};
+
+/// Time limit for a new connection. A SYN is repeated after 1 and 3 seconds.
+const CONNECT: Duration = Duration::from_secs(5);
+/// A connection without traffic for this long is checked, and again after each further such time.
+const IDLE: Duration = Duration::from_secs(5);
+/// A connection ends if the other side's kernel acknowledges nothing for this long (`TCP_USER_TIMEOUT`). By default, Linux repeats a request for
+/// 15 minutes, and kube's client only limits the time of a write. However busy an API server is, its kernel acknowledges at once.
+const GONE: Duration = Duration::from_secs(10);
+
+/// What repeats a request that a busy API server has refused (429, 503, 504).
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Retries {
+    /// kube's client, up to 15 times within the caller's time limit.
+    Client,
+    /// The caller, who gets the refusal at once, with the time to wait. A refusal because of a PodDisruptionBudget looks the same, and must
+    /// not be repeated by the client.
+    Caller,
+}
+
+/// Makes a client. Through a proxy, it is kube's own, because the proxy stays when an API server goes.
+pub(super) fn client(mut config: Config, retries: Retries) -> Result<Client, kube::Error> {
+    config.default_retry = retries == Retries::Client;
+    if config.proxy_url.is_some() {
+        return Client::try_from(config);
+    }
+    let mut connector = HttpConnector::new();
+    connector.enforce_http(false);
+    connector.set_connect_timeout(Some(CONNECT));
+    connector.set_keepalive(Some(IDLE));
+    connector.set_keepalive_interval(Some(IDLE));
+    connector.set_tcp_user_timeout(Some(GONE));
+    let connector = config.rustls_https_connector_with_connector(connector)?;
+    let service = ServiceBuilder::new()
+        .layer(config.base_uri_layer())
+        .option_layer(config.default_retry.then(|| RetryLayer::new(RetryPolicy::server_retry())))
+        .option_layer(config.auth_layer()?)
+        .layer(config.extra_headers_layer()?)
+        .map_err(BoxError::from)
+        .service(hyper_util::client::legacy::Client::builder(TokioExecutor::new()).build(connector));
+    Ok(ClientBuilder::new(service, config.default_namespace).build())
+}
+
+#[cfg(test)]
+mod tests {
+    use k8s_openapi::api::core::v1::Pod;
+    use kube::Api;
+    use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+    use tokio::net::TcpListener;
+    use tokio::time::timeout;
+
+    use super::*;
+
+    /// An API server that refuses every request as if it were busy, and counts them.
+    async fn refuse(listener: TcpListener, asked: &std::cell::Cell<u32>) {
+        let body =
+            r#"{"kind":"Status","status":"Failure","reason":"TooManyRequests","code":429,"details":{"retryAfterSeconds":30}}"#;
+        let answer = format!(
+            "HTTP/1.1 429 Too Many Requests\r\nContent-Type: application/json\r\nConnection: close\r\nContent-Length: {}\r\n\r\n{body}",
+            body.len()
+        );
+        loop {
+            let (mut stream, _) = listener.accept().await.unwrap();
+            asked.set(asked.get() + 1);
+            let _ = stream.read(&mut [0; 4096]).await;
+            stream.write_all(answer.as_bytes()).await.unwrap();
+        }
+    }
+
+    #[tokio::test]
+    async fn the_controller_hears_a_refusal_at_once_and_how_long_to_stay_away() {
+        let _ = rustls::crypto::ring::default_provider().install_default();
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let url = format!("http://{}", listener.local_addr().unwrap());
+        let asked = std::cell::Cell::new(0);
+        let client = client(Config::new(url.parse().unwrap()), Retries::Caller).unwrap();
+        let pods: Api<Pod> = Api::namespaced(client, "shop");
+        let error = tokio::select! {
+            error = pods.get("redis-0") => error.unwrap_err(),
+            () = refuse(listener, &asked) => unreachable!(),
+        };
+        let kube::Error::Api(status) = error else { panic!("{error:?}") };
+        assert_eq!((status.code, status.details.unwrap().retry_after_seconds, asked.get()), (429, 30, 1));
+    }
+
+    /// The kernel treats a machine that is gone like one that has no room for more: nothing that it sends is taken.
+    #[tokio::test]
+    async fn a_machine_that_takes_nothing_more_is_noticed_on_an_open_connection() {
+        let _ = rustls::crypto::ring::default_provider().install_default();
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let url = format!("http://{}", listener.local_addr().unwrap());
+        let client = client(Config::new(url.parse().unwrap()), Retries::Caller).unwrap();
+        let server = async {
+            let (mut stream, _) = listener.accept().await.unwrap();
+            let _ = stream.read(&mut [0; 4096]).await.unwrap();
+            stream.write_all(b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n{}").await.unwrap();
+            stream
+        };
+        let (answer, _stream) =
+            tokio::join!(client.request_text(http::Request::get("/version").body(Vec::new()).unwrap()), server);
+        assert_eq!(answer.unwrap(), "{}");
+        let more_than_sockets_hold = vec![0; 64 << 20];
+        let next = client.request_text(http::Request::post("/version").body(more_than_sockets_hold).unwrap());
+        let gone = timeout(3 * GONE, next).await.expect("it is noticed").unwrap_err();
+        assert!(crate::errors::chain(&gone).contains("timed out"), "{gone:?}");
+    }
+}

@@ -1,0 +1,97 @@
+//! Prepares a rehearsal from manifests, and from a saved ledger.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use guardian_core::guard_status::{self, GuardStatus, State};
+use guardian_core::kubernetes;
+use guardian_core::ledger::{self, Ledger};
+use guardian_core::policy::Policy;
+use guardian_core::quantity::counted;
+use guardian_core::rehearse::{self, Options, Rehearsal, Replayed, Report};
+use serde_json::Value;
+
+use super::failure::Failure;
+use super::inject::{Manifests, applied};
+use super::manifests::{self, stored, the_set};
+use crate::known;
+
+/// Simulates one scenario. `set` names the StatefulSet, if there are several.
+pub(crate) fn scenario(manifests: &Manifests, set: Option<&str>, options: &Options) -> Result<Report, Failure> {
+    with_rehearsal(manifests, set, |rehearsal| {
+        rehearse::rehearse(rehearsal, options).map_err(|error| Failure::of(error.is_usage(), error))
+    })
+}
+
+/// Simulates the events in the file with a ledger. It fails only if none of them can be rehearsed.
+pub(crate) fn replay(manifests: &Manifests, set: Option<&str>, path: &Path, options: &Options) -> Result<Vec<Replayed>, Failure> {
+    let ledger = read_ledger(path)?;
+    let (played, failed) = with_rehearsal(manifests, set, |rehearsal| Ok(rehearse::replay(&ledger, rehearsal, options)))?;
+    match failed.first() {
+        Some(why) if played.is_empty() => return Err(Failure::of(why.is_usage(), format!("no event can be rehearsed: {why}"))),
+        Some(why) => say!("Warning: left out: {}. The first one: {why}", counted(failed.len(), "event")),
+        None => {}
+    }
+    Ok(played)
+}
+
+/// Reads the ledger in a saved ConfigMap.
+fn read_ledger(path: &Path) -> Result<Ledger, Failure> {
+    let documents = manifests::read(&[path.to_owned()])?;
+    let name = path.display().to_string();
+    let is_ledger = |map: &Value| kubernetes::name(map).starts_with(ledger::NAME_PREFIX);
+    let map = documents.iter().map(|document| stored(&document.value)).find(is_ledger);
+    let data = map.as_ref().and_then(|map| map.get("data")).and_then(|data| serde_json::from_value(data.clone()).ok());
+    let data: BTreeMap<String, String> = data.ok_or_else(|| {
+        format!("{name} has no ledger: save one with `kubectl get configmap {}SET -o yaml`", ledger::NAME_PREFIX)
+    })?;
+    Ledger::read(&data).map_err(|error| format!("{name}: {error}").into())
+}
+
+/// Reads the StatefulSet as it would be admitted, with its policy and what is around it.
+fn with_rehearsal<T>(
+    manifests: &Manifests,
+    set: Option<&str>,
+    play: impl FnOnce(&Rehearsal<'_>) -> Result<T, Failure>,
+) -> Result<T, Failure> {
+    let document = the_set(set, &manifests.documents)?;
+    let (set, namespace) = (applied(stored(&document.value)), manifests.namespace(document));
+    let name = kubernetes::name(&set);
+    let settings = known::settings(None, &Value::Null);
+    let status = guard_status::of_new(&set, namespace, &manifests.facts, &settings);
+    let status = status.map_err(|error| format!("StatefulSet {name}: {error}"))?;
+    for warning in &status.warnings {
+        say!("Warning: {name}: {warning}");
+    }
+    let of_kind = |kind: &str| -> Vec<Value> {
+        let nearby = manifests.documents.iter().filter(|document| manifests.namespace(document) == namespace);
+        let of_kind = nearby.filter(|document| kubernetes::text(&document.value, "/kind") == kind);
+        of_kind.map(|document| stored(&document.value)).collect()
+    };
+    let rehearsal = Rehearsal {
+        set: &status.after,
+        namespace,
+        policy: guard(name, &status, manifests.policies(namespace).collect())?,
+        services: &of_kind("Service"),
+        budgets: &of_kind("PodDisruptionBudget"),
+        others: &of_kind("StatefulSet").into_iter().filter(|other| kubernetes::name(other) != name).collect::<Vec<_>>(),
+    };
+    play(&rehearsal)
+}
+
+/// The policy that applies to the StatefulSet.
+fn guard<'p>(set: &str, status: &GuardStatus, policies: Vec<&'p Policy>) -> Result<&'p Policy, Failure> {
+    let not = |because: String| Failure::from(format!("no policy guards StatefulSet {set}: {because}"));
+    let Some((name, _)) = &status.policy else {
+        let names: Vec<&str> = policies.iter().map(|policy| policy.name.as_str()).collect();
+        return Err(not(if names.is_empty() {
+            "there is no policy in its namespace".to_owned()
+        } else {
+            format!("compare its labels with the selector of {}", names.join(", "))
+        }));
+    };
+    if status.state == State::NotApplicable {
+        return Err(not(status.because()));
+    }
+    policies.into_iter().find(|policy| policy.name == *name).ok_or_else(|| not(status.because()))
+}

@@ -1,0 +1,89 @@
+//! Runs a task or a hook of the policy in the pods of its target, one after another, and passes its output on.
+
+mod done;
+mod output;
+
+use std::time::Duration;
+
+use futures::FutureExt as _;
+use guardian_core::lifecycle::Observed;
+use guardian_core::lifecycle::command::{self, Command};
+
+use super::failure::Failure;
+use super::runner::{Runner, refused};
+use super::set::Set;
+use super::signals::Signals;
+use crate::controller::{Order, SetView};
+use crate::mutex::Mutex;
+pub(crate) use done::{Done, End};
+use output::Relay;
+
+/// A command, and the pods in which it runs.
+pub(crate) struct Run {
+    pub(crate) runner: Runner,
+    pub(crate) command: Command,
+    view: SetView,
+    ordinals: Vec<u32>,
+    /// Whether the command is a dump, which needs only the first pod that does not decline it.
+    are_alternatives: bool,
+}
+
+impl Run {
+    /// Finds the command with this name. `pod` and `timeout` replace those of the policy.
+    pub(crate) async fn find(set: Set, name: &str, pod: Option<&str>, timeout: Option<Duration>) -> Result<Self, Failure> {
+        let runner = Runner::of(set).await?;
+        let mut command = command::find(&runner.policy, name).map_err(refused)?;
+        command.hook.timeout = timeout.unwrap_or(command.hook.timeout);
+        let view = runner.set.observe().await?;
+        let are_alternatives = pod.is_none() && command::has_alternatives(view.observed(), &command);
+        let ordinals = if are_alternatives {
+            command::dump_sources(view.observed(), &runner.policy, &runner.set.ledger().await?.state, &runner.asked(&command))
+        } else {
+            command::pods(view.observed(), &runner.policy, &command, pod)
+        };
+        Ok(Self { ordinals: ordinals.map_err(refused)?, runner, command, view, are_alternatives })
+    }
+
+    /// What the runner in each pod would be asked.
+    pub(crate) async fn plan(&self) -> Result<Vec<Order>, Failure> {
+        let ledger = self.runner.set.ledger().await?;
+        let ordinals = self.ordinals.iter().take(if self.are_alternatives { 1 } else { usize::MAX });
+        ordinals.map(|ordinal| self.runner.plan(self.view.observed(), &mut ledger.clone(), *ordinal, &self.command)).collect()
+    }
+
+    /// Runs the command in one pod after another, up to the first failure. `ended` gets each result. If a signal arrives in between, it
+    /// returns the exit code for that. Unless `is_streamed`, the output is only in the results.
+    pub(crate) async fn carry_out(&self, is_streamed: bool, mut ended: impl FnMut(Done)) -> Result<Option<u8>, Failure> {
+        let mut signals = Signals::new()?;
+        for (index, ordinal) in self.ordinals.iter().enumerate() {
+            if let Some(number) = signals.recv().now_or_never() {
+                return Ok(Some(128 + number));
+            }
+            // Earlier runs may have taken long.
+            let fresh = if index == 0 { None } else { Some(self.runner.set.observe().await?) };
+            let done = self.in_pod(fresh.as_ref().unwrap_or(&self.view).observed(), *ordinal, is_streamed, &mut signals).await?;
+            let goes_on = if self.are_alternatives { done.has_declined() } else { done.exit_code() == 0 };
+            ended(done);
+            if !goes_on {
+                break;
+            }
+        }
+        Ok(None)
+    }
+
+    async fn in_pod(&self, observed: &Observed, ordinal: u32, is_streamed: bool, signals: &mut Signals) -> Result<Done, Failure> {
+        let (mut order, ()) = self.runner.claim(observed, ordinal, &self.command, |_| Ok(())).await?;
+        (order.request.stream, order.request.raw) = (is_streamed, is_streamed);
+        let relay = Mutex::new(Relay::new(is_streamed, &self.command.name, &order, self.ordinals.len() > 1));
+        let end = tokio::select! {
+            ended = self.runner.wait(&order, &relay) => ended.map_or_else(End::Lost, End::Ended),
+            number = signals.recv() => End::Interrupted(number),
+        };
+        let closed = match &end {
+            End::Ended(outcome) => self.runner.close(observed, &order, outcome, |_| ()).await,
+            End::Lost(_) | End::Interrupted(_) => Ok(false),
+        };
+        let damage = relay.lock().end(&end);
+        Ok(Done { order, end, damage, closed })
+    }
+}

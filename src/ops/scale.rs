@@ -1,0 +1,83 @@
+//! Shuts a StatefulSet down, and starts it again.
+
+use guardian_core::kubernetes::StatefulSet;
+use guardian_core::request::start::Start;
+use guardian_core::request::{shutdown, wanted_replicas};
+use k8s_openapi::api::apps::v1 as apps;
+use kube::Api;
+use kube::api::{Patch, PatchParams};
+use serde_json::json;
+
+use super::cluster::call;
+use super::failure::Failure;
+use super::set::Set;
+use super::wait::{self, Found};
+use crate::managers;
+
+/// Requests a number of replicas, unless the number has changed since the handle was made.
+pub(crate) async fn scale(set: &Set, to: u32) -> Result<(), Failure> {
+    let (name, from) = (set.name(), set.facts().replicas());
+    let sets: Api<apps::StatefulSet> = set.cluster.api(&set.namespace);
+    // In a Scale, the API server leaves a zero out.
+    let present = if from == 0 { json!({}) } else { json!({"replicas": from}) };
+    let operations = json!([
+        {"op": "test", "path": "/spec", "value": present},
+        {"op": "replace", "path": "/spec", "value": {"replicas": to}},
+    ]);
+    let patch = Patch::<()>::Json(serde_json::from_value(operations)?);
+    let params = PatchParams { dry_run: set.is_dry_run, ..PatchParams::default() };
+    let before = if set.is_dry_run { None } else { sets.get_metadata(name).await.ok() };
+    call(format!("scale the StatefulSet {name} in {}", set.namespace), sets.patch_scale(name, &params, &patch)).await?;
+    // Otherwise the next server-side apply with another number of replicas would be refused. A user who may only scale cannot give the field back.
+    if let Some(before) = before
+        && let Ok(changed) = sets.get_metadata(name).await
+    {
+        drop(managers::restore(&sets, &changed.metadata, managers::others(&before.metadata)).await);
+    }
+    Ok(())
+}
+
+/// Why the StatefulSet would not have its data after a shutdown.
+pub(crate) async fn lost_data(set: &Set) -> Option<String> {
+    // Not every user may read PVCs.
+    shutdown::lost_data(&set.object, &set.cluster.claims(&set.namespace).await.unwrap_or_default())
+}
+
+/// Records that the shutdown goes on without its hook, as soon as the controller has begun with it.
+pub(crate) async fn skip_shutdown_hook(set: &Set) -> Result<(), Failure> {
+    let by = set.requester().await;
+    let look = async || {
+        let set = set.reread().await?;
+        if set.facts().replicas() == 0 || set.change_ledger(|ledger| Ok(shutdown::skip_hook(ledger, &by))).await?.1 {
+            return Ok(Found::Done(()));
+        }
+        Ok(Found::Pending("waiting for the guardian's controller: `guardian check` says whether it runs".to_owned()))
+    };
+    wait::follow(|why| say!("{why}"), look).await
+}
+
+/// Waits until all pods have stopped. Returns whether `guardian start` will not know the number of replicas, because no policy guards the StatefulSet.
+pub(crate) async fn until_shut_down(set: &Set, report: impl FnMut(&str)) -> Result<bool, Failure> {
+    let mut watch = shutdown::Watch::default();
+    let stopped = set.follow(report, |facts, state| watch.progress(facts, state)).await?;
+    Ok(set.ledger().await.is_ok_and(|ledger| wanted_replicas(&stopped, &ledger.state).is_none()))
+}
+
+/// The start of the StatefulSet without these pods. `None` if it is unknown how many replicas it had.
+pub(crate) async fn plan_start(set: &Set, without: &[String]) -> Result<Option<Start>, Failure> {
+    let (facts, state) = (set.facts(), set.ledger().await?.state);
+    let plan = |replicas| Start::plan(&facts, &state, replicas, without).map_err(Failure::usage);
+    wanted_replicas(&facts, &state).map(plan).transpose()
+}
+
+/// Records that the cluster does not wait for some pods.
+pub(crate) async fn leave_out(set: &Set, start: &Start) -> Result<(), Failure> {
+    let by = set.requester().await;
+    set.note(|ledger| start.leave_out(ledger, set.name(), &by)).await.map(drop)
+}
+
+/// Waits until the pods are ready, and returns their number.
+pub(crate) async fn until_started(set: &Set, start: &Start, report: impl FnMut(&str)) -> Result<u32, Failure> {
+    let started: StatefulSet = set.follow(report, |facts, state| start.progress(facts, state)).await?;
+    Ok(start.expected(&started))
+}

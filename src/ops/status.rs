@@ -1,0 +1,144 @@
+//! Reads what is known about StatefulSets: their policies, pods and ledgers, and what keeps the guardian from working.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use guardian_core::policy::Approvals;
+use guardian_core::{kubernetes, ledger};
+use k8s_openapi::api::core::v1::ConfigMap;
+use kube::ResourceExt as _;
+
+use super::check;
+use super::cluster::Cluster;
+use super::failure::Failure;
+use super::messages::Progress;
+use crate::known::{self, Namespace, Set, StoredLedger};
+
+/// StatefulSets, and the problems that concern more than one of them.
+pub(crate) struct Status {
+    pub(crate) sets: Vec<Set>,
+    pub(crate) problems: Vec<String>,
+}
+
+/// Reads one namespace, or every enabled one. `webhooks` is the name of the webhook configurations.
+pub(crate) async fn read(
+    cluster: &Cluster,
+    namespace: Option<&str>,
+    set: Option<&str>,
+    webhooks: &str,
+) -> Result<Status, Failure> {
+    let namespaces = match namespace {
+        Some(name) => vec![cluster.namespace(name).await?],
+        None => cluster.enabled().await?,
+    };
+    let image = cluster.image().await;
+    let (approvals, unknown) = cluster.approvals().await?;
+    let mut status = Status { sets: Vec::new(), problems: Vec::from_iter(unknown) };
+    status.problems.extend(check::failures(cluster, webhooks, &namespaces).await);
+    let mut progress = Progress::start();
+    for (number, one) in (1..).zip(&namespaces) {
+        progress.say(&format!("reading namespace {} ({number} of {})", one.name, namespaces.len()));
+        match of_namespace(cluster, one, set, (approvals.as_ref(), image.as_deref())).await {
+            Ok(Status { sets, problems }) => {
+                status.sets.extend(sets);
+                status.problems.extend(problems);
+            }
+            // One namespace that cannot be read must not hide the others.
+            Err(error) if namespace.is_none() => status.problems.push(error.to_string()),
+            Err(error) => return Err(error),
+        }
+    }
+    Ok(status)
+}
+
+/// One StatefulSet, assuming that its policy is approved. `None` if it does not exist, or the caller may not read enough.
+pub(crate) async fn of_set(cluster: &Cluster, namespace: &str, set: &str) -> Option<Set> {
+    let namespace = cluster.namespace(namespace).await.ok()?;
+    of_namespace(cluster, &namespace, Some(set), (None, None)).await.ok()?.sets.pop()
+}
+
+/// Reads the StatefulSets of a namespace, or one of them, given the approvals and the image of the installation, if they are known.
+async fn of_namespace(
+    cluster: &Cluster,
+    namespace: &Namespace,
+    set: Option<&str>,
+    (approvals, image): (Option<&Approvals>, Option<&str>),
+) -> Result<Status, Failure> {
+    let sets = match set {
+        Some(set) => vec![cluster.set(&namespace.name, set).await?],
+        None => cluster.sets(&namespace.name).await?,
+    };
+    let policies = cluster.policies(&namespace.name, approvals).await?;
+    let pods = cluster.pods(&namespace.name).await?;
+    let complaints = if pods.iter().any(known::is_vague) { cluster.complaints(&namespace.name).await } else { BTreeMap::new() };
+    let pods = known::by_set(&pods, &complaints);
+    let ledgers: BTreeMap<String, ConfigMap> =
+        cluster.ledgers(&namespace.name).await?.into_iter().map(|map| (map.name_any(), map)).collect();
+    let (mut here, mut problems) = (Vec::new(), Vec::new());
+    for set in &sets {
+        problems.extend(policies.shadowed(&namespace.name, set));
+        let guard = known::guard(set, namespace, &policies, image);
+        let ledger = ledgers.get(&ledger::name_for(kubernetes::name(set))).map(|map| Arc::new(StoredLedger::read(map)));
+        let set = Set::of(namespace, set, guard, &policies, &pods, ledger);
+        problems.extend(set.ledger_error().cloned());
+        here.push(set);
+    }
+    if here.iter().any(Set::lacks_pods) {
+        let mut refusals = cluster.refusals(&namespace.name).await;
+        here.iter_mut().for_each(|set| set.refused = refusals.remove(&set.object.name));
+    }
+    problems.extend(policies.corrections(&namespace.name));
+    problems.extend(policies.problems);
+    Ok(Status { sets: here, problems })
+}
+
+#[cfg(test)]
+mod tests {
+    use std::convert::Infallible;
+
+    use http::{Request, Response};
+    use http_body_util::Full;
+    use hyper::body::Bytes;
+    use kube::Client;
+    use kube::client::Body;
+    use serde_json::json;
+
+    use super::*;
+
+    /// What an API server answers that has three enabled namespaces. `bank` is forbidden, and `old` is being deleted.
+    fn answer(path: &str) -> Response<Full<Bytes>> {
+        let namespaces = json!([
+            {"metadata": {"name": "bank"}},
+            {"metadata": {"name": "old", "deletionTimestamp": "2026-01-01T00:00:00Z"}},
+            {"metadata": {"name": "shop"}},
+        ]);
+        let (code, body) = match path {
+            "/api/v1/namespaces" => (200, json!({"metadata": {}, "items": namespaces})),
+            "/apis/apps/v1/namespaces/shop/statefulsets" => (200, json!({"items": [{"metadata": {"name": "redis"}}]})),
+            path if path.contains("/shop/") || path.ends_with("/priorityclasses") => (200, json!({"metadata": {}, "items": []})),
+            _ => {
+                (403, json!({"status": "Failure", "code": 403, "message": format!("{path} is forbidden"), "reason": "Forbidden"}))
+            }
+        };
+        let mut response = Response::new(Full::from(body.to_string()));
+        *response.status_mut() = http::StatusCode::from_u16(code).unwrap();
+        response
+    }
+
+    #[tokio::test]
+    async fn a_namespace_that_cannot_be_read_does_not_hide_the_others() {
+        let service = tower::service_fn(|request: Request<Body>| {
+            let answer = answer(request.uri().path());
+            async { Ok::<_, Infallible>(answer) }
+        });
+        let (name, installation) = ("test".to_owned(), "stateful-guardian".to_owned());
+        let cluster = Cluster { client: Client::new(service, "default"), name, installation };
+        let Status { sets, problems } = read(&cluster, None, None, "stateful-guardian").await.unwrap();
+        assert_eq!(
+            sets.iter().map(|set| (set.namespace.name.as_str(), set.object.name.as_str())).collect::<Vec<_>>(),
+            [("shop", "redis")]
+        );
+        let named = |namespace: &str| problems.iter().any(|problem| problem.contains(&format!(" in {namespace}")));
+        assert!(named("bank") && !named("old"), "{problems:#?}");
+    }
+}

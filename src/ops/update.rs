@@ -1,0 +1,93 @@
+//! Records a person's decision about a guarded update, rolls one back, and waits for one.
+
+use std::collections::BTreeSet;
+
+use guardian_core::kubernetes::{self, text};
+use guardian_core::request::update::{self, Decision};
+use k8s_openapi::api::apps::v1::{ControllerRevision, StatefulSet};
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::ManagedFieldsEntry;
+use kube::api::{Patch, PatchParams};
+use kube::{Api, ResourceExt as _};
+use serde_json::{Value, json};
+
+use super::cluster::call;
+use super::failure::Failure;
+use super::set::Set;
+use super::status;
+use crate::cluster::revision::{REVISION, template};
+use crate::managers;
+
+/// Records the decision, and returns what becomes of the update, such as `is paused`.
+pub(crate) async fn decide(set: &Set, decision: Decision<'_>) -> Result<String, Failure> {
+    if matches!(decision, Decision::Pause) {
+        require_guarded_update(set).await?;
+    }
+    let (facts, by) = (set.facts(), set.requester().await);
+    Ok(set.change_ledger(|ledger| Ok(update::decide(ledger, &facts, decision, &by)?)).await?.1)
+}
+
+pub(crate) async fn until_updated(set: &Set, report: impl FnMut(&str)) -> Result<(), Failure> {
+    let mut watch = update::Watch::default();
+    set.follow(report, |facts, state| watch.progress(facts, state)).await.map(drop)
+}
+
+/// Restores the template that the pods had before the update, and returns what becomes of the update.
+pub(crate) async fn roll_back(set: &Set) -> Result<String, Failure> {
+    require_guarded_update(set).await?;
+    let Some((revision, template)) = earlier_template(set).await? else {
+        return Err(
+            format!("all pods of StatefulSet {} have its present template: there is no update to take back", set.name()).into()
+        );
+    };
+    let by = set.requester().await;
+    let (_, result) = set.change_ledger(|ledger| Ok(update::roll_back(ledger, &revision, &by))).await?;
+    replace_template(set, &template).await?;
+    set.note(|ledger| ledger.state.resume_update()).await?;
+    Ok(result)
+}
+
+/// If the user may not read all that this needs, the update is assumed to be guarded.
+async fn require_guarded_update(set: &Set) -> Result<(), Failure> {
+    let (namespace, name) = (&set.namespace, set.name());
+    if status::of_set(&set.cluster, namespace, name).await.is_none_or(|known| known.is_updated_by_guardian()) {
+        return Ok(());
+    }
+    let instead = format!("`kubectl rollout undo -n {namespace} sts {name}` goes back");
+    Err(format!("Kubernetes updates StatefulSet {name}, not the guardian: {instead}").into())
+}
+
+async fn replace_template(set: &Set, template: &Value) -> Result<(), Failure> {
+    let (namespace, name) = (&set.namespace, set.name());
+    let sets: Api<StatefulSet> = set.cluster.api(namespace);
+    let operations = json!([
+        {"op": "test", "path": "/metadata/generation", "value": set.object.pointer("/metadata/generation")},
+        {"op": "replace", "path": "/spec/template", "value": template},
+    ]);
+    let patch = Patch::<()>::Json(serde_json::from_value(operations)?);
+    let params = PatchParams { dry_run: set.is_dry_run, ..PatchParams::default() };
+    let changed =
+        call(format!("change the template of StatefulSet {name} in {namespace}"), sets.patch(name, &params, &patch)).await?;
+    // Otherwise the author's next server-side apply, with a correction, would be refused.
+    let before: Vec<ManagedFieldsEntry> = kubernetes::read(&set.object, "/metadata/managedFields").unwrap_or_default();
+    let restored = managers::restore(&sets, &changed.metadata, before);
+    if !set.is_dry_run
+        && let Err(error) = call(format!("give the fields of StatefulSet {name} back"), restored).await
+    {
+        say!("guardian: {error}");
+    }
+    Ok(())
+}
+
+/// The oldest revision that pods still have, with its template. `None` if all have the present one.
+async fn earlier_template(set: &Set) -> Result<Option<(String, Value)>, Failure> {
+    let latest = text(&set.object, "/status/updateRevision");
+    let pods = set.cluster.pods(&set.namespace).await?;
+    let own = pods.iter().filter(|pod| pod.owner_references().iter().any(|owner| owner.uid == set.uid()));
+    let names: BTreeSet<&String> = own.filter_map(|pod| pod.labels().get(REVISION)).filter(|name| *name != latest).collect();
+    let mut found: Vec<ControllerRevision> = Vec::new();
+    for name in names {
+        found.extend(set.cluster.find(&set.namespace, name).await?);
+    }
+    let oldest = found.into_iter().min_by_key(|revision| revision.revision);
+    Ok(oldest.and_then(|revision| Some((revision.name_any(), template(revision.data?.0)?))))
+}
