@@ -46,7 +46,7 @@ run_if_it_fits() { # stage, minutes, why it should run
 
 run_selection() { # check or ci
   local -n when=in_$1
-  local name mandatory=() changed=() unknown=() spare=() in_turn=() turn_is_taken=
+  local name mandatory=() changed=() affected=() unknown=() spare=() in_turn=() turn_is_taken=
   for name in "${stages[@]}"; do
     [ "${when[$name]}" != in-turn ] || in_turn+=("$name")
     case ${when[$name]}/$(state_of "$name") in
@@ -55,15 +55,19 @@ run_selection() { # check or ci
       usually/unchanged) spare+=("$name") ;;
       */unchanged) left_out[$name]="its files have not changed" ;;
       */changed) changed+=("$name") ;;
+      */affected) affected+=("$name") ;;
       */unknown) unknown+=("$name") ;;
     esac
   done
   for name in "${mandatory[@]}"; do run "$name"; done
   for name in $(newest_first "${changed[@]}"); do run_if_it_fits "$name" "${minutes_if_changed[$1]}" "its files have CHANGED"; done
+  # Many stages share these files, so only one of them may prolong the run.
+  if [ ${#affected[@]} != 0 ]; then run_if_it_fits "$(whose_turn "${affected[@]}")" "${minutes_if_changed[$1]}" "files that it shares have changed"; fi
   for name in "${in_turn[@]}"; do turn_is_taken+=${has_run[$name]:-}; done
   if [ ${#in_turn[@]} != 0 ] && [ -z "$turn_is_taken" ]; then
     run_if_it_fits "$(whose_turn "${in_turn[@]}")" "${minutes_if_changed[$1]}" "it is its turn"
   fi
+  for name in "${affected[@]}"; do run_if_it_fits "$name" "${minutes_if_unknown[$1]}" "files that it shares have changed"; done
   for name in $(newest_first "${unknown[@]}"); do run_if_it_fits "$name" "${minutes_if_unknown[$1]}" "its files may have changed"; done
   for name in "${spare[@]}"; do run_if_it_fits "$name" "${minutes_if_unknown[$1]}" "it usually runs"; done
 }

@@ -6,13 +6,14 @@
 
 passed=${XDG_CACHE_HOME:-$HOME/.cache}/stateful-guardian/passed
 stages=()
-declare -A seconds in_check in_ci command files
+declare -A seconds in_check in_ci command files own_files
 
-stage() { # name, seconds, when in `make check`, when in CI, command, files...
+stage() { # name, seconds, when in `make check`, when in CI, command, own files..., [--, shared files...]
   stages+=("$1")
   # shellcheck disable=SC2034 # run-stages.sh reads them.
   seconds[$1]=$2 in_check[$1]=$3 in_ci[$1]=$4 command[$1]=$5
-  files[$1]=${*:6}
+  local all="${*:6}"
+  files[$1]=${all/ -- / } own_files[$1]=${all% -- *}
 }
 
 # Records the working tree, with its uncommitted and new files, in an index of its own. Sets `base` to the commit to compare with:
@@ -29,27 +30,28 @@ take_snapshot() { # file for the index
   if [ -z "${BASE:-}" ] && [ -n "$base" ] && GIT_INDEX_FILE=$index git diff --cached --quiet "$base"; then base=; fi
 }
 
-git_on_files() { # stage, arguments of git...
+git_on() { # patterns, arguments of git...
   local patterns
-  read -ra patterns <<< "${files[$1]}"
+  read -ra patterns <<< "$1"
   GIT_INDEX_FILE=$index git "${@:2}" -- "${patterns[@]}"
 }
 
-digest() { git_on_files "$1" ls-files --stage | sha256sum | cut -c1-32; }
+digest() { git_on "$1" ls-files --stage | sha256sum | cut -c1-32; }
+equals_base() { [ -n "$base" ] && git_on "$1" diff --cached --quiet "$base"; }
 
 remember_pass() { # stage
   [ -n "$index" ] || return 0
   mkdir -p "$passed"
-  { tail -n 19 "$passed/$1" 2> /dev/null || true; digest "$1"; } > "$passed/.$1.$$"
+  { tail -n 19 "$passed/$1" 2> /dev/null || true; echo "$(digest "${files[$1]}") $(digest "${own_files[$1]}")"; } > "$passed/.$1.$$"
   mv "$passed/.$1.$$" "$passed/$1"
 }
 
-# Prints `changed`, `unchanged` or `unknown`.
+# Prints `changed`, `unchanged`, `unknown`, or `affected` if only files have changed that the stage shares with others of its kind.
 state_of() { # stage
   if [ -z "$index" ]; then echo unknown
-  elif grep -qsxF "$(digest "$1")" "$passed/$1"; then echo unchanged
-  elif [ -n "$base" ]; then git_on_files "$1" diff --cached --quiet "$base" && echo unchanged || echo changed
-  elif [ -e "$passed/$1" ]; then echo changed
+  elif grep -qs "^$(digest "${files[$1]}")" "$passed/$1" || equals_base "${files[$1]}"; then echo unchanged
+  elif grep -qs " $(digest "${own_files[$1]}")" "$passed/$1" || equals_base "${own_files[$1]}"; then echo affected
+  elif [ -n "$base" ] || [ -e "$passed/$1" ]; then echo changed
   else echo unknown
   fi
 }
@@ -58,8 +60,8 @@ state_of() { # stage
 age_of() { # stage
   local commit
   if [ -z "$index" ]; then echo 0
-  elif ! git_on_files "$1" diff --cached --quiet HEAD; then echo -1
-  else commit=$(git_on_files "$1" rev-list -1 HEAD) && git rev-list --count "${commit:+$commit..}HEAD"
+  elif ! git_on "${files[$1]}" diff --cached --quiet HEAD; then echo -1
+  else commit=$(git_on "${files[$1]}" rev-list -1 HEAD) && git rev-list --count "${commit:+$commit..}HEAD"
   fi
 }
 

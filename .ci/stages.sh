@@ -7,7 +7,7 @@
 #   ci        when .ci/run runs it. Two more values are like `changed`: a stage with `usually` also runs if time is left, and of
 #             the stages with `in-turn`, at least one runs
 #   command   e2e/suite.sh gets a cluster with this tree's guardian
-#   files     patterns for git
+#   files     patterns for git. Those after `--` are shared by many stages, which take turns when only these have changed
 
 # Downloads and compiles the programs of the test cluster in the background, with the processor time that the first stages leave.
 prefetch() { make --no-print-directory fetch; }
@@ -33,15 +33,19 @@ stage cluster-scripts 300 never  changed 'make cluster-test' e2e/cluster Contain
 stage smoke            0 always  always  'e2e/suite.sh smoke'
 stage runner-size     10 changed always  'e2e/suite.sh runner-size' hook Cargo.lock
 stage admission      120 changed usually 'e2e/suite.sh admission' "$harness" e2e/tests/cluster \
-  core/src/admission core/src/policy 'src/webhook*' src/server src/cluster webhook-certs manifests
-stage commands       120 changed usually 'e2e/suite.sh commands' "$harness" e2e/tests/cluster src/cli src/ops src/known docs
+  core/src/admission core/src/checks core/src/policy 'src/webhook*' src/server src/cluster webhook-certs manifests
+stage commands       120 changed usually 'e2e/suite.sh commands' "$harness" e2e/tests/cluster \
+  src/cli src/ops src/known 'core/src/request*' docs
 stage metrics        120 changed usually 'e2e/suite.sh metrics' "$harness" e2e/tests/cluster \
   'core/src/metric*' 'core/src/lifecycle/scenarios/rules*' 'src/controller/collect*' 'src/controller/metrics*' hook manifests/monitoring
-stage drills         230 changed usually 'e2e/suite.sh drills' "$harness" e2e/tests/cluster/drills.rs 'src/cli/drill*' 'core/src/copy*'
+stage drills         230 changed usually 'e2e/suite.sh drills' "$harness" e2e/tests/cluster/drills.rs \
+  'src/cli/drill*' 'src/ops/drill*' src/ops/exec.rs src/ops/isolation.rs 'core/src/drill*' 'core/src/copy*'
 stage lifecycle      300 changed always  'e2e/suite.sh lifecycle' "$harness" e2e/tests/cluster "$product" examples/redis
 stage backups        900 never   changed 'e2e/suite.sh backups' 'e2e/tests/cluster/backups*' e2e/restic \
-  'core/src/backup*' 'core/src/copy*' 'src/cli/backup*' 'src/cli/restore*' src/ops 'src/cli/run*' hook/src examples/postgres-basic/policy.yaml
-stage volumes        150 changed usually 'e2e/suite.sh volumes' "$harness" 'e2e/tests/*/volumes.rs' docs/volumes.md src/cli/replace.rs \
+  'core/src/backup*' 'core/src/copy*' 'src/cli/backup*' 'src/cli/restore*' 'src/cli/run*' 'src/ops/backup*' 'src/ops/run*' \
+  src/ops/copy.rs src/ops/isolation.rs src/ops/set.rs 'src/controller/exec*' hook/src examples/postgres-basic/policy.yaml
+stage volumes        150 changed usually 'e2e/suite.sh volumes' "$harness" 'e2e/tests/*/volumes.rs' docs/volumes.md \
+  src/cli/replace.rs src/ops/replace.rs core/src/request/replace.rs \
   'core/src/lifecycle/upkeep/expansion*' 'core/src/lifecycle/scenarios/replace*' core/src/admission/volumes.rs e2e/cluster/addons
 stage lost-node      130 changed always  'e2e/suite.sh lost-node' e2e/tests/alone/lost_primary.rs examples/postgres \
   'core/src/lifecycle/scenarios/failover*' core/src/ledger/failover.rs
@@ -53,7 +57,7 @@ stage task-pages     180 changed changed 'e2e/suite.sh task-pages' e2e/src/page.
 stage upgrade          0 never   always  'e2e/suite.sh upgrade'
 stage oldest         120 never   usually 'e2e/suite.sh oldest' manifests core/src/admission src/cluster Cargo.lock
 stage demo            60 changed changed 'e2e/suite.sh demo' 'e2e/demo*' examples/redis manifests
-stage rotation        60 changed changed 'e2e/suite.sh rotation' webhook-certs src/cli/certs.rs src/server/tls.rs \
+stage rotation        60 changed changed 'e2e/suite.sh rotation' webhook-certs src/cli/certs.rs src/ops/process/certs.rs src/server/tls.rs \
   manifests/base/certs.yaml e2e/tests/alone/rotation.rs
 stage old-upgrades   900 never   never   'e2e/suite.sh old-upgrades'
 

@@ -151,6 +151,42 @@ fn ci_runs_the_slow_databases_in_turn_unless_one_has_changed() {
 }
 
 #[test]
+fn stages_take_turns_if_only_their_shared_files_have_changed() {
+    let machine = Machine::new();
+    let table = "prefetch() { :; }\nfor name in kafka mysql; do stage $name 3000 never changed true $name -- docs; done";
+    machine.write(".ci/stages.sh", table);
+    assert!(machine.run("bash .ci/run-stages.sh all && touch -d 2020-01-01 ../cache/*/passed/mysql").1);
+    machine.write("docs/file", "2");
+    let run = machine.stages("ci");
+    assert_eq!(run.stages(), ["mysql"]);
+    assert_eq!(run.why_left_out("kafka"), "files that it shares have changed, but it does not fit into 45 minutes");
+    assert_eq!(machine.stages("ci").stages(), ["kafka"]);
+    machine.write("kafka/file", "2");
+    machine.write("mysql/file", "2");
+    assert_eq!(machine.stages("ci").stages(), ["kafka", "mysql"]);
+}
+
+#[test]
+fn a_change_selects_the_stages_that_it_can_break() {
+    let selects = |stage: &str, file: &str| {
+        let matches = format!("for pattern in ${{*:6}}; do case {file} in $pattern | $pattern/*) echo yes;; esac; done");
+        let script = format!("stage() {{ [ $1 != {stage} ] || {matches}; }}; set -f; . .ci/stages.sh");
+        let output = Command::new("bash").args(["-ec", &script]).current_dir(project()).output().expect("bash");
+        project().join(file).exists() && !output.stdout.is_empty()
+    };
+    for (stage, file) in [
+        ("charts-postgres-basic", "core/src/recognition/fit.rs"),
+        ("charts-postgres-basic", "src/cli/new.rs"),
+        ("backups", "src/ops/run.rs"),
+        ("backups", "src/ops/runner.rs"),
+        ("backups", "hook/src/runner/run.rs"),
+        ("drills", "core/src/drill/report.rs"),
+    ] {
+        assert!(selects(stage, file), "{file} does not select {stage}");
+    }
+}
+
+#[test]
 fn a_stage_that_usually_runs_gives_way_unless_its_files_have_changed() {
     let machine = Machine::up_to_date();
     machine.write(".ci/stages.sh", &TABLE.replace("changed changed", "changed usually"));
@@ -174,7 +210,7 @@ fn an_unknown_stage_or_base_is_refused_before_anything_runs() {
 
 #[test]
 fn each_database_has_a_stage_and_each_pattern_of_a_stage_matches_a_file() {
-    let list = "stage() { echo \"$1\"; for pattern in ${*:6}; do [[ $pattern = :!* ]] || ls -d $pattern > /dev/null; done; }; . .ci/stages.sh";
+    let list = "stage() { echo \"$1\"; for pattern in ${*:6}; do [[ $pattern = :!* || $pattern = -- ]] || ls -d $pattern > /dev/null; done; }; . .ci/stages.sh";
     let output = Command::new("bash").args(["-ec", list]).current_dir(project()).output().expect("bash");
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     let stages = String::from_utf8_lossy(&output.stdout);
