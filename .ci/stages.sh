@@ -61,46 +61,23 @@ stage rotation        60 changed changed 'e2e/suite.sh rotation' webhook-certs s
   manifests/base/certs.yaml e2e/tests/alone/rotation.rs
 stage old-upgrades   900 never   never   'e2e/suite.sh old-upgrades'
 
-database() { stage "$1" "$2" changed "$3" "e2e/suite.sh engine $1" "examples/$1" "engines/$1" ":!engines/$1/*.rs" "$databases"; }
-database postgres       540 changed
-database redis-failover 540 changed
-database etcd           300 changed
-database galera         420 changed
-database zookeeper      420 changed
-database kafka          900 in-turn
-database mongodb        900 in-turn
-database mysql          900 in-turn
-database rabbitmq       900 in-turn
+# The stages of the built-in policies. Each engine.yaml lists its own under `stages`, and `make examples` writes them into engine-stages.sh.
 
-# The tasks dump, load, verify and inventory with real servers. The third word is the policy that has the script.
-dumps() { stage "dumps-$1" "$2" changed changed "make dumps DATABASES=$1" "examples/$3/policy.yaml" e2e/dumps; }
-dumps postgres            160 postgres-basic
-dumps postgres-13         100 postgres-basic
-dumps postgres-18         150 postgres-basic
-dumps postgres-extensions 240 postgres-basic
-dumps mariadb             100 mysql-basic
-dumps mysql               250 mysql-basic
-dumps mongodb             330 mongodb-basic
-dumps redis               120 redis-basic
-dumps redis-8             120 redis-basic
-dumps valkey              120 redis-basic
-dumps etcd                 40 etcd-basic
-# The only build of Redis Stack that we can install is not from its makers, so this stage runs only on request.
-stage dumps-redis-stack 150 never never 'make dumps DATABASES=redis-stack'
+# A full policy, in every kind of incident.
+incidents() { # policy, seconds, when in CI
+  stage "$1" "$2" changed "$3" "e2e/suite.sh engine $1" "examples/$1" "engines/$1" ":!engines/$1/*.rs" "$databases"
+}
 
-# The fixtures that behave like charts. The generated policy has the scripts that it shares with others.
-charts() { stage "charts-$1" "$2" "$3" "$3" "e2e/suite.sh charts $1" "examples/$1" "engines/$1" ":!engines/$1/*.rs" e2e/tests/cluster/charts.rs \
-  'core/src/recognition*' 'src/cli/new*'; }
-charts redis-basic      180 changed
-charts redis-failover   180 changed
-charts redis-sentinel   150 changed
-charts postgres-basic   180 changed
-charts mysql-basic      240 changed
-charts galera-basic     180 changed
-charts etcd-basic       120 changed
-charts zookeeper-basic  150 changed
-charts nats-basic       120 changed
-charts kafka-basic      150 changed
-charts mongodb-basic    240 changed
-charts rabbitmq-basic   240 changed
-charts openbao-basic    150 changed
+# The tasks dump, load, verify and inventory with a real server.
+dumps() { # policy, seconds, when, server
+  stage "dumps-$4" "$2" "$3" "$3" "make dumps DATABASES=$4" "examples/$1/policy.yaml" e2e/dumps
+}
+
+# The fixtures that behave like charts, with the policy that `guardian new` chooses. The generated policy has the scripts that it shares with others.
+charts() { # policy, seconds, when
+  stage "charts-$1" "$2" "$3" "$3" "e2e/suite.sh charts $1" "examples/$1" "engines/$1" ":!engines/$1/*.rs" e2e/tests/cluster/charts.rs \
+    -- 'core/src/recognition*' 'core/src/draft*' 'src/cli/new*' 'src/ops/new*'
+}
+
+# shellcheck source=engine-stages.sh
+. "$(dirname "${BASH_SOURCE[0]}")/engine-stages.sh"

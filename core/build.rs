@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::{env, fs, io};
 
 fn main() -> io::Result<()> {
-    // A new engine or version adds a file to `examples`. Watching `engines` would rebuild the crate for each edited test helper.
+    // A new engine or version changes a file in `examples`. Watching `engines` would rebuild the crate for each edited test helper.
     println!("cargo::rerun-if-changed=examples");
     let mut names: Vec<_> = fs::read_dir("examples")?.map(|entry| Ok(entry?.file_name())).collect::<io::Result<_>>()?;
     names.sort();
@@ -18,7 +18,7 @@ fn main() -> io::Result<()> {
         }
         // The paths are relative, because checkouts that share a target directory also share the output of this script.
         let text = |file: &Path| format!(r#"include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/", {file:?}))"#);
-        let older = (1..).map(|version| example.join(format!("policy.yaml@{version}"))).take_while(|file| file.exists());
+        let older = (1..).map(|version| card.with_file_name(format!("released/{version}.yaml"))).take_while(|file| file.exists());
         let policies: Vec<String> = older.chain([example.join("policy.yaml")]).map(|file| text(&file)).collect();
         let _ = writeln!(
             code,

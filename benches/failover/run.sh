@@ -63,7 +63,7 @@ would_be_guarded() { k apply --dry-run=server -f "$1" -o yaml | grep guardian-in
 first_pod() {
   kubectl create namespace "$prefix-$system" > /dev/null
   local example=examples/${system/redis/redis-failover} manifest=benches/failover/$system.yaml policy=policy.yaml
-  [ "$system" = "${system%-v1}" ] || example=${example%-v1} policy=policy.yaml@1
+  [ "$system" = "${system%-v1}" ] || example=${example%-v1} policy=../../engines/${example#examples/}/released/1.yaml
   if [ -d "$example" ]; then
     "$guardian" enable "$prefix-$system" > /dev/null
     within 60 sh -c "sed 's/after: 30s/after: 20s/; s/^\( *\)loss: none/&\n\1recovery: 0s/' $example/$policy | kubectl --namespace $prefix-$system apply -f -"

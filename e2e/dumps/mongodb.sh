@@ -28,7 +28,7 @@ with() {
 # released POD TASK runs a task of the first released version.
 released() {
   local script
-  script=$(awk '/^  [^ ]/ { is_wanted = $1 == "backup.sh:"; next } is_wanted { print substr($0, 5) }' "$here/../../examples/mongodb-basic/policy.yaml@1")
+  script=$(awk '/^  [^ ]/ { is_wanted = $1 == "backup.sh:"; next } is_wanted { print substr($0, 5) }' "$here/../../engines/mongodb-basic/released/1.yaml")
   task "$@"
 }
 

@@ -4,6 +4,8 @@ notes: |
   Each pod is added to the cluster before its etcd starts, and leaves it before a scale-in removes the pod.
   The image needs a shell (/bin/sh with awk, grep and sed), which etcd's own image lacks: examples/etcd shows how to build one.
   etcd has to be configured by ETCD_ variables, because the scripts read them and start etcd with them. It refuses a flag whose variable is set, too.
+level: full
+sameDatabaseAs: etcd-basic
 manifest:
   name: etcd-policy
   statefulSet: etcd
@@ -50,3 +52,5 @@ needs:
 - {not: ETCD_CERT_FILE, write: "the scripts connect without TLS, so this policy does not fit a cluster whose clients need TLS"}
 - {variable: ETCDCTL_USER, if: [ETCD_ROOT_PASSWORD], write: "set it to root:$(ETCD_ROOT_PASSWORD), below that variable, so that etcdctl can log in"}
 - {mount: /tmp, if: ['"readOnlyRootFilesystem":true'], versions: [1], write: mount an emptyDir there}
+stages:
+  incidents: {seconds: 300}

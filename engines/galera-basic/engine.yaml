@@ -3,6 +3,15 @@ supports: Galera 4 in MariaDB 10.5 to 12, where the chart starts the cluster
 notes: |
   This policy never changes the data. Updates and drains wait until each member is synced again.
   After all members have stopped at once, starting the cluster again is left to the chart, and may need you.
+level: basic
+database:
+  title: Galera
+  manual: {title: Galera, page: galera.md}
+  logic: Galera
+  # Only the configuration tells Galera from MySQL, so it has no signs of its own.
+  serverOf: mysql-basic
+  elects: true
+  formedBy: [MARIADB_GALERA_CLUSTER_ADDRESS, --wsrep-new-cluster, safe_to_bootstrap, galera_new_cluster]
 manifest:
   name: galera-basic-policy
   statefulSet: galera
@@ -20,3 +29,5 @@ versions:
 - revision: "f44a9dad1cfe1776"
   corrects: dumps keep row history and the status of events, and loads restore whole accounts and large values
   worksBeside: [1]
+stages:
+  charts: {seconds: 180}

@@ -6,6 +6,8 @@ notes: |
   The first pod creates the user app and its database, and then what the official image creates: MARIADB_DATABASE, MARIADB_USER, the password of root,
   the time zones, and the files in /docker-entrypoint-initdb.d. If those take more than 10 minutes, raise hooks.init.timeout.
   Galera cannot copy all data between two major versions, so change the major version only while all members are in sync.
+level: full
+sameDatabaseAs: galera-basic
 manifest:
   name: galera-policy
   statefulSet: galera
@@ -41,3 +43,5 @@ needs:
 - {word: Parallel, write: "set `podManagementPolicy: Parallel`"}
 - {not: MARIADB_GALERA_CLUSTER_ADDRESS, write: "remove it, and use the official image as in examples/galera: Bitnami's start script would start the cluster, too"}
 - {mount: /tmp, if: ['"readOnlyRootFilesystem":true'], write: "mount an emptyDir there, for the temporary files of the server"}
+stages:
+  incidents: {seconds: 420}

@@ -5,6 +5,8 @@ notes: |
   The next broker is updated or drained when no partition lacks a replica. Before a scale-in, partitions are moved away; after a scale-out, move some yourself.
   With ACLs, User:ANONYMOUS needs Describe and DescribeConfigs on all topics and Describe on the cluster; for a scale-in, also Alter on the cluster.
   The hooks read all partitions each second while they wait. For 10,000 partitions, that takes 1 to 2 s of processor time.
+level: full
+sameDatabaseAs: kafka-basic
 manifest:
   name: kafka-policy
   statefulSet: kafka
@@ -30,3 +32,5 @@ needs:
 - {not: ZOOKEEPER_CONNECT, write: "migrate to KRaft first"}
 - {not: StandardAuthorizer, uncertain: true, write: "allow User:ANONYMOUS to describe all topics and the cluster, for the hooks; if it may, ignore this"}
 - {mount: /tmp, if: ['"readOnlyRootFilesystem":true'], write: mount an emptyDir there, versions: [1]}
+stages:
+  incidents: {seconds: 900, inTurn: true}

@@ -3,6 +3,21 @@ supports: MongoDB 5.0 to 8
 notes: |
   The chart creates the replica set. The policy lets the primary step down before its pod goes, and waits until each secondary has caught up.
   The hooks take the port, TLS and the login from the pod. Only the switchover starts mongosh, which needs 200 MiB.
+level: basic
+database:
+  title: MongoDB
+  manual: {title: MongoDB, page: mongodb.md}
+  logic: MongoDb
+  signs:
+    servers: [mongod]
+    images: [mongo, mongodb]
+    variables: [MONGO_INITDB_, MONGODB_REPLICA_SET_MODE]
+    probes: [mongosh]
+    port: 27017
+  formedBy: [rs.initiate, replSetInitiate, MONGODB_INITIAL_PRIMARY_HOST, MONGO_SIDECAR_POD_LABELS]
+  managers:
+  - {word: --replset, title: MongoDB}
+  dataFolderKeys: [dbpath, dbPath]
 manifest:
   name: mongodb-basic-policy
   statefulSet: mongodb
@@ -24,3 +39,7 @@ versions:
 with:
   clientCertificate: {variable: CLIENT_CERTIFICATE_FILE, is: File, found: true, example: /etc/tls/client.pem}
   drillPort: {variable: DRILL_PORT, is: Port, found: true, example: "27017"}
+stages:
+  charts: {seconds: 240}
+  dumps:
+    mongodb: {seconds: 330}

@@ -4,6 +4,8 @@ notes: |
   It is for a replica set without shards or arbiters, with at most seven members. The primary steps down before its pod goes.
   A member that is too far behind never ends its `rejoin`: delete its PVC and its pod, and it copies everything.
   A single restored volume is emptied once a primary answers. Until then its pod waits, and its data stays.
+level: full
+sameDatabaseAs: mongodb-basic
 manifest:
   name: mongodb-policy
   statefulSet: mongodb
@@ -35,3 +37,5 @@ needs:
 - {word: Parallel, write: "set `podManagementPolicy: Parallel`"}
 - {not: MONGODB_INITIAL_PRIMARY_HOST, write: "remove it, and use the official image as in examples/mongodb: Bitnami's start script would add members, too"}
 - {mount: /tmp, if: ['"readOnlyRootFilesystem":true'], write: mount an emptyDir there, versions: [1]}
+stages:
+  incidents: {seconds: 900, inTurn: true}

@@ -3,6 +3,23 @@ supports: MySQL 5.7 to 9 or MariaDB 10.5 to 12, alone or with asynchronous repli
 notes: |
   This policy never changes the data and promotes no replica. Writes pause while the primary restarts.
   Updates replace the primary last, and wait until each replica has caught up.
+level: basic
+database:
+  title: MySQL or MariaDB
+  manual: {title: MySQL and MariaDB, page: mysql.md}
+  logic: MySql
+  signs:
+    servers: [mysqld, mariadbd, mysqld_safe]
+    images: [mysql, mariadb, galera, xtradb, percona]
+    variables: [MYSQL_ALLOW_EMPTY_PASSWORD, MYSQL_ROOT_PASSWORD, MARIADB_ROOT_PASSWORD, MARIADB_GALERA_]
+    probes: [mysqladmin, mariadb-admin]
+    port: 3306
+  formedBy: [START GROUP_REPLICATION, bootstrap_group=ON, createCluster]
+  replicaWith: [change master to, change replication source, master_host=]
+  managers:
+  - {word: group_replication, title: group replication}
+  - {word: wsrep_, title: Galera}
+  dataFolderKeys: [datadir]
 manifest:
   name: mysql-basic-policy
   statefulSet: mysql
@@ -21,3 +38,8 @@ versions:
 - revision: "693405bb186dd447"
   corrects: dumps keep row history and the status of events, and loads restore whole accounts and large values
   worksBeside: [1]
+stages:
+  charts: {seconds: 240}
+  dumps:
+    mariadb: {seconds: 100}
+    mysql: {seconds: 250}

@@ -4,6 +4,8 @@ notes: |
   The policy creates the database, and starts a replication group with one primary. All tables need primary keys.
   A new member clones another one and then restarts once, which `guardian status` shows as a failure.
   When the group is gone, the member with all of its transactions starts it, once every pod has answered.
+level: full
+sameDatabaseAs: mysql-basic
 manifest:
   name: mysql-policy
   statefulSet: mysql
@@ -40,3 +42,5 @@ needs:
 - {port: 3306, versions: [1], write: "let mysqld listen there, or from mysql@2 on name its port in MYSQL_TCP_PORT"}
 - {word: Parallel, write: "set `podManagementPolicy: Parallel`"}
 - {mount: /tmp, if: ['"readOnlyRootFilesystem":true'], write: "mount an emptyDir there, for the temporary files of the server"}
+stages:
+  incidents: {seconds: 900, inTurn: true}

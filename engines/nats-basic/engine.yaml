@@ -2,6 +2,18 @@ about: NATS with or without JetStream, as a chart sets it up
 supports: NATS 2.9 or later
 notes: |
   NATS elects its leaders. The guardian updates and drains one pod at a time, and waits until its streams and consumers have caught up.
+level: basic
+database:
+  title: NATS
+  manual: {title: NATS, page: nats.md}
+  signs:
+    servers: [nats-server]
+    images: [nats]
+    probes: [js-enabled-only, js-server-only]
+    port: 4222
+  elects: true
+  formsItself: true
+  withoutShell: {repositories: [nats, library/nats, docker.io/nats], unlessTagHas: alpine}
 manifest:
   name: nats-policy
   statefulSet: nats
@@ -17,3 +29,5 @@ versions:
   released: a43268ed843d6280a211afa4a590b6c940f4a75828d08e41263470710b5a8970
 with:
   monitorPort: {variable: HOOK_MONITOR_PORT, is: Port, example: "8222", found: true}
+stages:
+  charts: {seconds: 120}

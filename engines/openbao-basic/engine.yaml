@@ -3,6 +3,19 @@ supports: OpenBao 2, or Vault 1.15 or later
 notes: |
   The standbys are updated first, and the active pod last. The guardian never unseals: the next pod waits until you or auto-unseal have.
   With `updateStrategy: OnDelete`, an update begins when you run `guardian update approve`.
+level: basic
+database:
+  title: OpenBao or Vault
+  manual: {title: OpenBao and Vault, page: openbao.md}
+  signs:
+    servers: [bao server, vault server]
+    tools: [agent, vault agent, bao agent]
+    images: [openbao, vault]
+    variables: [BAO_CLUSTER_ADDR, VAULT_CLUSTER_ADDR]
+    probes: [bao status, vault status, /v1/sys/health]
+    port: 8200
+  elects: true
+  formsItself: true
 manifest:
   name: openbao-policy
   statefulSet: vault
@@ -20,3 +33,5 @@ versions:
 with:
   port: {variable: HOOK_PORT, is: Port, example: "8200", found: true}
   tokenFile: {variable: HOOK_TOKEN_FILE, is: File, example: /etc/vault-token/token, found: true}
+stages:
+  charts: {seconds: 150}

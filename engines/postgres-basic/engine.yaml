@@ -3,6 +3,25 @@ supports: PostgreSQL 13 to 18, alone or with streaming replication
 notes: |
   This policy never changes the data and promotes no standby. A failover is left to Patroni or repmgr, if the chart has one of them.
   Updates replace the primary last, and wait until each standby has caught up.
+level: basic
+database:
+  title: PostgreSQL
+  manual: {title: PostgreSQL, page: postgres.md}
+  logic: Postgres
+  signs:
+    servers: [postgres, patroni, pg_autoctl, stolon-keeper]
+    images: [postgres, postgresql, postgis, timescaledb, pgvector, spilo, patroni]
+    variables: [PGDATA, POSTGRES_INITDB_, PATRONI_]
+    decisive: [PGDATA]
+    probes: [pg_isready, psql]
+    port: 5432
+  replicaWith: [primary_conninfo, standby.signal, write-recovery-conf]
+  managers:
+  - {word: repmgr, title: repmgr}
+  - {word: patroni, title: Patroni}
+  - {word: spilo, title: Patroni}
+  - {word: stolon, title: Stolon}
+  - {word: pg_autoctl, title: pg_auto_failover}
 manifest:
   name: postgres-basic-policy
   statefulSet: postgres
@@ -21,3 +40,10 @@ versions:
 - revision: "df01567057c2f95d"
   corrects: dumps that are complete or fail, and loads that never replace data
   worksBeside: [1]
+stages:
+  charts: {seconds: 180}
+  dumps:
+    postgres: {seconds: 160}
+    postgres-13: {seconds: 100}
+    postgres-18: {seconds: 150}
+    postgres-extensions: {seconds: 240}

@@ -4,6 +4,8 @@ notes: |
   The policy creates the database, copies it to the standbys, and chooses the primary. Clients that write need the Service that selects it.
   A failover loses no commit only if the server has the argument `synchronous_standby_names` with the names of all pods.
   If the database runs already, run `guardian check` and `guardian adopt --bootstrapped` before its pods restart.
+level: full
+sameDatabaseAs: postgres-basic
 manifest:
   name: postgres-policy
   statefulSet: postgres
@@ -46,3 +48,5 @@ needs:
 - {mount: /tmp, if: [readOnlyRootFilesystem], versions: [1], write: "mount an emptyDir there, or a restarted standby discards its data"}
 - {word: Parallel, write: "set `podManagementPolicy: Parallel`"}
 - {not: POSTGRESQL_VOLUME_DIR, write: "use the policy postgres-basic, because this image's start script chooses the primary, too"}
+stages:
+  incidents: {seconds: 540}

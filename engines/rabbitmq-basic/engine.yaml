@@ -3,6 +3,18 @@ supports: RabbitMQ 3.10 to 4
 notes: |
   The chart forms the cluster. The policy lets the next pod go only when the replicas of the quorum queues in the previous one have caught up.
   A classic queue lives on one node, and is unavailable while that node restarts.
+level: basic
+database:
+  title: RabbitMQ
+  manual: {title: RabbitMQ, page: rabbitmq.md}
+  signs:
+    servers: [rabbitmq-server]
+    images: [rabbitmq]
+    variables: [RABBITMQ_NODENAME, RABBITMQ_NODE_NAME, RABBITMQ_ERL, RABBITMQ_MNESIA_]
+    probes: [rabbitmq-diagnostics, rabbitmqctl]
+    port: 5672
+  elects: true
+  formedBy: [peer_discovery, cluster_formation, join_cluster]
 manifest:
   name: rabbitmq-basic-policy
   statefulSet: rabbitmq
@@ -15,3 +27,8 @@ manifest:
 versions:
 - revision: "2098faa995443272"
   released: 00d9b1a19d02a790ab3652a513fc02f1635b999fb8dca34f9f4ab24f395e180a
+unusable:
+# These commands speak Erlang's distribution protocol, but only over IPv4 and without TLS.
+- {parts: [writes, metrics], if: [proto_dist inet_tls, proto_dist inet6]}
+stages:
+  charts: {seconds: 240}

@@ -4,6 +4,8 @@ notes: |
   Each pod joins the cluster before it accepts clients, gets a replica of each queue, and leaves both before a scale-in removes it. When all members
   were down, the one that stopped last starts first. As long as most replicas of a queue have their volumes, no confirmed message is lost.
   The policy has no `writes` check, because RabbitMQ's tools are too slow for one: watch memory and disk alarms in RabbitMQ's own metrics.
+level: full
+sameDatabaseAs: rabbitmq-basic
 manifest:
   name: rabbitmq-policy
   statefulSet: rabbitmq
@@ -41,3 +43,5 @@ needs:
 - not: RABBITMQ_FORCE_BOOT
   write: "Bitnami's start script forms the cluster, too. Use this policy only for a StatefulSet with the official image, as in examples/rabbitmq"
 - {mount: /tmp, if: ['"readOnlyRootFilesystem":true'], versions: [1], write: mount an emptyDir there}
+stages:
+  incidents: {seconds: 900, inTurn: true}

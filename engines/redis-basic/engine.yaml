@@ -2,6 +2,19 @@ about: Redis or Valkey as a chart sets it up, with one pod, a fixed primary, or 
 supports: Redis 6.2 or later, or Valkey
 notes: |
   The chart or Redis Cluster chooses the primary. The guardian updates and drains one pod at a time, and waits until it has caught up.
+level: basic
+database:
+  title: Redis or Valkey
+  manual: {title: Redis and Valkey, page: redis.md}
+  logic: Redis
+  signs:
+    servers: [redis-server, valkey-server, redis-stack-server]
+    images: [redis, valkey]
+    variables: [REDIS_REPLICATION_MODE, VALKEY_REPLICATION_MODE, REDIS_NODES, VALKEY_NODES]
+    probes: [redis-cli, valkey-cli]
+    port: 6379
+  replicaWith: ["replicaof ", "slaveof "]
+  dataFolderKeys: [dir]
 manifest:
   name: redis-policy
   statefulSet: redis
@@ -26,3 +39,11 @@ with:
   passwordFile: {variable: HOOK_PASSWORD_FILE, is: File, example: /etc/redis-secret/password, found: true}
   configFile: {variable: HOOK_CONFIG_FILE, is: File, example: /etc/redis/redis.conf, found: true}
   tlsFolder: {variable: HOOK_TLS_FOLDER, is: Folder, example: /etc/redis-tls, found: true}
+stages:
+  charts: {seconds: 180}
+  dumps:
+    redis: {seconds: 120}
+    redis-8: {seconds: 120}
+    valkey: {seconds: 120}
+    # The only build of Redis Stack that we can install is not from its makers.
+    redis-stack: {seconds: 150, onRequest: true}

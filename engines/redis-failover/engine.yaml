@@ -4,6 +4,8 @@ notes: |
   A replica takes over before the primary's pod goes, and after 30 s of silence; what no replica had is lost. The hooks find password and TLS in the pod.
   Without `appendonly yes`, a crashed primary can come back with an old snapshot. With data, run `CONFIG SET appendonly yes` in each pod before you configure it.
   Without `min-replicas-to-write 1`, no pod takes over from a primary on a lost node.
+level: full
+sameDatabaseAs: redis-basic
 manifest:
   name: redis-policy
   statefulSet: redis-sts
@@ -31,6 +33,7 @@ versions:
 - revision: "9760f0eb165ca92f"
   corrects: a restore brings back module types and search indexes, Valkey dumps hash fields that expire, and expired keys fail no proof
   worksBeside: [1, 2]
+findsUnreadyPodsSince: 2
 with:
   dataFolder: {variable: DATA_FOLDER, is: Folder, example: /data}
   port: {variable: HOOK_PORT, is: Port, example: "6379", found: true}
@@ -44,3 +47,6 @@ needs:
 - {word: masterauth, versions: [1], if: [requirepass], write: "add the argument --masterauth with the password, for the replicas"}
 - {not: REDIS_REPLICATION_MODE, write: "remove it, and use the official image as in examples/redis-failover: Bitnami's start script would choose the primary, too"}
 - {not: --tls-port, versions: [1], write: "serve the clients without TLS, as the hooks expect"}
+stages:
+  incidents: {seconds: 540}
+  charts: {seconds: 180}

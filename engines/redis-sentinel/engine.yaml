@@ -2,6 +2,8 @@ about: Redis or Valkey whose primary is chosen by Sentinel
 supports: Redis 6.2 or later, or Valkey, and Sentinel
 notes: |
   Sentinel chooses the primary. Before that pod is drained or updated, the guardian pauses its writes and asks Sentinel for a failover.
+level: basic
+sameDatabaseAs: redis-basic
 manifest:
   name: redis-policy
   statefulSet: redis
@@ -29,3 +31,5 @@ with:
   sentinelHost: {variable: HOOK_SENTINEL_HOST, is: Name, example: localhost, found: true}
   sentinelPort: {variable: HOOK_SENTINEL_PORT, is: Port, example: "26379", found: true}
   sentinelPasswordFile: {variable: HOOK_SENTINEL_PASSWORD_FILE, is: File, example: /etc/redis-secret/password, found: true}
+stages:
+  charts: {seconds: 150}

@@ -3,6 +3,8 @@ supports: Redis 7 or 8
 notes: |
   The first pod becomes the primary, the others replicate it. To make another pod the primary, run `redis-cli replicaof no one` in it: the others follow.
   A primary that crashes comes back with its last snapshot, and the others copy that, unless Redis runs with `--appendonly yes`, as in examples/redis-failover.
+level: full
+sameDatabaseAs: redis-basic
 manifest:
   name: redis-policy
   statefulSet: redis-sts
@@ -29,6 +31,7 @@ versions:
 - revision: "83aabd7db1f2fa9c"
   corrects: a restore brings back module types and search indexes, Valkey dumps hash fields that expire, and expired keys fail no proof
   worksBeside: [1, 2]
+findsUnreadyPodsSince: 2
 with:
   dataFolder: {variable: DATA_FOLDER, is: Folder, example: /data}
   port: {variable: HOOK_PORT, is: Port, example: "6379", found: true}

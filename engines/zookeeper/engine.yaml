@@ -4,6 +4,8 @@ notes: |
   It is for a new ensemble: members that were set up in another way do not start with it.
   Each pod copies the data of the others before it gets a vote, and loses the vote before a scale-in removes the pod.
   ZooKeeper has to start with the configuration that configure.sh writes from /config/zoo.cfg, as in examples/zookeeper.
+level: full
+sameDatabaseAs: zookeeper-basic
 manifest:
   name: zookeeper-policy
   statefulSet: zookeeper
@@ -35,3 +37,5 @@ needs:
 - {word: Parallel, write: "set `podManagementPolicy: Parallel`"}
 - not: ZOO_SERVERS
   write: "for a new ensemble, remove it, because the hooks write the list of members. A running one needs it, and this policy cannot take it over"
+stages:
+  incidents: {seconds: 420}

@@ -9,8 +9,8 @@ use super::objects::{Finding, Guarded, Objects, Subject};
 use super::rule::{ENGINE_CANNOT_WORK, ENGINE_CHANGED, ENGINE_NEEDS, ENGINE_UNSAFE};
 use crate::kubernetes::{list, name, name_of, sends_to, text, texts};
 use crate::names;
-use crate::policy::{Engine, Kind, Need, Policy, Setting};
-use crate::recognition::{Arrangement, SENTINEL_HOST, Settings, lacks_shell};
+use crate::policy::{Engine, Kind, Logic, Need, Policy, Setting};
+use crate::recognition::{Arrangement, Database, SENTINEL_HOST, Settings, lacks_shell};
 
 /// Reports what keeps corrections from reaching the policy.
 pub(crate) fn changed(policy: &Policy, subject: Subject) -> Vec<Finding> {
@@ -33,12 +33,13 @@ pub(crate) fn check(set: &Guarded<'_>, objects: &Objects<'_>) -> Vec<Finding> {
         let Lack { what, is_certain } = pod.lacks(need)?;
         Some(Lack { what: format!("{what}: {}", need.write), is_certain: is_certain && !need.uncertain })
     });
+    let has = |logic| Database::of_engine(engine.name).is_some_and(|database| database.has(logic));
     let values = engine.card.with.iter().filter_map(|(key, setting)| match (setting.is, origin.with.get(key)) {
         (Kind::Service, value) => service(set, objects, setting, value?),
         (Kind::Folder, None) if setting.found => None,
         (Kind::Folder, value) => folder(set, &pod, key, value.unwrap_or(&setting.example)),
         (Kind::Name, None) if key == SENTINEL_HOST => sentinel_host(set),
-        (Kind::File, None) if key == "passwordFile" && engine.name.starts_with("redis") => redis_password(set, &pod),
+        (Kind::File, None) if key == "passwordFile" && has(Logic::Redis) => redis_password(set, &pod),
         (Kind::Port | Kind::File | Kind::Name, _) => None,
     });
     // These were warnings when the first versions of the full policies were released, and their users' pipelines must not break.
@@ -47,7 +48,7 @@ pub(crate) fn check(set: &Guarded<'_>, objects: &Objects<'_>) -> Vec<Finding> {
         let rule = if is_certain && is_strict { ENGINE_CANNOT_WORK } else { ENGINE_NEEDS };
         set.find(rule, &["spec"], format!("for {}@{}, StatefulSet {} {what}", engine.name, origin.version, set.name))
     };
-    let at_root = pod.postgres_at_volume_root(set).filter(|_| engine.name == "postgres");
+    let at_root = pod.postgres_at_volume_root(set).filter(|_| has(Logic::Postgres) && !engine.is_basic());
     needs.chain(values).chain(shell(set, container)).chain(at_root).map(found).collect()
 }
 

@@ -8,20 +8,6 @@ use crate::kubernetes::{list, text};
 use crate::policy::{Loss, Policy, TakeOver};
 use crate::recognition::{Arrangement, Database};
 
-/// Words in an image or its arguments, and what chooses the primary there.
-const DECIDES: [(&str, &str); 11] = [
-    ("patroni", "Patroni"),
-    ("spilo", "Patroni"),
-    ("sentinel", "Sentinel"),
-    ("repmgr", "repmgr"),
-    ("group_replication", "group replication"),
-    ("--replset", "MongoDB"),
-    ("wsrep_", "Galera"),
-    ("kafka", "Kafka"),
-    ("etcd", "etcd"),
-    ("zookeeper", "ZooKeeper"),
-    ("rabbitmq", "RabbitMQ"),
-];
 const STANDBYS: &str = "synchronous_standby_names";
 const MIN_REPLICAS: &str = "min-replicas-to-write";
 
@@ -59,15 +45,20 @@ pub(crate) fn check(set: &Guarded<'_>) -> Vec<Finding> {
 
 /// What chooses the primary by itself. A start script can name Sentinel without using it, so words count only for an unknown database.
 fn decider(set: &Guarded<'_>, words: &str) -> Option<&'static str> {
-    let named = || DECIDES.iter().find(|(word, _)| words.replace('-', "_").contains(&word.replace('-', "_")));
-    let Some(found) = set.recognised() else { return named().map(|(_, what)| *what) };
-    match (found.database, &found.arrangement) {
-        (_, Arrangement::Sentinel { .. }) => Some("Sentinel"),
-        (_, Arrangement::RedisCluster) => Some("Redis Cluster"),
-        (_, Arrangement::Manager(manager)) => Some(manager),
-        (Database::Redis | Database::Postgres, _) => None,
-        (Database::MySql | Database::MongoDb, _) => named().map(|(_, what)| *what),
-        (database, _) => Some(database.title()),
+    let words = words.replace('-', "_");
+    let named = |database: Database| {
+        let manager = database.description.managers.iter().find(|manager| words.contains(&manager.word.replace('-', "_")));
+        manager.map(|manager| manager.title.as_str())
+    };
+    let Some(found) = set.recognised() else {
+        return Database::all().find_map(named).or(words.contains("sentinel").then_some("Sentinel"));
+    };
+    match found.arrangement {
+        Arrangement::Sentinel { .. } => Some("Sentinel"),
+        Arrangement::RedisCluster => Some("Redis Cluster"),
+        Arrangement::Manager(manager) => Some(manager),
+        _ if found.database.description.elects => Some(found.database.title()),
+        _ => named(found.database),
     }
 }
 

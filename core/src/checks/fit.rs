@@ -49,7 +49,7 @@ fn conflict(set: &Guarded<'_>) -> Option<Finding> {
 pub(crate) fn pinned_service(set: &Guarded<'_>, objects: &Objects<'_>) -> Option<Finding> {
     let moves_role = set.policy.filter(|policy| policy.hooks.switchover.is_some() || policy.hooks.failover.is_some());
     // The clients of the other databases find the primary themselves, and a basic policy only asks the chart's own manager.
-    let needs_primary = matches!(set.recognised()?.database, Database::Redis | Database::Postgres | Database::MySql);
+    let needs_primary = !set.recognised()?.database.description.replica_with.is_empty();
     let policy = moves_role.filter(|policy| needs_primary && !set.has_basic_policy() && !policy.moves_pinned_services())?;
     let first = set.set.pointer("/spec/ordinals/start").and_then(Value::as_u64).unwrap_or_default();
     let pinned_to = |ordinal: u64| objects.services.iter().position(|service| is_pinned(service, set, ordinal));

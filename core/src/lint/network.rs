@@ -5,7 +5,7 @@ use serde_json::Value;
 use crate::checks::objects::{Finding, Guarded, Objects, Subject};
 use crate::checks::rule::{HEADLESS_SERVICE_HIDES_UNREADY, SERVICE_NOT_GIVEN, SERVICE_NOT_HEADLESS, TRAFFIC_NOT_SELECTED};
 use crate::kubernetes::{name, sends_to, text, texts};
-use crate::policy::{HookKind, Policy, Program, StartedBy, nearest};
+use crate::policy::{Engine, HookKind, Policy, Program, StartedBy, nearest};
 
 /// Variables with DNS names of pods, or a part of them.
 const NAMES: [&str; 3] = ["GUARDIAN_PEERS", "GUARDIAN_PRIMARY", "GUARDIAN_SERVICE"];
@@ -25,10 +25,12 @@ pub(super) fn check(set: &Guarded<'_>, objects: &Objects<'_>) -> Option<Finding>
             format!("{who} of StatefulSet {} uses DNS names of pods, but its Service {wanted} is not headless", set.name);
         return find(SERVICE_NOT_HEADLESS, message);
     }
-    // Basic policies, and those for Redis from their second version on, are made for charts whose Service has only ready pods.
-    let is_redis =
-        set.policy.and_then(Policy::engine).is_some_and(|(engine, version)| engine.starts_with("redis") && version > 1);
-    if service.pointer("/spec/publishNotReadyAddresses") == Some(&Value::Bool(true)) || set.has_basic_policy() || is_redis {
+    let finds_unready_pods = |(engine, version): (&str, usize)| {
+        Engine::find(engine)
+            .is_some_and(|it| it.is_basic() || it.card.finds_unready_pods_since.is_some_and(|since| version >= since))
+    };
+    let publishes = service.pointer("/spec/publishNotReadyAddresses") == Some(&Value::Bool(true));
+    if publishes || set.policy.and_then(Policy::engine).is_some_and(finds_unready_pods) {
         return None;
     }
     let hook = hook_with_names(set, wanted)?;

@@ -45,7 +45,7 @@ use std::time::Duration;
 
 pub use approval::{Approval, Approvals, Full};
 pub use drill::Drill;
-pub use engine::{Card, Engine, Kind, Need, Setting, Version};
+pub use engine::{Card, Description, Engine, Kind, Level, Logic, Need, Setting, Signs, Version, WithoutShell};
 pub use from::Origin;
 pub use guardian_hook::metric::MetricKind;
 pub use guardian_hook::protocol::Program;

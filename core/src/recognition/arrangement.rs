@@ -4,10 +4,12 @@ use std::fmt::{self, Display, Formatter};
 
 use serde_json::Value;
 
+use super::container::{has_port, has_word};
 use super::containers;
-use super::database::{self, Database, has_port, has_word, is_sentinel};
+use super::database::{self, is_sentinel};
 use super::settings::Settings;
 use crate::kubernetes::{image_name, name, text};
+use crate::policy::{Description, Logic};
 
 /// Who forms the cluster and chooses the primary. A text in a variant is the evidence, for messages.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -57,24 +59,24 @@ impl Display for Arrangement {
 
 /// All that is known about a StatefulSet.
 pub(super) struct Evidence<'a> {
+    pub(super) database: &'static Description,
     pub(super) set: &'a Value,
     pub(super) container: &'a Value,
     pub(super) settings: &'a Settings,
     pub(super) others: &'a [&'a Value],
 }
 
-pub(super) fn of(database: Database, evidence: &Evidence<'_>) -> Arrangement {
-    let found = match database {
-        Database::Redis => redis(evidence),
-        Database::Postgres => postgres(evidence),
-        Database::MySql => mysql(evidence),
-        Database::Galera => galera(evidence),
-        Database::MongoDb => mongodb(evidence),
-        Database::Kafka => kafka(evidence),
-        Database::RabbitMq => evidence.formed_by(&["peer_discovery", "cluster_formation", "join_cluster"]),
-        Database::Etcd => etcd(evidence),
-        Database::ZooKeeper => zookeeper(evidence),
-        Database::Nats | Database::OpenBao => Some(Arrangement::Itself),
+pub(super) fn of(evidence: &Evidence<'_>) -> Arrangement {
+    let found = match evidence.database.logic {
+        Some(Logic::Redis) => redis(evidence),
+        Some(Logic::Postgres) => postgres(evidence),
+        Some(Logic::MySql) => mysql(evidence),
+        Some(Logic::Galera) => galera(evidence),
+        Some(Logic::MongoDb) => mongodb(evidence),
+        Some(Logic::Kafka) => kafka(evidence),
+        Some(Logic::Etcd) => etcd(evidence),
+        None if evidence.database.forms_itself => Some(Arrangement::Itself),
+        None => evidence.formed_by_chart().or_else(|| evidence.replication(evidence.follows())),
     };
     match found {
         None | Some(Arrangement::FirstPod | Arrangement::Itself) if evidence.replicas() == 1 => Arrangement::Single,
@@ -95,35 +97,29 @@ fn redis(evidence: &Evidence<'_>) -> Option<Arrangement> {
     if settings.says("get-master-addr-by-name") && fixed_role(settings).is_none() || is_watched() {
         return Some(Arrangement::Sentinel { is_in_pod: false });
     }
-    evidence.replication(settings.first_of(&["replicaof ", "slaveof "]).is_some())
+    evidence.replication(evidence.follows())
 }
 
 fn postgres(evidence: &Evidence<'_>) -> Option<Arrangement> {
-    let managers = [
-        ("repmgr", "repmgr"),
-        ("patroni", "Patroni"),
-        ("spilo", "Patroni"),
-        ("stolon", "Stolon"),
-        ("pg_autoctl", "pg_auto_failover"),
-    ];
     let settings = evidence.settings;
-    let manager = managers.into_iter().find(|(word, _)| settings.says(word));
-    let follows = settings.first_of(&["primary_conninfo", "standby.signal", "write-recovery-conf"]).is_some()
+    let manager = evidence.database.managers.iter().find(|manager| settings.says(&manager.word));
+    let follows = evidence.follows()
         // Without this option, pg_basebackup makes a backup, and no standby.
         || settings.lines().any(|line| line.contains("pg_basebackup") && line.split(' ').any(|word| word == "-R"));
-    manager.map(|(_, manager)| Arrangement::Manager(manager)).or_else(|| evidence.replication(follows))
+    manager.map(|manager| Arrangement::Manager(&manager.title)).or_else(|| evidence.replication(follows))
 }
 
 fn mysql(evidence: &Evidence<'_>) -> Option<Arrangement> {
     if evidence.settings.says("group_replication_") {
-        return evidence.formed_by(&["START GROUP_REPLICATION", "bootstrap_group=ON", "createCluster"]);
+        evidence.formed_by_chart()
+    } else {
+        evidence.replication(evidence.follows())
     }
-    evidence.replication(evidence.settings.first_of(&["change master to", "change replication source", "master_host="]).is_some())
 }
 
 /// Whether a MySQL or MariaDB server is a member of a Galera cluster.
 pub(super) fn is_galera(container: &Value, settings: &Settings) -> bool {
-    let is_configured = settings.first_of(&["gcomm://", "wsrep_on=ON", "wsrep-new-cluster", "wsrep-node-address"]).is_some();
+    let is_configured = settings.says_any(&["gcomm://", "wsrep_on=ON", "wsrep-new-cluster", "wsrep-node-address"]);
     let is_off = settings.says("wsrep_on=OFF") && !settings.says("wsrep_on=ON");
     is_configured && !is_off || has_word(image_name(container), &["galera", "xtradb"]) || has_port(container, 4567)
 }
@@ -133,7 +129,7 @@ fn galera(evidence: &Evidence<'_>) -> Option<Arrangement> {
     if evidence.settings.contains("/run/mysqld/first") {
         return None;
     }
-    evidence.formed_by(&["MARIADB_GALERA_CLUSTER_ADDRESS", "--wsrep-new-cluster", "safe_to_bootstrap", "galera_new_cluster"])
+    evidence.formed_by_chart()
 }
 
 fn mongodb(evidence: &Evidence<'_>) -> Option<Arrangement> {
@@ -146,17 +142,17 @@ fn mongodb(evidence: &Evidence<'_>) -> Option<Arrangement> {
         return Some(Arrangement::WithoutData("mongos routers"));
     }
     // Charts bring the script for a replica set also to a server that is none.
-    if evidence.replicas() == 1 && settings.first_of(&["--replSet ", "replSetName", "MONGODB_REPLICA_SET_NAME"]).is_none() {
+    if evidence.replicas() == 1 && !settings.says_any(&["--replSet ", "replSetName", "MONGODB_REPLICA_SET_NAME"]) {
         return None;
     }
-    evidence.formed_by(&["rs.initiate", "replSetInitiate", "MONGODB_INITIAL_PRIMARY_HOST", "MONGO_SIDECAR_POD_LABELS"])
+    evidence.formed_by_chart()
 }
 
 fn kafka(evidence: &Evidence<'_>) -> Option<Arrangement> {
     let settings = evidence.settings;
     // The full policy expects what its example does: the first three pods are controllers, and further ones come and go.
-    let leaves_room = settings.says("roles=broker") && settings.first_of(&["< 3))", "-lt 3 "]).is_some();
-    let own = evidence.formed_by(&["zookeeper.connect=", "ZOOKEEPER_CONNECT=", "KAFKA_CFG_PROCESS_ROLES"]);
+    let leaves_room = settings.says("roles=broker") && settings.says_any(&["< 3))", "-lt 3 "]);
+    let own = evidence.formed_by_chart();
     own.or((!leaves_room).then_some(Arrangement::Itself))
 }
 
@@ -168,11 +164,7 @@ fn etcd(evidence: &Evidence<'_>) -> Option<Arrangement> {
         let evidence = if is_variable { "ETCD_INITIAL_CLUSTER names all members" } else { "--initial-cluster names all members" };
         return Some(Arrangement::Chart(evidence));
     }
-    evidence.formed_by(&["member add", "ETCD_ON_K8S", "discovery-srv", "--discovery=", "ETCD_DISCOVERY="])
-}
-
-fn zookeeper(evidence: &Evidence<'_>) -> Option<Arrangement> {
-    evidence.formed_by(&["ZOO_SERVERS", "ZOOKEEPER_SERVERS", "--servers=", "server.0=", "server.1=", ":2888:3888"])
+    evidence.formed_by_chart()
 }
 
 /// The role that a variable such as `REDIS_REPLICATION_MODE` gives to every pod.
@@ -193,8 +185,14 @@ impl Evidence<'_> {
         self.set.pointer("/spec/replicas").and_then(Value::as_u64).unwrap_or(1)
     }
 
-    /// The chart forms the cluster if the pods, or a Job for them, have one of these phrases.
-    fn formed_by(&self, phrases: &[&'static str]) -> Option<Arrangement> {
+    /// Whether the settings make a server a replica.
+    fn follows(&self) -> bool {
+        self.settings.says_any(&self.database.replica_with)
+    }
+
+    /// The chart forms the cluster if the pods, or a Job for them, have one of the database's phrases for that.
+    fn formed_by_chart(&self) -> Option<Arrangement> {
+        let phrases = &self.database.formed_by;
         let mut jobs = self.workloads_that_name_it().filter(|(workload, _)| text(workload, "/kind") == "Job");
         let found = self.settings.first_of(phrases).or_else(|| jobs.find_map(|(_, settings)| settings.first_of(phrases)));
         found.map(|phrase| Arrangement::Chart(phrase.trim_end_matches('=')))
@@ -209,7 +207,7 @@ impl Evidence<'_> {
             Some(_) => Some(Arrangement::TwoSets),
             None if follows => {
                 let names_first = self.settings.says(&format!("{}-0", name(self.set)));
-                let tells_apart = names_first || !self.settings.is_complete() || self.settings.first_of(&BY_ORDINAL).is_some();
+                let tells_apart = names_first || !self.settings.is_complete() || self.settings.says_any(&BY_ORDINAL);
                 Some(if tells_apart { Arrangement::FirstPod } else { Arrangement::TwoSets })
             }
             None => None,

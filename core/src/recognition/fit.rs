@@ -8,13 +8,7 @@ use serde_json::Value;
 use super::arrangement::{Arrangement, fixed_role, is_primary};
 use super::database::{self, Database, Unsupported};
 use super::{Recognised, containers, kafka};
-use crate::policy::Engine;
-
-/// Whether the built-in policy with this name leaves creation, membership and election to the chart.
-#[must_use]
-pub fn is_basic(engine: &str) -> bool {
-    engine.ends_with("-basic") || engine == SENTINEL
-}
+use crate::policy::{Engine, Logic};
 
 /// The key of `with` that names a Sentinel outside of the pods.
 pub const SENTINEL_HOST: &str = "sentinelHost";
@@ -42,64 +36,65 @@ impl Recognised<'_> {
         if kafka::rejects_hooks(self) {
             return Err(kafka::NO_LOGIN.to_owned());
         }
-        let name = match self.arrangement {
-            Arrangement::WithoutData(_) => return Err(format!("{}, so they need no policy", self.arrangement)),
-            Arrangement::Sentinel { .. } => SENTINEL.to_owned(),
-            _ => format!("{}-basic", self.database.stem()),
-        };
-        Engine::find(&name).ok_or_else(|| format!("there is no built-in policy {name}"))
+        match self.arrangement {
+            Arrangement::WithoutData(_) => Err(format!("{}, so they need no policy", self.arrangement)),
+            Arrangement::Sentinel { .. } => {
+                Engine::find(SENTINEL).ok_or_else(|| format!("there is no built-in policy {SENTINEL}"))
+            }
+            _ => Ok(self.database.engine),
+        }
     }
 
     /// The policy that would form the cluster, or add a failover, if the chart leaves that job to it.
     #[must_use]
     pub fn full(&self) -> Option<&'static Engine> {
-        let name = match (self.database, &self.arrangement) {
-            (Database::Redis, Arrangement::FirstPod) => FAILOVER,
-            (Database::Redis, Arrangement::Nobody) if self.settings.says("min-replicas-to-write") => FAILOVER,
-            (database, Arrangement::Nobody) => database.stem(),
-            _ => return None,
-        };
-        Engine::find(name)
+        let is_redis = self.database.has(Logic::Redis);
+        match self.arrangement {
+            Arrangement::FirstPod if is_redis => Engine::find(FAILOVER),
+            Arrangement::Nobody if is_redis && self.settings.says("min-replicas-to-write") => Engine::find(FAILOVER),
+            Arrangement::Nobody => self.database.engines().find(|engine| !engine.is_basic()),
+            _ => None,
+        }
     }
 
     /// The parts of a built-in policy that have no use or cannot work in this StatefulSet, for `without`.
     #[must_use]
-    pub fn unused_parts(&self, engine: &str) -> Vec<&'static str> {
-        // These commands speak Erlang's distribution protocol, but only over IPv4 and without TLS.
-        if engine == "rabbitmq-basic" && self.settings.first_of(&["proto_dist inet_tls", "proto_dist inet6"]).is_some() {
-            return vec!["writes", "metrics"];
+    pub fn unused_parts(&self, engine: &'static Engine) -> Vec<&'static str> {
+        let unusable = engine.card.unusable.iter().filter(|unusable| self.settings.says_any(&unusable.given));
+        let mut parts: Vec<&str> = unusable.flat_map(|unusable| &unusable.parts).map(String::as_str).collect();
+        if self.database.has(Logic::Redis) && engine.name == self.database.engine.name {
+            let is_no_cluster = self.arrangement != Arrangement::RedisCluster && self.settings.is_complete();
+            let has_only_replicas =
+                self.arrangement == Arrangement::TwoSets && !fixed_role(&self.settings).is_some_and(is_primary);
+            parts.extend(is_no_cluster.then_some("preStop"));
+            parts.extend(has_only_replicas.then_some("writes"));
         }
-        if engine != "redis-basic" {
-            return Vec::new();
-        }
-        let is_no_cluster = self.arrangement != Arrangement::RedisCluster && self.settings.is_complete();
-        let has_only_replicas = self.arrangement == Arrangement::TwoSets && !fixed_role(&self.settings).is_some_and(is_primary);
-        [("preStop", is_no_cluster), ("writes", has_only_replicas)]
-            .into_iter()
-            .filter_map(|(part, is)| is.then_some(part))
-            .collect()
+        parts
     }
 
     /// Why a built-in policy for this database would work against the StatefulSet, as a clause about the StatefulSet.
     #[must_use]
     pub fn conflict(&self, engine: &str) -> Option<String> {
         let wanted = Database::of_engine(engine).filter(|wanted| wanted.server() == self.database.server())?;
-        let is_all_seen = self.settings.is_complete();
+        let (is_all_seen, is_basic) = (self.settings.is_complete(), Engine::find(engine)?.is_basic());
         if wanted != self.database {
-            let why = if wanted == Database::Galera { "it has no settings for Galera" } else { "it is a Galera cluster" };
-            return (wanted != Database::Galera || is_all_seen).then(|| why.to_owned());
+            return if wanted == wanted.server() {
+                Some(format!("it is a {} cluster", self.database.title()))
+            } else {
+                is_all_seen.then(|| format!("it has no settings for {}", wanted.title()))
+            };
         }
-        if is_basic(engine) && kafka::rejects_hooks(self) {
+        if is_basic && kafka::rejects_hooks(self) {
             return Some(kafka::NO_LOGIN.to_owned());
         }
         let fits = match &self.arrangement {
             Arrangement::Sentinel { .. } => engine == SENTINEL,
             Arrangement::WithoutData(_) => false,
             _ if engine == SENTINEL => return Some("no Sentinel is found in its pods or the manifests".to_owned()),
-            _ if is_basic(engine) => true,
+            _ if is_basic => true,
             Arrangement::Single | Arrangement::Nobody | Arrangement::Itself => true,
             // The policies for Redis correct the role after each start. Those for the other databases create the replicas themselves.
-            Arrangement::FirstPod => self.database == Database::Redis,
+            Arrangement::FirstPod => self.database.has(Logic::Redis),
             Arrangement::TwoSets | Arrangement::RedisCluster | Arrangement::Manager(_) | Arrangement::Chart(_) => false,
         };
         (!fits).then(|| self.arrangement.to_string())

@@ -1,6 +1,7 @@
 //! Finds a Kafka server to which the hooks cannot log in. Of the SASL mechanisms, they speak only PLAIN.
 
-use super::{Database, Recognised};
+use super::Recognised;
+use crate::policy::Logic;
 
 /// The reason and the remedy, as a clause about the StatefulSet.
 pub(super) const NO_LOGIN: &str = "its listeners require SASL mechanisms that the hooks do not support \
@@ -8,7 +9,7 @@ pub(super) const NO_LOGIN: &str = "its listeners require SASL mechanisms that th
 
 /// Whether the manifests show that every listener the hooks could use requires SASL without PLAIN. It is false in any doubt.
 pub(super) fn rejects_hooks(found: &Recognised<'_>) -> bool {
-    found.database == Database::Kafka
+    found.database.has(Logic::Kafka)
         && found.settings.is_complete()
         && Properties::of(found.settings.lines()).rejects_hooks().unwrap_or(false)
 }

@@ -6,8 +6,8 @@
 //!
 //! | module | what |
 //! |---|---|
-//! | `command` | the command line of a container |
-//! | `database` | the database of a container |
+//! | `container` | the commands, image and ports of a container |
+//! | `database` | the database of a container, by the signs in each `engine.yaml` |
 //! | `settings` | the commands, variables and configuration files of a pod, as a text to search |
 //! | `arrangement` | who forms the cluster and chooses the primary |
 //! | `fit` | which built-in policy suits that, and which would work against it |
@@ -15,7 +15,7 @@
 //! | `shell` | images that have no shell |
 
 mod arrangement;
-mod command;
+mod container;
 mod database;
 mod fit;
 mod kafka;
@@ -29,11 +29,12 @@ use serde_json::Value;
 pub use arrangement::Arrangement;
 pub(crate) use database::image_names;
 pub use database::{Database, Unsupported};
-pub use fit::{SENTINEL_HOST, another_database, is_basic};
+pub use fit::{SENTINEL_HOST, another_database};
 pub use settings::Settings;
 pub use shell::lacks_shell;
 
 use crate::kubernetes::{list, name_of};
+use crate::policy::Logic;
 
 /// A StatefulSet that runs a database for which there are built-in policies.
 #[derive(Debug)]
@@ -71,9 +72,10 @@ pub fn recognise<'s>(set: &'s Value, others: &[&Value]) -> Result<Recognised<'s>
         return Err(other.map_or_else(|| Unknown::Nothing(names()), |other| Unknown::Other(other.title)));
     };
     let settings = Settings::of(set, container, others);
-    let database =
-        if database == Database::MySql && arrangement::is_galera(container, &settings) { Database::Galera } else { database };
-    let arrangement = arrangement::of(database, &arrangement::Evidence { set, container, settings: &settings, others });
+    let is_galera = database.has(Logic::MySql) && arrangement::is_galera(container, &settings);
+    let database = Database::with(Logic::Galera).filter(|_| is_galera).unwrap_or(database);
+    let evidence = arrangement::Evidence { database: database.description, set, container, settings: &settings, others };
+    let arrangement = arrangement::of(&evidence);
     Ok(Recognised { database, container, arrangement, settings })
 }
 

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
-use super::command::{command_line, joined};
+use super::container::{command_line, joined};
 use super::database::Database;
 use crate::kubernetes::{list, name, name_of, text, texts};
 use crate::names;
@@ -82,8 +82,12 @@ impl Settings {
     }
 
     /// The first of these phrases that [occurs](Self::says).
-    pub(super) fn first_of(&self, phrases: &[&'static str]) -> Option<&'static str> {
-        phrases.iter().copied().find(|phrase| self.says(phrase))
+    pub(super) fn first_of<'p>(&self, phrases: &'p [impl AsRef<str>]) -> Option<&'p str> {
+        phrases.iter().map(AsRef::as_ref).find(|phrase| self.says(phrase))
+    }
+
+    pub(super) fn says_any(&self, phrases: &[impl AsRef<str>]) -> bool {
+        self.first_of(phrases).is_some()
     }
 
     /// What follows each occurrence of these words on its line, in the form of [`plain`].
@@ -100,15 +104,9 @@ impl Settings {
     /// The folder of the data, if the settings name exactly one, and write its path out.
     #[must_use]
     pub fn data_folder(&self, database: Database) -> Option<&str> {
-        let keys: &[&str] = match database.server() {
-            Database::Redis => &["dir"],
-            Database::MySql => &["datadir"],
-            Database::MongoDb => &["dbpath", "dbPath"],
-            Database::Kafka => &["log.dirs", "KAFKA_LOG_DIRS", "KAFKA_CFG_LOG_DIRS"],
-            _ => &[],
-        };
+        let keys = &database.server().description.data_folder_keys;
         let words = || self.text.split(|c: char| c.is_whitespace() || "=:\"'".contains(c)).filter(|word| !word.is_empty());
-        let named = words().zip(words().skip(1)).filter(|(key, _)| keys.contains(&key.trim_start_matches('-')));
+        let named = words().zip(words().skip(1)).filter(|(key, _)| keys.iter().any(|known| known == key.trim_start_matches('-')));
         let folders: BTreeSet<&str> = named.map(|(_, folder)| folder.trim_end_matches('/')).collect();
         let is_path =
             |path: &&str| path.starts_with('/') && path.chars().all(|c| c.is_ascii_alphanumeric() || "/-_.".contains(c));

@@ -2,23 +2,36 @@
 
 use serde_json::Value;
 
+use super::database::Database;
 use crate::kubernetes::{list, text};
+use crate::policy::WithoutShell;
 
 /// Whether the image of a container has no `/bin/sh`.
 #[must_use]
 pub fn lacks_shell(container: &Value) -> bool {
     let image = text(container, "/image").split('@').next().unwrap_or_default();
     let (repository, tag) = image.rsplit_once(':').filter(|(_, tag)| !tag.contains('/')).unwrap_or((image, "latest"));
-    let is = |name: &str| repository == name || repository.ends_with(&format!("/{name}"));
-    let is_etcd = (is("coreos/etcd") || is("etcd-development/etcd")) && !is_etcd_with_shell(tag);
-    let is_nats = (repository == "nats" || is("library/nats") || is("docker.io/nats")) && !tag.contains("alpine");
-    (is_etcd || is_nats || tag.contains("distroless") || tag.contains("scratch")) && !uses_shell(container)
+    let mut known = Database::all().filter_map(|database| database.description.without_shell.as_ref());
+    (known.any(|images| includes(images, repository, tag)) || tag.contains("distroless") || tag.contains("scratch"))
+        && !uses_shell(container)
 }
 
-/// etcd's images became distroless with 3.4.23 and 3.5.7.
-fn is_etcd_with_shell(tag: &str) -> bool {
-    let numbers: Vec<u32> = tag.trim_start_matches('v').split(['.', '-']).map_while(|number| number.parse().ok()).collect();
-    matches!(numbers[..], [3, ..=3, ..] | [3, 4, ..=22] | [3, 5, ..=6])
+fn includes(images: &WithoutShell, repository: &str, tag: &str) -> bool {
+    let is = |name: &String| repository == name || name.contains('/') && repository.ends_with(&format!("/{name}"));
+    images.repositories.iter().any(is)
+        && !images.unless_tag_has.as_ref().is_some_and(|word| tag.contains(word))
+        && !is_older(&numbers(tag), &images.since)
+}
+
+/// Whether a version comes before the entry of its own release series, or else before that of the next one.
+fn is_older(version: &[u32], since: &[String]) -> bool {
+    let first = since.iter().map(|first| numbers(first)).find(|first| first.get(..2) >= version.get(..2));
+    // A tag such as `3.5` names the newest version of its series.
+    first.is_some_and(|first| first.iter().zip(version).find(|(first, own)| first != own).is_some_and(|(first, own)| own < first))
+}
+
+fn numbers(tag: &str) -> Vec<u32> {
+    tag.trim_start_matches('v').split(['.', '-']).map_while(|number| number.parse().ok()).collect()
 }
 
 /// A mirror can have another image under the same name. If the container runs a shell, it has one.

@@ -44,7 +44,12 @@ impl Case {
         match recognise(&set, &others.iter().collect::<Vec<_>>()) {
             Ok(found) => {
                 let container = found.container["name"].as_str().filter(|name| *name != "c0").map(|name| format!(" in {name}"));
-                format!("{:?}{} {:?}", found.database, container.unwrap_or_default(), found.arrangement)
+                format!(
+                    "{}{} {:?}",
+                    found.database.engine.name.trim_end_matches("-basic"),
+                    container.unwrap_or_default(),
+                    found.arrangement
+                )
             }
             Err(unknown) => format!("{unknown:?}"),
         }
@@ -64,6 +69,15 @@ fn each_built_in_policy_has_a_database() {
 }
 
 #[test]
+fn each_database_has_a_title_and_signs_and_is_described_by_a_basic_policy() {
+    for Database { engine, description } in Database::all() {
+        let has_signs = !description.signs.images.is_empty() && description.signs.port != 0;
+        let has_server = description.server_of.as_deref().and_then(Database::of_engine).is_some();
+        assert!(engine.is_basic() && !description.title.is_empty() && has_signs != has_server, "{}", engine.name);
+    }
+}
+
+#[test]
 fn a_data_folder_counts_only_if_it_is_the_only_one_and_written_out() {
     for (script, folder) in [
         ("mysqld --datadir=/srv/sql/", Some("/srv/sql")),
@@ -73,7 +87,8 @@ fn a_data_folder_counts_only_if_it_is_the_only_one_and_written_out() {
         ("mysqld", None),
     ] {
         let set = json!({"spec": {"template": {"spec": {"containers": [{"image": "mysql", "command": ["sh", "-c", script]}]}}}});
-        assert_eq!(recognise(&set, &[]).unwrap().settings.data_folder(Database::MySql), folder, "{script}");
+        let found = recognise(&set, &[]).unwrap();
+        assert_eq!(found.settings.data_folder(found.database), folder, "{script}");
     }
 }
 

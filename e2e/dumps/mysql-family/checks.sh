@@ -15,7 +15,7 @@ with() {
 # released_task POD TASK runs the script of the first version of the policy.
 released_task() {
   local script
-  script=$(awk '/^  [^ ]/ { is_wanted = $1 == "backup.sh:"; next } is_wanted { print substr($0, 5) }' "$here/../../examples/mysql-basic/policy.yaml@1")
+  script=$(awk '/^  [^ ]/ { is_wanted = $1 == "backup.sh:"; next } is_wanted { print substr($0, 5) }' "$here/../../engines/mysql-basic/released/1.yaml")
   in_pod "$1" "GUARDIAN_HOOK=tasks.$2" sh -c "$script" 2> task.stderr || { cat task.stderr >&2; return 1; }
 }
 

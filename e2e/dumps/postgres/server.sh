@@ -53,7 +53,7 @@ replacing() { task_with GUARDIAN_REPLACE=true "$@"; }
 
 # released POD TASK runs the script of the first policy version.
 released() (
-  script=$(awk '/^  [^ ]/ { is_wanted = $1 == "backup.sh:"; next } is_wanted { print substr($0, 5) }' "$here/../../examples/postgres-basic/policy.yaml@1")
+  script=$(awk '/^  [^ ]/ { is_wanted = $1 == "backup.sh:"; next } is_wanted { print substr($0, 5) }' "$here/../../engines/postgres-basic/released/1.yaml")
   task "$@"
 )
 

@@ -41,21 +41,7 @@ macro_rules! fixtures {
     )*};
 }
 
-fixtures! {
-    etcd_basic: example;
-    galera_basic: example;
-    kafka_basic: example;
-    mongodb_basic: example;
-    mysql_basic: example, mariadb_replicas;
-    nats_basic: example;
-    openbao_basic: example;
-    postgres_basic: example, ordinary_claim, primary_and_read_set;
-    rabbitmq_basic: example;
-    redis_basic: example, cluster;
-    redis_failover: pinned;
-    redis_sentinel: example;
-    zookeeper_basic: example;
-}
+include!("charts/fixtures.rs");
 
 #[tokio::test]
 async fn a_policy_is_checked_in_pods_that_are_not_guarded() -> Outcome {

@@ -4,37 +4,11 @@ use std::fmt::Write as _;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use serde::Deserialize;
 use sha2::{Digest as _, Sha256};
 
+use crate::card::{Card, Manifest, Version};
 use crate::error::{Error, read};
 use crate::script;
-
-/// The keys of `engine.yaml` that shape the manifest. The core's `Card` has all keys, and rejects unknown ones.
-#[derive(Deserialize)]
-struct Card {
-    supports: String,
-    notes: String,
-    manifest: Manifest,
-    versions: Vec<Version>,
-}
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields, rename_all = "camelCase")]
-struct Manifest {
-    /// The name of the ConfigMap.
-    name: String,
-    /// The name of the example's StatefulSet.
-    stateful_set: String,
-    /// The files that become keys of the ConfigMap, in order, relative to the engine's folder.
-    scripts: Vec<PathBuf>,
-}
-
-#[derive(Deserialize)]
-struct Version {
-    /// The SHA-256 of the manifest, once the version is released.
-    released: Option<String>,
-}
 
 impl Version {
     fn allows(&self, manifest: &str) -> bool {
@@ -42,17 +16,17 @@ impl Version {
     }
 }
 
-/// A file in `examples/`, and the text that it must have.
+/// A generated file, and the text that it must have.
 pub(crate) struct Output {
     pub(crate) path: PathBuf,
     pub(crate) text: String,
 }
 
 pub(crate) struct Engine {
-    name: String,
-    sources: PathBuf,
+    pub(crate) name: String,
+    pub(crate) sources: PathBuf,
     example: PathBuf,
-    card: Card,
+    pub(crate) card: Card,
 }
 
 impl Engine {
@@ -81,7 +55,7 @@ impl Engine {
         let current = self.example.join("policy.yaml");
         let mut outputs = Vec::new();
         for (number, version) in (1..).zip(older) {
-            let path = self.example.join(format!("policy.yaml@{number}"));
+            let path = self.sources.join(format!("released/{number}.yaml"));
             // When a version has just been added, `policy.yaml` still has the text of the one before it.
             let kept_in = if number == older.len() && !path.exists() { &current } else { &path };
             let text = read(kept_in)?;

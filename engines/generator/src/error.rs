@@ -18,6 +18,8 @@ pub(crate) enum Error {
     SourcesOfReleased { name: String, version: usize },
     #[error("{0} does not have the text that was released: restore it from git")]
     TextOfReleased(PathBuf),
+    #[error("{0} lacks the two comments that mark its generated table: restore them from git")]
+    NoMarks(PathBuf),
 }
 
 /// Reads a text file, and names it in the error.

@@ -1,13 +1,15 @@
-//! Writes `examples/NAME/policy.yaml` from the sources in `engines/NAME/`. `make examples` runs it, and `engines/README.md` describes
-//! the sources.
+//! Writes `examples/NAME/policy.yaml` from the sources in `engines/NAME/`, and the files that list all built-in policies.
+//! `make examples` runs it, and `engines/README.md` describes the sources.
 //!
 //! The output is committed, because users read it before they approve it, and because the core compiles it in. For the latter reason,
 //! this program cannot depend on the core.
 
 #![expect(clippy::print_stdout, clippy::print_stderr, reason = "it is a command")]
 
+mod card;
 mod engine;
 mod error;
+mod listings;
 mod script;
 #[cfg(test)]
 mod tests;
@@ -40,19 +42,20 @@ fn repository() -> PathBuf {
     Path::new(&package).ancestors().nth(2).map(Path::to_owned).unwrap_or_default()
 }
 
-/// The manifests that are missing or differ from their sources.
+/// The files that are missing or differ from their sources.
 fn outdated(repository: &Path) -> Result<Vec<Output>, Error> {
-    let mut outputs = Vec::new();
-    for engine in Engine::all(repository)? {
+    let engines = Engine::all(repository)?;
+    let mut outputs = listings::outputs(repository, &engines)?;
+    for engine in &engines {
         outputs.extend(engine.outputs()?);
     }
     outputs.retain(|output| !fs::read_to_string(&output.path).is_ok_and(|text| text == output.text));
     Ok(outputs)
 }
 
-/// Writes the outdated manifests, and returns their paths. An error in any engine's sources leaves all manifests as they are.
+/// Writes the outdated files, and returns their paths. An error in any engine's sources leaves all files as they are.
 fn generate(repository: &Path) -> Result<Vec<PathBuf>, Error> {
-    let write = |Output { path, text }| match fs::write(&path, text) {
+    let write = |Output { path, text }| match fs::create_dir_all(path.with_file_name("")).and_then(|()| fs::write(&path, text)) {
         Ok(()) => Ok(path),
         Err(error) => Err(Error::File(path, error)),
     };

@@ -20,10 +20,11 @@ struct Repository(TempDir);
 impl Repository {
     fn new() -> Self {
         let repository = Self(tempfile::tempdir().unwrap());
-        for folder in ["engines/db/scripts", "examples/db"] {
+        for folder in ["engines/db/scripts", "docs"] {
             fs::create_dir_all(repository.0.path().join(folder)).unwrap();
         }
         repository.set_versions("[{}]");
+        repository.write("docs/databases.md", "<!-- generated: databases -->\n<!-- generated: end -->\n");
         repository.write("engines/db/policy.yaml", "hooks: {}\n");
         repository.write("engines/db/scripts/start.sh", "#!/bin/sh\necho start\n");
         repository.write("engines/db/scripts/stop.sh", "#!/bin/sh\necho stop\n");
@@ -43,7 +44,7 @@ impl Repository {
         let manifest = "{name: db-policy, statefulSet: db, scripts: [scripts/start.sh, scripts/stop.sh]}";
         self.write(
             "engines/db/engine.yaml",
-            &format!("supports: DB 1\nnotes: A note.\nmanifest: {manifest}\nversions: {versions}\n"),
+            &format!("supports: DB 1\nnotes: A note.\nlevel: basic\nmanifest: {manifest}\nversions: {versions}\n"),
         );
     }
 
@@ -118,8 +119,27 @@ fn a_new_version_freezes_the_one_before_it() {
         repository.write("engines/db/scripts/stop.sh", &format!("#!/bin/sh\necho {word}\n"));
         repository.generate().unwrap();
         assert_eq!(repository.script("stop.sh"), format!("#!/bin/sh\necho {word}\n"));
-        assert_eq!(repository.read("examples/db/policy.yaml@1"), released);
+        assert_eq!(repository.read("engines/db/released/1.yaml"), released);
     }
-    repository.write("examples/db/policy.yaml@1", &released.replace("stop\n", "halt\n"));
-    assert!(repository.generate().unwrap_err().contains("policy.yaml@1 does not have the text that was released"));
+    repository.write("engines/db/released/1.yaml", &released.replace("stop\n", "halt\n"));
+    assert!(repository.generate().unwrap_err().contains("1.yaml does not have the text that was released"));
+}
+
+#[test]
+fn a_folder_brings_its_stages_its_tests_and_its_row_in_the_manual() {
+    let repository = Repository::new();
+    let more = "database: {manual: {title: Our DB, page: db.md}}\nstages: {charts: {seconds: 90}, dumps: {db-2: {seconds: 5, onRequest: true}}}\n";
+    repository.write("engines/db/engine.yaml", &(repository.read("engines/db/engine.yaml") + more));
+    fs::create_dir_all(repository.0.path().join("engines/db/tests/charts")).unwrap();
+    repository.write("engines/db/tests/charts/two-sets.yaml", "");
+    repository.write("engines/db/tests/scripts.rs", "");
+    repository.generate().unwrap();
+    for (file, lines) in [
+        (".ci/engine-stages.sh", "\ndumps db 5 never db-2\ncharts db 90 changed\n"),
+        ("testing/scripts/tests/scripts/engines.rs", "engines/db/tests/scripts.rs\"]\nmod db;\n"),
+        ("e2e/tests/cluster/charts/fixtures.rs", " db: example, two_sets;\n"),
+        ("docs/databases.md", "\n| [Our DB](databases/db.md) | `db` | |\n"),
+    ] {
+        assert!(repository.read(file).contains(lines), "{}", repository.read(file));
+    }
 }

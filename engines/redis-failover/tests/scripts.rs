@@ -7,7 +7,7 @@ mod replication;
 use guardian_script_tests::Script;
 use replication::{NOBODY, init};
 
-use crate::redis::servers::{Servers as _, fact, host, script, server};
+use crate::engines::redis::servers::{Servers as _, fact, host, script, server};
 
 const POLICY: &str = "redis-failover";
 
@@ -267,7 +267,7 @@ fn a_failover_says_up_to_when_it_has_the_writes_and_restores_min_replicas() {
 
 mod known_faults {
     use super::{bootstrap, fence};
-    use crate::redis::servers::{Servers as _, fact, host};
+    use crate::engines::redis::servers::{Servers as _, fact, host};
 
     const POLICY: &str = "redis-failover@1";
 

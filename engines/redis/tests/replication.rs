@@ -3,7 +3,7 @@
 use guardian_script_tests::Script;
 
 use super::POLICY;
-use crate::redis::servers::{Servers as _, fact, host, script, server};
+use crate::engines::redis::servers::{Servers as _, fact, host, script, server};
 
 /// The master of a server that is held back.
 pub(super) const NOBODY: &str = "127.0.0.1";
@@ -244,7 +244,7 @@ fn the_write_check_says_why_redis_refuses() {
 
 mod known_faults {
     use super::{POLICY, init, rejoin};
-    use crate::redis::servers::{Servers as _, fact, host};
+    use crate::engines::redis::servers::{Servers as _, fact, host};
 
     fn first_version() -> String {
         format!("{POLICY}@1")

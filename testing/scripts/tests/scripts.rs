@@ -3,54 +3,11 @@
 //! Every place that deletes, replaces or creates data has a test for when it must happen and one for when it must not. A module
 //! `known_faults` pins what a released version does wrong. A later version corrects that, and gets a test for the right result.
 
+#[path = "scripts/engines.rs"]
+mod engines;
 #[path = "scripts/every_script.rs"]
 mod every_script;
 #[path = "scripts/harness.rs"]
 mod harness;
 #[path = "../../../engines/shared/tests.rs"]
 mod server;
-
-#[path = "../../../engines/etcd/tests/scripts.rs"]
-mod etcd;
-#[path = "../../../engines/etcd-basic/tests/scripts.rs"]
-mod etcd_basic;
-#[path = "../../../engines/galera/tests/scripts.rs"]
-mod galera;
-#[path = "../../../engines/galera-basic/tests/scripts.rs"]
-mod galera_basic;
-#[path = "../../../engines/kafka/tests/scripts.rs"]
-mod kafka;
-#[path = "../../../engines/kafka-basic/tests/scripts.rs"]
-mod kafka_basic;
-#[path = "../../../engines/mongodb/tests/scripts.rs"]
-mod mongodb;
-#[path = "../../../engines/mongodb-basic/tests/scripts.rs"]
-mod mongodb_basic;
-#[path = "../../../engines/mysql/tests/scripts.rs"]
-mod mysql;
-#[path = "../../../engines/mysql-basic/tests/scripts.rs"]
-mod mysql_basic;
-#[path = "../../../engines/nats-basic/tests/scripts.rs"]
-mod nats_basic;
-#[path = "../../../engines/openbao-basic/tests/scripts.rs"]
-mod openbao_basic;
-#[path = "../../../engines/postgres/tests/scripts.rs"]
-mod postgres;
-#[path = "../../../engines/postgres-basic/tests/scripts.rs"]
-mod postgres_basic;
-#[path = "../../../engines/rabbitmq/tests/scripts.rs"]
-mod rabbitmq;
-#[path = "../../../engines/rabbitmq-basic/tests/scripts.rs"]
-mod rabbitmq_basic;
-#[path = "../../../engines/redis/tests/scripts.rs"]
-mod redis;
-#[path = "../../../engines/redis-basic/tests/scripts.rs"]
-mod redis_basic;
-#[path = "../../../engines/redis-failover/tests/scripts.rs"]
-mod redis_failover;
-#[path = "../../../engines/redis-sentinel/tests/scripts.rs"]
-mod redis_sentinel;
-#[path = "../../../engines/zookeeper/tests/scripts.rs"]
-mod zookeeper;
-#[path = "../../../engines/zookeeper-basic/tests/scripts.rs"]
-mod zookeeper_basic;

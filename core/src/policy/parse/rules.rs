@@ -10,9 +10,9 @@ use super::{Check, scalars};
 use crate::policy::limits::{MAX_FAILURES, MAX_RULES, MAX_TIMEOUT};
 use crate::policy::problem::Problem;
 use crate::policy::rule::{Action, Amount, Budget, Condition, Growth, Rule, Stride, Threshold, Until, Usage};
-use crate::quantity::Resource;
 use crate::policy::written::value::{Scalar, Spanned, Time};
 use crate::policy::{schema, yaml};
+use crate::quantity::Resource;
 use crate::{quantity, reason};
 
 /// What an amount measures.

@@ -11,9 +11,9 @@ use crate::policy::hook::Target;
 use crate::policy::parts::{InitOrder, Quorum, Window};
 use crate::policy::problem::Problem;
 use crate::policy::rule::{Amount, LEAST_BYTES, Usage};
-use crate::quantity::Resource;
 use crate::policy::written::value::{Scalar, Spanned, Time};
 use crate::quantity;
+use crate::quantity::Resource;
 use crate::role::is_label_value;
 
 impl Check<'_> {

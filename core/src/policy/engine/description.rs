@@ -1,0 +1,99 @@
+//! The key `database` of `engine.yaml`: how a database is recognised in manifests, and who forms its cluster.
+//!
+//! A *phrase* is looked for in the commands, variables and configuration files of a pod. Case and quotes do not matter, `-` equals `_`,
+//! and `=` equals a space.
+
+use serde::Deserialize;
+use serde::de::IgnoredAny;
+
+/// What the guardian knows about a database without asking it.
+#[derive(Debug, Default, Deserialize)]
+#[serde(deny_unknown_fields, rename_all = "camelCase", default)]
+pub struct Description {
+    /// Its name in messages.
+    pub title: String,
+    /// Only the generator reads this key.
+    #[serde(rename = "manual")]
+    _manual: Option<IgnoredAny>,
+    /// What points to its server in a container.
+    pub signs: Signs,
+    /// In place of `signs`: the basic policy of the database whose server it uses.
+    pub server_of: Option<String>,
+    /// The code that decides what the other keys cannot say. Most databases need none.
+    pub logic: Option<Logic>,
+    /// Whether it always elects its leader itself, so that a policy must not have `failover`.
+    pub elects: bool,
+    /// Whether it forms its cluster from its configuration, without a script that adds members.
+    pub forms_itself: bool,
+    /// Phrases that show that the chart forms the cluster.
+    pub formed_by: Vec<String>,
+    /// Phrases that make a server the replica of a primary. The clients of such a database cannot find the primary themselves.
+    pub replica_with: Vec<String>,
+    /// Programs and modes that choose the primary.
+    pub managers: Vec<Manager>,
+    /// The options and variables that name the folder of the data.
+    pub data_folder_keys: Vec<String>,
+    /// Its images that have no `/bin/sh`.
+    pub without_shell: Option<WithoutShell>,
+}
+
+/// What points to a database in a container.
+#[derive(Debug, Default, Deserialize)]
+#[serde(deny_unknown_fields, default)]
+pub struct Signs {
+    /// The programs that start its server, with their first argument if that matters.
+    pub servers: Vec<String>,
+    /// Other programs of its image, which run without a server.
+    pub tools: Vec<String>,
+    /// Words in the names of its images.
+    pub images: Vec<String>,
+    /// The beginnings of variables that its server reads, and its clients do not.
+    pub variables: Vec<String>,
+    /// The variables that are enough to recognise the server in an image with another name.
+    pub decisive: Vec<String>,
+    /// Programs and paths that probes use to ask it.
+    pub probes: Vec<String>,
+    /// The usual port for clients.
+    pub port: u64,
+}
+
+/// The databases that need code of their own in `recognition` or `checks`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+pub enum Logic {
+    /// Sentinel, cluster mode, and passwords that are only hashes.
+    Redis,
+    /// Managers, `pg_basebackup -R`, and synchronous standbys.
+    Postgres,
+    /// Group replication, and the settings that make a server a member of Galera.
+    MySql,
+    /// The file by which the full policy starts the cluster.
+    Galera,
+    /// Arbiters and routers, which have no data.
+    MongoDb,
+    /// Listeners, and which pods are controllers.
+    Kafka,
+    /// An initial cluster that names all members.
+    Etcd,
+}
+
+/// A program or a mode that chooses the primary.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Manager {
+    /// The phrase that shows it.
+    pub word: String,
+    /// Its name in messages.
+    pub title: String,
+}
+
+/// Images that have no shell.
+#[derive(Debug, Default, Deserialize)]
+#[serde(deny_unknown_fields, rename_all = "camelCase", default)]
+pub struct WithoutShell {
+    /// Their names without a tag. A name with a slash also matches in any registry.
+    pub repositories: Vec<String>,
+    /// The first version without a shell of each release series, in ascending order. Empty if no version has one.
+    pub since: Vec<String>,
+    /// A word in the tags of the variants that have a shell.
+    pub unless_tag_has: Option<String>,
+}

@@ -1,0 +1,83 @@
+//! The keys of `engine.yaml` that the generator reads. The core's `Card` has all keys, and rejects unknown ones.
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+
+use serde::Deserialize;
+
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct Card {
+    pub(crate) supports: String,
+    pub(crate) notes: String,
+    pub(crate) level: Level,
+    pub(crate) database: Option<Database>,
+    pub(crate) same_database_as: Option<String>,
+    pub(crate) manifest: Manifest,
+    pub(crate) versions: Vec<Version>,
+    #[serde(default)]
+    pub(crate) stages: Stages,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) enum Level {
+    Basic,
+    Full,
+}
+
+#[derive(Deserialize)]
+pub(crate) struct Database {
+    pub(crate) manual: Manual,
+}
+
+/// The row of a database in the manual.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Manual {
+    pub(crate) title: String,
+    /// Its file in `docs/databases`.
+    pub(crate) page: String,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields, rename_all = "camelCase")]
+pub(crate) struct Manifest {
+    /// The name of the ConfigMap.
+    pub(crate) name: String,
+    /// The name of the example's StatefulSet.
+    pub(crate) stateful_set: String,
+    /// The files that become keys of the ConfigMap, in order, relative to the engine's folder.
+    pub(crate) scripts: Vec<PathBuf>,
+}
+
+#[derive(Deserialize)]
+pub(crate) struct Version {
+    /// The SHA-256 of the manifest, once the version is released.
+    pub(crate) released: Option<String>,
+}
+
+/// The stages of `.ci/stages.sh` that test a policy with its real database.
+#[derive(Default, Deserialize)]
+#[serde(deny_unknown_fields, default)]
+pub(crate) struct Stages {
+    /// The drills of a full policy.
+    pub(crate) incidents: Option<Stage>,
+    /// The drills of the fixtures that behave like charts.
+    pub(crate) charts: Option<Stage>,
+    /// The round trips of `backup.sh`, by the name of the server in `e2e/dumps`.
+    pub(crate) dumps: BTreeMap<String, Stage>,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields, rename_all = "camelCase")]
+pub(crate) struct Stage {
+    /// Its usual time on two cores.
+    pub(crate) seconds: u32,
+    /// Whether it is one of the slow stages, of which CI runs at least one each time.
+    #[serde(default)]
+    pub(crate) in_turn: bool,
+    /// Whether it runs only if it is named.
+    #[serde(default)]
+    pub(crate) on_request: bool,
+}
