@@ -16,13 +16,14 @@
 //! | `pinned` | selectors of Services that choose one pod, and how they are moved to a role |
 //! | `guard_status`, `pending`, `reason` | what people are told: how a StatefulSet is guarded, what waits, and why |
 //! | `checks`, `lint`, `rehearse`, `simulated` | findings in policies and manifests, the simulation of a failure, and the cluster that it shares with the tests |
-//! | `recognition` | which database a StatefulSet runs, who forms its cluster, and which built-in policy fits |
+//! | `recognition`, `draft` | which database a StatefulSet runs, who forms its cluster, and the first policy for it |
 //! | `kubernetes`, `names`, `quantity`, `retention`, `sha256`, `yaml` | objects, names and quantities of Kubernetes, data that it deletes, digests, and YAML for `kubectl` |
 
 pub mod admission;
 pub mod backup;
 mod checks;
 pub mod copy;
+pub mod draft;
 pub mod drill;
 pub mod guard_status;
 pub mod kubernetes;

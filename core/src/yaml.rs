@@ -11,7 +11,12 @@ use serde_saphyr::DoubleQuoted;
 /// # Errors
 /// If the serializer refuses the value.
 pub fn text(value: &Value) -> io::Result<String> {
-    serde_saphyr::to_string(&Written(value)).map_err(io::Error::other)
+    of(&Written(value))
+}
+
+/// Converts a type whose fields have an order or a style. None of its texts may begin with a tab.
+pub(crate) fn of(value: &impl Serialize) -> io::Result<String> {
+    serde_saphyr::to_string(value).map_err(io::Error::other)
 }
 
 /// `kubectl` refuses a block that begins with a tab, so such a text is written in quotes.

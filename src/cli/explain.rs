@@ -6,7 +6,7 @@ use std::io::{self, Write};
 use std::path::PathBuf;
 
 use anstyle::Style;
-use guardian_core::guard_status::{self, GuardStatus, State};
+use guardian_core::guard_status::State;
 use guardian_core::kubernetes;
 use guardian_core::quantity::counted;
 use serde_json::{Value, json};
@@ -14,12 +14,9 @@ use serde_json::{Value, json};
 use super::flags::set_name;
 use super::output::Output;
 use super::output::diff;
-use crate::ops::cluster::{self, Cluster};
 use crate::ops::connection::Connection;
+use crate::ops::explain::{self, Explained};
 use crate::ops::failure::Failure;
-use crate::ops::inject::{Manifests, applied};
-use crate::ops::manifests::stored;
-use crate::{known, limits};
 
 /// Show what the guardian adds to a StatefulSet and why, field by field
 ///
@@ -55,76 +52,19 @@ pub(super) struct Args {
     image: Option<String>,
 }
 
-/// A StatefulSet and its state.
-struct Explained {
-    namespace: String,
-    before: Value,
-    guard: GuardStatus,
-    /// What could not be read.
-    problems: Vec<String>,
-    /// Whether it is from the cluster.
-    stored: bool,
-}
-
 pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
     if args.full {
         return full::print(args, connection);
     }
+    let image = args.image.as_deref();
     let explained = match &args.set {
-        None => from_files(args)?,
-        Some(set) => vec![connection.run(async |cluster| from_cluster(args, set, &cluster).await)?],
+        None => explain::of_files(&args.files, &args.policy, image)?,
+        Some(set) => vec![connection.run(async |cluster| {
+            explain::of_cluster(&cluster, cluster.namespace_or_default(args.namespace.as_deref()), set, image).await
+        })?],
     };
     let sets = || explained.iter().map(Explained::document).collect::<Vec<_>>();
     Ok(args.output.print(|out| explained.iter().try_for_each(|set| set.text(out)), || json!({"sets": sets()}))?)
-}
-
-fn from_files(args: &Args) -> Result<Vec<Explained>, Failure> {
-    let manifests = Manifests::read(&args.files, &args.policy)?;
-    let settings = known::settings(args.image.as_deref(), &Value::Null);
-    let explained = manifests.sets().map(|document| {
-        let mut set = applied(stored(&document.value));
-        let mut guard = guard_status::of_new(&set, manifests.namespace(document), &manifests.facts, &settings)
-            .map_err(|error| format!("StatefulSet {}: {error}", kubernetes::name(&set)))?;
-        drop_status([&mut set, &mut guard.after]);
-        Ok(Explained { namespace: String::new(), before: set, guard, problems: Vec::new(), stored: false })
-    });
-    let explained = explained.collect::<Result<Vec<_>, Failure>>()?;
-    if explained.is_empty() { Err("there is no StatefulSet (apps/v1) among the manifests".into()) } else { Ok(explained) }
-}
-
-async fn from_cluster(args: &Args, set: &str, cluster: &Cluster) -> Result<Explained, Failure> {
-    let namespace = cluster.namespace_or_default(args.namespace.as_deref());
-    let mut before = cluster.set(&namespace, set).await?;
-    let found = cluster.namespace(&namespace).await;
-    let (approvals, unknown) = cluster.approvals().await?;
-    let mut policies = cluster.policies(&namespace, approvals.as_ref()).await?;
-    // Without the permission to read them, the sidecar's resources are those of a namespace without limits.
-    let limits = cluster::call("read the limits of the namespace", limits::read(&cluster.client, &namespace)).await;
-    policies.facts.limits.extend(limits.ok().map(|limits| (namespace.clone(), limits)));
-    let image = match &args.image {
-        Some(image) => Some(image.clone()),
-        None => cluster.image().await,
-    };
-    let settings = known::settings(image.as_deref(), &before);
-    let guard = guard_status::of_stored(&before, &namespace, &policies.facts, &settings);
-    let mut guard = guard.map_err(|error| format!("StatefulSet {set}: {error}"))?;
-    let mut problems = policies.problems;
-    problems.extend(unknown);
-    if found.is_ok_and(|found| !found.enabled) {
-        problems.push(format!(
-            "namespace {namespace} is not enabled: nothing is written there until you run `guardian enable {namespace}`"
-        ));
-    }
-    drop_status([&mut before, &mut guard.after]);
-    Ok(Explained { namespace, before, guard, problems, stored: true })
-}
-
-/// Removes the managed fields and the status: they are not of interest in a diff.
-fn drop_status(objects: [&mut Value; 2]) {
-    for object in objects.into_iter().filter_map(Value::as_object_mut) {
-        object.remove("status");
-        object.get_mut("metadata").and_then(Value::as_object_mut).map(|metadata| metadata.remove("managedFields"));
-    }
 }
 
 impl Explained {

@@ -3,14 +3,13 @@
 use std::fs;
 
 use guardian_core::policy::Engine;
-use guardian_core::recognition::is_basic;
 use serde_json::Value;
 
 use super::command::guardian;
 
 /// The full policies, whose scripts have the names, ports and folders of their examples.
 fn examples() -> Vec<&'static str> {
-    all_examples().into_iter().filter(|name| !is_basic(name)).collect()
+    Engine::all().iter().filter(|engine| !engine.is_basic()).map(|engine| engine.name).collect()
 }
 
 fn all_examples() -> Vec<&'static str> {

@@ -1,8 +1,8 @@
 //! The Services that a policy calls by name, beside the one of its StatefulSet.
 
-use guardian_core::kubernetes::{self, text};
-use guardian_core::names;
-use guardian_core::recognition::Arrangement;
+use crate::kubernetes::{self, text};
+use crate::names;
+use crate::recognition::Arrangement;
 use serde_json::Value;
 
 use super::Objects;

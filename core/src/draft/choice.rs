@@ -1,8 +1,8 @@
 //! Chooses the built-in policy for a StatefulSet, or checks the one that `--for` names.
 
-use guardian_core::policy::Engine;
-use guardian_core::recognition::{self, Arrangement, Recognised};
-use guardian_core::{kubernetes, names};
+use crate::policy::Engine;
+use crate::recognition::{self, Arrangement, Recognised};
+use crate::{kubernetes, names};
 use serde_json::Value;
 
 use super::{Choice, Objects, short};

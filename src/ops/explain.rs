@@ -1,0 +1,112 @@
+//! Finds out what the webhook writes into a StatefulSet, and what its policy says once `from` is written out.
+
+use std::path::PathBuf;
+
+use guardian_core::guard_status::{self, GuardStatus};
+use guardian_core::kubernetes::{self, texts};
+use guardian_core::policy::{self, Policy};
+use k8s_openapi::api::core::v1::ConfigMap;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
+use kube::ResourceExt as _;
+use serde_json::{Value, json};
+
+use super::cluster::{self, Cluster};
+use super::failure::Failure;
+use super::inject::{Manifests, applied};
+use super::manifests::{self, Found, stored};
+use crate::{known, limits};
+
+/// A StatefulSet and its state.
+pub(crate) struct Explained {
+    pub(crate) namespace: String,
+    pub(crate) before: Value,
+    pub(crate) guard: GuardStatus,
+    /// What could not be read.
+    pub(crate) problems: Vec<String>,
+    /// Whether it is from the cluster.
+    pub(crate) stored: bool,
+}
+
+/// What the webhook would write when the StatefulSets in these files are created.
+pub(crate) fn of_files(files: &[PathBuf], policy: &[PathBuf], image: Option<&str>) -> Result<Vec<Explained>, Failure> {
+    let manifests = Manifests::read(files, policy)?;
+    let settings = known::settings(image, &Value::Null);
+    let explained = manifests.sets().map(|document| {
+        let mut set = applied(stored(&document.value));
+        let mut guard = guard_status::of_new(&set, manifests.namespace(document), &manifests.facts, &settings)
+            .map_err(|error| format!("StatefulSet {}: {error}", kubernetes::name(&set)))?;
+        drop_status([&mut set, &mut guard.after]);
+        Ok(Explained { namespace: String::new(), before: set, guard, problems: Vec::new(), stored: false })
+    });
+    let explained = explained.collect::<Result<Vec<_>, Failure>>()?;
+    if explained.is_empty() { Err("there is no StatefulSet (apps/v1) among the manifests".into()) } else { Ok(explained) }
+}
+
+/// What the webhook will write at the next change of a stored StatefulSet.
+pub(crate) async fn of_cluster(
+    cluster: &Cluster,
+    namespace: String,
+    set: &str,
+    image: Option<&str>,
+) -> Result<Explained, Failure> {
+    let mut before = cluster.set(&namespace, set).await?;
+    let found = cluster.namespace(&namespace).await;
+    let (approvals, unknown) = cluster.approvals().await?;
+    let mut policies = cluster.policies(&namespace, approvals.as_ref()).await?;
+    // Without the permission to read them, the sidecar's resources are those of a namespace without limits.
+    let limits = cluster::call("read the limits of the namespace", limits::read(&cluster.client, &namespace)).await;
+    policies.facts.limits.extend(limits.ok().map(|limits| (namespace.clone(), limits)));
+    let image = match image {
+        Some(image) => Some(image.to_owned()),
+        None => cluster.image().await,
+    };
+    let settings = known::settings(image.as_deref(), &before);
+    let guard = guard_status::of_stored(&before, &namespace, &policies.facts, &settings);
+    let mut guard = guard.map_err(|error| format!("StatefulSet {set}: {error}"))?;
+    let mut problems = policies.problems;
+    problems.extend(unknown);
+    if found.is_ok_and(|found| !found.enabled) {
+        problems.push(format!(
+            "namespace {namespace} is not enabled: nothing is written there until you run `guardian enable {namespace}`"
+        ));
+    }
+    drop_status([&mut before, &mut guard.after]);
+    Ok(Explained { namespace, before, guard, problems, stored: true })
+}
+
+/// Removes the managed fields and the status: they are not of interest in a diff.
+fn drop_status(objects: [&mut Value; 2]) {
+    for object in objects.into_iter().filter_map(Value::as_object_mut) {
+        object.remove("status");
+        object.get_mut("metadata").and_then(Value::as_object_mut).map(|metadata| metadata.remove("managedFields"));
+    }
+}
+
+/// The policies in these files, written out.
+pub(crate) fn policies_in(files: &[PathBuf]) -> Result<Vec<ConfigMap>, Failure> {
+    let documents = manifests::read(files)?;
+    let policies = documents.iter().filter(|document| matches!(document.policy(), Some(Found::Policy(_))));
+    policies.map(|document| written_out(&stored(&document.value))).collect()
+}
+
+/// The stored policy that selects a StatefulSet, approved or not, written out.
+pub(crate) async fn policy_of(cluster: &Cluster, namespace: &str, set: &str) -> Result<Option<ConfigMap>, Failure> {
+    let (set, maps) = (cluster.set(namespace, set).await?, cluster.policy_maps(namespace).await?);
+    let policies: Vec<Policy> = maps.iter().filter_map(|map| policy::parse(&map.name_any(), map.data.as_ref()?).ok()).collect();
+    let chosen = Policy::choose(&policies, &texts(&set, "/metadata/labels"), &texts(&set, "/metadata/annotations"));
+    let map = chosen.and_then(|(policy, _)| maps.iter().find(|map| map.name_any() == policy.name));
+    map.map(|map| written_out(&json!(map))).transpose()
+}
+
+fn written_out(map: &Value) -> Result<ConfigMap, Failure> {
+    let (name, data) = (kubernetes::name(map), texts(map, "/data"));
+    let data = policy::parse(name, &data).and_then(|_| policy::written_out(&data));
+    let data = data.map_err(|invalid| format!("policy {name}: {invalid}"))?;
+    let metadata = ObjectMeta {
+        name: Some(name.to_owned()),
+        namespace: map.pointer("/metadata/namespace").and_then(Value::as_str).map(str::to_owned),
+        labels: Some(texts(map, "/metadata/labels")),
+        ..ObjectMeta::default()
+    };
+    Ok(ConfigMap { metadata, data: Some(data), ..ConfigMap::default() })
+}

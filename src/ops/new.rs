@@ -1,0 +1,81 @@
+//! Collects the objects around StatefulSets, from files or from a cluster, and has the core write a policy for each.
+
+mod stored;
+
+use std::path::PathBuf;
+
+use guardian_core::draft::{self, Draft, Objects, Wishes};
+use serde_json::Value;
+
+use super::cluster::Cluster;
+use super::failure::Failure;
+use super::manifests::{self, Document, is_set, the_set};
+
+/// The policy for the StatefulSet with this name, or one for each StatefulSet in the files.
+pub(crate) fn of_files(files: &[PathBuf], name: Option<&str>, wishes: Wishes<'_>) -> Result<Vec<Draft>, Failure> {
+    let documents = manifests::read(files)?;
+    let mut sets: Vec<&Document> = documents.iter().filter(|document| is_set(&document.value)).collect();
+    if name.is_some() || wishes.engine.is_some() || sets.is_empty() {
+        sets = vec![the_set(name, &documents)?];
+    }
+    write_each(&sets.into_iter().map(|set| around(set, &documents)).collect::<Vec<_>>(), wishes)
+}
+
+fn around<'v>(set: &'v Document, documents: &'v [Document]) -> Objects<'v> {
+    let unnamed = manifests::namespace_of_unnamed(documents);
+    let all = documents.iter().filter(|document| document.namespace(unnamed) == set.namespace(unnamed));
+    Objects { set: &set.value, all: all.map(|document| &document.value).collect() }
+}
+
+/// The policy for the StatefulSet with this name, or one for each StatefulSet in the namespace.
+pub(crate) async fn of_cluster(
+    cluster: &Cluster,
+    namespace: &str,
+    name: Option<&str>,
+    wishes: Wishes<'_>,
+) -> Result<Vec<Draft>, Failure> {
+    let sets = match name {
+        Some(name) => vec![cluster.set(namespace, name).await?],
+        None => cluster.sets(namespace).await?,
+    };
+    if sets.is_empty() {
+        return Err(
+            format!("there is no StatefulSet in {namespace}: name another namespace with -n, or manifests with -f").into()
+        );
+    }
+    let sets: Vec<Value> = sets.into_iter().map(with_kind).collect();
+    let others = stored::objects(cluster, namespace).await?;
+    let all: Vec<Objects<'_>> = sets.iter().map(|set| Objects { set, all: others.iter().collect() }).collect();
+    let drafts = write_each(&all, wishes)?;
+    for Draft { engine, data, .. } in &drafts {
+        if let Some(data) = data
+            && stored::is_too_old(cluster, namespace, data.clone()).await
+        {
+            say!("Warning: the guardian in this cluster is too old for `from: {}`: upgrade it, or use --full", engine.newest());
+        }
+    }
+    Ok(drafts)
+}
+
+/// The items of a list have no kind.
+fn with_kind(mut set: Value) -> Value {
+    if let Some(members) = set.as_object_mut() {
+        members.extend([("apiVersion".to_owned(), "apps/v1".into()), ("kind".to_owned(), "StatefulSet".into())]);
+    }
+    set
+}
+
+/// Writes a policy for each StatefulSet that one fits, and says why none fits the others.
+fn write_each(all: &[Objects<'_>], wishes: Wishes<'_>) -> Result<Vec<Draft>, Failure> {
+    let drafts: Vec<Draft> = match all {
+        [only] => vec![draft::write(only, wishes)?],
+        _ => all.iter().filter_map(|objects| draft::write(objects, wishes).inspect_err(|why| say!("Note: {why}")).ok()).collect(),
+    };
+    if drafts.is_empty() {
+        return Err(format!("no built-in policy fits any of the {} StatefulSets", all.len()).into());
+    }
+    for warning in drafts.iter().filter_map(|draft| draft.warning.as_ref()) {
+        say!("Warning: {warning}");
+    }
+    Ok(drafts)
+}
