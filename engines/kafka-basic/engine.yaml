@@ -23,6 +23,7 @@ database:
 manifest:
   name: kafka-basic-policy
   statefulSet: kafka
+  keepsUnusedFunctions: true
   scripts:
   - scripts/role.sh
   - scripts/in-sync.sh

@@ -10,6 +10,7 @@ sameDatabaseAs: kafka-basic
 manifest:
   name: kafka-policy
   statefulSet: kafka
+  keepsUnusedFunctions: true
   scripts:
   - scripts/broker.sh
   - scripts/writes.sh

@@ -17,6 +17,7 @@ database:
 manifest:
   name: nats-policy
   statefulSet: nats
+  keepsUnusedFunctions: true
   scripts:
   - scripts/role.sh
   - scripts/writes.sh

@@ -19,6 +19,7 @@ database:
 manifest:
   name: openbao-policy
   statefulSet: vault
+  keepsUnusedFunctions: true
   scripts:
   - scripts/role.sh
   - scripts/writes.sh

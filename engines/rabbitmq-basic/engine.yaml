@@ -18,6 +18,7 @@ database:
 manifest:
   name: rabbitmq-basic-policy
   statefulSet: rabbitmq
+  keepsUnusedFunctions: true
   scripts:
   - scripts/caught-up.sh
   - scripts/writes.sh

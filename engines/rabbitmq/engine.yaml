@@ -9,6 +9,7 @@ sameDatabaseAs: rabbitmq-basic
 manifest:
   name: rabbitmq-policy
   statefulSet: rabbitmq
+  keepsUnusedFunctions: true
   scripts:
   - scripts/add.sh
   - scripts/alive.sh

@@ -18,6 +18,7 @@ database:
 manifest:
   name: zookeeper-basic-policy
   statefulSet: zookeeper
+  keepsUnusedFunctions: true
   scripts:
   - scripts/role.sh
   - scripts/caught-up.sh

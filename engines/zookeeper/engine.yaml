@@ -9,6 +9,7 @@ sameDatabaseAs: zookeeper-basic
 manifest:
   name: zookeeper-policy
   statefulSet: zookeeper
+  keepsUnusedFunctions: true
   scripts:
   - scripts/configure.sh
   - scripts/vote.sh

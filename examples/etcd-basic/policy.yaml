@@ -185,14 +185,6 @@ data:
     # reason OUTPUT prints the error of etcdctl without the log lines before it.
     reason() { echo "$1" | grep -v '^{' | tail -n 1; }
 
-    # is_refusal OUTPUT succeeds if etcd has rejected the user or the client certificate.
-    is_refusal() {
-      case $1 in
-        *"authentication failed"* | *"user name is empty"* | *"permission denied"* | *"remote error: tls"*) return 0;;
-        *) return 1;;
-      esac
-    }
-
     login_advice="Set ETCDCTL_USER and ETCDCTL_PASSWORD in the container to those of root, or with.clientCertificate and with.clientKey in the policy."
 
     require_server
@@ -331,19 +323,7 @@ data:
 
     find_server() { find_process etcd && read_settings; }
 
-    require_server() {
-      find_server || fail "etcd does not run in $GUARDIAN_POD. Read its log: kubectl logs -n $GUARDIAN_NAMESPACE $GUARDIAN_POD"
-    }
-
     ask() { etcdctl --endpoints "$endpoint" "$@"; }
-
-    # Leaves the status of this member in `status`, or else the error.
-    read_status() { status=$(ask endpoint status -w fields 2>&1); }
-
-    # field NAME prints a value of that status.
-    field() { echo "$status" | awk -v name="\"$1\"" '$1 == name { print $3; exit }'; }
-
-    is_leader() { [ "$(field Leader)" = "$(field MemberID)" ]; }
 
     # reason OUTPUT prints the error of etcdctl without the log lines before it.
     reason() { echo "$1" | grep -v '^{' | tail -n 1; }
@@ -531,14 +511,6 @@ data:
     # reason OUTPUT prints the error of etcdctl without the log lines before it.
     reason() { echo "$1" | grep -v '^{' | tail -n 1; }
 
-    # is_refusal OUTPUT succeeds if etcd has rejected the user or the client certificate.
-    is_refusal() {
-      case $1 in
-        *"authentication failed"* | *"user name is empty"* | *"permission denied"* | *"remote error: tls"*) return 0;;
-        *) return 1;;
-      esac
-    }
-
     login_advice="Set ETCDCTL_USER and ETCDCTL_PASSWORD in the container to those of root, or with.clientCertificate and with.clientKey in the policy."
 
     # Prints the ids of those members. A member belongs to a pod by its name or by its peer URL.
@@ -692,14 +664,6 @@ data:
     }
 
     ask() { etcdctl --endpoints "$endpoint" "$@"; }
-
-    # Leaves the status of this member in `status`, or else the error.
-    read_status() { status=$(ask endpoint status -w fields 2>&1); }
-
-    # field NAME prints a value of that status.
-    field() { echo "$status" | awk -v name="\"$1\"" '$1 == name { print $3; exit }'; }
-
-    is_leader() { [ "$(field Leader)" = "$(field MemberID)" ]; }
 
     # reason OUTPUT prints the error of etcdctl without the log lines before it.
     reason() { echo "$1" | grep -v '^{' | tail -n 1; }
@@ -863,18 +827,8 @@ data:
     # field NAME prints a value of that status.
     field() { echo "$status" | awk -v name="\"$1\"" '$1 == name { print $3; exit }'; }
 
-    is_leader() { [ "$(field Leader)" = "$(field MemberID)" ]; }
-
     # reason OUTPUT prints the error of etcdctl without the log lines before it.
     reason() { echo "$1" | grep -v '^{' | tail -n 1; }
-
-    # is_refusal OUTPUT succeeds if etcd has rejected the user or the client certificate.
-    is_refusal() {
-      case $1 in
-        *"authentication failed"* | *"user name is empty"* | *"permission denied"* | *"remote error: tls"*) return 0;;
-        *) return 1;;
-      esac
-    }
 
     login_advice="Set ETCDCTL_USER and ETCDCTL_PASSWORD in the container to those of root, or with.clientCertificate and with.clientKey in the policy."
 
@@ -889,11 +843,6 @@ data:
     # Sets up etcdctl for the etcd in this container, whether that has its settings in flags, in variables or in a file.
     # Finds the server in this container, and the values with which it was started.
     export LC_ALL=C
-
-    fail() {
-      echo "$*" >&2
-      exit 1
-    }
 
     # find_process PROGRAM [PATTERN] sets `server_pid`, and `server_arguments` with one argument on each line. With a pattern, an argument has to match it.
     find_process() {
@@ -1008,10 +957,6 @@ data:
 
     find_server() { find_process etcd && read_settings; }
 
-    require_server() {
-      find_server || fail "etcd does not run in $GUARDIAN_POD. Read its log: kubectl logs -n $GUARDIAN_NAMESPACE $GUARDIAN_POD"
-    }
-
     ask() { etcdctl --endpoints "$endpoint" "$@"; }
 
     # Leaves the status of this member in `status`, or else the error.
@@ -1020,18 +965,8 @@ data:
     # field NAME prints a value of that status.
     field() { echo "$status" | awk -v name="\"$1\"" '$1 == name { print $3; exit }'; }
 
-    is_leader() { [ "$(field Leader)" = "$(field MemberID)" ]; }
-
     # reason OUTPUT prints the error of etcdctl without the log lines before it.
     reason() { echo "$1" | grep -v '^{' | tail -n 1; }
-
-    # is_refusal OUTPUT succeeds if etcd has rejected the user or the client certificate.
-    is_refusal() {
-      case $1 in
-        *"authentication failed"* | *"user name is empty"* | *"permission denied"* | *"remote error: tls"*) return 0;;
-        *) return 1;;
-      esac
-    }
 
     login_advice="Set ETCDCTL_USER and ETCDCTL_PASSWORD in the container to those of root, or with.clientCertificate and with.clientKey in the policy."
     # The output of `preflight`, and its check of the volumes.
@@ -1245,8 +1180,6 @@ data:
 
     # field NAME prints a value of that status.
     field() { echo "$status" | awk -v name="\"$1\"" '$1 == name { print $3; exit }'; }
-
-    is_leader() { [ "$(field Leader)" = "$(field MemberID)" ]; }
 
     # reason OUTPUT prints the error of etcdctl without the log lines before it.
     reason() { echo "$1" | grep -v '^{' | tail -n 1; }
@@ -1658,25 +1591,6 @@ data:
     }
 
     ask() { etcdctl --endpoints "$endpoint" "$@"; }
-
-    # Leaves the status of this member in `status`, or else the error.
-    read_status() { status=$(ask endpoint status -w fields 2>&1); }
-
-    # field NAME prints a value of that status.
-    field() { echo "$status" | awk -v name="\"$1\"" '$1 == name { print $3; exit }'; }
-
-    is_leader() { [ "$(field Leader)" = "$(field MemberID)" ]; }
-
-    # reason OUTPUT prints the error of etcdctl without the log lines before it.
-    reason() { echo "$1" | grep -v '^{' | tail -n 1; }
-
-    # is_refusal OUTPUT succeeds if etcd has rejected the user or the client certificate.
-    is_refusal() {
-      case $1 in
-        *"authentication failed"* | *"user name is empty"* | *"permission denied"* | *"remote error: tls"*) return 0;;
-        *) return 1;;
-      esac
-    }
 
     login_advice="Set ETCDCTL_USER and ETCDCTL_PASSWORD in the container to those of root, or with.clientCertificate and with.clientKey in the policy."
     # The clients' pod of a drill has no server to ask, so its commands look for settings and certificates in the mounted Secrets and ConfigMaps.

@@ -103,14 +103,6 @@ data:
       "$@" get --keys-only health > /dev/null
     }
 
-    # Prints 1 if the member in this pod knows a leader, and 0 if it says that it has none. Fails if it does not answer.
-    knows_a_leader() {
-      status=$(ask_local endpoint status) || return 1
-      case $status in
-        *"no leader"*) echo 0;;
-        *) echo 1;;
-      esac
-    }
     peer_url=$ETCD_INITIAL_ADVERTISE_PEER_URLS
 
     # own_id MEMBER_LIST [IS_LEARNER] prints the id of the member with this pod's peer URL or name. A member that has never started has no name. The
@@ -118,11 +110,6 @@ data:
     own_id() {
       echo "$1" | awk -F', ' -v url="$peer_url" -v name="$ETCD_NAME" -v learner="${2:-}" \
         '($4 == url || $3 == name) && (learner == "" || $6 == learner) { print $1; exit }'
-    }
-
-    # Succeeds if the guardian knows that every other pod has a volume without a member's data.
-    is_last_member_with_data() {
-      [ "$GUARDIAN_DATA" = member ] && [ -n "$GUARDIAN_PEERS" ] && [ "$GUARDIAN_NEW_PEERS" = "$GUARDIAN_PEERS" ]
     }
 
     # restore_as_only_member FOLDER SNAPSHOT [FLAGS] creates a data folder for a new cluster that consists of this pod.
@@ -353,14 +340,6 @@ data:
       "$@" get --keys-only health > /dev/null
     }
 
-    # Prints 1 if the member in this pod knows a leader, and 0 if it says that it has none. Fails if it does not answer.
-    knows_a_leader() {
-      status=$(ask_local endpoint status) || return 1
-      case $status in
-        *"no leader"*) echo 0;;
-        *) echo 1;;
-      esac
-    }
     peer_url=$ETCD_INITIAL_ADVERTISE_PEER_URLS
 
     # own_id MEMBER_LIST [IS_LEARNER] prints the id of the member with this pod's peer URL or name. A member that has never started has no name. The
@@ -373,17 +352,6 @@ data:
     # Succeeds if the guardian knows that every other pod has a volume without a member's data.
     is_last_member_with_data() {
       [ "$GUARDIAN_DATA" = member ] && [ -n "$GUARDIAN_PEERS" ] && [ "$GUARDIAN_NEW_PEERS" = "$GUARDIAN_PEERS" ]
-    }
-
-    # restore_as_only_member FOLDER SNAPSHOT [FLAGS] creates a data folder for a new cluster that consists of this pod.
-    restore_as_only_member() {
-      target=$1
-      shift
-      # Since etcd 3.6, only etcdutl can restore a snapshot.
-      if command -v etcdutl > /dev/null; then tool=etcdutl; else tool=etcdctl; fi
-      rm -rf "$target"
-      "$tool" snapshot restore "$@" --data-dir "$target" --name "$ETCD_NAME" \
-        --initial-cluster "$ETCD_NAME=$peer_url" --initial-advertise-peer-urls "$peer_url"
     }
 
     # wait_at_most SECONDS sets the deadline of pause_or_fail.
@@ -450,14 +418,6 @@ data:
       "$@" get --keys-only health > /dev/null
     }
 
-    # Prints 1 if the member in this pod knows a leader, and 0 if it says that it has none. Fails if it does not answer.
-    knows_a_leader() {
-      status=$(ask_local endpoint status) || return 1
-      case $status in
-        *"no leader"*) echo 0;;
-        *) echo 1;;
-      esac
-    }
     peer_url=$ETCD_INITIAL_ADVERTISE_PEER_URLS
 
     # own_id MEMBER_LIST [IS_LEARNER] prints the id of the member with this pod's peer URL or name. A member that has never started has no name. The
@@ -465,33 +425,6 @@ data:
     own_id() {
       echo "$1" | awk -F', ' -v url="$peer_url" -v name="$ETCD_NAME" -v learner="${2:-}" \
         '($4 == url || $3 == name) && (learner == "" || $6 == learner) { print $1; exit }'
-    }
-
-    # Succeeds if the guardian knows that every other pod has a volume without a member's data.
-    is_last_member_with_data() {
-      [ "$GUARDIAN_DATA" = member ] && [ -n "$GUARDIAN_PEERS" ] && [ "$GUARDIAN_NEW_PEERS" = "$GUARDIAN_PEERS" ]
-    }
-
-    # restore_as_only_member FOLDER SNAPSHOT [FLAGS] creates a data folder for a new cluster that consists of this pod.
-    restore_as_only_member() {
-      target=$1
-      shift
-      # Since etcd 3.6, only etcdutl can restore a snapshot.
-      if command -v etcdutl > /dev/null; then tool=etcdutl; else tool=etcdctl; fi
-      rm -rf "$target"
-      "$tool" snapshot restore "$@" --data-dir "$target" --name "$ETCD_NAME" \
-        --initial-cluster "$ETCD_NAME=$peer_url" --initial-advertise-peer-urls "$peer_url"
-    }
-
-    # wait_at_most SECONDS sets the deadline of pause_or_fail.
-    wait_at_most() {
-      deadline=$(($(date +%s) + $1))
-    }
-
-    # pause_or_fail MESSAGE waits for a second, or ends the script if the deadline has passed.
-    pause_or_fail() {
-      [ "$(date +%s)" -lt "$deadline" ] || fail "$*"
-      sleep 1
     }
 
     # Without a quorum, the member list of this pod may be out of date.
@@ -517,28 +450,9 @@ data:
     # etcdctl refuses a flag whose variable is set, too. The container may set these variables, so the scripts use no flags for them.
     export ETCDCTL_WRITE_OUT=simple
 
-    fail() {
-      echo "$*" >&2
-      exit 1
-    }
-
     # ask_local ARGUMENTS runs etcdctl against the member in this pod.
     ask_local() {
       ETCDCTL_ENDPOINTS="http://127.0.0.1:$client_port" etcdctl "$@"
-    }
-
-    # ask_hosts HOSTS ARGUMENTS runs etcdctl against any of these hosts, which are separated by spaces.
-    ask_hosts() {
-      endpoints=
-      for host in $1; do endpoints="${endpoints:+$endpoints,}http://$host:$client_port"; done
-      shift
-      [ -n "$endpoints" ] && ETCDCTL_ENDPOINTS=$endpoints etcdctl "$@"
-    }
-
-    # has_quorum ask_local, or has_quorum ask_hosts HOSTS, makes a linearizable read. A member answers it only if it votes, a majority confirms its
-    # leader, and it has applied everything that was committed before.
-    has_quorum() {
-      "$@" get --keys-only health > /dev/null
     }
 
     # Prints 1 if the member in this pod knows a leader, and 0 if it says that it has none. Fails if it does not answer.
@@ -568,20 +482,6 @@ data:
     # ask_local ARGUMENTS runs etcdctl against the member in this pod.
     ask_local() {
       ETCDCTL_ENDPOINTS="http://127.0.0.1:$client_port" etcdctl "$@"
-    }
-
-    # ask_hosts HOSTS ARGUMENTS runs etcdctl against any of these hosts, which are separated by spaces.
-    ask_hosts() {
-      endpoints=
-      for host in $1; do endpoints="${endpoints:+$endpoints,}http://$host:$client_port"; done
-      shift
-      [ -n "$endpoints" ] && ETCDCTL_ENDPOINTS=$endpoints etcdctl "$@"
-    }
-
-    # has_quorum ask_local, or has_quorum ask_hosts HOSTS, makes a linearizable read. A member answers it only if it votes, a majority confirms its
-    # leader, and it has applied everything that was committed before.
-    has_quorum() {
-      "$@" get --keys-only health > /dev/null
     }
 
     # Prints 1 if the member in this pod knows a leader, and 0 if it says that it has none. Fails if it does not answer.
@@ -626,20 +526,6 @@ data:
       ETCDCTL_ENDPOINTS="http://127.0.0.1:$client_port" etcdctl "$@"
     }
 
-    # ask_hosts HOSTS ARGUMENTS runs etcdctl against any of these hosts, which are separated by spaces.
-    ask_hosts() {
-      endpoints=
-      for host in $1; do endpoints="${endpoints:+$endpoints,}http://$host:$client_port"; done
-      shift
-      [ -n "$endpoints" ] && ETCDCTL_ENDPOINTS=$endpoints etcdctl "$@"
-    }
-
-    # has_quorum ask_local, or has_quorum ask_hosts HOSTS, makes a linearizable read. A member answers it only if it votes, a majority confirms its
-    # leader, and it has applied everything that was committed before.
-    has_quorum() {
-      "$@" get --keys-only health > /dev/null
-    }
-
     # Prints 1 if the member in this pod knows a leader, and 0 if it says that it has none. Fails if it does not answer.
     knows_a_leader() {
       status=$(ask_local endpoint status) || return 1
@@ -649,13 +535,6 @@ data:
       esac
     }
     peer_url=$ETCD_INITIAL_ADVERTISE_PEER_URLS
-
-    # own_id MEMBER_LIST [IS_LEARNER] prints the id of the member with this pod's peer URL or name. A member that has never started has no name. The
-    # columns of `etcdctl member list` are the id, the status, the name, the peer URLs, the client URLs, and whether the member is a learner.
-    own_id() {
-      echo "$1" | awk -F', ' -v url="$peer_url" -v name="$ETCD_NAME" -v learner="${2:-}" \
-        '($4 == url || $3 == name) && (learner == "" || $6 == learner) { print $1; exit }'
-    }
 
     # Succeeds if the guardian knows that every other pod has a volume without a member's data.
     is_last_member_with_data() {
@@ -671,17 +550,6 @@ data:
       rm -rf "$target"
       "$tool" snapshot restore "$@" --data-dir "$target" --name "$ETCD_NAME" \
         --initial-cluster "$ETCD_NAME=$peer_url" --initial-advertise-peer-urls "$peer_url"
-    }
-
-    # wait_at_most SECONDS sets the deadline of pause_or_fail.
-    wait_at_most() {
-      deadline=$(($(date +%s) + $1))
-    }
-
-    # pause_or_fail MESSAGE waits for a second, or ends the script if the deadline has passed.
-    pause_or_fail() {
-      [ "$(date +%s)" -lt "$deadline" ] || fail "$*"
-      sleep 1
     }
 
     data=${ETCD_DATA_DIR%/}
@@ -848,8 +716,6 @@ data:
 
     # field NAME prints a value of that status.
     field() { echo "$status" | awk -v name="\"$1\"" '$1 == name { print $3; exit }'; }
-
-    is_leader() { [ "$(field Leader)" = "$(field MemberID)" ]; }
 
     # reason OUTPUT prints the error of etcdctl without the log lines before it.
     reason() { echo "$1" | grep -v '^{' | tail -n 1; }
@@ -1138,11 +1004,6 @@ data:
     # etcdctl refuses a flag whose variable is set, too. The container may set these variables, so the scripts use no flags for them.
     export ETCDCTL_WRITE_OUT=simple
 
-    fail() {
-      echo "$*" >&2
-      exit 1
-    }
-
     # ask_local ARGUMENTS runs etcdctl against the member in this pod.
     ask_local() {
       ETCDCTL_ENDPOINTS="http://127.0.0.1:$client_port" etcdctl "$@"
@@ -1154,21 +1015,6 @@ data:
       for host in $1; do endpoints="${endpoints:+$endpoints,}http://$host:$client_port"; done
       shift
       [ -n "$endpoints" ] && ETCDCTL_ENDPOINTS=$endpoints etcdctl "$@"
-    }
-
-    # has_quorum ask_local, or has_quorum ask_hosts HOSTS, makes a linearizable read. A member answers it only if it votes, a majority confirms its
-    # leader, and it has applied everything that was committed before.
-    has_quorum() {
-      "$@" get --keys-only health > /dev/null
-    }
-
-    # Prints 1 if the member in this pod knows a leader, and 0 if it says that it has none. Fails if it does not answer.
-    knows_a_leader() {
-      status=$(ask_local endpoint status) || return 1
-      case $status in
-        *"no leader"*) echo 0;;
-        *) echo 1;;
-      esac
     }
 
     case $GUARDIAN_HOOK in

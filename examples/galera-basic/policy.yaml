@@ -98,14 +98,6 @@ data:
       client --host=localhost --protocol=socket ${socket:+"--socket=$socket"} --execute="$statements" "$@"
     }
 
-    # remote HOST [OPTION...] calls another server. Its certificate seldom has the name by which a pod reaches it.
-    remote() {
-      host=$1
-      shift
-      if [ "$program" = mariadb ]; then set -- --skip-ssl-verify-server-cert "$@"; fi
-      client --host="$host" --protocol=tcp "$@"
-    }
-
     is_refusal() {
       case $1 in *'ERROR 1045'* | *'ERROR 1698'* | *'ERROR 1130'* | *'ERROR 1227'*) return 0;; esac
       return 1
@@ -210,19 +202,6 @@ data:
       client --host=localhost --protocol=socket ${socket:+"--socket=$socket"} --execute="$statements" "$@"
     }
 
-    # remote HOST [OPTION...] calls another server. Its certificate seldom has the name by which a pod reaches it.
-    remote() {
-      host=$1
-      shift
-      if [ "$program" = mariadb ]; then set -- --skip-ssl-verify-server-cert "$@"; fi
-      client --host="$host" --protocol=tcp "$@"
-    }
-
-    is_refusal() {
-      case $1 in *'ERROR 1045'* | *'ERROR 1698'* | *'ERROR 1130'* | *'ERROR 1227'*) return 0;; esac
-      return 1
-    }
-
     # Warnings of the client come before its answer or its error.
     last_line() { printf '%s\n' "$1" | tail -n 1; }
 
@@ -308,22 +287,6 @@ data:
       client --host=localhost --protocol=socket ${socket:+"--socket=$socket"} --execute="$statements" "$@"
     }
 
-    # remote HOST [OPTION...] calls another server. Its certificate seldom has the name by which a pod reaches it.
-    remote() {
-      host=$1
-      shift
-      if [ "$program" = mariadb ]; then set -- --skip-ssl-verify-server-cert "$@"; fi
-      client --host="$host" --protocol=tcp "$@"
-    }
-
-    is_refusal() {
-      case $1 in *'ERROR 1045'* | *'ERROR 1698'* | *'ERROR 1130'* | *'ERROR 1227'*) return 0;; esac
-      return 1
-    }
-
-    # Warnings of the client come before its answer or its error.
-    last_line() { printf '%s\n' "$1" | tail -n 1; }
-
     LOGIN_ADVICE="Set MYSQL_ROOT_PASSWORD or MYSQL_ROOT_PASSWORD_FILE in the container to the password that the database has."
 
     # Sets `status` to all of Galera's status variables as of one moment, or to the client's error.
@@ -331,8 +294,6 @@ data:
 
     # field NAME prints one value of `status`.
     field() { printf '%s\n' "$status" | sed -n "s/^$1[[:space:]]//p"; }
-
-    has_quorum() { [ "$(field wsrep_cluster_status)" = Primary ]; }
 
     read_status || fail "$status"
     case $GUARDIAN_HOOK in
@@ -379,8 +340,6 @@ data:
     if command -v mariadb > /dev/null; then program=mariadb; else program=mysql; fi
     find_login
 
-    fail() { echo "$1" >&2; exit 1; }
-
     client() { "$program" --user="$user" --connect-timeout=3 --batch --skip-column-names "$@"; }
 
     # sql STATEMENTS [OPTION...] asks the server of this pod.
@@ -389,14 +348,6 @@ data:
       statements=$1
       shift
       client --host=localhost --protocol=socket ${socket:+"--socket=$socket"} --execute="$statements" "$@"
-    }
-
-    # remote HOST [OPTION...] calls another server. Its certificate seldom has the name by which a pod reaches it.
-    remote() {
-      host=$1
-      shift
-      if [ "$program" = mariadb ]; then set -- --skip-ssl-verify-server-cert "$@"; fi
-      client --host="$host" --protocol=tcp "$@"
     }
 
     is_refusal() {
@@ -547,11 +498,6 @@ data:
       client --host="$host" --protocol=tcp "$@"
     }
 
-    is_refusal() {
-      case $1 in *'ERROR 1045'* | *'ERROR 1698'* | *'ERROR 1130'* | *'ERROR 1227'*) return 0;; esac
-      return 1
-    }
-
     # Warnings of the client come before its answer or its error.
     last_line() { printf '%s\n' "$1" | tail -n 1; }
 
@@ -575,20 +521,6 @@ data:
 
     # Succeeds if both threads of every channel run.
     is_replicating() { ! printf '%s\n' "$status" | grep -E '^Replica_(IO|SQL)_Running=' | grep -qv '=Yes$'; }
-
-    # Prints why replication does not run. The error of a statement can quote rows, so only its number is printed.
-    replication_error() {
-      if [ "$(field Last_SQL_Errno)" != 0 ]; then
-        echo "Its SQL thread has stopped with error $(field Last_SQL_Errno), which SHOW REPLICA STATUS explains."
-      elif [ "$(field Last_IO_Errno)" != 0 ]; then
-        field Last_IO_Error
-      else
-        echo "If replication was stopped by hand, run START REPLICA. If this server is the primary now, run RESET REPLICA ALL."
-      fi
-    }
-
-    # on_source STATEMENTS asks the server from which this one replicates.
-    on_source() { remote "$(field Source_Host)" --port="$(field Source_Port)" --execute="$1"; }
 
     # MariaDB 12 prints OFF in place of 0.
     is_read_only() {
@@ -1669,8 +1601,6 @@ data:
     if command -v mariadb > /dev/null; then program=mariadb; else program=mysql; fi
     find_login
 
-    fail() { echo "$1" >&2; exit 1; }
-
     client() { "$program" --user="$user" --connect-timeout=3 --batch --skip-column-names "$@"; }
 
     # sql STATEMENTS [OPTION...] asks the server of this pod.
@@ -1689,14 +1619,6 @@ data:
       client --host="$host" --protocol=tcp "$@"
     }
 
-    is_refusal() {
-      case $1 in *'ERROR 1045'* | *'ERROR 1698'* | *'ERROR 1130'* | *'ERROR 1227'*) return 0;; esac
-      return 1
-    }
-
-    # Warnings of the client come before its answer or its error.
-    last_line() { printf '%s\n' "$1" | tail -n 1; }
-
     LOGIN_ADVICE="Set MYSQL_ROOT_PASSWORD or MYSQL_ROOT_PASSWORD_FILE in the container to the password that the database has."
 
     # Sets `status` to all of Galera's status variables as of one moment, or to the client's error.
@@ -1704,8 +1626,6 @@ data:
 
     # field NAME prints one value of `status`.
     field() { printf '%s\n' "$status" | sed -n "s/^$1[[:space:]]//p"; }
-
-    has_quorum() { [ "$(field wsrep_cluster_status)" = Primary ]; }
 
     # If the pods have no root password, the clients can use only the application's database.
     if find_setting MARIADB_USER MYSQL_USER && [ "$value" = "$user" ] && find_setting MARIADB_DATABASE MYSQL_DATABASE; then database=$value; else database=guardian_drill; fi

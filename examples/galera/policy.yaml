@@ -77,15 +77,6 @@ data:
       mariadb --batch --skip-column-names --connect-timeout=3 --execute="$1"
     }
 
-    # Prints all of Galera's status variables as of one moment, for `value`.
-    galera_status() {
-      sql "show global status like 'wsrep\_%'"
-    }
-
-    # value NAME prints one line of $status without its name.
-    value() {
-      printf '%s\n' "$status" | sed -n "s/^$1[[:space:]]//p"
-    }
     set -o pipefail
 
     # What the data folder holds.
@@ -297,21 +288,6 @@ data:
       exit 1
     }
 
-    # sql STATEMENTS asks the server of this pod, which knows the container's user by its socket.
-    sql() {
-      mariadb --batch --skip-column-names --connect-timeout=3 --execute="$1"
-    }
-
-    # Prints all of Galera's status variables as of one moment, for `value`.
-    galera_status() {
-      sql "show global status like 'wsrep\_%'"
-    }
-
-    # value NAME prints one line of $status without its name.
-    value() {
-      printf '%s\n' "$status" | sed -n "s/^$1[[:space:]]//p"
-    }
-
     # What the data folder holds.
     data=${DATA_FOLDER:=/var/lib/mysql/data}
     data=${data%/}
@@ -403,21 +379,6 @@ data:
       exit 1
     }
 
-    # sql STATEMENTS asks the server of this pod, which knows the container's user by its socket.
-    sql() {
-      mariadb --batch --skip-column-names --connect-timeout=3 --execute="$1"
-    }
-
-    # Prints all of Galera's status variables as of one moment, for `value`.
-    galera_status() {
-      sql "show global status like 'wsrep\_%'"
-    }
-
-    # value NAME prints one line of $status without its name.
-    value() {
-      printf '%s\n' "$status" | sed -n "s/^$1[[:space:]]//p"
-    }
-
     # What the data folder holds.
     data=${DATA_FOLDER:=/var/lib/mysql/data}
     data=${data%/}
@@ -439,32 +400,6 @@ data:
       else
         echo other
       fi
-    }
-
-    # Fails if a database was to be expected, or if the folder seems to be the wrong one.
-    check_missing_database() {
-      [ ! -e "${data%/*}/ibdata1" ] || fail "There is no database in $data, but one in ${data%/*}. Set with.dataFolder and the server's datadir to that folder."
-      [ "$(contents)" != other ] ||
-        fail "$data has files, but no system tables. Check with.dataFolder. To copy another member instead, delete the PVC of $GUARDIAN_POD and the pod."
-      case $GUARDIAN_DATA in member | copy)
-        fail "$GUARDIAN_POD has the volume of a member, or a copy of one, but $data is empty or missing. Check with.dataFolder and the mount of the volume." \
-          "If the data is lost, delete the PVC and the pod, and the new pod copies another member.";;
-      esac
-    }
-
-    # Turns the series in a text into a number, such as 1011 for 10.11.6.
-    series() {
-      sed -n 's/^\(.* Ver \)\{0,1\}\([0-9]*\)\.\([0-9]*\)\..*/\2 \3/p' | { read -r major minor || true; echo $((${major:-0} * 100 + ${minor:-0})); }
-    }
-
-    # MariaDB does not always refuse the data of a newer series, and may damage it. Not every data folder has a file with its version.
-    check_version() {
-      for file in "$data/mariadb_upgrade_info" "$data/mysql_upgrade_info"; do
-        [ -s "$file" ] || continue
-        program=$(mariadbd --version)
-        [ "$(series < "$file")" -le "$(echo "$program" | series)" ] ||
-          fail "$data is from $(cat "$file"), and the image has an older series: $program. Go back to the newer image."
-      done
     }
 
     [ "$(contents)" = database ] || fail "$data has no complete database, so $GUARDIAN_POD must not start the cluster. Check with.dataFolder and the mount of the volume."
@@ -666,11 +601,6 @@ data:
       client --host="$host" --protocol=tcp "$@"
     }
 
-    is_refusal() {
-      case $1 in *'ERROR 1045'* | *'ERROR 1698'* | *'ERROR 1130'* | *'ERROR 1227'*) return 0;; esac
-      return 1
-    }
-
     # Warnings of the client come before its answer or its error.
     last_line() { printf '%s\n' "$1" | tail -n 1; }
 
@@ -694,20 +624,6 @@ data:
 
     # Succeeds if both threads of every channel run.
     is_replicating() { ! printf '%s\n' "$status" | grep -E '^Replica_(IO|SQL)_Running=' | grep -qv '=Yes$'; }
-
-    # Prints why replication does not run. The error of a statement can quote rows, so only its number is printed.
-    replication_error() {
-      if [ "$(field Last_SQL_Errno)" != 0 ]; then
-        echo "Its SQL thread has stopped with error $(field Last_SQL_Errno), which SHOW REPLICA STATUS explains."
-      elif [ "$(field Last_IO_Errno)" != 0 ]; then
-        field Last_IO_Error
-      else
-        echo "If replication was stopped by hand, run START REPLICA. If this server is the primary now, run RESET REPLICA ALL."
-      fi
-    }
-
-    # on_source STATEMENTS asks the server from which this one replicates.
-    on_source() { remote "$(field Source_Host)" --port="$(field Source_Port)" --execute="$1"; }
 
     # MariaDB 12 prints OFF in place of 0.
     is_read_only() {
@@ -1756,25 +1672,11 @@ data:
     # MariaDB's programs keep their temporary files in TMPDIR, and the root file system may be read-only.
     export TMPDIR=/guardian
 
-    fail() {
-      echo "$*" >&2
-      exit 1
-    }
-
     # sql STATEMENTS asks the server of this pod, which knows the container's user by its socket.
     sql() {
       mariadb --batch --skip-column-names --connect-timeout=3 --execute="$1"
     }
 
-    # Prints all of Galera's status variables as of one moment, for `value`.
-    galera_status() {
-      sql "show global status like 'wsrep\_%'"
-    }
-
-    # value NAME prints one line of $status without its name.
-    value() {
-      printf '%s\n' "$status" | sed -n "s/^$1[[:space:]]//p"
-    }
     through_service() { mariadb --host="$GUARDIAN_HOST" --user=app --connect-timeout=2 --batch --skip-column-names --database=app "$@"; }
     create_table() { through_service --execute='create table guardian_drill (n bigint primary key, x double)'; }
     # The clients of `guardian drill` for MySQL and MariaDB. `through_service` runs the statements of its standard input.

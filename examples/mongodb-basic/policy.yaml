@@ -70,32 +70,12 @@ data:
       return 1
     }
 
-    # server_variable NAME prints a variable of the server, which a start script may have set. If the server runs as another user, the container's counts.
-    server_variable() {
-      variable_value=$({ tr '\0' '\n' < "/proc/$server_pid/environ" | sed -n "s/^$1=//p"; } 2> /dev/null) || true
-      [ -n "$variable_value" ] || eval "variable_value=\${$1:-}"
-      printf '%s\n' "$variable_value"
-    }
-
     # server_path PATH prints a path that is relative to the server's working directory as an absolute one.
     server_path() {
       case $1 in
         "" | [/]*) echo "$1";;
         *) echo "$(readlink "/proc/$server_pid/cwd" || pwd)/$1";;
       esac
-    }
-
-    # first_secret NAME... prints the first of these variables that is set, or the content of the file that NAME_FILE names.
-    first_secret() {
-      secret_value='' secret_file=''
-      for secret_name; do
-        eval "secret_value=\${$secret_name:-} secret_file=\${${secret_name}_FILE:-}"
-        if [ -z "$secret_value" ] && [ -r "$secret_file" ]; then secret_value=$(cat "$secret_file"); fi
-        if [ -n "$secret_value" ]; then
-          printf '%s\n' "$secret_value"
-          return
-        fi
-      done
     }
 
     # local_address ADDRESS prints the address at which a server that listens on ADDRESS is reached from its own pod.
@@ -175,12 +155,6 @@ data:
       done
     }
 
-    # Leaves a 32-bit number whose high byte comes first in `received`.
-    receive_int32() {
-      receive_bytes 4 || return 1
-      received=$(((bytes[0] << 24 | bytes[1] << 16 | bytes[2] << 8 | bytes[3]) - (bytes[0] > 127 ? 1 << 32 : 0)))
-    }
-
     # Prints what may be wrong with TLS, as a sentence for the end of an error message.
     tls_advice() {
       if ! $uses_tls; then
@@ -193,13 +167,6 @@ data:
       fi
     }
 
-    # Ends `preflight` if it could connect only after converting the key store.
-    end_if_jks_is_unconverted() {
-      if $uses_tls && [[ -z ${CLIENT_CERTIFICATE_FILE:-} && -r $key_store && ! /guardian/key-store.p12 -nt $key_store ]] && is_jks "$key_store"; then
-        warning "The connection was not tested, because the hooks first have to convert the JKS file $key_store. Check again once the pod is guarded."
-        exit 0
-      fi
-    }
     declare -A settings=()
 
     # Prints each flag of the server as `NAME VALUE`. A flag without a value is `true`.
@@ -300,31 +267,11 @@ data:
 
     is_true() { find_field 08 "$1" && [ "${value:0:2}" = 01 ]; }
 
-    # number_field TYPE NAME prints a 64-bit number, such as a date in milliseconds or a timestamp of the oplog.
-    number_field() {
-      find_field "$1" "$2" && echo $((16#${value:21:2}${value:18:2}${value:15:2}${value:12:2}${value:9:2}${value:6:2}${value:3:2}${value:0:2}))
-    }
-
-    text_field() {
-      find_field 02 "$1" || return 1
-      value=${value:11}
-      value=${value%% 00*}
-      printf '%b\n' "${value// /\\x}"
-    }
-
     # A server that waits for its replica set has `isreplicaset` in place of `setName`.
     is_standalone() { ! find_field 02 setName && ! is_true isreplicaset; }
 
     # On an empty volume, the images first run a standalone server in the background, to create the users.
     is_temporary_server() { is_standalone && [ "$(setting fork)" = true ]; }
-
-    # Prints the timestamp of the last entry in the oplog. Its upper half is the time in seconds.
-    last_write() { number_field 11 ts; }
-
-    # Prints that timestamp of the primary which this member knows.
-    last_write_of_primary() (
-      primary=$(text_field primary) && send_hello "${primary%:*}" "${primary##*:}" && is_true isWritablePrimary && last_write
-    )
 
     require_hello
     if is_temporary_server; then
@@ -349,11 +296,6 @@ data:
     # Finds the server in this container, and the values with which it was started.
     export LC_ALL=C
 
-    fail() {
-      echo "$*" >&2
-      exit 1
-    }
-
     # find_process PROGRAM [PATTERN] sets `server_pid`, and `server_arguments` with one argument on each line. With a pattern, an argument has to match it.
     find_process() {
       for process in /proc/[0-9]*; do
@@ -369,32 +311,12 @@ data:
       return 1
     }
 
-    # server_variable NAME prints a variable of the server, which a start script may have set. If the server runs as another user, the container's counts.
-    server_variable() {
-      variable_value=$({ tr '\0' '\n' < "/proc/$server_pid/environ" | sed -n "s/^$1=//p"; } 2> /dev/null) || true
-      [ -n "$variable_value" ] || eval "variable_value=\${$1:-}"
-      printf '%s\n' "$variable_value"
-    }
-
     # server_path PATH prints a path that is relative to the server's working directory as an absolute one.
     server_path() {
       case $1 in
         "" | [/]*) echo "$1";;
         *) echo "$(readlink "/proc/$server_pid/cwd" || pwd)/$1";;
       esac
-    }
-
-    # first_secret NAME... prints the first of these variables that is set, or the content of the file that NAME_FILE names.
-    first_secret() {
-      secret_value='' secret_file=''
-      for secret_name; do
-        eval "secret_value=\${$secret_name:-} secret_file=\${${secret_name}_FILE:-}"
-        if [ -z "$secret_value" ] && [ -r "$secret_file" ]; then secret_value=$(cat "$secret_file"); fi
-        if [ -n "$secret_value" ]; then
-          printf '%s\n' "$secret_value"
-          return
-        fi
-      done
     }
 
     # local_address ADDRESS prints the address at which a server that listens on ADDRESS is reached from its own pod.
@@ -474,12 +396,6 @@ data:
       done
     }
 
-    # Leaves a 32-bit number whose high byte comes first in `received`.
-    receive_int32() {
-      receive_bytes 4 || return 1
-      received=$(((bytes[0] << 24 | bytes[1] << 16 | bytes[2] << 8 | bytes[3]) - (bytes[0] > 127 ? 1 << 32 : 0)))
-    }
-
     # Prints what may be wrong with TLS, as a sentence for the end of an error message.
     tls_advice() {
       if ! $uses_tls; then
@@ -492,13 +408,6 @@ data:
       fi
     }
 
-    # Ends `preflight` if it could connect only after converting the key store.
-    end_if_jks_is_unconverted() {
-      if $uses_tls && [[ -z ${CLIENT_CERTIFICATE_FILE:-} && -r $key_store && ! /guardian/key-store.p12 -nt $key_store ]] && is_jks "$key_store"; then
-        warning "The connection was not tested, because the hooks first have to convert the JKS file $key_store. Check again once the pod is guarded."
-        exit 0
-      fi
-    }
     declare -A settings=()
 
     # Prints each flag of the server as `NAME VALUE`. A flag without a value is `true`.
@@ -580,11 +489,6 @@ data:
         receive_bytes 4 && ((bytes[2] + bytes[3] == 0)) || exit 1
         head -c $((bytes[0] + (bytes[1] << 8) - 4)) <&4 | od -An -v -tx1 | tr -d '\n'
       ) && find_field 08 isWritablePrimary
-    }
-
-    require_hello() {
-      find_server || fail "mongod does not run in $GUARDIAN_POD. Read its log: kubectl -n $GUARDIAN_NAMESPACE logs $GUARDIAN_POD"
-      send_hello "$host" "$port" || fail "mongod does not answer on port $port in $GUARDIAN_POD.$(tls_advice)"
     }
 
     # find_field TYPE NAME leaves the bytes from a BSON element's value on in `value`, three characters for each. It fails if there is no such element.
@@ -695,13 +599,6 @@ data:
       return 1
     }
 
-    # server_variable NAME prints a variable of the server, which a start script may have set. If the server runs as another user, the container's counts.
-    server_variable() {
-      variable_value=$({ tr '\0' '\n' < "/proc/$server_pid/environ" | sed -n "s/^$1=//p"; } 2> /dev/null) || true
-      [ -n "$variable_value" ] || eval "variable_value=\${$1:-}"
-      printf '%s\n' "$variable_value"
-    }
-
     # server_path PATH prints a path that is relative to the server's working directory as an absolute one.
     server_path() {
       case $1 in
@@ -800,12 +697,6 @@ data:
       done
     }
 
-    # Leaves a 32-bit number whose high byte comes first in `received`.
-    receive_int32() {
-      receive_bytes 4 || return 1
-      received=$(((bytes[0] << 24 | bytes[1] << 16 | bytes[2] << 8 | bytes[3]) - (bytes[0] > 127 ? 1 << 32 : 0)))
-    }
-
     # Prints what may be wrong with TLS, as a sentence for the end of an error message.
     tls_advice() {
       if ! $uses_tls; then
@@ -818,13 +709,6 @@ data:
       fi
     }
 
-    # Ends `preflight` if it could connect only after converting the key store.
-    end_if_jks_is_unconverted() {
-      if $uses_tls && [[ -z ${CLIENT_CERTIFICATE_FILE:-} && -r $key_store && ! /guardian/key-store.p12 -nt $key_store ]] && is_jks "$key_store"; then
-        warning "The connection was not tested, because the hooks first have to convert the JKS file $key_store. Check again once the pod is guarded."
-        exit 0
-      fi
-    }
     declare -A settings=()
 
     # Prints each flag of the server as `NAME VALUE`. A flag without a value is `true`.
@@ -925,11 +809,6 @@ data:
 
     is_true() { find_field 08 "$1" && [ "${value:0:2}" = 01 ]; }
 
-    # number_field TYPE NAME prints a 64-bit number, such as a date in milliseconds or a timestamp of the oplog.
-    number_field() {
-      find_field "$1" "$2" && echo $((16#${value:21:2}${value:18:2}${value:15:2}${value:12:2}${value:9:2}${value:6:2}${value:3:2}${value:0:2}))
-    }
-
     text_field() {
       find_field 02 "$1" || return 1
       value=${value:11}
@@ -940,16 +819,6 @@ data:
     # A server that waits for its replica set has `isreplicaset` in place of `setName`.
     is_standalone() { ! find_field 02 setName && ! is_true isreplicaset; }
 
-    # On an empty volume, the images first run a standalone server in the background, to create the users.
-    is_temporary_server() { is_standalone && [ "$(setting fork)" = true ]; }
-
-    # Prints the timestamp of the last entry in the oplog. Its upper half is the time in seconds.
-    last_write() { number_field 11 ts; }
-
-    # Prints that timestamp of the primary which this member knows.
-    last_write_of_primary() (
-      primary=$(text_field primary) && send_hello "${primary%:*}" "${primary##*:}" && is_true isWritablePrimary && last_write
-    )
     # Runs JavaScript in mongosh, for the commands that need a login. Passwords stay in the environment.
 
     functions='
@@ -1055,32 +924,12 @@ data:
       return 1
     }
 
-    # server_variable NAME prints a variable of the server, which a start script may have set. If the server runs as another user, the container's counts.
-    server_variable() {
-      variable_value=$({ tr '\0' '\n' < "/proc/$server_pid/environ" | sed -n "s/^$1=//p"; } 2> /dev/null) || true
-      [ -n "$variable_value" ] || eval "variable_value=\${$1:-}"
-      printf '%s\n' "$variable_value"
-    }
-
     # server_path PATH prints a path that is relative to the server's working directory as an absolute one.
     server_path() {
       case $1 in
         "" | [/]*) echo "$1";;
         *) echo "$(readlink "/proc/$server_pid/cwd" || pwd)/$1";;
       esac
-    }
-
-    # first_secret NAME... prints the first of these variables that is set, or the content of the file that NAME_FILE names.
-    first_secret() {
-      secret_value='' secret_file=''
-      for secret_name; do
-        eval "secret_value=\${$secret_name:-} secret_file=\${${secret_name}_FILE:-}"
-        if [ -z "$secret_value" ] && [ -r "$secret_file" ]; then secret_value=$(cat "$secret_file"); fi
-        if [ -n "$secret_value" ]; then
-          printf '%s\n' "$secret_value"
-          return
-        fi
-      done
     }
 
     # local_address ADDRESS prints the address at which a server that listens on ADDRESS is reached from its own pod.
@@ -1160,12 +1009,6 @@ data:
       done
     }
 
-    # Leaves a 32-bit number whose high byte comes first in `received`.
-    receive_int32() {
-      receive_bytes 4 || return 1
-      received=$(((bytes[0] << 24 | bytes[1] << 16 | bytes[2] << 8 | bytes[3]) - (bytes[0] > 127 ? 1 << 32 : 0)))
-    }
-
     # Prints what may be wrong with TLS, as a sentence for the end of an error message.
     tls_advice() {
       if ! $uses_tls; then
@@ -1178,13 +1021,6 @@ data:
       fi
     }
 
-    # Ends `preflight` if it could connect only after converting the key store.
-    end_if_jks_is_unconverted() {
-      if $uses_tls && [[ -z ${CLIENT_CERTIFICATE_FILE:-} && -r $key_store && ! /guardian/key-store.p12 -nt $key_store ]] && is_jks "$key_store"; then
-        warning "The connection was not tested, because the hooks first have to convert the JKS file $key_store. Check again once the pod is guarded."
-        exit 0
-      fi
-    }
     declare -A settings=()
 
     # Prints each flag of the server as `NAME VALUE`. A flag without a value is `true`.
@@ -1290,26 +1126,8 @@ data:
       find_field "$1" "$2" && echo $((16#${value:21:2}${value:18:2}${value:15:2}${value:12:2}${value:9:2}${value:6:2}${value:3:2}${value:0:2}))
     }
 
-    text_field() {
-      find_field 02 "$1" || return 1
-      value=${value:11}
-      value=${value%% 00*}
-      printf '%b\n' "${value// /\\x}"
-    }
-
     # A server that waits for its replica set has `isreplicaset` in place of `setName`.
     is_standalone() { ! find_field 02 setName && ! is_true isreplicaset; }
-
-    # On an empty volume, the images first run a standalone server in the background, to create the users.
-    is_temporary_server() { is_standalone && [ "$(setting fork)" = true ]; }
-
-    # Prints the timestamp of the last entry in the oplog. Its upper half is the time in seconds.
-    last_write() { number_field 11 ts; }
-
-    # Prints that timestamp of the primary which this member knows.
-    last_write_of_primary() (
-      primary=$(text_field primary) && send_hello "${primary%:*}" "${primary##*:}" && is_true isWritablePrimary && last_write
-    )
 
     patience=3
     require_hello
@@ -1352,32 +1170,12 @@ data:
       return 1
     }
 
-    # server_variable NAME prints a variable of the server, which a start script may have set. If the server runs as another user, the container's counts.
-    server_variable() {
-      variable_value=$({ tr '\0' '\n' < "/proc/$server_pid/environ" | sed -n "s/^$1=//p"; } 2> /dev/null) || true
-      [ -n "$variable_value" ] || eval "variable_value=\${$1:-}"
-      printf '%s\n' "$variable_value"
-    }
-
     # server_path PATH prints a path that is relative to the server's working directory as an absolute one.
     server_path() {
       case $1 in
         "" | [/]*) echo "$1";;
         *) echo "$(readlink "/proc/$server_pid/cwd" || pwd)/$1";;
       esac
-    }
-
-    # first_secret NAME... prints the first of these variables that is set, or the content of the file that NAME_FILE names.
-    first_secret() {
-      secret_value='' secret_file=''
-      for secret_name; do
-        eval "secret_value=\${$secret_name:-} secret_file=\${${secret_name}_FILE:-}"
-        if [ -z "$secret_value" ] && [ -r "$secret_file" ]; then secret_value=$(cat "$secret_file"); fi
-        if [ -n "$secret_value" ]; then
-          printf '%s\n' "$secret_value"
-          return
-        fi
-      done
     }
 
     # local_address ADDRESS prints the address at which a server that listens on ADDRESS is reached from its own pod.
@@ -1457,12 +1255,6 @@ data:
       done
     }
 
-    # Leaves a 32-bit number whose high byte comes first in `received`.
-    receive_int32() {
-      receive_bytes 4 || return 1
-      received=$(((bytes[0] << 24 | bytes[1] << 16 | bytes[2] << 8 | bytes[3]) - (bytes[0] > 127 ? 1 << 32 : 0)))
-    }
-
     # Prints what may be wrong with TLS, as a sentence for the end of an error message.
     tls_advice() {
       if ! $uses_tls; then
@@ -1475,13 +1267,6 @@ data:
       fi
     }
 
-    # Ends `preflight` if it could connect only after converting the key store.
-    end_if_jks_is_unconverted() {
-      if $uses_tls && [[ -z ${CLIENT_CERTIFICATE_FILE:-} && -r $key_store && ! /guardian/key-store.p12 -nt $key_store ]] && is_jks "$key_store"; then
-        warning "The connection was not tested, because the hooks first have to convert the JKS file $key_store. Check again once the pod is guarded."
-        exit 0
-      fi
-    }
     declare -A settings=()
 
     # Prints each flag of the server as `NAME VALUE`. A flag without a value is `true`.
@@ -1596,9 +1381,6 @@ data:
 
     # A server that waits for its replica set has `isreplicaset` in place of `setName`.
     is_standalone() { ! find_field 02 setName && ! is_true isreplicaset; }
-
-    # On an empty volume, the images first run a standalone server in the background, to create the users.
-    is_temporary_server() { is_standalone && [ "$(setting fork)" = true ]; }
 
     # Prints the timestamp of the last entry in the oplog. Its upper half is the time in seconds.
     last_write() { number_field 11 ts; }
@@ -1644,13 +1426,6 @@ data:
       return 1
     }
 
-    # server_variable NAME prints a variable of the server, which a start script may have set. If the server runs as another user, the container's counts.
-    server_variable() {
-      variable_value=$({ tr '\0' '\n' < "/proc/$server_pid/environ" | sed -n "s/^$1=//p"; } 2> /dev/null) || true
-      [ -n "$variable_value" ] || eval "variable_value=\${$1:-}"
-      printf '%s\n' "$variable_value"
-    }
-
     # server_path PATH prints a path that is relative to the server's working directory as an absolute one.
     server_path() {
       case $1 in
@@ -1749,12 +1524,6 @@ data:
       done
     }
 
-    # Leaves a 32-bit number whose high byte comes first in `received`.
-    receive_int32() {
-      receive_bytes 4 || return 1
-      received=$(((bytes[0] << 24 | bytes[1] << 16 | bytes[2] << 8 | bytes[3]) - (bytes[0] > 127 ? 1 << 32 : 0)))
-    }
-
     # Prints what may be wrong with TLS, as a sentence for the end of an error message.
     tls_advice() {
       if ! $uses_tls; then
@@ -1767,13 +1536,6 @@ data:
       fi
     }
 
-    # Ends `preflight` if it could connect only after converting the key store.
-    end_if_jks_is_unconverted() {
-      if $uses_tls && [[ -z ${CLIENT_CERTIFICATE_FILE:-} && -r $key_store && ! /guardian/key-store.p12 -nt $key_store ]] && is_jks "$key_store"; then
-        warning "The connection was not tested, because the hooks first have to convert the JKS file $key_store. Check again once the pod is guarded."
-        exit 0
-      fi
-    }
     declare -A settings=()
 
     # Prints each flag of the server as `NAME VALUE`. A flag without a value is `true`.
@@ -1857,11 +1619,6 @@ data:
       ) && find_field 08 isWritablePrimary
     }
 
-    require_hello() {
-      find_server || fail "mongod does not run in $GUARDIAN_POD. Read its log: kubectl -n $GUARDIAN_NAMESPACE logs $GUARDIAN_POD"
-      send_hello "$host" "$port" || fail "mongod does not answer on port $port in $GUARDIAN_POD.$(tls_advice)"
-    }
-
     # find_field TYPE NAME leaves the bytes from a BSON element's value on in `value`, three characters for each. It fails if there is no such element.
     find_field() {
       local pattern=" $1" byte i
@@ -1888,9 +1645,6 @@ data:
 
     # A server that waits for its replica set has `isreplicaset` in place of `setName`.
     is_standalone() { ! find_field 02 setName && ! is_true isreplicaset; }
-
-    # On an empty volume, the images first run a standalone server in the background, to create the users.
-    is_temporary_server() { is_standalone && [ "$(setting fork)" = true ]; }
 
     # Prints the timestamp of the last entry in the oplog. Its upper half is the time in seconds.
     last_write() { number_field 11 ts; }
@@ -2074,13 +1828,6 @@ data:
       return 1
     }
 
-    # server_variable NAME prints a variable of the server, which a start script may have set. If the server runs as another user, the container's counts.
-    server_variable() {
-      variable_value=$({ tr '\0' '\n' < "/proc/$server_pid/environ" | sed -n "s/^$1=//p"; } 2> /dev/null) || true
-      [ -n "$variable_value" ] || eval "variable_value=\${$1:-}"
-      printf '%s\n' "$variable_value"
-    }
-
     # server_path PATH prints a path that is relative to the server's working directory as an absolute one.
     server_path() {
       case $1 in
@@ -2179,12 +1926,6 @@ data:
       done
     }
 
-    # Leaves a 32-bit number whose high byte comes first in `received`.
-    receive_int32() {
-      receive_bytes 4 || return 1
-      received=$(((bytes[0] << 24 | bytes[1] << 16 | bytes[2] << 8 | bytes[3]) - (bytes[0] > 127 ? 1 << 32 : 0)))
-    }
-
     # Prints what may be wrong with TLS, as a sentence for the end of an error message.
     tls_advice() {
       if ! $uses_tls; then
@@ -2197,13 +1938,6 @@ data:
       fi
     }
 
-    # Ends `preflight` if it could connect only after converting the key store.
-    end_if_jks_is_unconverted() {
-      if $uses_tls && [[ -z ${CLIENT_CERTIFICATE_FILE:-} && -r $key_store && ! /guardian/key-store.p12 -nt $key_store ]] && is_jks "$key_store"; then
-        warning "The connection was not tested, because the hooks first have to convert the JKS file $key_store. Check again once the pod is guarded."
-        exit 0
-      fi
-    }
     declare -A settings=()
 
     # Prints each flag of the server as `NAME VALUE`. A flag without a value is `true`.
@@ -2318,9 +2052,6 @@ data:
 
     # A server that waits for its replica set has `isreplicaset` in place of `setName`.
     is_standalone() { ! find_field 02 setName && ! is_true isreplicaset; }
-
-    # On an empty volume, the images first run a standalone server in the background, to create the users.
-    is_temporary_server() { is_standalone && [ "$(setting fork)" = true ]; }
 
     # Prints the timestamp of the last entry in the oplog. Its upper half is the time in seconds.
     last_write() { number_field 11 ts; }
@@ -3402,13 +3133,6 @@ data:
       return 1
     }
 
-    # server_variable NAME prints a variable of the server, which a start script may have set. If the server runs as another user, the container's counts.
-    server_variable() {
-      variable_value=$({ tr '\0' '\n' < "/proc/$server_pid/environ" | sed -n "s/^$1=//p"; } 2> /dev/null) || true
-      [ -n "$variable_value" ] || eval "variable_value=\${$1:-}"
-      printf '%s\n' "$variable_value"
-    }
-
     # server_path PATH prints a path that is relative to the server's working directory as an absolute one.
     server_path() {
       case $1 in
@@ -3507,12 +3231,6 @@ data:
       done
     }
 
-    # Leaves a 32-bit number whose high byte comes first in `received`.
-    receive_int32() {
-      receive_bytes 4 || return 1
-      received=$(((bytes[0] << 24 | bytes[1] << 16 | bytes[2] << 8 | bytes[3]) - (bytes[0] > 127 ? 1 << 32 : 0)))
-    }
-
     # Prints what may be wrong with TLS, as a sentence for the end of an error message.
     tls_advice() {
       if ! $uses_tls; then
@@ -3525,13 +3243,6 @@ data:
       fi
     }
 
-    # Ends `preflight` if it could connect only after converting the key store.
-    end_if_jks_is_unconverted() {
-      if $uses_tls && [[ -z ${CLIENT_CERTIFICATE_FILE:-} && -r $key_store && ! /guardian/key-store.p12 -nt $key_store ]] && is_jks "$key_store"; then
-        warning "The connection was not tested, because the hooks first have to convert the JKS file $key_store. Check again once the pod is guarded."
-        exit 0
-      fi
-    }
     declare -A settings=()
 
     # Prints each flag of the server as `NAME VALUE`. A flag without a value is `true`.
@@ -3632,31 +3343,9 @@ data:
 
     is_true() { find_field 08 "$1" && [ "${value:0:2}" = 01 ]; }
 
-    # number_field TYPE NAME prints a 64-bit number, such as a date in milliseconds or a timestamp of the oplog.
-    number_field() {
-      find_field "$1" "$2" && echo $((16#${value:21:2}${value:18:2}${value:15:2}${value:12:2}${value:9:2}${value:6:2}${value:3:2}${value:0:2}))
-    }
-
-    text_field() {
-      find_field 02 "$1" || return 1
-      value=${value:11}
-      value=${value%% 00*}
-      printf '%b\n' "${value// /\\x}"
-    }
-
     # A server that waits for its replica set has `isreplicaset` in place of `setName`.
     is_standalone() { ! find_field 02 setName && ! is_true isreplicaset; }
 
-    # On an empty volume, the images first run a standalone server in the background, to create the users.
-    is_temporary_server() { is_standalone && [ "$(setting fork)" = true ]; }
-
-    # Prints the timestamp of the last entry in the oplog. Its upper half is the time in seconds.
-    last_write() { number_field 11 ts; }
-
-    # Prints that timestamp of the primary which this member knows.
-    last_write_of_primary() (
-      primary=$(text_field primary) && send_hello "${primary%:*}" "${primary##*:}" && is_true isWritablePrimary && last_write
-    )
     # Runs JavaScript in mongosh, for the commands that need a login. Passwords stay in the environment.
 
     functions='

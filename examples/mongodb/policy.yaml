@@ -585,13 +585,6 @@ data:
       return 1
     }
 
-    # server_variable NAME prints a variable of the server, which a start script may have set. If the server runs as another user, the container's counts.
-    server_variable() {
-      variable_value=$({ tr '\0' '\n' < "/proc/$server_pid/environ" | sed -n "s/^$1=//p"; } 2> /dev/null) || true
-      [ -n "$variable_value" ] || eval "variable_value=\${$1:-}"
-      printf '%s\n' "$variable_value"
-    }
-
     # server_path PATH prints a path that is relative to the server's working directory as an absolute one.
     server_path() {
       case $1 in
@@ -690,12 +683,6 @@ data:
       done
     }
 
-    # Leaves a 32-bit number whose high byte comes first in `received`.
-    receive_int32() {
-      receive_bytes 4 || return 1
-      received=$(((bytes[0] << 24 | bytes[1] << 16 | bytes[2] << 8 | bytes[3]) - (bytes[0] > 127 ? 1 << 32 : 0)))
-    }
-
     # Prints what may be wrong with TLS, as a sentence for the end of an error message.
     tls_advice() {
       if ! $uses_tls; then
@@ -708,13 +695,6 @@ data:
       fi
     }
 
-    # Ends `preflight` if it could connect only after converting the key store.
-    end_if_jks_is_unconverted() {
-      if $uses_tls && [[ -z ${CLIENT_CERTIFICATE_FILE:-} && -r $key_store && ! /guardian/key-store.p12 -nt $key_store ]] && is_jks "$key_store"; then
-        warning "The connection was not tested, because the hooks first have to convert the JKS file $key_store. Check again once the pod is guarded."
-        exit 0
-      fi
-    }
     declare -A settings=()
 
     # Prints each flag of the server as `NAME VALUE`. A flag without a value is `true`.
@@ -829,9 +809,6 @@ data:
 
     # A server that waits for its replica set has `isreplicaset` in place of `setName`.
     is_standalone() { ! find_field 02 setName && ! is_true isreplicaset; }
-
-    # On an empty volume, the images first run a standalone server in the background, to create the users.
-    is_temporary_server() { is_standalone && [ "$(setting fork)" = true ]; }
 
     # Prints the timestamp of the last entry in the oplog. Its upper half is the time in seconds.
     last_write() { number_field 11 ts; }

@@ -90,8 +90,6 @@ data:
     if command -v mariadb > /dev/null; then program=mariadb; else program=mysql; fi
     find_login
 
-    fail() { echo "$1" >&2; exit 1; }
-
     client() { "$program" --user="$user" --connect-timeout=3 --batch --skip-column-names "$@"; }
 
     # sql STATEMENTS [OPTION...] asks the server of this pod.
@@ -101,22 +99,6 @@ data:
       shift
       client --host=localhost --protocol=socket ${socket:+"--socket=$socket"} --execute="$statements" "$@"
     }
-
-    # remote HOST [OPTION...] calls another server. Its certificate seldom has the name by which a pod reaches it.
-    remote() {
-      host=$1
-      shift
-      if [ "$program" = mariadb ]; then set -- --skip-ssl-verify-server-cert "$@"; fi
-      client --host="$host" --protocol=tcp "$@"
-    }
-
-    is_refusal() {
-      case $1 in *'ERROR 1045'* | *'ERROR 1698'* | *'ERROR 1130'* | *'ERROR 1227'*) return 0;; esac
-      return 1
-    }
-
-    # Warnings of the client come before its answer or its error.
-    last_line() { printf '%s\n' "$1" | tail -n 1; }
 
     LOGIN_ADVICE="Set MYSQL_ROOT_PASSWORD or MYSQL_ROOT_PASSWORD_FILE in the container to the password that the database has."
 
@@ -132,26 +114,6 @@ data:
       fi
       [ -z "$status" ] || status=$(printf '%s\n' "$status" | sed 's/^ *//; s/: /=/; s/^Slave_/Replica_/; s/^\([A-Za-z_]*\)Master/\1Source/')
     }
-
-    # field NAME prints a value of the status. Of several channels, it prints that of the first.
-    field() { printf '%s\n' "$status" | sed -n "s/^$1=//p" | head -n 1; }
-
-    # Succeeds if both threads of every channel run.
-    is_replicating() { ! printf '%s\n' "$status" | grep -E '^Replica_(IO|SQL)_Running=' | grep -qv '=Yes$'; }
-
-    # Prints why replication does not run. The error of a statement can quote rows, so only its number is printed.
-    replication_error() {
-      if [ "$(field Last_SQL_Errno)" != 0 ]; then
-        echo "Its SQL thread has stopped with error $(field Last_SQL_Errno), which SHOW REPLICA STATUS explains."
-      elif [ "$(field Last_IO_Errno)" != 0 ]; then
-        field Last_IO_Error
-      else
-        echo "If replication was stopped by hand, run START REPLICA. If this server is the primary now, run RESET REPLICA ALL."
-      fi
-    }
-
-    # on_source STATEMENTS asks the server from which this one replicates.
-    on_source() { remote "$(field Source_Host)" --port="$(field Source_Port)" --execute="$1"; }
 
     # MariaDB 12 prints OFF in place of 0.
     is_read_only() {
@@ -248,28 +210,8 @@ data:
     # field NAME prints a value of the status. Of several channels, it prints that of the first.
     field() { printf '%s\n' "$status" | sed -n "s/^$1=//p" | head -n 1; }
 
-    # Succeeds if both threads of every channel run.
-    is_replicating() { ! printf '%s\n' "$status" | grep -E '^Replica_(IO|SQL)_Running=' | grep -qv '=Yes$'; }
-
-    # Prints why replication does not run. The error of a statement can quote rows, so only its number is printed.
-    replication_error() {
-      if [ "$(field Last_SQL_Errno)" != 0 ]; then
-        echo "Its SQL thread has stopped with error $(field Last_SQL_Errno), which SHOW REPLICA STATUS explains."
-      elif [ "$(field Last_IO_Errno)" != 0 ]; then
-        field Last_IO_Error
-      else
-        echo "If replication was stopped by hand, run START REPLICA. If this server is the primary now, run RESET REPLICA ALL."
-      fi
-    }
-
     # on_source STATEMENTS asks the server from which this one replicates.
     on_source() { remote "$(field Source_Host)" --port="$(field Source_Port)" --execute="$1"; }
-
-    # MariaDB 12 prints OFF in place of 0.
-    is_read_only() {
-      read_only=$(sql 'select @@read_only') || exit 1
-      [ "$read_only" != 0 ] && [ "$read_only" != OFF ]
-    }
 
     # Fails if the volume of this folder is known to have less than 1 MiB of free space.
     check_free_space() {
@@ -511,8 +453,6 @@ data:
     if command -v mariadb > /dev/null; then program=mariadb; else program=mysql; fi
     find_login
 
-    fail() { echo "$1" >&2; exit 1; }
-
     client() { "$program" --user="$user" --connect-timeout=3 --batch --skip-column-names "$@"; }
 
     # sql STATEMENTS [OPTION...] asks the server of this pod.
@@ -522,22 +462,6 @@ data:
       shift
       client --host=localhost --protocol=socket ${socket:+"--socket=$socket"} --execute="$statements" "$@"
     }
-
-    # remote HOST [OPTION...] calls another server. Its certificate seldom has the name by which a pod reaches it.
-    remote() {
-      host=$1
-      shift
-      if [ "$program" = mariadb ]; then set -- --skip-ssl-verify-server-cert "$@"; fi
-      client --host="$host" --protocol=tcp "$@"
-    }
-
-    is_refusal() {
-      case $1 in *'ERROR 1045'* | *'ERROR 1698'* | *'ERROR 1130'* | *'ERROR 1227'*) return 0;; esac
-      return 1
-    }
-
-    # Warnings of the client come before its answer or its error.
-    last_line() { printf '%s\n' "$1" | tail -n 1; }
 
     LOGIN_ADVICE="Set MYSQL_ROOT_PASSWORD or MYSQL_ROOT_PASSWORD_FILE in the container to the password that the database has."
 
@@ -559,26 +483,6 @@ data:
 
     # Succeeds if both threads of every channel run.
     is_replicating() { ! printf '%s\n' "$status" | grep -E '^Replica_(IO|SQL)_Running=' | grep -qv '=Yes$'; }
-
-    # Prints why replication does not run. The error of a statement can quote rows, so only its number is printed.
-    replication_error() {
-      if [ "$(field Last_SQL_Errno)" != 0 ]; then
-        echo "Its SQL thread has stopped with error $(field Last_SQL_Errno), which SHOW REPLICA STATUS explains."
-      elif [ "$(field Last_IO_Errno)" != 0 ]; then
-        field Last_IO_Error
-      else
-        echo "If replication was stopped by hand, run START REPLICA. If this server is the primary now, run RESET REPLICA ALL."
-      fi
-    }
-
-    # on_source STATEMENTS asks the server from which this one replicates.
-    on_source() { remote "$(field Source_Host)" --port="$(field Source_Port)" --execute="$1"; }
-
-    # MariaDB 12 prints OFF in place of 0.
-    is_read_only() {
-      read_only=$(sql 'select @@read_only') || exit 1
-      [ "$read_only" != 0 ] && [ "$read_only" != OFF ]
-    }
 
     case $GUARDIAN_HOOK in
     *follows)
@@ -633,8 +537,6 @@ data:
     if command -v mariadb > /dev/null; then program=mariadb; else program=mysql; fi
     find_login
 
-    fail() { echo "$1" >&2; exit 1; }
-
     client() { "$program" --user="$user" --connect-timeout=3 --batch --skip-column-names "$@"; }
 
     # sql STATEMENTS [OPTION...] asks the server of this pod.
@@ -643,14 +545,6 @@ data:
       statements=$1
       shift
       client --host=localhost --protocol=socket ${socket:+"--socket=$socket"} --execute="$statements" "$@"
-    }
-
-    # remote HOST [OPTION...] calls another server. Its certificate seldom has the name by which a pod reaches it.
-    remote() {
-      host=$1
-      shift
-      if [ "$program" = mariadb ]; then set -- --skip-ssl-verify-server-cert "$@"; fi
-      client --host="$host" --protocol=tcp "$@"
     }
 
     is_refusal() {
@@ -691,15 +585,6 @@ data:
       else
         echo "If replication was stopped by hand, run START REPLICA. If this server is the primary now, run RESET REPLICA ALL."
       fi
-    }
-
-    # on_source STATEMENTS asks the server from which this one replicates.
-    on_source() { remote "$(field Source_Host)" --port="$(field Source_Port)" --execute="$1"; }
-
-    # MariaDB 12 prints OFF in place of 0.
-    is_read_only() {
-      read_only=$(sql 'select @@read_only') || exit 1
-      [ "$read_only" != 0 ] && [ "$read_only" != OFF ]
     }
 
     # The lines of the preflight task that all policies for MySQL and MariaDB have.
@@ -833,11 +718,6 @@ data:
       client --host="$host" --protocol=tcp "$@"
     }
 
-    is_refusal() {
-      case $1 in *'ERROR 1045'* | *'ERROR 1698'* | *'ERROR 1130'* | *'ERROR 1227'*) return 0;; esac
-      return 1
-    }
-
     # Warnings of the client come before its answer or its error.
     last_line() { printf '%s\n' "$1" | tail -n 1; }
 
@@ -861,20 +741,6 @@ data:
 
     # Succeeds if both threads of every channel run.
     is_replicating() { ! printf '%s\n' "$status" | grep -E '^Replica_(IO|SQL)_Running=' | grep -qv '=Yes$'; }
-
-    # Prints why replication does not run. The error of a statement can quote rows, so only its number is printed.
-    replication_error() {
-      if [ "$(field Last_SQL_Errno)" != 0 ]; then
-        echo "Its SQL thread has stopped with error $(field Last_SQL_Errno), which SHOW REPLICA STATUS explains."
-      elif [ "$(field Last_IO_Errno)" != 0 ]; then
-        field Last_IO_Error
-      else
-        echo "If replication was stopped by hand, run START REPLICA. If this server is the primary now, run RESET REPLICA ALL."
-      fi
-    }
-
-    # on_source STATEMENTS asks the server from which this one replicates.
-    on_source() { remote "$(field Source_Host)" --port="$(field Source_Port)" --execute="$1"; }
 
     # MariaDB 12 prints OFF in place of 0.
     is_read_only() {
@@ -1955,8 +1821,6 @@ data:
     if command -v mariadb > /dev/null; then program=mariadb; else program=mysql; fi
     find_login
 
-    fail() { echo "$1" >&2; exit 1; }
-
     client() { "$program" --user="$user" --connect-timeout=3 --batch --skip-column-names "$@"; }
 
     # sql STATEMENTS [OPTION...] asks the server of this pod.
@@ -1974,14 +1838,6 @@ data:
       if [ "$program" = mariadb ]; then set -- --skip-ssl-verify-server-cert "$@"; fi
       client --host="$host" --protocol=tcp "$@"
     }
-
-    is_refusal() {
-      case $1 in *'ERROR 1045'* | *'ERROR 1698'* | *'ERROR 1130'* | *'ERROR 1227'*) return 0;; esac
-      return 1
-    }
-
-    # Warnings of the client come before its answer or its error.
-    last_line() { printf '%s\n' "$1" | tail -n 1; }
 
     LOGIN_ADVICE="Set MYSQL_ROOT_PASSWORD or MYSQL_ROOT_PASSWORD_FILE in the container to the password that the database has."
 

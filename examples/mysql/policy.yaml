@@ -107,24 +107,6 @@ data:
       done < /proc/self/mountinfo
     }
 
-    # Succeeds if the mount that find_mount has found ends with its container. A runtime makes one for each VOLUME of the image.
-    is_container_storage() {
-      case $mount_source in "" | *cri/containers/*/volumes/*) return 0;; esac
-      return 1
-    }
-
-    # Prints a line of the preflight task about the volume of this folder.
-    report_volume() {
-      find_mount "$1"
-      if is_container_storage; then
-        echo "error: The data in $1 is on no volume of the pod, so a restart loses it. Dump it, and then mount a PVC there."
-      elif [ "${mount_source#*kubernetes.io~empty-dir}" != "$mount_source" ]; then
-        echo "error: The data in $1 is on an emptyDir, so replacing the pod loses it. Dump it, and then turn on persistence."
-      else
-        echo "ok: The data in $1 is on the volume at $mount_point."
-      fi
-    }
-
     # A data directory that is the root of its volume cannot be renamed, so these functions move its entries. Their folders are inside of
     # the data directory, and their names begin with `$aside`:
     #   .ready   complete data, which replaces the present entries
@@ -145,9 +127,6 @@ data:
 
     # move_unless NAME DIRECTORY ENTRY
     move_unless() { [ "${3##*/}" = "$1" ] || mv "$3" "$2/"; }
-
-    # move_aside DIRECTORY MARKER moves all entries to `.moving`. finish_moves brings them back.
-    move_aside() { mkdir -m 700 "$aside.moving" && mv "$1/$2" "$aside.moving/" && each_entry "$1" move_unless '' "$aside.moving"; }
 
     # replace_entries DIRECTORY MARKER FOLDER puts the entries of the folder in the place of the present ones.
     replace_entries() { mv "$3" "$aside.ready" && rm -rf "${1:?}/$2" && finish_moves "$1" "$2"; }
@@ -904,13 +883,6 @@ data:
     sql() {
       printf '%s\n' "$1" | client "${2:-127.0.0.1}"
     }
-    # Prints a text as a string of SQL, for a session whose sql_mode does not have NO_BACKSLASH_ESCAPES.
-    quoted() {
-      local text=$1 backslash=\\ quote=\'
-      text=${text//"$backslash"/"$backslash$backslash"}
-      text=${text//"$quote"/"$backslash$quote"}
-      printf "'%s'" "${text//$'\n'/"${backslash}n"}"
-    }
 
     # The members log in to each other as root, and START GROUP_REPLICATION refuses a longer password.
     check_password_length() {
@@ -1052,11 +1024,6 @@ data:
       client --host="$host" --protocol=tcp "$@"
     }
 
-    is_refusal() {
-      case $1 in *'ERROR 1045'* | *'ERROR 1698'* | *'ERROR 1130'* | *'ERROR 1227'*) return 0;; esac
-      return 1
-    }
-
     # Warnings of the client come before its answer or its error.
     last_line() { printf '%s\n' "$1" | tail -n 1; }
 
@@ -1080,20 +1047,6 @@ data:
 
     # Succeeds if both threads of every channel run.
     is_replicating() { ! printf '%s\n' "$status" | grep -E '^Replica_(IO|SQL)_Running=' | grep -qv '=Yes$'; }
-
-    # Prints why replication does not run. The error of a statement can quote rows, so only its number is printed.
-    replication_error() {
-      if [ "$(field Last_SQL_Errno)" != 0 ]; then
-        echo "Its SQL thread has stopped with error $(field Last_SQL_Errno), which SHOW REPLICA STATUS explains."
-      elif [ "$(field Last_IO_Errno)" != 0 ]; then
-        field Last_IO_Error
-      else
-        echo "If replication was stopped by hand, run START REPLICA. If this server is the primary now, run RESET REPLICA ALL."
-      fi
-    }
-
-    # on_source STATEMENTS asks the server from which this one replicates.
-    on_source() { remote "$(field Source_Host)" --port="$(field Source_Port)" --execute="$1"; }
 
     # MariaDB 12 prints OFF in place of 0.
     is_read_only() {

@@ -115,8 +115,6 @@ data:
     # This query gives 0 in a standby, and the timeline in a primary. The timeline grows with each promotion.
     TIMELINE="select case when pg_is_in_recovery() then 0 else ('x' || left(pg_walfile_name(pg_current_wal_lsn()), 8))::bit(32)::int end"
 
-    fail() { echo "$1" >&2; exit 1; }
-
     # sql QUERY asks the server of this pod. If the socket admits only the Unix user of the server, it uses TCP.
     sql() {
       find_server || true
@@ -125,17 +123,6 @@ data:
       echo "$error" >&2
       return 1
     }
-
-    # sql_on HOST QUERY asks another server.
-    sql_on() { timeout 5 psql -h "$1" -XAtqwc "$2"; }
-
-    # Succeeds if this message of psql means that the server runs, and does not accept the login.
-    is_refusal() {
-      case $1 in *"authentication failed"* | *"no password supplied"* | *pg_hba.conf* | *"does not exist"* | *certificate*) return 0;; esac
-      return 1
-    }
-
-    first_line() { printf '%s\n' "$1" | head -n 1; }
 
     timeline=$(sql "$TIMELINE")
     if [ "$timeline" = 0 ]; then echo replica; else echo "primary $timeline"; fi
@@ -465,8 +452,6 @@ data:
     # This query gives 0 in a standby, and the timeline in a primary. The timeline grows with each promotion.
     TIMELINE="select case when pg_is_in_recovery() then 0 else ('x' || left(pg_walfile_name(pg_current_wal_lsn()), 8))::bit(32)::int end"
 
-    fail() { echo "$1" >&2; exit 1; }
-
     # sql QUERY asks the server of this pod. If the socket admits only the Unix user of the server, it uses TCP.
     sql() {
       find_server || true
@@ -475,17 +460,6 @@ data:
       echo "$error" >&2
       return 1
     }
-
-    # sql_on HOST QUERY asks another server.
-    sql_on() { timeout 5 psql -h "$1" -XAtqwc "$2"; }
-
-    # Succeeds if this message of psql means that the server runs, and does not accept the login.
-    is_refusal() {
-      case $1 in *"authentication failed"* | *"no password supplied"* | *pg_hba.conf* | *"does not exist"* | *certificate*) return 0;; esac
-      return 1
-    }
-
-    first_line() { printf '%s\n' "$1" | head -n 1; }
 
     case $GUARDIAN_HOOK in
     *follows) sql 'select (not pg_is_in_recovery() or exists (select from pg_stat_wal_receiver))::int';;
@@ -559,8 +533,6 @@ data:
     # This query gives 0 in a standby, and the timeline in a primary. The timeline grows with each promotion.
     TIMELINE="select case when pg_is_in_recovery() then 0 else ('x' || left(pg_walfile_name(pg_current_wal_lsn()), 8))::bit(32)::int end"
 
-    fail() { echo "$1" >&2; exit 1; }
-
     # sql QUERY asks the server of this pod. If the socket admits only the Unix user of the server, it uses TCP.
     sql() {
       find_server || true
@@ -572,12 +544,6 @@ data:
 
     # sql_on HOST QUERY asks another server.
     sql_on() { timeout 5 psql -h "$1" -XAtqwc "$2"; }
-
-    # Succeeds if this message of psql means that the server runs, and does not accept the login.
-    is_refusal() {
-      case $1 in *"authentication failed"* | *"no password supplied"* | *pg_hba.conf* | *"does not exist"* | *certificate*) return 0;; esac
-      return 1
-    }
 
     first_line() { printf '%s\n' "$1" | head -n 1; }
 
@@ -719,24 +685,6 @@ data:
     TIMELINE="select case when pg_is_in_recovery() then 0 else ('x' || left(pg_walfile_name(pg_current_wal_lsn()), 8))::bit(32)::int end"
 
     fail() { echo "$1" >&2; exit 1; }
-
-    # sql QUERY asks the server of this pod. If the socket admits only the Unix user of the server, it uses TCP.
-    sql() {
-      find_server || true
-      { error=$(psql -XAtqwc "$1" 2>&1 >&3) && return; } 3>&1
-      case $error in *"Peer authentication failed"*) { error=$(psql -h 127.0.0.1 -XAtqwc "$1" 2>&1 >&3) && return; } 3>&1;; esac
-      echo "$error" >&2
-      return 1
-    }
-
-    # sql_on HOST QUERY asks another server.
-    sql_on() { timeout 5 psql -h "$1" -XAtqwc "$2"; }
-
-    # Succeeds if this message of psql means that the server runs, and does not accept the login.
-    is_refusal() {
-      case $1 in *"authentication failed"* | *"no password supplied"* | *pg_hba.conf* | *"does not exist"* | *certificate*) return 0;; esac
-      return 1
-    }
 
     first_line() { printf '%s\n' "$1" | head -n 1; }
 
@@ -1790,17 +1738,6 @@ data:
       echo "$error" >&2
       return 1
     }
-
-    # sql_on HOST QUERY asks another server.
-    sql_on() { timeout 5 psql -h "$1" -XAtqwc "$2"; }
-
-    # Succeeds if this message of psql means that the server runs, and does not accept the login.
-    is_refusal() {
-      case $1 in *"authentication failed"* | *"no password supplied"* | *pg_hba.conf* | *"does not exist"* | *certificate*) return 0;; esac
-      return 1
-    }
-
-    first_line() { printf '%s\n' "$1" | head -n 1; }
 
     through_service() {
       PGCONNECT_TIMEOUT=2 PGTARGETSESSIONATTRS=read-write psql -h "$GUARDIAN_HOST" -p "${PGPORT:-${POSTGRESQL_PORT_NUMBER:-5432}}" -XAtqw "$@"

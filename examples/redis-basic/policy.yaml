@@ -237,40 +237,7 @@ data:
       case ${GUARDIAN_HOOK:-}.$_transport in role.*/tls) [ -e /guardian/redis-has-tls ] || touch /guardian/redis-has-tls 2> /dev/null || true;; esac
     }
 
-    # Sets DATA_FOLDER, unless `with` has. The server works in that folder.
-    find_data_folder() {
-      [ -n "${DATA_FOLDER:-}" ] || [ -z "$server_process" ] || DATA_FOLDER=$(readlink "$server_process/cwd" 2> /dev/null) || true
-      setting_of dir
-      case $value in [!.]*) : "${DATA_FOLDER:=$value}";; *) : "${DATA_FOLDER:=/data}";; esac
-    }
-
-    # Waits until the server of this pod has loaded its data. Its start script may write the settings only now.
-    wait_for_server() {
-      _tries=0
-      until _answer=$(cli ping 2>&1) && [ "$_answer" = PONG ]; do
-        sleep 0.2
-        find_connection 127.0.0.1
-        case $_answer in
-        *MASTERDOWN*) return 0;;
-        *LOADING*) _tries=0;;
-        *NOAUTH*) case $(cli ping 2>&1) in *NOAUTH*) fail "$NO_LOGIN";; esac;;
-        esac
-        _tries=$((_tries + 1))
-        [ $_tries -lt 600 ] || fail "Redis does not answer on port $REDIS_PORT ($_answer). Check its log, and run guardian check"
-      done
-    }
-
     cli() { $REDIS_CLI -e "$@"; }
-    # cli_on POD COMMAND... asks a pod by its name, its DNS name or its address.
-    cli_on() {
-      case $1 in "$GUARDIAN_POD") host=127.0.0.1;; *[.:]*) host=$1;; *) host=$1.$GUARDIAN_SERVICE;; esac
-      shift
-      timeout 3 $REDIS_CLI -e -h "$host" "$@"
-    }
-    # field NAME INFO prints one value of the output of INFO.
-    field() { echo "$2" | tr -d '\r' | sed -n "s/^$1://p"; }
-    # A server that has just started is a master, too. One that has received data before was a replica, and has been promoted.
-    is_promoted() { [ "$(field role "$1")" = master ] && [ "$(field total_net_repl_input_bytes "$1")" != 0 ]; }
     fail() { echo "$1" >&2; exit 1; }
 
     NEWLINE='
@@ -457,40 +424,7 @@ data:
       case ${GUARDIAN_HOOK:-}.$_transport in role.*/tls) [ -e /guardian/redis-has-tls ] || touch /guardian/redis-has-tls 2> /dev/null || true;; esac
     }
 
-    # Sets DATA_FOLDER, unless `with` has. The server works in that folder.
-    find_data_folder() {
-      [ -n "${DATA_FOLDER:-}" ] || [ -z "$server_process" ] || DATA_FOLDER=$(readlink "$server_process/cwd" 2> /dev/null) || true
-      setting_of dir
-      case $value in [!.]*) : "${DATA_FOLDER:=$value}";; *) : "${DATA_FOLDER:=/data}";; esac
-    }
-
-    # Waits until the server of this pod has loaded its data. Its start script may write the settings only now.
-    wait_for_server() {
-      _tries=0
-      until _answer=$(cli ping 2>&1) && [ "$_answer" = PONG ]; do
-        sleep 0.2
-        find_connection 127.0.0.1
-        case $_answer in
-        *MASTERDOWN*) return 0;;
-        *LOADING*) _tries=0;;
-        *NOAUTH*) case $(cli ping 2>&1) in *NOAUTH*) fail "$NO_LOGIN";; esac;;
-        esac
-        _tries=$((_tries + 1))
-        [ $_tries -lt 600 ] || fail "Redis does not answer on port $REDIS_PORT ($_answer). Check its log, and run guardian check"
-      done
-    }
-
     cli() { $REDIS_CLI -e "$@"; }
-    # cli_on POD COMMAND... asks a pod by its name, its DNS name or its address.
-    cli_on() {
-      case $1 in "$GUARDIAN_POD") host=127.0.0.1;; *[.:]*) host=$1;; *) host=$1.$GUARDIAN_SERVICE;; esac
-      shift
-      timeout 3 $REDIS_CLI -e -h "$host" "$@"
-    }
-    # field NAME INFO prints one value of the output of INFO.
-    field() { echo "$2" | tr -d '\r' | sed -n "s/^$1://p"; }
-    # A server that has just started is a master, too. One that has received data before was a replica, and has been promoted.
-    is_promoted() { [ "$(field role "$1")" = master ] && [ "$(field total_net_repl_input_bytes "$1")" != 0 ]; }
     fail() { echo "$1" >&2; exit 1; }
 
     NEWLINE='
@@ -684,13 +618,6 @@ data:
       case ${GUARDIAN_HOOK:-}.$_transport in role.*/tls) [ -e /guardian/redis-has-tls ] || touch /guardian/redis-has-tls 2> /dev/null || true;; esac
     }
 
-    # Sets DATA_FOLDER, unless `with` has. The server works in that folder.
-    find_data_folder() {
-      [ -n "${DATA_FOLDER:-}" ] || [ -z "$server_process" ] || DATA_FOLDER=$(readlink "$server_process/cwd" 2> /dev/null) || true
-      setting_of dir
-      case $value in [!.]*) : "${DATA_FOLDER:=$value}";; *) : "${DATA_FOLDER:=/data}";; esac
-    }
-
     # Waits until the server of this pod has loaded its data. Its start script may write the settings only now.
     wait_for_server() {
       _tries=0
@@ -708,16 +635,8 @@ data:
     }
 
     cli() { $REDIS_CLI -e "$@"; }
-    # cli_on POD COMMAND... asks a pod by its name, its DNS name or its address.
-    cli_on() {
-      case $1 in "$GUARDIAN_POD") host=127.0.0.1;; *[.:]*) host=$1;; *) host=$1.$GUARDIAN_SERVICE;; esac
-      shift
-      timeout 3 $REDIS_CLI -e -h "$host" "$@"
-    }
     # field NAME INFO prints one value of the output of INFO.
     field() { echo "$2" | tr -d '\r' | sed -n "s/^$1://p"; }
-    # A server that has just started is a master, too. One that has received data before was a replica, and has been promoted.
-    is_promoted() { [ "$(field role "$1")" = master ] && [ "$(field total_net_repl_input_bytes "$1")" != 0 ]; }
     fail() { echo "$1" >&2; exit 1; }
 
     NEWLINE='
@@ -947,40 +866,9 @@ data:
       case ${GUARDIAN_HOOK:-}.$_transport in role.*/tls) [ -e /guardian/redis-has-tls ] || touch /guardian/redis-has-tls 2> /dev/null || true;; esac
     }
 
-    # Sets DATA_FOLDER, unless `with` has. The server works in that folder.
-    find_data_folder() {
-      [ -n "${DATA_FOLDER:-}" ] || [ -z "$server_process" ] || DATA_FOLDER=$(readlink "$server_process/cwd" 2> /dev/null) || true
-      setting_of dir
-      case $value in [!.]*) : "${DATA_FOLDER:=$value}";; *) : "${DATA_FOLDER:=/data}";; esac
-    }
-
-    # Waits until the server of this pod has loaded its data. Its start script may write the settings only now.
-    wait_for_server() {
-      _tries=0
-      until _answer=$(cli ping 2>&1) && [ "$_answer" = PONG ]; do
-        sleep 0.2
-        find_connection 127.0.0.1
-        case $_answer in
-        *MASTERDOWN*) return 0;;
-        *LOADING*) _tries=0;;
-        *NOAUTH*) case $(cli ping 2>&1) in *NOAUTH*) fail "$NO_LOGIN";; esac;;
-        esac
-        _tries=$((_tries + 1))
-        [ $_tries -lt 600 ] || fail "Redis does not answer on port $REDIS_PORT ($_answer). Check its log, and run guardian check"
-      done
-    }
-
     cli() { $REDIS_CLI -e "$@"; }
-    # cli_on POD COMMAND... asks a pod by its name, its DNS name or its address.
-    cli_on() {
-      case $1 in "$GUARDIAN_POD") host=127.0.0.1;; *[.:]*) host=$1;; *) host=$1.$GUARDIAN_SERVICE;; esac
-      shift
-      timeout 3 $REDIS_CLI -e -h "$host" "$@"
-    }
     # field NAME INFO prints one value of the output of INFO.
     field() { echo "$2" | tr -d '\r' | sed -n "s/^$1://p"; }
-    # A server that has just started is a master, too. One that has received data before was a replica, and has been promoted.
-    is_promoted() { [ "$(field role "$1")" = master ] && [ "$(field total_net_repl_input_bytes "$1")" != 0 ]; }
     fail() { echo "$1" >&2; exit 1; }
 
     NEWLINE='
@@ -1184,40 +1072,9 @@ data:
       case ${GUARDIAN_HOOK:-}.$_transport in role.*/tls) [ -e /guardian/redis-has-tls ] || touch /guardian/redis-has-tls 2> /dev/null || true;; esac
     }
 
-    # Sets DATA_FOLDER, unless `with` has. The server works in that folder.
-    find_data_folder() {
-      [ -n "${DATA_FOLDER:-}" ] || [ -z "$server_process" ] || DATA_FOLDER=$(readlink "$server_process/cwd" 2> /dev/null) || true
-      setting_of dir
-      case $value in [!.]*) : "${DATA_FOLDER:=$value}";; *) : "${DATA_FOLDER:=/data}";; esac
-    }
-
-    # Waits until the server of this pod has loaded its data. Its start script may write the settings only now.
-    wait_for_server() {
-      _tries=0
-      until _answer=$(cli ping 2>&1) && [ "$_answer" = PONG ]; do
-        sleep 0.2
-        find_connection 127.0.0.1
-        case $_answer in
-        *MASTERDOWN*) return 0;;
-        *LOADING*) _tries=0;;
-        *NOAUTH*) case $(cli ping 2>&1) in *NOAUTH*) fail "$NO_LOGIN";; esac;;
-        esac
-        _tries=$((_tries + 1))
-        [ $_tries -lt 600 ] || fail "Redis does not answer on port $REDIS_PORT ($_answer). Check its log, and run guardian check"
-      done
-    }
-
     cli() { $REDIS_CLI -e "$@"; }
-    # cli_on POD COMMAND... asks a pod by its name, its DNS name or its address.
-    cli_on() {
-      case $1 in "$GUARDIAN_POD") host=127.0.0.1;; *[.:]*) host=$1;; *) host=$1.$GUARDIAN_SERVICE;; esac
-      shift
-      timeout 3 $REDIS_CLI -e -h "$host" "$@"
-    }
     # field NAME INFO prints one value of the output of INFO.
     field() { echo "$2" | tr -d '\r' | sed -n "s/^$1://p"; }
-    # A server that has just started is a master, too. One that has received data before was a replica, and has been promoted.
-    is_promoted() { [ "$(field role "$1")" = master ] && [ "$(field total_net_repl_input_bytes "$1")" != 0 ]; }
     fail() { echo "$1" >&2; exit 1; }
 
     NEWLINE='
@@ -1417,34 +1274,9 @@ data:
       case $value in [!.]*) : "${DATA_FOLDER:=$value}";; *) : "${DATA_FOLDER:=/data}";; esac
     }
 
-    # Waits until the server of this pod has loaded its data. Its start script may write the settings only now.
-    wait_for_server() {
-      _tries=0
-      until _answer=$(cli ping 2>&1) && [ "$_answer" = PONG ]; do
-        sleep 0.2
-        find_connection 127.0.0.1
-        case $_answer in
-        *MASTERDOWN*) return 0;;
-        *LOADING*) _tries=0;;
-        *NOAUTH*) case $(cli ping 2>&1) in *NOAUTH*) fail "$NO_LOGIN";; esac;;
-        esac
-        _tries=$((_tries + 1))
-        [ $_tries -lt 600 ] || fail "Redis does not answer on port $REDIS_PORT ($_answer). Check its log, and run guardian check"
-      done
-    }
-
     cli() { $REDIS_CLI -e "$@"; }
-    # cli_on POD COMMAND... asks a pod by its name, its DNS name or its address.
-    cli_on() {
-      case $1 in "$GUARDIAN_POD") host=127.0.0.1;; *[.:]*) host=$1;; *) host=$1.$GUARDIAN_SERVICE;; esac
-      shift
-      timeout 3 $REDIS_CLI -e -h "$host" "$@"
-    }
     # field NAME INFO prints one value of the output of INFO.
     field() { echo "$2" | tr -d '\r' | sed -n "s/^$1://p"; }
-    # A server that has just started is a master, too. One that has received data before was a replica, and has been promoted.
-    is_promoted() { [ "$(field role "$1")" = master ] && [ "$(field total_net_repl_input_bytes "$1")" != 0 ]; }
-    fail() { echo "$1" >&2; exit 1; }
 
     NEWLINE='
     '
@@ -1499,15 +1331,6 @@ data:
         echo "warning: Redis saves no data, so a restarted primary is empty, and its replicas copy that. Unless it is a cache: $_advice"
       else
         echo "warning: Redis has only snapshots, so a crashed primary loses all writes since the last one, also in its replicas. $_advice"
-      fi
-    }
-
-    # Every pod needs masterauth if the role of the primary can move.
-    check_replication_login() {
-      [ -n "${REDISCLI_AUTH:-}" ] && [ "${GUARDIAN_REPLICAS:-1}" -gt 1 ] || return 0
-      _password=$(config_value masterauth) || return 0
-      if [ -n "$_password" ]; then echo "ok: This pod has a password with which it can replicate another one."; else
-        echo "error: Redis needs a password, but masterauth is not set, so this pod cannot become a replica. Add masterauth to its configuration."
       fi
     }
 
@@ -1736,16 +1559,8 @@ data:
     }
 
     cli() { $REDIS_CLI -e "$@"; }
-    # cli_on POD COMMAND... asks a pod by its name, its DNS name or its address.
-    cli_on() {
-      case $1 in "$GUARDIAN_POD") host=127.0.0.1;; *[.:]*) host=$1;; *) host=$1.$GUARDIAN_SERVICE;; esac
-      shift
-      timeout 3 $REDIS_CLI -e -h "$host" "$@"
-    }
     # field NAME INFO prints one value of the output of INFO.
     field() { echo "$2" | tr -d '\r' | sed -n "s/^$1://p"; }
-    # A server that has just started is a master, too. One that has received data before was a replica, and has been promoted.
-    is_promoted() { [ "$(field role "$1")" = master ] && [ "$(field total_net_repl_input_bytes "$1")" != 0 ]; }
     fail() { echo "$1" >&2; exit 1; }
 
     NEWLINE='
@@ -1781,15 +1596,6 @@ data:
 
     # warn SENTENCE names something that a dump does not carry, or that a load has left out. The guardian stores these lines with the backup.
     warn() { printf 'Warning: %s\n' "$1" >&2; }
-
-    # read_header KIND reads the first line of the input, and leaves the words after KIND in `header_options`.
-    read_header() {
-      IFS='' read -r header || true
-      case $header in
-        "$HEADER $1" | "$HEADER $1 "*) header_options=${header#"$HEADER $1"};;
-        *) fail "Standard input is not a dump of $1 that the task dump has written. Nothing was changed.";;
-      esac
-    }
 
     may_replace() { [ "${GUARDIAN_REPLACE:-}" = true ]; }
 
@@ -2960,40 +2766,9 @@ data:
       case ${GUARDIAN_HOOK:-}.$_transport in role.*/tls) [ -e /guardian/redis-has-tls ] || touch /guardian/redis-has-tls 2> /dev/null || true;; esac
     }
 
-    # Sets DATA_FOLDER, unless `with` has. The server works in that folder.
-    find_data_folder() {
-      [ -n "${DATA_FOLDER:-}" ] || [ -z "$server_process" ] || DATA_FOLDER=$(readlink "$server_process/cwd" 2> /dev/null) || true
-      setting_of dir
-      case $value in [!.]*) : "${DATA_FOLDER:=$value}";; *) : "${DATA_FOLDER:=/data}";; esac
-    }
-
-    # Waits until the server of this pod has loaded its data. Its start script may write the settings only now.
-    wait_for_server() {
-      _tries=0
-      until _answer=$(cli ping 2>&1) && [ "$_answer" = PONG ]; do
-        sleep 0.2
-        find_connection 127.0.0.1
-        case $_answer in
-        *MASTERDOWN*) return 0;;
-        *LOADING*) _tries=0;;
-        *NOAUTH*) case $(cli ping 2>&1) in *NOAUTH*) fail "$NO_LOGIN";; esac;;
-        esac
-        _tries=$((_tries + 1))
-        [ $_tries -lt 600 ] || fail "Redis does not answer on port $REDIS_PORT ($_answer). Check its log, and run guardian check"
-      done
-    }
-
     cli() { $REDIS_CLI -e "$@"; }
-    # cli_on POD COMMAND... asks a pod by its name, its DNS name or its address.
-    cli_on() {
-      case $1 in "$GUARDIAN_POD") host=127.0.0.1;; *[.:]*) host=$1;; *) host=$1.$GUARDIAN_SERVICE;; esac
-      shift
-      timeout 3 $REDIS_CLI -e -h "$host" "$@"
-    }
     # field NAME INFO prints one value of the output of INFO.
     field() { echo "$2" | tr -d '\r' | sed -n "s/^$1://p"; }
-    # A server that has just started is a master, too. One that has received data before was a replica, and has been promoted.
-    is_promoted() { [ "$(field role "$1")" = master ] && [ "$(field total_net_repl_input_bytes "$1")" != 0 ]; }
     fail() { echo "$1" >&2; exit 1; }
 
     NEWLINE='

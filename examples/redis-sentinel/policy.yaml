@@ -243,40 +243,9 @@ data:
       case ${GUARDIAN_HOOK:-}.$_transport in role.*/tls) [ -e /guardian/redis-has-tls ] || touch /guardian/redis-has-tls 2> /dev/null || true;; esac
     }
 
-    # Sets DATA_FOLDER, unless `with` has. The server works in that folder.
-    find_data_folder() {
-      [ -n "${DATA_FOLDER:-}" ] || [ -z "$server_process" ] || DATA_FOLDER=$(readlink "$server_process/cwd" 2> /dev/null) || true
-      setting_of dir
-      case $value in [!.]*) : "${DATA_FOLDER:=$value}";; *) : "${DATA_FOLDER:=/data}";; esac
-    }
-
-    # Waits until the server of this pod has loaded its data. Its start script may write the settings only now.
-    wait_for_server() {
-      _tries=0
-      until _answer=$(cli ping 2>&1) && [ "$_answer" = PONG ]; do
-        sleep 0.2
-        find_connection 127.0.0.1
-        case $_answer in
-        *MASTERDOWN*) return 0;;
-        *LOADING*) _tries=0;;
-        *NOAUTH*) case $(cli ping 2>&1) in *NOAUTH*) fail "$NO_LOGIN";; esac;;
-        esac
-        _tries=$((_tries + 1))
-        [ $_tries -lt 600 ] || fail "Redis does not answer on port $REDIS_PORT ($_answer). Check its log, and run guardian check"
-      done
-    }
-
     cli() { $REDIS_CLI -e "$@"; }
-    # cli_on POD COMMAND... asks a pod by its name, its DNS name or its address.
-    cli_on() {
-      case $1 in "$GUARDIAN_POD") host=127.0.0.1;; *[.:]*) host=$1;; *) host=$1.$GUARDIAN_SERVICE;; esac
-      shift
-      timeout 3 $REDIS_CLI -e -h "$host" "$@"
-    }
     # field NAME INFO prints one value of the output of INFO.
     field() { echo "$2" | tr -d '\r' | sed -n "s/^$1://p"; }
-    # A server that has just started is a master, too. One that has received data before was a replica, and has been promoted.
-    is_promoted() { [ "$(field role "$1")" = master ] && [ "$(field total_net_repl_input_bytes "$1")" != 0 ]; }
     fail() { echo "$1" >&2; exit 1; }
 
     NEWLINE='
@@ -361,12 +330,6 @@ data:
       set -- $(records "$masters" name runid flags ip | awk -v id="$run_id" -v source="$(field master_host "$1")" '
         NR == 1 || $2 == id || $4 == source { line = $1 " " $2 " " $3 } END { print line }')
       group=$1 group_run_id=$2 group_flags=$3
-    }
-
-    # Prints the run id, host, port and priority of each replica that Sentinel reaches. It would promote no other.
-    reachable_replicas() {
-      records "$(sentinel replicas "$group")" runid ip port slave-priority flags last-ok-ping-reply |
-        awk '$5 !~ "_down|disconnected" && $6 <= 5000 { print $1, $2, $3, $4 }'
     }
 
     why_no_sentinel() {
@@ -554,40 +517,7 @@ data:
       case ${GUARDIAN_HOOK:-}.$_transport in role.*/tls) [ -e /guardian/redis-has-tls ] || touch /guardian/redis-has-tls 2> /dev/null || true;; esac
     }
 
-    # Sets DATA_FOLDER, unless `with` has. The server works in that folder.
-    find_data_folder() {
-      [ -n "${DATA_FOLDER:-}" ] || [ -z "$server_process" ] || DATA_FOLDER=$(readlink "$server_process/cwd" 2> /dev/null) || true
-      setting_of dir
-      case $value in [!.]*) : "${DATA_FOLDER:=$value}";; *) : "${DATA_FOLDER:=/data}";; esac
-    }
-
-    # Waits until the server of this pod has loaded its data. Its start script may write the settings only now.
-    wait_for_server() {
-      _tries=0
-      until _answer=$(cli ping 2>&1) && [ "$_answer" = PONG ]; do
-        sleep 0.2
-        find_connection 127.0.0.1
-        case $_answer in
-        *MASTERDOWN*) return 0;;
-        *LOADING*) _tries=0;;
-        *NOAUTH*) case $(cli ping 2>&1) in *NOAUTH*) fail "$NO_LOGIN";; esac;;
-        esac
-        _tries=$((_tries + 1))
-        [ $_tries -lt 600 ] || fail "Redis does not answer on port $REDIS_PORT ($_answer). Check its log, and run guardian check"
-      done
-    }
-
     cli() { $REDIS_CLI -e "$@"; }
-    # cli_on POD COMMAND... asks a pod by its name, its DNS name or its address.
-    cli_on() {
-      case $1 in "$GUARDIAN_POD") host=127.0.0.1;; *[.:]*) host=$1;; *) host=$1.$GUARDIAN_SERVICE;; esac
-      shift
-      timeout 3 $REDIS_CLI -e -h "$host" "$@"
-    }
-    # field NAME INFO prints one value of the output of INFO.
-    field() { echo "$2" | tr -d '\r' | sed -n "s/^$1://p"; }
-    # A server that has just started is a master, too. One that has received data before was a replica, and has been promoted.
-    is_promoted() { [ "$(field role "$1")" = master ] && [ "$(field total_net_repl_input_bytes "$1")" != 0 ]; }
     fail() { echo "$1" >&2; exit 1; }
 
     NEWLINE='
@@ -781,13 +711,6 @@ data:
       case ${GUARDIAN_HOOK:-}.$_transport in role.*/tls) [ -e /guardian/redis-has-tls ] || touch /guardian/redis-has-tls 2> /dev/null || true;; esac
     }
 
-    # Sets DATA_FOLDER, unless `with` has. The server works in that folder.
-    find_data_folder() {
-      [ -n "${DATA_FOLDER:-}" ] || [ -z "$server_process" ] || DATA_FOLDER=$(readlink "$server_process/cwd" 2> /dev/null) || true
-      setting_of dir
-      case $value in [!.]*) : "${DATA_FOLDER:=$value}";; *) : "${DATA_FOLDER:=/data}";; esac
-    }
-
     # Waits until the server of this pod has loaded its data. Its start script may write the settings only now.
     wait_for_server() {
       _tries=0
@@ -805,16 +728,8 @@ data:
     }
 
     cli() { $REDIS_CLI -e "$@"; }
-    # cli_on POD COMMAND... asks a pod by its name, its DNS name or its address.
-    cli_on() {
-      case $1 in "$GUARDIAN_POD") host=127.0.0.1;; *[.:]*) host=$1;; *) host=$1.$GUARDIAN_SERVICE;; esac
-      shift
-      timeout 3 $REDIS_CLI -e -h "$host" "$@"
-    }
     # field NAME INFO prints one value of the output of INFO.
     field() { echo "$2" | tr -d '\r' | sed -n "s/^$1://p"; }
-    # A server that has just started is a master, too. One that has received data before was a replica, and has been promoted.
-    is_promoted() { [ "$(field role "$1")" = master ] && [ "$(field total_net_repl_input_bytes "$1")" != 0 ]; }
     fail() { echo "$1" >&2; exit 1; }
 
     NEWLINE='
@@ -1136,40 +1051,9 @@ data:
       case ${GUARDIAN_HOOK:-}.$_transport in role.*/tls) [ -e /guardian/redis-has-tls ] || touch /guardian/redis-has-tls 2> /dev/null || true;; esac
     }
 
-    # Sets DATA_FOLDER, unless `with` has. The server works in that folder.
-    find_data_folder() {
-      [ -n "${DATA_FOLDER:-}" ] || [ -z "$server_process" ] || DATA_FOLDER=$(readlink "$server_process/cwd" 2> /dev/null) || true
-      setting_of dir
-      case $value in [!.]*) : "${DATA_FOLDER:=$value}";; *) : "${DATA_FOLDER:=/data}";; esac
-    }
-
-    # Waits until the server of this pod has loaded its data. Its start script may write the settings only now.
-    wait_for_server() {
-      _tries=0
-      until _answer=$(cli ping 2>&1) && [ "$_answer" = PONG ]; do
-        sleep 0.2
-        find_connection 127.0.0.1
-        case $_answer in
-        *MASTERDOWN*) return 0;;
-        *LOADING*) _tries=0;;
-        *NOAUTH*) case $(cli ping 2>&1) in *NOAUTH*) fail "$NO_LOGIN";; esac;;
-        esac
-        _tries=$((_tries + 1))
-        [ $_tries -lt 600 ] || fail "Redis does not answer on port $REDIS_PORT ($_answer). Check its log, and run guardian check"
-      done
-    }
-
     cli() { $REDIS_CLI -e "$@"; }
-    # cli_on POD COMMAND... asks a pod by its name, its DNS name or its address.
-    cli_on() {
-      case $1 in "$GUARDIAN_POD") host=127.0.0.1;; *[.:]*) host=$1;; *) host=$1.$GUARDIAN_SERVICE;; esac
-      shift
-      timeout 3 $REDIS_CLI -e -h "$host" "$@"
-    }
     # field NAME INFO prints one value of the output of INFO.
     field() { echo "$2" | tr -d '\r' | sed -n "s/^$1://p"; }
-    # A server that has just started is a master, too. One that has received data before was a replica, and has been promoted.
-    is_promoted() { [ "$(field role "$1")" = master ] && [ "$(field total_net_repl_input_bytes "$1")" != 0 ]; }
     fail() { echo "$1" >&2; exit 1; }
 
     NEWLINE='
@@ -1520,40 +1404,9 @@ data:
       case ${GUARDIAN_HOOK:-}.$_transport in role.*/tls) [ -e /guardian/redis-has-tls ] || touch /guardian/redis-has-tls 2> /dev/null || true;; esac
     }
 
-    # Sets DATA_FOLDER, unless `with` has. The server works in that folder.
-    find_data_folder() {
-      [ -n "${DATA_FOLDER:-}" ] || [ -z "$server_process" ] || DATA_FOLDER=$(readlink "$server_process/cwd" 2> /dev/null) || true
-      setting_of dir
-      case $value in [!.]*) : "${DATA_FOLDER:=$value}";; *) : "${DATA_FOLDER:=/data}";; esac
-    }
-
-    # Waits until the server of this pod has loaded its data. Its start script may write the settings only now.
-    wait_for_server() {
-      _tries=0
-      until _answer=$(cli ping 2>&1) && [ "$_answer" = PONG ]; do
-        sleep 0.2
-        find_connection 127.0.0.1
-        case $_answer in
-        *MASTERDOWN*) return 0;;
-        *LOADING*) _tries=0;;
-        *NOAUTH*) case $(cli ping 2>&1) in *NOAUTH*) fail "$NO_LOGIN";; esac;;
-        esac
-        _tries=$((_tries + 1))
-        [ $_tries -lt 600 ] || fail "Redis does not answer on port $REDIS_PORT ($_answer). Check its log, and run guardian check"
-      done
-    }
-
     cli() { $REDIS_CLI -e "$@"; }
-    # cli_on POD COMMAND... asks a pod by its name, its DNS name or its address.
-    cli_on() {
-      case $1 in "$GUARDIAN_POD") host=127.0.0.1;; *[.:]*) host=$1;; *) host=$1.$GUARDIAN_SERVICE;; esac
-      shift
-      timeout 3 $REDIS_CLI -e -h "$host" "$@"
-    }
     # field NAME INFO prints one value of the output of INFO.
     field() { echo "$2" | tr -d '\r' | sed -n "s/^$1://p"; }
-    # A server that has just started is a master, too. One that has received data before was a replica, and has been promoted.
-    is_promoted() { [ "$(field role "$1")" = master ] && [ "$(field total_net_repl_input_bytes "$1")" != 0 ]; }
     fail() { echo "$1" >&2; exit 1; }
 
     NEWLINE='
@@ -1753,34 +1606,9 @@ data:
       case $value in [!.]*) : "${DATA_FOLDER:=$value}";; *) : "${DATA_FOLDER:=/data}";; esac
     }
 
-    # Waits until the server of this pod has loaded its data. Its start script may write the settings only now.
-    wait_for_server() {
-      _tries=0
-      until _answer=$(cli ping 2>&1) && [ "$_answer" = PONG ]; do
-        sleep 0.2
-        find_connection 127.0.0.1
-        case $_answer in
-        *MASTERDOWN*) return 0;;
-        *LOADING*) _tries=0;;
-        *NOAUTH*) case $(cli ping 2>&1) in *NOAUTH*) fail "$NO_LOGIN";; esac;;
-        esac
-        _tries=$((_tries + 1))
-        [ $_tries -lt 600 ] || fail "Redis does not answer on port $REDIS_PORT ($_answer). Check its log, and run guardian check"
-      done
-    }
-
     cli() { $REDIS_CLI -e "$@"; }
-    # cli_on POD COMMAND... asks a pod by its name, its DNS name or its address.
-    cli_on() {
-      case $1 in "$GUARDIAN_POD") host=127.0.0.1;; *[.:]*) host=$1;; *) host=$1.$GUARDIAN_SERVICE;; esac
-      shift
-      timeout 3 $REDIS_CLI -e -h "$host" "$@"
-    }
     # field NAME INFO prints one value of the output of INFO.
     field() { echo "$2" | tr -d '\r' | sed -n "s/^$1://p"; }
-    # A server that has just started is a master, too. One that has received data before was a replica, and has been promoted.
-    is_promoted() { [ "$(field role "$1")" = master ] && [ "$(field total_net_repl_input_bytes "$1")" != 0 ]; }
-    fail() { echo "$1" >&2; exit 1; }
 
     NEWLINE='
     '
@@ -2166,16 +1994,8 @@ data:
     }
 
     cli() { $REDIS_CLI -e "$@"; }
-    # cli_on POD COMMAND... asks a pod by its name, its DNS name or its address.
-    cli_on() {
-      case $1 in "$GUARDIAN_POD") host=127.0.0.1;; *[.:]*) host=$1;; *) host=$1.$GUARDIAN_SERVICE;; esac
-      shift
-      timeout 3 $REDIS_CLI -e -h "$host" "$@"
-    }
     # field NAME INFO prints one value of the output of INFO.
     field() { echo "$2" | tr -d '\r' | sed -n "s/^$1://p"; }
-    # A server that has just started is a master, too. One that has received data before was a replica, and has been promoted.
-    is_promoted() { [ "$(field role "$1")" = master ] && [ "$(field total_net_repl_input_bytes "$1")" != 0 ]; }
     fail() { echo "$1" >&2; exit 1; }
 
     NEWLINE='
@@ -2211,15 +2031,6 @@ data:
 
     # warn SENTENCE names something that a dump does not carry, or that a load has left out. The guardian stores these lines with the backup.
     warn() { printf 'Warning: %s\n' "$1" >&2; }
-
-    # read_header KIND reads the first line of the input, and leaves the words after KIND in `header_options`.
-    read_header() {
-      IFS='' read -r header || true
-      case $header in
-        "$HEADER $1" | "$HEADER $1 "*) header_options=${header#"$HEADER $1"};;
-        *) fail "Standard input is not a dump of $1 that the task dump has written. Nothing was changed.";;
-      esac
-    }
 
     may_replace() { [ "${GUARDIAN_REPLACE:-}" = true ]; }
 
@@ -3392,40 +3203,9 @@ data:
       case ${GUARDIAN_HOOK:-}.$_transport in role.*/tls) [ -e /guardian/redis-has-tls ] || touch /guardian/redis-has-tls 2> /dev/null || true;; esac
     }
 
-    # Sets DATA_FOLDER, unless `with` has. The server works in that folder.
-    find_data_folder() {
-      [ -n "${DATA_FOLDER:-}" ] || [ -z "$server_process" ] || DATA_FOLDER=$(readlink "$server_process/cwd" 2> /dev/null) || true
-      setting_of dir
-      case $value in [!.]*) : "${DATA_FOLDER:=$value}";; *) : "${DATA_FOLDER:=/data}";; esac
-    }
-
-    # Waits until the server of this pod has loaded its data. Its start script may write the settings only now.
-    wait_for_server() {
-      _tries=0
-      until _answer=$(cli ping 2>&1) && [ "$_answer" = PONG ]; do
-        sleep 0.2
-        find_connection 127.0.0.1
-        case $_answer in
-        *MASTERDOWN*) return 0;;
-        *LOADING*) _tries=0;;
-        *NOAUTH*) case $(cli ping 2>&1) in *NOAUTH*) fail "$NO_LOGIN";; esac;;
-        esac
-        _tries=$((_tries + 1))
-        [ $_tries -lt 600 ] || fail "Redis does not answer on port $REDIS_PORT ($_answer). Check its log, and run guardian check"
-      done
-    }
-
     cli() { $REDIS_CLI -e "$@"; }
-    # cli_on POD COMMAND... asks a pod by its name, its DNS name or its address.
-    cli_on() {
-      case $1 in "$GUARDIAN_POD") host=127.0.0.1;; *[.:]*) host=$1;; *) host=$1.$GUARDIAN_SERVICE;; esac
-      shift
-      timeout 3 $REDIS_CLI -e -h "$host" "$@"
-    }
     # field NAME INFO prints one value of the output of INFO.
     field() { echo "$2" | tr -d '\r' | sed -n "s/^$1://p"; }
-    # A server that has just started is a master, too. One that has received data before was a replica, and has been promoted.
-    is_promoted() { [ "$(field role "$1")" = master ] && [ "$(field total_net_repl_input_bytes "$1")" != 0 ]; }
     fail() { echo "$1" >&2; exit 1; }
 
     NEWLINE='
@@ -3486,36 +3266,6 @@ data:
         done
       done
       return 1
-    }
-
-    find_own_sentinel() { find_sentinel "${HOOK_SENTINEL_HOST:-127.0.0.1}"; }
-
-    # records REPLY FIELD... prints one line for each server in a reply of Sentinel, with these fields. An empty one becomes `-`.
-    records() {
-      _reply=$1
-      shift
-      echo "$_reply" | awk -v fields="$*" '
-        function flush(  n, line) { for (n = 1; n <= count; n++) line = line (n > 1 ? " " : "") (value[names[n]] != "" ? value[names[n]] : "-"); print line }
-        BEGIN { count = split(fields, names, " ") }
-        NR % 2 { key = $0; if (key == "name" && NR > 1) { flush(); split("", value) } next }
-        { value[key] = $0 }
-        END { if (NR > 1) flush() }'
-    }
-
-    # read_group INFO sets `group`, `group_run_id` and `group_flags` from `masters`. Sentinel may watch further primaries, so this is
-    # the one that the server is or replicates, and otherwise the first. Servers are compared by run id, because charts announce names,
-    # addresses of pods or addresses of Services.
-    read_group() {
-      run_id=$(field run_id "$1")
-      set -- $(records "$masters" name runid flags ip | awk -v id="$run_id" -v source="$(field master_host "$1")" '
-        NR == 1 || $2 == id || $4 == source { line = $1 " " $2 " " $3 } END { print line }')
-      group=$1 group_run_id=$2 group_flags=$3
-    }
-
-    # Prints the run id, host, port and priority of each replica that Sentinel reaches. It would promote no other.
-    reachable_replicas() {
-      records "$(sentinel replicas "$group")" runid ip port slave-priority flags last-ok-ping-reply |
-        awk '$5 !~ "_down|disconnected" && $6 <= 5000 { print $1, $2, $3, $4 }'
     }
 
     why_no_sentinel() {

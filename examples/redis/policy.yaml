@@ -250,34 +250,7 @@ data:
       case $value in [!.]*) : "${DATA_FOLDER:=$value}";; *) : "${DATA_FOLDER:=/data}";; esac
     }
 
-    # Waits until the server of this pod has loaded its data. Its start script may write the settings only now.
-    wait_for_server() {
-      _tries=0
-      until _answer=$(cli ping 2>&1) && [ "$_answer" = PONG ]; do
-        sleep 0.2
-        find_connection 127.0.0.1
-        case $_answer in
-        *MASTERDOWN*) return 0;;
-        *LOADING*) _tries=0;;
-        *NOAUTH*) case $(cli ping 2>&1) in *NOAUTH*) fail "$NO_LOGIN";; esac;;
-        esac
-        _tries=$((_tries + 1))
-        [ $_tries -lt 600 ] || fail "Redis does not answer on port $REDIS_PORT ($_answer). Check its log, and run guardian check"
-      done
-    }
-
     cli() { $REDIS_CLI -e "$@"; }
-    # cli_on POD COMMAND... asks a pod by its name, its DNS name or its address.
-    cli_on() {
-      case $1 in "$GUARDIAN_POD") host=127.0.0.1;; *[.:]*) host=$1;; *) host=$1.$GUARDIAN_SERVICE;; esac
-      shift
-      timeout 3 $REDIS_CLI -e -h "$host" "$@"
-    }
-    # field NAME INFO prints one value of the output of INFO.
-    field() { echo "$2" | tr -d '\r' | sed -n "s/^$1://p"; }
-    # A server that has just started is a master, too. One that has received data before was a replica, and has been promoted.
-    is_promoted() { [ "$(field role "$1")" = master ] && [ "$(field total_net_repl_input_bytes "$1")" != 0 ]; }
-    fail() { echo "$1" >&2; exit 1; }
 
     NEWLINE='
     '
@@ -503,40 +476,9 @@ data:
       case ${GUARDIAN_HOOK:-}.$_transport in role.*/tls) [ -e /guardian/redis-has-tls ] || touch /guardian/redis-has-tls 2> /dev/null || true;; esac
     }
 
-    # Sets DATA_FOLDER, unless `with` has. The server works in that folder.
-    find_data_folder() {
-      [ -n "${DATA_FOLDER:-}" ] || [ -z "$server_process" ] || DATA_FOLDER=$(readlink "$server_process/cwd" 2> /dev/null) || true
-      setting_of dir
-      case $value in [!.]*) : "${DATA_FOLDER:=$value}";; *) : "${DATA_FOLDER:=/data}";; esac
-    }
-
-    # Waits until the server of this pod has loaded its data. Its start script may write the settings only now.
-    wait_for_server() {
-      _tries=0
-      until _answer=$(cli ping 2>&1) && [ "$_answer" = PONG ]; do
-        sleep 0.2
-        find_connection 127.0.0.1
-        case $_answer in
-        *MASTERDOWN*) return 0;;
-        *LOADING*) _tries=0;;
-        *NOAUTH*) case $(cli ping 2>&1) in *NOAUTH*) fail "$NO_LOGIN";; esac;;
-        esac
-        _tries=$((_tries + 1))
-        [ $_tries -lt 600 ] || fail "Redis does not answer on port $REDIS_PORT ($_answer). Check its log, and run guardian check"
-      done
-    }
-
     cli() { $REDIS_CLI -e "$@"; }
-    # cli_on POD COMMAND... asks a pod by its name, its DNS name or its address.
-    cli_on() {
-      case $1 in "$GUARDIAN_POD") host=127.0.0.1;; *[.:]*) host=$1;; *) host=$1.$GUARDIAN_SERVICE;; esac
-      shift
-      timeout 3 $REDIS_CLI -e -h "$host" "$@"
-    }
     # field NAME INFO prints one value of the output of INFO.
     field() { echo "$2" | tr -d '\r' | sed -n "s/^$1://p"; }
-    # A server that has just started is a master, too. One that has received data before was a replica, and has been promoted.
-    is_promoted() { [ "$(field role "$1")" = master ] && [ "$(field total_net_repl_input_bytes "$1")" != 0 ]; }
     fail() { echo "$1" >&2; exit 1; }
 
     NEWLINE='
@@ -734,13 +676,6 @@ data:
       case ${GUARDIAN_HOOK:-}.$_transport in role.*/tls) [ -e /guardian/redis-has-tls ] || touch /guardian/redis-has-tls 2> /dev/null || true;; esac
     }
 
-    # Sets DATA_FOLDER, unless `with` has. The server works in that folder.
-    find_data_folder() {
-      [ -n "${DATA_FOLDER:-}" ] || [ -z "$server_process" ] || DATA_FOLDER=$(readlink "$server_process/cwd" 2> /dev/null) || true
-      setting_of dir
-      case $value in [!.]*) : "${DATA_FOLDER:=$value}";; *) : "${DATA_FOLDER:=/data}";; esac
-    }
-
     # Waits until the server of this pod has loaded its data. Its start script may write the settings only now.
     wait_for_server() {
       _tries=0
@@ -758,16 +693,6 @@ data:
     }
 
     cli() { $REDIS_CLI -e "$@"; }
-    # cli_on POD COMMAND... asks a pod by its name, its DNS name or its address.
-    cli_on() {
-      case $1 in "$GUARDIAN_POD") host=127.0.0.1;; *[.:]*) host=$1;; *) host=$1.$GUARDIAN_SERVICE;; esac
-      shift
-      timeout 3 $REDIS_CLI -e -h "$host" "$@"
-    }
-    # field NAME INFO prints one value of the output of INFO.
-    field() { echo "$2" | tr -d '\r' | sed -n "s/^$1://p"; }
-    # A server that has just started is a master, too. One that has received data before was a replica, and has been promoted.
-    is_promoted() { [ "$(field role "$1")" = master ] && [ "$(field total_net_repl_input_bytes "$1")" != 0 ]; }
     fail() { echo "$1" >&2; exit 1; }
 
     NEWLINE='
@@ -1384,22 +1309,6 @@ data:
       case $value in [!.]*) : "${DATA_FOLDER:=$value}";; *) : "${DATA_FOLDER:=/data}";; esac
     }
 
-    # Waits until the server of this pod has loaded its data. Its start script may write the settings only now.
-    wait_for_server() {
-      _tries=0
-      until _answer=$(cli ping 2>&1) && [ "$_answer" = PONG ]; do
-        sleep 0.2
-        find_connection 127.0.0.1
-        case $_answer in
-        *MASTERDOWN*) return 0;;
-        *LOADING*) _tries=0;;
-        *NOAUTH*) case $(cli ping 2>&1) in *NOAUTH*) fail "$NO_LOGIN";; esac;;
-        esac
-        _tries=$((_tries + 1))
-        [ $_tries -lt 600 ] || fail "Redis does not answer on port $REDIS_PORT ($_answer). Check its log, and run guardian check"
-      done
-    }
-
     cli() { $REDIS_CLI -e "$@"; }
     # cli_on POD COMMAND... asks a pod by its name, its DNS name or its address.
     cli_on() {
@@ -1688,41 +1597,7 @@ data:
       case ${GUARDIAN_HOOK:-}.$_transport in role.*/tls) [ -e /guardian/redis-has-tls ] || touch /guardian/redis-has-tls 2> /dev/null || true;; esac
     }
 
-    # Sets DATA_FOLDER, unless `with` has. The server works in that folder.
-    find_data_folder() {
-      [ -n "${DATA_FOLDER:-}" ] || [ -z "$server_process" ] || DATA_FOLDER=$(readlink "$server_process/cwd" 2> /dev/null) || true
-      setting_of dir
-      case $value in [!.]*) : "${DATA_FOLDER:=$value}";; *) : "${DATA_FOLDER:=/data}";; esac
-    }
-
-    # Waits until the server of this pod has loaded its data. Its start script may write the settings only now.
-    wait_for_server() {
-      _tries=0
-      until _answer=$(cli ping 2>&1) && [ "$_answer" = PONG ]; do
-        sleep 0.2
-        find_connection 127.0.0.1
-        case $_answer in
-        *MASTERDOWN*) return 0;;
-        *LOADING*) _tries=0;;
-        *NOAUTH*) case $(cli ping 2>&1) in *NOAUTH*) fail "$NO_LOGIN";; esac;;
-        esac
-        _tries=$((_tries + 1))
-        [ $_tries -lt 600 ] || fail "Redis does not answer on port $REDIS_PORT ($_answer). Check its log, and run guardian check"
-      done
-    }
-
     cli() { $REDIS_CLI -e "$@"; }
-    # cli_on POD COMMAND... asks a pod by its name, its DNS name or its address.
-    cli_on() {
-      case $1 in "$GUARDIAN_POD") host=127.0.0.1;; *[.:]*) host=$1;; *) host=$1.$GUARDIAN_SERVICE;; esac
-      shift
-      timeout 3 $REDIS_CLI -e -h "$host" "$@"
-    }
-    # field NAME INFO prints one value of the output of INFO.
-    field() { echo "$2" | tr -d '\r' | sed -n "s/^$1://p"; }
-    # A server that has just started is a master, too. One that has received data before was a replica, and has been promoted.
-    is_promoted() { [ "$(field role "$1")" = master ] && [ "$(field total_net_repl_input_bytes "$1")" != 0 ]; }
-    fail() { echo "$1" >&2; exit 1; }
 
     NEWLINE='
     '
@@ -1908,41 +1783,7 @@ data:
       case ${GUARDIAN_HOOK:-}.$_transport in role.*/tls) [ -e /guardian/redis-has-tls ] || touch /guardian/redis-has-tls 2> /dev/null || true;; esac
     }
 
-    # Sets DATA_FOLDER, unless `with` has. The server works in that folder.
-    find_data_folder() {
-      [ -n "${DATA_FOLDER:-}" ] || [ -z "$server_process" ] || DATA_FOLDER=$(readlink "$server_process/cwd" 2> /dev/null) || true
-      setting_of dir
-      case $value in [!.]*) : "${DATA_FOLDER:=$value}";; *) : "${DATA_FOLDER:=/data}";; esac
-    }
-
-    # Waits until the server of this pod has loaded its data. Its start script may write the settings only now.
-    wait_for_server() {
-      _tries=0
-      until _answer=$(cli ping 2>&1) && [ "$_answer" = PONG ]; do
-        sleep 0.2
-        find_connection 127.0.0.1
-        case $_answer in
-        *MASTERDOWN*) return 0;;
-        *LOADING*) _tries=0;;
-        *NOAUTH*) case $(cli ping 2>&1) in *NOAUTH*) fail "$NO_LOGIN";; esac;;
-        esac
-        _tries=$((_tries + 1))
-        [ $_tries -lt 600 ] || fail "Redis does not answer on port $REDIS_PORT ($_answer). Check its log, and run guardian check"
-      done
-    }
-
     cli() { $REDIS_CLI -e "$@"; }
-    # cli_on POD COMMAND... asks a pod by its name, its DNS name or its address.
-    cli_on() {
-      case $1 in "$GUARDIAN_POD") host=127.0.0.1;; *[.:]*) host=$1;; *) host=$1.$GUARDIAN_SERVICE;; esac
-      shift
-      timeout 3 $REDIS_CLI -e -h "$host" "$@"
-    }
-    # field NAME INFO prints one value of the output of INFO.
-    field() { echo "$2" | tr -d '\r' | sed -n "s/^$1://p"; }
-    # A server that has just started is a master, too. One that has received data before was a replica, and has been promoted.
-    is_promoted() { [ "$(field role "$1")" = master ] && [ "$(field total_net_repl_input_bytes "$1")" != 0 ]; }
-    fail() { echo "$1" >&2; exit 1; }
 
     NEWLINE='
     '
@@ -2130,41 +1971,7 @@ data:
       case ${GUARDIAN_HOOK:-}.$_transport in role.*/tls) [ -e /guardian/redis-has-tls ] || touch /guardian/redis-has-tls 2> /dev/null || true;; esac
     }
 
-    # Sets DATA_FOLDER, unless `with` has. The server works in that folder.
-    find_data_folder() {
-      [ -n "${DATA_FOLDER:-}" ] || [ -z "$server_process" ] || DATA_FOLDER=$(readlink "$server_process/cwd" 2> /dev/null) || true
-      setting_of dir
-      case $value in [!.]*) : "${DATA_FOLDER:=$value}";; *) : "${DATA_FOLDER:=/data}";; esac
-    }
-
-    # Waits until the server of this pod has loaded its data. Its start script may write the settings only now.
-    wait_for_server() {
-      _tries=0
-      until _answer=$(cli ping 2>&1) && [ "$_answer" = PONG ]; do
-        sleep 0.2
-        find_connection 127.0.0.1
-        case $_answer in
-        *MASTERDOWN*) return 0;;
-        *LOADING*) _tries=0;;
-        *NOAUTH*) case $(cli ping 2>&1) in *NOAUTH*) fail "$NO_LOGIN";; esac;;
-        esac
-        _tries=$((_tries + 1))
-        [ $_tries -lt 600 ] || fail "Redis does not answer on port $REDIS_PORT ($_answer). Check its log, and run guardian check"
-      done
-    }
-
     cli() { $REDIS_CLI -e "$@"; }
-    # cli_on POD COMMAND... asks a pod by its name, its DNS name or its address.
-    cli_on() {
-      case $1 in "$GUARDIAN_POD") host=127.0.0.1;; *[.:]*) host=$1;; *) host=$1.$GUARDIAN_SERVICE;; esac
-      shift
-      timeout 3 $REDIS_CLI -e -h "$host" "$@"
-    }
-    # field NAME INFO prints one value of the output of INFO.
-    field() { echo "$2" | tr -d '\r' | sed -n "s/^$1://p"; }
-    # A server that has just started is a master, too. One that has received data before was a replica, and has been promoted.
-    is_promoted() { [ "$(field role "$1")" = master ] && [ "$(field total_net_repl_input_bytes "$1")" != 0 ]; }
-    fail() { echo "$1" >&2; exit 1; }
 
     NEWLINE='
     '
@@ -2356,22 +2163,6 @@ data:
       case $value in [!.]*) : "${DATA_FOLDER:=$value}";; *) : "${DATA_FOLDER:=/data}";; esac
     }
 
-    # Waits until the server of this pod has loaded its data. Its start script may write the settings only now.
-    wait_for_server() {
-      _tries=0
-      until _answer=$(cli ping 2>&1) && [ "$_answer" = PONG ]; do
-        sleep 0.2
-        find_connection 127.0.0.1
-        case $_answer in
-        *MASTERDOWN*) return 0;;
-        *LOADING*) _tries=0;;
-        *NOAUTH*) case $(cli ping 2>&1) in *NOAUTH*) fail "$NO_LOGIN";; esac;;
-        esac
-        _tries=$((_tries + 1))
-        [ $_tries -lt 600 ] || fail "Redis does not answer on port $REDIS_PORT ($_answer). Check its log, and run guardian check"
-      done
-    }
-
     cli() { $REDIS_CLI -e "$@"; }
     # cli_on POD COMMAND... asks a pod by its name, its DNS name or its address.
     cli_on() {
@@ -2381,9 +2172,6 @@ data:
     }
     # field NAME INFO prints one value of the output of INFO.
     field() { echo "$2" | tr -d '\r' | sed -n "s/^$1://p"; }
-    # A server that has just started is a master, too. One that has received data before was a replica, and has been promoted.
-    is_promoted() { [ "$(field role "$1")" = master ] && [ "$(field total_net_repl_input_bytes "$1")" != 0 ]; }
-    fail() { echo "$1" >&2; exit 1; }
 
     NEWLINE='
     '
@@ -2441,27 +2229,6 @@ data:
       fi
     }
 
-    # Every pod needs masterauth if the role of the primary can move.
-    check_replication_login() {
-      [ -n "${REDISCLI_AUTH:-}" ] && [ "${GUARDIAN_REPLICAS:-1}" -gt 1 ] || return 0
-      _password=$(config_value masterauth) || return 0
-      if [ -n "$_password" ]; then echo "ok: This pod has a password with which it can replicate another one."; else
-        echo "error: Redis needs a password, but masterauth is not set, so this pod cannot become a replica. Add masterauth to its configuration."
-      fi
-    }
-
-    check_replication() {
-      _source=$(field master_host "$info") _replicas=$(field connected_slaves "$info")
-      if [ "$(field master_link_status "$info")" = up ]; then
-        echo "ok: This pod replicates $_source."
-      elif [ -n "$_source" ]; then
-        echo "error: This replica is not connected to its primary $_source, so an update would stop here. Check that pod, masterauth, and the log of this container."
-      elif [ "${_replicas:-0}" -gt 0 ]; then
-        echo "ok: This pod is a primary, and $_replicas of its replicas are connected."
-      elif [ "${GUARDIAN_REPLICAS:-1}" -gt 1 ]; then
-        echo "warning: This pod is a primary without a replica, so its data is unavailable while it restarts. Check whether the other pods are meant to replicate it."
-      fi
-    }
     # The checks of `guardian check` for the policies that choose the primary themselves.
 
     check_nobody_else_elects() {
@@ -2680,16 +2447,8 @@ data:
     }
 
     cli() { $REDIS_CLI -e "$@"; }
-    # cli_on POD COMMAND... asks a pod by its name, its DNS name or its address.
-    cli_on() {
-      case $1 in "$GUARDIAN_POD") host=127.0.0.1;; *[.:]*) host=$1;; *) host=$1.$GUARDIAN_SERVICE;; esac
-      shift
-      timeout 3 $REDIS_CLI -e -h "$host" "$@"
-    }
     # field NAME INFO prints one value of the output of INFO.
     field() { echo "$2" | tr -d '\r' | sed -n "s/^$1://p"; }
-    # A server that has just started is a master, too. One that has received data before was a replica, and has been promoted.
-    is_promoted() { [ "$(field role "$1")" = master ] && [ "$(field total_net_repl_input_bytes "$1")" != 0 ]; }
     fail() { echo "$1" >&2; exit 1; }
 
     NEWLINE='
@@ -2725,15 +2484,6 @@ data:
 
     # warn SENTENCE names something that a dump does not carry, or that a load has left out. The guardian stores these lines with the backup.
     warn() { printf 'Warning: %s\n' "$1" >&2; }
-
-    # read_header KIND reads the first line of the input, and leaves the words after KIND in `header_options`.
-    read_header() {
-      IFS='' read -r header || true
-      case $header in
-        "$HEADER $1" | "$HEADER $1 "*) header_options=${header#"$HEADER $1"};;
-        *) fail "Standard input is not a dump of $1 that the task dump has written. Nothing was changed.";;
-      esac
-    }
 
     may_replace() { [ "${GUARDIAN_REPLACE:-}" = true ]; }
 
@@ -3904,41 +3654,7 @@ data:
       case ${GUARDIAN_HOOK:-}.$_transport in role.*/tls) [ -e /guardian/redis-has-tls ] || touch /guardian/redis-has-tls 2> /dev/null || true;; esac
     }
 
-    # Sets DATA_FOLDER, unless `with` has. The server works in that folder.
-    find_data_folder() {
-      [ -n "${DATA_FOLDER:-}" ] || [ -z "$server_process" ] || DATA_FOLDER=$(readlink "$server_process/cwd" 2> /dev/null) || true
-      setting_of dir
-      case $value in [!.]*) : "${DATA_FOLDER:=$value}";; *) : "${DATA_FOLDER:=/data}";; esac
-    }
-
-    # Waits until the server of this pod has loaded its data. Its start script may write the settings only now.
-    wait_for_server() {
-      _tries=0
-      until _answer=$(cli ping 2>&1) && [ "$_answer" = PONG ]; do
-        sleep 0.2
-        find_connection 127.0.0.1
-        case $_answer in
-        *MASTERDOWN*) return 0;;
-        *LOADING*) _tries=0;;
-        *NOAUTH*) case $(cli ping 2>&1) in *NOAUTH*) fail "$NO_LOGIN";; esac;;
-        esac
-        _tries=$((_tries + 1))
-        [ $_tries -lt 600 ] || fail "Redis does not answer on port $REDIS_PORT ($_answer). Check its log, and run guardian check"
-      done
-    }
-
     cli() { $REDIS_CLI -e "$@"; }
-    # cli_on POD COMMAND... asks a pod by its name, its DNS name or its address.
-    cli_on() {
-      case $1 in "$GUARDIAN_POD") host=127.0.0.1;; *[.:]*) host=$1;; *) host=$1.$GUARDIAN_SERVICE;; esac
-      shift
-      timeout 3 $REDIS_CLI -e -h "$host" "$@"
-    }
-    # field NAME INFO prints one value of the output of INFO.
-    field() { echo "$2" | tr -d '\r' | sed -n "s/^$1://p"; }
-    # A server that has just started is a master, too. One that has received data before was a replica, and has been promoted.
-    is_promoted() { [ "$(field role "$1")" = master ] && [ "$(field total_net_repl_input_bytes "$1")" != 0 ]; }
-    fail() { echo "$1" >&2; exit 1; }
 
     NEWLINE='
     '

@@ -27,7 +27,8 @@ use crate::ops::failure::Failure;
   guardian explain -f examples/redis
   guardian explain -f statefulset.yaml --policy policy.yaml -o json
   guardian explain -n shop redis
-  guardian explain --full -f policy.yaml")]
+  guardian explain --full -f policy.yaml
+  guardian explain --full --condensed -n shop redis | less")]
 pub(super) struct Args {
     /// Name of a StatefulSet in the cluster
     #[arg(value_parser = set_name)]
@@ -44,6 +45,9 @@ pub(super) struct Args {
     /// Print the complete policy as a ConfigMap instead, including the hooks and scripts of the built-in policy that `from` names
     #[arg(long)]
     full: bool,
+    /// With --full: print a text to read, which has each function that several scripts share only once, and cannot be applied
+    #[arg(long, requires = "full", conflicts_with = "output")]
+    condensed: bool,
     /// Output format
     #[arg(short = 'o', long, value_enum, default_value_t = Output::Table)]
     output: Output,

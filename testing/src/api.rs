@@ -410,11 +410,11 @@ impl Process {
         }
         match fault {
             None => Ok(self.api.watch(asked)),
-            Some(fault) => self.suffer(fault).await,
+            Some(fault) => self.inject_fault(fault).await,
         }
     }
 
-    async fn suffer(&self, fault: Fault) -> Result<Answer, std::io::Error> {
+    async fn inject_fault(&self, fault: Fault) -> Result<Answer, std::io::Error> {
         match fault {
             Fault::Status(code) => {
                 let mut status = status(code, "", "as the test asked for");

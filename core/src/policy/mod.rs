@@ -10,15 +10,18 @@
 //! | `limits`, `problem` | limits and defaults, and everything that can be wrong, with the messages |
 //! | `yaml`, `schema`, `written`, `parse` | text to typed document, the types of that document with their JSON Schema, document to [`Policy`] |
 //! | `engine`, `from` | the policies that come with the guardian, and how one that names them is written out |
+//! | `condensed`, `functions` | a policy as a text to read, and the functions of a script |
 //! | `newest` | the newest built-in tasks, which a restore runs for every version |
 //! | `approval`, `in_force` | which contents are approved, and which revision of each policy is in force |
 //! | `opt_out` | how a StatefulSet is excluded |
 //! | `programs`, `template_revision` | all programs of a policy, and a digest of what it writes into pod templates |
 
 mod approval;
+mod condensed;
 mod drill;
 mod engine;
 mod from;
+mod functions;
 mod hook;
 mod hooks;
 mod in_force;
@@ -44,6 +47,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 pub use approval::{Approval, Approvals, Full};
+pub use condensed::condensed;
 pub use drill::Drill;
 pub use engine::{Card, Description, Engine, Kind, Level, Logic, Need, Setting, Signs, Version, WithoutShell};
 pub use from::Origin;

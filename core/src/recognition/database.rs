@@ -137,7 +137,7 @@ impl<'c> Seen<'c> {
         let found = [
             (SERVER, starts(&signs.servers)),
             // The Vault agent, for example, runs from the server's image beside many applications.
-            (IMAGE, has_word(self.image, &signs.images) && !starts(&signs.tools)),
+            (IMAGE, has_word(self.image, &signs.images) && !has_word(self.image, &signs.tools) && !starts(&signs.tools)),
             (VARIABLE, variables().any(|name| signs.variables.iter().any(|start| name.starts_with(start)))),
             (ENOUGH - VARIABLE, variables().any(|name| signs.decisive.iter().any(|decisive| name == decisive))),
             (PROBE, signs.probes.iter().any(|word| self.probes.contains(word))),

@@ -49,6 +49,9 @@ pub(crate) struct Manifest {
     pub(crate) stateful_set: String,
     /// The files that become keys of the ConfigMap, in order, relative to the engine's folder.
     pub(crate) scripts: Vec<PathBuf>,
+    /// Whether the newest version was released with the functions that its scripts never call. The next version must not have this key.
+    #[serde(default)]
+    pub(crate) keeps_unused_functions: bool,
 }
 
 #[derive(Deserialize)]

@@ -64,6 +64,12 @@ impl Engine {
             }
             outputs.push(Output { path, text });
         }
+        if self.card.manifest.keeps_unused_functions && newest.released.is_none() {
+            return Err(Error::Card(
+                self.sources.join("engine.yaml"),
+                "remove `keepsUnusedFunctions` for a new version".to_owned(),
+            ));
+        }
         let text = self.manifest()?;
         if !newest.allows(&text) {
             return Err(Error::SourcesOfReleased { name: self.name.clone(), version: self.card.versions.len() });
@@ -73,7 +79,7 @@ impl Engine {
     }
 
     fn manifest(&self) -> Result<String, Error> {
-        let Card { supports, notes, manifest: Manifest { name, stateful_set, scripts }, .. } = &self.card;
+        let Card { supports, notes, manifest: Manifest { name, stateful_set, scripts, keeps_unused_functions }, .. } = &self.card;
         let mut text =
             format!("# Policy for the StatefulSet {stateful_set}, with {supports}. Apply it before the StatefulSet.\n");
         text.push_str(&prefixed("# ", notes));
@@ -84,6 +90,7 @@ impl Engine {
         let _ = write!(text, "  policy.yaml: |\n{}", prefixed("    ", &read(&self.sources.join("policy.yaml"))?));
         for file in scripts {
             let (key, script) = (file.file_name().unwrap_or_default(), script::assemble(&self.sources.join(file))?);
+            let script = if *keeps_unused_functions { script } else { script::without_unused_functions(&script) };
             let _ = write!(text, "  {}: |\n{}", key.display(), prefixed("    ", &script));
         }
         Ok(text)

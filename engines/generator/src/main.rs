@@ -9,6 +9,8 @@
 mod card;
 mod engine;
 mod error;
+#[path = "../../../core/src/policy/functions.rs"]
+mod functions;
 mod listings;
 mod script;
 #[cfg(test)]

@@ -1,8 +1,10 @@
 //! Turns a script file into the text that runs in a pod.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use crate::error::{Error, read};
+use crate::functions::{self, Part, is_in_name};
 
 /// The script with its included files pasted in, and without its directives for ShellCheck.
 ///
@@ -33,4 +35,25 @@ fn expand(path: &Path, included_by: &[PathBuf]) -> Result<String, Error> {
 
 fn included_file(line: &str) -> Option<&str> {
     line.strip_prefix(". ").map(str::trim).filter(|file| file.starts_with("./") || file.starts_with("../"))
+}
+
+/// The script without the functions that it never names, except in comments and in other such functions.
+pub(crate) fn without_unused_functions(script: &str) -> String {
+    let parts = functions::split(script);
+    let mut named = BTreeSet::new();
+    let is_kept = |part: &Part<'_>, named: &BTreeSet<&str>| part.function.is_none_or(|name| named.contains(name));
+    loop {
+        let now: BTreeSet<&str> = parts.iter().filter(|part| is_kept(part, &named)).flat_map(|part| words(&part.text)).collect();
+        if now == named {
+            return functions::join(parts.iter().filter(|part| is_kept(part, &named)).map(|part| part.text.as_str()));
+        }
+        named = now;
+    }
+}
+
+/// The words of a text that can be calls. The name of a variable is none, where it is read or set.
+fn words(text: &str) -> impl Iterator<Item = &str> {
+    let code = text.lines().filter(|line| !line.trim_start().starts_with('#'));
+    let words = code.flat_map(|line| line.split_inclusive(|c| !is_in_name(c) && c != '$'));
+    words.filter(|word| !word.ends_with('=')).map(|word| word.trim_end_matches(|c| !is_in_name(c)))
 }

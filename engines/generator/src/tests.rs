@@ -4,8 +4,8 @@ use std::process::Command;
 
 use tempfile::TempDir;
 
-use crate::engine::checksum;
-use crate::{generate, outdated, repository};
+use crate::engine::{Engine, checksum};
+use crate::{functions, generate, outdated, repository, script};
 
 #[test]
 fn the_committed_manifests_are_what_their_sources_give() {
@@ -141,5 +141,34 @@ fn a_folder_brings_its_stages_its_tests_and_its_row_in_the_manual() {
         ("docs/databases.md", "\n| [Our DB](databases/db.md) | `db` | |\n"),
     ] {
         assert!(repository.read(file).contains(lines), "{}", repository.read(file));
+    }
+}
+
+#[test]
+fn a_script_loses_the_functions_that_it_never_calls() {
+    let kept = "#!/bin/sh\n# Runs a query.\nsql() {\n  connect\n}\n\nconnect() (\n  port=1\n)\nclean() { :; }\n\n";
+    let unused = "# Calls port.\nrole() {\n  port\n}\n\nport() { role; } # a circle\n";
+    let main = "# This comment names role.\ntrap 'clean' EXIT\necho \"$(sql $port)\"\n";
+    assert_eq!(script::without_unused_functions(&format!("{kept}{unused}{main}")), format!("{kept}{main}"));
+}
+
+/// A here-document with a line that begins with `}` would end a function too early, and only a part of it would be removed.
+#[test]
+fn bash_finds_the_same_functions_in_each_built_in_script() {
+    for engine in Engine::all(&repository()).unwrap() {
+        for file in &engine.card.manifest.scripts {
+            let text = script::assemble(&engine.sources.join(file)).unwrap();
+            let parts = functions::split(&text);
+            let found = parts.iter().filter_map(|part| Some((part.function?, part.text.as_str())));
+            let (mut names, texts): (Vec<&str>, Vec<&str>) = found.unzip();
+            // Each text is evaluated alone, and has to define its function without running anything.
+            let define = r#"PATH=; for text; do eval "$text"; done; declare -F"#;
+            let output = Command::new("bash").args(["-O", "extglob", "-c", define, "bash"]).args(texts).output().unwrap();
+            names.sort_unstable();
+            names.dedup();
+            let printed = String::from_utf8_lossy(&output.stdout).replace("declare -f ", "");
+            let errors = String::from_utf8_lossy(&output.stderr);
+            assert_eq!((printed.lines().collect(), &*errors), (names, ""), "{} of {}", file.display(), engine.name);
+        }
     }
 }

@@ -1,8 +1,8 @@
 //! `guardian explain --full`: policies with all that their `from` stands for.
 
-use std::io::Write as _;
+use std::io::{self, Write as _};
 
-use guardian_core::yaml;
+use guardian_core::{policy, yaml};
 use serde_json::json;
 
 use super::Args;
@@ -19,6 +19,11 @@ pub(super) fn print(args: &Args, connection: &Connection) -> Result<(), Failure>
     };
     if maps.is_empty() {
         return Err("there is no policy: it is a ConfigMap with the label stateful-guardian.io/policy: \"true\"".into());
+    }
+    if args.condensed {
+        let named = maps.iter().filter_map(|map| map.metadata.name.as_ref().zip(map.data.as_ref()));
+        let texts: Vec<String> = named.map(|(name, data)| format!("Policy {name}\n\n{}", policy::condensed(data))).collect();
+        return Ok(io::stdout().lock().write_all(texts.join("\n").as_bytes())?);
     }
     let texts = maps.iter().map(|map| yaml::text(&json!(map))).collect::<Result<Vec<_>, _>>()?;
     Ok(args.output.print(

@@ -16,7 +16,7 @@ use crate::known::{self, Member, Operation, Run, Set, Task};
 pub(super) const PARTS: [&str; 8] = ["doing", "pods", "snapshot", "tasks", "timeline", "plots", "told", "history"];
 
 /// Maximum number of Events shown. The API server keeps those of the last hour.
-const TOLD: usize = 30;
+const MAX_HISTORY_ROWS: usize = 30;
 /// Maximum number of characters shown of a value in the list of pending changes.
 const VALUE: usize = 120;
 
@@ -210,8 +210,8 @@ pub(super) fn told(told: &[Message]) -> Markup {
     };
     let content = html! {
         @if told.is_empty() { p.empty { "No Events for this StatefulSet in the last hour." } } @else {
-            (table("told-h", ["Time", "Kind", "Reason", "Message"], told.iter().take(TOLD).map(row)))
-            @if told.len() > TOLD { p.sub { "The newest " (TOLD) " of " (told.len()) "." } }
+            (table("told-h", ["Time", "Kind", "Reason", "Message"], told.iter().take(MAX_HISTORY_ROWS).map(row)))
+            @if told.len() > MAX_HISTORY_ROWS { p.sub { "The newest " (MAX_HISTORY_ROWS) " of " (told.len()) "." } }
         }
     };
     section("told-h", "Events and holds", &content)

@@ -8,7 +8,7 @@ use serde_json::Value;
 use super::scalar;
 
 /// Line and column, starting at 1.
-pub(super) type Place = (u64, u64);
+pub(super) type Position = (u64, u64);
 
 /// Maximum number of values that aliases may add to a document, so that a short text cannot fill the memory.
 const MAX_COPIED: usize = 500_000;
@@ -16,7 +16,7 @@ const MAX_COPIED: usize = 500_000;
 /// A value with its position.
 #[derive(Clone, Debug)]
 pub(super) struct Node {
-    pub(super) place: Place,
+    pub(super) place: Position,
     pub(super) content: Content,
 }
 
@@ -30,7 +30,7 @@ pub(super) enum Content {
 /// Why a text cannot be read, and where.
 #[derive(Debug)]
 pub(super) struct Problem {
-    pub(super) place: Place,
+    pub(super) place: Position,
     pub(super) message: String,
 }
 
@@ -186,7 +186,7 @@ fn to_merge(content: Content) -> Option<Vec<(String, Node)>> {
     }
 }
 
-fn place(span: &Span) -> Place {
+fn place(span: &Span) -> Position {
     (span.start.line() as u64, span.start.col() as u64 + 1)
 }
 

@@ -43,7 +43,7 @@ pub struct Description {
 pub struct Signs {
     /// The programs that start its server, with their first argument if that matters.
     pub servers: Vec<String>,
-    /// Other programs of its image, which run without a server.
+    /// Other programs of its image, which run without a server, or words in the names of images that have only such a program.
     pub tools: Vec<String>,
     /// Words in the names of its images.
     pub images: Vec<String>,
