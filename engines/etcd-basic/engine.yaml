@@ -33,7 +33,7 @@ manifest:
 versions:
 - revision: "a068182010a442d7"
   released: bd395e8acaa91d2519f7a59db88a02f844a65b99e640f0beffc225611b9f298d
-- revision: "91d6cc8fb1a22418"
+- revision: "ac1ceeca8401f305"
   corrects: backups work in images without a shell, and name the users, roles and leased keys that they lack
   worksBeside: [1]
 with:

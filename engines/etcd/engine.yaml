@@ -26,7 +26,7 @@ versions:
   released: faf96a057bff2b35f6ef5d0c2701f0878bf1d5335f706034cd3c5b3764226aca
   corrects: data is deleted only once the other members show a quorum, and rejoin waits until the member has caught up
   worksBeside: [1]
-- revision: "fe056646c6f89d6a"
+- revision: "0dfe9d9460e1af83"
   corrects: backups work in images without a shell, and name the users, roles and leased keys that they lack
   worksBeside: [1, 2]
 needs:

@@ -26,7 +26,7 @@ versions:
 - revision: "df33dd8d81b75073"
   released: 7ffa2b7cd2f003e1d544b259d952c84986c18d6df9588dacaabdd41bfa77f622
   harm: makes dumps that lack MariaDB's row history, and whose events may be switched off
-- revision: "f44a9dad1cfe1776"
+- revision: "d6a726d49dfbd08c"
   corrects: dumps keep row history and the status of events, and loads restore whole accounts and large values
   worksBeside: [1]
 stages:

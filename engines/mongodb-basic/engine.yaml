@@ -33,7 +33,7 @@ manifest:
 versions:
 - revision: "4d932f7e37d7cb00"
   released: f766c3b5a27207e961050e50972120f93196acc7e0d6e1fc7717e507ae7a5390
-- revision: "771b6fb94c883d83"
+- revision: "573a90bc6d50478f"
   corrects: dumps fail if the login cannot see all databases, and restores cope with validators and init scripts
   worksBeside: [1]
 with:

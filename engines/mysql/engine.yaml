@@ -28,7 +28,7 @@ versions:
   corrects: updates to a newer MySQL end, a member with different rows is cloned, and init scripts run
   worksBeside: [1]
   harm: makes dumps whose events may be switched off
-- revision: "2a1e0c9ebafb8da6"
+- revision: "b68aec4423522239"
   corrects: dumps keep the status of events and name what they lack, and loads restore whole accounts and large values
   worksBeside: [1, 2]
 with:

@@ -33,7 +33,7 @@ versions:
   corrects: safe scale-ins and switchovers, a reliable pg_rewind, and no password in the log
   worksBeside: [1]
   harm: can leave databases, grants and settings out of its dumps
-- revision: "b03cbbb52ba0b176"
+- revision: "de1b7eb3565a6ac1"
   corrects: dumps that are complete or fail, and loads that never replace data
   worksBeside: [1, 2]
 with:

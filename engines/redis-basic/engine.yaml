@@ -30,7 +30,7 @@ manifest:
 versions:
 - revision: "5cee1e7c431937a6"
   released: b041cebb2b0144bbe1d53fce3a1d25b353ab06ac10ebf2827436541ff604293f
-- revision: "396a90e48431e914"
+- revision: "6e324daeb380cec6"
   corrects: a restore brings back module types and search indexes, Valkey dumps hash fields that expire, and expired keys fail no proof
   worksBeside: [1]
 with:

@@ -85,7 +85,7 @@ fn the_policy_has_what_this_chart_needs() {
         (None, "image: redis", follows, "`guardian new --for redis-failover` writes one that has"),
         (Some("redis-failover"), "image: redis", follows, "`CONFIG SET appendonly yes`"),
         (None, "image: redis, args: [--replicaof, main, '6379']", "", "without: [preStop, writes]\n"),
-        (None, "image: 'quay.io/coreos/etcd:v3.6.0'", "", "inject: {shell: \"busybox:1.37-musl\"}"),
+        (None, "image: 'quay.io/coreos/etcd:v3.6.0'", "", "inject: {shell: busybox:1.37-musl}"),
         (Some("kafka"), "image: kafka", "log.dirs=/data/topics", "with: {dataFolder: /data/topics}\n"),
         (Some("kafka"), "image: kafka", "", "# - the manifests do not name the folder of the data: if it is not /data/logs"),
         (Some("kafka"), "image: kafka", "listeners=SASL_PLAINTEXT://:9092", "# - the StatefulSet has `SASL_`"),

@@ -63,6 +63,6 @@ fn a_policy_that_cannot_be_applied_is_told_and_so_are_files_without_a_set() {
 fn a_condensed_policy_has_each_shared_function_once() {
     let explain = |more: &[&str]| guardian(&[&["explain", "--full", "-f", "examples/redis-failover"], more].concat(), "").stdout;
     let (full, condensed) = (explain(&[]), explain(&["--condensed"]));
-    assert!(full.matches("fail() {").count() > 10);
-    assert_eq!(condensed.matches("\nfail() {").count(), 1, "{condensed}");
+    assert!(full.matches("use_connection() {").count() > 10);
+    assert_eq!(condensed.matches("\nuse_connection() {").count(), 1, "{condensed}");
 }
