@@ -28,6 +28,7 @@ charts mongodb-basic 240 changed
 charts mysql-basic 240 changed
 charts nats-basic 120 changed
 charts openbao-basic 150 changed
+charts opensearch-basic 420 changed
 charts postgres-basic 180 changed
 charts rabbitmq-basic 240 changed
 charts redis-basic 180 changed

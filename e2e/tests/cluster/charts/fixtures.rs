@@ -7,6 +7,7 @@ fixtures! {
     mysql_basic: example, mariadb_replicas;
     nats_basic: example;
     openbao_basic: example;
+    opensearch_basic: example;
     postgres_basic: example, ordinary_claim, primary_and_read_set;
     rabbitmq_basic: example;
     redis_basic: example, cluster;

@@ -24,6 +24,8 @@ mod mysql_basic;
 mod nats_basic;
 #[path = "../../../../engines/openbao-basic/tests/scripts.rs"]
 mod openbao_basic;
+#[path = "../../../../engines/opensearch-basic/tests/scripts.rs"]
+mod opensearch_basic;
 #[path = "../../../../engines/postgres/tests/scripts.rs"]
 mod postgres;
 #[path = "../../../../engines/postgres-basic/tests/scripts.rs"]

@@ -1,0 +1,41 @@
+about: OpenSearch as its chart runs it
+supports: OpenSearch 2 or 3
+notes: |
+  The chart forms the cluster. The policy updates the cluster manager last, waits for the shards, and moves them away before a scale-in.
+  An index without replicas is unavailable while its node restarts. OpenSearch cannot be downgraded, so an update has no way back.
+level: basic
+database:
+  title: OpenSearch
+  manual: {title: OpenSearch, page: opensearch.md}
+  signs:
+    servers: [opensearch, opensearch-docker-entrypoint.sh]
+    images: [opensearch]
+    tools: [dashboards, benchmark]
+    variables: [OPENSEARCH_JAVA_OPTS, OPENSEARCH_NODE_, OPENSEARCH_CLUSTER_]
+    probes: [_cluster/health]
+    port: 9200
+  elects: true
+  formsItself: true
+manifest:
+  name: opensearch-policy
+  statefulSet: opensearch
+  scripts:
+  - scripts/role.sh
+  - scripts/rejoin.sh
+  - scripts/may-stop.sh
+  - scripts/leave.sh
+  - scripts/after-leave.sh
+  - scripts/writes.sh
+  - scripts/metrics.sh
+  - scripts/preflight.sh
+  - scripts/drill.sh
+versions:
+- revision: "3baf91fd5377f081"
+with:
+  port: {variable: HOOK_PORT, is: Port, example: "9200", found: true}
+  user: {variable: HOOK_USER, is: Name, example: admin, found: true}
+  passwordFile: {variable: HOOK_PASSWORD_FILE, is: File, example: /etc/opensearch-login/password, found: true}
+  clientCertificate: {variable: CLIENT_CERTIFICATE_FILE, is: File, example: /usr/share/opensearch/config/admin.pem, found: true}
+  clientKey: {variable: CLIENT_KEY_FILE, is: File, example: /usr/share/opensearch/config/admin-key.pem, found: true}
+stages:
+  charts: {seconds: 420}
