@@ -46,6 +46,14 @@ pub fn image_name(container: &Value) -> &str {
     name.split([':', '@']).next().unwrap_or_default()
 }
 
+/// The tag of a container's image. Without one, it is the digest, or else `latest`.
+#[must_use]
+pub fn image_tag(container: &Value) -> &str {
+    let image = text(container, "/image").rsplit('/').next().unwrap_or_default();
+    let (name, digest) = image.split_once('@').unwrap_or((image, "latest"));
+    name.split_once(':').map_or(digest, |(_, tag)| tag)
+}
+
 /// The items of the list at this path. Without a list, there are none.
 #[must_use]
 pub fn list<'o>(object: &'o Value, pointer: &str) -> &'o [Value] {

@@ -43,6 +43,13 @@ pub const HOLD: &str = "stateful-guardian.io/hold";
 pub const UPDATE: &str = "stateful-guardian.io/update";
 /// Another one: for what the update waits, or why it has stopped.
 pub const UPDATE_WHY: &str = "stateful-guardian.io/update-why";
+/// Annotation of a StatefulSet or its pod template, with the tag of the database's image as its value: that image may start although the data does
+/// not seem to fit it.
+pub const ALLOW_DATA_CHANGE: &str = "stateful-guardian.io/allow-data-change";
+/// Variable of the `init` hook: `true` if [`ALLOW_DATA_CHANGE`] names the tag of its image.
+pub const ALLOW_DATA_CHANGE_VARIABLE: &str = "GUARDIAN_ALLOW_DATA_CHANGE";
+/// Variable of the `init` hook: the folder of the data, if the command or the variables of the database's container name it.
+pub const DATA_FOLDER_VARIABLE: &str = "GUARDIAN_FOLDER";
 /// PVC annotation with the name of a StatefulSet: the volume holds the data of a member of that StatefulSet's cluster.
 pub const MEMBER: &str = "stateful-guardian.io/member";
 /// The UID of the PVC for which [`MEMBER`] was written. On another one, which a backup tool or a file has written with all annotations, it does not count.

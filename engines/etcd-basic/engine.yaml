@@ -18,6 +18,9 @@ database:
   elects: true
   formedBy: [member add, ETCD_ON_K8S, discovery-srv, --discovery=, ETCD_DISCOVERY=]
   withoutShell: {repositories: [coreos/etcd, etcd-development/etcd], since: [3.4.23, 3.5.7]}
+  releases:
+  - {title: etcd, images: [etcd], numbers: 2, oldest: 3, upgrades: true, downgrades: true, stops: ["3.4", "3.5", "3.6"]}
+  loginErrors: [rejects the hooks]
 manifest:
   name: etcd-basic-policy
   statefulSet: etcd

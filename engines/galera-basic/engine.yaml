@@ -16,6 +16,7 @@ manifest:
   name: galera-basic-policy
   statefulSet: galera
   scripts:
+  - ../mysql-basic/scripts/check-data.sh
   - scripts/synced.sh
   - scripts/writes.sh
   - scripts/metric.sh
@@ -27,7 +28,7 @@ versions:
   released: 7ffa2b7cd2f003e1d544b259d952c84986c18d6df9588dacaabdd41bfa77f622
   harm: makes dumps that lack MariaDB's row history, and whose events may be switched off
 - revision: "d6a726d49dfbd08c"
-  corrects: dumps keep row history and the status of events, and loads restore whole accounts and large values
+  corrects: a check of the data before each start; dumps keep row history and the status of events, and loads restore whole accounts and large values
   worksBeside: [1]
 stages:
   charts: {seconds: 180}

@@ -8,7 +8,10 @@ protect:
   disruptionBudget: true
 update: {strategy: guarded}
 writes: {script: writes.sh, every: 10s, timeout: 8s}
+# The chart's own init containers may move or upgrade the data, so the check runs after them.
+inject: {initOrder: last}
 hooks:
+  init: {script: check-data.sh, timeout: 10m, onFailure: block}
   # A state transfer copies all data.
   rejoin: {script: synced.sh, timeout: 12h, firstStart: true}
 tasks:

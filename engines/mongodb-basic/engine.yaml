@@ -18,10 +18,21 @@ database:
   managers:
   - {word: --replset, title: MongoDB}
   dataFolderKeys: [dbpath, dbPath]
+  releases:
+  # The previous series opens the data as long as featureCompatibilityVersion has not been raised, which no manifest shows.
+  - title: MongoDB
+    images: [mongo, mongodb, mongodb-community-server, percona-server-mongodb]
+    numbers: 2
+    oldest: 4
+    upgrades: true
+    downgrades: true
+    stops: ["4.2", "4.4", "5.0", "6.0", "7.0", "8.0"]
+    folders: [{path: /data/db}]
 manifest:
   name: mongodb-basic-policy
   statefulSet: mongodb
   scripts:
+  - scripts/check-data.sh
   - scripts/role.sh
   - scripts/caught-up.sh
   - scripts/step-down.sh
@@ -34,7 +45,7 @@ versions:
 - revision: "4d932f7e37d7cb00"
   released: f766c3b5a27207e961050e50972120f93196acc7e0d6e1fc7717e507ae7a5390
 - revision: "573a90bc6d50478f"
-  corrects: dumps fail if the login cannot see all databases, and restores cope with validators and init scripts
+  corrects: a check of the data before each start; dumps fail if the login cannot see all databases, and restores cope with validators and init scripts
   worksBeside: [1]
 with:
   clientCertificate: {variable: CLIENT_CERTIFICATE_FILE, is: File, found: true, example: /etc/tls/client.pem}

@@ -20,10 +20,21 @@ database:
   - {word: group_replication, title: group replication}
   - {word: wsrep_, title: Galera}
   dataFolderKeys: [datadir]
+  releases:
+  - title: MySQL
+    images: [mysql, mysql-server, percona-server]
+    numbers: 2
+    oldest: 5
+    upgrades: true
+    stops: ["5.7", "8.0", "8.4", "9.7"]
+    folders: [{path: /var/lib/mysql}]
+  - {title: MariaDB, images: [mariadb, mariadb-galera], numbers: 2, oldest: 10, upgrades: true, folders: [{path: /var/lib/mysql}]}
+  loginErrors: [ERROR 1045, ERROR 1698, ERROR 1130, ERROR 1820]
 manifest:
   name: mysql-basic-policy
   statefulSet: mysql
   scripts:
+  - scripts/check-data.sh
   - scripts/role.sh
   - scripts/writes.sh
   - scripts/caught-up.sh
@@ -36,7 +47,7 @@ versions:
   released: 2542feb5af36dcc5a46630c1a7af8b75489644de9fa518a4274a46e4a603ccea
   harm: makes dumps that lack MariaDB's row history, and whose events may be switched off
 - revision: "669bf10e8a05f851"
-  corrects: dumps keep row history and the status of events, and loads restore whole accounts and large values
+  corrects: a check of the data before each start; dumps keep row history and the status of events, and loads restore whole accounts and large values
   worksBeside: [1]
 stages:
   charts: {seconds: 240}

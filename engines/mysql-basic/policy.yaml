@@ -10,7 +10,10 @@ update: {strategy: guarded}
 role: {script: role.sh}
 # It also runs in replicas, because their source may belong to another StatefulSet.
 writes: {script: writes.sh, every: 10s, timeout: 8s}
+# The chart's own init containers may move or upgrade the data, so the check runs after them.
+inject: {initOrder: last}
 hooks:
+  init: {script: check-data.sh, timeout: 10m, onFailure: block}
   # A crash recovery, or a replica's backlog, can take hours.
   rejoin: {script: caught-up.sh, timeout: 12h, firstStart: true}
 tasks:

@@ -22,10 +22,20 @@ database:
   - {word: spilo, title: Patroni}
   - {word: stolon, title: Stolon}
   - {word: pg_autoctl, title: pg_auto_failover}
+  dataFolderKeys: [PGDATA]
+  releases:
+  - title: PostgreSQL
+    images: [postgres, postgresql, postgresql-repmgr, postgis]
+    numbers: 1
+    oldest: 9
+    folders: [{path: /var/lib/postgresql/data}, {since: 18, path: /var/lib/postgresql/MAJOR/docker}]
+  - {title: PostgreSQL, images: [timescaledb, pgvector], tagPrefix: pg, numbers: 1, oldest: 9}
+  loginErrors: [authentication failed, no password supplied, no pg_hba.conf entry, is not permitted to log in, 'role "']
 manifest:
   name: postgres-basic-policy
   statefulSet: postgres
   scripts:
+  - scripts/check-data.sh
   - scripts/role.sh
   - scripts/writes.sh
   - scripts/caught-up.sh
@@ -38,7 +48,7 @@ versions:
   released: 1ee2e9e2fcaa9468890aa8406c30249885f94ce188ea60b66060f4c73e8ff651
   harm: can leave databases, grants and settings out of its dumps
 - revision: "d6c227b5399bf971"
-  corrects: dumps that are complete or fail, and loads that never replace data
+  corrects: a check of the data before each start; dumps that are complete or fail, and loads that never replace data
   worksBeside: [1]
 stages:
   charts: {seconds: 180}

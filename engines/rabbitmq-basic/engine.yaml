@@ -15,6 +15,8 @@ database:
     port: 5672
   elects: true
   formedBy: [peer_discovery, cluster_formation, join_cluster]
+  releases:
+  - {title: RabbitMQ, images: [rabbitmq], numbers: 2, oldest: 3, upgrades: true, stops: ["3.11", "3.12", "3.13"]}
 manifest:
   name: rabbitmq-basic-policy
   statefulSet: rabbitmq

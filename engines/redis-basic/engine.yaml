@@ -15,6 +15,7 @@ database:
     port: 6379
   replicaWith: ["replicaof ", "slaveof "]
   dataFolderKeys: [dir]
+  loginErrors: [accepts no password, NOAUTH, WRONGPASS]
 manifest:
   name: redis-policy
   statefulSet: redis

@@ -28,7 +28,8 @@ rules:
 - apiGroups: [""]
   resources: [namespaces, pods]
   verbs: [get]
-# A StatefulSet that is recreated without its pods gets the template that they carry, or they would be replaced.
+# A StatefulSet that is recreated without its pods gets the template that they carry, or they would be replaced. And a return to the
+# template that last ran on the data is always allowed.
 - apiGroups: [apps]
   resources: [controllerrevisions]
   verbs: [list]

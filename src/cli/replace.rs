@@ -84,8 +84,8 @@ impl Args {
             anstream::println!("  {}, {}, reclaim policy {fate}", volume.claim, size(volume.bytes));
         }
         anstream::println!("Members in sync: {}", plan.in_sync.iter().copied().map(with_role).collect::<Vec<_>>().join(", "));
-        if member.policy.hooks.init.is_none() && member.policy.hooks.join.is_none() {
-            anstream::println!("The policy has no `init` or `join` hook, so the database or its chart has to copy the data.");
+        if !member.policy.prepares_data() && member.policy.hooks.join.is_none() {
+            anstream::println!("The policy has no hook that copies data, so the database or its chart has to do that.");
         }
     }
 }

@@ -50,6 +50,8 @@ pub struct ClusterFacts {
     pub setbacks: BTreeMap<String, Setback>,
     /// The members of the request's StatefulSet, if they were looked up.
     pub members: Option<Members>,
+    /// The templates that the request's StatefulSet has had, in the order of their first use, if they were looked up.
+    pub revisions: Option<Vec<Revision>>,
     /// The names of the volume and of the StatefulSet for which the request's PVC is created, if they were looked up.
     pub claimant: Option<(String, String)>,
 }
@@ -77,6 +79,15 @@ pub struct StoredObject {
     pub unguarded_containers: Option<String>,
     /// What is lost when a StatefulSet is scaled to zero.
     pub lost_at_zero: Option<String>,
+}
+
+/// A ControllerRevision of a StatefulSet.
+#[derive(Clone, Debug)]
+pub struct Revision {
+    /// Its name.
+    pub name: String,
+    /// Its pod template.
+    pub template: serde_json::Value,
 }
 
 /// What is known about a pod.

@@ -1,4 +1,4 @@
-//! Guards: denies scale-ins and deletions that the policy forbids.
+//! Guards: denies scale-ins and deletions that the policy forbids, and changes that the data cannot follow.
 //!
 //! Only the stored object counts, so that a request cannot bypass a guard by removing the label that selects the policy. The
 //! exception is the hold, which is also read from the new object: a user who may write it there could have written it before.
@@ -7,12 +7,13 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 
+use super::data_change::{self, DataChange};
 use super::facts::{ClusterFacts, StoredObject};
 use super::fit;
 use super::object::Object;
 use super::review::{Review, Verb};
 use super::shape::ShapeError;
-use super::verdict::{Question, Reason, Verdict};
+use super::verdict::{Decision, Question, Reason, Verdict};
 use crate::names;
 use crate::policy::opt_out::is_out;
 use crate::policy::{Deletion, Labels, Policy};
@@ -26,8 +27,13 @@ const COLLECTORS: [&str; 3] = [
     "system:kube-controller-manager",
 ];
 /// Annotations that switch guards, with their names in the audit trail.
-const SWITCHES: [(&str, &str); 4] =
-    [(names::HOLD, "hold"), (names::ALLOW_DELETION, "allow-deletion"), (names::INJECT, "inject"), (names::POLICY, "policy")];
+const SWITCHES: [(&str, &str); 5] = [
+    (names::HOLD, "hold"),
+    (names::ALLOW_DELETION, "allow-deletion"),
+    (names::ALLOW_DATA_CHANGE, "allow-data-change"),
+    (names::INJECT, "inject"),
+    (names::POLICY, "policy"),
+];
 
 /// Decides whether a StatefulSet may be scaled or deleted.
 pub(super) fn judge(review: &Review<'_>, facts: &ClusterFacts) -> Verdict {
@@ -36,7 +42,9 @@ pub(super) fn judge(review: &Review<'_>, facts: &ClusterFacts) -> Verdict {
         // The webhook fails open: the API server validates what cannot be read here.
         Err(error) => return Verdict::untouched(Reason::Unreadable).warn(format!("not checked against the policy: {error}")),
     };
-    let mut verdict = request.judge(review, facts);
+    let verdict = request.judge(review, facts);
+    let for_data = (verdict.decision == Decision::Allowed).then(|| request.protect_data(review, facts)).flatten();
+    let mut verdict = for_data.unwrap_or(verdict);
     // Switching a guard on or off is always recorded, whatever the decision.
     verdict.changes = request.switches();
     if verdict.reason == Reason::NothingToGuard && !verdict.changes.is_empty() {
@@ -160,6 +168,24 @@ impl Request {
         };
         verdict.policy = Some(policy.version());
         verdict
+    }
+
+    /// The verdict about a template that may not fit the data. Every policy has this guard.
+    fn protect_data(&self, review: &Review<'_>, facts: &ClusterFacts) -> Option<Verdict> {
+        let stored = self.stored.as_ref().filter(|stored| !stored.terminating)?;
+        let (policy, _others) = facts.choose(&review.namespace, &stored.labels, &stored.annotations)?;
+        let verdict = match data_change::of(review, facts).filter(|_| !fit::is_kept_out(policy, stored))? {
+            DataChange::Doubtful(warning) => Verdict::untouched(Reason::NothingToGuard).warn(warning),
+            DataChange::Harms(message) => {
+                let denied =
+                    self.deny((Reason::DataCannotFollow, message), stored, facts.namespaces.get(review.namespace.as_ref()));
+                Verdict {
+                    question: denied.question.clone().or(facts.revisions.is_none().then_some(Question::Revisions)),
+                    ..denied
+                }
+            }
+        };
+        Some(Verdict { policy: Some(policy.version()), ..verdict })
     }
 
     /// Why the policy forbids the request.

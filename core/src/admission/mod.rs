@@ -18,10 +18,12 @@
 //! | `plan`, `record`, `template`, `strip` | what is written into a template, the record of that, how it is told from the user's part, and the user's part alone |
 //! | `delay` | requests that wait: evictions, scale-ins, updates |
 //! | `guard`, `validate`, `serving` | scale-ins and deletions that a policy denies, policies themselves, and selectors of Services |
+//! | `data_change` | a version or a data folder that the data cannot follow |
 //! | `volumes` | the size of a new PVC, and warnings about sizes |
 //! | `json`, `shape`, `digest` | JSON that is read in place: its values, their types, and a digest of them |
 //! | `tree`, `editor`, `patch` | JSON that is edited, and the patch that comes of it |
 
+mod data_change;
 mod delay;
 mod digest;
 mod editor;
@@ -54,7 +56,7 @@ use serde_json::Value;
 
 pub(crate) use delay::STATEFUL_SET_CONTROLLER;
 pub use delay::{HAND_OVER, unrecorded};
-pub use facts::{ClusterFacts, Members, Pod, Setback, Settings, StoredObject};
+pub use facts::{ClusterFacts, Members, Pod, Revision, Setback, Settings, StoredObject};
 pub use json::JsonError;
 pub use limits::Limits;
 pub use patch::Patch;
@@ -116,7 +118,7 @@ pub fn validate(review: &Review<'_>, facts: &ClusterFacts, now: Timestamp) -> Ve
 /// The selector, as JSON, for the pods of the StatefulSet in a request; `None` if it has no replicas.
 #[must_use]
 pub fn selector<'r>(review: &'r Review<'_>) -> Option<&'r str> {
-    let set = review.set().ok()?.filter(|set| set.replicas() > 0)?;
+    let set = review.set().ok()?.filter(|set| set.replicas() > 0 || review.verb == Verb::Update)?;
     set.selector().map(Json::text)
 }
 

@@ -115,6 +115,21 @@ impl<'r> StatefulSet<'r> {
         self.at(&["status", "readyReplicas"]).and_then(|ready| ready.text().parse().ok()).unwrap_or_default()
     }
 
+    /// `status.currentRevision`: the last one with which all pods have been ready, or else the first one.
+    pub(super) fn current_revision(self) -> Option<Cow<'r, str>> {
+        self.at(&["status", "currentRevision"])?.as_str()
+    }
+
+    /// Whether the template has changed, and not all pods are ready with it yet.
+    pub(super) fn is_rolling_out(self) -> bool {
+        let number = |field| self.at(&["status", field]).and_then(|number| number.text().parse().ok()).unwrap_or_default();
+        let is_unseen = self.generation().is_some_and(|generation| number("observedGeneration") < generation);
+        let has_other = self.current_revision() != self.at(&["status", "updateRevision"]).and_then(Json::as_str);
+        // With `OnDelete`, Kubernetes may never change `currentRevision`.
+        let is_done = self.replicas() > 0 && self.ready_replicas().min(number("updatedReplicas")) >= self.replicas();
+        is_unseen || has_other && !is_done
+    }
+
     /// What the guards need to know.
     pub(super) fn known(self) -> StoredObject {
         let texts = |map: Option<Json<'_>>| {

@@ -99,6 +99,8 @@ pub enum Question {
     Wait(String),
     /// Which pods does the StatefulSet with this name have, and what does its ledger say?
     Members(String),
+    /// Which templates has the request's StatefulSet had?
+    Revisions,
     /// Is the guardian's controller there?
     Controller,
     /// May the user run commands in the pods of the request's namespace?
@@ -176,6 +178,8 @@ pub enum Reason {
     ShutsDown,
     /// The policy denies deletions.
     DeletionDenied,
+    /// The new pod template has a version or a data folder that the data cannot follow.
+    DataCannotFollow,
     /// Would be denied if the StatefulSet or its namespace were not on hold.
     Held,
     /// A deletion that policies never deny: the pods stay, or Kubernetes itself deletes the dependents of a deleted owner.

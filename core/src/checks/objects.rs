@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use super::rule::Rule;
 use crate::kubernetes::{list, name, name_of, text, texts};
-use crate::policy::{Engine, Policy, Program, opt_out};
+use crate::policy::{Policy, Program, opt_out};
 use crate::recognition::{self, Recognised, Settings};
 
 /// The objects of one namespace that were given. Others may exist in the cluster.
@@ -116,7 +116,7 @@ impl<'a> Guarded<'a> {
 
     /// Whether its policy is a built-in one that leaves the cluster to the chart.
     pub(crate) fn has_basic_policy(&self) -> bool {
-        self.policy.and_then(Policy::engine).and_then(|(engine, _)| Engine::find(engine)).is_some_and(Engine::is_basic)
+        self.policy.is_some_and(Policy::is_basic)
     }
 
     pub(crate) fn find(&self, rule: &'static Rule, path: &[&str], message: String) -> Finding {

@@ -50,7 +50,9 @@ fn doubt(full: &'static Engine, found: &Recognised<'_>, objects: &Objects<'_>) -
 fn runs_without_full_policy(set: &Value) -> bool {
     let has_pods = set.pointer("/status/replicas").and_then(Value::as_u64).is_some_and(|pods| pods > 0);
     let mut init_containers = kubernetes::list(set, "/spec/template/spec/initContainers").iter();
-    has_pods && !init_containers.any(|container| kubernetes::name_of(container) == names::INIT_HOOK)
+    // The `init` of a basic policy does not wait for the controller.
+    let waits = |container| kubernetes::list(container, "/command").iter().any(|word| word == "--wait");
+    has_pods && !init_containers.any(|container| kubernetes::name_of(container) == names::INIT_HOOK && waits(container))
 }
 
 /// Checks the policy that the user has named. Who asks for all scripts (`is_full`) can adapt them, and is only told of a conflict.

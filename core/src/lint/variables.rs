@@ -8,6 +8,7 @@ use crate::backup::loading::{DATABASE_VARIABLE, REPLACE_VARIABLE};
 use crate::checks::objects::{Finding, Objects, Subject};
 use crate::checks::rule::MISSING_VARIABLE;
 use crate::kubernetes::{list, name_of};
+use crate::names::{ALLOW_DATA_CHANGE_VARIABLE, DATA_FOLDER_VARIABLE};
 use crate::policy::{HookKind, Policy, Program, StartedBy, nearest};
 
 const PREFIX: &str = "GUARDIAN_";
@@ -61,6 +62,8 @@ fn given(path: &str) -> Vec<&'static str> {
     let by = path.strip_prefix("hooks.").and_then(HookKind::find).map(|terms| terms.by);
     if path == "role" || path == "writes" || path.starts_with("metrics.") || path == "hooks.position.alive" {
         PLACE.to_vec()
+    } else if path == "hooks.init" {
+        PLACE.into_iter().chain(FACTS.map(|(name, _)| name)).chain([ALLOW_DATA_CHANGE_VARIABLE, DATA_FOLDER_VARIABLE]).collect()
     } else if matches!(by, Some(StartedBy::Start | StartedBy::Stop)) {
         PLACE.into_iter().chain(FACTS.map(|(name, _)| name)).collect()
     } else if path == "tasks.load" {

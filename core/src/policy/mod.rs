@@ -49,7 +49,7 @@ use std::time::Duration;
 pub use approval::{Approval, Approvals, Full};
 pub use condensed::condensed;
 pub use drill::Drill;
-pub use engine::{Card, Description, Engine, Kind, Level, Logic, Need, Setting, Signs, Version, WithoutShell};
+pub use engine::{Card, Description, Engine, Kind, Level, Logic, Need, Releases, Setting, Signs, Version, WithoutShell};
 pub use from::Origin;
 pub use guardian_hook::metric::MetricKind;
 pub use guardian_hook::protocol::Program;
@@ -180,6 +180,18 @@ impl Policy {
     #[must_use]
     pub fn engine(&self) -> Option<(&'static str, usize)> {
         self.origin.as_ref().map(|origin| (origin.engine, origin.version)).or(self.built_in)
+    }
+
+    /// Whether it is, or copies, a built-in policy that leaves the cluster to the chart.
+    #[must_use]
+    pub fn is_basic(&self) -> bool {
+        self.engine().and_then(|(engine, _)| Engine::find(engine)).is_some_and(Engine::is_basic)
+    }
+
+    /// Whether a hook may create or copy the data before the server starts. The `init` of a basic policy only looks at it.
+    #[must_use]
+    pub fn prepares_data(&self) -> bool {
+        self.hooks.init.is_some() && !self.is_basic()
     }
 
     /// A warning if it is, or copies, a version of a built-in policy that can lose data or leak a password.

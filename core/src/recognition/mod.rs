@@ -12,6 +12,7 @@
 //! | `arrangement` | who forms the cluster and chooses the primary |
 //! | `fit` | which built-in policy suits that, and which would work against it |
 //! | `kafka` | Kafka listeners to which the hooks cannot log in |
+//! | `stored_data` | where the data is, and which versions can open it |
 //! | `shell` | images that have no shell |
 
 mod arrangement;
@@ -21,6 +22,7 @@ mod fit;
 mod kafka;
 mod settings;
 mod shell;
+mod stored_data;
 #[cfg(test)]
 mod tests;
 
@@ -32,6 +34,7 @@ pub use database::{Database, Unsupported};
 pub use fit::{SENTINEL_HOST, another_database};
 pub use settings::Settings;
 pub use shell::lacks_shell;
+pub(crate) use stored_data::{StoredData, named_folder};
 
 use crate::kubernetes::{list, name_of};
 use crate::policy::Logic;

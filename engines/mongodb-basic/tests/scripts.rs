@@ -92,3 +92,15 @@ fn the_write_check_needs_a_majority_unless_there_is_an_arbiter() {
     script("writes.sh", "writes", &[hello(true, &stuck)]).run().fails().says("reached a majority");
     script("writes.sh", "writes", &[hello(true, &[stuck.concat(), element(4, "arbiters", &[0])])]).run().succeeds();
 }
+
+#[test]
+fn the_server_does_not_start_empty_beside_its_old_data() {
+    let in_folder = |folder| {
+        let pod = Script::of("mongodb-basic", "check-data.sh", "init")
+            .file("/proc/self/mountinfo", "2 1 8:1 / /data rw - ext4 disk rw");
+        pod.file("/data/old/WiredTiger", "x").file("/data/old/_mdb_catalog.wt", "x").env("GUARDIAN_FOLDER", folder).run()
+    };
+    in_folder("/data/new").fails().says("would start empty").keeps("/data");
+    in_folder("/data/old").succeeds();
+    in_folder("").succeeds();
+}

@@ -190,3 +190,55 @@ fn the_preflight_reports_each_assumption() {
         pod.run().succeeds().says(line);
     }
 }
+
+/// The check before the start of a server of this version, whose volume has a database with these further files in `/data/old`.
+fn check_data(server: &str, files: &[(&str, &str)]) -> Script {
+    let pod = Script::of("mysql-basic", "check-data.sh", "init")
+        .file("/proc/self/mountinfo", "2 1 8:1 / /data rw - ext4 disk rw")
+        .file("/data/old/ibdata1", "data")
+        .folder("/data/old/mysql")
+        .env("DATADIR", "/data/old/")
+        .stub("mysqld", &format!(r#"case $1 in --version) echo 'mysqld  Ver {server} for Linux';; *) echo "--user=mysql --datadir=$DATADIR";; esac"#));
+    files.iter().fold(pod, |pod, (name, text)| pod.file(&format!("/data/old/{name}"), text))
+}
+
+#[test]
+fn a_server_starts_on_the_data_of_the_previous_version_and_not_on_that_of_a_later_one() {
+    let history = r#"{"file_format":"1","upgrade_history":[{"version":"8.4.2","initialize":true},{"version":"9.1.0","maturity":"INNOVATION"}]}"#;
+    let (mysql_5, mysql_8) = ([("mysql/user.frm", "x"), ("mysql_upgrade_info", "5.7.44")], [("mysql.ibd", "x")]);
+    let mysql_9 = [("mysql.ibd", "x"), ("mysql_upgrade_history", history)];
+    let mariadb = [("aria_log_control", "x"), ("mysql/user.frm", "x"), ("mysql_upgrade_info", "10.11.6-MariaDB")];
+    let fit: [(&str, &[_]); 6] = [
+        ("8.0.40", &mysql_5),
+        ("8.4.2", &mysql_8),
+        ("9.1.0", &mysql_9),
+        ("11.4.2-MariaDB", &mariadb),
+        ("10.11.2-MariaDB", &mysql_5),
+        ("unknown", &mariadb),
+    ];
+    for (server, files) in fit {
+        check_data(server, files).run().succeeds().keeps("/data");
+    }
+    let unfit: [(&str, &[_]); 6] = [
+        ("8.4.2", &mysql_5),
+        ("5.7.44", &mysql_8),
+        ("8.4.2", &mysql_9),
+        ("10.6.1-MariaDB", &mariadb),
+        ("11.4.2-MariaDB", &mysql_8),
+        ("8.4.2", &mariadb),
+    ];
+    for (server, files) in unfit {
+        check_data(server, files).run().fails().says("cannot open the data");
+    }
+}
+
+#[test]
+fn a_server_does_not_start_empty_beside_its_old_data() {
+    let pod = || check_data("8.4.2", &[("mysql.ibd", "x")]);
+    pod().env("DATADIR", "/data/new").run().fails().says("would start empty");
+    pod().env("GUARDIAN_FOLDER", "/data").run().fails().says("would start empty");
+    pod().env("GUARDIAN_FOLDER", "/data").env("GUARDIAN_ALLOW_DATA_CHANGE", "true").run().succeeds();
+    // A start script may pass another folder.
+    pod().env("DATADIR", "/data").run().succeeds();
+    pod().env("DATADIR", "").run().succeeds();
+}

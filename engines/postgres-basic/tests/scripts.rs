@@ -180,3 +180,50 @@ fn the_preflight_finds_data_that_a_restart_would_lose() {
     mounted("/var/pods/1/volumes/kubernetes.io~empty-dir/data", "/data/mai").says("is on the volume at /data.");
     preflight().file("/proc/self/mountinfo", "1 0 0:1 / / rw").run().says("is on no volume");
 }
+
+/// The check before the start of PostgreSQL 18, whose volume at `/data` has a database of this version in `old`.
+fn check_data(version: &str, folder: &str) -> Script {
+    Script::of("postgres-basic", "check-data.sh", "init")
+        .env("PGDATA", folder)
+        .file("/proc/self/mountinfo", ON_A_CLAIM)
+        .file("/data/old/PG_VERSION", version)
+        .file("/data/old/global/pg_control", "control")
+        .stub("postgres", "echo 'postgres (PostgreSQL) 18.1 (Debian 18.1-1)'")
+}
+
+#[test]
+fn the_server_does_not_start_on_the_data_of_another_version_unless_its_image_can_open_that() {
+    check_data("17", "/data/old").run().fails().says("PostgreSQL 18 cannot open the data of PostgreSQL 17").keeps("/data");
+    check_data("18", "/data/old").run().succeeds();
+    check_data("17", "/data/old").folder("/usr/lib/postgresql/17").run().succeeds();
+    check_data("17", "/data/old").env("GUARDIAN_ALLOW_DATA_CHANGE", "true").run().succeeds();
+    check_data("17", "/data/old").stub("postgres", "exit 127").run().succeeds();
+}
+
+#[test]
+fn the_server_does_not_start_empty_beside_its_old_data() {
+    let named = |folder| check_data("18", folder).env("GUARDIAN_FOLDER", folder);
+    let started_with_folder = |pod: Script| pod.file("/data/old/postmaster.opts", r#"postgres "-D" "old""#);
+    for pod in [
+        check_data("17", "/data/18/docker"),
+        check_data("18", "/data/new"),
+        started_with_folder(named("/data/new")),
+        named("/var/lib/new"),
+    ] {
+        pod.run().fails().says("would start empty").says("/data/old").keeps("/data");
+    }
+    // An upgrade has left the old folder, Patroni makes a new copy, or a start script chooses the folder.
+    let upgraded =
+        check_data("17", "/data/new").file("/data/new/PG_VERSION", "18").file("/data/new/global/pg_control", "control");
+    let by_script =
+        [check_data("18", "/data"), check_data("18", "/var/lib/image"), started_with_folder(check_data("18", "/data/new"))];
+    for pod in [upgraded, named("/data/new").stub("patroni", ""), check_data("17", "")].into_iter().chain(by_script) {
+        pod.run().succeeds();
+    }
+}
+
+#[test]
+fn the_server_starts_on_a_new_volume() {
+    let pod = Script::of("postgres-basic", "check-data.sh", "init").env("GUARDIAN_FOLDER", "/data/pg");
+    pod.file("/proc/self/mountinfo", ON_A_CLAIM).folder("/data/lost+found").stub("postgres", "").run().succeeds();
+}

@@ -67,8 +67,8 @@ pub(super) struct Copy {
 impl Copy {
     pub(super) fn of(original: Original, changes: &Changes<'_>) -> Result<Self, Failure> {
         let Plan { network_policy, objects: planned, notes, .. } = changes.plan(&original)?;
-        let hooks = &original.policy.hooks;
-        let starts_guarded = !changes.without_guardian || hooks.init.is_some() || hooks.bootstrap.is_some();
+        let starts_guarded =
+            !changes.without_guardian || original.policy.prepares_data() || original.policy.hooks.bootstrap.is_some();
         let variables = Variables {
             namespace: changes.namespace.to_owned(),
             set: kubernetes::name(original.source.stateful_set()).to_owned(),

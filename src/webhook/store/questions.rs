@@ -121,6 +121,10 @@ impl Store {
                     facts.members = self.members(namespace, set, selector).await?;
                     Ok(facts.members.is_some())
                 }
+                Question::Revisions => {
+                    facts.revisions = self.revisions(review).await?;
+                    Ok(facts.revisions.is_some())
+                }
                 Question::Controller => {
                     facts.controller = self.controller().await?;
                     Ok(facts.controller.is_some())

@@ -1,10 +1,10 @@
 //! The template that running pods carry which a new StatefulSet takes over, as after `kubectl delete --cascade=orphan`. With the same template, they
-//! keep running.
+//! keep running. And the templates that a StatefulSet has had.
 
 use std::collections::BTreeSet;
 
 use futures::StreamExt as _;
-use guardian_core::admission::{self, Review, Verb};
+use guardian_core::admission::{self, Review, Revision, Verb};
 use guardian_core::ledger::name_for;
 use k8s_openapi::api::apps::v1::ControllerRevision;
 use k8s_openapi::api::core::v1::{ConfigMap, Pod};
@@ -43,7 +43,7 @@ impl Store {
         if self.ledgers.lock().lacks(&(namespace.to_owned(), name_for(name))) {
             return None;
         }
-        let selector = serde_json::from_str::<LabelSelector>(admission::selector(review)?).ok()?.try_into().ok()?;
+        let selector = selector_of(review)?;
         match timeout_at(deadline, self.find_template(namespace, &selector)).await {
             Ok(Ok(template)) => template,
             Ok(Err(error)) => {
@@ -55,6 +55,18 @@ impl Store {
                 None
             }
         }
+    }
+
+    /// The templates that the StatefulSet of a request has had, in the order of their first use. A rollback gives an old one the highest number.
+    pub(super) async fn revisions(&self, review: &Review<'_>) -> Result<Option<Vec<Revision>>, kube::Error> {
+        let Some(selector) = selector_of(review) else { return Ok(None) };
+        let api: Api<ControllerRevision> = Api::namespaced(self.client.clone(), &review.namespace);
+        let mut all = api.list(&ListParams::default().labels_from(&selector)).await?.items;
+        all.retain(|revision| revision.owner_references().iter().any(|owner| owner.name == review.name));
+        all.sort_by_key(|revision| (revision.creation_timestamp(), revision.revision));
+        let read =
+            |revision: ControllerRevision| Some(Revision { name: revision.name_any(), template: template(revision.data?.0)? });
+        Ok(Some(all.into_iter().filter_map(read).collect()))
     }
 
     async fn find_template(&self, namespace: &str, selector: &Selector) -> Result<Option<String>, kube::Error> {
@@ -71,6 +83,10 @@ impl Store {
             revisions.filter(|revision| carried.contains(revision.name_any().as_str())).max_by_key(|revision| revision.revision);
         Ok(newest.and_then(|revision| serde_json::to_string(&template(revision.data?.0)?).ok()))
     }
+}
+
+fn selector_of(review: &Review<'_>) -> Option<Selector> {
+    serde_json::from_str::<LabelSelector>(admission::selector(review)?).ok()?.try_into().ok()
 }
 
 fn is_orphan(metadata: &ObjectMeta) -> bool {

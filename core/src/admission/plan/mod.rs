@@ -3,6 +3,7 @@
 //! | file | writes |
 //! |---|---|
 //! | `shell`, `init`, `init_hook`, `agent` | the guardian's init containers; `init_order` is their place among the user's |
+//! | `data_check` | the variables with which `init` checks the data |
 //! | `pre_stop`, `grace` | the preStop handler, and time enough for it |
 //! | `ready_after` | the startup probe that waits for `join` or `rejoin` |
 //! | `priority`, `spread`, `local_volume` | PriorityClass, topology spread constraints, an annotation for the Cluster Autoscaler |
@@ -12,6 +13,7 @@
 //! none if it is already as planned.
 
 mod agent;
+mod data_check;
 mod draft;
 mod grace;
 mod init;
@@ -84,7 +86,8 @@ pub(super) fn make<'a>(cx: &Context<'a>) -> Plan<'a> {
 fn change<'a>(cx: &Context<'a>, draft: &mut Draft<'a>) -> Result<Wanted<'a>, String> {
     check(cx)?;
     let place = init_order::place(cx, draft);
-    let installed = pre_stop::change(cx, draft);
+    let mut installed = pre_stop::change(cx, draft);
+    data_check::change(cx, &mut installed);
     shell::change(cx, draft);
     init::change(cx, &installed, draft)?;
     init_hook::change(cx, place, draft)?;

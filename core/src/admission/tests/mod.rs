@@ -1,6 +1,7 @@
 //! What is true of admission for every input. `tests/admission.rs` compares the answers to specific reviews with golden files.
 
 mod approval;
+mod data_changes;
 mod fit;
 mod guards;
 mod hand_overs;

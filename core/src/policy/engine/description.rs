@@ -33,6 +33,10 @@ pub struct Description {
     pub managers: Vec<Manager>,
     /// The options and variables that name the folder of the data.
     pub data_folder_keys: Vec<String>,
+    /// Which versions can open the data of which others.
+    pub releases: Vec<Releases>,
+    /// Texts in the error of a write check which mean that the server runs, and has refused the login of the hooks.
+    pub login_errors: Vec<String>,
     /// Its images that have no `/bin/sh`.
     pub without_shell: Option<WithoutShell>,
 }
@@ -96,4 +100,38 @@ pub struct WithoutShell {
     pub since: Vec<String>,
     /// A word in the tags of the variants that have a shell.
     pub unless_tag_has: Option<String>,
+}
+
+/// The versions of one server, as the tags of its images name them.
+#[derive(Debug, Default, PartialEq, Eq, Deserialize)]
+#[serde(deny_unknown_fields, rename_all = "camelCase", default)]
+pub struct Releases {
+    /// The server's name in messages. Only versions with the same title are compared.
+    pub title: String,
+    /// The whole names of the images, without their registry and folder.
+    pub images: Vec<String>,
+    /// What precedes the version in a tag that has several, such as `pg` in `2.17-pg16`. Without it, the tag begins with the version.
+    pub tag_prefix: String,
+    /// How many numbers of a version name its release series: 1 for PostgreSQL 17.5, and 2 for MySQL 8.4.3.
+    pub numbers: usize,
+    /// The lowest first number that is taken for a version of the server, and not of somebody's own image.
+    pub oldest: u32,
+    /// Whether a later series opens the data.
+    pub upgrades: bool,
+    /// Whether an earlier series can open it.
+    pub downgrades: bool,
+    /// The series that no upgrade or downgrade may skip.
+    pub stops: Vec<String>,
+    /// Where the images have their data if nothing else is set, from the oldest version to the newest.
+    pub folders: Vec<DefaultFolder>,
+}
+
+/// The folder of the data in an image.
+#[derive(Debug, Default, PartialEq, Eq, Deserialize)]
+#[serde(deny_unknown_fields, default)]
+pub struct DefaultFolder {
+    /// The first major version that has it.
+    pub since: u32,
+    /// Its path, in which `MAJOR` stands for the first number of the version.
+    pub path: String,
 }

@@ -1,0 +1,72 @@
+//! Finds a change of the pod template that the data cannot follow, such as a new major version of PostgreSQL or another data folder.
+//!
+//! A guarded update could not hold such a change back, because a drain would give a pod the new template.
+
+use serde_json::Value;
+
+use super::facts::{ClusterFacts, Revision};
+use super::json::Json;
+use super::review::{Review, Verb};
+use super::stateful_set::StatefulSet;
+use crate::kubernetes::image_tag;
+use crate::names;
+use crate::policy::Labels;
+use crate::recognition::StoredData;
+
+/// What a request does to the data.
+pub(super) enum DataChange {
+    /// The data cannot follow. The message has none of the words for which a GitOps tool would delete the StatefulSet and create it again.
+    Harms(String),
+    /// The data may not fit, but the user has the last word.
+    Doubtful(String),
+}
+
+/// `None` if nothing speaks against the request.
+pub(super) fn of(review: &Review<'_>, facts: &ClusterFacts) -> Option<DataChange> {
+    let is_update = review.verb == Verb::Update && review.subresource.is_none();
+    let (old, new) = (review.old_set().ok().filter(|_| is_update)??, review.set().ok()??);
+    let part = |set: StatefulSet<'_>, field| set.at(&["spec", "template", "spec", field]).map(|json| json.text().to_owned());
+    if ["containers", "volumes"].into_iter().all(|field| part(old, field) == part(new, field)) {
+        return None;
+    }
+    let (old_template, new_template) = (template(old)?, template(new)?);
+    let (before, after) = (StoredData::of(&old_template)?, StoredData::of(&new_template)?);
+    let objection = before.objection_to(&after)?;
+    if is_allowed(new, after.container) || facts.revisions.as_deref().is_some_and(|all| is_return(all, old, &before, &after)) {
+        return None;
+    }
+    // The stored template may itself be the mistake, for example in a new StatefulSet on old volumes.
+    if old.replicas() > 0 && old.ready_replicas() == 0 && !old.is_rolling_out() {
+        let objection = objection.to_string();
+        return Some(DataChange::Doubtful(format!("allowed, because no pod is ready, but {}", objection.split(". ").next()?)));
+    }
+    let (namespace, set, key, tag) = (&review.namespace, new.name(), names::ALLOW_DATA_CHANGE, image_tag(after.container));
+    Some(DataChange::Harms(format!(
+        "the data of StatefulSet {set} cannot follow this change, so its pods stay as they are: {objection}. If you have prepared the \
+         data, for example with an init container, first run `kubectl -n {namespace} annotate statefulset {set} --overwrite {key}={tag}`"
+    )))
+}
+
+/// Whether the StatefulSet or its pod template has the annotation for the image of this container.
+pub(super) fn is_allowed(set: StatefulSet<'_>, container: &Value) -> bool {
+    let allows = |all: Option<Json<'_>>| all.value_of(names::ALLOW_DATA_CHANGE).is_some_and(|tag| tag == image_tag(container));
+    allows(set.annotations()) || allows(set.pod_annotations())
+}
+
+fn template(set: StatefulSet<'_>) -> Option<Value> {
+    serde_json::from_str(set.template()?.text()).ok()
+}
+
+/// Whether the new template fits what last ran on its data: the revision before an unfinished rollout, or the last one in a folder that was left since.
+fn is_return(revisions: &[Revision], old: StatefulSet<'_>, before: &StoredData<'_>, after: &StoredData<'_>) -> bool {
+    let all = || revisions.iter().filter_map(|revision| Some((revision.name.as_str(), StoredData::of(&revision.template)?)));
+    let current = old.current_revision().filter(|_| old.is_rolling_out());
+    if let Some((_, last)) = all().find(|(name, _)| Some(*name) == current.as_deref())
+        && last.objection_to(after).is_none()
+    {
+        return true;
+    }
+    // Only a folder that was used before the present one counts, so that going back does not allow going forth again.
+    let earlier = all().map(|(_, data)| data).take_while(|data| data.is_moved_by(before));
+    earlier.filter(|data| !data.is_moved_by(after)).last().is_some_and(|last| last.objection_to(after).is_none())
+}

@@ -1,0 +1,19 @@
+//! Tells the `init` hook what only the StatefulSet shows: where the server is told to keep its data, and whether its owner allows other data.
+
+use guardian_hook::protocol::Installed;
+
+use super::super::data_change;
+use super::draft::Context;
+use crate::names::{ALLOW_DATA_CHANGE_VARIABLE, DATA_FOLDER_VARIABLE};
+use crate::recognition;
+
+/// A hook that names neither variable gets neither, so that its template stays the same.
+pub(super) fn change(cx: &Context<'_>, installed: &mut Installed) {
+    let hook = cx.policy.hooks.init.as_ref().filter(|hook| hook.mentions(&[ALLOW_DATA_CHANGE_VARIABLE, DATA_FOLDER_VARIABLE]));
+    let Some((hook, in_pod)) = hook.zip(installed.hooks.get_mut("init")) else { return };
+    let container = cx.container(Some(hook)).value();
+    let allowed = data_change::is_allowed(cx.set, &container).then(|| "true".to_owned());
+    for (name, value) in [(ALLOW_DATA_CHANGE_VARIABLE, allowed), (DATA_FOLDER_VARIABLE, recognition::named_folder(&container))] {
+        in_pod.env.insert(name.to_owned(), value.unwrap_or_default());
+    }
+}

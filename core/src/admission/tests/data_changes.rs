@@ -1,0 +1,98 @@
+//! A template that the data cannot follow is denied, and the way back to what last ran is not.
+
+use std::collections::BTreeMap;
+
+use serde_json::{Value, json};
+
+use super::{NOW, facts, policy};
+use crate::admission::{ClusterFacts, Decision, Question, Reason, Review, Revision, StoredObject, Verdict, validate};
+use crate::names;
+
+/// `17/a` is PostgreSQL 17 with its data in the folder `a`.
+fn template(words: &str) -> Value {
+    let (tag, folder) = words.split_once('/').unwrap();
+    let (env, mounts) =
+        (json!([{"name": "PGDATA", "value": format!("/srv/{folder}")}]), json!([{"name": "data", "mountPath": "/srv"}]));
+    json!({"spec": {"containers": [{"name": "db", "image": format!("postgres:{tag}"), "env": env, "volumeMounts": mounts}]}})
+}
+
+/// A StatefulSet that has had these templates. The stored one has a star, and the last one with which its pod was ready an exclamation mark.
+fn request(history: &str, new: &str, more: &Value) -> (Value, Vec<Revision>) {
+    let plain = |word: &str| word.trim_end_matches(['*', '!']).to_owned();
+    let marked = |mark| history.split(' ').find(|word| word.contains(mark)).map(plain);
+    let (stored, current) = (marked('*').unwrap(), marked('!'));
+    let ready = u8::from(current.as_ref() == Some(&stored));
+    let status = json!({"readyReplicas": ready, "updatedReplicas": 1, "currentRevision": current.as_ref().unwrap_or(&stored), "updateRevision": stored});
+    let set = |words| json!({"metadata": {"name": "db"}, "spec": {"template": template(words)}, "status": status});
+    let mut object = set(new);
+    json_patch::merge(&mut object, more);
+    let request = json!({
+        "uid": "u", "namespace": "redis", "name": "db", "operation": "UPDATE", "object": object, "oldObject": set(&stored),
+        "kind": {"group": "apps", "version": "v1", "kind": "StatefulSet"},
+        "resource": {"group": "apps", "version": "v1", "resource": "statefulsets"},
+    });
+    let revisions = history.split(' ').map(plain).map(|name| Revision { template: template(&name), name }).collect();
+    (json!({"apiVersion": "admission.k8s.io/v1", "kind": "AdmissionReview", "request": request}), revisions)
+}
+
+fn verdict(history: &str, new: &str, more: &Value, change: impl Fn(&mut ClusterFacts)) -> Verdict {
+    let (body, revisions) = request(history, new, more);
+    let namespaces = BTreeMap::from([("redis".to_owned(), StoredObject::default())]);
+    let mut facts = ClusterFacts { namespaces, revisions: Some(revisions), ..facts(Some(&policy(""))) };
+    change(&mut facts);
+    validate(&Review::parse(&body.to_string()).unwrap(), &facts, NOW)
+}
+
+fn is_denied(history: &str, new: &str, more: &Value) -> bool {
+    verdict(history, new, more, |_| ()).reason == Reason::DataCannotFollow
+}
+
+#[test]
+fn the_denial_names_the_way_on_and_makes_no_tool_recreate_the_set() {
+    let Decision::Denied { code, message } = verdict("17/a!*", "18.1/a", &json!({}), |_| ()).decision else { panic!("allowed") };
+    assert!(message.contains("annotate statefulset db --overwrite stateful-guardian.io/allow-data-change=18.1"), "{message}");
+    assert!(code == 403 && !message.contains("immutable"));
+}
+
+#[test]
+fn a_return_to_what_last_ran_on_the_data_is_allowed() {
+    for (history, new, is_expected) in [
+        ("17/a!*", "17.6/a", false),
+        ("17/a!*", "17/b", true),
+        // The wrong template has never been ready.
+        ("17/a! 18/a*", "17.6/a", false),
+        ("17/a! 18/a*", "16/a", true),
+        ("17/a! 17/b*", "17/a", false),
+        // It has started empty beside the old data.
+        ("17/a 18/b!*", "17/a", false),
+        ("16/a 17/a 18/b 18.1/b!*", "17/a", false),
+        ("16/a 17/a 18/b!*", "16/a", true),
+        ("17/a!* 18/b", "18/b", true),
+        // The data was upgraded in its place.
+        ("17/a 18/a!*", "17/a", true),
+    ] {
+        assert_eq!(is_denied(history, new, &json!({})), is_expected, "{history} to {new}");
+    }
+}
+
+#[test]
+fn a_set_whose_pod_is_not_ready_with_its_only_template_is_only_warned() {
+    let verdict = verdict("18/a*", "17/a", &json!({}), |_| ());
+    assert!(verdict.decision == Decision::Allowed && verdict.warnings[0].contains("PostgreSQL 17 cannot open"), "{verdict:?}");
+}
+
+#[test]
+fn the_annotation_allows_one_tag_and_a_hold_everything() {
+    let annotated = |key: &str, value: &str| json!({"metadata": {"annotations": {key: value}}});
+    let allowed = annotated(names::ALLOW_DATA_CHANGE, "18.1");
+    assert!(!is_denied("17/a!*", "18.1/b", &allowed) && is_denied("17/a!*", "19/a", &allowed));
+    assert!(!is_denied("17/a!*", "18.1/a", &json!({"spec": {"template": allowed}})));
+    assert!(!is_denied("17/a!*", "18/a", &annotated(names::HOLD, "upgrade")));
+}
+
+#[test]
+fn only_a_denial_asks_for_the_earlier_templates_and_a_set_without_a_policy_is_left_alone() {
+    let question = |new| verdict("17/a!*", new, &json!({}), |facts| facts.revisions = None).question;
+    assert_eq!((question("18/a"), question("17.6/a")), (Some(Question::Revisions), None));
+    assert_eq!(verdict("17/a!*", "18/a", &json!({}), |facts| facts.policies.clear()).decision, Decision::Allowed);
+}

@@ -1,0 +1,14 @@
+#!/bin/sh
+# Keeps MongoDB from starting empty beside its old data. It changes nothing. The files do not show which versions can open them, and
+# mongod itself ends if it cannot.
+. ../../shared/old-data.sh
+
+is_database() { [ -e "$1/WiredTiger" ] && [ -e "$1/_mdb_catalog.wt" ]; }
+
+folder=${GUARDIAN_FOLDER:-${MONGODB_DATA_DIR:-}}
+if [ -z "$folder" ] && [ -d /bitnami/mongodb ]; then folder=/bitnami/mongodb/data/db; fi
+# A configuration file may name any folder, so the usual one is no evidence.
+[ -n "$folder" ] || exit 0
+
+if would_start_beside_old_data "$folder"; then stop_for_old_data MongoDB "$folder"; fi
+exit 0
