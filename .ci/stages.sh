@@ -41,6 +41,9 @@ stage metrics        120 changed usually 'e2e/suite.sh metrics' "$harness" e2e/t
 stage drills         230 changed usually 'e2e/suite.sh drills' "$harness" e2e/tests/cluster/drills.rs \
   'src/cli/drill*' 'src/ops/drill*' src/ops/exec.rs src/ops/isolation.rs 'core/src/drill*' 'core/src/copy*'
 stage lifecycle      300 changed always  'e2e/suite.sh lifecycle' "$harness" e2e/tests/cluster "$product" examples/redis
+stage data           240 changed usually 'e2e/suite.sh data' "$harness" e2e/tests/cluster/data.rs e2e/tests/cluster/groups.rs \
+  core/src/admission/data_change.rs core/src/admission/delay core/src/recognition/stored_data.rs core/src/lifecycle/upkeep/lost_data.rs \
+  core/src/lifecycle/scenarios/update src/controller/group.rs src/controller/action/grant.rs examples/postgres-basic
 stage backups        900 never   changed 'e2e/suite.sh backups' 'e2e/tests/cluster/backups*' e2e/restic \
   'core/src/backup*' 'core/src/copy*' 'src/cli/backup*' 'src/cli/restore*' 'src/cli/run*' 'src/ops/backup*' 'src/ops/run*' \
   src/ops/copy.rs src/ops/isolation.rs src/ops/set.rs 'src/controller/exec*' hook/src examples/postgres-basic/policy.yaml

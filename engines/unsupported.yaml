@@ -13,7 +13,6 @@
 - {image: keydb, title: KeyDB, speaks: redis-basic}
 - {image: memcached, title: Memcached}
 - {image: minio, title: MinIO}
-- {image: opensearch, title: OpenSearch}
 - {image: pgbouncer, title: PgBouncer, speaks: postgres-basic}
 - {image: pgpool, title: Pgpool-II, speaks: postgres-basic}
 - {image: proxysql, title: ProxySQL, speaks: mysql-basic}

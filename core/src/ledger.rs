@@ -13,9 +13,12 @@
 //! | `tick`, `snapshot` | tasks on a schedule, and the latest snapshot |
 //! | `resize`, `lasting` | the next size of a container, and what lasts for a time: holds, failures, rules |
 //! | `volume` | expansions of PVCs, and the replacement of a member's volumes |
+//! | `data`, `content` | whether the data is gone, as the pods and as the backups show it |
+//! | `turn` | the turn of the StatefulSet in its group |
 //! | `history` | the records for people |
 
 mod content;
+mod data;
 mod episode;
 mod failover;
 mod former;
@@ -30,6 +33,7 @@ mod shutdown;
 mod snapshot;
 mod start;
 mod tick;
+mod turn;
 mod update;
 mod volume;
 
@@ -41,7 +45,8 @@ use serde_json::Value;
 
 use names::{JOIN, LEAVE, REINIT};
 
-pub use content::{Content, Fingerprint, Load, Suspicion};
+pub use content::{Content, Fingerprint, GoodBackup, Load, Suspicion};
+pub use data::{DataLoss, KnownData};
 pub use episode::{Episode, Run, Scope};
 pub use failover::{Candidate, Failover, Outage, Setback, Stage};
 pub use former::DepartedMember;
@@ -55,6 +60,7 @@ pub use shutdown::Shutdown;
 pub use snapshot::{Snapshot, VolumeSnapshot};
 pub use start::{Start, Unfinished};
 pub use tick::TaskRun;
+pub use turn::Turn;
 pub use update::Update;
 pub use volume::{Expansion, Replacement};
 
@@ -188,6 +194,12 @@ pub struct State {
     /// What backups and restores have found out about the data.
     #[serde(default, skip_serializing_if = "Content::is_empty")]
     pub content: Content,
+    /// What the pods and their volumes have shown of the data.
+    #[serde(default, skip_serializing_if = "KnownData::is_empty")]
+    pub data: KnownData,
+    /// Its latest request for the turn in its group.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub turn: Option<Turn>,
     /// The latest expansion of each PVC, by its name.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub expansions: BTreeMap<String, Expansion>,

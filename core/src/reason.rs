@@ -169,6 +169,8 @@ reasons! {
         RoleOutdated,
         /// The database does not accept writes.
         NoWrites,
+        /// The database refuses the login of the write check, so it is unknown whether it accepts writes.
+        LoginFailed,
         /// The primary is lost, and no pod can take over.
         NoFailover,
         /// If the primary were lost now, no pod could take over.
@@ -251,8 +253,9 @@ impl Held {
 
 /// The same of the reason and the sentence of a hold.
 pub(crate) fn subject<'t>(reason: &str, why: &'t str) -> &'t str {
-    let changes =
-        [Hold::PodPending, Hold::PodTerminating, Hold::NoWrites, Hold::VolumeGrowing].iter().any(|hold| hold.as_str() == reason);
+    let changes = [Hold::PodPending, Hold::PodTerminating, Hold::NoWrites, Hold::LoginFailed, Hold::VolumeGrowing]
+        .iter()
+        .any(|hold| hold.as_str() == reason);
     why.split_once(": ").filter(|_| changes).map_or(why, |(subject, _)| subject)
 }
 

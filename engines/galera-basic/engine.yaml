@@ -27,7 +27,7 @@ versions:
 - revision: "df33dd8d81b75073"
   released: 7ffa2b7cd2f003e1d544b259d952c84986c18d6df9588dacaabdd41bfa77f622
   harm: makes dumps that lack MariaDB's row history, and whose events may be switched off
-- revision: "d6a726d49dfbd08c"
+- revision: "036f8e4837fc88f0"
   corrects: a check of the data before each start; dumps keep row history and the status of events, and loads restore whole accounts and large values
   worksBeside: [1]
 stages:

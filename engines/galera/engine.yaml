@@ -29,7 +29,7 @@ versions:
   corrects: an unknown position is waited for, wsrep_gtid_mode and any first ordinal work, and init scripts run
   worksBeside: [1]
   harm: makes dumps that lack MariaDB's row history, and whose events may be switched off
-- revision: "d2eb28d738edf975"
+- revision: "7e08abba064f84cb"
   corrects: dumps keep row history and the status of events, and loads restore whole accounts and large values
   worksBeside: [1, 2]
 with:

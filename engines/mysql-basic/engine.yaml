@@ -46,7 +46,7 @@ versions:
 - revision: "feb38334367b3a4b"
   released: 2542feb5af36dcc5a46630c1a7af8b75489644de9fa518a4274a46e4a603ccea
   harm: makes dumps that lack MariaDB's row history, and whose events may be switched off
-- revision: "669bf10e8a05f851"
+- revision: "804bc9ce7b7df27b"
   corrects: a check of the data before each start; dumps keep row history and the status of events, and loads restore whole accounts and large values
   worksBeside: [1]
 stages:

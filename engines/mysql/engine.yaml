@@ -28,7 +28,7 @@ versions:
   corrects: updates to a newer MySQL end, a member with different rows is cloned, and init scripts run
   worksBeside: [1]
   harm: makes dumps whose events may be switched off
-- revision: "b68aec4423522239"
+- revision: "73bf8cec83871be9"
   corrects: dumps keep the status of events and name what they lack, and loads restore whole accounts and large values
   worksBeside: [1, 2]
 with:

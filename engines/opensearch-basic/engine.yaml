@@ -16,6 +16,10 @@ database:
     port: 9200
   elects: true
   formsItself: true
+  releases:
+  - {title: OpenSearch, images: [opensearch], numbers: 2, oldest: 1, upgrades: true, stops: ["2"], folders: [{path: /usr/share/opensearch/data}]}
+  dataFolderKeys: [path.data]
+  loginErrors: [refuses each login]
 manifest:
   name: opensearch-policy
   statefulSet: opensearch
@@ -26,11 +30,12 @@ manifest:
   - scripts/leave.sh
   - scripts/after-leave.sh
   - scripts/writes.sh
+  - scripts/identity.sh
   - scripts/metrics.sh
   - scripts/preflight.sh
   - scripts/drill.sh
 versions:
-- revision: "3baf91fd5377f081"
+- revision: "1aed2b0f78adefed"
 with:
   port: {variable: HOOK_PORT, is: Port, example: "9200", found: true}
   user: {variable: HOOK_USER, is: Name, example: admin, found: true}

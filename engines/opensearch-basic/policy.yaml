@@ -9,6 +9,7 @@ protect:
   disruptionBudget: true
 role: {script: role.sh, every: 5s}
 writes: {script: writes.sh, every: 15s, timeout: 12s}
+identity: {script: identity.sh, on: "role:manager"}
 update: {strategy: guarded, last: "role:manager"}
 hooks:
   rejoin: {script: rejoin.sh, firstStart: true, timeout: 10m, retries: 72, backoff: 1s}

@@ -38,6 +38,7 @@ manifest:
   - scripts/check-data.sh
   - scripts/role.sh
   - scripts/writes.sh
+  - scripts/identity.sh
   - scripts/caught-up.sh
   - scripts/metric.sh
   - scripts/preflight.sh
@@ -47,7 +48,7 @@ versions:
 - revision: "362ddb31fe2b6893"
   released: 1ee2e9e2fcaa9468890aa8406c30249885f94ce188ea60b66060f4c73e8ff651
   harm: can leave databases, grants and settings out of its dumps
-- revision: "d6c227b5399bf971"
+- revision: "864de327cb902429"
   corrects: a check of the data before each start; dumps that are complete or fail, and loads that never replace data
   worksBeside: [1]
 stages:

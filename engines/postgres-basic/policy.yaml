@@ -8,6 +8,7 @@ protect:
   disruptionBudget: true
 update: {strategy: guarded}
 role: {script: role.sh}
+identity: {script: identity.sh, on: "role:primary"}
 # It also runs in standbys, because their primary may belong to another StatefulSet.
 writes: {script: writes.sh, every: 10s, timeout: 8s}
 # The chart's own init containers may move or upgrade the data, so the check runs after them.

@@ -12,6 +12,7 @@ manifest:
   scripts:
   - scripts/role.sh
   - scripts/writes.sh
+  - ../postgres-basic/scripts/identity.sh
   - scripts/follow.sh
   - scripts/position.sh
   - scripts/first.sh
@@ -33,7 +34,7 @@ versions:
   corrects: safe scale-ins and switchovers, a reliable pg_rewind, and no password in the log
   worksBeside: [1]
   harm: can leave databases, grants and settings out of its dumps
-- revision: "de1b7eb3565a6ac1"
+- revision: "0e28b8f10056e2b7"
   corrects: dumps that are complete or fail, and loads that never replace data
   worksBeside: [1, 2]
 with:

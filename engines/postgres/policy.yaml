@@ -17,6 +17,7 @@ writes:
   script: writes.sh
   on: "role:primary"
   timeout: 10s
+identity: {script: identity.sh, on: "role:primary"}
 update: {strategy: guarded}
 hooks:
   init:

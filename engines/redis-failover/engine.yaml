@@ -30,7 +30,7 @@ versions:
   released: 17c937bfd2cffca49599256953e8bc2d90ac54d59244a2648aa8f9532106dc02
   corrects: a failover asks every replica, also a restarted one, and replicas join only with a complete copy
   worksBeside: [1]
-- revision: "ad03033a3774a2a9"
+- revision: "e7402f46daac5677"
   corrects: a restore brings back module types and search indexes, Valkey dumps hash fields that expire, and expired keys fail no proof
   worksBeside: [1, 2]
 findsUnreadyPodsSince: 2

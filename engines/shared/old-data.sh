@@ -22,7 +22,7 @@ volumes() {
   [ -r /proc/self/mountinfo ] || return 0
   while read -r _ _ _ source point options _; do
     case $options:$source in ro* | *kubernetes.io~empty-dir*) continue;; esac
-    case $point/ in // | /proc/* | /sys/* | /dev/* | /guardian/*) ;; *) echo "$point";; esac
+    case ${point#?}/ in "$point" | proc/* | sys/* | dev/* | guardian/*) ;; *) echo "$point";; esac
   done < /proc/self/mountinfo
 }
 

@@ -21,7 +21,10 @@ data:
       disruptionBudget: true
     role: {script: role.sh, every: 3s}
     update: {strategy: guarded}
+    # The chart's own init containers may move or upgrade the data, so the check runs after them.
+    inject: {initOrder: last}
     hooks:
+      init: {script: check-data.sh, timeout: 10m, onFailure: block}
       rejoin: {script: caught-up.sh, timeout: 1h, retries: 12, firstStart: true}
       switchover: {script: step-down.sh, target: "role:primary", timeout: 60s, retries: 2}
     writes: {script: writes.sh, every: 5s, timeout: 4s}
@@ -42,6 +45,81 @@ data:
       list: {script: drill.sh}
       members: {script: drill.sh}
       fill: {script: drill.sh}
+  check-data.sh: |
+    #!/bin/sh
+    # Keeps MongoDB from starting empty beside its old data. It changes nothing. The files do not show which versions can open them, and
+    # mongod itself ends if it cannot.
+    # What the checks before a server's start have in common. They only read, and stop the pod only on evidence: in any doubt, the server starts.
+    # A script that includes this file defines is_database FOLDER.
+    # find_mount FOLDER sets `mount_point` to that of the folder's file system, and `mount_source` to the directory that is mounted there.
+    # Both are empty if the folder is part of the container's own file system.
+    find_mount() {
+      mount_point='' mount_source=''
+      [ -r /proc/self/mountinfo ] || return 0
+      while read -r _ _ _ source point _; do
+        case $1/ in "$point"/*) [ ${#point} -lt ${#mount_point} ] || mount_point=$point mount_source=$source;; esac
+      done < /proc/self/mountinfo
+    }
+
+    # Succeeds if the mount that find_mount has found ends with its container. A runtime makes one for each VOLUME of the image.
+    is_container_storage() {
+      case $mount_source in "" | *cri/containers/*/volumes/*) return 0;; esac
+      return 1
+    }
+
+    [ -z "${GUARDIAN_ALLOW_DATA_CHANGE:-}" ] || exit 0
+
+    # stop REASON keeps the server from starting.
+    stop() {
+      echo "$1 Nothing was changed. Go back to the previous image and folder. To start anyway, annotate the StatefulSet with stateful-guardian.io/allow-data-change=TAG_OF_THE_IMAGE, and run kubectl rollout restart." >&2
+      exit 1
+    }
+
+    is_empty() {
+      for entry in "$1"/*; do
+        case $entry in */lost+found) ;; *) [ ! -e "$entry" ] || return 1;; esac
+      done
+    }
+
+    # Prints the mount points of the pod's writable volumes.
+    volumes() {
+      [ -r /proc/self/mountinfo ] || return 0
+      while read -r _ _ _ source point options _; do
+        case $options:$source in ro* | *kubernetes.io~empty-dir*) continue;; esac
+        case ${point#?}/ in "$point" | proc/* | sys/* | dev/* | guardian/*) ;; *) echo "$point";; esac
+      done < /proc/self/mountinfo
+    }
+
+    # find_other_database FOLDER sets `other` to a database on the volume of a folder. If the manifests name a folder that is on no volume,
+    # it searches all volumes.
+    find_other_database() {
+      find_mount "$1"
+      if ! is_container_storage; then roots=$mount_point; elif [ -n "${GUARDIAN_FOLDER:-}" ]; then roots=$(volumes); else return 1; fi
+      for root in $roots; do
+        for other in "$root" "$root"/* "$root"/*/* "$root"/*/*/*; do
+          if is_database "$other"; then return 0; fi
+        done
+      done
+      return 1
+    }
+
+    # would_start_beside_old_data FOLDER succeeds if the server would create a database there, although the volume has one in `other`.
+    # A folder that the manifests do not name is a guess, which counts only if it is empty.
+    would_start_beside_old_data() {
+      ! is_database "$1" && { [ -n "${GUARDIAN_FOLDER:-}" ] || is_empty "$1"; } && find_other_database "$1"
+    }
+
+    stop_for_old_data() { stop "$1 would start empty in $2, although there is a database in $other."; }
+
+    is_database() { [ -e "$1/WiredTiger" ] && [ -e "$1/_mdb_catalog.wt" ]; }
+
+    folder=${GUARDIAN_FOLDER:-${MONGODB_DATA_DIR:-}}
+    if [ -z "$folder" ] && [ -d /bitnami/mongodb ]; then folder=/bitnami/mongodb/data/db; fi
+    # A configuration file may name any folder, so the usual one is no evidence.
+    [ -n "$folder" ] || exit 0
+
+    if would_start_beside_old_data "$folder"; then stop_for_old_data MongoDB "$folder"; fi
+    exit 0
   role.sh: |
     #!/bin/bash
     # Prints `secondary`, `arbiter` or `other`. The primary adds its term: `primary 3`. A standalone server counts as a primary.

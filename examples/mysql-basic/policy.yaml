@@ -23,7 +23,10 @@ data:
     role: {script: role.sh}
     # It also runs in replicas, because their source may belong to another StatefulSet.
     writes: {script: writes.sh, every: 10s, timeout: 8s}
+    # The chart's own init containers may move or upgrade the data, so the check runs after them.
+    inject: {initOrder: last}
     hooks:
+      init: {script: check-data.sh, timeout: 10m, onFailure: block}
       # A crash recovery, or a replica's backlog, can take hours.
       rejoin: {script: caught-up.sh, timeout: 12h, firstStart: true}
     tasks:
@@ -50,6 +53,118 @@ data:
       session: {script: drill.sh}
       list: {script: drill.sh}
       fill: {script: drill.sh}
+  check-data.sh: |
+    #!/bin/sh
+    # Keeps MySQL or MariaDB from starting on data that it cannot open, or empty beside its old data. It changes nothing.
+    # What the checks before a server's start have in common. They only read, and stop the pod only on evidence: in any doubt, the server starts.
+    # A script that includes this file defines is_database FOLDER.
+    # find_mount FOLDER sets `mount_point` to that of the folder's file system, and `mount_source` to the directory that is mounted there.
+    # Both are empty if the folder is part of the container's own file system.
+    find_mount() {
+      mount_point='' mount_source=''
+      [ -r /proc/self/mountinfo ] || return 0
+      while read -r _ _ _ source point _; do
+        case $1/ in "$point"/*) [ ${#point} -lt ${#mount_point} ] || mount_point=$point mount_source=$source;; esac
+      done < /proc/self/mountinfo
+    }
+
+    # Succeeds if the mount that find_mount has found ends with its container. A runtime makes one for each VOLUME of the image.
+    is_container_storage() {
+      case $mount_source in "" | *cri/containers/*/volumes/*) return 0;; esac
+      return 1
+    }
+
+    [ -z "${GUARDIAN_ALLOW_DATA_CHANGE:-}" ] || exit 0
+
+    # stop REASON keeps the server from starting.
+    stop() {
+      echo "$1 Nothing was changed. Go back to the previous image and folder. To start anyway, annotate the StatefulSet with stateful-guardian.io/allow-data-change=TAG_OF_THE_IMAGE, and run kubectl rollout restart." >&2
+      exit 1
+    }
+
+    is_empty() {
+      for entry in "$1"/*; do
+        case $entry in */lost+found) ;; *) [ ! -e "$entry" ] || return 1;; esac
+      done
+    }
+
+    # Prints the mount points of the pod's writable volumes.
+    volumes() {
+      [ -r /proc/self/mountinfo ] || return 0
+      while read -r _ _ _ source point options _; do
+        case $options:$source in ro* | *kubernetes.io~empty-dir*) continue;; esac
+        case ${point#?}/ in "$point" | proc/* | sys/* | dev/* | guardian/*) ;; *) echo "$point";; esac
+      done < /proc/self/mountinfo
+    }
+
+    # find_other_database FOLDER sets `other` to a database on the volume of a folder. If the manifests name a folder that is on no volume,
+    # it searches all volumes.
+    find_other_database() {
+      find_mount "$1"
+      if ! is_container_storage; then roots=$mount_point; elif [ -n "${GUARDIAN_FOLDER:-}" ]; then roots=$(volumes); else return 1; fi
+      for root in $roots; do
+        for other in "$root" "$root"/* "$root"/*/* "$root"/*/*/*; do
+          if is_database "$other"; then return 0; fi
+        done
+      done
+      return 1
+    }
+
+    # would_start_beside_old_data FOLDER succeeds if the server would create a database there, although the volume has one in `other`.
+    # A folder that the manifests do not name is a guess, which counts only if it is empty.
+    would_start_beside_old_data() {
+      ! is_database "$1" && { [ -n "${GUARDIAN_FOLDER:-}" ] || is_empty "$1"; } && find_other_database "$1"
+    }
+
+    stop_for_old_data() { stop "$1 would start empty in $2, although there is a database in $other."; }
+
+    is_database() { [ -e "$1/ibdata1" ] && [ -d "$1/mysql" ]; }
+
+    # Reads a version such as 10.11.6-MariaDB, and prints its series as a number that can be compared: 1011.
+    series() { awk -F . '$1 ~ "^[0-9]+$" && $2 ~ "^[0-9]+$" { print $1 * 100 + $2; exit }'; }
+
+    # Prints the version that has last upgraded the data, as far as its files tell.
+    stored_version() {
+      if [ -s "$folder/mysql_upgrade_history" ]; then
+        tr , '\n' < "$folder/mysql_upgrade_history" | sed -n 's/.*"version" *: *"\([0-9.]*\).*/\1/p' | tail -n 1
+      else
+        cat "$folder/mariadb_upgrade_info" "$folder/mysql_upgrade_info" 2> /dev/null | tr '\0' '\n' | head -n 1
+      fi
+    }
+
+    check_version() {
+      own=$(echo "$version" | series) stored=$(stored_version)
+      [ -n "$own" ] || return 0
+      # MySQL 8 and later keep their dictionary in mysql.ibd, and only MariaDB has the engine Aria.
+      if [ -e "$folder/mysql.ibd" ]; then
+        [ "$kind" = MySQL ] && [ "$own" -ge 800 ] || stop "$kind $version cannot open the data of MySQL 8 or later in $folder."
+      elif [ -e "$folder/aria_log_control" ]; then
+        [ "$kind" = MariaDB ] || stop "MySQL $version cannot open the data of MariaDB in $folder."
+      elif [ "$kind" = MySQL ] && [ "$own" -gt 800 ] && [ -e "$folder/mysql/user.frm" ]; then
+        stop "MySQL $version cannot open the data of MySQL 5 in $folder, which needs MySQL 8.0 first."
+      fi
+      written=$(echo "$stored" | series)
+      [ "${written:-0}" -le "$own" ] || stop "$kind $version cannot open the data that version $stored has written in $folder."
+    }
+
+    if command -v mariadbd > /dev/null; then server=mariadbd; else server=mysqld; fi
+    about=$("$server" --version 2> /dev/null)
+    version=$(echo "$about" | sed -n 's/.* Ver \([0-9.]*\).*/\1/p')
+    case $about in *MariaDB*) kind=MariaDB;; *) kind=MySQL;; esac
+
+    folder=${GUARDIAN_FOLDER:-${MARIADB_DATA_DIR:-${MYSQL_DATA_DIR:-}}}
+    for volume in /bitnami/mysql /bitnami/mariadb; do
+      if [ -z "$folder" ] && [ -d "$volume" ]; then folder=$volume/data; fi
+    done
+    [ -n "$folder" ] || folder=$("$server" --print-defaults 2> /dev/null | tr ' ' '\n' | sed -n 's/^--datadir=//p' | tail -n 1)
+    folder=${folder:-/var/lib/mysql} folder=${folder%/}
+
+    if is_database "$folder"; then
+      check_version
+    elif [ ! -d "$folder/mysql" ] && would_start_beside_old_data "$folder"; then
+      stop_for_old_data "$kind" "$folder"
+    fi
+    exit 0
   role.sh: |
     #!/bin/sh
     # Prints `replica` if this server has a source or is read-only, and otherwise `primary`.
@@ -88,12 +203,54 @@ data:
     }
 
     if command -v mariadb > /dev/null; then program=mariadb; else program=mysql; fi
-    find_login
+    given_password=${MYSQL_PWD:-}
+
+    # use_login NAME logs in as root with the password in this variable. A chart may set one that its image ignores, so the likely one can be
+    # wrong. The application's user is no substitute, because it cannot see whether the server is a replica.
+    use_login() {
+      export MYSQL_PWD="$given_password"
+      case $1 in
+        likely) find_login;;
+        none) user=root MYSQL_PWD='';;
+        *) find_setting "$1" && user=root MYSQL_PWD=$value;;
+      esac
+    }
+
+    # The login that has worked last, so that the server does not log a failed one at each check.
+    LOGIN_FILE=/guardian/login
+    { [ -r $LOGIN_FILE ] && read -r login < $LOGIN_FILE && use_login "$login"; } || use_login likely
+
+    is_wrong_login() {
+      case $1 in *'ERROR 1045'* | *'ERROR 1698'*) return 0;; esac
+      return 1
+    }
+
+    # choose_login COMMAND... runs a statement with this command for each login of the pod, and keeps the first one that the server accepts.
+    choose_login() {
+      tried=''
+      for login in likely MARIADB_ROOT_PASSWORD MYSQL_ROOT_PASSWORD MARIADB_MASTER_ROOT_PASSWORD MYSQL_MASTER_ROOT_PASSWORD MYSQL_PWD none; do
+        use_login $login || continue
+        case $tried in *"|$user|$MYSQL_PWD|"*) continue;; esac
+        tried="$tried|$user|$MYSQL_PWD|"
+        if login_error=$("$@" 'select 1' 2>&1); then
+          echo $login 2> /dev/null > $LOGIN_FILE || true
+          return 0
+        fi
+        is_wrong_login "$login_error" || break
+      done
+      use_login likely
+      return 1
+    }
 
     client() { "$program" --user="$user" --connect-timeout=3 --batch --skip-column-names "$@"; }
 
     # sql STATEMENTS [OPTION...] asks the server of this pod.
     sql() {
+      { sql_error=$(ask_server "$@" 2>&1 >&3) && return; } 3>&1
+      if is_wrong_login "$sql_error" && choose_login ask_server; then ask_server "$@"; else echo "$sql_error" >&2; return 1; fi
+    }
+
+    ask_server() {
       [ -n "${socket:-}" ] || find_socket
       statements=$1
       shift
@@ -162,7 +319,44 @@ data:
     }
 
     if command -v mariadb > /dev/null; then program=mariadb; else program=mysql; fi
-    find_login
+    given_password=${MYSQL_PWD:-}
+
+    # use_login NAME logs in as root with the password in this variable. A chart may set one that its image ignores, so the likely one can be
+    # wrong. The application's user is no substitute, because it cannot see whether the server is a replica.
+    use_login() {
+      export MYSQL_PWD="$given_password"
+      case $1 in
+        likely) find_login;;
+        none) user=root MYSQL_PWD='';;
+        *) find_setting "$1" && user=root MYSQL_PWD=$value;;
+      esac
+    }
+
+    # The login that has worked last, so that the server does not log a failed one at each check.
+    LOGIN_FILE=/guardian/login
+    { [ -r $LOGIN_FILE ] && read -r login < $LOGIN_FILE && use_login "$login"; } || use_login likely
+
+    is_wrong_login() {
+      case $1 in *'ERROR 1045'* | *'ERROR 1698'*) return 0;; esac
+      return 1
+    }
+
+    # choose_login COMMAND... runs a statement with this command for each login of the pod, and keeps the first one that the server accepts.
+    choose_login() {
+      tried=''
+      for login in likely MARIADB_ROOT_PASSWORD MYSQL_ROOT_PASSWORD MARIADB_MASTER_ROOT_PASSWORD MYSQL_MASTER_ROOT_PASSWORD MYSQL_PWD none; do
+        use_login $login || continue
+        case $tried in *"|$user|$MYSQL_PWD|"*) continue;; esac
+        tried="$tried|$user|$MYSQL_PWD|"
+        if login_error=$("$@" 'select 1' 2>&1); then
+          echo $login 2> /dev/null > $LOGIN_FILE || true
+          return 0
+        fi
+        is_wrong_login "$login_error" || break
+      done
+      use_login likely
+      return 1
+    }
 
     fail() { echo "$1" >&2; exit 1; }
 
@@ -170,6 +364,11 @@ data:
 
     # sql STATEMENTS [OPTION...] asks the server of this pod.
     sql() {
+      { sql_error=$(ask_server "$@" 2>&1 >&3) && return; } 3>&1
+      if is_wrong_login "$sql_error" && choose_login ask_server; then ask_server "$@"; else echo "$sql_error" >&2; return 1; fi
+    }
+
+    ask_server() {
       [ -n "${socket:-}" ] || find_socket
       statements=$1
       shift
@@ -277,7 +476,44 @@ data:
     }
 
     if command -v mariadb > /dev/null; then program=mariadb; else program=mysql; fi
-    find_login
+    given_password=${MYSQL_PWD:-}
+
+    # use_login NAME logs in as root with the password in this variable. A chart may set one that its image ignores, so the likely one can be
+    # wrong. The application's user is no substitute, because it cannot see whether the server is a replica.
+    use_login() {
+      export MYSQL_PWD="$given_password"
+      case $1 in
+        likely) find_login;;
+        none) user=root MYSQL_PWD='';;
+        *) find_setting "$1" && user=root MYSQL_PWD=$value;;
+      esac
+    }
+
+    # The login that has worked last, so that the server does not log a failed one at each check.
+    LOGIN_FILE=/guardian/login
+    { [ -r $LOGIN_FILE ] && read -r login < $LOGIN_FILE && use_login "$login"; } || use_login likely
+
+    is_wrong_login() {
+      case $1 in *'ERROR 1045'* | *'ERROR 1698'*) return 0;; esac
+      return 1
+    }
+
+    # choose_login COMMAND... runs a statement with this command for each login of the pod, and keeps the first one that the server accepts.
+    choose_login() {
+      tried=''
+      for login in likely MARIADB_ROOT_PASSWORD MYSQL_ROOT_PASSWORD MARIADB_MASTER_ROOT_PASSWORD MYSQL_MASTER_ROOT_PASSWORD MYSQL_PWD none; do
+        use_login $login || continue
+        case $tried in *"|$user|$MYSQL_PWD|"*) continue;; esac
+        tried="$tried|$user|$MYSQL_PWD|"
+        if login_error=$("$@" 'select 1' 2>&1); then
+          echo $login 2> /dev/null > $LOGIN_FILE || true
+          return 0
+        fi
+        is_wrong_login "$login_error" || break
+      done
+      use_login likely
+      return 1
+    }
 
     fail() { echo "$1" >&2; exit 1; }
 
@@ -285,6 +521,11 @@ data:
 
     # sql STATEMENTS [OPTION...] asks the server of this pod.
     sql() {
+      { sql_error=$(ask_server "$@" 2>&1 >&3) && return; } 3>&1
+      if is_wrong_login "$sql_error" && choose_login ask_server; then ask_server "$@"; else echo "$sql_error" >&2; return 1; fi
+    }
+
+    ask_server() {
       [ -n "${socket:-}" ] || find_socket
       statements=$1
       shift
@@ -451,12 +692,54 @@ data:
     }
 
     if command -v mariadb > /dev/null; then program=mariadb; else program=mysql; fi
-    find_login
+    given_password=${MYSQL_PWD:-}
+
+    # use_login NAME logs in as root with the password in this variable. A chart may set one that its image ignores, so the likely one can be
+    # wrong. The application's user is no substitute, because it cannot see whether the server is a replica.
+    use_login() {
+      export MYSQL_PWD="$given_password"
+      case $1 in
+        likely) find_login;;
+        none) user=root MYSQL_PWD='';;
+        *) find_setting "$1" && user=root MYSQL_PWD=$value;;
+      esac
+    }
+
+    # The login that has worked last, so that the server does not log a failed one at each check.
+    LOGIN_FILE=/guardian/login
+    { [ -r $LOGIN_FILE ] && read -r login < $LOGIN_FILE && use_login "$login"; } || use_login likely
+
+    is_wrong_login() {
+      case $1 in *'ERROR 1045'* | *'ERROR 1698'*) return 0;; esac
+      return 1
+    }
+
+    # choose_login COMMAND... runs a statement with this command for each login of the pod, and keeps the first one that the server accepts.
+    choose_login() {
+      tried=''
+      for login in likely MARIADB_ROOT_PASSWORD MYSQL_ROOT_PASSWORD MARIADB_MASTER_ROOT_PASSWORD MYSQL_MASTER_ROOT_PASSWORD MYSQL_PWD none; do
+        use_login $login || continue
+        case $tried in *"|$user|$MYSQL_PWD|"*) continue;; esac
+        tried="$tried|$user|$MYSQL_PWD|"
+        if login_error=$("$@" 'select 1' 2>&1); then
+          echo $login 2> /dev/null > $LOGIN_FILE || true
+          return 0
+        fi
+        is_wrong_login "$login_error" || break
+      done
+      use_login likely
+      return 1
+    }
 
     client() { "$program" --user="$user" --connect-timeout=3 --batch --skip-column-names "$@"; }
 
     # sql STATEMENTS [OPTION...] asks the server of this pod.
     sql() {
+      { sql_error=$(ask_server "$@" 2>&1 >&3) && return; } 3>&1
+      if is_wrong_login "$sql_error" && choose_login ask_server; then ask_server "$@"; else echo "$sql_error" >&2; return 1; fi
+    }
+
+    ask_server() {
       [ -n "${socket:-}" ] || find_socket
       statements=$1
       shift
@@ -535,12 +818,54 @@ data:
     }
 
     if command -v mariadb > /dev/null; then program=mariadb; else program=mysql; fi
-    find_login
+    given_password=${MYSQL_PWD:-}
+
+    # use_login NAME logs in as root with the password in this variable. A chart may set one that its image ignores, so the likely one can be
+    # wrong. The application's user is no substitute, because it cannot see whether the server is a replica.
+    use_login() {
+      export MYSQL_PWD="$given_password"
+      case $1 in
+        likely) find_login;;
+        none) user=root MYSQL_PWD='';;
+        *) find_setting "$1" && user=root MYSQL_PWD=$value;;
+      esac
+    }
+
+    # The login that has worked last, so that the server does not log a failed one at each check.
+    LOGIN_FILE=/guardian/login
+    { [ -r $LOGIN_FILE ] && read -r login < $LOGIN_FILE && use_login "$login"; } || use_login likely
+
+    is_wrong_login() {
+      case $1 in *'ERROR 1045'* | *'ERROR 1698'*) return 0;; esac
+      return 1
+    }
+
+    # choose_login COMMAND... runs a statement with this command for each login of the pod, and keeps the first one that the server accepts.
+    choose_login() {
+      tried=''
+      for login in likely MARIADB_ROOT_PASSWORD MYSQL_ROOT_PASSWORD MARIADB_MASTER_ROOT_PASSWORD MYSQL_MASTER_ROOT_PASSWORD MYSQL_PWD none; do
+        use_login $login || continue
+        case $tried in *"|$user|$MYSQL_PWD|"*) continue;; esac
+        tried="$tried|$user|$MYSQL_PWD|"
+        if login_error=$("$@" 'select 1' 2>&1); then
+          echo $login 2> /dev/null > $LOGIN_FILE || true
+          return 0
+        fi
+        is_wrong_login "$login_error" || break
+      done
+      use_login likely
+      return 1
+    }
 
     client() { "$program" --user="$user" --connect-timeout=3 --batch --skip-column-names "$@"; }
 
     # sql STATEMENTS [OPTION...] asks the server of this pod.
     sql() {
+      { sql_error=$(ask_server "$@" 2>&1 >&3) && return; } 3>&1
+      if is_wrong_login "$sql_error" && choose_login ask_server; then ask_server "$@"; else echo "$sql_error" >&2; return 1; fi
+    }
+
+    ask_server() {
       [ -n "${socket:-}" ] || find_socket
       statements=$1
       shift
@@ -696,7 +1021,44 @@ data:
     }
 
     if command -v mariadb > /dev/null; then program=mariadb; else program=mysql; fi
-    find_login
+    given_password=${MYSQL_PWD:-}
+
+    # use_login NAME logs in as root with the password in this variable. A chart may set one that its image ignores, so the likely one can be
+    # wrong. The application's user is no substitute, because it cannot see whether the server is a replica.
+    use_login() {
+      export MYSQL_PWD="$given_password"
+      case $1 in
+        likely) find_login;;
+        none) user=root MYSQL_PWD='';;
+        *) find_setting "$1" && user=root MYSQL_PWD=$value;;
+      esac
+    }
+
+    # The login that has worked last, so that the server does not log a failed one at each check.
+    LOGIN_FILE=/guardian/login
+    { [ -r $LOGIN_FILE ] && read -r login < $LOGIN_FILE && use_login "$login"; } || use_login likely
+
+    is_wrong_login() {
+      case $1 in *'ERROR 1045'* | *'ERROR 1698'*) return 0;; esac
+      return 1
+    }
+
+    # choose_login COMMAND... runs a statement with this command for each login of the pod, and keeps the first one that the server accepts.
+    choose_login() {
+      tried=''
+      for login in likely MARIADB_ROOT_PASSWORD MYSQL_ROOT_PASSWORD MARIADB_MASTER_ROOT_PASSWORD MYSQL_MASTER_ROOT_PASSWORD MYSQL_PWD none; do
+        use_login $login || continue
+        case $tried in *"|$user|$MYSQL_PWD|"*) continue;; esac
+        tried="$tried|$user|$MYSQL_PWD|"
+        if login_error=$("$@" 'select 1' 2>&1); then
+          echo $login 2> /dev/null > $LOGIN_FILE || true
+          return 0
+        fi
+        is_wrong_login "$login_error" || break
+      done
+      use_login likely
+      return 1
+    }
 
     fail() { echo "$1" >&2; exit 1; }
 
@@ -704,6 +1066,11 @@ data:
 
     # sql STATEMENTS [OPTION...] asks the server of this pod.
     sql() {
+      { sql_error=$(ask_server "$@" 2>&1 >&3) && return; } 3>&1
+      if is_wrong_login "$sql_error" && choose_login ask_server; then ask_server "$@"; else echo "$sql_error" >&2; return 1; fi
+    }
+
+    ask_server() {
       [ -n "${socket:-}" ] || find_socket
       statements=$1
       shift
@@ -878,7 +1245,7 @@ data:
     connect() {
       find_socket
       # Without a password for root, MariaDB knows the container's user by its socket.
-      if ! query 'select 1' > /dev/null 2>&1 && (user=$(id -un) && query 'select 1') > /dev/null 2>&1; then user=$(id -un); fi
+      if ! query 'select 1' > /dev/null 2>&1 && ! choose_login query && (user=$(id -un) && query 'select 1') > /dev/null 2>&1; then user=$(id -un); fi
       version=$(query 'select version()') || fail "The server in $GUARDIAN_POD cannot be asked. If it refuses the user $user: $LOGIN_ADVICE"
       is_mariadb=false is_mysql_8=false kind=mysql
       case $version in *MariaDB*) is_mariadb=true kind=mariadb;; 5.*) ;; *) is_mysql_8=true;; esac
@@ -1819,12 +2186,54 @@ data:
     }
 
     if command -v mariadb > /dev/null; then program=mariadb; else program=mysql; fi
-    find_login
+    given_password=${MYSQL_PWD:-}
+
+    # use_login NAME logs in as root with the password in this variable. A chart may set one that its image ignores, so the likely one can be
+    # wrong. The application's user is no substitute, because it cannot see whether the server is a replica.
+    use_login() {
+      export MYSQL_PWD="$given_password"
+      case $1 in
+        likely) find_login;;
+        none) user=root MYSQL_PWD='';;
+        *) find_setting "$1" && user=root MYSQL_PWD=$value;;
+      esac
+    }
+
+    # The login that has worked last, so that the server does not log a failed one at each check.
+    LOGIN_FILE=/guardian/login
+    { [ -r $LOGIN_FILE ] && read -r login < $LOGIN_FILE && use_login "$login"; } || use_login likely
+
+    is_wrong_login() {
+      case $1 in *'ERROR 1045'* | *'ERROR 1698'*) return 0;; esac
+      return 1
+    }
+
+    # choose_login COMMAND... runs a statement with this command for each login of the pod, and keeps the first one that the server accepts.
+    choose_login() {
+      tried=''
+      for login in likely MARIADB_ROOT_PASSWORD MYSQL_ROOT_PASSWORD MARIADB_MASTER_ROOT_PASSWORD MYSQL_MASTER_ROOT_PASSWORD MYSQL_PWD none; do
+        use_login $login || continue
+        case $tried in *"|$user|$MYSQL_PWD|"*) continue;; esac
+        tried="$tried|$user|$MYSQL_PWD|"
+        if login_error=$("$@" 'select 1' 2>&1); then
+          echo $login 2> /dev/null > $LOGIN_FILE || true
+          return 0
+        fi
+        is_wrong_login "$login_error" || break
+      done
+      use_login likely
+      return 1
+    }
 
     client() { "$program" --user="$user" --connect-timeout=3 --batch --skip-column-names "$@"; }
 
     # sql STATEMENTS [OPTION...] asks the server of this pod.
     sql() {
+      { sql_error=$(ask_server "$@" 2>&1 >&3) && return; } 3>&1
+      if is_wrong_login "$sql_error" && choose_login ask_server; then ask_server "$@"; else echo "$sql_error" >&2; return 1; fi
+    }
+
+    ask_server() {
       [ -n "${socket:-}" ] || find_socket
       statements=$1
       shift

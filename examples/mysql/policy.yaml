@@ -1002,7 +1002,44 @@ data:
     }
 
     if command -v mariadb > /dev/null; then program=mariadb; else program=mysql; fi
-    find_login
+    given_password=${MYSQL_PWD:-}
+
+    # use_login NAME logs in as root with the password in this variable. A chart may set one that its image ignores, so the likely one can be
+    # wrong. The application's user is no substitute, because it cannot see whether the server is a replica.
+    use_login() {
+      export MYSQL_PWD="$given_password"
+      case $1 in
+        likely) find_login;;
+        none) user=root MYSQL_PWD='';;
+        *) find_setting "$1" && user=root MYSQL_PWD=$value;;
+      esac
+    }
+
+    # The login that has worked last, so that the server does not log a failed one at each check.
+    LOGIN_FILE=/guardian/login
+    { [ -r $LOGIN_FILE ] && read -r login < $LOGIN_FILE && use_login "$login"; } || use_login likely
+
+    is_wrong_login() {
+      case $1 in *'ERROR 1045'* | *'ERROR 1698'*) return 0;; esac
+      return 1
+    }
+
+    # choose_login COMMAND... runs a statement with this command for each login of the pod, and keeps the first one that the server accepts.
+    choose_login() {
+      tried=''
+      for login in likely MARIADB_ROOT_PASSWORD MYSQL_ROOT_PASSWORD MARIADB_MASTER_ROOT_PASSWORD MYSQL_MASTER_ROOT_PASSWORD MYSQL_PWD none; do
+        use_login $login || continue
+        case $tried in *"|$user|$MYSQL_PWD|"*) continue;; esac
+        tried="$tried|$user|$MYSQL_PWD|"
+        if login_error=$("$@" 'select 1' 2>&1); then
+          echo $login 2> /dev/null > $LOGIN_FILE || true
+          return 0
+        fi
+        is_wrong_login "$login_error" || break
+      done
+      use_login likely
+      return 1
+    }
 
     fail() { echo "$1" >&2; exit 1; }
 
@@ -1010,6 +1047,11 @@ data:
 
     # sql STATEMENTS [OPTION...] asks the server of this pod.
     sql() {
+      { sql_error=$(ask_server "$@" 2>&1 >&3) && return; } 3>&1
+      if is_wrong_login "$sql_error" && choose_login ask_server; then ask_server "$@"; else echo "$sql_error" >&2; return 1; fi
+    }
+
+    ask_server() {
       [ -n "${socket:-}" ] || find_socket
       statements=$1
       shift
@@ -1184,7 +1226,7 @@ data:
     connect() {
       find_socket
       # Without a password for root, MariaDB knows the container's user by its socket.
-      if ! query 'select 1' > /dev/null 2>&1 && (user=$(id -un) && query 'select 1') > /dev/null 2>&1; then user=$(id -un); fi
+      if ! query 'select 1' > /dev/null 2>&1 && ! choose_login query && (user=$(id -un) && query 'select 1') > /dev/null 2>&1; then user=$(id -un); fi
       version=$(query 'select version()') || fail "The server in $GUARDIAN_POD cannot be asked. If it refuses the user $user: $LOGIN_ADVICE"
       is_mariadb=false is_mysql_8=false kind=mysql
       case $version in *MariaDB*) is_mariadb=true kind=mariadb;; 5.*) ;; *) is_mysql_8=true;; esac

@@ -21,9 +21,13 @@ data:
       disruptionBudget: true
     update: {strategy: guarded}
     role: {script: role.sh}
+    identity: {script: identity.sh, on: "role:primary"}
     # It also runs in standbys, because their primary may belong to another StatefulSet.
     writes: {script: writes.sh, every: 10s, timeout: 8s}
+    # The chart's own init containers may move or upgrade the data, so the check runs after them.
+    inject: {initOrder: last}
     hooks:
+      init: {script: check-data.sh, timeout: 10m, onFailure: block}
       # A crash recovery, or a copy of all data by the chart, can take hours.
       rejoin: {script: caught-up.sh, timeout: 12h, firstStart: true}
     tasks:
@@ -50,11 +54,102 @@ data:
       session: {script: drill.sh}
       list: {script: drill.sh}
       fill: {script: drill.sh}
+  check-data.sh: |
+    #!/bin/sh
+    # Keeps PostgreSQL from starting on the data of another major version, or empty beside its old data. It changes nothing.
+    # What the checks before a server's start have in common. They only read, and stop the pod only on evidence: in any doubt, the server starts.
+    # A script that includes this file defines is_database FOLDER.
+    # find_mount FOLDER sets `mount_point` to that of the folder's file system, and `mount_source` to the directory that is mounted there.
+    # Both are empty if the folder is part of the container's own file system.
+    find_mount() {
+      mount_point='' mount_source=''
+      [ -r /proc/self/mountinfo ] || return 0
+      while read -r _ _ _ source point _; do
+        case $1/ in "$point"/*) [ ${#point} -lt ${#mount_point} ] || mount_point=$point mount_source=$source;; esac
+      done < /proc/self/mountinfo
+    }
+
+    # Succeeds if the mount that find_mount has found ends with its container. A runtime makes one for each VOLUME of the image.
+    is_container_storage() {
+      case $mount_source in "" | *cri/containers/*/volumes/*) return 0;; esac
+      return 1
+    }
+
+    [ -z "${GUARDIAN_ALLOW_DATA_CHANGE:-}" ] || exit 0
+
+    # stop REASON keeps the server from starting.
+    stop() {
+      echo "$1 Nothing was changed. Go back to the previous image and folder. To start anyway, annotate the StatefulSet with stateful-guardian.io/allow-data-change=TAG_OF_THE_IMAGE, and run kubectl rollout restart." >&2
+      exit 1
+    }
+
+    is_empty() {
+      for entry in "$1"/*; do
+        case $entry in */lost+found) ;; *) [ ! -e "$entry" ] || return 1;; esac
+      done
+    }
+
+    # Prints the mount points of the pod's writable volumes.
+    volumes() {
+      [ -r /proc/self/mountinfo ] || return 0
+      while read -r _ _ _ source point options _; do
+        case $options:$source in ro* | *kubernetes.io~empty-dir*) continue;; esac
+        case ${point#?}/ in "$point" | proc/* | sys/* | dev/* | guardian/*) ;; *) echo "$point";; esac
+      done < /proc/self/mountinfo
+    }
+
+    # find_other_database FOLDER sets `other` to a database on the volume of a folder. If the manifests name a folder that is on no volume,
+    # it searches all volumes.
+    find_other_database() {
+      find_mount "$1"
+      if ! is_container_storage; then roots=$mount_point; elif [ -n "${GUARDIAN_FOLDER:-}" ]; then roots=$(volumes); else return 1; fi
+      for root in $roots; do
+        for other in "$root" "$root"/* "$root"/*/* "$root"/*/*/*; do
+          if is_database "$other"; then return 0; fi
+        done
+      done
+      return 1
+    }
+
+    # would_start_beside_old_data FOLDER succeeds if the server would create a database there, although the volume has one in `other`.
+    # A folder that the manifests do not name is a guess, which counts only if it is empty.
+    would_start_beside_old_data() {
+      ! is_database "$1" && { [ -n "${GUARDIAN_FOLDER:-}" ] || is_empty "$1"; } && find_other_database "$1"
+    }
+
+    stop_for_old_data() { stop "$1 would start empty in $2, although there is a database in $other."; }
+
+    is_database() { [ -s "$1/PG_VERSION" ] && [ -e "$1/global/pg_control" ]; }
+
+    # Some images have several versions, and choose or upgrade by themselves.
+    has_programs_of() {
+      for programs in "/usr/lib/postgresql/$1" "/usr/pgsql-$1" "/usr/local-pg$1" "/usr/libexec/postgresql$1"; do
+        [ ! -d "$programs" ] || return 0
+      done
+      [ -n "${POSTGRESQL_UPGRADE:-}" ]
+    }
+
+    folder=${GUARDIAN_FOLDER:-${PGDATA:-}}
+    [ -n "$folder" ] || exit 0
+    server=$(postgres --version 2> /dev/null | sed -n 's/^postgres (PostgreSQL) \([0-9][0-9]\).*/\1/p')
+
+    if is_database "$folder"; then
+      stored=$(cat "$folder/PG_VERSION") || exit 0
+      if [ -n "$server" ] && [ "$stored" != "$server" ] && ! has_programs_of "$stored"; then
+        stop "PostgreSQL $server cannot open the data of PostgreSQL $stored in $folder."
+      fi
+    # Patroni moves a broken copy aside before it makes a new one, and never creates a second database for its cluster.
+    elif ! command -v patroni > /dev/null && would_start_beside_old_data "$folder"; then
+      # A start script may choose another folder than that of the image, and has then passed it to the server.
+      if [ -z "${GUARDIAN_FOLDER:-}" ] && [ "$(cat "$other/PG_VERSION")" = "$server" ] && grep -qs '"-D"' "$other/postmaster.opts"; then exit 0; fi
+      stop_for_old_data PostgreSQL "$folder"
+    fi
+    exit 0
   role.sh: |
     #!/bin/sh
     # Prints `replica`, or `primary` with the timeline.
     set -eu
-    # Finds the login and the server, and has the calls of psql. PGUSER and PGPASSWORD override what it finds.
+    # Finds the login and the server, and has the calls of psql. PGUSER and PGPASSWORD are tried first.
     # find_setting NAME... sets `value` to the first of these variables that is set, or to the content of the file that NAME_FILE names.
     # It fails if there is none.
     find_setting() {
@@ -110,17 +205,62 @@ data:
     else
       [ "${PGPASSWORD:-$password}" = "$password" ] || find_image_user
     fi
-    export PGUSER="${PGUSER:-$user}" PGPASSWORD="${PGPASSWORD:-$password}" PGDATABASE=postgres PGCONNECT_TIMEOUT=3
+    likely_user=${PGUSER:-$user} likely_password=${PGPASSWORD:-$password}
+    export PGDATABASE=postgres PGCONNECT_TIMEOUT=3
+
+    # use_login KIND sets PGUSER and PGPASSWORD. A chart may set variables that its image ignores, so the likely login can be the wrong one.
+    use_login() {
+      case $1 in
+        superuser) find_superuser;;
+        image) find_image_user;;
+        postgres) find_image_user; user=postgres;;
+        *) user=$likely_user password=$likely_password;;
+      esac
+      export PGUSER="$user" PGPASSWORD="$password"
+    }
+
+    # The kind of login that has worked last, so that the server does not log a failed one at each check.
+    LOGIN_FILE=/guardian/login
+    if [ -r $LOGIN_FILE ] && read -r login < $LOGIN_FILE; then use_login "$login"; else use_login likely; fi
+
+    # choose_login COMMAND... runs a query with this command for each login of the pod, and keeps the first one that the server accepts.
+    choose_login() {
+      tried=''
+      for login in likely superuser image postgres; do
+        use_login $login
+        case $tried in *"|$PGUSER|$PGPASSWORD|"*) continue;; esac
+        tried="$tried|$PGUSER|$PGPASSWORD|"
+        if login_error=$("$@" 'select 1' 2>&1); then
+          echo $login 2> /dev/null > $LOGIN_FILE || true
+          return 0
+        fi
+        is_refusal "$login_error" || break
+      done
+      use_login likely
+      return 1
+    }
 
     # This query gives 0 in a standby, and the timeline in a primary. The timeline grows with each promotion.
     TIMELINE="select case when pg_is_in_recovery() then 0 else ('x' || left(pg_walfile_name(pg_current_wal_lsn()), 8))::bit(32)::int end"
 
-    # sql QUERY asks the server of this pod. If the socket admits only the Unix user of the server, it uses TCP.
+    # sql QUERY asks the server of this pod.
     sql() {
+      { sql_error=$(ask_server "$1" 2>&1 >&3) && return; } 3>&1
+      if is_refusal "$sql_error" && choose_login ask_server; then ask_server "$1"; else echo "$sql_error" >&2; return 1; fi
+    }
+
+    # If the socket admits only the Unix user of the server, it uses TCP.
+    ask_server() {
       find_server || true
       { error=$(psql -XAtqwc "$1" 2>&1 >&3) && return; } 3>&1
       case $error in *"Peer authentication failed"*) { error=$(psql -h 127.0.0.1 -XAtqwc "$1" 2>&1 >&3) && return; } 3>&1;; esac
       echo "$error" >&2
+      return 1
+    }
+
+    # Succeeds if this message of psql means that the server runs, and does not accept the login.
+    is_refusal() {
+      case $1 in *"authentication failed"* | *"no password supplied"* | *pg_hba.conf* | *"does not exist"* | *certificate*) return 0;; esac
       return 1
     }
 
@@ -131,7 +271,7 @@ data:
     # Succeeds if the primary can begin a transaction that writes, and has the synchronous standbys that its commits wait for. That
     # transaction changes no data. A standby asks the server from which it streams.
     set -eu
-    # Finds the login and the server, and has the calls of psql. PGUSER and PGPASSWORD override what it finds.
+    # Finds the login and the server, and has the calls of psql. PGUSER and PGPASSWORD are tried first.
     # find_setting NAME... sets `value` to the first of these variables that is set, or to the content of the file that NAME_FILE names.
     # It fails if there is none.
     find_setting() {
@@ -187,15 +327,54 @@ data:
     else
       [ "${PGPASSWORD:-$password}" = "$password" ] || find_image_user
     fi
-    export PGUSER="${PGUSER:-$user}" PGPASSWORD="${PGPASSWORD:-$password}" PGDATABASE=postgres PGCONNECT_TIMEOUT=3
+    likely_user=${PGUSER:-$user} likely_password=${PGPASSWORD:-$password}
+    export PGDATABASE=postgres PGCONNECT_TIMEOUT=3
+
+    # use_login KIND sets PGUSER and PGPASSWORD. A chart may set variables that its image ignores, so the likely login can be the wrong one.
+    use_login() {
+      case $1 in
+        superuser) find_superuser;;
+        image) find_image_user;;
+        postgres) find_image_user; user=postgres;;
+        *) user=$likely_user password=$likely_password;;
+      esac
+      export PGUSER="$user" PGPASSWORD="$password"
+    }
+
+    # The kind of login that has worked last, so that the server does not log a failed one at each check.
+    LOGIN_FILE=/guardian/login
+    if [ -r $LOGIN_FILE ] && read -r login < $LOGIN_FILE; then use_login "$login"; else use_login likely; fi
+
+    # choose_login COMMAND... runs a query with this command for each login of the pod, and keeps the first one that the server accepts.
+    choose_login() {
+      tried=''
+      for login in likely superuser image postgres; do
+        use_login $login
+        case $tried in *"|$PGUSER|$PGPASSWORD|"*) continue;; esac
+        tried="$tried|$PGUSER|$PGPASSWORD|"
+        if login_error=$("$@" 'select 1' 2>&1); then
+          echo $login 2> /dev/null > $LOGIN_FILE || true
+          return 0
+        fi
+        is_refusal "$login_error" || break
+      done
+      use_login likely
+      return 1
+    }
 
     # This query gives 0 in a standby, and the timeline in a primary. The timeline grows with each promotion.
     TIMELINE="select case when pg_is_in_recovery() then 0 else ('x' || left(pg_walfile_name(pg_current_wal_lsn()), 8))::bit(32)::int end"
 
     fail() { echo "$1" >&2; exit 1; }
 
-    # sql QUERY asks the server of this pod. If the socket admits only the Unix user of the server, it uses TCP.
+    # sql QUERY asks the server of this pod.
     sql() {
+      { sql_error=$(ask_server "$1" 2>&1 >&3) && return; } 3>&1
+      if is_refusal "$sql_error" && choose_login ask_server; then ask_server "$1"; else echo "$sql_error" >&2; return 1; fi
+    }
+
+    # If the socket admits only the Unix user of the server, it uses TCP.
+    ask_server() {
       find_server || true
       { error=$(psql -XAtqwc "$1" 2>&1 >&3) && return; } 3>&1
       case $error in *"Peer authentication failed"*) { error=$(psql -h 127.0.0.1 -XAtqwc "$1" 2>&1 >&3) && return; } 3>&1;; esac
@@ -250,12 +429,36 @@ data:
     obstacle=$(last_line "$obstacle")
     if [ "$obstacle" = standby ]; then ask_upstream; fi
     [ "$obstacle" = none ] || fail "$obstacle"
+  identity.sh: |
+    #!/bin/sh
+    # Prints the system identifier, which initdb chooses, and which every standby and physical backup keeps. It needs no login.
+    set -eu
+    # read_lock_file DIRECTORY has the client use the socket and the port of the server that runs in this data directory.
+    read_lock_file() {
+      [ -r "$1/postmaster.pid" ] || return 1
+      { read -r _ && read -r directory && read -r _ && read -r port && read -r socket; } < "$1/postmaster.pid" || return 1
+      data_directory=$directory
+      export PGHOST="${socket:-127.0.0.1}" PGPORT="$port"
+      unset PGHOSTADDR
+    }
+
+    # Finds the server of this container. Without PGDATA, it uses the fact that each process of PostgreSQL works in the data directory.
+    find_server() {
+      if [ -n "${PGDATA:-}" ] && read_lock_file "$PGDATA"; then return; fi
+      for process in /proc/[0-9]*; do
+        if read_lock_file "$process/cwd"; then return; fi
+      done
+      return 1
+    }
+
+    find_server || exit 0
+    od -An -N8 -td8 "$data_directory/global/pg_control" | tr -d ' '
   caught-up.sh: |
     #!/bin/sh
     # Ends when this pod is the current primary, or a standby that streams and has replayed what its primary had. It changes nothing.
     # If a standby makes no progress for two minutes, it fails, so that the history has the reason, and the guardian runs it again.
     set -eu
-    # Finds the login and the server, and has the calls of psql. PGUSER and PGPASSWORD override what it finds.
+    # Finds the login and the server, and has the calls of psql. PGUSER and PGPASSWORD are tried first.
     # find_setting NAME... sets `value` to the first of these variables that is set, or to the content of the file that NAME_FILE names.
     # It fails if there is none.
     find_setting() {
@@ -311,15 +514,54 @@ data:
     else
       [ "${PGPASSWORD:-$password}" = "$password" ] || find_image_user
     fi
-    export PGUSER="${PGUSER:-$user}" PGPASSWORD="${PGPASSWORD:-$password}" PGDATABASE=postgres PGCONNECT_TIMEOUT=3
+    likely_user=${PGUSER:-$user} likely_password=${PGPASSWORD:-$password}
+    export PGDATABASE=postgres PGCONNECT_TIMEOUT=3
+
+    # use_login KIND sets PGUSER and PGPASSWORD. A chart may set variables that its image ignores, so the likely login can be the wrong one.
+    use_login() {
+      case $1 in
+        superuser) find_superuser;;
+        image) find_image_user;;
+        postgres) find_image_user; user=postgres;;
+        *) user=$likely_user password=$likely_password;;
+      esac
+      export PGUSER="$user" PGPASSWORD="$password"
+    }
+
+    # The kind of login that has worked last, so that the server does not log a failed one at each check.
+    LOGIN_FILE=/guardian/login
+    if [ -r $LOGIN_FILE ] && read -r login < $LOGIN_FILE; then use_login "$login"; else use_login likely; fi
+
+    # choose_login COMMAND... runs a query with this command for each login of the pod, and keeps the first one that the server accepts.
+    choose_login() {
+      tried=''
+      for login in likely superuser image postgres; do
+        use_login $login
+        case $tried in *"|$PGUSER|$PGPASSWORD|"*) continue;; esac
+        tried="$tried|$PGUSER|$PGPASSWORD|"
+        if login_error=$("$@" 'select 1' 2>&1); then
+          echo $login 2> /dev/null > $LOGIN_FILE || true
+          return 0
+        fi
+        is_refusal "$login_error" || break
+      done
+      use_login likely
+      return 1
+    }
 
     # This query gives 0 in a standby, and the timeline in a primary. The timeline grows with each promotion.
     TIMELINE="select case when pg_is_in_recovery() then 0 else ('x' || left(pg_walfile_name(pg_current_wal_lsn()), 8))::bit(32)::int end"
 
     fail() { echo "$1" >&2; exit 1; }
 
-    # sql QUERY asks the server of this pod. If the socket admits only the Unix user of the server, it uses TCP.
+    # sql QUERY asks the server of this pod.
     sql() {
+      { sql_error=$(ask_server "$1" 2>&1 >&3) && return; } 3>&1
+      if is_refusal "$sql_error" && choose_login ask_server; then ask_server "$1"; else echo "$sql_error" >&2; return 1; fi
+    }
+
+    # If the socket admits only the Unix user of the server, it uses TCP.
+    ask_server() {
       find_server || true
       { error=$(psql -XAtqwc "$1" 2>&1 >&3) && return; } 3>&1
       case $error in *"Peer authentication failed"*) { error=$(psql -h 127.0.0.1 -XAtqwc "$1" 2>&1 >&3) && return; } 3>&1;; esac
@@ -391,7 +633,7 @@ data:
     #!/bin/sh
     # Prints the metric that GUARDIAN_HOOK names.
     set -eu
-    # Finds the login and the server, and has the calls of psql. PGUSER and PGPASSWORD override what it finds.
+    # Finds the login and the server, and has the calls of psql. PGUSER and PGPASSWORD are tried first.
     # find_setting NAME... sets `value` to the first of these variables that is set, or to the content of the file that NAME_FILE names.
     # It fails if there is none.
     find_setting() {
@@ -447,17 +689,62 @@ data:
     else
       [ "${PGPASSWORD:-$password}" = "$password" ] || find_image_user
     fi
-    export PGUSER="${PGUSER:-$user}" PGPASSWORD="${PGPASSWORD:-$password}" PGDATABASE=postgres PGCONNECT_TIMEOUT=3
+    likely_user=${PGUSER:-$user} likely_password=${PGPASSWORD:-$password}
+    export PGDATABASE=postgres PGCONNECT_TIMEOUT=3
+
+    # use_login KIND sets PGUSER and PGPASSWORD. A chart may set variables that its image ignores, so the likely login can be the wrong one.
+    use_login() {
+      case $1 in
+        superuser) find_superuser;;
+        image) find_image_user;;
+        postgres) find_image_user; user=postgres;;
+        *) user=$likely_user password=$likely_password;;
+      esac
+      export PGUSER="$user" PGPASSWORD="$password"
+    }
+
+    # The kind of login that has worked last, so that the server does not log a failed one at each check.
+    LOGIN_FILE=/guardian/login
+    if [ -r $LOGIN_FILE ] && read -r login < $LOGIN_FILE; then use_login "$login"; else use_login likely; fi
+
+    # choose_login COMMAND... runs a query with this command for each login of the pod, and keeps the first one that the server accepts.
+    choose_login() {
+      tried=''
+      for login in likely superuser image postgres; do
+        use_login $login
+        case $tried in *"|$PGUSER|$PGPASSWORD|"*) continue;; esac
+        tried="$tried|$PGUSER|$PGPASSWORD|"
+        if login_error=$("$@" 'select 1' 2>&1); then
+          echo $login 2> /dev/null > $LOGIN_FILE || true
+          return 0
+        fi
+        is_refusal "$login_error" || break
+      done
+      use_login likely
+      return 1
+    }
 
     # This query gives 0 in a standby, and the timeline in a primary. The timeline grows with each promotion.
     TIMELINE="select case when pg_is_in_recovery() then 0 else ('x' || left(pg_walfile_name(pg_current_wal_lsn()), 8))::bit(32)::int end"
 
-    # sql QUERY asks the server of this pod. If the socket admits only the Unix user of the server, it uses TCP.
+    # sql QUERY asks the server of this pod.
     sql() {
+      { sql_error=$(ask_server "$1" 2>&1 >&3) && return; } 3>&1
+      if is_refusal "$sql_error" && choose_login ask_server; then ask_server "$1"; else echo "$sql_error" >&2; return 1; fi
+    }
+
+    # If the socket admits only the Unix user of the server, it uses TCP.
+    ask_server() {
       find_server || true
       { error=$(psql -XAtqwc "$1" 2>&1 >&3) && return; } 3>&1
       case $error in *"Peer authentication failed"*) { error=$(psql -h 127.0.0.1 -XAtqwc "$1" 2>&1 >&3) && return; } 3>&1;; esac
       echo "$error" >&2
+      return 1
+    }
+
+    # Succeeds if this message of psql means that the server runs, and does not accept the login.
+    is_refusal() {
+      case $1 in *"authentication failed"* | *"no password supplied"* | *pg_hba.conf* | *"does not exist"* | *certificate*) return 0;; esac
       return 1
     }
 
@@ -472,7 +759,7 @@ data:
     #!/bin/sh
     # Tests what the policy assumes, and prints one line for each assumption. It changes nothing.
     set -u
-    # Finds the login and the server, and has the calls of psql. PGUSER and PGPASSWORD override what it finds.
+    # Finds the login and the server, and has the calls of psql. PGUSER and PGPASSWORD are tried first.
     # find_setting NAME... sets `value` to the first of these variables that is set, or to the content of the file that NAME_FILE names.
     # It fails if there is none.
     find_setting() {
@@ -528,13 +815,52 @@ data:
     else
       [ "${PGPASSWORD:-$password}" = "$password" ] || find_image_user
     fi
-    export PGUSER="${PGUSER:-$user}" PGPASSWORD="${PGPASSWORD:-$password}" PGDATABASE=postgres PGCONNECT_TIMEOUT=3
+    likely_user=${PGUSER:-$user} likely_password=${PGPASSWORD:-$password}
+    export PGDATABASE=postgres PGCONNECT_TIMEOUT=3
+
+    # use_login KIND sets PGUSER and PGPASSWORD. A chart may set variables that its image ignores, so the likely login can be the wrong one.
+    use_login() {
+      case $1 in
+        superuser) find_superuser;;
+        image) find_image_user;;
+        postgres) find_image_user; user=postgres;;
+        *) user=$likely_user password=$likely_password;;
+      esac
+      export PGUSER="$user" PGPASSWORD="$password"
+    }
+
+    # The kind of login that has worked last, so that the server does not log a failed one at each check.
+    LOGIN_FILE=/guardian/login
+    if [ -r $LOGIN_FILE ] && read -r login < $LOGIN_FILE; then use_login "$login"; else use_login likely; fi
+
+    # choose_login COMMAND... runs a query with this command for each login of the pod, and keeps the first one that the server accepts.
+    choose_login() {
+      tried=''
+      for login in likely superuser image postgres; do
+        use_login $login
+        case $tried in *"|$PGUSER|$PGPASSWORD|"*) continue;; esac
+        tried="$tried|$PGUSER|$PGPASSWORD|"
+        if login_error=$("$@" 'select 1' 2>&1); then
+          echo $login 2> /dev/null > $LOGIN_FILE || true
+          return 0
+        fi
+        is_refusal "$login_error" || break
+      done
+      use_login likely
+      return 1
+    }
 
     # This query gives 0 in a standby, and the timeline in a primary. The timeline grows with each promotion.
     TIMELINE="select case when pg_is_in_recovery() then 0 else ('x' || left(pg_walfile_name(pg_current_wal_lsn()), 8))::bit(32)::int end"
 
-    # sql QUERY asks the server of this pod. If the socket admits only the Unix user of the server, it uses TCP.
+    # sql QUERY asks the server of this pod.
     sql() {
+      { sql_error=$(ask_server "$1" 2>&1 >&3) && return; } 3>&1
+      if is_refusal "$sql_error" && choose_login ask_server; then ask_server "$1"; else echo "$sql_error" >&2; return 1; fi
+    }
+
+    # If the socket admits only the Unix user of the server, it uses TCP.
+    ask_server() {
       find_server || true
       { error=$(psql -XAtqwc "$1" 2>&1 >&3) && return; } 3>&1
       case $error in *"Peer authentication failed"*) { error=$(psql -h 127.0.0.1 -XAtqwc "$1" 2>&1 >&3) && return; } 3>&1;; esac
@@ -544,6 +870,12 @@ data:
 
     # sql_on HOST QUERY asks another server.
     sql_on() { timeout 5 psql -h "$1" -XAtqwc "$2"; }
+
+    # Succeeds if this message of psql means that the server runs, and does not accept the login.
+    is_refusal() {
+      case $1 in *"authentication failed"* | *"no password supplied"* | *pg_hba.conf* | *"does not exist"* | *certificate*) return 0;; esac
+      return 1
+    }
 
     first_line() { printf '%s\n' "$1" | head -n 1; }
 
@@ -586,6 +918,7 @@ data:
     }
 
     report_login() {
+      choose_login ask_server || true
       if ! message=$(sql 'select 1' 2>&1); then
         echo "error: The hooks cannot log in as $PGUSER. If the server runs, set PGUSER and PGPASSWORD in the container. $(first_line "$message")"
         exit 0
@@ -623,7 +956,7 @@ data:
     #!/bin/sh
     # The tasks dump, load, verify and inventory. A dump is an SQL script with all roles and databases, so psql can load it, too.
     set -eu
-    # Finds the login and the server, and has the calls of psql. PGUSER and PGPASSWORD override what it finds.
+    # Finds the login and the server, and has the calls of psql. PGUSER and PGPASSWORD are tried first.
     # find_setting NAME... sets `value` to the first of these variables that is set, or to the content of the file that NAME_FILE names.
     # It fails if there is none.
     find_setting() {
@@ -679,12 +1012,60 @@ data:
     else
       [ "${PGPASSWORD:-$password}" = "$password" ] || find_image_user
     fi
-    export PGUSER="${PGUSER:-$user}" PGPASSWORD="${PGPASSWORD:-$password}" PGDATABASE=postgres PGCONNECT_TIMEOUT=3
+    likely_user=${PGUSER:-$user} likely_password=${PGPASSWORD:-$password}
+    export PGDATABASE=postgres PGCONNECT_TIMEOUT=3
+
+    # use_login KIND sets PGUSER and PGPASSWORD. A chart may set variables that its image ignores, so the likely login can be the wrong one.
+    use_login() {
+      case $1 in
+        superuser) find_superuser;;
+        image) find_image_user;;
+        postgres) find_image_user; user=postgres;;
+        *) user=$likely_user password=$likely_password;;
+      esac
+      export PGUSER="$user" PGPASSWORD="$password"
+    }
+
+    # The kind of login that has worked last, so that the server does not log a failed one at each check.
+    LOGIN_FILE=/guardian/login
+    if [ -r $LOGIN_FILE ] && read -r login < $LOGIN_FILE; then use_login "$login"; else use_login likely; fi
+
+    # choose_login COMMAND... runs a query with this command for each login of the pod, and keeps the first one that the server accepts.
+    choose_login() {
+      tried=''
+      for login in likely superuser image postgres; do
+        use_login $login
+        case $tried in *"|$PGUSER|$PGPASSWORD|"*) continue;; esac
+        tried="$tried|$PGUSER|$PGPASSWORD|"
+        if login_error=$("$@" 'select 1' 2>&1); then
+          echo $login 2> /dev/null > $LOGIN_FILE || true
+          return 0
+        fi
+        is_refusal "$login_error" || break
+      done
+      use_login likely
+      return 1
+    }
 
     # This query gives 0 in a standby, and the timeline in a primary. The timeline grows with each promotion.
     TIMELINE="select case when pg_is_in_recovery() then 0 else ('x' || left(pg_walfile_name(pg_current_wal_lsn()), 8))::bit(32)::int end"
 
     fail() { echo "$1" >&2; exit 1; }
+
+    # If the socket admits only the Unix user of the server, it uses TCP.
+    ask_server() {
+      find_server || true
+      { error=$(psql -XAtqwc "$1" 2>&1 >&3) && return; } 3>&1
+      case $error in *"Peer authentication failed"*) { error=$(psql -h 127.0.0.1 -XAtqwc "$1" 2>&1 >&3) && return; } 3>&1;; esac
+      echo "$error" >&2
+      return 1
+    }
+
+    # Succeeds if this message of psql means that the server runs, and does not accept the login.
+    is_refusal() {
+      case $1 in *"authentication failed"* | *"no password supplied"* | *pg_hba.conf* | *"does not exist"* | *certificate*) return 0;; esac
+      return 1
+    }
 
     first_line() { printf '%s\n' "$1" | head -n 1; }
 
@@ -796,7 +1177,11 @@ data:
     connect() {
       find_server || true
       unset PGOPTIONS PGSERVICE
-      case $(psql -XAtqwc '' 2>&1) in *"Peer authentication failed"*) export PGHOST=127.0.0.1;; esac
+      # The login of the other hooks may be that of the application.
+      use_login likely
+      answer=$(psql -XAtqwc '' 2>&1) || true
+      if is_refusal "$answer" && choose_login ask_server; then answer=$(psql -XAtqwc '' 2>&1) || true; fi
+      case $answer in *"Peer authentication failed"*) export PGHOST=127.0.0.1;; esac
       # A busy server may take longer to accept a connection than the hooks can wait.
       export PGCONNECT_TIMEOUT=30 PGOPTIONS=''
       version=$(query '\echo :SERVER_VERSION_NUM')
@@ -1667,7 +2052,7 @@ data:
     # The commands of `guardian drill`, which runs them only in its own copy of the database. The clients use the login of the hooks,
     # because a connection pooler knows no other. If the Service also leads to standbys, they connect again until they reach the primary.
     set -eu
-    # Finds the login and the server, and has the calls of psql. PGUSER and PGPASSWORD override what it finds.
+    # Finds the login and the server, and has the calls of psql. PGUSER and PGPASSWORD are tried first.
     # find_setting NAME... sets `value` to the first of these variables that is set, or to the content of the file that NAME_FILE names.
     # It fails if there is none.
     find_setting() {
@@ -1723,19 +2108,64 @@ data:
     else
       [ "${PGPASSWORD:-$password}" = "$password" ] || find_image_user
     fi
-    export PGUSER="${PGUSER:-$user}" PGPASSWORD="${PGPASSWORD:-$password}" PGDATABASE=postgres PGCONNECT_TIMEOUT=3
+    likely_user=${PGUSER:-$user} likely_password=${PGPASSWORD:-$password}
+    export PGDATABASE=postgres PGCONNECT_TIMEOUT=3
+
+    # use_login KIND sets PGUSER and PGPASSWORD. A chart may set variables that its image ignores, so the likely login can be the wrong one.
+    use_login() {
+      case $1 in
+        superuser) find_superuser;;
+        image) find_image_user;;
+        postgres) find_image_user; user=postgres;;
+        *) user=$likely_user password=$likely_password;;
+      esac
+      export PGUSER="$user" PGPASSWORD="$password"
+    }
+
+    # The kind of login that has worked last, so that the server does not log a failed one at each check.
+    LOGIN_FILE=/guardian/login
+    if [ -r $LOGIN_FILE ] && read -r login < $LOGIN_FILE; then use_login "$login"; else use_login likely; fi
+
+    # choose_login COMMAND... runs a query with this command for each login of the pod, and keeps the first one that the server accepts.
+    choose_login() {
+      tried=''
+      for login in likely superuser image postgres; do
+        use_login $login
+        case $tried in *"|$PGUSER|$PGPASSWORD|"*) continue;; esac
+        tried="$tried|$PGUSER|$PGPASSWORD|"
+        if login_error=$("$@" 'select 1' 2>&1); then
+          echo $login 2> /dev/null > $LOGIN_FILE || true
+          return 0
+        fi
+        is_refusal "$login_error" || break
+      done
+      use_login likely
+      return 1
+    }
 
     # This query gives 0 in a standby, and the timeline in a primary. The timeline grows with each promotion.
     TIMELINE="select case when pg_is_in_recovery() then 0 else ('x' || left(pg_walfile_name(pg_current_wal_lsn()), 8))::bit(32)::int end"
 
     fail() { echo "$1" >&2; exit 1; }
 
-    # sql QUERY asks the server of this pod. If the socket admits only the Unix user of the server, it uses TCP.
+    # sql QUERY asks the server of this pod.
     sql() {
+      { sql_error=$(ask_server "$1" 2>&1 >&3) && return; } 3>&1
+      if is_refusal "$sql_error" && choose_login ask_server; then ask_server "$1"; else echo "$sql_error" >&2; return 1; fi
+    }
+
+    # If the socket admits only the Unix user of the server, it uses TCP.
+    ask_server() {
       find_server || true
       { error=$(psql -XAtqwc "$1" 2>&1 >&3) && return; } 3>&1
       case $error in *"Peer authentication failed"*) { error=$(psql -h 127.0.0.1 -XAtqwc "$1" 2>&1 >&3) && return; } 3>&1;; esac
       echo "$error" >&2
+      return 1
+    }
+
+    # Succeeds if this message of psql means that the server runs, and does not accept the login.
+    is_refusal() {
+      case $1 in *"authentication failed"* | *"no password supplied"* | *pg_hba.conf* | *"does not exist"* | *certificate*) return 0;; esac
       return 1
     }
 
@@ -1749,7 +2179,10 @@ data:
     case $GUARDIAN_HOOK in
     drill.write)
       message=$(through_service -c "$(insert "$GUARDIAN_NUMBER")" 2>&1) && exit
-      case $message in *guardian_drill*) through_service -c 'create table guardian_drill (n bigint primary key)' || true;; esac
+      case $message in
+        *guardian_drill*) through_service -c 'create table guardian_drill (n bigint primary key)' || true;;
+        *) if is_refusal "$message"; then choose_login through_service -c || true; fi;;
+      esac
       fail "$message";;
     drill.session)
       # The client ends at its first error, because its server may have become a standby.

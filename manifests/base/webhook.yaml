@@ -22,9 +22,10 @@ rules:
   resourceNames: [stateful-guardian]
   verbs: [get]
 # A request to scale a StatefulSet or to evict a pod does not contain the object's labels, and no request contains those of its namespace.
+# An eviction also waits for the other StatefulSets of a group.
 - apiGroups: [apps]
   resources: [statefulsets]
-  verbs: [get]
+  verbs: [get, list]
 - apiGroups: [""]
   resources: [namespaces, pods]
   verbs: [get]

@@ -325,6 +325,16 @@ tests:
     eval_time: 50m
     exp_samples:
     - {labels: 'ALERTS{alertname="GuardianBackupOverdue",alertstate="firing",namespace="shop",set="redis",severity="warning",step="proof"}', value: 1}
+- name: 'GuardianDataLost: the volume is lost after half an hour, and the alert does not wait'
+  interval: 1m
+  input_series:
+  - {series: 'guardian_data_lost{namespace="shop",set="redis",backup="4f2a"}', values: '_x30 1+0x60'}
+  promql_expr_test:
+  - {expr: 'ALERTS{alertname="GuardianDataLost",alertstate="firing"}', eval_time: 29m, exp_samples: []}
+  - expr: 'ALERTS{alertname="GuardianDataLost",alertstate="firing"}'
+    eval_time: 30m
+    exp_samples:
+    - {labels: 'ALERTS{alertname="GuardianDataLost",alertstate="firing",backup="4f2a",namespace="shop",set="redis",severity="critical"}', value: 1}
 - name: 'GuardianDataInDoubt: a backup shrinks after half an hour'
   interval: 1m
   input_series:

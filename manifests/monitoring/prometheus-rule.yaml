@@ -213,6 +213,18 @@ spec:
         command: guardian status -n {{ $labels.namespace }} {{ $labels.set }}
         runbook: docs/runbook.md#guardianbackupoverdue
         runbook_url: '{{ with "" }}{{ . }}#guardianbackupoverdue{{ end }}'
+    - alert: GuardianDataLost
+      expr: max by (namespace, set, backup) (guardian_data_lost) > 0
+      labels:
+        severity: critical
+      annotations:
+        summary: '{{ $labels.namespace }}/{{ $labels.set }} has lost its data, or runs on other data than before.'
+        description: >-
+          {{ if $labels.backup }}The newest backup is {{ $labels.backup }}, and `guardian restore -n {{ $labels.namespace }} {{ $labels.set }}
+          --backup {{ $labels.backup }} --replace` restores it{{ else }}The guardian knows no backup from before the loss{{ end }}.
+        command: guardian status -n {{ $labels.namespace }} {{ $labels.set }}
+        runbook: docs/runbook.md#guardiandatalost
+        runbook_url: '{{ with "" }}{{ . }}#guardiandatalost{{ end }}'
     - alert: GuardianDataInDoubt
       expr: max by (namespace, set, problem) (guardian_backup_problem{problem=~"DataLoss|IncompleteRestore"}) > 0
       for: 1m
@@ -268,7 +280,7 @@ spec:
         runbook: docs/runbook.md#guardiansetwaitsforperson
         runbook_url: '{{ with "" }}{{ . }}#guardiansetwaitsforperson{{ end }}'
     - alert: GuardianSetHeld
-      expr: sum by (namespace, set, reason) (guardian_held{reason=~"HeldBy|NoPod|RoleUnknown|Quorum|Budget|RuleBudget|VolumeAttached|NotSelected|MembersNotCurrent|OtherBudget|ApiUnavailable|PodPending|PodTerminating|VolumeGrowing|VolumeReplacement"}) > 0
+      expr: sum by (namespace, set, reason) (guardian_held{reason=~"HeldBy|NoPod|RoleUnknown|LoginFailed|Quorum|Budget|RuleBudget|VolumeAttached|NotSelected|MembersNotCurrent|ApiUnavailable|PodPending|PodTerminating|VolumeGrowing|VolumeReplacement"}) > 0
       for: 30m
       labels:
         severity: warning

@@ -55,7 +55,7 @@ pub(super) enum Command {
         step: StepFlags,
     },
     List(list::Args),
-    /// Say that the database's data is right, although a backup has shrunk, is of other data, or a restore has failed
+    /// Say that the database's data is right, although the earlier data is gone, a backup has shrunk, or a restore has failed
     ///
     /// Backups are then proven and deleted again, so the backups with the earlier data will expire as usual.
     Accept(Target),

@@ -12,15 +12,14 @@ use super::output::Output;
 use crate::ops::check::{self, Check, State};
 use crate::ops::connection::Connection;
 use crate::ops::failure::Failure;
-use crate::ops::set::Set;
 
 /// Check the installation, or whether a policy fits a running StatefulSet
 ///
-/// Without a StatefulSet, checks the installation. One check submits an invalid policy as a dry run, which the webhook must
+/// Without a StatefulSet or -f, checks the installation. One check submits an invalid policy as a dry run, which the webhook must
 /// reject. Checks for which you lack permission are skipped and reported.
 ///
 /// With the name of a StatefulSet, runs the policy's read-only commands `role` and `preflight` in its pods. The pods do not have
-/// to be guarded yet.
+/// to be guarded yet. With -f and no name, does so for each StatefulSet that a policy in the files selects.
 ///
 /// Each failed check says what to do. The exit code is 1 if a check has failed, and otherwise 0.
 #[derive(Debug, clap::Args)]
@@ -28,16 +27,17 @@ use crate::ops::set::Set;
   guardian check
   guardian check -n shop
   guardian check -n shop db -f policy.yaml
+  guardian check -n shop -f policies.yaml
   guardian check -o json | jq '.checks[] | select(.state == \"failed\")'")]
 pub(super) struct Args {
     /// Name of a StatefulSet to check, instead of the installation
     #[arg(value_parser = set_name)]
     set: Option<String>,
-    /// Check only this namespace (default: all enabled namespaces, or the current namespace if you name a StatefulSet)
+    /// Check only this namespace (default: all enabled namespaces, or the current namespace with a StatefulSet or -f)
     #[arg(short, long)]
     namespace: Option<String>,
     /// File with a policy for the StatefulSet, or `-` for standard input (default: its policy in the cluster)
-    #[arg(short = 'f', long = "filename", value_name = "PATH", requires = "set")]
+    #[arg(short = 'f', long = "filename", value_name = "PATH")]
     files: Vec<PathBuf>,
     /// Output format
     #[arg(short = 'o', long, value_enum, default_value_t = Output::Table)]
@@ -48,12 +48,11 @@ pub(super) struct Args {
 }
 
 pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
-    let checks = connection.run(async |cluster| match &args.set {
-        Some(name) => {
-            let namespace = cluster.namespace_or_default(args.namespace.as_deref());
-            check::of_set(&Set::open(&cluster, &namespace, name).await?, &args.files).await
+    let checks = connection.run(async |cluster| {
+        if args.set.is_none() && args.files.is_empty() {
+            return Ok(check::of_installation(&cluster, &args.webhooks, args.namespace.as_deref()).await);
         }
-        None => Ok(check::of_installation(&cluster, &args.webhooks, args.namespace.as_deref()).await),
+        check::of_sets(&cluster, &cluster.namespace_or_default(args.namespace.as_deref()), args.set.as_deref(), &args.files).await
     })?;
     let failed = checks.iter().filter(|check| check.state == State::Failed).count();
     let document = || json!({"checks": checks, "failed": failed});

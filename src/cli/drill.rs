@@ -44,10 +44,11 @@ Exit codes: 0 the policy has kept its promise; 1 the drill cannot run; 2 usage e
 Examples:
   guardian drill -f examples/postgres
   helm template cache ./valkey | guardian drill -f - -f policy.yaml
+  { helm get manifest db; helm get hooks db; } | guardian drill -f - -f policy.yaml
   guardian drill -f examples/postgres --fill 500Mi --incident evict:primary,hang:primary
   guardian drill -f examples/redis-failover --random 30m --seed 7 -o json")]
 pub(super) struct Args {
-    /// Name of the StatefulSet, if there are several among the manifests
+    /// Name of the StatefulSet, if the manifests have several that are not one group
     #[arg(value_parser = set_name)]
     set: Option<String>,
     #[command(flatten)]

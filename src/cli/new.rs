@@ -15,8 +15,10 @@ use crate::ops::new;
 /// Write a first policy for a StatefulSet, or for each one in manifests or a namespace
 ///
 /// Recognises the database, and chooses the built-in policy that fits. If your chart sets up replication itself, that is a basic
-/// policy, which leaves the data to the chart. The comments at the top of the output list what you have to decide. The exit code
-/// is 1 if no built-in policy fits.
+/// policy, which leaves the data to the chart. The comments at the top of the output list what you have to decide.
+///
+/// If no built-in policy fits the StatefulSet that you name, or the only one, it gets a policy without scripts. A StatefulSet that
+/// an operator owns gets none. The exit code is 1 if no policy was written.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   guardian new -f statefulset.yaml > policy.yaml
@@ -55,7 +57,7 @@ fn image(text: &str) -> Result<String, &'static str> {
 }
 
 pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
-    let wishes = Wishes { engine: args.database, is_full: args.full, shell: args.shell.as_deref() };
+    let wishes = Wishes { engine: args.database, is_full: args.full, shell: args.shell.as_deref(), ..Wishes::default() };
     let drafts = match (args.database, args.set.as_deref(), args.namespace.as_deref()) {
         (_, set, _) if !args.files.is_empty() => new::of_files(&args.files, set, wishes)?,
         (Some(engine), None, None) => vec![draft::of_example(engine, wishes)?],

@@ -106,6 +106,7 @@ fn details(out: &mut impl Write, set: &Set) -> io::Result<()> {
     section(out, ["LAST SNAPSHOT", "REQUESTED", "VOLUMES", "FROZEN", "PROBLEMS"], set.snapshot().map(snapshot_cells))?;
     let restart = set.last_restart().map(|(at, pod, data)| [known::time(at), pod.to_owned(), data.to_owned()]);
     section(out, ["LAST CLUSTER RESTART", "FIRST POD", "ITS DATA"], restart)?;
+    section(out, ["NOTE"], set.notes().iter().map(|note| [note.clone()]))?;
     section(out, ["HOLD", "SINCE", "WHY"], set.other_holds(&operations).into_iter().map(hold_cells))
 }
 

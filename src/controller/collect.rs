@@ -11,9 +11,10 @@
 //! | `query` | what is asked in the pods |
 //! | `queue` | when each query is due, and in which exec it runs |
 //! | `agent` | pods whose own agent runs the queries |
-//! | `roles`, `writes`, `samples`, `members_files` | what the pods have answered: their roles, whether they accept writes, their metrics, and whether they have the list of members |
+//! | `roles`, `writes`, `identities`, `samples`, `members_files` | what the pods have answered: their roles, whether they accept writes, which data they have, their metrics, and whether they have the list of members |
 
 mod agent;
+mod identities;
 mod members_files;
 mod query;
 mod queue;
@@ -42,6 +43,7 @@ use super::metrics::Metrics;
 use crate::errors;
 use crate::mutex::Mutex;
 pub(super) use agent::address;
+use identities::Identities;
 use members_files::MembersFiles;
 pub(super) use query::{Container, ContainerQueries, Query};
 use queue::{Key, PACE, Queue};
@@ -63,6 +65,7 @@ pub(super) struct Collector {
     exec: Arc<dyn Exec>,
     roles: Roles,
     writes: Writes,
+    identities: Identities,
     samples: Samples,
     members_files: MembersFiles,
     metrics: Metrics,
@@ -80,6 +83,7 @@ impl Collector {
             exec,
             roles,
             writes,
+            identities: Identities::default(),
             samples,
             members_files: MembersFiles::default(),
             metrics,
@@ -98,6 +102,11 @@ impl Collector {
         &self.writes
     }
 
+    /// The identities of their data.
+    pub(super) const fn identities(&self) -> &Identities {
+        &self.identities
+    }
+
     /// Everything else that they have reported.
     pub(super) const fn samples(&self) -> &Samples {
         &self.samples
@@ -112,6 +121,7 @@ impl Collector {
     pub(super) fn keep(&self, set: &SetKey, policy: Option<&Policy>, asked: BTreeMap<Container, ContainerQueries>) {
         self.roles.keep(set, &asked);
         self.writes.keep(set, policy, &asked);
+        self.identities.keep(set, &asked);
         self.samples.keep(set, policy, &asked);
         self.members_files.keep(set, &asked);
         self.queue.lock().keep(set, asked);
@@ -241,11 +251,12 @@ impl Collector {
         is_news.then_some(key.0)
     }
 
-    /// Stores an answer. Returns whether it changes what is known about a role or about writes, or whether the pod has the list of members.
+    /// Stores an answer. Returns whether it changes what is known about a role, writes or the data, or whether the pod has the list of members.
     fn hear(&self, (set, container): &Key, ended: &queue::Ended, answer: Result<&Sample, Failure>) -> bool {
         match &ended.query {
             Query::Role(_) => self.roles.hear(set, &container.pod_uid, answer),
             Query::Writes(_) => self.writes.hear(set, &container.pod_uid, answer),
+            Query::Identity(_) => self.identities.hear(set, &container.pod_uid, answer),
             Query::Metric(metric) => {
                 self.samples.hear(set, (&container.pod_uid, &ended.pod), metric, answer);
                 false
@@ -259,6 +270,7 @@ impl Collector {
         let kind = match ended.query {
             Query::Role(_) => "role",
             Query::Writes(_) => "writes",
+            Query::Identity(_) => "identity",
             Query::Members(..) => "members",
             Query::Metric(_) | Query::Usage(_) => "metric",
         };

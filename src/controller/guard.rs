@@ -36,7 +36,7 @@ impl Guard {
         let namespace = set.metadata.namespace.as_deref().unwrap_or_default();
         let choose = |revision: for<'r> fn(&'r Revisions) -> Option<&'r Arc<Policy>>| {
             let candidates = policies.of(namespace).filter_map(|(_, revisions)| revision(revisions)).map(Arc::as_ref);
-            let (chosen, _) = Policy::choose(candidates, set.labels(), set.annotations())?;
+            let (chosen, _) = Policy::choose(candidates, &set.name_any(), set.labels(), set.annotations())?;
             policies.of(namespace).find(|(name, _)| *name == chosen.name).map(|(_, revisions)| revisions)
         };
         let approve = |name: &str| format!("run `guardian approve -n {namespace} {name}`");

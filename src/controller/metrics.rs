@@ -45,6 +45,8 @@ pub(super) struct Metrics {
     backup_overdue: OfSets,
     /// By problem.
     backup_problems: OfSets,
+    /// By the backup that brings the data back.
+    data_lost: OfSets,
     /// By hook.
     failures: OfSets,
     guarded: OfSets,
@@ -174,6 +176,12 @@ impl Metrics {
                 GAUGE,
                 &["problem"],
             )?,
+            data_lost: of_sets(
+                "guardian_data_lost",
+                "1 while the database has other data than before, with the ID of the newest backup before that, if there is one",
+                GAUGE,
+                &["backup"],
+            )?,
             failures: of_sets(
                 "guardian_hook_failed_timestamp_seconds",
                 "When a hook last failed for good in a pod in which it has not succeeded since",
@@ -236,6 +244,8 @@ impl Metrics {
         self.overdue.show(set, state.ticks.iter().filter_map(overdue));
         self.backup_overdue.show(set, state.backups.iter().filter_map(overdue));
         self.backup_problems.show(set, state.backup_problems().map(|problem| ([problem], 1)));
+        let backup = state.backup_before_loss().map_or("", |backup| &backup.id);
+        self.data_lost.show(set, state.data.loss.as_ref().map(|_| ([backup], 1)));
     }
 
     /// Sets the latest failures of a StatefulSet according to its history, which a new leader knows too.
@@ -265,6 +275,7 @@ impl Metrics {
             &self.backup_succeeded,
             &self.backup_overdue,
             &self.backup_problems,
+            &self.data_lost,
             &self.guarded,
         ] {
             gauges.forget(set);

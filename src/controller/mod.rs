@@ -39,6 +39,7 @@ mod due;
 mod events;
 mod evidence;
 mod exec;
+mod group;
 mod guard;
 mod hand_over;
 mod lease;

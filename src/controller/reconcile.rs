@@ -9,7 +9,7 @@
 //! | 3 | `runs` | which runs go on. If the StatefulSet is on hold or has no policy, those that have not begun are withdrawn first |
 //! | 4 | `collector` | the roles and metrics of the pods. It first learns which pods there are, and what the policy asks them |
 //! | 5 | `actions` | what the API server has refused for good |
-//! | 6 | `ledgers` | what was done before: it shows which restarts are new |
+//! | 6 | `ledgers` | what was done before, also in the other StatefulSets of a group: it shows which restarts are new |
 //! | 7 | `evidence` | the reasons of new restarts, and of pods that do not start, which only Events contain |
 
 use std::time::Duration;
@@ -26,7 +26,7 @@ use super::ledger::StoreError;
 use super::observed::StatefulSet;
 use super::pass::Pass;
 use super::stops::AT_ONCE;
-use super::{Context, SetKey, action};
+use super::{Context, SetKey, action, group};
 use crate::cluster::ledger::StoredLedger;
 use crate::errors;
 
@@ -77,6 +77,9 @@ async fn pass(key: &SetKey, set: &StatefulSet, since: Instant, context: &Context
         }
     };
 
+    if let Some(policy) = &policy {
+        observed.group = group::observe(context, key, policy).await;
+    }
     let read = judge_restarts(key, &mut observed, context).await;
     context.evidence.explain(&mut observed, now).await;
 

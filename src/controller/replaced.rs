@@ -35,7 +35,9 @@ impl Replaced {
     pub(super) fn until(&self, set: &StatefulSet, present: Option<&Policy>, now: Timestamp) -> Option<Timestamp> {
         let all = self.0.lock();
         let there = all.iter().filter(|(namespace, _, until)| set.metadata.namespace.as_ref() == Some(namespace) && *until > now);
-        let its = there.filter(|(_, policy, _)| Policy::choose([policy.as_ref()], set.labels(), set.annotations()).is_some());
+        let its = there.filter(|(_, policy, _)| {
+            Policy::choose([policy.as_ref()], &set.name_any(), set.labels(), set.annotations()).is_some()
+        });
         let is_missed = |policy: &Policy| {
             present.is_none_or(|present| policy.hooks.all().keys().any(|hook| present.hooks.get(hook).is_none()))
         };

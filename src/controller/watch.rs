@@ -322,7 +322,8 @@ impl Cluster {
         all
     }
 
-    fn sets_of(&self, namespace: &str) -> Vec<SetKey> {
+    /// The StatefulSets of a namespace.
+    pub(super) fn sets_of(&self, namespace: &str) -> Vec<SetKey> {
         let sets = self.sets.state();
         let keys = sets.iter().filter_map(|set| SetKey::of(&set.metadata));
         keys.filter(|key| key.namespace == namespace).collect()

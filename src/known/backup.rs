@@ -23,12 +23,13 @@ impl Set {
         overdue.map(|(step, since)| format!("the {step} is overdue since {}", time(since))).collect()
     }
 
-    /// What backups and restores have found wrong with the data.
+    /// What the controller, backups and restores have found wrong with the data.
     pub(crate) fn doubts_about_data(&self) -> Vec<String> {
         let Some(state) = self.ledger().map(|ledger| &ledger.state) else { return Vec::new() };
         let (namespace, set) = (&self.namespace.name, &self.object.name);
-        let loss = state.content.suspicion.iter().map(|suspicion| suspicion.advice(namespace, set));
-        loss.chain(state.failed_load().map(|load| load.advice(namespace, set))).collect()
+        let suspected = || state.content.suspicion.as_ref().map(|suspicion| suspicion.advice(namespace, set));
+        let loss = state.advice_for_lost_data(namespace, set).or_else(suspected);
+        loss.into_iter().chain(state.failed_load().map(|load| load.advice(namespace, set))).collect()
     }
 
     pub(super) fn outdated_cron_jobs(&self) -> Option<String> {

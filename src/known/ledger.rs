@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use guardian_core::ledger::{Episode, Ledger, Record, State, Verdict};
 use guardian_core::lifecycle::command::DUMP;
 use guardian_core::policy::HookKind;
-use guardian_core::reason::Start;
+use guardian_core::reason::{Hold, Start};
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt as _;
 
@@ -16,6 +16,8 @@ use super::namespace::time;
 pub(crate) struct StoredLedger {
     pub(crate) state: State,
     pub(crate) records: Vec<Record>,
+    /// What the controller reports as a hold although nothing waits, and so is not among those of `state`.
+    pub(crate) notes: Vec<String>,
 }
 
 impl StoredLedger {
@@ -23,7 +25,9 @@ impl StoredLedger {
     pub(crate) fn read(map: &ConfigMap) -> Result<Self, String> {
         let ledger = Ledger::read(map.data.as_ref().unwrap_or(&BTreeMap::new()))
             .map_err(|error| format!("{}: {error}", map.name_any()))?;
-        Ok(Self { records: ledger.records().collect(), state: ledger.state })
+        let (records, mut state) = (ledger.records().collect(), ledger.state);
+        let notes = state.holds.extract_if(.., |hold| hold.reason == Hold::OtherBudget.as_str()).map(|hold| hold.why).collect();
+        Ok(Self { state, records, notes })
     }
 
     pub(super) fn last_failure(&self) -> Option<&Record> {

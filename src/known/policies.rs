@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use guardian_core::admission::ClusterFacts;
-use guardian_core::kubernetes::{self, texts};
+use guardian_core::kubernetes;
 use guardian_core::names;
 use guardian_core::policy::{self, Approvals, Origin, Policy, Target};
 use k8s_openapi::api::core::v1::ConfigMap;
@@ -68,10 +68,10 @@ impl Policies {
     /// A warning if several policies in force select this StatefulSet.
     pub(crate) fn shadowed(&self, namespace: &str, set: &Value) -> Option<String> {
         let policies = self.facts.policies.get(namespace)?.values().map(AsRef::as_ref);
-        let (policy, others) = Policy::choose(policies, &texts(set, "/metadata/labels"), &texts(set, "/metadata/annotations"))?;
+        let (policy, others) = Policy::choose_for(policies, set)?;
         (!others.is_empty()).then(|| {
             format!(
-                "policy {} applies to StatefulSet {} of {namespace}, because its name sorts first. These policies also select \
+                "policy {} applies to StatefulSet {} of {namespace}, because it names it or sorts first. These policies also select \
                  it, and have no effect: {}. Delete the outdated policies, or name one in the annotation {}",
                 policy.name,
                 kubernetes::name(set),

@@ -115,6 +115,11 @@ impl Set {
         self.ledger().map(|ledger| ledger.state.holds.as_slice()).unwrap_or_default()
     }
 
+    /// What is worth knowing, and needs no action.
+    pub(crate) fn notes(&self) -> &[String] {
+        self.ledger().map(|ledger| ledger.notes.as_slice()).unwrap_or_default()
+    }
+
     /// The latest snapshot of its volumes.
     pub(crate) fn snapshot(&self) -> Option<&Snapshot> {
         self.ledger()?.state.snapshot.as_ref()
@@ -141,6 +146,7 @@ impl Set {
             "pods": self.pods.iter().map(|pod| self.pod_document(pod)).collect::<Vec<_>>(),
             "lastFailure": self.last_failure(),
             "holds": self.holds(),
+            "notes": self.notes(),
             "operations": self.operations(),
             "tasks": self.tasks(now).iter().map(|task| (task.name, task.document())).collect::<BTreeMap<_, _>>(),
             "backups": self.backups(now).iter().map(|job| (job.name, job.document())).collect::<BTreeMap<_, _>>(),

@@ -20,6 +20,7 @@ impl Set {
             .doubts_about_data()
             .into_iter()
             .chain(self.no_writes().cloned())
+            .chain(self.hold_for(Hold::LoginFailed).cloned())
             .chain(self.not_created())
             .chain(self.vacant_role())
             .chain(self.failed_hooks())
@@ -38,7 +39,11 @@ impl Set {
 
     /// Why the database does not accept writes, if that is so.
     pub(crate) fn no_writes(&self) -> Option<&String> {
-        self.holds().iter().find(|hold| hold.reason == Hold::NoWrites.as_str()).map(|hold| &hold.why)
+        self.hold_for(Hold::NoWrites)
+    }
+
+    fn hold_for(&self, reason: Hold) -> Option<&String> {
+        self.holds().iter().find(|hold| hold.reason == reason.as_str()).map(|hold| &hold.why)
     }
 
     /// Why a pod does not start.

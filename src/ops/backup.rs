@@ -41,13 +41,11 @@ async fn fingerprint(set: &Set) -> Result<Fingerprint, Failure> {
 
 /// Records that a person holds the present data to be right. Returns what was doubted, if anything.
 pub(crate) async fn accept(set: &Set) -> Result<Option<String>, Failure> {
-    let who = set.cluster.whoami().await;
+    let (who, present) = (set.cluster.whoami().await, fingerprint(set).await?);
     let accept = |ledger: &mut Ledger| {
         ledger.state.refuse_running_load()?;
-        let content = ledger.state.content.clone();
-        let incomplete = content.incomplete.map(|load| format!("the restore of backup {} has not succeeded", load.backup));
-        let doubt = content.suspicion.map(|suspicion| suspicion.why).or(incomplete);
-        if let Some(doubt) = doubt.as_ref().filter(|_| ledger.state.content.accept()) {
+        let doubt = ledger.state.accept_data(present.clone());
+        if let Some(doubt) = &doubt {
             let message = format!("{who} accepts the data, although {doubt}");
             ledger.record(&ledger::decision("accept", &reason::Start::Requested, Verdict::Noted, message));
         }

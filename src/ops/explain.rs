@@ -93,7 +93,7 @@ pub(crate) fn policies_in(files: &[PathBuf]) -> Result<Vec<ConfigMap>, Failure> 
 pub(crate) async fn policy_of(cluster: &Cluster, namespace: &str, set: &str) -> Result<Option<ConfigMap>, Failure> {
     let (set, maps) = (cluster.set(namespace, set).await?, cluster.policy_maps(namespace).await?);
     let policies: Vec<Policy> = maps.iter().filter_map(|map| policy::parse(&map.name_any(), map.data.as_ref()?).ok()).collect();
-    let chosen = Policy::choose(&policies, &texts(&set, "/metadata/labels"), &texts(&set, "/metadata/annotations"));
+    let chosen = Policy::choose_for(&policies, &set);
     let map = chosen.and_then(|(policy, _)| maps.iter().find(|map| map.name_any() == policy.name));
     map.map(|map| written_out(&json!(map))).transpose()
 }

@@ -28,7 +28,7 @@ use serde::de::IgnoredAny;
 use serde_json::Value;
 
 pub(crate) use policy::{Found, Wrong};
-pub(crate) use select::{is_set, policy_of, the_set};
+pub(crate) use select::{is_set, policies, policy_among, the_set};
 pub(crate) use stored::stored;
 use yaml::Node;
 

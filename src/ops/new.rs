@@ -1,6 +1,6 @@
 //! Collects the objects around StatefulSets, from files or from a cluster, and has the core write a policy for each.
 
-mod stored;
+pub(super) mod stored;
 
 use std::path::PathBuf;
 
@@ -24,7 +24,7 @@ pub(crate) fn of_files(files: &[PathBuf], name: Option<&str>, wishes: Wishes<'_>
 fn around<'v>(set: &'v Document, documents: &'v [Document]) -> Objects<'v> {
     let unnamed = manifests::namespace_of_unnamed(documents);
     let all = documents.iter().filter(|document| document.namespace(unnamed) == set.namespace(unnamed));
-    Objects { set: &set.value, all: all.map(|document| &document.value).collect() }
+    Objects::new(&set.value, all.map(|document| &document.value).collect())
 }
 
 /// The policy for the StatefulSet with this name, or one for each StatefulSet in the namespace.
@@ -45,13 +45,12 @@ pub(crate) async fn of_cluster(
     }
     let sets: Vec<Value> = sets.into_iter().map(with_kind).collect();
     let others = stored::objects(cluster, namespace).await?;
-    let all: Vec<Objects<'_>> = sets.iter().map(|set| Objects { set, all: others.iter().collect() }).collect();
+    let all: Vec<Objects<'_>> = sets.iter().map(|set| Objects::new(set, others.iter().collect())).collect();
     let drafts = write_each(&all, wishes)?;
-    for Draft { engine, data, .. } in &drafts {
-        if let Some(data) = data
-            && stored::is_too_old(cluster, namespace, data.clone()).await
-        {
-            say!("Warning: the guardian in this cluster is too old for `from: {}`: upgrade it, or use --full", engine.newest());
+    for text in drafts.iter().filter_map(|draft| draft.text.as_deref()) {
+        if stored::is_too_old(cluster, namespace, text).await {
+            say!("Warning: the guardian in this cluster is too old for this policy: upgrade it first");
+            break;
         }
     }
     Ok(drafts)
@@ -69,7 +68,10 @@ fn with_kind(mut set: Value) -> Value {
 fn write_each(all: &[Objects<'_>], wishes: Wishes<'_>) -> Result<Vec<Draft>, Failure> {
     let drafts: Vec<Draft> = match all {
         [only] => vec![draft::write(only, wishes)?],
-        _ => all.iter().filter_map(|objects| draft::write(objects, wishes).inspect_err(|why| say!("Note: {why}")).ok()).collect(),
+        _ => {
+            let write = |objects| draft::write(objects, Wishes { is_one_of_several: true, ..wishes });
+            all.iter().filter_map(|objects| write(objects).inspect_err(|why| say!("Note: {why}")).ok()).collect()
+        }
     };
     if drafts.is_empty() {
         return Err(format!("no built-in policy fits any of the {} StatefulSets", all.len()).into());

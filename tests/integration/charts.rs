@@ -18,7 +18,7 @@ fn fixtures(engine: &str) -> Vec<PathBuf> {
 fn findings(policy: &str, manifests: &str) -> Vec<String> {
     let lint = guardian(&["lint", "-f", "-"], &format!("{policy}---\n{manifests}")).stdout;
     assert!(lint.contains("(valid policies: "), "{lint}");
-    let of_the_chart = ["data-on-empty-dir", "failover-weak"];
+    let of_the_chart = ["data-on-empty-dir", "failover-weak", "no-resources"];
     let is_finding = |line: &&str| line.contains(": error ") || line.contains(": warning ");
     lint.lines()
         .filter(is_finding)
@@ -129,9 +129,102 @@ fn each_set_gets_a_policy_or_a_reason() {
     for reason in ["StatefulSet search: it runs Elasticsearch", "StatefulSet web: no image, command, variable or port"] {
         assert!(all.stderr.contains(reason), "{}", all.stderr);
     }
-    for none in [manifests[1].clone(), manifests[1..3].join("---\n")] {
-        let refused = guardian(&["new", "-f", "-"], &none);
-        assert_eq!((refused.code, refused.stdout.as_str()), (Some(1), ""));
+    let refused = guardian(&["new", "-f", "-"], &manifests[1..3].join("---\n"));
+    assert_eq!((refused.code, refused.stdout.as_str()), (Some(1), ""));
+}
+
+#[test]
+fn any_set_that_is_named_or_alone_gets_a_policy_without_scripts_whose_comments_can_be_switched_on() {
+    let (search, web) = (chart("search", "image: qdrant", ""), chart("web", "image: shop", ""));
+    let alone = guardian(&["new", "-f", "-"], &search);
+    assert_eq!(alone.code, Some(0));
+    assert_eq!(guardian(&["new", "-f", "-", "search"], &format!("{search}---\n{web}")).stdout, alone.stdout);
+    for wanted in ["statefulSets: [search]", "strategy: guarded", "deletion: deny", "protects neither a PVC nor the namespace"] {
+        assert!(alone.stdout.contains(wanted), "{wanted}\n{}", alone.stdout);
+    }
+    let switched_on = ["rules", "-", "  ", "tasks"]
+        .iter()
+        .fold(alone.stdout.clone(), |text, start| text.replace(&format!("    #{start}"), &format!("    {start}")));
+    assert!(switched_on.contains("\n    rules:\n    - name") && switched_on.contains("\n      nightly:"), "{switched_on}");
+    for policy in [alone.stdout, switched_on] {
+        assert_eq!(findings(&policy, &search), [""; 0]);
+    }
+}
+
+#[test]
+fn a_set_of_an_operator_gets_no_policy() {
+    for image in ["postgres", "prometheus"] {
+        let owner = "labels: {app: db}, ownerReferences: [{kind: Cluster, name: shop, controller: true}]}";
+        let refused =
+            guardian(&["new", "-f", "-"], &chart("db", &format!("image: {image}"), "").replacen("labels: {app: db}}", owner, 1));
+        assert!(refused.code == Some(1) && refused.stderr.contains("operator of Cluster shop"), "{}", refused.stderr);
+    }
+}
+
+/// Redis servers, and Sentinels with the same labels. Both Services of the Sentinels have their port.
+fn with_sentinels() -> String {
+    let service = |name, rest| {
+        format!(
+            "---\n{{apiVersion: v1, kind: Service, metadata: {{name: {name}}}, spec: {{{rest}selector: {{app: watch}}, ports: [{{port: 26379}}]}}}}\n"
+        )
+    };
+    let sentinels = chart("watch", "image: redis, command: [redis-sentinel]", "sentinel monitor shop store-0.store 6379 2");
+    let sets = [chart("store", "image: redis", "redis-cli sentinel get-master-addr-by-name shop"), sentinels].join("---\n");
+    sets.replace("watch, labels: {app: watch}", "watch, labels: {app: store}")
+        + &service("a-headless", "clusterIP: None, ")
+        + &service("watch", "")
+}
+
+#[test]
+fn the_sets_of_one_database_get_one_group_and_each_its_own_policy() {
+    let values = |manifests: &str, key: &str| -> Vec<String> {
+        let policies = guardian(&["new", "-f", "-"], manifests).stdout;
+        assert_eq!(findings(&policies, manifests), [""; 0]);
+        policies.lines().filter_map(|line| line.strip_prefix(&format!("    {key}: "))).map(str::to_owned).collect()
+    };
+    assert_eq!(values(&with_sentinels(), "statefulSets"), ["[store]", "[watch]"]);
+    assert_eq!(values(&with_sentinels(), "group"), ["{name: store}"; 2]);
+    assert_eq!(values(&with_sentinels(), "with"), ["{sentinelHost: watch}"]);
+    let seeds = "image: opensearch, env: [{name: discovery.seed_hosts, value: logs-manager}]";
+    let nodes = [chart("logs-data", seeds, ""), chart("logs-manager", seeds, "")];
+    assert_eq!(values(&nodes.join("---\n"), "group"), ["{name: logs-data}"; 2]);
+    // The name of one is a word in the other, and an application names both.
+    let apart = [
+        ("redis", "image: redis", ""),
+        ("queue", "image: redis", "redis.conf"),
+        ("web", "image: shop", "redis-0.redis queue-0.queue"),
+    ];
+    assert_eq!(values(&apart.map(|(name, containers, file)| chart(name, containers, file)).join("---\n"), "group"), [""; 0]);
+}
+
+#[test]
+fn a_policy_that_also_selects_the_sentinels_is_an_error() {
+    let own = guardian(&["new", "-f", "-", "store"], &with_sentinels()).stdout;
+    let found = findings(&own.replace("statefulSets: [store]", "selector: {matchLabels: {app: store}}"), &with_sentinels());
+    assert!(
+        found.iter().any(|line| line.contains(": error ") && line.contains("StatefulSet watch runs only Sentinel")),
+        "{found:?}"
+    );
+}
+
+#[test]
+fn the_advice_is_true_for_replicas_of_another_set_and_for_a_cluster_that_a_job_forms() {
+    let job = "---\n{apiVersion: batch/v1, kind: Job, metadata: {name: form}, spec: {template: {spec: {containers: [{name: a, image: mongo,
+        env: [{name: SET, value: db-}], args: ['rs.initiate(members)']}]}}}}";
+    let replicas = chart("db", "image: mysql", "server_id=${HOSTNAME##*-}\nchange master to master_host='db-main'");
+    for (manifests, remark) in [
+        (
+            chart("db", "image: postgres", "pg_basebackup -h main \\\n  -PR"),
+            "the primary and the replicas are in different StatefulSets",
+        ),
+        (
+            format!("{replicas}---\n{}", chart("db-main", "image: mysql", "")),
+            "the primary and the replicas are in different StatefulSets",
+        ),
+        (chart("db", "image: mongo, args: [--replSet, shop]", "") + job, "it forms its cluster itself (rs.initiate)"),
+    ] {
+        let policy = guardian(&["new", "-f", "-", "db"], &manifests).stdout;
+        assert!(policy.contains(remark) && !policy.contains("--for"), "{policy}");
     }
 }
 
@@ -157,6 +250,10 @@ fn kafka_is_refused_only_if_the_hooks_can_log_in_to_none_of_its_listeners() {
         let manifests = chart("db", "image: kafka", &file);
         let written = guardian(&["new", "-f", "-"], &manifests);
         let has_error = findings(&policy, &manifests).iter().any(|line| line.contains(": error ") && line.contains("SASL"));
-        assert_eq!([written.code == Some(1), written.stderr.contains("SASL"), has_error], [is_refused; 3], "{file}");
+        assert_eq!(
+            [!written.stdout.contains("from: "), written.stdout.contains("fits, because"), has_error],
+            [is_refused; 3],
+            "{file}"
+        );
     }
 }

@@ -227,8 +227,8 @@ fn every_reason_that_can_hold_a_set_has_an_alert() {
     }
     for hold in Hold::ALL {
         let alerts = covered.get(hold.as_str()).map_or(0, Vec::len);
-        // These only occur in records, and hold nothing.
-        let told = matches!(hold, Hold::NoPolicy | Hold::NoHook);
+        // These hold nothing: two only occur in records, and the last one is a note.
+        let told = matches!(hold, Hold::NoPolicy | Hold::NoHook | Hold::OtherBudget);
         assert_eq!(alerts, usize::from(!told), "{hold}: {covered:?}");
         let has_section = matches!(hold, Hold::OnHold | Hold::PolicyNotApproved);
         assert!(told || has_section || page.contains(&format!("`{hold}`")), "{hold} is not in the runbook");

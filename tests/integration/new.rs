@@ -16,6 +16,14 @@ fn all_examples() -> Vec<&'static str> {
     Engine::all().iter().map(|engine| engine.name).collect()
 }
 
+/// The policy for an example selects by a label, and that for a user's StatefulSet by its name.
+fn without_selection(policy: &str) -> Vec<&str> {
+    let selects = |line: &&str| {
+        ["    statefulSets:", "    selector:", "      matchLabels:", "        app: "].iter().any(|key| line.starts_with(key))
+    };
+    policy.lines().filter(|line| !selects(line)).collect()
+}
+
 #[test]
 fn the_policy_for_the_set_of_an_example_is_that_of_the_example() {
     for example in examples() {
@@ -25,7 +33,7 @@ fn the_policy_for_the_set_of_an_example_is_that_of_the_example() {
         let decisions = "#\n# Decide before you apply it:\n\
             # - the cluster needs a PriorityClass stateful-critical, or `priorityClassName` has to go\n";
         let written = written.stdout.replace("redis-sts-policy", "redis-policy").replace(decisions, "");
-        assert_eq!(written, policy, "{example}");
+        assert_eq!(without_selection(&written), without_selection(&policy), "{example}");
         assert_eq!(guardian(&["new", "--full", "--for", example], "").stdout, policy, "{example} without a StatefulSet");
     }
 }
@@ -71,7 +79,7 @@ fn a_policy_for_another_set_has_its_names_and_says_what_to_decide() {
         let rehearsed = guardian(&["rehearse", "-f", &file(""), "--scenario", "crash"], "");
         assert_eq!(rehearsed.code, Some(0), "{example}: {}{}", rehearsed.stdout, rehearsed.stderr);
         let head = "  name: cache-policy\n  namespace: shop\n";
-        let selector = "    selector:\n      matchLabels:\n        app.kubernetes.io/name: cache\n        tier: \"1\"\n    container: server\n";
+        let selector = "    statefulSets: [cache]\n    container: server\n";
         for words in [head, selector] {
             assert!(written.stdout.contains(words), "{example}: {words}\n{}", written.stdout);
         }
@@ -214,15 +222,12 @@ fn folders_and_volumes_that_the_scripts_take_for_granted_are_to_be_decided() {
 }
 
 #[test]
-fn another_set_with_the_same_labels_is_to_be_told_apart() {
-    let queue = OTHER.replace("name: cache\n  namespace", "name: queue\n  namespace");
-    let told =
-        "# - the policy also selects the StatefulSet queue: give this one and its pods a label of their own, and select that\n";
-    let policy =
-        |other: &str| guardian(&["new", "--full", "--for", "redis", "cache", "-f", "-"], &format!("{OTHER}---{other}")).stdout;
-    assert!(policy(&queue).contains(told), "{}", policy(&queue));
-    for other in [queue.replace("namespace: shop", "namespace: till"), queue.replace("name: cache", "name: queue")] {
-        assert!(!policy(&other).contains("also selects"), "{other}");
+fn another_set_with_the_same_labels_is_not_selected() {
+    let sets = format!("{OTHER}---{}", OTHER.replace("name: cache\n  namespace", "name: queue\n  namespace"));
+    for full in [&[][..], &["--full"]] {
+        let policy = guardian(&[&["new", "--for", "redis", "cache", "-f", "-"], full].concat(), &sets).stdout;
+        let lint = guardian(&["lint", "-f", "-"], &format!("{policy}---{sets}")).stdout;
+        assert!(lint.contains("guards StatefulSet queue") && !lint.contains("guards StatefulSet cache"), "{lint}");
     }
 }
 
@@ -249,7 +254,7 @@ fn the_short_form_for_each_example_leaves_nothing_to_decide_and_is_what_explain_
         let set = fs::read_to_string(format!("examples/{example}/statefulset.yaml")).expect("a StatefulSet");
         let short = guardian(&["new", "--for", example, "-f", "-"], &set).stdout;
         assert!(!short.contains("Decide") && policy_of(&short).lines().count() <= 7, "{short}");
-        assert_eq!(guardian(&["new", "--for", example], "").stdout, short);
+        assert_eq!(without_selection(&guardian(&["new", "--for", example], "").stdout), without_selection(&short));
         let long = guardian(&["explain", "--full", "-f", "-"], &short).stdout;
         assert!(policy_of(&long).contains("\nhooks:\n") && long.contains("#!/bin/"), "{long}");
         let [of_short, of_long] = [&short, &long].map(|policy| {
@@ -276,7 +281,7 @@ fn each_policy_begins_with_the_versions_that_it_is_meant_for() {
 #[test]
 fn the_short_form_for_another_set_has_its_values_and_says_what_that_lacks() {
     let postgres = guardian(&["new", "--for", "postgres", "-f", "-"], OTHER).stdout;
-    let own = "from: postgres@3\nselector:\n  matchLabels:\n    app.kubernetes.io/name: cache\n    tier: \"1\"\ncontainer: server\n\
+    let own = "from: postgres@3\nstatefulSets: [cache]\ncontainer: server\n\
                with: {primaryService: cache-primary}\nwithout: [fence, failover]\n";
     assert!(policy_of(&postgres).ends_with(own), "{postgres}");
     for words in ["the scripts use the Service cache-primary: create it", "lacks `Parallel`: set", "a dead primary stays dead"] {

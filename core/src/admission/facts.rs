@@ -50,6 +50,8 @@ pub struct ClusterFacts {
     pub setbacks: BTreeMap<String, Setback>,
     /// The members of the request's StatefulSet, if they were looked up.
     pub members: Option<Members>,
+    /// The StatefulSets in the group of the request's pod with their members, by name, if they were looked up.
+    pub group: Option<BTreeMap<String, (StoredObject, Members)>>,
     /// The templates that the request's StatefulSet has had, in the order of their first use, if they were looked up.
     pub revisions: Option<Vec<Revision>>,
     /// The names of the volume and of the StatefulSet for which the request's PVC is created, if they were looked up.
@@ -169,9 +171,16 @@ impl ClusterFacts {
         if set.terminating {
             return Err(Box::new(Verdict::untouched(Reason::Terminating)));
         }
-        let chosen = self.choose(namespace, &set.labels, &set.annotations);
+        let chosen = self.choose(namespace, name, &set.labels, &set.annotations);
         let (policy, _others) = chosen.ok_or_else(|| Box::new(Verdict::untouched(Reason::NoPolicy)))?;
         Ok((set, policy))
+    }
+
+    /// Whether the policy of a stored StatefulSet has this group.
+    #[must_use]
+    pub fn is_in_group(&self, namespace: &str, name: &str, set: &StoredObject, group: &str) -> bool {
+        let chosen = self.choose(namespace, name, &set.labels, &set.annotations).filter(|_| !set.terminating);
+        chosen.and_then(|(policy, _)| policy.group.as_ref()).is_some_and(|own| own.name == group)
     }
 
     /// Whether this namespace is known to be on hold.
@@ -184,27 +193,35 @@ impl ClusterFacts {
         self.controller.map(|renewed| now.duration_since(renewed).abs() <= SILENCE)
     }
 
-    /// The policy in force that guards a StatefulSet with these labels and annotations, and the names of the others that select it.
+    /// The policy in force that guards the StatefulSet with this name, these labels and annotations, and the names of the others that select it.
     pub(super) fn choose(
         &self,
         namespace: &str,
+        set: &str,
         labels: &impl Labels,
         annotations: &impl Labels,
     ) -> Option<(&Policy, Vec<&str>)> {
-        choose(&self.policies, namespace, labels, annotations)
+        choose(&self.policies, namespace, set, labels, annotations)
     }
 
     /// The same among those that are not approved.
-    pub(super) fn choose_waiting(&self, namespace: &str, labels: &impl Labels, annotations: &impl Labels) -> Option<&Policy> {
-        choose(&self.waiting, namespace, labels, annotations).map(|(policy, _)| policy)
+    pub(super) fn choose_waiting(
+        &self,
+        namespace: &str,
+        set: &str,
+        labels: &impl Labels,
+        annotations: &impl Labels,
+    ) -> Option<&Policy> {
+        choose(&self.waiting, namespace, set, labels, annotations).map(|(policy, _)| policy)
     }
 }
 
 fn choose<'s>(
     policies: &'s ByNamespace,
     namespace: &str,
+    set: &str,
     labels: &impl Labels,
     annotations: &impl Labels,
 ) -> Option<(&'s Policy, Vec<&'s str>)> {
-    Policy::choose(policies.get(namespace)?.values().map(Arc::as_ref), labels, annotations)
+    Policy::choose(policies.get(namespace)?.values().map(Arc::as_ref), set, labels, annotations)
 }

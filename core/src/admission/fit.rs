@@ -16,7 +16,7 @@ use super::stateful_set::StatefulSet;
 use super::template::items;
 use super::tree::View;
 use super::verdict::{Reason, Verdict};
-use crate::policy::{Policy, Quorum};
+use crate::policy::{Logic, Policy, Quorum};
 use crate::recognition::{self, Database};
 use crate::{checks, names};
 
@@ -36,7 +36,9 @@ impl<'a> Mismatch<'a> {
         let (engine, _) = policy.engine()?;
         let wanted = Database::of_engine(engine)?;
         let mut images = items(View::Original(set.template()?), "containers").filter_map(|it| it.get("image")?.as_str());
-        if images.any(|image| recognition::image_names(&image, wanted)) {
+        let may_be_sentinel =
+            || ["entinel", "26379"].iter().any(|sign| set.template().is_some_and(|json| json.text().contains(sign)));
+        if images.any(|image| recognition::image_names(&image, wanted)) && !(wanted.has(Logic::Redis) && may_be_sentinel()) {
             return None;
         }
         let runs = recognition::another_database(engine, &parsed(set)?)?;

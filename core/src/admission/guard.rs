@@ -148,7 +148,7 @@ impl Request {
         if deletion && (COLLECTORS.contains(&review.user.as_ref()) || review.orphans()) {
             return Verdict::untouched(Reason::Exempt);
         }
-        let Some((policy, _others)) = facts.choose(&review.namespace, &stored.labels, &stored.annotations) else {
+        let Some((policy, _others)) = facts.choose(&review.namespace, &self.name, &stored.labels, &stored.annotations) else {
             let mut verdict = Verdict::untouched(Reason::NoPolicy);
             verdict.question = (!is_out(&stored.annotations)).then_some(Question::Policies);
             return verdict;
@@ -173,7 +173,7 @@ impl Request {
     /// The verdict about a template that may not fit the data. Every policy has this guard.
     fn protect_data(&self, review: &Review<'_>, facts: &ClusterFacts) -> Option<Verdict> {
         let stored = self.stored.as_ref().filter(|stored| !stored.terminating)?;
-        let (policy, _others) = facts.choose(&review.namespace, &stored.labels, &stored.annotations)?;
+        let (policy, _others) = facts.choose(&review.namespace, &self.name, &stored.labels, &stored.annotations)?;
         let verdict = match data_change::of(review, facts).filter(|_| !fit::is_kept_out(policy, stored))? {
             DataChange::Doubtful(warning) => Verdict::untouched(Reason::NothingToGuard).warn(warning),
             DataChange::Harms(message) => {

@@ -55,7 +55,7 @@ use jiff::Timestamp;
 use serde_json::Value;
 
 pub(crate) use delay::STATEFUL_SET_CONTROLLER;
-pub use delay::{HAND_OVER, unrecorded};
+pub use delay::{HAND_OVER, sync_lease, unrecorded};
 pub use facts::{ClusterFacts, Members, Pod, Revision, Setback, Settings, StoredObject};
 pub use json::JsonError;
 pub use limits::Limits;

@@ -60,7 +60,7 @@ fn rewrite(review: &Review<'_>, facts: &ClusterFacts, settings: &Settings) -> Re
 /// Without `rollingUpdate`, Kubernetes recreates pods from the old template while others have it, unless the highest ordinal always comes first. That is not
 /// the order of a guarded update, nor that in which pods break.
 fn complete_strategy(review: &Review<'_>, set: &StatefulSet<'_>, facts: &ClusterFacts, verdict: &mut Verdict) {
-    let policy = facts.choose(&review.namespace, &set.labels(), &set.annotations());
+    let policy = facts.choose(&review.namespace, &set.name(), &set.labels(), &set.annotations());
     if policy.is_some_and(|(policy, _others)| policy.update.is_some() || policy.unblocks) {
         verdict.patch.add(("/spec/updateStrategy/rollingUpdate", &[]), View::Text(r#"{"partition":0}"#));
         verdict.decision = Decision::Patched;
@@ -163,8 +163,8 @@ fn guard<'s>(review: &Review<'_>, set: &StatefulSet<'_>, facts: &'s ClusterFacts
     let (labels, annotations) = (set.labels(), set.annotations());
     let namespace = review.namespace.as_ref();
     let approve = |name: &str| format!("run `guardian approve -n {namespace} {name}`");
-    let Some((policy, others)) = facts.choose(namespace, &labels, &annotations) else {
-        let waiting = facts.choose_waiting(namespace, &labels, &annotations);
+    let Some((policy, others)) = facts.choose(namespace, &set.name(), &labels, &annotations) else {
+        let waiting = facts.choose_waiting(namespace, &set.name(), &labels, &annotations);
         let named = annotations.value_of(names::POLICY).filter(|_| !is_out(&annotations));
         let warning = match (waiting, named) {
             (Some(Policy { name, .. }), _) => Some(format!("not guarded: policy {name} is not approved: {}", approve(name))),
@@ -172,11 +172,13 @@ fn guard<'s>(review: &Review<'_>, set: &StatefulSet<'_>, facts: &'s ClusterFacts
                 "not guarded: the annotation {} names {name}, but there is no valid policy with this name",
                 names::POLICY
             )),
-            (None, None) => facts.choose(namespace, &set.pod_labels(), &annotations).map(|(Policy { name, .. }, _)| {
-                format!(
-                    "not guarded: policy {name} selects by labels that only the pods have: add them to the StatefulSet itself"
-                )
-            }),
+            (None, None) => {
+                facts.choose(namespace, &set.name(), &set.pod_labels(), &annotations).map(|(Policy { name, .. }, _)| {
+                    format!(
+                        "not guarded: policy {name} selects by labels that only the pods have: add them to the StatefulSet itself"
+                    )
+                })
+            }
         };
         return Guard { policy: None, waiting, warnings: warning.into_iter().collect() };
     };

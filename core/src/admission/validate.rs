@@ -35,7 +35,8 @@ pub(super) fn policy(review: &Review<'_>, map: &ConfigMap, facts: &ClusterFacts)
 /// Warns of another policy with the same selector, as kustomize leaves one behind with each edit. The first one by name applies.
 fn shadowing(policy: &Policy, namespace: &str, facts: &ClusterFacts) -> Option<String> {
     let mut others = facts.policies.get(namespace)?.values();
-    let other = others.find(|other| other.name != policy.name && other.selector == policy.selector)?;
+    let other =
+        others.find(|other| other.name != policy.name && other.selector == policy.selector && other.sets == policy.sets)?;
     let first = other.name.as_str().min(&policy.name);
     Some(format!(
         "policy {} has the same selector, and {first} applies because its name sorts first: delete one, or name one in the annotation {}",

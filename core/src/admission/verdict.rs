@@ -99,6 +99,8 @@ pub enum Question {
     Wait(String),
     /// Which pods does the StatefulSet with this name have, and what does its ledger say?
     Members(String),
+    /// Which StatefulSets does the group with this name have, with which members, and which of these wait for their eviction?
+    Group(String),
     /// Which templates has the request's StatefulSet had?
     Revisions,
     /// Is the guardian's controller there?

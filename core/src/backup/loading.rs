@@ -93,6 +93,7 @@ impl State {
     /// A whole backup has been restored and checked, so later backups are compared with it.
     pub fn accept_restored(&mut self, data: Fingerprint) {
         (self.content.accepted, self.content.suspicion) = (Some(data), None);
+        self.data.accept();
     }
 
     /// What the failure of a `load` with an exit code means. A built-in one says when it begins. A user's own need not, so its failure

@@ -1,9 +1,10 @@
-//! Notices from the backups that a database has lost data.
+//! Notices from the backups that a database has lost data, and names the backup that brings it back.
 //!
 //! The size is that of the dump. The catalogue's estimates would stay after a `DELETE`, and fall after a `VACUUM FULL`.
 
+use super::steps::BACKUP;
 use super::stored::{Backup, regular};
-use crate::ledger::{Content, Fingerprint, Suspicion};
+use crate::ledger::{Content, Fingerprint, GoodBackup, State, Suspicion};
 
 /// A backup is suspect if it has less than this percentage of an earlier one's size, unless the user sets another.
 pub const SHRINK_LIMIT: u8 = 50;
@@ -44,6 +45,10 @@ impl Content {
     /// Records what the backups of this installation show now.
     pub fn review(&mut self, backups: &[Backup], installation: &str, limit: u8) {
         self.suspicion = find(backups, installation, self.accepted.as_ref(), limit);
+        let newest = regular(backups).rfind(|backup| backup.data.installation == installation && !backup.is_doubted());
+        if let Some(newest) = newest.filter(|_| self.suspicion.is_none()) {
+            self.last_good = Some(GoodBackup { id: newest.short_id(), time: newest.data.time });
+        }
     }
 
     /// A person says that the present data is right. Returns whether there was a doubt about it.
@@ -52,6 +57,48 @@ impl Content {
         let had_doubt = suspicion.is_some() || incomplete.is_some();
         self.accepted = suspicion.map(|suspicion| suspicion.newest).or(self.accepted.take());
         had_doubt
+    }
+}
+
+impl State {
+    /// The newest backup from before the data was gone, if it is.
+    #[must_use]
+    pub fn backup_before_loss(&self) -> Option<&GoodBackup> {
+        let loss = self.data.loss.as_ref()?;
+        self.content.last_good.as_ref().filter(|backup| backup.time < loss.since)
+    }
+
+    /// That the data is gone, if it is, and what a person can do about it.
+    #[must_use]
+    pub fn advice_for_lost_data(&self, namespace: &str, set: &str) -> Option<String> {
+        let (loss, target) = (self.data.loss.as_ref()?, format!("-n {namespace} {set}"));
+        let restore = |id: &str| format!("`guardian restore {target} --backup {id} --replace`");
+        let remedy = match self.backup_before_loss() {
+            Some(GoodBackup { id, time }) => format!("The newest backup is {id} of {time:.0}, and {} restores it", restore(id)),
+            // The CronJobs of an earlier release record no ID.
+            None if self.backups.get(BACKUP).is_some_and(|run| run.succeeded.is_some()) => {
+                format!("Find the newest backup before that with `guardian backup list {target}`, and run {}", restore("ID"))
+            }
+            None => "The guardian knows no backup of it".to_owned(),
+        };
+        Some(format!(
+            "the data is gone since {:.0}, because {}. {remedy}. If the present data is right, run `guardian backup accept {target}`",
+            loss.since, loss.why
+        ))
+    }
+
+    /// A person says that the data is right as it is now. Returns what was doubted.
+    pub fn accept_data(&mut self, present: Fingerprint) -> Option<String> {
+        let incomplete =
+            self.content.incomplete.as_ref().map(|load| format!("the restore of backup {} has not succeeded", load.backup));
+        let doubt = self.content.suspicion.as_ref().map(|suspicion| suspicion.why.clone()).or(incomplete);
+        self.content.accept();
+        if self.data.loss.is_none() {
+            return doubt;
+        }
+        // Otherwise, the next backup would report the same loss again.
+        self.content.accepted = Some(present);
+        self.data.accept().map(|loss| loss.why)
     }
 }
 
@@ -144,6 +191,22 @@ mod tests {
         ] {
             assert_eq!(find(&history(backups), "a", None, SHRINK_LIMIT), None, "{backups}");
         }
+    }
+
+    #[test]
+    fn lost_data_names_the_last_good_backup_until_it_is_accepted() {
+        let mut state = State::new("a");
+        for backups in ["1 a 100 volumes=x; 2 a 100 volumes=x", "1 a 100 volumes=x; 2 a 100 volumes=x; 3 a 100 volumes=y"] {
+            state.content.review(&history(backups), "a", SHRINK_LIMIT);
+        }
+        let present = history("4 a 0 volumes=y").remove(0).data;
+        state.data.loss = Some(crate::ledger::DataLoss { since: present.time, why: "PVC x is new".to_owned() });
+        assert!(
+            state.advice_for_lost_data("shop", "db").unwrap().contains("`guardian restore -n shop db --backup a2 --replace`")
+        );
+        assert_eq!(state.accept_data(present).as_deref(), Some("PVC x is new"));
+        state.content.review(&history("2 a 100 volumes=x; 3 a 100 volumes=y; 5 a 10 volumes=y"), "a", SHRINK_LIMIT);
+        assert_eq!((state.advice_for_lost_data("shop", "db"), state.content.suspicion), (None, None));
     }
 
     #[test]

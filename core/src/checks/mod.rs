@@ -24,6 +24,13 @@ use crate::policy::Policy;
 use objects::{Finding, Objects};
 use rule::Level;
 
+/// Why the hooks of a policy plainly cannot work in a StatefulSet. `others` are the objects of its namespace.
+#[must_use]
+pub fn misfit(set: &Value, policy: &Policy, others: &[&Value]) -> Option<String> {
+    let objects = Objects { policies: vec![policy], sets: vec![set], others: others.to_vec(), ..Objects::default() };
+    objects.guarded().find_map(|guarded| fit::check(&guarded)).map(|finding| finding.message)
+}
+
 /// The errors that show in a StatefulSet alone, and of which the webhook does not warn by itself.
 pub(crate) fn errors_of(set: &Value, policy: &Policy) -> Vec<Finding> {
     let objects = Objects { policies: vec![policy], sets: vec![set], ..Objects::default() };

@@ -93,7 +93,7 @@ impl<'a> Guarded<'a> {
     fn new(at: usize, set: &'a Value, objects: &'a Objects<'a>) -> Self {
         let annotations = texts(set, "/metadata/annotations");
         let is_out = opt_out::is_out(&annotations);
-        let chosen = Policy::choose(objects.policies.iter().copied(), &texts(set, "/metadata/labels"), &annotations);
+        let chosen = Policy::choose_for(objects.policies.iter().copied(), set);
         let (policy, others) = chosen.map_or((None, Vec::new()), |(policy, others)| (Some(policy), others));
         let around = [objects.sets.as_slice(), objects.others.as_slice()];
         Self { at, set, name: name(set), is_out, policy, others, around, recognised: OnceCell::new() }

@@ -170,7 +170,7 @@ impl<'a> Beside<'a> {
 
     /// Makes a policy one for the copy alone.
     fn select_the_copy(&self, policy: &mut Value) {
-        json_patch::merge(policy, &json!({"selector": null}));
+        json_patch::merge(policy, &json!({"selector": null, "statefulSets": null, "group": null}));
         json_patch::merge(policy, &json!({"selector": {"matchLabels": self.labels}}));
         // Here, also a single word is the name of a Service.
         for value in policy.get_mut("with").and_then(Value::as_object_mut).into_iter().flat_map(|with| with.values_mut()) {

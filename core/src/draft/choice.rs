@@ -8,12 +8,14 @@ use serde_json::Value;
 use super::{Choice, Objects, short};
 
 /// Chooses the full policy only where nothing else forms the cluster, and the StatefulSet has all that it needs. A basic policy changes no data,
-/// so it is the choice in every doubt.
+/// so it is the choice in every doubt. The error is a clause that says why none fits.
 pub(super) fn automatic(objects: &Objects<'_>) -> Result<Choice, String> {
-    let refusal = |why: String| format!("no built-in policy fits StatefulSet {}: {why}", kubernetes::name(objects.set));
-    let found = objects.recognised().map_err(|unknown| refusal(unknown.to_string()))?;
-    let full = found.full();
-    let mut remarks = vec![format!("It runs {}, and {}.", found.database.title(), found.arrangement)];
+    let found = objects.recognised().map_err(|unknown| unknown.to_string())?;
+    // A full policy would make a database of its own out of a part of one.
+    let full = found.full().filter(|_| objects.group().is_empty());
+    let is_part = found.arrangement == Arrangement::Nobody && !objects.group().is_empty();
+    let arrangement = if is_part { String::new() } else { format!(", and {}", found.arrangement) };
+    let mut remarks = vec![format!("It runs {}{arrangement}.", found.database.title())];
     match (full, &found.arrangement) {
         (Some(full), Arrangement::Nobody) => match doubt(full, &found, objects) {
             None => return Ok(Choice { engine: full, remarks: vec![forms_cluster(&found)] }),
@@ -24,7 +26,7 @@ pub(super) fn automatic(objects: &Objects<'_>) -> Result<Choice, String> {
         }
         (None, _) => {}
     }
-    Ok(Choice { engine: found.basic().map_err(refusal)?, remarks })
+    Ok(Choice { engine: found.basic()?, remarks })
 }
 
 /// A full policy makes the other pods copies of the first one, which the manifests cannot show to be wanted.
@@ -40,19 +42,18 @@ fn doubt(full: &'static Engine, found: &Recognised<'_>, objects: &Objects<'_>) -
             "The ConfigMap {map} was not found, so this policy assumes that the pods form their cluster themselves."
         ));
     }
-    if runs_without_full_policy(objects.set) {
+    if objects.has_pods() && !has_full_policy(objects.set) {
         return Some("The pods are running and may have different data, so this policy does not connect them.".to_owned());
     }
     (!short::fits(full, objects))
         .then(|| "Nothing in the manifests is seen to make the pods a cluster, and this policy does not either.".to_owned())
 }
 
-fn runs_without_full_policy(set: &Value) -> bool {
-    let has_pods = set.pointer("/status/replicas").and_then(Value::as_u64).is_some_and(|pods| pods > 0);
+fn has_full_policy(set: &Value) -> bool {
     let mut init_containers = kubernetes::list(set, "/spec/template/spec/initContainers").iter();
     // The `init` of a basic policy does not wait for the controller.
     let waits = |container| kubernetes::list(container, "/command").iter().any(|word| word == "--wait");
-    has_pods && !init_containers.any(|container| kubernetes::name_of(container) == names::INIT_HOOK && waits(container))
+    init_containers.any(|container| kubernetes::name_of(container) == names::INIT_HOOK && waits(container))
 }
 
 /// Checks the policy that the user has named. Who asks for all scripts (`is_full`) can adapt them, and is only told of a conflict.

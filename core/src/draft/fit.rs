@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use serde_json::{Map, Value};
+use serde_json::Value;
 
+use super::Objects;
 use super::server::Server;
 use super::services::{self, Service};
 use super::words::{has_word, replaced};
-use super::{Objects, selection};
 use crate::policy::Engine;
 use crate::recognition::Database;
 
@@ -17,7 +17,6 @@ pub(super) struct Fit<'s> {
     pub(super) ours: Server<'s>,
     ports: BTreeMap<u64, u64>,
     services: Vec<Service<'s>>,
-    pub(super) labels: Map<String, Value>,
     /// Whether the container of the database was recognised, and not guessed.
     is_recognised: bool,
     /// Whether the scripts find ports and folders by themselves.
@@ -36,15 +35,7 @@ impl<'s> Fit<'s> {
         let ports: BTreeMap<u64, u64> = ports.collect();
         let mut services = services::of(example, objects, theirs.name, |port| ports.get(&port).copied().unwrap_or(port));
         services.retain(|service| has_word(engine.example(), service.theirs) && !engine.is_basic());
-        Self {
-            theirs,
-            ours,
-            ports,
-            services,
-            labels: selection::labels(objects),
-            is_recognised: container.is_some(),
-            is_basic: engine.is_basic(),
-        }
+        Self { theirs, ours, ports, services, is_recognised: container.is_some(), is_basic: engine.is_basic() }
     }
 
     /// Whether the first volume of the StatefulSet is mounted at this path.
@@ -70,7 +61,7 @@ impl<'s> Fit<'s> {
     }
 
     /// What a person has to decide, whatever the scripts are.
-    pub(super) fn about_the_set(&self, objects: &Objects<'_>) -> Vec<String> {
+    pub(super) fn about_the_set(&self) -> Vec<String> {
         let (ours, mut all) = (&self.ours, Vec::new());
         let others = ours.others.join(", ");
         let guessed = self.container().filter(|_| !self.is_recognised);
@@ -87,7 +78,6 @@ impl<'s> Fit<'s> {
                 ));
             }
         }
-        all.extend(selection::shared(&self.labels, objects));
         for Service { ours, missing, .. } in &self.services {
             all.extend(missing.iter().map(|like| format!("the scripts use the Service {ours}: create it with {like}")));
         }

@@ -5,19 +5,20 @@ use std::collections::BTreeSet;
 use serde_json::{Value, json};
 
 use super::fit::Fit;
+use super::selection::Selection;
 use super::server::Server;
 use super::words::{has_word, is_word, replaced};
-use super::{Choice, Metadata, Objects, failover, head, selection};
+use super::{Choice, Metadata, Objects, failover, head};
 use crate::{kubernetes, yaml};
 
 /// The built-in policy was made for the StatefulSet of `example`, and becomes one for that of `objects`. Comments in front say what a person has to decide.
 pub(super) fn manifest(choice: &Choice, example: &Objects<'_>, objects: &Objects<'_>) -> std::io::Result<String> {
     let policy = choice.engine.example();
     let fit = Fit::of(choice.engine, example, objects);
-    let Fit { theirs, ours, labels, .. } = &fit;
+    let Fit { theirs, ours, .. } = &fit;
     let lacks = failover::lacks(policy, example.set, objects.set);
     let policy = &if lacks.is_some() { failover::commented_out(policy) } else { policy.to_owned() };
-    let mut all = fit.about_the_set(objects);
+    let mut all = fit.about_the_set();
     // The last script runs only in a drill, so nothing about it has to be decided now.
     let hooks = policy.split("\n  drill.sh: |").next().unwrap_or_default();
     if !fit.is_basic {
@@ -33,7 +34,7 @@ pub(super) fn manifest(choice: &Choice, example: &Objects<'_>, objects: &Objects
     let named = ["StatefulSet", "guardian run"].map(|words| (format!("{words} {before}"), format!("{words} {name}")));
     let policy = replaced(&fit.here(policy), &named);
     let (about, rest) = policy.split_once("apiVersion:").unwrap_or(("", &policy));
-    let remarks: String = choice.remarks.iter().map(|remark| format!("# {remark}\n")).collect();
+    let remarks: String = choice.remarks.iter().chain(&objects.remarks()).map(|remark| format!("# {remark}\n")).collect();
     let mut out = format!("{about}{remarks}{}apiVersion:", head(&all));
     let mut selected = false;
     for line in rest.split_inclusive('\n') {
@@ -43,9 +44,7 @@ pub(super) fn manifest(choice: &Choice, example: &Objects<'_>, objects: &Objects
             // The selector, and the container after it, are written anew.
             "selector:" if depth == 4 => {
                 selected = true;
-                if let Some(selector) = selection::selector(labels) {
-                    out.push_str(&indented(4, &yaml::text(&json!({"selector": selector}))?));
-                }
+                out.push_str(&indented(4, &yaml::of(&Selection::of(objects))?));
                 if theirs.is_named(&policy) || !ours.others.is_empty() {
                     out.push_str(&indented(4, &yaml::text(&json!({"container": ours.name}))?));
                 }

@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `choice` | which built-in policy fits, or why none does |
 //! | `short`, `full` | the policy with `from`, and the one with all its scripts |
+//! | `generic` | the policy without scripts, where no built-in one fits |
 //! | `fit`, `server`, `words` | what the StatefulSet has in place of the ports, folders and names of the policy's example |
 //! | `selection` | how the policy selects the StatefulSet |
 //! | `services`, `failover` | the Services that the scripts call, and what a failover needs |
@@ -12,6 +13,7 @@ mod choice;
 mod failover;
 mod fit;
 mod full;
+mod generic;
 mod selection;
 mod server;
 mod services;
@@ -22,10 +24,11 @@ use std::collections::BTreeMap;
 
 use serde::Serialize;
 use serde_json::Value;
+use serde_saphyr::LitString;
 
-use crate::kubernetes;
 use crate::policy::Engine;
 use crate::recognition::{self, Recognised, Unknown};
+use crate::{kubernetes, names, yaml};
 use short::Short;
 
 /// What the user has asked for.
@@ -37,17 +40,19 @@ pub struct Wishes<'a> {
     pub is_full: bool,
     /// The image from which a shell is copied into the pods.
     pub shell: Option<&'a str>,
+    /// Whether the StatefulSet is one of several, of which the user has named none. Then it needs no policy unless it is part of a database.
+    pub is_one_of_several: bool,
 }
 
 /// A policy for one StatefulSet.
 #[derive(Debug)]
 pub struct Draft {
-    /// The built-in policy from which it is made.
-    pub engine: &'static Engine,
+    /// The built-in policy from which it is made, if one fits.
+    pub engine: Option<&'static Engine>,
     /// Its ConfigMap. Comments in front say what it does, and what a person has to decide.
     pub manifest: String,
-    /// The `data` of the ConfigMap, if the policy has `from`.
-    pub data: Option<BTreeMap<String, String>>,
+    /// The key `policy.yaml`, if the ConfigMap has no other.
+    pub text: Option<String>,
     /// Says that the StatefulSet has to be changed first.
     pub warning: Option<String>,
 }
@@ -55,24 +60,45 @@ pub struct Draft {
 /// Writes a policy for a StatefulSet.
 ///
 /// # Errors
-/// Why no built-in policy fits, or why the one that the user has named does not.
+/// Why it gets none, or why the built-in policy that the user has named does not.
 pub fn write(objects: &Objects<'_>, wishes: Wishes<'_>) -> Result<Draft, String> {
     let choice = match wishes.engine {
         Some(engine) => choice::named(engine, objects, wishes.is_full)?,
-        None => choice::automatic(objects)?,
+        None => {
+            let set = kubernetes::name(objects.set);
+            if let Some(owner) = operator(objects.set) {
+                return Err(format!("StatefulSet {set} is left alone, because the operator of {owner} manages it"));
+            }
+            match choice::automatic(objects) {
+                Ok(choice) => choice,
+                Err(why) if !wishes.is_one_of_several || !objects.group().is_empty() => return generic::draft(objects, &why),
+                Err(why) => {
+                    return Err(format!(
+                        "no built-in policy fits StatefulSet {set}: {why}. Name it to get a policy without scripts"
+                    ));
+                }
+            }
+        }
     };
     let engine = choice.engine;
     if wishes.is_full {
         let manifest =
             with_example(engine, |example| full::manifest(&choice, example, objects).map_err(|error| error.to_string()))?;
-        return Ok(Draft { engine, manifest, data: None, warning: None });
+        return Ok(Draft { engine: Some(engine), manifest, text: None, warning: None });
     }
     let short = Short::of(engine, objects, wishes.shell)?;
     let warning = (!short.errors.is_empty()).then(|| {
         let set = kubernetes::name(objects.set);
         format!("{} does not work with StatefulSet {set} as it is; the comments in the policy say what to change", engine.name)
     });
-    Ok(Draft { engine, manifest: short.manifest(&choice, objects)?, data: Some(short.data), warning })
+    Ok(Draft { engine: Some(engine), manifest: short.manifest(&choice, objects)?, text: Some(short.text), warning })
+}
+
+/// The kind and the name of the object that controls a StatefulSet.
+fn operator(set: &Value) -> Option<String> {
+    let owner =
+        kubernetes::list(set, "/metadata/ownerReferences").iter().find(|owner| owner.get("controller") == Some(&true.into()))?;
+    Some(format!("{} {}", kubernetes::text(owner, "/kind"), kubernetes::name_of(owner)))
 }
 
 /// Writes a policy for the StatefulSet in the example of a built-in policy.
@@ -81,7 +107,7 @@ pub fn write(objects: &Objects<'_>, wishes: Wishes<'_>) -> Result<Draft, String>
 /// Like [`write`].
 pub fn of_example(engine: &'static Engine, wishes: Wishes<'_>) -> Result<Draft, String> {
     if wishes.is_full {
-        return Ok(Draft { engine, manifest: engine.example().to_owned(), data: None, warning: None });
+        return Ok(Draft { engine: Some(engine), manifest: engine.example().to_owned(), text: None, warning: None });
     }
     with_example(engine, |example| write(example, Wishes { engine: Some(engine), ..wishes }))
 }
@@ -89,7 +115,7 @@ pub fn of_example(engine: &'static Engine, wishes: Wishes<'_>) -> Result<Draft, 
 fn with_example<T>(engine: &Engine, work: impl FnOnce(&Objects<'_>) -> Result<T, String>) -> Result<T, String> {
     let all: Vec<Value> = serde_saphyr::from_multiple(engine.set).map_err(|error| error.to_string())?;
     let set = all.iter().find(|object| kubernetes::text(object, "/kind") == "StatefulSet");
-    work(&Objects { set: set.ok_or("the example has no StatefulSet")?, all: all.iter().collect() })
+    work(&Objects { set: set.ok_or("the example has no StatefulSet")?, all: all.iter().collect(), is_example: true })
 }
 
 /// A built-in policy for a StatefulSet.
@@ -102,13 +128,27 @@ struct Choice {
 /// A StatefulSet and its surroundings.
 #[derive(Debug)]
 pub struct Objects<'v> {
-    /// The StatefulSet.
-    pub set: &'v Value,
-    /// The objects of its namespace, as far as they are known.
-    pub all: Vec<&'v Value>,
+    set: &'v Value,
+    all: Vec<&'v Value>,
+    /// Whether it is the example of a built-in policy.
+    is_example: bool,
 }
 
 impl<'v> Objects<'v> {
+    /// `all` are the objects of its namespace, as far as they are known.
+    #[must_use]
+    pub const fn new(set: &'v Value, all: Vec<&'v Value>) -> Self {
+        Self { set, all, is_example: false }
+    }
+
+    fn has_pods(&self) -> bool {
+        self.set.pointer("/status/replicas").and_then(Value::as_u64).is_some_and(|pods| pods > 0)
+    }
+
+    fn when_to_apply(&self) -> &'static str {
+        if self.has_pods() { "It guards the pods from their next restart on." } else { "Apply it before the StatefulSet." }
+    }
+
     fn services(&self) -> impl Iterator<Item = &'v Value> {
         self.all.iter().copied().filter(|object| kubernetes::text(object, "/kind") == "Service")
     }
@@ -145,6 +185,22 @@ impl<'v> Metadata<'v> {
         let namespace = set.pointer("/metadata/namespace").and_then(Value::as_str);
         Self { name: format!("{}-policy", kubernetes::name(set)), namespace, labels: BTreeMap::new() }
     }
+}
+
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+struct ConfigMap<'a> {
+    api_version: &'a str,
+    kind: &'a str,
+    metadata: Metadata<'a>,
+    data: BTreeMap<&'a str, LitString>,
+}
+
+/// The manifest of a policy that has only this text.
+fn config_map(set: &Value, text: &str) -> Result<String, String> {
+    let metadata = Metadata { labels: BTreeMap::from([(names::POLICY, "true")]), ..Metadata::of(set) };
+    let data = BTreeMap::from([(names::POLICY_KEY, LitString(text.to_owned()))]);
+    yaml::of(&ConfigMap { api_version: "v1", kind: "ConfigMap", metadata, data }).map_err(|error| error.to_string())
 }
 
 /// The comments with what a person has to decide.

@@ -1,49 +1,64 @@
-//! How a new policy selects its StatefulSet.
+//! How a new policy selects its StatefulSet, and names the others of the same database.
 
-use serde_json::{Map, Value, json};
+use serde::Serialize;
+use serde_json::{Value, json};
+use serde_saphyr::{FlowMap, FlowSeq};
 
 use super::Objects;
-use crate::kubernetes;
+use crate::kubernetes::{self, texts};
+use crate::policy::Selector;
+use crate::{names, recognition};
 
-/// Labels that change with a new version of a chart, or that all its StatefulSets have.
-const PASSING: [&str; 5] = ["helm.sh/chart", "app.kubernetes.io/version", "app.kubernetes.io/managed-by", "chart", "heritage"];
+/// The keys of a policy that say for which StatefulSet it is.
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct Selection<'v> {
+    #[serde(skip_serializing_if = "Option::is_none")]
+    stateful_sets: Option<FlowSeq<[&'v str; 1]>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    selector: Option<Value>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    group: Option<FlowMap<Value>>,
+}
 
-/// What to decide if the policy guards more than its StatefulSet.
-pub(super) fn shared(labels: &Map<String, Value>, objects: &Objects<'_>) -> Option<String> {
-    if labels.is_empty() {
-        return Some(
-            "the StatefulSet has no labels, so this policy guards all of its namespace. Give it a label, and select that"
-                .to_owned(),
-        );
+impl<'v> Selection<'v> {
+    /// Labels would also select what a chart adds later. Only the policy for an example has them, because it is meant to be adapted.
+    pub(super) fn of(objects: &Objects<'v>) -> Self {
+        Self {
+            stateful_sets: (!objects.is_example).then(|| FlowSeq([kubernetes::name(objects.set)])),
+            selector: objects.is_example.then(|| json!({"matchLabels": texts(objects.set, "/metadata/labels")})),
+            group: objects.group().first().map(|name| FlowMap(json!({"name": name.replace('.', "-")}))),
+        }
     }
-    let others = also_selected(labels, objects);
-    (!others.is_empty()).then(|| {
-        let others = others.join(", ");
-        format!(
-            "the policy also selects the StatefulSet {others}: give this one and its pods a label of their own, and select that"
-        )
-    })
 }
 
-/// The names of the other StatefulSets that have these labels.
-fn also_selected<'v>(labels: &Map<String, Value>, objects: &Objects<'v>) -> Vec<&'v str> {
-    let is_selected = |set: &&Value| {
-        let own = set.pointer("/metadata/labels");
-        labels.iter().all(|(key, value)| own.and_then(|own| own.get(key)) == Some(value))
-    };
-    objects.other_sets().filter(is_selected).map(kubernetes::name).collect()
-}
+impl<'v> Objects<'v> {
+    /// The StatefulSets that are one database with this one, including itself.
+    pub(super) fn group(&self) -> Vec<&'v str> {
+        recognition::group(self.set, &self.all)
+    }
 
-/// The key `selector`, or `None` for a policy that selects every StatefulSet.
-pub(super) fn selector(labels: &Map<String, Value>) -> Option<Value> {
-    (!labels.is_empty()).then(|| json!({"matchLabels": labels}))
-}
-
-/// The labels by which a policy selects the StatefulSet.
-pub(super) fn labels(objects: &Objects<'_>) -> Map<String, Value> {
-    let of = |path: &str| objects.set.pointer(path).and_then(Value::as_object).cloned().unwrap_or_default();
-    let (own, pods) = (of("/metadata/labels"), of("/spec/selector/matchLabels"));
-    let both: Map<String, Value> = own.clone().into_iter().filter(|(key, value)| pods.get(key) == Some(value)).collect();
-    let needs_more = both.is_empty() || !also_selected(&both, objects).is_empty();
-    if needs_more { own.into_iter().filter(|(key, _)| !PASSING.contains(&key.as_str())).collect() } else { both }
+    /// Sentences about the objects around the StatefulSet.
+    pub(super) fn remarks(&self) -> Vec<String> {
+        let others: Vec<&str> = self.group().into_iter().filter(|other| *other != kubernetes::name(self.set)).collect();
+        let group = (!others.is_empty()).then(|| {
+            format!(
+                "It is one database with {}. Updates and drains take one pod at a time of all whose policy has this `group`.",
+                others.join(", ")
+            )
+        });
+        let pods = texts(self.set, "/spec/template/metadata/labels");
+        let is_own_budget = |object: &&&Value| {
+            kubernetes::text(object, "/kind") == "PodDisruptionBudget"
+                && !texts(object, "/metadata/labels").contains_key(names::BUDGET)
+                && object.pointer("/spec/selector").and_then(Selector::read).is_some_and(|selector| selector.matches(&pods))
+        };
+        let budget = self.all.iter().find(is_own_budget).map(|budget| {
+            format!(
+                "Your PodDisruptionBudget {} stays, and the guardian adds none. It should let one pod go at a time.",
+                kubernetes::name(budget)
+            )
+        });
+        group.into_iter().chain(budget).collect()
+    }
 }

@@ -1,6 +1,6 @@
 //! The Services that a policy calls by name, beside the one of its StatefulSet.
 
-use crate::kubernetes::{self, text};
+use crate::kubernetes::{self, text, texts};
 use crate::names;
 use crate::recognition::Arrangement;
 use serde_json::Value;
@@ -57,11 +57,22 @@ fn is_for(service: &Value, objects: &Objects<'_>, role: Option<&Value>, port: u6
         && !objects.other_sets().any(selects)
 }
 
-/// The Service of the Sentinels, if they run outside of the pods and only one Service has their port.
+/// The Service of the Sentinels, if they run outside of the pods. It has their port, and leads to a StatefulSet of the same database if there
+/// are several. One with a cluster IP is preferred, because it leads only to ready pods.
 pub(super) fn of_sentinel<'v>(objects: &Objects<'v>) -> Option<&'v str> {
     let has_port =
         |service: &&Value| kubernetes::list(service, "/spec/ports").iter().any(|port| port.get("port") == Some(&26379.into()));
-    let services: Vec<&Value> = objects.services().filter(has_port).collect();
+    let (mut services, group): (Vec<&Value>, _) = (objects.services().filter(has_port).collect(), objects.group());
+    if services.len() > 1 {
+        let pods = || {
+            objects
+                .other_sets()
+                .filter(|set| group.contains(&kubernetes::name(set)))
+                .map(|set| texts(set, "/spec/template/metadata/labels"))
+        };
+        services.retain(|service| pods().any(|pods| kubernetes::sends_to(&texts(service, "/spec/selector"), &pods)));
+    }
     let is_elsewhere = objects.recognised().ok()?.arrangement == Arrangement::Sentinel { is_in_pod: false };
-    services.first().filter(|_| is_elsewhere && services.len() == 1).map(|service| kubernetes::name(service))
+    let best = services.into_iter().min_by_key(|service| text(service, "/spec/clusterIP") == "None");
+    best.filter(|_| is_elsewhere).map(kubernetes::name)
 }

@@ -4,22 +4,27 @@ use std::collections::BTreeMap;
 
 use serde::Serialize;
 use serde_json::{Value, json};
-use serde_saphyr::{FlowMap, FlowSeq, LitString};
+use serde_saphyr::{FlowMap, FlowSeq};
 
 use super::fit::Fit;
-use super::{Choice, Metadata, Objects, failover, head, selection, services, with_example};
+use super::selection::Selection;
+use super::{Choice, Objects, config_map, failover, head, services, with_example};
 use crate::lint::{self, Finding, Level, rule};
 use crate::policy::{self, API_VERSION, Engine, KIND, Kind, Setting};
-use crate::recognition::SENTINEL_HOST;
+use crate::recognition::{Arrangement, SENTINEL_HOST};
 use crate::{kubernetes, names, yaml};
 
 /// The image from which a shell is copied into images that have none.
 const SHELL: &str = "busybox:1.37-musl";
 
+/// What a basic policy does for a single pod.
+const SINGLE: &str =
+    "This policy never changes the data. It reports when writes fail or the volume is lost. Writes pause while the pod restarts.";
+
 /// A policy with `from`.
 pub(super) struct Short {
-    /// The `data` of its ConfigMap.
-    pub(super) data: BTreeMap<String, String>,
+    /// Its key `policy.yaml`.
+    pub(super) text: String,
     /// What a person has to decide or change.
     decisions: Vec<String>,
     /// What lint rejects.
@@ -33,8 +38,8 @@ struct Text<'a> {
     api_version: &'a str,
     kind: &'a str,
     from: String,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    selector: Option<Value>,
+    #[serde(flatten)]
+    selection: Selection<'a>,
     #[serde(skip_serializing_if = "Option::is_none")]
     container: Option<&'a str>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -43,15 +48,6 @@ struct Text<'a> {
     inject: Option<FlowMap<Value>>,
     #[serde(skip_serializing_if = "Option::is_none")]
     without: Option<FlowSeq<Vec<&'a str>>>,
-}
-
-#[derive(Serialize)]
-#[serde(rename_all = "camelCase")]
-struct ConfigMap<'a> {
-    api_version: &'a str,
-    kind: &'a str,
-    metadata: Metadata<'a>,
-    data: BTreeMap<&'a str, LitString>,
 }
 
 /// Whether the policy works with the StatefulSet as it is.
@@ -64,7 +60,7 @@ impl Short {
     pub(super) fn of(engine: &'static Engine, objects: &Objects<'_>, shell: Option<&str>) -> Result<Self, String> {
         with_example(engine, |example| {
             let fit = Fit::of(engine, example, objects);
-            let mut short = Self { data: BTreeMap::new(), decisions: fit.about_the_set(objects), errors: Vec::new() };
+            let mut short = Self { text: String::new(), decisions: fit.about_the_set(), errors: Vec::new() };
             let with = short.values(engine, &fit, objects);
             let mut without = objects.recognised().map(|found| found.unused_parts(engine)).unwrap_or_default();
             if let Some(lacks) = failover::lacks(engine.example(), example.set, objects.set) {
@@ -75,13 +71,13 @@ impl Short {
                 api_version: API_VERSION,
                 kind: KIND,
                 from: engine.newest(),
-                selector: selection::selector(&fit.labels),
+                selection: Selection::of(objects),
                 container: fit.container(),
                 with: (!with.is_empty()).then_some(FlowMap(with)),
                 inject: shell.or(objects.lacks_shell().then_some(SHELL)).map(|image| FlowMap(json!({"shell": image}))),
                 without: (!without.is_empty()).then_some(FlowSeq(without)),
             };
-            short.data.insert(names::POLICY_KEY.to_owned(), yaml::of(&text).map_err(|error| error.to_string())?);
+            short.text = yaml::of(&text).map_err(|error| error.to_string())?;
             short.add_findings(objects)?;
             Ok(short)
         })
@@ -120,7 +116,8 @@ impl Short {
 
     /// Adds what lint says about the fit of policy and StatefulSet.
     fn add_findings(&mut self, objects: &Objects<'_>) -> Result<(), String> {
-        let policy = policy::parse(&format!("{}-policy", kubernetes::name(objects.set)), &self.data)
+        let data = kubernetes::entries([(names::POLICY_KEY, &self.text)]);
+        let policy = policy::parse(&format!("{}-policy", kubernetes::name(objects.set)), &data)
             .map_err(|invalid| format!("the short form does not suit this StatefulSet, so use --full: {invalid}"))?;
         // `about_the_set` names the Services that are missing, so lint gets none.
         let (policies, sets, others) = (vec![&policy], vec![objects.set], objects.all.clone());
@@ -135,16 +132,17 @@ impl Short {
     /// Its ConfigMap. Comments in front say what it does, and what a person has to decide.
     pub(super) fn manifest(&self, choice: &Choice, objects: &Objects<'_>) -> Result<String, String> {
         let (card, set) = (&choice.engine.card, kubernetes::name(objects.set));
-        let mut out = format!("# Policy for the StatefulSet {set}, with {}. Apply it before the StatefulSet.\n", card.supports);
+        let mut out = format!("# Policy for the StatefulSet {set}, with {}. {}\n", card.supports, objects.when_to_apply());
         let adoption = (!choice.engine.is_basic() && !card.notes.contains("guardian adopt"))
             .then(|| format!("If the pods have data already, run `guardian adopt {set} --bootstrapped` before they restart."));
-        let lines = choice.remarks.iter().map(String::as_str).chain(card.notes.lines()).chain(adoption.as_deref());
+        // The notes of a basic policy are about a cluster.
+        let is_alone =
+            objects.group().is_empty() && objects.recognised().is_ok_and(|found| found.arrangement == Arrangement::Single);
+        let notes = if is_alone && choice.engine.is_basic() { SINGLE } else { &card.notes };
+        let around = objects.remarks();
+        let lines = choice.remarks.iter().chain(&around).map(String::as_str).chain(notes.lines()).chain(adoption.as_deref());
         out.extend(lines.map(|line| format!("# {line}\n")));
-        out.push_str(&head(&self.decisions));
-        let metadata = Metadata { labels: BTreeMap::from([(names::POLICY, "true")]), ..Metadata::of(objects.set) };
-        let data = self.data.iter().map(|(key, text)| (key.as_str(), LitString(text.clone()))).collect();
-        let map = yaml::of(&ConfigMap { api_version: "v1", kind: "ConfigMap", metadata, data });
-        Ok(out + &map.map_err(|error| error.to_string())?)
+        Ok(out + &head(&self.decisions) + &config_map(objects.set, &self.text)?)
     }
 }
 

@@ -55,6 +55,9 @@ pub struct Content {
     /// The data that a person has accepted or restored last. Later backups are compared with it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub accepted: Option<Fingerprint>,
+    /// The newest backup that was not suspect when it was stored.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub last_good: Option<GoodBackup>,
     /// A load has begun, and has not succeeded.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub incomplete: Option<Load>,
@@ -67,6 +70,16 @@ impl Content {
     pub(super) fn is_empty(&self) -> bool {
         *self == Self::default()
     }
+}
+
+/// A backup that the ledger can name without reading the repository.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+pub struct GoodBackup {
+    /// Its short ID.
+    pub id: String,
+    /// When its dump began.
+    pub time: Timestamp,
 }
 
 /// A backup that has shrunk sharply, or is of other data than the one before it.

@@ -14,7 +14,7 @@ use super::scenarios::{
     bootstrap, command, failover, fence, follow, hand_over, leave, replace, restart, rules, scale_in, scheduled, shutdown,
     snapshot, start, traffic, update,
 };
-use super::upkeep::{self, backups, budget, expansion, pinned, readiness, roles, stuck, writes};
+use super::upkeep::{self, backups, budget, expansion, lost_data, pinned, readiness, roles, stuck, writes};
 use crate::ledger::State;
 use crate::policy::Policy;
 use crate::reason;
@@ -61,6 +61,10 @@ pub fn decide(observed: &Observed, policy: Option<&Policy>, ledger: &State, now:
     }
     if owner != LedgerOwner::Lost {
         backups::correct(&view, &mut decision);
+        lost_data::notice(&view, &mut decision);
+    }
+    if owner == LedgerOwner::Holds {
+        update::group::correct(&view, &mut decision);
     }
     for scenario in SCENARIOS.iter().filter(|_| owner != LedgerOwner::Lost) {
         for next in scenario.next(&view) {

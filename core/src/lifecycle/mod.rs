@@ -51,6 +51,7 @@ pub use facts::{Cluster, Data, facts, is_new, question, start_reason};
 pub use observed::around::{Budget, BudgetChange, Limit, Repin, Reselect, Serve, Service, ShedRequest};
 pub use observed::disk::{Disk, Mount, Mounts};
 pub use observed::gauge::{Gauge, Measured, rule_key};
+pub use observed::group::{Grant, GrantChange, Group, GroupMember};
 pub use observed::resources::{Amounts, ContainerSpec, Requirements, Resizing, Resources};
 pub use observed::toggles::Toggles;
 pub use observed::{
@@ -62,6 +63,7 @@ pub use scenarios::fence::OUT_OF_SERVICE;
 pub use scenarios::hand_over::setback;
 pub(crate) use scenarios::resize::obstacles;
 pub use scenarios::rules::thaws;
+pub use scenarios::update::group::group_member;
 pub use scenarios::{command, replace, snapshot};
 pub use start_gate::{MayStart, entry};
 pub use upkeep::budget::budget_name;

@@ -23,6 +23,7 @@ mod template;
 mod tests;
 mod variables;
 
+pub use crate::checks::misfit;
 pub use crate::checks::objects::{Finding, Objects, Subject};
 pub use crate::checks::rule::{self, Level, RULES, Rule};
 use crate::checks::{availability, engine, failover, fit, ordering};

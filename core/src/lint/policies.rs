@@ -50,7 +50,7 @@ fn without_selector(policy: &Policy, subject: Subject, objects: &Objects<'_>) ->
     let waits =
         |program: &Program| matches!(program, Program::Command(argv) if argv.iter().any(|word| word.starts_with("sleep")));
     let is_special = policy.programs().into_iter().any(|(_, program)| !waits(program));
-    if policy.selector != Selector::default() || !is_special {
+    if policy.selector != Selector::default() || !policy.sets.is_empty() || !is_special {
         return None;
     }
     let is_named = |set: &Guarded<'_>| texts(set.set, "/metadata/annotations").contains_key(names::POLICY);
@@ -88,10 +88,10 @@ pub(super) fn opt_out_in_vain(set: &Guarded<'_>) -> Option<Finding> {
 
 /// Why a policy selects nothing, if that is plain: its StatefulSet is excluded, or only the pods have the labels.
 fn why_nothing(policy: &Policy, objects: &Objects<'_>) -> String {
-    if let Some(set) = objects.guarded().find(|set| set.is_out && policy.selects(&set.labels())) {
+    if let Some(set) = objects.guarded().find(|set| set.is_out && policy.selects(set.name, &set.labels())) {
         return format!(": {} is excluded by its annotation {}", set.name, names::INJECT);
     }
-    match objects.guarded().find(|set| policy.selects(&set.pod_labels()) && !policy.selects(&set.labels())) {
+    match objects.guarded().find(|set| policy.selects(set.name, &set.pod_labels()) && !policy.selects(set.name, &set.labels())) {
         Some(set) => format!(": the pods of {} have these labels, but the StatefulSet itself does not", set.name),
         None => String::new(),
     }

@@ -60,7 +60,7 @@ pub(super) fn check(policy: &Policy, subject: Subject, objects: &Objects<'_>) ->
 /// The variables that the command at this path of a policy gets, as the tables in `docs/policy.md` say.
 fn given(path: &str) -> Vec<&'static str> {
     let by = path.strip_prefix("hooks.").and_then(HookKind::find).map(|terms| terms.by);
-    if path == "role" || path == "writes" || path.starts_with("metrics.") || path == "hooks.position.alive" {
+    if ["role", "writes", "identity", "hooks.position.alive"].contains(&path) || path.starts_with("metrics.") {
         PLACE.to_vec()
     } else if path == "hooks.init" {
         PLACE.into_iter().chain(FACTS.map(|(name, _)| name)).chain([ALLOW_DATA_CHANGE_VARIABLE, DATA_FOLDER_VARIABLE]).collect()
@@ -140,13 +140,14 @@ mod tests {
             })
             .collect();
         // Each table adds to those before it.
-        let paths = [["role", "metrics.a"], ["hooks.init", "hooks.preStop"], ["hooks.restart", "tasks.a"]];
+        let paths: [&[&str]; 3] = [&["role", "identity", "metrics.a"], &["hooks.preStop"], &["hooks.restart", "tasks.a"]];
         assert_eq!(tables.len(), paths.len());
-        for (last, path) in paths.iter().enumerate().flat_map(|(last, paths)| paths.map(|path| (last, path))) {
+        for (last, path) in paths.iter().enumerate().flat_map(|(last, paths)| paths.iter().map(move |path| (last, path))) {
             let names = tables.iter().take(last + 1).flatten().flat_map(|names| names.split('`'));
             let told: BTreeSet<&str> = names.filter(|name| name.starts_with(PREFIX)).collect();
             assert_eq!(given(path).into_iter().collect::<BTreeSet<_>>(), told, "{path}");
         }
+        assert!(given("hooks.init").iter().all(|name| section.contains(&format!("`{name}`"))));
     }
 
     #[test]

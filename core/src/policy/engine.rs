@@ -105,7 +105,7 @@ impl Engine {
     }
 
     /// The `data` of the ConfigMap of a version.
-    pub(super) fn data(&self, version: usize) -> Option<&BTreeMap<String, String>> {
+    pub(crate) fn data(&self, version: usize) -> Option<&BTreeMap<String, String>> {
         #[derive(Default, Deserialize)]
         struct ConfigMap {
             data: BTreeMap<String, String>,

@@ -42,9 +42,11 @@ mod tests;
 mod written;
 mod yaml;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
+
+use serde_json::Value;
 
 pub use approval::{Approval, Approvals, Full};
 pub use condensed::condensed;
@@ -59,8 +61,8 @@ pub use in_force::{ByNamespace, Policies, Revisions};
 pub use limits::*;
 pub use parse::{digest, duration, parse, written_out};
 pub use parts::{
-    Collect, Deletion, InitOrder, Inject, Metric, OwnPreStop, Protect, Quorum, ReadyAfter, Role, Traffic, Update, Window,
-    WriteCheck,
+    Collect, Deletion, Group, InitOrder, Inject, Metric, OwnPreStop, Poll, Protect, Quorum, ReadyAfter, Role, Traffic, Update,
+    Window,
 };
 pub use problem::{Invalid, PolicyError, Problem};
 pub use rule::{Action, Amount, Budget, Condition, Growth, LEAST_BYTES, Rule, Stride, Threshold, Until, Usage};
@@ -70,6 +72,7 @@ pub use crate::quantity::Resource;
 pub use selector::{Labels, Requirement, Selector};
 pub(crate) use yaml::nearest;
 
+use crate::kubernetes::{self, texts};
 use crate::names;
 
 /// Parses a policy ConfigMap as the webhook does; `binary` are the keys of its `binaryData`.
@@ -102,6 +105,10 @@ pub struct Policy {
     pub built_in: Option<(&'static str, usize)>,
     /// Selects the StatefulSets of its namespace that it guards.
     pub selector: Selector,
+    /// The names of the StatefulSets to which that is limited, unless this is empty.
+    pub sets: BTreeSet<String>,
+    /// The group to which they belong.
+    pub group: Option<Group>,
     /// The container in which hooks run; `None` for the first one of the template.
     pub container: Option<String>,
     /// Protection that needs no hook.
@@ -117,7 +124,9 @@ pub struct Policy {
     /// How the role of a pod is determined. Shared, like the metrics, with everything that polls it.
     pub role: Option<Arc<Role>>,
     /// How it is checked that the database accepts writes.
-    pub writes: Option<Arc<WriteCheck>>,
+    pub writes: Option<Arc<Poll>>,
+    /// The command that prints the identity of the data.
+    pub identity: Option<Arc<Poll>>,
     /// The metrics of the application.
     pub metrics: Vec<Arc<Metric>>,
     /// Who polls the role and the metrics.
@@ -304,24 +313,36 @@ impl Policy {
         elsewhere.chain(uses.then(|| usage.to_owned())).collect()
     }
 
-    /// Whether it selects a StatefulSet with these labels.
+    /// Whether it selects the StatefulSet with this name and these labels.
     #[must_use]
-    pub fn selects(&self, labels: &impl Labels) -> bool {
-        self.selector.matches(labels)
+    pub fn selects(&self, set: &str, labels: &impl Labels) -> bool {
+        (self.sets.is_empty() || self.sets.contains(set)) && self.selector.matches(labels)
     }
 
-    /// The policy that guards a StatefulSet with these labels and annotations, of those in its namespace: the one that an annotation names, or
-    /// without that the first by name that selects it; none if it is excluded. Also returns the names of the others that select it.
+    /// Whether its StatefulSets and those of the other policy are one database.
+    #[must_use]
+    pub fn shares_group(&self, other: &Self) -> bool {
+        self.group.as_ref().zip(other.group.as_ref()).is_some_and(|(ours, theirs)| ours.name == theirs.name)
+    }
+
+    /// The policy that guards a StatefulSet, of those in its namespace: the one that an annotation names, or without that the first by name that selects it.
+    /// One that has it in `statefulSets` comes before the others. There is none if it is excluded. Also returns the names of the others that select it.
     pub fn choose<'p>(
         policies: impl IntoIterator<Item = &'p Policy>,
+        set: &str,
         labels: &impl Labels,
         annotations: &impl Labels,
     ) -> Option<(&'p Policy, Vec<&'p str>)> {
         let named = annotations.value_of(names::POLICY);
-        let selects = |policy: &Policy| named.as_ref().map_or_else(|| policy.selects(labels), |name| policy.name == *name);
+        let selects = |policy: &Policy| named.as_ref().map_or_else(|| policy.selects(set, labels), |name| policy.name == *name);
         let mut candidates: Vec<&Policy> = policies.into_iter().filter(|policy| selects(policy)).collect();
-        candidates.sort_by(|a, b| a.name.cmp(&b.name));
+        candidates.sort_by_key(|policy| (policy.sets.is_empty(), &policy.name));
         let (first, others) = candidates.split_first().filter(|_| !opt_out::is_out(annotations))?;
         Some((first, others.iter().map(|p| p.name.as_str()).collect()))
+    }
+
+    /// The same for a StatefulSet as JSON.
+    pub fn choose_for<'p>(policies: impl IntoIterator<Item = &'p Policy>, set: &Value) -> Option<(&'p Policy, Vec<&'p str>)> {
+        Self::choose(policies, kubernetes::name(set), &texts(set, "/metadata/labels"), &texts(set, "/metadata/annotations"))
     }
 }

@@ -22,7 +22,7 @@ use super::from::WrittenOut;
 use super::hook::{Hook, When};
 use super::hooks::{Hooks, WrittenHooks};
 use super::limits::{API_VERSION, EVICTIONS_WAIT, KIND, MAX_POLICY_BYTES, MAX_TIMEOUT, READY_WITHIN};
-use super::parts::{Inject, Metric, Protect};
+use super::parts::{Group, Inject, Metric, Protect};
 use super::problem::{Invalid, PolicyError, Problem};
 use super::schema::{self, Document, Operator};
 use super::selector::{Requirement, Selector};
@@ -130,6 +130,10 @@ impl Check<'_> {
             self.needs("readyWithin", within.referenced, ready_after.is_some(), "readyWithin", "`readyAfter`");
         }
         let unblocks = document.update.as_ref().is_some_and(|update| matches!(update.strategy, schema::Strategy::Unblock));
+        if let Some(group) = &document.group {
+            let is_guarded = document.update.as_ref().is_some_and(|update| matches!(update.strategy, schema::Strategy::Guarded));
+            self.needs("group", group.referenced, is_guarded, "group", "`update: {strategy: guarded}`");
+        }
         match &document.from {
             // It is left only in a text that could not be written out.
             Some(from) => self.error("from", from.referenced, Problem::TooComplex),
@@ -150,6 +154,11 @@ impl Check<'_> {
             origin: None,
             built_in: Engine::with_scripts_of(self.data),
             selector: document.selector.map(|s| self.selector(s)).unwrap_or_default(),
+            sets: document.stateful_sets.map(|sets| self.set_names(sets)).unwrap_or_default(),
+            group: document.group.map(|Spanned { value: group, .. }| Group {
+                name: self.label("group.name".to_owned(), group.name),
+                order: group.order.unwrap_or_default(),
+            }),
             container: document.container.map(|c| self.label("container".to_owned(), c)),
             protect: self.protect(document.protect),
             inject: self.inject(document.inject),
@@ -158,6 +167,7 @@ impl Check<'_> {
             hooks: self.hooks(document.hooks),
             role: document.role.map(|r| Arc::new(self.role(r))),
             writes: document.writes.map(|check| Arc::new(self.write_check(check))),
+            identity: document.identity.map(|identity| Arc::new(self.identity(identity))),
             metrics: self.metrics.clone(),
             collect: document.collect.unwrap_or_default(),
             rules: self.rules(document.rules),
@@ -226,6 +236,11 @@ impl Check<'_> {
         if value.value != expected {
             self.error(path, value.referenced, Problem::Expected { found: value.value.clone(), expected });
         }
+    }
+
+    fn set_names(&mut self, sets: Spanned<Vec<Spanned<String>>>) -> BTreeSet<String> {
+        self.not_empty("statefulSets", &sets);
+        sets.value.into_iter().enumerate().map(|(n, name)| self.subdomain(format!("statefulSets[{n}]"), name)).collect()
     }
 
     fn selector(&mut self, selector: schema::LabelSelector) -> Selector {

@@ -153,9 +153,18 @@ pub struct Role {
     pub moves_pinned: bool,
 }
 
-/// A command that succeeds if the database accepts writes through its pod.
+/// The StatefulSets of a namespace that are one database.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct WriteCheck {
+pub struct Group {
+    /// Its name.
+    pub name: String,
+    /// The place of this policy's StatefulSets in an update of the group.
+    pub order: u32,
+}
+
+/// A command that the controller runs regularly: the write check, or the one that prints the identity of the data.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Poll {
     /// The command.
     pub probe: Probe,
     /// The interval.

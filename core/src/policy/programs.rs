@@ -9,11 +9,21 @@ impl Policy {
     pub fn programs(&self) -> Vec<(String, &Program)> {
         let role = self.role.iter().map(|role| ("role".to_owned(), &role.probe.program));
         let writes = self.writes.iter().map(|check| ("writes".to_owned(), &check.probe.program));
+        let identity = self.identity.iter().map(|identity| ("identity".to_owned(), &identity.probe.program));
         let metrics = self.metrics.iter().map(|metric| (format!("metrics.{}", metric.name), &metric.probe.program));
         let tasks = self.tasks.iter().map(|(name, task)| (format!("tasks.{name}"), &task.hook.program));
         let drain = self.traffic.iter().filter_map(|traffic| traffic.drain.as_ref());
         let drain = drain.map(|hook| ("traffic.drain".to_owned(), &hook.program));
-        self.hooks.programs().into_iter().chain(role).chain(writes).chain(metrics).chain(tasks).chain(drain).collect()
+        self.hooks
+            .programs()
+            .into_iter()
+            .chain(role)
+            .chain(writes)
+            .chain(identity)
+            .chain(metrics)
+            .chain(tasks)
+            .chain(drain)
+            .collect()
     }
 }
 
@@ -65,6 +75,7 @@ hooks:
   failover: {command: [hooks.failover]}
 role: {command: [role], every: 5s}
 writes: {command: [writes]}
+identity: {command: [identity]}
 metrics: [{name: a_b, type: gauge, help: x, every: 15s, command: [metrics.a_b]}]
 tasks: {nightly: {command: [tasks.nightly]}}
 traffic: {services: [redis], drain: {command: [traffic.drain]}}

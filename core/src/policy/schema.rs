@@ -43,6 +43,10 @@ pub(super) struct Document {
     pub(super) without: Option<Spanned<Vec<String>>>,
     /// Selects StatefulSets by their own labels, with `matchLabels` or `matchExpressions`. Default: all in the namespace
     pub(super) selector: Option<LabelSelector>,
+    /// Selects StatefulSets by their names. With a `selector`, both have to match
+    pub(super) stateful_sets: Option<Spanned<Vec<Spanned<String>>>>,
+    /// Makes these StatefulSets [one database](updates.md#several-statefulsets-as-one-database) with others, also those of other policies
+    pub(super) group: Option<Spanned<Group>>,
     /// Container in which commands run. Default: the first container of the pod template
     pub(super) container: Option<Spanned<String>>,
     /// Safeguards that need no hook, such as a quorum and deletion protection
@@ -59,6 +63,8 @@ pub(super) struct Document {
     pub(super) role: Option<Spanned<Role>>,
     /// Command that succeeds if the database [accepts writes](roles.md#checking-writes) through its pod
     pub(super) writes: Option<Spanned<WriteCheck>>,
+    /// Command that prints the [identity of the data](data.md#when-the-data-is-gone), such as PostgreSQL's system identifier
+    pub(super) identity: Option<Spanned<Identity>>,
     /// Commands that print [metrics](metrics.md) of the database. At most 50
     pub(super) metrics: Option<Vec<Spanned<Metric>>>,
     /// What runs the commands of `role`, `writes` and `metrics`: the controller (`exec`, the default) or a [sidecar](metrics.md#agents) (`agent`)
@@ -78,6 +84,15 @@ pub(super) struct Document {
     pub(super) volumes: Option<BTreeMap<String, Volume>>,
     /// Commands with which [`guardian drill`](drill.md#commands-of-your-own) writes to a copy of the database, and checks its members
     pub(super) drill: Option<Spanned<drill::Drill>>,
+}
+
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, rename_all = "camelCase")]
+pub(super) struct Group {
+    /// Name of the group within its namespace
+    pub(super) name: Spanned<String>,
+    /// StatefulSets with a lower number are updated first. Among equals, the one with the primary is the last. Default: 0
+    pub(super) order: Option<u32>,
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]
@@ -179,6 +194,26 @@ pub(super) struct WriteCheck {
     /// How often the command runs. Default: 5s
     pub(super) every: Option<Spanned<Time>>,
     /// With `role:NAME`, the write check runs only in pods with that role. Default: all pods
+    #[schemars(regex(pattern = "^role:.+$"))]
+    pub(super) on: Option<Spanned<String>>,
+    /// Additional environment variables
+    pub(super) env: Option<BTreeMap<String, Spanned<String>>>,
+}
+
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, rename_all = "camelCase")]
+pub(super) struct Identity {
+    /// Key of this ConfigMap that holds the script
+    pub(super) script: Option<Spanned<String>>,
+    /// Program and arguments, as a list
+    pub(super) command: Option<Spanned<Vec<String>>>,
+    /// Container to run in. Default: the policy's `container`
+    pub(super) container: Option<Spanned<String>>,
+    /// After this time the command is killed. Default: 30s
+    pub(super) timeout: Option<Spanned<Time>>,
+    /// How often the command runs. Default: 15s
+    pub(super) every: Option<Spanned<Time>>,
+    /// With `role:NAME`, the command runs only in ready pods with that role. Default: all ready pods
     #[schemars(regex(pattern = "^role:.+$"))]
     pub(super) on: Option<Spanned<String>>,
     /// Additional environment variables

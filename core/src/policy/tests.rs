@@ -131,7 +131,7 @@ fn one_policy_guards_a_set_and_the_others_are_named() {
     let choose = |annotations: &[(&str, &str)]| {
         let annotations: BTreeMap<String, String> =
             annotations.iter().map(|(key, value)| ((*key).to_owned(), (*value).to_owned())).collect();
-        Policy::choose(&policies, &labels, &annotations).map(|(policy, others)| (policy.name.as_str(), others))
+        Policy::choose(&policies, "redis", &labels, &annotations).map(|(policy, others)| (policy.name.as_str(), others))
     };
     assert_eq!(choose(&[]), Some(("b", vec!["c"])));
     assert_eq!(choose(&[(names::POLICY, "a")]), Some(("a", vec![])), "the annotation wins over the selector");
@@ -405,5 +405,22 @@ fn a_start_or_a_stop_waits_for_the_controller_only_if_its_hook_uses_what_the_con
         let hook = Some(Hook { wait: Some(Duration::from_secs(9)), ..hook });
         let hooks = Hooks { init: hook.clone(), pre_stop: hook, ..Hooks::default() };
         assert_eq!([hooks.start_wait(), hooks.stop_wait()], [Duration::from_secs(9); 2]);
+    }
+}
+
+#[test]
+fn a_policy_that_names_its_sets_selects_no_other_one_and_comes_first() {
+    let policy = |name: &str, rest: &str| {
+        let text = format!("apiVersion: {}\nkind: {}\n{rest}", super::API_VERSION, super::KIND);
+        parse(name, &BTreeMap::from([(names::POLICY_KEY.to_owned(), text)]))
+    };
+    let policies =
+        [("a", ""), ("b", "statefulSets: [store]"), ("c", "statefulSets: [watch]\nselector: {matchLabels: {app: other}}")];
+    let policies = policies.map(|(name, rest)| policy(name, rest).unwrap());
+    let chosen = |set| Policy::choose(&policies, set, &BTreeMap::new(), &BTreeMap::new()).unwrap().0.name.as_str();
+    assert_eq!(["store", "store-2", "watch"].map(chosen), ["b", "a", "a"]);
+    // An empty list would otherwise select all.
+    for wrong in ["statefulSets: []", "statefulSets: [Store]", "group: {name: db}"] {
+        assert!(policy("a", wrong).is_err(), "{wrong}");
     }
 }

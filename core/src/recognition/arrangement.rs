@@ -7,6 +7,7 @@ use serde_json::Value;
 use super::container::{has_port, has_word};
 use super::containers;
 use super::database::{self, is_sentinel};
+use super::group::{group, names_set};
 use super::settings::Settings;
 use crate::kubernetes::{image_name, name, text};
 use crate::policy::{Description, Logic};
@@ -105,8 +106,13 @@ fn postgres(evidence: &Evidence<'_>) -> Option<Arrangement> {
     let manager = evidence.database.managers.iter().find(|manager| settings.says(&manager.word));
     let follows = evidence.follows()
         // Without this option, pg_basebackup makes a backup, and no standby.
-        || settings.lines().any(|line| line.contains("pg_basebackup") && line.split(' ').any(|word| word == "-R"));
+        || settings.lines().any(|line| line.contains("pg_basebackup") && line.split(' ').any(is_standby_option));
     manager.map(|manager| Arrangement::Manager(&manager.title)).or_else(|| evidence.replication(follows))
+}
+
+/// Whether this is `-R`, alone or among other options without a value, as in `-PRv`.
+fn is_standby_option(word: &str) -> bool {
+    word.strip_prefix('-').is_some_and(|options| options.contains('R') && options.chars().all(|c| "RPvwC".contains(c)))
 }
 
 fn mysql(evidence: &Evidence<'_>) -> Option<Arrangement> {
@@ -207,11 +213,19 @@ impl Evidence<'_> {
             Some(_) => Some(Arrangement::TwoSets),
             None if follows => {
                 let names_first = self.settings.says(&format!("{}-0", name(self.set)));
-                let tells_apart = names_first || !self.settings.is_complete() || self.settings.says_any(&BY_ORDINAL);
+                // Replicas of another StatefulSet also use their ordinal, for example as their server ID.
+                let may_tell_apart = !self.settings.is_complete() || self.settings.says_any(&BY_ORDINAL);
+                let tells_apart = names_first || may_tell_apart && !self.names_another_set();
                 Some(if tells_apart { Arrangement::FirstPod } else { Arrangement::TwoSets })
             }
             None => None,
         }
+    }
+
+    fn names_another_set(&self) -> bool {
+        let group = group(self.set, self.others);
+        let mut others = self.others.iter().filter(|other| name(other) != name(self.set) && group.contains(&name(other)));
+        others.any(|other| text(other, "/kind") == "StatefulSet" && names_set(self.settings, self.set, other, self.others))
     }
 
     fn has_replicas_elsewhere(&self) -> bool {
@@ -228,13 +242,20 @@ impl Evidence<'_> {
         });
         let (set, service) = (name(self.set), text(self.set, "/spec/serviceName"));
         let first = format!("{set}-0");
-        workloads.filter(move |(_, settings)| {
+        workloads.filter(move |(workload, settings)| {
             let mut words =
                 settings.lines().flat_map(|line| line.split(|c: char| !c.is_ascii_alphanumeric() && !"-._".contains(c)));
             let is_pod = |host: &str| {
                 host.split('.').next() == Some(&first) || !service.is_empty() && host.split('.').nth(1) == Some(service)
             };
-            words.any(is_pod) || settings.variables().values().any(|value| value.split('.').next() == Some(set))
+            // A Job often builds the names of the pods in a loop, from those of the StatefulSet and its Service.
+            let is_job = text(workload, "/kind") == "Job";
+            let is_part = |word: &str| {
+                is_job
+                    && (word.trim_end_matches('-') == set || word.split('.').any(|label| !label.is_empty() && label == service))
+            };
+            words.any(|word| !word.is_empty() && (is_pod(word) || is_part(word)))
+                || settings.variables().values().any(|value| value.split('.').next() == Some(set))
         })
     }
 }

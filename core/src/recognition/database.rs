@@ -66,6 +66,11 @@ impl Database {
         &self.description.title
     }
 
+    /// Whether the error of a hook says that its server has refused the login.
+    pub(crate) fn has_refused_login(self, error: &str) -> bool {
+        self.server().description.login_errors.iter().any(|words| error.contains(words))
+    }
+
     /// Its built-in policies, by name.
     pub(super) fn engines(self) -> impl Iterator<Item = &'static Engine> {
         Engine::all().iter().filter(move |engine| Self::of_engine(engine.name) == Some(self))

@@ -6,8 +6,10 @@
 use serde_json::Value;
 
 use super::arrangement::{Arrangement, fixed_role, is_primary};
-use super::database::{self, Database, Unsupported};
+use super::container::names_a_tool;
+use super::database::{self, Database, Unsupported, is_sentinel};
 use super::{Recognised, containers, kafka};
+use crate::kubernetes::image_name;
 use crate::policy::{Engine, Logic};
 
 /// The key of `with` that names a Sentinel outside of the pods.
@@ -20,7 +22,10 @@ const FAILOVER: &str = "redis-failover";
 #[must_use]
 pub fn another_database(engine: &str, set: &Value) -> Option<&'static str> {
     let (wanted, containers) = (Database::of_engine(engine)?, containers(set));
-    if containers.iter().any(|container| wanted.may_run_in(container)) {
+    // Sentinel has the image of the server, and an exporter beside it has the server's variables.
+    let has_sentinel = containers.iter().any(is_sentinel);
+    let may_serve = |container: &Value| !has_sentinel || !is_sentinel(container) && !names_a_tool(image_name(container));
+    if containers.iter().any(|container| may_serve(container) && wanted.may_run_in(container)) {
         return None;
     }
     let unsupported = || containers.iter().find_map(Unsupported::of).map(|other| other.title);
@@ -37,7 +42,7 @@ impl Recognised<'_> {
             return Err(kafka::NO_LOGIN.to_owned());
         }
         match self.arrangement {
-            Arrangement::WithoutData(_) => Err(format!("{}, so they need no policy", self.arrangement)),
+            Arrangement::WithoutData(_) => Err(self.arrangement.to_string()),
             Arrangement::Sentinel { .. } => {
                 Engine::find(SENTINEL).ok_or_else(|| format!("there is no built-in policy {SENTINEL}"))
             }
@@ -57,6 +62,12 @@ impl Recognised<'_> {
         }
     }
 
+    /// Whether all its pods are replicas of a primary in another StatefulSet.
+    #[must_use]
+    pub fn has_only_replicas(&self) -> bool {
+        self.arrangement == Arrangement::TwoSets && !fixed_role(&self.settings).is_some_and(is_primary)
+    }
+
     /// The parts of a built-in policy that have no use or cannot work in this StatefulSet, for `without`.
     #[must_use]
     pub fn unused_parts(&self, engine: &'static Engine) -> Vec<&'static str> {
@@ -64,10 +75,8 @@ impl Recognised<'_> {
         let mut parts: Vec<&str> = unusable.flat_map(|unusable| &unusable.parts).map(String::as_str).collect();
         if self.database.has(Logic::Redis) && engine.name == self.database.engine.name {
             let is_no_cluster = self.arrangement != Arrangement::RedisCluster && self.settings.is_complete();
-            let has_only_replicas =
-                self.arrangement == Arrangement::TwoSets && !fixed_role(&self.settings).is_some_and(is_primary);
             parts.extend(is_no_cluster.then_some("preStop"));
-            parts.extend(has_only_replicas.then_some("writes"));
+            parts.extend(self.has_only_replicas().then_some("writes"));
         }
         parts
     }

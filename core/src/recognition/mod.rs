@@ -11,6 +11,7 @@
 //! | `settings` | the commands, variables and configuration files of a pod, as a text to search |
 //! | `arrangement` | who forms the cluster and chooses the primary |
 //! | `fit` | which built-in policy suits that, and which would work against it |
+//! | `group` | which StatefulSets are one database |
 //! | `kafka` | Kafka listeners to which the hooks cannot log in |
 //! | `stored_data` | where the data is, and which versions can open it |
 //! | `shell` | images that have no shell |
@@ -19,6 +20,7 @@ mod arrangement;
 mod container;
 mod database;
 mod fit;
+mod group;
 mod kafka;
 mod settings;
 mod shell;
@@ -32,6 +34,7 @@ pub use arrangement::Arrangement;
 pub(crate) use database::image_names;
 pub use database::{Database, Unsupported};
 pub use fit::{SENTINEL_HOST, another_database};
+pub use group::group;
 pub use settings::Settings;
 pub use shell::lacks_shell;
 pub(crate) use stored_data::{StoredData, named_folder};

@@ -55,7 +55,8 @@ impl Settings {
         // A command that is renamed is switched off, and not used.
         let counts = |line: &&str| !line.is_empty() && !line.starts_with('#') && !line.starts_with("rename-command");
         for line in text.lines().map(str::trim).filter(counts) {
-            self.text.extend([line.split(" # ").next().unwrap_or_default(), "\n"]);
+            let line = line.split(" # ").next().unwrap_or_default();
+            self.text.extend(line.strip_suffix('\\').map_or([line, "\n"], |continued| [continued, " "]));
         }
     }
 

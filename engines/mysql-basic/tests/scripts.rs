@@ -12,6 +12,7 @@ Num RefCount Protocol Flags Type St Inode Path
 /// A server has a source if `APPLIED` is set. With `OLD_NAMES`, it uses the words of MariaDB and MySQL 5.7.
 const CLIENT: &str = r#"
     record "login $1:${MYSQL_PWD:-}"
+    if [ "${ONLY_PASSWORD-$MYSQL_PWD}" != "$MYSQL_PWD" ]; then echo 'ERROR 1045 (28000): Access denied' >&2; exit 1; fi
     case $* in *--protocol=tcp*) error=${SOURCE_ERROR:-};; *) error=${ERROR:-};; esac
     if [ -n "$error" ]; then echo "$error" >&2; exit 1; fi
     case $* in
@@ -33,6 +34,7 @@ const CLIENT: &str = r#"
       *datadir*) echo /var/lib/mysql/;;
       *flush_log*) echo "${FLUSHES:-1}";;
       *wsrep_on*) printf 'wsrep_on\t%s\n' "${WSREP:-OFF}";;
+      *'select 1') echo 1;;
       *) unexpected;;
     esac"#;
 
@@ -61,6 +63,21 @@ fn a_server_with_a_source_or_read_only_is_a_replica() {
 fn an_old_server_is_asked_in_its_own_words_and_a_user_without_privileges_gets_a_role() {
     role().env("APPLIED", "000010 800").env("STATUS_ERROR", "ERROR 1064").run().prints("replica").calls("show slave status");
     role().env("STATUS_ERROR", "ERROR 1227").run().prints("primary");
+}
+
+#[test]
+fn each_password_of_root_is_tried_and_the_one_that_works_is_remembered() {
+    let pod = |works| {
+        role()
+            .env("MARIADB_ROOT_PASSWORD", "one")
+            .env("MYSQL_ROOT_PASSWORD", "two")
+            .env("ONLY_PASSWORD", works)
+            .folder("/guardian")
+    };
+    pod("two").run().prints("primary").has("/guardian/login", "MYSQL_ROOT_PASSWORD");
+    pod("two").file("/guardian/login", "MYSQL_ROOT_PASSWORD").run().prints("primary").never_calls(":one");
+    pod("").run().prints("primary");
+    pod("three").env("MYSQL_USER", "app").env("MYSQL_PASSWORD", "three").run().fails().says("ERROR 1045");
 }
 
 #[test]
@@ -101,7 +118,7 @@ fn a_server_without_a_source_has_rejoined_once_its_final_process_answers() {
 
 #[test]
 fn a_login_that_is_refused_during_the_first_start_is_tried_again() {
-    let sets_password = format!(r#"[ -e "$STAGE/asked" ] || ERROR='ERROR 1045'; : > "$STAGE/asked"{CLIENT}"#);
+    let sets_password = format!(r#"after 4 logins || ERROR='ERROR 1045'{CLIENT}"#);
     rejoin().stub("mysql", &sets_password).run().succeeds().calls("sleep");
 }
 

@@ -10,6 +10,7 @@ case $url in "${SCHEME:-https}"://*) ;; *) exit 35;; esac
 [ -z "${LOGIN:-}" ] || [ "$login" = "user = \"$LOGIN\"" ] || { printf 'Unauthorized\n401'; exit; }
 case $url in
   *filter_path=name*pretty=false) echo '{"name":"db-1"}';;
+  *filter_path=cluster_uuid*pretty=false) echo "{\"cluster_uuid\":\"$UUID\"}";;
   *_cat/cluster_manager*) echo "$MANAGER";;
   *_cat/shards*) echo "$SHARDS" | tr , '\n';;
   *_cat/nodes*) echo "${VERSIONS:-3.5.0}" | tr , '\n';;
@@ -118,4 +119,10 @@ fn the_write_check_needs_a_manager_room_and_all_primary_shards() {
     writes().env("BLOCK", "no cluster-manager").run().fails().says("no cluster manager");
     writes().env("BLOCK", "disk usage exceeded flood-stage watermark").run().fails().says("flood-stage");
     writes().env("HEALTH", "red").run().fails().says("is red");
+}
+
+#[test]
+fn a_cluster_that_is_not_formed_yet_has_no_identity() {
+    script("identity.sh", "identity", "").env("UUID", "5f8W").run().prints("5f8W");
+    script("identity.sh", "identity", "").env("UUID", "_na_").run().prints("");
 }

@@ -1,5 +1,5 @@
 # shellcheck shell=sh
-# Finds the login and the server, and has the calls of psql. PGUSER and PGPASSWORD override what it finds.
+# Finds the login and the server, and has the calls of psql. PGUSER and PGPASSWORD are tried first.
 . ../../postgres/scripts/setting.sh
 
 . ../../postgres/scripts/server.sh
@@ -30,7 +30,40 @@ if [ -n "${PGUSER:-}" ]; then
 else
   [ "${PGPASSWORD:-$password}" = "$password" ] || find_image_user
 fi
-export PGUSER="${PGUSER:-$user}" PGPASSWORD="${PGPASSWORD:-$password}" PGDATABASE=postgres PGCONNECT_TIMEOUT=3
+likely_user=${PGUSER:-$user} likely_password=${PGPASSWORD:-$password}
+export PGDATABASE=postgres PGCONNECT_TIMEOUT=3
+
+# use_login KIND sets PGUSER and PGPASSWORD. A chart may set variables that its image ignores, so the likely login can be the wrong one.
+use_login() {
+  case $1 in
+    superuser) find_superuser;;
+    image) find_image_user;;
+    postgres) find_image_user; user=postgres;;
+    *) user=$likely_user password=$likely_password;;
+  esac
+  export PGUSER="$user" PGPASSWORD="$password"
+}
+
+# The kind of login that has worked last, so that the server does not log a failed one at each check.
+LOGIN_FILE=/guardian/login
+if [ -r $LOGIN_FILE ] && read -r login < $LOGIN_FILE; then use_login "$login"; else use_login likely; fi
+
+# choose_login COMMAND... runs a query with this command for each login of the pod, and keeps the first one that the server accepts.
+choose_login() {
+  tried=''
+  for login in likely superuser image postgres; do
+    use_login $login
+    case $tried in *"|$PGUSER|$PGPASSWORD|"*) continue;; esac
+    tried="$tried|$PGUSER|$PGPASSWORD|"
+    if login_error=$("$@" 'select 1' 2>&1); then
+      echo $login 2> /dev/null > $LOGIN_FILE || true
+      return 0
+    fi
+    is_refusal "$login_error" || break
+  done
+  use_login likely
+  return 1
+}
 
 # This query gives 0 in a standby, and the timeline in a primary. The timeline grows with each promotion.
 # shellcheck disable=SC2034 # Not every script uses it.
@@ -38,8 +71,14 @@ TIMELINE="select case when pg_is_in_recovery() then 0 else ('x' || left(pg_walfi
 
 fail() { echo "$1" >&2; exit 1; }
 
-# sql QUERY asks the server of this pod. If the socket admits only the Unix user of the server, it uses TCP.
+# sql QUERY asks the server of this pod.
 sql() {
+  { sql_error=$(ask_server "$1" 2>&1 >&3) && return; } 3>&1
+  if is_refusal "$sql_error" && choose_login ask_server; then ask_server "$1"; else echo "$sql_error" >&2; return 1; fi
+}
+
+# If the socket admits only the Unix user of the server, it uses TCP.
+ask_server() {
   find_server || true
   { error=$(psql -XAtqwc "$1" 2>&1 >&3) && return; } 3>&1
   case $error in *"Peer authentication failed"*) { error=$(psql -h 127.0.0.1 -XAtqwc "$1" 2>&1 >&3) && return; } 3>&1;; esac

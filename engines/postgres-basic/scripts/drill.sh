@@ -14,7 +14,10 @@ insert() { echo "insert into guardian_drill values ($1) on conflict (n) do updat
 case $GUARDIAN_HOOK in
 drill.write)
   message=$(through_service -c "$(insert "$GUARDIAN_NUMBER")" 2>&1) && exit
-  case $message in *guardian_drill*) through_service -c 'create table guardian_drill (n bigint primary key)' || true;; esac
+  case $message in
+    *guardian_drill*) through_service -c 'create table guardian_drill (n bigint primary key)' || true;;
+    *) if is_refusal "$message"; then choose_login through_service -c || true; fi;;
+  esac
   fail "$message";;
 drill.session)
   # The client ends at its first error, because its server may have become a standby.

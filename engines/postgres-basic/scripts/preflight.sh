@@ -8,6 +8,7 @@ set -u
 . ../../postgres/scripts/durability.sh
 
 report_login() {
+  choose_login ask_server || true
   if ! message=$(sql 'select 1' 2>&1); then
     echo "error: The hooks cannot log in as $PGUSER. If the server runs, set PGUSER and PGPASSWORD in the container. $(first_line "$message")"
     exit 0

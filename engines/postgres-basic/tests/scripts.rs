@@ -8,6 +8,7 @@ const ON_A_CLAIM: &str = "1 0 0:1 / / rw - overlay overlay rw\n2 1 8:1 / /data r
 /// `SAMPLES` lists the answers about the primary's and the standby's WAL, and the last one is repeated.
 const PSQL: &str = r#"
     record "login $PGUSER:$PGPASSWORD at ${PGHOST:-default}:${PGPORT:-default}"
+    if [ "${ONLY_LOGIN:-$PGUSER:$PGPASSWORD}" != "$PGUSER:$PGPASSWORD" ]; then echo "password authentication failed for $PGUSER" >&2; exit 2; fi
     if [ "$1" = -h ]; then error=${REMOTE_ERROR:-}; else error=${LOCAL_ERROR:-}; fi
     if [ -n "$error" ]; then echo "$error" >&2; exit 2; fi
     case $* in
@@ -62,6 +63,26 @@ fn the_login_is_found_as_each_image_names_it() {
         let pod = variables.iter().fold(role().file("/run/password", "from-file"), |pod, (name, value)| pod.env(name, value));
         pod.run().succeeds().calls(&format!("login {login} at"));
     }
+}
+
+#[test]
+fn each_login_of_the_pod_is_tried_and_the_one_that_works_is_remembered() {
+    let pod = |works: &str| {
+        let pod = role().env("POSTGRES_USER", "shop").env("POSTGRES_PASSWORD", "one").env("POSTGRES_POSTGRES_PASSWORD", "two");
+        pod.env("ONLY_LOGIN", works).folder("/guardian")
+    };
+    pod("shop:one").run().prints("primary 2").has("/guardian/login", "image");
+    pod("postgres:one").run().prints("primary 2");
+    pod("shop:one").file("/guardian/login", "image").run().prints("primary 2").never_calls("postgres:two");
+    pod("postgres:two").file("/guardian/login", "image").run().prints("primary 2").has("/guardian/login", "likely");
+    pod("postgres:new").run().fails().says("authentication failed for postgres");
+}
+
+#[test]
+fn the_identity_is_the_number_at_the_start_of_the_control_file() {
+    let identity = || script("identity.sh", "identity").file("/data/main/global/pg_control", "abcdefgh and more");
+    identity().run().prints("7523094288207667809");
+    identity().env("PGDATA", "").run().prints("");
 }
 
 #[test]

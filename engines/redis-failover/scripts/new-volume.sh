@@ -8,7 +8,7 @@ set -eu
 . ./first-pod.sh
 if has_current_data; then protect_newer_data; exit 0; fi
 find_followers
-if [ -n "$followers" ] && [ -z "$primary" ]; then
+if $has_copy && [ -z "$primary" ]; then
   fail "This pod was the primary, and would start without its data: another one has to take over first. If no failover comes, run \`replicaof no one\` in the replica with the newest data"
 fi
 redirect_followers

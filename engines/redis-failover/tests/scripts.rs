@@ -38,6 +38,13 @@ fn a_primary_that_has_lost_its_data_does_not_start_before_a_failover() {
 }
 
 #[test]
+fn the_first_pod_of_a_new_set_starts_although_empty_replicas_wait_for_it() {
+    let follows = |pod: Script, ordinal| pod.empty(ordinal).file(&fact(ordinal, "master"), &host(1));
+    follows(follows(init(POLICY).volume("new/none"), 0), 2).run().succeeds();
+    follows(init(POLICY), 0).replica(2, 1, 1).run().fails().says("has to take over first");
+}
+
+#[test]
 fn replicas_do_not_copy_a_primary_of_an_earlier_epoch() {
     init(POLICY).master(0, 0, 1).replica(2, 1, 2).run().fails().keeps("/tmp/servers");
 }

@@ -21,8 +21,9 @@ has_current_data() {
 }
 
 # Sets `followers` to the pods that take this one for the primary, and `primary` to another pod that is the primary now.
+# `has_copy` says whether a follower has data. In a new StatefulSet, an empty replica may start before its primary.
 find_followers() {
-  primary='' followers='' newest=0 unreachable=''
+  primary='' followers='' has_copy=false newest=0 unreachable=''
   for peer in $peers; do
     pod=${peer%%.*}
     if ! info=$(cli_on "$pod" info 2>&1); then
@@ -38,7 +39,9 @@ find_followers() {
     if is_promoted "$info" || [ "$(field role "$info")/$named" = "master/$pod" ]; then
       if [ "${epoch:-0}" = "$newest" ]; then primary=$pod; fi
     else
-      case $named/$(field master_host "$info") in "$GUARDIAN_POD"/* | */"$GUARDIAN_POD".*) followers="$followers $pod";; esac
+      case $named/$(field master_host "$info") in "$GUARDIAN_POD"/* | */"$GUARDIAN_POD".*) followers="$followers $pod";; *) continue;; esac
+      # shellcheck disable=SC2034 # Only the policy with a failover reads it.
+      case $info in *db[0-9]*:keys=* | *loading:1*) has_copy=true;; esac
     fi
   done
   if [ -n "$unreachable" ] && [ -z "$primary" ] && [ "$GUARDIAN_CLUSTER" = exists ]; then

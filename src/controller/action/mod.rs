@@ -6,6 +6,7 @@
 //! | `pods` | labels a pod, evicts, deletes or resizes it |
 //! | `set` | annotates a StatefulSet, scales it in, and marks and expands its PVCs |
 //! | `budget`, `service` | the PodDisruptionBudget of a StatefulSet, and the selectors of its Services |
+//! | `grant` | the ConfigMap with the turn of a group |
 //! | `lease` | the Leases of evictions and scale-ins that wait |
 //! | `snapshot` | marks a snapshot that is ready to use, and deletes older ones |
 //! | `refusal` | what a refused change means |
@@ -13,6 +14,7 @@
 
 mod ask;
 mod budget;
+pub(super) mod grant;
 mod lease;
 mod pods;
 mod refusal;
@@ -141,6 +143,9 @@ impl Actions {
         }
         if let Some(change) = &upkeep.budget {
             refused.take("disruptionBudget", budget::keep(&self.client, observed, change).await);
+        }
+        if let Some(change) = &upkeep.grant {
+            refused.take("update", grant::change(&self.client, observed, change).await);
         }
         for change in &upkeep.serving {
             refused.take("shed", pods::label_serving(&pods, change).await);

@@ -80,6 +80,7 @@ fn state(set: &Set) -> Markup {
     html! {
         div.badges {
             (words::state(set))
+            @if let Some(why) = set.doubts_about_data().first() { span.badge.bad title=(why) { (words::mark(Tone::Bad)) "data in doubt" } }
             @if let Some(why) = set.no_writes() { span.badge.bad title=(why) { (words::mark(Tone::Bad)) "no writes" } }
             @if let Some(reason) = set.hold() { span.badge.wait title=(reason) { (words::mark(Tone::Wait)) "on hold" } }
         }

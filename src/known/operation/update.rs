@@ -54,6 +54,9 @@ impl Set {
         if let Some(next) = due.first() {
             says += &format!(", and {} is next", next.name);
         }
+        if let Some(turn) = self.ledger().and_then(|ledger| ledger.state.turn.as_ref()).filter(|turn| turn.is_held()) {
+            says += &format!(". It has the turn in group {}", turn.group);
+        }
         let operation = Operation {
             name: UPDATE,
             reason: reason::Stop::Update.as_str(),

@@ -10,6 +10,20 @@ use super::result::{Check, State};
 use crate::ops::exec::NOT_A_SHELL_SCRIPT;
 use crate::ops::messages::printable;
 
+/// The result for a StatefulSet that the policy selects, and in which nothing was run. `misfit` says why its hooks cannot work there.
+pub(super) fn also_selected(policy: &Policy, set: &str, misfit: Option<String>) -> Check {
+    let remedy = format!("list the StatefulSets that policy {} is meant for in its key `statefulSets`", policy.name);
+    match misfit {
+        Some(why) => Check::failed("selector", set, why, remedy),
+        None => Check::skipped(
+            "selector",
+            set,
+            format!("policy {} also selects this StatefulSet", policy.name),
+            "check that one, too",
+        ),
+    }
+}
+
 /// A Service of the StatefulSet, and the running pods that it selects.
 pub(super) struct Endpoints {
     pub(super) service: String,

@@ -4,18 +4,21 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use guardian_core::kubernetes::{list, name_of, sends_to, texts};
-use guardian_core::names;
+use guardian_core::kubernetes::{self, list, name_of, sends_to, texts};
 use guardian_core::policy::Policy;
+use guardian_core::{lint, names};
 use k8s_openapi::api::core::v1::{Pod, Service};
 use kube::ResourceExt as _;
 use kube::api::ListParams;
+use serde_json::Value;
 
 use super::findings::{self, Endpoints};
 use super::result::Check;
+use crate::ops::cluster::Cluster;
 use crate::ops::exec::Direct;
 use crate::ops::failure::Failure;
-use crate::ops::manifests;
+use crate::ops::manifests::{self, is_set};
+use crate::ops::new::stored;
 use crate::ops::set::Set;
 
 /// The task that tests a policy's assumptions.
@@ -24,35 +27,69 @@ const PREFLIGHT: &str = "preflight";
 /// A running StatefulSet, and the policy that is checked against it.
 struct Subject<'a> {
     set: &'a Set,
-    policy: Policy,
+    policy: &'a Policy,
 }
 
-/// Checks a StatefulSet against the policy in the files, or else against the one that guards it in the cluster.
-pub(crate) async fn check(set: &Set, files: &[PathBuf]) -> Result<Vec<Check>, Failure> {
-    let policy =
-        if files.is_empty() { approved_policy(set).await? } else { manifests::policy_of(&set.object, &manifests::read(files)?)? };
-    let subject = Subject { set, policy };
-    let (mut checks, pods) = subject.running_pods().await?;
-    let (roles, failures) = subject.roles(&pods).await;
-    checks.extend(failures);
-    checks.extend(subject.services(&pods, &roles).await);
-    checks.extend(subject.preflight(&pods).await);
-    Ok(findings::merged(checks))
+/// Checks a StatefulSet against the policy in the files, or else against the one that guards it in the cluster. Without a name, it checks
+/// each StatefulSet of the namespace that a policy in the files selects.
+pub(crate) async fn check(
+    cluster: &Cluster,
+    namespace: &str,
+    name: Option<&str>,
+    files: &[PathBuf],
+) -> Result<Vec<Check>, Failure> {
+    let policies = if files.is_empty() {
+        approved_policies(cluster, namespace).await?
+    } else {
+        manifests::policies(&manifests::read(files)?)?
+    };
+    let objects = stored::objects(cluster, namespace).await?;
+    let sets = || objects.iter().filter(|object| is_set(object));
+    let guarded = || sets().filter_map(|set| Some((set, Policy::choose_for(&policies, set)?.0)));
+    let names: Vec<&str> = name.map_or_else(|| guarded().map(|(set, _)| kubernetes::name(set)).collect(), |name| vec![name]);
+    if names.is_empty() {
+        return Err(format!("no policy in the files selects a StatefulSet in {namespace}: `guardian new` writes one").into());
+    }
+    let (mut checks, around): (Vec<Check>, Vec<&Value>) = (Vec::new(), objects.iter().collect());
+    for own in &names {
+        let set = Set::open(cluster, namespace, own).await?;
+        let policy =
+            if files.is_empty() { approved_policy(&set, &policies)? } else { manifests::policy_among(&set.object, &policies)? };
+        let selected = guarded().filter(|(_, other)| other.name == policy.name).map(|(set, _)| set);
+        for other in selected.filter(|other| !names.contains(&kubernetes::name(other))) {
+            checks.push(findings::also_selected(policy, kubernetes::name(other), lint::misfit(other, policy, &around)));
+        }
+        match lint::misfit(&set.object, policy, &around).filter(|_| name.is_none()) {
+            Some(why) => checks.push(findings::also_selected(policy, own, Some(why))),
+            None => checks.extend(Subject { set: &set, policy }.check().await?),
+        }
+    }
+    Ok(checks)
 }
 
 /// The policy's commands run with the caller's permissions, so a policy that nobody has approved must not count.
-async fn approved_policy(set: &Set) -> Result<Policy, Failure> {
-    let approvals = set.cluster.known_approvals().await.map_err(|error| format!("{error}. Name the policy with -f"))?;
-    let (stored, _) = set.cluster.stored_policies(&set.namespace, approvals).await?;
-    let in_force = stored.in_force().remove(&set.namespace).unwrap_or_default();
-    let (labels, annotations) = (texts(&set.object, "/metadata/labels"), texts(&set.object, "/metadata/annotations"));
-    let chosen = Policy::choose(in_force.values().map(AsRef::as_ref), &labels, &annotations);
-    chosen.map(|(policy, _)| policy.clone()).ok_or_else(|| {
+async fn approved_policies(cluster: &Cluster, namespace: &str) -> Result<Vec<Policy>, Failure> {
+    let approvals = cluster.known_approvals().await.map_err(|error| format!("{error}. Name the policy with -f"))?;
+    let (stored, _) = cluster.stored_policies(namespace, approvals).await?;
+    Ok(stored.in_force().remove(namespace).unwrap_or_default().values().map(|policy| Policy::clone(policy)).collect())
+}
+
+fn approved_policy<'p>(set: &Set, policies: &'p [Policy]) -> Result<&'p Policy, Failure> {
+    Policy::choose_for(policies, &set.object).map(|(policy, _)| policy).ok_or_else(|| {
         format!("no approved policy selects StatefulSet {}: name one with -f. `guardian new` writes it", set.name()).into()
     })
 }
 
 impl Subject<'_> {
+    async fn check(&self) -> Result<Vec<Check>, Failure> {
+        let (mut checks, pods) = self.running_pods().await?;
+        let (roles, failures) = self.roles(&pods).await;
+        checks.extend(failures);
+        checks.extend(self.services(&pods, &roles).await);
+        checks.extend(self.preflight(&pods).await);
+        Ok(findings::merged(checks))
+    }
+
     /// The pods that run, and a result for each one that does not.
     async fn running_pods(&self) -> Result<(Vec<Check>, Vec<Pod>), Failure> {
         let (mut checks, mut pods) = (Vec::new(), Vec::new());
@@ -105,7 +142,7 @@ impl Subject<'_> {
             (!pods.is_empty() || sends_to(&selector, &template)).then_some(Endpoints { service: name, selector, pods })
         });
         let primaries: Vec<&String> = roles.iter().filter(|(_, role)| self.policy.is_primary(role)).map(|(pod, _)| pod).collect();
-        findings::services(&self.policy, &of_this_set.collect::<Vec<_>>(), &primaries)
+        findings::services(self.policy, &of_this_set.collect::<Vec<_>>(), &primaries)
     }
 
     async fn preflight(&self, pods: &[Pod]) -> Vec<Check> {

@@ -103,7 +103,8 @@ impl Cause<'_> {
             (_, Some(Target::Replica)) if self.replica.is_none() => SINGLE,
             (_, Some(target)) if self.ordinals(target).is_empty() => "no pod has this ordinal",
             // A second pod beside a single one is rarely a replica.
-            (Fault::LoseVolume(_) | Fault::Switchover | Fault::ScaleOut(_) | Fault::ScaleIn(_), _) if replicas == 1 => SINGLE,
+            (Fault::Switchover | Fault::ScaleOut(_) | Fault::ScaleIn(_), _) if replicas == 1 => SINGLE,
+            (Fault::LoseVolume(_), _) if replicas == 1 && self.replica.is_none() => SINGLE,
             (Fault::LoseVolume(_), _) if self.claims(self.primary).is_empty() => "the StatefulSet has no volumeClaimTemplates",
             (Fault::Fill(_) | Fault::Lag(_), _) if !can_fill => "the policy has no command drill.fill",
             (Fault::Switchover, _) if !is_guarded => "it needs the guardian",
@@ -235,20 +236,27 @@ impl Cause<'_> {
         Ok(vec![Awaited::Demotion(self.primary)])
     }
 
-    /// Changes the template as `kubectl rollout restart` does, together with the strategic merge patch `more`.
-    async fn restart(&self, mut more: Value) -> Result<(), Failure> {
+    /// Changes the template of each StatefulSet of the group as `kubectl rollout restart` does, together with the strategic merge patch of `more`.
+    async fn restart(&self, more: impl Fn(&Copy) -> Value) -> Result<(), Failure> {
         let annotations = json!({"kubectl.kubernetes.io/restartedAt": now()});
-        json_patch::merge(&mut more, &json!({"spec": {"template": {"metadata": {"annotations": annotations}}}}));
-        let (sets, patch) = (self.sandbox.api::<StatefulSet>(), Patch::Strategic(more));
-        call("change the template of the StatefulSet", sets.patch(self.copy.set(), &PatchParams::default(), &patch))
-            .await
-            .map(drop)
+        for copy in self.copy.with_partners() {
+            let (sets, mut patch) = (self.sandbox.api::<StatefulSet>(), more(copy));
+            json_patch::merge(&mut patch, &json!({"spec": {"template": {"metadata": {"annotations": annotations}}}}));
+            let what = format!("change the template of StatefulSet {}", copy.set());
+            call(what, sets.patch(copy.set(), &PatchParams::default(), &Patch::Strategic(patch))).await?;
+        }
+        Ok(())
     }
 
     async fn update(&self) -> Result<(), Failure> {
-        let with_image =
-            |image| json!({"spec": {"template": {"spec": {"containers": [{"name": self.copy.container, "image": image}]}}}});
-        self.restart(self.options.update_to.map_or_else(|| json!({}), with_image)).await
+        let with_image = |copy: &Copy| {
+            let image = self.options.update_to.filter(|_| copy.commands.is_some() || copy.set() == self.copy.set());
+            image.map_or_else(
+                || json!({}),
+                |image| json!({"spec": {"template": {"spec": {"containers": [{"name": copy.container, "image": image}]}}}}),
+            )
+        };
+        self.restart(with_image).await
     }
 
     pub(super) async fn scale(&self, replicas: u32) -> Result<Vec<Awaited>, Stop> {
@@ -259,8 +267,10 @@ impl Cause<'_> {
 
     /// Has the webhook remove the guardian's part from the template. The hold keeps the old pods from running their `preStop`.
     async fn eject(&self) -> Result<(), Failure> {
-        self.restart(json!({"metadata": {"annotations": {(names::HOLD): "the drill has removed it", (names::INJECT): "false"}}}))
-            .await
+        self.restart(
+            |_| json!({"metadata": {"annotations": {(names::HOLD): "the drill has removed it", (names::INJECT): "false"}}}),
+        )
+        .await
     }
 
     async fn wait_for_user(&self) -> Result<(), Stop> {

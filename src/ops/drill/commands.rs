@@ -35,6 +35,7 @@ const SHARED_VOLUMES: [&str; 5] = ["configMap", "secret", "projected", "downward
 const CLIENT_SECONDS: u32 = 2 * 24 * 3600;
 
 /// What every command is told.
+#[derive(Clone)]
 pub(super) struct Variables {
     pub(super) namespace: String,
     pub(super) set: String,

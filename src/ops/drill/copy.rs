@@ -9,7 +9,7 @@ use guardian_core::policy::{Drill, Loss, Policy};
 use serde_json::{Value, json};
 
 use super::commands::{self, Variables};
-use super::original::Original;
+use super::original::{Original, Partner};
 use crate::ops::copy::planned;
 use crate::ops::failure::Failure;
 use crate::ops::manifests::is_set;
@@ -62,6 +62,8 @@ pub(super) struct Copy {
     pub(super) container: String,
     pub(super) policy: Policy,
     pub(super) commands: Option<Drill>,
+    /// The other StatefulSets of its group, whose objects are among its own. They have commands only if they run the same servers.
+    pub(super) partners: Vec<Self>,
 }
 
 impl Copy {
@@ -92,8 +94,30 @@ impl Copy {
             .zip(original.commands.as_ref())
             .map(|(set, commands)| commands::client(set, &original.container, commands, &variables, changes.client_node));
         let notes = editor.notes.into_iter().collect();
+        let partners =
+            original.partners.iter().map(|partner| Self::of_partner(partner, &original, &variables, starts_guarded)).collect();
         let Original { container, policy, commands, .. } = original;
-        Ok(Self { objects, client, notes, starts_guarded, variables, container, policy, commands })
+        Ok(Self { objects, client, notes, starts_guarded, variables, container, policy, commands, partners })
+    }
+
+    fn of_partner(partner: &Partner, original: &Original, variables: &Variables, starts_guarded: bool) -> Self {
+        let (set, governing) = (kubernetes::name(&partner.set).to_owned(), text(&partner.set, "/spec/serviceName").to_owned());
+        Self {
+            objects: Vec::new(),
+            client: None,
+            notes: Vec::new(),
+            starts_guarded,
+            variables: Variables { set, governing, ..variables.clone() },
+            container: partner.container.clone(),
+            policy: partner.policy.clone(),
+            commands: original.commands.clone().filter(|_| has_same_servers(partner, original)),
+            partners: Vec::new(),
+        }
+    }
+
+    /// This StatefulSet and the others of its group.
+    pub(super) fn with_partners(&self) -> impl Iterator<Item = &Self> {
+        [self].into_iter().chain(&self.partners)
     }
 
     /// The name of the StatefulSet.
@@ -106,6 +130,14 @@ impl Copy {
         let own = self.commands.as_ref().and_then(|commands| commands.loss);
         own.or_else(|| Some(self.policy.take_over()?.loss)).unwrap_or_default() != Loss::None
     }
+}
+
+fn has_same_servers(partner: &Partner, original: &Original) -> bool {
+    partner
+        .policy
+        .drill_commands()
+        .zip(original.commands.as_ref())
+        .is_some_and(|(theirs, ours)| theirs.list.program == ours.list.program)
 }
 
 /// The Service through which an application writes. Of those that select the pods, it is the one that is most likely meant for that.
@@ -149,9 +181,16 @@ struct Editor<'a> {
 impl Editor<'_> {
     fn edited(&mut self, mut value: Value) -> Result<Value, Failure> {
         let name = kubernetes::name(&value).to_owned();
-        let is_drilled = is_set(&value) && name == self.original.source.set;
-        if let Some(pod) = pod_spec(&value).and_then(|path| value.pointer_mut(path)).filter(|_| is_drilled) {
-            self.prepare_for_incidents(pod);
+        let original = self.original;
+        let partner = original
+            .partners
+            .iter()
+            .find(|partner| kubernetes::name(&partner.set) == name && has_same_servers(partner, original));
+        let container =
+            partner.map(|partner| &partner.container).or((name == original.source.set).then_some(&original.container));
+        let container = container.filter(|_| is_set(&value));
+        if let Some((pod, container)) = pod_spec(&value).and_then(|path| value.pointer_mut(path)).zip(container) {
+            self.prepare_for_incidents(pod, container);
         }
         // With `OnDelete`, a guarded update waits for a person's approval, and an unguarded one never happens.
         if is_set(&value) && text(&value, "/spec/updateStrategy/type") == "OnDelete" {
@@ -168,7 +207,7 @@ impl Editor<'_> {
         Ok(value)
     }
 
-    fn prepare_for_incidents(&self, pod: &mut Value) {
+    fn prepare_for_incidents(&self, pod: &mut Value, server: &str) {
         if self.changes.sends_signals {
             // The server is then not process 1, so an ordinary exec can kill and stop it.
             json_patch::merge(pod, &json!({"shareProcessNamespace": true}));
@@ -180,8 +219,7 @@ impl Editor<'_> {
             push(pod, "volumes", volume);
             mounts.push(mount);
         }
-        let database =
-            kubernetes::list(pod, "/containers").iter().find(|container| name_of(container) == self.original.container);
+        let database = kubernetes::list(pod, "/containers").iter().find(|container| name_of(container) == server);
         if let Some((image, database)) = self.original.policy.inject.shell.as_ref().zip(database) {
             let [init, volume, mount] = commands::shell(image, pod, database);
             push(pod, "initContainers", init);
@@ -189,7 +227,7 @@ impl Editor<'_> {
             mounts.push(mount);
         }
         let containers = pod.get_mut("containers").and_then(Value::as_array_mut).into_iter().flatten();
-        for container in containers.filter(|container| name_of(container) == self.original.container) {
+        for container in containers.filter(|container| name_of(container) == server) {
             mounts.iter().for_each(|mount| push(container, "volumeMounts", mount.clone()));
         }
     }
@@ -323,6 +361,23 @@ mod tests {
             assert_eq!(count(find(&copy, "StatefulSet", copy.set()).unwrap()), usize::from(!copy.starts_guarded), "{engine}");
             assert_eq!(count(&copy.client.unwrap()), 1, "{engine}");
         }
+    }
+
+    #[test]
+    fn a_group_is_drilled_through_its_primary_and_its_replicas_are_prepared_too() {
+        let policy = |set: &str| {
+            let text = format!(
+                "{{apiVersion: stateful-guardian.io/v1alpha1, kind: GuardianPolicy, from: postgres-basic@2, statefulSets: [{set}], group: {{name: db}}}}"
+            );
+            let metadata = json!({"name": set, "labels": {names::POLICY: "true"}});
+            json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": {"policy.yaml": text}})
+        };
+        let release = include_str!("../../../engines/postgres-basic/tests/charts/primary-and-read-set.yaml");
+        let copy =
+            copied(parsed(&format!("{release}\n---\n{}\n---\n{}", policy("db-read"), policy("db-primary"))).unwrap(), false);
+        assert_eq!(copy.with_partners().map(Copy::set).collect::<Vec<_>>(), ["db-primary", "db-read"]);
+        assert_eq!(copy.variables.host, "db-primary");
+        assert_eq!(find(&copy, "StatefulSet", "db-read").unwrap()["spec"]["template"]["spec"]["shareProcessNamespace"], true);
     }
 
     #[test]

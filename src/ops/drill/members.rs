@@ -86,14 +86,13 @@ impl<'a> Members<'a> {
         self.run_with(pod, "drill.fill", &[], &env, command.timeout).await.map(drop)
     }
 
-    /// Says how the database's own list of members differs from its pods.
-    pub(super) async fn miscounted(&self, commands: &Drill) -> Option<String> {
+    /// Says how the database's own list of members differs from the number of its pods.
+    pub(super) async fn miscounted(&self, commands: &Drill, pods: usize) -> Option<String> {
         let (probe, pod) = (commands.members.as_ref()?, self.view.pods.values().next()?.name_any());
         match self.run(&pod, "drill.members", probe.timeout).await {
             Err(error) => Some(format!("drill.members fails in {pod}: {error}")),
             Ok(output) => {
                 let members: Vec<&str> = output.lines().map(str::trim).filter(|line| !line.is_empty()).collect();
-                let pods = self.view.pods.len();
                 (members.len() != pods).then(|| format!("there are {pods} pods, but the members are: {}", members.join(", ")))
             }
         }

@@ -5,7 +5,7 @@ use std::ops::Range;
 use std::time::Duration;
 
 use fastrand::Rng;
-use guardian_core::drill::incident::{Fault, Incident};
+use guardian_core::drill::incident::{Fault, Incident, Target};
 use guardian_core::drill::report::{Losses, Outcome, Row};
 use guardian_core::drill::writes::{Client, Mark, Writes};
 use guardian_core::ledger::{Ledger, Record};
@@ -57,8 +57,10 @@ pub(super) struct Trials<'a> {
 }
 
 /// What is known about an incident in progress.
-struct Trial {
+struct Trial<'a> {
     row: Row,
+    /// The StatefulSet whose pods it hits.
+    subject: &'a Copy,
     began: Instant,
     /// The writes before it.
     before: Mark,
@@ -100,18 +102,25 @@ impl<'a> Trials<'a> {
         if !self.has_recovered {
             return Ok(skipped("the StatefulSet has not recovered".to_owned()));
         }
-        let (sandbox, copy) = (self.sandbox, self.copy);
-        let view = self.observe().await?;
+        let (sandbox, own) = (self.sandbox, self.observe().await?);
+        // A primary that is alone in its StatefulSet may have its replicas in another one.
+        let is_for_replica = |fault: &Fault| fault.target() == Some(Target::Replica) && !matches!(fault, Fault::Lag(_));
+        let partner = self.copy.partners.iter().find(|partner| partner.commands.is_some());
+        let partner = partner.filter(|_| own.pods.len() == 1 && incident.0.iter().all(is_for_replica));
+        let (copy, view) = match partner {
+            Some(partner) => (partner, sandbox.view(partner).await?),
+            None => (self.copy, own),
+        };
         let members = Members::of(sandbox, copy, &view);
         let primary = members.primary().await;
-        let replicas: Vec<u32> = view.pods.keys().copied().filter(|ordinal| *ordinal != primary).collect();
+        let replicas: Vec<u32> = view.pods.keys().copied().filter(|ordinal| *ordinal != primary || partner.is_some()).collect();
         let replica = self.random.as_mut().map_or(replicas.last(), |random| random.choice(&replicas)).copied();
         let cause = Cause { sandbox, copy, members, options: self.options, view: &view, primary, replica };
         if let Some(why) = cause.obstacle(incident).await {
             return Ok(skipped(why));
         }
         self.observe().await?;
-        let mut trial = self.begin(&incident.to_string());
+        let mut trial = Trial { subject: copy, ..self.begin(&incident.to_string()) };
         let targets = incident.0.iter().filter_map(|fault| fault.target()).flat_map(|target| cause.ordinals(target));
         trial.row.pods = targets.collect::<BTreeSet<_>>().into_iter().map(|ordinal| cause.pod(ordinal)).collect();
         say!("{incident}{}", if trial.row.pods.is_empty() { String::new() } else { format!(" ({})", trial.row.pods.join(", ")) });
@@ -128,12 +137,40 @@ impl<'a> Trials<'a> {
         .await
     }
 
-    fn begin(&self, name: &str) -> Trial {
-        let (before, replicated) = (self.writes.mark(), self.verified.clone());
-        Trial { row: Row::new(name.to_owned()), began: Instant::now(), before, replicated, lost: BTreeMap::new(), added: 0..0 }
+    /// Reads each StatefulSet of the group. The first one is the drill's own.
+    async fn views(&self) -> Result<Vec<(&'a Copy, View)>, Failure> {
+        let mut views = Vec::new();
+        for copy in self.copy.with_partners() {
+            views.push((copy, self.sandbox.view(copy).await?));
+        }
+        Ok(views)
     }
 
-    async fn inject_faults(&mut self, trial: &mut Trial, cause: &Cause<'_>, incident: &Incident) -> Result<(), Stop> {
+    /// The numbers of each member of the group.
+    async fn numbers(&self, views: &[(&Copy, View)]) -> Answers {
+        let mut all = Answers::new();
+        for (copy, view) in views {
+            if let Some(commands) = &copy.commands {
+                all.extend(Members::of(self.sandbox, copy, view).numbers(commands).await);
+            }
+        }
+        all
+    }
+
+    fn begin(&self, name: &str) -> Trial<'a> {
+        let (before, replicated) = (self.writes.mark(), self.verified.clone());
+        Trial {
+            row: Row::new(name.to_owned()),
+            subject: self.copy,
+            began: Instant::now(),
+            before,
+            replicated,
+            lost: BTreeMap::new(),
+            added: 0..0,
+        }
+    }
+
+    async fn inject_faults(&mut self, trial: &mut Trial<'a>, cause: &Cause<'_>, incident: &Incident) -> Result<(), Stop> {
         let (mut awaited, mut skipped) = (Vec::new(), None);
         for fault in &incident.0 {
             match cause.fault(*fault).await {
@@ -166,7 +203,7 @@ impl<'a> Trials<'a> {
 
     /// Waits until the StatefulSet has recovered: its pods are ready, the guardian has finished, the clients write, and every member has
     /// their latest writes.
-    async fn recover(&mut self, trial: &mut Trial, mut awaited: Vec<Awaited>, within: Duration) -> Result<(), Stop> {
+    async fn recover(&mut self, trial: &mut Trial<'a>, mut awaited: Vec<Awaited>, within: Duration) -> Result<(), Stop> {
         let (began, mut reported, mut settled) = (Instant::now(), Instant::now(), None);
         let look = async || match self.look(trial, &mut awaited, &mut settled, began).await {
             Ok(None) => Ok(Found::Done(Ok(()))),
@@ -189,13 +226,14 @@ impl<'a> Trials<'a> {
     /// Says why the StatefulSet has not recovered yet. `settled` has the writes at the moment since which its pods are in order.
     async fn look(
         &mut self,
-        trial: &mut Trial,
+        trial: &mut Trial<'a>,
         awaited: &mut Vec<Awaited>,
         settled: &mut Option<Mark>,
         began: Instant,
     ) -> Result<Option<String>, Stop> {
         let looked = Instant::now();
-        let view = self.sandbox.view(self.copy).await.map_err(Stop::Error)?;
+        let views = self.views().await.map_err(Stop::Error)?;
+        let Some((_, view)) = views.iter().find(|(copy, _)| copy.set() == trial.subject.set()) else { return Ok(None) };
         self.read_writes().await.map_err(Stop::Error)?;
         let mut added = view.pods.iter().filter(|(ordinal, _)| trial.added.contains(ordinal)).map(|(_, pod)| pod);
         if let Some(pod) = added.find(|pod| has_condition(pod, "PodScheduled", "False"))
@@ -203,18 +241,18 @@ impl<'a> Trials<'a> {
         {
             return Err(Stop::Skipped(format!("no node has room for {}", pod.name_any())));
         }
-        let pending = self.pending(&view, awaited).await;
+        let pending = self.pending(trial.subject, view, awaited).await;
         if view.set.replicas() == 0 && view.pods.is_empty() && pending.is_none() {
             return Ok(None);
         }
-        if let Some(why) = pending.or_else(|| view.unsettled(&self.copy.policy)) {
+        if let Some(why) = pending.or_else(|| views.iter().find_map(|(copy, view)| view.unsettled(&copy.policy))) {
             *settled = None;
             return Ok(Some(why));
         }
         if let Some(why) = self.writes.stalled_since(settled.get_or_insert_with(|| self.writes.mark())) {
             return Ok(Some(why));
         }
-        if let Some(why) = self.compare(trial, &view).await {
+        if let Some(why) = self.compare(trial, &views).await {
             *settled = None;
             sleep(ASK_AGAIN).await;
             return Ok(Some(why));
@@ -224,22 +262,20 @@ impl<'a> Trials<'a> {
     }
 
     /// Forgets what has happened, wakes a server whose hang is over, and says what is still awaited.
-    async fn pending(&self, view: &View, awaited: &mut Vec<Awaited>) -> Option<String> {
-        let name = |ordinal: &u32| names::pod(self.copy.set(), ordinal);
+    async fn pending(&self, copy: &Copy, view: &View, awaited: &mut Vec<Awaited>) -> Option<String> {
+        let name = |ordinal: &u32| names::pod(copy.set(), ordinal);
         let mut first = None;
         for one in std::mem::take(awaited) {
             let why = match &one {
                 Awaited::End { ordinal, container_id: id, wake } => {
-                    let is_same = view.pods.get(ordinal).and_then(|pod| container_id(pod, &self.copy.container)) == Some(id);
+                    let is_same = view.pods.get(ordinal).and_then(|pod| container_id(pod, &copy.container)) == Some(id);
                     let is_due = is_same && wake.is_some_and(|wake| wake <= Instant::now());
-                    if !is_same
-                        || is_due && Members::of(self.sandbox, self.copy, view).signal(&name(ordinal), "CONT").await.is_ok()
-                    {
+                    if !is_same || is_due && Members::of(self.sandbox, copy, view).signal(&name(ordinal), "CONT").await.is_ok() {
                         continue;
                     }
                     Some(format!("{} {}", name(ordinal), if wake.is_some() { "hangs" } else { "has not restarted" }))
                 }
-                Awaited::Demotion(ordinal) if !view.labelled_primaries(&self.copy.policy).contains(ordinal) => continue,
+                Awaited::Demotion(ordinal) if !view.labelled_primaries(&copy.policy).contains(ordinal) => continue,
                 Awaited::Demotion(ordinal) => Some(format!("{} is still the primary", name(ordinal))),
                 Awaited::Replicas(count) => (view.set.replicas() != *count).then(|| "members have not left".to_owned()),
             };
@@ -277,13 +313,13 @@ impl<'a> Trials<'a> {
     }
 
     /// Compares the members with the acknowledged writes, and notes what they have lost. Says which one has not caught up.
-    async fn compare(&mut self, trial: &mut Trial, view: &View) -> Option<String> {
+    async fn compare(&mut self, trial: &mut Trial<'a>, views: &[(&Copy, View)]) -> Option<String> {
         let (commands, goal) = (self.copy.commands.as_ref()?, self.writes.mark());
-        let members = Members::of(self.sandbox, self.copy, view);
-        if let Some(why) = members.miscounted(commands).await {
+        let pods = views.iter().filter(|(copy, _)| copy.commands.is_some()).map(|(_, view)| view.pods.len()).sum();
+        if let Some(why) = Members::of(self.sandbox, self.copy, &views.first()?.1).miscounted(commands, pods).await {
             return Some(why);
         }
-        let mut numbers = members.numbers(commands).await;
+        let mut numbers = self.numbers(views).await;
         if numbers.is_empty() {
             return Some("drill.list prints `none` in every pod".to_owned());
         }
@@ -291,7 +327,7 @@ impl<'a> Trials<'a> {
         let is_complete = |numbers: &Answers| behind(&goal, numbers).is_none() && self.newly_lost(&goal, numbers).is_empty();
         if !is_complete(&numbers) {
             sleep(ASK_AGAIN).await;
-            numbers = members.numbers(commands).await;
+            numbers = self.numbers(views).await;
         }
         if let Some(why) = behind(&goal, &numbers) {
             return Some(why);
@@ -308,13 +344,13 @@ impl<'a> Trials<'a> {
         lost
     }
 
-    fn note_lost(&self, trial: &mut Trial, goal: &Mark, numbers: &Answers) {
+    fn note_lost(&self, trial: &mut Trial<'a>, goal: &Mark, numbers: &Answers) {
         for (pod, lost) in self.newly_lost(goal, numbers) {
             trial.lost.entry(pod).or_default().extend(lost);
         }
     }
 
-    async fn end(&mut self, mut trial: Trial, ended: Result<(), Stop>, is_planned: bool) -> Result<Row, Failure> {
+    async fn end(&mut self, mut trial: Trial<'a>, ended: Result<(), Stop>, is_planned: bool) -> Result<Row, Failure> {
         trial.row.outcome = match ended {
             Ok(()) => Outcome::Passed,
             Err(Stop::Skipped(why)) => Outcome::Skipped(why),
@@ -327,8 +363,8 @@ impl<'a> Trials<'a> {
         if !self.has_recovered {
             trial.row.recovered_after = None;
             now = crate::ops::now().checked_add(self.sandbox.cluster.ahead().await).ok();
-            if let Some(commands) = &self.copy.commands {
-                let (goal, numbers) = (self.writes.mark(), Members::of(self.sandbox, self.copy, &view).numbers(commands).await);
+            if self.copy.commands.is_some() {
+                let (goal, numbers) = (self.writes.mark(), self.numbers(&self.views().await?).await);
                 self.note_lost(&mut trial, &goal, &numbers);
                 trial.row.unchecked = numbers.into_iter().filter_map(|(pod, numbers)| numbers.is_err().then_some(pod)).collect();
             }

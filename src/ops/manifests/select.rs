@@ -1,6 +1,6 @@
 //! Which StatefulSet among manifests is meant, and which policy guards it.
 
-use guardian_core::kubernetes::{self, texts};
+use guardian_core::kubernetes;
 use guardian_core::policy::Policy;
 use serde_json::Value;
 
@@ -36,8 +36,8 @@ pub(crate) fn the_set<'d>(name: Option<&str>, documents: &'d [Document]) -> Resu
     }
 }
 
-/// The policy among the documents that guards the StatefulSet.
-pub(crate) fn policy_of(set: &Value, documents: &[Document]) -> Result<Policy, Failure> {
+/// The policies among the documents.
+pub(crate) fn policies(documents: &[Document]) -> Result<Vec<Policy>, Failure> {
     let mut policies = Vec::new();
     for document in documents {
         let place = document.file_and_line();
@@ -51,12 +51,16 @@ pub(crate) fn policy_of(set: &Value, documents: &[Document]) -> Result<Policy, F
             None => {}
         }
     }
-    let chosen = Policy::choose(&policies, &texts(set, "/metadata/labels"), &texts(set, "/metadata/annotations"));
-    chosen.map(|(policy, _)| policy.clone()).ok_or_else(|| {
+    Ok(policies)
+}
+
+/// The one of the policies from manifests that guards the StatefulSet.
+pub(crate) fn policy_among<'p>(set: &Value, policies: &'p [Policy]) -> Result<&'p Policy, Failure> {
+    Policy::choose_for(policies, set).map(|(policy, _)| policy).ok_or_else(|| {
         let advice = if policies.is_empty() {
             "add one with -f; `guardian new` writes it"
         } else {
-            "compare its labels with the selector"
+            "compare its name and labels with `statefulSets` and `selector`"
         };
         format!("no policy among the manifests guards StatefulSet {}: {advice}", kubernetes::name(set)).into()
     })

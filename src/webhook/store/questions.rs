@@ -1,8 +1,10 @@
 //! Questions that a review raises, and that the known facts do not answer.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use guardian_core::admission::{Author, ClusterFacts, Limits, Members, Question, Review};
+use futures::future::try_join_all;
+use guardian_core::admission::{Author, ClusterFacts, Limits, Members, Question, Review, StoredObject, sync_lease};
 use guardian_core::ledger::name_for;
 use guardian_core::names;
 use k8s_openapi::api::authorization::v1::{ResourceAttributes, SubjectAccessReview, SubjectAccessReviewSpec};
@@ -121,6 +123,7 @@ impl Store {
                     facts.members = self.members(namespace, set, selector).await?;
                     Ok(facts.members.is_some())
                 }
+                Question::Group(group) => self.add_group(namespace, group, &mut facts).await.map(|()| true),
                 Question::Revisions => {
                     facts.revisions = self.revisions(review).await?;
                     Ok(facts.revisions.is_some())
@@ -166,6 +169,24 @@ impl Store {
             }
         }
         Ok(None)
+    }
+
+    /// Adds the StatefulSets of a group, and the waits of their pods. The waits are read last, so that none is missed that began before a pod was seen.
+    async fn add_group(&self, namespace: &str, group: &str, facts: &mut ClusterFacts) -> kube::Result<()> {
+        let api: Api<SlimSet> = Api::namespaced(self.client.clone(), namespace);
+        let sets = api.list(&ListParams::default()).await?.items.into_iter().map(|set| (set.name_any(), set.known()));
+        let with_members = async |(name, set): (String, StoredObject)| {
+            let members = self.members(namespace, &name, &set.selector).await?;
+            Ok::<_, kube::Error>((name, (set, members.unwrap_or_default())))
+        };
+        let of_group = sets.filter(|(name, set)| facts.is_in_group(namespace, name, set, group));
+        let sets: BTreeMap<_, _> = try_join_all(of_group.map(with_members).collect::<Vec<_>>()).await?.into_iter().collect();
+        let leases: Vec<String> =
+            sets.values().flat_map(|(_, members)| members.pods.values()).map(|pod| sync_lease(&pod.uid)).collect();
+        let waits = try_join_all(leases.iter().map(|lease| self.wait(lease)).collect::<Vec<_>>()).await?;
+        facts.waits.extend(leases.into_iter().zip(waits.into_iter().map(|wait| wait.map(|(began, _)| began))));
+        facts.group = Some(sets);
+        Ok(())
     }
 
     /// The pods of a StatefulSet, and what its ledger says; `None` if it has none that can be read.

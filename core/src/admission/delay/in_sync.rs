@@ -4,23 +4,20 @@
 //! Nodes that are drained at the same time never wait for each other: a pod that is not back itself goes at once, because it is no copy to lose, and nothing
 //! waits for a pod that finds no node.
 
-use guardian_hook::protocol::JOINING;
 use jiff::SignedDuration;
 
-use super::wait::Eviction;
-use crate::admission::facts::{ClusterFacts, Members, Pod};
+use super::group;
+use super::wait::{Eviction, sync_lease};
+use crate::admission::facts::{ClusterFacts, Members};
 use crate::admission::verdict::{Decision, Question, Reason, Verdict};
-use crate::ledger::Episode;
 use crate::names;
-
-/// Prefix of the name of the Lease for such a wait; the pod's UID follows.
-const LEASE_PREFIX: &str = "sync-";
 
 /// Whether this eviction may have to wait. The guardian's own ones have their order.
 pub(super) fn matters(eviction: &Eviction<'_>) -> bool {
     let hooks = &eviction.policy.hooks;
     let joins = hooks.join.is_some() || hooks.rejoin.is_some();
-    joins && !most(eviction).is_zero() && !eviction.is_alone() && !names::is_controller(&eviction.review.user)
+    let has_others = joins && !eviction.is_alone() || eviction.policy.group.is_some();
+    has_others && !most(eviction).is_zero() && !names::is_controller(&eviction.review.user)
 }
 
 /// The longest wait.
@@ -38,10 +35,14 @@ pub(super) fn delay(eviction: &Eviction<'_>, facts: &ClusterFacts, then: Verdict
         Some(true) => {}
     }
     let Some(members) = &facts.members else { return ask(Question::Members(eviction.set_name.to_owned())) };
-    let Some(why) = members.missing(eviction) else { return then };
     let (name, policy, most) = (&eviction.review.name, &eviction.policy.name, most(eviction));
-    let lease = format!("{}{}", LEASE_PREFIX, eviction.pod.uid);
-    let wait = match eviction.wait(lease, facts, most, "wait") {
+    let Some((_, own)) = names::set_and_ordinal(name).filter(|(_, own)| members.is_back(*own, eviction.pod)) else { return then };
+    let why = match members.missing(eviction, own).map_or_else(|| group::obstacle(eviction, facts, most), |why| Ok(Some(why))) {
+        Ok(Some(why)) => why,
+        Ok(None) => return then,
+        Err(question) => return ask(question),
+    };
+    let wait = match eviction.wait(sync_lease(&eviction.pod.uid), facts, most, "wait") {
         Err(question) => return ask(question),
         Ok(None) if then.decision != Decision::Allowed => return then,
         Ok(None) => {
@@ -62,36 +63,9 @@ pub(super) fn delay(eviction: &Eviction<'_>, facts: &ClusterFacts, then: Verdict
 
 impl Members {
     /// The first other member that is not back, and what it lacks.
-    fn missing(&self, eviction: &Eviction<'_>) -> Option<String> {
-        let (_, own) = names::set_and_ordinal(&eviction.review.name)?;
-        if !self.is_back(own, eviction.pod) {
-            return None;
-        }
+    fn missing(&self, eviction: &Eviction<'_>, own: u32) -> Option<String> {
         let mut others =
             eviction.set.ordinals().filter_map(|ordinal| u32::try_from(ordinal).ok()).filter(|ordinal| *ordinal != own);
         others.find_map(|ordinal| Some(format!("pod {}, {}", names::pod(eviction.set_name, ordinal), self.lacks(ordinal)?)))
-    }
-
-    /// What keeps the member of an ordinal from being back, if that will end by itself.
-    fn lacks(&self, ordinal: u32) -> Option<&'static str> {
-        match self.pods.get(&ordinal) {
-            None => self.ledger.answered.contains_key(&ordinal).then_some("which does not exist yet"),
-            Some(pod) if pod.terminating => Some("which is stopping"),
-            Some(pod) if pod.homeless || self.is_back(ordinal, pod) => None,
-            Some(_) => Some("whose `join` or `rejoin` has not ended"),
-        }
-    }
-
-    /// Whether a pod is back in its cluster: its latest start needs no `join` or `rejoin` any more, and none runs. Nothing is known of a pod that is older than
-    /// the guardian.
-    fn is_back(&self, ordinal: u32, pod: &Pod) -> bool {
-        let is_done = self.ledger.answered.get(&ordinal).is_some_and(|start| {
-            let is_latest = start.pod_uid == pod.uid && pod.containers.get(&start.container) == Some(&start.container_id);
-            is_latest && start.unfinished.is_none()
-        });
-        let joins = |hook: &String| JOINING.contains(&hook.as_str());
-        let runs =
-            |episode: &Episode| episode.ordinal == Some(ordinal) && (joins(&episode.hook) || episode.then.iter().any(joins));
-        !pod.labels.contains_key(names::GUARDED) || is_done && !self.ledger.episodes.values().any(runs)
     }
 }

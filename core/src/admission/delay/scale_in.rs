@@ -109,7 +109,7 @@ impl Scaling<'_> {
     fn decide(&self, stored: &StoredObject, review: &Review<'_>, facts: &ClusterFacts, verdict: &mut Verdict) {
         let Self { name, from, to, .. } = *self;
         let namespace = review.namespace.as_ref();
-        let Some((policy, _others)) = facts.choose(namespace, &stored.labels, &stored.annotations) else { return };
+        let Some((policy, _others)) = facts.choose(namespace, name, &stored.labels, &stored.annotations) else { return };
         if stored.terminating {
             return;
         }

@@ -91,7 +91,7 @@ fn delay(review: &Review<'_>, facts: &ClusterFacts, now: Timestamp) -> Option<St
     if review.verb != Verb::Update || !is_changed || old.is_terminating() || new.replicas() == 0 || !new.known().guarded {
         return None;
     }
-    let (policy, _others) = facts.choose(&review.namespace, &new.labels(), &new.annotations())?;
+    let (policy, _others) = facts.choose(&review.namespace, &new.name(), &new.labels(), &new.annotations())?;
     let settings = policy.update.as_ref()?;
     let (namespace, set) = (review.namespace.as_ref(), new.name());
     if let Some(waits) = settings.waits(new.is_updated_on_delete(), now) {

@@ -68,3 +68,9 @@ pub(super) fn unanswered(reason: Reason, question: Question, what: &str) -> Verd
 pub(super) fn unread(what: &str) -> String {
     format!("not waiting for a switchover: {what} could not be read")
 }
+
+/// The name of the Lease of an eviction that waits for other members.
+#[must_use]
+pub fn sync_lease(pod_uid: &str) -> String {
+    format!("sync-{pod_uid}")
+}

@@ -46,7 +46,7 @@ pub(super) fn change<'a>(cx: &Context<'a>, installed: &Installed, draft: &mut Dr
         let least = if command == 0 { known } else { known.saturating_mul(2) }.min(MAX_GRACE.as_secs());
         if least > current {
             let enough = least.max(needed);
-            draft.warn(format!("{GRACE} keeps your value {current}, but stopping the pod may take {enough} s"));
+            draft.warn(format!("{GRACE} keeps your value {current}: raise it, or a slow hook is killed, because stopping the pod may take {enough} s"));
         }
         return;
     }

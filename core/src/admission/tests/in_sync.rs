@@ -192,3 +192,60 @@ fn a_primary_waits_for_the_others_before_its_role_moves() {
     facts.members = None;
     assert_eq!(evicted(&facts).reason, Reason::HandingOver);
 }
+
+/// The StatefulSet `redis` is in a group with `read`, whose only pod is back. The eviction of pod 0 was announced a moment ago.
+fn in_group() -> ClusterFacts {
+    let mut known = at_rest();
+    known.policies = facts(Some(&policy("group: {name: db}\nupdate: {strategy: guarded}"))).policies;
+    let ledger = Arc::new(State { answered: [(0, start(9))].into(), ..State::default() });
+    let read = (StoredObject::default(), Members { pods: [(0, pod(9))].into(), ledger });
+    let own = (known.sets["redis"]["redis"].clone(), members(&mut known).clone());
+    known.group = Some([("read".to_owned(), read), ("redis".to_owned(), own)].into());
+    known.waits.insert(LEASE.to_owned(), Some(NOW - SignedDuration::from_secs(3)));
+    known
+}
+
+#[test]
+fn a_drain_takes_one_pod_of_a_group_at_a_time_and_the_primary_last() {
+    fn read(facts: &mut ClusterFacts) -> &mut Pod {
+        facts.group.as_mut().unwrap().get_mut("read").unwrap().1.pods.get_mut(&0).unwrap()
+    }
+    fn asked_before(facts: &mut ClusterFacts, seconds: i64) {
+        facts.waits.insert("sync-uid-9".to_owned(), Some(NOW - SignedDuration::from_secs(seconds)));
+    }
+    fn make_primary(pod: &mut Pod) {
+        pod.labels.insert(names::ROLE.to_owned(), "primary".to_owned());
+    }
+    let cases: [(Change, &str); 11] = [
+        (|_| (), ""),
+        (|s| s.waits.extend([(LEASE.to_owned(), None)]), "other evictions in group db"),
+        (|s| s.waits.extend([(LEASE.to_owned(), Some(NOW))]), "other evictions in group db"),
+        (|s| read(s).terminating = true, "pod read-0 of group db, which is stopping"),
+        (|s| read(s).ready = false, "pod read-0 of group db, which is not ready"),
+        (|s| (read(s).ready, read(s).homeless) = (false, true), ""),
+        (|s| asked_before(s, 4), "pod read-0 of group db, which is evicted first"),
+        (|s| asked_before(s, 1), ""),
+        (|s| asked_before(s, 601), ""),
+        (
+            |s| {
+                asked_before(s, 4);
+                make_primary(read(s));
+            },
+            "",
+        ),
+        (
+            |s| {
+                asked_before(s, 1);
+                make_primary(s.pods.get_mut("redis").unwrap().get_mut("redis-0").unwrap());
+            },
+            "which is evicted first",
+        ),
+    ];
+    for (nth, (change, why)) in cases.into_iter().enumerate() {
+        let mut facts = in_group();
+        change(&mut facts);
+        let said = if let Decision::Denied { code: 429, message } = evicted(&facts).decision { message } else { String::new() };
+        assert!(said.contains(why) && said.is_empty() == why.is_empty(), "{nth}: {said}");
+    }
+    assert_eq!(evicted(&ClusterFacts { group: None, ..in_group() }).question, Some(Question::Group("db".to_owned())));
+}

@@ -55,7 +55,7 @@ fn a_set_with_replicas_has_a_selector_for_its_pods() {
     let of_set = |replicas: i32| {
         let mut object = set(&json!({}));
         object["spec"]["replicas"] = json!(replicas);
-        let body = body("UPDATE", &object.to_string(), "null");
+        let body = body("CREATE", &object.to_string(), "null");
         selector(&Review::parse(&body).unwrap()).map(str::to_owned)
     };
     assert_eq!(of_set(1).as_deref(), Some(r#"{"matchLabels":{"app":"redis"}}"#));

@@ -6,7 +6,8 @@ use jiff::Timestamp;
 
 use crate::backup::announcement::Announcement;
 use crate::ledger::{
-    Expansion, Failures, Holder, LetIn, Outage, Replacement, Shed, Shutdown, Snapshot, Start, State, TaskRun, TriggeredRule,
+    Expansion, Failures, Holder, KnownData, LetIn, Outage, Replacement, Shed, Shutdown, Snapshot, Start, State, TaskRun,
+    TriggeredRule, Turn,
 };
 
 /// A change of the ledger.
@@ -68,6 +69,10 @@ pub enum Change {
         /// When they were first seen.
         at: Timestamp,
     },
+    /// Records the identity of the data, or that the data is gone or back.
+    Data(Box<KnownData>),
+    /// Records that the StatefulSet asks for the turn in its group, has it, or is done.
+    Turn(Box<Turn>),
     /// Forgets a failed load, because the volumes that it had changed are gone.
     LoadForgotten,
     /// Forgets the snapshot before the last update, and requests this one for the next.
@@ -159,6 +164,8 @@ impl Change {
                 }
             }
             Self::Announced { announcement, at } => announcement.apply(state, *at),
+            Self::Data(data) => state.data = (**data).clone(),
+            Self::Turn(turn) => state.turn = Some((**turn).clone()),
             Self::LoadForgotten => state.content.incomplete = None,
             Self::SnapshotForUpdate(snapshot) => {
                 state.snapshotted_for = None;

@@ -11,6 +11,7 @@ use super::target;
 use crate::ledger::{GivenUp, Ledger, Record, Start, State};
 use crate::lifecycle::observed::around::{BudgetChange, Repin, Reselect, Serve};
 use crate::lifecycle::observed::disk::Disk;
+use crate::lifecycle::observed::group::GrantChange;
 use crate::lifecycle::observed::toggles::{MANY, Toggles};
 use crate::lifecycle::observed::{HandOver, Observed, Pod, ScaleIn, Volume};
 use crate::policy::{Hook, Hooks, Policy, Target, Update, When};
@@ -59,6 +60,8 @@ pub struct Upkeep {
     pub selectors: Vec<Reselect>,
     /// Services that have to select the primary in place of the first pod, or the reverse.
     pub pins: Vec<Repin>,
+    /// The change of the ConfigMap that says who has the turn in the group.
+    pub grant: Option<GrantChange>,
 }
 
 /// A pod whose label `stateful-guardian.io/role` has to change.

@@ -6,6 +6,7 @@
 //! | `pod` | a pod with its node and its containers |
 //! | `around` | its PodDisruptionBudgets and Services, and the changes that they need |
 //! | `disk` | the sizes of its PVCs, and where they are mounted |
+//! | `group` | the other StatefulSets of its group, and which one has the turn |
 //! | `gauge` | the values that rules measure in a pod |
 //! | `resources` | the requests and limits of containers |
 //! | `toggles` | how often the readiness of a pod has changed |
@@ -14,6 +15,7 @@
 pub(super) mod around;
 pub(super) mod disk;
 pub(super) mod gauge;
+pub(super) mod group;
 mod pod;
 pub(super) mod resources;
 mod stateful_set;

@@ -10,6 +10,7 @@ use serde_json::Value;
 use super::around::{Budget, Service};
 use super::disk::{Disk, Mounts};
 use super::gauge::Gauge;
+use super::group::Group;
 use super::pod::{Departed, Pod};
 use super::writes::WriteReport;
 use crate::backup::announcement::Announcement;
@@ -37,6 +38,10 @@ pub struct Observed {
     pub vacant: BTreeMap<String, Timestamp>,
     /// What the policy's write check has found; `None` while no pod is asked anything.
     pub writes: Option<WriteReport>,
+    /// What the policy's command `identity` has printed last, by ordinal.
+    pub identities: BTreeMap<u32, String>,
+    /// Its group. It has no others if the policy names none.
+    pub group: Group,
     /// The values that the rules of its policy evaluate, by `RULE/POD UID`.
     pub gauges: BTreeMap<String, Gauge>,
     /// Since when this process has measured these values without interruption.

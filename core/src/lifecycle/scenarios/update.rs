@@ -9,6 +9,7 @@
 //! | `order` | which pod is next |
 //! | `health` | which pods work, may recover, or are not back |
 //! | `waits` | why no pod may be updated now |
+//! | `group`, `turn` | waits for the other StatefulSets of a group, and how one of them gets the turn |
 //! | `backups` | waits for a dump or a load, and for the snapshot before the update |
 //! | `at_once` | which pods are updated although others are not back |
 //! | `prepare` | begins to replace a pod |
@@ -21,11 +22,13 @@ mod at_once;
 mod back;
 mod backups;
 mod by_kubernetes;
+pub(crate) mod group;
 mod health;
 mod order;
 mod prepare;
 mod replace;
 mod told;
+mod turn;
 mod waits;
 
 use super::{leave, restart, scale_in, shutdown};
@@ -85,7 +88,9 @@ fn next_pod(view: &View<'_>) -> Option<Next> {
         return Some(waits::without_partition(view));
     }
     let held = waits::withheld(view, settings, !works && health::is_odd(view));
-    let held = held.or_else(|| waits::for_others(view, (ordinal, pod)).or_else(|| backups::come_first(view)).filter(|_| works));
+    let for_others =
+        || group::wait(view).or_else(|| waits::for_others(view, (ordinal, pod))).or_else(|| backups::come_first(view));
+    let held = held.or_else(|| for_others().filter(|_| works));
     held.or_else(|| replaced(view, (ordinal, pod)))
 }
 

@@ -8,6 +8,7 @@
 //! | `budget` | derives the PodDisruptionBudget from the quorum |
 //! | `expansion` | expands PVCs |
 //! | `backups` | records when backups are due |
+//! | `lost_data` | notices that the database has other data than before |
 //! | `members` | lists the members for the programs in the pods |
 //! | `writes` | reports a database that does not accept writes |
 //! | `readiness`, `stuck` | report pods whose readiness flaps, and pods that do not start or stop |
@@ -15,6 +16,7 @@
 pub(super) mod backups;
 pub(super) mod budget;
 pub(super) mod expansion;
+pub(super) mod lost_data;
 pub(super) mod members;
 pub(super) mod pinned;
 pub(super) mod readiness;

@@ -12,7 +12,8 @@ use crate::lifecycle::driver::data_origin::{self, DataOrigin};
 use crate::lifecycle::driver::step::Step;
 use crate::lifecycle::driver::view::{Decision, Relabel, View, later};
 use crate::lifecycle::observed::{Observed, Pod};
-use crate::policy::{Hook, Policy};
+use crate::names::POLICY_KEY;
+use crate::policy::{Engine, Hook, Policy};
 use crate::reason;
 use crate::role::{self, Assignment, Candidate, Claim, Last, Single};
 
@@ -138,7 +139,13 @@ fn report_unknown(view: &View<'_>, policy: &Policy, decision: &mut Decision) {
     let is_known =
         |role: &str| known.contains(role) || observed.vacant.contains_key(role) || view.ledger.holders.contains_key(role);
     let late = said.iter().map(|(_, since)| later(*since, MISSING)).max().unwrap_or(view.now);
-    for (place, role) in named(policy).into_iter().filter(|(_, role)| !is_known(role)) {
+    // A basic policy also fits a StatefulSet whose primary is in another one.
+    let basic = policy
+        .engine()
+        .filter(|_| policy.is_basic())
+        .and_then(|(name, version)| Engine::find(name)?.data(version)?.get(POLICY_KEY));
+    let is_built_in = |role: &str| basic.is_some_and(|text| text.contains(&format!("\"role:{role}\"")));
+    for (place, role) in named(policy).into_iter().filter(|(_, role)| !is_known(role) && !is_built_in(role)) {
         if view.now < late {
             return decision.look_again(late);
         }
@@ -158,7 +165,8 @@ fn named(policy: &Policy) -> Vec<(String, &str)> {
     let hooks = policy.hooks.all().into_iter().filter(|(name, _)| *name != SWITCHOVER);
     let hooks = hooks.filter_map(|(name, hook)| Some((format!("hooks.{name}.target"), hook.role()?)));
     let tasks = policy.tasks.iter().filter_map(|(name, task)| Some((format!("tasks.{name}.target"), task.hook.role()?)));
-    update.into_iter().chain(writes).chain(metrics).chain(hooks).chain(tasks).collect()
+    let identity = policy.identity.iter().filter_map(|poll| Some(("identity.on".to_owned(), poll.on.as_deref()?)));
+    update.into_iter().chain(writes).chain(identity).chain(metrics).chain(hooks).chain(tasks).collect()
 }
 
 /// Whether the pod of an ordinal is there, and may not have all data yet.

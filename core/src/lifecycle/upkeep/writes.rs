@@ -5,10 +5,13 @@ use jiff::SignedDuration;
 use super::roles;
 use crate::lifecycle::driver::view::{Decision, View, later, signed};
 use crate::lifecycle::observed::{Pod, ScaleIn, WriteReport, WriteResult};
-use crate::policy::{Policy, WriteCheck};
+use crate::policy::{Policy, Poll};
 use crate::reason::Hold;
+use crate::recognition::Database;
 
 const NAME: &str = "writes";
+/// The words by which any write check can say that its login was refused.
+const LOGIN_ERROR: &str = "cannot log in";
 
 /// A switchover or a restart interrupts writes for less than this.
 const SHORTEST_OUTAGE: SignedDuration = SignedDuration::from_secs(15);
@@ -29,9 +32,24 @@ pub(crate) fn report(view: &View<'_>, decision: &mut Decision) {
         }
         None => misdirected_service(view, policy),
     };
-    if let Some(why) = why {
-        decision.hold(NAME, Hold::NoWrites, format!("the database does not accept writes: {why}"));
+    match why {
+        Some(why) if is_about_login(policy, &why) => {
+            let advice = "If the Secret has changed, give the database the same password";
+            decision.hold(
+                NAME,
+                Hold::LoginFailed,
+                format!("the hooks cannot log in, so writes are not checked. {advice}: {why}"),
+            );
+        }
+        Some(why) => decision.hold(NAME, Hold::NoWrites, format!("the database does not accept writes: {why}")),
+        None => {}
     }
+}
+
+/// Whether the server runs, and has only refused the check's own login. That says nothing about the application's.
+fn is_about_login(policy: &Policy, why: &str) -> bool {
+    let database = policy.engine().and_then(|(engine, _)| Database::of_engine(engine));
+    why.contains(LOGIN_ERROR) || database.is_some_and(|database| database.has_refused_login(why))
 }
 
 /// Whether the write check has failed in a pod, and succeeds in none.
@@ -59,7 +77,7 @@ fn refusal(view: &View<'_>, report: &WriteReport) -> Option<String> {
 }
 
 /// Why there is no pod in which the check could run. A pod that runs and cannot be asked may well accept writes.
-fn absence(view: &View<'_>, check: &WriteCheck) -> Option<String> {
+fn absence(view: &View<'_>, check: &Poll) -> Option<String> {
     let asked: Vec<&Pod> = view.observed.pods.values().filter(|pod| check.on.is_none() || check.on == pod.role).collect();
     if asked.iter().any(|pod| pod.is_up()) {
         return None;

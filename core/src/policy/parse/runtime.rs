@@ -1,4 +1,4 @@
-//! Role, write check, metrics, traffic and updates.
+//! Role, write check, identity, metrics, traffic and updates.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -11,7 +11,7 @@ use super::failover::ROLE_TIMEOUT;
 use crate::policy::hook::{Probe, Target};
 use crate::policy::limits::RESERVED_LABELS;
 use crate::policy::limits::{MAX_METRICS, MAX_TIMEOUT};
-use crate::policy::parts::{Metric, Role, Traffic, Update, WriteCheck};
+use crate::policy::parts::{Metric, Poll, Role, Traffic, Update};
 use crate::policy::problem::Problem;
 use crate::policy::schema;
 use crate::policy::written::value::Spanned;
@@ -19,7 +19,7 @@ use crate::role::is_label_value;
 
 /// Default interval of the role and of the write check.
 const EVERY_ROLE: Duration = Duration::from_secs(5);
-/// Default interval of a metric.
+/// Default interval of a metric and of the identity.
 const EVERY_METRIC: Duration = Duration::from_secs(15);
 
 impl Check<'_> {
@@ -41,13 +41,23 @@ impl Check<'_> {
         }
     }
 
-    pub(super) fn write_check(&mut self, check: Spanned<schema::WriteCheck>) -> WriteCheck {
+    pub(super) fn write_check(&mut self, check: Spanned<schema::WriteCheck>) -> Poll {
         let Spanned { value: check, referenced: at } = check;
-        WriteCheck {
+        Poll {
             probe: self.probe("writes", at, (check.script, check.command), check.container, check.timeout),
             every: self.duration("writes.every".to_owned(), check.every, EVERY_ROLE, MAX_TIMEOUT),
             on: check.on.and_then(|on| self.on_role("writes.on", &on)),
             env: check.env.into_iter().flatten().map(|(name, value)| self.variable("writes", name, value)).collect(),
+        }
+    }
+
+    pub(super) fn identity(&mut self, identity: Spanned<schema::Identity>) -> Poll {
+        let Spanned { value: own, referenced: at } = identity;
+        Poll {
+            probe: self.probe("identity", at, (own.script, own.command), own.container, own.timeout),
+            every: self.duration("identity.every".to_owned(), own.every, EVERY_METRIC, MAX_TIMEOUT),
+            on: own.on.and_then(|on| self.on_role("identity.on", &on)),
+            env: own.env.into_iter().flatten().map(|(name, value)| self.variable("identity", name, value)).collect(),
         }
     }
 

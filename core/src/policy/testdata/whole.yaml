@@ -74,3 +74,6 @@ drill:
   fill: {script: rejoin.sh}
   env: {KEY: drill}
   loss: unreplicated
+statefulSets: [redis]
+group: {name: redis, order: 1}
+identity: {script: rejoin.sh, container: redis, timeout: 5s, every: 10s, on: "role:primary", env: {KEY: id}}

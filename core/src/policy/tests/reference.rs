@@ -65,6 +65,8 @@ const TABLES: [(&str, &[Part]); 3] = [
             ("rules[].when.", "Condition", None),
             ("traffic.", "Traffic", None),
             ("update.", "Update", None),
+            ("group.", "Group", None),
+            ("identity.", "Identity", Some("Probe")),
             ("volumes.NAME.", "Volume", None),
             ("drill.", "Drill", None),
         ],

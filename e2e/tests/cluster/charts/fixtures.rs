@@ -3,7 +3,7 @@ fixtures! {
     etcd_basic: example;
     galera_basic: example;
     kafka_basic: example;
-    mongodb_basic: example;
+    mongodb_basic: example, hook_job;
     mysql_basic: example, mariadb_replicas;
     nats_basic: example;
     openbao_basic: example;

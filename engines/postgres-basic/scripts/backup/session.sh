@@ -37,7 +37,11 @@ override() { for setting; do PGOPTIONS="${PGOPTIONS:-} -c $setting"; done; }
 connect() {
   find_server || true
   unset PGOPTIONS PGSERVICE
-  case $(psql -XAtqwc '' 2>&1) in *"Peer authentication failed"*) export PGHOST=127.0.0.1;; esac
+  # The login of the other hooks may be that of the application.
+  use_login likely
+  answer=$(psql -XAtqwc '' 2>&1) || true
+  if is_refusal "$answer" && choose_login ask_server; then answer=$(psql -XAtqwc '' 2>&1) || true; fi
+  case $answer in *"Peer authentication failed"*) export PGHOST=127.0.0.1;; esac
   # A busy server may take longer to accept a connection than the hooks can wait.
   export PGCONNECT_TIMEOUT=30 PGOPTIONS=''
   version=$(query '\echo :SERVER_VERSION_NUM')

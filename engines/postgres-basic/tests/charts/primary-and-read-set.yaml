@@ -1,4 +1,4 @@
-# drill: db-read --service db-primary --incident crash:1,evict:0,update
+# drill: --incident crash:replica,evict:replica,lose-volume:replica,update
 # images: postgres
 # One StatefulSet has the primary, and another one its standbys. Passwords are files, and the socket demands one, too.
 apiVersion: v1

@@ -4,7 +4,7 @@ use super::health::{lapse, recovers, works};
 use super::order::{self, first};
 use super::prepare::{AFTER, LEFT};
 use super::waits::{for_budget, withheld};
-use super::{at_once, by_kubernetes};
+use super::{at_once, by_kubernetes, group};
 use crate::admission::HAND_OVER;
 use crate::ledger::{Episode, Record, Unfinished, Verdict};
 use crate::lifecycle::driver::effect::Effect;
@@ -36,6 +36,10 @@ pub(super) fn advance(current: &OpenEpisode<'_>) -> Option<Next> {
     }
     if recovers(view, pod).is_some() {
         return Some(stays(current, "the pod runs again, and may recover"));
+    }
+    // No PodDisruptionBudget covers a whole group, and a drain may have taken one of its pods since this replacement began.
+    if let Some(missing) = group::missing(view).filter(|_| works(view, ordinal, pod)) {
+        return Some(stays(current, &format!("the update waits for {missing}")));
     }
     match for_budget(view, (ordinal, pod)).filter(|_| pod.ready) {
         Some(Next::Hold { why, .. }) => return Some(stays(current, &why)),

@@ -68,7 +68,7 @@ fn in_after_update() -> Example {
     example
 }
 
-fn replace(example: &mut Example, step: &Step, is_ready: bool) {
+pub(super) fn replace(example: &mut Example, step: &Step, is_ready: bool) {
     let Step::Recreate { pod, .. } = step else { return };
     let ordinal = pod.rsplit('-').next().unwrap().parse().unwrap();
     let revision = example.observed.set.revision.clone().unwrap();

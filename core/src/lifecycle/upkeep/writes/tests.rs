@@ -99,3 +99,19 @@ fn a_service_that_is_pinned_to_a_replica_is_reported_unless_another_one_leads_to
         assert_eq!(example.outage_after(0), None);
     }
 }
+
+#[test]
+fn a_refused_login_of_the_hooks_is_no_outage() {
+    for (from, error) in [
+        ("from: postgres-basic@1", "PostgreSQL cannot be asked: FATAL:  password authentication failed for user"),
+        ("from: galera-basic@2", "the server cannot be asked: ERROR 1045 (28000): Access denied"),
+        ("from: redis-basic@2", "Redis accepts no password that this container has"),
+        ("writes: {command: [check]}", "the check cannot log in"),
+    ] {
+        let mut example = cluster("");
+        example.policy = Some(policy_of(from));
+        example.checked(0, WriteResult::Refused(error.to_owned()));
+        example.later(60);
+        assert!(example.held_by().contains(&Hold::LoginFailed) && !example.held_by().contains(&Hold::NoWrites), "{from}");
+    }
+}

@@ -1,0 +1,77 @@
+//! A primary and its replicas in two StatefulSets, as one group.
+
+use std::path::Path;
+use std::time::Duration;
+
+use guardian_core::ledger::Verdict;
+use guardian_e2e::ledger::attempts;
+use guardian_e2e::{Failure, Namespace, Outcome, eventually, guardian, namespace, shell};
+use k8s_openapi::api::core::v1::Pod;
+use kube::ResourceExt as _;
+use serde_json::json;
+
+use crate::data::{install, until_status};
+
+/// Waits until these pods are replaced, and checks that each new one was created only after the one before it had rejoined.
+async fn replaced_in_order(ns: &Namespace, old: &[Pod]) -> Outcome {
+    let mut back = None;
+    for pod in old {
+        let (new, name) = (ns.replaced(pod).await?, pod.name_any());
+        // The time of a creation has whole seconds.
+        let created = new.creation_timestamp().map(|time| time.0.as_second());
+        assert!(created >= back, "{name} was created at {created:?}, and the pod before it was back at {back:?}");
+        let set = name.rsplit_once('-').map(|(set, _)| set).unwrap_or_default();
+        let rejoined = async || {
+            let records = attempts(&ns.ledger(set).await?, "rejoin", &name);
+            let own =
+                records.iter().find(|record| Some(&record.pod_uid) == new.uid().as_ref() && record.verdict == Verdict::Succeeded);
+            own.map(|record| record.at.as_second()).ok_or_else(|| Failure::Unexpected(format!("{records:?}")))
+        };
+        back = Some(eventually(&format!("{name} has rejoined"), rejoined).await?);
+    }
+    Ok(())
+}
+
+async fn pods(ns: &Namespace, names: &[&str]) -> Outcome<Vec<Pod>> {
+    ns.settled("db-primary").await?;
+    ns.settled("db-read").await?;
+    let mut all = Vec::new();
+    for name in names {
+        all.push(ns.ready(name).await?);
+    }
+    Ok(all)
+}
+
+#[tokio::test]
+async fn updates_and_drains_take_one_pod_of_a_release_at_a_time_and_the_primary_last() -> Outcome {
+    namespace::enabled_within("group", Duration::from_mins(10), async |ns| {
+        install(ns, "engines/postgres-basic/tests/charts/primary-and-read-set.yaml").await?;
+        let old = pods(ns, &["db-read-1", "db-read-0", "db-primary-0"]).await?;
+        let checked = shell(Path::new("."), &format!("guardian new -n {0} | guardian check -n {0} -f -", ns.name)).await?.ok()?.stdout;
+        assert!(checked.contains("db-primary-0: primary") && checked.contains("db-read-1: replica"), "{checked}");
+
+        // These are the two ways in which Stakater's Reloader restarts pods.
+        let annotation = json!({"spec": {"template": {"metadata": {"annotations": {"reloader.stakater.com/last-reloaded-from": "db"}}}}});
+        ns.kubectl.run(&["patch", "statefulset", "db-primary", "-p", &annotation.to_string()]).await?.ok()?;
+        ns.kubectl.run(&["set", "env", "statefulset/db-read", "STAKATER_DB_SECRET=1"]).await?.ok()?;
+        eventually("status names the holder of the turn", async || {
+            let status = guardian(&["status", "-n", &ns.name, "db-primary"]).await?.ok()?.stdout;
+            if status.contains("StatefulSet db-read, which has the turn") { Ok(()) } else { Err(Failure::Unexpected(status)) }
+        })
+        .await?;
+        replaced_in_order(ns, &old).await?;
+
+        let old = pods(ns, &["db-read-0", "db-primary-0"]).await?;
+        let evict = async |pod| eventually("the pod is evicted", async || ns.evict(pod, "", &json!({})).await?.ok()).await;
+        tokio::try_join!(evict("db-primary-0"), evict("db-read-0"))?;
+        replaced_in_order(ns, &old).await?;
+        until_status(ns, "db-read", "").await?;
+
+        let alter = r#"PGPASSWORD=$(cat /secrets/postgres-password) psql -h /tmp -U postgres -c "alter role postgres password 'a'; alter role shop nologin""#;
+        ns.kubectl.exec("db-primary-0", &["sh", "-c", alter]).await?;
+        let problems = until_status(ns, "db-primary", "the hooks cannot log in").await?;
+        assert!(!problems.contains("does not accept writes"), "{problems}");
+        Ok(())
+    })
+    .await
+}

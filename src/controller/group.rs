@@ -1,0 +1,47 @@
+//! Collects what a StatefulSet has to know about the others of its group.
+
+use guardian_core::ledger::Turn;
+use guardian_core::lifecycle::{Group, GroupMember, group_member};
+use guardian_core::policy::Policy;
+
+use super::action::grant;
+use super::{Context, SetKey};
+use crate::errors;
+
+/// It never fails, because a pass may have a failover to carry out. What cannot be read only keeps an update waiting.
+pub(super) async fn observe(context: &Context, key: &SetKey, policy: &Policy) -> Group {
+    let Some(group) = &policy.group else { return Group::default() };
+    let mut others = Vec::new();
+    for other in context.cluster.sets_of(&key.namespace).iter().filter(|other| *other != key) {
+        others.extend(member(context, other, policy).await);
+    }
+    let waits = context.ledgers.remembered(key).is_none_or(|state| state.turn.as_ref().is_some_and(Turn::is_awaited));
+    if !waits {
+        return Group { others, grant: None };
+    }
+    let grant = grant::read(&context.actions.client, &key.namespace, &group.name).await.unwrap_or_else(|error| {
+        tracing::warn!(
+            namespace = key.namespace,
+            group = group.name,
+            error = errors::chain(&error),
+            "the turn could not be read"
+        );
+        None
+    });
+    Group { others, grant }
+}
+
+/// `None` if the StatefulSet is not in the group of this policy.
+async fn member(context: &Context, key: &SetKey, policy: &Policy) -> Option<GroupMember> {
+    let set = context.cluster.set(key).filter(|set| set.metadata.deletion_timestamp.is_none())?;
+    let guard = context.cluster.guard(&set);
+    let own = guard.policy().filter(|own| own.shares_group(policy))?;
+    let observed = context.cluster.look(&set, &context.runs)?;
+    Some(match context.ledgers.look(key, &observed.set.uid).await {
+        Ok(state) => group_member(&observed, own, &state, context.clock.now()),
+        Err(_) => {
+            let missing = Some(format!("StatefulSet {}, whose ledger cannot be read", key.name));
+            GroupMember { name: key.name.clone(), missing, ..GroupMember::default() }
+        }
+    })
+}
