@@ -96,7 +96,8 @@ async fn other_data_is_reported_until_the_earlier_data_is_back_or_a_person_accep
         until_status(ns, "postgres", "").await?;
         ns.settled("postgres").await?;
 
-        ns.kubectl.run(&["delete", "--wait=false", "pvc/data-postgres-0", "pod/postgres-0"]).await?.ok()?;
+        ns.delete_volume("data-postgres-0").await?;
+        ns.kubectl.run(&["delete", "--wait=false", "pod/postgres-0"]).await?.ok()?;
         let problems = until_status(ns, "postgres", "the only copy was on a volume that is lost").await?;
         assert!(problems.contains("knows no backup"), "{problems}");
         ns.settled("postgres").await?;

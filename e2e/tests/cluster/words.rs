@@ -36,7 +36,7 @@ const CASES: &[Case] = &[
     (
         "hooks: {preStop: {command: [a], timeout: 60s}}",
         |spec| spec["terminationGracePeriodSeconds"] = json!(35),
-        "terminationGracePeriodSeconds keeps your value 35, but stopping the pod may take",
+        "terminationGracePeriodSeconds keeps your value 35: raise it",
     ),
     (
         "hooks: {preStop: {command: [a]}}",
