@@ -48,6 +48,18 @@ fn the_primary_keeps_its_data_and_accepts_writes_again_if_sentinel_promotes_nobo
     }
 }
 
+/// The Sentinels that do not lead a failover show nothing of it until it has ended.
+#[test]
+fn writes_stay_paused_while_a_service_leads_to_sentinels_that_know_nothing_of_the_failover() {
+    let behind_service = || script("switchover").env("HOOK_SENTINEL_HOST", "sentinels").each_sleep_takes(1);
+    let late = format!(
+        "case $* in *get-master-addr*) echo >> /tmp/asked; [ \"$(wc -l < /tmp/asked)\" -gt 3 ] || SUCCESSOR=db-1;; esac\n{SERVERS}"
+    );
+    let done = behind_service().stub("redis-cli", &late).run();
+    done.succeeds().calls_in_order(&["sentinel failover main", "replicaof db-2 6379", "client unpause"]);
+    behind_service().env("SUCCESSOR", "db-1").run().fails().says("given up").calls("client unpause").never_calls("replicaof");
+}
+
 #[test]
 fn a_failover_that_the_chart_has_begun_is_followed() {
     script("switchover").env("REFUSAL", "INPROG Failover already in progress").run().succeeds().calls("replicaof db-2");
