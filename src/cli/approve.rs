@@ -51,11 +51,11 @@ pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
         let results = approve::approve(&cluster, &namespace, &meant, args.dry_run).await;
         match args.output {
             Output::Table if results.is_empty() => {
-                anstream::println!("no policies are waiting for approval in namespace {namespace}")
+                anstream::println!("no policies are waiting for approval in namespace {namespace}");
             }
             Output::Table => approvals::print(&results, args.dry_run),
             Output::Json | Output::Yaml => {
-                args.output.document(&mut io::stdout().lock(), &document(&namespace, args.dry_run, &results))?
+                args.output.document(&mut io::stdout().lock(), &document(&namespace, args.dry_run, &results))?;
             }
         }
         approvals::require_all(&results)

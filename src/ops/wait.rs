@@ -78,9 +78,9 @@ impl Wait {
             }
             if why != reported && !why.is_empty() {
                 if is_error {
-                    say!("guardian: {why}; trying again")
+                    say!("guardian: {why}; trying again");
                 } else {
-                    report(&why)
+                    report(&why);
                 }
                 reported = why;
             }

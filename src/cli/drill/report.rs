@@ -20,7 +20,7 @@ pub(super) fn progress(row: &Row) {
     let [incident, _, lost, pause, recovered, _] = cells(row);
     match &row.outcome {
         Outcome::Passed if row.is_measured() => {
-            say!("{incident}: recovered after {recovered}, {lost} writes lost, longest pause {pause}")
+            say!("{incident}: recovered after {recovered}, {lost} writes lost, longest pause {pause}");
         }
         Outcome::Passed => say!("{incident}: recovered after {recovered}"),
         Outcome::Failed(why) => say!("{incident} has failed: {}", printable(why)),

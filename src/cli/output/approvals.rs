@@ -34,7 +34,7 @@ pub(in crate::cli) fn print(results: &[Approval<'_>], dry_run: bool) {
     for (Stored { name, digest, .. }, result) in results {
         match result {
             Ok(()) => {
-                anstream::println!("policy {name} approved, revision {}{}", digest.get(..16).unwrap_or_default(), dry(dry_run))
+                anstream::println!("policy {name} approved, revision {}{}", digest.get(..16).unwrap_or_default(), dry(dry_run));
             }
             Err(error) => say!("guardian: {error}"),
         }
