@@ -54,6 +54,57 @@ subjects:
   name: guardian-certs
   namespace: stateful-guardian
 ---
+# RBAC cannot limit a patch to some fields, or a new Secret to one name. Without these limits, guardian-certs could point a webhook at other
+# resources and another server, or get the token of another ServiceAccount.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: guardian-certs
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    resourceRules:
+    - apiGroups: [admissionregistration.k8s.io]
+      apiVersions: [v1]
+      resources: [mutatingwebhookconfigurations, validatingwebhookconfigurations]
+      operations: [UPDATE]
+    - apiGroups: [""]
+      apiVersions: [v1]
+      resources: [secrets]
+      operations: [CREATE]
+  matchConditions:
+  - name: is-guardian-certs
+    expression: request.userInfo.username.startsWith('system:serviceaccount:') && request.userInfo.username.endsWith(':guardian-certs')
+  variables:
+  # Everything but the caBundle and the path, in the new and in the old configuration.
+  - name: fixed
+    expression: >-
+      [dyn(object), dyn(oldObject)].map(c, [
+        dyn([c.metadata.?labels, c.metadata.?annotations, c.metadata.?ownerReferences, c.metadata.?finalizers]),
+        dyn(c.?webhooks.orValue([]).map(w, [
+          w.?name, w.clientConfig.?url, w.clientConfig.?service.?name, w.clientConfig.?service.?namespace, w.clientConfig.?service.?port,
+          w.?rules, w.?matchPolicy, w.?matchConditions, w.?namespaceSelector, w.?objectSelector,
+          w.?failurePolicy, w.?sideEffects, w.?timeoutSeconds, w.?admissionReviewVersions, w.?reinvocationPolicy
+        ]))
+      ])
+  validations:
+  - expression: >-
+      request.operation != 'CREATE'
+      || object.metadata.name == 'guardian-webhook-certificates' && dyn(object).?type.orValue('') != 'kubernetes.io/service-account-token'
+    message: guardian-certs may create only the Secret guardian-webhook-certificates
+    reason: Forbidden
+  - expression: request.operation != 'UPDATE' || variables.fixed[0] == variables.fixed[1]
+    message: guardian-certs may change only the caBundle and the path of a webhook
+    reason: Forbidden
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: guardian-certs
+spec:
+  policyName: guardian-certs
+  validationActions: [Deny]
+---
 apiVersion: apps/v1
 kind: Deployment
 metadata:

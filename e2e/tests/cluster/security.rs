@@ -39,6 +39,37 @@ async fn where_users_are_limited_to_a_range_guarded_pods_start() -> Outcome {
     .await
 }
 
+/// All requests are dry runs, so the installation stays as it is.
+#[tokio::test]
+async fn guardian_certs_may_change_only_the_ca_bundle_and_the_paths() -> Outcome {
+    namespace::not_enabled("certs-limits", async |ns| {
+        let own = guardian_e2e::installation();
+        let user = format!("--as=system:serviceaccount:{own}:guardian-certs");
+        let as_certs = async |arguments: &[&str]| ns.kubectl.run(&[arguments, &[&user, "--dry-run=server"]].concat()).await;
+        for kind in ["mutatingwebhookconfiguration", "validatingwebhookconfiguration"] {
+            for (path, value, is_allowed) in [
+                ("/webhooks/0/clientConfig/caBundle", json!("YQ=="), true),
+                ("/webhooks/1/clientConfig/service/path", json!("/other"), true),
+                ("/webhooks/1/clientConfig/service/name", json!("other"), false),
+                ("/webhooks/0/clientConfig", json!({"url": "https://example.com"}), false),
+                ("/webhooks/1/rules/0/resources", json!(["secrets"]), false),
+                ("/webhooks/0/namespaceSelector", json!({}), false),
+                ("/webhooks", json!([]), false),
+                ("/metadata/finalizers", json!(["example.com/other"]), false),
+            ] {
+                let patch = json!([{"op": "add", "path": path, "value": value}]).to_string();
+                let done = as_certs(&["patch", kind, "stateful-guardian", "--type=json", "-p", &patch]).await?;
+                let result = (done.code == Some(0), done.stderr.contains("may change only the caBundle"));
+                assert_eq!(result, (is_allowed, !is_allowed), "{kind} {path}: {}", done.stderr);
+            }
+        }
+        let said = as_certs(&["create", "secret", "generic", "other", "-n", &own]).await?.stderr;
+        assert!(said.contains("may create only the Secret"), "{said}");
+        Ok(())
+    })
+    .await
+}
+
 async fn starts(ns: &Namespace, set: &Value) -> Outcome {
     let text = policy_text("app", "hooks: {init: {command: ['true']}, preStop: {command: ['true']}, join: {command: ['true']}}");
     ns.kubectl.apply_objects(&[policy("app", &text, &[]), set.clone()]).await?;
