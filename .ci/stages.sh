@@ -42,6 +42,7 @@ stage drills         230 changed usually 'e2e/suite.sh drills' "$harness" e2e/te
   'src/cli/drill*' 'src/ops/drill*' src/ops/exec.rs src/ops/isolation.rs 'core/src/drill*' 'core/src/copy*'
 stage lifecycle      300 changed always  'e2e/suite.sh lifecycle' "$harness" e2e/tests/cluster "$product" examples/redis
 stage data           240 changed usually 'e2e/suite.sh data' "$harness" e2e/tests/cluster/data.rs e2e/tests/cluster/groups.rs \
+  e2e/tests/cluster/first_steps.rs core/src/scan core/src/request/first_restart.rs 'src/*/scan*' 'src/*/guard.rs' src/ops/guard \
   core/src/admission/data_change.rs core/src/admission/delay core/src/recognition/stored_data.rs core/src/lifecycle/upkeep/lost_data.rs \
   core/src/lifecycle/scenarios/update src/controller/group.rs src/controller/action/grant.rs examples/postgres-basic
 stage backups        900 never   changed 'e2e/suite.sh backups' 'e2e/tests/cluster/backups*' e2e/restic \

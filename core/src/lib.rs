@@ -17,6 +17,7 @@
 //! | `guard_status`, `pending`, `reason` | what people are told: how a StatefulSet is guarded, what waits, and why |
 //! | `checks`, `lint`, `rehearse`, `simulated` | findings in policies and manifests, the simulation of a failure, and the cluster that it shares with the tests |
 //! | `recognition`, `draft` | which database a StatefulSet runs, who forms its cluster, and the first policy for it |
+//! | `scan` | the risks of databases, whether they are guarded or not |
 //! | `kubernetes`, `names`, `quantity`, `retention`, `sha256`, `yaml` | objects, names and quantities of Kubernetes, data that it deletes, digests, and YAML for `kubectl` |
 
 pub mod admission;
@@ -43,6 +44,7 @@ pub mod rehearse;
 pub mod request;
 pub mod retention;
 pub mod role;
+pub mod scan;
 mod sha256;
 mod simulated;
 pub mod stop;

@@ -39,6 +39,8 @@ pub const INJECTED: &str = "stateful-guardian.io/injected";
 pub const INJECT: &str = "stateful-guardian.io/inject";
 /// Annotation of a StatefulSet or namespace, with a reason as its value: the guardian does nothing and denies nothing there.
 pub const HOLD: &str = "stateful-guardian.io/hold";
+/// Annotation of a StatefulSet while `guardian guard` restarts its pods. Its value is the partition that the StatefulSet had before.
+pub const FIRST_RESTART: &str = "stateful-guardian.io/first-restart";
 /// StatefulSet annotation: how its update stands, as one word. Health checks read it.
 pub const UPDATE: &str = "stateful-guardian.io/update";
 /// Another one: for what the update waits, or why it has stopped.

@@ -30,6 +30,11 @@ database:
     folders: [{path: /var/lib/mysql}]
   - {title: MariaDB, images: [mariadb, mariadb-galera], numbers: 2, oldest: 10, upgrades: true, folders: [{path: /var/lib/mysql}]}
   loginErrors: [ERROR 1045, ERROR 1698, ERROR 1130, ERROR 1820]
+  durability:
+    offWith: [innodb_flush_log_at_trx_commit 0, innodb_flush_log_at_trx_commit 2]
+    onWith: [innodb_flush_log_at_trx_commit 1]
+    consequence: A crash of a node can lose the commits of the last second, because InnoDB does not flush each commit.
+    remedy: Set innodb_flush_log_at_trx_commit to 1.
 manifest:
   name: mysql-basic-policy
   statefulSet: mysql

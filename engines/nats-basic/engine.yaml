@@ -14,6 +14,7 @@ database:
   elects: true
   formsItself: true
   withoutShell: {repositories: [nats, library/nats, docker.io/nats], unlessTagHas: alpine}
+  storesWith: [jetstream, store_dir, " -js"]
 manifest:
   name: nats-policy
   statefulSet: nats

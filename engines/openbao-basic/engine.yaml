@@ -16,6 +16,7 @@ database:
     port: 8200
   elects: true
   formsItself: true
+  storesWith: [storage raft, storage file]
 manifest:
   name: openbao-policy
   statefulSet: vault

@@ -31,6 +31,10 @@ database:
     folders: [{path: /var/lib/postgresql/data}, {since: 18, path: /var/lib/postgresql/MAJOR/docker}]
   - {title: PostgreSQL, images: [timescaledb, pgvector], tagPrefix: pg, numbers: 1, oldest: 9}
   loginErrors: [authentication failed, no password supplied, no pg_hba.conf entry, is not permitted to log in, 'role "']
+  durability:
+    offWith: [fsync off, synchronous_commit off]
+    consequence: A crash can lose acknowledged commits, because the configuration turns off fsync or synchronous_commit.
+    remedy: Turn both on.
 manifest:
   name: postgres-basic-policy
   statefulSet: postgres

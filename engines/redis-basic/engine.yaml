@@ -16,6 +16,12 @@ database:
   replicaWith: ["replicaof ", "slaveof "]
   dataFolderKeys: [dir]
   loginErrors: [accepts no password, NOAUTH, WRONGPASS]
+  durability:
+    offWith: [appendonly no, aof_enabled no]
+    onWith: [appendonly yes, aof_enabled yes]
+    offUnless: [appendonly, aof_enabled, bitnami]
+    consequence: A crash loses all writes since the last snapshot, because the configuration has no append-only file.
+    remedy: Unless it is a cache, run CONFIG SET appendonly yes in each pod, and then add appendonly yes to the configuration.
 manifest:
   name: redis-policy
   statefulSet: redis

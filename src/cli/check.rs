@@ -1,15 +1,13 @@
 //! `guardian check`: whether the installation works, and what to do if it does not.
 
-use std::io::{self, Write};
 use std::path::PathBuf;
 
-use anstyle::{AnsiColor, Style};
 use guardian_core::quantity::counted;
 use serde_json::json;
 
 use super::flags::set_name;
-use super::output::Output;
-use crate::ops::check::{self, Check, State};
+use super::output::{self, Output};
+use crate::ops::check::{self, State};
 use crate::ops::connection::Connection;
 use crate::ops::failure::Failure;
 
@@ -56,20 +54,7 @@ pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
     })?;
     let failed = checks.iter().filter(|check| check.state == State::Failed).count();
     let document = || json!({"checks": checks, "failed": failed});
-    args.output.print(|out| checks.iter().try_for_each(|check| text(out, check)), document)?;
+    args.output.print(|out| checks.iter().try_for_each(|check| output::checks::write(out, check)), document)?;
     // The failed checks have already been printed.
     if failed == 0 { Ok(()) } else { Err(format!("{} failed", counted(failed, "check")).into()) }
-}
-
-fn text(out: &mut impl Write, check: &Check) -> io::Result<()> {
-    let (word, colour) = match check.state {
-        State::Ok => ("ok     ", AnsiColor::Green),
-        State::Warning => ("warning", AnsiColor::Yellow),
-        State::Failed => ("FAILED ", AnsiColor::Red),
-        State::Skipped => ("skipped", AnsiColor::Yellow),
-    };
-    let style = Style::new().fg_color(Some(colour.into()));
-    let subject = if check.subject.is_empty() { String::new() } else { format!(" {}", check.subject) };
-    writeln!(out, "{style}{word}{style:#}  {}{subject}: {}", check.name, check.message)?;
-    if check.remedy.is_empty() { Ok(()) } else { writeln!(out, "         {}", check.remedy) }
 }

@@ -30,3 +30,9 @@ pub(super) fn set_name(text: &str) -> Result<String, String> {
     let is_one = !name.is_empty() && !name.contains('/');
     if is_one { Ok(name.to_owned()) } else { Err("write the name of a StatefulSet, such as redis or sts/redis".to_owned()) }
 }
+
+/// The name of a container image.
+pub(super) fn image(text: &str) -> Result<String, &'static str> {
+    let is_name = !text.is_empty() && text.chars().all(|c| c.is_ascii_alphanumeric() || "/:@._-".contains(c));
+    is_name.then(|| text.to_owned()).ok_or("expected the name of an image, such as busybox:1.37-musl")
+}

@@ -1,6 +1,6 @@
 //! The command line, with one file per subcommand. Each turns its flags into a typed configuration, runs, and returns an exit code: 0
 //! success, 1 failure (the reason is on standard error), 2 usage error. `run` returns the exit code of the command that it ran,
-//! `rehearse` returns 3 if something is left to do, and `drill` if an incident has failed.
+//! `rehearse` returns 3 if something is left to do, `drill` if an incident has failed, and `scan` if it has found a risk.
 //!
 //! A command has only its flags and its printing, and calls [`ops`](crate::ops) for the work. It imports no other command: what several of
 //! them have is in `flags` and `output`.
@@ -19,8 +19,11 @@ mod drill;
 mod enable;
 mod explain;
 mod flags;
+mod guard;
+mod help;
 mod history;
 mod inject;
+mod install;
 mod lint;
 mod new;
 mod output;
@@ -28,6 +31,7 @@ mod rehearse;
 mod replace;
 mod restore;
 mod run;
+mod scan;
 mod shed;
 mod shutdown;
 mod snapshot;
@@ -48,9 +52,8 @@ use flags::cluster::ClusterFlags;
 
 /// Keeps databases in StatefulSets healthy through crashes, updates and node drains.
 ///
-/// A policy is a ConfigMap with commands for your database. The guardian runs them when pods start, fail or stop. To begin, write
-/// a policy with `new`, test it with `check`, and `enable` the namespace. Then apply the policy, restart the pods, and look at
-/// `status`.
+/// A policy is a ConfigMap with commands for your database. The guardian runs them when pods start, fail or stop. To begin, `scan`
+/// your cluster. Then `install` the guardian, and `guard` a database.
 #[derive(Debug, Parser)]
 #[command(name = "guardian", version, propagate_version = true, max_term_width = 110)]
 pub struct Cli {
@@ -62,6 +65,9 @@ pub struct Cli {
 
 #[derive(Debug, Subcommand)]
 enum Command {
+    Scan(scan::Args),
+    Install(install::Args),
+    Guard(guard::Args),
     New(new::Args),
     Inject(inject::Args),
     Lint(lint::Args),
@@ -104,7 +110,7 @@ fn called() -> String {
 
 /// The command line with the name that the user typed, for help and errors.
 fn command(called: &str) -> clap::Command {
-    let command = Cli::command();
+    let command = help::grouped(Cli::command());
     if called == PLUGIN { as_plugin(command.bin_name("kubectl guardian")) } else { command }
 }
 
@@ -135,6 +141,9 @@ impl Cli {
     pub fn run(self) -> ExitCode {
         let connection = &Connection::from(self.cluster);
         match self.command {
+            Command::Scan(args) => finish(scan::run(&args, connection).map(ExitCode::from)),
+            Command::Install(args) => finish(install::run(&args, connection)),
+            Command::Guard(args) => finish(guard::run(&args, connection)),
             Command::New(args) => finish(new::run(&args, connection)),
             Command::Inject(args) => finish(inject::run(&args)),
             Command::Lint(args) => finish(lint::run(&args)),
@@ -175,6 +184,14 @@ fn finish(result: Result<impl Termination, Failure>) -> ExitCode {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_help_lists_each_command_once() {
+        let help = command("guardian").render_help().to_string();
+        for command in Cli::command().get_subcommands() {
+            assert_eq!(help.matches(&format!("\n  {} ", command.get_name())).count(), 1, "{}: {help}", command.get_name());
+        }
+    }
 
     /// clap would give both the same value.
     #[test]

@@ -7,7 +7,7 @@ use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use guardian_core::draft::{self, Wishes};
 use guardian_core::policy::Engine;
 
-use super::flags::set_name;
+use super::flags::{image, set_name};
 use crate::ops::connection::Connection;
 use crate::ops::failure::Failure;
 use crate::ops::new;
@@ -49,11 +49,6 @@ pub(super) struct Args {
 fn engines() -> impl TypedValueParser<Value = &'static Engine> {
     let names = Engine::all().iter().map(|engine| PossibleValue::new(engine.name).help(engine.card.about.as_str()));
     PossibleValuesParser::new(names).try_map(|name| Engine::find(&name).ok_or("there is no such database"))
-}
-
-fn image(text: &str) -> Result<String, &'static str> {
-    let is_name = !text.is_empty() && text.chars().all(|c| c.is_ascii_alphanumeric() || "/:@._-".contains(c));
-    is_name.then(|| text.to_owned()).ok_or("expected the name of an image, such as busybox:1.37-musl")
 }
 
 pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {

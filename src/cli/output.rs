@@ -1,8 +1,10 @@
 //! The output that several commands have: text for people, or a document for scripts.
 
 pub(super) mod approvals;
+pub(super) mod checks;
 pub(super) mod confirm;
 pub(super) mod diff;
+pub(super) mod paragraph;
 pub(super) mod records;
 pub(super) mod table;
 

@@ -25,6 +25,8 @@ pub(crate) struct Set {
     pub(crate) guard: Arc<GuardStatus>,
     /// Why its last missing pod could not be created, according to Kubernetes.
     pub(crate) refused: Option<String>,
+    /// Whether `guardian guard` has begun to restart its pods, and has not ended.
+    pub(super) is_in_first_restart: bool,
     /// The role that one of its pods should have.
     pub(super) role: Option<String>,
     /// The pods that the guardian updates first, and those that it updates last. `None` if it does not update them.
@@ -55,6 +57,7 @@ impl Set {
             object,
             guard,
             refused: None,
+            is_in_first_restart: guardian_core::request::first_restart::unfinished(set).is_some(),
             stored: ledger,
         }
     }

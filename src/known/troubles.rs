@@ -21,6 +21,7 @@ impl Set {
             .into_iter()
             .chain(self.no_writes().cloned())
             .chain(self.hold_for(Hold::LoginFailed).cloned())
+            .chain(self.first_restart())
             .chain(self.not_created())
             .chain(self.vacant_role())
             .chain(self.failed_hooks())
@@ -35,6 +36,18 @@ impl Set {
             all.push(format!("and {more} more"));
         }
         all
+    }
+
+    fn first_restart(&self) -> Option<String> {
+        let (namespace, set) = (&self.namespace.name, &self.object);
+        self.is_in_first_restart.then(|| {
+            let left = guardian_core::quantity::counted(set.replicas().saturating_sub(set.updated), "pod");
+            format!(
+                "the first restart has not ended, with {left} left, and updates stop there. Unless it is running, continue it with: \
+                 guardian guard -n {namespace} {}",
+                set.name
+            )
+        })
     }
 
     /// Why the database does not accept writes, if that is so.

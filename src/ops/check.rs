@@ -23,7 +23,7 @@ use super::now;
 use crate::known::Namespace;
 use configurations::Configurations;
 pub(crate) use result::{Check, State};
-pub(crate) use set::check as of_sets;
+pub(crate) use set::{against, approved_policies, check as of_sets};
 
 /// What keeps the guardian from working in these namespaces, for other commands. Nothing if there is no guardian in that namespace, or if the
 /// caller may not see it.

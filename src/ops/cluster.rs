@@ -7,6 +7,7 @@ use std::fmt::Debug;
 use guardian_core::kubernetes::{name, text};
 use guardian_core::names;
 use guardian_core::policy::{self, Approvals};
+use guardian_core::scan::Kind;
 use jiff::SignedDuration;
 use k8s_openapi::api::apps::v1::Deployment;
 use k8s_openapi::api::authentication::v1::SelfSubjectReview;
@@ -147,6 +148,29 @@ impl Cluster {
     pub(crate) async fn claims(&self, namespace: &str) -> Result<Vec<Value>, Failure> {
         let what = format!("list the PersistentVolumeClaims in {namespace}");
         self.all(&what, &format!("/api/v1/namespaces/{namespace}/persistentvolumeclaims?limit={PAGE}")).await
+    }
+
+    /// The objects of a kind in a namespace, or in the whole cluster. There are none if the cluster does not have that kind.
+    pub(crate) async fn objects(&self, kind: Kind, namespace: Option<&str>) -> Result<Vec<Value>, Failure> {
+        let Kind { api_version, resource, title, .. } = kind;
+        let root = if api_version.contains('/') { "apis" } else { "api" };
+        let place = namespace.map(|namespace| format!("/namespaces/{namespace}")).unwrap_or_default();
+        let what = format!("list the {title} in {}", namespace.unwrap_or("the cluster"));
+        let mut objects = match self.all(&what, &format!("/{root}/{api_version}{place}/{resource}?limit={PAGE}")).await {
+            Err(error) if error.code() == Some(404) => Vec::new(),
+            objects => objects?,
+        };
+        // The items of a list have no kind.
+        for object in objects.iter_mut().filter_map(Value::as_object_mut) {
+            object.extend([("apiVersion".to_owned(), api_version.into()), ("kind".to_owned(), kind.kind.into())]);
+        }
+        Ok(objects)
+    }
+
+    /// The names of all namespaces.
+    pub(crate) async fn namespace_names(&self) -> Result<Vec<String>, Failure> {
+        let all = self.all("list the namespaces", &format!("/api/v1/namespaces?limit={PAGE}")).await?;
+        Ok(all.iter().map(|namespace| name(namespace).to_owned()).collect())
     }
 
     /// All pages of a list, sorted by name.

@@ -2,9 +2,11 @@
 
 pub(super) mod stored;
 
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use guardian_core::draft::{self, Draft, Objects, Wishes};
+use guardian_core::recognition::Neighbours;
 use serde_json::Value;
 
 use super::cluster::Cluster;
@@ -18,13 +20,14 @@ pub(crate) fn of_files(files: &[PathBuf], name: Option<&str>, wishes: Wishes<'_>
     if name.is_some() || wishes.engine.is_some() || sets.is_empty() {
         sets = vec![the_set(name, &documents)?];
     }
-    write_each(&sets.into_iter().map(|set| around(set, &documents)).collect::<Vec<_>>(), wishes)
-}
-
-fn around<'v>(set: &'v Document, documents: &'v [Document]) -> Objects<'v> {
-    let unnamed = manifests::namespace_of_unnamed(documents);
-    let all = documents.iter().filter(|document| document.namespace(unnamed) == set.namespace(unnamed));
-    Objects::new(&set.value, all.map(|document| &document.value).collect())
+    let unnamed = manifests::namespace_of_unnamed(&documents);
+    let mut namespaces: BTreeMap<&str, Vec<&Value>> = BTreeMap::new();
+    for document in &documents {
+        namespaces.entry(document.namespace(unnamed)).or_default().push(&document.value);
+    }
+    let neighbours: BTreeMap<&str, _> = namespaces.into_iter().map(|(name, objects)| (name, Neighbours::of(objects))).collect();
+    let around = |set: &Document| neighbours.get(set.namespace(unnamed)).map(|all| all.around(&set.value)).unwrap_or_default();
+    write_each(&sets.into_iter().map(|set| Objects::new(&set.value, around(set))).collect::<Vec<_>>(), wishes)
 }
 
 /// The policy for the StatefulSet with this name, or one for each StatefulSet in the namespace.
@@ -45,7 +48,9 @@ pub(crate) async fn of_cluster(
     }
     let sets: Vec<Value> = sets.into_iter().map(with_kind).collect();
     let others = stored::objects(cluster, namespace).await?;
-    let all: Vec<Objects<'_>> = sets.iter().map(|set| Objects::new(set, others.iter().collect())).collect();
+    let neighbours = Neighbours::of(others.iter().collect());
+    let around = |set| if name.is_some() { others.iter().collect() } else { neighbours.around(set) };
+    let all: Vec<Objects<'_>> = sets.iter().map(|set| Objects::new(set, around(set))).collect();
     let drafts = write_each(&all, wishes)?;
     for text in drafts.iter().filter_map(|draft| draft.text.as_deref()) {
         if stored::is_too_old(cluster, namespace, text).await {

@@ -73,6 +73,21 @@ impl View {
             .or_else(|| outdated.map(|pod| format!("{} is not updated", pod.name_any())))
     }
 
+    /// Why the guardian has not finished with the start of a pod, as a clause about the pod.
+    pub(crate) fn start_unfinished(&self, ordinal: u32, pod: &Pod) -> Option<String> {
+        let state = self.ledger.as_ref().map(|ledger| &ledger.state);
+        if let Some(episode) = state.and_then(|state| state.episodes.values().find(|episode| episode.pod == pod.name_any())) {
+            return Some(format!("has not finished its {}", episode.hook));
+        }
+        let is_current = |start: &&ledger::Start| container_id(pod, &start.container) == Some(&start.container_id);
+        match state.and_then(|state| state.answered.get(&ordinal)).filter(is_current) {
+            None => Some("waits for the guardian's controller".to_owned()),
+            Some(start) => {
+                start.unfinished.as_ref().map(|due| format!("has failed in its {}: `guardian history` says why", due.hook))
+            }
+        }
+    }
+
     fn guardian_at_work(&self, policy: &Policy) -> Option<String> {
         let Some(Ledger { state, .. }) = &self.ledger else { return Some("the controller has not seen the pods".to_owned()) };
         if let Some(episode) = state.episodes.values().next() {

@@ -234,3 +234,18 @@ fn pictures() {
         std::fs::write(Path::new(&folder).join(name), bytes).expect("a file");
     }
 }
+
+#[test]
+fn the_report_of_a_scan_shows_names_as_text_and_has_its_style() {
+    let name = "<img src=x onerror=alert(1)>";
+    let pod = json!({"containers": [{"name": "db", "image": "postgres:18.1"}]});
+    let set =
+        json!({"apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": {"name": name}, "spec": {"template": {"spec": pod}}});
+    let page = crate::command::guardian(&["scan", "-f", "-", "-o", "html"], &set.to_string()).stdout;
+    let browser = Browser::start();
+    browser.go(&format!("data:text/html;base64,{}", base64::engine::general_purpose::STANDARD.encode(page)));
+    assert!(browser.value("document.querySelector('h2').textContent").as_str().expect("a text").contains(name));
+    assert_eq!(browser.value("document.images.length"), 0);
+    assert_eq!(browser.value("getComputedStyle(document.querySelector('.high')).backgroundColor"), "rgb(179, 38, 30)");
+    assert_eq!(browser.console(), Vec::<String>::new());
+}

@@ -105,7 +105,8 @@ fn a_grace_period_that_is_in_the_file_stays_although_it_is_the_default() {
         let printed: Value = serde_json::from_str(&stdout(&output)).expect("one object");
         assert_eq!(printed["spec"]["template"]["spec"][field], grace, "{lines:?}");
         assert!(printed["metadata"].get("managedFields").is_none());
-        let warning = format!("{field} keeps your value 30: raise it, or a slow hook is killed, because stopping the pod may take 40 s");
+        let warning =
+            format!("{field} keeps your value 30: raise it, or a slow hook is killed, because stopping the pod may take 40 s");
         assert_eq!(stderr(&output).contains(&warning), grace == 30, "{}", stderr(&output));
 
         let told = guardian(&["explain", "-f", "-", "--policy", "examples/redis/policy.yaml"], &text).stdout;

@@ -27,5 +27,6 @@ mod plugin;
 mod readme;
 mod rehearse;
 mod released;
+mod scan;
 mod scene;
 mod stages;

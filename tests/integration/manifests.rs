@@ -244,3 +244,28 @@ fn the_agents_of_pods_are_found_by_their_label_and_their_port() {
     assert_eq!((&endpoint["port"], &endpoint["path"]), (&json!(guardian_core::names::AGENT), &json!("/metrics")));
     assert_eq!((&endpoint["honorLabels"], &monitor["spec"]["namespaceSelector"]), (&json!(true), &json!({"any": true})));
 }
+
+#[test]
+fn install_prints_the_base_with_the_image_and_the_namespace_everywhere() {
+    let printed = super::command::guardian(&["install", "--image", "example.com/guard:7", "-n", "no"], "");
+    let objects: Vec<Value> = serde_saphyr::from_multiple(&printed.stdout).expect("YAML");
+    let names = |objects: &[Value]| -> Vec<String> {
+        let own = objects.iter().filter(|object| object["kind"] != "Namespace");
+        own.map(|object| format!("{} {}", object["kind"], object["metadata"]["name"])).collect()
+    };
+    assert_eq!(names(&objects), names(&base()));
+    assert_eq!(named(&objects, "Deployment", &json!("guardian-webhook"))["metadata"]["namespace"], "no");
+    named(&objects, "Namespace", &json!("no"));
+    assert_eq!(printed.stdout.matches("example.com/guard:7").count(), 4, "three Deployments, and GUARDIAN_IMAGE");
+
+    // What is left of the default name are labels, and the name of the webhook configurations.
+    let left =
+        printed.stdout.lines().map(str::trim).filter(|line| line.ends_with(NAMESPACE) || line.contains("stateful-guardian:"));
+    let left: BTreeSet<&str> = left.collect();
+    assert_eq!(
+        Vec::from_iter(left),
+        ["- stateful-guardian", "app.kubernetes.io/part-of: stateful-guardian", "name: stateful-guardian"]
+    );
+    assert_eq!(printed.stdout.matches("- stateful-guardian\n").count(), 2, "the resourceNames of two roles");
+    assert_eq!(super::command::guardian(&["install", "--image", "a", "-n", "kube-system"], "").code, Some(2));
+}

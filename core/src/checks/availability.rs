@@ -62,12 +62,12 @@ fn budgets(set: &Guarded<'_>, objects: &Objects<'_>) -> Vec<Finding> {
 }
 
 /// Whether a PodDisruptionBudget selects pods with these labels. An empty selector selects all, a missing one none (`policy/v1`).
-fn selects(budget: &Value, labels: &BTreeMap<String, String>) -> bool {
+pub(crate) fn selects(budget: &Value, labels: &BTreeMap<String, String>) -> bool {
     budget.pointer("/spec/selector").and_then(Selector::read).is_some_and(|selector| selector.matches(labels))
 }
 
 /// The field that allows no disruption, and its value.
-fn allows_nothing(budget: &Value, replicas: u64) -> Option<(&'static str, String)> {
+pub(crate) fn allows_nothing(budget: &Value, replicas: u64) -> Option<(&'static str, String)> {
     // Without pods, there is nothing to disrupt.
     if replicas == 0 {
         return None;

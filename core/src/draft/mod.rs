@@ -95,7 +95,7 @@ pub fn write(objects: &Objects<'_>, wishes: Wishes<'_>) -> Result<Draft, String>
 }
 
 /// The kind and the name of the object that controls a StatefulSet.
-fn operator(set: &Value) -> Option<String> {
+pub(crate) fn operator(set: &Value) -> Option<String> {
     let owner =
         kubernetes::list(set, "/metadata/ownerReferences").iter().find(|owner| owner.get("controller") == Some(&true.into()))?;
     Some(format!("{} {}", kubernetes::text(owner, "/kind"), kubernetes::name_of(owner)))

@@ -51,7 +51,9 @@ use serde_json::Value;
 pub use approval::{Approval, Approvals, Full};
 pub use condensed::condensed;
 pub use drill::Drill;
-pub use engine::{Card, Description, Engine, Kind, Level, Logic, Need, Releases, Setting, Signs, Version, WithoutShell};
+pub use engine::{
+    Card, Description, Durability, Engine, Kind, Level, Logic, Need, Releases, Setting, Signs, Version, WithoutShell,
+};
 pub use from::Origin;
 pub use guardian_hook::metric::MetricKind;
 pub use guardian_hook::protocol::Program;

@@ -12,6 +12,7 @@
 //! | `arrangement` | who forms the cluster and chooses the primary |
 //! | `fit` | which built-in policy suits that, and which would work against it |
 //! | `group` | which StatefulSets are one database |
+//! | `neighbours` | the few objects of a namespace that can matter for a StatefulSet |
 //! | `kafka` | Kafka listeners to which the hooks cannot log in |
 //! | `stored_data` | where the data is, and which versions can open it |
 //! | `shell` | images that have no shell |
@@ -22,6 +23,7 @@ mod database;
 mod fit;
 mod group;
 mod kafka;
+mod neighbours;
 mod settings;
 mod shell;
 mod stored_data;
@@ -35,6 +37,8 @@ pub(crate) use database::image_names;
 pub use database::{Database, Unsupported};
 pub use fit::{SENTINEL_HOST, another_database};
 pub use group::group;
+pub use neighbours::Neighbours;
+pub(crate) use neighbours::words;
 pub use settings::Settings;
 pub use shell::lacks_shell;
 pub(crate) use stored_data::{StoredData, named_folder};

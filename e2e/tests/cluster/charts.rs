@@ -83,7 +83,9 @@ async fn a_running_database_is_guarded_as_the_page_says_and_keeps_its_data() -> 
         };
         redis("set order 7").await?;
         for line in typed(&read("docs/charts.md")?).iter().filter(|line| !line.starts_with("helm ")) {
-            shell(folder.path(), &line.replace("cache", "redis").replace("shop", &ns.name)).await?.ok()?;
+            shell(folder.path(), &line.replace("guard -n", "guard --yes -n").replace("cache", "redis").replace("shop", &ns.name))
+                .await?
+                .ok()?;
         }
         for pod in &pods {
             ns.replaced(pod).await?;

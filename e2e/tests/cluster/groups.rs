@@ -13,7 +13,7 @@ use serde_json::json;
 use crate::data::{install, until_status};
 
 /// Waits until these pods are replaced, and checks that each new one was created only after the one before it had rejoined.
-async fn replaced_in_order(ns: &Namespace, old: &[Pod]) -> Outcome {
+pub(crate) async fn replaced_in_order(ns: &Namespace, old: &[Pod]) -> Outcome {
     let mut back = None;
     for pod in old {
         let (new, name) = (ns.replaced(pod).await?, pod.name_any());

@@ -15,6 +15,7 @@ mod drills;
 mod engines;
 mod evictions;
 mod fences;
+mod first_steps;
 mod groups;
 mod guards;
 mod hand_overs;

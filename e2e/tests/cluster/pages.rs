@@ -1,7 +1,6 @@
 //! What the pages of the documentation show, in namespaces of their own. `alone::pages` has all other commands.
 
 use std::fs;
-use std::process::Command;
 
 use guardian_core::ledger::Verdict;
 use guardian_e2e::page::{read, root, typed};
@@ -15,23 +14,22 @@ fn commands(page: &str) -> Vec<String> {
     typed(page).into_iter().filter_map(own).collect()
 }
 
-/// The guardian's image is named in several places, and guarded pods do not start if one of them names another.
+/// Getting started offers both ways.
 #[tokio::test]
-async fn the_overlay_of_getting_started_names_the_pushed_image_everywhere() -> Outcome {
-    let all = commands(&read("docs/getting-started.md")?);
-    let steps: Vec<&str> =
-        all.iter().map(String::as_str).filter(|step| step.starts_with("cp ") || step.starts_with("sed ")).collect();
-    assert_eq!(steps.len(), 2, "{steps:?}");
-    let cannot = |error| Failure::Run(steps.join(" && "), error);
-    let folder = tempfile::tempdir().map_err(cannot)?;
-    let script = format!("cp -r '{}' . && {}", root().join("manifests").display(), steps.join(" && "));
-    let status = Command::new("sh").args(["-c", &script]).current_dir(&folder).status().map_err(cannot)?;
-    assert!(status.success(), "{script}");
-    let overlay = folder.path().join("manifests/overlays/mine").display().to_string();
-    let made = Kubectl { namespace: "default".to_owned() }.run(&["kustomize", &overlay]).await?.ok()?.stdout;
-    let images: Vec<&str> = made.lines().filter(|line| line.contains("stateful-guardian:")).collect();
-    assert_eq!(images.len(), 4, "three Deployments, and what the webhook writes into pods: {images:?}");
-    assert!(images.iter().all(|line| line.ends_with(" registry.example.com/stateful-guardian:0.1.0")), "{images:?}");
+async fn install_prints_what_kustomize_makes_of_the_overlay() -> Outcome {
+    let objects = |text: &str| {
+        let all: Vec<serde_json::Value> = serde_saphyr::from_multiple(text).unwrap_or_default();
+        let by_name = all.into_iter().map(|object| (format!("{} {}", object["kind"], object["metadata"]["name"]), object));
+        by_name.collect::<std::collections::BTreeMap<_, _>>()
+    };
+    let overlay = root().join("manifests/overlays/dev").display().to_string();
+    let made = objects(&Kubectl { namespace: "default".to_owned() }.run(&["kustomize", &overlay]).await?.ok()?.stdout);
+    let install = ["install", "--image", "localhost/stateful-guardian:dev", "-n", "stateful-guardian"];
+    let printed = objects(&guardian(&install).await?.ok()?.stdout);
+    assert!(!made.is_empty() && made.keys().eq(printed.keys()), "{:?}", printed.keys());
+    for (name, object) in &made {
+        assert_eq!(&printed[name], object, "{name}");
+    }
     Ok(())
 }
 

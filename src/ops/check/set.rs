@@ -61,14 +61,19 @@ pub(crate) async fn check(
         }
         match lint::misfit(&set.object, policy, &around).filter(|_| name.is_none()) {
             Some(why) => checks.push(findings::also_selected(policy, own, Some(why))),
-            None => checks.extend(Subject { set: &set, policy }.check().await?),
+            None => checks.extend(against(&set, policy).await?),
         }
     }
     Ok(checks)
 }
 
+/// Checks one StatefulSet against a policy.
+pub(crate) async fn against(set: &Set, policy: &Policy) -> Result<Vec<Check>, Failure> {
+    Subject { set, policy }.check().await
+}
+
 /// The policy's commands run with the caller's permissions, so a policy that nobody has approved must not count.
-async fn approved_policies(cluster: &Cluster, namespace: &str) -> Result<Vec<Policy>, Failure> {
+pub(crate) async fn approved_policies(cluster: &Cluster, namespace: &str) -> Result<Vec<Policy>, Failure> {
     let approvals = cluster.known_approvals().await.map_err(|error| format!("{error}. Name the policy with -f"))?;
     let (stored, _) = cluster.stored_policies(namespace, approvals).await?;
     Ok(stored.in_force().remove(namespace).unwrap_or_default().values().map(|policy| Policy::clone(policy)).collect())

@@ -237,7 +237,8 @@ fn the_grace_period_that_a_warning_asks_for_can_be_given() {
         let object = set(&template);
         let verdict = create(&object);
         assert_eq!(patched(&object, &verdict)["spec"]["template"]["spec"][field], grace);
-        let start = format!("{field} keeps your value {grace}: raise it, or a slow hook is killed, because stopping the pod may take ");
+        let start =
+            format!("{field} keeps your value {grace}: raise it, or a slow hook is killed, because stopping the pod may take ");
         verdict.warnings.iter().find_map(|warning| warning.strip_prefix(&start)?.strip_suffix(" s")?.parse::<u64>().ok())
     };
     // The policy's hook takes 60 s, and the application 10 s.

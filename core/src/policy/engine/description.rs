@@ -37,6 +37,10 @@ pub struct Description {
     pub releases: Vec<Releases>,
     /// Texts in the error of a write check which mean that the server runs, and has refused the login of the hooks.
     pub login_errors: Vec<String>,
+    /// Phrases without which it stores no data in its pods. Without any, it always does.
+    pub stores_with: Vec<String>,
+    /// The settings that decide whether acknowledged writes survive a crash.
+    pub durability: Option<Durability>,
     /// Its images that have no `/bin/sh`.
     pub without_shell: Option<WithoutShell>,
 }
@@ -78,6 +82,22 @@ pub enum Logic {
     Kafka,
     /// An initial cluster that names all members.
     Etcd,
+}
+
+/// How the manifests show that a crash loses acknowledged writes.
+#[derive(Debug, Default, Deserialize)]
+#[serde(deny_unknown_fields, rename_all = "camelCase", default)]
+pub struct Durability {
+    /// Phrases that switch durability off.
+    pub off_with: Vec<String>,
+    /// Phrases that switch it on. If there are phrases of both kinds, nothing is known.
+    pub on_with: Vec<String>,
+    /// For a database that is not durable by default: phrases, also in the name of the image, which show that the default may not apply.
+    pub off_unless: Vec<String>,
+    /// What a crash loses, as a sentence.
+    pub consequence: String,
+    /// What to change, as a sentence.
+    pub remedy: String,
 }
 
 /// A program or a mode that chooses the primary.

@@ -1,0 +1,152 @@
+//! What `guardian scan --exec` asks the running pods, and what their answers mean.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::data::{LOSES_WRITES, NOT_ON_A_VOLUME};
+use super::risk::{Risk, Severity};
+use super::subject::Subject;
+use super::{Database, Report};
+use crate::draft::{self, Objects, Wishes};
+use crate::kubernetes::{name, name_of, text};
+use crate::policy::{self, Policy};
+use crate::{kubernetes, names};
+
+/// With one of these words, a line of `preflight` is about what the guardian could do in the pod, and not about the database.
+const ABOUT_THE_POLICY: [&str; 6] = ["hooks", "policy", "with.", "switchover", "was not found", "cannot see"];
+/// From these percentages on, a disk is reported.
+const FULL: [(u8, Severity); 2] = [(90, Severity::High), (80, Severity::Medium)];
+
+/// What the pods of a database can be asked.
+#[derive(Debug)]
+pub struct Questions {
+    /// The built-in basic policy, for its commands `role` and `preflight`. No command of a policy in the cluster is run.
+    pub policy: Option<Policy>,
+    /// The container of the server.
+    pub container: String,
+    /// The paths of its persistent volumes.
+    pub folders: Vec<String>,
+    /// The running pods, each with the folder of a shell that the guardian has copied into it.
+    pub pods: Vec<(String, Option<&'static str>)>,
+}
+
+impl Questions {
+    pub(super) fn for_pods_of(subject: &Subject<'_>) -> Self {
+        let policy = || {
+            let wishes = Wishes { engine: Some(subject.found.basic().ok()?), ..Wishes::default() };
+            let text = draft::write(&Objects::new(subject.set, subject.around.clone()), wishes).ok()?.text?;
+            policy::parse("scan", &BTreeMap::from([(names::POLICY_KEY.to_owned(), text)])).ok()
+        };
+        let shell = |pod| {
+            let has_one = kubernetes::list(pod, "/spec/initContainers").iter().any(|init| name_of(init) == names::INIT_SHELL);
+            has_one.then_some(names::SHELL_PATH)
+        };
+        let running = subject.pods(subject.set).into_iter().filter(|pod| text(pod, "/status/phase") == "Running");
+        Self {
+            policy: policy(),
+            container: name_of(subject.found.container).to_owned(),
+            folders: subject.lasting_mounts().map(str::to_owned).collect(),
+            pods: running.map(|pod| (name(pod).to_owned(), shell(pod))).collect(),
+        }
+    }
+}
+
+/// What one pod has printed for each command, or why that has failed. `None` if there is no such command.
+#[derive(Debug, Default)]
+pub struct Answer {
+    /// The name of the pod.
+    pub pod: String,
+    /// For `role`.
+    pub role: Option<Result<String, String>>,
+    /// For `preflight`.
+    pub preflight: Option<Result<String, String>>,
+    /// For `df -P` with the [folders](Questions::folders).
+    pub disks: Option<Result<String, String>>,
+}
+
+impl Report {
+    /// Adds the answers of the pods. There is one list for each of the `databases`, in their order.
+    pub fn add_answers(&mut self, answers: Vec<Vec<Answer>>) {
+        for (database, answers) in self.databases.iter_mut().zip(answers) {
+            let gaps = database.add_answers(&answers);
+            self.not_checked.extend(gaps.into_iter().map(|gap| format!("{}: {gap}", database.full_name())));
+        }
+        self.sort();
+    }
+}
+
+/// The pods that have said each sentence.
+type Said<K> = BTreeMap<K, BTreeSet<String>>;
+
+impl Database {
+    /// Returns what could not be checked.
+    fn add_answers(&mut self, answers: &[Answer]) -> Vec<String> {
+        let (mut findings, mut gaps): (Said<(Severity, &str)>, Said<&str>) = Default::default();
+        for answer in answers {
+            let failures =
+                [&answer.role, &answer.preflight, &answer.disks].into_iter().flatten().filter_map(|result| result.as_ref().err());
+            let (risks, mut doubts) = lines(printed(answer.preflight.as_ref()));
+            // One cause usually makes several commands fail.
+            doubts.extend(failures.map(String::as_str).take(usize::from(doubts.is_empty())));
+            for doubt in doubts {
+                gaps.entry(doubt).or_default().insert(answer.pod.clone());
+            }
+            for risk in risks {
+                findings.entry(risk).or_default().insert(answer.pod.clone());
+            }
+            let role = printed(answer.role.as_ref()).split_whitespace().next();
+            self.roles.extend(role.map(|role| (answer.pod.clone(), role.to_owned())));
+        }
+        if gaps.is_empty() && !answers.is_empty() && answers.iter().all(|answer| answer.preflight.is_some()) {
+            // The servers know their settings better than the manifests do.
+            self.risks.retain(|risk| risk.rule != LOSES_WRITES);
+        }
+        let lacks_volume = self.risks.iter().any(|risk| risk.rule == NOT_ON_A_VOLUME);
+        for ((severity, line), pods) in findings {
+            if !(lacks_volume && line.to_lowercase().contains("volume")) {
+                let (consequence, remedy) = line.split_once(". ").unwrap_or((line.trim_end_matches('.'), ""));
+                self.risks.push(Risk::new("preflight", severity, format!("{}: {consequence}.", listed(&pods)), remedy));
+            }
+        }
+        self.risks.extend(fullest_disk(answers));
+        let missing = usize::try_from(self.replicas).unwrap_or(usize::MAX).saturating_sub(answers.len());
+        let not_running =
+            (missing > 0).then(|| format!("{missing} of its pods do not run, or could not be listed, so they were not asked."));
+        gaps.into_iter()
+            .map(|(gap, pods)| format!("{} could not be asked everything: {gap}", listed(&pods)))
+            .chain(not_running)
+            .collect()
+    }
+}
+
+fn printed(result: Option<&Result<String, String>>) -> &str {
+    result.and_then(|result| result.as_deref().ok()).unwrap_or_default()
+}
+
+fn listed(pods: &BTreeSet<String>) -> String {
+    pods.iter().map(String::as_str).collect::<Vec<_>>().join(", ")
+}
+
+/// The risks in the output of `preflight`, and its complaints about what it could not do.
+fn lines(output: &str) -> (Vec<(Severity, &str)>, Vec<&str>) {
+    let finding = |line| match str::split_once(line, ": ")? {
+        ("error", sentence) => Some((Severity::High, sentence)),
+        ("warning", sentence) => Some((Severity::Medium, sentence)),
+        _ => None,
+    };
+    let is_doubt = |(_, sentence): &(Severity, &str)| ABOUT_THE_POLICY.iter().any(|word| sentence.contains(word));
+    let (doubts, risks): (Vec<_>, Vec<_>) = output.lines().filter_map(finding).partition(is_doubt);
+    (risks, doubts.into_iter().map(|(_, sentence)| sentence).collect())
+}
+
+fn fullest_disk(answers: &[Answer]) -> Option<Risk> {
+    let disk = |line: &str| {
+        let (before, path) = line.split_once("% ")?;
+        Some((before.rsplit(' ').next()?.parse::<u8>().ok()?, path.trim().to_owned()))
+    };
+    let disks =
+        answers.iter().flat_map(|answer| printed(answer.disks.as_ref()).lines().filter_map(disk).map(|disk| (disk, &answer.pod)));
+    let ((percent, path), pod) = disks.max()?;
+    let (_, severity) = FULL.into_iter().find(|(from, _)| percent >= *from)?;
+    let consequence = format!("Writes fail when the disk is full, and {path} in {pod} is {percent} % full.");
+    Some(Risk::new("disk-nearly-full", severity, consequence, "Enlarge the PVC, or delete data."))
+}

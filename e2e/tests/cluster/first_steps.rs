@@ -1,0 +1,63 @@
+//! `guardian scan` and `guardian guard` with a release that is running, and not guarded.
+
+use std::path::Path;
+use std::time::Duration;
+
+use guardian_e2e::{Failure, Namespace, Outcome, eventually, guardian, guardian_started, namespace, shell_within};
+use serde_json::{Value, json};
+
+use crate::data::until_status;
+use crate::groups::replaced_in_order;
+
+const WITHIN: Duration = Duration::from_mins(10);
+const RELEASE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../engines/postgres-basic/tests/charts/primary-and-read-set.yaml");
+
+async fn apply(ns: &Namespace) -> Outcome {
+    ns.kubectl.run(&["apply", "--server-side", "-f", RELEASE]).await?.ok().map(drop)
+}
+
+async fn sql(ns: &Namespace, statement: &str) -> Outcome<String> {
+    let line = format!(r#"PGPASSWORD=$(cat /secrets/postgres-password) psql -XAt -h /tmp -U postgres -c "{statement}""#);
+    eventually(statement, async || ns.kubectl.exec("db-primary-0", &["sh", "-c", &line]).await).await
+}
+
+/// What a scan says about one StatefulSet.
+async fn scanned(ns: &Namespace, set: &str) -> Outcome<Value> {
+    let report = guardian(&["scan", "-n", &ns.name, "--exec", "--fail-on=never", "-o", "json"]).await?.json()?;
+    let found = report["databases"].as_array().into_iter().flatten().find(|database| database["set"] == set);
+    found.cloned().ok_or_else(|| Failure::Unexpected(report.to_string()))
+}
+
+#[tokio::test]
+async fn a_release_is_scanned_and_then_guarded_by_a_command_that_is_killed_and_repeated() -> Outcome {
+    namespace::not_enabled_within("first-steps", WITHIN, async |ns| {
+        apply(ns).await?;
+        let old = [ns.ready("db-read-1").await?, ns.ready("db-read-0").await?, ns.ready("db-primary-0").await?];
+        sql(ns, "create table orders as select generate_series(1, 1000)").await?;
+        sql(ns, "alter system set synchronous_commit = off").await?;
+        sql(ns, "select pg_reload_conf()").await?;
+        let primary = scanned(ns, "db-primary").await?;
+        let risks = primary["risks"].to_string();
+        assert_eq!(primary["roles"], json!({"db-primary-0": "primary"}));
+        assert!(risks.contains("no-backup-found") && risks.contains("Turn on synchronous_commit"), "{risks}");
+        assert!(scanned(ns, "db-read").await?["risks"].to_string().contains("update-does-not-wait"));
+
+        // Dropping the process kills it.
+        let first = guardian_started(&["guard", "--yes", "-n", &ns.name, "db-primary"])?;
+        ns.replaced(&old[0]).await?;
+        drop(first);
+        until_status(ns, "db-read", "guardian guard -n").await?;
+        shell_within(Path::new("."), &format!("guardian guard --yes -n {} db-read", ns.name), WITHIN).await?.ok()?;
+        replaced_in_order(ns, &old).await?;
+        until_status(ns, "db-read", "").await?;
+        assert_eq!(sql(ns, "select count(*) from orders").await?.trim(), "1000");
+        assert!(!scanned(ns, "db-read").await?["risks"].to_string().contains("update-does-not-wait"));
+
+        let before = ns.kubectl.get("statefulset", "db-read").await?;
+        apply(ns).await?;
+        assert_eq!(ns.kubectl.get("statefulset", "db-read").await?["spec"], before["spec"]);
+        assert_eq!(before["spec"]["updateStrategy"]["rollingUpdate"]["partition"], 0);
+        Ok(())
+    })
+    .await
+}

@@ -1,0 +1,116 @@
+//! `guardian guard`: from a running database to a guarded one.
+
+use std::io::{self, Write as _};
+
+use guardian_core::quantity::counted;
+
+use super::flags::target::Target;
+use super::output::confirm::confirm;
+use super::output::{checks, print_manifests};
+use crate::ops::check::State;
+use crate::ops::connection::Connection;
+use crate::ops::failure::Failure;
+use crate::ops::guard::{self, Member};
+use crate::ops::namespace;
+use crate::ops::set::Set;
+
+/// Guard a running database: write its policy, check it, and restart its pods safely
+///
+/// Writes the policy as `new` does, tests it in the running pods as `check` does, shows what it will do, and asks. Then it enables
+/// the namespace, stores the policy, and restarts one pod at a time, each only after the last one has caught up. It takes all
+/// StatefulSets of the database, the one with the primary last. If an approved policy already selects a StatefulSet, that is used.
+///
+/// If the command is interrupted, run it again. Until then, `status` reports the unfinished restart.
+#[derive(Debug, clap::Args)]
+#[command(after_help = "Examples:
+  guardian guard -n shop postgres
+  guardian guard -n shop postgres --dry-run -o yaml > guardian.yaml")]
+pub(super) struct Args {
+    #[command(flatten)]
+    target: Target,
+    /// Do not ask
+    #[arg(short, long)]
+    yes: bool,
+    /// Check the policy and show the plan, but change nothing
+    #[arg(long)]
+    dry_run: bool,
+    /// With --dry-run: print the manifests for a GitOps repository instead
+    #[arg(short = 'o', long, value_name = "FORMAT", value_parser = ["yaml"], requires = "dry_run")]
+    output: Option<String>,
+}
+
+pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
+    args.target.open(connection, async |set| {
+        namespace::require_allowed(&set.namespace, &set.cluster.installation)?;
+        let mut members = guard::plan(&set).await?;
+        if args.output.is_some() {
+            return print_files(&set, &members);
+        }
+        let arguments = format!("-n {} {}", set.namespace, set.name());
+        if members.iter().any(|member| member.manifest.is_some() || guard::is_needed(&member.set)) {
+            check(&mut members).await?;
+            show_plan(&set, &members).await;
+            if args.dry_run {
+                return Ok(());
+            }
+            guard::require_installation(&set.cluster).await?;
+            if !args.yes {
+                confirm(&set.cluster, "this restarts the pods", &[], "The pods restart.")?;
+            }
+            guard::carry_out(&set, &members, |progress| anstream::println!("{progress}")).await?;
+        }
+        anstream::println!("StatefulSet {} is guarded. Next: guardian status {arguments}", set.name());
+        Ok(())
+    })
+}
+
+fn print_files(set: &Set, members: &[Member]) -> Result<(), Failure> {
+    print_manifests(&guard::enabling(set))?;
+    for member in members {
+        match &member.manifest {
+            Some(manifest) => write!(io::stdout().lock(), "---\n{manifest}")?,
+            None => say!("Note: the cluster already has the policy {}, so it is left out", member.policy.name),
+        }
+    }
+    say!("After these are applied, restart the pods with: guardian guard -n {} {}", set.namespace, set.name());
+    Ok(())
+}
+
+/// A restart that has begun goes on in spite of a failed check, because a pod that is restarting fails it. Each step waits for the pods.
+async fn check(members: &mut [Member]) -> Result<(), Failure> {
+    guard::check(members).await?;
+    let all = || members.iter().flat_map(|member| &member.checks);
+    let mut out = anstream::AutoStream::auto(io::stdout());
+    all()
+        .filter(|check| check.state != State::Ok || check.name == "role")
+        .try_for_each(|check| checks::write(&mut out, check))?;
+    let failed = all().filter(|check| check.state == State::Failed).count();
+    if failed > 0 && !members.iter().any(|member| guard::has_begun(&member.set)) {
+        let instead = "To adapt the policy, write it with `guardian new`, apply it, and run this command again";
+        return Err(format!("{} failed, so nothing was changed. {instead}", counted(failed, "check")).into());
+    }
+    Ok(())
+}
+
+async fn show_plan(set: &Set, members: &[Member]) {
+    anstream::println!("\nThe plan:\n  - Enable the namespace {}.", set.namespace);
+    for Member { policy, .. } in members.iter().filter(|member| member.manifest.is_some()) {
+        let from =
+            policy.engine().map_or_else(|| "without scripts".to_owned(), |(name, version)| format!("from {name}@{version}"));
+        anstream::println!("  - Store the policy {}, {from}.", policy.name);
+    }
+    for member in members.iter().filter(|member| guard::is_needed(&member.set)) {
+        let waits_for = if member.policy.hooks.rejoin.is_some() { "has caught up" } else { "is ready" };
+        let (name, pods) = (member.set.name(), counted(member.set.facts().replicas(), "pod"));
+        anstream::println!("  - Restart the {pods} of {name}, each only after the one before it {waits_for}.");
+        for primary in member.primaries() {
+            let took =
+                guard::last_start(&member.set, primary).await.map(|took| format!(" Its last start took {} s.", took.as_secs()));
+            anstream::println!(
+                "    Writes pause while the primary {primary} restarts, or until another pod is elected.{}",
+                took.unwrap_or_default()
+            );
+        }
+    }
+    anstream::println!();
+}

@@ -1,0 +1,38 @@
+//! `guardian install`: prints the manifests of the guardian itself.
+
+use super::flags::image;
+use super::flags::target::new_name;
+use super::output::print_manifests;
+use crate::ops::connection::Connection;
+use crate::ops::failure::Failure;
+use crate::ops::install;
+
+/// Print the manifests that install or upgrade the guardian
+///
+/// Needs no cluster, and changes nothing: review the output, and apply or commit it. It is the kustomize base of this version, with
+/// your image and namespace. For cert-manager, monitoring or a private registry, use the Helm chart or an overlay.
+#[derive(Debug, clap::Args)]
+#[command(after_help = "Examples:
+  guardian install --image registry.example.com/stateful-guardian:0.1.0 | kubectl apply -f -
+  guardian install --image registry.example.com/stateful-guardian:0.1.0 -n guardian > guardian.yaml")]
+pub(super) struct Args {
+    /// The guardian's image, as the nodes can pull it
+    #[arg(long, value_parser = image)]
+    image: String,
+    /// The guardian's own namespace (default: that of --installation)
+    #[arg(short, long, value_parser = new_name)]
+    namespace: Option<String>,
+}
+
+pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
+    let namespace = args.namespace.as_ref().unwrap_or(&connection.installation);
+    if namespace == "default" || namespace.starts_with("kube-") {
+        let why = "these manifests restrict the pods of their namespace, and deleting them deletes it";
+        return Err(Failure::usage(format!("the guardian needs a namespace of its own, not {namespace}: {why}")));
+    }
+    print_manifests(&install::manifests(&args.image, namespace)?)?;
+    if *namespace != connection.installation {
+        say!("Note: other commands find this installation with --installation {namespace}, or GUARDIAN_INSTALLATION={namespace}");
+    }
+    Ok(())
+}

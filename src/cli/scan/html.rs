@@ -1,0 +1,46 @@
+//! The report of a scan as one web page. It has no script and loads nothing. maud escapes all names and messages.
+
+use guardian_core::scan::{Database, Report};
+use maud::{DOCTYPE, Markup, PreEscaped, html};
+
+use super::{description, facts, limits, summary};
+
+const STYLE: &str = include_str!("report.css");
+
+pub(super) fn page(report: &Report) -> Markup {
+    html! {
+        (DOCTYPE)
+        html lang="en" {
+            head {
+                meta charset="utf-8";
+                meta name="viewport" content="width=device-width, initial-scale=1";
+                meta http-equiv="Content-Security-Policy" content="default-src 'none'; style-src 'unsafe-inline'";
+                title { "Risks of databases" }
+                style { (PreEscaped(STYLE)) }
+            }
+            body {
+                h1 { "Risks of databases" }
+                p { (summary(report)) }
+                @for database in &report.databases { (section(database)) }
+                h2 { "Not checked" }
+                ul { @for limit in limits(report) { li { (limit) } } }
+                footer { "Made by guardian scan " (env!("CARGO_PKG_VERSION")) " on " (crate::ops::now().strftime("%Y-%m-%d at %H:%M UTC")) "." }
+            }
+        }
+    }
+}
+
+fn section(database: &Database) -> Markup {
+    html! {
+        section {
+            h2 { (database.full_name()) " " small { (description(database)) } }
+            @for risk in &database.risks {
+                div.risk {
+                    span class=(risk.severity.word()) { (risk.severity.word()) }
+                    p { (risk.consequence) br; small { (risk.remedy) } }
+                }
+            }
+            @for fact in facts(database) { p { (fact) } }
+        }
+    }
+}

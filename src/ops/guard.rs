@@ -1,0 +1,130 @@
+//! Takes a running database from unguarded to guarded: its policies, the namespace, and the first restart.
+
+mod restart;
+
+use guardian_core::draft::{self, Objects, Wishes};
+use guardian_core::kubernetes::{self, texts};
+use guardian_core::policy::{self, Policy};
+use guardian_core::recognition;
+use serde_json::{Value, json};
+
+use super::check::{self, Check, State};
+use super::cluster::Cluster;
+use super::failure::Failure;
+use super::manifests::is_set;
+use super::new::stored;
+use super::set::Set;
+use super::{approve, namespace};
+pub(crate) use restart::{has_begun, is_needed, last_start};
+
+/// One StatefulSet of the database.
+pub(crate) struct Member {
+    pub(crate) set: Set,
+    pub(crate) policy: Policy,
+    /// The manifest of the policy, unless the cluster has it already.
+    pub(crate) manifest: Option<String>,
+    /// What the policy's commands have found in its pods.
+    pub(crate) checks: Vec<Check>,
+}
+
+/// The StatefulSets of the database to which this one belongs, with their policies. It changes nothing, and runs nothing in the pods.
+pub(crate) async fn plan(named: &Set) -> Result<Vec<Member>, Failure> {
+    let Set { cluster, namespace, .. } = named;
+    let objects = stored::objects(cluster, namespace).await?;
+    let around: Vec<&Value> = objects.iter().collect();
+    let find = |name: &str| objects.iter().find(|set| is_set(set) && kubernetes::name(set) == name);
+    let group = recognition::group(&named.object, &around);
+    let existing = check::approved_policies(cluster, namespace).await.unwrap_or_default();
+    let mut members = Vec::new();
+    for name in if group.is_empty() { vec![named.name()] } else { group } {
+        let set = Set::open(cluster, namespace, name).await?;
+        let (policy, manifest) = match Policy::choose_for(&existing, &set.object) {
+            Some((policy, _)) => (policy.clone(), None),
+            None => write(find(name).unwrap_or(&set.object), &around).map(|(policy, manifest)| (policy, Some(manifest)))?,
+        };
+        if policy.prepares_data() {
+            let page = "follow \"A database that already runs\" in docs/databases.md";
+            return Err(format!(
+                "policy {} creates the cluster itself, so its first restart needs more steps: {page}",
+                policy.name
+            )
+            .into());
+        }
+        members.push(Member { set, policy, manifest, checks: Vec::new() });
+    }
+    Ok(members)
+}
+
+/// Writes the policy for a StatefulSet. It never replaces a ConfigMap with other contents.
+fn write(set: &Value, around: &[&Value]) -> Result<(Policy, String), Failure> {
+    let draft = draft::write(&Objects::new(set, around.to_vec()), Wishes::default())?;
+    if let Some(warning) = draft.warning {
+        return Err(format!("{warning}. `guardian new` prints that policy").into());
+    }
+    let map: Value = serde_saphyr::from_str(&draft.manifest)?;
+    let (name, data) = (kubernetes::name(&map), texts(&map, "/data"));
+    let is_other = |other: &&Value| {
+        kubernetes::text(other, "/kind") == "ConfigMap" && kubernetes::name(other) == name && texts(other, "/data") != data
+    };
+    if around.iter().any(is_other) {
+        return Err(format!("there is already a ConfigMap {name}, which is no approved policy for it: approve it with `guardian approve`, or delete it").into());
+    }
+    Ok((policy::parse(name, &data).map_err(|invalid| invalid.to_string())?, draft.manifest))
+}
+
+/// Tests each policy in the running pods, and puts the StatefulSet with the primary last.
+pub(crate) async fn check(members: &mut [Member]) -> Result<(), Failure> {
+    for member in members.iter_mut() {
+        member.checks = check::against(&member.set, &member.policy).await?;
+    }
+    members.sort_by_key(|member| (member.policy.group.as_ref().map(|group| group.order), !member.primaries().is_empty()));
+    Ok(())
+}
+
+impl Member {
+    /// The pods that have said that they are primaries.
+    pub(crate) fn primaries(&self) -> Vec<&str> {
+        let is_primary =
+            |check: &&Check| check.name == "role" && check.state == State::Ok && self.policy.is_primary(&check.message);
+        self.checks.iter().filter(is_primary).flat_map(|check| check.subject.split(", ")).collect()
+    }
+}
+
+/// Fails unless the guardian is installed.
+pub(crate) async fn require_installation(cluster: &Cluster) -> Result<(), Failure> {
+    if matches!(cluster.webhook().await, Ok(None)) {
+        let remedy =
+            "install it with `guardian install --image IMAGE | kubectl apply -f -`, or name its namespace with --installation";
+        return Err(format!("there is no guardian in namespace {}: {remedy}", cluster.installation).into());
+    }
+    Ok(())
+}
+
+/// Enables the namespace, stores the policies, and restarts the pods. Each step can be repeated.
+pub(crate) async fn carry_out(named: &Set, members: &[Member], mut report: impl FnMut(&str)) -> Result<(), Failure> {
+    let Set { cluster, namespace, .. } = named;
+    namespace::enable(cluster, namespace, false).await?;
+    if !approve::is_webhook_called(cluster, namespace).await? {
+        return Err(approve::webhook_not_called(namespace));
+    }
+    report(&format!("namespace {namespace} is enabled"));
+    for (member, manifest) in members.iter().filter_map(|member| Some((member, member.manifest.as_ref()?))) {
+        cluster.apply(&serde_saphyr::from_str(manifest)?).await?;
+        let stored = approve::policies(cluster, namespace).await?;
+        let waiting: Vec<_> = stored.iter().filter(|stored| stored.waits && stored.digest == member.policy.digest).collect();
+        approve::approve(cluster, namespace, &waiting, false).await.into_iter().try_for_each(|(_, result)| result)?;
+        report(&format!("policy {} is stored", member.policy.name));
+    }
+    for member in members {
+        restart::pods(member, &mut report).await?;
+    }
+    Ok(())
+}
+
+/// What enables a namespace, for a GitOps repository.
+pub(crate) fn enabling(set: &Set) -> Vec<Value> {
+    let labels = json!({guardian_core::names::ENABLED: "true"});
+    let mut binding = namespace::controller_binding(&set.cluster.installation);
+    binding.metadata.namespace = Some(set.namespace.clone());
+    vec![json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": set.namespace, "labels": labels}}), json!(binding)]
+}

@@ -1,0 +1,125 @@
+//! Carries out the first restart of one StatefulSet, as `guardian_core::request::first_restart` decides it.
+
+use std::time::Duration;
+
+use guardian_core::guard_status;
+use guardian_core::names;
+use guardian_core::request::first_restart::{self, Step};
+use jiff::SignedDuration;
+use k8s_openapi::api::apps::v1::StatefulSet;
+use k8s_openapi::api::core::v1::Pod;
+use kube::api::{DeleteParams, Patch, PatchParams, Preconditions};
+use kube::{Api, ResourceExt as _};
+use serde_json::Value;
+
+use super::Member;
+use crate::cluster::revision::REVISION;
+use crate::managers;
+use crate::ops::cluster::call;
+use crate::ops::failure::Failure;
+use crate::ops::now;
+use crate::ops::set::Set;
+use crate::ops::settled::{View, has_condition};
+use crate::ops::wait::{self, Found, Wait};
+
+/// How long the webhook may take to learn of a new policy.
+const POLICY_KNOWN: Wait = Wait::within(Duration::from_secs(30));
+
+/// Whether the pods of a StatefulSet still have to restart.
+pub(crate) fn is_needed(set: &Set) -> bool {
+    guard_status::record(&set.object).is_none() || has_begun(set)
+}
+
+/// Whether an earlier command has begun the restart, and has not ended it.
+pub(crate) fn has_begun(set: &Set) -> bool {
+    first_restart::unfinished(&set.object).is_some()
+}
+
+pub(super) async fn pods(member: &Member, report: &mut impl FnMut(&str)) -> Result<(), Failure> {
+    if !is_needed(&member.set.reread().await?) {
+        return Ok(());
+    }
+    let is_guarded = POLICY_KNOWN.poll(|_| {}, async || begin(&member.set).await).await?;
+    is_guarded.or_fail(|_| {
+        let set = format!("-n {} {}", member.set.namespace, member.set.name());
+        format!(
+            "the webhook does not guard StatefulSet {}, so no pod was restarted: `guardian explain {set}` says why",
+            member.set.name()
+        )
+    })?;
+    wait::follow(report, async || step(member).await).await
+}
+
+/// Changes the template, but only after a dry run has shown that the webhook writes into it.
+async fn begin(set: &Set) -> Result<Found<()>, Failure> {
+    let set = set.reread().await?;
+    if guard_status::record(&set.object).is_some() {
+        return Ok(Found::Done(()));
+    }
+    let change = first_restart::begin(&set.object, &now().to_string());
+    for is_dry_run in [true, false] {
+        let changed = patch(&set, &change, is_dry_run).await?.map(serde_json::to_value).transpose()?;
+        if changed.is_none_or(|changed| guard_status::record(&changed).is_none()) {
+            return Ok(Found::when(false));
+        }
+    }
+    Ok(Found::Done(()))
+}
+
+async fn step(member: &Member) -> Result<Found<()>, Failure> {
+    let (set, view) = (&member.set, member.set.view().await?);
+    let name = |ordinal| names::pod(set.name(), ordinal);
+    let pods = view.pods.iter().map(|(ordinal, pod)| (*ordinal, facts(member, &view, *ordinal, pod))).collect();
+    match first_restart::next(&view.stored, &pods) {
+        Step::Wait(why) => Ok(Found::Pending(why)),
+        Step::Lower { partition, .. } => {
+            patch(set, &first_restart::with_partition(&view.stored, partition), false).await.map(|_| Found::when(false))
+        }
+        Step::Delete(ordinal) => {
+            let preconditions = Preconditions { uid: view.pods.get(&ordinal).and_then(Pod::uid), resource_version: None };
+            let (api, params) = (set.cluster.api::<Pod>(&set.namespace), DeleteParams::default().preconditions(preconditions));
+            call(format!("delete the pod {}", name(ordinal)), api.delete(&name(ordinal), &params))
+                .await
+                .map(|_| Found::when(false))
+        }
+        Step::End => {
+            let Some(changed) = patch(set, &first_restart::end(&view.stored), false).await? else {
+                return Ok(Found::when(false));
+            };
+            // Otherwise a server-side apply that changes the partition would be refused.
+            let api: Api<StatefulSet> = set.cluster.api(&set.namespace);
+            let restored = managers::restore(&api, &changed.metadata, managers::others(&changed.metadata));
+            call(format!("give the fields of StatefulSet {} back", set.name()), restored).await.map(Found::Done)
+        }
+    }
+}
+
+fn facts(member: &Member, view: &View, ordinal: u32, pod: &Pod) -> first_restart::Pod {
+    let is_updated = pod.labels().get(REVISION) == Some(&view.set.revision);
+    let unsettled = if pod.metadata.deletion_timestamp.is_some() {
+        Some("is stopping".to_owned())
+    } else if has_condition(pod, "Ready", "True") {
+        is_updated.then(|| view.start_unfinished(ordinal, pod)).flatten()
+    } else {
+        Some("is not ready".to_owned())
+    };
+    first_restart::Pod { is_updated, is_primary: member.primaries().contains(&pod.name_any().as_str()), unsettled }
+}
+
+/// Returns `None` if the StatefulSet has changed since it was read.
+async fn patch(set: &Set, change: &Value, dry_run: bool) -> Result<Option<StatefulSet>, Failure> {
+    let (api, params) = (set.cluster.api::<StatefulSet>(&set.namespace), PatchParams { dry_run, ..PatchParams::default() });
+    match call(format!("change StatefulSet {}", set.name()), api.patch(set.name(), &params, &Patch::Merge(change))).await {
+        Err(error) if error.code() == Some(409) => Ok(None),
+        changed => changed.map(Some),
+    }
+}
+
+/// How long a pod took from its creation until it was ready, if it has been ready ever since.
+pub(crate) async fn last_start(set: &Set, pod: &str) -> Option<SignedDuration> {
+    let pod: Pod = set.cluster.find(&set.namespace, pod).await.ok()??;
+    let conditions = pod.status.as_ref()?.conditions.as_ref()?;
+    let ready = conditions.iter().find(|condition| condition.type_ == "Ready" && condition.status == "True")?;
+    let took = ready.last_transition_time.as_ref()?.0.duration_since(pod.creation_timestamp()?.0);
+    (took < SignedDuration::from_mins(15)).then_some(took)
+}

@@ -1,0 +1,101 @@
+//! Reads the objects for a scan, from files or with the caller's permissions, and asks the pods if that is wanted. It changes nothing.
+
+mod ask;
+
+use std::collections::BTreeSet;
+use std::path::PathBuf;
+
+use futures::{StreamExt as _, stream};
+use guardian_core::kubernetes::text;
+use guardian_core::scan::{self, Inventory, Kind, Report};
+use serde_json::Value;
+
+use super::cluster::Cluster;
+use super::failure::Failure;
+use super::manifests;
+use super::messages::Progress;
+
+/// How many lists are requested at a time.
+const AT_ONCE: usize = 8;
+
+pub(crate) fn of_files(files: &[PathBuf]) -> Result<Report, Failure> {
+    let documents = manifests::read(files)?;
+    let mut inventory = Inventory::default();
+    inventory.policies = manifests::policies(&documents).unwrap_or_default();
+    let unnamed = manifests::namespace_of_unnamed(&documents);
+    for document in documents.iter().filter(|document| text(&document.value, "/kind") != "Secret") {
+        inventory.add(document.namespace(unnamed), document.value.clone());
+    }
+    Ok(scan::scan(&inventory, false))
+}
+
+/// Scans one namespace, or all that the caller may read.
+pub(crate) async fn of_cluster(cluster: &Cluster, namespace: Option<&str>, asks_pods: bool) -> Result<Report, Failure> {
+    let mut reader = Reader { cluster, inventory: Inventory::default() };
+    reader.inventory.is_cluster = true;
+    let sets = reader.sets(namespace).await?;
+    let namespaces: BTreeSet<String> = sets.iter().map(|set| text(set, "/metadata/namespace").to_owned()).collect();
+    reader.add(sets);
+    let each = |kind| namespaces.iter().map(move |namespace| (kind, Some(namespace.as_str())));
+    let refused = reader.read([Kind::STORAGE_CLASS].into_iter().chain(Kind::ANYWHERE).map(|kind| (kind, None)).collect()).await?;
+    // A user who may not look everywhere may still see the backups beside a database.
+    let nearby = Kind::ANYWHERE.into_iter().filter(|kind| refused.contains(kind));
+    reader.read(Kind::BESIDE.into_iter().chain(nearby).flat_map(each).collect()).await?;
+    let mut report = scan::scan(&reader.inventory, asks_pods);
+    if asks_pods {
+        report.add_answers(ask::pods(cluster, &reader.inventory, &report.databases).await);
+    }
+    Ok(report)
+}
+
+struct Reader<'c> {
+    cluster: &'c Cluster,
+    inventory: Inventory,
+}
+
+impl Reader<'_> {
+    fn add(&mut self, objects: Vec<Value>) {
+        for object in objects {
+            let namespace = text(&object, "/metadata/namespace").to_owned();
+            self.inventory.add(&namespace, object);
+        }
+    }
+
+    /// The StatefulSets. Without the permission for the whole cluster, each namespace is tried, or else the current one.
+    async fn sets(&mut self, namespace: Option<&str>) -> Result<Vec<Value>, Failure> {
+        let (cluster, kind) = (self.cluster, Kind::STATEFUL_SET);
+        let refusal = match cluster.objects(kind, namespace).await {
+            Err(error) if error.code() == Some(403) && namespace.is_none() => error,
+            sets => return sets,
+        };
+        let namespaces = cluster.namespace_names().await.unwrap_or_else(|_| vec![cluster.namespace_or_default(None)]);
+        let lists = stream::iter(&namespaces).map(|namespace| cluster.objects(kind, Some(namespace))).buffered(AT_ONCE);
+        let readable: Vec<Vec<Value>> = lists.collect::<Vec<_>>().await.into_iter().flatten().collect();
+        if readable.is_empty() {
+            return Err(format!("{refusal}. Name a namespace that you may read with -n").into());
+        }
+        self.inventory.add_unread(kind, None);
+        Ok(readable.concat())
+    }
+
+    /// Adds each kind in a namespace or in the whole cluster, and returns the kinds that the caller may not list.
+    async fn read(&mut self, wanted: Vec<(Kind, Option<&str>)>) -> Result<BTreeSet<Kind>, Failure> {
+        let (cluster, count) = (self.cluster, wanted.len());
+        let list = async |(kind, namespace)| (kind, namespace, cluster.objects(kind, namespace).await);
+        let mut lists = stream::iter(wanted).map(list).buffered(AT_ONCE).enumerate();
+        let (mut refused, mut progress) = (BTreeSet::new(), Progress::start());
+        while let Some((number, (kind, namespace, objects))) = lists.next().await {
+            progress.say(&format!("reading list {number} of {count}"));
+            match objects {
+                Ok(objects) => self.add(objects),
+                // The API of another program can be unavailable.
+                Err(error) if matches!(error.code(), Some(403 | 500..)) => {
+                    self.inventory.add_unread(kind, namespace);
+                    refused.insert(kind);
+                }
+                Err(error) => return Err(error),
+            }
+        }
+        Ok(refused)
+    }
+}

@@ -1,0 +1,36 @@
+//! `guardian scan` with manifests.
+
+use serde_json::{Value, json};
+
+use super::command::guardian;
+
+fn set(name: &str, image: &str) -> Value {
+    let container = json!({"name": "db", "image": image, "volumeMounts": [{"name": "data", "mountPath": "/var/lib/postgresql"}]});
+    let spec =
+        json!({"template": {"spec": {"containers": [container]}}, "volumeClaimTemplates": [{"metadata": {"name": "data"}}]});
+    json!({"apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": {"name": name, "namespace": "shop"}, "spec": spec})
+}
+
+fn manifests() -> String {
+    let sets = [set("fine", "postgres:18.1"), set("<script>alert(1)</script>", "postgres"), set("web", "nginx")];
+    let velero = json!({"apiVersion": "velero.io/v1", "kind": "Schedule", "metadata": {"name": "all", "namespace": "velero"}});
+    sets.iter().chain([&velero]).map(Value::to_string).collect::<Vec<_>>().join("\n---\n")
+}
+
+#[test]
+fn the_worst_database_comes_first_and_the_exit_code_follows_the_severity() {
+    let scan = |arguments: &[&str]| guardian(&[&["scan", "-f", "-"], arguments].concat(), &manifests());
+    let report: Value = serde_json::from_str(&scan(&["-o", "json"]).stdout).expect("JSON");
+    assert_eq!(report["databases"][0]["risks"][0]["rule"], "floating-tag");
+    assert_eq!((&report["databases"][1]["set"], &report["databases"][1]["risks"]), (&json!("fine"), &json!([])));
+    assert_eq!(report["leftOut"][0]["set"], "web");
+    assert_eq!(["never", "high", "medium", "low"].map(|level| scan(&["--fail-on", level]).code), [0, 0, 3, 3].map(Some));
+    let text = scan(&[]).stdout;
+    assert!(text.lines().all(|line| line.chars().count() <= 120) && text.ends_with("Next: guardian scan\n"), "{text}");
+}
+
+#[test]
+fn names_stay_text_in_the_web_page() {
+    let page = guardian(&["scan", "-f", "-", "-o", "html"], &manifests()).stdout;
+    assert!(page.contains("shop/&lt;script&gt;alert(1)") && !page.contains("<script"), "{page}");
+}
