@@ -19,7 +19,7 @@ manifest:
 versions:
 - revision: "1ce81198527ac21a"
   released: cf3dc426d7a8b02586d2918d3d64080fca4389c18b06c38043d2a6b221d264d8
-- revision: "bd6e2dbd01ba7c3c"
+- revision: "6b7f20b5ea8d78ff"
   corrects: a switchover loses no write with Sentinels behind a Service, a restore brings back module types and search indexes, Valkey dumps hash fields that expire, and expired keys fail no proof
   worksBeside: [1]
 with:

@@ -1197,13 +1197,19 @@ data:
     }
 
     # Sets `successor` to the host and the port of the new primary. The flags are read first, so that the end of the failover is not
-    # mistaken for its failure.
+    # mistaken for its failure. Only the Sentinel that leads a failover has the flag, and a Service may send each call to another one.
+    # So with a Service, the failover has failed only if no answer has had the flag for several seconds.
     wait_for_successor() {
+      case ${HOOK_SENTINEL_HOST:-localhost} in localhost | 127.0.0.1) patience=0;; *) patience=8;; esac
+      last_seen=$(date +%s)
       while :; do
         state=$(sentinel master "$group" 2> /dev/null) || state=failover_in_progress
         successor=$(sentinel get-master-addr-by-name "$group" 2> /dev/null) || successor=$own_address
         [ "$successor" = "$own_address" ] || return 0
-        case $state in *failover_in_progress*) ;; *) give_up "Sentinel has given up the failover. Its log says why";; esac
+        case $state in
+        *failover_in_progress*) last_seen=$(date +%s);;
+        *) [ $(($(date +%s) - last_seen)) -lt $patience ] || give_up "Sentinel has given up the failover. Its log says why";;
+        esac
         pause_writes
         sleep 0.05
       done

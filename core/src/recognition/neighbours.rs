@@ -141,10 +141,10 @@ fn of_kinds<'a, 'o>(objects: &'a [&'o Value], kinds: &'a [&str]) -> impl Iterato
     objects.iter().copied().enumerate().filter(|(_, object)| kinds.contains(&kind(object)))
 }
 
-/// The names of the Service and of the StatefulSet for which a host name can stand: `db-0.db-pods` is pod 0 of `db`.
-fn host_names(host: &str) -> [&str; 2] {
-    let first = host.split('.').next().unwrap_or_default();
-    [first, first.rsplit_once('-').filter(|(_, ordinal)| ordinal.parse::<u32>().is_ok()).map_or("", |(set, _)| set)]
+/// The names of Services and StatefulSets for which a host name can stand: `db-0.db-pods` is pod 0 of `db`, and a script adds a number to `db-`.
+fn host_names(host: &str) -> impl Iterator<Item = &str> {
+    host.split('.')
+        .flat_map(|label| [label, label.trim_end_matches(|c: char| c.is_ascii_digit()).strip_suffix('-').unwrap_or_default()])
 }
 
 /// The words in all texts of a value that could be the name of an object or a host. The names and images of containers are left out.

@@ -152,7 +152,8 @@ fn names_of(subject: &Subject<'_>, set: &Value) -> Vec<String> {
     };
     let services = subject.around.iter().filter(leads_here).map(|service| name(service));
     let secrets = list(subject.found.container, "/env").iter().map(|variable| text(variable, "/valueFrom/secretKeyRef/name"));
-    let own = [name(set)].into_iter().chain(services).chain(secrets).filter(|name| !name.is_empty());
+    let own =
+        [name(set), text(set, "/spec/serviceName")].into_iter().chain(services).chain(secrets).filter(|name| !name.is_empty());
     own.map(str::to_owned).chain(pod_names(set)).chain(claim_names(set)).collect()
 }
 
