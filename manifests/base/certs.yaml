@@ -80,12 +80,12 @@ spec:
   - name: fixed
     expression: >-
       [dyn(object), dyn(oldObject)].map(c, [
-        dyn([c.metadata.?labels, c.metadata.?annotations, c.metadata.?ownerReferences, c.metadata.?finalizers]),
-        dyn(c.?webhooks.orValue([]).map(w, [
-          w.?name, w.clientConfig.?url, w.clientConfig.?service.?name, w.clientConfig.?service.?namespace, w.clientConfig.?service.?port,
-          w.?rules, w.?matchPolicy, w.?matchConditions, w.?namespaceSelector, w.?objectSelector,
-          w.?failurePolicy, w.?sideEffects, w.?timeoutSeconds, w.?admissionReviewVersions, w.?reinvocationPolicy
-        ]))
+      dyn([c.metadata.?labels, c.metadata.?annotations, c.metadata.?ownerReferences, c.metadata.?finalizers]),
+      dyn(c.?webhooks.orValue([]).map(w, [
+      w.?name, w.clientConfig.?url, w.clientConfig.?service.?name, w.clientConfig.?service.?namespace, w.clientConfig.?service.?port,
+      w.?rules, w.?matchPolicy, w.?matchConditions, w.?namespaceSelector, w.?objectSelector,
+      w.?failurePolicy, w.?sideEffects, w.?timeoutSeconds, w.?admissionReviewVersions, w.?reinvocationPolicy
+      ]))
       ])
   validations:
   - expression: >-

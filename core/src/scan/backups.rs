@@ -34,9 +34,9 @@ pub(super) fn places(inventory: &Inventory) -> Vec<&'static str> {
 /// The risk of a database for which nothing was found. Replicas leave it to their primary.
 pub(super) fn missing(subject: &Subject<'_>) -> Option<Risk> {
     let remedy = if has_dumps(subject) {
-        format!("Schedule backups, for example with: guardian backup schedule {}", subject.arguments())
+        "Schedule backups. For a guarded database, `guardian backup schedule` writes the CronJobs."
     } else {
-        "Schedule volume snapshots, or backups with the tools of the database.".to_owned()
+        "Schedule volume snapshots, or backups with the tools of the database."
     };
     let consequence = "No backup was found. Without one, deleted or damaged data cannot be brought back.";
     (subject.stores_data() && !subject.found.has_only_replicas())

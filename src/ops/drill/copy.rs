@@ -1,6 +1,6 @@
 //! The objects that a drill creates: the user's manifests in another namespace, without what could disturb the rest of the cluster.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use guardian_core::copy::{self, ClusterInfo, Destination, Object, Plan, Purpose, Request, pod_spec};
 use guardian_core::kubernetes::{self, StatefulSet, name_of, sends_to, text, texts};
@@ -152,8 +152,21 @@ fn service_for_writers(original: &Original, chosen: Option<&str>) -> Result<Stri
     }
     let pods = texts(original.source.stateful_set(), "/spec/template/metadata/labels");
     let in_policy: Vec<&String> = original.policy.origin.iter().flat_map(|origin| origin.with.values()).collect();
+    // A program in the pods, such as Patroni, can give the primary a label of its own, which counts like that of the guardian.
+    let selector_of = |service: &Object| -> BTreeMap<String, String> {
+        let is_role =
+            |key: &str, value: &str| key.contains("role") && ["primary", "master"].contains(&value) && !pods.contains_key(key);
+        let label = |(key, value): (String, String)| {
+            if key != names::ROLE && is_role(&key, &value) {
+                (names::ROLE.to_owned(), "primary".to_owned())
+            } else {
+                (key, value)
+            }
+        };
+        texts(&service.value, "/spec/selector").into_iter().map(label).collect()
+    };
     let rank = |service: &&Object| {
-        let selector = texts(&service.value, "/spec/selector");
+        let selector = selector_of(service);
         let role = selector.get(names::ROLE).map(|role| original.policy.is_primary(role));
         (
             role != Some(true),
@@ -163,7 +176,7 @@ fn service_for_writers(original: &Original, chosen: Option<&str>) -> Result<Stri
             !selector.contains_key(POD_NAME),
         )
     };
-    let services = original.source.of_kind("Service").filter(|service| sends_to(&texts(&service.value, "/spec/selector"), &pods));
+    let services = original.source.of_kind("Service").filter(|service| sends_to(&selector_of(service), &pods));
     match services.min_by_key(rank) {
         Some(service) => Ok(service.name().to_owned()),
         None if original.commands.is_none() => Ok(String::new()),
@@ -327,6 +340,12 @@ mod tests {
         let chart =
             service("db-read", "") + &service("db-all", "") + &service("db-write", ", statefulset.kubernetes.io/pod-name: db-0");
         assert_eq!(copied(example("", &chart), false).variables.host, "db-write");
+        let patroni = service("leader", ", spilo-role: master") + &service("followers", ", spilo-role: replica");
+        let manifests = Engine::find("postgres-basic").unwrap().example().to_owned()
+            + "\n---\n"
+            + &patroni.replace("app: db", "app: postgres");
+        let original = parsed(&format!("{}\n---\n{manifests}", Engine::find("postgres-basic").unwrap().set)).unwrap();
+        assert_eq!(copied(original, false).variables.host, "leader");
     }
 
     #[test]
