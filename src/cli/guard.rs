@@ -101,8 +101,12 @@ async fn show_plan(set: &Set, members: &[Member]) {
     }
     for member in members.iter().filter(|member| guard::is_needed(&member.set)) {
         let waits_for = if member.policy.hooks.rejoin.is_some() { "has caught up" } else { "is ready" };
-        let (name, pods) = (member.set.name(), counted(member.set.facts().replicas(), "pod"));
-        anstream::println!("  - Restart the {pods} of {name}, each only after the one before it {waits_for}.");
+        match (member.set.name(), member.set.facts().replicas()) {
+            (name, 1) => anstream::println!("  - Restart the pod of {name}."),
+            (name, pods) => {
+                anstream::println!("  - Restart the {pods} pods of {name}, each only after the one before it {waits_for}.")
+            }
+        }
         for primary in member.primaries() {
             let took =
                 guard::last_start(&member.set, primary).await.map(|took| format!(" Its last start took {} s.", took.as_secs()));

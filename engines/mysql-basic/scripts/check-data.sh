@@ -21,6 +21,7 @@ check_version() {
   [ -n "$own" ] || return 0
   # MySQL 8 and later keep their dictionary in mysql.ibd, and only MariaDB has the engine Aria.
   if [ -e "$folder/mysql.ibd" ]; then
+    # shellcheck disable=SC2015 # It stops if either test fails.
     [ "$kind" = MySQL ] && [ "$own" -ge 800 ] || stop "$kind $version cannot open the data of MySQL 8 or later in $folder."
   elif [ -e "$folder/aria_log_control" ]; then
     [ "$kind" = MariaDB ] || stop "MySQL $version cannot open the data of MariaDB in $folder."

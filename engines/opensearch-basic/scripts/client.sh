@@ -1,4 +1,4 @@
-# shellcheck shell=bash
+# shellcheck shell=bash disable=SC2034 # The including scripts read the variables.
 # Calls the REST API with curl, with or without TLS, and with the first login of the pod that the node accepts.
 export LC_ALL=C
 host=127.0.0.1

@@ -1,4 +1,4 @@
-# shellcheck shell=bash
+# shellcheck shell=bash disable=SC2034,SC2154 # It shares its variables with client.sh and the including scripts.
 # Reads where the copies of each shard are.
 
 # Sets `data_nodes`, and `is_recovering` to whether OpenSearch is about to restore a missing copy.

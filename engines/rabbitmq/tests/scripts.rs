@@ -17,7 +17,7 @@ const RABBITMQCTL: &str = r#"
         elif [ -e "/tmp/replicas/$pod" ]; then rm "/tmp/replicas/$pod"; echo '[{queue,{ok,2}}]'
         else echo '[]'; fi;;
       *'state of replication'*) record "$last"; cat /tmp/replication;;
-      *lists:member*) [ ! -e /tmp/status-fails ] && if [ -e "/tmp/members/$pod" ]; then echo true; else echo false; fi;;
+      *lists:member*) forget_server; [ ! -e /tmp/status-fails ] && if [ -e "/tmp/members/$pod" ]; then echo true; else echo false; fi;;
       *stop_app) [ ! -e /tmp/node-is-down ] || exit 69;;
       *forget_cluster_node*) [ ! -e /tmp/forgetting-fails ] && rm "/tmp/members/$pod";;
       *cluster_status)

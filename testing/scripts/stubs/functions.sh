@@ -90,6 +90,9 @@ await_server() {
   return 1
 }
 
+# Makes `await_server` wait for the next server. Otherwise a script could signal one that has not started yet, and that signal can get lost.
+forget_server() { rm -f "$STAGE/server"; }
+
 # Only the first line of the arguments is recorded, so that a program in an argument is not mistaken for what it has done.
 call="${0##*/} $*"
 call=${call%%"
