@@ -173,7 +173,7 @@ release: ## The files of a release for this machine's architecture, in dist/
 release-test: ## Does the release in dist/ work elsewhere, and does another clone give the same one? QUICK=1 omits the second question
 	@release/test.sh $(if $(QUICK),--quick) $(or $(DIST),dist)
 
-demo: ## From nothing to a killed Redis that rejoins, told on the terminal. On your cluster: make demo CONTEXT=NAME
+demo: ## Scan a Redis, install the guardian, guard it, and kill a replica. On your cluster: make demo CONTEXT=NAME
 	@e2e/demo.sh
 
 demo-down: ## Take away what the demonstration made

@@ -47,6 +47,7 @@ stage data           240 changed usually 'e2e/suite.sh data' "$harness" e2e/test
   core/src/lifecycle/scenarios/update src/controller/group.rs src/controller/action/grant.rs examples/postgres-basic
 stage backups        900 never   changed 'e2e/suite.sh backups' 'e2e/tests/cluster/backups*' e2e/restic \
   'core/src/backup*' 'core/src/copy*' 'src/cli/backup*' 'src/cli/restore*' 'src/cli/run*' 'src/ops/backup*' 'src/ops/run*' \
+  src/cli/flags/backup.rs src/cli/flags/schedule.rs src/ops/guard/backups.rs \
   src/ops/copy.rs src/ops/isolation.rs src/ops/set.rs 'src/controller/exec*' hook/src examples/postgres-basic/policy.yaml
 stage volumes        150 changed usually 'e2e/suite.sh volumes' "$harness" 'e2e/tests/*/volumes.rs' docs/volumes.md \
   src/cli/replace.rs src/ops/replace.rs core/src/request/replace.rs \

@@ -1,5 +1,5 @@
 #!/bin/bash
-# The demonstration, in two minutes: an unmodified StatefulSet is guarded, its server is killed, and it rejoins with its data by itself.
+# The demonstration, in two minutes: a running Redis is scanned, the guardian is installed and guards it, and a killed server rejoins.
 # It runs on your cluster or on a new one on this machine: demo/cluster.sh says how it is chosen, demo/load.sh how the image gets there.
 # GUARDIAN=FILE uses a program that is built already.
 set -euo pipefail; cd "$(dirname "$0")/.."
@@ -13,7 +13,7 @@ took() { [ -z "$step" ] || printf '%s(%s)%s\n' "$dim" "$(seconds $(($(now) - las
 step() { took; step=$1 hint=$2; printf '\n%s%s%s\n' "$bold" "$step" "$off"; }             # what is done, and what to look at if it fails
 # `|| return`: bash would end the script inside of a function without calling the trap below.
 run() { printf '%s$ %s%s\n' "$dim" "$*" "$off"; "$@" || return; }
-cut_lines() { cut -c1-"${COLUMNS:-130}"; }
+guardian() { "$program" "$@"; }
 failed() { printf '\n%sfailed: %s%s\n%s\n' "$red" "$step" "$off" "look at: $hint" >&2; }
 trap failed ERR
 . e2e/demo/cluster.sh
@@ -49,62 +49,59 @@ note KUBECONFIG "$KUBECONFIG"; note PATH "$PATH"
 
 find_guardian
 [ -n "$there" ] || note installed yes
+step "Build the guardian" "the messages above"
 if [ -z "$ours" ] && ! noted installed; then
-  step "The guardian is already installed" "kubectl -n stateful-guardian get pods"
-  run kubectl -n stateful-guardian rollout status deployment guardian-webhook --timeout=180s
   [ -n "${GUARDIAN:-}" ] || cargo build --quiet --locked --workspace --bin guardian
-  guardian=${GUARDIAN:-$(make -s -f e2e/cluster.mk bin)/debug/guardian}
+  program=${GUARDIAN:-$(make -s -f e2e/cluster.mk bin)/debug/guardian} image=''
 else
-  step "Build and install the guardian" "the messages above; kubectl -n stateful-guardian get pods"
   [ -z "$ours" ] || wait "$building" || true
   make --no-print-directory -f e2e/cluster.mk image PROFILE=dev
-  built=${CARGO_TARGET_DIR:-target}/image; guardian=$built/guardian
+  built=${CARGO_TARGET_DIR:-target}/image; program=$built/guardian
   image=$(e2e/demo/load.sh "$built/stateful-guardian.tar")
-  IMAGE=$image e2e/install.sh "$built/stateful-guardian.tar"
-  run kubectl -n stateful-guardian get pods
 fi
 
-step "Enable the guardian in the namespace demo" "guardian enable demo"
+step "Start a Redis with two pods, as a chart would, and write a key" "kubectl -n demo get events"
 if kubectl get namespace demo > /dev/null 2>&1; then
   [ "$(kubectl get namespace demo -o jsonpath='{.metadata.labels.stateful-guardian\.io/demo}')" = true ] ||
     { hint="the namespace demo exists, but no earlier demo has created it: use another cluster"; false; }
-  kubectl -n demo delete statefulset,service,pvc,pod,configmap,events --all --timeout=60s > /dev/null      # left by an earlier demo
-else
-  run kubectl create namespace demo
-  # The last label lets the pod run that kills the server, where a cluster forbids privileged pods by default.
-  kubectl label namespace demo stateful-guardian.io/demo=true pod-security.kubernetes.io/enforce=privileged > /dev/null
+  kubectl delete namespace demo --timeout=120s > /dev/null                                               # left by an earlier demo
 fi
 note namespace demo
-run "$guardian" enable demo
-
-step "Install a Redis with two pods, and this policy" "kubectl -n demo get events"
-sed -n '/^  policy.yaml/,/^  [a-z-]*.sh/p' examples/redis/policy.yaml | sed '$d'                       # without its scripts
-kubectl get priorityclass stateful-critical > /dev/null 2>&1 || note class stateful-critical
-run kubectl -n demo apply -f examples/redis
-
-step "What the webhook wrote into the StatefulSet" "kubectl -n stateful-guardian logs -l app.kubernetes.io/name=guardian-webhook"
-template() { sed -n '/^  template:/,/^  updateStrategy:/p'; }
-plain=$(kubectl -n default apply --dry-run=server -l app=redis -f examples/redis/statefulset.yaml -o yaml | template)
-guarded=$(kubectl -n demo get statefulset redis-sts -o yaml | template)
-diff -U 2 --label "without the guardian" --label "with the guardian" <(echo "$plain") <(echo "$guarded") | cut_lines |
-  sed "s/^+.*/$green&$off/; s/^-.*/$red&$off/" || true    # diff returns 1, because they differ
-grep -q guardian-init-hook <<< "$guarded"
-run kubectl -n demo rollout status statefulset redis-sts --timeout=300s
-replication() { kubectl -n demo exec redis-sts-1 -c redis -- redis-cli info replication | tr -d '\r'; }
-linked() { [[ $(replication) == *master_link_status:up* ]]; }
-succeeded() { "$guardian" history -n demo redis-sts 2> /dev/null | grep -E "redis-sts-1 .* $1 +[0-9]+ +Succeeded" > /dev/null; }
+run kubectl create namespace demo
+# The last label lets the pod run that kills the server, where a cluster forbids privileged pods by default.
+kubectl label namespace demo stateful-guardian.io/demo=true pod-security.kubernetes.io/enforce=privileged > /dev/null
+run kubectl -n demo apply -f examples/redis-basic/statefulset.yaml
+run kubectl -n demo rollout status statefulset redis --timeout=300s
+redis() { kubectl -n demo exec "$1" -c redis -- env REDISCLI_AUTH=change-me redis-cli "${@:2}" | tr -d '\r'; }
+linked() { [[ $(redis redis-1 info replication) == *master_link_status:up* ]]; }
 wait_until() { for _ in $(seq 400); do ! "$@" || return 0; sleep 0.5; done; return 1; }
-# A server that is killed before its join has succeeded runs join again, not rejoin.
-wait_until succeeded join
-run kubectl -n demo get pods -L stateful-guardian.io/role
+wait_until linked
+run redis redis-0 set greeting "written before the guardian came"
 
-step "Write a key to the primary" "kubectl -n demo describe pods"
-run kubectl -n demo exec redis-sts-0 -c redis -- redis-cli set greeting "written before the kill"
+step "1. Scan it. This needs no installation, and changes nothing" "kubectl -n demo get pods"
+run guardian scan -n demo --exec --fail-on never
 
-step "Kill the replica redis-sts-1 with SIGKILL" "kubectl -n demo describe pod kill redis-sts-1"
-id=$(kubectl -n demo get pod redis-sts-1 -o jsonpath='{.status.containerStatuses[0].containerID}'); id=${id#*//}
-restarts=$(kubectl -n demo get pod redis-sts-1 -o jsonpath='{.status.containerStatuses[0].restartCount}')
-node=$(kubectl -n demo get pod redis-sts-1 -o jsonpath='{.spec.nodeName}')
+step "2. Install the guardian" "the messages above; kubectl -n stateful-guardian get pods"
+if [ -n "$image" ]; then
+  echo "$dim\$ guardian install --image $image | kubectl apply -f -$off"
+  guardian install --image "$image" | kubectl apply -f - > /dev/null
+  e2e/await-guardian.sh "$built/stateful-guardian.tar"
+else
+  echo "It is already installed."
+  e2e/await-guardian.sh
+fi
+run kubectl -n stateful-guardian get pods
+
+step "3. Guard the database" "guardian status -n demo redis"
+run guardian guard -n demo redis --yes
+
+step "Kill the replica redis-1 with SIGKILL" "kubectl -n demo describe pod kill redis-1"
+rejoins() { guardian history -n demo redis 2> /dev/null | grep -cE 'redis-1 .* rejoin +[0-9]+ +Succeeded' || true; }
+has_rejoined() { [ "$(rejoins)" -gt "$before" ]; }
+before=$(rejoins)
+id=$(kubectl -n demo get pod redis-1 -o jsonpath='{.status.containerStatuses[0].containerID}'); id=${id#*//}
+restarts=$(kubectl -n demo get pod redis-1 -o jsonpath='{.status.containerStatuses[0].restartCount}')
+node=$(kubectl -n demo get pod redis-1 -o jsonpath='{.spec.nodeName}')
 # The first process of a PID namespace cannot be killed from inside it, so this pod uses the node's.
 kubectl -n demo apply -f - > /dev/null <<POD
 apiVersion: v1
@@ -120,31 +117,30 @@ spec:
     command: [sh, -c, 'for p in /proc/[0-9]*; do grep -qs $id \$p/cgroup && kill -9 \${p#/proc/} && echo killed process \${p#/proc/}; done']
     securityContext: {privileged: true}
 POD
-kubectl -n demo wait pod redis-sts-1 --timeout=180s > /dev/null --for=jsonpath='{.status.containerStatuses[0].restartCount}'=$((restarts + 1))
+kubectl -n demo wait pod redis-1 --timeout=180s > /dev/null --for=jsonpath='{.status.containerStatuses[0].restartCount}'=$((restarts + 1))
 kubectl -n demo logs kill; kubectl -n demo delete pod kill --now > /dev/null
 run kubectl -n demo get pods
 
 step "The controller notices the crash, and runs the policy's rejoin hook" "kubectl -n stateful-guardian logs -l app.kubernetes.io/name=guardian-controller"
-wait_until succeeded rejoin
-run "$guardian" history -n demo redis-sts
+wait_until has_rejoined
+run guardian history -n demo redis
 
-step "The pod replicates from redis-sts-0 again, and has the key" "kubectl -n demo exec redis-sts-1 -c redis -- redis-cli info replication"
-wait_until linked
-replication | grep -E 'role|master_(host|link_status)'
-run kubectl -n demo exec redis-sts-1 -c redis -- redis-cli get greeting
-[ "$(kubectl -n demo exec redis-sts-1 -c redis -- redis-cli get greeting)" = "written before the kill" ]
+step "The pod replicates again, and has the key" "kubectl -n demo logs redis-1 -c redis"
+linked
+run redis redis-1 get greeting
+[ "$(redis redis-1 get greeting)" = "written before the guardian came" ]
 
 step "The state of the database" "guardian check"
-run "$guardian" status -n demo redis-sts
+run guardian status -n demo redis
 
 step "Done in $(seconds $(($(now) - begun)))" ""
 cat <<NEXT
 Try next:
   export KUBECONFIG=$KUBECONFIG${ours:+ PATH=${PATH%%:*}:\$PATH}
-  kubectl -n demo delete pod redis-sts-0              # a planned stop: preStop saves first
+  kubectl -n demo delete pod redis-0                  # a planned stop: preStop runs first
   kubectl -n demo edit configmap redis-policy         # an invalid policy is rejected, with line and column
-  kubectl -n demo rollout restart statefulset redis-sts
-  $guardian history -n demo redis-sts
-  $guardian dashboard -n demo
+  kubectl -n demo rollout restart statefulset redis
+  $program history -n demo redis
+  $program dashboard -n demo
   make demo-down                                      # removes everything that the demo created
 NEXT

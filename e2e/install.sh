@@ -1,22 +1,6 @@
 #!/bin/bash
 # install.sh [IMAGE.tar]: installs the guardian of overlays/dev in the cluster of KUBECONFIG and waits until it is ready. With the file of
-# the image, pods of an earlier build are replaced; without changes, nothing restarts. IMAGE is its name, if the nodes know it by another one.
+# the image, pods of an earlier build are replaced; without changes, nothing restarts.
 set -euo pipefail; cd "$(dirname "$0")/.."
-name=localhost/stateful-guardian:dev
-kubectl kustomize manifests/overlays/dev | sed "s|$name|${IMAGE:-$name}|" | kubectl apply -f - > /dev/null
-parts="guardian-certs guardian-webhook guardian-controller"
-if [ $# -gt 0 ]; then                                # the tag is always `dev`, so only the file distinguishes builds
-  build=$(sha256sum < "$1" | cut -c1-16)
-  for part in $parts; do
-    kubectl -n stateful-guardian patch deployment "$part" > /dev/null \
-      -p "{\"spec\": {\"template\": {\"metadata\": {\"annotations\": {\"stateful-guardian.io/build\": \"$build\"}}}}}"
-  done
-fi
-for part in $parts; do
-  kubectl -n stateful-guardian rollout status deployment "$part" --timeout=120s > /dev/null || {
-    echo "install.sh: $part does not become ready within 120 s. Look at:" >&2
-    echo "  kubectl -n stateful-guardian describe pods -l app.kubernetes.io/name=$part" >&2
-    echo "  kubectl -n stateful-guardian logs -l app.kubernetes.io/name=$part --tail=50" >&2
-    exit 1
-  }
-done
+kubectl apply -k manifests/overlays/dev > /dev/null
+e2e/await-guardian.sh "$@"

@@ -230,3 +230,9 @@ async fn run_within(program: &Path, arguments: &[&str], input: &str, within: Dur
         took: started.elapsed(),
     })
 }
+
+/// A text for people as one line without backquotes, so that a search does not depend on where the lines were broken.
+#[must_use]
+pub fn unwrapped(text: &str) -> String {
+    Vec::from_iter(text.replace('`', "").split_whitespace()).join(" ")
+}

@@ -34,7 +34,7 @@ pub use disks::expandable;
 pub use failure::{Failure, Outcome};
 pub use fixtures::{application, example, manifest, policy};
 pub use kill::Signal;
-pub use kubectl::{Done, Kubectl, guardian, guardian_at, guardian_started, helm, shell, shell_within};
+pub use kubectl::{Done, Kubectl, guardian, guardian_at, guardian_started, helm, shell, shell_within, unwrapped};
 pub use namespace::Namespace;
 pub use observe::{container_id, is_ready, node, restarts, uid};
 pub use prometheus::{Prometheus, monitoring};

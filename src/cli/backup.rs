@@ -1,6 +1,5 @@
 //! `guardian backup`: stores the output of the policy's task `dump` with restic, and proves that it restores.
 
-mod flags;
 mod list;
 mod schedule;
 
@@ -8,13 +7,13 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::{env, fs};
 
+use crate::cli::flags::backup::{ClusterName, ProofFlags, StepFlags};
 use crate::cli::flags::target::Target;
 use crate::ops::backup::{self, create, restic};
 use crate::ops::connection::{Connection, runtime};
 use crate::ops::failure::Failure;
 use crate::ops::isolation;
 use crate::ops::messages::printable;
-use flags::{ClusterName, ProofFlags, StepFlags};
 
 /// Back up a database with restic, and prove that the backups restore
 #[derive(Debug, clap::Subcommand)]

@@ -1,9 +1,11 @@
 //! The flags that several commands have.
 
+pub(super) mod backup;
 pub(super) mod cluster;
 pub(super) mod files;
 pub(super) mod job;
 pub(super) mod process;
+pub(super) mod schedule;
 pub(super) mod selection;
 pub(super) mod target;
 

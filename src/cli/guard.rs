@@ -4,13 +4,15 @@ use std::io::{self, Write as _};
 
 use guardian_core::quantity::counted;
 
+use super::flags::job::{self, Pod, Secret};
+use super::flags::schedule::ScheduleFlags;
 use super::flags::target::Target;
 use super::output::confirm::confirm;
 use super::output::{checks, print_manifests};
 use crate::ops::check::State;
 use crate::ops::connection::Connection;
 use crate::ops::failure::Failure;
-use crate::ops::guard::{self, Member};
+use crate::ops::guard::{self, Backups, Member};
 use crate::ops::namespace;
 use crate::ops::set::Set;
 
@@ -24,6 +26,7 @@ use crate::ops::set::Set;
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   guardian guard -n shop postgres
+  guardian guard -n shop postgres --backup-secret backups/restic
   guardian guard -n shop postgres --dry-run -o yaml > guardian.yaml")]
 pub(super) struct Args {
     #[command(flatten)]
@@ -37,40 +40,81 @@ pub(super) struct Args {
     /// With --dry-run: print the manifests for a GitOps repository instead
     #[arg(short = 'o', long, value_name = "FORMAT", value_parser = ["yaml"], requires = "dry_run")]
     output: Option<String>,
+    #[command(flatten)]
+    backups: BackupFlags,
+}
+
+#[derive(Debug, clap::Args)]
+#[command(next_help_heading = "Backups")]
+struct BackupFlags {
+    /// Also schedule daily backups with this Secret of restic's variables, and run the first backup and its proof
+    #[arg(long, value_name = "NAMESPACE/NAME", value_parser = job::secret)]
+    backup_secret: Option<Secret>,
+    /// Prove backups even if the copy can reach the original, as in a cluster that does not enforce NetworkPolicies
+    #[arg(long, requires = "backup_secret")]
+    skip_isolation_test: bool,
+    #[command(flatten)]
+    pod: Pod,
+}
+
+impl BackupFlags {
+    async fn plan(&self, named: &Set, members: &[Member]) -> Result<Option<Backups>, Failure> {
+        let Some(secret) = self.backup_secret.clone() else { return Ok(None) };
+        guard::require_installation(&named.cluster).await?;
+        let source = Backups::source(named, members)?;
+        let schedule = ScheduleFlags::daily(secret, self.pod.clone(), self.skip_isolation_test).schedule(&source.set).await?;
+        Backups::plan(source, schedule).await.map(Some)
+    }
 }
 
 pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
     args.target.open(connection, async |set| {
         namespace::require_allowed(&set.namespace, &set.cluster.installation)?;
         let mut members = guard::plan(&set).await?;
+        let backups = args.backups.plan(&set, &members).await?;
         if args.output.is_some() {
-            return print_files(&set, &members);
+            return print_files(&set, &members, backups.as_ref());
         }
-        let arguments = format!("-n {} {}", set.namespace, set.name());
-        if members.iter().any(|member| member.manifest.is_some() || guard::is_needed(&member.set)) {
+        if let Some(backups) = &backups {
+            backups.require_secret().await?;
+        }
+        let restarts = members.iter().any(|member| member.manifest.is_some() || guard::is_needed(&member.set));
+        if restarts {
             check(&mut members).await?;
             show_plan(&set, &members).await;
-            if args.dry_run {
-                return Ok(());
-            }
+        }
+        backups.iter().for_each(show_backups);
+        if args.dry_run && (restarts || backups.is_some()) {
+            return Ok(());
+        }
+        let report = |progress: &str| anstream::println!("{progress}");
+        if restarts {
+            anstream::println!();
             guard::require_installation(&set.cluster).await?;
             if !args.yes {
                 confirm(&set.cluster, "this restarts the pods", &[], "The pods restart.")?;
             }
-            guard::carry_out(&set, &members, |progress| anstream::println!("{progress}")).await?;
+            guard::carry_out(&set, &members, report).await?;
         }
-        anstream::println!("StatefulSet {} is guarded. Next: guardian status {arguments}", set.name());
+        if let Some(backups) = &backups {
+            backups.carry_out(report).await?;
+        }
+        anstream::println!("StatefulSet {0} is guarded. Next: guardian status -n {1} {0}", set.name(), set.namespace);
         Ok(())
     })
 }
 
-fn print_files(set: &Set, members: &[Member]) -> Result<(), Failure> {
+fn print_files(set: &Set, members: &[Member], backups: Option<&Backups>) -> Result<(), Failure> {
     print_manifests(&guard::enabling(set))?;
     for member in members {
         match &member.manifest {
             Some(manifest) => write!(io::stdout().lock(), "---\n{manifest}")?,
             None => say!("Note: the cluster already has the policy {}, so it is left out", member.policy.name),
         }
+    }
+    match backups.map(|backups| backups.manifests.as_slice()) {
+        Some([]) => say!("Note: the cluster already has a schedule of backups, so it is left out"),
+        manifests => print_manifests(manifests.unwrap_or_default())?,
     }
     say!("After these are applied, restart the pods with: guardian guard -n {} {}", set.namespace, set.name());
     Ok(())
@@ -104,7 +148,7 @@ async fn show_plan(set: &Set, members: &[Member]) {
         match (member.set.name(), member.set.facts().replicas()) {
             (name, 1) => anstream::println!("  - Restart the pod of {name}."),
             (name, pods) => {
-                anstream::println!("  - Restart the {pods} pods of {name}, each only after the one before it {waits_for}.")
+                anstream::println!("  - Restart the {pods} pods of {name}, each only after the one before it {waits_for}.");
             }
         }
         for primary in member.primaries() {
@@ -116,5 +160,17 @@ async fn show_plan(set: &Set, members: &[Member]) {
             );
         }
     }
-    anstream::println!();
+}
+
+fn show_backups(Backups { set, schedule, manifests }: &Backups) {
+    if manifests.is_empty() {
+        anstream::println!("  - Keep the existing schedule of the backups of {}.", set.name());
+    } else {
+        anstream::println!(
+            "  - Back up {} daily with CronJobs in {}, and run the first backup and proof.",
+            set.name(),
+            schedule.home
+        );
+        anstream::println!("    No backup is ever deleted, until you set a retention with `guardian backup schedule`.");
+    }
 }

@@ -1,6 +1,5 @@
 //! `guardian status`: which StatefulSets are guarded by which policy, what waits for their next template change, and the state of their pods.
 
-use std::collections::BTreeSet;
 use std::io::{self, Write};
 
 use guardian_core::ledger::{Hold, Snapshot};
@@ -9,11 +8,11 @@ use serde_json::{Value, json};
 
 use super::flags::set_name;
 use super::output::Output;
+use super::output::paragraph::with_commands;
 use super::output::table::{self, or_dash};
-use crate::known::{self, Member, Run, Set, Task};
+use crate::known::{self, Member, Operation, Set, Task};
 use crate::ops::connection::Connection;
 use crate::ops::failure::Failure;
-use crate::ops::messages::printable;
 use crate::ops::now;
 use crate::ops::status::{self, Status};
 
@@ -23,7 +22,7 @@ use crate::ops::status::{self, Status};
 /// guardian takes full effect with the next change of the pod template. `Unguarded` means that a policy selects the StatefulSet,
 /// but has not been added to its pod template yet. `AwaitsApproval` means that the policy does nothing until it is approved.
 ///
-/// The column WRITTEN has the revision of the policy in the pod template, and IN FORCE has the revision that the controller uses.
+/// Below the table, each problem has a paragraph, with the command that helps.
 ///
 /// With the name of a StatefulSet, also shows its pods, its tasks and any operation in progress, such as a failover or an update.
 /// If an operation waits, the output says why, and which command helps.
@@ -42,6 +41,9 @@ pub(super) struct Args {
     /// Every enabled namespace
     #[arg(short = 'A', long, conflicts_with = "namespace")]
     all_namespaces: bool,
+    /// Also show the revision of the policy in the pod template (WRITTEN), and the one that the controller uses (IN FORCE)
+    #[arg(long)]
+    revisions: bool,
     /// Output format
     #[arg(short = 'o', long, value_enum, default_value_t = Output::Table)]
     output: Output,
@@ -55,12 +57,12 @@ pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
         let namespace = (!args.all_namespaces).then(|| cluster.namespace_or_default(args.namespace.as_deref()));
         status::read(&cluster, namespace.as_deref(), args.set.as_deref(), &args.webhooks).await
     })?;
-    Ok(args.output.print(|out| text(out, args.set.is_some(), &sets, &problems), || document(&sets, &problems))?)
+    Ok(args.output.print(|out| text(out, args, &sets, &problems), || document(&sets, &problems))?)
 }
 
-fn text(out: &mut impl Write, with_pods: bool, sets: &[Set], problems: &[String]) -> io::Result<()> {
+fn text(out: &mut impl Write, args: &Args, sets: &[Set], problems: &[String]) -> io::Result<()> {
     for problem in problems {
-        say!("Warning: {problem}");
+        say!("Warning: {}", with_commands(problem, "Warning: ".len()));
     }
     if sets.is_empty() {
         say!(
@@ -69,45 +71,51 @@ fn text(out: &mut impl Write, with_pods: bool, sets: &[Set], problems: &[String]
         );
         return Ok(());
     }
-    let rows: Vec<[String; 9]> = sets.iter().map(cells).collect();
-    let headings = ["NAMESPACE", "SET", "STATE", "READY", "POLICY", "WRITTEN", "IN FORCE", "LAST FAILURE", "BECAUSE"];
-    table::write(out, headings, &rows)?;
-    if with_pods {
-        sets.iter().try_for_each(|set| details(out, set))?;
-    }
-    Ok(())
+    let rows: Vec<[String; 6]> = sets.iter().map(cells).collect();
+    table::write_fitted(out, ["NAMESPACE", "SET", "STATE", "READY", "POLICY", "LAST FAILURE"], &rows)?;
+    section(out, ["NAMESPACE", "SET", "WRITTEN", "IN FORCE"], sets.iter().filter(|_| args.revisions).map(revision_cells))?;
+    sets.iter().try_for_each(|set| if args.set.is_some() { details(out, set) } else { write_problems(out, set, &[]) })
 }
 
-/// What is done with a StatefulSet, and then its pods and the rest. What may need an action comes first.
+/// Writes what needs attention, except for the holds of these operations, which are shown with them.
+fn write_problems(out: &mut impl Write, set: &Set, operations: &[Operation]) -> io::Result<()> {
+    let whose = if set.guard.hold.is_some() { "" } else { " with its namespace" };
+    let on_hold = set.hold().map(|reason| format!("on hold{whose}: {reason}"));
+    let holds = set.other_holds(operations).into_iter().filter(|hold| hold.reason != "OnHold" || on_hold.is_none());
+    let holds: Vec<String> = holds.map(hold_text).collect();
+    let troubles = set.troubles().into_iter().filter(|trouble| set.holds().iter().all(|hold| hold.why != *trouble));
+    let because = Some(set.guard.because()).filter(|because| !because.is_empty());
+    let all = on_hold.into_iter().chain(troubles).chain(holds).chain(set.overdue_backups(now())).chain(because);
+    paragraphs(out, &format!("{}/{}", set.namespace.name, set.object.name), all)
+}
+
+/// The problems of a StatefulSet, what is done with it, and then its pods and the rest.
 fn details(out: &mut impl Write, set: &Set) -> io::Result<()> {
     let operations = set.operations();
+    write_problems(out, set, &operations)?;
     for operation in &operations {
         let since = operation.since.map(|since| format!(", since {}", known::time(since))).unwrap_or_default();
-        writeln!(out, "\n{}{since}", operation.name.to_uppercase())?;
-        // In one line, so that a search for the reason finds what to do.
         let hold = set.holds().iter().find(|hold| hold.scenario == operation.name);
-        let lines = match hold {
-            Some(hold) => vec![format!("{}: {}", hold.reason, operation.text())],
-            None => vec![operation.says.clone(), operation.then.clone()],
-        };
-        for line in lines.iter().filter(|line| !line.is_empty()) {
-            writeln!(out, "  {}", printable(line))?;
-        }
+        let reason = hold.map(|hold| format!("{}: ", hold.reason)).unwrap_or_default();
+        paragraphs(out, &format!("{}{since}", operation.name.to_uppercase()), [reason + &operation.text()])?;
     }
     let members = set.members(&operations);
     section(out, ["POD", "READY", "ROLE", "RESTARTS", "IN PROGRESS"], members.iter().map(pod_cells))?;
-    let headings = ["TASK", "SCHEDULE", "LAST SUCCESS", "NEXT RUN", "LAST RUN", "VERDICT", "MESSAGE"];
-    section(out, headings, set.tasks(now()).iter().map(task_cells))?;
-    section(
-        out,
-        ["BACKUPS", "SCHEDULE", "LAST SUCCESS", "AGE", "VERDICT", "MESSAGE"],
-        set.backups(now()).iter().map(backup_cells),
-    )?;
+    section(out, ["TASK", "SCHEDULE", "LAST SUCCESS", "NEXT RUN", "LAST RUN"], set.tasks(now()).iter().map(task_cells))?;
+    section(out, ["BACKUPS", "SCHEDULE", "LAST SUCCESS", "AGE", "LAST RUN"], set.backups(now()).iter().map(backup_cells))?;
     section(out, ["LAST SNAPSHOT", "REQUESTED", "VOLUMES", "FROZEN", "PROBLEMS"], set.snapshot().map(snapshot_cells))?;
     let restart = set.last_restart().map(|(at, pod, data)| [known::time(at), pod.to_owned(), data.to_owned()]);
     section(out, ["LAST CLUSTER RESTART", "FIRST POD", "ITS DATA"], restart)?;
-    section(out, ["NOTE"], set.notes().iter().map(|note| [note.clone()]))?;
-    section(out, ["HOLD", "SINCE", "WHY"], set.other_holds(&operations).into_iter().map(hold_cells))
+    paragraphs(out, "NOTES", set.notes().iter().cloned())
+}
+
+/// A heading and a paragraph for each text, unless there is none.
+fn paragraphs(out: &mut impl Write, heading: &str, texts: impl IntoIterator<Item = String>) -> io::Result<()> {
+    let mut texts = texts.into_iter().peekable();
+    if texts.peek().is_some() {
+        writeln!(out, "\n{heading}")?;
+    }
+    texts.try_for_each(|text| writeln!(out, "  - {}", with_commands(&text, 4)))
 }
 
 /// A table after an empty line, unless it has no rows.
@@ -121,33 +129,29 @@ fn section<const N: usize>(
         return Ok(());
     }
     writeln!(out)?;
-    table::write(out, headings, &rows)
+    table::write_fitted(out, headings, &rows)
 }
 
 fn document(sets: &[Set], problems: &[String]) -> Value {
     json!({"sets": sets.iter().map(|set| set.document(now())).collect::<Vec<_>>(), "problems": problems})
 }
 
-fn cells(set: &Set) -> [String; 9] {
-    let is_own = set.guard.hold.is_some();
-    let hold = set.hold().map(|reason| format!("on hold{}: {reason}", if is_own { "" } else { " with its namespace" }));
-    let held: BTreeSet<&str> = set.holds().iter().map(|hold| hold.reason.as_str()).filter(|reason| *reason != "OnHold").collect();
-    let held = (!held.is_empty()).then(|| format!("held: {}", Vec::from_iter(held).join(", ")));
-    let because = [hold, held, Some(set.guard.because()).filter(|because| !because.is_empty())].into_iter().flatten();
+fn cells(set: &Set) -> [String; 6] {
     [
         set.namespace.name.clone(),
         set.object.name.clone(),
         format!("{:?}", set.guard.state),
         set.readiness(),
         or_dash(set.policy()),
-        or_dash(set.written()),
-        or_dash(set.in_force()),
         or_dash(set.last_failure().map(|last| {
             let outcome = known::outcome(last).map(|outcome| format!(", {outcome}")).unwrap_or_default();
             format!("{} {} {}{outcome}", known::time(last.at), last.pod, last.reason)
         })),
-        because.chain(set.troubles()).chain(set.overdue_backups(now())).collect::<Vec<_>>().join("; "),
     ]
+}
+
+fn revision_cells(set: &Set) -> [String; 4] {
+    [set.namespace.name.clone(), set.object.name.clone(), or_dash(set.written()), or_dash(set.in_force())]
 }
 
 /// Name, ready, role, restarts, and what is in progress.
@@ -163,25 +167,20 @@ fn pod_cells(member: &Member<'_>) -> [String; 5] {
 }
 
 /// Name, schedule, when it last succeeded, when it is due, and its last run.
-fn task_cells(task: &Task<'_>) -> [String; 7] {
+fn task_cells(task: &Task<'_>) -> [String; 5] {
     let time = |at: Option<Timestamp>| or_dash(at.map(known::time));
-    let last = task.last.as_ref();
-    [
-        task.name.to_owned(),
-        task.tick.schedule.clone(),
-        time(task.tick.succeeded),
-        time(task.next),
-        time(last.map(|run| run.at)),
-        or_dash(last.map(Run::word)),
-        or_dash(last.map(|run| &run.message)),
-    ]
+    let last = task.last.as_ref().map(|run| {
+        let colon = if run.message.is_empty() { "" } else { ": " };
+        format!("{} at {}{colon}{}", run.word(), known::time(run.at), run.message)
+    });
+    [task.name.to_owned(), task.tick.schedule.clone(), time(task.tick.succeeded), time(task.next), or_dash(last)]
 }
 
 /// Backup or proof, its schedule, when it last succeeded and how long ago, and its last run.
-fn backup_cells(job: &Task<'_>) -> [String; 6] {
-    let [name, schedule, succeeded, _, _, verdict, message] = task_cells(job);
+fn backup_cells(job: &Task<'_>) -> [String; 5] {
+    let [name, schedule, succeeded, _, last] = task_cells(job);
     let age = job.tick.succeeded.map(|at| known::age(at, now()));
-    [name, or_dash(Some(schedule).filter(|schedule| !schedule.is_empty())), succeeded, or_dash(age), verdict, message]
+    [name, or_dash(Some(schedule).filter(|schedule| !schedule.is_empty())), succeeded, or_dash(age), last]
 }
 
 /// Name, when it was requested, how many VolumeSnapshots were taken, and taken of frozen data, and what is wrong.
@@ -190,7 +189,6 @@ fn snapshot_cells(snapshot: &Snapshot) -> [String; 5] {
     [snapshot.name.clone(), known::time(snapshot.asked), volumes, frozen, problems]
 }
 
-/// Reason, since when, and why.
-fn hold_cells(hold: &Hold) -> [String; 3] {
-    [hold.reason.clone(), known::time(hold.since), hold.why.clone()]
+fn hold_text(hold: &Hold) -> String {
+    format!("{} since {}: {}", hold.reason, known::time(hold.since), hold.why)
 }

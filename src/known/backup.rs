@@ -1,5 +1,6 @@
 //! The last backup, and the last proof that a backup restores.
 
+use guardian_core::backup::steps::PROOF;
 use guardian_core::ledger::TaskRun;
 use jiff::Timestamp;
 
@@ -17,7 +18,12 @@ impl Set {
         self.backup_steps().map(|(name, tick)| Task { name, tick, last: last(name), next: tick.next(now) }).collect()
     }
 
-    /// A sentence for each of them whose last success is too old.
+    /// The record of the proofs, if one has run or has a schedule.
+    pub(crate) fn proof(&self) -> Option<&TaskRun> {
+        self.ledger()?.state.backups.get(PROOF)
+    }
+
+    /// A sentence for each step whose last success is too old.
     pub(crate) fn overdue_backups(&self, now: Timestamp) -> Vec<String> {
         let overdue = self.backup_steps().filter_map(|(step, run)| Some((step, run.overdue().filter(|at| *at < now)?)));
         overdue.map(|(step, since)| format!("the {step} is overdue since {}", time(since))).collect()

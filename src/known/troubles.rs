@@ -43,8 +43,8 @@ impl Set {
         self.is_in_first_restart.then(|| {
             let left = guardian_core::quantity::counted(set.replicas().saturating_sub(set.updated), "pod");
             format!(
-                "the first restart has not ended, with {left} left, and updates stop there. Unless it is running, continue it with: \
-                 guardian guard -n {namespace} {}",
+                "the first restart has not ended, with {left} left, and updates stop there. Unless it is running, continue it with \
+                 `guardian guard -n {namespace} {}`",
                 set.name
             )
         })

@@ -1,5 +1,6 @@
 //! Takes a running database from unguarded to guarded: its policies, the namespace, and the first restart.
 
+mod backups;
 mod restart;
 
 use guardian_core::draft::{self, Objects, Wishes};
@@ -15,6 +16,7 @@ use super::manifests::is_set;
 use super::new::stored;
 use super::set::Set;
 use super::{approve, namespace};
+pub(crate) use backups::Backups;
 pub(crate) use restart::{has_begun, is_needed, last_start};
 
 /// One StatefulSet of the database.

@@ -53,13 +53,23 @@ impl Progress {
             self.shown = true;
         }
     }
+
+    /// Shows how long a wait has taken. The cursor stays at the beginning of the line, so that other output overwrites it.
+    pub(crate) fn tick(&mut self) {
+        self.say(&format!("[{} s]\r", self.started.elapsed().as_secs()));
+    }
+
+    /// Removes the message.
+    pub(crate) fn clear(&mut self) {
+        if std::mem::take(&mut self.shown) {
+            anstream::eprint!("\r\u{1b}[K");
+        }
+    }
 }
 
 impl Drop for Progress {
     fn drop(&mut self) {
-        if self.shown {
-            anstream::eprint!("\r\u{1b}[K");
-        }
+        self.clear();
     }
 }
 

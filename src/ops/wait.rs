@@ -8,6 +8,7 @@ use guardian_core::request::Progress;
 use tokio::time::{Instant, sleep};
 
 use super::failure::Failure;
+use super::messages;
 
 /// What one look at the cluster has found.
 #[derive(Debug, PartialEq, Eq)]
@@ -61,12 +62,14 @@ impl Wait {
     }
 
     /// Looks until the wait is done or its time is over, and returns what the last look has found. `report` gets each new reason once.
+    /// A terminal also shows the seconds that have passed.
     pub(crate) async fn poll<T>(
         self,
         mut report: impl FnMut(&str),
         mut look: impl AsyncFnMut() -> Result<Found<T>, Failure>,
     ) -> Result<Found<T>, Failure> {
         let (began, mut reported) = (Instant::now(), String::new());
+        let mut clock = messages::Progress::start();
         loop {
             let (why, is_error) = match look().await {
                 Ok(Found::Pending(why)) => (why, false),
@@ -77,6 +80,7 @@ impl Wait {
                 return Ok(Found::Pending(why));
             }
             if why != reported && !why.is_empty() {
+                clock.clear();
                 if is_error {
                     say!("guardian: {why}; trying again");
                 } else {
@@ -84,6 +88,7 @@ impl Wait {
                 }
                 reported = why;
             }
+            clock.tick();
             sleep(self.every).await;
         }
     }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 
-use super::objects::{Finding, Guarded, Objects, Subject};
+use super::objects::{Finding, Guarded, Subject};
 use super::rule::{
     BELOW_MIN_REPLICAS, BUDGET_ALLOWS_NOTHING, LEAVE_BELOW_QUORUM, OWN_BUDGET_STAYS, QUORUM_IMPOSSIBLE, QUORUM_WITHOUT_ROOM,
     TWO_BUDGETS, UPDATE_STRATEGY_SHADOWED,
@@ -14,8 +14,8 @@ use crate::names;
 use crate::policy::{Policy, Quorum, Selector};
 use crate::quantity::counted;
 
-pub(crate) fn check(set: &Guarded<'_>, objects: &Objects<'_>) -> Vec<Finding> {
-    let mut findings = budgets(set, objects);
+pub(crate) fn check(set: &Guarded<'_>) -> Vec<Finding> {
+    let mut findings = budgets(set);
     let Some(policy) = set.policy else { return findings };
     findings.extend(quorum(set, policy));
     findings.extend(min_replicas(set, policy));
@@ -24,17 +24,16 @@ pub(crate) fn check(set: &Guarded<'_>, objects: &Objects<'_>) -> Vec<Finding> {
     findings
 }
 
-fn budgets(set: &Guarded<'_>, objects: &Objects<'_>) -> Vec<Finding> {
+fn budgets(set: &Guarded<'_>) -> Vec<Finding> {
     let labels = set.pod_labels();
     // The guardian removes its own beside another one.
     let is_ours = |budget: &Value| budget.pointer("/metadata/labels").and_then(|labels| labels.get(names::BUDGET)).is_some();
     let selects = |budget: &Value| !is_ours(budget) && selects(budget, &labels);
-    let selecting: Vec<(usize, &Value)> =
-        objects.budgets.iter().copied().enumerate().filter(|(_, budget)| selects(budget)).collect();
+    let selecting: Vec<(usize, &Value)> = set.budgets().filter(|(_, budget)| selects(budget)).collect();
     let mut findings = Vec::new();
     for (at, budget) in &selecting {
         // It may select the pods of several StatefulSets.
-        let all = || objects.guarded().filter(|set| self::selects(budget, &set.pod_labels())).map(|set| set.replicas()).sum();
+        let all = || set.neighbours().filter(|set| self::selects(budget, &set.pod_labels())).map(|set| set.replicas()).sum();
         let replicas = allows_nothing(budget, set.replicas()).map(|_| all()).unwrap_or_default();
         if let Some((field, value)) = allows_nothing(budget, replicas) {
             let message = format!(

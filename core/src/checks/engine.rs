@@ -120,7 +120,7 @@ fn service(set: &Guarded<'_>, objects: &Objects<'_>, setting: &Setting, wanted: 
     let mut selector = texts(set.set, "/spec/selector/matchLabels");
     selector.extend(setting.role.clone().map(|role| (names::ROLE.to_owned(), role)));
     let like = serde_json::to_string(&selector).unwrap_or_default();
-    let Some(service) = objects.services.iter().find(|service| name(service) == wanted) else {
+    let Some((_, service)) = objects.service(wanted) else {
         let what = format!("lacks the Service {wanted}: create it with the selector {like}");
         return (!objects.services.is_empty()).then_some(Lack { what, is_certain: false });
     };

@@ -4,7 +4,7 @@
 
 use serde_json::Value;
 
-use super::objects::{Finding, Guarded, Objects, Subject, in_container};
+use super::objects::{Finding, Guarded, Subject, in_container};
 use super::rule::{ENGINE_CONFLICT, PINNED_SERVICE, WRONG_DATABASE};
 use crate::kubernetes::{name, name_of, sends_to, texts};
 use crate::names;
@@ -46,18 +46,18 @@ fn conflict(set: &Guarded<'_>) -> Option<Finding> {
 }
 
 /// Reports a Service for writers that stays with the first pod when the policy moves the primary away from it.
-pub(crate) fn pinned_service(set: &Guarded<'_>, objects: &Objects<'_>) -> Option<Finding> {
+pub(crate) fn pinned_service(set: &Guarded<'_>) -> Option<Finding> {
     let moves_role = set.policy.filter(|policy| policy.hooks.switchover.is_some() || policy.hooks.failover.is_some());
     // The clients of the other databases find the primary themselves, and a basic policy only asks the chart's own manager.
     let needs_primary = !set.recognised()?.database.description.replica_with.is_empty();
     let policy = moves_role.filter(|policy| needs_primary && !set.has_basic_policy() && !policy.moves_pinned_services())?;
     let first = set.set.pointer("/spec/ordinals/start").and_then(Value::as_u64).unwrap_or_default();
-    let pinned_to = |ordinal: u64| objects.services.iter().position(|service| is_pinned(service, set, ordinal));
+    let pinned_to = |ordinal: u64| set.services().find(|(_, service)| is_pinned(service, set, ordinal));
     // A chart can have one Service for each pod.
-    let at = pinned_to(first).filter(|_| set.replicas() > 1 && pinned_to(first + 1).is_none())?;
+    let (at, service) = pinned_to(first).filter(|_| set.replicas() > 1 && pinned_to(first + 1).is_none())?;
     let message = format!(
         "the Service {} selects only the pod {}-{first}, but policy {} moves the primary to other pods",
-        name(objects.services.get(at)?),
+        name(service),
         set.name,
         policy.name
     );

@@ -13,6 +13,7 @@ pub(crate) mod availability;
 pub(crate) mod engine;
 pub(crate) mod failover;
 pub(crate) mod fit;
+mod index;
 mod login;
 pub(crate) mod objects;
 pub(crate) mod ordering;
@@ -38,11 +39,7 @@ pub(crate) fn errors_of(set: &Value, policy: &Policy) -> Vec<Finding> {
     if let Some(finding) = fit::check(&guarded) {
         return vec![finding];
     }
-    let all = [
-        engine::check(&guarded, &objects),
-        ordering::check(&guarded),
-        failover::check(&guarded),
-        availability::check(&guarded, &objects),
-    ];
+    let all =
+        [engine::check(&guarded, &objects), ordering::check(&guarded), failover::check(&guarded), availability::check(&guarded)];
     all.into_iter().flatten().filter(|finding| finding.rule.level == Level::Error).collect()
 }

@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 
+use super::index::{Index, Near};
 use super::rule::Rule;
 use crate::kubernetes::{list, name, name_of, text, texts};
 use crate::policy::{Policy, Program, opt_out};
@@ -28,6 +29,8 @@ pub struct Objects<'a> {
     pub others: Vec<&'a Value>,
     /// The names of the PriorityClasses of the cluster, which belong to no namespace.
     pub classes: Vec<&'a str>,
+    /// It is built for the first check, so no object may be added after that.
+    pub(crate) index: OnceCell<Index>,
 }
 
 impl<'a> Objects<'a> {
@@ -36,9 +39,24 @@ impl<'a> Objects<'a> {
         self.sets.iter().enumerate().map(|(at, set)| Guarded::new(at, set, self))
     }
 
+    /// The StatefulSets that this policy selects, even if another one takes precedence.
+    pub(crate) fn selected_by(&'a self, policy: &Policy) -> impl Iterator<Item = Guarded<'a>> {
+        self.index().sets_of(&policy.name).iter().filter_map(|at| Some(Guarded::new(*at, self.sets.get(*at)?, self)))
+    }
+
     /// The StatefulSets that this policy guards.
     pub(crate) fn guarded_by(&'a self, policy: &Policy) -> impl Iterator<Item = Guarded<'a>> {
-        self.guarded().filter(|set| set.policy.is_some_and(|guard| guard.name == policy.name))
+        self.selected_by(policy).filter(|set| set.policy.is_some_and(|guard| guard.name == policy.name))
+    }
+
+    /// The Service with this name, and its index.
+    pub(crate) fn service(&self, name: &str) -> Option<(usize, &'a Value)> {
+        let at = self.index().service(name)?;
+        Some((at, self.services.get(at)?))
+    }
+
+    fn index(&self) -> &Index {
+        self.index.get_or_init(|| Index::of(self))
     }
 }
 
@@ -84,8 +102,7 @@ pub(crate) struct Guarded<'a> {
     pub(crate) policy: Option<&'a Policy>,
     /// The other policies that select it.
     pub(crate) others: Vec<&'a str>,
-    /// The StatefulSets and the other objects of its namespace.
-    around: [&'a [&'a Value]; 2],
+    objects: &'a Objects<'a>,
     recognised: OnceCell<Option<Recognised<'a>>>,
 }
 
@@ -93,20 +110,44 @@ impl<'a> Guarded<'a> {
     fn new(at: usize, set: &'a Value, objects: &'a Objects<'a>) -> Self {
         let annotations = texts(set, "/metadata/annotations");
         let is_out = opt_out::is_out(&annotations);
-        let chosen = Policy::choose_for(objects.policies.iter().copied(), set);
-        let (policy, others) = chosen.map_or((None, Vec::new()), |(policy, others)| (Some(policy), others));
-        let around = [objects.sets.as_slice(), objects.others.as_slice()];
-        Self { at, set, name: name(set), is_out, policy, others, around, recognised: OnceCell::new() }
+        let mut selecting = objects.index().policies_of(at).iter().filter_map(|at| objects.policies.get(*at).copied());
+        let (policy, others) = (selecting.next(), selecting.map(|other| other.name.as_str()).collect());
+        Self { at, set, name: name(set), is_out, policy, others, objects, recognised: OnceCell::new() }
     }
 
     /// Its database, if that is one for which there are built-in policies.
     pub(crate) fn recognised(&self) -> Option<&Recognised<'a>> {
-        self.recognised.get_or_init(|| recognition::recognise(self.set, &self.around.concat()).ok()).as_ref()
+        self.recognised.get_or_init(|| recognition::recognise(self.set, &self.around()).ok()).as_ref()
     }
 
     /// The settings of its pods, with the variables of this container.
     pub(crate) fn settings(&self, container: &Value) -> Settings {
-        Settings::of(self.set, container, &self.around.concat())
+        Settings::of(self.set, container, &self.around())
+    }
+
+    /// The Services that can select its pods, with their indices.
+    pub(crate) fn services(&self) -> impl Iterator<Item = (usize, &'a Value)> {
+        self.near(|near| &near.services, &self.objects.services)
+    }
+
+    /// The PodDisruptionBudgets that can select its pods, with their indices.
+    pub(crate) fn budgets(&self) -> impl Iterator<Item = (usize, &'a Value)> {
+        self.near(|near| &near.budgets, &self.objects.budgets)
+    }
+
+    /// The StatefulSets that can share a Service or a budget with it, including itself.
+    pub(crate) fn neighbours(&self) -> impl Iterator<Item = Self> {
+        self.near(|near| &near.sets, &self.objects.sets).map(|(at, set)| Self::new(at, set, self.objects))
+    }
+
+    fn around(&self) -> Vec<&'a Value> {
+        let sets = self.near(|near| &near.sets, &self.objects.sets);
+        sets.chain(self.near(|near| &near.others, &self.objects.others)).map(|(_, object)| object).collect()
+    }
+
+    fn near(&self, of_kind: fn(&Near) -> &Vec<usize>, all: &'a [&'a Value]) -> impl Iterator<Item = (usize, &'a Value)> {
+        let indices = self.objects.index().near(self.at).map(of_kind).into_iter().flatten();
+        indices.filter_map(|at| Some((*at, *all.get(*at)?)))
     }
 
     /// Whether its policy is a built-in one, or a copy of one.

@@ -40,14 +40,14 @@ pub fn check(objects: &Objects<'_>) -> Vec<Finding> {
         findings.extend(policies::not_guarded(&guarded, objects));
         findings.extend(policies::opt_out_in_vain(&guarded));
         findings.extend(engine::check(&guarded, objects));
-        findings.extend(fit::pinned_service(&guarded, objects));
+        findings.extend(fit::pinned_service(&guarded));
         findings.extend(ordering::check(&guarded));
         findings.extend(network::check(&guarded, objects));
         findings.extend(data::check(&guarded));
         findings.extend(failover::check(&guarded));
         findings.extend(template::check(&guarded, &objects.classes));
         findings.extend(stopping::leaves_cluster(&guarded));
-        findings.extend(availability::check(&guarded, objects));
+        findings.extend(availability::check(&guarded));
     }
     findings.sort_by_key(|finding| finding.subject);
     findings

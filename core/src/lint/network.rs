@@ -12,7 +12,7 @@ const NAMES: [&str; 3] = ["GUARDIAN_PEERS", "GUARDIAN_PRIMARY", "GUARDIAN_SERVIC
 
 pub(super) fn check(set: &Guarded<'_>, objects: &Objects<'_>) -> Option<Finding> {
     let wanted = Some(text(set.set, "/spec/serviceName")).filter(|name| !name.is_empty())?;
-    let Some((at, service)) = objects.services.iter().enumerate().find(|(_, service)| name(service) == wanted) else {
+    let Some((at, service)) = objects.service(wanted) else {
         let message = format!("the Service {wanted} of StatefulSet {} is not among the files", set.name);
         return Some(set.find(SERVICE_NOT_GIVEN, &["spec", "serviceName"], message));
     };
@@ -46,7 +46,7 @@ pub(super) fn traffic(policy: &Policy, subject: Subject, objects: &Objects<'_>) 
     let sets: Vec<Guarded<'_>> = objects.guarded_by(policy).collect();
     let services = policy.traffic.iter().flat_map(|traffic| &traffic.services).filter(|_| !sets.is_empty());
     let check = |wanted: &String| {
-        let Some((at, service)) = objects.services.iter().enumerate().find(|(_, service)| name(service) == wanted) else {
+        let Some((at, service)) = objects.service(wanted) else {
             let message = format!("the Service {wanted} in traffic of policy {} is not among the files", policy.name);
             let (rule, message) = match nearest(wanted, objects.services.iter().map(|service| name(service))) {
                 Some(meant) => (TRAFFIC_NOT_SELECTED, format!("{message}: did you mean {meant}?")),

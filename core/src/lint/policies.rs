@@ -22,8 +22,7 @@ pub(super) fn check(objects: &Objects<'_>) -> Vec<Finding> {
         findings.extend(network::traffic(policy, subject, objects));
         let name = &policy.name;
         // If another policy takes precedence, that is reported for the StatefulSet.
-        let guards = |set: Guarded<'_>| set.policy.is_some_and(|p| p.name == *name) || set.others.contains(&name.as_str());
-        if !objects.sets.is_empty() && !objects.guarded().any(guards) {
+        if !objects.sets.is_empty() && objects.selected_by(policy).next().is_none() {
             let why = why_nothing(policy, objects);
             let message = format!("policy {name} selects none of the given StatefulSets{why}");
             findings.push(Finding::new(POLICY_SELECTS_NOTHING, subject, &[], message));

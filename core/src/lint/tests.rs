@@ -79,7 +79,7 @@ impl Case {
         self.service.iter().for_each(|(path, value)| put(&mut service, path, value));
         let selector = json!({"matchExpressions": [{"key": "app", "operator": "In", "values": ["db"]}]});
         let budget = |(at, spec): (usize, &Value)| {
-            let mut budget = json!({"metadata": {"name": format!("pdb-{at}"), "labels": spec["labels"]}, "spec": spec});
+            let mut budget = json!({"kind": "PodDisruptionBudget", "metadata": {"name": format!("pdb-{at}"), "labels": spec["labels"]}, "spec": spec});
             put(&mut budget, "spec.selector", &selector);
             budget
         };
@@ -93,6 +93,7 @@ impl Case {
             others: self.others.iter().collect(),
             classes: vec!["critical"],
             has_unusable_policy: self.unusable,
+            ..Objects::default()
         })
     }
 
@@ -215,7 +216,7 @@ fn objects_that_make_no_sense_are_looked_at_without_a_panic() {
             budgets: vec![object, object],
             others: vec![object],
             classes: Vec::new(),
-            has_unusable_policy: false,
+            ..Objects::default()
         };
         let _ = check(&objects);
     }

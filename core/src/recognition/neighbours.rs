@@ -47,8 +47,12 @@ impl<'o> Neighbours<'o> {
     /// The objects that can matter for a StatefulSet, including itself, in their original order.
     #[must_use]
     pub fn around(&self, set: &Value) -> Vec<&'o Value> {
-        let part = self.part_of.get(name(set)).and_then(|part| self.parts.get(*part));
-        part.into_iter().flatten().filter_map(|at| self.objects.get(*at).copied()).collect()
+        self.indices_around(set).filter_map(|at| self.objects.get(at).copied()).collect()
+    }
+
+    /// The indices of those objects.
+    pub(crate) fn indices_around(&self, set: &Value) -> impl Iterator<Item = usize> {
+        self.part_of.get(name(set)).and_then(|part| self.parts.get(*part)).into_iter().flatten().copied()
     }
 }
 
@@ -76,6 +80,8 @@ impl Links {
             let own = [name(object), text(object, "/spec/serviceName")];
             own.into_iter().filter(|host| !host.is_empty()).for_each(|host| hosts.entry(host).or_default().push(at));
         }
+        // Files can have two StatefulSets of one name, and a part is found by that name.
+        hosts.values().flat_map(|same| same.iter().zip(same.iter().skip(1))).for_each(|(one, other)| self.join(*one, *other));
         for (at, object) in of_kinds(objects, &["ConfigMap", "Secret", "PersistentVolumeClaim"]) {
             mounted.entry(name(object)).or_default().push((at, object));
         }

@@ -6,7 +6,7 @@ use guardian_core::names;
 use k8s_openapi::api::core::v1::Pod;
 use kube::api::ListParams;
 
-use crate::{Failure, Namespace, Outcome, eventually, guardian, installation};
+use crate::{Failure, Namespace, Outcome, eventually, guardian, installation, unwrapped};
 
 impl Namespace {
     /// The name of the pod with the drill's clients.
@@ -77,7 +77,7 @@ impl Namespace {
         eventually(&format!("the status says: {words}"), async || {
             let done = guardian(&["status", "-n", &self.name, set, "--installation", &installation()]).await?.ok()?;
             let said = done.stdout + &done.stderr;
-            if said.contains(words) { Ok(()) } else { Err(Failure::Unexpected(said)) }
+            if unwrapped(&said).contains(words) { Ok(()) } else { Err(Failure::Unexpected(said)) }
         })
         .await
     }

@@ -2,6 +2,7 @@
 
 mod bucket;
 mod faults;
+mod guard;
 mod jobs;
 mod loss;
 mod postgres;

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use guardian_core::ledger::Verdict;
 use guardian_e2e::ledger::attempts;
-use guardian_e2e::{Failure, Namespace, Outcome, eventually, guardian, namespace, shell};
+use guardian_e2e::{Failure, Namespace, Outcome, eventually, guardian, namespace, shell, unwrapped};
 use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt as _;
 use serde_json::json;
@@ -56,7 +56,7 @@ async fn updates_and_drains_take_one_pod_of_a_release_at_a_time_and_the_primary_
         ns.kubectl.run(&["set", "env", "statefulset/db-read", "STAKATER_DB_SECRET=1"]).await?.ok()?;
         eventually("status names the holder of the turn", async || {
             let status = guardian(&["status", "-n", &ns.name, "db-primary"]).await?.ok()?.stdout;
-            if status.contains("StatefulSet db-read, which has the turn") { Ok(()) } else { Err(Failure::Unexpected(status)) }
+            if unwrapped(&status).contains("StatefulSet db-read, which has the turn") { Ok(()) } else { Err(Failure::Unexpected(status)) }
         })
         .await?;
         replaced_in_order(ns, &old).await?;

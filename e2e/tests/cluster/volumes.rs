@@ -7,7 +7,7 @@ use guardian_core::ledger::{Replacement, name_for};
 use guardian_e2e::page::{read, root, typed};
 use guardian_e2e::{
     Done, Failure, Namespace, Outcome, application, eventually, expandable, guardian, namespace, policy, restarts, shell, uid,
-    until_gone,
+    until_gone, unwrapped,
 };
 use k8s_openapi::api::core::v1::PersistentVolume;
 use kube::Api;
@@ -39,7 +39,7 @@ fn with_wal(mut set: Value) -> Value {
 async fn until_printed(ns: &Namespace, command: &str, set: &str, words: &str) -> Outcome {
     eventually(&format!("{command} prints `{words}`"), async || {
         let printed = guardian(&[command, "-n", &ns.name, set]).await?.stdout;
-        if printed.contains(words) { Ok(()) } else { Err(Failure::Unexpected(printed)) }
+        if unwrapped(&printed).contains(&unwrapped(words)) { Ok(()) } else { Err(Failure::Unexpected(printed)) }
     })
     .await
 }

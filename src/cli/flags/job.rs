@@ -16,7 +16,7 @@ pub(in crate::cli) fn secret(text: &str) -> Result<Secret, String> {
     Ok((namespace.to_owned(), name.to_owned()))
 }
 
-#[derive(Debug, clap::Args)]
+#[derive(Clone, Debug, clap::Args)]
 pub(in crate::cli) struct Pod {
     /// An image with restic 0.17 or newer
     #[arg(long, value_name = "IMAGE", default_value = "restic/restic:0.18.1")]

@@ -30,7 +30,7 @@ impl Target {
 }
 
 // The flag of every command that makes a copy.
-#[derive(Debug, clap::Args)]
+#[derive(Debug, Default, clap::Args)]
 pub(in crate::cli) struct WithoutVolumes {
     /// Give the copy an empty directory in place of this volume, which it would share with the original; repeatable
     #[arg(long = "without-volume", value_name = "NAME")]

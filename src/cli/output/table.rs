@@ -2,6 +2,7 @@
 
 use std::io::{self, Write};
 
+use super::paragraph::{self, WIDTH};
 use crate::ops::messages::printable;
 
 /// A cell that may be empty.
@@ -11,6 +12,27 @@ pub(in crate::cli) fn or_dash(text: Option<impl ToString>) -> String {
 
 /// Writes the rows under their headings. Each column is as wide as its longest cell; the last one is not padded.
 pub(in crate::cli) fn write<const N: usize>(out: &mut impl Write, headings: [&str; N], rows: &[[String; N]]) -> io::Result<()> {
+    aligned(headings, rows).iter().try_for_each(|(first, last)| writeln!(out, "{}", format!("{first}{last}").trim_end()))
+}
+
+/// Like [`write`], but a last cell that does not fit into its line, or that has a command, becomes a paragraph below its row.
+pub(in crate::cli) fn write_fitted<const N: usize>(
+    out: &mut impl Write,
+    headings: [&str; N],
+    rows: &[[String; N]],
+) -> io::Result<()> {
+    aligned(headings, rows).iter().try_for_each(|(first, last)| {
+        let line = format!("{first}{last}");
+        if line.trim_end().chars().count() <= WIDTH && paragraph::first_command(last).is_none() {
+            writeln!(out, "{}", line.trim_end())
+        } else {
+            writeln!(out, "{}\n  {}", first.trim_end(), paragraph::with_commands(last, 2))
+        }
+    })
+}
+
+/// For each line, all cells but the last with their padding, and the last cell.
+fn aligned<const N: usize>(headings: [&str; N], rows: &[[String; N]]) -> Vec<(String, String)> {
     let headings = headings.map(str::to_owned);
     let all = || std::iter::once(&headings).chain(rows);
     let mut widths = [0; N];
@@ -19,11 +41,9 @@ pub(in crate::cli) fn write<const N: usize>(out: &mut impl Write, headings: [&st
             *width = (*width).max(cell.chars().count());
         }
     }
-    for row in all() {
-        let cells: Vec<String> = row.iter().zip(widths).map(|(cell, width)| format!("{:<width$}", printable(cell))).collect();
-        writeln!(out, "{}", cells.join("   ").trim_end())?;
-    }
-    Ok(())
+    let padded =
+        |cells: &[String]| cells.iter().zip(widths).map(|(cell, width)| format!("{:<width$}   ", printable(cell))).collect();
+    all().filter_map(|row| row.split_last()).map(|(last, first)| (padded(first), printable(last))).collect()
 }
 
 #[cfg(test)]

@@ -47,7 +47,7 @@ fn is_busy(set: &Set) -> bool {
 /// The table.
 pub(super) fn sets(view: &View, base: &str) -> Markup {
     let all = view.scope == Scope::Enabled;
-    let columns = ["StatefulSet", "State", "Ready", "Pods", "Policy", "Last failure", "In progress"];
+    let columns = ["StatefulSet", "State", "Ready", "Pods", "Policy", "Proven backup", "Last failure", "In progress"];
     html! {
         @if view.sets.is_empty() {
             p.empty { @if view.settled { "There is no StatefulSet here." } @else { "Loading." } }
@@ -62,7 +62,7 @@ pub(super) fn sets(view: &View, base: &str) -> Markup {
     }
 }
 
-fn row(set: &Set, all: bool, base: &str) -> [Cell; 7] {
+fn row(set: &Set, all: bool, base: &str) -> [Cell; 8] {
     let address = format!("{base}sets/{}/{}", set.namespace.name, set.object.name);
     [
         name(html! { @if all { span.muted { (set.namespace.name) "/" } } a href=(address) { (set.object.name) } }),
@@ -70,6 +70,7 @@ fn row(set: &Set, all: bool, base: &str) -> [Cell; 7] {
         cell(words::ready(set)),
         cell(chips(set)),
         cell(policy(set)),
+        cell(proven_backup(set)),
         cell(last_failure(set)),
         cell(going_on(set)),
     ]
@@ -114,6 +115,22 @@ pub(super) fn policy(set: &Set) -> Markup {
                         (None, None) => {}
                     }
                 }
+            }
+        }
+    }
+}
+
+/// When a backup was last restored in a proof.
+fn proven_backup(set: &Set) -> Markup {
+    html! {
+        @match set.proof() {
+            None => span.muted { "-" },
+            Some(proof) => {
+                @match proof.succeeded {
+                    Some(at) => div.what { (words::age(at)) },
+                    None => span.muted { "not yet" },
+                }
+                @if proof.failed { div.badges { (words::badge(Tone::Bad, "last proof failed")) } }
             }
         }
     }

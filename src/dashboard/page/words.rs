@@ -103,8 +103,8 @@ pub(super) fn chip(pod: &Pod) -> Markup {
                 @if pod.stopping { path d="M1 4H7" {} } @else if pod.ready { circle.full cx="4" cy="4" r="3.5" {} }
                 @else { circle cx="4" cy="4" r="3" {} }
             }
-            (pod.ordinal())
-            @if let Some(role) = &pod.role { " " b { (role) } }
+            "pod " (pod.ordinal())
+            @if let Some(role) = &pod.role { ": " b { (role) } }
             span.hidden { " " (word) }
         }
     }

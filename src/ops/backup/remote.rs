@@ -5,7 +5,8 @@ use std::time::Duration;
 use futures::{AsyncBufReadExt as _, StreamExt as _};
 use guardian_core::backup::jobs::{RESTIC, Worker};
 use guardian_core::backup::rights::{Original, Rights};
-use k8s_openapi::api::batch::v1::Job;
+use guardian_core::kubernetes::metadata;
+use k8s_openapi::api::batch::v1::{CronJob, Job, JobSpec};
 use k8s_openapi::api::core::v1::{ContainerState, Pod, PodSpec};
 use kube::ResourceExt as _;
 use kube::api::{ListParams, LogParams, ObjectMeta, PostParams};
@@ -73,19 +74,37 @@ pub(crate) async fn run(cluster: &Cluster, worker: &Worker, rights: &Rights, pri
             cluster.apply(object).await?;
         }
         say!("The Job {namespace}/{name} continues if you interrupt this command. Its log is in `{logs}`.");
-        wait::until("the Job's pod", START, async || pod_of(cluster, worker).await).await
+        wait::until("the Job's pod", START, async || pod_of(cluster, namespace, name).await).await
     };
     let ended = match ended.await {
         // While the outcome is unknown, the Job must keep its permissions.
-        Ok(pod) => {
-            follow(cluster, worker, &pod, print).await?.then_some(()).ok_or_else(|| format!("the Job {name} has failed").into())
-        }
+        Ok(pod) => follow(cluster, namespace, name, &pod, print)
+            .await?
+            .then_some(())
+            .ok_or_else(|| format!("the Job {name} has failed").into()),
         Err(error) => Err(error),
     };
     for object in objects.iter().rev() {
         cluster.delete(object).await.unwrap_or_else(|error| say!("Warning: {error}"));
     }
     ended
+}
+
+/// Runs a CronJob now, without retries, and passes on each line of the log. If an earlier call's Job still runs, it follows that one.
+pub(crate) async fn run_now(cluster: &Cluster, cron_job: CronJob, print: impl Fn(&str)) -> Result<(), Failure> {
+    let (namespace, name) = (&cron_job.namespace().unwrap_or_default(), &format!("{}-first", cron_job.name_any()));
+    let spec = cron_job.spec.and_then(|spec| spec.job_template.spec).unwrap_or_default();
+    let spec = JobSpec { backoff_limit: Some(0), ttl_seconds_after_finished: Some(24 * 3600), ..spec };
+    let job = json!(Job { metadata: metadata(Some(namespace), name), spec: Some(spec), status: None });
+    let exists = async || Ok::<_, Failure>(cluster.find::<Job>(namespace, name).await?.map(|job| result(&job).is_none()));
+    if exists().await? != Some(true) {
+        cluster.delete(&job).await?;
+        wait::until("the end of the earlier Job", START, async || Ok(Found::when(exists().await?.is_none()))).await?;
+        cluster.create(namespace, &job).await?;
+    }
+    let pod = wait::until("the Job's pod", START, async || pod_of(cluster, namespace, name).await).await?;
+    let has_succeeded = follow(cluster, namespace, name, &pod, print).await?;
+    has_succeeded.then_some(()).ok_or_else(|| format!("the Job {namespace}/{name} has failed").into())
 }
 
 /// Whether a Job has succeeded, once it has ended.
@@ -95,7 +114,7 @@ fn result(job: &Job) -> Option<bool> {
 }
 
 /// The name of the Job's pod, once its command has started.
-async fn pod_of(cluster: &Cluster, Worker { namespace, name, .. }: &Worker) -> Result<Found<String>, Failure> {
+async fn pod_of(cluster: &Cluster, namespace: &str, name: &str) -> Result<Found<String>, Failure> {
     let job: Job = cluster.find(namespace, name).await?.ok_or_else(|| format!("the Job {name} was deleted"))?;
     let own = ListParams::default().labels(&format!("batch.kubernetes.io/controller-uid={}", job.uid().unwrap_or_default()));
     let pods: Vec<Pod> = cluster.list("pods", namespace, &own).await?;
@@ -117,12 +136,7 @@ async fn pod_of(cluster: &Cluster, Worker { namespace, name, .. }: &Worker) -> R
 }
 
 /// Passes on the pod's log, also across lost connections. Returns whether the Job has succeeded.
-async fn follow(
-    cluster: &Cluster,
-    Worker { namespace, name, .. }: &Worker,
-    pod: &str,
-    print: impl Fn(&str),
-) -> Result<bool, Failure> {
+async fn follow(cluster: &Cluster, namespace: &str, name: &str, pod: &str, print: impl Fn(&str)) -> Result<bool, Failure> {
     let (pods, mut printed) = (cluster.api::<Pod>(namespace), 0);
     let whole_log = LogParams { container: Some(RESTIC.to_owned()), follow: true, ..LogParams::default() };
     wait::until("the Job", LONGEST, async || {

@@ -55,7 +55,7 @@ pub(crate) fn stem(set: &Set, named: Option<&str>) -> String {
 }
 
 /// The names of the ConfigMaps that announce the schedules of a StatefulSet.
-pub(super) async fn announcements(set: &Set) -> Result<Vec<String>, Failure> {
+pub(crate) async fn announcements(set: &Set) -> Result<Vec<String>, Failure> {
     let mut found = Vec::new();
     for name in announcement::names(set.name()) {
         found.extend(set.cluster.find::<ConfigMap>(&set.namespace, &name).await?.map(|_| name));
@@ -65,8 +65,7 @@ pub(super) async fn announcements(set: &Set) -> Result<Vec<String>, Failure> {
 
 impl Schedule {
     /// What would fail every backup or proof is refused here already.
-    pub(crate) async fn manifests(&self, set: &Set) -> Result<Vec<Value>, Failure> {
-        let policy = set.policy(&set.observe().await?).await?;
+    pub(crate) async fn manifests(&self, set: &Set, policy: &Policy) -> Result<Vec<Value>, Failure> {
         let (mut all, mut announcement) =
             (Vec::new(), Announcement { generation: steps::generation(), ..Announcement::default() });
         let mut add = |step: &str, entry: &Entry, rights: Rights, retries| {
@@ -79,13 +78,13 @@ impl Schedule {
             .concat()
         };
         if let Some(entry) = &self.backups {
-            task::own(&policy, DUMP)?;
+            task::own(policy, DUMP)?;
             all.extend(add(BACKUP, entry, Rights::of_backup(remote::original(set)), RETRIES));
         }
         if let Some((entry, proof)) = &self.proofs {
             refuse_second_proof(set, proof).await?;
             let (site, secrets) = (proof.site(set), Vec::from_iter(secrets(&set.object)));
-            all.extend(site_manifests(&site, &policy, proof).await?);
+            all.extend(site_manifests(&site, policy, proof).await?);
             if site.is_beside_original() {
                 say!(
                     "Warning: the proof may create StatefulSets in {}, so its ServiceAccount can mount every Secret there",
@@ -103,11 +102,16 @@ impl Schedule {
         Ok(all)
     }
 
+    /// The name of the CronJob of a step.
+    pub(crate) fn name(&self, step: &str) -> String {
+        format!("{}-{step}", self.stem)
+    }
+
     fn worker(&self, step: &str, arguments: Vec<String>) -> Worker {
-        let Self { home, stem, image, restic, limits, .. } = self;
+        let Self { home, image, restic, limits, .. } = self;
         Worker {
             namespace: home.clone(),
-            name: format!("{stem}-{step}"),
+            name: self.name(step),
             image: image.clone(),
             restic: restic.clone(),
             limits: *limits,

@@ -224,8 +224,7 @@ fn status_of_a_set_shows_its_pods_its_last_failure_and_what_goes_on() {
         "2026-11-21T12:00:00Z db- [31m9 Crash, rejoin Failed",
         "db-9    no      primary   3          rejoin (OOMKilled): attempt 3 at 2026-11-21T12:02:00Z\ndb-10",
         "replica   0          -",
-        "held: NotFenced",
-        "NotFenced   2026-11-21T11:00:00Z   nobody has heard of node-1",
+        "NotFenced since 2026-11-21T11:00:00Z: nobody has heard of node-1",
     ] {
         assert!(told.stdout.contains(words), "`{words}` in\n{}", told.stdout);
     }
@@ -271,7 +270,7 @@ fn history_and_status_tell_a_restart_of_the_whole_cluster_in_the_same_words() {
     );
     let says = "the whole cluster restarts, and waits for db-0, db-1, which may have the newest data";
     let status = world.guardian(&["status", "db"]).stdout;
-    assert!(status.contains(&format!("\nRESTART, since 2026-11-21T12:05:00Z\n  ClusterRestart: {says}\n")), "{status}");
+    assert!(status.contains(&format!("\nRESTART, since 2026-11-21T12:05:00Z\n  - ClusterRestart: {says}\n")), "{status}");
     assert!(status.contains("db-0   -       -      -          awaited: position fails, see `guardian history`\n"), "{status}");
     assert_eq!(world.json(&["status", "db", "-o", "json"])["sets"][0]["operations"][0]["says"], says);
     let history = world.guardian(&["history", "db"]).stdout;

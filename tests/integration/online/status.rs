@@ -117,3 +117,20 @@ fn a_loss_of_data_and_a_failed_restore_are_shown_until_a_person_accepts_them() {
         assert!(world.guardian(&["backup", "accept", "db"]).stdout.contains("is not in doubt"));
     }
 }
+
+#[test]
+fn status_fits_a_terminal_with_each_command_on_a_line_and_shows_revisions_on_request() {
+    let (world, mut state, long) = (world(), state(), "a long explanation ".repeat(30));
+    state["content"] = json!({"suspicion": {"why": long, "lastGood": "4f1c9a2e", "newest": {"bytes": 7}}});
+    state["holds"] = json!([{"scenario": "fence", "reason": "NotFenced", "why": long, "since": "2026-11-21T11:00:00Z"}]);
+    state["backups"] = json!({"backup": {"schedule": "0 3 * * * Europe/Berlin", "at": "2020-01-01T03:00:05Z", "failed": true}});
+    let failed = json!({"at": "2020-01-01T03:00:05Z", "hook": "backup", "reason": "Requested", "verdict": "Failed", "pod": "db-0", "message": long});
+    world.ledger(&state, &[failed]);
+    for command in [&["status"][..], &["status", "db"]] {
+        let text = world.guardian(command).stdout;
+        assert!(text.lines().all(|line| line.chars().count() <= 120) && !text.contains("IN FORCE"), "{text}");
+        assert!(text.lines().any(|line| line.trim() == "guardian restore -n shop db --backup 4f1c9a2e --replace"), "{text}");
+        assert!(text.contains("\n  - NotFenced since 2026-11-21T11:00:00Z: a long"), "{text}");
+    }
+    assert!(world.guardian(&["status", "--revisions"]).stdout.contains("IN FORCE"));
+}

@@ -61,8 +61,8 @@ fn detaches(view: &View<'_>, ordinal: u32, pod: &Pod) -> Option<Next> {
     }
     let why = format!(
         "pod {} does not start, probably because Kubernetes detaches its volume from the lost node only at {}. If that \
-         machine is off, this command detaches the volume now, and removes all pods of that node: kubectl taint node {} \
-         {OUT_OF_SERVICE}",
+         machine is off, this command detaches the volume now, and removes all pods of that node: `kubectl taint node {} \
+         {OUT_OF_SERVICE}`",
         pod.name,
         detached.strftime("%Y-%m-%dT%H:%M:%SZ"),
         released.node,
@@ -98,7 +98,7 @@ fn fence(view: &View<'_>, ordinal: u32, pod: &Pod) -> Option<Next> {
             (&policy.name, if policy.hooks.fence.is_some() { "fences only primaries" } else { "has no fence hook" });
         return hold(
             None,
-            &format!("policy {name} {lacks}. If the machine is off, run: kubectl taint node {} {OUT_OF_SERVICE}", node.name),
+            &format!("policy {name} {lacks}. If the machine is off, run `kubectl taint node {} {OUT_OF_SERVICE}`", node.name),
         );
     };
     let again = view.ledger.unfenced.get(&pod.uid).map(|ended| later(*ended, AGAIN));

@@ -167,8 +167,8 @@ fn a_hold_that_waits_for_a_person_says_what_they_can_do() {
     assert_eq!(
         hold(&without),
         "NotFenced: pod redis-0 should have stopped by 2027-01-15T08:00:00Z, but its node node-0 has not responded since \
-         2027-01-15T08:00:00Z: the pod may still be writing; policy redis has no fence hook. If the machine is off, run: kubectl taint node node-0 \
-         node.kubernetes.io/out-of-service=nodeshutdown:NoExecute"
+         2027-01-15T08:00:00Z: the pod may still be writing; policy redis has no fence hook. If the machine is off, run `kubectl taint node node-0 \
+         node.kubernetes.io/out-of-service=nodeshutdown:NoExecute`"
     );
     let mut alone = example();
     for ordinal in [1, 2] {

@@ -23,14 +23,20 @@ fn flag(name: &str, value: Option<impl ToString>) -> Option<String> {
 pub(in crate::cli) struct Bounds {
     /// How long a backup or a proof may take
     #[arg(long, value_name = "DURATION", value_parser = duration(YEAR), default_value = "6h")]
-    pub(super) timeout: Duration,
+    pub(in crate::cli) timeout: Duration,
     /// Report a loss of data if a backup has less than this share of the last one's size; 0 never does, as for a cache or a queue
     #[arg(long, value_name = "PERCENT", default_value_t = SHRINK_LIMIT, value_parser = clap::value_parser!(u8).range(..100))]
     shrink_limit: u8,
 }
 
+impl Default for Bounds {
+    fn default() -> Self {
+        Self { timeout: Duration::from_hours(6), shrink_limit: SHRINK_LIMIT }
+    }
+}
+
 impl Bounds {
-    pub(super) fn flags(&self) -> Vec<String> {
+    pub(in crate::cli) fn flags(&self) -> Vec<String> {
         let limit = flag("shrink-limit", Some(self.shrink_limit).filter(|limit| *limit != SHRINK_LIMIT));
         [format!("--timeout={}s", self.timeout.as_secs())].into_iter().chain(limit).collect()
     }
@@ -50,14 +56,14 @@ pub(in crate::cli) struct StepFlags {
 }
 
 impl StepFlags {
-    pub(super) fn settings(&self) -> Settings {
+    pub(in crate::cli) fn settings(&self) -> Settings {
         let schedules = [(BACKUP, &self.expect_backups), (PROOF, &self.expect_proofs)];
         let schedules = schedules.into_iter().filter_map(|(step, schedule)| Some((step, schedule.clone()?))).collect();
         Settings { timeout: self.bounds.timeout, schedules, shrink_limit: self.bounds.shrink_limit }
     }
 }
 
-#[derive(Debug, clap::Args)]
+#[derive(Debug, Default, clap::Args)]
 pub(in crate::cli) struct ClusterName {
     /// The name by which `guardian backup list` tells this cluster's backups from others (default: the kubeconfig's context)
     #[arg(long, value_name = "NAME")]
@@ -65,7 +71,7 @@ pub(in crate::cli) struct ClusterName {
 }
 
 impl ClusterName {
-    pub(super) fn of(&self, cluster: &Cluster) -> Option<String> {
+    pub(in crate::cli) fn of(&self, cluster: &Cluster) -> Option<String> {
         self.cluster_name
             .clone()
             .or_else(|| cluster.name.strip_prefix("context ").map(str::to_owned))
@@ -73,12 +79,12 @@ impl ClusterName {
     }
 }
 
-#[derive(Debug, clap::Args)]
+#[derive(Debug, Default, clap::Args)]
 #[command(group = clap::ArgGroup::new("keep").multiple(true).conflicts_with("snapshots"))]
 pub(in crate::cli) struct ProofFlags {
     /// Prove the latest volume snapshot instead of a backup
     #[arg(long)]
-    pub(super) snapshots: bool,
+    pub(in crate::cli) snapshots: bool,
     /// Fail the proof if the backup is older (default: if its schedule has been due twice since, or 48h without a schedule)
     #[arg(long, value_name = "DURATION", value_parser = duration(YEAR))]
     max_age: Option<Duration>,
@@ -104,14 +110,19 @@ pub(in crate::cli) struct ProofFlags {
     without: WithoutVolumes,
     /// Beginning of the names of the CronJobs and of the copy's namespace (default: NAMESPACE-SET)
     #[arg(long, value_parser = new_name)]
-    pub(super) name: Option<String>,
+    pub(in crate::cli) name: Option<String>,
     /// The guardian's image (default: that of the installation)
     #[arg(long)]
-    pub(super) image: Option<String>,
+    pub(in crate::cli) image: Option<String>,
 }
 
 impl ProofFlags {
-    pub(super) fn proof(&self) -> Proof {
+    /// The defaults, except for this flag.
+    pub(super) fn skipping_isolation_test(skip_isolation_test: bool) -> Self {
+        Self { skip_isolation_test, ..Self::default() }
+    }
+
+    pub(in crate::cli) fn proof(&self) -> Proof {
         Proof {
             of_snapshot: self.snapshots,
             max_age: self.max_age,
@@ -125,7 +136,7 @@ impl ProofFlags {
     }
 
     /// The flags of this proof for a CronJob, which may not read the installation's image.
-    pub(super) fn flags(&self, image: &str) -> Vec<String> {
+    pub(in crate::cli) fn flags(&self, image: &str) -> Vec<String> {
         let flags = [
             self.snapshots.then(|| "--snapshots".to_owned()),
             flag("max-age", self.max_age.map(|age| format!("{}s", age.as_secs()))),

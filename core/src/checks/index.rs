@@ -1,0 +1,82 @@
+//! Finds the objects that belong together, so that the checks of a namespace do not compare each object with every other one.
+
+use std::collections::BTreeMap;
+
+use super::objects::Objects;
+use crate::kubernetes::name;
+use crate::policy::Policy;
+use crate::recognition::Neighbours;
+
+/// All numbers are indices into the lists of [`Objects`].
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Index {
+    /// For each StatefulSet, the policies that select it. The first one guards it.
+    policies: Vec<Vec<usize>>,
+    /// For each StatefulSet, the objects that can matter for it.
+    near: Vec<Near>,
+    /// For the name of a policy, the StatefulSets that it selects.
+    sets: BTreeMap<String, Vec<usize>>,
+    services: BTreeMap<String, usize>,
+}
+
+/// The objects that can matter for one StatefulSet.
+#[derive(Clone, Debug)]
+pub(crate) struct Near {
+    pub(super) sets: Vec<usize>,
+    pub(super) services: Vec<usize>,
+    pub(super) budgets: Vec<usize>,
+    pub(super) others: Vec<usize>,
+}
+
+impl Index {
+    pub(super) fn of(objects: &Objects<'_>) -> Self {
+        // Of several objects with one name, the first one counts.
+        let services = objects.services.iter().enumerate().rev().map(|(at, service)| (name(service).to_owned(), at)).collect();
+        let policies: BTreeMap<&str, usize> =
+            objects.policies.iter().enumerate().rev().map(|(at, policy)| (policy.name.as_str(), at)).collect();
+        let mut index = Self { near: near(objects), services, ..Self::default() };
+        for (at, set) in objects.sets.iter().enumerate() {
+            let chosen = Policy::choose_for(objects.policies.iter().copied(), set);
+            let mut names = chosen.map(|(guard, others)| [vec![guard.name.as_str()], others].concat()).unwrap_or_default();
+            index.policies.push(names.iter().filter_map(|name| policies.get(name).copied()).collect());
+            names.dedup();
+            names.into_iter().for_each(|policy| index.sets.entry(policy.to_owned()).or_default().push(at));
+        }
+        index
+    }
+
+    pub(super) fn policies_of(&self, set: usize) -> &[usize] {
+        self.policies.get(set).map_or(&[], Vec::as_slice)
+    }
+
+    pub(super) fn near(&self, set: usize) -> Option<&Near> {
+        self.near.get(set)
+    }
+
+    pub(super) fn sets_of(&self, policy: &str) -> &[usize] {
+        self.sets.get(policy).map_or(&[], Vec::as_slice)
+    }
+
+    pub(super) fn service(&self, name: &str) -> Option<usize> {
+        self.services.get(name).copied()
+    }
+}
+
+fn near(objects: &Objects<'_>) -> Vec<Near> {
+    let lists = [&objects.sets, &objects.services, &objects.budgets, &objects.others].map(Vec::as_slice);
+    let split = |indices: Vec<usize>| {
+        let mut end = 0;
+        let [sets, services, budgets, others] = lists.map(|list| {
+            let range = end..end + list.len();
+            end = range.end;
+            indices.iter().filter(|at| range.contains(at)).map(|at| at - range.start).collect()
+        });
+        Near { sets, services, budgets, others }
+    };
+    // The webhook checks a single StatefulSet, for which nothing has to be divided.
+    if objects.sets.len() == 1 {
+        return vec![split((0..lists.iter().map(|list| list.len()).sum()).collect())];
+    }
+    let neighbours = Neighbours::of(lists.concat());
+    objects.sets.iter().map(|set| split(neighbours.indices_around(set).collect())).collect()
+}

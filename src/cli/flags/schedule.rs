@@ -1,0 +1,116 @@
+//! The flags from which the CronJobs of backups and proofs are written.
+
+use guardian_core::backup::jobs::daily_within;
+use guardian_core::backup::steps::{self, BACKUP};
+
+use super::backup::{Bounds, ClusterName, ProofFlags};
+use super::job::{self, Pod, Secret};
+use super::target::{self, new_name};
+use crate::ops::backup::schedule::{self, Entry, Schedule};
+use crate::ops::failure::Failure;
+use crate::ops::set::Set;
+
+const UTC: &str = "UTC";
+
+#[derive(Debug, clap::Args)]
+pub(in crate::cli) struct ScheduleFlags {
+    /// The Secret with restic's variables, such as RESTIC_REPOSITORY and RESTIC_PASSWORD
+    #[arg(long, value_name = "NAMESPACE/NAME", value_parser = job::secret, required_unless_present = "snapshots", conflicts_with = "snapshots")]
+    secret: Option<Secret>,
+    /// When backups are made (default: daily between 03:00 and 04:00, at a minute that depends on the name)
+    #[arg(long, value_name = "CRON", conflicts_with = "snapshots")]
+    backup_at: Option<String>,
+    /// When the latest one is proven (default: two hours after the default time of backups)
+    #[arg(long, value_name = "CRON")]
+    prove_at: Option<String>,
+    /// Time zone of both schedules
+    #[arg(long, value_name = "ZONE", default_value = UTC)]
+    time_zone: String,
+    /// Only make backups, for a StatefulSet of which no copy can be started
+    #[arg(long, conflicts_with_all = ["snapshots", "prove_at", "keep", "max_age", "proof_storage_class"])]
+    no_proof: bool,
+    #[command(flatten)]
+    bounds: Bounds,
+    #[command(flatten)]
+    cluster_name: ClusterName,
+    #[command(flatten)]
+    pod: Pod,
+    #[command(flatten)]
+    proof: ProofFlags,
+}
+
+impl ScheduleFlags {
+    /// Daily backups and proofs, as `backup schedule` writes them by default.
+    pub(in crate::cli) fn daily(secret: Secret, pod: Pod, skip_isolation_test: bool) -> Self {
+        Self {
+            secret: Some(secret),
+            backup_at: None,
+            prove_at: None,
+            time_zone: UTC.to_owned(),
+            no_proof: false,
+            bounds: Bounds::default(),
+            cluster_name: ClusterName::default(),
+            pod,
+            proof: ProofFlags::skipping_isolation_test(skip_isolation_test),
+        }
+    }
+
+    /// Fails for a time or a time zone that cannot be read.
+    pub(in crate::cli) fn check(&self) -> Result<(), Failure> {
+        self.expectations(&self.times("")).map(drop).map_err(Failure::usage)
+    }
+
+    /// The cron expressions of the backups and of the proofs, if they are wanted.
+    fn times(&self, name: &str) -> [Option<String>; 2] {
+        let at = |named: &Option<String>, hour| named.clone().unwrap_or_else(|| daily_within(hour, name));
+        [self.secret.is_some().then(|| at(&self.backup_at, 3)), (!self.no_proof).then(|| at(&self.prove_at, 5))]
+    }
+
+    /// The flags with which both CronJobs record these times.
+    fn expectations(&self, times: &[Option<String>; 2]) -> Result<Vec<String>, String> {
+        let wanted = ["backups", "proofs"].into_iter().zip(times).filter_map(|(what, cron)| Some((what, cron.as_ref()?)));
+        wanted
+            .map(|(what, cron)| Ok(format!("--expect-{what}={}", steps::schedule(&format!("{cron} {}", self.time_zone))?)))
+            .collect()
+    }
+
+    pub(in crate::cli) async fn schedule(&self, set: &Set) -> Result<Schedule, Failure> {
+        let stem = schedule::stem(set, self.proof.name.as_deref());
+        let too_long = |_| Failure::usage(format!("{stem}-{BACKUP} cannot be the name of a CronJob: choose a short --name"));
+        new_name(&format!("{stem}-{BACKUP}")).map_err(too_long)?;
+        let (image, times) = (set.image(self.proof.image.as_deref()).await?, self.times(&set.full_name()));
+        let shared = [target::arguments(set), self.bounds.flags(), self.expectations(&times)?].concat();
+        let entry = |cron, verb: &str, own: Vec<String>| Entry {
+            cron,
+            arguments: [vec!["backup".to_owned(), verb.to_owned()], shared.clone(), own].concat(),
+        };
+        let cluster_name = Vec::from_iter(self.cluster_name.of(&set.cluster).map(|name| format!("--cluster-name={name}")));
+        let [backups, proofs] = times;
+        Ok(Schedule {
+            home: self.secret.as_ref().map_or(&set.namespace, |(namespace, _)| namespace).clone(),
+            stem,
+            restic: self.secret.as_ref().map(|secret| self.pod.restic(secret)),
+            limits: self.pod.limits(),
+            time_zone: self.time_zone.clone(),
+            timeout: self.bounds.timeout,
+            backups: backups.map(|cron| entry(cron, "create", cluster_name)),
+            proofs: proofs.map(|cron| (entry(cron, "prove", self.proof.flags(&image)), self.proof.proof())),
+            image,
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use clap::{Args as _, FromArgMatches as _};
+
+    use super::*;
+
+    #[test]
+    fn the_daily_schedule_is_that_of_the_flags_defaults() {
+        let matches = ScheduleFlags::augment_args(clap::Command::new("")).get_matches_from(["", "--secret=backups/restic"]);
+        let parsed = ScheduleFlags::from_arg_matches(&matches).unwrap();
+        let daily = ScheduleFlags::daily(job::secret("backups/restic").unwrap(), parsed.pod.clone(), false);
+        assert_eq!(format!("{daily:?}"), format!("{parsed:?}"));
+    }
+}
