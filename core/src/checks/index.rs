@@ -2,12 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use super::objects::Objects;
+use serde_json::Value;
+
 use crate::kubernetes::name;
 use crate::policy::Policy;
 use crate::recognition::Neighbours;
 
-/// All numbers are indices into the lists of [`Objects`].
+/// All numbers are indices into the lists from which it was built.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Index {
     /// For each StatefulSet, the policies that select it. The first one guards it.
@@ -29,14 +30,15 @@ pub(crate) struct Near {
 }
 
 impl Index {
-    pub(super) fn of(objects: &Objects<'_>) -> Self {
+    /// `lists` has the StatefulSets, the Services, the budgets, and the other objects.
+    pub(super) fn of(all: &[&Policy], lists @ [sets, services, ..]: [&[&Value]; 4]) -> Self {
         // Of several objects with one name, the first one counts.
-        let services = objects.services.iter().enumerate().rev().map(|(at, service)| (name(service).to_owned(), at)).collect();
+        let services = services.iter().enumerate().rev().map(|(at, service)| (name(service).to_owned(), at)).collect();
         let policies: BTreeMap<&str, usize> =
-            objects.policies.iter().enumerate().rev().map(|(at, policy)| (policy.name.as_str(), at)).collect();
-        let mut index = Self { near: near(objects), services, ..Self::default() };
-        for (at, set) in objects.sets.iter().enumerate() {
-            let chosen = Policy::choose_for(objects.policies.iter().copied(), set);
+            all.iter().enumerate().rev().map(|(at, policy)| (policy.name.as_str(), at)).collect();
+        let mut index = Self { near: near(lists), services, ..Self::default() };
+        for (at, set) in sets.iter().enumerate() {
+            let chosen = Policy::choose_for(all.iter().copied(), set);
             let mut names = chosen.map(|(guard, others)| [vec![guard.name.as_str()], others].concat()).unwrap_or_default();
             index.policies.push(names.iter().filter_map(|name| policies.get(name).copied()).collect());
             names.dedup();
@@ -62,8 +64,7 @@ impl Index {
     }
 }
 
-fn near(objects: &Objects<'_>) -> Vec<Near> {
-    let lists = [&objects.sets, &objects.services, &objects.budgets, &objects.others].map(Vec::as_slice);
+fn near(lists @ [sets, ..]: [&[&Value]; 4]) -> Vec<Near> {
     let split = |indices: Vec<usize>| {
         let mut end = 0;
         let [sets, services, budgets, others] = lists.map(|list| {
@@ -74,9 +75,9 @@ fn near(objects: &Objects<'_>) -> Vec<Near> {
         Near { sets, services, budgets, others }
     };
     // The webhook checks a single StatefulSet, for which nothing has to be divided.
-    if objects.sets.len() == 1 {
+    if sets.len() == 1 {
         return vec![split((0..lists.iter().map(|list| list.len()).sum()).collect())];
     }
     let neighbours = Neighbours::of(lists.concat());
-    objects.sets.iter().map(|set| split(neighbours.indices_around(set).collect())).collect()
+    sets.iter().map(|set| split(neighbours.indices_around(set).collect())).collect()
 }

@@ -56,7 +56,7 @@ impl<'a> Objects<'a> {
     }
 
     fn index(&self) -> &Index {
-        self.index.get_or_init(|| Index::of(self))
+        self.index.get_or_init(|| Index::of(&self.policies, [&self.sets, &self.services, &self.budgets, &self.others]))
     }
 }
 

@@ -114,7 +114,7 @@ fn a_row_tells_state_readiness_roles_failure_and_what_goes_on() {
         "<a href=\"/secret/sets/shop/db\">db</a>",
         "</svg>NoPolicy</span>",
         "<span class=\"num lacking\">1/2</span><span class=\"hidden\"> not all are ready</span>",
-        "0 <b>primary</b><span class=\"hidden\"> ready</span>",
+        "pod 0: <b>primary</b><span class=\"hidden\"> ready</span>",
         "1<span class=\"hidden\"> not ready</span>",
         "db-0 <b>Crash</b>",
         "<time class=\"age\" datetime=\"2026-11-21T11:30:00Z\">2026-11-21 11:30:00</time>, rejoin Failed",

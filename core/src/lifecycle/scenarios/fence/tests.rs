@@ -97,7 +97,7 @@ fn a_replacement_that_waits_for_its_volume_says_until_when_and_what_helps() {
     let why = hold(&example);
     let until = (released + SignedDuration::from_mins(6)).strftime("%Y-%m-%dT%H:%M:%SZ").to_string();
     assert!(why.starts_with("VolumeAttached: pod redis-0 does not start") && why.contains(&until), "{why}");
-    assert!(why.ends_with("kubectl taint node node-0 node.kubernetes.io/out-of-service=nodeshutdown:NoExecute"), "{why}");
+    assert!(why.ends_with("kubectl taint node node-0 node.kubernetes.io/out-of-service=nodeshutdown:NoExecute`"), "{why}");
     example.observed.pods.get_mut(&0).unwrap().node.as_mut().unwrap().name = "node-0".into();
     assert_eq!(example.decide().holds, [], "its volume is there");
 
