@@ -7,6 +7,7 @@
 //! | `leases` | the Leases of evictions and scale-ins that wait |
 //! | `questions` | questions that a review raises, and that the known facts do not answer |
 //! | `running_template` | the template of the pods that a recreated StatefulSet takes over |
+//! | `shared` | one read for all reviews that wait at the same time |
 //! | `objects` | the objects that such questions are about, with only the fields that are needed |
 
 mod approvals;
@@ -14,6 +15,7 @@ mod leases;
 mod objects;
 mod questions;
 mod running_template;
+mod shared;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -22,7 +24,8 @@ use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use futures::StreamExt as _;
-use guardian_core::admission::{ClusterFacts, Review};
+use guardian_core::admission::{ClusterFacts, Limits, Review};
+use guardian_core::policy::Policies;
 use k8s_openapi::api::scheduling::v1::PriorityClass;
 use kube::api::PartialObjectMeta;
 use kube::runtime::watcher::Event;
@@ -36,6 +39,7 @@ use crate::cluster::watch::{Names, all, events, quiet};
 use crate::mutex::Mutex;
 pub use approvals::RecordError;
 use objects::is_name;
+use shared::SharedReads;
 
 /// Time that the requests to the API server for one review take at most, together. The API server waits for 2 s, and the rest is for the way
 /// there and back. One request takes a few milliseconds, but on an overloaded API server hundreds, and without an answer the webhook fails open.
@@ -57,6 +61,9 @@ pub struct Store {
     classes_complete: AtomicBool,
     /// Namespaces and names of all ledgers.
     ledgers: Mutex<Names<(String, String)>>,
+    /// The policies of a namespace, and whether it has a ConfigMap with their label. `None` if they cannot be read.
+    policy_reads: SharedReads<Option<(Policies, bool)>>,
+    limit_reads: SharedReads<Limits>,
 }
 
 impl Store {
@@ -68,6 +75,8 @@ impl Store {
     pub fn new(client: Client, installation: &str, registry: &Registry) -> Result<Arc<Self>, prometheus::Error> {
         Ok(Arc::new(Self {
             ledgers: Mutex::default(),
+            policy_reads: SharedReads::new(),
+            limit_reads: SharedReads::new(),
             client: bounded(client),
             installation: installation.to_owned(),
             recording: tokio::sync::Mutex::new(()),

@@ -7,6 +7,7 @@ use futures::future::try_join_all;
 use guardian_core::admission::{Author, ClusterFacts, Limits, Members, Question, Review, StoredObject, sync_lease};
 use guardian_core::ledger::name_for;
 use guardian_core::names;
+use guardian_core::policy::Policies;
 use k8s_openapi::api::authorization::v1::{ResourceAttributes, SubjectAccessReview, SubjectAccessReviewSpec};
 use k8s_openapi::api::core::v1::{ConfigMap, Namespace};
 use k8s_openapi::api::scheduling::v1::PriorityClass;
@@ -37,28 +38,11 @@ impl Store {
         let answer = async {
             match question {
                 Question::Policies => {
-                    let api: Api<ConfigMap> = Api::namespaced(self.client.clone(), namespace);
-                    let labelled = ListParams::default().labels(&format!("{}=true", names::POLICY));
-                    let own = self.approvals();
-                    let found = tokio::try_join!(api.list(&labelled), own.get_opt(names::APPROVALS));
+                    let read = self.policy_reads.get(namespace, Box::pin(self.read_policies(namespace))).await;
                     facts.policies_asked = true;
-                    let (maps, approvals) = match found {
-                        Ok(found) => found,
-                        // Later questions are still worth asking.
-                        Err(error) => {
-                            tracing::warn!(namespace, %error, "the policies could not be read again");
-                            return Ok(true);
-                        }
-                    };
-                    let mut known = self.with_watched(|watched| watched.known().only(namespace));
-                    known.retain(|_, name| maps.items.iter().any(|map| map.name_any() == name));
-                    if let Some(approvals) = approvals {
-                        known.approve(policies::approvals(&self.with_watched(|watched| watched.whole(approvals))));
-                    }
-                    for map in &maps.items {
-                        policies::put(&mut known, map);
-                    }
-                    let helps = !maps.items.is_empty() || facts.policies.contains_key(namespace);
+                    // Without the answer, later questions are still worth asking.
+                    let Some((known, has_maps)) = &*read else { return Ok(true) };
+                    let helps = *has_maps || facts.policies.contains_key(namespace);
                     facts.unreadable.remove(namespace);
                     facts.unreadable.extend(known.unreadable());
                     for (policies, now) in [(&mut facts.policies, known.in_force()), (&mut facts.waiting, known.waiting())] {
@@ -81,12 +65,8 @@ impl Store {
                     Ok(found)
                 }
                 Question::Limits => {
-                    // Without the answer, later questions are still worth asking.
-                    let limits = limits::read(&self.client, namespace).await.unwrap_or_else(|error| {
-                        tracing::warn!(namespace, %error, "LimitRanges and ResourceQuotas are unknown");
-                        Limits::default()
-                    });
-                    facts.limits.insert(namespace.to_owned(), limits);
+                    let limits = self.limit_reads.get(namespace, Box::pin(self.read_limits(namespace))).await;
+                    facts.limits.insert(namespace.to_owned(), Limits::clone(&limits));
                     Ok(true)
                 }
                 Question::Set(name) => {
@@ -154,6 +134,31 @@ impl Store {
         };
         let decides_update = matches!(question, Question::Set(_) | Question::Controller);
         (is_api_overloaded && decides_update).then_some(ClusterFacts { is_api_overloaded, ..facts })
+    }
+
+    async fn read_policies(&self, namespace: &str) -> Option<(Policies, bool)> {
+        let (api, own) = (Api::<ConfigMap>::namespaced(self.client.clone(), namespace), self.approvals());
+        let labelled = ListParams::default().labels(&format!("{}=true", names::POLICY));
+        let found = tokio::try_join!(api.list(&labelled), own.get_opt(names::APPROVALS));
+        let (maps, approvals) =
+            found.inspect_err(|error| tracing::warn!(namespace, %error, "the policies could not be read again")).ok()?;
+        let mut known = self.with_watched(|watched| watched.known().only(namespace));
+        known.retain(|_, name| maps.items.iter().any(|map| map.name_any() == name));
+        if let Some(approvals) = approvals {
+            known.approve(policies::approvals(&self.with_watched(|watched| watched.whole(approvals))));
+        }
+        for map in &maps.items {
+            policies::put(&mut known, map);
+        }
+        Some((known, !maps.items.is_empty()))
+    }
+
+    /// Without an answer, the limits are unknown, and later questions are still worth asking.
+    async fn read_limits(&self, namespace: &str) -> Limits {
+        limits::read(&self.client, namespace).await.unwrap_or_else(|error| {
+            tracing::warn!(namespace, %error, "LimitRanges and ResourceQuotas are unknown");
+            Limits::default()
+        })
     }
 
     /// Splits the name of a PVC, `VOLUME-SET-ORDINAL`, and reads its StatefulSet. Both names may contain dashes.
