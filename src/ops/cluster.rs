@@ -78,12 +78,13 @@ impl Cluster {
         Ok(call(format!("list the {what} in {namespace}"), self.api(namespace).list(select)).await?.items)
     }
 
-    /// The objects of the same kind as this one, in a namespace.
+    /// The objects of the same kind as this one, in a namespace. For a kind that has none, that is empty.
     pub(crate) fn api_of(&self, namespace: &str, object: &Value) -> Api<DynamicObject> {
         let api_version = text(object, "/apiVersion");
         let (group, version) = api_version.rsplit_once('/').unwrap_or(("", api_version));
         let resource = ApiResource::from_gvk(&GroupVersionKind::gvk(group, version, text(object, "/kind")));
-        Api::namespaced_with(self.client.clone(), namespace, &resource)
+        let client = self.client.clone();
+        if namespace.is_empty() { Api::all_with(client, &resource) } else { Api::namespaced_with(client, namespace, &resource) }
     }
 
     /// Creates an object of any kind.
@@ -110,7 +111,8 @@ impl Cluster {
 
     fn api_to(&self, verb: &str, object: &Value) -> (Api<DynamicObject>, String) {
         let namespace = text(object, "/metadata/namespace");
-        (self.api_of(namespace, object), format!("{verb} the {} {} in {namespace}", text(object, "/kind"), name(object)))
+        let place = if namespace.is_empty() { String::new() } else { format!(" in {namespace}") };
+        (self.api_of(namespace, object), format!("{verb} the {} {}{place}", text(object, "/kind"), name(object)))
     }
 
     /// A namespace.

@@ -102,7 +102,7 @@ impl Database {
         }
         let lacks_volume = self.risks.iter().any(|risk| risk.rule == NOT_ON_A_VOLUME);
         for ((severity, line), pods) in findings {
-            if !(lacks_volume && line.to_lowercase().contains("volume")) {
+            if !(lacks_volume && ["volume", "emptydir"].iter().any(|word| line.to_lowercase().contains(word))) {
                 let (consequence, remedy) = line.split_once(". ").unwrap_or((line.trim_end_matches('.'), ""));
                 self.risks.push(Risk::new("preflight", severity, format!("{}: {consequence}.", listed(&pods)), remedy));
             }
