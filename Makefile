@@ -6,7 +6,7 @@ export PATH := $(cache)/tools/bin:$(PATH)
 
 include e2e/cluster.mk
 
-.PHONY: help build examples fetch fmt lint check stages scripts dumps unit kubectl-tables browser monitoring properties model mutants fuzz fuzz-short rotation upgrade test test-inside test-outside test-all test-vm test-long engines e2e release release-test demo demo-down tools bench bench-build bench-create bench-stop bench-policies bench-update bench-failover bench-switchover bench-collect bench-dump bench-fleet bench-instructions bench-instructions-update
+.PHONY: help build examples fetch fmt lint check stages scripts dumps unit kubectl-tables browser monitoring properties model mutants fuzz fuzz-short rotation upgrade test test-inside test-outside test-all test-vm test-long engines e2e release release-test demo demo-down tools bench bench-build bench-create bench-stop bench-policies bench-update bench-failover bench-switchover bench-collect bench-dump bench-point-in-time bench-fleet bench-instructions bench-instructions-update
 
 help: ## This list
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  make %-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -143,6 +143,10 @@ bench-update: build ## What a client sees while a database is updated, evicted o
 bench-failover: build ## A primary is lost, guarded and with Patroni and Sentinel, on our own cluster with make databases-load: make bench-failover ROUNDS=1
 	@benches/failover/image.sh
 	@GUARDIAN=$(bin)/debug/guardian benches/failover/run.sh $(SYSTEMS)
+
+bench-point-in-time: ## A base backup and its restore beside pgBackRest, on our own cluster: make bench-point-in-time SIZES=500 ROUNDS=3
+	cargo build --release --locked --package stateful-guardian --bin guardian
+	@GUARDIAN=$(abspath $(bin))/release/guardian benches/point-in-time.sh
 
 bench-switchover: build ## The pause when a primary is evicted, phase by phase, on the cluster of KUBECONFIG: make bench-switchover EXAMPLES="postgres"
 	@GUARDIAN=$(bin)/debug/guardian benches/switchover.sh $(EXAMPLES)

@@ -10,9 +10,11 @@
 //! | `loading` | when a dump or a load may start, and whether a load has left the database incomplete |
 //! | `steps` | what the ledger records about schedules and results, and when a backup is too old |
 //! | `repository` | from restic's messages, whether the repository still works |
+//! | `archive` | point-in-time recovery for PostgreSQL |
 //! | `announcement`, `jobs`, `rights` | the manifests of a schedule |
 
 pub mod announcement;
+pub mod archive;
 pub mod choice;
 pub mod inventory;
 pub mod jobs;

@@ -36,6 +36,7 @@ mod tick;
 mod turn;
 mod update;
 mod volume;
+mod window;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -63,6 +64,7 @@ pub use tick::TaskRun;
 pub use turn::Turn;
 pub use update::Update;
 pub use volume::{Expansion, Replacement};
+pub use window::Window;
 
 /// The format that this version reads and writes.
 pub const FORMAT: u32 = 1;
@@ -191,6 +193,9 @@ pub struct State {
     /// The digest of the announcement from which the schedules in `backups` were last taken.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub announced: Option<String>,
+    /// The newest times to which the archived log restores the database.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub restorable: Option<Window>,
     /// What backups and restores have found out about the data.
     #[serde(default, skip_serializing_if = "Content::is_empty")]
     pub content: Content,

@@ -237,13 +237,13 @@ spec:
         runbook: docs/runbook.md#guardiandataindoubt
         runbook_url: '{{ with "" }}{{ . }}#guardiandataindoubt{{ end }}'
     - alert: GuardianRepositoryFails
-      expr: max by (namespace, set, problem) (guardian_backup_problem{problem=~"RetentionFailed|CheckFailed"}) > 0
+      expr: max by (namespace, set, problem) (guardian_backup_problem{problem=~"RetentionFailed|CheckFailed|BaseBackupFailed"}) > 0
       for: 15m
       labels:
         severity: warning
       annotations:
         summary: The backup repository of {{ $labels.namespace }}/{{ $labels.set }} needs attention ({{ $labels.problem }}).
-        description: Expired backups could not be deleted, or the weekly check of the repository has failed.
+        description: Expired backups could not be deleted, or a base backup or the weekly check of the repository has failed.
         command: guardian status -n {{ $labels.namespace }} {{ $labels.set }}
         runbook: docs/runbook.md#guardianrepositoryfails
         runbook_url: '{{ with "" }}{{ . }}#guardianrepositoryfails{{ end }}'

@@ -7,8 +7,11 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::{env, fs};
 
+use guardian_core::backup::steps;
+
 use crate::cli::flags::backup::{ClusterName, ProofFlags, StepFlags};
 use crate::cli::flags::target::Target;
+use crate::ops::backup::archive::store;
 use crate::ops::backup::{self, create, restic};
 use crate::ops::connection::{Connection, runtime};
 use crate::ops::failure::Failure;
@@ -38,6 +41,28 @@ pub(super) enum Command {
         #[command(flatten)]
         step: StepFlags,
     },
+    /// Store PostgreSQL's write-ahead log now, for point-in-time recovery
+    ///
+    /// Closes the primary's current segment, and stores all segments that the repository lacks. It also raises `wal_keep_size` in each pod to a
+    /// fifth of its free disk. It fails if the present moment cannot be restored afterwards, as after a gap in the log.
+    Log {
+        #[command(flatten)]
+        target: Target,
+        #[command(flatten)]
+        step: StepFlags,
+    },
+    /// Store a base backup of PostgreSQL now, for point-in-time recovery
+    ///
+    /// Copies the primary's files, and stores the log that their recovery needs. Then it merges the log of each finished day into one snapshot.
+    Base {
+        #[command(flatten)]
+        target: Target,
+        /// Only if the log has a gap, or this schedule has been due since the last base backup
+        #[arg(long, value_name = "SCHEDULE", value_parser = steps::schedule)]
+        if_due: Option<String>,
+        #[command(flatten)]
+        step: StepFlags,
+    },
     /// Prove now that the latest backup or snapshot restores
     ///
     /// Starts an isolated copy of the StatefulSet, loads the latest backup, runs the policy's task `verify`, compares the copy with the backup's inventory,
@@ -58,7 +83,7 @@ pub(super) enum Command {
     ///
     /// Backups are then proven and deleted again, so the backups with the earlier data will expire as usual.
     Accept(Target),
-    /// Stop expecting backups and proofs, after you have deleted their CronJobs. No backup is deleted
+    /// Stop expecting backups and proofs, after you have deleted their CronJobs, and reset `wal_keep_size`. No backup is deleted
     Unschedule(Target),
     /// Copy this program to a file, from which the container with restic runs it
     #[command(hide = true)]
@@ -83,6 +108,12 @@ pub(super) fn run(command: &Command, connection: &Connection) -> Result<(), Fail
         Command::Create { target, cluster_name, step } => target.open(connection, async |set| {
             print(&create::create(&set, &step.settings(), cluster_name.of(&set.cluster).as_deref()).await?);
             Ok(())
+        }),
+        Command::Log { target, step } => {
+            target.open(connection, async |set| store::log(&set, &step.settings()).await.map(|summary| print(&summary)))
+        }
+        Command::Base { target, if_due, step } => target.open(connection, async |set| {
+            store::base(&set, &step.settings(), if_due.as_deref()).await.map(|summary| print(&summary))
         }),
         Command::Prove { target, proof, step } => {
             target.open(connection, async |set| proof.proof().run(&set, &step.settings(), print).await)

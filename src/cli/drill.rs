@@ -83,6 +83,9 @@ pub(super) struct Args {
     /// Cause the incidents without the guardian, for comparison
     #[arg(long)]
     without_guardian: bool,
+    /// For PostgreSQL: archive the copy into a temporary repository, and restore it to a moment after the incidents. It needs restic
+    #[arg(long, conflicts_with = "without_guardian")]
+    point_in_time: bool,
     /// Name of the namespace to create, which must not exist (default: guardian-drill- and five letters)
     #[arg(long, value_name = "NAME")]
     new_namespace: Option<String>,
@@ -137,6 +140,7 @@ impl Args {
             client_node: self.client_node.as_deref(),
             timeout: self.timeout,
             without_guardian: self.without_guardian,
+            point_in_time: self.point_in_time,
             without_volumes: &self.without.volumes,
             keeps_namespace: self.keep,
             has_used_stdin: self.manifests.files.iter().chain(&self.manifests.policy).any(|path| path == Path::new("-")),

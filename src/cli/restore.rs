@@ -1,14 +1,18 @@
 //! `guardian restore`: loads a backup into a database, or writes the manifests of a copy on the volumes of a snapshot.
 
 use clap::builder::NonEmptyStringValueParser;
-use guardian_core::backup::rights::Rights;
+use guardian_core::backup::archive;
+use guardian_core::backup::rights::{Original, Rights};
+use jiff::Timestamp;
 
 use super::flags::job::AsJob;
 use super::flags::target::{self, Target, WithoutVolumes, new_name};
 use super::output::confirm::confirm;
 use super::output::print_manifests;
+use crate::ops::backup::archive::restore as to_time;
 use crate::ops::backup::remote;
 use crate::ops::backup::restore::{Request, Scope};
+use crate::ops::cluster::Cluster;
 use crate::ops::connection::Connection;
 use crate::ops::copy;
 use crate::ops::failure::Failure;
@@ -16,11 +20,14 @@ use crate::ops::messages::printable;
 use crate::ops::runner::Runner;
 use crate::ops::set::Set;
 
-/// Load a backup into a database, or write the manifests of a copy with the data of a snapshot
+/// Load a backup, restore PostgreSQL to a moment, or write the manifests of a copy with the data of a snapshot
 ///
 /// With --backup: first install the StatefulSet and its policy as usual. The command waits until the database runs, streams the backup from restic into
 /// the policy's task `load`, runs the task `verify`, and compares the result with the backup's inventory. `load` refuses a database that has data, unless you
 /// add --replace. You need the permissions of `guardian run`, and either restic with its usual variables, such as RESTIC_REPOSITORY, or --secret.
+///
+/// With --to-time: run the command first, and install the StatefulSet when it asks you to. A placeholder keeps the first pod from starting until the command
+/// has filled its volume from a base backup and the write-ahead log. With --to, it restores into a new pod beside the running database instead.
 ///
 /// With --from: prints a StatefulSet like the original, the PersistentVolumeClaims that are filled from the snapshot, and a copy of each Service. No Service of the
 /// original sends traffic to the copy, and a NetworkPolicy lets its pods reach nothing but each other and DNS, so that they cannot join the original. Where
@@ -33,6 +40,8 @@ use crate::ops::set::Set;
   guardian restore -n shop postgres --backup latest --secret backups/restic
   guardian restore -n shop postgres --backup 4f1c9a2e --database orders --replace
   guardian restore -n staging postgres --backup 4f1c9a2e --of shop/postgres
+  guardian restore -n shop postgres --to-time 2026-11-21T16:59:59Z
+  guardian restore -n shop postgres --to-time 2026-11-21T17:59:59+01:00 --to before-the-delete
   guardian restore -n shop redis --from 20261121-120000 --to redis-copy > copy.yaml
   guardian restore -n shop redis --from 20261121-120000 --to redis-copy | kubectl apply -f -")]
 pub(super) struct Args {
@@ -41,6 +50,13 @@ pub(super) struct Args {
     /// The backup to load: `latest`, or an ID that `guardian backup list` shows
     #[arg(long, value_name = "ID", conflicts_with_all = ["from", "to", "volumes"])]
     backup: Option<String>,
+    /// The moment to restore, with its offset from UTC
+    #[arg(long, value_name = "TIME", value_parser = archive::moment, group = "source")]
+    #[arg(conflicts_with_all = ["backup", "database", "replace", "volumes"])]
+    to_time: Option<Timestamp>,
+    /// With --to-time: the installation whose log is restored, as `guardian backup list` shows it, if several have that moment
+    #[arg(long, value_name = "ID", requires = "to_time")]
+    of_installation: Option<String>,
     /// The StatefulSet of which the backup was made (default: this one)
     #[arg(long, value_name = "NAMESPACE/SET", conflicts_with = "from")]
     of: Option<String>,
@@ -54,10 +70,10 @@ pub(super) struct Args {
     #[arg(long, requires = "replace")]
     yes: bool,
     /// The snapshot, as `guardian status SET` names it
-    #[arg(long, value_name = "SNAPSHOT", requires = "to", conflicts_with = "secret")]
+    #[arg(long, value_name = "SNAPSHOT", requires = "to", conflicts_with = "secret", group = "source")]
     from: Option<String>,
     /// Name of the copy
-    #[arg(long, value_name = "NAME", value_parser = new_name, requires = "from")]
+    #[arg(long, value_name = "NAME", value_parser = new_name, requires = "source")]
     to: Option<String>,
     #[command(flatten)]
     without: WithoutVolumes,
@@ -69,13 +85,18 @@ pub(super) struct Args {
 }
 
 pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
+    if let Some(moment) = args.to_time {
+        return connection.run(async |cluster| Box::pin(args.restore_to(&cluster, moment)).await);
+    }
     match (&args.backup, args.from.clone().zip(args.to.clone())) {
         (Some(id), _) => args.target.open(connection, async |set| args.restore(set, id).await),
         (None, Some((_, to))) if to == args.target.set => Err(Failure::usage(format!("a copy needs another name than {to}"))),
         (None, Some((from, to))) => args.target.open(connection, async |set| {
             Ok(print_manifests(&copy::of_snapshot(&set, &from, &to, &args.without.volumes).await?)?)
         }),
-        (None, None) => Err(Failure::usage("name a backup with --backup, or a snapshot with --from and --to")),
+        (None, None) => {
+            Err(Failure::usage("name a backup with --backup, a moment with --to-time, or a snapshot with --from and --to"))
+        }
     }
 }
 
@@ -101,6 +122,35 @@ impl Args {
             return Ok(print_manifests(&remote::manifests(&worker, &rights))?);
         }
         remote::run(&runner.set.cluster, &worker, &rights, |line| anstream::println!("{line}")).await
+    }
+
+    async fn restore_to(&self, cluster: &Cluster, moment: Timestamp) -> Result<(), Failure> {
+        let (namespace, set) = (&cluster.namespace_or_default(self.target.namespace.as_deref()), &self.target.set);
+        let values = [
+            ("namespace", Some(namespace)),
+            ("to-time", Some(&moment.to_string())),
+            ("to", self.to.as_ref()),
+            ("of", self.of.as_ref()),
+            ("of-installation", self.of_installation.as_ref()),
+        ]
+        .map(|(flag, value)| value.map(|value| format!("--{flag}={value}")));
+        let arguments = ["restore".to_owned(), set.clone()].into_iter().chain(values.into_iter().flatten()).collect();
+        if let Some(worker) = self.job.worker(cluster, [&format!("{namespace}-{set}"), "restore"], arguments).await? {
+            let rights =
+                Rights::of_recovery(Original { namespace, set, installation: &cluster.installation }, self.to.as_deref());
+            if self.print_job {
+                return Ok(print_manifests(&remote::manifests(&worker, &rights))?);
+            }
+            return remote::run(cluster, &worker, &rights, |line| anstream::println!("{line}")).await;
+        }
+        let installation = self.of_installation.as_deref().unwrap_or_default();
+        let request = to_time::Request { cluster, namespace, set, moment, of: self.of.as_deref(), installation };
+        let result = match &self.to {
+            Some(pod) => request.beside(pod).await?,
+            None => request.in_place().await?,
+        };
+        anstream::println!("{result}");
+        Ok(())
     }
 
     async fn confirm_replacement(&self, request: &Request, runner: &Runner, backup: &str) -> Result<(), Failure> {

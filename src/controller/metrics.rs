@@ -172,7 +172,7 @@ impl Metrics {
             )?,
             backup_problems: of_sets(
                 "guardian_backup_problem",
-                "1 while backups suggest a loss of data, a restore is incomplete, or retention or the repository's check has failed",
+                "1 while backups suggest a loss of data, a restore is incomplete, or a base backup, retention or the repository's check has failed",
                 GAUGE,
                 &["problem"],
             )?,

@@ -1,7 +1,7 @@
 //! The last backup, and the last proof that a backup restores.
 
-use guardian_core::backup::steps::PROOF;
-use guardian_core::ledger::TaskRun;
+use guardian_core::backup::steps::{LOG, PROOF};
+use guardian_core::ledger::{TaskRun, Verdict, Window};
 use jiff::Timestamp;
 
 use super::namespace::time;
@@ -11,11 +11,20 @@ use super::task::{Run, Task};
 impl Set {
     /// The backup and its proof, if they have run or have a schedule.
     pub(crate) fn backups(&self, now: Timestamp) -> Vec<Task<'_>> {
-        let last = |step: &str| {
+        let last = |step: &str, tick: &TaskRun| {
+            // The history has no record of the many runs of the log that succeed.
+            if step == LOG && !tick.failed {
+                return Some(Run { at: tick.succeeded?, verdict: Some(Verdict::Succeeded), message: String::new() });
+            }
             let record = self.ledger()?.records.iter().rfind(|record| record.hook == step)?;
             Some(Run { at: record.at, verdict: Some(record.verdict), message: record.message.clone() })
         };
-        self.backup_steps().map(|(name, tick)| Task { name, tick, last: last(name), next: tick.next(now) }).collect()
+        self.backup_steps().map(|(name, tick)| Task { name, tick, last: last(name, tick), next: tick.next(now) }).collect()
+    }
+
+    /// The newest times to which it can be restored from its write-ahead log.
+    pub(crate) fn restorable(&self) -> Option<&Window> {
+        self.ledger()?.state.restorable.as_ref()
     }
 
     /// The record of the proofs, if one has run or has a schedule.

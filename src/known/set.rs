@@ -153,6 +153,7 @@ impl Set {
             "operations": self.operations(),
             "tasks": self.tasks(now).iter().map(|task| (task.name, task.document())).collect::<BTreeMap<_, _>>(),
             "backups": self.backups(now).iter().map(|job| (job.name, job.document())).collect::<BTreeMap<_, _>>(),
+            "restorable": self.restorable(),
             "snapshot": self.snapshot(),
             "open": self.ledger().map(|ledger| &ledger.state.episodes).cloned().unwrap_or_default(),
         })

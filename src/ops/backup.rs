@@ -9,9 +9,11 @@
 //! | `create`, `dump` | one backup, and one attempt at its dump |
 //! | `restore`, `load`, `input` | one restore, the load that it shares with a proof, and how that gets its standard input |
 //! | `prove`, `maintain` | one proof, and the check and retention that follow it |
+//! | `archive` | point-in-time recovery for PostgreSQL |
 //! | `site` | the creation and deletion of a proof's copy |
 //! | `task`, `restic` | the output of the policy's tasks, and the calls of restic |
 
+pub(crate) mod archive;
 pub(crate) mod create;
 mod dump;
 mod input;
@@ -26,11 +28,13 @@ mod site;
 pub(crate) mod step;
 mod task;
 
+use guardian_core::backup::steps::LOG;
 use guardian_core::ledger::{Fingerprint, Ledger, Verdict};
 use guardian_core::reason;
 
 use super::failure::Failure;
 use super::ledger;
+use super::runner::Runner;
 use super::set::Set;
 
 /// Which data the StatefulSet has now, as far as its objects tell.
@@ -63,5 +67,12 @@ pub(crate) async fn unschedule(set: &Set) -> Result<(), Failure> {
         let delete = format!("kubectl delete configmap -n {} {}", set.namespace, announcements.join(" "));
         return Err(format!("the manifests of the schedule still announce it: delete them, or run `{delete}`").into());
     }
-    set.note(|ledger| (ledger.state.backups, ledger.state.announced) = Default::default()).await.map(drop)
+    let state = set.ledger().await?.state;
+    if state.restorable.is_some() || state.backups.contains_key(LOG) {
+        let released = archive::server::release_log(&Runner::of(set.clone()).await?).await;
+        released.map_err(|error| format!("wal_keep_size is not reset yet, so repeat this command: {error}"))?;
+    }
+    set.note(|ledger| (ledger.state.backups, ledger.state.announced, ledger.state.restorable) = Default::default())
+        .await
+        .map(drop)
 }

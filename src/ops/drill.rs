@@ -5,6 +5,7 @@
 //! |---|---|
 //! | `original`, `copy`, `commands` | the manifests, what the drill adds to their [isolated copy](guardian_core::copy), and the policy's commands as files and as a client |
 //! | `sandbox`, `isolation` | the namespace, through which every change goes, and the test that it is isolated |
+//! | `point_in_time` | the archive from which the copy is restored to a moment |
 //! | `trial`, `cause`, `members` | one incident from its beginning to its row, how it is caused, and when it is over |
 
 mod cause;
@@ -13,12 +14,14 @@ mod copy;
 mod isolation;
 mod members;
 mod original;
+mod point_in_time;
 mod sandbox;
 mod trial;
 
 use std::time::Duration;
 
 use fastrand::Rng;
+use guardian_core::backup::archive;
 use guardian_core::copy::ClusterInfo;
 use guardian_core::drill::incident::{Fault, Incident};
 use guardian_core::drill::report::{Report, Row};
@@ -47,6 +50,7 @@ pub(crate) struct Drill<'a> {
     pub(crate) client_node: Option<&'a str>,
     pub(crate) timeout: Duration,
     pub(crate) without_guardian: bool,
+    pub(crate) point_in_time: bool,
     pub(crate) without_volumes: &'a [String],
     pub(crate) keeps_namespace: bool,
     /// Whether the manifests came from standard input, so that a `manual` incident has to ask the terminal.
@@ -65,6 +69,9 @@ impl Drill<'_> {
     pub(crate) fn check(&self, original: &Original) -> Result<(), Failure> {
         if self.fill.is_some() && original.commands.as_ref().is_none_or(|commands| commands.fill.is_none()) {
             return Err(Failure::usage(format!("--fill needs the command drill.fill in policy {}", original.policy.name)));
+        }
+        if self.point_in_time {
+            archive::require_postgres(&original.policy).map_err(Failure::usage)?;
         }
         self.changes(&ClusterInfo::default()).plan(original).map(drop)
     }
@@ -145,20 +152,44 @@ impl Drill<'_> {
         for preparation in self.preparations(copy) {
             add(trials.run(&Incident(vec![preparation])).await?);
         }
+        let mut archive = None;
+        if self.point_in_time && trials.has_recovered() {
+            archive = Some(point_in_time::Archive::begin(sandbox.set(copy).await?).await?);
+        }
+        let run = async |incident: &Incident| {
+            let row = trials.run(incident).await?;
+            if let Some(archive) = archive.as_ref().filter(|_| trials.has_recovered()) {
+                archive.store_log().await?;
+            }
+            let is_skipped = row.is_skipped();
+            add(row);
+            Ok((is_skipped, trials.has_recovered()))
+        };
+        self.each_incident(run).await?;
+        if let Some(archive) = &archive {
+            add(trials.restore_to_moment(archive).await?);
+        }
+        Ok(())
+    }
+
+    /// `run` says whether the incident was skipped, and whether the StatefulSet has recovered.
+    async fn each_incident(&self, mut run: impl AsyncFnMut(&Incident) -> Result<(bool, bool), Failure>) -> Result<(), Failure> {
         let mut candidates = self.candidates();
         let Some((time, seed)) = self.random else {
             for incident in &candidates {
-                add(trials.run(incident).await?);
+                run(incident).await?;
             }
             return Ok(());
         };
         let (end, mut random) = (Instant::now() + time, Rng::with_seed(seed.into()));
-        while Instant::now() < end && trials.has_recovered() && !candidates.is_empty() {
+        while Instant::now() < end && !candidates.is_empty() {
             let incident = candidates.remove(random.usize(..candidates.len()));
-            let row = trials.run(&incident).await?;
+            let (is_skipped, has_recovered) = run(&incident).await?;
+            if !has_recovered {
+                break;
+            }
             // An incident that does not apply is not drawn again.
-            candidates.extend((!row.is_skipped()).then_some(incident));
-            add(row);
+            candidates.extend((!is_skipped).then_some(incident));
         }
         Ok(())
     }

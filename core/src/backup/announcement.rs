@@ -9,7 +9,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use super::steps::{self, BACKUP, PROOF};
+use super::steps::{self, BACKUP, BASE, LOG, PROOF, REPLAY};
 use crate::kubernetes::{entries, metadata};
 use crate::ledger::State;
 
@@ -17,6 +17,8 @@ use crate::ledger::State;
 pub const LABEL: &str = "stateful-guardian.io/backup-schedule";
 const PREFIXES: [&str; 2] = ["guardian-backups-", "guardian-snapshot-proofs-"];
 const GENERATION: &str = "generation";
+/// The steps that can be announced, each with its key in the ConfigMap.
+const STEPS: [(&str, &str); 3] = [(BACKUP, BACKUP), (PROOF, PROOF), (LOG, "log")];
 
 /// When the CronJobs of a StatefulSet run.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -42,15 +44,15 @@ pub fn set_of(name: &str) -> Option<&str> {
 impl Announcement {
     /// Removes from the data of a ConfigMap what no announcement has, so that a watch need not keep it.
     pub fn keep_known(data: &mut BTreeMap<String, String>) {
-        data.retain(|key, value| [BACKUP, PROOF, GENERATION].contains(&key.as_str()) && value.len() <= 200);
+        data.retain(|key, value| (key == GENERATION || STEPS.iter().any(|(_, known)| key == known)) && value.len() <= 200);
     }
 
     /// Reads the data of a StatefulSet's ConfigMaps. It has two if its snapshots are proven, too. A schedule that is not valid is left out.
     pub fn read<'d>(maps: impl IntoIterator<Item = &'d BTreeMap<String, String>>) -> Option<Self> {
         let one = |data: &BTreeMap<String, String>| {
-            let schedule = |step: &str| Some((step.to_owned(), steps::schedule(data.get(step)?.trim()).ok()?));
+            let schedule = |(step, key): (&str, &str)| Some((step.to_owned(), steps::schedule(data.get(key)?.trim()).ok()?));
             let generation = data.get(GENERATION).and_then(|number| number.parse().ok()).unwrap_or_default();
-            Self { schedules: [BACKUP, PROOF].into_iter().filter_map(schedule).collect(), generation }
+            Self { schedules: STEPS.into_iter().filter_map(schedule).collect(), generation }
         };
         maps.into_iter().map(one).reduce(|first, mut other| {
             other.schedules.extend(first.schedules);
@@ -61,7 +63,8 @@ impl Announcement {
     /// The ConfigMap.
     #[must_use]
     pub fn manifest(&self, namespace: &str, set: &str) -> Value {
-        let mut data = self.schedules.clone();
+        let entry = |(step, key): (&str, &str)| Some((key.to_owned(), self.schedules.get(step)?.clone()));
+        let mut data: BTreeMap<String, String> = STEPS.into_iter().filter_map(entry).collect();
         data.insert(GENERATION.to_owned(), self.generation.to_string());
         let [of_backups, of_snapshots] = names(set);
         let name = if self.schedules.contains_key(BACKUP) { of_backups } else { of_snapshots };
@@ -78,7 +81,10 @@ impl Announcement {
     /// Makes the ledger expect these steps, and no others.
     pub fn apply(&self, state: &mut State, now: Timestamp) {
         state.backups.values_mut().for_each(|run| run.generation = self.generation);
-        for step in [BACKUP, PROOF] {
+        if state.announced.is_some() && !self.schedules.contains_key(LOG) {
+            state.backups.retain(|step, _| ![LOG, BASE, REPLAY].contains(&step.as_str()));
+        }
+        for (step, _) in STEPS {
             match (self.schedules.get(step), state.backups.get_mut(step)) {
                 (Some(schedule), _) => state.expect_step(step, schedule, self.generation, now),
                 (None, Some(run)) if state.announced.is_some() => run.schedule.clear(),

@@ -76,6 +76,29 @@ impl Rights {
         rights
     }
 
+    /// Adds what it takes to replay a log in the pod with this name.
+    #[must_use]
+    pub fn with_replay(mut self, namespace: &str, pod: &str) -> Self {
+        self.allow(namespace, "create", "pods", &[]);
+        self.allow(namespace, "get delete", "pods", &[pod]);
+        self.allow(namespace, "get create", "pods/exec", &[pod]);
+        self
+    }
+
+    /// What a restore to a moment takes: into the pod `beside`, or else onto the volume of the first pod.
+    #[must_use]
+    pub fn of_recovery(Original { namespace, set, .. }: Original<'_>, beside: Option<&str>) -> Self {
+        let mut rights = Self::default().with_replay(namespace, beside.unwrap_or(&format!("{set}-restore")));
+        rights.allow(namespace, "get", "statefulsets.apps", &[set]);
+        rights.allow(namespace, "list", "persistentvolumeclaims", &[]);
+        if beside.is_none() {
+            rights.allow(namespace, "get delete", "pods", &[&names::pod(set, 0)]);
+            rights.allow(namespace, "patch", "statefulsets.apps", &[set]);
+            rights.allow(namespace, "create", "persistentvolumeclaims", &[]);
+        }
+        rights
+    }
+
     fn run_tasks(&mut self, namespace: &str, set: &str) {
         // A Role can allow its own namespace to be read, so no ClusterRole is needed.
         self.allow(namespace, "get", "namespaces", &[namespace]);

@@ -4,13 +4,19 @@ use std::time::Duration;
 
 use jiff::{SignedDuration, Timestamp};
 
-use crate::ledger::{State, TaskRun};
+use crate::ledger::{Ledger, Record, State, TaskRun, Verdict, Window};
 use crate::policy::Engine;
 
 /// The step that stores a dump, as the ledger, the history and the metrics name it.
 pub const BACKUP: &str = "backup";
 /// The step that restores the newest backup into a copy.
 pub const PROOF: &str = "proof";
+/// The step that stores PostgreSQL's write-ahead log. It succeeds only if the window of point-in-time recovery has grown.
+pub const LOG: &str = "log backup";
+/// The step that stores a copy of PostgreSQL's files.
+pub const BASE: &str = "base backup";
+/// The step that restores both to a moment.
+pub const REPLAY: &str = "point-in-time proof";
 /// The step that deletes expired backups.
 pub const RETENTION: &str = "retention";
 /// The step that runs `restic check`.
@@ -35,6 +41,24 @@ pub fn schedule(text: &str) -> Result<String, String> {
     let run = TaskRun { schedule: text.to_owned(), ..TaskRun::default() };
     let advice = "a schedule has five fields, such as \"0 3 * * *\", and a time zone, such as Europe/Paris";
     run.overdue().map(|_| run.schedule).ok_or_else(|| format!("\"{text}\" is not valid: {advice}"))
+}
+
+impl Ledger {
+    /// Records a run of [`LOG`], and the window if that has got far enough to know it. Hundreds run each day, so the history gets only
+    /// a result that differs from the one before.
+    pub fn end_log(&mut self, began: Timestamp, window: Option<Option<Window>>, record: &Record) {
+        let last = self.records().filter(|earlier| earlier.hook == LOG).last();
+        let has_failed = record.verdict != Verdict::Succeeded;
+        let had_failed = self.state.backups.get(LOG).is_some_and(|run| run.failed);
+        let beginning = |record: &Record| String::from_iter(record.message.chars().take(40));
+        if has_failed != had_failed || has_failed && last.is_none_or(|last| beginning(&last) != beginning(record)) {
+            self.record(record);
+        }
+        self.state.end_step(LOG, began, !has_failed);
+        if let Some(window) = window {
+            self.state.restorable = window;
+        }
+    }
 }
 
 impl State {
@@ -74,6 +98,7 @@ impl State {
             ("DataLoss", self.content.suspicion.is_some()),
             ("IncompleteRestore", self.failed_load().is_some()),
             ("RetentionFailed", has_failed(RETENTION)),
+            ("BaseBackupFailed", has_failed(BASE)),
             ("CheckFailed", has_failed(CHECK)),
         ];
         problems.into_iter().filter_map(|(problem, is_there)| is_there.then_some(problem))

@@ -29,8 +29,8 @@ pub const NOTE_FILE: &str = "/note";
 pub struct Snapshot {
     /// Its ID.
     pub id: String,
-    time: Timestamp,
-    tree: String,
+    pub(super) time: Timestamp,
+    pub(super) tree: String,
     hostname: String,
     paths: Vec<String>,
     tags: Vec<String>,
@@ -44,7 +44,7 @@ struct Summary {
 }
 
 impl Snapshot {
-    fn tag(&self, key: &str) -> Option<&str> {
+    pub(super) fn tag(&self, key: &str) -> Option<&str> {
         self.tags.iter().find_map(|tag| tag.strip_prefix(key)?.strip_prefix('='))
     }
 }
@@ -65,6 +65,12 @@ impl Hosts {
     #[must_use]
     pub fn of(set: &str) -> Self {
         Self { backups: set.to_owned(), replaced: format!("{set}:replaced"), notes: format!("{set}:notes") }
+    }
+
+    /// All three.
+    #[must_use]
+    pub fn all(&self) -> [&str; 3] {
+        [&self.backups, &self.replaced, &self.notes]
     }
 }
 

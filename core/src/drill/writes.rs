@@ -156,6 +156,18 @@ impl Mark {
         self.0.values().any(|numbers| numbers.contains(&number))
     }
 
+    /// The numbers of this mark that a restored database lacks.
+    #[must_use]
+    pub fn missing_in(&self, stored: &BTreeSet<u64>) -> BTreeSet<u64> {
+        self.0.values().cloned().flatten().filter(|number| !stored.contains(number)).collect()
+    }
+
+    /// The stored numbers that were sent after this mark. Each client may have been sending its next number at that time.
+    #[must_use]
+    pub fn later_in(&self, stored: &BTreeSet<u64>) -> BTreeSet<u64> {
+        self.0.iter().flat_map(|(client, numbers)| stored.range(numbers.end + 1..client.first() + NUMBERS)).copied().collect()
+    }
+
     /// The highest number of a client that a member has.
     fn newest(client: Client, stored: &BTreeSet<u64>) -> Option<u64> {
         stored.range(client.first()..client.first() + NUMBERS).next_back().copied()

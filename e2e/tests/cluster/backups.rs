@@ -1,10 +1,10 @@
 //! Backups with restic and an S3 server. The generated CronJobs run in the cluster, with their generated permissions.
 
-mod bucket;
+pub(crate) mod bucket;
 mod faults;
 mod guard;
-mod jobs;
+pub(crate) mod jobs;
 mod loss;
-mod postgres;
+pub(crate) mod postgres;
 
 use jobs::{WITHIN, patiently};

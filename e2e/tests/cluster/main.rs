@@ -25,6 +25,7 @@ mod metrics;
 mod namespaces;
 mod offline;
 mod pages;
+mod point_in_time;
 mod policies;
 mod prometheus;
 mod readiness;

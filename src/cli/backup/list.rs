@@ -3,11 +3,12 @@
 use std::io::{self, Write};
 
 use clap::ValueEnum as _;
+use guardian_core::backup::archive::History;
 use guardian_core::backup::inventory::in_units;
 use guardian_core::backup::rights::Rights;
 use guardian_core::backup::stored::{Backup, Hosts};
 use guardian_core::kubernetes::text;
-use guardian_core::ledger::Fingerprint;
+use guardian_core::ledger::{Fingerprint, Window};
 use serde_json::{Value, json};
 
 use crate::cli::flags::job::AsJob;
@@ -54,11 +55,14 @@ pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
         located.or_else(|error| args.target.namespace.clone().map(|namespace| (namespace, String::new())).ok_or(error))?;
     let hosts = Hosts::of(&format!("{namespace}/{}", args.target.set));
     let backups = runtime()?.block_on(Restic::default().list(&hosts))?;
-    if backups.is_empty() && args.output == Output::Table {
+    let archive = runtime()?.block_on(Restic::default().archive(&hosts.backups))?;
+    let windows = archive.windows();
+    if backups.is_empty() && windows.is_empty() && args.output == Output::Table {
         say!("the repository has no backup of {}: `restic snapshots` shows the hosts that it has", hosts.backups);
         return Ok(());
     }
-    Ok(args.output.print(|out| write(out, &backups, &present), || document(&backups, &present))?)
+    let text = |out: &mut _| write(out, &backups, &present).and_then(|()| write_windows(out, &windows, &present));
+    Ok(args.output.print(text, || document(&backups, &windows, &present))?)
 }
 
 impl Args {
@@ -85,6 +89,9 @@ fn is_present(backup: &Backup, present: &str) -> bool {
 }
 
 fn write(out: &mut impl Write, backups: &[Backup], present: &str) -> io::Result<()> {
+    if backups.is_empty() {
+        return Ok(());
+    }
     let row = |backup: &Backup| {
         let Fingerprint { time, bytes, installation, identity, .. } = &backup.data;
         let installation = Fingerprint::short(installation) + if is_present(backup, present) { " (present)" } else { "" };
@@ -99,7 +106,19 @@ fn write(out: &mut impl Write, backups: &[Backup], present: &str) -> io::Result<
     )
 }
 
-fn document(backups: &[Backup], present: &str) -> Value {
+fn write_windows(out: &mut impl Write, windows: &[(&History, Window)], present: &str) -> io::Result<()> {
+    if windows.is_empty() {
+        return Ok(());
+    }
+    let row = |(history, window): &(&History, Window)| {
+        let note = if history.installation == present { " (present)" } else { "" };
+        [window.to_string(), Fingerprint::short(&history.installation) + note, history.identity.clone()]
+    };
+    writeln!(out)?;
+    table::write(out, ["POINT-IN-TIME RECOVERY", "INSTALLATION", "DATA"], &Vec::from_iter(windows.iter().map(row)))
+}
+
+fn document(backups: &[Backup], windows: &[(&History, Window)], present: &str) -> Value {
     let item = |backup: &Backup| {
         json!({
             "id": backup.id,
@@ -114,5 +133,6 @@ fn document(backups: &[Backup], present: &str) -> Value {
             "replaced": backup.is_of_replaced_data,
         })
     };
-    json!({"backups": Vec::from_iter(backups.iter().map(item))})
+    let window = |(History { installation, identity, .. }, Window { from, to }): &(&History, Window)| json!({"from": from, "to": to, "installation": installation, "present": installation == present, "identity": identity});
+    json!({"backups": Vec::from_iter(backups.iter().map(item)), "restorable": Vec::from_iter(windows.iter().map(window))})
 }

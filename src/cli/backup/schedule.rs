@@ -12,13 +12,14 @@ use crate::ops::failure::Failure;
 ///
 /// Prints two CronJobs, their ServiceAccounts and permissions, an isolated namespace for the copy in which backups are restored, and a ConfigMap that tells the
 /// guardian when they are due. It changes nothing: apply the output, or commit it. With --snapshots, there is only a CronJob for proofs, because the policy has
-/// the schedule of snapshots.
+/// the schedule of snapshots. With --point-in-time, two more CronJobs store PostgreSQL's write-ahead log and base backups.
 ///
 /// The CronJobs run in the namespace of the Secret. Choose one that is not enabled, so that the controller cannot reach the bucket's credentials.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   guardian backup schedule -n shop postgres --secret backups/restic --keep-daily 7 --keep-weekly 4 --keep-monthly 6 > backups.yaml
   guardian backup schedule -n shop postgres --secret backups/restic --backup-at '0 * * * *' --prove-at '30 5 * * 0'
+  guardian backup schedule -n shop postgres --secret backups/restic --point-in-time
   guardian backup schedule -n shop postgres --snapshots")]
 pub(in crate::cli) struct Args {
     #[command(flatten)]

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use guardian_core::backup::loss::SHRINK_LIMIT;
 use guardian_core::backup::retention::Keep;
-use guardian_core::backup::steps::{self, BACKUP, PROOF};
+use guardian_core::backup::steps::{self, BACKUP, LOG, PROOF};
 
 use crate::cli::flags::duration;
 use crate::cli::flags::target::{WithoutVolumes, new_name};
@@ -53,11 +53,14 @@ pub(in crate::cli) struct StepFlags {
     /// Record when proofs are due
     #[arg(long, value_name = "SCHEDULE", value_parser = steps::schedule)]
     expect_proofs: Option<String>,
+    /// Record when the write-ahead log is due
+    #[arg(long, value_name = "SCHEDULE", value_parser = steps::schedule)]
+    expect_log: Option<String>,
 }
 
 impl StepFlags {
     pub(in crate::cli) fn settings(&self) -> Settings {
-        let schedules = [(BACKUP, &self.expect_backups), (PROOF, &self.expect_proofs)];
+        let schedules = [(BACKUP, &self.expect_backups), (PROOF, &self.expect_proofs), (LOG, &self.expect_log)];
         let schedules = schedules.into_iter().filter_map(|(step, schedule)| Some((step, schedule.clone()?))).collect();
         Settings { timeout: self.bounds.timeout, schedules, shrink_limit: self.bounds.shrink_limit }
     }
@@ -100,6 +103,10 @@ pub(in crate::cli) struct ProofFlags {
     /// Keep one backup for each of the last N months
     #[arg(long, value_name = "N", group = "keep", value_parser = clap::value_parser!(u16).range(1..))]
     keep_monthly: Option<u16>,
+    /// For PostgreSQL: also store and prove base backups and the write-ahead log, so that any moment of the last DAYS can be restored (default: 7)
+    #[arg(long, value_name = "DAYS", num_args = 0..=1, require_equals = true, default_missing_value = "7")]
+    #[arg(conflicts_with = "snapshots", value_parser = clap::value_parser!(u16).range(1..))]
+    pub(super) point_in_time: Option<u16>,
     /// Start the copy even if it can reach the original, as in a cluster that does not enforce NetworkPolicies
     #[arg(long)]
     skip_isolation_test: bool,
@@ -127,6 +134,7 @@ impl ProofFlags {
             of_snapshot: self.snapshots,
             max_age: self.max_age,
             keep: Keep { days: self.keep_days, daily: self.keep_daily, weekly: self.keep_weekly, monthly: self.keep_monthly },
+            point_in_time: self.point_in_time,
             tests_isolation: !self.skip_isolation_test,
             stem: self.name.clone(),
             image: self.image.clone(),
@@ -144,6 +152,7 @@ impl ProofFlags {
             flag("keep-daily", self.keep_daily),
             flag("keep-weekly", self.keep_weekly),
             flag("keep-monthly", self.keep_monthly),
+            flag("point-in-time", self.point_in_time),
             flag("proof-storage-class", self.proof_storage_class.as_ref()),
             flag("name", self.name.as_ref()),
             Some(if self.skip_isolation_test { "--skip-isolation-test".to_owned() } else { format!("--image={image}") }),

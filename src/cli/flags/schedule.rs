@@ -2,6 +2,7 @@
 
 use guardian_core::backup::jobs::daily_within;
 use guardian_core::backup::steps::{self, BACKUP};
+use guardian_core::policy;
 
 use super::backup::{Bounds, ClusterName, ProofFlags};
 use super::job::{self, Pod, Secret};
@@ -11,6 +12,16 @@ use crate::ops::failure::Failure;
 use crate::ops::set::Set;
 
 const UTC: &str = "UTC";
+/// The minutes between two runs that store the write-ahead log. A run has the fifth minute to start and to end.
+const LOG_INTERVAL: u64 = 4;
+/// When a run looks whether a base backup is due, as after a gap in the log.
+const LOOK_FOR_BASE: &str = "*/10 * * * *";
+
+fn minutes(text: &str) -> Result<u64, String> {
+    let seconds =
+        policy::duration(text).map(|time| time.as_secs()).filter(|seconds| seconds % 60 == 0 && (60..=1800).contains(seconds));
+    seconds.map(|seconds| seconds / 60).ok_or_else(|| "write whole minutes from 1m to 30m".to_owned())
+}
 
 #[derive(Debug, clap::Args)]
 pub(in crate::cli) struct ScheduleFlags {
@@ -23,11 +34,14 @@ pub(in crate::cli) struct ScheduleFlags {
     /// When the latest one is proven (default: two hours after the default time of backups)
     #[arg(long, value_name = "CRON")]
     prove_at: Option<String>,
+    /// With --point-in-time: how often the write-ahead log is stored (default: 4m, so that at most five minutes of writes are lost)
+    #[arg(long, value_name = "DURATION", value_parser = minutes, requires = "point_in_time")]
+    log_interval: Option<u64>,
     /// Time zone of both schedules
     #[arg(long, value_name = "ZONE", default_value = UTC)]
     time_zone: String,
     /// Only make backups, for a StatefulSet of which no copy can be started
-    #[arg(long, conflicts_with_all = ["snapshots", "prove_at", "keep", "max_age", "proof_storage_class"])]
+    #[arg(long, conflicts_with_all = ["snapshots", "prove_at", "keep", "max_age", "proof_storage_class", "point_in_time"])]
     no_proof: bool,
     #[command(flatten)]
     bounds: Bounds,
@@ -46,6 +60,7 @@ impl ScheduleFlags {
             secret: Some(secret),
             backup_at: None,
             prove_at: None,
+            log_interval: None,
             time_zone: UTC.to_owned(),
             no_proof: false,
             bounds: Bounds::default(),
@@ -74,6 +89,20 @@ impl ScheduleFlags {
             .collect()
     }
 
+    /// A run of the log that hangs would keep the next ones from starting, so it has a shorter timeout than the other steps.
+    fn archive(&self, set: &Set, backups: &str) -> [Entry; 2] {
+        let (cron, zone) = (format!("*/{} * * * *", self.log_interval.unwrap_or(LOG_INTERVAL)), &self.time_zone);
+        let arguments = |verb: &str, own: Vec<String>| {
+            let expected = vec![format!("--expect-log={cron} {zone}")];
+            [vec!["backup".to_owned(), verb.to_owned()], target::arguments(set), expected, own].concat()
+        };
+        let base = [self.bounds.flags(), vec![format!("--if-due={backups} {zone}")]].concat();
+        [
+            Entry { cron: cron.clone(), arguments: arguments("log", vec!["--timeout=1h".to_owned()]) },
+            Entry { cron: LOOK_FOR_BASE.to_owned(), arguments: arguments("base", base) },
+        ]
+    }
+
     pub(in crate::cli) async fn schedule(&self, set: &Set) -> Result<Schedule, Failure> {
         let stem = schedule::stem(set, self.proof.name.as_deref());
         let too_long = |_| Failure::usage(format!("{stem}-{BACKUP} cannot be the name of a CronJob: choose a short --name"));
@@ -86,6 +115,7 @@ impl ScheduleFlags {
         };
         let cluster_name = Vec::from_iter(self.cluster_name.of(&set.cluster).map(|name| format!("--cluster-name={name}")));
         let [backups, proofs] = times;
+        let archive = self.proof.point_in_time.and(backups.as_deref()).map(|backups| self.archive(set, backups));
         Ok(Schedule {
             home: self.secret.as_ref().map_or(&set.namespace, |(namespace, _)| namespace).clone(),
             stem,
@@ -95,6 +125,7 @@ impl ScheduleFlags {
             timeout: self.bounds.timeout,
             backups: backups.map(|cron| entry(cron, "create", cluster_name)),
             proofs: proofs.map(|cron| (entry(cron, "prove", self.proof.flags(&image)), self.proof.proof())),
+            archive,
             image,
         })
     }

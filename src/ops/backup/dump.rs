@@ -93,6 +93,27 @@ pub(super) async fn run(
     Ok(transcript.warnings)
 }
 
+/// Runs a command that is not recorded, and writes its output to `sink`. Returns `false` if `stop` or a failure of `sink` has ended it.
+pub(super) async fn unrecorded(
+    runner: &Runner,
+    ordinal: u32,
+    command: &Command,
+    sink: &mut (impl AsyncWrite + Unpin),
+    stop: &CancellationToken,
+) -> Result<bool, Failure> {
+    let (mut order, transcript) = (runner.unrecorded(ordinal, command).await?, Mutex::new(Transcript::default()));
+    order.request.ends_with_client = true;
+    let Some((ended, _)) = stop.run_until_cancelled(stream(runner, &order, &transcript, sink)).await.flatten() else {
+        return Ok(false);
+    };
+    let mut transcript = std::mem::take(&mut *transcript.lock());
+    transcript.end(&order, &ended)?;
+    if transcript.is_damaged {
+        return Err(format!("a part of the output in {} has not arrived", order.pod).into());
+    }
+    Ok(sink.write_all(&transcript.output).await.is_ok())
+}
+
 /// Writes the standard output of a run to `sink`. Returns how the run has ended and the number of bytes, or `None` if `sink` has failed.
 ///
 /// The run is not read while `sink` is blocked, so a slow bucket slows the dump down, and memory stays constant.

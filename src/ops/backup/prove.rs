@@ -19,7 +19,7 @@ use super::load::{self, Loader, Scope};
 use super::restic::Restic;
 use super::site::ProofSite;
 use super::step::{Settings, unless_stopped};
-use super::{maintain, task};
+use super::{archive, maintain, task};
 use crate::ops::copy;
 use crate::ops::failure::Failure;
 use crate::ops::isolation;
@@ -34,6 +34,8 @@ pub(crate) struct Proof {
     pub(crate) of_snapshot: bool,
     pub(crate) max_age: Option<Duration>,
     pub(crate) keep: Keep,
+    /// For how many days any moment can be restored, if the write-ahead log is archived.
+    pub(crate) point_in_time: Option<u16>,
     pub(crate) tests_isolation: bool,
     /// What replaces `NAMESPACE-SET` in the name of the copy's namespace.
     pub(crate) stem: Option<String>,
@@ -58,13 +60,24 @@ impl Proof {
             Ok(format!("{} restores: {summary}", proven.insert(backup)))
         });
         let ended = ended.await.map(|summary| report(&summary));
-        ended.and(site.remove().await)?;
+        // The copy has the Secrets with which the image is pulled, so it stays until both proofs have ended.
+        let mut replayed = Ok(());
+        if self.point_in_time.is_some() {
+            replayed = archive::prove::run(&site, settings, self.storage_class.as_deref()).await.map(|summary| report(&summary));
+        }
+        if let (Err(_), Err(error)) = (&ended, &replayed) {
+            say!("guardian: {error}");
+        }
+        ended.and(replayed).and(site.remove().await)?;
         let Some(proven) = proven else { return Ok(()) };
         maintain::check_if_due(set, settings)
             .await
             .map_err(|error| format!("{error}\nNo backup is deleted from this repository."))?;
         let deleted = maintain::delete_expired(set, settings, &proven, self.keep).await?;
         deleted.iter().for_each(|backup| report(&format!("deleted {backup}")));
+        if let Some(days) = self.point_in_time {
+            report(&archive::prove::delete_expired(set, settings, days).await?);
+        }
         Ok(())
     }
 

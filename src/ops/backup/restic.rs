@@ -9,8 +9,10 @@ mod process;
 pub(crate) mod relay;
 
 use std::cell::Cell;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use guardian_core::backup::archive::{self, Archive};
 use guardian_core::backup::inventory::Inventory;
 use guardian_core::backup::stored::{self, Backup, DUMP_FILE, Hosts, NOTE_FILE, Note, Snapshot};
 use guardian_core::kubernetes::text;
@@ -38,6 +40,8 @@ pub(crate) struct Restic {
     pub(super) stop: CancellationToken,
     /// Whether a lock could not be written. Finding that out takes as long as a failing request, so it is remembered.
     is_read_only: Cell<bool>,
+    /// A temporary repository on this machine, in place of the one that the environment names.
+    local: Option<PathBuf>,
 }
 
 /// The dump of a backup, as restic reads it.
@@ -52,15 +56,33 @@ impl Restic {
         Self { stop: stop.clone(), ..Self::default() }
     }
 
-    /// The backups of a StatefulSet, oldest first.
-    pub(crate) async fn list(&self, hosts: &Hosts) -> Result<Vec<Backup>, Failure> {
-        Ok(stored::backups(&self.snapshots(hosts).await?, hosts))
+    /// Creates a temporary repository in this directory.
+    pub(crate) async fn create(directory: &Path) -> Result<Self, Failure> {
+        let restic = Self { local: Some(directory.to_owned()), ..Self::default() };
+        restic.run(&["init", "--quiet"], &mut io::sink(), &restic.stop).await?;
+        Ok(restic)
     }
 
-    async fn snapshots(&self, Hosts { backups, replaced, notes }: &Hosts) -> Result<Vec<Snapshot>, Failure> {
+    /// The same repository, for calls that another token ends.
+    pub(super) fn until(&self, stop: &CancellationToken) -> Self {
+        Self { stop: stop.clone(), is_read_only: self.is_read_only.clone(), local: self.local.clone() }
+    }
+
+    /// The backups of a StatefulSet, oldest first.
+    pub(crate) async fn list(&self, hosts: &Hosts) -> Result<Vec<Backup>, Failure> {
+        Ok(stored::backups(&self.snapshots(&hosts.all()).await?, hosts))
+    }
+
+    /// The base backups and the log of `NAMESPACE/SET`.
+    pub(crate) async fn archive(&self, set: &str) -> Result<Archive, Failure> {
+        Ok(Archive::of(&self.snapshots(&[&archive::host(set)]).await?))
+    }
+
+    async fn snapshots(&self, hosts: &[&str]) -> Result<Vec<Snapshot>, Failure> {
         let mut output = Vec::new();
-        let arguments = ["snapshots", "--no-lock", "--json", "--host", backups, "--host", replaced, "--host", notes];
-        process::run(&arguments, &mut output, &self.stop).await?;
+        let mut arguments = vec!["snapshots", "--no-lock", "--json"];
+        arguments.extend(hosts.iter().flat_map(|host| ["--host", host]));
+        self.run(&arguments, &mut output, &self.stop).await?;
         Ok(serde_json::from_slice(&output).map_err(|error| format!("cannot read the output of `restic snapshots`: {error}"))?)
     }
 
@@ -79,7 +101,7 @@ impl Restic {
             flags.into_iter().chain(["--stdin-from-command", "--"]).chain(command.iter().map(String::as_str)).collect();
         let restic = async {
             let _ends_the_writer = stop.drop_guard_ref();
-            locking(&arguments, &mut output, &stop).await
+            self.locking(&arguments, &mut output, &stop).await
         };
         let writer = async {
             let mut sink = stop.run_until_cancelled(relay.accept()).await?.ok()?;
@@ -99,13 +121,30 @@ impl Restic {
         }
     }
 
+    /// Like [`Self::store`], for data that only one pod can give.
+    pub(super) async fn store_file<T>(
+        &self,
+        host: &str,
+        tag: String,
+        file: &str,
+        write: impl AsyncFnOnce(&mut UnixStream, &CancellationToken) -> Result<T, Failure>,
+    ) -> Result<(String, T), Failure> {
+        let stored = self.store(host, &[tag], file, async |sink, stop| Ok(write(sink, stop).await?)).await;
+        stored.map_err(|(NoDump::Declined(error) | NoDump::Failed(error) | NoDump::Final(error))| error)
+    }
+
     /// Stores a note about a backup.
     pub(super) async fn note(&self, hosts: &Hosts, backup: &Backup, note: Note, text: &str) -> Result<(), Failure> {
-        let write = async |sink: &mut UnixStream, _: &CancellationToken| {
-            Ok(sink.write_all(text.as_bytes()).await.map_err(Failure::from)?)
-        };
-        let stored = self.store(&hosts.notes, &note.tags(backup), NOTE_FILE, write).await;
-        stored.map(drop).map_err(|(NoDump::Declined(error) | NoDump::Failed(error) | NoDump::Final(error))| error)
+        let tags = note.tags(backup).join(",");
+        self.store_file(&hosts.notes, tags, NOTE_FILE, async |sink, _| Ok(sink.write_all(text.as_bytes()).await?)).await.map(drop)
+    }
+
+    /// Writes the file of a snapshot. A writer that fails ends restic, and has to report that itself.
+    pub(super) async fn read_to(&self, id: &str, file: &str, to: &mut (impl AsyncWrite + Unpin)) -> Result<(), Failure> {
+        match self.read_file(id, file, to, &self.stop).await {
+            Err(error) if error.problem != Problem::Stopped || self.stop.is_cancelled() => Err(error.into()),
+            _ => Ok(()),
+        }
     }
 
     /// The inventory and the warnings of a backup. Both are empty if it has no description.
@@ -150,7 +189,7 @@ impl Restic {
         stop: &CancellationToken,
     ) -> Result<(), ResticError> {
         if !self.is_read_only.get() {
-            match locking(&["dump", "--quiet", id, file], to, stop).await {
+            match self.locking(&["dump", "--quiet", id, file], to, stop).await {
                 Err(ResticError { problem: Problem::ReadOnly, .. }) => self.is_read_only.set(true),
                 ended => return ended,
             }
@@ -158,21 +197,26 @@ impl Restic {
                 "Warning: the repository cannot be locked, so it is read without a lock. A prune at the same time could end that."
             );
         }
-        process::run(&["dump", "--quiet", "--no-lock", id, file], to, stop).await
+        self.run(&["dump", "--quiet", "--no-lock", id, file], to, stop).await
     }
 
     /// Deletes backups with their notes, and then the data that no other backup needs.
     pub(super) async fn delete(&self, hosts: &Hosts, backups: &[&Backup]) -> Result<(), Failure> {
         let ids: Vec<&str> =
             backups.iter().flat_map(|backup| backup.notes.iter().chain([&backup.id])).map(String::as_str).collect();
+        self.forget(&hosts.all(), &ids).await
+    }
+
+    /// Deletes snapshots of these hosts, and then the data that no other snapshot needs.
+    pub(super) async fn forget(&self, hosts: &[&str], ids: &[&str]) -> Result<(), Failure> {
         for some in ids.chunks(1000) {
-            locking(&[&["forget", "--quiet"], some].concat(), &mut io::sink(), &self.stop).await?;
+            self.locking(&[&["forget", "--quiet"], some].concat(), &mut io::sink(), &self.stop).await?;
         }
         // Before 0.19, restic succeeds even if it could not delete a snapshot. With `--prune`, it would then delete that snapshot's data.
         if let Some(left) = self.snapshots(hosts).await?.iter().find(|snapshot| ids.contains(&snapshot.id.as_str())) {
             return Err(format!("restic could not delete snapshot {:.8}: the repository may be append-only", left.id).into());
         }
-        Ok(locking(&["prune", "--quiet"], &mut io::sink(), &self.stop).await?)
+        Ok(self.locking(&["prune", "--quiet"], &mut io::sink(), &self.stop).await?)
     }
 
     /// Checks that the repository has every file that a backup needs.
@@ -180,10 +224,48 @@ impl Restic {
     /// The first try takes no lock, so it holds up nobody and waits for nobody. A prune at the same time can make it fail, so only
     /// a second try with a lock counts as a failure.
     pub(super) async fn check(&self) -> Result<(), Failure> {
-        if process::run(&["check", "--quiet", "--no-lock"], &mut io::sink(), &self.stop).await.is_ok() {
+        if self.run(&["check", "--quiet", "--no-lock"], &mut io::sink(), &self.stop).await.is_ok() {
             return Ok(());
         }
-        Ok(locking(&["check", "--quiet"], &mut io::sink(), &self.stop).await?)
+        Ok(self.locking(&["check", "--quiet"], &mut io::sink(), &self.stop).await?)
+    }
+
+    /// Runs a command that needs a lock. While it waits, it removes the locks that killed processes have left, as soon as they are stale.
+    async fn locking(
+        &self,
+        arguments: &[&str],
+        output: &mut (impl AsyncWrite + Unpin),
+        stop: &CancellationToken,
+    ) -> Result<(), ResticError> {
+        let (began, mut tries) = (Instant::now(), 0);
+        loop {
+            match self.run(arguments, output, stop).await {
+                Err(error) if error.problem == Problem::Locked && began.elapsed() < LOCKED => {
+                    tries += 1;
+                    if tries == 2 {
+                        say!(
+                            "Waiting for the repository. The lock of a killed process is removed after 30 minutes. {}",
+                            error.messages
+                        );
+                    }
+                    if tries > 1 {
+                        stop.run_until_cancelled(sleep(Duration::from_secs(tries).min(LONGEST_PAUSE))).await;
+                    }
+                    // If this fails, the next try says whether the lock is still there.
+                    drop(self.run(&["unlock", "--quiet"], &mut io::sink(), stop).await);
+                }
+                ended => return ended,
+            }
+        }
+    }
+
+    async fn run(
+        &self,
+        arguments: &[&str],
+        output: &mut (impl AsyncWrite + Unpin),
+        stop: &CancellationToken,
+    ) -> Result<(), ResticError> {
+        process::run(self.local.as_deref(), arguments, output, stop).await
     }
 }
 
@@ -191,32 +273,4 @@ fn snapshot_id(output: &[u8]) -> Result<String, Failure> {
     let events = output.split(|byte| *byte == b'\n').flat_map(serde_json::from_slice::<Value>);
     let id = events.map(|event| text(&event, "/snapshot_id").to_owned()).rfind(|id| !id.is_empty());
     id.ok_or_else(|| "restic has succeeded, but has named no snapshot".into())
-}
-
-/// Runs a command that needs a lock. While it waits, it removes the locks that killed processes have left, as soon as they are stale.
-async fn locking(
-    arguments: &[&str],
-    output: &mut (impl AsyncWrite + Unpin),
-    stop: &CancellationToken,
-) -> Result<(), ResticError> {
-    let (began, mut tries) = (Instant::now(), 0);
-    loop {
-        match process::run(arguments, output, stop).await {
-            Err(error) if error.problem == Problem::Locked && began.elapsed() < LOCKED => {
-                tries += 1;
-                if tries == 2 {
-                    say!(
-                        "Waiting for the repository. The lock of a killed process is removed after 30 minutes. {}",
-                        error.messages
-                    );
-                }
-                if tries > 1 {
-                    stop.run_until_cancelled(sleep(Duration::from_secs(tries).min(LONGEST_PAUSE))).await;
-                }
-                // If this fails, the next try says whether the lock is still there.
-                drop(process::run(&["unlock", "--quiet"], &mut io::sink(), stop).await);
-            }
-            ended => return ended,
-        }
-    }
 }

@@ -6,7 +6,7 @@ use guardian_core::backup::DUMP;
 use guardian_core::backup::announcement::{self, Announcement};
 use guardian_core::backup::jobs::{Limits, Restic, Worker};
 use guardian_core::backup::rights::{ProofCopy, Rights};
-use guardian_core::backup::steps::{self, BACKUP, PROOF};
+use guardian_core::backup::steps::{self, BACKUP, LOG, PROOF};
 use guardian_core::copy::{Snapshot, secrets};
 use guardian_core::kubernetes::{entries, metadata};
 use guardian_core::names;
@@ -17,11 +17,12 @@ use serde_json::{Value, json};
 
 use super::prove::Proof;
 use super::site::{PROOF_OF, ProofSite};
-use super::{remote, task};
+use super::{archive, remote, task};
 use crate::ops::cluster::call;
 use crate::ops::copy::cluster_info;
 use crate::ops::failure::Failure;
 use crate::ops::namespace::controller_binding;
+use crate::ops::runner::Runner;
 use crate::ops::set::Set;
 
 const POD_SECURITY: &str = "pod-security.kubernetes.io/enforce";
@@ -47,6 +48,8 @@ pub(crate) struct Schedule {
     pub(crate) timeout: Duration,
     pub(crate) backups: Option<Entry>,
     pub(crate) proofs: Option<(Entry, Proof)>,
+    /// The runs that store the write-ahead log, and those that make a base backup if one is due.
+    pub(crate) archive: Option<[Entry; 2]>,
 }
 
 /// The beginning of the names of a StatefulSet's CronJobs, and of the namespace for its proofs.
@@ -68,9 +71,9 @@ impl Schedule {
     pub(crate) async fn manifests(&self, set: &Set, policy: &Policy) -> Result<Vec<Value>, Failure> {
         let (mut all, mut announcement) =
             (Vec::new(), Announcement { generation: steps::generation(), ..Announcement::default() });
-        let mut add = |step: &str, entry: &Entry, rights: Rights, retries| {
-            let worker = self.worker(step, entry.arguments.clone());
-            announcement.schedules.insert(step.to_owned(), format!("{} {}", entry.cron, self.time_zone));
+        let mut add = |name: &str, step: Option<&str>, entry: &Entry, rights: Rights, retries| {
+            let worker = self.worker(name, entry.arguments.clone());
+            announcement.schedules.extend(step.map(|step| (step.to_owned(), format!("{} {}", entry.cron, self.time_zone))));
             [
                 rights.manifests(&self.home, &worker.name),
                 vec![json!(worker.cron_job(&entry.cron, &self.time_zone, retries, self.timeout))],
@@ -79,7 +82,13 @@ impl Schedule {
         };
         if let Some(entry) = &self.backups {
             task::own(policy, DUMP)?;
-            all.extend(add(BACKUP, entry, Rights::of_backup(remote::original(set)), RETRIES));
+            all.extend(add(BACKUP, Some(BACKUP), entry, Rights::of_backup(remote::original(set)), RETRIES));
+        }
+        if let Some([log, base]) = &self.archive {
+            archive::server::check(&Runner::of(set.clone()).await?).await?;
+            // Their next run is sooner than a retry would be useful.
+            all.extend(add("log", Some(LOG), log, Rights::of_backup(remote::original(set)), 0));
+            all.extend(add("base", None, base, Rights::of_backup(remote::original(set)), 0));
         }
         if let Some((entry, proof)) = &self.proofs {
             refuse_second_proof(set, proof).await?;
@@ -92,7 +101,9 @@ impl Schedule {
                 );
             }
             let copy = ProofCopy { namespace: &site.namespace, set: &site.set, owner: &site.name(), secrets: &secrets };
-            all.extend(add(PROOF, entry, Rights::of_proof(remote::original(set), copy), 1));
+            let rights = Rights::of_proof(remote::original(set), copy);
+            let rights = if proof.point_in_time.is_some() { rights.with_replay(&site.namespace, &site.name()) } else { rights };
+            all.extend(add(PROOF, Some(PROOF), entry, rights, 1));
         }
         all.push(announcement.manifest(&set.namespace, set.name()));
         remote::warnings(&set.cluster, &self.worker(BACKUP, Vec::new()))

@@ -92,7 +92,7 @@ impl Sandbox {
         REPEAT.poll(|_| (), create).await?.or_fail(|why| why)
     }
 
-    async fn set(&self, copy: &Copy) -> Result<Set, Failure> {
+    pub(super) async fn set(&self, copy: &Copy) -> Result<Set, Failure> {
         Set::open(&self.cluster, &self.namespace, copy.set()).await
     }
 

@@ -20,6 +20,7 @@ use super::cause::{Awaited, Cause, Stop};
 use super::commands;
 use super::copy::Copy;
 use super::members::{Answers, Members};
+use super::point_in_time::Archive;
 use super::sandbox::Sandbox;
 use crate::ops::cluster::call;
 use crate::ops::failure::Failure;
@@ -126,6 +127,32 @@ impl<'a> Trials<'a> {
         say!("{incident}{}", if trial.row.pods.is_empty() { String::new() } else { format!(" ({})", trial.row.pods.join(", ")) });
         let ended = self.inject_faults(&mut trial, &cause, incident).await;
         self.end(trial, ended, incident.is_planned()).await
+    }
+
+    /// Restores to a moment while the clients write. It must have every write that was acknowledged before, and none that was sent after.
+    pub(super) async fn restore_to_moment(&mut self, archive: &Archive) -> Result<Row, Failure> {
+        let mut row = Row::new("point-in-time".to_owned());
+        if !self.has_recovered {
+            return Ok(Row { outcome: Outcome::Skipped("the StatefulSet has not recovered".to_owned()), ..row });
+        }
+        say!("{}", row.incident);
+        let before = self.observe().await.map(|_| self.writes.mark())?;
+        let moment = archive.store_log().await?;
+        let after = self.observe().await.map(|_| self.writes.mark())?;
+        // The archive gets later writes too, which the restore has to leave out.
+        sleep(ASK_AGAIN).await;
+        archive.store_log().await?;
+        let began = Instant::now();
+        row.outcome = match archive.numbers_at(moment).await {
+            Err(error) => Outcome::Failed(error.to_string()),
+            Ok(numbers) => match ((&before.missing_in(&numbers) - &self.reported).len(), after.later_in(&numbers).len()) {
+                (0, 0) => Outcome::Passed,
+                (missing, later) => Outcome::Failed(format!(
+                    "at {moment}, {missing} earlier writes are missing, and {later} later ones are there"
+                )),
+            },
+        };
+        Ok(Row { recovered_after: Some(began.elapsed()), ..row })
     }
 
     /// Reads the copy and the log of the clients. An error of the API server that passes must not end a drill of many hours.

@@ -1,7 +1,5 @@
 //! An S3 server with a restic repository, in the namespace in which the CronJobs run.
 
-use std::time::Duration;
-
 use guardian_e2e::page::root;
 use guardian_e2e::{Done, Namespace, Outcome, namespace, shell_within};
 use serde_json::{Value, json};
@@ -10,18 +8,20 @@ use super::jobs::WITHIN;
 
 const KEY: &str = "key-of-the-test-bucket";
 
-pub(super) struct Bucket<'n> {
-    pub(super) ns: &'n Namespace,
+pub(crate) struct Bucket<'n> {
+    pub(crate) ns: &'n Namespace,
     variables: Value,
 }
 
-pub(super) async fn with_bucket(body: impl AsyncFnOnce(&Bucket<'_>) -> Outcome) -> Outcome {
+pub(crate) async fn with_bucket(body: impl AsyncFnOnce(&Bucket<'_>) -> Outcome) -> Outcome {
     namespace::not_enabled_within("bucket", WITHIN, async |ns| Box::pin(body(&Bucket::start(ns).await?)).await).await
 }
 
 impl<'n> Bucket<'n> {
     async fn start(ns: &'n Namespace) -> Outcome<Self> {
-        let serve = format!("rclone serve s3 /tmp/s3 --addr :9000 --auth-key test,{KEY} --dir-cache-time 0s $(cat /tmp/flags)");
+        // With a cache time of 0, rclone would use a whole processor while it is idle.
+        let serve =
+            format!("rclone serve s3 /tmp/s3 --addr :9000 --auth-key test,{KEY} --dir-cache-time 100ms $(cat /tmp/flags)");
         let script = format!(
             "mkdir /tmp/s3; : > /tmp/flags; while sleep 1; do [ -e /tmp/down ] || {{ {serve} & echo $! > /tmp/pid; wait; }}; done"
         );
@@ -51,20 +51,20 @@ impl<'n> Bucket<'n> {
     }
 
     /// Runs a command line outside of the cluster, with restic's variables.
-    pub(super) async fn shell(&self, line: &str) -> Outcome<Done> {
+    pub(crate) async fn shell(&self, line: &str) -> Outcome<Done> {
         let variables: String =
             self.variables.as_object().into_iter().flatten().map(|(name, value)| format!("{name}={value} ")).collect();
         let cache = r#"RESTIC_CACHE_DIR=$(mktemp -d); trap 'rm -r "$RESTIC_CACHE_DIR"' EXIT"#;
-        shell_within(&root(), &format!("export {variables}{cache}\n{line}"), Duration::from_mins(3)).await
+        shell_within(&root(), &format!("export {variables}{cache}\n{line}"), WITHIN).await
     }
 
     /// The number of backups in the repository.
-    pub(super) async fn count(&self) -> Outcome<usize> {
+    pub(crate) async fn count(&self) -> Outcome<usize> {
         Ok(self.shell("restic snapshots --no-lock --json --path /dump").await?.json()?.as_array().map_or(0, Vec::len))
     }
 
     /// Starts the server again with these flags.
-    pub(super) async fn restart(&self, flags: &str) -> Outcome {
+    pub(crate) async fn restart(&self, flags: &str) -> Outcome {
         let restart = format!(
             "echo '{flags}' > /tmp/flags; old=$(cat /tmp/pid); kill -9 $old; while grep -qx $old /tmp/pid; do sleep 1; done"
         );
@@ -73,7 +73,7 @@ impl<'n> Bucket<'n> {
     }
 
     /// Runs a script in the server's pod, in the directory with the repository's data files.
-    pub(super) async fn on_server(&self, script: &str) -> Outcome<String> {
+    pub(crate) async fn on_server(&self, script: &str) -> Outcome<String> {
         self.ns.kubectl.exec("s3", &["sh", "-ec", &format!("cd /tmp/s3/backups/data; {script}")]).await
     }
 }

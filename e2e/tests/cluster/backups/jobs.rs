@@ -9,10 +9,10 @@ use k8s_openapi::api::batch::v1::Job;
 use serde_json::{Value, json};
 
 /// How long one of these tests may take.
-pub(super) const WITHIN: Duration = Duration::from_mins(13);
+pub(crate) const WITHIN: Duration = Duration::from_mins(13);
 
 /// Waits as long as the test may take, because a Job can need longer than a single wait.
-pub(super) async fn patiently<T>(wait: impl AsyncFn() -> Outcome<T>) -> Outcome<T> {
+pub(crate) async fn patiently<T>(wait: impl AsyncFn() -> Outcome<T>) -> Outcome<T> {
     loop {
         match wait().await {
             Err(failure) if failure.is_timeout() => {}
@@ -22,22 +22,22 @@ pub(super) async fn patiently<T>(wait: impl AsyncFn() -> Outcome<T>) -> Outcome<
 }
 
 /// The CronJobs of a StatefulSet.
-pub(super) struct Jobs<'n> {
+pub(crate) struct Jobs<'n> {
     /// The namespace in which they run.
-    pub(super) home: &'n Namespace,
-    pub(super) ns: &'n Namespace,
-    pub(super) set: &'n str,
+    pub(crate) home: &'n Namespace,
+    pub(crate) ns: &'n Namespace,
+    pub(crate) set: &'n str,
 }
 
 impl Jobs<'_> {
     /// Runs `body` while the CronJobs exist. They are suspended and do not retry, so that the test decides what runs.
-    pub(super) async fn scheduled(&self, flags: &[&str], body: impl AsyncFnOnce() -> Outcome) -> Outcome {
+    pub(crate) async fn scheduled(&self, flags: &[&str], body: impl AsyncFnOnce() -> Outcome) -> Outcome {
         let command = self.schedule_command(flags);
         self.applied(&guardian(&Vec::from_iter(command.iter().map(String::as_str))).await?.ok()?.stdout, body).await
     }
 
     /// The arguments of `guardian` that write the CronJobs.
-    pub(super) fn schedule_command(&self, flags: &[&str]) -> Vec<String> {
+    pub(crate) fn schedule_command(&self, flags: &[&str]) -> Vec<String> {
         let secret = if flags.contains(&"--snapshots") { None } else { Some(format!("--secret={}/restic", self.home.name)) };
         // The test cluster does not enforce NetworkPolicies.
         let command = ["backup", "schedule", "-n", &self.ns.name, self.set, "--skip-isolation-test"];
@@ -45,7 +45,7 @@ impl Jobs<'_> {
     }
 
     /// Like [`Self::scheduled`], for the output of that command.
-    pub(super) async fn applied(&self, output: &str, body: impl AsyncFnOnce() -> Outcome) -> Outcome {
+    pub(crate) async fn applied(&self, output: &str, body: impl AsyncFnOnce() -> Outcome) -> Outcome {
         let mut manifests = String::new();
         for document in output.split("---\n").skip(1) {
             let mut object: Value = serde_saphyr::from_str(document).map_err(|error| Failure::Unexpected(error.to_string()))?;
@@ -63,24 +63,24 @@ impl Jobs<'_> {
     }
 
     /// The name of the CronJob of `backup` or `proof`, and of its ServiceAccount.
-    pub(super) fn name(&self, step: &str) -> String {
+    pub(crate) fn name(&self, step: &str) -> String {
         format!("{}-{}-{step}", self.ns.name, self.set)
     }
 
     /// `kubectl` in the namespace of the copy.
-    pub(super) fn copy(&self) -> Kubectl {
+    pub(crate) fn copy(&self) -> Kubectl {
         Kubectl { namespace: self.name("proof") }
     }
 
     /// Starts a Job, and returns its name.
-    pub(super) async fn start(&self, step: &str) -> Outcome<String> {
+    pub(crate) async fn start(&self, step: &str) -> Outcome<String> {
         let job = format!("{step}-{}", fastrand::u32(..));
         self.home.kubectl.run(&["create", "job", &job, &format!("--from=cronjob/{}", self.name(step))]).await?.ok()?;
         Ok(job)
     }
 
     /// Waits for the end of a Job, and checks its result and its log.
-    pub(super) async fn ends(&self, job: &str, succeeds: bool, words: &str) -> Outcome {
+    pub(crate) async fn ends(&self, job: &str, succeeds: bool, words: &str) -> Outcome {
         let result =
             |job: &Job| job.status.as_ref().and_then(|status| status.succeeded.map(|_| true).or(status.failed.map(|_| false)));
         let has_ended = |job: &Job| result(job).map(drop).ok_or_else(|| "it runs".to_owned());
@@ -91,7 +91,7 @@ impl Jobs<'_> {
         Ok(())
     }
 
-    pub(super) async fn until_logged(&self, job: &str, words: &str) -> Outcome {
+    pub(crate) async fn until_logged(&self, job: &str, words: &str) -> Outcome {
         eventually("the Job says so", async || {
             let log = self.home.kubectl.run(&["logs", &format!("job/{job}")]).await?.stdout;
             if log.contains(words) { Ok(()) } else { Err(Failure::Unexpected(log)) }
@@ -99,12 +99,12 @@ impl Jobs<'_> {
         .await
     }
 
-    pub(super) async fn succeeds(&self, step: &str, words: &str) -> Outcome {
+    pub(crate) async fn succeeds(&self, step: &str, words: &str) -> Outcome {
         self.ends(&self.start(step).await?, true, words).await
     }
 
     /// The failure is shown, and the last success stays what it was.
-    pub(super) async fn fails(&self, step: &str, words: &str) -> Outcome {
+    pub(crate) async fn fails(&self, step: &str, words: &str) -> Outcome {
         let before = self.status().await?;
         self.ends(&self.start(step).await?, false, words).await?;
         let after = self.status().await?;
@@ -113,18 +113,18 @@ impl Jobs<'_> {
         Ok(())
     }
 
-    pub(super) async fn status(&self) -> Outcome<Value> {
+    pub(crate) async fn status(&self) -> Outcome<Value> {
         Ok(guardian(&["status", "-n", &self.ns.name, self.set, "-o", "json"]).await?.json()?["sets"][0].take())
     }
 }
 
 /// The objects of the kinds that a copy has.
-pub(super) async fn objects(kubectl: &Kubectl) -> Outcome<String> {
+pub(crate) async fn objects(kubectl: &Kubectl) -> Outcome<String> {
     Ok(kubectl.run(&["get", "statefulsets,services,secrets,persistentvolumeclaims", "-o", "name"]).await?.ok()?.stdout)
 }
 
 /// Waits until only these objects are left.
-pub(super) async fn until_only(kubectl: &Kubectl, expected: &str) -> Outcome {
+pub(crate) async fn until_only(kubectl: &Kubectl, expected: &str) -> Outcome {
     eventually("the copy is deleted", async || {
         let left = objects(kubectl).await?;
         if left == expected { Ok(()) } else { Err(Failure::Unexpected(left)) }
@@ -132,7 +132,7 @@ pub(super) async fn until_only(kubectl: &Kubectl, expected: &str) -> Outcome {
     .await
 }
 
-pub(super) async fn kill_controllers() -> Outcome {
+pub(crate) async fn kill_controllers() -> Outcome {
     let delete = ["delete", "pods", "-l", "app.kubernetes.io/name=guardian-controller", "--grace-period=1", "--ignore-not-found"];
     Kubectl { namespace: installation() }.run(&delete).await?.ok().map(drop)
 }

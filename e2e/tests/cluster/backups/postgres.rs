@@ -13,15 +13,15 @@ use super::jobs::{Jobs, kill_controllers, objects, until_only};
 use super::{WITHIN, patiently};
 use crate::metrics::scrape;
 
-pub(super) const SET: &str = "postgres";
-pub(super) const FIRST: &str = "postgres-0";
+pub(crate) const SET: &str = "postgres";
+pub(crate) const FIRST: &str = "postgres-0";
 const FIRST_MEBIBYTES: u32 = 100;
-pub(super) const CREATE: &str = "create table orders (id serial primary key, note text)";
+pub(crate) const CREATE: &str = "create table orders (id serial primary key, note text)";
 /// Writes about 10 MB.
-pub(super) const INSERT: &str = "insert into orders (note) select repeat(md5(random()::text), 30) from generate_series(1, 10000)";
-pub(super) const DIGEST: &str = "select count(*), md5(string_agg(md5(id || note), '' order by id)) from orders";
+pub(crate) const INSERT: &str = "insert into orders (note) select repeat(md5(random()::text), 30) from generate_series(1, 10000)";
+pub(crate) const DIGEST: &str = "select count(*), md5(string_agg(md5(id || note), '' order by id)) from orders";
 
-pub(super) async fn install(ns: &Namespace, example: &str) -> Outcome {
+pub(crate) async fn install(ns: &Namespace, example: &str) -> Outcome {
     let file = |name| root().join("examples").join(example).join(name);
     ns.kubectl.apply(&file("policy.yaml")).await?;
     let manifests = fs::read_to_string(file("statefulset.yaml")).map_err(|error| Failure::Run(example.to_owned(), error))?;
@@ -56,7 +56,7 @@ async fn outgrow_volume(ns: &Namespace) -> Outcome {
     Ok(())
 }
 
-pub(super) async fn sql(ns: &Namespace, pod: &str, statement: &str) -> Outcome<String> {
+pub(crate) async fn sql(ns: &Namespace, pod: &str, statement: &str) -> Outcome<String> {
     ns.kubectl.exec(pod, &["sh", "-c", r#"psql -U "${POSTGRES_USER:-postgres}" -d postgres -Atc "$0""#, statement]).await
 }
 

@@ -2,6 +2,7 @@
 
 use std::cell::{Cell, RefCell};
 use std::fmt::{self, Display, Formatter};
+use std::path::Path;
 use std::process::Stdio;
 use std::time::Duration;
 
@@ -57,14 +58,23 @@ impl Display for ResticError {
     }
 }
 
-/// Runs restic with these arguments, of which the first is its command.
+/// Runs restic with these arguments, of which the first is its command. `local` is a temporary repository.
 pub(super) async fn run(
+    local: Option<&Path>,
     arguments: &[&str],
     output: &mut (impl AsyncWrite + Unpin),
     stop: &CancellationToken,
 ) -> Result<(), ResticError> {
     let log = RefCell::new(Log::default());
-    let ended = if stop.is_cancelled() { Err(Problem::Stopped) } else { supervise(arguments, output, stop, &log).await };
+    let mut command = Command::new("restic");
+    if let Some(directory) = local {
+        for variable in ["RESTIC_REPOSITORY_FILE", "RESTIC_PASSWORD_FILE", "RESTIC_PASSWORD_COMMAND", "RESTIC_PASSWORD"] {
+            command.env_remove(variable);
+        }
+        command.env("RESTIC_REPOSITORY", directory).args(["--insecure-no-password", "--no-cache"]);
+    }
+    command.args(arguments);
+    let ended = if stop.is_cancelled() { Err(Problem::Stopped) } else { supervise(command, output, stop, &log).await };
     let Log { messages, requests } = log.into_inner();
     let problem = match ended {
         Ok(()) => {
@@ -78,13 +88,12 @@ pub(super) async fn run(
 }
 
 async fn supervise(
-    arguments: &[&str],
+    mut command: Command,
     output: &mut (impl AsyncWrite + Unpin),
     stop: &CancellationToken,
     log: &RefCell<Log>,
 ) -> Result<(), Problem> {
-    let mut command = Command::new("restic");
-    command.args(arguments).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped()).kill_on_drop(true);
+    command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped()).kill_on_drop(true);
     let missing = |error| Problem::Other(format!("it cannot be started: {error}. Install restic 0.17 or newer"));
     let mut child = command.spawn().map_err(missing)?;
     let streams = child.stdout.take().zip(child.stderr.take());

@@ -1,0 +1,228 @@
+//! PostgreSQL is restored to a moment, from base backups and a write-ahead log in restic.
+
+use guardian_e2e::page::{read, root};
+use guardian_e2e::{Done, Failure, Namespace, Outcome, eventually, guardian, namespace, shell_within, until_gone};
+use k8s_openapi::api::core::v1;
+use kube::{Api, ResourceExt as _};
+
+use crate::backups::bucket::{Bucket, with_bucket};
+use crate::backups::jobs::{Jobs, WITHIN, patiently};
+use crate::backups::postgres::{CREATE, DIGEST, FIRST, INSERT, SET, sql};
+
+const NOW: &str = r#"select to_char(clock_timestamp() at time zone 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS.US"Z"')"#;
+
+/// Applies an example, with one text replaced in the manifests of its StatefulSet.
+async fn apply(ns: &Namespace, example: &str, [old, new]: [&str; 2]) -> Outcome {
+    let manifests = read(&format!("examples/{example}/statefulset.yaml"))?;
+    assert!(manifests.contains(old), "{old}");
+    // Without a CPU request, the primary can starve beside restic until it is failed over.
+    let manifests = manifests
+        .replace(old, new)
+        .replace("requests:\n            memory", "requests:\n            cpu: 200m\n            memory");
+    ns.kubectl.apply(&root().join("examples").join(example).join("policy.yaml")).await?;
+    ns.kubectl.with_input(&["apply", "-f", "-"], &manifests).await?.ok().map(drop)
+}
+
+async fn settled(ns: &Namespace) -> Outcome {
+    patiently(async || ns.settled(SET).await).await.map(drop)
+}
+
+async fn until_sql(ns: &Namespace, pod: &str, query: &str, expected: &str) -> Outcome {
+    let look = async || match sql(ns, pod, query).await? {
+        found if found.trim() == expected.trim() => Ok(()),
+        found => Err(Failure::Unexpected(format!("{found} instead of {expected}"))),
+    };
+    patiently(async || eventually(query, look).await).await
+}
+
+async fn until_pod(ns: &Namespace, pod: &str) -> Outcome {
+    eventually("the pod exists", async || ns.kubectl.get("pod", pod).await).await.map(drop)
+}
+
+async fn check_indexes(ns: &Namespace, pod: &str) -> Outcome {
+    let check = r#"pg_amcheck -U "${POSTGRES_USER:-${PGUSER:-postgres}}" -d postgres --install-missing --heapallindexed"#;
+    ns.kubectl.exec(pod, &["sh", "-c", check]).await.map(drop)
+}
+
+async fn run(bucket: &Bucket<'_>, ns: &Namespace, command: &str) -> Outcome<Done> {
+    bucket.shell(&format!("guardian {command} -n {} {SET}", ns.name)).await
+}
+
+fn assert_fails(done: &Done, words: &str) {
+    assert!(done.code == Some(1) && done.stderr.contains(words), "expected `{words}`: {done:?}");
+}
+
+#[tokio::test]
+async fn a_wrong_delete_is_undone_beside_the_database_and_after_its_namespace_is_gone() -> Outcome {
+    with_bucket(async |bucket| {
+        let mut before = Default::default();
+        namespace::enabled_within("moment", WITHIN, async |ns| {
+            // Like some charts, it admits no replication connection, not even on the socket.
+            apply(ns, "postgres-basic", ["rm /tmp/password", r#"sed -i /replication/d "$PGDATA/pg_hba.conf""#]).await?;
+            settled(ns).await?;
+            let jobs = Jobs { home: bucket.ns, ns, set: SET };
+            jobs.scheduled(&["--point-in-time"], async || Box::pin(archive(bucket, &jobs)).await.map(|found| before = found))
+                .await?;
+            eventually("it is unscheduled", async || run(bucket, ns, "backup unschedule").await?.ok()).await?;
+            until_sql(ns, FIRST, "show wal_keep_size", "0").await
+        })
+        .await?;
+        let [original, moment, digest]: [String; 3] = before;
+        patiently(async || until_gone(&Api::<v1::Namespace>::all(bucket.ns.client.clone()), &original).await).await?;
+        namespace::enabled_within("recovered", WITHIN, async |ns| {
+            let restore = format!("restore --of {original}/{SET} --to-time");
+            assert_fails(&run(bucket, ns, &format!("{restore} 2020-01-01T00:00:00Z")).await?, "cannot be restored");
+            assert_eq!(ns.kubectl.run(&["get", "pods,pvc", "-o", "name"]).await?.stdout, "");
+
+            let has_begun = format!("kubectl exec -n {} postgres-restore -- sh -c 'ls $PGDATA/*/data/base/1'", ns.name);
+            let killed =
+                format!("guardian {restore} {moment} -n {} {SET} & until {has_begun}; do sleep 0.2; done; kill -9 $!", ns.name);
+            let install =
+                async { until_pod(ns, FIRST).await.and(apply(ns, "postgres-basic", ["change-me", "another-password"]).await) };
+            tokio::try_join!(bucket.shell(&killed), install)?;
+            assert_eq!(ns.kubectl.get("pod", FIRST).await?["status"]["phase"], "Pending");
+
+            let as_job = format!("guardian {restore} {moment} -n {} {SET} --secret {}/restic", ns.name, bucket.ns.name);
+            shell_within(&root(), &as_job, WITHIN).await?.ok()?;
+            settled(ns).await?;
+            let login = format!(r#"PGPASSWORD=another-password psql -h 127.0.0.1 -U shop -d postgres -Atc "{DIGEST}""#);
+            assert_eq!(ns.kubectl.exec(FIRST, &["sh", "-c", &login]).await?, digest);
+            check_indexes(ns, FIRST).await?;
+
+            assert_fails(&run(bucket, ns, &format!("{restore} {moment}")).await?, "never overwrites data");
+            ns.scale_to(SET, 0).await?;
+            until_gone(&ns.api::<v1::Pod>(), FIRST).await?;
+            assert_fails(&run(bucket, ns, &format!("{restore} {moment}")).await?, "already has files");
+            Ok(())
+        })
+        .await
+    })
+    .await
+}
+
+/// Runs the CronJobs around a wrong `DELETE`. Returns the namespace, the moment before the `DELETE`, and the digest of the rows then.
+async fn archive(bucket: &Bucket<'_>, jobs: &Jobs<'_>) -> Outcome<[String; 3]> {
+    let ns = jobs.ns;
+    sql(ns, FIRST, &format!("{CREATE}; {INSERT}")).await?;
+    jobs.succeeds("base", "stored a base backup").await?;
+    assert_ne!(sql(ns, FIRST, "show wal_keep_size").await?.trim(), "0");
+    sql(ns, FIRST, INSERT).await?;
+    let (digest, moment) = (sql(ns, FIRST, DIGEST).await?, sql(ns, FIRST, NOW).await?.trim().to_owned());
+    sql(ns, FIRST, "delete from orders where id > 10").await?;
+    jobs.succeeds("log", "can be restored from").await?;
+    let listed = run(bucket, ns, "backup list -o json").await?.json()?;
+    assert_eq!(jobs.status().await?["restorable"]["to"].as_str().ok_or(()), listed["restorable"][0]["to"].as_str().ok_or(()));
+
+    run(bucket, ns, &format!("restore --to-time {moment} --to earlier")).await?.ok()?;
+    assert_eq!(ns.kubectl.exec("earlier", &["psql", "-Atc", DIGEST]).await?, digest);
+    ns.expect_deletion("earlier-data").await;
+    ns.kubectl.run(&["delete", "pod", "earlier"]).await?.ok()?;
+
+    run(bucket, ns, "backup create").await?.ok()?;
+    jobs.succeeds("proof", "is there, and").await?;
+    Ok([ns.name.clone(), moment, digest])
+}
+
+#[tokio::test]
+async fn the_archive_goes_on_through_a_failover_an_outage_and_a_gap_and_replicas_follow_its_restore() -> Outcome {
+    with_bucket(async |bucket| {
+        let mut before = Default::default();
+        namespace::enabled_within("archive", WITHIN, async |ns| {
+            apply(ns, "postgres", ["--wal_keep_size=128MB", "--max_wal_size=48MB\n        - --wal_keep_size=96MB"]).await?;
+            settled(ns).await?;
+            let schedule = guardian(&["backup", "schedule", "-n", &ns.name, SET, "--secret=a/b", "--point-in-time"]).await?;
+            assert_fails(&schedule, "fixes wal_keep_size at 96 MB");
+            Box::pin(faults(bucket, ns)).await.map(|found| before = found)
+        })
+        .await?;
+        let [original, moment, digest]: [String; 3] = before;
+        namespace::enabled_within("members", WITHIN, async |ns| {
+            let restore = format!("restore --of {original}/{SET} --to-time {moment}");
+            let install = async { until_pod(ns, FIRST).await.and(apply(ns, "postgres", ["128MB", "256MB"]).await) };
+            tokio::try_join!(async { run(bucket, ns, &restore).await?.ok() }, install)?;
+            settled(ns).await?;
+            for pod in [FIRST, "postgres-1", "postgres-2"] {
+                until_sql(ns, pod, DIGEST, &digest).await?;
+            }
+            check_indexes(ns, &ns.primary().await?.name_any()).await
+        })
+        .await
+    })
+    .await
+}
+
+/// Returns the namespace, a moment after a failover that no base backup has followed, and the digest of the rows then.
+async fn faults(bucket: &Bucket<'_>, ns: &Namespace) -> Outcome<[String; 3]> {
+    let old = ns.primary().await?;
+    sql(ns, &old.name_any(), &format!("{CREATE}; {INSERT}")).await?;
+    assert_fails(&run(bucket, ns, "backup log").await?, "no base backup yet");
+    run(bucket, ns, "backup base").await?.ok()?;
+
+    // This file takes no room, and keeps the next base backup from ending.
+    ns.kubectl.exec(&old.name_any(), &["sh", "-c", "dd of=$PGDATA/endless bs=1M seek=1000000 count=0"]).await?;
+    let fail_over = async {
+        until_sql(ns, &old.name_any(), "select count(*) from pg_stat_activity where query like 'copy%endless%'", "1").await?;
+        ns.kubectl.run(&["delete", "pod", &old.name_any(), "--wait=false"]).await?.ok()
+    };
+    assert_eq!(tokio::try_join!(run(bucket, ns, "backup base"), fail_over)?.0.code, Some(1));
+    patiently(async || ns.replaced(&old).await).await?;
+    settled(ns).await?;
+    let primary = ns.primary().await?.name_any();
+    assert_ne!(primary, old.name_any());
+
+    bucket.on_server("touch /tmp/down; kill -9 $(cat /tmp/pid)").await?;
+    assert_eq!(run(bucket, ns, "backup log --timeout 5s").await?.code, Some(1));
+    sql(ns, &primary, INSERT).await?;
+    let (digest, moment) = (sql(ns, &primary, DIGEST).await?, sql(ns, &primary, NOW).await?.trim().to_owned());
+    sql(ns, &primary, "delete from orders where id > 10").await?;
+    bucket.on_server("rm /tmp/down").await?;
+    run(bucket, ns, "backup log").await?.ok()?;
+
+    for _ in 0..12 {
+        sql(ns, &primary, &format!("{INSERT}; select pg_switch_wal(); checkpoint")).await?;
+    }
+    assert_fails(&run(bucket, ns, "backup log").await?, "the log has a gap");
+    ns.until_status_says(SET, "the last log backup has failed").await?;
+    let closed = run(bucket, ns, "backup base --if-due '0 3 * * * UTC'").await?.ok()?;
+    assert!(closed.stdout.contains("stored a base backup"), "{closed:?}");
+    assert_eq!(run(bucket, ns, "backup list -o json").await?.json()?["restorable"].as_array().map(Vec::len), Some(2));
+    Ok([ns.name.clone(), moment, digest])
+}
+
+#[tokio::test]
+async fn a_damaged_or_missing_segment_fails_the_proof() -> Outcome {
+    with_bucket(async |bucket| {
+        namespace::enabled_within("damaged", WITHIN, async |ns| {
+            apply(ns, "postgres-basic", ["change-me", "a-password"]).await?;
+            settled(ns).await?;
+            let jobs = Jobs { home: bucket.ns, ns, set: SET };
+            jobs.scheduled(&["--point-in-time"], async || {
+                run(bucket, ns, "backup base").await?.ok()?;
+                sql(ns, FIRST, &format!("{CREATE}; {INSERT}")).await?;
+                run(bucket, ns, "backup log").await?.ok()?;
+                bucket
+                    .on_server("yes | dd of=$(ls -S $(ls -t */* | head -n 2) | head -n 1) bs=100 seek=1 count=9 conv=notrunc")
+                    .await?;
+                let prove = "backup prove --point-in-time --skip-isolation-test";
+                assert_fails(&run(bucket, ns, prove).await?, "cannot be restored: `restic dump` has failed");
+                let damaged = bucket.shell("restic snapshots --json --path /log.tar").await?.json()?;
+                let damaged = damaged.as_array().and_then(|all| all.last()?["id"].as_str()).unwrap_or_default();
+                run(bucket, ns, "backup log").await?.ok()?;
+                bucket.shell(&format!("restic forget {damaged}")).await?.ok()?;
+                assert_fails(&run(bucket, ns, prove).await?, "the log has a gap");
+                Ok(())
+            })
+            .await
+        })
+        .await
+    })
+    .await
+}
+
+#[tokio::test]
+async fn a_drill_writes_across_a_failover_and_restores_to_a_moment() -> Outcome {
+    let drill = "guardian drill -f examples/postgres --incident crash:primary --point-in-time -o json";
+    let report = shell_within(&root(), drill, WITHIN).await?.ok()?.stdout;
+    assert!(report.contains("point-in-time"), "{report}");
+    Ok(())
+}
