@@ -33,7 +33,7 @@ impl Archive {
         newest.is_none_or(|base| {
             let from = base.time.saturating_add(SHORTEST_PAUSE).unwrap_or(now);
             let run = TaskRun { schedule: schedule.to_owned(), at: from, ..TaskRun::default() };
-            from <= now && run.next(now).is_none_or(|due| due <= now)
+            from <= now && run.next(from).is_none_or(|due| due <= now)
         })
     }
 

@@ -10,7 +10,7 @@ const COPY_HEADER: usize = 19;
 /// The most bytes in one column. `server.sh` sends pieces of 1 MiB.
 const LONGEST_COLUMN: usize = 2 << 20;
 /// The file in which `server.sh` describes a base backup. It is not stored.
-const FACTS: &str = "guardian_facts";
+const FACTS: &str = "guardian-facts";
 
 fn invalid(what: &str) -> io::Error {
     io::Error::new(io::ErrorKind::InvalidData, what)

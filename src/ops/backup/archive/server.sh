@@ -98,7 +98,7 @@ select lsn - '0/0' as last, ('x' || left(pg_walfile_name(lsn), 8))::bit(32)::int
 copy (
   select name, length(data)::text, length(data)::text, data from (values
     ('backup_label', :'label'),
-    ('guardian_facts', concat_ws(E'\n', 'start ' || :'first', 'stop ' || :'last', 'timeline ' || :'timeline', 'time ' || :now,
+    ('guardian-facts', concat_ws(E'\n', 'start ' || :'first', 'stop ' || :'last', 'timeline ' || :'timeline', 'time ' || :now,
       'identity ' || (select system_identifier from pg_control_system()), 'version ' || current_setting('server_version_num')::int / 10000,
       'folder ' || current_setting('data_directory'), 'user ' || current_user, 'libraries ' || current_setting('shared_preload_libraries')))
   ) files(name, text), convert_to(text, 'UTF8') data
