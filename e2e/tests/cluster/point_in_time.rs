@@ -162,6 +162,7 @@ async fn faults(bucket: &Bucket<'_>, ns: &Namespace) -> Outcome<[String; 3]> {
     ns.kubectl.exec(&old.name_any(), &["sh", "-c", "dd of=$PGDATA/endless bs=1M seek=1000000 count=0"]).await?;
     let fail_over = async {
         until_sql(ns, &old.name_any(), "select count(*) from pg_stat_activity where query like 'copy%endless%'", "1").await?;
+        run(bucket, ns, "backup log").await?.ok()?;
         ns.kubectl.run(&["delete", "pod", &old.name_any(), "--wait=false"]).await?.ok()
     };
     assert_eq!(tokio::try_join!(run(bucket, ns, "backup base"), fail_over)?.0.code, Some(1));
@@ -189,21 +190,41 @@ async fn faults(bucket: &Bucket<'_>, ns: &Namespace) -> Outcome<[String; 3]> {
     Ok([ns.name.clone(), moment, digest])
 }
 
+/// Two base backups and their log seem to be years old. The third merges that log, and the proof replays it and deletes the first.
+async fn merge_and_expire(bucket: &Bucket<'_>, ns: &Namespace, prove: &str) -> Outcome {
+    let count = async |file: &str| {
+        let snapshots = bucket.shell(&format!("restic snapshots --json --path {file}")).await?.json()?;
+        Ok::<_, Failure>(snapshots.as_array().map_or(0, Vec::len))
+    };
+    run(bucket, ns, "backup base").await?.ok()?;
+    run(bucket, ns, "backup base").await?.ok()?;
+    let tags =
+        r#"restic snapshots --json | jq -r '.[] | .id + " " + (.tags[0] | gsub("\"time\":\"[0-9-]+"; "\"time\":\"2020-01-01"))'"#;
+    bucket.shell(&format!(r#"{tags} | while read -r id tag; do restic tag --quiet --set "$tag" $id; done"#)).await?.ok()?;
+    run(bucket, ns, "backup base").await?.ok()?;
+    assert_eq!(count("/log.tar").await?, 3, "one for the finished day, and two for the last base backup");
+    run(bucket, ns, "backup create").await?.ok()?;
+    let proven = run(bucket, ns, prove).await?.ok()?.stdout;
+    assert!(proven.contains("the base backup of 2020-01-01"), "{proven}");
+    assert_eq!(count("/base.tar").await?, 2);
+    Ok(())
+}
+
 #[tokio::test]
-async fn a_damaged_or_missing_segment_fails_the_proof() -> Outcome {
+async fn a_proof_passes_after_a_merge_and_fails_for_a_damaged_or_missing_segment() -> Outcome {
     with_bucket(async |bucket| {
         namespace::enabled_within("damaged", WITHIN, async |ns| {
             apply(ns, "postgres-basic", ["change-me", "a-password"]).await?;
             settled(ns).await?;
             let jobs = Jobs { home: bucket.ns, ns, set: SET };
             jobs.scheduled(&["--point-in-time"], async || {
-                run(bucket, ns, "backup base").await?.ok()?;
+                let prove = "backup prove --point-in-time --skip-isolation-test";
+                Box::pin(merge_and_expire(bucket, ns, prove)).await?;
                 sql(ns, FIRST, &format!("{CREATE}; {INSERT}")).await?;
                 run(bucket, ns, "backup log").await?.ok()?;
                 bucket
                     .on_server("yes | dd of=$(ls -S $(ls -t */* | head -n 2) | head -n 1) bs=100 seek=1 count=9 conv=notrunc")
                     .await?;
-                let prove = "backup prove --point-in-time --skip-isolation-test";
                 assert_fails(&run(bucket, ns, prove).await?, "cannot be restored: `restic dump` has failed");
                 let damaged = bucket.shell("restic snapshots --json --path /log.tar").await?.json()?;
                 let damaged = damaged.as_array().and_then(|all| all.last()?["id"].as_str()).unwrap_or_default();
