@@ -128,7 +128,9 @@ async fn the_archive_goes_on_through_a_failover_an_outage_and_a_gap_and_replicas
     with_bucket(async |bucket| {
         let mut before = Default::default();
         namespace::enabled_within("archive", WITHIN, async |ns| {
-            apply(ns, "postgres", ["--wal_keep_size=128MB", "--max_wal_size=48MB\n        - --wal_keep_size=96MB"]).await?;
+            // A vacuum after the bulk load would outrun the kept log once more, during the base backup that closes the gap.
+            let settings = ["--autovacuum=off", "--max_wal_size=48MB", "--wal_keep_size=96MB"].join("\n        - ");
+            apply(ns, "postgres", ["--wal_keep_size=128MB", &settings]).await?;
             settled(ns).await?;
             let schedule = guardian(&["backup", "schedule", "-n", &ns.name, SET, "--secret=a/b", "--point-in-time"]).await?;
             assert_fails(&schedule, "fixes wal_keep_size at 96 MB");
@@ -219,8 +221,9 @@ async fn a_proof_passes_after_a_merge_and_fails_for_a_damaged_or_missing_segment
             let jobs = Jobs { home: bucket.ns, ns, set: SET };
             jobs.scheduled(&["--point-in-time"], async || {
                 let prove = "backup prove --point-in-time --skip-isolation-test";
-                Box::pin(merge_and_expire(bucket, ns, prove)).await?;
                 sql(ns, FIRST, &format!("{CREATE}; {INSERT}")).await?;
+                Box::pin(merge_and_expire(bucket, ns, prove)).await?;
+                sql(ns, FIRST, INSERT).await?;
                 run(bucket, ns, "backup log").await?.ok()?;
                 bucket
                     .on_server("yes | dd of=$(ls -S $(ls -t */* | head -n 2) | head -n 1) bs=100 seek=1 count=9 conv=notrunc")
