@@ -225,7 +225,9 @@ impl State {
             Ledger::read(&data).map_err(|error| Failure::Unexpected(error.to_string()))?;
             histories.insert(set.to_owned(), data[HISTORY_KEY].lines().map(str::to_owned).collect());
         }
-        let pods = ns.api::<Pod>().list(&ListParams::default()).await?.items;
+        // A drill deletes this pod soon after its start.
+        let lasting = ListParams::default().fields("metadata.name!=guardian-drill-isolation-test");
+        let pods = ns.api::<Pod>().list(&lasting).await?.items;
         let volumes = ns.api::<PersistentVolumeClaim>().list(&ListParams::default()).await?.items;
         let mark = |volume: &PersistentVolumeClaim| volume.annotations().get(names::MEMBER).cloned();
         Ok(Self {
