@@ -48,7 +48,7 @@ archiver="-c archive_mode=on -c archive_command='test ! -e ../on || pgbackrest -
 "${as_postgres[@]}" pg_ctl -D "$work/data" -o "$server $archiver" -l "$work/log" start > /dev/null
 
 both() {
-  kubectl -n "$ns" exec postgres-0 -- psql -U shop -d postgres -qc "$1" -c checkpoint
+  kubectl -n "$ns" exec postgres-0 -c postgres -- psql -U shop -d postgres -qc "$1" -c checkpoint
   "${as_postgres[@]}" psql -qc "$1" -c checkpoint
 }
 
