@@ -343,7 +343,7 @@ impl Policy {
         Some((first, others.iter().map(|p| p.name.as_str()).collect()))
     }
 
-    /// The same for a StatefulSet as JSON.
+    /// Chooses the policy for a StatefulSet that is given as JSON, by the rules of [`Self::choose`].
     pub fn choose_for<'p>(policies: impl IntoIterator<Item = &'p Policy>, set: &Value) -> Option<(&'p Policy, Vec<&'p str>)> {
         Self::choose(policies, kubernetes::name(set), &texts(set, "/metadata/labels"), &texts(set, "/metadata/annotations"))
     }

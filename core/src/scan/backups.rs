@@ -18,7 +18,7 @@ use crate::recognition::words;
 
 /// With one of these in its name, its image or its commands, a CronJob makes backups.
 const COPIES: [&str; 9] = ["backup", "dump", "snapshot", "restic", "kopia", "bgsave", "--rdb", "wal-g", "pgbackrest"];
-/// The same for a container beside the server.
+/// Words by which a container beside the server is recognised as one that makes backups.
 const SIDECARS: [&str; 4] = ["backup", "wal-g", "pgbackrest", "barman"];
 /// Settings with which a server stores its own backups.
 const ARCHIVES: [&str; 4] = ["walg_", "wal_s3_bucket", "wal_gs_bucket", "pgbackrest"];

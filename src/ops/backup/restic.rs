@@ -63,7 +63,7 @@ impl Restic {
         Ok(restic)
     }
 
-    /// The same repository, for calls that another token ends.
+    /// Returns a handle for this repository whose calls end when `stop` is cancelled.
     pub(super) fn until(&self, stop: &CancellationToken) -> Self {
         Self { stop: stop.clone(), is_read_only: self.is_read_only.clone(), local: self.local.clone() }
     }
