@@ -48,8 +48,9 @@ archiver="-c archive_mode=on -c archive_command='test ! -e ../on || pgbackrest -
 "${as_postgres[@]}" pg_ctl -D "$work/data" -o "$server $archiver" -l "$work/log" start > /dev/null
 
 both() {
-  kubectl -n "$ns" exec postgres-0 -c postgres -- psql -U shop -d postgres -qc "$1" -c checkpoint
-  "${as_postgres[@]}" psql -qc "$1" -c checkpoint
+  kubectl -n "$ns" exec postgres-0 -c postgres -- psql -U shop -d postgres -qc "$1" &
+  "${as_postgres[@]}" psql -qc "$1"
+  wait $!
 }
 
 # measure NAME COMMAND... adds a line with the seconds and the MiB to the file of that name.
@@ -88,11 +89,13 @@ printf '| MB | tool | backup, s | its memory, MiB | restore, s | its memory, MiB
 written=0
 for size in $sizes; do
   # Eight rows fill a page, and zstd shrinks them to about a third. The tables are copied from a first one, which is faster than md5.
+  # restic finds no duplicates in them, because each row has the number of its transaction.
   both "create table if not exists seed as select n, (select string_agg(md5(n || '.' || part) || ' and some other words ', '')
     from generate_series(1, 17) part) from generate_series(1, 97000) n"
-  for ((table = written + 100; table < size; table += 100)); do
-    both "create table t$table as select n, translate(string_agg, 'abcdef', substr(md5('$table'), 1, 6)) from seed"
-  done
+  for ((table = written + 100; table < size; table += 100)); do both "create table t$table as table seed"; done
+  # Otherwise autovacuum would write the tables again during the first round.
+  both 'vacuum (freeze, analyze)'
+  both checkpoint
   written=$((size - 100))
   for _ in $(seq "$rounds"); do guardian_round; pgbackrest_round; done
   for tool in guardian pgBackRest; do

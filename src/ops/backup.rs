@@ -11,6 +11,7 @@
 //! | `prove`, `maintain` | one proof, and the check and retention that follow it |
 //! | `archive` | point-in-time recovery for PostgreSQL |
 //! | `site` | the creation and deletion of a proof's copy |
+//! | `upload` | an exec with a large input |
 //! | `task`, `restic` | the output of the policy's tasks, and the calls of restic |
 
 pub(crate) mod archive;
@@ -27,6 +28,7 @@ pub(crate) mod schedule;
 mod site;
 pub(crate) mod step;
 mod task;
+mod upload;
 
 use guardian_core::backup::steps::LOG;
 use guardian_core::ledger::{Fingerprint, Ledger, Verdict};

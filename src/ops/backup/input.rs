@@ -5,17 +5,16 @@
 
 use std::time::Duration;
 
+use futures::future::BoxFuture;
 use guardian_core::names;
 use guardian_core::policy::Policy;
 use guardian_hook::protocol::Program;
-use k8s_openapi::api::core::v1::Pod;
-use kube::api::{AttachParams, AttachedProcess};
-use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _};
+use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, DuplexStream};
 use tokio::time::timeout;
 
 use super::restic::Download;
+use super::upload::Upload;
 use crate::controller::Order;
-use crate::ops::cluster::call;
 use crate::ops::failure::Failure;
 use crate::ops::messages::Progress;
 use crate::ops::runner::Runner;
@@ -26,11 +25,11 @@ const WRITER: &str = r#"PATH=$PATH${1:+:$1}; mkfifo -m 600 "$0" && echo && { cat
 const READER: &str = r#"exec < "$0" && rm "$0" && exec "$@""#;
 /// The controller gives up a run that has not started 30 s after its claim.
 const OPEN_WITHIN: Duration = Duration::from_secs(10);
-const BUFFER: usize = 256 << 10;
 
 /// The exec that fills the pipe. Dropping it ends the input.
 pub(super) struct Pipe {
-    writer: AttachedProcess,
+    stdin: DuplexStream,
+    has_succeeded: BoxFuture<'static, Option<bool>>,
     pod: String,
 }
 
@@ -43,19 +42,14 @@ pub(super) fn tool(policy: &Policy, name: &str) -> String {
 pub(super) async fn open(Runner { set, policy, .. }: &Runner, order: &mut Order) -> Result<Pipe, Failure> {
     let (path, shell, pod) = (format!("/guardian/input-{}", order.request.run_id), tool(policy, "sh"), order.pod.clone());
     order.request.program = reading(&order.request.program, &shell, &path);
-    let streams = AttachParams::default().container(&order.container).stdin(true).stderr(false).max_stdin_buf_size(BUFFER);
-    let command = [shell.as_str(), "-c", WRITER, &path, &tool(policy, "")].map(str::to_owned);
+    let command = [shell.as_str(), "-c", WRITER, &path, &tool(policy, "")].map(str::to_owned).to_vec();
     let start = async {
-        let pods = set.cluster.api::<Pod>(&set.namespace);
-        let mut writer = call(format!("connect to {pod}"), pods.exec(&pod, command, &streams)).await?;
-        let is_ready = writer.stdout().ok_or("the exec has no output")?.read_u8().await.is_ok();
-        Ok::<_, Failure>(is_ready.then_some(writer))
+        let started = Upload::start(&set.cluster, (&set.namespace, &pod, &order.container), command, true);
+        let Upload { stdin, mut stdout, has_succeeded, .. } = started.await?;
+        Ok::<_, Failure>(stdout.read_u8().await.ok().map(|_| Pipe { stdin, has_succeeded, pod: pod.clone() }))
     };
-    let writer = timeout(OPEN_WITHIN, start).await.map_err(|_| format!("{pod} has not answered within 10 s"))??;
-    Ok(Pipe {
-        writer: writer.ok_or_else(|| format!("cannot create a pipe in {pod}: its image needs sh, mkfifo, cat and rm"))?,
-        pod,
-    })
+    let pipe = timeout(OPEN_WITHIN, start).await.map_err(|_| format!("{pod} has not answered within 10 s"))??;
+    Ok(pipe.ok_or_else(|| format!("cannot create a pipe in {pod}: its image needs sh, mkfifo, cat and rm"))?)
 }
 
 /// Wraps a program, so that it reads the pipe at `path` as its standard input. A script becomes the argument of its interpreter's `-c`.
@@ -72,9 +66,9 @@ fn reading(program: &Program, shell: &str, path: &str) -> Program {
 
 impl Pipe {
     /// Sends a backup, and waits until the pod has all of it. `progress` words the number of bytes so far.
-    pub(super) async fn send(mut self, mut download: Download<'_>, progress: impl Fn(u64) -> String) -> Result<(), Failure> {
-        let lost = |why: &dyn std::fmt::Display| format!("cannot send the backup to {}: {why}", self.pod);
-        let (mut stdin, status) = self.writer.stdin().zip(self.writer.take_status()).ok_or("the exec has no input")?;
+    pub(super) async fn send(self, mut download: Download<'_>, progress: impl Fn(u64) -> String) -> Result<(), Failure> {
+        let Self { mut stdin, has_succeeded, pod } = self;
+        let lost = |why: &dyn std::fmt::Display| format!("cannot send the backup to {pod}: {why}");
         let (mut shown, mut sent) = (Progress::start(), 0);
         while let piece @ [_, ..] = download.data.fill_buf().await? {
             let length = piece.len();
@@ -87,8 +81,8 @@ impl Pipe {
             return Err(lost(&"restic has not read all of it").into());
         }
         stdin.shutdown().await.map_err(|error| lost(&error))?;
-        match status.await.and_then(|status| status.status).as_deref() {
-            Some("Success") => Ok(()),
+        match has_succeeded.await {
+            Some(true) => Ok(()),
             _ => Err(lost(&"the connection has ended too early").into()),
         }
     }

@@ -9,7 +9,6 @@ use guardian_core::kubernetes::name;
 use guardian_core::quantity::counted;
 use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt as _;
-use kube::api::AttachParams;
 use serde_json::Value;
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _, BufReader};
 
@@ -19,6 +18,7 @@ use super::{FIND_SETTING, script};
 use crate::cluster::if_unchanged;
 use crate::ops::backup::restic::Restic;
 use crate::ops::backup::step::unless_stopped;
+use crate::ops::backup::upload::Upload;
 use crate::ops::cluster::{Cluster, call};
 use crate::ops::failure::Failure;
 use crate::ops::messages::{Excerpt, printable};
@@ -27,7 +27,6 @@ use crate::ops::wait::{self, Found};
 
 /// How long a pod may take to start, or to go.
 const START: Duration = Duration::from_mins(30);
-const BUFFER: usize = 256 << 10;
 /// The line with which a step says that it needs no more input.
 const ENDED: &str = "ended";
 
@@ -124,14 +123,11 @@ impl Replayer<'_> {
 
     /// Runs a step of `replay.sh`, and returns its output.
     async fn step(&self, step: &str, query: &str, input: Input) -> Result<String, Failure> {
-        let streams = AttachParams::default().container(CONTAINER).stdin(input != Input::Nothing).max_stdin_buf_size(BUFFER);
-        let (pods, pod) = (self.cluster.api::<Pod>(self.namespace), self.pod());
-        let mut process = call(format!("connect to {pod}"), pods.exec(pod, self.command(step, query, input), &streams)).await?;
-        let outputs = process.stdout().zip(process.stderr()).zip(process.take_status());
-        let (((stdout, mut stderr), status), stdin) = (outputs.ok_or("the exec has no output")?, process.stdin());
+        let (pod, command) = (self.pod(), self.command(step, query, input));
+        let started = Upload::start(self.cluster, (self.namespace, pod, CONTAINER), command, input != Input::Nothing);
+        let Upload { mut stdin, stdout, mut stderr, has_succeeded } = started.await?;
         let (has_ended, mut errors) = (self.restic.stop.child_token(), Vec::new());
         let send = async {
-            let Some(mut stdin) = stdin else { return Ok(()) };
             let sent = self.send(&self.restic.until(&has_ended), input, &mut stdin).await;
             // Recovery needs only the log up to the moment.
             let sent = if has_ended.is_cancelled() { Ok(()) } else { sent };
@@ -146,12 +142,12 @@ impl Replayer<'_> {
             }
             output
         };
-        let outputs = async { Ok(tokio::join!(listen, stderr.read_to_end(&mut errors), status)) };
+        let outputs = async { Ok(tokio::join!(listen, stderr.read_to_end(&mut errors), has_succeeded)) };
         let (sent, outputs) = tokio::join!(send, unless_stopped(&self.restic.stop, outputs));
-        let (output, _, status) = sent.and(outputs)?;
-        match status.and_then(|status| status.status).as_deref() {
-            Some("Success") => Ok(output),
-            Some(_) => {
+        let (output, _, has_succeeded) = sent.and(outputs)?;
+        match has_succeeded {
+            Some(true) => Ok(output),
+            Some(false) => {
                 let mut excerpt = Excerpt::default();
                 String::from_utf8_lossy(&errors).lines().for_each(|line| excerpt.push(&printable(line)));
                 Err(format!("the step `{step}` in {pod} has failed: {excerpt}").into())
