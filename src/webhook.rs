@@ -97,7 +97,7 @@ impl Webhook {
         let mut asked = Vec::new();
         while let Some(question) = verdict.question.clone().filter(|question| !asked.contains(question)) {
             let Some(better) = Box::pin(self.store.ask(&question, call.review, &facts, call.deadline)).await else { break };
-            facts = Arc::new(better);
+            facts = better;
             verdict = self.judge(call, &facts).await;
             asked.push(question);
         }

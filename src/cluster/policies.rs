@@ -131,6 +131,11 @@ impl WatchedPolicies {
         concerned
     }
 
+    /// Whether the known approvals are those of this version of their ConfigMap.
+    pub(crate) fn has_approvals_of(&self, stored: &ObjectMeta) -> bool {
+        self.version.is_some() && self.version == stored.resource_version.as_ref().and_then(|version| version.parse().ok())
+    }
+
     /// The ConfigMap with the approvals, as it was before it was lost.
     pub(crate) fn approvals(&self) -> &ConfigMap {
         &self.approvals

@@ -17,7 +17,7 @@ mod questions;
 mod running_template;
 mod shared;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -115,11 +115,21 @@ impl Store {
         tokio::join!(self.watch_policies(), self.watch_approvals(), self.watch_classes(), self.watch_ledgers());
     }
 
-    /// The current state, with what is known about running pods that the StatefulSet of a request takes over.
-    pub async fn facts_for(&self, review: &Review<'_>, deadline: Instant) -> Arc<ClusterFacts> {
-        let facts = self.facts();
-        let carried = if is_name(&review.namespace) { self.running_template(review, deadline).await } else { None };
-        if carried.is_none() { facts } else { Arc::new(ClusterFacts { carried, ..ClusterFacts::clone(&facts) }) }
+    /// What is known about the namespace of a request, and about running pods that its StatefulSet takes over. Each answer to a question
+    /// copies these facts, so they leave out the other namespaces.
+    pub async fn facts_for(&self, review: &Review<'_>, deadline: Instant) -> ClusterFacts {
+        fn only<T: Clone>(all: &BTreeMap<String, T>, namespace: &str) -> BTreeMap<String, T> {
+            all.get_key_value(namespace).map(|(key, value)| (key.clone(), value.clone())).into_iter().collect()
+        }
+        let (all, namespace) = (self.facts(), review.namespace.as_ref());
+        ClusterFacts {
+            policies: only(&all.policies, namespace),
+            waiting: only(&all.waiting, namespace),
+            unreadable: only(&all.unreadable, namespace),
+            priority_classes: all.priority_classes.clone(),
+            carried: if is_name(namespace) { self.running_template(review, deadline).await } else { None },
+            ..ClusterFacts::default()
+        }
     }
 
     async fn watch_policies(&self) {

@@ -115,10 +115,10 @@ fn rewrite_template(
         // often for a create, which trusts the snapshot.
         Some(_) => waiting.is_some() || (old.is_some() && matches!(verdict.reason, Reason::Injected | Reason::AlreadyInjected)),
     };
-    verdict.question = if is_doubtful && !facts.policies_asked {
-        Some(Question::Policies)
-    } else {
-        policy.and_then(|policy| question(policy, (verdict.reason, template), review, facts))
+    verdict.question = match policy.and_then(|policy| question(policy, (verdict.reason, template), review, facts)) {
+        next if !is_doubtful || facts.policies_asked => next,
+        Some(Question::Limits) => Some(Question::PoliciesAndLimits),
+        _ => Some(Question::Policies),
     };
     Ok(verdict)
 }

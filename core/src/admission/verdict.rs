@@ -87,6 +87,8 @@ pub enum Question {
     PriorityClass(String),
     /// What do the LimitRanges and ResourceQuotas of the request's namespace allow?
     Limits,
+    /// Both of these at once. The limits are needed unless the policies have changed.
+    PoliciesAndLimits,
     /// What is stored of the StatefulSet with this name? A request to scale contains only its replicas.
     Set(String),
     /// For which StatefulSet, and from which of its `volumeClaimTemplates`, is the request's PVC created?

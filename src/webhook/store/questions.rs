@@ -37,19 +37,12 @@ impl Store {
         let mut facts = facts.clone();
         let answer = async {
             match question {
-                Question::Policies => {
-                    let read = self.policy_reads.get(namespace, Box::pin(self.read_policies(namespace))).await;
-                    facts.policies_asked = true;
-                    // Without the answer, later questions are still worth asking.
-                    let Some((known, has_maps)) = &*read else { return Ok(true) };
-                    let helps = *has_maps || facts.policies.contains_key(namespace);
-                    facts.unreadable.remove(namespace);
-                    facts.unreadable.extend(known.unreadable());
-                    for (policies, now) in [(&mut facts.policies, known.in_force()), (&mut facts.waiting, known.waiting())] {
-                        policies.remove(namespace);
-                        policies.extend(now);
-                    }
-                    Ok(helps)
+                Question::Policies => Ok(add_policies(&mut facts, namespace, Option::as_ref(&*self.policies(namespace).await))),
+                Question::PoliciesAndLimits => {
+                    let (policies, limits) = tokio::join!(self.policies(namespace), self.limits(namespace));
+                    add_policies(&mut facts, namespace, Option::as_ref(&policies));
+                    facts.limits.insert(namespace.to_owned(), limits);
+                    Ok(true)
                 }
                 Question::MayExec => {
                     let author = review.author().map_err(kube::Error::SerdeError)?;
@@ -65,8 +58,7 @@ impl Store {
                     Ok(found)
                 }
                 Question::Limits => {
-                    let limits = self.limit_reads.get(namespace, Box::pin(self.read_limits(namespace))).await;
-                    facts.limits.insert(namespace.to_owned(), Limits::clone(&limits));
+                    facts.limits.insert(namespace.to_owned(), self.limits(namespace).await);
                     Ok(true)
                 }
                 Question::Set(name) => {
@@ -136,10 +128,18 @@ impl Store {
         (is_api_overloaded && decides_update).then_some(ClusterFacts { is_api_overloaded, ..facts })
     }
 
+    async fn policies(&self, namespace: &str) -> Arc<Option<(Policies, bool)>> {
+        self.policy_reads.get(namespace, Box::pin(self.read_policies(namespace))).await
+    }
+
+    async fn limits(&self, namespace: &str) -> Limits {
+        Limits::clone(&*self.limit_reads.get(namespace, Box::pin(self.read_limits(namespace))).await)
+    }
+
     async fn read_policies(&self, namespace: &str) -> Option<(Policies, bool)> {
-        let (api, own) = (Api::<ConfigMap>::namespaced(self.client.clone(), namespace), self.approvals());
+        let api = Api::<ConfigMap>::namespaced(self.client.clone(), namespace);
         let labelled = ListParams::default().labels(&format!("{}=true", names::POLICY));
-        let found = tokio::try_join!(api.list(&labelled), own.get_opt(names::APPROVALS));
+        let found = tokio::try_join!(api.list(&labelled), self.changed_approvals());
         let (maps, approvals) =
             found.inspect_err(|error| tracing::warn!(namespace, %error, "the policies could not be read again")).ok()?;
         let mut known = self.with_watched(|watched| watched.known().only(namespace));
@@ -151,6 +151,17 @@ impl Store {
             policies::put(&mut known, map);
         }
         Some((known, !maps.items.is_empty()))
+    }
+
+    /// The approvals, unless the watch has reported this version. They are those of all namespaces, and rarely change.
+    async fn changed_approvals(&self) -> kube::Result<Option<ConfigMap>> {
+        let api = self.approvals();
+        match api.get_metadata_opt(names::APPROVALS).await? {
+            Some(stored) if !self.with_watched(|watched| watched.has_approvals_of(&stored.metadata)) => {
+                api.get_opt(names::APPROVALS).await
+            }
+            _ => Ok(None),
+        }
     }
 
     /// Without an answer, the limits are unknown, and later questions are still worth asking.
@@ -207,6 +218,16 @@ impl Store {
         let pods = pods.items.into_iter().filter_map(|pod| Some((ordinal(&pod)?, pod.into()))).collect();
         Ok(ledger.map(|ledger| Members { pods, ledger: Arc::new(ledger.state) }))
     }
+}
+
+/// Replaces the policies of a namespace by those that were read. Returns whether the review is worth judging again.
+fn add_policies(facts: &mut ClusterFacts, namespace: &str, read: Option<&(Policies, bool)>) -> bool {
+    facts.policies_asked = true;
+    // Without the answer, later questions are still worth asking.
+    let Some((known, has_maps)) = read else { return true };
+    let helps = *has_maps || facts.policies.contains_key(namespace);
+    (facts.policies, facts.waiting, facts.unreadable) = (known.in_force(), known.waiting(), known.unreadable());
+    helps
 }
 
 /// Asks whether `author` may run commands in pods of `namespace`.

@@ -18,6 +18,14 @@ pub(super) fn ask_with_limits(body: &str, known: ClusterFacts, image: &str, limi
     ask(body, &ClusterFacts { limits: BTreeMap::from([("redis".to_owned(), limits)]), ..known }, image)
 }
 
+#[test]
+fn a_changed_template_asks_for_its_policy_and_the_limits_at_once() {
+    let known = facts(Some(&policy("collect: agent\nrole: {command: [role]}")));
+    let old = set(&json!({"spec": {"containers": [{"name": "redis", "image": "redis:5"}]}})).to_string();
+    let body = body("UPDATE", &old.replace("redis:5", "redis:8"), &old);
+    assert_eq!(ask(&body, &known, "guardian:1").question, Some(Question::PoliciesAndLimits));
+}
+
 /// What the webhook writes for a set of three pods in a namespace with these objects: the sidecar's resources, or the warning that it is left out.
 fn sidecar(spec: &Value, objects: &[Value]) -> Result<Value, String> {
     let mut object = set(&json!({"spec": spec}));
