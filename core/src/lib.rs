@@ -14,6 +14,7 @@
 //! | `copy`, `drill` | the copies of a StatefulSet for drills, proofs and restores; the incidents of a drill, and what they have lost |
 //! | `stop`, `role`, `metric`, `probe` | why pods stop, which role each has, and what commands in them measure |
 //! | `pinned` | selectors of Services that choose one pod, and how they are moved to a role |
+//! | `switching` | the selector of a Service during a switchover |
 //! | `guard_status`, `pending`, `reason` | what people are told: how a StatefulSet is guarded, what waits, and why |
 //! | `checks`, `lint`, `rehearse`, `simulated` | findings in policies and manifests, the simulation of a failure, and the cluster that it shares with the tests |
 //! | `recognition`, `draft` | which database a StatefulSet runs, who forms its cluster, and the first policy for it |
@@ -48,4 +49,5 @@ pub mod scan;
 mod sha256;
 mod simulated;
 pub mod stop;
+pub mod switching;
 pub mod yaml;

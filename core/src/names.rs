@@ -25,6 +25,8 @@ pub const ROLE: &str = "stateful-guardian.io/role";
 pub const SERVING: &str = "stateful-guardian.io/serving";
 /// Service annotation: the entries of its selector that chose one pod, before [`ROLE`] took their place.
 pub const PINNED: &str = "stateful-guardian.io/pinned";
+/// Service annotation: the role that it usually selects, while it selects the new primary by name after a switchover.
+pub const SWITCHING: &str = "stateful-guardian.io/switching";
 /// Kubernetes' pod label with the name of the pod.
 pub const POD_NAME: &str = "statefulset.kubernetes.io/pod-name";
 /// Kubernetes' pod label with the ordinal of the pod.

@@ -193,6 +193,7 @@ pub fn rule(pods: &BTreeMap<u32, Candidate<'_>>, single: &Single<'_>, every: Dur
     election.leave_out();
     election.assign();
     election.decide_silent();
+    election.decide_unheard();
     let RoleElection { labels, mut assignment, .. } = election;
     let differs = |(n, label): &(u32, Option<&str>)| pods.get(n).is_some_and(|pod| pod.label != *label);
     assignment.changes = labels.into_iter().filter(differs).map(|(n, label)| (n, label.map(str::to_owned))).collect();
@@ -243,6 +244,20 @@ impl<'a> RoleElection<'a> {
             let stays = if keeps { ", and keeps its label until it is no longer ready or another pod is promoted" } else { "" };
             let told = |why| (reason::Hold::RoleUnknown, format!("pod {} does not report its role{stays}: {why}", pod.name));
             self.assignment.holds.extend(silence.why.as_ref().map(told));
+        }
+    }
+
+    /// A controller that has just started may hear the new primary before the old one, and the Service must not lead to both.
+    fn decide_unheard(&mut self) {
+        for (ordinal, pod) in self.pods {
+            let is_unheard = pod.report.is_some_and(|report| report.claim.is_none());
+            let Some(role) = pod.label.filter(|role| is_unheard && self.single.last.contains_key(role)) else { continue };
+            let gets_it = |(other, claim): (&u32, &&Claim)| {
+                claim.version.is_some() && !self.has(*other, claim) && self.labels.get(other) == Some(&Some(role))
+            };
+            if self.claims.iter().any(gets_it) {
+                self.labels.insert(*ordinal, None);
+            }
         }
     }
 

@@ -34,8 +34,8 @@ versions:
   corrects: safe scale-ins and switchovers, a reliable pg_rewind, and no password in the log
   worksBeside: [1]
   harm: can leave databases, grants and settings out of its dumps
-- revision: "0e28b8f10056e2b7"
-  corrects: dumps that are complete or fail, and loads that never replace data
+- revision: "2927d7732b97c0e0"
+  corrects: dumps that are complete or fail, loads that never replace data, and faster failovers
   worksBeside: [1, 2]
 with:
   primaryService: {variable: PRIMARY_SERVICE, is: Service, role: primary, example: postgres-primary}

@@ -18,7 +18,7 @@ manifest:
   - scripts/switchover.sh
   - scripts/let-go.sh
   - scripts/take-over.sh
-  - ../redis/scripts/save.sh
+  - scripts/stop.sh
   - scripts/preflight.sh
   - ../redis-basic/scripts/backup.sh
   - ../redis/scripts/drill.sh
@@ -30,8 +30,8 @@ versions:
   released: 17c937bfd2cffca49599256953e8bc2d90ac54d59244a2648aa8f9532106dc02
   corrects: a failover asks every replica, also a restarted one, and replicas join only with a complete copy
   worksBeside: [1]
-- revision: "e7402f46daac5677"
-  corrects: a restore brings back module types and search indexes, Valkey dumps hash fields that expire, and expired keys fail no proof
+- revision: "ad7dc958b5c7c884"
+  corrects: a restore brings back module types and search indexes, Valkey dumps hash fields that expire, expired keys fail no proof, and a deleted primary hands over
   worksBeside: [1, 2]
 findsUnreadyPodsSince: 2
 with:

@@ -57,7 +57,7 @@ hooks:
     retries: 5
     backoff: 1s
   preStop:
-    script: save.sh
+    script: stop.sh
     timeout: 30s
   fence:
     script: let-go.sh

@@ -47,7 +47,7 @@ rules:
 - apiGroups: [""]
   resources: [pods/exec]
   verbs: [get, create]
-# The labels of pods for their role and traffic, and the selectors of the Services that a policy names.
+# The labels of pods for their role and traffic, and the selectors of the Services that lead to them.
 - apiGroups: [""]
   resources: [pods, services]
   verbs: [patch]

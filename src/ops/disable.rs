@@ -69,17 +69,20 @@ pub(crate) async fn disable(cluster: &Cluster, namespace: &str, dry_run: bool) -
 /// Whether a Service selects pods by a label that only the controller sets.
 fn needs_guardian(service: &Service) -> bool {
     let selector = service.spec.as_ref().and_then(|spec| spec.selector.as_ref());
-    selector.is_some_and(|selector| selector.contains_key(names::SERVING)) || unpin::moved_back(service).is_some()
+    let is_moved = unpin::moved_back(service).or_else(|| unpin::switch_ended(service)).is_some();
+    selector.is_some_and(|selector| selector.contains_key(names::SERVING)) || is_moved
 }
 
 /// Gives a Service the selector that its author wrote, and returns whether that has lasted. Otherwise a pod that was taken out would stay out.
 async fn restore_selector(cluster: &Cluster, namespace: &str, service: &Service, dry_run: bool) -> Result<bool, Failure> {
     let (services, name) = (cluster.api::<Service>(namespace), service.name_any());
     let (params, patch) = (PatchParams { dry_run, ..PatchParams::default() }, Patch::Merge(without_guardian(service)));
+    let what = format!("change the selector of the Service {name} in {namespace}");
+    if let Some(ended) = unpin::switch_ended(service) {
+        call(what.clone(), services.patch(&name, &params, &Patch::Merge(ended))).await?;
+    }
     let attempt = async || {
-        let stored =
-            call(format!("change the selector of the Service {name} in {namespace}"), services.patch(&name, &params, &patch))
-                .await?;
+        let stored = call(what.clone(), services.patch(&name, &params, &patch)).await?;
         Ok(if dry_run || !needs_guardian(&stored) { Found::Done(stored) } else { Found::Pending(String::new()) })
     };
     let Found::Done(stored) = NOTICED.poll(|_| (), attempt).await? else { return Ok(false) };

@@ -17,6 +17,7 @@ use super::verdict::{Question, Reason, Verdict};
 use crate::names;
 use crate::pinned::{Pin, Selector};
 use crate::policy::{Labels as _, Traffic};
+use crate::switching::{Switch, usual_selector};
 
 const SELECTOR: [&str; 2] = ["spec", "selector"];
 
@@ -47,7 +48,8 @@ struct Rewrite<'r> {
 impl<'r> Rewrite<'r> {
     /// `None` if the rest of the selector changes: the new pods may lack the labels, and the controller, which knows them, adds what they have.
     fn of(old: Object<'_>, service: Object<'r>) -> Option<Self> {
-        let (mut before, mut after) = (selector_of(old), selector_of(service));
+        let switch = old.annotations().value_of(names::SWITCHING).and_then(|annotation| Switch::parse(&annotation));
+        let (mut before, mut after) = (usual_selector(switch.as_ref(), selector_of(old)), selector_of(service));
         let (had_serving, has_serving) = (before.remove(names::SERVING).is_some(), after.remove(names::SERVING).is_some());
         let moved = old.annotations().value_of(names::PINNED).and_then(|annotation| Pin::parse(&annotation));
         let pins = moved.filter(|pin| Pin::of(&after).as_ref() == Some(pin)).zip(before.get(names::ROLE).cloned());

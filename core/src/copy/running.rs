@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 use super::source::{Object, Source, items, plain, references};
 use super::{Destination, Request};
 use crate::kubernetes::{self, list, name_of, ordinal, text, texts};
+use crate::switching::Switch;
 use crate::{guard_status, names, pinned, quantity};
 
 const POD: &str = "/spec/template/spec";
@@ -106,8 +107,13 @@ pub(super) fn internal_spec(service: &Value) -> ServiceSpec {
 fn internal(service: &Value) -> Value {
     let metadata = kubernetes::metadata(None, kubernetes::name(service));
     let mut internal = json!(Service { metadata, spec: Some(internal_spec(service)), status: None });
-    if let Some(pin) = texts(service, "/metadata/annotations").get(names::PINNED) {
-        json_patch::merge(&mut internal, &pinned::to_pod(&texts(service, "/spec/selector"), pin));
+    let annotations = texts(service, "/metadata/annotations");
+    if let Some(switch) = Switch::of(&annotations) {
+        json_patch::merge(&mut internal, &switch.end(&texts(service, "/spec/selector")));
+    }
+    if let Some(pin) = annotations.get(names::PINNED) {
+        let moved_back = pinned::to_pod(&texts(&internal, "/spec/selector"), pin);
+        json_patch::merge(&mut internal, &moved_back);
     }
     internal
 }

@@ -246,9 +246,11 @@ impl Failover {
         self.enter(Stage::Stop, now)
     }
 
-    /// Enters [`Stage::Prove`], in which every replica has to answer again.
+    /// Enters [`Stage::Prove`], in which every replica has to answer again unless its first answer was a proof.
     pub(crate) fn ask_for_proof(&self, now: Timestamp) -> Self {
-        self.enter(Stage::Prove, now).without_answers()
+        let mut next = Self { failures: BTreeMap::new(), ..self.enter(Stage::Prove, now) };
+        next.answers.retain(|_, answer| answer.is_proof);
+        next
     }
 
     /// Enters [`Stage::Stop`] to stop the latest candidate, which may still become a primary. Every replica has to answer again.

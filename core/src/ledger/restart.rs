@@ -47,6 +47,9 @@ pub struct Answer {
     /// How new its data is; `None` if it has none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub position: Option<Position>,
+    /// Whether the first run of `fence` has also proved that the primary cannot write without its replicas.
+    #[serde(rename = "proof", default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_proof: bool,
     /// What a newer guardian added.
     #[serde(flatten)]
     pub rest: Rest,

@@ -14,7 +14,7 @@ use super::scenarios::{
     bootstrap, command, failover, fence, follow, hand_over, leave, replace, restart, rules, scale_in, scheduled, shutdown,
     snapshot, start, traffic, update,
 };
-use super::upkeep::{self, backups, budget, expansion, lost_data, pinned, readiness, roles, stuck, writes};
+use super::upkeep::{self, backups, budget, expansion, lost_data, pinned, readiness, roles, stuck, switching, writes};
 use crate::ledger::State;
 use crate::policy::Policy;
 use crate::reason;
@@ -46,6 +46,7 @@ pub fn decide(observed: &Observed, policy: Option<&Policy>, ledger: &State, now:
     let mut decision = Decision { upkeep: upkeep::of(&view), ..Decision::default() };
     writes::report(&view, &mut decision);
     roles::correct(&view, &mut decision);
+    switching::correct(&view, &mut decision);
     pinned::correct(&view, &mut decision);
     budget::correct(&view, &mut decision);
     expansion::correct(&view, &mut decision);
@@ -88,7 +89,8 @@ pub fn decide(observed: &Observed, policy: Option<&Policy>, ledger: &State, now:
         decision.steps.clear();
     }
     if let Some(why) = &observed.set.hold {
-        decision.upkeep = Upkeep::default();
+        // A Service must not keep selecting a pod by name.
+        decision.upkeep = Upkeep { switches: decision.upkeep.switches, ..Upkeep::default() };
         decision.steps.retain(Step::is_bookkeeping);
         decision.hold("", reason::Hold::OnHold, why.clone());
         if restart::is_held_up(&view) {

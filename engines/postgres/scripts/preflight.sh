@@ -77,7 +77,7 @@ report_rewind() {
 }
 
 report_synchronous_commit() {
-  causes=$(asynchronous_settings)
+  causes=$(sql "$ASYNCHRONOUS")
   if [ -z "$causes" ]; then
     echo "ok: Each commit waits for a standby."
   else

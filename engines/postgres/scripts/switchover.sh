@@ -26,7 +26,7 @@ choose_successor() {
   while :; do
     successor='' others='' absent=''
     for peer in $GUARDIAN_READY_PEERS; do
-      case $(on_peer "$peer" "select pg_last_wal_replay_lsn() >= '$goal' from pg_stat_wal_receiver where status = 'streaming'") in
+      case $(on_peer "$peer" "select pg_last_wal_replay_lsn() >= '$goal' and $follows_this_pod from pg_stat_wal_receiver where status = 'streaming'") in
       t) if [ -z "$successor" ]; then successor=$peer; else others="$others $peer"; fi;;
       f) others="$others $peer";;
       *) absent=$peer;;
@@ -105,6 +105,10 @@ switch_over() {
   own=$(sql "$TIMELINE")
   if [ "$own" = 0 ] || [ -e /guardian/handed-over ]; then return; fi
   choose_login
+  # If this pod is cut off from the network, a failover can begin while this script runs. The standby that it has fenced or pointed at
+  # another pod must not be promoted when the network is back.
+  # shellcheck disable=SC2086 # The peers are words.
+  follows_this_pod="received_tli = $own and position(' ' || split_part(sender_host, '.', 1) || '.' in '$(printf ' %s.' $GUARDIAN_PEERS)') = 0"
   for peer in $GUARDIAN_PEERS; do
     if other=$(on_peer "$peer" "$TIMELINE" 2> /dev/null) && [ "$other" -gt "$own" ]; then return; fi
   done
@@ -121,7 +125,8 @@ switch_over() {
     trap - EXIT
   fi
   successor=$(cat /guardian/successor)
-  [ "$(on_peer "$successor" 'select pg_promote(true, 18)')" = t ] || fail "$successor has not confirmed its promotion. This pod accepts no writes"
+  promote="select pg_promote(true, 18) from pg_stat_wal_receiver where status = 'streaming' and $follows_this_pod"
+  [ "$(on_peer "$successor" "$promote")" = t ] || fail "$successor has not confirmed its promotion. This pod accepts no writes"
   touch /guardian/handed-over
   # pg_rewind 15 needs a checkpoint on the new timeline. The Service moves only when this script has ended, so it does not wait.
   on_peer "$successor" checkpoint > /dev/null 2>&1 &

@@ -16,8 +16,10 @@ for standby in $standbys; do
   timeout 1 psql -h "$standby" -XAtq -c "alter system set primary_conninfo = 'host=$GUARDIAN_POD.$GUARDIAN_SERVICE$STANDBY_LOGIN'" \
     -c 'select pg_reload_conf()' > /dev/null || echo "$standby could not be pointed at this pod. Its rejoin does that later."
 done
-causes=$(asynchronous_settings)
-[ "$(sql 'select pg_promote(true, 25)')" = t ] || fail "The promotion has not ended within 25 s"
+row=$(sql "select pg_promote(true, 25), pg_last_wal_replay_lsn(), ($ASYNCHRONOUS)")
+[ "${row%%|*}" = t ] || fail "The promotion has not ended within 25 s"
+row=${row#*|}
+causes=${row#*|}
 # pg_rewind 15 needs a checkpoint on the new timeline. The other standbys must not wait for it.
 nohup psql -XAtqc checkpoint > /dev/null 2>&1 &
-echo "It has the WAL of $GUARDIAN_ABOUT up to $(sql 'select pg_last_wal_replay_lsn()')${causes:+. Later commits may have been acknowledged and are lost, because $causes}"
+echo "It has the WAL of $GUARDIAN_ABOUT up to ${row%%|*}${causes:+. Later commits may have been acknowledged and are lost, because $causes}"

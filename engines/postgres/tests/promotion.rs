@@ -55,16 +55,16 @@ fn hand_over() -> Script {
     let psql = r#"
         if [ "$1 $PGUSER ${ROTATED:-}" = "-h postgres yes" ]; then echo 'FATAL: password authentication failed' >&2; exit 2; fi
         case $* in
+          *pg_promote*) record "promotes as $PGUSER"; echo "${IS_PROMOTED-t}";;
           -h*pg_is_in_recovery*) echo "${PEER_TIMELINE:-0}";;
           *pg_is_in_recovery*) echo "${OWN_TIMELINE:-1}";;
-          *postgres-0*pg_stat_wal_receiver*) echo "${FIRST_HAS_REPLAYED-${HAS_REPLAYED-t}}";;
+          ?h?postgres-0*pg_stat_wal_receiver*) echo "${FIRST_HAS_REPLAYED-${HAS_REPLAYED-t}}";;
           *pg_stat_wal_receiver*) echo "${HAS_REPLAYED-t}";;
           *pg_last_wal_replay_lsn*) echo "${HAS_LAST_WRITE:-t}";;
           *pg_terminate_backend*) record "first rule: $(head -n 1 "$PGDATA/pg_hba.conf")"; echo 0/30;;
           *pg_current_wal*) echo 0/30;;
           *hba_file*) echo "$PGDATA/pg_hba.conf";;
           *inet_client_addr*) echo t;;
-          *pg_promote*) record "promotes as $PGUSER"; echo "${IS_PROMOTED:-t}";;
         esac"#;
     let pod = script(POLICY, "hand-over.sh", "switchover").env("GUARDIAN_REASON", "Update").file(RULES, OPEN);
     pod.stub("psql", psql).each_sleep_takes(21)
@@ -109,8 +109,13 @@ fn writes_go_on_while_no_standby_streams_or_has_caught_up() {
 
 #[test]
 fn after_an_unconfirmed_promotion_writes_stay_stopped_and_only_the_same_standby_is_tried() {
-    let done = hand_over().env("IS_PROMOTED", "f").run();
-    done.fails().never_calls("reset default_transaction_read_only").has("/guardian/successor", "postgres-0.postgres.shop.svc");
+    // The answer is empty if the standby no longer follows this pod.
+    for answer in ["f", ""] {
+        let done = hand_over().env("IS_PROMOTED", answer).run();
+        done.fails()
+            .never_calls("reset default_transaction_read_only")
+            .has("/guardian/successor", "postgres-0.postgres.shop.svc");
+    }
     hand_over().file("/guardian/successor", "postgres-2").run().succeeds().calls("-h postgres-2 -XAtqc select pg_promote");
 }
 
@@ -149,12 +154,8 @@ fn standbys_that_are_pointed_at_another_pod_keep_their_password_file() {
 fn fence() -> Script {
     let psql = r#"
         case $* in
-          *pg_is_in_recovery*) echo "${IN_RECOVERY:-t}";;
-          *synchronous_standby_names*) echo "${ASYNCHRONOUS:-}";;
-          *'alter system'*) ;;
-          *'now()'*) echo 2026-01-01;;
-          *walreceiver*) echo t;;
-          *greatest*) echo '77|48';;
+          *pg_is_in_recovery*) echo "${IN_RECOVERY:-t}|${SETTINGS:-}";;
+          *greatest*) if [ -e /tmp/replays ]; then rm /tmp/replays; else echo '77|48'; fi;;
           *) unexpected;;
         esac"#;
     script(POLICY, "let-go.sh", "fence")
@@ -172,10 +173,22 @@ fn a_standby_stops_following_a_silent_primary_and_prints_its_position() {
 }
 
 #[test]
+fn a_standby_reports_its_position_only_when_it_has_read_all_of_its_wal() {
+    fence().file("/tmp/replays", "").run().prints(&format!("77 {}", 2_u64 << 48 | 48));
+}
+
+#[test]
+fn the_first_run_prints_its_proof_only_if_every_commit_waits_for_a_standby() {
+    let (first, position) = (fence().env("GUARDIAN_REASON", "Failover"), format!("77 {}", 2_u64 << 48 | 48));
+    first.clone().run().prints(&format!("fenced\n{position}"));
+    first.env("SETTINGS", "synchronous_commit is off").run().prints(&position).calls("host=/cut-off");
+}
+
+#[test]
 fn a_standby_goes_on_following_unless_the_primary_cannot_acknowledge_writes() {
     fence().stub("pg_isready", "").run().fails().says("postgres-0 answers").never_calls("cut-off");
     fence()
-        .env("ASYNCHRONOUS", "synchronous_commit is off")
+        .env("SETTINGS", "synchronous_commit is off")
         .run()
         .fails()
         .says("may still acknowledge writes")
@@ -187,14 +200,13 @@ fn a_standby_goes_on_following_unless_the_primary_cannot_acknowledge_writes() {
 fn only_the_proof_of_a_fenced_standby_does_not_try_the_primary_again() {
     let fenced = || fence().file(&data("/postgresql.auto.conf"), "primary_conninfo = 'host=/cut-off'\n");
     fenced().run().succeeds().never_calls("pg_isready").calls("host=/cut-off");
-    fenced().env("ASYNCHRONOUS", "synchronous_commit is off").run().fails().says("may still acknowledge writes");
+    fenced().env("SETTINGS", "synchronous_commit is off").run().fails().says("may still acknowledge writes");
     fenced().env("GUARDIAN_REASON", "Failover").stub("pg_isready", "").run().fails().says("postgres-0 answers");
 }
 
 fn take_over(peer_in_recovery: &str) -> Script {
-    let psql = format!(
-        "case $* in *pg_is_in_recovery*) echo {peer_in_recovery};; *pg_promote*) echo t;; *string_agg*) echo \"${{ASYNCHRONOUS:-}}\";; *) echo 0/30;; esac"
-    );
+    let psql =
+        format!("case $* in *pg_is_in_recovery*) echo {peer_in_recovery};; *pg_promote*) echo \"t|0/30|${{SETTINGS:-}}\";; esac");
     script(POLICY, "take-over.sh", "failover").env("GUARDIAN_ABOUT", "postgres-0").stub("psql", &psql).stub("nohup", "")
 }
 
@@ -213,7 +225,7 @@ fn a_failover_points_the_other_standby_at_the_new_primary() {
 #[test]
 fn a_failover_says_which_setting_may_have_lost_commits() {
     take_over("t")
-        .env("ASYNCHRONOUS", "synchronous_commit is off")
+        .env("SETTINGS", "synchronous_commit is off")
         .run()
         .succeeds()
         .says("are lost, because synchronous_commit is off");

@@ -24,6 +24,13 @@ is_empty_replica() {
   named=$(cli_on "$1" hget guardian primary 2> /dev/null) && [ -z "$named" ] && [ "$(cli_on "$1" role | head -n 1)" = slave ]
 }
 
+# A primary on a lost node cannot be stopped. It refuses writes only if it needs replicas.
+require_replicas() {
+  needed=$(setting min-replicas-to-write) lag=$(setting min-replicas-max-lag)
+  if [ -z "$needed" ] || [ -z "$lag" ]; then fail "CONFIG GET is not allowed, so it is unknown whether $GUARDIAN_ABOUT still accepts writes"; fi
+  if [ "$needed" = 0 ] || [ "$lag" = 0 ]; then fail "min-replicas-to-write or min-replicas-max-lag is 0, so $GUARDIAN_ABOUT may still accept writes"; fi
+}
+
 # The addresses are used because a DNS failure would make every primary look dead. A wrong password is an answer, too.
 addresses="$GUARDIAN_NEW_IP $GUARDIAN_OLD_IP"
 # The first run has tried them a moment ago. The proof of the second run holds whether or not the primary answers by now.
@@ -33,12 +40,7 @@ for address in $addresses; do
 done
 info=$(cli info)
 if is_promoted "$info" || [ "$(field role "$info")/$(cli hget guardian primary)" = "master/$GUARDIAN_POD" ]; then fail "this pod is a primary"; fi
-# A primary on a lost node cannot be stopped. It refuses writes only if it needs replicas.
-if [ "$GUARDIAN_REASON" = NodeLost ]; then
-  needed=$(setting min-replicas-to-write) lag=$(setting min-replicas-max-lag)
-  if [ -z "$needed" ] || [ -z "$lag" ]; then fail "CONFIG GET is not allowed, so it is unknown whether $GUARDIAN_ABOUT still accepts writes"; fi
-  if [ "$needed" = 0 ] || [ "$lag" = 0 ]; then fail "min-replicas-to-write or min-replicas-max-lag is 0, so $GUARDIAN_ABOUT may still accept writes"; fi
-fi
+if [ "$GUARDIAN_REASON" = NodeLost ]; then require_replicas; fi
 # This pod stays a replica, of a port at which nothing listens.
 since=''
 if is_long_cut_off; then since=0; fi
@@ -49,5 +51,8 @@ if [ "$GUARDIAN_REASON" = NodeLost ]; then
   read -r now _ < /proc/uptime
   since=$(cut -d' ' -f1 /guardian/cut-off 2> /dev/null) || since=$now
   sleep "$(echo "$since $lag $now" | awk '{ left = $1 + $2 + 2 - $3; print (left > 0 ? left : 0) }')"
+elif [ "$since" = 0 ] && (require_replicas) 2> /dev/null; then
+  # This line saves the second run.
+  echo fenced
 fi
 position_of "$GUARDIAN_POD"

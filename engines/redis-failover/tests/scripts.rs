@@ -117,6 +117,19 @@ fn a_switchover_promotes_a_replica_which_all_others_follow() {
 }
 
 #[test]
+fn a_deleted_primary_hands_over_if_it_can_and_saves_its_data_in_any_case() {
+    let stop = || script(POLICY, "stop.sh", "preStop").env("GUARDIAN_REASON", "Deleted").stub("setsid", "");
+    let primary = || stop().replica(0, 1, 1).master(1, 1, 1);
+    primary().run().succeeds().has(&fact(0, "primary"), "redis-sts-0").calls_in_order(&["failover to", " save"]);
+    primary().env("GIVES_UP", "yes").run().fails().calls(" save");
+    let stays =
+        [primary().env("GUARDIAN_REASON", "Shutdown"), primary().pods("GUARDIAN_READY_PEERS", &[]), stop().replica(1, 0, 1)];
+    for pod in stays {
+        pod.run().succeeds().never_calls("failover").calls(" save");
+    }
+}
+
+#[test]
 fn a_switchover_promotes_only_a_ready_pod_that_replicates() {
     // The only replica is not ready, and the only ready peer is no replica.
     let script = switchover().empty(0).master(1, 1, 1).replica(2, 1, 1).pods("GUARDIAN_READY_PEERS", &[0]);
@@ -182,6 +195,14 @@ fn a_replica_waits_if_its_acknowledgements_may_have_reached_the_primary() {
     for (silent, retransmissions) in [(20, 0), (20, 4), (16, 9)] {
         fence_after(silent, retransmissions).run().succeeds().calls("sleep 5");
     }
+}
+
+#[test]
+fn the_first_run_prints_its_proof_only_if_the_primary_refuses_writes_already() {
+    let first = |silent| fence_after(silent, 9).env("GUARDIAN_REASON", "Failover").file(&fact(1, "offset"), "42");
+    first(20).run().prints("fenced\nhistory 42");
+    first(16).run().prints("history 42");
+    first(20).env("MIN_REPLICAS", "0").run().prints("history 42");
 }
 
 #[test]

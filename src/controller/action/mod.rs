@@ -125,6 +125,13 @@ impl Actions {
             refused.holds.extend(set::mark(&self.client, observed, volume).await.err().and_then(|error| held("mark", &error)));
         }
         refused.again = (!refused.holds.is_empty()).then_some(DENIED_PAUSE);
+        for change in &upkeep.switches {
+            let changed = service::switch(&self.client, observed, change).await;
+            // Without the beginning, the labels alone move the Service.
+            if change.to.is_none() {
+                refused.take("role", changed);
+            }
+        }
         let mut not_given_up: Vec<&String> = Vec::new();
         for change in &upkeep.roles {
             if change.role.as_ref().is_some_and(|role| not_given_up.contains(&role)) {

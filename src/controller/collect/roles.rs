@@ -124,8 +124,9 @@ fn record_answer(report: &mut RoleReport, told: Result<Claim, (String, bool)>, n
             report.silence.take().is_some() || !same
         }
         Err((why, is_own)) => match &mut report.silence {
-            // Keeps the first reason, because otherwise every change of wording would count as a change.
-            Some(before @ Silence { why: Some(_), .. }) if before.is_own || !is_own => false,
+            // Keeps the first reason, because otherwise every change of wording would count as a change. A failover has to know,
+            // however, whether the latest query has reached the pod.
+            Some(before @ Silence { why: Some(_), .. }) if before.is_own == is_own => false,
             silence => {
                 let since = silence.as_ref().map_or(now, |before| before.since);
                 *silence = Some(Silence { since, why: Some(why), is_own });

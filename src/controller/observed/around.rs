@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use guardian_core::pinned::Pin;
 use guardian_core::policy::Selector;
+use guardian_core::switching::{Switch, usual_selector};
 use guardian_core::{lifecycle, names};
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::{Namespace as CoreNamespace, Node as CoreNode, Service as CoreService};
@@ -201,7 +202,7 @@ impl Service {
     /// Drops fields that are never read.
     pub(crate) fn slim(&mut self) {
         self.ours = managers::is_ours(&self.metadata, &["spec", "selector"]);
-        keep(&mut self.metadata, &[], &[names::PINNED]);
+        keep(&mut self.metadata, &[], &[names::PINNED, names::SWITCHING]);
         self.metadata.owner_references = None;
     }
 
@@ -221,15 +222,18 @@ impl Service {
         let (metadata, spec, name) = (&self.metadata, &self.spec, self.metadata.name.clone()?);
         let pod = |pin: Pin| pin.pod(set.metadata.name.as_deref().unwrap_or_default());
         let before = metadata.annotations.as_ref().and_then(|annotations| annotations.get(names::PINNED));
+        let switch = metadata.annotations.as_ref().and_then(Switch::of);
+        let selector = usual_selector(switch.as_ref(), spec.selector.clone());
         Some(lifecycle::Service {
-            pod: Pin::of(&spec.selector).map(pod),
+            switch,
+            pod: Pin::of(&selector).map(pod),
             moved_from: before.and_then(|annotation| Pin::parse(annotation)).map(pod),
             uid: metadata.uid.clone()?,
             version: metadata.resource_version.clone()?,
             selects: self.selects(set),
             asks: self.asks(),
             ours: self.ours,
-            role: spec.selector.get(names::ROLE).cloned(),
+            role: selector.get(names::ROLE).cloned(),
             names_pods: spec.cluster_ip == "None" || spec.publish_not_ready_addresses || name == set.service_name(),
             name,
         })

@@ -5,6 +5,7 @@ use std::time::Duration;
 use guardian_core::kubernetes::{self, sends_to, texts};
 use guardian_core::names;
 use guardian_core::pinned::{self, Pin, Selector};
+use guardian_core::switching::{Switch, usual_selector};
 use k8s_openapi::api::core::v1::{Pod, Service};
 use kube::ResourceExt as _;
 use kube::api::ListParams;
@@ -27,7 +28,16 @@ pub(super) fn moved_back(service: &Service) -> Option<Value> {
     Some(pinned::to_pod(&selector(service), service.annotations().get(names::PINNED)?))
 }
 
+/// The merge patch that ends a switchover during which the Service selects the new primary by name.
+pub(super) fn switch_ended(service: &Service) -> Option<Value> {
+    Some(Switch::of(service.annotations())?.end(&stored_selector(service)))
+}
+
 fn selector(service: &Service) -> Selector {
+    usual_selector(Switch::of(service.annotations()).as_ref(), stored_selector(service))
+}
+
+fn stored_selector(service: &Service) -> Selector {
     service.spec.as_ref().and_then(|spec| spec.selector.clone()).unwrap_or_default()
 }
 

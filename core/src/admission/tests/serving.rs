@@ -115,6 +115,14 @@ fn a_service_that_was_moved_to_the_primary_stays_there_when_its_chart_is_applied
 }
 
 #[test]
+fn a_chart_that_is_applied_during_a_switchover_does_not_lead_its_service_to_the_first_pod() {
+    let mut switching = moved();
+    json_patch::merge(&mut switching, &crate::switching::Switch::parse("primary web-1 2026-11-21T12:00:00Z").unwrap().begin());
+    let new = service(&json!({"app": "web", (names::POD_NAME): "web-0"}));
+    assert_eq!(patched(&new, &updated(USER, &switching, &new, &moving())), moved());
+}
+
+#[test]
 fn a_moved_service_can_be_pointed_elsewhere_and_restored() {
     let controller = "system:serviceaccount:stateful-guardian:guardian-controller";
     let cases = [

@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use jiff::SignedDuration;
+use jiff::{SignedDuration, Timestamp};
 
-use crate::ledger::Episode;
 use crate::ledger::names::{FAILOVER, RECREATE};
+use crate::ledger::{Episode, State};
 use crate::policy::Budget;
 use crate::reason;
 
@@ -19,8 +19,19 @@ pub(crate) const RECREATED_BY_RULES: Budget = Budget { pods: RECREATIONS, every:
 /// since, that is another matter.
 pub(crate) const OUTDATED: SignedDuration = SignedDuration::from_hours(1);
 
-/// How often a pod takes over. What has brought one primary down, such as a full disk, brings down the next one; then a person decides.
-pub(crate) const TAKE_OVERS: Budget = Budget { pods: 1, every: Duration::from_secs(3600) };
+/// How long a promotion counts towards the pause before the next promotion of that pod.
+pub(crate) const PROMOTIONS_COUNT: Duration = Duration::from_mins(15);
+/// The pause after a pod's first promotion. It doubles with each further one.
+const FIRST_PAUSE: SignedDuration = SignedDuration::from_secs(30);
+const LONGEST_PAUSE: SignedDuration = SignedDuration::from_mins(4);
+
+/// When a pod that was chosen to take over may be chosen again. What has brought one primary down, such as a full disk, may bring down
+/// the next one, so a loop of failovers slows down. It does not stop, because then one more fault would need a person.
+pub(crate) fn next_promotion(ledger: &State, pod: &str) -> Option<Timestamp> {
+    let chosen = ledger.budgets.get(&took_over(pod))?;
+    let pause = (1..chosen.len()).fold(FIRST_PAUSE, |pause, _| (pause * 2).min(LONGEST_PAUSE));
+    chosen.iter().max()?.checked_add(pause).ok()
+}
 
 /// Counts how often a pod was chosen to take over.
 pub(crate) fn took_over(pod: &str) -> String {

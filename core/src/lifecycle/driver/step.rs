@@ -262,13 +262,13 @@ impl Step {
     }
 }
 
-/// Records the start of a hook that joins or promotes a pod. A promotion counts against the limit of that pod.
+/// Records the start of a hook that joins or promotes a pod. A promotion delays the next one of that pod.
 fn note_for_failover(state: &mut State, episode: &Episode, run: &Run) {
     let Some(ordinal) = episode.ordinal else { return };
     if JOINING.contains(&run.hook.as_str()) {
         state.outage.record_join(ordinal);
     }
     if run.hook == FAILOVER && state.outage.record_promotion_start(ordinal, &run.pod_uid) {
-        state.spend(&repeats::took_over(&run.pod), repeats::TAKE_OVERS.every, run.claimed);
+        state.spend(&repeats::took_over(&run.pod), repeats::PROMOTIONS_COUNT, run.claimed);
     }
 }

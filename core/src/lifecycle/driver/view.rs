@@ -9,7 +9,7 @@ use super::effect::Effect;
 use super::step::Step;
 use super::target;
 use crate::ledger::{GivenUp, Ledger, Record, Start, State};
-use crate::lifecycle::observed::around::{BudgetChange, Repin, Reselect, Serve};
+use crate::lifecycle::observed::around::{BudgetChange, Repin, Reselect, Serve, SwitchChange};
 use crate::lifecycle::observed::disk::Disk;
 use crate::lifecycle::observed::group::GrantChange;
 use crate::lifecycle::observed::toggles::{MANY, Toggles};
@@ -46,6 +46,8 @@ pub struct Upkeep {
     pub marks: Vec<Volume>,
     /// PVCs whose request has to be raised, each with its new size in bytes.
     pub expansions: Vec<(Disk, u64)>,
+    /// Services that have to select the new primary by name, or its role again. They change before the labels do.
+    pub switches: Vec<SwitchChange>,
     /// Pods whose role label is wrong.
     pub roles: Vec<Relabel>,
     /// Finished hand-overs, whose Leases can be deleted.

@@ -3,6 +3,7 @@
 use jiff::Timestamp;
 
 use crate::policy::Requirement;
+use crate::switching::Switch;
 
 /// A PodDisruptionBudget that may select pods of the set.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -68,6 +69,17 @@ pub struct Service {
     pub pod: Option<String>,
     /// The pod that it selected before the guardian moved it to a role.
     pub moved_from: Option<String>,
+    /// The switchover during which it selects the new primary by name. The other fields describe its usual selector.
+    pub switch: Option<Switch>,
+}
+
+/// A Service that has to select the new primary by name, or its role again.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct SwitchChange {
+    /// The Service.
+    pub service: Service,
+    /// The switchover that begins; `None` restores the selector.
+    pub to: Option<Switch>,
 }
 
 /// A Service that has to select a role in place of its pod, or its pod again.

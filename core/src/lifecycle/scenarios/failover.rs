@@ -5,7 +5,7 @@
 //! | | the primary has not claimed its role for `after`, and nothing explains that | `silence` |
 //! | `Ask` | `fence` runs in every other pod with data. If the primary answers there, all is over. Otherwise that pod lets go of it, and prints how new its data is | `poll` |
 //! | `Stop` | the primary loses its label, and its pod is deleted. The proof is the last status from its kubelet | `stop` |
-//! | `Prove` | without that, `fence` runs again with the reason `NodeLost`, and its success in the others is the proof | `poll` |
+//! | `Prove` | without that, `fence` runs again with the reason `NodeLost`, and its success in the others is the proof. A pod whose first run has printed `fenced` is not asked again | `poll` |
 //! | `TakeOver` | `failover` runs in the pod with the newest data. Unless that claims the role then, it is stopped too, and asked again once it is back | here |
 //!
 //! `promise` says in the history which writes the new primary is known to have. `ordered` has what differs with `podManagementPolicy: OrderedReady`.
@@ -21,7 +21,7 @@ mod stop;
 
 use jiff::SignedDuration;
 
-use crate::ledger::names::{FAILOVER, FENCE};
+use crate::ledger::names::{FAILOVER, FENCE, SWITCHOVER};
 use crate::ledger::{Answer, Episode, Failover, Outage, Record, Setback, Stage, Verdict};
 use crate::lifecycle::driver::attempt::{self, HookEnd, HookState};
 use crate::lifecycle::driver::change::Change;
@@ -30,7 +30,7 @@ use crate::lifecycle::driver::position;
 use crate::lifecycle::driver::scenario::{OpenEpisode, RunsIn, Scenario};
 use crate::lifecycle::driver::step::Step;
 use crate::lifecycle::driver::view::{MARGIN, Next, View, later, note, signed};
-use crate::lifecycle::observed::RunEnd;
+use crate::lifecycle::observed::{Pod, RunEnd};
 use crate::lifecycle::upkeep::roles;
 use crate::policy::{Loss, Policy, TakeOver};
 use crate::{probe, reason, role};
@@ -81,13 +81,14 @@ fn answered(current: &OpenEpisode<'_>, HookEnd { mut record, .. }: HookEnd) -> N
     let run_id = current.run().map(|(run_id, _)| run_id).unwrap_or_default();
     let is_refusal = matches!(view.observed.ends.get(run_id), Some(RunEnd::Outcome(outcome)) if attempt::says_no(outcome));
     let said = match record.verdict {
-        Verdict::Succeeded => position::said(view, run_id),
+        Verdict::Succeeded => position::said_with_proof(view, run_id),
         _ => Err(String::new()),
     };
     let answer = match said {
-        Ok(position) => {
+        Ok((position, has_proof)) => {
             record.message.push_str(&format!(", and reports the position `{}`", position::in_words(position.as_ref())));
-            Ok(Answer { container_id: current.start.container_id.clone(), position, ..Answer::default() })
+            let is_proof = has_proof && view.ledger.outage.failover.as_ref().is_some_and(|it| !may_hand_over(view, it));
+            Ok(Answer { container_id: current.start.container_id.clone(), position, is_proof, ..Answer::default() })
         }
         Err(why) => {
             record.message.push_str(&why);
@@ -97,6 +98,13 @@ fn answered(current: &OpenEpisode<'_>, HookEnd { mut record, .. }: HookEnd) -> N
         }
     };
     current.end(record, Effect::Asked(answer))
+}
+
+/// Whether a script in the lost primary may be moving its role. If the network came back, that script could point a replica at the
+/// primary again, which has its label until the stage `Stop`.
+fn may_hand_over(view: &View<'_>, failover: &Failover) -> bool {
+    let is_deleted = view.observed.pods.get(&failover.lost).is_none_or(Pod::terminating);
+    is_deleted || view.ledger.runs.values().any(|run| run.hook == SWITCHOVER)
 }
 
 fn begin(view: &View<'_>, open: &[OpenEpisode<'_>], all: &mut Vec<Next>) {

@@ -4,6 +4,7 @@
 //! |---|---|
 //! | this file | finds the PVCs that have to be marked as holding a member's data |
 //! | `roles` | keeps the role labels equal to what the pods report, and remembers the primary |
+//! | `switching` | moves the Services of the primary with one change of their endpoints |
 //! | `pinned` | makes a Service that selects the first pod lead to the primary |
 //! | `budget` | derives the PodDisruptionBudget from the quorum |
 //! | `expansion` | expands PVCs |
@@ -22,6 +23,7 @@ pub(super) mod pinned;
 pub(super) mod readiness;
 pub(super) mod roles;
 pub(super) mod stuck;
+pub(super) mod switching;
 pub(super) mod writes;
 
 use crate::lifecycle::driver::data_origin;

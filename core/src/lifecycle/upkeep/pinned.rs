@@ -13,7 +13,7 @@ pub(crate) fn correct(view: &View<'_>, decision: &mut Decision) {
     let observed = view.observed;
     // Pods of a template without the guardian's part get no role label.
     let policy = view.policy.filter(|policy| policy.moves_pinned_services() && observed.set.guarded);
-    for service in observed.services.iter().filter(|service| service.selects) {
+    for service in observed.services.iter().filter(|service| service.selects && service.switch.is_none()) {
         match policy.filter(|_| is_for_primary(observed, service)) {
             Some(policy) => decision.upkeep.pins.extend(to_role(view, policy, service)),
             None => restore(observed, service, decision),

@@ -140,7 +140,7 @@ impl<'a> Poll<'a> {
         } else if !there.clone().any(|ordinal| self.may_take_over(ordinal)) {
             let why = |ordinal| match (self.view.observed.pod_name(ordinal), self.barred_until(ordinal)) {
                 (pod, Some(until)) => {
-                    format!("{pod} has been chosen within the last hour, and is not chosen again before {}", seconds(until))
+                    format!("{pod} has been promoted recently, and is not promoted again before {}", seconds(until))
                 }
                 (pod, None) => format!("{pod} has not rejoined yet"),
             };
@@ -152,9 +152,7 @@ impl<'a> Poll<'a> {
 
     /// Until when a pod that has taken over before is not chosen again.
     fn barred_until(&self, ordinal: u32) -> Option<Timestamp> {
-        let (view, name) = (self.view, repeats::took_over(&self.view.observed.pod_name(ordinal)));
-        let chosen = view.ledger.budgets.get(&name)?.iter().max()?;
-        (view.ledger.left(&name, &repeats::TAKE_OVERS, view.now) == 0).then(|| later(*chosen, signed(repeats::TAKE_OVERS.every)))
+        self.view.waits_until(repeats::next_promotion(self.view.ledger, &self.view.observed.pod_name(ordinal)))
     }
 
     /// When the first pod that is barred may be chosen again.
@@ -207,8 +205,7 @@ impl<'a> Poll<'a> {
     fn may_take_over(&self, ordinal: u32) -> bool {
         let view = self.view;
         view.observed.pods.get(&ordinal).is_some_and(|pod| {
-            let left = view.ledger.left(&repeats::took_over(&pod.name), &repeats::TAKE_OVERS, view.now);
-            left > 0 && !roles::is_joining(view, ordinal, pod) && view.takes(self.rules.hook, pod)
+            self.barred_until(ordinal).is_none() && !roles::is_joining(view, ordinal, pod) && view.takes(self.rules.hook, pod)
         })
     }
 

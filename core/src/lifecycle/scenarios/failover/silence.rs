@@ -60,6 +60,11 @@ pub(super) fn next(view: &View<'_>, rules: TakeOver<'_>) -> Option<Next> {
     if let Some(why) = obstacle(view, rules, holder) {
         return hold(poll.bar_ends(), &why);
     }
+    // Its selector is restored in this pass. Until then, the replicas could find the primary without its label.
+    if let Some(service) = view.observed.services.iter().find(|service| service.selects && service.switch.is_some()) {
+        let why = format!("{lost}, and the failover begins once Service {} selects its role again", service.name);
+        return Some(Next::hold(Hold::NoFailover, why));
+    }
     let failover = open(view, role, holder);
     let is_news = outage.last_abort.as_ref().is_none_or(|abort| !abort.is_refusal);
     let message = format!("{lost}: asking the replicas whether they can reach it");
@@ -102,7 +107,9 @@ fn is_at_rest(view: &View<'_>) -> bool {
 
 /// When nothing explains the silence any more: at the latest of the deadlines that apply, or at once if none does.
 fn due(view: &View<'_>, rules: TakeOver<'_>, holder: &Holder, since: Timestamp) -> Timestamp {
-    let switchover = switchover_deadline(view);
+    // Neither a switchover nor a shutdown can end on a node that is gone.
+    let is_reached = !is_out_of_reach(view, holder.ordinal);
+    let switchover = switchover_deadline(view).filter(|_| is_reached);
     // A primary that has lost its volume cannot come back, so the failover does not wait for it.
     if !roles::holder_has_volume(view.observed, holder) {
         return switchover.unwrap_or(since);
@@ -113,10 +120,17 @@ fn due(view: &View<'_>, rules: TakeOver<'_>, holder: &Holder, since: Timestamp) 
     let others = [
         switchover,
         ordered::turn_deadline(view, rules, holder, since),
-        primary.shutdown_deadline(),
+        primary.shutdown_deadline().filter(|_| is_reached),
         primary.recovery_deadline(rules),
     ];
     others.into_iter().flatten().fold(primary.silence_deadline(rules), Timestamp::max)
+}
+
+/// Whether no exec reaches the container of a pod, although Kubernetes reports it as running.
+pub(super) fn is_out_of_reach(view: &View<'_>, ordinal: u32) -> bool {
+    let silence = view.observed.roles.get(&ordinal).and_then(|report| report.silence.as_ref());
+    let container = view.observed.pods.get(&ordinal).and_then(|pod| pod.containers.get(view.start_container(pod)));
+    silence.is_some_and(|silence| !silence.is_own) && container.is_some_and(|it| it.running_since.is_some())
 }
 
 /// Until when a running `switchover` explains that no pod is the primary.
@@ -198,6 +212,10 @@ fn warning(view: &View<'_>, rules: TakeOver<'_>, holder: &Holder) -> Option<Next
     });
     Some(match view.waits_until(changes.max().map(|at| later(at, RESTART))) {
         Some(until) => Next::Wait { until },
-        None => Next::hold(Hold::FailoverUnready, format!("if the primary were lost now, no replica could be promoted: {why}")),
+        None => {
+            let unopened = Failover { lost: holder.ordinal, ..Failover::default() };
+            let why = format!("if the primary were lost now, no replica could be promoted: {why}");
+            Next::Hold { until: Poll::of(view, rules, &unopened, &[]).bar_ends(), reason: Hold::FailoverUnready, why }
+        }
     })
 }

@@ -3,7 +3,7 @@
 use jiff::{SignedDuration, Timestamp};
 
 use super::ActiveFailover;
-use super::silence::has_ended_since;
+use super::silence::{has_ended_since, is_out_of_reach};
 use crate::ledger::Stage;
 use crate::lifecycle::driver::step::Step;
 use crate::lifecycle::driver::view::{Next, later, step};
@@ -65,13 +65,10 @@ impl ActiveFailover<'_> {
     /// a container that is said to run. After a crash, it needs seconds to remove the pod, while synchronous replicas answer at once.
     fn is_proved_meanwhile(&self) -> bool {
         let Self { view, failover, rules, .. } = *self;
-        let silence = view.observed.roles.get(&failover.lost).and_then(|report| report.silence.as_ref());
         let pod = view.observed.pods.get(&failover.lost);
         let container = pod.and_then(|pod| pod.containers.get(view.start_container(pod)));
-        let is_out_of_reach =
-            silence.is_some_and(|silence| !silence.is_own) && container.is_some_and(|it| it.running_since.is_some());
         let has_crashed = container.zip(view.ledger.outage.since).is_some_and(|(it, since)| has_ended_since(it, since));
-        let is_faster = is_out_of_reach || has_crashed && rules.loss == Loss::None;
+        let is_faster = is_out_of_reach(view, failover.lost) || has_crashed && rules.loss == Loss::None;
         is_faster && failover.candidates.is_empty() && rules.loss != Loss::Unbounded
     }
 }

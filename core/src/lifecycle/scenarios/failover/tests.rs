@@ -1,6 +1,7 @@
 mod endings;
 mod losses;
 mod ordered;
+mod waits;
 
 use jiff::SignedDuration;
 
@@ -64,7 +65,7 @@ impl Example {
             for pod in self.observed.pods.values_mut() {
                 let is_stopped =
                     decision.steps.iter().any(|step| matches!(step, Step::Stop { pod_uid, .. } if *pod_uid == pod.uid));
-                pod.deleted = pod.deleted.or(is_stopped.then(|| now + SignedDuration::from_secs(1)));
+                pod.deleted = pod.deleted.into_iter().chain(is_stopped.then(|| now + SignedDuration::from_secs(1))).min();
             }
         }
     }

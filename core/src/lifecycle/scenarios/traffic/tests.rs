@@ -18,6 +18,7 @@ fn service() -> Service {
         names_pods: false,
         pod: None,
         moved_from: None,
+        switch: None,
         role: None,
     }
 }

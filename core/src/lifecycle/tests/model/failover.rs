@@ -3,7 +3,7 @@
 //! The controller decides at once on what it sees. What it asks for arrives in any order, and faults come between any two steps. A second controller, or a watch
 //! that is behind, is a pass on an earlier sight of the pods. Time passes when nothing else has to happen.
 //!
-//! Not modelled: lost volumes, `position`, the `switchover` before a drain, more than three pods, and a `fence` that arrives after it was given up.
+//! Not modelled: lost volumes, `position`, a `switchover` that gives up, more than three pods, and a `fence` that arrives after it was given up.
 
 mod controller;
 mod database;
@@ -41,6 +41,8 @@ enum Action {
     Writes(usize),
     Restarts(usize),
     TakesEffect(usize),
+    /// The script of [`Fault::HandsOver`] promotes its successor.
+    HandsOver(usize),
     /// Only with [`Broken::Meanwhile`].
     Rejoins(usize),
     Heals,
@@ -77,6 +79,8 @@ struct Failing {
     faults: Vec<Vec<Fault>>,
     writes: u32,
     broken: Option<Broken>,
+    /// Whether the first run of `fence` prints its proof, as that of the newest built-in policies does.
+    proves_at_once: bool,
 }
 
 impl Failing {
@@ -116,7 +120,8 @@ impl Failing {
             was_lost: false,
             is_ordered: false,
         };
-        let mut model = Self { frame: Frame(set), policy, first, faults, writes: u32::from(is_synchronous), broken };
+        let writes = u32::from(is_synchronous);
+        let mut model = Self { frame: Frame(set), policy, first, faults, writes, broken, proves_at_once: true };
         while let Some(action) = model.progress(&model.first).into_iter().next() {
             model.first = model.next_state(&model.first, action).unwrap();
         }
@@ -260,10 +265,12 @@ impl Failing {
                     }
                 };
                 if world.book.state.runs.contains_key(id) {
+                    let has_proof = database.is_synchronous && self.proves_at_once || self.broken == Some(Broken::EarlyProof);
                     let said = match (database.servers[n].has_position, self.broken) {
                         (false, _) if !matches!(hook, Hook::Fence { .. }) => End::Says(0),
                         (false, Some(Broken::Position)) => End::Says(0),
                         (false, _) => End::CannotSay,
+                        (true, _) if has_proof => End::Proves(end.unwrap_or_default()),
                         (true, _) => End::Says(end.unwrap_or_default()),
                     };
                     world.ends.insert(id.clone(), end.map_or(End::Refuses, |_| said));
@@ -404,12 +411,17 @@ impl Model for Failing {
         next.extend(self.faults.get(usize::from(world.faults)).into_iter().flatten().copied().map(Action::Fault));
         let database = &world.database;
         for (n, server) in database.servers.iter().enumerate() {
-            let writes = server.upstream.is_some() && database.acknowledged.count_ones() < self.writes;
+            let writes = server.upstream.is_some_and(|primary| database.is_open(primary))
+                && database.acknowledged.count_ones() < self.writes;
             next.extend(writes.then_some(Action::Writes(n)));
             next.extend((server.status.is == Condition::Crashed).then_some(Action::Restarts(n)));
             next.extend(server.promotes.map(|_| Action::TakesEffect(n)));
             next.extend((self.broken == Some(Broken::Meanwhile) && server.is_cut_off).then_some(Action::Rejoins(n)));
         }
+        let follows = |n: &usize| {
+            database.servers[*n].upstream == Some(0) || self.broken == Some(Broken::Successor) && database.hears(*n, 0)
+        };
+        next.extend(database.successor.filter(follows).map(Action::HandsOver));
         let is_cut = (0..PODS).any(|n| !world.is_reached(n) || database.servers[n].is_apart);
         next.extend(is_cut.then_some(Action::Heals));
         next.extend(world.frozen.filter(|frozen| Sight { paused: None, ..*frozen } != world.sight).map(|_| Action::Thaws));
@@ -432,6 +444,7 @@ impl Model for Failing {
                     (Condition::Runs, status.restarts + 1, [world.now, status.started[0]]);
             }
             Action::TakesEffect(n) => world.database.promote(n, world.database.servers[n].promotes?),
+            Action::HandsOver(n) => world.database.hand_over(n),
             Action::Rejoins(n) => world.database.rejoin(n),
             Action::Heals => {
                 world.sight.objects.iter_mut().for_each(|object| object.unreached = None);

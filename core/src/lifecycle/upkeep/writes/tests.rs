@@ -90,6 +90,7 @@ fn a_service_that_is_pinned_to_a_replica_is_reported_unless_another_one_leads_to
         role: role.map(str::to_owned),
         pod: pod.map(str::to_owned),
         moved_from: None,
+        switch: None,
     };
     let mut example = cluster(IN_PRIMARY);
     example.observed.services = vec![service("all", None, None), service("write", None, Some("redis-1"))];

@@ -83,6 +83,8 @@ pub(super) enum Hook {
 pub(super) enum End {
     /// With success, and how new the data is.
     Says(u32),
+    /// The same, with the proof that the primary cannot write.
+    Proves(u32),
     /// With success, and `none` as its position.
     CannotSay,
     Refuses,
@@ -199,12 +201,16 @@ impl Frame {
     ) {
         for (id, end) in ends {
             let mut ended = outcome(match end {
-                End::Says(_) | End::CannotSay => RunResult::Exited { code: 0 },
+                End::Says(_) | End::Proves(_) | End::CannotSay => RunResult::Exited { code: 0 },
                 End::Refuses => RunResult::Exited { code: 1 },
                 End::Killed => RunResult::TimedOut,
             });
             if let RunEnd::Outcome(outcome) = &mut ended {
-                outcome.stdout.text = if let End::Says(writes) = end { format!("one {writes}") } else { "none".to_owned() };
+                outcome.stdout.text = match end {
+                    End::Says(writes) => format!("one {writes}"),
+                    End::Proves(writes) => format!("fenced\none {writes}"),
+                    _ => "none".to_owned(),
+                };
             }
             observed.ends.insert(id.clone(), ended);
         }

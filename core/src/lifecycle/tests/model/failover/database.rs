@@ -58,6 +58,10 @@ pub(super) struct Database {
     /// The writes that were acknowledged.
     pub(super) acknowledged: u8,
     pub(super) promotions: u8,
+    /// Whether a switchover has ended the writes of pod 0.
+    pub(super) is_closed: bool,
+    /// The replica that its script is about to promote.
+    pub(super) successor: Option<usize>,
 }
 
 impl Database {
@@ -76,7 +80,7 @@ impl Database {
             has_position: true,
         };
         let servers = [Server { version: 1, upstream: None, ..replica }, replica, replica];
-        Self { servers, is_synchronous, acknowledged: 0, promotions: 0 }
+        Self { servers, is_synchronous, acknowledged: 0, promotions: 0, is_closed: false, successor: None }
     }
 
     pub(super) fn runs(&self, n: usize) -> bool {
@@ -97,7 +101,18 @@ impl Database {
 
     /// The servers that can have a write acknowledged.
     pub(super) fn writers(&self) -> impl Iterator<Item = usize> {
-        self.primaries().filter(|n| !self.is_synchronous || self.followers(*n).next().is_some())
+        self.primaries().filter(|n| self.is_open(*n) && (!self.is_synchronous || self.followers(*n).next().is_some()))
+    }
+
+    pub(super) fn is_open(&self, n: usize) -> bool {
+        n != 0 || !self.is_closed || self.servers[0].version > 1
+    }
+
+    /// The end of a switchover. The replicas that still follow pod 0 have been pointed at the successor.
+    pub(super) fn hand_over(&mut self, n: usize) {
+        self.successor = None;
+        self.promote(n, 2);
+        self.servers.iter_mut().filter(|server| server.upstream == Some(0)).for_each(|server| server.upstream = Some(n));
     }
 
     /// Connections end, and replicas find the server that has the label of the primary.
@@ -182,5 +197,6 @@ impl Database {
 
     pub(super) fn stop(&mut self, n: usize, is: Condition) {
         (self.servers[n].status.is, self.servers[n].promotes) = (is, None);
+        self.successor = self.successor.filter(|_| n != 0);
     }
 }

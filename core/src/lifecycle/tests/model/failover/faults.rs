@@ -27,6 +27,8 @@ pub(super) enum Broken {
     Opening,
     /// A pod counts as stopped once its object is gone.
     Proof,
+    /// The first run of `fence` prints its proof although replication is asynchronous.
+    EarlyProof,
     /// Replicas find the lost primary as if it still had its label.
     Label,
     /// `rejoin` runs during the failover.
@@ -37,6 +39,8 @@ pub(super) enum Broken {
     Waiting,
     /// The policy has no `leave`, so nothing waits for the replica that stays.
     Leave,
+    /// The script of a switchover also promotes a replica that no longer follows the primary.
+    Successor,
     /// A replica that cannot say how new its data is counts as empty.
     Position,
 }
@@ -59,6 +63,8 @@ pub(super) enum Fault {
     Promotes(usize),
     /// The database fails over by itself, at any time at which no replica hears the primary.
     Elects(usize),
+    /// A switchover stops the writes, and its script may promote this replica at any time at which that follows the primary.
+    HandsOver(usize),
     /// A drain or an update deletes the pod.
     Deleted(usize),
     /// The controller dies, and the next one knows only the ledger.
@@ -111,6 +117,10 @@ impl Fault {
                 let is_right =
                     database.runs(n) && database.servers[n].log == database.acknowledged && database.is_unrivalled(n, version);
                 (is_right && database.promotions == 0).then(|| database.promote(n, version))?;
+            }
+            Self::HandsOver(n) => {
+                let database = &mut world.database;
+                (database.is_closed, database.successor, database.servers[n].log) = (true, Some(n), database.servers[0].log);
             }
             Self::Elects(n) => world.database.elect(n)?,
             Self::Deleted(n) => {

@@ -49,6 +49,17 @@ fn however_the_primary_is_lost_one_pod_takes_over_with_every_write_or_none_does(
 }
 
 #[test]
+fn the_proof_may_also_come_from_a_second_run_of_fence() {
+    let model = Failing::new(true, vec![vec![CRASH, POWER_CUT]], None);
+    explore("two runs of fence", Failing { proves_at_once: false, ..model });
+}
+
+#[test]
+fn a_switchover_on_a_lost_node_that_comes_back_makes_no_second_primary() {
+    explore("a switchover first", Failing::new(true, vec![vec![Fault::HandsOver(2)], vec![POWER_CUT]], None));
+}
+
+#[test]
 fn a_script_that_was_killed_and_takes_effect_later_makes_no_second_primary() {
     explore("a killed failover", Failing::new(true, vec![vec![CRASH], vec![Fault::Killed]], None));
 }
@@ -120,11 +131,13 @@ fn each_sentence_that_is_taken_out_is_found() {
         (Broken::Gate, false, vec![vec![CRASH]], ONE),
         (Broken::Opening, true, vec![vec![CRASH], vec![Fault::Crashes(1)]], ENDS),
         (Broken::Proof, false, vec![vec![POWER_CUT]], ONE),
+        (Broken::EarlyProof, false, vec![vec![POWER_CUT]], ONE),
         (Broken::Label, true, vec![vec![POWER_CUT]], ONE),
         (Broken::Meanwhile, true, vec![vec![ISOLATED], vec![Fault::Mutes(0)]], KEPT),
         (Broken::Comeback, true, vec![vec![CRASH]], FEW),
         (Broken::Waiting, true, vec![vec![CRASH], vec![Fault::Killed]], BACK),
         (Broken::Leave, true, vec![vec![Fault::ScaledIn], vec![CRASH]], KEPT),
+        (Broken::Successor, true, vec![vec![Fault::HandsOver(2)], vec![POWER_CUT]], ONE),
         (Broken::Position, true, vec![vec![Fault::Forgets(2)], vec![CRASH]], KEPT),
     ];
     for (broken, is_synchronous, faults, property) in rows.into_iter().filter(|row| row.2.len() == 1 || !is_quick()) {
