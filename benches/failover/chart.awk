@@ -4,6 +4,7 @@ BEGIN {
   incident["killed"] = "The primary crashes at every start"
   incident["power"] = "The primary's node loses power"
   incident["cut"] = "The primary's node is cut off from the network"
+  incident["drain"] = "The primary's node loses power during a drain"
   label["postgres"] = "PostgreSQL, guarded"; label["patroni"] = "PostgreSQL with Patroni"
   label["redis"] = "Redis, guarded"; label["sentinel"] = "Redis with Sentinel"
   label["unguarded"] = "Redis, unguarded"

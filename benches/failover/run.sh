@@ -6,6 +6,7 @@
 #   killed  the server is killed at each start
 #   power   its node has no power
 #   cut     its node is cut off, and is back after CUT (120) seconds
+#   drain   its node loses power just after an eviction of the primary was requested. It runs only if INCIDENTS names it
 # Each round has new databases, whose primaries are on node 1; the guardian is not. A client on node 0 writes one number after the other, each for at most 2 s.
 # During `cut`, a second one on node 1 writes to the address of the old primary. GUARDIAN is the binary that opts the namespaces in.
 # A second table divides the pauses of the guarded systems into phases, by the times in their history. The systems `postgres-v1` and `redis-v1` have version 1
@@ -114,6 +115,13 @@ killed() {
 }
 # The network goes first, because a machine without power does not close its connections.
 power() { e2e/cluster/node-freeze.sh 1; e2e/cluster/node-kill.sh 1 > /dev/null; each takes_over; e2e/cluster/node-start.sh 1 > /dev/null; }
+evict() {
+  local pod; pod=$(set_of)-0
+  # The guardian refuses it until its switchover has ended.
+  k create --raw "/api/v1/namespaces/$prefix-$system/pods/$pod/eviction" -f - > /dev/null 2>&1 \
+    <<< "{\"apiVersion\": \"policy/v1\", \"kind\": \"Eviction\", \"metadata\": {\"name\": \"$pod\"}}" || true
+}
+drain() { each evict; power; }
 near() { client near node-1 1000000 "$(k get pod "$(set_of)-0" -o jsonpath='{.status.podIP}')"; within 60 writes near; }
 cut() {
   each near
