@@ -49,7 +49,7 @@ stage backups        900 never   changed 'e2e/suite.sh backups' 'e2e/tests/clust
   'core/src/backup*' 'core/src/copy*' 'src/cli/backup*' 'src/cli/restore*' 'src/cli/run*' 'src/ops/backup*' 'src/ops/run*' \
   src/cli/flags/backup.rs src/cli/flags/schedule.rs src/ops/guard/backups.rs \
   src/ops/copy.rs src/ops/isolation.rs src/ops/set.rs 'src/controller/exec*' hook/src examples/postgres-basic/policy.yaml
-stage point-in-time  600 never   changed 'e2e/suite.sh point-in-time' e2e/tests/cluster/point_in_time.rs 'core/src/backup/archive*' \
+stage point-in-time  360 never   changed 'e2e/suite.sh point-in-time' e2e/tests/cluster/point_in_time.rs 'core/src/backup/archive*' \
   'src/ops/backup/archive*' 'src/ops/backup/restic*' src/ops/drill/point_in_time.rs engines/postgres-basic/scripts/client.sh
 stage volumes        150 changed usually 'e2e/suite.sh volumes' "$harness" 'e2e/tests/*/volumes.rs' docs/volumes.md \
   src/cli/replace.rs src/ops/replace.rs core/src/request/replace.rs \

@@ -52,7 +52,7 @@ versions:
 - revision: "362ddb31fe2b6893"
   released: 1ee2e9e2fcaa9468890aa8406c30249885f94ce188ea60b66060f4c73e8ff651
   harm: can leave databases, grants and settings out of its dumps
-- revision: "864de327cb902429"
+- revision: "2485b062522028ce"
   corrects: a check of the data before each start; dumps that are complete or fail, and loads that never replace data
   worksBeside: [1]
 stages:

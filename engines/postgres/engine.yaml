@@ -34,7 +34,7 @@ versions:
   corrects: safe scale-ins and switchovers, a reliable pg_rewind, and no password in the log
   worksBeside: [1]
   harm: can leave databases, grants and settings out of its dumps
-- revision: "2927d7732b97c0e0"
+- revision: "84df33d25b9f4143"
   corrects: dumps that are complete or fail, loads that never replace data, and faster failovers
   worksBeside: [1, 2]
 with:

@@ -1339,7 +1339,8 @@ data:
       union all select format('The dump lacks the database %s, which an interrupted DROP DATABASE has made invalid.', to_json(datname))
         from pg_database where datconnlimit = -2
       union all select distinct format('The dump lacks the setting %s, which ALTER SYSTEM has set.', name) from pg_file_settings
-        where sourcefile like '%/postgresql.auto.conf' and name not in ('primary_conninfo', 'primary_slot_name', 'recovery_target_timeline', 'hot_standby_feedback')"
+        where sourcefile like '%/postgresql.auto.conf'
+          and name not in ('primary_conninfo', 'primary_slot_name', 'recovery_target_timeline', 'hot_standby_feedback', 'wal_keep_size')"
 
     DATABASE_OMISSIONS="select to_json(current_database()) as database \\gset
       select format('The dump lacks the index %s in the database %s, because it is invalid.', to_json(indexrelid::regclass), :'database')

@@ -118,7 +118,8 @@ async fn archive(bucket: &Bucket<'_>, jobs: &Jobs<'_>) -> Outcome<[String; 3]> {
     ns.expect_deletion("earlier-data").await;
     ns.kubectl.run(&["delete", "pod", "earlier"]).await?.ok()?;
 
-    run(bucket, ns, "backup create").await?.ok()?;
+    let dumped = run(bucket, ns, "backup create").await?;
+    assert!(dumped.code == Some(0) && !dumped.stderr.contains("wal_keep_size"), "{dumped:?}");
     jobs.succeeds("proof", "is there, and").await?;
     Ok([ns.name.clone(), moment, digest])
 }
