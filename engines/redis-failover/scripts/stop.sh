@@ -9,4 +9,8 @@ trap 'cli save' EXIT
 [ "$GUARDIAN_REASON" != Shutdown ] || exit 0
 [ "$(field role "$(cli info replication)")/$(cli hget guardian primary)" = "master/$GUARDIAN_POD" ] || exit 0
 complete_replica_settings
-if has_successor; then switch_over; fi
+# If all pods are deleted at once, the successor stops, too, and a long wait would only delay the restart.
+has_successor || exit 0
+switch_over 3
+# The Service leads here until the next role query. A client that connected to a pod that is gone would wait for its own timeout.
+sleep 3

@@ -42,11 +42,11 @@ has_successor() {
   goal=$(field master_repl_offset "$(cli info replication)") && { find_successor || { sleep 0.3; find_successor; }; }
 }
 
-# Swaps the roles of this primary and the replica that `has_successor` has found.
+# switch_over SECONDS swaps the roles of this primary and the replica that `has_successor` has found, or gives up after about that time.
 switch_over() {
   epoch=$(cli hget guardian epoch)
-  cli failover to "$address" "$port" timeout 15000
-  end=$(($(date +%s) + 20))
+  cli failover to "$address" "$port" timeout $(($1 * 750))
+  end=$(($(date +%s) + $1))
   until state=$(cli info replication) && [ "$(field master_failover_state "$state")" = no-failover ]; do
     if [ "$(date +%s)" -ge $end ]; then cli failover abort || true; state=$(cli info replication); break; fi
     request_acknowledgement

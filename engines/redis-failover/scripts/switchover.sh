@@ -34,7 +34,7 @@ elif [ "$(field role "$info")" = master ] && { [ "$GUARDIAN_HOOK" != leave ] || 
   complete_replica_settings
   # After a restart of the primary, its replicas need time to find its new address. The hook's timeout ends the wait.
   until has_successor; do sleep 0.7; done
-  switch_over
+  switch_over 20
   primary=${successor%%.*}
 fi
 [ "$GUARDIAN_HOOK" != leave ] || wait_for_staying_replica "$primary"
