@@ -54,6 +54,12 @@ impl Stage {
         self.edit(&key("v1", "services", name), |service| service["spec"]["selector"] = selector.clone());
     }
 
+    /// The selector of a Service.
+    #[must_use]
+    pub fn selector(&self, name: &str) -> Value {
+        self.get(&key("v1", "services", name))["spec"]["selector"].clone()
+    }
+
     /// Sets the endpoints of a Service, as Kubernetes does: the pods with these ordinals, and optionally an address that is not a pod.
     pub fn endpoints(&self, service: &str, ordinals: &[u32], stranger: Option<&str>) {
         let of_pod = |ordinal: &u32| {

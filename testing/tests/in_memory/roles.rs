@@ -53,6 +53,24 @@ fn labels_follow_a_switchover_within_an_interval() {
 }
 
 #[test]
+fn a_service_selects_the_new_primary_by_name_for_a_moment_unless_it_also_leads_elsewhere() {
+    play(async |stage| {
+        let usual = json!({"app": "redis", "stateful-guardian.io/role": "primary"});
+        labelled(&stage, "primary 7", "replica").await;
+        for (service, stranger) in [("writers", None), ("shards", Some("10.0.9.9"))] {
+            stage.apply_service(service, &json!({"selector": usual}));
+            stage.endpoints(service, &[0], stranger);
+        }
+        stage.runner.prints("redis-1", "primary 8");
+        stage.until("the labels have moved", |s| s.roles() == ["", "primary"]).await;
+        assert_eq!(stage.selector("writers"), json!({"app": "redis", "statefulset.kubernetes.io/pod-name": "redis-1"}));
+        assert_eq!(stage.selector("shards"), usual);
+        seconds(4).await;
+        assert_eq!(stage.selector("writers"), usual);
+    });
+}
+
+#[test]
 fn two_claims_of_one_version_change_nothing_and_are_told_once() {
     let stage = play(async |stage| {
         labelled(&stage, "primary 7", "replica").await;

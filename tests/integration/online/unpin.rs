@@ -39,6 +39,23 @@ fn the_service_selects_the_first_pod_again() {
 }
 
 #[test]
+fn a_service_that_selects_the_new_primary_by_name_is_restored_too() {
+    for (pinned, key, value) in
+        [(json!("statefulset.kubernetes.io/pod-name=db-0"), names::POD_NAME, "db-0"), (Value::Null, names::ROLE, "primary")]
+    {
+        let world = with_first_pod_as("primary");
+        let mut service = json!({"spec": {"selector": selecting(names::POD_NAME, "db-0")}});
+        let annotations = json!({names::PINNED: pinned, names::SWITCHING: "primary db-0 2026-11-21T12:00:00Z"});
+        json_patch::merge(&mut service, &json!({"metadata": {"annotations": annotations}}));
+        world.put("v1", "services", "shop", "db-write", service);
+        assert_eq!(world.guardian(&["disable", "shop"]).code, Some(0));
+        let service = stored(&world, "services", "shop", "db-write");
+        assert_eq!(service["spec"]["selector"], selecting(key, value));
+        assert_eq!(service["metadata"]["annotations"][names::SWITCHING], Value::Null);
+    }
+}
+
+#[test]
 fn the_service_is_pointed_at_a_replica_only_with_yes() {
     let world = with_first_pod_as("replica");
     let selector = || stored(&world, "services", "shop", "db-write")["spec"]["selector"].clone();
