@@ -1,8 +1,9 @@
 #!/bin/bash
 # policies.sh [EXAMPLE...]: drills the example of each built-in policy with and without the guardian, on the cluster of KUBECONFIG,
-# and prints one row for each incident. The cluster needs the images of the databases.
+# and prints one row for each incident. The two kinds take turns. The cluster needs the images of the databases.
 #
 #   INCIDENTS  crash,update by default, which apply to every policy
+#   ROUNDS     drills of each kind (5). A figure is their median, with the lowest and the highest value
 #   TIMEOUT    the time in which a database has to recover (3m)
 #   REPORTS    a folder that keeps the reports. A drill whose report is there already is not repeated
 #   GUARDIAN   another binary
@@ -22,7 +23,7 @@ policy_of() { # example
 
 # Exit code 3 means that a write was lost or that the StatefulSet did not recover, which is a result here.
 drill() { # example, kind of report, options...
-  local report=$reports/$1.$2.json
+  local report=$reports/$1.$2.$round.json
   [ ! -s "$report" ] || return 0
   policy_of "$1" | "$guardian" drill -f "examples/$1/statefulset.yaml" -f - \
     --incident "${INCIDENTS:-crash,update}" --timeout "${TIMEOUT:-3m}" "${@:3}" -o json > "$work/report" || [[ $? = [34] ]]
@@ -34,15 +35,19 @@ row() { printf '%-18s%-22s%-36s%s\n' "$@"; }
 row POLICY INCIDENT 'GUARDED: PAUSE, LOST WRITES' 'UNGUARDED: PAUSE, LOST WRITES'
 for example; do
   name=$(basename "$example")
-  drill "$name" guarded
-  drill "$name" unguarded --without-guardian
-  jq -r --slurp '
-    def result:
+  for round in $(seq "${ROUNDS:-5}"); do
+    drill "$name" guarded
+    drill "$name" unguarded --without-guardian
+  done
+  jq -rn --slurpfile guarded <(cat "$reports/$name".guarded.*.json) --slurpfile unguarded <(cat "$reports/$name".unguarded.*.json) '
+    def problem:
       if .why == "the StatefulSet has not recovered" then "broken before this incident"
       elif . == null or .result == "skipped" then "skipped"
-      elif .wholeAfterMs == null then "did not recover, \(.lost // "?")"
-      else "\((.longestPauseMs // 0) / 100 | round / 10) s, \(.lost // "?")" end;
-    map(.incidents | map(select(.incident | IN("start", "guardian-removed") | not))) | transpose[]
-    | [.[0].incident] + map(result) | @tsv' "$reports/$name".{guarded,unguarded}.json |
+      elif .wholeAfterMs == null then "did not recover"
+      else empty end;
+    def pauses: map((.longestPauseMs // 0) / 100 | round / 10) | sort | "\(.[(length - 1) / 2 | floor]) s (\(.[0])-\(.[-1]))";
+    def result: "\(first(.[] | problem) // pauses), \(map(.lost) | add // "?")";
+    def by_incident: map(.incidents | map(select(.incident | IN("start", "guardian-removed") | not))) | transpose;
+    [$guarded, $unguarded] | map(by_incident) | transpose[] | [.[0][0].incident] + map(. // [null] | result) | @tsv' |
     while IFS=$'\t' read -r -a cells; do row "$name" "${cells[@]}"; done
 done
