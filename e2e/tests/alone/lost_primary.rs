@@ -2,7 +2,6 @@
 //! that server, so the policy has to prove that it acknowledges nothing any more.
 
 use guardian_core::ledger::Verdict;
-use guardian_core::reason;
 use guardian_e2e::drill::Drill;
 use guardian_e2e::{Failure, Kubectl, Namespace, Outcome, Violation, eventually, installation, node};
 use k8s_openapi::api::core::v1::Pod;
@@ -95,7 +94,10 @@ async fn has_the_writes_of_the_stranded_clients(ns: &Namespace) -> Outcome {
     }
     let ledger = ns.ledger("postgres").await?;
     let mut fences = ledger.records().filter(|record| record.hook == "fence" && record.verdict == Verdict::Succeeded);
-    expect(fences.any(|fence| fence.reason == reason::Start::NodeLost.as_str()), "no `fence` has proven the loss of the node")
+    expect(
+        fences.any(|fence| fence.message.contains("has proved that the primary cannot write")),
+        "no `fence` has proven the loss of the node",
+    )
 }
 
 /// The test is about the database. A guardian that loses a pod of its own at the same time would only make it slower.

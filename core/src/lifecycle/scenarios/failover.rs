@@ -88,6 +88,9 @@ fn answered(current: &OpenEpisode<'_>, HookEnd { mut record, .. }: HookEnd) -> N
         Ok((position, has_proof)) => {
             record.message.push_str(&format!(", and reports the position `{}`", position::in_words(position.as_ref())));
             let is_proof = has_proof && view.ledger.outage.failover.as_ref().is_some_and(|it| !may_hand_over(view, it));
+            if is_proof {
+                record.message.push_str(". It has proved that the primary cannot write without its replicas");
+            }
             Ok(Answer { container_id: current.start.container_id.clone(), position, is_proof, ..Answer::default() })
         }
         Err(why) => {
