@@ -15,7 +15,7 @@ pub(crate) fn said(view: &View<'_>, run_id: &str) -> Result<Option<Position>, St
     parse(output(view, run_id)?)
 }
 
-/// The same for `fence`, and whether it has printed its proof before the position.
+/// Reads the position that `fence` has printed, and whether its proof comes before that.
 pub(crate) fn said_with_proof(view: &View<'_>, run_id: &str) -> Result<(Option<Position>, bool), String> {
     let text = output(view, run_id)?;
     let after_proof = text.split_once('\n').filter(|(first, _)| first.trim() == PROOF).map(|(_, rest)| rest.trim());

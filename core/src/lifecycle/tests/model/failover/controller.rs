@@ -83,7 +83,7 @@ pub(super) enum Hook {
 pub(super) enum End {
     /// With success, and how new the data is.
     Says(u32),
-    /// The same, with the proof that the primary cannot write.
+    /// The run has succeeded, and has printed its proof before the position.
     Proves(u32),
     /// With success, and `none` as its position.
     CannotSay,
