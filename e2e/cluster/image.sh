@@ -6,9 +6,11 @@ set -euo pipefail; . "$(dirname "$0")/env.sh"
 usage="image.sh DIRECTORY GUARDIAN HOOK"
 dir=$(realpath "${1:?$usage}"); name=${IMAGE:-localhost/stateful-guardian:dev}
 exec {lock}< "$dir"; flock $lock
-for b in "${2:?$usage}" "${3:?$usage}"; do
+# The copies get the names that the Containerfile expects, whatever the given files are called.
+for copy in "guardian=${2:?$usage}" "guardian-hook=${3:?$usage}"; do
+  b=${copy#*=}
   [ -x "$b" ] || die "no program $b"
-  strip --remove-section=.comment --remove-section='.gnu.warning.*' -o "$dir/${b##*/}" "$b"
+  strip --remove-section=.comment --remove-section='.gnu.warning.*' -o "$dir/${copy%%=*}" "$b"
   ! LC_ALL=C readelf -lW "$b" | grep -q INTERP || die "$b is not static: build it with RUSTFLAGS='-C target-feature=+crt-static' and --target"
 done
 # vfs and chroot: a build that only copies files needs no mounts or namespaces. Timestamp 0: the same input gives the same image.
