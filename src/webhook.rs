@@ -93,8 +93,14 @@ impl Webhook {
     /// The verdict keeps its question if that stays without an answer.
     async fn decide(&self, call: &Call<'_>) -> Verdict {
         let mut facts = Box::pin(self.store.facts_for(call.review, call.deadline)).await;
-        let mut verdict = self.judge(call, &facts).await;
         let mut asked = Vec::new();
+        if call.kind == Kind::Mutate
+            && let Some(question) = admission::foresee(call.review, &facts)
+        {
+            facts = Box::pin(self.store.ask(&question, call.review, &facts, call.deadline)).await.unwrap_or(facts);
+            asked.push(question);
+        }
+        let mut verdict = self.judge(call, &facts).await;
         while let Some(question) = verdict.question.clone().filter(|question| !asked.contains(question)) {
             let Some(better) = Box::pin(self.store.ask(&question, call.review, &facts, call.deadline)).await else { break };
             facts = better;

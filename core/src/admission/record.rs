@@ -74,6 +74,11 @@ pub(super) fn record(template: View<'_>) -> Option<InjectionRecord<'static>> {
     serde_json::from_str(&text).ok()
 }
 
+/// The annotation of a template as it stands in the request, which costs no parsing.
+pub(super) fn text(template: Json<'_>) -> Option<&str> {
+    Some(template.get("metadata")?.get("annotations")?.get(names::INJECTED)?.text())
+}
+
 /// Whether the template contains exactly what `record` says was written.
 pub(super) fn complete(template: View<'_>, record: &InjectionRecord<'_>) -> bool {
     // The order matters: the hook needs the runner that the container before it installs, or the pod could never start.

@@ -24,6 +24,20 @@ pub(super) fn judge(review: &Review<'_>, facts: &ClusterFacts, settings: &Settin
     })
 }
 
+/// The question that the verdict about a changed template will most likely have.
+pub(super) fn foresee(review: &Review<'_>, facts: &ClusterFacts) -> Option<Question> {
+    let (set, old) = (review.set().ok()??, review.old_set().ok()?.filter(|old| !old.is_terminating())?);
+    let (template, old_template) = set.template().zip(old.template()).filter(|(new, old)| new.text() != old.text())?;
+    // With another record, this is the second call for the same request, or the output of `guardian inject`.
+    if record::text(template).is_some_and(|record| Some(record) != record::text(old_template)) {
+        return None;
+    }
+    let (policy, _others) = facts.choose(&review.namespace, &set.name(), &set.labels(), &set.annotations())?;
+    let needs_limits =
+        policy.collect == Collect::Agent || items(View::Original(template), "containers").any(plan::can_request_less);
+    Some(if needs_limits { Question::PoliciesAndLimits } else { Question::Policies })
+}
+
 /// Its template, and its replicas if members have to leave first.
 fn rewrite(review: &Review<'_>, facts: &ClusterFacts, settings: &Settings) -> Result<Verdict, RewriteError> {
     let old = review.old_set();

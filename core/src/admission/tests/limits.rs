@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde_json::{Value, json};
 
 use super::{ask, body, facts, patched, policy, set};
-use crate::admission::{ClusterFacts, Limits, Question, Verdict};
+use crate::admission::{ClusterFacts, Limits, Question, Review, Verdict, foresee};
 use crate::names;
 
 /// The verdict of a webhook that reads the namespace's limits only if the first verdict asks for them.
@@ -24,6 +24,28 @@ fn a_changed_template_asks_for_its_policy_and_the_limits_at_once() {
     let old = set(&json!({"spec": {"containers": [{"name": "redis", "image": "redis:5"}]}})).to_string();
     let body = body("UPDATE", &old.replace("redis:5", "redis:8"), &old);
     assert_eq!(ask(&body, &known, "guardian:1").question, Some(Question::PoliciesAndLimits));
+}
+
+#[test]
+fn the_question_of_a_changed_template_is_foreseen_and_other_requests_wait_for_no_read() {
+    let known = facts(Some(&policy("hooks: {init: {command: [check]}}")));
+    let foreseen = |body: &str, known: &ClusterFacts| foresee(&Review::parse(body).unwrap(), known);
+    for (resources, question) in
+        [(json!({}), Question::Policies), (json!({"requests": {"cpu": "1"}}), Question::PoliciesAndLimits)]
+    {
+        let manifest = set(&json!({"spec": container(&resources)}));
+        let created = body("CREATE", &manifest.to_string(), "null");
+        let stored = patched(&manifest, &ask(&created, &known, "guardian:1"));
+        let update = |new: &Value| body("UPDATE", &new.to_string(), &stored.to_string());
+        let mut changed = stored.clone();
+        changed["spec"]["template"]["spec"]["containers"][0]["image"] = json!("redis:8");
+        let verdict = ask(&update(&changed), &known, "guardian:1");
+        assert_eq!((foreseen(&update(&changed), &known), &verdict.question), (Some(question.clone()), &Some(question)));
+        assert_eq!(foreseen(&update(&changed), &facts(None)), None, "no policy");
+        for body in [created, update(&stored), update(&patched(&changed, &verdict))] {
+            assert_eq!(foreseen(&body, &known), None, "{body}");
+        }
+    }
 }
 
 /// What the webhook writes for a set of three pods in a namespace with these objects: the sidecar's resources, or the warning that it is left out.
