@@ -116,8 +116,20 @@ pub struct Silence {
     pub since: Timestamp,
     /// What happened instead of an answer; `None` if the container is not running.
     pub why: Option<String>,
-    /// Whether the command or its output is at fault. Otherwise the pod could not be asked, which explains less.
-    pub is_own: bool,
+    /// What is at fault.
+    pub fault: Fault,
+}
+
+/// What keeps a pod from reporting its role.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Fault {
+    /// The command has run and failed, or its output is invalid.
+    Command,
+    /// The pod could not be asked.
+    Connection,
+    /// The runner in the container was killed, and no other one can be started there. This shows a crash up to a second before the
+    /// kubelet reports it. It only shortens a wait, and never proves that a server has stopped.
+    Container,
 }
 
 /// What follows from everything that is known about the roles of a StatefulSet.

@@ -10,11 +10,13 @@
 //! |---|---|
 //! | `query` | what is asked in the pods |
 //! | `queue` | when each query is due, and in which exec it runs |
+//! | `kills` | runners that are killed between two queries |
 //! | `agent` | pods whose own agent runs the queries |
 //! | `roles`, `writes`, `identities`, `samples`, `members_files` | what the pods have answered: their roles, whether they accept writes, which data they have, their metrics, and whether they have the list of members |
 
 mod agent;
 mod identities;
+mod kills;
 mod members_files;
 mod query;
 mod queue;
@@ -44,6 +46,7 @@ use crate::errors;
 use crate::mutex::Mutex;
 pub(super) use agent::address;
 use identities::Identities;
+use kills::Kills;
 use members_files::MembersFiles;
 pub(super) use query::{Container, ContainerQueries, Query};
 use queue::{Key, PACE, Queue};
@@ -146,12 +149,14 @@ impl Collector {
         let mut tasks = JoinSet::new();
         let mut numbers: BTreeMap<Id, u64> = BTreeMap::new();
         let mut free = Instant::now();
+        let mut kills = Kills::default();
         loop {
             let wake = self.start(&mut tasks, &mut numbers, &mut free, &answered);
             let mut news = Vec::new();
             tokio::select! {
                 () = self.changed.notified() => {}
                 () = sleep_until(wake.unwrap_or_else(Instant::now)), if wake.is_some() => {}
+                key = kills.next() => self.queue.lock().killed(&key),
                 Some((number, line)) = answers.next() => news.extend(self.answer(number, line)),
                 Some(done) = tasks.join_next_with_id() => {
                     // All its answers have arrived by now, and are handled before its end.
@@ -160,6 +165,9 @@ impl Collector {
                     }
                     let id = done.as_ref().map_or_else(JoinError::id, |(id, _)| *id);
                     let number = numbers.remove(&id);
+                    if let Some(key) = number.and_then(|number| self.queue.lock().key_with_role(number)) {
+                        kills.watch(&*self.exec, key);
+                    }
                     news.extend(number.and_then(|number| self.end(number, done.map(|(_, asked)| asked))));
                 }
             }
@@ -254,7 +262,7 @@ impl Collector {
     /// Stores an answer. Returns whether it changes what is known about a role, writes or the data, or whether the pod has the list of members.
     fn hear(&self, (set, container): &Key, ended: &queue::Ended, answer: Result<&Sample, Failure>) -> bool {
         match &ended.query {
-            Query::Role(_) => self.roles.hear(set, &container.pod_uid, answer),
+            Query::Role(_) => self.roles.hear(set, &container.pod_uid, answer, ended.follows_kill),
             Query::Writes(_) => self.writes.hear(set, &container.pod_uid, answer),
             Query::Identity(_) => self.identities.hear(set, &container.pod_uid, answer),
             Query::Metric(metric) => {

@@ -75,6 +75,12 @@ pub trait Exec: Send + Sync {
         false
     }
 
+    /// Completes when the open connection to a container ends, and says whether its runner was killed. It is `None` without such a connection.
+    fn is_killed(&self, namespace: &str, pod_uid: &str, container: &str) -> Option<BoxFuture<'static, bool>> {
+        let _ = (namespace, pod_uid, container);
+        None
+    }
+
     /// Reads what the agent at this address serves, and passes each line on. The first line identifies the agent.
     fn read<'a>(&'a self, agent: SocketAddr, heard: OnAnswer<'a>) -> BoxFuture<'a, Result<(), ExecError>>;
 }
@@ -234,6 +240,10 @@ impl Exec for PodExec {
 
     fn is_open(&self, queries: &Queries) -> bool {
         self.connections.has(&Place::of(queries))
+    }
+
+    fn is_killed(&self, namespace: &str, pod_uid: &str, container: &str) -> Option<BoxFuture<'static, bool>> {
+        self.connections.is_killed(&Place::new(namespace, pod_uid, container))
     }
 }
 

@@ -95,7 +95,7 @@ use ledger::Ledgers;
 use metrics::Metrics;
 use record::Recorder;
 use retries::Retries;
-use runs::Runs;
+use runs::{Finished, Runs};
 use set_key::SetKey;
 use starts::Starts;
 use watch::Cluster;
@@ -187,7 +187,12 @@ async fn lead(client: Client, config: Config, policies: WatchedPolicies, metrics
     let (begun, begins) = mpsc::channel(FINISHED);
     let (heard, news) = mpsc::channel(FINISHED);
     let hurried = Arc::clone(&context);
-    let finishes = finishes.inspect(move |set| hurried.collector.hurry(set));
+    let finishes = finishes.map(move |Finished { set, may_move_role }| {
+        if may_move_role {
+            hurried.collector.hurry(&set);
+        }
+        set
+    });
     let changes = Arc::clone(&context.cluster).watch(&client, &config.namespace, writers);
     // A hook that `guardian run` has started may have moved a role, too. Its end is written into the ledger.
     let hurried = Arc::clone(&context);

@@ -64,6 +64,13 @@ enum Done {
     Snapshots(Taken),
 }
 
+/// A run has ended.
+pub(super) struct Finished {
+    pub(super) set: SetKey,
+    /// Whether the roles are worth querying now. `fence` changes none, and the queries would compete with the failover.
+    pub(super) may_move_role: bool,
+}
+
 /// How long a StatefulSet's runs have been waiting for a slot.
 pub(super) enum Wait {
     /// Not long yet; it would be at this time.
@@ -209,7 +216,7 @@ impl Runs {
     /// to `begun`, and reports about long waits to `said`. Dropping this closes all connections; the runners in the pods continue.
     pub(super) async fn drive(
         &self,
-        mut finished: mpsc::Sender<SetKey>,
+        mut finished: mpsc::Sender<Finished>,
         mut begun: mpsc::Sender<SetKey>,
         said: mpsc::UnboundedSender<ReportedDelay>,
     ) {
@@ -227,9 +234,9 @@ impl Runs {
                 Some(done) = tasks.join_next_with_id() => {
                     let id = done.as_ref().map_or_else(JoinError::id, |(id, _)| *id);
                     let ended = names.remove(&id).and_then(|run_id| self.end(&run_id, done.map(|(_, result)| result)));
-                    if let Some(set) = ended {
+                    if let Some(ended) = ended {
                         // Waits only while the queue is far behind. The receiver outlives this task.
-                        let _ = finished.send(set).await;
+                        let _ = finished.send(ended).await;
                     }
                 }
             }
@@ -313,7 +320,7 @@ impl Runs {
     }
 
     /// Stores the result of a run. `None` if nothing waits for it any more.
-    fn end(&self, run_id: &str, result: Result<Result<Done, ExecError>, JoinError>) -> Option<SetKey> {
+    fn end(&self, run_id: &str, result: Result<Result<Done, ExecError>, JoinError>) -> Option<Finished> {
         let now = self.clock.now();
         let mut jobs = self.jobs.lock();
         let job = jobs.get_mut(run_id)?;
@@ -325,7 +332,8 @@ impl Runs {
             Ok(Err(error)) => lost(loss(&error), errors::chain(&error)),
             Err(error) => lost(Loss::NoAnswer, format!("running it failed: {error}")),
         });
-        Some(job.set.clone())
+        let is_fence = matches!(&job.kind, Kind::Hook { name, .. } if name == "fence");
+        Some(Finished { set: job.set.clone(), may_move_role: !is_fence })
     }
 }
 

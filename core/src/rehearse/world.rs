@@ -14,7 +14,7 @@ use super::transcript::Transcript;
 use crate::ledger::{Failover, Ledger};
 use crate::lifecycle::{Loss, Observed, Pod, RunEnd, Terminated, rule_key};
 use crate::policy::{HookKind, Policy, Target};
-use crate::role::{Claim, RoleReport, Silence};
+use crate::role::{Claim, Fault, RoleReport, Silence};
 
 /// The cluster, and the guardian's memory of it.
 pub(super) struct World<'p> {
@@ -205,7 +205,7 @@ impl<'p> World<'p> {
             if let Some((_, heard)) = &mut witness.claim {
                 *heard = since;
             }
-            witness.silence = Some(Silence { since, why: why.map(str::to_owned), is_own: false });
+            witness.silence = Some(Silence { since, why: why.map(str::to_owned), fault: Fault::Connection });
         }
     }
 
@@ -313,7 +313,8 @@ impl<'p> World<'p> {
             Some(other) => drop(self.claims.insert(from, other)),
             None => {
                 self.claims.remove(&from);
-                let (since, silence) = (Timestamp::UNIX_EPOCH, Silence { since: Timestamp::UNIX_EPOCH, why: None, is_own: true });
+                let (since, silence) =
+                    (Timestamp::UNIX_EPOCH, Silence { since: Timestamp::UNIX_EPOCH, why: None, fault: Fault::Command });
                 self.observed.roles.insert(from, RoleReport { since, claim: None, steady: since, silence: Some(silence) });
             }
         }

@@ -58,7 +58,7 @@ fn report((_, word, heard, unanswered): &Told<'_>) -> RoleReport {
         since: at(0),
         claim: Claim::parse(word).ok().map(|claim| (claim, at(*heard))),
         steady: at(*heard),
-        silence: unanswered.map(|second| Silence { since: at(second), why: Some("it hangs".to_owned()), is_own: true }),
+        silence: unanswered.map(|second| Silence { since: at(second), why: Some("it hangs".to_owned()), fault: Fault::Command }),
     }
 }
 
@@ -277,7 +277,7 @@ fn a_pod_that_nobody_knows_of_yet_is_left_alone() {
 
 #[test]
 fn a_pod_that_does_not_run_loses_its_role_without_a_word() {
-    let silence = Some(Silence { since: at(0), why: None, is_own: false });
+    let silence = Some(Silence { since: at(0), why: None, fault: Fault::Connection });
     let report = RoleReport { since: at(0), claim: None, steady: at(0), silence };
     let pods = [(0, Candidate { unready: Some(at(0)), ..candidate("redis-0", Some("primary"), Some(&report)) })].into();
     let expected = Assignment { changes: [(0, None)].into(), ..Assignment::default() };
@@ -321,14 +321,14 @@ proptest! {
     #[test]
     fn rulings_are_stable_and_a_role_with_a_version_has_one_holder(
         pods in prop::collection::vec((0..3_usize, 0..3_usize, prop::option::of(0..3_u64), 0..40_i64, prop::option::of(0..40_i64)), 1..5),
-        is_own in any::<bool>(),
+        fault in prop::sample::select(&[Fault::Command, Fault::Connection, Fault::Container]),
     ) {
         let roles = ["", "primary", "replica"];
         let reports: Vec<RoleReport> = pods.iter().map(|(_, role, version, heard, unanswered)| RoleReport {
             since: at(0),
             claim: (*role > 0).then(|| (Claim { role: roles[*role].into(), version: *version }, at(*heard))),
             steady: at(*heard),
-            silence: unanswered.map(|second| Silence { since: at(second), why: Some("no".to_owned()), is_own }),
+            silence: unanswered.map(|second| Silence { since: at(second), why: Some("no".to_owned()), fault }),
         }).collect();
         let mut labels: Vec<Option<String>> = pods.iter().map(|pod| (pod.0 > 0).then(|| roles[pod.0].to_owned())).collect();
         let before = labels.clone();

@@ -63,6 +63,8 @@ pub(super) struct Ended {
     pub(super) query: Query,
     /// Number of its intervals that have passed in the meantime.
     pub(super) skipped: u64,
+    /// Whether it is the first one to end since a runner in its container was killed.
+    pub(super) follows_kill: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -94,6 +96,8 @@ struct ScheduledQuery {
     afresh: bool,
     /// Whether it failed the last time.
     failed: bool,
+    /// See [`Ended::follows_kill`].
+    follows_kill: bool,
 }
 
 impl Queue {
@@ -120,6 +124,16 @@ impl Queue {
             });
             self.list(&key);
         }
+    }
+
+    /// Makes the role query of a container due now, because its runner was killed.
+    pub(super) fn killed(&mut self, key: &Key) {
+        let queries = self.containers.get_mut(key).into_iter().flat_map(|state| state.queries.values_mut());
+        for scheduled in queries.filter(|scheduled| scheduled.query.is_role()) {
+            scheduled.at_once(Instant::now());
+            scheduled.follows_kill = true;
+        }
+        self.list(key);
     }
 
     /// The container to query next: among those that are due, from the namespaces with the fewest running execs, the one that has waited
@@ -192,6 +206,12 @@ impl Queue {
         self.execs.get(&exec).map(|(key, _)| key)
     }
 
+    /// The container in which an exec runs, if its role is queried there.
+    pub(super) fn key_with_role(&self, exec: u64) -> Option<Key> {
+        let key = self.key(exec)?;
+        self.containers.get(key)?.wanted.queries.iter().any(Query::is_role).then(|| key.clone())
+    }
+
     /// The shortest interval of the queries in a container.
     pub(super) fn shortest(&self, key: &Key) -> Option<Duration> {
         self.containers.get(key)?.queries.values().map(|scheduled| scheduled.query.every()).min()
@@ -209,8 +229,7 @@ impl Queue {
             // A runner that does not know the command exits with 2, and will do so as long as the pod exists.
             scheduled.failed = !matches!(sample.result, RunResult::Exited { code: 0 | 2 });
         }
-        let skipped = scheduled.move_on(state.anchor, None, now);
-        let ended = Ended { pod: state.wanted.pod.clone(), query: scheduled.query.clone(), skipped };
+        let ended = scheduled.end(&state.wanted.pod, state.anchor, None, now);
         self.list(&key);
         Some(ended)
     }
@@ -223,8 +242,7 @@ impl Queue {
         if let Some(state) = self.containers.get_mut(&key) {
             for scheduled in state.queries.values_mut().filter(|scheduled| scheduled.under_way == Some(exec)) {
                 scheduled.failed = true;
-                let skipped = scheduled.move_on(state.anchor, pause, now);
-                unanswered.push(Ended { pod: state.wanted.pod.clone(), query: scheduled.query.clone(), skipped });
+                unanswered.push(scheduled.end(&state.wanted.pod, state.anchor, pause, now));
             }
         }
         self.list(&key);
@@ -311,7 +329,16 @@ impl ContainerState {
 
 impl ScheduledQuery {
     const fn new(query: Query, now: Instant) -> Self {
-        Self { query, due: now, kind: Kind::Quick, under_way: None, hurried: false, afresh: false, failed: false }
+        Self {
+            query,
+            due: now,
+            kind: Kind::Quick,
+            under_way: None,
+            hurried: false,
+            afresh: false,
+            failed: false,
+            follows_kill: false,
+        }
     }
 
     fn waits(&self, kind: Kind) -> bool {
@@ -325,8 +352,8 @@ impl ScheduledQuery {
         }
     }
 
-    /// Makes it due at its next future interval, or after `pause`. Returns the number of skipped intervals.
-    fn move_on(&mut self, anchor: Instant, pause: Option<Duration>, now: Instant) -> u64 {
+    /// Makes it due at its next future interval, or after `pause`.
+    fn end(&mut self, pod: &str, anchor: Instant, pause: Option<Duration>, now: Instant) -> Ended {
         let every = match self.query {
             Query::Members(..) if self.failed => MEMBERS_RETRY,
             _ => self.query.every().max(PACE),
@@ -340,6 +367,7 @@ impl ScheduledQuery {
             Some(pause) => now + pause.max(every),
             None => anchor + Duration::from_nanos(next),
         };
-        if pause.is_some() { 0 } else { u64::try_from(skipped).unwrap_or(u64::MAX) }
+        let skipped = if pause.is_some() { 0 } else { u64::try_from(skipped).unwrap_or(u64::MAX) };
+        Ended { pod: pod.to_owned(), query: self.query.clone(), skipped, follows_kill: std::mem::take(&mut self.follows_kill) }
     }
 }

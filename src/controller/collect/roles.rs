@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use guardian_core::lifecycle;
-use guardian_core::probe::Failure;
-use guardian_core::role::{self, Claim, RoleReport, Silence};
+use guardian_core::probe::{End, Failure};
+use guardian_core::role::{self, Claim, Fault, RoleReport, Silence};
 use guardian_hook::protocol::{RunResult, Sample};
 use jiff::Timestamp;
 use prometheus::IntCounterVec;
@@ -47,7 +47,7 @@ impl Roles {
         for (uid, runs) in pods {
             let report = reports.entry(uid.to_owned()).or_insert_with(|| unheard(now));
             if !runs {
-                report.silence.get_or_insert(Silence { since: now, why: None, is_own: false });
+                report.silence.get_or_insert(Silence { since: now, why: None, fault: Fault::Connection });
             }
         }
     }
@@ -71,15 +71,17 @@ impl Roles {
         had.iter().filter_map(|(role, since)| Some((role.clone(), (*since)?))).collect()
     }
 
-    /// Stores the answer of a pod. Returns whether it changes anything.
-    pub(crate) fn hear(&self, set: &SetKey, pod_uid: &str, answer: Result<&Sample, Failure>) -> bool {
+    /// Stores the answer of a pod. Returns whether it changes anything. `follows_kill` says that the runner before it was killed.
+    pub(crate) fn hear(&self, set: &SetKey, pod_uid: &str, answer: Result<&Sample, Failure>, follows_kill: bool) -> bool {
         let age_ms = answer.as_ref().ok().and_then(|sample| sample.age_ms);
         // Without memory, process IDs or disk space, the command cannot say anything.
         let has_run = answer.as_ref().is_ok_and(|sample| !matches!(sample.result, RunResult::NotStarted { .. }));
+        let fault = |is_of_command| if is_of_command { Fault::Command } else { Fault::Connection };
         let (word, told) = match answer.map(role::judge) {
             Ok(Ok(claim)) => ("claim", Ok(claim)),
-            Ok(Err(why)) => ("refused", Err((why, has_run))),
-            Err(Failure { end, why }) => (end.as_str(), Err((why, end.is_of_command()))),
+            Ok(Err(why)) => ("refused", Err((why, fault(has_run)))),
+            Err(Failure { end: end @ End::Unreachable, why }) if follows_kill => (end.as_str(), Err((why, Fault::Container))),
+            Err(Failure { end, why }) => (end.as_str(), Err((why, fault(end.is_of_command())))),
         };
         self.answers.with_label_values(&[word]).inc();
         let now = before(self.clock.now(), age_ms);
@@ -108,8 +110,8 @@ pub(crate) fn before(now: Timestamp, age_ms: Option<u64>) -> Timestamp {
     now.checked_sub(age).unwrap_or(now)
 }
 
-/// Stores a pod's role, or why there is none and whether that is the command's own fault. Returns whether anything but the time has changed.
-fn record_answer(report: &mut RoleReport, told: Result<Claim, (String, bool)>, now: Timestamp) -> bool {
+/// Stores a pod's role, or why there is none and what is at fault. Returns whether anything but the time has changed.
+fn record_answer(report: &mut RoleReport, told: Result<Claim, (String, Fault)>, now: Timestamp) -> bool {
     match told {
         Ok(claim) => {
             let same = report.claim.as_ref().is_some_and(|(before, _)| *before == claim);
@@ -123,13 +125,14 @@ fn record_answer(report: &mut RoleReport, told: Result<Claim, (String, bool)>, n
             report.claim = Some((claim, now));
             report.silence.take().is_some() || !same
         }
-        Err((why, is_own)) => match &mut report.silence {
+        Err((why, fault)) => match &mut report.silence {
             // Keeps the first reason, because otherwise every change of wording would count as a change. A failover has to know,
             // however, whether the latest query has reached the pod.
-            Some(before @ Silence { why: Some(_), .. }) if before.is_own == is_own => false,
+            Some(before @ Silence { why: Some(_), .. }) if before.fault == fault => false,
+            Some(Silence { fault: Fault::Container, .. }) if fault == Fault::Connection => false,
             silence => {
                 let since = silence.as_ref().map_or(now, |before| before.since);
-                *silence = Some(Silence { since, why: Some(why), is_own });
+                *silence = Some(Silence { since, why: Some(why), fault });
                 true
             }
         },

@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 use futures::FutureExt as _;
 use futures::future::BoxFuture;
 use guardian_core::policy::{Metric, MetricKind, Probe, Role};
-use guardian_core::role::RoleReport;
+use guardian_core::role::{Fault, RoleReport};
 use guardian_hook::protocol::{Outcome, Program, RunResult, Tail};
 use prometheus::Registry;
 
@@ -25,6 +25,8 @@ struct Pods {
     asked: Mutex<Vec<(Instant, String)>>,
     rounds: Mutex<Vec<(Instant, Vec<String>)>>,
     at_once: Mutex<BTreeMap<String, (usize, usize)>>,
+    /// When the open connection to a pod ends, and whether its runner is killed then.
+    ends: Mutex<BTreeMap<String, (Instant, bool)>>,
 }
 
 impl Exec for Pods {
@@ -46,6 +48,11 @@ impl Exec for Pods {
             answered
         }
         .boxed()
+    }
+
+    fn is_killed(&self, _: &str, pod_uid: &str, _: &str) -> Option<BoxFuture<'static, bool>> {
+        let (at, is_killed) = self.ends.lock().remove(pod_uid)?;
+        Some(sleep_until(at).map(move |()| is_killed).boxed())
     }
 
     fn read<'a>(&'a self, _: SocketAddr, _: OnAnswer<'a>) -> BoxFuture<'a, Result<(), ExecError>> {
@@ -217,6 +224,27 @@ async fn a_pod_is_asked_at_each_interval_and_only_what_is_new_is_told() {
     assert_eq!((claim.role.as_str(), claim.version, heard.as_second()), ("primary", Some(3), 10));
     let silence = report.silence.unwrap();
     assert_eq!((silence.since.as_second(), silence.why.unwrap().contains("printed nothing")), (15, true));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_container_has_ended_if_its_runner_was_killed_and_the_next_one_does_not_start() {
+    let (answers, is_gone): (Word, Word) = ((SOON, Ok("primary 1")), (SOON, Err(|| ExecError::Cut)));
+    let rows = [
+        (true, vec![is_gone], vec![0, 2, 5], Some(Fault::Container)),
+        (true, vec![answers], vec![0, 2, 5], None),
+        (true, vec![answers, is_gone], vec![0, 2, 5], Some(Fault::Connection)),
+        (true, vec![is_gone, (SOON, Ok(""))], vec![0, 2, 5], Some(Fault::Command)),
+        (false, vec![is_gone], vec![0, 5], Some(Fault::Connection)),
+    ];
+    for (row, (is_killed, then, asked, fault)) in rows.into_iter().enumerate() {
+        let (stage, begun) = (Stage::new(), Instant::now());
+        stage.says("a", [answers].into_iter().chain(then));
+        stage.pods.ends.lock().insert("a".to_owned(), (begun + Duration::from_secs(2), is_killed));
+        stage.keep("shop", &["a"]);
+        stage.go_on(Duration::from_secs(6)).await;
+        assert_eq!(stage.asked(begun, "a"), asked, "{row}");
+        assert_eq!(stage.report("a").unwrap().silence.map(|silence| silence.fault), fault, "{row}");
+    }
 }
 
 #[tokio::test(start_paused = true)]

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use futures::future::BoxFuture;
 use tokio::time::Instant;
 
 use super::order::Queries;
@@ -43,6 +44,11 @@ impl OpenConnections {
         self.sessions.lock().contains_key(place)
     }
 
+    /// See [`Session::is_killed`]. It is `None` without a connection to this container.
+    pub(super) fn is_killed(&self, place: &Place) -> Option<BoxFuture<'static, bool>> {
+        self.sessions.lock().get(place).map(|(session, _)| session.is_killed())
+    }
+
     /// Whether a connection to this container would be kept.
     pub(super) fn takes(&self, place: &Place) -> bool {
         let sessions = self.sessions.lock();
@@ -51,7 +57,7 @@ impl OpenConnections {
 
     /// Takes the connection to this container, if its runner is still running.
     pub(super) fn take(&self, place: &Place) -> Option<Session> {
-        let (mut session, _) = self.sessions.lock().remove(place)?;
+        let (session, _) = self.sessions.lock().remove(place)?;
         (!session.has_ended()).then_some(session)
     }
 

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use futures::FutureExt as _;
-use futures::future::BoxFuture;
+use futures::future::{BoxFuture, Shared};
 use guardian_core::policy::MAX_METRICS;
 use guardian_core::{lifecycle, metric, names};
 use guardian_hook::protocol::{Collected, MAX_COMPLAINT, MAX_OUTCOME, MAX_PROBES, NO_SUCH_COMMAND, Outcome, RunResult, Streamed};
@@ -23,13 +23,15 @@ const _: () =
     assert!(MAX_METRICS < MAX_PROBES && (MAX_METRICS + 1) * (6 * (metric::MAX_OUTPUT + MAX_COMPLAINT) + 1024) <= MAX_STDOUT);
 /// Maximum number of bytes read from its standard error: a few sentences.
 const MAX_STDERR: usize = 4 * 1024;
+/// The exit code of a process that SIGKILL has ended. The kernel sends it to all processes of a container when the first one ends.
+const KILLED: &str = "137";
 
 /// A running exec of the runner.
 pub(super) struct Session {
     stdin: Option<WriteHalf<SimplexStream>>,
     stdout: Option<ReadHalf<SimplexStream>>,
     stderr: Option<ReadHalf<SimplexStream>>,
-    status: BoxFuture<'static, Option<Status>>,
+    status: Shared<BoxFuture<'static, Option<Status>>>,
     /// Owns the streams; dropping it closes the connection.
     _process: Option<AttachedProcess>,
 }
@@ -49,7 +51,7 @@ pub(super) type RawListener<'h> = &'h mut (dyn FnMut(&[u8]) + Send);
 
 impl Session {
     pub(super) fn new(mut process: AttachedProcess) -> Result<Self, ExecError> {
-        let status = process.take_status().ok_or(ExecError::Cut)?.boxed();
+        let status = process.take_status().ok_or(ExecError::Cut)?.boxed().shared();
         let (stdin, stdout, stderr) = (process.stdin(), process.stdout(), process.stderr());
         Ok(Self { stdin, stdout, stderr, status, _process: Some(process) })
     }
@@ -60,12 +62,21 @@ impl Session {
         stdout: ReadHalf<SimplexStream>,
         status: BoxFuture<'static, Option<Status>>,
     ) -> Self {
-        Self { stdin: Some(stdin), stdout: Some(stdout), stderr: None, status, _process: None }
+        Self { stdin: Some(stdin), stdout: Some(stdout), stderr: None, status: status.shared(), _process: None }
     }
 
     /// Whether the runner has ended.
-    pub(super) fn has_ended(&mut self) -> bool {
-        (&mut self.status).now_or_never().is_some()
+    pub(super) fn has_ended(&self) -> bool {
+        self.status.clone().now_or_never().is_some()
+    }
+
+    /// Completes when the connection ends, and says whether the runner was killed. The future does not keep the connection open.
+    pub(super) fn is_killed(&self) -> BoxFuture<'static, bool> {
+        let is_killed = |status: Status| {
+            let mut causes = status.details.and_then(|details| details.causes).into_iter().flatten();
+            causes.any(|cause| cause.reason.as_deref() == Some("ExitCode") && cause.message.as_deref() == Some(KILLED))
+        };
+        self.status.clone().map(move |status| status.is_some_and(is_killed)).boxed()
     }
 
     /// Sends a message and reads until the runner has ended, or until `enough` completes; then returns `None`. Only the status shows that the
@@ -112,11 +123,11 @@ impl Session {
             let mut talk = std::pin::pin!(talk);
             tokio::select! {
                 () = enough => return Ok(None),
-                status = &mut *status => {
+                status = status.clone() => {
                     let _ = timeout(DRAIN, talk).await;
                     status
                 }
-                _ = &mut talk => status.await,
+                _ = &mut talk => status.clone().await,
             }
         };
         let status = status.ok_or(ExecError::Cut)?;

@@ -98,6 +98,24 @@ async fn a_runner_that_ends_within_an_answer_is_told_from_one_that_waits() {
     assert!(matches!(ask_once(&mut session, &queries).await.1, Err(ExecError::Cut)));
 }
 
+#[tokio::test]
+async fn only_the_exit_code_of_sigkill_counts_as_a_killed_runner() {
+    let exited = |code: &str| serde_json::json!({"details": {"causes": [{"reason": "ExitCode", "message": code}]}});
+    for (status, expected) in
+        [(Some(exited("137")), true), (Some(exited("1")), false), (Some(serde_json::json!({})), false), (None, false)]
+    {
+        let (mut session, runner) = connection();
+        let is_killed = session.is_killed();
+        assert!(!session.has_ended());
+        match status {
+            Some(status) => runner.status.send(serde_json::from_value(status).unwrap()).unwrap(),
+            None => drop(runner),
+        }
+        assert_eq!(is_killed.await, expected);
+        assert!(session.has_ended() && ask_once(&mut session, &queries("redis-0", 0)).await.0.is_empty());
+    }
+}
+
 #[tokio::test(start_paused = true)]
 async fn a_connection_without_answers_is_given_up() {
     let (mut session, _runner) = connection();

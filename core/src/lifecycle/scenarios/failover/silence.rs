@@ -14,6 +14,7 @@ use crate::lifecycle::scenarios::scale_in;
 use crate::lifecycle::upkeep::roles;
 use crate::policy::TakeOver;
 use crate::reason::Hold;
+use crate::role::Fault;
 
 /// How long a `switchover` explains that no pod is the primary: as long as an eviction waits for it.
 const HAND_OVER: SignedDuration = SignedDuration::from_secs(100);
@@ -116,7 +117,7 @@ fn due(view: &View<'_>, rules: TakeOver<'_>, holder: &Holder, since: Timestamp) 
     }
     let pod = view.observed.pods.get(&holder.ordinal).filter(|pod| pod.is_heard_of());
     let container = pod.and_then(|pod| pod.containers.get(view.start_container(pod)));
-    let primary = SilentPrimary { since, pod, container };
+    let primary = SilentPrimary { since, pod, container, is_killed: fault(view, holder.ordinal) == Some(Fault::Container) };
     let others = [
         switchover,
         ordered::turn_deadline(view, rules, holder, since),
@@ -128,9 +129,12 @@ fn due(view: &View<'_>, rules: TakeOver<'_>, holder: &Holder, since: Timestamp) 
 
 /// Whether no exec reaches the container of a pod, although Kubernetes reports it as running.
 pub(super) fn is_out_of_reach(view: &View<'_>, ordinal: u32) -> bool {
-    let silence = view.observed.roles.get(&ordinal).and_then(|report| report.silence.as_ref());
     let container = view.observed.pods.get(&ordinal).and_then(|pod| pod.containers.get(view.start_container(pod)));
-    silence.is_some_and(|silence| !silence.is_own) && container.is_some_and(|it| it.running_since.is_some())
+    fault(view, ordinal).is_some_and(|fault| fault != Fault::Command) && container.is_some_and(|it| it.running_since.is_some())
+}
+
+fn fault(view: &View<'_>, ordinal: u32) -> Option<Fault> {
+    Some(view.observed.roles.get(&ordinal)?.silence.as_ref()?.fault)
 }
 
 /// Until when a running `switchover` explains that no pod is the primary.
@@ -138,7 +142,7 @@ fn switchover_deadline(view: &View<'_>) -> Option<Timestamp> {
     view.ledger.runs.values().filter(|run| run.hook == SWITCHOVER).map(|run| later(run.claimed, HAND_OVER)).max()
 }
 
-/// What Kubernetes reports about a primary that is silent and still has its volume.
+/// What is known about a primary that is silent and still has its volume.
 struct SilentPrimary<'a> {
     /// When the primary last claimed its role.
     since: Timestamp,
@@ -146,6 +150,8 @@ struct SilentPrimary<'a> {
     pod: Option<&'a Pod>,
     /// The database's container in that pod.
     container: Option<&'a Container>,
+    /// Whether the controller has seen that container end, which the kubelet may not have reported yet.
+    is_killed: bool,
 }
 
 impl SilentPrimary<'_> {
@@ -153,8 +159,8 @@ impl SilentPrimary<'_> {
     /// `recovery` applies.
     fn silence_deadline(&self, rules: TakeOver<'_>) -> Timestamp {
         let stays = self.pod.is_some_and(|pod| !pod.terminating());
-        let has_ended = stays && self.container.is_some_and(|container| has_ended_since(container, self.since));
-        let patience = if has_ended { rules.after.min(rules.recovery) } else { rules.after };
+        let has_ended = self.is_killed || self.container.is_some_and(|container| has_ended_since(container, self.since));
+        let patience = if stays && has_ended { rules.after.min(rules.recovery) } else { rules.after };
         later(self.since, signed(patience))
     }
 

@@ -10,7 +10,7 @@ use crate::ledger::Verdict;
 use crate::lifecycle::tests::example::{EXIT_1, Example, OK, outcome, policy_of};
 use crate::lifecycle::{Departed, MayStart, RunEnd, Step, entry};
 use crate::reason::Hold;
-use crate::role::{Claim, RoleReport, Silence};
+use crate::role::{Claim, Fault, RoleReport, Silence};
 
 /// Pods on volumes, of which the first one is the primary.
 fn cluster(replicas: u32, keys: &str) -> Example {
@@ -48,13 +48,15 @@ impl Example {
 
     /// Its role command fails.
     fn falls_silent(&mut self, ordinal: u32) {
-        self.observed.roles.get_mut(&ordinal).unwrap().silence = Some(Silence { since: self.now, why: None, is_own: true });
+        self.observed.roles.get_mut(&ordinal).unwrap().silence =
+            Some(Silence { since: self.now, why: None, fault: Fault::Command });
         self.settle();
     }
 
     /// No exec reaches it.
     fn is_cut_off(&mut self, ordinal: u32) {
-        self.observed.roles.get_mut(&ordinal).unwrap().silence = Some(Silence { since: self.now, why: None, is_own: false });
+        self.observed.roles.get_mut(&ordinal).unwrap().silence =
+            Some(Silence { since: self.now, why: None, fault: Fault::Connection });
         self.settle();
     }
 
@@ -191,6 +193,25 @@ fn without_time_to_recover_a_primary_that_has_crashed_is_replaced_at_once_and_a_
         happens(&mut example);
         example.falls_silent(0);
         assert_eq!(example.after(0).iter().any(|run| run.starts_with("fence")), is_asked, "{n}");
+    }
+}
+
+#[test]
+fn a_killed_runner_shows_a_crash_before_the_kubelet_does_and_proves_nothing() {
+    for (rules, fault, is_asked) in [
+        ("recovery: 0s", Fault::Container, true),
+        ("recovery: 0s", Fault::Connection, false),
+        ("recovery: 5m", Fault::Container, false),
+    ] {
+        let mut example = cluster(3, rules);
+        example.observed.roles.get_mut(&0).unwrap().silence = Some(Silence { since: example.now, why: None, fault });
+        assert_eq!(example.after(0).iter().any(|run| run.starts_with("fence")), is_asked, "{rules}, {fault:?}");
+        if is_asked {
+            example.answers(&[(1, 9), (2, 9)]);
+            example.after(0);
+            example.end_all(&EXIT_1);
+            assert!(!example.after(10).iter().any(|run| run.starts_with("failover")), "{:?}", example.runs());
+        }
     }
 }
 

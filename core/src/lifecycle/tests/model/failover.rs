@@ -30,6 +30,8 @@ enum Action {
     Arrives(Message),
     /// The role command runs.
     Asked(usize),
+    /// The kubelet notices a crash.
+    Notices(usize),
     /// The kubelet stops a pod that was deleted.
     Stops(usize),
     /// The next pod takes its place.
@@ -89,14 +91,23 @@ impl Failing {
         let is_scaled_in = faults.iter().flatten().any(|fault| *fault == Fault::ScaledIn);
         let leave =
             if is_scaled_in && broken != Some(Broken::Leave) { "leave: {command: [leave], target: 'ordinal:1'}," } else { "" };
+        let recovery = if faults.iter().flatten().any(|fault| *fault == Fault::CrashesUnnoticed) { "0s" } else { "5m" };
         let policy = policy_of(&format!(
             "role: {{command: [role], every: 2s, outdated: rejoin}}\nhooks: {{{leave} rejoin: {{command: [follow]}}, \
-             fence: {{command: [let-go], target: all}}, failover: {{command: [take-over], loss: {loss}, acks: {acks}}}}}"
+             fence: {{command: [let-go], target: all}}, failover: {{command: [take-over], loss: {loss}, acks: {acks}, recovery: {recovery}}}}}"
         ));
         let mut set = Observed { pods: BTreeMap::new(), ..Example::at_rest(3).observed };
         (set.set.has_volumes, set.set.ordered) = (true, false);
         let database = Database::new(is_synchronous);
-        let object = |status| Object { status, deleted: None, label: None, before: None, unreached: None, is_missing: false };
+        let object = |status| Object {
+            status,
+            deleted: None,
+            label: None,
+            before: None,
+            unreached: None,
+            is_missing: false,
+            is_behind: false,
+        };
         let sight = Sight {
             objects: database.servers.map(|server| object(server.status)),
             reports: [Report::default(); PODS],
@@ -222,6 +233,7 @@ impl Failing {
         let listens = !world.underway.iter().any(|message| message.asks == Request::Label(Some(true)));
         for (n, object) in world.sight.objects.iter().enumerate() {
             next.extend((listens && world.answer(n) != world.sight.reports[n]).then_some(Action::Asked(n)));
+            next.extend((object.is_behind && world.is_reached(n)).then_some(Action::Notices(n)));
             match object.status.is {
                 _ if object.is_missing => {
                     next.extend((0..n).all(|earlier| world.is_ready(earlier)).then_some(Action::Created(n)));
@@ -381,7 +393,7 @@ impl World {
 
     /// What follows at once from a change: kubelets that can do so report, and replicas connect.
     fn synchronise(&mut self, broken: Option<Broken>) {
-        for n in (0..PODS).filter(|n| self.is_reached(*n)).collect::<Vec<_>>() {
+        for n in (0..PODS).filter(|n| self.is_reached(*n) && !self.sight.objects[*n].is_behind).collect::<Vec<_>>() {
             let (object, server) = (&mut self.sight.objects[n], &mut self.database.servers[n]);
             if server.status.generation != object.status.generation {
                 (server.status, server.promotes) = (object.status, None);
@@ -433,6 +445,7 @@ impl Model for Failing {
             Action::Fault(fault) => fault.strike(&mut world)?,
             Action::Arrives(message) => self.arrives(&mut world, &message),
             Action::Asked(n) => world.sight.reports[n] = world.answer(n),
+            Action::Notices(n) => world.sight.objects[n].is_behind = false,
             Action::Stops(n) => world.database.stop(n, Condition::Stopped),
             Action::Replaced(n) => world.replace(n),
             Action::Created(n) => world.sight.objects[n].is_missing = false,

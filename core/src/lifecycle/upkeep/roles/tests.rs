@@ -1,7 +1,7 @@
 use super::*;
 use crate::lifecycle::tests::example::{EXIT_1, Example, OK, policy_of};
 use crate::reason;
-use crate::role::{Claim, RoleReport, Silence};
+use crate::role::{Claim, Fault, RoleReport, Silence};
 
 /// Three pods of a policy with a role, and what each of them has just reported.
 fn example(words: [&str; 3]) -> Example {
@@ -220,7 +220,8 @@ fn silence_is_looked_at_again_when_it_has_lasted_and_said() {
     let mut example = example(["primary", "replica", "replica"]);
     label(&mut example, ["primary", "replica", "replica"]);
     let since = example.now;
-    example.observed.roles.get_mut(&0).unwrap().silence = Some(Silence { since, why: Some("it hangs".into()), is_own: true });
+    example.observed.roles.get_mut(&0).unwrap().silence =
+        Some(Silence { since, why: Some("it hangs".into()), fault: Fault::Command });
     assert_eq!(example.decide().wake, Some(since + SignedDuration::from_secs(15)));
     example.later(15);
     let decision = example.decide();

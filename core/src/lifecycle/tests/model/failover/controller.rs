@@ -9,7 +9,7 @@ use super::database::{Condition, PODS, Status};
 use crate::ledger::State;
 use crate::lifecycle::tests::example::outcome;
 use crate::lifecycle::{Container, Departed, Loss, Node, Observed, Pod, RunEnd, Terminated, Volume};
-use crate::role::{Claim, RoleReport, Silence};
+use crate::role::{Claim, Fault, RoleReport, Silence};
 
 /// Seconds after which Kubernetes says that a node does not respond.
 const NOT_READY: u32 = 40;
@@ -28,6 +28,8 @@ pub(super) struct Object {
     pub(super) unreached: Option<u32>,
     /// Whether the StatefulSet has not created this generation yet.
     pub(super) is_missing: bool,
+    /// Whether its kubelet has yet to notice a crash.
+    pub(super) is_behind: bool,
 }
 
 /// What the role command of a pod has said.
@@ -178,7 +180,11 @@ impl Frame {
     }
 
     fn report(&self, report: &Report, object: &Object, now: u32) -> RoleReport {
-        let is_own = object.unreached.is_none() && object.status.is == Condition::Runs;
+        let fault = match (object.is_behind, object.unreached, object.status.is) {
+            (true, ..) => Fault::Container,
+            (false, None, Condition::Runs) => Fault::Command,
+            _ => Fault::Connection,
+        };
         let claim = |(version, _): (u8, u32)| Claim {
             role: role(version > 0).to_owned(),
             version: (version > 0).then_some(version.into()),
@@ -187,7 +193,7 @@ impl Frame {
             since: self.time(report.silent.unwrap_or_default()),
             claim: report.claim.map(|said| (claim(said), self.time(report.silent.unwrap_or(now)))),
             steady: self.time(report.claim.map_or(0, |(_, since)| since)),
-            silence: report.silent.map(|since| Silence { since: self.time(since), why: None, is_own }),
+            silence: report.silent.map(|since| Silence { since: self.time(since), why: None, fault }),
         }
     }
 

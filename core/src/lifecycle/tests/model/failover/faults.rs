@@ -50,6 +50,8 @@ pub(super) enum Broken {
 pub(super) enum Fault {
     /// The container ends. It may start again, as what it was.
     Crashes(usize),
+    /// The primary crashes, and the controller learns that before the kubelet does. The policy has `recovery: 0s`.
+    CrashesUnnoticed,
     /// These nodes, one bit each, are cut off from the API server, from the other nodes, or from both. They may come back.
     Cut { nodes: u8, from_api: bool, from_others: bool },
     /// The role command fails, while the server works.
@@ -83,6 +85,10 @@ impl Fault {
     /// `None` if it cannot happen now.
     pub(super) fn strike(self, world: &mut World) -> Option<()> {
         match self {
+            Self::CrashesUnnoticed => {
+                world.database.stop(0, Condition::Crashed);
+                world.sight.objects[0].is_behind = true;
+            }
             Self::Crashes(n) => world.database.runs(n).then(|| world.database.stop(n, Condition::Crashed))?,
             Self::Cut { nodes, from_api, from_others } => {
                 for n in (0..PODS).filter(|n| nodes >> n & 1 == 1) {

@@ -55,6 +55,14 @@ fn the_proof_may_also_come_from_a_second_run_of_fence() {
 }
 
 #[test]
+fn a_failover_may_begin_before_the_kubelet_has_noticed_the_crash() {
+    for is_synchronous in [true, false] {
+        let name = format!("an unnoticed crash, synchronous: {is_synchronous}");
+        explore(&name, Failing::new(is_synchronous, vec![vec![Fault::CrashesUnnoticed]], None));
+    }
+}
+
+#[test]
 fn a_switchover_on_a_lost_node_that_comes_back_makes_no_second_primary() {
     explore("a switchover first", Failing::new(true, vec![vec![Fault::HandsOver(2)], vec![POWER_CUT]], None));
 }
