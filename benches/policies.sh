@@ -3,7 +3,8 @@
 # and prints one row for each incident. The two kinds take turns. The cluster needs the images of the databases.
 #
 #   INCIDENTS  crash,update by default, which apply to every policy
-#   ROUNDS     drills of each kind (5). A figure is their median, with the lowest and the highest value
+#   ROUNDS     drills of each kind (5). A figure is the median of all its incidents, with the lowest and the highest value
+#   REPEAT     how often each drill causes the incidents (1). That is faster than as many rounds, which each install the database
 #   TIMEOUT    the time in which a database has to recover (3m)
 #   REPORTS    a folder that keeps the reports. A drill whose report is there already is not repeated
 #   GUARDIAN   another binary
@@ -12,6 +13,7 @@ cd "$(dirname "$0")/.."
 [ $# -gt 0 ] || set -- examples/*/
 guardian=${GUARDIAN:-guardian} work=$(mktemp -d)
 reports=${REPORTS:-$work}
+incidents=$(for _ in $(seq "${REPEAT:-1}"); do echo "${INCIDENTS:-crash,update}"; done | paste -sd,)
 trap 'rm -rf "$work"' EXIT
 
 # An example that needs options of `guardian new` names them in a comment.
@@ -26,7 +28,7 @@ drill() { # example, kind of report, options...
   local report=$reports/$1.$2.$round.json
   [ ! -s "$report" ] || return 0
   policy_of "$1" | "$guardian" drill -f "examples/$1/statefulset.yaml" -f - \
-    --incident "${INCIDENTS:-crash,update}" --timeout "${TIMEOUT:-3m}" "${@:3}" -o json > "$work/report" || [[ $? = [34] ]]
+    --incident "$incidents" --timeout "${TIMEOUT:-3m}" "${@:3}" -o json > "$work/report" || [[ $? = [34] ]]
   mv "$work/report" "$report"
 }
 
@@ -47,7 +49,8 @@ for example; do
       else empty end;
     def pauses: map((.longestPauseMs // 0) / 100 | round / 10) | sort | "\(.[(length - 1) / 2 | floor]) s (\(.[0])-\(.[-1]))";
     def result: "\(first(.[] | problem) // pauses), \(map(.lost) | add // "?")";
-    def by_incident: map(.incidents | map(select(.incident | IN("start", "guardian-removed") | not))) | transpose;
-    [$guarded, $unguarded] | map(by_incident) | transpose[] | [.[0][0].incident] + map(. // [null] | result) | @tsv' |
+    def incidents: .[].incidents[] | select(.incident | IN("start", "guardian-removed") | not);
+    ([$guarded | incidents.incident] | unique[]) as $name
+    | [$name, ($guarded, $unguarded | [incidents | select(.incident == $name)] | if . == [] then [null] else . end | result)] | @tsv' |
     while IFS=$'\t' read -r -a cells; do row "$name" "${cells[@]}"; done
 done

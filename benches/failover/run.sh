@@ -1,18 +1,19 @@
 #!/bin/bash
 # run.sh [SYSTEM[,SYSTEM...]...]: what a client sees when the primary is lost, on our own cluster. Systems that are joined by commas suffer the same fault at the
-# same time. By default, each guarded database runs beside its peer, because all five systems at once would saturate two cores.
+# same time. By default they take turns, because they would compete for the processors, and for the one change a second that kube-proxy applies.
 # Each system waits 20 s for a silent primary. Neither PostgreSQL waits for a server that has crashed (`recovery`, `primary_start_timeout`).
 # Each line is the median of ROUNDS (5), with the lowest and the highest value. The INCIDENTS are:
 #   killed  the server is killed at each start
 #   power   its node has no power
 #   cut     its node is cut off, and is back after CUT (120) seconds
 #   drain   its node loses power just after an eviction of the primary was requested. It runs only if INCIDENTS names it
-# Each round has new databases, whose primaries are on node 1; the guardian is not. A client on node 0 writes one number after the other, each for at most 2 s.
+# Each round has new databases, whose primaries are on node 1; the guardian is not. A client on node 0 begins to write a new number every 0.2 s.
+# It waits for no earlier attempt, because the timeout of 2 s would then add up to 2 s to a pause.
 # During `cut`, a second one on node 1 writes to the address of the old primary. GUARDIAN is the binary that opts the namespaces in.
 # A second table divides the pauses of the guarded systems into phases, by the times in their history. The systems `postgres-v1` and `redis-v1` have version 1
 # of the built-in policies. The system `unguarded` is a Redis without any failover. CHART names an SVG file for a picture of the first table.
 set -euo pipefail; cd "$(dirname "$0")/../.."
-[ $# -gt 0 ] || set -- postgres,patroni redis,sentinel,unguarded
+[ $# -gt 0 ] || set -- postgres patroni redis sentinel unguarded
 systems=() rounds=${ROUNDS:-5} incidents=${INCIDENTS:-killed power cut} guardian=${GUARDIAN:-guardian} work=$(mktemp -d) prefix=''
 finish() {
   e2e/cluster/node-thaw.sh 1 > /dev/null 2>&1 || e2e/cluster/node-start.sh 1 > /dev/null 2>&1 || true
@@ -24,7 +25,7 @@ k() { kubectl --namespace "$prefix-$system" "$@"; }
 each() { local system pids=() pid; for system in "${systems[@]}"; do "$@" & pids+=($!); done; for pid in "${pids[@]}"; do wait "$pid"; done; }
 within() {                                           # seconds, command
   local end=$((SECONDS + $1))
-  until "${@:2}" > /dev/null 2>&1; do [ $SECONDS -lt $end ] || { echo "${system:-all}: not within $1 s: ${*:2}" >&2; return 1; }; sleep "${poll:-1}"; done
+  until "${@:2}" > /dev/null 2>&1; do [ $SECONDS -lt $end ] || { echo "${system:-all}: not within $1 s: ${*:2}" >&2; return 1; }; sleep 1; done
 }
 set_of() { case $system in postgres* | patroni) echo postgres;; *) echo redis-sts;; esac; }
 
@@ -53,7 +54,7 @@ ask() { k exec far -- sh -c "$(commands)"$'\n'"$1"; }
 client() {                                           # name, node, first number, address
   local image=redis:7-alpine; [ "$(set_of)" = redis-sts ] || image=postgres:15
   k run "$1" --image=$image --restart=Never --env="HOST=${4:-}" --overrides="{\"spec\": {\"nodeName\": \"$2\", \"terminationGracePeriodSeconds\": 0}}" \
-    --command -- sh -c "$(commands)"$'\n'"n=$3; while :; do ! put \$n > /dev/null 2>&1 || echo \$n; n=\$((n + 1)); sleep 0.2; done" > /dev/null
+    --command -- sh -c "$(commands)"$'\n'"n=$3; while :; do { ! put \$n > /dev/null 2>&1 || echo \$n; } & n=\$((n + 1)); sleep 0.2; done" > /dev/null
   # One stream for each client, because a kubectl for each poll would take the processors from the failovers. It ends with the pod.
   k wait "pod/$1" --for=condition=Ready --timeout=2m > /dev/null
   k logs "$1" --follow --request-timeout=15m > "$work/$prefix-$system-$1" 2> /dev/null &
@@ -100,16 +101,18 @@ start() {
   sleep 3 # The hooks of the first start end.
 }
 
-is_silent() { ! writes far; }
-# A client counts as silent after 2 s, and the shortest pauses are hardly longer.
-takes_over() { poll=0.1 within 60 is_silent && { [ "$system" = unguarded ] || within 120 writes far || touch "$work/person-$system"; }; }
+# Nothing is polled at first, so that the shortest failovers have the processors to themselves.
+takes_over() { sleep 10; [ "$system" = unguarded ] || within 120 writes far || touch "$work/person-$system"; }
 uid() { k get pod "$(set_of)-0" -o jsonpath='{.metadata.uid}{"\n"}'; }
+# The first kill comes at a random moment, after the start of this pod is over.
 killed() {
   local system=${systems[0]} pods kill
   pods=$(each uid | paste -sd'|')
-  kill="while :; do for p in \$(pidof postgres redis-server); do ! grep -qsE '$pods' /proc/\$p/cgroup || kill -9 \$p; done; sleep 0.05; done"
+  kill="sleep $((2 + RANDOM % 2)).$((RANDOM % 10)); while :; do"
+  kill+=" for p in \$(pidof postgres redis-server); do ! grep -qsE '$pods' /proc/\$p/cgroup || kill -9 \$p; done; sleep 0.05; done"
   k run kill --image=busybox:1.35 --restart=Never --overrides="{\"spec\": {\"nodeName\": \"node-1\", \"hostPID\": true, \"containers\": [
     {\"name\": \"kill\", \"image\": \"busybox:1.35\", \"securityContext\": {\"privileged\": true}, \"command\": [\"sh\", \"-c\", \"$kill\"]}]}}" > /dev/null
+  k wait pod/kill --for=condition=Ready > /dev/null
   each takes_over
   k delete pod kill --now > /dev/null
 }
