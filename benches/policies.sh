@@ -5,6 +5,8 @@
 #   INCIDENTS  crash,update by default, which apply to every policy
 #   ROUNDS     drills of each kind (5). A figure is the median of all its incidents, with the lowest and the highest value
 #   REPEAT     how often each drill causes the incidents (1). That is faster than as many rounds, which each install the database
+#   WRITES     the timeout of a write (1s). With the usual 5 s, a pause mostly shows whether a write has met the failing pod. The clients of
+#              Kafka, ZooKeeper and MongoDB take longer than that to start, so they keep theirs
 #   TIMEOUT    the time in which a database has to recover (3m)
 #   REPORTS    a folder that keeps the reports. A drill whose report is there already is not repeated
 #   GUARDIAN   another binary
@@ -25,10 +27,11 @@ policy_of() { # example
 
 # Exit code 3 means that a write was lost or that the StatefulSet did not recover, which is a result here.
 drill() { # example, kind of report, options...
-  local report=$reports/$1.$2.$round.json
+  local report=$reports/$1.$2.$round.json writes=(--write-timeout "${WRITES:-1s}")
+  case $1 in kafka* | zookeeper* | mongodb*) writes=();; esac
   [ ! -s "$report" ] || return 0
   policy_of "$1" | "$guardian" drill -f "examples/$1/statefulset.yaml" -f - \
-    --incident "$incidents" --timeout "${TIMEOUT:-3m}" "${@:3}" -o json > "$work/report" || [[ $? = [34] ]]
+    --incident "$incidents" --timeout "${TIMEOUT:-3m}" "${writes[@]}" "${@:3}" -o json > "$work/report" || [[ $? = [34] ]]
   mv "$work/report" "$report"
 }
 

@@ -77,6 +77,9 @@ pub(super) struct Args {
     /// Node of the clients, for a `manual` incident that hits another node
     #[arg(long, value_name = "NODE")]
     client_node: Option<String>,
+    /// Whole seconds after which a client gives up a write and connects again (default: the policy's, usually 5s)
+    #[arg(long, value_name = "DURATION", value_parser = duration(1))]
+    write_timeout: Option<Duration>,
     /// How long the StatefulSet may take to recover from an incident
     #[arg(long, value_name = "DURATION", value_parser = duration(24), default_value = "10m")]
     timeout: Duration,
@@ -138,6 +141,7 @@ impl Args {
             update_to: self.update_to.as_deref(),
             service: self.service.as_deref(),
             client_node: self.client_node.as_deref(),
+            write_timeout: self.write_timeout,
             timeout: self.timeout,
             without_guardian: self.without_guardian,
             point_in_time: self.point_in_time,

@@ -48,6 +48,7 @@ pub(crate) struct Drill<'a> {
     pub(crate) update_to: Option<&'a str>,
     pub(crate) service: Option<&'a str>,
     pub(crate) client_node: Option<&'a str>,
+    pub(crate) write_timeout: Option<Duration>,
     pub(crate) timeout: Duration,
     pub(crate) without_guardian: bool,
     pub(crate) point_in_time: bool,
@@ -106,6 +107,7 @@ impl Drill<'_> {
             without_volumes: self.without_volumes,
             service: self.service,
             client_node: self.client_node,
+            write_timeout: self.write_timeout,
             sends_signals: self.candidates().iter().any(Incident::sends_signals),
             without_guardian: self.without_guardian,
         }

@@ -1,6 +1,7 @@
 //! The objects that a drill creates: the user's manifests in another namespace, without what could disturb the rest of the cluster.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use guardian_core::copy::{self, ClusterInfo, Destination, Object, Plan, Purpose, Request, pod_spec};
 use guardian_core::kubernetes::{self, StatefulSet, name_of, sends_to, text, texts};
@@ -24,6 +25,8 @@ pub(super) struct Changes<'a> {
     pub(super) without_volumes: &'a [String],
     pub(super) service: Option<&'a str>,
     pub(super) client_node: Option<&'a str>,
+    /// It replaces the timeouts of `drill.write` and `drill.session`.
+    pub(super) write_timeout: Option<Duration>,
     /// Whether an incident sends signals to the server.
     pub(super) sends_signals: bool,
     pub(super) without_guardian: bool,
@@ -67,7 +70,10 @@ pub(super) struct Copy {
 }
 
 impl Copy {
-    pub(super) fn of(original: Original, changes: &Changes<'_>) -> Result<Self, Failure> {
+    pub(super) fn of(mut original: Original, changes: &Changes<'_>) -> Result<Self, Failure> {
+        for probe in original.commands.iter_mut().flat_map(|commands| [&mut commands.write, &mut commands.session]).flatten() {
+            probe.timeout = changes.write_timeout.unwrap_or(probe.timeout);
+        }
         let Plan { network_policy, objects: planned, notes, .. } = changes.plan(&original)?;
         let starts_guarded =
             !changes.without_guardian || original.policy.prepares_data() || original.policy.hooks.bootstrap.is_some();
@@ -275,6 +281,10 @@ mod tests {
     use super::*;
 
     fn copied(original: Original, without_guardian: bool) -> Copy {
+        copied_with(original, without_guardian, None)
+    }
+
+    fn copied_with(original: Original, without_guardian: bool, write_timeout: Option<Duration>) -> Copy {
         let cluster = &ClusterInfo::default();
         let changes = Changes {
             namespace: "drill",
@@ -282,6 +292,7 @@ mod tests {
             without_volumes: &[],
             service: None,
             client_node: None,
+            write_timeout,
             sends_signals: true,
             without_guardian,
         };
@@ -315,6 +326,16 @@ mod tests {
             all.contains("db-0.db.drill.svc") && !["shop", "db.example", "\"uid\""].iter().any(|word| all.contains(word)),
             "{all}"
         );
+    }
+
+    #[test]
+    fn both_clients_get_the_timeout_of_the_flag_or_else_that_of_the_policy() {
+        for (flag, seconds) in [(None, "5"), (Some(Duration::from_secs(2)), "2")] {
+            let client = copied_with(built_in("postgres"), false, flag).client.unwrap();
+            for name in ["WRITE_TIMEOUT", "SESSION_TIMEOUT"] {
+                assert!(kubernetes::list(&client, "/spec/containers/0/env").contains(&json!({"name": name, "value": seconds})));
+            }
+        }
     }
 
     #[test]
