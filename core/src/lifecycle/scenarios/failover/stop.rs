@@ -14,6 +14,9 @@ use crate::policy::Loss;
 pub const GRACE: SignedDuration = SignedDuration::from_secs(1);
 /// How long the kubelet is waited for. It gives each container at least 2 s.
 const CONFIRMED_WITHIN: SignedDuration = SignedDuration::from_secs(5);
+/// The first pause before a deletion is requested again. It fails if the kubelet has just reported a crash. The kubelet reports once a second,
+/// so after a pause of one second, the next request would meet the next report.
+const AGAIN: SignedDuration = SignedDuration::from_millis(100);
 /// How long the API server may refuse to take the label from a pod, or to delete it.
 const REFUSED_FOR: SignedDuration = SignedDuration::from_secs(30);
 
@@ -43,9 +46,10 @@ impl ActiveFailover<'_> {
         if view.now >= given_up && failover.candidates.is_empty() {
             return Some(self.abort(&format!("the API server does not stop pod {}", pod.name), false));
         }
+        let again = failover.stop_asked.map(|asked| later(asked, (asked.duration_since(failover.since) / 2).clamp(AGAIN, GRACE)));
         // As long as it has its label, a replica that starts could find it.
-        let pause = if pod.role.as_ref() == Some(&failover.role) { Some(view.now) } else { failover.stop_asked };
-        Some(match view.waits_until(pause.map(|at| later(at, GRACE))) {
+        let due = if pod.role.as_ref() == Some(&failover.role) { Some(later(view.now, GRACE)) } else { again };
+        Some(match view.waits_until(due) {
             Some(until) => Next::Wait { until },
             None => step(Step::Stop {
                 pod: pod.name.clone(),

@@ -197,6 +197,21 @@ fn without_time_to_recover_a_primary_that_has_crashed_is_replaced_at_once_and_a_
 }
 
 #[test]
+fn a_deletion_that_failed_is_requested_again_soon_at_first_and_then_once_a_second() {
+    let mut example = cluster(3, "after: 30s");
+    example.falls_silent(0);
+    example.after(30);
+    example.answers(&[(1, 9), (2, 9)]);
+    example.observed.pods.get_mut(&0).unwrap().deleted = None;
+    let is_requested = |_: &i32| {
+        example.now += SignedDuration::from_millis(100);
+        example.label().steps.iter().any(|step| matches!(step, Step::Stop { .. }))
+    };
+    let tenths: Vec<i32> = (1..=50).filter(is_requested).collect();
+    assert_eq!(tenths, [1, 2, 3, 5, 8, 12, 18, 27, 37, 47]);
+}
+
+#[test]
 fn a_killed_runner_shows_a_crash_before_the_kubelet_does_and_proves_nothing() {
     for (rules, fault, is_asked) in [
         ("recovery: 0s", Fault::Container, true),
