@@ -51,7 +51,7 @@ memory() { for p in $(cluster_pids); do awk '/^VmRSS/ { print $2 }' "/proc/$p/st
 # The clock ticks of each program and of its ended children so far.
 ticks() { for p in $(cluster_pids); do cat "/proc/$p/stat" 2> /dev/null || true; done | awk '{ print $2, $14 + $15 + $16 + $17 }'; }
 measure() {                                          # measure NAME INTERVAL: the seconds between two polls of a pod
-  local before after programs; sleep 15                       # until the change has taken effect
+  local before after programs; sleep 15              # until the change has taken effect
   programs=$(ticks); before=$(cat "$cpu"); sleep "$seconds"; after=$(cat "$cpu")
   programs=$(awk -v s="$seconds" 'NR == FNR { used[$1] -= $2; next } { used[$1] += $2 }
     END { for (name in used) if (used[name] * 10 / s >= 2) printf "%.0fms/s %s\n", used[name] * 10 / s, name }' <(echo "$programs") <(ticks) | sort -rn)

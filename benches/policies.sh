@@ -6,7 +6,7 @@
 #   ROUNDS     drills of each kind (5). A figure is the median of all its incidents, with the lowest and the highest value
 #   REPEAT     how often each drill causes the incidents (1). That is faster than as many rounds, which each install the database
 #   WRITES     the timeout of a write (1s). With the usual 5 s, a pause mostly shows whether a write has met the failing pod. The clients of
-#              Kafka, ZooKeeper and MongoDB take longer than that to start, so they keep theirs
+#              Kafka, ZooKeeper and MongoDB may take longer than that to start, so they keep theirs
 #   TIMEOUT    the time in which a database has to recover (3m)
 #   REPORTS    a folder that keeps the reports. A drill whose report is there already is not repeated
 #   GUARDIAN   another binary
