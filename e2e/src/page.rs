@@ -5,6 +5,22 @@ use std::{env, fs};
 
 use crate::{Failure, Outcome};
 
+/// The pages whose commands `alone::pages` runs with one Redis, in an order in which each leaves the next one what it needs.
+pub const WITH_REDIS: [&str; 12] = [
+    "scan",
+    "commands",
+    "lint",
+    "policy",
+    "hooks",
+    "snapshots",
+    "updates",
+    "roles",
+    "operations",
+    "runbook",
+    "metrics",
+    "administration",
+];
+
 /// The repository. Cargo sets the variable for each run, so a test program reads the checkout from which it is started.
 #[must_use]
 pub fn root() -> PathBuf {
@@ -93,6 +109,27 @@ fn blocks<'a>(page: &'a str, opening: &'a str) -> impl Iterator<Item = &'a str> 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    /// The modules `pages`, `charts`, `engines`, `point_in_time` and `volumes` of the cluster tests run the commands of these pages.
+    const WITH_OWN_TESTS: [&str; 6] = ["getting-started", "charts", "databases", "drill", "point-in-time", "volumes"];
+
+    #[test]
+    fn every_page_with_commands_has_a_test_that_runs_them() -> Outcome {
+        let mut untested = Vec::new();
+        for entry in fs::read_dir(root().join("docs")).map_err(|error| Failure::Run("reading docs".to_owned(), error))?.flatten()
+        {
+            let name = entry.file_name().to_string_lossy().into_owned();
+            let Some(page) = name.strip_suffix(".md") else { continue };
+            if !WITH_REDIS.contains(&page)
+                && !WITH_OWN_TESTS.contains(&page)
+                && !typed(&read(&format!("docs/{name}"))?).is_empty()
+            {
+                untested.push(name);
+            }
+        }
+        assert!(untested.is_empty(), "no test runs the commands of {untested:?}");
+        Ok(())
+    }
 
     #[test]
     fn output_matches_only_with_the_shown_words_in_their_order() {

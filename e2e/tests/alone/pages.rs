@@ -6,7 +6,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use guardian_core::names;
-use guardian_e2e::page::{read, root, typed};
+use guardian_e2e::page::{WITH_REDIS, read, root, typed};
 use guardian_e2e::{Failure, Namespace, Outcome, guardian, guardian_started, namespace, node, shell};
 use k8s_openapi::api::core::v1::Pod;
 use kube::api::ListParams;
@@ -14,23 +14,6 @@ use tokio::io::{AsyncBufReadExt as _, BufReader};
 
 use crate::ALONE;
 
-/// The pages, in an order in which each leaves the next one what it needs.
-const PAGES: [&str; 11] = [
-    "commands",
-    "lint",
-    "policy",
-    "hooks",
-    "snapshots",
-    "updates",
-    "roles",
-    "operations",
-    "runbook",
-    "metrics",
-    "administration",
-];
-/// Other tests run the commands of these pages: those of the tutorial, `cluster::pages`, `cluster::charts`, `cluster::engines` and
-/// `cluster::volumes`.
-const WITH_OWN_TESTS: [&str; 5] = ["getting-started", "charts", "databases", "drill", "volumes"];
 /// The beginnings of commands that need something else than a running Redis.
 const ELSEWHERE: [&str; 10] = [
     // cluster::lives: volumes that are older than the policy
@@ -64,18 +47,12 @@ spec: {selector: {app: redis}, ports: [{port: 6379}]}
 #[tokio::test]
 async fn alone_every_command_on_a_page_works_as_written() -> Outcome {
     let _alone = ALONE.lock().await;
-    for entry in fs::read_dir(root().join("docs")).map_err(|error| Failure::Run("reading docs".to_owned(), error))?.flatten() {
-        let name = entry.file_name().to_string_lossy().into_owned();
-        let Some(page) = name.strip_suffix(".md") else { continue };
-        let is_run = PAGES.contains(&page) || WITH_OWN_TESTS.contains(&page);
-        assert!(is_run || typed(&read(&format!("docs/{name}"))?).is_empty(), "{name} has commands that no test runs");
-    }
     namespace::enabled_within("pages", Duration::from_secs(600), async |ns| {
         let folder = tempfile::tempdir().map_err(|error| Failure::Run("a folder".to_owned(), error))?;
         let mut reader = Reader { ns, folder: folder.path(), snapshot: String::new() };
         reader.begin().await?;
         let mut failed = Vec::new();
-        for page in PAGES {
+        for page in WITH_REDIS {
             for line in typed(&read(&format!("docs/{page}.md"))?) {
                 if !ELSEWHERE.iter().any(|begin| line.starts_with(begin))
                     && let Err(error) = reader.types(&line).await
@@ -147,7 +124,12 @@ impl Reader<'_> {
         if line.starts_with("guardian disable") {
             guardian(&["enable", &self.ns.name]).await?.ok()?;
         }
-        let done = done?.ok()?;
+        let done = done?;
+        if line.starts_with("guardian scan") {
+            assert_eq!(done.code, Some(3), "this Redis has no backup, which is a high risk: {done:?}");
+            return Ok(());
+        }
+        let done = done.ok()?;
         assert!(!line.contains("--dry-run") || done.stdout.ends_with(": script nightly.sh (dry run)\n"), "{}", done.stdout);
         if let Some((_, taken)) = done.stdout.split_once("data-redis-0-") {
             self.snapshot = taken.split_whitespace().next().unwrap_or_default().to_owned();

@@ -1,6 +1,6 @@
 //! PostgreSQL is restored to a moment, from base backups and a write-ahead log in restic.
 
-use guardian_e2e::page::{read, root};
+use guardian_e2e::page::{read, root, typed};
 use guardian_e2e::{Done, Failure, Namespace, Outcome, eventually, guardian, namespace, shell_within, until_gone};
 use k8s_openapi::api::core::v1;
 use kube::{Api, ResourceExt as _};
@@ -48,6 +48,39 @@ async fn run(bucket: &Bucket<'_>, ns: &Namespace, command: &str) -> Outcome<Done
     bucket.shell(&format!("guardian {command} -n {} {SET}", ns.name)).await
 }
 
+/// The commands that the manual shows, with the names of this test.
+struct Shown {
+    schedule: String,
+    first_base: String,
+    status: String,
+    restore_beside: String,
+    dump_table: String,
+    delete_pod: String,
+    restore_whole: String,
+}
+
+impl Shown {
+    fn read(bucket: &Bucket<'_>, ns: &Namespace, moment: &str) -> Outcome<Self> {
+        let page = read("docs/point-in-time.md")?
+            .replace("-n shop", &format!("-n {}", ns.name))
+            .replace("cronjob/shop", &format!("cronjob/{}", ns.name))
+            .replace("-n backups", &format!("-n {}", bucket.ns.name))
+            .replace("backups/restic", &format!("{}/restic", bucket.ns.name))
+            .replace("2026-11-21T16:59:59Z", moment)
+            // The test applies the CronJobs itself, and its cluster does not enforce NetworkPolicies.
+            .replace("| kubectl apply -f -", "--skip-isolation-test")
+            .replace("orders shop > orders.sql", "orders postgres");
+        let [schedule, first_base, status, restore_beside, dump_table, delete_pod, restore_whole] =
+            typed(&page).try_into().map_err(|all| Failure::Unexpected(format!("the page has other commands: {all:?}")))?;
+        Ok(Self { schedule, first_base, status, restore_beside, dump_table, delete_pod, restore_whole })
+    }
+}
+
+/// Runs a command line that has no credentials for the bucket, and returns its output.
+async fn types(line: &str) -> Outcome<String> {
+    Ok(shell_within(&root(), line, WITHIN).await?.ok()?.stdout)
+}
+
 fn assert_fails(done: &Done, words: &str) {
     assert!(done.code == Some(1) && done.stderr.contains(words), "expected `{words}`: {done:?}");
 }
@@ -61,8 +94,8 @@ async fn a_wrong_delete_is_undone_beside_the_database_and_after_its_namespace_is
             apply(ns, "postgres-basic", ["rm /tmp/password", r#"sed -i /replication/d "$PGDATA/pg_hba.conf""#]).await?;
             settled(ns).await?;
             let jobs = Jobs { home: bucket.ns, ns, set: SET };
-            jobs.scheduled(&["--point-in-time"], async || Box::pin(archive(bucket, &jobs)).await.map(|found| before = found))
-                .await?;
+            let manifests = types(&Shown::read(bucket, ns, "")?.schedule).await?;
+            jobs.applied(&manifests, async || Box::pin(archive(bucket, &jobs)).await.map(|found| before = found)).await?;
             eventually("it is unscheduled", async || run(bucket, ns, "backup unschedule").await?.ok()).await?;
             until_sql(ns, FIRST, "show wal_keep_size", "0").await
         })
@@ -82,8 +115,7 @@ async fn a_wrong_delete_is_undone_beside_the_database_and_after_its_namespace_is
             tokio::try_join!(bucket.shell(&killed), install)?;
             assert_eq!(ns.kubectl.get("pod", FIRST).await?["status"]["phase"], "Pending");
 
-            let as_job = format!("guardian {restore} {moment} -n {} {SET} --secret {}/restic", ns.name, bucket.ns.name);
-            shell_within(&root(), &as_job, WITHIN).await?.ok()?;
+            types(&format!("{} --of {original}/{SET}", Shown::read(bucket, ns, &moment)?.restore_whole)).await?;
             settled(ns).await?;
             let login = format!(r#"PGPASSWORD=another-password psql -h 127.0.0.1 -U shop -d postgres -Atc "{DIGEST}""#);
             assert_eq!(ns.kubectl.exec(FIRST, &["sh", "-c", &login]).await?, digest);
@@ -104,7 +136,8 @@ async fn a_wrong_delete_is_undone_beside_the_database_and_after_its_namespace_is
 async fn archive(bucket: &Bucket<'_>, jobs: &Jobs<'_>) -> Outcome<[String; 3]> {
     let ns = jobs.ns;
     sql(ns, FIRST, &format!("{CREATE}; {INSERT}")).await?;
-    jobs.succeeds("base", "stored a base backup").await?;
+    types(&Shown::read(bucket, ns, "")?.first_base).await?;
+    jobs.ends("first-base", true, "stored a base backup").await?;
     assert_ne!(sql(ns, FIRST, "show wal_keep_size").await?.trim(), "0");
     sql(ns, FIRST, INSERT).await?;
     let (digest, moment) = (sql(ns, FIRST, DIGEST).await?, sql(ns, FIRST, NOW).await?.trim().to_owned());
@@ -113,10 +146,13 @@ async fn archive(bucket: &Bucket<'_>, jobs: &Jobs<'_>) -> Outcome<[String; 3]> {
     let listed = run(bucket, ns, "backup list -o json").await?.json()?;
     assert_eq!(jobs.status().await?["restorable"]["to"].as_str().ok_or(()), listed["restorable"][0]["to"].as_str().ok_or(()));
 
-    run(bucket, ns, &format!("restore --to-time {moment} --to earlier")).await?.ok()?;
+    let shown = Shown::read(bucket, ns, &moment)?;
+    types(&shown.status).await?;
+    types(&shown.restore_beside).await?;
+    assert!(types(&shown.dump_table).await?.contains("COPY public.orders"));
     assert_eq!(ns.kubectl.exec("earlier", &["psql", "-Atc", DIGEST]).await?, digest);
     ns.expect_deletion("earlier-data").await;
-    ns.kubectl.run(&["delete", "pod", "earlier"]).await?.ok()?;
+    types(&shown.delete_pod).await?;
 
     let dumped = run(bucket, ns, "backup create").await?;
     assert!(dumped.code == Some(0) && !dumped.stderr.contains("wal_keep_size"), "{dumped:?}");
@@ -247,7 +283,7 @@ async fn a_proof_passes_after_a_merge_and_fails_for_a_damaged_or_missing_segment
 #[tokio::test]
 async fn a_drill_writes_across_a_failover_and_restores_to_a_moment() -> Outcome {
     let drill = "guardian drill -f examples/postgres --incident crash:primary --point-in-time -o json";
-    let report = shell_within(&root(), drill, WITHIN).await?.ok()?.stdout;
+    let report = types(drill).await?;
     assert!(report.contains("point-in-time"), "{report}");
     Ok(())
 }
