@@ -30,7 +30,7 @@ versions:
   released: 17c937bfd2cffca49599256953e8bc2d90ac54d59244a2648aa8f9532106dc02
   corrects: a failover asks every replica, also a restarted one, and replicas join only with a complete copy
   worksBeside: [1]
-- revision: "36d1218c7f5543f4"
+- revision: "6eca83758f5a9003"
   corrects: a restore brings back module types and search indexes, Valkey dumps hash fields that expire, expired keys fail no proof, and a deleted primary hands over
   worksBeside: [1, 2]
 findsUnreadyPodsSince: 2

@@ -28,7 +28,7 @@ versions:
   released: 314d240a6d56cef6550fedebce1bc3c61fa360c71c672496790f35d8175d1997
   corrects: replicas keep their data until the primary has shown its own, and join only with a complete copy
   worksBeside: [1]
-- revision: "bed79ad85f2eea43"
+- revision: "291d08ec1b77355f"
   corrects: a restore brings back module types and search indexes, Valkey dumps hash fields that expire, and expired keys fail no proof
   worksBeside: [1, 2]
 findsUnreadyPodsSince: 2

@@ -29,7 +29,7 @@ undo_start_script() {
 
 # Sets `primary` and its epoch `newest`, the pods `with_data`, those that are `promoted`, and one that is `silent`.
 ask_all_pods() {
-  primary='' newest=0 own_epoch=0 with_data='' promoted='' silent=''
+  primary='' newest=0 own_epoch=0 expected_epoch=0 with_data='' promoted='' silent=''
   for pod in $GUARDIAN_POD $GUARDIAN_PEERS; do
     pod=${pod%%.*}
     named=$(cli_on "$pod" hmget guardian primary epoch 2> /dev/null) || { silent=$pod; continue; }
@@ -40,6 +40,7 @@ ask_all_pods() {
     # In a restored copy, the data names a pod of the original.
     case $name in "$GUARDIAN_SET"-[0-9]*) ;; *) epoch=0;; esac
     [ "$pod" != "$GUARDIAN_POD" ] || own_epoch=$epoch
+    [ "$pod" != "$expected" ] || expected_epoch=$epoch
     if is_promoted "$(cli_on "$pod" info 2> /dev/null)"; then
       promoted="$promoted $pod"
       [ "$name" = "$pod" ] || name=$pod epoch=$((epoch + 1))
@@ -48,14 +49,20 @@ ask_all_pods() {
   done
 }
 
+is_master() { [ "$(cli_on "$1" role 2> /dev/null | head -n 1)" = master ]; }
+
 is_among() { case "$2 " in *" $1 "*) [ -n "$1" ];; *) return 1;; esac; }
 
 # Succeeds if the answers show who the primary is. A replica discards its data for that of the primary, so that has to have data.
 find_primary() {
   ask_all_pods
-  # This pod has been promoted, and has restarted before its data named it.
-  if [ "$expected" = "$GUARDIAN_POD" ] && [ "$primary" != "$expected" ] && [ "$own_epoch" != 0 ] && [ "$own_epoch" = "$newest" ]; then
-    is_among "$primary" "$promoted" || primary=$expected newest=$((newest + 1))
+  # The expected pod has been promoted, and has restarted before its data named it. The others wait until its own hook has written that.
+  if [ "$primary" != "$expected" ] && [ "$expected_epoch" != 0 ] && [ "$expected_epoch" = "$newest" ] && ! is_among "$primary" "$promoted"; then
+    if [ "$expected" = "$GUARDIAN_POD" ]; then
+      primary=$expected newest=$((newest + 1))
+    elif is_master "$expected"; then
+      return 1
+    fi
   fi
   is_among "$primary" "$with_data" || return 1
   if is_among "$primary" "$promoted"; then return; fi
@@ -64,7 +71,7 @@ find_primary() {
   if [ "$primary" = "$GUARDIAN_POD" ]; then
     [ -n "$expected" ] || [ -z "$silent" ]
   else
-    [ "$(cli_on "$primary" role 2> /dev/null | head -n 1)" = master ]
+    is_master "$primary"
   fi
 }
 
@@ -126,6 +133,15 @@ resume_as_primary() {
   name_primary "$primary" "$newest" || true
 }
 
+# No replica follows a restarted primary until its data names it. Without CONFIG, Redis may accept that name only once a replica follows.
+claim_role() {
+  if is_among "$GUARDIAN_POD" "$promoted" || [ "$(cli hget guardian primary)" = "$GUARDIAN_POD" ]; then return; fi
+  if name_primary "$GUARDIAN_POD" "$newest"; then return; fi
+  for pod in $with_data; do
+    [ "$pod" = "$GUARDIAN_POD" ] || cli_on "$pod" replicaof "$GUARDIAN_POD.$GUARDIAN_SERVICE" "$REDIS_PORT" || true
+  done
+}
+
 replicate() {
   cli replicaof "$primary.$GUARDIAN_SERVICE" "$REDIS_PORT"
   # Clients that keep their connection would get READONLY for ever.
@@ -138,7 +154,7 @@ wait_until_replicating() {
     now=$(date +%s)
     case $(field master_sync_in_progress "$info")$(field loading "$info") in *1*) active=$now;; esac
     [ $((now - active)) -lt 70 ] || fail "This pod cannot connect to the primary $primary. Check masterauth, and the log of its container"
-    if [ "$(cli_on "$primary" role 2> /dev/null | head -n 1)" = master ]; then heard=$now; fi
+    if is_master "$primary"; then heard=$now; fi
     [ $((now - heard)) -lt "$PRIMARY_WAIT" ] || fail "This pod does not replicate, because $primary no longer answers as the primary"
     sleep 0.3
   done
@@ -150,7 +166,9 @@ undo_start_script
 wait_for_primary
 complete_replica_settings
 if [ "$primary" = "$GUARDIAN_POD" ] && [ "$(field role "$(cli info replication)")" = slave ]; then resume_as_primary; fi
-if [ "$primary" != "$GUARDIAN_POD" ]; then
+if [ "$primary" = "$GUARDIAN_POD" ]; then
+  claim_role
+else
   replicate
   wait_until_replicating
 fi

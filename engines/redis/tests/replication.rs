@@ -9,7 +9,7 @@ use crate::engines::redis::servers::{Servers as _, fact, host, script, server};
 pub(super) const NOBODY: &str = "127.0.0.1";
 
 fn rejoin(policy: &str) -> Script {
-    script(policy, "follow.sh", "rejoin").each_sleep_takes(40)
+    script(policy, "follow.sh", "rejoin").env("NEEDS_REPLICA", "yes").each_sleep_takes(40)
 }
 
 #[test]
@@ -70,8 +70,26 @@ fn a_promotion_by_hand_is_followed_and_written_into_the_data() {
 
 #[test]
 fn a_pod_that_restarted_right_after_its_promotion_stays_the_primary() {
-    let done = rejoin(POLICY).pods("GUARDIAN_PRIMARY", &[1]).master(0, 0, 1).master(1, 0, 1).run();
-    done.succeeds().keeps(&fact(1, "keys")).has(&fact(1, "primary"), "redis-sts-1").has(&fact(1, "epoch"), "2");
+    let restarted = rejoin(POLICY).pods("GUARDIAN_PRIMARY", &[1]).master(0, 0, 1).master(1, 0, 1);
+    for pod in [restarted.clone(), restarted.env("FORBIDS_CONFIG", "yes")] {
+        let done = pod.run();
+        done.succeeds().keeps(&fact(1, "keys")).has(&fact(1, "primary"), "redis-sts-1").has(&fact(1, "epoch"), "2");
+        done.lacks(&fact(1, "writes-alone"));
+    }
+}
+
+#[test]
+fn no_pod_goes_back_to_the_former_primary_while_its_restarted_successor_is_not_named_yet() {
+    for former in [0, 1] {
+        let pod = rejoin(POLICY).pods("GUARDIAN_PRIMARY", &[2]).master(0, former, 1).master(1, former, 1).master(2, former, 1);
+        pod.run().fails().keeps(&fact(1, "keys")).has(&fact(1, "master"), NOBODY).never_calls("replicaof no one");
+    }
+}
+
+#[test]
+fn the_named_primary_resumes_if_the_guardian_has_missed_a_switchover_to_it() {
+    let done = rejoin(POLICY).pods("GUARDIAN_PRIMARY", &[0]).replica(0, 1, 2).master(1, 1, 2).run();
+    done.succeeds().keeps(&fact(1, "keys")).lacks(&fact(1, "master")).has(&fact(1, "epoch"), "2");
 }
 
 #[test]

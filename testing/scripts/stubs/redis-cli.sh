@@ -6,6 +6,7 @@
 # replicates, `received` its total_net_repl_input_bytes, and `offset` its replication offset. As in Redis, REPLICAOF replaces the
 # data set as soon as the new master can be reached, except in a server with the file `slow`, whose transfer never ends.
 # `heartbeat` has the time, the replication id and the offset that the write check has left in the hash.
+# With NEEDS_REPLICA, a master without replicas refuses writes, except while min-replicas-to-write is set to 0.
 # A FAILOVER does not end while the file /tmp/servers/unacknowledged exists.
 servers=/tmp/servers pod=$GUARDIAN_POD
 if [ "${1:-}" = -e ]; then shift; fi
@@ -67,7 +68,12 @@ info() {
 
 case $* in
   config*) if [ -n "${FORBIDS_CONFIG:-}" ]; then echo 'NOPERM this user has no permissions' >&2; exit 1; fi;;
-  hset* | hincrby*) if [ -n "$master" ]; then echo 'READONLY You cannot write against a read only replica.' >&2; exit 1; fi;;
+  hset* | hincrby*)
+    if [ -n "$master" ]; then echo 'READONLY You cannot write against a read only replica.' >&2; exit 1; fi
+    if [ -n "${NEEDS_REPLICA:-}" ] && [ ! -e writes-alone ] && info | grep -q '^connected_slaves:0'; then
+      echo 'NOREPLICAS Not enough good replicas to write.' >&2
+      exit 1
+    fi;;
 esac
 case $* in
   --pipe) if grep -q '^replconf getack'; then rm -f "$servers/unacknowledged"; fi;;
@@ -79,6 +85,8 @@ case $* in
   'client info') echo "id=3 addr=10.0.0.9:40000 laddr=10.0.0.${pod##*-}:6379 fd=8";;
   'config get repl-timeout') echo "$3"; cat repl-timeout;;
   'config set repl-timeout '*) echo "$4" > repl-timeout;;
+  'config set min-replicas-to-write 0') touch writes-alone;;
+  'config set min-replicas-to-write '*) rm -f writes-alone;;
   'client kill type normal' | 'config set '*) ;;
   'hget guardian beat') echo "${heartbeat%% *}";;
   'hmget guardian beat replid offset') echo "$heartbeat";;
