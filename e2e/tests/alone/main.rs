@@ -13,6 +13,7 @@ mod pages;
 mod pinning;
 mod priority;
 mod rotation;
+mod switchover;
 mod upgrade;
 mod upgrade_of_backups;
 mod upgrade_with_from;
