@@ -135,7 +135,8 @@ fn sentence(reason: reason::Start, e: &Evidence<'_>) -> String {
         (_, _) if e.of_another_pod() => "the pod was replaced while the guardian was not watching".to_owned(),
         (_, Some(last)) if last.is_unclear => format!("{}, and it is unknown whether a probe had failed", ended(last)),
         (_, Some(last)) => ended(last),
-        (_, None) => "the container was restarted for an unknown reason".to_owned(),
+        // The kubelet's garbage collection removes the ended container if it runs while the new one is created but not yet started.
+        (_, None) => "the container was restarted, and the kubelet has kept no record of how the previous one ended".to_owned(),
     }
 }
 

@@ -39,5 +39,8 @@ shutdownGracePeriod: ${SHUTDOWN_GRACE:-0s}
 K
 until [ -e /run/images.loaded ]; do sleep 0.05; done # else the first pods run into the back-off of image pulls
 until_ok api_answers                                 # else the retries of the registration back off up to 7 s
+# Once a minute, the kubelet removes all containers that do not run, except the newest of each name. If that is one that it is just starting,
+# it removes the ended one, and the pod's status loses the reason of the restart. With a minimum age, the new container is not counted.
 exec kubelet --v=2 --config=/var/lib/kubelet.yaml --kubeconfig="$PKI/$NODE.kubeconfig" --node-ip="$NODE_IP" --hostname-override="$NODE" \
+  --minimum-container-ttl-duration=20s \
   --node-labels="topology.kubernetes.io/region=here,topology.kubernetes.io/zone=zone-$N"
