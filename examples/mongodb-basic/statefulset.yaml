@@ -40,7 +40,8 @@ data:
     }
     const admin = retry(() => connect("mongodb://127.0.0.1/admin?directConnection=true"));
     const password = fs.readFileSync(process.env.MONGO_INITDB_ROOT_PASSWORD_FILE, "utf8");
-    const member = ordinal => ({ _id: ordinal, host: "mongodb-" + ordinal + ".mongodb:27017" });
+    // A member finds its full name in /etc/hosts. For a shorter one, DNS may still have the address of the previous pod.
+    const member = ordinal => ({ _id: ordinal, host: "mongodb-" + ordinal + "." + process.env.DOMAIN + ":27017" });
     retry(() => admin.runCommand({ replSetInitiate: { _id: "rs0", members: [member(0)] } }));
     retry(() => admin.createUser({ user: "root", pwd: password, roles: ["root"] }));
     admin.auth("root", password);
@@ -96,7 +97,9 @@ spec:
         - |
           # mongod refuses a key that its group can read, as that of a Secret's volume can.
           (umask 077; cat /etc/secrets/key > /tmp/key)
-          if [ "$HOSTNAME" = mongodb-0 ] && [ ! -e /data/db/WiredTiger ]; then HOME=/tmp mongosh --nodb --quiet /etc/mongo/create.js & fi
+          if [ "$HOSTNAME" = mongodb-0 ] && [ ! -e /data/db/WiredTiger ]; then
+            DOMAIN=$(hostname -d) HOME=/tmp mongosh --nodb --quiet /etc/mongo/create.js &
+          fi
           exec mongod --config /etc/mongo/mongod.conf
         env:
         - name: MONGO_INITDB_ROOT_USERNAME

@@ -80,7 +80,10 @@ spec:
         - -ec
         - |
           echo $((${HOSTNAME##*-} + 1)) > /data/myid
-          exec zkServer.sh start-foreground /conf/zoo.cfg
+          # A member looks up its own name once, and tells the others that address. DNS may still have the address of the previous pod, but
+          # the full name is in /etc/hosts.
+          sed "s/\.zookeeper:/.$(hostname -d):/" /conf/zoo.cfg > /data/zoo.cfg
+          exec zkServer.sh start-foreground /data/zoo.cfg
         env:
         # MiB.
         - name: ZK_SERVER_HEAP
