@@ -10,8 +10,18 @@ if is_standalone || [ "$GUARDIAN_REPLICAS" = 1 ]; then
   echo "$GUARDIAN_POD has no secondary in this StatefulSet, and stays the primary."
   exit 0
 fi
-# For 30 seconds, the member does not take the role back, even if it has the highest priority.
-run_mongosh 'thisMember().getDB("admin").runCommand({ replSetStepDown: 30, secondaryCatchUpPeriodSecs: 10 });' ||
+run_mongosh '
+  const admin = thisMember().getDB("admin");
+  // After a pod was replaced, a heartbeat to its old address can hang for 10 seconds, in which the member still counts as healthy. The request
+  // to stand for election would hang too, and writes would wait for the election timeout. So this waits first, while writes go on.
+  const reachesSecondaries = () => {
+    const { date, heartbeatIntervalMillis, members } = admin.runCommand({ replSetGetStatus: 1 });
+    const secondaries = members.filter(member => member.stateStr === "SECONDARY" && !member.self);
+    return secondaries.length > 0 && secondaries.every(member => date - member.lastHeartbeat < Number(heartbeatIntervalMillis) + 1000);
+  };
+  for (let attempt = 0; attempt < 40 && !reachesSecondaries(); attempt++) sleep(500);
+  // For 30 seconds, the member does not take the role back, even if it has the highest priority.
+  admin.runCommand({ replSetStepDown: 30, secondaryCatchUpPeriodSecs: 10 });' ||
   fail "$GUARDIAN_POD has not stepped down. It needs an electable secondary that has caught up (see rs.status()), and a login. $login_advice"
 for _ in {1..30}; do
   if send_hello "$host" "$port" && ! is_true isWritablePrimary && successor=$(text_field primary); then
