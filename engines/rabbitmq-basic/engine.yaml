@@ -20,7 +20,6 @@ database:
 manifest:
   name: rabbitmq-basic-policy
   statefulSet: rabbitmq
-  keepsUnusedFunctions: true
   scripts:
   - scripts/caught-up.sh
   - scripts/writes.sh
@@ -30,6 +29,9 @@ manifest:
 versions:
 - revision: "2098faa995443272"
   released: 00d9b1a19d02a790ab3652a513fc02f1635b999fb8dca34f9f4ab24f395e180a
+- revision: "376f91f472a96d51"
+  corrects: a drill no longer fails because one attempt to list the messages has kept them
+  worksBeside: [1]
 unusable:
 # These commands speak Erlang's distribution protocol, but only over IPv4 and without TLS.
 - {parts: [writes, metrics], if: [proto_dist inet_tls, proto_dist inet6]}

@@ -9,7 +9,6 @@ sameDatabaseAs: rabbitmq-basic
 manifest:
   name: rabbitmq-policy
   statefulSet: rabbitmq
-  keepsUnusedFunctions: true
   scripts:
   - scripts/add.sh
   - scripts/alive.sh
@@ -28,6 +27,9 @@ versions:
   released: 36d934b5320b1a7f1ad9580d1b3b7cf000f24d547aaba56c153cca2d0e510857
   corrects: data is deleted only once every queue has a majority without it, and rejoin waits until the replicas have caught up
   worksBeside: [1]
+- revision: "becb8b299e1b92c0"
+  corrects: a drill no longer fails because one attempt to list the messages has kept them
+  worksBeside: [1, 2]
 with:
   clientService: {variable: CLIENT_SERVICE, is: Service, example: rabbitmq-client}
 needs:

@@ -50,11 +50,6 @@ data:
     # Finds the server in this container, and the values with which it was started.
     export LC_ALL=C
 
-    fail() {
-      echo "$*" >&2
-      exit 1
-    }
-
     # find_process PROGRAM [PATTERN] sets `server_pid`, and `server_arguments` with one argument on each line. With a pattern, an argument has to match it.
     find_process() {
       for process in /proc/[0-9]*; do
@@ -77,35 +72,6 @@ data:
       printf '%s\n' "$variable_value"
     }
 
-    # server_path PATH prints a path that is relative to the server's working directory as an absolute one.
-    server_path() {
-      case $1 in
-        "" | [/]*) echo "$1";;
-        *) echo "$(readlink "/proc/$server_pid/cwd" || pwd)/$1";;
-      esac
-    }
-
-    # first_secret NAME... prints the first of these variables that is set, or the content of the file that NAME_FILE names.
-    first_secret() {
-      secret_value='' secret_file=''
-      for secret_name; do
-        eval "secret_value=\${$secret_name:-} secret_file=\${${secret_name}_FILE:-}"
-        if [ -z "$secret_value" ] && [ -r "$secret_file" ]; then secret_value=$(cat "$secret_file"); fi
-        if [ -n "$secret_value" ]; then
-          printf '%s\n' "$secret_value"
-          return
-        fi
-      done
-    }
-
-    # local_address ADDRESS prints the address at which a server that listens on ADDRESS is reached from its own pod.
-    local_address() {
-      case $1 in
-        "" | 0.0.0.0 | :: | "[::]" | "*" | localhost) echo 127.0.0.1;;
-        *) echo "$1";;
-      esac
-    }
-
     # argument_after FLAG prints the argument that follows a flag of the Erlang VM.
     argument_after() { printf '%s\n' "$server_arguments" | awk -v flag="$1" 'follows { print; exit } $0 == flag { follows = 1 }'; }
 
@@ -114,10 +80,6 @@ data:
       find_process beam.smp '^rabbit$' || return 1
       erlang_folder=$(argument_after -bindir) server_home=$(argument_after -home)
       erlang_folder=${erlang_folder:-$(dirname "${server_arguments%%$'\n'*}")}
-    }
-
-    require_server() {
-      find_server || fail "RabbitMQ does not run in $GUARDIAN_POD. Read its log: kubectl logs -n $GUARDIAN_NAMESPACE $GUARDIAN_POD"
     }
 
     # Prints a folder whose file .erlang.cookie has the cookie of the server. A variable wins over the server's own file, but erl_call reads only files.
@@ -267,35 +229,6 @@ data:
       printf '%s\n' "$variable_value"
     }
 
-    # server_path PATH prints a path that is relative to the server's working directory as an absolute one.
-    server_path() {
-      case $1 in
-        "" | [/]*) echo "$1";;
-        *) echo "$(readlink "/proc/$server_pid/cwd" || pwd)/$1";;
-      esac
-    }
-
-    # first_secret NAME... prints the first of these variables that is set, or the content of the file that NAME_FILE names.
-    first_secret() {
-      secret_value='' secret_file=''
-      for secret_name; do
-        eval "secret_value=\${$secret_name:-} secret_file=\${${secret_name}_FILE:-}"
-        if [ -z "$secret_value" ] && [ -r "$secret_file" ]; then secret_value=$(cat "$secret_file"); fi
-        if [ -n "$secret_value" ]; then
-          printf '%s\n' "$secret_value"
-          return
-        fi
-      done
-    }
-
-    # local_address ADDRESS prints the address at which a server that listens on ADDRESS is reached from its own pod.
-    local_address() {
-      case $1 in
-        "" | 0.0.0.0 | :: | "[::]" | "*" | localhost) echo 127.0.0.1;;
-        *) echo "$1";;
-      esac
-    }
-
     # argument_after FLAG prints the argument that follows a flag of the Erlang VM.
     argument_after() { printf '%s\n' "$server_arguments" | awk -v flag="$1" 'follows { print; exit } $0 == flag { follows = 1 }'; }
 
@@ -348,16 +281,6 @@ data:
       local home port answer
       home=$(cookie_folder) && port=$(distribution_port) || return 1
       answer=$(as_string "$1" | HOME=$home "$erlang_folder/erl_call" -R -address "127.0.0.1:$port" -e 2> /dev/null) && string_in "$answer"
-    }
-
-    # evaluate_anyhow EXPRESSION starts rabbitmqctl where erl_call cannot work, so it is not for commands that run every few seconds.
-    evaluate_anyhow() {
-      local answer
-      if can_use_erl_call && cookie_folder > /dev/null; then
-        evaluate "$1"
-      else
-        answer=$(HOME=$server_home rabbitmqctl -q eval "$(as_string "$1")" 2> /dev/null) && string_in "$answer"
-      fi
     }
 
     # Expressions for the nodes that the cluster has, for those of them that are connected, and for the alarms that block publishers.
@@ -420,35 +343,6 @@ data:
       printf '%s\n' "$variable_value"
     }
 
-    # server_path PATH prints a path that is relative to the server's working directory as an absolute one.
-    server_path() {
-      case $1 in
-        "" | [/]*) echo "$1";;
-        *) echo "$(readlink "/proc/$server_pid/cwd" || pwd)/$1";;
-      esac
-    }
-
-    # first_secret NAME... prints the first of these variables that is set, or the content of the file that NAME_FILE names.
-    first_secret() {
-      secret_value='' secret_file=''
-      for secret_name; do
-        eval "secret_value=\${$secret_name:-} secret_file=\${${secret_name}_FILE:-}"
-        if [ -z "$secret_value" ] && [ -r "$secret_file" ]; then secret_value=$(cat "$secret_file"); fi
-        if [ -n "$secret_value" ]; then
-          printf '%s\n' "$secret_value"
-          return
-        fi
-      done
-    }
-
-    # local_address ADDRESS prints the address at which a server that listens on ADDRESS is reached from its own pod.
-    local_address() {
-      case $1 in
-        "" | 0.0.0.0 | :: | "[::]" | "*" | localhost) echo 127.0.0.1;;
-        *) echo "$1";;
-      esac
-    }
-
     # argument_after FLAG prints the argument that follows a flag of the Erlang VM.
     argument_after() { printf '%s\n' "$server_arguments" | awk -v flag="$1" 'follows { print; exit } $0 == flag { follows = 1 }'; }
 
@@ -503,16 +397,6 @@ data:
       answer=$(as_string "$1" | HOME=$home "$erlang_folder/erl_call" -R -address "127.0.0.1:$port" -e 2> /dev/null) && string_in "$answer"
     }
 
-    # evaluate_anyhow EXPRESSION starts rabbitmqctl where erl_call cannot work, so it is not for commands that run every few seconds.
-    evaluate_anyhow() {
-      local answer
-      if can_use_erl_call && cookie_folder > /dev/null; then
-        evaluate "$1"
-      else
-        answer=$(HOME=$server_home rabbitmqctl -q eval "$(as_string "$1")" 2> /dev/null) && string_in "$answer"
-      fi
-    }
-
     # Expressions for the nodes that the cluster has, for those of them that are connected, and for the alarms that block publishers.
     members='(try rabbit_nodes:list_members() catch error:undef -> rabbit_nodes:all() end)'
     connected="[Member || Member <- $members, lists:member(Member, [node() | nodes()])]"
@@ -539,11 +423,6 @@ data:
     # Finds the server in this container, and the values with which it was started.
     export LC_ALL=C
 
-    fail() {
-      echo "$*" >&2
-      exit 1
-    }
-
     # find_process PROGRAM [PATTERN] sets `server_pid`, and `server_arguments` with one argument on each line. With a pattern, an argument has to match it.
     find_process() {
       for process in /proc/[0-9]*; do
@@ -566,35 +445,6 @@ data:
       printf '%s\n' "$variable_value"
     }
 
-    # server_path PATH prints a path that is relative to the server's working directory as an absolute one.
-    server_path() {
-      case $1 in
-        "" | [/]*) echo "$1";;
-        *) echo "$(readlink "/proc/$server_pid/cwd" || pwd)/$1";;
-      esac
-    }
-
-    # first_secret NAME... prints the first of these variables that is set, or the content of the file that NAME_FILE names.
-    first_secret() {
-      secret_value='' secret_file=''
-      for secret_name; do
-        eval "secret_value=\${$secret_name:-} secret_file=\${${secret_name}_FILE:-}"
-        if [ -z "$secret_value" ] && [ -r "$secret_file" ]; then secret_value=$(cat "$secret_file"); fi
-        if [ -n "$secret_value" ]; then
-          printf '%s\n' "$secret_value"
-          return
-        fi
-      done
-    }
-
-    # local_address ADDRESS prints the address at which a server that listens on ADDRESS is reached from its own pod.
-    local_address() {
-      case $1 in
-        "" | 0.0.0.0 | :: | "[::]" | "*" | localhost) echo 127.0.0.1;;
-        *) echo "$1";;
-      esac
-    }
-
     # argument_after FLAG prints the argument that follows a flag of the Erlang VM.
     argument_after() { printf '%s\n' "$server_arguments" | awk -v flag="$1" 'follows { print; exit } $0 == flag { follows = 1 }'; }
 
@@ -603,10 +453,6 @@ data:
       find_process beam.smp '^rabbit$' || return 1
       erlang_folder=$(argument_after -bindir) server_home=$(argument_after -home)
       erlang_folder=${erlang_folder:-$(dirname "${server_arguments%%$'\n'*}")}
-    }
-
-    require_server() {
-      find_server || fail "RabbitMQ does not run in $GUARDIAN_POD. Read its log: kubectl logs -n $GUARDIAN_NAMESPACE $GUARDIAN_POD"
     }
 
     # Prints a folder whose file .erlang.cookie has the cookie of the server. A variable wins over the server's own file, but erl_call reads only files.
@@ -775,14 +621,6 @@ data:
       printf '%s\n' "$variable_value"
     }
 
-    # server_path PATH prints a path that is relative to the server's working directory as an absolute one.
-    server_path() {
-      case $1 in
-        "" | [/]*) echo "$1";;
-        *) echo "$(readlink "/proc/$server_pid/cwd" || pwd)/$1";;
-      esac
-    }
-
     # first_secret NAME... prints the first of these variables that is set, or the content of the file that NAME_FILE names.
     first_secret() {
       secret_value='' secret_file=''
@@ -794,14 +632,6 @@ data:
           return
         fi
       done
-    }
-
-    # local_address ADDRESS prints the address at which a server that listens on ADDRESS is reached from its own pod.
-    local_address() {
-      case $1 in
-        "" | 0.0.0.0 | :: | "[::]" | "*" | localhost) echo 127.0.0.1;;
-        *) echo "$1";;
-      esac
     }
 
     # argument_after FLAG prints the argument that follows a flag of the Erlang VM.
@@ -926,13 +756,17 @@ data:
       echo "${response##*$'\n'}" >&2
       exit 1;;
     drill.list)
-      # A consumer gets what the replica of its own node has. All messages go back to the queue when it disconnects.
+      # A consumer gets what the replica of its own node has. All messages go back to the queue when it disconnects. It runs in the server and
+      # outlives this command, so it must disconnect after an error too, or no later `list` would get those messages.
       rabbitmqctl -q eval "$connect"'
         amqp_channel:call(Channel, Record(["basic.qos", 0, 65535, false])),
         amqp_channel:subscribe(Channel, Record(["basic.consume", 0, <<"guardian-drill">>, <<>>, false, false, false, false, []]), self()),
-        {ok, {_, Total}, _} = ra:leader_query('"$numbers"', {rabbit_fifo, query_messages_total, []}),
-        Numbers = [receive {_, {amqp_msg, _, Number}} -> [Number, 10] end || _ <- lists:seq(1, Total)],
-        amqp_connection:close(Connection),
+        Numbers = try
+          {ok, {_, Total}, _} = ra:leader_query('"$numbers"', {rabbit_fifo, query_messages_total, []}),
+          [receive {_, {amqp_msg, _, Number}} -> [Number, 10] after 10000 -> error(a_message_has_not_arrived) end || _ <- lists:seq(1, Total)]
+        after
+          amqp_connection:close(Connection)
+        end,
         io:put_chars(Numbers).';;
     drill.members)
       # This fails while the nodes of the cluster differ from those of the queue.

@@ -89,11 +89,6 @@ data:
       has_files "$node_folder"
     }
 
-    # The other metadata store is Khepri, which all clusters have since RabbitMQ 4.3.
-    uses_mnesia() {
-      [ -e "$node_folder/schema.DAT" ]
-    }
-
     # accepts_clients HOST tries the AMQP port, which opens at the end of a node's boot. RabbitMQ's tools would take seconds.
     accepts_clients() {
       timeout 3 bash -c "exec 3<> /dev/tcp/$1/$amqp_port" 2> /dev/null
@@ -256,11 +251,6 @@ data:
     # RabbitMQ keeps the data of a node under its name.
     node_folder=${RABBITMQ_MNESIA_DIR:-${RABBITMQ_MNESIA_BASE%/}/$RABBITMQ_NODENAME}
 
-    fail() {
-      echo "$*" >&2
-      exit 1
-    }
-
     # has_files FOLDER
     has_files() {
       for file in "$1"/*; do
@@ -281,11 +271,6 @@ data:
     # accepts_clients HOST tries the AMQP port, which opens at the end of a node's boot. RabbitMQ's tools would take seconds.
     accepts_clients() {
       timeout 3 bash -c "exec 3<> /dev/tcp/$1/$amqp_port" 2> /dev/null
-    }
-
-    # node_of POD prints the node name of a pod, given by its name or its DNS name.
-    node_of() {
-      echo "${RABBITMQ_NODENAME%%@*}@${1%%.*}.${RABBITMQ_NODENAME#*.}"
     }
 
     : "${CLIENT_SERVICE:=rabbitmq-client}"
@@ -322,16 +307,6 @@ data:
     # The other metadata store is Khepri, which all clusters have since RabbitMQ 4.3.
     uses_mnesia() {
       [ -e "$node_folder/schema.DAT" ]
-    }
-
-    # accepts_clients HOST tries the AMQP port, which opens at the end of a node's boot. RabbitMQ's tools would take seconds.
-    accepts_clients() {
-      timeout 3 bash -c "exec 3<> /dev/tcp/$1/$amqp_port" 2> /dev/null
-    }
-
-    # node_of POD prints the node name of a pod, given by its name or its DNS name.
-    node_of() {
-      echo "${RABBITMQ_NODENAME%%@*}@${1%%.*}.${RABBITMQ_NODENAME#*.}"
     }
 
     running=$node_folder/nodes_running_at_shutdown
@@ -372,21 +347,6 @@ data:
       has_files "$node_folder"
     }
 
-    # The other metadata store is Khepri, which all clusters have since RabbitMQ 4.3.
-    uses_mnesia() {
-      [ -e "$node_folder/schema.DAT" ]
-    }
-
-    # accepts_clients HOST tries the AMQP port, which opens at the end of a node's boot. RabbitMQ's tools would take seconds.
-    accepts_clients() {
-      timeout 3 bash -c "exec 3<> /dev/tcp/$1/$amqp_port" 2> /dev/null
-    }
-
-    # node_of POD prints the node name of a pod, given by its name or its DNS name.
-    node_of() {
-      echo "${RABBITMQ_NODENAME%%@*}@${1%%.*}.${RABBITMQ_NODENAME#*.}"
-    }
-
     has_data || fail "$node_folder is empty or missing, so this node cannot start the cluster. Check RABBITMQ_MNESIA_BASE and the volume mount."
     RABBITMQ_MNESIA_DIR=$node_folder rabbitmqctl force_boot
   grow.sh: |
@@ -400,28 +360,6 @@ data:
     fail() {
       echo "$*" >&2
       exit 1
-    }
-
-    # has_files FOLDER
-    has_files() {
-      for file in "$1"/*; do
-        if [ -e "$file" ] && [ "$file" != "$1/lost+found" ]; then return 0; fi
-      done
-      return 1
-    }
-
-    has_data() {
-      has_files "$node_folder"
-    }
-
-    # The other metadata store is Khepri, which all clusters have since RabbitMQ 4.3.
-    uses_mnesia() {
-      [ -e "$node_folder/schema.DAT" ]
-    }
-
-    # accepts_clients HOST tries the AMQP port, which opens at the end of a node's boot. RabbitMQ's tools would take seconds.
-    accepts_clients() {
-      timeout 3 bash -c "exec 3<> /dev/tcp/$1/$amqp_port" 2> /dev/null
     }
 
     # node_of POD prints the node name of a pod, given by its name or its DNS name.
@@ -491,28 +429,6 @@ data:
       exit 1
     }
 
-    # has_files FOLDER
-    has_files() {
-      for file in "$1"/*; do
-        if [ -e "$file" ] && [ "$file" != "$1/lost+found" ]; then return 0; fi
-      done
-      return 1
-    }
-
-    has_data() {
-      has_files "$node_folder"
-    }
-
-    # The other metadata store is Khepri, which all clusters have since RabbitMQ 4.3.
-    uses_mnesia() {
-      [ -e "$node_folder/schema.DAT" ]
-    }
-
-    # accepts_clients HOST tries the AMQP port, which opens at the end of a node's boot. RabbitMQ's tools would take seconds.
-    accepts_clients() {
-      timeout 3 bash -c "exec 3<> /dev/tcp/$1/$amqp_port" 2> /dev/null
-    }
-
     # node_of POD prints the node name of a pod, given by its name or its DNS name.
     node_of() {
       echo "${RABBITMQ_NODENAME%%@*}@${1%%.*}.${RABBITMQ_NODENAME#*.}"
@@ -560,28 +476,6 @@ data:
     fail() {
       echo "$*" >&2
       exit 1
-    }
-
-    # has_files FOLDER
-    has_files() {
-      for file in "$1"/*; do
-        if [ -e "$file" ] && [ "$file" != "$1/lost+found" ]; then return 0; fi
-      done
-      return 1
-    }
-
-    has_data() {
-      has_files "$node_folder"
-    }
-
-    # The other metadata store is Khepri, which all clusters have since RabbitMQ 4.3.
-    uses_mnesia() {
-      [ -e "$node_folder/schema.DAT" ]
-    }
-
-    # accepts_clients HOST tries the AMQP port, which opens at the end of a node's boot. RabbitMQ's tools would take seconds.
-    accepts_clients() {
-      timeout 3 bash -c "exec 3<> /dev/tcp/$1/$amqp_port" 2> /dev/null
     }
 
     # node_of POD prints the node name of a pod, given by its name or its DNS name.
@@ -642,13 +536,17 @@ data:
       echo "${response##*$'\n'}" >&2
       exit 1;;
     drill.list)
-      # A consumer gets what the replica of its own node has. All messages go back to the queue when it disconnects.
+      # A consumer gets what the replica of its own node has. All messages go back to the queue when it disconnects. It runs in the server and
+      # outlives this command, so it must disconnect after an error too, or no later `list` would get those messages.
       rabbitmqctl -q eval "$connect"'
         amqp_channel:call(Channel, Record(["basic.qos", 0, 65535, false])),
         amqp_channel:subscribe(Channel, Record(["basic.consume", 0, <<"guardian-drill">>, <<>>, false, false, false, false, []]), self()),
-        {ok, {_, Total}, _} = ra:leader_query('"$numbers"', {rabbit_fifo, query_messages_total, []}),
-        Numbers = [receive {_, {amqp_msg, _, Number}} -> [Number, 10] end || _ <- lists:seq(1, Total)],
-        amqp_connection:close(Connection),
+        Numbers = try
+          {ok, {_, Total}, _} = ra:leader_query('"$numbers"', {rabbit_fifo, query_messages_total, []}),
+          [receive {_, {amqp_msg, _, Number}} -> [Number, 10] after 10000 -> error(a_message_has_not_arrived) end || _ <- lists:seq(1, Total)]
+        after
+          amqp_connection:close(Connection)
+        end,
         io:put_chars(Numbers).';;
     drill.members)
       # This fails while the nodes of the cluster differ from those of the queue.

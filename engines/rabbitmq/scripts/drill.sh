@@ -36,13 +36,17 @@ drill.write)
   echo "${response##*$'\n'}" >&2
   exit 1;;
 drill.list)
-  # A consumer gets what the replica of its own node has. All messages go back to the queue when it disconnects.
+  # A consumer gets what the replica of its own node has. All messages go back to the queue when it disconnects. It runs in the server and
+  # outlives this command, so it must disconnect after an error too, or no later `list` would get those messages.
   rabbitmqctl -q eval "$connect"'
     amqp_channel:call(Channel, Record(["basic.qos", 0, 65535, false])),
     amqp_channel:subscribe(Channel, Record(["basic.consume", 0, <<"guardian-drill">>, <<>>, false, false, false, false, []]), self()),
-    {ok, {_, Total}, _} = ra:leader_query('"$numbers"', {rabbit_fifo, query_messages_total, []}),
-    Numbers = [receive {_, {amqp_msg, _, Number}} -> [Number, 10] end || _ <- lists:seq(1, Total)],
-    amqp_connection:close(Connection),
+    Numbers = try
+      {ok, {_, Total}, _} = ra:leader_query('"$numbers"', {rabbit_fifo, query_messages_total, []}),
+      [receive {_, {amqp_msg, _, Number}} -> [Number, 10] after 10000 -> error(a_message_has_not_arrived) end || _ <- lists:seq(1, Total)]
+    after
+      amqp_connection:close(Connection)
+    end,
     io:put_chars(Numbers).';;
 drill.members)
   # This fails while the nodes of the cluster differ from those of the queue.

@@ -302,14 +302,14 @@ fn queues_do_not_grow_if_they_can_do_without_the_node() {
     before_update("").run().succeeds().never_calls("grow");
 }
 
-/// Pods keep the `init` and `alive` of one version while the controller runs the hooks of the other.
-mod beside_version_1 {
+/// Pods keep the `init` and `alive` of one version while the controller runs the hooks of another.
+mod beside_earlier_versions {
     use super::{DATA, JOINED, NODE, init, script, with_cluster, with_data};
 
-    const VERSIONS: [&str; 2] = ["rabbitmq@1", "rabbitmq@2"];
+    const VERSIONS: [&str; 3] = ["rabbitmq@1", "rabbitmq@2", "rabbitmq@3"];
 
     #[test]
-    fn both_versions_finish_an_interrupted_join() {
+    fn all_versions_finish_an_interrupted_join() {
         for policy in VERSIONS {
             let done = with_cluster(init(policy, "member/exists")).file(&format!("{DATA}.new/half"), "half").run();
             done.succeeds().creates(JOINED).lacks(&format!("{DATA}/half"));
@@ -317,7 +317,7 @@ mod beside_version_1 {
     }
 
     #[test]
-    fn both_versions_take_the_same_steps_after_an_outage() {
+    fn all_versions_take_the_same_steps_after_an_outage() {
         let running = format!("{NODE}/nodes_running_at_shutdown");
         for policy in VERSIONS {
             let stopped = |script| with_data(script).file(&format!("{NODE}/schema.DAT"), "").file(&running, "[rabbit@a].");
