@@ -15,6 +15,8 @@ for l in libdl.so.2 libpthread.so.0 librt.so.1 libm.so.6; do install -m755 "/lib
 ln -s ../../bin/env "$O/usr/bin/env"
 # Three nodes have to start on two cores.
 printf '%s\n' -XX:TieredStopAtLevel=1 -Xlog:disable -XX:-AlwaysPreTouch > "$home/config/jvm.options.d/tests.options"
+# The volumes share the machine's disk. With the default watermarks, no replica would be allocated once less than 15 % of it is free.
+printf 'cluster.routing.allocation.disk.watermark.%s\n' 'low: 1gb' 'high: 500mb' 'flood_stage: 200mb' >> "$home/config/opensearch.yml"
 # OpenSearch forms no cluster unless it may open 65,535 files. A test needs few, and its machine may allow less, so the server is told that number.
 gcc -shared -fPIC -O -x c -o "$home/jdk/lib/many-files.so" - << 'END'
 #define _GNU_SOURCE
