@@ -1,6 +1,6 @@
 # Its image for the test cluster. e2e/cluster/databases.sh runs this with the functions of archive.sh.
 # As in the public image, the user rabbitmq is 999, and the management plugin is on.
-# Debian's RabbitMQ 3.10.8 often hangs at its start on Erlang 25.1 or later, such as Debian's own (rabbitmq/rabbitmq-server#6034).
+# Debian's RabbitMQ 3.10.8 often hangs at its start on Erlang 25.1 or later, such as Debian's own.
 Q=$T/rabbitmq packages=$T/erlang.d; base "$Q"
 unpack "$T/rabbitmq.d" rabbitmq-server
 forge "$packages" erlang=25.0.4 openssl=3
