@@ -30,6 +30,17 @@ impl Signal {
             Self::Continue => "CONT",
         }
     }
+
+    /// The script that sends this signal to the first container of a pod, and fails if it finds no process.
+    fn script(self, pod: &Pod) -> Outcome<String> {
+        let (container, signal) = (container_id(pod), self.name());
+        if container.is_empty() {
+            return Err(Failure::Unexpected(format!("{} has no container that runs", pod.name_any())));
+        }
+        Ok(format!(
+            r#"found=; for p in /proc/[0-9]*; do grep -qs {container} $p/cgroup && kill -{signal} ${{p#/proc/}} && found=yes; done; [ -n "$found" ]"#
+        ))
+    }
 }
 
 impl Namespace {
@@ -52,31 +63,40 @@ impl Namespace {
     /// # Errors
     /// If no process was found.
     pub async fn signal(&self, pod: &Pod, signal: Signal) -> Outcome {
-        let id = container_id(pod);
-        if id.is_empty() {
-            return Err(Failure::Unexpected(format!("{} has no container that runs", pod.name_any())));
-        }
         let helpers = self.api::<Pod>();
-        let helper = format!("{}-{}", signal.name().to_lowercase(), pod.name_any());
-        helpers.create(&PostParams::default(), &helper_pod(&helper, &node(pod), signal, &id)?).await?;
+        let helper = self.start_helper(pod, signal, &signal.script(pod)?).await?;
         let done = until(&helpers, &helper, "the helper has ended", |helper| {
             let phase = helper.status.clone().unwrap_or_default().phase.unwrap_or_default();
             if phase == "Succeeded" || phase == "Failed" { Ok(()) } else { Err(format!("phase {phase}")) }
         })
         .await?;
         if done.status.and_then(|s| s.phase).as_deref() != Some("Succeeded") {
-            return Err(Failure::Unexpected(format!("no process of container {id} was found on node {}", node(pod))));
+            return Err(Failure::Unexpected(format!("no process of {} was found on node {}", pod.name_any(), node(pod))));
         }
         helpers.delete(&helper, &DeleteParams::default().grace_period(0)).await?;
         until_gone(&helpers, &helper).await
     }
+
+    /// Like [`signal`](Self::signal), for a test that has to hit a short moment. The helper pod starts now, and the returned future sends the signal.
+    ///
+    /// # Errors
+    /// If the helper does not start. The future fails if no process was found.
+    pub async fn prepare_signal(&self, pod: &Pod, signal: Signal) -> Outcome<impl Future<Output = Outcome>> {
+        let script = signal.script(pod)?;
+        let helper = self.start_helper(pod, signal, "sleep 600").await?;
+        self.ready(&helper).await?;
+        Ok(async move { self.kubectl.exec(&helper, &["sh", "-c", &script]).await.map(drop) })
+    }
+
+    /// Returns the name of the helper pod.
+    async fn start_helper(&self, pod: &Pod, signal: Signal, script: &str) -> Outcome<String> {
+        let name = format!("{}-{}", signal.name().to_lowercase(), pod.name_any());
+        self.api::<Pod>().create(&PostParams::default(), &helper_pod(&name, &node(pod), script)?).await?;
+        Ok(name)
+    }
 }
 
-fn helper_pod(name: &str, node: &str, signal: Signal, container: &str) -> Outcome<Pod> {
-    let script = format!(
-        r#"found=; for p in /proc/[0-9]*; do grep -qs {container} $p/cgroup && kill -{} ${{p#/proc/}} && found=yes; done; [ -n "$found" ]"#,
-        signal.name()
-    );
+fn helper_pod(name: &str, node: &str, script: &str) -> Outcome<Pod> {
     Ok(serde_json::from_value(json!({
         "metadata": {"name": name},
         "spec": {

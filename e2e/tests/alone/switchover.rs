@@ -2,9 +2,10 @@
 
 use std::time::Duration;
 
+use futures::future::try_join_all;
 use guardian_core::names;
 use guardian_e2e::drill::Drill;
-use guardian_e2e::{Failure, Kubectl, Namespace, Outcome, eventually, installation, until, until_gone};
+use guardian_e2e::{Failure, Kubectl, Namespace, Outcome, Signal, eventually, installation, until, until_gone};
 use k8s_openapi::api::core::v1::{Pod, Service};
 use kube::api::DeleteParams;
 use kube::{Api, ResourceExt as _};
@@ -15,14 +16,14 @@ use crate::{ALONE, guardian_pods};
 const SERVICE: &str = "redis-primary";
 
 #[tokio::test]
-async fn alone_a_switchover_loses_no_write_if_the_service_is_reverted_or_the_controller_stops() -> Outcome {
+async fn alone_a_switchover_loses_no_write_if_the_service_is_reverted_or_the_controller_dies() -> Outcome {
     let _alone = ALONE.lock().await;
     let steps = async |ns: &Namespace, step| {
         let usual = selector(ns).await?;
         if step == 0 {
             revert_the_service(ns, &usual).await?;
         } else {
-            Box::pin(stop_the_controller(ns)).await?;
+            Box::pin(kill_the_controller(ns)).await?;
         }
         until_switching_is(ns, false).await?;
         assert_eq!(selector(ns).await?, usual);
@@ -39,7 +40,7 @@ async fn revert_the_service(ns: &Namespace, usual: &Value) -> Outcome {
 }
 
 /// The clients have to reach the new primary while no controller runs.
-async fn stop_the_controller(ns: &Namespace) -> Outcome {
+async fn kill_the_controller(ns: &Namespace) -> Outcome {
     let guardian = Kubectl { namespace: installation() };
     let scale = async |replicas: &Value| {
         guardian.run(&["scale", "deployment", "guardian-controller", &format!("--replicas={replicas}")]).await?.ok()
@@ -48,8 +49,12 @@ async fn stop_the_controller(ns: &Namespace) -> Outcome {
     let controllers = guardian_pods(ns, "controller").await?;
     let pods: Api<Pod> = Api::namespaced(ns.client.clone(), &installation());
 
+    // A controller that has got SIGSTOP ignores the kubelet's SIGTERM. So it dies without finishing a request or releasing its Lease.
+    let stops = try_join_all(controllers.iter().map(|controller| ns.prepare_signal(controller, Signal::Stop))).await?;
+
     begin_a_switchover(ns).await?;
     let meanwhile = async {
+        try_join_all(stops).await?;
         scale(&json!(0)).await?;
         for controller in &controllers {
             // The Deployment may have deleted it already.
