@@ -963,15 +963,40 @@ data:
       exit 0
     fi
     run_mongosh '
-      const admin = thisMember().getDB("admin");
-      // After a pod was replaced, a heartbeat to its old address can hang for 10 seconds, in which the member still counts as healthy. The request
-      // to stand for election would hang too, and writes would wait for the election timeout. So this waits first, while writes go on.
-      const reachesSecondaries = () => {
+    // After a pod was replaced, the other members can try its old address for 20 seconds. An election in that time pauses writes, because the request
+    // to stand for election hangs, or because the winner waits for a heartbeat. So a primary waits before it steps down, while writes go on.
+
+    /** @typedef {{runCommand: (command: object) => any}} Admin The admin database of a member. */
+
+    /** Returns whether a member has fresh heartbeats of the other running members. @param {Admin} admin @param {Map<string, Admin>} running */
+    function reachesOthers(admin, running) {
+      try {
         const { date, heartbeatIntervalMillis, members } = admin.runCommand({ replSetGetStatus: 1 });
-        const secondaries = members.filter(member => member.stateStr === "SECONDARY" && !member.self);
-        return secondaries.length > 0 && secondaries.every(member => date - member.lastHeartbeat < Number(heartbeatIntervalMillis) + 1000);
-      };
-      for (let attempt = 0; attempt < 40 && !reachesSecondaries(); attempt++) sleep(500);
+        const isFresh = member => member.health === 1 && date - member.lastHeartbeat < Number(heartbeatIntervalMillis) + 1000;
+        return members.every(member => member.self || !running.has(member.name) || isFresh(member));
+      } catch (error) {
+        return false;
+      }
+    }
+
+    /** @param {Admin} primary @param {(address: string) => Admin | null} logInTo */
+    function awaitFreshHeartbeats(primary, logInTo) {
+      const deadline = Date.now() + 20000, running = new Map();
+      const { members } = primary.runCommand({ replSetGetStatus: 1 });
+      for (const member of members) {
+        try {
+          const admin = member.self ? primary : logInTo(member.name);
+          if (admin && admin.runCommand({ replSetGetStatus: 1 }).ok) running.set(member.name, admin);
+        } catch (error) {
+          // A member that is down, or an arbiter without users, is left out.
+        }
+      }
+      for (const admin of running.values()) {
+        while (Date.now() < deadline && !reachesOthers(admin, running)) sleep(500);
+      }
+    }
+      const admin = thisMember().getDB("admin");
+      awaitFreshHeartbeats(admin, address => connectTo(address, "directConnection=true&readPreference=secondaryPreferred").getDB("admin"));
       // For 30 seconds, the member does not take the role back, even if it has the highest priority.
       admin.runCommand({ replSetStepDown: 30, secondaryCatchUpPeriodSecs: 10 });' ||
       fail "$GUARDIAN_POD has not stepped down. It needs an electable secondary that has caught up (see rs.status()), and a login. $login_advice"

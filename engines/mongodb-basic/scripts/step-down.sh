@@ -11,15 +11,9 @@ if is_standalone || [ "$GUARDIAN_REPLICAS" = 1 ]; then
   exit 0
 fi
 run_mongosh '
+. ./heartbeats.js
   const admin = thisMember().getDB("admin");
-  // After a pod was replaced, a heartbeat to its old address can hang for 10 seconds, in which the member still counts as healthy. The request
-  // to stand for election would hang too, and writes would wait for the election timeout. So this waits first, while writes go on.
-  const reachesSecondaries = () => {
-    const { date, heartbeatIntervalMillis, members } = admin.runCommand({ replSetGetStatus: 1 });
-    const secondaries = members.filter(member => member.stateStr === "SECONDARY" && !member.self);
-    return secondaries.length > 0 && secondaries.every(member => date - member.lastHeartbeat < Number(heartbeatIntervalMillis) + 1000);
-  };
-  for (let attempt = 0; attempt < 40 && !reachesSecondaries(); attempt++) sleep(500);
+  awaitFreshHeartbeats(admin, address => connectTo(address, "directConnection=true&readPreference=secondaryPreferred").getDB("admin"));
   // For 30 seconds, the member does not take the role back, even if it has the highest priority.
   admin.runCommand({ replSetStepDown: 30, secondaryCatchUpPeriodSecs: 10 });' ||
   fail "$GUARDIAN_POD has not stepped down. It needs an electable secondary that has caught up (see rs.status()), and a login. $login_advice"

@@ -86,6 +86,18 @@ fn only_a_primary_with_secondaries_steps_down() {
 }
 
 #[test]
+fn a_primary_waits_for_fresh_heartbeats_before_it_steps_down() {
+    let script = script("step-down.sh", "switchover", &[member(true, 1), member(false, 1)])
+        .tool("node")
+        .file("/tmp/mongosh.js", include_str!("../../../testing/scripts/stubs/mongosh.js"))
+        .stub("mongosh", r#"exec node /tmp/mongosh.js "$@""#)
+        .file("/tmp/members", "mongodb-basic-0:27017\nmongodb-basic-1:27017")
+        .file("/tmp/primary", "mongodb-basic-1")
+        .file("/tmp/old-heartbeats", "mongodb-basic-0\n4");
+    script.run().succeeds().calls_in_order(&["mongodb-basic-0 has fresh heartbeats", "replSetStepDown"]);
+}
+
+#[test]
 fn the_write_check_needs_a_majority_unless_there_is_an_arbiter() {
     let date = |name, milliseconds: u64| element(9, name, &milliseconds.to_le_bytes());
     let stuck = [text("setName", "rs0"), text("primary", "a:1"), date("localTime", 60_000), date("majorityWriteDate", 30_000)];

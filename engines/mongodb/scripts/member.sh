@@ -21,8 +21,12 @@ run_mongosh '
     }
   }
 
+. ../../mongodb-basic/scripts/heartbeats.js
+
   function stepDown(host) {
-    logIn(host).runCommand({ replSetStepDown: 11, secondaryCatchUpPeriodSecs: 10 });
+    const admin = logIn(host);
+    awaitFreshHeartbeats(admin, address => tryLogIn(address.split(":")[0]));
+    admin.runCommand({ replSetStepDown: 11, secondaryCatchUpPeriodSecs: 10 });
   }
 
   function addOwnMember(admin) {

@@ -233,6 +233,24 @@ fn only_the_primary_steps_down_in_a_switchover() {
 }
 
 #[test]
+fn a_primary_waits_a_limited_time_for_fresh_heartbeats_in_each_member_before_it_steps_down() {
+    for script in [member("switchover").ordinal(2), member("leave").env("GUARDIAN_ABOUT", "mongodb-2")] {
+        for pod in ["mongodb-0", "mongodb-2"] {
+            let fresh = format!("{pod} has fresh heartbeats");
+            let outdated =
+                |count| script.clone().file("/tmp/old-heartbeats", &format!("{pod}\n{count}")).each_sleep_takes(3).run();
+            outdated(4).succeeds().calls_in_order(&[&fresh, "replSetStepDown"]);
+            outdated(1000).succeeds().never_calls(&fresh).has(PRIMARY, "mongodb-0");
+        }
+    }
+}
+
+#[test]
+fn a_switchover_does_not_wait_for_a_member_that_is_down() {
+    member("switchover").ordinal(2).file("/tmp/down", "mongodb-1").run().succeeds().never_calls("sleep 0.5");
+}
+
+#[test]
 fn a_switchover_fails_if_the_same_member_is_elected_again() {
     member("switchover").file(MEMBERS, &hosts(&[1])).file(PRIMARY, "mongodb-1").run().fails().says("elected again");
 }

@@ -35,7 +35,9 @@ const UNCHANGED: &[&str] = &[
 
 /// Puts `root` before each absolute path, and has the stub `connect` choose the target of each `/dev/tcp/HOST/PORT`.
 pub fn redirect(text: &str, root: &str) -> String {
-    let line = |line: &str| if line.trim_start().starts_with('#') { line.to_owned() } else { redirect_line(line, root) };
+    // The second kind of comment annotates the JavaScript within a script.
+    let is_comment = |line: &str| ["#", "/** "].iter().any(|start| line.trim_start().starts_with(start));
+    let line = |line: &str| if is_comment(line) { line.to_owned() } else { redirect_line(line, root) };
     text.split_inclusive('\n').map(line).collect()
 }
 

@@ -3,6 +3,7 @@
 // The state is in the pod's TMPDIR. `members` has one host per line, and is missing before replSetInitiate. `primary`
 // names the pod that is the primary, `users` the users that exist, and `down` the pods that do not answer. With the file
 // `lagging`, secondaries lack the last write. With `cut-off`, they have every write but those that the script causes.
+// `old-heartbeats` has a pod and a number: so many times, replSetGetStatus in that pod shows outdated heartbeats.
 const fs = require("fs");
 const { execFileSync } = require("child_process");
 
@@ -12,6 +13,7 @@ const write = (name, lines) => fs.writeFileSync(file(name), lines.join("\n") + "
 const record = text => fs.appendFileSync(`${process.env.STAGE}/calls`, text + "\n");
 const podOf = host => (host === "127.0.0.1" ? process.env.GUARDIAN_POD : host.split(/[.:]/)[0]);
 let notes = 0;
+let [podWithOldHeartbeats, oldHeartbeats] = lines("old-heartbeats");
 
 class Admin {
   constructor(pod) {
@@ -36,6 +38,14 @@ class Admin {
     this.runCommand({ createUser: user });
   }
 
+  status() {
+    const isOutdated = this.pod === podWithOldHeartbeats && oldHeartbeats-- > 0;
+    if (!isOutdated) record(`${this.pod} has fresh heartbeats`);
+    const date = 100000, lastHeartbeat = date - (isOutdated ? 5000 : 1900);
+    const member = name => ({ name, self: podOf(name) === this.pod, health: lines("down").includes(podOf(name)) ? 0 : 1, lastHeartbeat });
+    return { ok: 1, date, heartbeatIntervalMillis: 2000, members: lines("members").map(member) };
+  }
+
   runCommand(command) {
     const [name, value] = Object.entries(command)[0];
     record(`${this.pod}: ${name}`);
@@ -46,6 +56,7 @@ class Admin {
     }
     const members = lines("members").map((host, _id) => ({ _id, host }));
     if (name === "replSetGetConfig") return { config: { version: 1, members } };
+    if (name === "replSetGetStatus") return this.status();
     if (!this.hello().isWritablePrimary) throw new Error("not primary");
     if (name === "replSetReconfig") return write("members", value.members.map(member => member.host));
     if (name === "replSetStepDown") return write("primary", [lines("members").map(podOf).find(pod => pod !== this.pod) ?? this.pod]);
@@ -73,4 +84,4 @@ class Mongo {
 const sleep = milliseconds => execFileSync("sleep", [String(milliseconds / 1000)]);
 const clock = { now: () => 1000 * Number(execFileSync("date", ["+%s"])) };
 const program = process.argv[process.argv.indexOf("--eval") + 1];
-new Function("Mongo", "print", "quit", "sleep", "Date", program)(Mongo, console.log, process.exit, sleep, clock);
+new Function("Mongo", "print", "quit", "sleep", "Date", "fs", program)(Mongo, console.log, process.exit, sleep, clock, fs);
