@@ -44,7 +44,7 @@ manifest:
 versions:
 - revision: "4d932f7e37d7cb00"
   released: f766c3b5a27207e961050e50972120f93196acc7e0d6e1fc7717e507ae7a5390
-- revision: "9c789806a5a0c0f3"
+- revision: "3dc57c2a67b2c8d5"
   corrects: a check of the data before each start; dumps fail if the login cannot see all databases, and restores cope with validators and init scripts
   worksBeside: [1]
 with:

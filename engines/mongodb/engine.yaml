@@ -24,7 +24,7 @@ versions:
   released: 73837c93129969e62bbf2a005d40d8a6cfd8c0d61a9d7cf5fd5a9c22b8add101
   corrects: volumes that are emptied before a primary answers, empty members that vote, and hooks that leak connections while they wait
   worksBeside: [1]
-- revision: "41abdd6f21f443d2"
+- revision: "3dc02f99b420de11"
   corrects: dumps fail if the login cannot see all databases, and restores cope with validators and init scripts
   worksBeside: [1, 2]
 with:

@@ -973,7 +973,8 @@ data:
       try {
         const { date, heartbeatIntervalMillis, members } = admin.runCommand({ replSetGetStatus: 1 });
         const isFresh = member => member.health === 1 && date - member.lastHeartbeat < Number(heartbeatIntervalMillis) + 1000;
-        return members.every(member => member.self || !running.has(member.name) || isFresh(member));
+        const reachesAll = members.every(member => member.self || !running.has(member.name) || isFresh(member));
+        return reachesAll;
       } catch (error) {
         return false;
       }
