@@ -37,6 +37,7 @@ versions:
 - revision: "a068182010a442d7"
   released: bd395e8acaa91d2519f7a59db88a02f844a65b99e640f0beffc225611b9f298d
 - revision: "ac1ceeca8401f305"
+  released: bd433bb6bf097e48a5a01a90ea9590acd59b0604e3f9d06b17e43dc3c77ca425
   corrects: backups work in images without a shell, and name the users, roles and leased keys that they lack
   worksBeside: [1]
 with:

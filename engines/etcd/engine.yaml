@@ -27,6 +27,7 @@ versions:
   corrects: data is deleted only once the other members show a quorum, and rejoin waits until the member has caught up
   worksBeside: [1]
 - revision: "0dfe9d9460e1af83"
+  released: 99c1b1702a2f38e347c208c60f4b8dd4e39c2061c545870fb95d783597be4e4e
   corrects: backups work in images without a shell, and name the users, roles and leased keys that they lack
   worksBeside: [1, 2]
 needs:

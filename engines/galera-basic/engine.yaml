@@ -28,6 +28,7 @@ versions:
   released: 7ffa2b7cd2f003e1d544b259d952c84986c18d6df9588dacaabdd41bfa77f622
   harm: makes dumps that lack MariaDB's row history, and whose events may be switched off
 - revision: "036f8e4837fc88f0"
+  released: 3b615c52de47bcb9e0770c7230b416144d6e29151859ed52277b920a58b20a53
   corrects: a check of the data before each start; dumps keep row history and the status of events, and loads restore whole accounts and large values
   worksBeside: [1]
 stages:

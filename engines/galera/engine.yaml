@@ -30,6 +30,7 @@ versions:
   worksBeside: [1]
   harm: makes dumps that lack MariaDB's row history, and whose events may be switched off
 - revision: "7e08abba064f84cb"
+  released: 236646618731a2b62bc292cd8fa19e9847ddcd5c87e36bc6c908088215bf6bfd
   corrects: dumps keep row history and the status of events, and loads restore whole accounts and large values
   worksBeside: [1, 2]
 with:

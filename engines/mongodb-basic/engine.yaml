@@ -45,6 +45,7 @@ versions:
 - revision: "4d932f7e37d7cb00"
   released: f766c3b5a27207e961050e50972120f93196acc7e0d6e1fc7717e507ae7a5390
 - revision: "3dc57c2a67b2c8d5"
+  released: 0be4b25b69b756f2c449a86fd6d0d0d712a3819a6b284c99d797ea670fbd4889
   corrects: a check of the data before each start; dumps fail if the login cannot see all databases, and restores cope with validators and init scripts
   worksBeside: [1]
 with:

@@ -25,6 +25,7 @@ versions:
   corrects: volumes that are emptied before a primary answers, empty members that vote, and hooks that leak connections while they wait
   worksBeside: [1]
 - revision: "3dc02f99b420de11"
+  released: 805ea0989c0660b99122b9dbf72ae9658fbf97e02be331d57167f5f5eb0a8324
   corrects: dumps fail if the login cannot see all databases, and restores cope with validators and init scripts
   worksBeside: [1, 2]
 with:

@@ -52,6 +52,7 @@ versions:
   released: 2542feb5af36dcc5a46630c1a7af8b75489644de9fa518a4274a46e4a603ccea
   harm: makes dumps that lack MariaDB's row history, and whose events may be switched off
 - revision: "804bc9ce7b7df27b"
+  released: 8972e5a8b6cbb25e255ef7ae7b09e6f8d91c2b2bc9b54d42d14e53769aee6ae4
   corrects: a check of the data before each start; dumps keep row history and the status of events, and loads restore whole accounts and large values
   worksBeside: [1]
 stages:

@@ -29,6 +29,7 @@ versions:
   worksBeside: [1]
   harm: makes dumps whose events may be switched off
 - revision: "73bf8cec83871be9"
+  released: e18e6199677cc4c8cff578ce025b2b7a93c378266f37d22810955ec987e56545
   corrects: dumps keep the status of events and name what they lack, and loads restore whole accounts and large values
   worksBeside: [1, 2]
 with:

@@ -53,6 +53,7 @@ versions:
   released: 1ee2e9e2fcaa9468890aa8406c30249885f94ce188ea60b66060f4c73e8ff651
   harm: can leave databases, grants and settings out of its dumps
 - revision: "2485b062522028ce"
+  released: 6a310ec526ae5b25411fe688c62e52570c05430456a1b011429e07125fceb77b
   corrects: a check of the data before each start; dumps that are complete or fail, and loads that never replace data
   worksBeside: [1]
 stages:

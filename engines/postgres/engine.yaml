@@ -35,6 +35,7 @@ versions:
   worksBeside: [1]
   harm: can leave databases, grants and settings out of its dumps
 - revision: "84df33d25b9f4143"
+  released: b4f5d797c029671b952cf0c378d1b9d7a3ab7bb30296ba566e316c08db512423
   corrects: dumps that are complete or fail, loads that never replace data, and faster failovers
   worksBeside: [1, 2]
 with:

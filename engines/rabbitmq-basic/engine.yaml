@@ -30,6 +30,7 @@ versions:
 - revision: "2098faa995443272"
   released: 00d9b1a19d02a790ab3652a513fc02f1635b999fb8dca34f9f4ab24f395e180a
 - revision: "376f91f472a96d51"
+  released: 2c3874746d3fe5ac56bf3bb9803d471c7cddc54377f3982b83d8f7e7e08ad5e9
   corrects: a drill no longer fails because one attempt to list the messages has kept them
   worksBeside: [1]
 unusable:

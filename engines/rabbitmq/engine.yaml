@@ -28,6 +28,7 @@ versions:
   corrects: data is deleted only once every queue has a majority without it, and rejoin waits until the replicas have caught up
   worksBeside: [1]
 - revision: "becb8b299e1b92c0"
+  released: 0d4aff28dd23b844f02e3c46bfff491081c6e3402065021f34ff7111ba9fd837
   corrects: a drill no longer fails because one attempt to list the messages has kept them
   worksBeside: [1, 2]
 with:

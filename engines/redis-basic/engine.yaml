@@ -38,6 +38,7 @@ versions:
 - revision: "5cee1e7c431937a6"
   released: b041cebb2b0144bbe1d53fce3a1d25b353ab06ac10ebf2827436541ff604293f
 - revision: "6e324daeb380cec6"
+  released: 817b6fca032f54070cf16f8f3ed58adb5b4281e310bf4c5e2f92d8eb2c4bc5f6
   corrects: a restore brings back module types and search indexes, Valkey dumps hash fields that expire, and expired keys fail no proof
   worksBeside: [1]
 with:

@@ -31,6 +31,7 @@ versions:
   corrects: a failover asks every replica, also a restarted one, and replicas join only with a complete copy
   worksBeside: [1]
 - revision: "6eca83758f5a9003"
+  released: b5029f824525097a1cd04503ea7f44470bd9d455f70365bb298fe241527c62e6
   corrects: a restore brings back module types and search indexes, Valkey dumps hash fields that expire, expired keys fail no proof, and a deleted primary hands over
   worksBeside: [1, 2]
 findsUnreadyPodsSince: 2

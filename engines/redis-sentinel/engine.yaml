@@ -20,6 +20,7 @@ versions:
 - revision: "1ce81198527ac21a"
   released: cf3dc426d7a8b02586d2918d3d64080fca4389c18b06c38043d2a6b221d264d8
 - revision: "6b7f20b5ea8d78ff"
+  released: e1fde8b4d033d6560573f0a7f6afa42b70c890a7ff2dd8fb05c6bae1f2cc7a2c
   corrects: a switchover loses no write with Sentinels behind a Service, a restore brings back module types and search indexes, Valkey dumps hash fields that expire, and expired keys fail no proof
   worksBeside: [1]
 with:

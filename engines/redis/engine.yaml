@@ -29,6 +29,7 @@ versions:
   corrects: replicas keep their data until the primary has shown its own, and join only with a complete copy
   worksBeside: [1]
 - revision: "291d08ec1b77355f"
+  released: 459ecfbd29cc29a2f8416e01851aea20b16a969082e1a7e9c8ef8d38d09f5062
   corrects: a restore brings back module types and search indexes, Valkey dumps hash fields that expire, and expired keys fail no proof
   worksBeside: [1, 2]
 findsUnreadyPodsSince: 2
