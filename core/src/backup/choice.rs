@@ -5,7 +5,7 @@ use jiff::SignedDuration;
 use super::inventory::in_units;
 use super::loss::{self, SHRINK_LIMIT};
 use super::stored::{Backup, regular};
-use crate::ledger::Fingerprint;
+use crate::ledger::{Fingerprint, GoodBackup};
 
 /// The word for the newest backup.
 pub const LATEST: &str = "latest";
@@ -25,6 +25,8 @@ pub struct Wanted<'a> {
     pub target: &'a Fingerprint,
     /// Whether its data is to be replaced.
     pub replaces: bool,
+    /// The backup that `guardian status` advises after a loss.
+    pub advised: Option<&'a GoodBackup>,
 }
 
 /// Chooses among the backups of a StatefulSet, which are sorted by time.
@@ -41,13 +43,26 @@ pub fn choose<'b>(backups: &'b [Backup], wanted: &Wanted<'_>) -> Result<&'b Back
     let chosen = if *id == LATEST {
         latest(backups, wanted).map_err(|why| format!("`latest` is ambiguous, because {why}"))
     } else {
-        match Vec::from_iter(backups.iter().filter(|backup| !id.is_empty() && backup.id.starts_with(id))).as_slice() {
+        match named(backups, wanted).as_slice() {
             [backup] => Ok(*backup),
-            named => Err(format!("{} backups of {of} have the ID {id}", named.len())),
+            [] => Err(format!(
+                "0 backups of {of} have the ID {id}. If restic has tagged, rewritten or copied that backup, find its new ID by its time"
+            )),
+            several => Err(format!("{} backups of {of} have the ID {id}", several.len())),
         }
     };
     chosen
         .map_err(|problem| format!("{problem}. Name one with --backup ID (`guardian backup list` shows all):{}", offer(backups)))
+}
+
+/// The backups that an ID can mean. `restic tag`, `rewrite` and `copy` give a backup a new ID, while people's notes and the ledger keep
+/// the old one. restic remembers only one earlier ID, so the backup that the ledger names is also found by its time.
+fn named<'b>(backups: &'b [Backup], Wanted { id, advised, .. }: &Wanted<'_>) -> Vec<&'b Backup> {
+    let matches = |known: &String| !id.is_empty() && known.starts_with(id);
+    let present = Vec::from_iter(backups.iter().filter(|backup| matches(&backup.id)));
+    let advised_time = advised.filter(|good| matches(&good.id)).map(|good| good.time);
+    let had_it = |backup: &&Backup| backup.earlier_id.iter().any(matches) || advised_time == Some(backup.data.time);
+    if present.is_empty() { backups.iter().filter(had_it).collect() } else { present }
 }
 
 fn latest<'b>(backups: &'b [Backup], wanted: &Wanted<'_>) -> Result<&'b Backup, &'static str> {
@@ -113,7 +128,9 @@ mod tests {
     /// Chooses for the installation `z` on the volume `v`.
     fn chosen(backups: &str, id: &str, replaces: bool) -> Result<String, String> {
         let target = history("99 z 0 volumes=v").remove(0).data;
-        choose(&history(backups), &Wanted { id, of: "shop/db", target: &target, replaces }).map(|backup| backup.id.clone())
+        let advised = GoodBackup { id: "900d".to_owned(), time: history("2 a 0").remove(0).data.time };
+        let wanted = Wanted { id, of: "shop/db", target: &target, replaces, advised: Some(&advised) };
+        choose(&history(backups), &wanted).map(|backup| backup.id.clone())
     }
 
     #[test]
@@ -158,6 +175,15 @@ mod tests {
             assert!(chosen(backups, id, false).unwrap_err().contains(problem), "{id}");
         }
         assert!(chosen("", LATEST, false).unwrap_err().contains("--of"));
+    }
+
+    #[test]
+    fn an_id_that_restic_has_replaced_still_names_its_backup() {
+        // `restic rewrite` without --forget keeps the first snapshot beside the second.
+        let backups = "1 a 100; 2 a 100 was=a1; 3 a 100 was=f00d";
+        assert_eq!((chosen(backups, "a1", false).unwrap(), chosen(backups, "f0", false).unwrap()), ("a1".into(), "a3".into()));
+        assert_eq!(chosen(backups, "900d", false).unwrap(), "a2");
+        assert!(chosen(backups, "beef", false).unwrap_err().contains("find its new ID by its time"));
     }
 
     #[test]

@@ -45,9 +45,13 @@ impl Content {
     /// Records what the backups of this installation show now.
     pub fn review(&mut self, backups: &[Backup], installation: &str, limit: u8) {
         self.suspicion = find(backups, installation, self.accepted.as_ref(), limit);
-        let newest = regular(backups).rfind(|backup| backup.data.installation == installation && !backup.is_doubted());
-        if let Some(newest) = newest.filter(|_| self.suspicion.is_none()) {
-            self.last_good = Some(GoodBackup { id: newest.short_id(), time: newest.data.time });
+        // During a suspicion it is looked up again too, because `restic tag`, `rewrite` and `copy` change its ID.
+        let is_good = |backup: &&Backup| match &self.suspicion {
+            Some(suspicion) => suspicion.last_good == Some(backup.short_id()),
+            None => backup.data.installation == installation && !backup.is_doubted(),
+        };
+        if let Some(good) = regular(backups).rfind(is_good) {
+            self.last_good = Some(GoodBackup { id: good.short_id(), time: good.data.time });
         }
     }
 
@@ -207,6 +211,18 @@ mod tests {
         assert_eq!(state.accept_data(present).as_deref(), Some("PVC x is new"));
         state.content.review(&history("2 a 100 volumes=x; 3 a 100 volumes=y; 5 a 10 volumes=y"), "a", SHRINK_LIMIT);
         assert_eq!((state.advice_for_lost_data("shop", "db"), state.content.suspicion), (None, None));
+    }
+
+    #[test]
+    fn the_last_good_backup_is_named_by_the_id_that_it_has_now() {
+        for later in ["", "; 3 a 100 volumes=y"] {
+            let mut content = Content::default();
+            content.review(&history("1 a 100 volumes=x; 2 a 100 volumes=x"), "a", SHRINK_LIMIT);
+            let mut tagged = history(&format!("1 a 100 volumes=x; 2 a 100 volumes=x{later}"));
+            tagged[1].id = "f00d".to_owned();
+            content.review(&tagged, "a", SHRINK_LIMIT);
+            assert_eq!(content.last_good.unwrap().id, "f00d", "{later}");
+        }
     }
 
     #[test]

@@ -29,6 +29,7 @@ pub const NOTE_FILE: &str = "/note";
 pub struct Snapshot {
     /// Its ID.
     pub id: String,
+    original: Option<String>,
     pub(super) time: Timestamp,
     pub(super) tree: String,
     hostname: String,
@@ -79,6 +80,8 @@ impl Hosts {
 pub struct Backup {
     /// The ID of its snapshot.
     pub id: String,
+    /// The ID that its snapshot had before `restic tag`, `restic rewrite` or `restic copy`, each of which gives it a new one.
+    pub earlier_id: Option<String>,
     /// The ID of its tree.
     pub tree: String,
     /// Its time, size and origin.
@@ -172,6 +175,7 @@ pub fn backups(snapshots: &[Snapshot], hosts: &Hosts) -> Vec<Backup> {
         let note = |kind| notes.iter().find(|note| note.tag("note") == Some(kind));
         Backup {
             id: snapshot.id.clone(),
+            earlier_id: snapshot.original.clone(),
             tree: snapshot.tree.clone(),
             data: fingerprint(snapshot),
             cluster: snapshot.tag("cluster").map(str::to_owned),
@@ -218,6 +222,7 @@ pub(super) fn history(lines: &str) -> Vec<Backup> {
         let start: Timestamp = "2027-01-01T03:00:00Z".parse().unwrap();
         Backup {
             id: format!("{}{}", words[1], words[0]),
+            earlier_id: value("was=").map(str::to_owned),
             data: Fingerprint {
                 time: start + jiff::SignedDuration::from_secs_f64(hours * 3600.0),
                 bytes: words[2].parse().unwrap(),

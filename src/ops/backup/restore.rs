@@ -44,12 +44,13 @@ impl Request {
     pub(crate) async fn choose(&self, runner: &Runner) -> Result<Chosen, Failure> {
         let restic = Restic::default();
         Loader::new(runner, &restic, &self.scope)?;
-        runner.set.ledger().await?.state.refuse_running_load()?;
+        let state = runner.set.ledger().await?.state;
+        state.refuse_running_load()?;
         let host = self.of.clone().unwrap_or_else(|| runner.set.full_name());
         let (backups, target) = (restic.list(&Hosts::of(&host)).await?, fingerprint(&runner.set).await?);
-        let backup =
-            choice::choose(&backups, &Wanted { id: &self.id, of: &host, target: &target, replaces: self.scope.replaces })?
-                .clone();
+        let advised = state.content.last_good.as_ref();
+        let wanted = Wanted { id: &self.id, of: &host, target: &target, replaces: self.scope.replaces, advised };
+        let backup = choice::choose(&backups, &wanted)?.clone();
         // A damaged note must not stand between a user and a sound backup.
         let inventory =
             restic.inventory(&backup).await.inspect_err(|error| say!("Warning: the inventory cannot be read: {error}"));

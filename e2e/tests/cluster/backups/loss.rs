@@ -54,6 +54,8 @@ async fn after_a_lost_volume_no_backup_is_deleted_and_a_job_replaces_the_new_row
                 assert_eq!(Vec::from_iter(backups.iter().map(|backup| backup["suspect"].clone())), [false, true]);
                 let good = backups[0]["id"].as_str().unwrap_or_default();
                 assert!(jobs.status().await?["problems"][0].to_string().contains(&format!("--backup {good:.8} --replace")));
+                // A new tag changes the ID once more, and no run of a backup tells the ledger. The advice must still work.
+                bucket.shell(&format!("restic tag --quiet --add keep {good}")).await?.ok()?;
                 let restore =
                     async |flags: &[&str]| guardian(&[&["restore", "-n", &ns.name, SET, &secret], flags].concat()).await;
                 for (flags, code, words) in [
