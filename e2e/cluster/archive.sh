@@ -30,6 +30,8 @@ pack() {                                             # rootfs, name, config, tag
   local tar=(tar --sort=name --mtime=@0 --numeric-owner -C "$root")
   "${tar[@]}" --owner=0 --group=0 --exclude=./data -cf "$d/layer.tar" .
   [ ! -d "$root/data" ] || "${tar[@]}" --owner=999 --group=1000 -rf "$d/layer.tar" ./data
+  # All other files belong to root, except the directories that a script has given to the user 999.
+  (cd "$root" && find . -type d -uid 999 | sort) | "${tar[@]}" --no-recursion -rf "$d/layer.tar" -T -
   layer=$(sha256sum < "$d/layer.tar" | cut -d' ' -f1)
   jq -nc --argjson c "$config" --arg l "sha256:$layer" '{architecture: "amd64", os: "linux", created: "1970-01-01T00:00:00Z", config: $c,
     rootfs: {type: "layers", diff_ids: [$l]}, history: [{created: "1970-01-01T00:00:00Z"}]}' > "$d/config.json"

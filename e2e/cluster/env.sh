@@ -26,7 +26,10 @@ ADDONS=${ADDONS:-$CLUSTER_CACHE/addons-$(inputs addons "$HERE"/addons/go.* "$HER
 EXTRAS=${EXTRAS:-$CLUSTER_CACHE/extras-$(inputs extras "$HERE"/addons/go.*)}
 IMAGES=${IMAGES:-$CLUSTER_CACHE/images-$(cat "$HERE"/{archive,images}.sh | digest)}
 FOLDERS=$HERE/../../engines
-database() { echo "$CLUSTER_CACHE/database-$1-$(cat "$HERE/archive.sh" "$FOLDERS/$1/tests/${2:-image.sh}" | digest)"; }   # engine, script: the folder of its image
+# Prints the folder of a database's image. What the images of a database's policies share is in tests/image/ of its full policy.
+database() {                                         # engine, script
+  echo "$CLUSTER_CACHE/database-$1-$({ cat "$HERE"/{archive,unstable}.sh "$FOLDERS/$1/tests/${2:-image.sh}" "$FOLDERS/${1%-basic}"/tests/image/* || true; } 2>/dev/null | digest)"
+}
 
 PKI=$STATE/pki
 BRIDGE=$CLUSTER-br

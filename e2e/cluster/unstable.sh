@@ -1,11 +1,11 @@
 # For the scripts engines/*/tests/newest.sh: a whole system from Debian's unstable suite, with dash and GNU's tools, as most public images have.
-# The packages come from this machine's mirror, and are only unpacked.
+# The packages come from this machine's mirror, and are only unpacked. The variable `suite` chooses another suite.
 unstable() {                                         # rootfs, user, its number, packages...
   local root=$1 user=$2 id=$3 state=$T/apt apt=() mirror p; shift 3
   mirror=$(apt-get indextargets --format '$(REPO_URI)' 'Label: Debian' 'Created-By: Packages' | sed -n 1p)
   [ -n "$mirror" ] || die "apt knows no mirror of Debian: run apt-get update"
   mkdir -p "$root" "$state"/{lists,archives}/partial; touch "$state/status"
-  echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $mirror unstable main" > "$state/sources.list"
+  echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $mirror ${suite:-unstable} main" > "$state/sources.list"
   for p in APT::Sandbox::User=root Dir::{State,Cache}="$state" Dir::State::status="$state/status" Dir::Etc::Source{List="$state/sources.list",Parts=-}; do
     apt+=(-o "$p")
   done

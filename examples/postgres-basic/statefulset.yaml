@@ -1,6 +1,6 @@
 # drill: --incident crash,evict,update
 # images: postgres
-# A single pod, as most charts install by default. Its start script does what the entry point of the public image does.
+# A single pod, as most charts install by default. The entry point of the official image creates the database.
 apiVersion: v1
 kind: Secret
 metadata:
@@ -44,18 +44,6 @@ spec:
       containers:
       - name: postgres
         image: postgres:15
-        command:
-        - sh
-        - -ec
-        - |
-          if [ ! -s "$PGDATA/PG_VERSION" ]; then
-            echo "$POSTGRES_PASSWORD" > /tmp/password
-            initdb --username="$POSTGRES_USER" --pwfile=/tmp/password --auth-local=trust --auth-host=scram-sha-256
-            echo 'host all all all scram-sha-256' >> "$PGDATA/pg_hba.conf"
-            rm /tmp/password
-          fi
-          chmod 700 "$PGDATA"
-          exec postgres --listen_addresses='*'
         env:
         - name: PGDATA
           value: /var/lib/postgresql/data/pgdata

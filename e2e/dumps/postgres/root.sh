@@ -14,7 +14,7 @@ from_conda_forge() {
   local root=$1 packages=$T/packages file
   base "$root"
   forge "$packages" "postgresql=$2"
-  for file in "$packages"/bin/{postgres,initdb,pg_ctl,psql,pg_dump,pg_dumpall,pg_restore,pg_basebackup,pgbench}; do
+  for file in "$packages"/bin/{postgres,initdb,psql,pgbench,pg_*,{create,drop}{db,user},{cluster,reindex,vacuum}db}; do
     program "$root" "$file" "${file#"$packages"}"
   done
   cp "$packages"/lib/{plpgsql,dict_snowball,libpqwalreceiver,pgoutput,hstore,postgres_fdw,file_fdw,btree_gist,utf8_and_iso8859_1}.so "$root/lib"

@@ -37,6 +37,7 @@ mod scale_ins;
 mod security;
 mod shutdowns;
 mod snapshots;
+mod stand_ins;
 mod stops;
 mod task_pages;
 mod templates;

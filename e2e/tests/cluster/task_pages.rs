@@ -62,7 +62,10 @@ async fn a_renewed_certificate_is_served_without_a_restart() -> Outcome {
     let issue = "openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=postgres -keyout tls.key -out tls.crt";
     let volume = "      volumes: [{name: tls, secret: {secretName: postgres-tls, defaultMode: 416}}]\n      containers:\n";
     let manifests = postgres()?
-        .replace("exec postgres", "exec postgres --ssl=on --ssl_cert_file=/tls/tls.crt --ssl_key_file=/tls/tls.key")
+        .replace(
+            "        env:\n",
+            "        args: [--ssl=on, --ssl_cert_file=/tls/tls.crt, --ssl_key_file=/tls/tls.key]\n        env:\n",
+        )
         .replace("volumeMounts:\n", "volumeMounts:\n        - {name: tls, mountPath: /tls}\n")
         .replace("      containers:\n", volume);
     namespace::enabled_within("task-tls", PAGE_TIME, async |ns| {
@@ -140,7 +143,8 @@ async fn a_restricted_pod_with_an_arbitrary_user_becomes_guarded() -> Outcome {
 
 /// The example of the pages. Its socket asks for the password too, so that no command works without one.
 fn postgres() -> Outcome<String> {
-    let example = read("examples/postgres-basic/statefulset.yaml")?.replace("--auth-local=trust", "--auth-local=scram-sha-256");
+    let variables = "        env:\n        - {name: POSTGRES_INITDB_ARGS, value: --auth=scram-sha-256}\n";
+    let example = read("examples/postgres-basic/statefulset.yaml")?.replace("        env:\n", variables);
     // Without a CPU request, initdb can take minutes on a busy node.
     Ok(example.replace("memory: 64Mi\n", "memory: 64Mi\n            cpu: 100m\n"))
 }

@@ -37,7 +37,10 @@ func mountSized(dir string) error {
 	if err != nil {
 		return err
 	}
-	return unix.Mount("tmpfs", dir, "tmpfs", 0, "mode=0777,size="+string(size))
+	if err := unix.Mount("tmpfs", dir, "tmpfs", 0, "size="+string(size)); err != nil {
+		return err
+	}
+	return create(dir)
 }
 
 // remove deletes a volume of either kind. If another node has mounted something on the directory, the kernel unmounts that with the directory's removal.
