@@ -113,7 +113,7 @@ fn shown((from, to): &(Module, Module)) -> String {
     format!("{} -> {}", from.join("::"), to.join("::"))
 }
 
-fn is_test(attributes: &[Attribute]) -> bool {
+pub(super) fn is_test(attributes: &[Attribute]) -> bool {
     attributes
         .iter()
         .any(|a| a.path().is_ident("cfg") && a.meta.require_list().is_ok_and(|l| l.tokens.to_string().contains("test")))

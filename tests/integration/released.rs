@@ -2,7 +2,7 @@
 //! lists may only grow.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use base64::Engine as _;
@@ -13,9 +13,12 @@ use guardian_core::policy::{self, Approvals};
 use guardian_hook::protocol::Installed;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
+use syn::buffer::{Cursor, TokenBuffer};
+use syn::visit::{self, Visit};
 use webhook_certs::{Content, Lives};
 
 use super::command::guardian;
+use super::imports::is_test;
 
 /// The commits that were released.
 const RELEASED: [&str; 3] = ["3e0d602", "c257024", "aa0d1973"];
@@ -202,16 +205,67 @@ fn every_documented_key_of_the_output_is_still_there() {
     }
 }
 
+/// The string literals of Rust code, without those in comments, attributes and tests.
+#[derive(Default)]
+struct Literals(String);
+
+impl Literals {
+    fn add_from_macro(&mut self, mut tokens: Cursor<'_>) {
+        while let Some((_, rest)) = tokens.token_tree() {
+            if let Some((inner, ..)) = tokens.any_group() {
+                self.add_from_macro(inner);
+            } else if let Some((literal, _)) = tokens.literal() {
+                self.0 += &literal.to_string();
+            }
+            tokens = rest;
+        }
+    }
+}
+
+impl Visit<'_> for Literals {
+    fn visit_attribute(&mut self, _: &syn::Attribute) {}
+
+    fn visit_item_mod(&mut self, module: &syn::ItemMod) {
+        if !is_test(&module.attrs) {
+            visit::visit_item_mod(self, module);
+        }
+    }
+
+    fn visit_lit_str(&mut self, literal: &syn::LitStr) {
+        self.0 += &literal.token().to_string();
+    }
+
+    fn visit_macro(&mut self, call: &syn::Macro) {
+        self.add_from_macro(TokenBuffer::new2(call.tokens.clone()).begin());
+    }
+}
+
+/// The names that are no string literal of this code. A longer name, or a sentence about it, does not count.
+fn unused<'n>(names: &'n str, sources: impl IntoIterator<Item = String>) -> Vec<&'n str> {
+    let mut literals = Literals::default();
+    sources.into_iter().for_each(|source| literals.visit_file(&syn::parse_file(&source).expect("code that compiles")));
+    // A name that ends with a hyphen is the prefix of names.
+    let is_used =
+        |name: &str| literals.0.contains(&if name.ends_with('-') { format!("\"{name}") } else { format!("\"{name}\"") });
+    names.lines().filter(|name| !is_used(name)).collect()
+}
+
 /// Labels, annotations, objects, metrics and rules of `guardian lint`, by which others find what is the guardian's.
 #[test]
 fn every_name_is_still_used() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
-    let folders = ["src", "core/src", "hook/src"].map(|folder| root.join(folder));
-    let sources: String = folders
-        .iter()
-        .flat_map(|folder| super::docs::sources(folder))
-        .map(|file| std::fs::read_to_string(file).expect("a source"))
-        .collect();
-    let gone: Vec<String> = fixture("names.txt").lines().filter(|name| !sources.contains(*name)).map(str::to_owned).collect();
-    assert!(gone.is_empty(), "{gone:?}");
+    let files = ["src", "core/src", "hook/src"].into_iter().flat_map(|folder| super::docs::sources(&root.join(folder)));
+    let is_product =
+        |file: &PathBuf| !file.strip_prefix(root).expect("a file of the project").to_string_lossy().contains("tests");
+    let sources = files.filter(is_product).map(|file| std::fs::read_to_string(file).expect("a source"));
+    assert_eq!(unused(&fixture("names.txt"), sources), [""; 0]);
+}
+
+#[test]
+fn a_name_in_a_comment_a_test_or_a_longer_name_is_not_used() {
+    let source = r#"/// "a"
+        const B: [&str; 2] = ["b", "cc"]; // "d"
+        fn e() -> String { format!("{}", ("e")) }
+        #[cfg(test)] mod tests { const F: &str = "f"; }"#;
+    assert_eq!(unused("a\nb\nc\nd\ne\nf", [source.to_owned()]), ["a", "c", "d", "f"]);
 }

@@ -2,10 +2,16 @@
 
 #![expect(clippy::indexing_slicing, reason = "a `Value` has null where there is nothing")]
 
+#[expect(dead_code, reason = "the tests of backups use the rest")]
+#[path = "../cluster/backups/bucket.rs"]
+mod bucket;
 mod chart;
 mod clients;
 mod drain;
 mod evicted;
+#[expect(dead_code, reason = "the tests of backups use the rest")]
+#[path = "../cluster/backups/jobs.rs"]
+mod jobs;
 mod large;
 mod lost_primary;
 mod nodes;
@@ -15,6 +21,7 @@ mod priority;
 mod rotation;
 mod switchover;
 mod upgrade;
+mod upgrade_of_archives;
 mod upgrade_of_backups;
 mod upgrade_with_from;
 mod volumes;

@@ -26,8 +26,8 @@ use crate::{ALONE, every_webhook_writes, policy_text};
 /// while the readiness of all other pods has changed within two minutes.
 const PODS: u32 = 4;
 const PARTS: [&str; 3] = ["guardian-certs", "guardian-webhook", "guardian-controller"];
-/// Eight installations, with all hooks in up to four sets after most of them: about seven minutes, but several times that on a busy machine.
-const ALL: Duration = Duration::from_mins(20);
+/// Twelve installations, with all hooks in up to six sets after most of them. A busy machine takes several times as long as an idle one.
+const ALL: Duration = Duration::from_mins(30);
 
 /// Each hook tells its name and reason, except `init`, which has none. The role is a file, so that the test decides when it moves.
 const POLICY: &str = r#"members: true
@@ -60,6 +60,16 @@ impl Version {
             image: format!("localhost/stateful-guardian:{}", made.file_name().unwrap_or_default().display()),
         };
         Ok(all.lines().map(|made| version(Path::new(made))).collect())
+    }
+
+    pub(crate) fn last_released() -> Outcome<Self> {
+        Self::released()?.pop().ok_or_else(|| Failure::Unexpected("no version is released".to_owned()))
+    }
+
+    /// The release whose commit begins with these seven characters.
+    pub(crate) fn of_commit(commit: &str) -> Outcome<Self> {
+        let found = Self::released()?.into_iter().find(|version| version.image.ends_with(commit));
+        found.ok_or_else(|| Failure::Unexpected(format!("GUARDIAN_RELEASED lacks the commit {commit}")))
     }
 
     pub(crate) fn present() -> Self {
@@ -156,7 +166,7 @@ async fn upgraded_and_rolled_back(ns: &Namespace, released: &[Version], present:
 /// A webhook without built-in policies refuses `from`. `guardian new` says so, and `guardian explain --full` writes what it accepts.
 async fn reads_from_only_if_it_is_written_out(ns: &Namespace) -> Outcome {
     let short = guardian(&["new", "--for", "redis", "-n", &ns.name, "made-0"]).await?.ok()?;
-    if !short.stderr.contains("too old for `from: redis@") {
+    if !short.stderr.contains("too old for this policy") {
         return Err(Failure::Unexpected(format!("guardian new says: {}", short.stderr)));
     }
     let refused = ns.kubectl.with_input(&["apply", "--dry-run=server", "-f", "-"], &short.stdout).await?;

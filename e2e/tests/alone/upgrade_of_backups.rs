@@ -1,34 +1,36 @@
-//! The CronJobs, backups, policy and runner of the last release live through the upgrade to this version.
-
-#[expect(dead_code, reason = "the tests of backups use the rest")]
-#[path = "../cluster/backups/bucket.rs"]
-mod bucket;
-#[expect(dead_code, reason = "the tests of backups use the rest")]
-#[path = "../cluster/backups/jobs.rs"]
-mod jobs;
+//! The CronJobs, backups, policy and runner of the first release with backups live through the upgrade to this version.
 
 use guardian_e2e::page::read;
 use guardian_e2e::{Failure, Namespace, Outcome, eventually, installation, namespace};
 
+use crate::bucket::{Bucket, with_bucket};
+use crate::jobs::{Jobs, WITHIN, patiently};
 use crate::upgrade::Version;
 use crate::{ALONE, every_webhook_writes, probe_policy};
-use bucket::{Bucket, with_bucket};
-use jobs::{Jobs, WITHIN, patiently};
 
-const SET: &str = "postgres";
-const INSERT: &str = "insert into orders select generate_series(1, 1000)";
+pub(crate) const SET: &str = "postgres";
+pub(crate) const INSERT: &str = "insert into orders select generate_series(1, 1000)";
 
-async fn sql(ns: &Namespace, database: &str, statement: &str) -> Outcome<String> {
+pub(crate) async fn sql(ns: &Namespace, database: &str, statement: &str) -> Outcome<String> {
     ns.kubectl
         .exec("postgres-0", &["sh", "-c", r#"psql -U "${POSTGRES_USER:-postgres}" -d "$0" -Atc "$1""#, database, statement])
         .await
 }
 
 #[tokio::test]
-async fn alone_an_upgrade_keeps_the_cron_jobs_of_the_last_release_running_and_restores_its_backups_safely() -> Outcome {
+async fn alone_an_upgrade_keeps_the_cron_jobs_of_an_earlier_release_running_and_restores_its_backups_safely() -> Outcome {
     let _alone = ALONE.lock().await;
-    let released = Version::released()?.pop().ok_or_else(|| Failure::Unexpected("no version is released".to_owned()))?;
-    let ended = namespace::not_enabled_within("upgrade-backups", WITHIN, async |ns| {
+    with_cron_jobs_of(&Version::of_commit("53dbf33")?, "upgrade-backups", &[], upgrade).await
+}
+
+/// Installs a release, and runs `body` while a PostgreSQL has the CronJobs that this release writes with these flags.
+pub(crate) async fn with_cron_jobs_of(
+    released: &Version,
+    name: &str,
+    flags: &[&str],
+    body: impl AsyncFnOnce(&Bucket<'_>, &Jobs<'_>) -> Outcome,
+) -> Outcome {
+    let ended = namespace::not_enabled_within(name, WITHIN, async |ns| {
         released.install().await?;
         released.run(&["enable", &ns.name, "--installation", &installation()]).await?;
         ns.kubectl.apply_objects(&[probe_policy()]).await?;
@@ -39,12 +41,11 @@ async fn alone_an_upgrade_keeps_the_cron_jobs_of_the_last_release_running_and_re
             ns.kubectl.with_input(&["apply", "-f", "-"], &manifest).await?.ok()?;
         }
         patiently(async || ns.settled(SET).await).await?;
-        sql(ns, "postgres", "create database shop").await?;
         sql(ns, "shop", &format!("create table orders (id int); {INSERT}")).await?;
         with_bucket(async |bucket| {
             let jobs = Jobs { home: bucket.ns, ns, set: SET };
-            let written = released.run(&Vec::from_iter(jobs.schedule_command(&[]).iter().map(String::as_str))).await?;
-            jobs.applied(&written, async || upgrade(bucket, &jobs).await).await
+            let written = released.run(&Vec::from_iter(jobs.schedule_command(flags).iter().map(String::as_str))).await?;
+            jobs.applied(&written, async || body(bucket, &jobs).await).await
         })
         .await
     });

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use guardian_e2e::drill::Drill;
-use guardian_e2e::{Failure, Namespace, Outcome, installation, namespace};
+use guardian_e2e::{Namespace, Outcome, installation, namespace};
 
 use crate::upgrade::{State, Version};
 use crate::{ALONE, every_webhook_writes, expect, probe_policy};
@@ -13,7 +13,7 @@ const WITHIN: Duration = Duration::from_mins(15);
 #[tokio::test]
 async fn alone_an_upgrade_from_the_last_release_restarts_no_pod_and_loses_no_write_of_a_built_in_policy() -> Outcome {
     let _alone = ALONE.lock().await;
-    let released = Version::released()?.pop().ok_or_else(|| Failure::Unexpected("no version is released".to_owned()))?;
+    let released = Version::last_released()?;
     let present = Version::present();
     let there_and_back = namespace::not_enabled_within("upgrade-probes", WITHIN, async |probes| {
         released.install().await?;
@@ -22,9 +22,6 @@ async fn alone_an_upgrade_from_the_last_release_restarts_no_pod_and_loses_no_wri
         every_webhook_writes(probes, &released.image).await?;
         // In each eviction, the controller runs `switchover` under the approval that the release has stored, beside the release's `init`.
         let mut drill = Drill::of("postgres", "manual,evict:primary,manual,evict:primary").await?;
-        // postgres@1 may run pg_rewind before the checkpoint of a promotion has ended, which @2 corrects. Fast checkpoints avoid that race.
-        drill.manifests =
-            drill.manifests.replace("- --wal_keep_size", "- --checkpoint_completion_target=0\n        - --wal_keep_size");
         drill.policy = released.run(&["new", "--for", "postgres"]).await?;
         expect(drill.policy.contains("from: postgres@"), &format!("the policy has no `from`: {}", drill.policy))?;
         // Installs the other version, and applies the StatefulSet again, as a pipeline does.

@@ -2,6 +2,7 @@
 
 use guardian_e2e::page::{read, root, typed};
 use guardian_e2e::{Done, Failure, Namespace, Outcome, eventually, guardian, namespace, shell_within, until_gone};
+use jiff::Timestamp;
 use k8s_openapi::api::core::v1;
 use kube::{Api, ResourceExt as _};
 
@@ -91,8 +92,9 @@ async fn a_wrong_delete_is_undone_beside_the_database_and_after_its_namespace_is
         let mut before = Default::default();
         namespace::enabled_within("moment", WITHIN, async |ns| {
             // Like some charts, it admits no replication connection, not even on the socket.
-            apply(ns, "postgres-basic", ["rm /tmp/password", r#"sed -i /replication/d "$PGDATA/pg_hba.conf""#]).await?;
+            apply(ns, "postgres-basic", ["change-me", "a-password"]).await?;
             settled(ns).await?;
+            ns.kubectl.exec(FIRST, &["sh", "-c", r#"sed -i /replication/d "$PGDATA/pg_hba.conf" && pg_ctl reload"#]).await?;
             let jobs = Jobs { home: bucket.ns, ns, set: SET };
             let manifests = types(&Shown::read(bucket, ns, "")?.schedule).await?;
             jobs.applied(&manifests, async || Box::pin(archive(bucket, &jobs)).await.map(|found| before = found)).await?;
@@ -117,7 +119,8 @@ async fn a_wrong_delete_is_undone_beside_the_database_and_after_its_namespace_is
 
             types(&format!("{} --of {original}/{SET}", Shown::read(bucket, ns, &moment)?.restore_whole)).await?;
             settled(ns).await?;
-            let login = format!(r#"PGPASSWORD=another-password psql -h 127.0.0.1 -U shop -d postgres -Atc "{DIGEST}""#);
+            // The image trusts its loopback address, so only the pod's own address tests the password.
+            let login = format!(r#"PGPASSWORD=another-password psql -h "$HOSTNAME" -U shop -d postgres -Atc "{DIGEST}""#);
             assert_eq!(ns.kubectl.exec(FIRST, &["sh", "-c", &login]).await?, digest);
             check_indexes(ns, FIRST).await?;
 
@@ -125,6 +128,14 @@ async fn a_wrong_delete_is_undone_beside_the_database_and_after_its_namespace_is
             ns.scale_to(SET, 0).await?;
             until_gone(&ns.api::<v1::Pod>(), FIRST).await?;
             assert_fails(&run(bucket, ns, &format!("{restore} {moment}")).await?, "already has files");
+
+            // The manual's way for a StatefulSet that exists: at 0 replicas, and without its PVC.
+            ns.delete_volume("data-postgres-0").await?;
+            until_gone(&ns.api::<v1::PersistentVolumeClaim>(), "data-postgres-0").await?;
+            run(bucket, ns, &format!("{restore} {moment}")).await?.ok()?;
+            ns.scale_to(SET, 1).await?;
+            settled(ns).await?;
+            assert_eq!(ns.kubectl.exec(FIRST, &["sh", "-c", &login]).await?, digest);
             Ok(())
         })
         .await
@@ -144,7 +155,14 @@ async fn archive(bucket: &Bucket<'_>, jobs: &Jobs<'_>) -> Outcome<[String; 3]> {
     sql(ns, FIRST, "delete from orders where id > 10").await?;
     jobs.succeeds("log", "can be restored from").await?;
     let listed = run(bucket, ns, "backup list -o json").await?.json()?;
-    assert_eq!(jobs.status().await?["restorable"]["to"].as_str().ok_or(()), listed["restorable"][0]["to"].as_str().ok_or(()));
+    let window = jobs.status().await?["restorable"].take();
+    let time = |text: Option<&str>| {
+        text.and_then(|text| text.parse::<Timestamp>().ok())
+            .ok_or_else(|| Failure::Unexpected(format!("no window: {window}, {listed}")))
+    };
+    let (from, to) = (time(window["from"].as_str())?, time(window["to"].as_str())?);
+    assert!((from..to).contains(&time(Some(&moment))?), "{moment} is not within {window}");
+    assert_eq!(to, time(listed["restorable"][0]["to"].as_str())?);
 
     let shown = Shown::read(bucket, ns, &moment)?;
     types(&shown.status).await?;
