@@ -6,7 +6,7 @@ export PATH := $(cache)/tools/bin:$(PATH)
 
 include e2e/cluster.mk
 
-.PHONY: help build examples fetch fmt lint check stages scripts dumps unit kubectl-tables browser monitoring properties model mutants fuzz fuzz-short rotation upgrade test test-inside test-outside test-all test-vm test-long engines e2e release release-test demo demo-down tools bench bench-build bench-create bench-stop bench-policies bench-update bench-failover bench-switchover bench-collect bench-dump bench-point-in-time bench-fleet bench-instructions bench-instructions-update
+.PHONY: help build examples fetch fmt lint check stages due scripts dumps unit kubectl-tables browser monitoring properties model mutants fuzz fuzz-short rotation upgrade test test-inside test-outside test-all test-vm test-long engines e2e release release-test demo demo-down tools bench bench-build bench-create bench-stop bench-policies bench-update bench-failover bench-switchover bench-collect bench-dump bench-point-in-time bench-fleet bench-instructions bench-instructions-update
 
 help: ## This list
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  make %-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -99,8 +99,11 @@ fuzz-short: ## Each fuzz target for a number of inputs
 e2e: tools ## The cluster tests without the databases, on our own cluster. With KUBECONFIG, those that work on any cluster
 	@$(if $(KUBECONFIG),e2e/suite.sh portable,.ci/run-stages.sh smoke runner-size admission commands metrics drills lifecycle lost-node disruptions installation manual)
 
-test-all: ## Every stage, with all databases, on real clusters: Debian 12, as root
+test-all: ## Every stage that has not passed on this code, on real clusters; MINUTES=90 limits its time. Debian 12, as root
 	@.ci/run-stages.sh all
+
+due: ## List the stages that have not passed on this code
+	@.ci/run-stages.sh due
 
 rotation: ## CA and leaf replaced as fast as the rules allow, for two minutes under load (`make test-all`: 20 s)
 	@GUARDIAN_ROTATION_SECONDS=120 .ci/run-stages.sh rotation

@@ -1,82 +1,92 @@
 # shellcheck shell=bash
-# Reads the table of stages, and finds out whose files have changed. run-stages.sh sources it.
+# Says on which code each stage has passed. run-stages.sh sources it.
 #
-# A stage that passes leaves the digest of its files in the cache. So the next run knows what has changed even in a fresh clone,
-# and a stage that was left out stays due until it has passed.
+# A pass is a line with five columns: the stage, the time, the commit, the digest of all code that the stage runs, and the digest of the
+# stage's own files. The committed record has one line for each stage. Every pass is also logged in the cache, because CI cannot commit.
+# shellcheck disable=SC2154 # run-stages.sh and stages.sh set the variables.
 
-passed=${XDG_CACHE_HOME:-$HOME/.cache}/stateful-guardian/passed
-stages=()
-declare -A seconds in_check in_ci command files own_files
+record=.ci/passed.tsv
+log=${XDG_CACHE_HOME:-$HOME/.cache}/stateful-guardian/passed.tsv
+declare -A code_digest own_digest
 
-stage() { # name, seconds, when in `make check`, when in CI, command, own files..., [--, shared files...]
-  stages+=("$1")
-  # shellcheck disable=SC2034 # run-stages.sh reads them.
-  seconds[$1]=$2 in_check[$1]=$3 in_ci[$1]=$4 command[$1]=$5
-  local all="${*:6}"
-  files[$1]=${all/ -- / } own_files[$1]=${all% -- *}
-}
-
-# Records the working tree, with its uncommitted and new files, in an index of its own. Sets `base` to the commit to compare with:
-# BASE, or the point where the branch left its upstream. A clone that equals its upstream, as in CI, has none.
-take_snapshot() { # file for the index
-  index=$1
-  if [ -n "${BASE:-}" ] && ! git cat-file -e "$BASE^{commit}" 2> /dev/null; then
-    echo "BASE=$BASE is not a commit of this clone" >&2
-    exit 2
-  fi
-  # Without git, as in an unpacked archive, nothing is known about any stage.
-  GIT_INDEX_FILE=$index git add --all 2> /dev/null || index=
-  base=${BASE:-$(git merge-base HEAD '@{upstream}' 2> /dev/null || true)}
-  if [ -z "${BASE:-}" ] && [ -n "$base" ] && GIT_INDEX_FILE=$index git diff --cached --quiet "$base"; then base=; fi
-}
+# Adds the working tree, with its uncommitted and new files, to an index of its own. It fails without git, as in an unpacked archive.
+take_snapshot() { GIT_INDEX_FILE=$work/index git add --all 2> /dev/null; }
 
 git_on() { # patterns, arguments of git...
   local patterns
   read -ra patterns <<< "$1"
-  GIT_INDEX_FILE=$index git "${@:2}" -- "${patterns[@]}"
+  GIT_INDEX_FILE=$work/index git "${@:2}" -- "${patterns[@]}" ":!$record"
 }
 
-digest() { git_on "$1" ls-files --stage | sha256sum | cut -c1-32; }
-equals_base() { [ -n "$base" ] && git_on "$1" diff --cached --quiet "$base"; }
+digest() { sha256sum | cut -c1-16; }
+own_digest_of() { { echo "${command[$1]}" && git_on "${files[$1]}" ls-files --stage; } | digest; }
+code_digest_of() { { own_digest_of "$1" && git_on "$common" ls-files --stage; } | digest; }
 
-remember_pass() { # stage
-  [ -n "$index" ] || return 0
-  mkdir -p "$passed"
-  { tail -n 19 "$passed/$1" 2> /dev/null || true; echo "$(digest "${files[$1]}") $(digest "${own_files[$1]}")"; } > "$passed/.$1.$$"
-  mv "$passed/.$1.$$" "$passed/$1"
-}
-
-# Prints `changed`, `unchanged`, `unknown`, or `affected` if only files have changed that the stage shares with others of its kind.
-state_of() { # stage
-  if [ -z "$index" ]; then echo unknown
-  elif grep -qs "^$(digest "${files[$1]}")" "$passed/$1" || equals_base "${files[$1]}"; then echo unchanged
-  elif grep -qs " $(digest "${own_files[$1]}")" "$passed/$1" || equals_base "${own_files[$1]}"; then echo affected
-  elif [ -n "$base" ] || [ -e "$passed/$1" ]; then echo changed
-  else echo unknown
-  fi
-}
-
-# The number of commits since the files of a stage last changed, or -1 if they have uncommitted changes.
-age_of() { # stage
-  local commit
-  if [ -z "$index" ]; then echo 0
-  elif ! git_on "${files[$1]}" diff --cached --quiet HEAD; then echo -1
-  else commit=$(git_on "${files[$1]}" rev-list -1 HEAD) && git rev-list --count "${commit:+$commit..}HEAD"
-  fi
-}
-
-# Prints these stages, those whose files changed last first, because they are the most likely to fail.
-newest_first() {
+# Without digests, no pass counts, and none is recorded. That is so without git, and if a variable makes the stages test something else.
+compute_digests() { # stages...
   local name
-  for name in "$@"; do echo "$(age_of "$name") $name"; done | sort --stable --numeric-sort --key=1,1 | cut -d' ' -f2
+  [ -z "${NEWEST:-}${K8S_VERSION:-}${NODES:-}${CHECKS:-}${SWEEP_ONE_IN:-}${PROPTEST_CASES:-}" ] && take_snapshot || return 0
+  for name; do code_digest[$name]=$(code_digest_of "$name") own_digest[$name]=$(own_digest_of "$name"); done
 }
 
-# Prints the one of these stages that passed longest ago. Among those that never passed here, the number of commits decides, so
-# that machines without a cache take turns, too.
-whose_turn() {
-  local name oldest=$1 never=()
-  for name in "$@"; do
-    if [ ! -e "$passed/$name" ]; then never+=("$name"); elif [ "$passed/$name" -ot "$passed/$oldest" ]; then oldest=$name; fi
+# Prints the passes of a stage in the record and in the cache, the oldest first. The time of a stage that has never passed is `-`.
+passes_of() { { grep -hs "^$1"$'\t' "$record" "$log" || true; } | LC_ALL=C sort --key=2,2; }
+passes_with() { passes_of "$1" | awk -v column="$2" -v value="$3" '$column == value ""'; } # stage, column, value
+last_pass_time() { passes_of "$1" | awk '{ time = $2 } END { print time ? time : "-" }'; }
+
+# Prints `passed` if the stage has passed on this code, `changed` if it has not passed with its own files as they are, or else `due`.
+state_of() { # stage
+  if [ -n "$(passes_with "$1" 4 "${code_digest[$1]:-}")" ]; then echo passed
+  elif [ -n "$(passes_with "$1" 5 "${own_digest[$1]:-}")" ]; then echo due
+  else echo changed
+  fi
+}
+
+oldest_first() { # stages...
+  local name
+  for name; do echo "$(last_pass_time "$name") $name"; done | LC_ALL=C sort --stable --key=1,1 | cut -d' ' -f2
+}
+
+# Whether the files of a stage differ from the commit BASE, or from the point where the branch left its upstream.
+is_changed_on_this_branch() { # stage
+  local base=${BASE:-$(git merge-base HEAD '@{upstream}' 2> /dev/null || echo HEAD)}
+  [ -n "${code_digest[$1]:-}" ] && ! git_on "${files[$1]}" diff --cached --quiet "$base"
+}
+
+replace_file() { mkdir -p "$(dirname "$1")" && cat > "$1.$$" && mv "$1.$$" "$1"; } # file
+
+# A pass counts only if the code is still that with which the run began, because the cluster runs what was built then.
+log_pass() { # stage
+  local commit
+  [ -n "${code_digest[$1]:-}" ] || return 0
+  if ! take_snapshot || [ "$(code_digest_of "$1")" != "${code_digest[$1]}" ]; then
+    echo "The pass of $1 is not recorded, because its code was edited during this run."
+    return
+  fi
+  commit=$(git rev-parse --short=8 HEAD)
+  git_on "${files[$1]}" diff --cached --quiet HEAD && git_on "$common" diff --cached --quiet HEAD || commit+=+edits
+  { tail -n 2000 "$log" 2> /dev/null || true
+    printf '%s\t%s\t%s\t%s\t%s\n' "$1" "$(date -u +%FT%TZ)" "$commit" "${code_digest[$1]}" "${own_digest[$1]}"; } | replace_file "$log"
+}
+
+# A stage that fails on code on which it has passed before is unreliable, so that pass no longer counts.
+revoke_passes() { # stage
+  local revoked file
+  revoked=$(passes_with "$1" 4 "${code_digest[$1]:-}")
+  [ -n "$revoked" ] || return 0
+  for file in "$record" "$log"; do
+    [ ! -e "$file" ] || { grep -vxF "$revoked" "$file" || true; } | replace_file "$file"
   done
-  if [ ${#never[@]} = 0 ]; then echo "$oldest"; else echo "${never[$(git rev-list --count HEAD 2> /dev/null || echo 0) % ${#never[@]}]}"; fi
+}
+
+# Writes each stage's last pass on this code into the record. A stage without one keeps its line, so that the record gets no pass of
+# another branch from the cache.
+update_record() {
+  local name
+  [ ${#code_digest[@]} != 0 ] || return 0
+  { printf '# The last pass of each stage. The commands "make test-all" and "make stages" write this file, and record.sh explains it.\n'
+    printf '# stage\ttime\tcommit\tcode\town files\n'
+    for name in "${stages[@]}"; do
+      { grep -s "^$name"$'\t' "$record" || true; passes_with "$name" 4 "${code_digest[$name]}"; } | tail -n 1
+    done; } | replace_file "$record"
 }

@@ -1,102 +1,161 @@
 #!/bin/bash
-# run-stages.sh check | ci | all | STAGE...: runs the stages of stages.sh for `make check`, for CI, for `make test-all`, or those
-# that are named. It stops at the first failure. Its summary has the time of each stage, each retried test, and what was left out.
+# Runs stages of stages.sh. Its summary has the time of each stage, each retried test, and each stage that is still due.
+#
+#   check      for `make check`: the stages that always run, and those whose files have changed
+#   ci         for CI: those, and in the spare time the stages whose last pass is the oldest
+#   all        every stage that has not passed on this code. MINUTES limits its time
+#   STAGE...   these stages, also if they have passed
+#   due        runs nothing, and lists the stages that have not passed on this code
+#
+# `check` and `ci` stop at the first failure. The others continue, and write their passes into the record.
+# It exits with 1 after a failure. `all` and `due` exit with 3 if a stage is still due for another reason.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-. .ci/select.sh
-. .ci/stages.sh
 
-# A stage that is not mandatory starts only if its usual time fits into these minutes. In CI, a stage whose files are known to
-# have changed may use more of the 90 minutes that a run is allowed.
-declare -A minutes_if_changed=([check]=15 [ci]=75) minutes_if_unknown=([check]=15 [ci]=45)
+stages=()
+declare -A seconds when command files has_run left_out
+stage() { stages+=("$1") && seconds[$1]=$2 when[$1]=$3 command[$1]=$4 files[$1]=${*:5}; }
+. .ci/stages.sh
+. .ci/record.sh
+
+# A stage that is not mandatory starts only if its usual time fits into these minutes. In CI, a stage whose files have changed may use
+# more of the 90 minutes that a run is allowed.
+minutes_of_check=15 minutes_of_ci=45 minutes_of_ci_for_changes=75
 
 work=$(mktemp -d)
 export RETRIED=$work/retried PATH=${XDG_CACHE_HOME:-$HOME/.cache}/stateful-guardian/tools/bin:$PATH
 # Some stages cut off nodes and remove the guardian, so they never run on a cluster that the shell happens to point to.
 unset KUBECONFIG MAKEFLAGS MAKELEVEL
-declare -A has_run left_out
-times=() cluster=unused
+mode=$* times=() failed=() cluster=unprepared owns_cluster=
 
+refuse() { echo "$1" >&2 && exit 2; }
 clock() { printf '%d:%02d' $(($1 / 60)) $(($1 % 60)); }
+continues_after_failure() { [[ $mode != check && $mode != ci ]]; }
+needs_cluster() { [[ ${command[$1]} = e2e/suite.sh* ]]; }
 
 timed() { # name, command
   local began=$SECONDS result=passed
   printf '\n=== %s: %s\n' "$1" "$2"
   bash -c "$2" || result=FAILED
-  times+=("$(printf '%-20s %6s  %s' "$1" "$(clock $((SECONDS - began)))" $result)")
-  [ $result = passed ] || exit 1
+  times+=("$(printf '%-26s %6s  %s' "$1" "$(clock $((SECONDS - began)))" $result)")
+  [ $result = passed ] || { failed+=("$1") && return 1; }
 }
+
+prepare_cluster() {
+  e2e/cluster/status.sh --quiet > /dev/null 2>&1 || owns_cluster=yes
+  if timed cluster-up e2e/prepare.sh; then cluster=ready; else cluster=broken; fi
+}
+
+remove_own_cluster() { [ -z "$owns_cluster" ] || e2e/cluster/down.sh || true; }
 
 run() { # stage
   [ -z "${has_run[$1]:-}" ] || return 0
-  if [[ ${command[$1]} = e2e/suite.sh* && $cluster = unused ]]; then
-    if e2e/cluster/status.sh --quiet > /dev/null 2>&1; then cluster=found; else cluster=started; fi
-    timed cluster-up e2e/prepare.sh
+  if needs_cluster "$1" && [ $cluster = unprepared ]; then prepare_cluster; fi
+  if needs_cluster "$1" && [ $cluster = broken ]; then
+    left_out[$1]="the cluster has not started"
+  elif has_run[$1]=yes && timed "$1" "${command[$1]}"; then
+    log_pass "$1"
+  else
+    revoke_passes "$1"
+    # The failed test may have left a node cut off, or another version of the guardian installed.
+    if needs_cluster "$1"; then remove_own_cluster && cluster=unprepared owns_cluster=; fi
   fi
-  has_run[$1]=yes
-  timed "$1" "${command[$1]}"
-  # With NEWEST, the databases are other versions than those of the stage.
-  [ -n "${NEWEST:-}" ] || remember_pass "$1"
+  if continues_after_failure; then update_record; elif [ ${#failed[@]} != 0 ]; then exit 1; fi
 }
 
-run_if_it_fits() { # stage, minutes, why it should run
+run_if_it_fits() { # stage, minutes
   # One minute is kept for a stage that is slower than usual, and for taking the cluster down.
-  if ((SECONDS + seconds[$1] <= ($2 - 1) * 60)); then run "$1"; else left_out[$1]="$3, but it does not fit into $2 minutes"; fi
+  if ((SECONDS + seconds[$1] <= ($2 - 1) * 60)); then run "$1"; else left_out[$1]="it does not fit into $2 minutes"; fi
 }
 
-run_selection() { # check or ci
-  local -n when=in_$1
-  local name mandatory=() changed=() affected=() unknown=() spare=() in_turn=() turn_is_taken=
+# Prints the stages in this state that `check` and `ci` may choose.
+in_state() { # state
+  local name
   for name in "${stages[@]}"; do
-    [ "${when[$name]}" != in-turn ] || in_turn+=("$name")
-    case ${when[$name]}/$(state_of "$name") in
-      always/*) mandatory+=("$name") ;;
-      never/*) left_out[$name]="it is not part of this run" ;;
-      usually/unchanged) spare+=("$name") ;;
-      */unchanged) left_out[$name]="its files have not changed" ;;
-      */changed) changed+=("$name") ;;
-      */affected) affected+=("$name") ;;
-      */unknown) unknown+=("$name") ;;
-    esac
+    [[ -n ${has_run[$name]:-} || ${when[$name]} = request || $(state_of "$name") != "$1" ]] || echo "$name"
   done
-  for name in "${mandatory[@]}"; do run "$name"; done
-  for name in $(newest_first "${changed[@]}"); do run_if_it_fits "$name" "${minutes_if_changed[$1]}" "its files have CHANGED"; done
-  # Many stages share these files, so only one of them may prolong the run.
-  if [ ${#affected[@]} != 0 ]; then run_if_it_fits "$(whose_turn "${affected[@]}")" "${minutes_if_changed[$1]}" "files that it shares have changed"; fi
-  for name in "${in_turn[@]}"; do turn_is_taken+=${has_run[$name]:-}; done
-  if [ ${#in_turn[@]} != 0 ] && [ -z "$turn_is_taken" ]; then
-    run_if_it_fits "$(whose_turn "${in_turn[@]}")" "${minutes_if_changed[$1]}" "it is its turn"
-  fi
-  for name in "${affected[@]}"; do run_if_it_fits "$name" "${minutes_if_unknown[$1]}" "files that it shares have changed"; done
-  for name in $(newest_first "${unknown[@]}"); do run_if_it_fits "$name" "${minutes_if_unknown[$1]}" "its files may have changed"; done
-  for name in "${spare[@]}"; do run_if_it_fits "$name" "${minutes_if_unknown[$1]}" "it usually runs"; done
 }
 
-summary() {
-  local name due=() unreached=()
-  printf '\n=== Summary\n'
-  printf '%s\n' "${times[@]}" "$(printf '%-20s %6s' total "$(clock $SECONDS)")"
-  if [ -s "$RETRIED" ]; then echo "Retried after a timeout:" && sed 's/^/  /' "$RETRIED"; else echo "No test was retried."; fi
-  for name in "${wanted[@]}"; do
-    [ -z "${has_run[$name]:-}" ] || continue
-    if [ -n "${left_out[$name]:-}" ]; then printf 'Left out: %-20s %s\n' "$name" "${left_out[$name]}"; else unreached+=("$name"); fi
-    [[ ${left_out[$name]:-} != *"does not fit"* ]] || due+=("$name")
+# The stages that this branch changes come first. Otherwise the oldest pass does, so that a stage that was left out moves up.
+run_changed() { # minutes
+  local name changed own=() others=()
+  mapfile -t changed < <(in_state changed)
+  for name in $(oldest_first "${changed[@]}"); do
+    if is_changed_on_this_branch "$name"; then own+=("$name"); else others+=("$name"); fi
   done
-  [ ${#unreached[@]} = 0 ] || echo "The run ended before: ${unreached[*]}"
-  [ ${#due[@]} = 0 ] || echo "Run what did not fit with: make stages STAGES='${due[*]}'"
+  for name in "${own[@]}" "${others[@]}"; do run_if_it_fits "$name" "$1"; done
+}
+
+run_mandatory() {
+  local name
+  for name in "${stages[@]}"; do
+    [ "${when[$name]}" != always ] || run "$name"
+    [[ $mode/${when[$name]} != ci/ci || $(state_of "$name") = passed ]] || run "$name"
+  done
+}
+
+run_oldest() { # minutes
+  local name due
+  mapfile -t due < <(in_state due)
+  for name in $(oldest_first "${due[@]}"); do run_if_it_fits "$name" "$1"; done
+}
+
+run_all() {
+  local name
+  for name in "${stages[@]}"; do [ "$(state_of "$name")" = passed ] || run_if_it_fits "$name" $((10#${MINUTES:-100000})); done
+  update_record
+}
+
+# Fails if it has listed a stage.
+list_due() { # stages...
+  local name state last why changed=() count=0
+  for name; do
+    state=$(state_of "$name") last=$(last_pass_time "$name")
+    [[ $state != passed && ( -z ${has_run[$name]:-} || $mode = all ) ]] || continue
+    why="it last passed at $last"
+    [ "$last" != - ] || why="it has no pass"
+    [ "$state" != changed ] || { changed+=("$name") && why+=", and its files have CHANGED"; }
+    printf 'Due: %-26s %s\n' "$name" "$why${left_out[$name]:+; ${left_out[$name]}}"
+    count=$((count + 1))
+  done
+  [ ${#changed[@]} = 0 ] || echo "Run the changed stages with: make stages STAGES='${changed[*]}'"
+  [ $count = 0 ] || { echo "$count of $# stages have not passed on this code. \`make test-all\` runs them." && return 1; }
 }
 
 finish() {
-  [ $cluster != started ] || e2e/cluster/down.sh || true
-  [ ${#times[@]} = 0 ] || summary
+  local status=$?
+  remove_own_cluster
+  if [ ${#times[@]} != 0 ]; then
+    printf '\n=== Summary\n'
+    printf '%s\n' "${times[@]}" "$(printf '%-26s %6s' total "$(clock $SECONDS)")"
+    if [ -s "$RETRIED" ]; then echo "Retried after a timeout:" && sed 's/^/  /' "$RETRIED"; else echo "No test was retried."; fi
+  fi
+  if list_due "${wanted[@]}"; then
+    [[ $mode != all && $mode != due ]] || echo "Every stage has passed on this code."
+  elif [[ $status = 0 && ( $mode = all || $mode = due ) ]]; then
+    status=3
+  fi
+  [ ${#failed[@]} = 0 ] || { echo "FAILED: ${failed[*]}" && status=1; }
   rm -rf "$work"
+  exit $status
 }
-trap finish EXIT
 
-case $* in check | ci | all) wanted=("${stages[@]}") ;; *) wanted=("$@") ;; esac
+trap 'rm -rf "$work"' EXIT
+case $mode in check | ci | all | due) wanted=("${stages[@]}") ;; *) wanted=("$@") ;; esac
 for name in "${wanted[@]:-}"; do
-  [[ -n $name && -n ${command[$name]:-} ]] || { echo "There is no stage '$name'. Name some of: ${stages[*]}" >&2; exit 2; }
+  [[ -n $name && -n ${command[$name]:-} ]] || refuse "There is no stage '$name'. Name some of: ${stages[*]}"
 done
-take_snapshot "$work/index"
-case $* in check | ci | all) prefetch ;; esac
-case $* in check | ci) run_selection "$1" ;; *) for name in "${wanted[@]}"; do run "$name"; done ;; esac
+[[ ${MINUTES:-1} =~ ^[0-9]+$ ]] || refuse "MINUTES=$MINUTES is not a whole number of minutes"
+[ -z "${BASE:-}" ] || git cat-file -e "$BASE^{commit}" 2> /dev/null || refuse "BASE=$BASE is not a commit of this clone"
+compute_digests "${stages[@]}"
+
+trap finish EXIT
+# A test runner takes an interrupt for a failure. Without this, the run would continue with the next stage.
+trap 'exit 130' INT TERM
+case $mode in
+  check) prefetch; run_mandatory; run_changed $minutes_of_check ;;
+  ci) prefetch; run_mandatory; run_changed $minutes_of_ci_for_changes; run_oldest $minutes_of_ci ;;
+  all) prefetch; run_all ;;
+  due) ;;
+  *) for name in "${wanted[@]}"; do run "$name"; done ;;
+esac

@@ -15,11 +15,11 @@ admission=$(modules admission approval chart guards namespaces offline policies 
 commands="($(modules cli pages run snapshots) or test(charts::a_))"
 metrics=$(modules agents clients metrics prometheus rules)
 # A new module of tests belongs to this suite.
-lifecycle="(binary(cluster) - $(modules backups charts data drills engines first_steps groups point_in_time task_pages volumes) - $admission - $commands - $metrics)"
+lifecycle="(binary(cluster) - $(modules backups charts data drills engines first_steps groups point_in_time stand_ins task_pages volumes) - $admission - $commands - $metrics)"
 volumes='test(/^volumes::/)'
 lost_node='test(lost_primary::)'
 rotation='test(alone_certificates_are_rotated)'
-upgrade='test(/^upgrade_(with_from|of_backups)::/)'
+upgrade='test(/^upgrade_(with_from|of_archives)::/)'
 upgrades='test(alone_an_upgrade)'
 installation="(binary(alone) and test(/^(chart|clients|large|pinning|priority)::/) - $upgrades)"
 manual='(binary(alone) and test(/^pages::/))'
@@ -84,7 +84,7 @@ oldest() {
 portable() {
   e2e/monitoring/install.sh
   e2e/helm/install.sh
-  e2e/nextest.sh "binary(cluster) - $(modules backups volumes 'engines::(kafka|mongodb|mysql|rabbitmq)' 'charts::.*_basic')"
+  e2e/nextest.sh "binary(cluster) - $(modules backups stand_ins volumes 'engines::(kafka|mongodb|mysql|rabbitmq)' 'charts::.*_basic')"
   one_at_a_time "binary(alone) - $upgrades - test(alone_client_certificates) - test(alone_node) - $volumes"
 }
 
@@ -93,6 +93,7 @@ case ${1:-} in
   smoke) e2e/cluster/databases.sh postgres && e2e/nextest.sh "$smoke" ;;
   # The limits for the size and memory of the released runner, which do not apply to ordinary builds.
   runner-size) GUARDIAN_HOOK_BINARY=$target/image/guardian-hook cargo nextest run --locked --workspace -E 'package(guardian-hook) and binary(size)' ;;
+  stand-ins) e2e/cluster/databases.sh postgres postgres-basic && e2e/nextest.sh "$(modules stand_ins)" ;;
   admission) e2e/nextest.sh "$admission - $smoke" ;;
   commands) e2e/nextest.sh "$commands" ;;
   metrics) e2e/nextest.sh "$metrics" ;;

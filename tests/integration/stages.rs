@@ -1,4 +1,4 @@
-//! Which stages `make check` and CI select, and which tests they retry. The real scripts run in a small repository of the test's own.
+//! Which stages `make check`, CI and `make test-all` run, what they record, and which tests they retry. The real scripts run in a small repository of the test's own.
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
@@ -9,14 +9,16 @@ use serde_json::json;
 use tempfile::TempDir;
 
 const TABLE: &str = "prefetch() { :; }
-stage first   0    always  always  'test ! -e broken'
-stage docs    1    changed changed true docs
-stage rare    1    never   changed true rare
-stage large   3000 changed changed true large
-stage kafka   1    changed in-turn 'test ! -e kafka/bug' kafka
-stage mysql   1    changed in-turn true mysql
-stage history 1    never   never   true
+common='product :!*.md'
+stage first   1    always  'test ! -e broken' .
+stage core    1    ci      true core
+stage docs    1    -       true docs
+stage large   3000 -       true large
+stage kafka   1    -       'test ! -e kafka/bug && bash ../script' kafka
+stage mysql   1    -       true mysql
+stage rare    1    request true rare
 ";
+const ALL: [&str; 7] = ["first", "core", "docs", "large", "kafka", "mysql", "rare"];
 
 fn project() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR"))
@@ -34,31 +36,36 @@ impl Run {
         self.0.lines().filter_map(|line| Some(line.strip_prefix("=== ")?.split_once(':')?.0)).collect()
     }
 
-    fn why_left_out(&self, stage: &str) -> &str {
-        let reason = self.0.lines().find_map(|line| line.strip_prefix(&format!("Left out: {stage} ")));
-        reason.unwrap_or_else(|| panic!("{stage} is not named as left out:\n{}", self.0)).trim()
+    fn why_due(&self, stage: &str) -> &str {
+        let reason = self.0.lines().find_map(|line| line.strip_prefix(&format!("Due: {stage} ")));
+        reason.unwrap_or_else(|| panic!("{stage} is not named as due:\n{}", self.0)).trim()
     }
 }
 
 impl Machine {
     fn new() -> Self {
         let machine = Self(tempfile::tempdir().expect("a folder"));
-        for script in [".ci/run-stages.sh", ".ci/select.sh", "e2e/nextest.sh"] {
+        for script in [".ci/run-stages.sh", ".ci/record.sh", "e2e/nextest.sh"] {
             machine.write(script, &fs::read_to_string(project().join(script)).expect("a script"));
         }
         machine.write(".ci/stages.sh", TABLE);
-        for folder in ["docs", "rare", "large", "kafka", "mysql"] {
+        for folder in ["product", "core", "docs", "rare", "large", "kafka", "mysql"] {
             machine.write(&format!("{folder}/file"), "1");
         }
-        assert!(machine.run("git init -q && git add . && git commit -qm first").1);
+        assert!(machine.run("touch ../script && git init -q && git add . && git commit -qm first").1);
         machine
     }
 
-    /// A machine on which every stage has passed.
+    /// A machine with an empty cache, whose committed record says that every stage has passed.
     fn up_to_date() -> Self {
         let machine = Self::new();
-        assert_eq!(machine.stages("all").stages(), ["first", "docs", "rare", "large", "kafka", "mysql", "history"]);
+        assert_eq!(machine.stages("all").stages(), ALL);
+        assert!(machine.run("git add . && git commit -qm record && rm -r ../cache").1);
         machine
+    }
+
+    fn set_time_of_pass(&self, stage: &str, time: &str) {
+        assert!(self.run(&format!(r"sed -i 's/^{stage}\t[^\t]*/{stage}\t{time}/' .ci/passed.tsv")).1);
     }
 
     fn write(&self, path: &str, text: &str) {
@@ -84,31 +91,81 @@ impl Machine {
 }
 
 #[test]
-fn a_check_runs_what_has_changed_since_it_passed_and_names_the_rest() {
+fn a_check_runs_what_has_changed_since_it_passed_and_leaves_the_record_alone() {
     let machine = Machine::up_to_date();
     machine.write("kafka/new", "not yet added");
     machine.write("rare/file", "2");
     let run = machine.stages("check");
     assert_eq!((run.stages(), run.1), (vec!["first", "kafka"], true));
-    assert_eq!(
-        (run.why_left_out("docs"), run.why_left_out("rare")),
-        ("its files have not changed", "it is not part of this run")
-    );
+    assert!(run.why_due("rare").ends_with("its files have CHANGED"), "{}", run.0);
     assert_eq!(machine.stages("check").stages(), ["first"]);
+    assert!(machine.run("git diff --exit-code .ci").1);
 }
 
 #[test]
-fn a_stage_that_fails_ends_the_run_and_stays_due() {
+fn a_stage_that_fails_ends_a_check_and_stays_due() {
     let machine = Machine::up_to_date();
     machine.write("kafka/bug", "");
-    for _ in 0..2 {
-        let run = machine.stages("check");
-        assert!(!run.1 && run.0.lines().any(|line| line.starts_with("kafka ") && line.ends_with("FAILED")), "{}", run.0);
+    machine.write("mysql/file", "2");
+    for selection in ["check", "ci"] {
+        let run = machine.stages(selection);
+        assert_eq!((run.stages(), run.1), (vec!["first", "kafka"], false));
+        assert!(run.0.contains("FAILED: kafka") && run.why_due("mysql").contains("CHANGED"), "{}", run.0);
     }
-    machine.write("broken", "");
-    let run = machine.stages("check");
-    assert_eq!((run.stages(), run.1), (vec!["first"], false));
-    assert!(run.0.lines().any(|line| line.starts_with("The run ended before: ") && line.contains("kafka")), "{}", run.0);
+}
+
+#[test]
+fn the_full_run_continues_after_a_failure_and_then_repeats_only_what_has_not_passed() {
+    let machine = Machine::new();
+    machine.write("../script", "false");
+    let run = machine.stages("all");
+    assert_eq!((run.stages(), run.1, run.why_due("kafka")), (ALL.into(), false, "it has no pass, and its files have CHANGED"));
+    machine.write("../script", "true");
+    let run = machine.run("rm -r ../cache; bash .ci/run-stages.sh all");
+    assert_eq!((run.stages(), run.1), (vec!["kafka"], true));
+    assert!(machine.stages("due").1 && machine.stages("all").stages().is_empty());
+}
+
+#[test]
+fn an_interrupted_full_run_continues_with_the_stage_that_was_running() {
+    let machine = Machine::new();
+    machine.write("../script", "kill -TERM $(cat ../pid); false");
+    let run = machine.run("echo $$ > ../pid; exec bash .ci/run-stages.sh all");
+    assert_eq!((run.stages(), run.1), (ALL[..5].into(), false));
+    machine.write("../script", "true");
+    assert_eq!(machine.stages("all").stages(), ALL[4..]);
+}
+
+#[test]
+fn a_full_run_with_a_time_limit_runs_what_fits_and_does_not_succeed() {
+    let machine = Machine::new();
+    let run = machine.run("MINUTES=30 bash .ci/run-stages.sh all; [ $? = 3 ]");
+    assert!(run.1 && run.stages().len() == 6 && run.why_due("large").ends_with("it does not fit into 30 minutes"), "{}", run.0);
+    assert_eq!(machine.stages("all").stages(), ["large"]);
+}
+
+#[test]
+fn a_change_of_the_product_makes_every_stage_due_and_a_change_of_the_manual_does_not() {
+    let machine = Machine::up_to_date();
+    machine.write("product/README.md", "2");
+    assert_eq!(machine.stages("all").stages(), ["first"]);
+    machine.write("product/file", "2");
+    assert!(!machine.stages("due").1);
+    assert_eq!(machine.stages("all").stages(), ALL);
+}
+
+#[test]
+fn no_pass_is_recorded_for_edited_code_or_for_other_versions_and_a_failure_revokes_one() {
+    let machine = Machine::new();
+    for (script, variable) in [("echo 2 >> product/file", ""), ("true", "NEWEST=1")] {
+        machine.write("../script", script);
+        assert!(machine.run(&format!("{variable} bash .ci/run-stages.sh kafka && git checkout -q product")).1);
+        assert!(machine.stages("due").why_due("kafka").starts_with("it has no pass"), "{script}");
+    }
+    assert!(machine.stages("all").1);
+    machine.write("../script", "false");
+    assert!(!machine.stages("kafka").1);
+    assert_eq!(machine.stages("all").stages(), ["kafka"]);
 }
 
 #[test]
@@ -116,60 +173,47 @@ fn a_change_that_does_not_fit_is_named_and_ci_has_more_time_for_it() {
     let machine = Machine::up_to_date();
     machine.write("large/file", "2");
     let run = machine.stages("check");
-    assert_eq!(run.why_left_out("large"), "its files have CHANGED, but it does not fit into 15 minutes");
+    assert!(run.why_due("large").ends_with("its files have CHANGED; it does not fit into 15 minutes"), "{}", run.0);
     assert!(run.1 && run.0.contains("make stages STAGES='large'"), "{}", run.0);
     assert!(machine.stages("ci").stages().contains(&"large"));
 }
 
 #[test]
-fn without_a_cache_what_fits_runs_and_the_newest_change_comes_first() {
-    let machine = Machine::new();
-    machine.write("mysql/file", "2");
-    assert!(machine.run("git commit -qam second").1);
-    machine.write("kafka/file", "2");
-    assert_eq!(machine.stages("check").stages(), ["first", "kafka", "mysql", "docs"]);
-    assert_eq!(machine.stages("ci").why_left_out("large"), "its files may have changed, but it does not fit into 45 minutes");
-}
-
-#[test]
-fn without_a_cache_the_diff_to_the_upstream_or_to_base_selects() {
-    for selection in ["git branch -q old && git branch -qu old", "export BASE=$(git rev-parse HEAD)"] {
-        let run =
-            Machine::new().run(&format!("{selection}; git rm -q docs/file; git commit -qm second; bash .ci/run-stages.sh check"));
-        assert_eq!(run.stages(), ["first", "docs"], "{}", run.0);
-    }
-}
-
-#[test]
-fn ci_runs_the_slow_databases_in_turn_unless_one_has_changed() {
+fn ci_runs_what_a_change_touches_and_then_the_oldest_passes_counting_those_in_its_cache() {
     let machine = Machine::up_to_date();
-    assert!(machine.run("cd ../cache/*/passed && touch -d 2020-01-01 mysql && touch -d 2021-01-01 kafka").1);
-    assert_eq!(machine.stages("ci").stages(), ["first", "mysql"]);
-    machine.write("mysql/file", "2");
-    assert_eq!(machine.stages("ci").stages(), ["first", "mysql"]);
-    assert_eq!(machine.stages("ci").stages(), ["first", "kafka"]);
+    for (stage, time) in [("mysql", "-"), ("kafka", "2020-01-01"), ("large", "2021-01-01"), ("docs", "2022-01-01")] {
+        machine.set_time_of_pass(stage, time);
+    }
+    machine.write("product/file", "2");
+    machine.write("docs/file", "2");
+    assert!(machine.run("git commit -qam second").1);
+    let run = machine.stages("ci");
+    assert_eq!(run.stages(), ["first", "core", "docs", "mysql", "kafka"]);
+    assert_eq!(run.why_due("large"), "it last passed at 2021-01-01; it does not fit into 45 minutes");
+
+    // Only the cache knows of these passes.
+    assert!(machine.run(r"sed -i 's/^kafka\t[^\t]*/kafka\t2023-01-01/' ../cache/*/passed.tsv").1);
+    machine.set_time_of_pass("mysql", "2019-01-01");
+    machine.write("product/file", "3");
+    assert_eq!(machine.stages("ci").stages()[..3], ["first", "core", "kafka"]);
 }
 
 #[test]
-fn stages_take_turns_if_only_their_shared_files_have_changed() {
-    let machine = Machine::new();
-    let table = "prefetch() { :; }\nfor name in kafka mysql; do stage $name 3000 never changed true $name -- docs; done";
-    machine.write(".ci/stages.sh", table);
-    assert!(machine.run("bash .ci/run-stages.sh all && touch -d 2020-01-01 ../cache/*/passed/mysql").1);
-    machine.write("docs/file", "2");
-    let run = machine.stages("ci");
-    assert_eq!(run.stages(), ["mysql"]);
-    assert_eq!(run.why_left_out("kafka"), "files that it shares have changed, but it does not fit into 45 minutes");
-    assert_eq!(machine.stages("ci").stages(), ["kafka"]);
-    machine.write("kafka/file", "2");
-    machine.write("mysql/file", "2");
-    assert_eq!(machine.stages("ci").stages(), ["kafka", "mysql"]);
+fn the_changes_of_this_branch_come_first_and_then_the_change_that_has_waited_longest() {
+    for base in ["git branch -q old && git branch -qu old", "export BASE=$(git rev-parse HEAD)"] {
+        let machine = Machine::up_to_date();
+        machine.set_time_of_pass("mysql", "2020-01-01");
+        let landed = "echo 2 | tee docs/file mysql/file; git commit -qam landed";
+        let run =
+            machine.run(&format!("{landed}; {base}; echo 2 > kafka/file; git commit -qam own; bash .ci/run-stages.sh check"));
+        assert_eq!(run.stages(), ["first", "kafka", "mysql", "docs"], "{}", run.0);
+    }
 }
 
 #[test]
 fn a_change_selects_the_stages_that_it_can_break() {
     let selects = |stage: &str, file: &str| {
-        let matches = format!("for pattern in ${{*:6}}; do case {file} in $pattern | $pattern/*) echo yes;; esac; done");
+        let matches = format!("for pattern in ${{*:5}}; do case {file} in $pattern | $pattern/*) echo yes;; esac; done");
         let script = format!("stage() {{ [ $1 != {stage} ] || {matches}; }}; set -f; . .ci/stages.sh");
         let output = Command::new("bash").args(["-ec", &script]).current_dir(project()).output().expect("bash");
         project().join(file).exists() && !output.stdout.is_empty()
@@ -181,28 +225,24 @@ fn a_change_selects_the_stages_that_it_can_break() {
         ("backups", "src/ops/runner.rs"),
         ("backups", "hook/src/runner/run.rs"),
         ("drills", "core/src/drill/report.rs"),
+        ("point-in-time", "src/ops/backup/upload.rs"),
+        ("point-in-time", "src/ops/backup/dump.rs"),
+        ("point-in-time", "src/ops/backup/task.rs"),
+        ("postgres", "src/controller/reconcile.rs"),
+        ("kafka", "core/src/lifecycle/mod.rs"),
     ] {
         assert!(selects(stage, file), "{file} does not select {stage}");
     }
 }
 
 #[test]
-fn a_stage_that_usually_runs_gives_way_unless_its_files_have_changed() {
-    let machine = Machine::up_to_date();
-    machine.write(".ci/stages.sh", &TABLE.replace("changed changed", "changed usually"));
-    let run = machine.stages("ci");
-    assert!(run.stages().contains(&"docs"), "{}", run.0);
-    assert_eq!(run.why_left_out("large"), "it usually runs, but it does not fit into 45 minutes");
-    machine.write("large/file", "2");
-    assert!(machine.stages("ci").stages().contains(&"large"));
-}
-
-#[test]
-fn an_unknown_stage_or_base_is_refused_before_anything_runs() {
+fn an_unknown_stage_base_or_limit_is_refused_before_anything_runs() {
     let machine = Machine::new();
-    for (script, said) in
-        [("bash .ci/run-stages.sh first kafak", "no stage 'kafak'"), ("BASE=mian bash .ci/run-stages.sh check", "BASE=mian")]
-    {
+    for (script, said) in [
+        ("bash .ci/run-stages.sh first kafak", "no stage 'kafak'"),
+        ("BASE=mian bash .ci/run-stages.sh check", "BASE=mian"),
+        ("MINUTES=1h bash .ci/run-stages.sh all", "MINUTES=1h"),
+    ] {
         let run = machine.run(script);
         assert!(!run.1 && run.stages().is_empty() && run.0.contains(said), "{}", run.0);
     }
@@ -210,7 +250,7 @@ fn an_unknown_stage_or_base_is_refused_before_anything_runs() {
 
 #[test]
 fn each_database_has_a_stage_and_each_pattern_of_a_stage_matches_a_file() {
-    let list = "stage() { echo \"$1\"; for pattern in ${*:6}; do [[ $pattern = :!* || $pattern = -- ]] || ls -d $pattern > /dev/null; done; }; . .ci/stages.sh";
+    let list = "stage() { echo \"$1\"; for pattern in ${*:5}; do [[ $pattern = :!* ]] || ls -d $pattern > /dev/null; done; }; . .ci/stages.sh";
     let output = Command::new("bash").args(["-ec", list]).current_dir(project()).output().expect("bash");
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     let stages = String::from_utf8_lossy(&output.stdout);
@@ -227,7 +267,7 @@ fn after_failures(outputs: &[&str], second_exit_code: u8) -> (Run, usize) {
     machine.write("events", &outputs.iter().enumerate().map(|failure| format!("{}\n", failed(failure))).collect::<String>());
     let cargo = format!("#!/bin/sh\necho >> runs\n[ $(wc -l < runs) = 1 ] || exit {second_exit_code}\ncat events\nexit 100\n");
     machine.write("bin/cargo", &cargo);
-    machine.write(".ci/stages.sh", "stage db 0 always always 'PATH=$PWD/bin:$PATH bash e2e/nextest.sh all'");
+    machine.write(".ci/stages.sh", "common=bin; stage db 0 always 'PATH=$PWD/bin:$PATH bash e2e/nextest.sh all'");
     (machine.stages("db"), machine.run("cat runs").0.len())
 }
 

@@ -77,10 +77,7 @@ pub(crate) struct Stages {
 pub(crate) struct Stage {
     /// Its usual time on two cores.
     pub(crate) seconds: u32,
-    /// Whether it is one of the slow stages, of which CI runs at least one each time.
-    #[serde(default)]
-    pub(crate) in_turn: bool,
-    /// Whether it runs only if it is named.
+    /// Whether `make check` and CI leave it out, so that only `make test-all` and `make stages` run it.
     #[serde(default)]
     pub(crate) on_request: bool,
 }

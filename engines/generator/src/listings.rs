@@ -22,13 +22,7 @@ pub(crate) fn outputs(repository: &Path, engines: &[Engine]) -> Result<Vec<Outpu
 
 fn stages(engines: &[Engine]) -> String {
     let line = |kind: &str, engine: &Engine, stage: &Stage| {
-        let when = if stage.on_request {
-            "never"
-        } else if stage.in_turn {
-            "in-turn"
-        } else {
-            "changed"
-        };
+        let when = if stage.on_request { "request" } else { "-" };
         format!("{kind} {} {} {when}", engine.name, stage.seconds)
     };
     let incidents = engines.iter().filter_map(|engine| Some(line("incidents", engine, engine.card.stages.incidents.as_ref()?)));

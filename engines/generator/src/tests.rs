@@ -135,7 +135,7 @@ fn a_folder_brings_its_stages_its_tests_and_its_row_in_the_manual() {
     repository.write("engines/db/tests/scripts.rs", "");
     repository.generate().unwrap();
     for (file, lines) in [
-        (".ci/engine-stages.sh", "\ndumps db 5 never db-2\ncharts db 90 changed\n"),
+        (".ci/engine-stages.sh", "\ndumps db 5 request db-2\ncharts db 90 -\n"),
         ("testing/scripts/tests/scripts/engines.rs", "engines/db/tests/scripts.rs\"]\nmod db;\n"),
         ("e2e/tests/cluster/charts/fixtures.rs", " db: example, two_sets;\n"),
         ("docs/databases.md", "\n| [Our DB](databases/db.md) | `db` | |\n"),
