@@ -25,7 +25,7 @@ export RESTIC_REPOSITORY=$work/restic RESTIC_PASSWORD=bench RESTIC_CACHE_DIR=$wo
 kubectl create namespace "$ns" > /dev/null
 "$guardian" enable "$ns" > /dev/null
 kubectl -n "$ns" apply -f examples/postgres-basic/policy.yaml > /dev/null
-sed 's/memory: 192Mi/memory: 1Gi/; s/storage: 1Gi/storage: 20Gi/' examples/postgres-basic/statefulset.yaml | kubectl -n "$ns" apply -f - > /dev/null
+sed 's/memory: 192Mi/memory: 1Gi/; s/storage: 2Gi/storage: 20Gi/' examples/postgres-basic/statefulset.yaml | kubectl -n "$ns" apply -f - > /dev/null
 kubectl -n "$ns" rollout status statefulset postgres --timeout=180s > /dev/null
 
 cat > "$work/pgbackrest.conf" <<CONF

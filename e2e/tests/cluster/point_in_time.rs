@@ -185,7 +185,7 @@ async fn the_archive_goes_on_through_a_failover_an_outage_and_a_gap_and_replicas
         namespace::enabled_within("archive", WITHIN, async |ns| {
             // A vacuum after the bulk load would outrun the kept log once more, during the base backup that closes the gap.
             let settings = ["--autovacuum=off", "--max_wal_size=48MB", "--wal_keep_size=96MB"].join("\n        - ");
-            apply(ns, "postgres", ["--wal_keep_size=128MB", &settings]).await?;
+            apply(ns, "postgres", ["--wal_keep_size=256MB", &settings]).await?;
             settled(ns).await?;
             let schedule = guardian(&["backup", "schedule", "-n", &ns.name, SET, "--secret=a/b", "--point-in-time"]).await?;
             assert_fails(&schedule, "fixes wal_keep_size at 96 MB");
@@ -195,7 +195,7 @@ async fn the_archive_goes_on_through_a_failover_an_outage_and_a_gap_and_replicas
         let [original, moment, digest]: [String; 3] = before;
         namespace::enabled_within("members", WITHIN, async |ns| {
             let restore = format!("restore --of {original}/{SET} --to-time {moment}");
-            let install = async { until_pod(ns, FIRST).await.and(apply(ns, "postgres", ["128MB", "256MB"]).await) };
+            let install = async { until_pod(ns, FIRST).await.and(apply(ns, "postgres", ["256MB", "512MB"]).await) };
             tokio::try_join!(async { run(bucket, ns, &restore).await?.ok() }, install)?;
             settled(ns).await?;
             for pod in [FIRST, "postgres-1", "postgres-2"] {

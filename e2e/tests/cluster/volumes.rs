@@ -214,7 +214,7 @@ async fn a_postgres_replica_whose_node_is_gone_gets_a_new_volume_with_all_rows()
             }
             let line = line.replace("db", "postgres").replace("shop", &ns.name);
             let done = shell(Path::new("."), &format!("{line} --yes --no-wait")).await?.ok()?;
-            assert!(done.stdout.contains("data-postgres-2, 1Gi, reclaim policy Delete"), "{done:?}");
+            assert!(done.stdout.contains("data-postgres-2, 2Gi, reclaim policy Delete"), "{done:?}");
         }
         until_printed(ns, "history", "postgres", "the member is ready on its new volumes").await?;
         assert_eq!(ns.kubectl.exec("postgres-2", &["psql", "-Atc", "select count(*) from orders"]).await?.trim(), "200000");

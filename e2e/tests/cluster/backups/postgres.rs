@@ -39,7 +39,7 @@ async fn install_small(ns: &Namespace) -> Outcome {
     ns.kubectl.apply_objects(&[policy(SET, &text, &[])]).await?;
     // The files on a volume of this class count as the container's memory.
     let manifests = include_str!("../../../../examples/postgres-basic/statefulset.yaml")
-        .replace("storage: 1Gi", &format!("storage: {FIRST_MEBIBYTES}Mi\n      storageClassName: csi-expandable"))
+        .replace("storage: 2Gi", &format!("storage: {FIRST_MEBIBYTES}Mi\n      storageClassName: csi-expandable"))
         .replace("memory: 192Mi", "memory: 768Mi");
     ns.kubectl.with_input(&["apply", "-f", "-"], &manifests).await?.ok()?;
     patiently(async || ns.settled(SET).await).await.map(drop)
