@@ -49,7 +49,7 @@ async fn a_replica_that_cannot_catch_up_copies_everything_and_is_back() -> Outco
     namespace::enabled("reinit", async |ns| {
         let hooks = "hooks:
   rejoin: {script: rejoin.sh, retries: 1, backoff: 1s, onFailure: reinit}
-  reinit: {command: [sh, -c, 'rm /data/*; echo copied > /data/state']}
+  reinit: {command: [sh, -c, 'rm -r /data/*; echo copied > /data/state']}
 ";
         ns.kubectl
             .apply_objects(&[policy("app", &policy_text("app", hooks), &[("rejoin.sh", SCRIPT)]), application("app", 2)])

@@ -3,5 +3,5 @@
 # functions of archive.sh.
 # shellcheck source=../../postgres/tests/image/official.sh
 . "$FOLDERS/postgres/tests/image/official.sh"
-suite=trixie unstable "$T/postgres" postgres 999 postgresql-17 gosu libnss-wrapper locales tar
+suite=trixie unstable "$T/postgres" postgres 999 postgresql-17 gosu libnss-wrapper locales tar xz-utils zstd
 pack_like_the_official_image "$T/postgres" postgres-17 postgres:17

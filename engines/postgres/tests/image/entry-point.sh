@@ -2,6 +2,7 @@
 # The entry point of the test images of PostgreSQL. It follows the documented behaviour of the official image, as far as the guardian
 # can observe it. Under the name docker-ensure-initdb.sh, it creates the database if there is none, and starts no server.
 set -eo pipefail
+[ "${BASH_SOURCE[0]}" = "$0" ] || { echo "This entry point lacks the functions of the official one, so it cannot be sourced." >&2; exit 1; }
 
 # read_setting NAME [DEFAULT] exports a variable, whose value may also be in the file that NAME_FILE names.
 read_setting() {
@@ -50,6 +51,8 @@ run_init_scripts() {
       *.sh) if [ -x "$file" ]; then "$file"; else . "$file"; fi ;;
       *.sql) run_sql -f "$file" ;;
       *.sql.gz) gunzip -c "$file" | run_sql ;;
+      *.sql.xz) xzcat "$file" | run_sql ;;
+      *.sql.zst) zstd -dc "$file" | run_sql ;;
     esac
   done
 }

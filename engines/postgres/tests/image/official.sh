@@ -11,6 +11,8 @@ pack_like_the_official_image() {
 
   # The just-in-time compiler is as large as all the rest.
   rm -rf "$root/usr/lib/postgresql/$major"/lib/{bitcode,llvmjit*} "$root"/usr/lib/*/lib{LLVM,z3}*
+  # The official image on Debian does not have these programs, which a package has brought.
+  rm -f "$root"/usr/bin/{free,pgrep,pkill,ps,top}
   printf 'root:x:0:0:root:/root:/bin/bash\npostgres:x:999:999::/var/lib/postgresql:/bin/bash\n' > "$root/etc/passwd"
   printf 'root:x:0:\npostgres:x:999:\n' > "$root/etc/group"
   rm -rf "$root/var/run"
