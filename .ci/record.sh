@@ -3,11 +3,12 @@
 #
 # A pass is a line with five columns: the stage, the time, the commit, the digest of all code that the stage runs, and the digest of the
 # stage's own files. The committed record has one line for each stage. Every pass is also logged in the cache, because CI cannot commit.
+# A failure has FAILED in the last column. It overrules the passes before it, wherever those are kept.
 # shellcheck disable=SC2154 # run-stages.sh and stages.sh set the variables.
 
 record=.ci/passed.tsv
 log=${XDG_CACHE_HOME:-$HOME/.cache}/stateful-guardian/passed.tsv
-declare -A code_digest own_digest
+declare -A code_digest=() own_digest=()
 
 # Adds the working tree, with its uncommitted and new files, to an index of its own. It fails without git, as in an unpacked archive.
 take_snapshot() { GIT_INDEX_FILE=$work/index git add --all 2> /dev/null; }
@@ -25,19 +26,23 @@ code_digest_of() { { own_digest_of "$1" && git_on "$common" ls-files --stage; } 
 # Without digests, no pass counts, and none is recorded. That is so without git, and if a variable makes the stages test something else.
 compute_digests() { # stages...
   local name
-  [ -z "${NEWEST:-}${K8S_VERSION:-}${NODES:-}${CHECKS:-}${SWEEP_ONE_IN:-}${PROPTEST_CASES:-}" ] && take_snapshot || return 0
+  [ -z "${NEWEST:-}${K8S_VERSION:-}${NODES:-}${CHECKS:-}${SWEEP_ONE_IN:-}${PROPTEST_CASES:-}${ONLY:-}${VERSIONS:-}${MOMENTS:-}${UPDATE_GOLDENS:-}" ] && take_snapshot || return 0
   for name; do code_digest[$name]=$(code_digest_of "$name") own_digest[$name]=$(own_digest_of "$name"); done
 }
 
-# Prints the passes of a stage in the record and in the cache, the oldest first. The time of a stage that has never passed is `-`.
-passes_of() { { grep -hs "^$1"$'\t' "$record" "$log" || true; } | LC_ALL=C sort --key=2,2; }
-passes_with() { passes_of "$1" | awk -v column="$2" -v value="$3" '$column == value ""'; } # stage, column, value
-last_pass_time() { passes_of "$1" | awk '{ time = $2 } END { print time ? time : "-" }'; }
+# Prints the results of a stage in the record and in the cache, the oldest first. The time of a stage that has never run is `-`.
+results_of() { { grep -hs "^$1"$'\t' "$record" "$log" || true; } | LC_ALL=C sort --stable --key=2,2; }
+results_with() { results_of "$1" | awk -v column="$2" -v value="$3" '$column == value ""'; } # stage, column, value
+last_pass_time() { results_of "$1" | awk '$5 != "FAILED" { time = $2 } END { print time ? time : "-" }'; }
+has_failed_last() { [[ $(results_of "$1" | tail -n 1) = *FAILED ]]; }
 
-# Prints `passed` if the stage has passed on this code, `changed` if it has not passed with its own files as they are, or else `due`.
+# Prints `passed` if the stage has passed on this code, and `due` if it has at least passed with its own files as they are.
+# Otherwise, or if it has failed since, it prints `changed`.
 state_of() { # stage
-  if [ -n "$(passes_with "$1" 4 "${code_digest[$1]:-}")" ]; then echo passed
-  elif [ -n "$(passes_with "$1" 5 "${own_digest[$1]:-}")" ]; then echo due
+  local last_on_this_code
+  last_on_this_code=$(results_with "$1" 4 "${code_digest[$1]:-}" | tail -n 1)
+  if [[ -n $last_on_this_code && $last_on_this_code != *FAILED ]]; then echo passed
+  elif [[ -z $last_on_this_code && -n $(results_with "$1" 5 "${own_digest[$1]:-}") ]] && ! has_failed_last "$1"; then echo due
   else echo changed
   fi
 }
@@ -53,40 +58,35 @@ is_changed_on_this_branch() { # stage
   [ -n "${code_digest[$1]:-}" ] && ! git_on "${files[$1]}" diff --cached --quiet "$base"
 }
 
-replace_file() { mkdir -p "$(dirname "$1")" && cat > "$1.$$" && mv "$1.$$" "$1"; } # file
+replace_file() { cat > "$1.$$" && mv "$1.$$" "$1"; } # file
+# Runs a command while no other run of this user writes the record or the log.
+alone() { mkdir -p "${log%/*}" && { flock 9 && "$@"; } 9> "$log.lock"; }
 
-# A pass counts only if the code is still that with which the run began, because the cluster runs what was built then.
-log_pass() { # stage
+# Whether the code of a stage is still that with which the run began. Otherwise its result says nothing about either.
+is_unedited() { [ -n "${code_digest[$1]:-}" ] && take_snapshot && [ "$(code_digest_of "$1")" = "${code_digest[$1]}" ]; }
+
+# The cluster runs what was built for it, so no later stage counts if the product was edited before that.
+forget_digests_if_edited() { # stage
+  [ ${#code_digest[@]} = 0 ] || is_unedited "$1" || { echo "No further pass is recorded, because the code was edited." && code_digest=(); }
+}
+
+log_result() { # stage, its own digest or FAILED
   local commit
-  [ -n "${code_digest[$1]:-}" ] || return 0
-  if ! take_snapshot || [ "$(code_digest_of "$1")" != "${code_digest[$1]}" ]; then
-    echo "The pass of $1 is not recorded, because its code was edited during this run."
-    return
-  fi
+  is_unedited "$1" || { echo "The result of $1 is not recorded, because a variable changes it, or its code was edited meanwhile." && return; }
   commit=$(git rev-parse --short=8 HEAD)
   git_on "${files[$1]}" diff --cached --quiet HEAD && git_on "$common" diff --cached --quiet HEAD || commit+=+edits
   { tail -n 2000 "$log" 2> /dev/null || true
-    printf '%s\t%s\t%s\t%s\t%s\n' "$1" "$(date -u +%FT%TZ)" "$commit" "${code_digest[$1]}" "${own_digest[$1]}"; } | replace_file "$log"
+    printf '%s\t%s\t%s\t%s\t%s\n' "$1" "$(date -u +%FT%T.%3NZ)" "$commit" "${code_digest[$1]}" "$2"; } | replace_file "$log"
 }
 
-# A stage that fails on code on which it has passed before is unreliable, so that pass no longer counts.
-revoke_passes() { # stage
-  local revoked file
-  revoked=$(passes_with "$1" 4 "${code_digest[$1]:-}")
-  [ -n "$revoked" ] || return 0
-  for file in "$record" "$log"; do
-    [ ! -e "$file" ] || { grep -vxF "$revoked" "$file" || true; } | replace_file "$file"
-  done
-}
-
-# Writes each stage's last pass on this code into the record. A stage without one keeps its line, so that the record gets no pass of
+# Writes each stage's last result on this code into the record. A stage without one keeps its line, so that the record gets no result of
 # another branch from the cache.
 update_record() {
   local name
   [ ${#code_digest[@]} != 0 ] || return 0
-  { printf '# The last pass of each stage. The commands "make test-all" and "make stages" write this file, and record.sh explains it.\n'
+  { printf '# The last result of each stage. The commands "make test-all" and "make stages" write this file, and record.sh explains it.\n'
     printf '# stage\ttime\tcommit\tcode\town files\n'
     for name in "${stages[@]}"; do
-      { grep -s "^$name"$'\t' "$record" || true; passes_with "$name" 4 "${code_digest[$name]}"; } | tail -n 1
+      { grep -s "^$name"$'\t' "$record" || true; results_with "$name" 4 "${code_digest[$name]}"; } | tail -n 1
     done; } | replace_file "$record"
 }

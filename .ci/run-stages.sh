@@ -4,10 +4,10 @@
 #   check      for `make check`: the stages that always run, and those whose files have changed
 #   ci         for CI: those, and in the spare time the stages whose last pass is the oldest
 #   all        every stage that has not passed on this code. MINUTES limits its time
-#   STAGE...   these stages, also if they have passed
+#   STAGE...   these stages, also if they have passed. After `--`, every word is the name of a stage
 #   due        runs nothing, and lists the stages that have not passed on this code
 #
-# `check` and `ci` stop at the first failure. The others continue, and write their passes into the record.
+# `check` and `ci` stop at the first failure. The others continue, and write their results into the record.
 # It exits with 1 after a failure. `all` and `due` exit with 3 if a stage is still due for another reason.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -27,6 +27,7 @@ export RETRIED=$work/retried PATH=${XDG_CACHE_HOME:-$HOME/.cache}/stateful-guard
 # Some stages cut off nodes and remove the guardian, so they never run on a cluster that the shell happens to point to.
 unset KUBECONFIG MAKEFLAGS MAKELEVEL
 mode=$* times=() failed=() cluster=unprepared owns_cluster=
+[ "${1:-}" != -- ] || shift
 
 refuse() { echo "$1" >&2 && exit 2; }
 clock() { printf '%d:%02d' $(($1 / 60)) $(($1 % 60)); }
@@ -41,26 +42,29 @@ timed() { # name, command
   [ $result = passed ] || { failed+=("$1") && return 1; }
 }
 
-prepare_cluster() {
-  e2e/cluster/status.sh --quiet > /dev/null 2>&1 || owns_cluster=yes
+prepare_cluster() { # stage
+  if [ -z "$owns_cluster" ]; then
+    if e2e/cluster/status.sh --quiet > /dev/null 2>&1; then owns_cluster=no; else owns_cluster=yes; fi
+  fi
   if timed cluster-up e2e/prepare.sh; then cluster=ready; else cluster=broken; fi
+  forget_digests_if_edited "$1"
 }
 
-remove_own_cluster() { [ -z "$owns_cluster" ] || e2e/cluster/down.sh || true; }
+remove_own_cluster() { [ "$owns_cluster" != yes ] || e2e/cluster/down.sh || true; }
 
 run() { # stage
   [ -z "${has_run[$1]:-}" ] || return 0
-  if needs_cluster "$1" && [ $cluster = unprepared ]; then prepare_cluster; fi
+  if needs_cluster "$1" && [ $cluster = unprepared ]; then prepare_cluster "$1"; fi
   if needs_cluster "$1" && [ $cluster = broken ]; then
     left_out[$1]="the cluster has not started"
   elif has_run[$1]=yes && timed "$1" "${command[$1]}"; then
-    log_pass "$1"
+    alone log_result "$1" "${own_digest[$1]:-}"
   else
-    revoke_passes "$1"
+    alone log_result "$1" FAILED
     # The failed test may have left a node cut off, or another version of the guardian installed.
-    if needs_cluster "$1"; then remove_own_cluster && cluster=unprepared owns_cluster=; fi
+    if needs_cluster "$1"; then remove_own_cluster && cluster=unprepared; fi
   fi
-  if continues_after_failure; then update_record; elif [ ${#failed[@]} != 0 ]; then exit 1; fi
+  if continues_after_failure; then alone update_record; elif [ ${#failed[@]} != 0 ]; then exit 1; fi
 }
 
 run_if_it_fits() { # stage, minutes
@@ -103,7 +107,9 @@ run_oldest() { # minutes
 run_all() {
   local name
   for name in "${stages[@]}"; do [ "$(state_of "$name")" = passed ] || run_if_it_fits "$name" $((10#${MINUTES:-100000})); done
-  update_record
+  alone update_record
+  # The code may have been edited during the run.
+  compute_digests "${stages[@]}"
 }
 
 # Fails if it has listed a stage.
@@ -112,9 +118,10 @@ list_due() { # stages...
   for name; do
     state=$(state_of "$name") last=$(last_pass_time "$name")
     [[ $state != passed && ( -z ${has_run[$name]:-} || $mode = all ) ]] || continue
-    why="it last passed at $last"
+    why="it last passed at ${last%:*}"
     [ "$last" != - ] || why="it has no pass"
-    [ "$state" != changed ] || { changed+=("$name") && why+=", and its files have CHANGED"; }
+    if has_failed_last "$name"; then why="its last run has FAILED"; elif [ "$state" = changed ]; then why+=", and its files have CHANGED"; fi
+    [ "$state" != changed ] || changed+=("$name")
     printf 'Due: %-26s %s\n' "$name" "$why${left_out[$name]:+; ${left_out[$name]}}"
     count=$((count + 1))
   done
