@@ -10,16 +10,17 @@
 //! | `loading` | when a dump or a load may start, and whether a load has left the database incomplete |
 //! | `steps` | what the ledger records about schedules and results, and when a backup is too old |
 //! | `repository` | from restic's messages, whether the repository still works |
-//! | `archive` | point-in-time recovery for PostgreSQL |
+//! | `postgres` | point-in-time recovery for PostgreSQL |
 //! | `announcement`, `jobs`, `rights` | the manifests of a schedule |
 
 pub mod announcement;
-pub mod archive;
 pub mod choice;
+mod doubt;
 pub mod inventory;
 pub mod jobs;
 pub mod loading;
 pub mod loss;
+pub mod postgres;
 pub mod repository;
 pub mod retention;
 pub mod rights;

@@ -1,7 +1,8 @@
-//! Plans every copy of a StatefulSet: that of a drill, those of both proofs, and that of `restore --from`.
+//! Plans every copy of a StatefulSet: that of a drill, those of the proofs, that of `restore --from`, and the pod in which
+//! PostgreSQL replays its log.
 //!
-//! A copy shares no storage, no selector and no host network with its original. [`plan`] is the only way to one, so a new safeguard
-//! is one edit, in `refuse` or `detach`.
+//! A copy shares no selector and no host network with its original, and only a [recovery](Purpose::Recovery) shares its storage.
+//! [`plan`] is the only way to one, so a new safeguard is one edit, in `refuse` or `detach`.
 //!
 //! | module | what |
 //! |---|---|
@@ -11,6 +12,7 @@
 //! | `detach` | what is removed from each object |
 //! | `hosts` | host names, for a copy in another namespace |
 //! | `beside`, `names` | the objects and their names, for a copy on a snapshot in the same namespace |
+//! | `replay` | the pod in which the log is replayed |
 //! | `isolate` | the NetworkPolicy, and the test that it is enforced |
 
 mod beside;
@@ -20,6 +22,7 @@ mod isolate;
 mod names;
 mod purpose;
 mod refuse;
+mod replay;
 mod running;
 mod source;
 #[cfg(test)]
@@ -34,6 +37,7 @@ pub use beside::{INSTANCE, Snapshot, Volume, config_maps};
 pub use detach::edit_policy;
 pub use isolate::{TEST_CONTAINER, UNTESTED};
 pub use purpose::Purpose;
+pub use replay::{FirstPod, REPLAY, REPLAY_CONTAINER, Replay, persistent_mounts};
 pub use running::{Running, secrets};
 pub use source::{ClusterInfo, Object, Source, claims, pod_spec};
 
@@ -49,6 +53,8 @@ pub enum Destination<'a> {
         /// Its data.
         snapshot: &'a Snapshot,
     },
+    /// In a single pod that listens on no port, and in which a restore to a moment replays the log.
+    Replay(Replay<'a>),
 }
 
 /// The copy that is wanted.
@@ -73,7 +79,7 @@ pub struct Request<'a> {
 /// The manifests of a copy.
 #[derive(Clone, Debug)]
 pub struct Plan {
-    /// It has to exist before the pods, and to outlast them.
+    /// It has to exist before the pods, and to outlast them. It is null for a replay, which opens no connection.
     pub network_policy: Value,
     /// The other objects, in the order in which they are created.
     pub objects: Vec<Value>,
@@ -89,11 +95,14 @@ pub struct Plan {
 /// With everything that the copy would share with its original or could reach, and the way to go on in each case.
 pub fn plan(source: &Source, request: &Request<'_>, cluster: &ClusterInfo) -> Result<Plan, String> {
     let mut notes: BTreeSet<String> = source.left_out.iter().cloned().collect();
-    let source = &detach::from_shared(source, request, &mut notes)?;
+    let source = &match request.destination {
+        Destination::Replay(replay) => replay::as_pod(source, request, replay)?,
+        _ => detach::from_shared(source, request, &mut notes)?,
+    };
     let as_manifests = running::as_manifests(source, request);
     refuse::check(&as_manifests, request, cluster)?;
     let (objects, mut warnings) = match request.destination {
-        Destination::Namespace(_) => (as_manifests.objects, Vec::new()),
+        Destination::Namespace(_) | Destination::Replay(_) => (as_manifests.objects, Vec::new()),
         Destination::Beside { name, snapshot } => {
             let copy = beside::Beside::new(source, name, snapshot);
             (copy.objects()?, copy.gaps())
@@ -112,7 +121,22 @@ pub fn plan(source: &Source, request: &Request<'_>, cluster: &ClusterInfo) -> Re
     Ok(Plan { network_policy, objects: detached, notes: notes.into_iter().collect(), warnings })
 }
 
-impl Request<'_> {
+impl<'a> Request<'a> {
+    /// The request for a pod in which the log is replayed.
+    #[must_use]
+    pub const fn for_replay(purpose: Purpose, replay: Replay<'a>, storage_class: Option<&'a str>) -> Self {
+        let destination = Destination::Replay(replay);
+        Self {
+            purpose,
+            destination,
+            network_policy: "",
+            installation: "",
+            without_volumes: &[],
+            storage_class,
+            isolation_test: None,
+        }
+    }
+
     /// Writes the copy's namespace into each text of an object that names the original's.
     pub fn move_hosts(&self, source: &Source, cluster: &ClusterInfo, object: &mut Value) {
         if let Destination::Namespace(to) = self.destination {

@@ -65,6 +65,10 @@ pub const ALLOW_DELETION: &str = "stateful-guardian.io/allow-deletion";
 pub const SNAPSHOT: &str = "stateful-guardian.io/snapshot";
 /// VolumeSnapshot label: the name of that StatefulSet.
 pub const SNAPSHOT_OF: &str = "stateful-guardian.io/snapshot-of";
+/// The label of the pods of a restore to a moment. Its value says what the pod is for.
+pub const RESTORE: &str = "stateful-guardian.io/restore";
+/// The annotation of a StatefulSet whose restore to a moment has not ended.
+pub const RESTORING: &str = "stateful-guardian.io/restoring";
 /// VolumeSnapshot label: the task that has requested it, or `before.update`. The guardian deletes only VolumeSnapshots that have this label.
 pub const SNAPSHOT_SERIES: &str = "stateful-guardian.io/snapshot-series";
 /// VolumeSnapshot annotation: its snapshot has succeeded, and had this number of VolumeSnapshots.

@@ -25,6 +25,7 @@ manifest:
   - scripts/preflight.sh
   - ../postgres-basic/scripts/backup.sh
   - scripts/drill.sh
+commands: [archive/server.sh, archive/replay.sh, archive/started.sh]
 versions:
 - revision: "606099a0013e4310"
   released: 3c861214ffb5d76371d0a77327bfa0f578a01bf7827cb9762457dc7dc82362b4

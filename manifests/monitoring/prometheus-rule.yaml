@@ -214,13 +214,15 @@ spec:
         runbook: docs/runbook.md#guardianbackupoverdue
         runbook_url: '{{ with "" }}{{ . }}#guardianbackupoverdue{{ end }}'
     - alert: GuardianDataLost
-      expr: max by (namespace, set, backup) (guardian_data_lost) > 0
+      expr: max by (namespace, set, backup, archived_until) (guardian_data_lost) > 0
       labels:
         severity: critical
       annotations:
         summary: '{{ $labels.namespace }}/{{ $labels.set }} has lost its data, or runs on other data than before.'
         description: >-
-          {{ if $labels.backup }}The newest backup is {{ $labels.backup }}, and `guardian restore -n {{ $labels.namespace }} {{ $labels.set }}
+          {{ if $labels.archived_until }}The archive has the data up to {{ $labels.archived_until }}, and `guardian restore
+          -n {{ $labels.namespace }} {{ $labels.set }} --to-time {{ $labels.archived_until }}` restores it
+          {{- else if $labels.backup }}The newest backup is {{ $labels.backup }}, and `guardian restore -n {{ $labels.namespace }} {{ $labels.set }}
           --backup {{ $labels.backup }} --replace` restores it{{ else }}The guardian knows no backup from before the loss{{ end }}.
         command: guardian status -n {{ $labels.namespace }} {{ $labels.set }}
         runbook: docs/runbook.md#guardiandatalost

@@ -2,6 +2,7 @@
 
 mod list;
 mod schedule;
+mod transactions;
 
 use std::net::SocketAddr;
 use std::path::PathBuf;
@@ -11,7 +12,7 @@ use guardian_core::backup::steps;
 
 use crate::cli::flags::backup::{ClusterName, ProofFlags, StepFlags};
 use crate::cli::flags::target::Target;
-use crate::ops::backup::archive::store;
+use crate::ops::backup::postgres::store;
 use crate::ops::backup::{self, create, restic};
 use crate::ops::connection::{Connection, runtime};
 use crate::ops::failure::Failure;
@@ -79,6 +80,7 @@ pub(super) enum Command {
         step: StepFlags,
     },
     List(list::Args),
+    Transactions(transactions::Args),
     /// Say that the database's data is right, although the earlier data is gone, a backup has shrunk, or a restore has failed
     ///
     /// Backups are then proven and deleted again, so the backups with the earlier data will expire as usual.
@@ -119,6 +121,7 @@ pub(super) fn run(command: &Command, connection: &Connection) -> Result<(), Fail
             target.open(connection, async |set| proof.proof().run(&set, &step.settings(), print).await)
         }
         Command::List(args) => list::run(args, connection),
+        Command::Transactions(args) => transactions::run(args, connection),
         Command::Accept(target) => target.open(connection, async |set| {
             print(&match backup::accept(&set).await? {
                 Some(doubt) => format!("The data of {} is accepted, although {doubt}.", set.full_name()),

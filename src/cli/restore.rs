@@ -1,7 +1,7 @@
 //! `guardian restore`: loads a backup into a database, or writes the manifests of a copy on the volumes of a snapshot.
 
 use clap::builder::NonEmptyStringValueParser;
-use guardian_core::backup::archive;
+use guardian_core::backup::postgres;
 use guardian_core::backup::rights::{Original, Rights};
 use jiff::Timestamp;
 
@@ -9,7 +9,8 @@ use super::flags::job::AsJob;
 use super::flags::target::{self, Target, WithoutVolumes, new_name};
 use super::output::confirm::confirm;
 use super::output::print_manifests;
-use crate::ops::backup::archive::restore as to_time;
+use crate::ops::backup::postgres::restore::{self as to_time, Until};
+use crate::ops::backup::postgres::source::Source;
 use crate::ops::backup::remote;
 use crate::ops::backup::restore::{Request, Scope};
 use crate::ops::cluster::Cluster;
@@ -27,7 +28,8 @@ use crate::ops::set::Set;
 /// add --replace. You need the permissions of `guardian run`, and either restic with its usual variables, such as RESTIC_REPOSITORY, or --secret.
 ///
 /// With --to-time: run the command first, and install the StatefulSet when it asks you to. A placeholder keeps the first pod from starting until the command
-/// has filled its volume from a base backup and the write-ahead log. With --to, it restores into a new pod beside the running database instead.
+/// has filled its volume from a base backup and the write-ahead log. It then checks that the pod runs on that data. If the moment is not archived yet, the
+/// newest log is stored first. With --to, it restores into a new pod beside the running database instead.
 ///
 /// With --from: prints a StatefulSet like the original, the PersistentVolumeClaims that are filled from the snapshot, and a copy of each Service. No Service of the
 /// original sends traffic to the copy, and a NetworkPolicy lets its pods reach nothing but each other and DNS, so that they cannot join the original. Where
@@ -42,6 +44,7 @@ use crate::ops::set::Set;
   guardian restore -n staging postgres --backup 4f1c9a2e --of shop/postgres
   guardian restore -n shop postgres --to-time 2026-11-21T16:59:59Z
   guardian restore -n shop postgres --to-time 2026-11-21T17:59:59+01:00 --to before-the-delete
+  guardian restore -n shop postgres --before-transaction 48213 --to before-the-delete
   guardian restore -n shop redis --from 20261121-120000 --to redis-copy > copy.yaml
   guardian restore -n shop redis --from 20261121-120000 --to redis-copy | kubectl apply -f -")]
 pub(super) struct Args {
@@ -51,11 +54,20 @@ pub(super) struct Args {
     #[arg(long, value_name = "ID", conflicts_with_all = ["from", "to", "volumes"])]
     backup: Option<String>,
     /// The moment to restore, with its offset from UTC
-    #[arg(long, value_name = "TIME", value_parser = archive::moment, group = "source")]
+    #[arg(long, value_name = "TIME", value_parser = postgres::moment, groups = ["source", "moment"])]
     #[arg(conflicts_with_all = ["backup", "database", "replace", "volumes"])]
     to_time: Option<Timestamp>,
+    /// Like --to-time, for the moment just before this transaction has committed. `guardian backup transactions` lists the IDs
+    #[arg(long, value_name = "ID", groups = ["source", "moment"], conflicts_with_all = ["backup", "database", "replace", "volumes"])]
+    before_transaction: Option<u64>,
+    /// With --to-time: leave the subscriptions of logical replication enabled. They take changes away from the original, if that still runs
+    #[arg(long, requires = "moment")]
+    keep_subscriptions: bool,
+    /// With --to-time: also try a moment whose log a proof could not replay
+    #[arg(long, requires = "moment")]
+    ignore_failed_proofs: bool,
     /// With --to-time: the installation whose log is restored, as `guardian backup list` shows it, if several have that moment
-    #[arg(long, value_name = "ID", requires = "to_time")]
+    #[arg(long, value_name = "ID", requires = "moment")]
     of_installation: Option<String>,
     /// The StatefulSet of which the backup was made (default: this one)
     #[arg(long, value_name = "NAMESPACE/SET", conflicts_with = "from")]
@@ -85,8 +97,8 @@ pub(super) struct Args {
 }
 
 pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
-    if let Some(moment) = args.to_time {
-        return connection.run(async |cluster| Box::pin(args.restore_to(&cluster, moment)).await);
+    if let Some(until) = args.to_time.map(Until::Moment).or(args.before_transaction.map(Until::Transaction)) {
+        return connection.run(async |cluster| Box::pin(args.restore_to(&cluster, until)).await);
     }
     match (&args.backup, args.from.clone().zip(args.to.clone())) {
         (Some(id), _) => args.target.open(connection, async |set| args.restore(set, id).await),
@@ -124,17 +136,24 @@ impl Args {
         remote::run(&runner.set.cluster, &worker, &rights, |line| anstream::println!("{line}")).await
     }
 
-    async fn restore_to(&self, cluster: &Cluster, moment: Timestamp) -> Result<(), Failure> {
+    async fn restore_to(&self, cluster: &Cluster, until: Until) -> Result<(), Failure> {
         let (namespace, set) = (&cluster.namespace_or_default(self.target.namespace.as_deref()), &self.target.set);
-        let values = [
-            ("namespace", Some(namespace)),
-            ("to-time", Some(&moment.to_string())),
-            ("to", self.to.as_ref()),
-            ("of", self.of.as_ref()),
-            ("of-installation", self.of_installation.as_ref()),
-        ]
-        .map(|(flag, value)| value.map(|value| format!("--{flag}={value}")));
-        let arguments = ["restore".to_owned(), set.clone()].into_iter().chain(values.into_iter().flatten()).collect();
+        let request = to_time::Request {
+            source: Source {
+                cluster,
+                namespace,
+                set,
+                of: self.of.as_deref(),
+                installation: self.of_installation.as_deref().unwrap_or_default(),
+            },
+            until,
+            keeps_subscriptions: self.keep_subscriptions,
+            ignores_failed_proofs: self.ignore_failed_proofs,
+        };
+        if !self.print_job {
+            request.require_namespace().await?;
+        }
+        let arguments = self.arguments_of_moment(namespace);
         if let Some(worker) = self.job.worker(cluster, [&format!("{namespace}-{set}"), "restore"], arguments).await? {
             let rights =
                 Rights::of_recovery(Original { namespace, set, installation: &cluster.installation }, self.to.as_deref());
@@ -143,8 +162,6 @@ impl Args {
             }
             return remote::run(cluster, &worker, &rights, |line| anstream::println!("{line}")).await;
         }
-        let installation = self.of_installation.as_deref().unwrap_or_default();
-        let request = to_time::Request { cluster, namespace, set, moment, of: self.of.as_deref(), installation };
         let result = match &self.to {
             Some(pod) => request.beside(pod).await?,
             None => request.in_place().await?,
@@ -165,6 +182,22 @@ impl Args {
         }
         let warning = "It is backed up first. Stop the application now, because writes after that backup are lost.";
         confirm(&runner.set.cluster, "--replace deletes data", &[], warning)
+    }
+
+    /// Returns the arguments with which a Job restores to the moment.
+    fn arguments_of_moment(&self, namespace: &str) -> Vec<String> {
+        let values = [
+            ("namespace", Some(namespace.to_owned())),
+            ("to-time", self.to_time.map(|moment| moment.to_string())),
+            ("before-transaction", self.before_transaction.map(|id| id.to_string())),
+            ("to", self.to.clone()),
+            ("of", self.of.clone()),
+            ("of-installation", self.of_installation.clone()),
+        ];
+        let flags = values.into_iter().filter_map(|(flag, value)| Some(format!("--{flag}={}", value?)));
+        let switches = [("--keep-subscriptions", self.keep_subscriptions), ("--ignore-failed-proofs", self.ignore_failed_proofs)];
+        let switches = switches.into_iter().filter(|(_, is_set)| *is_set).map(|(switch, _)| switch.to_owned());
+        ["restore".to_owned(), self.target.set.clone()].into_iter().chain(flags).chain(switches).collect()
     }
 
     /// Returns the arguments with which a Job runs this restore. A Job cannot ask for confirmation.

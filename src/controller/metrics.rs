@@ -178,9 +178,9 @@ impl Metrics {
             )?,
             data_lost: of_sets(
                 "guardian_data_lost",
-                "1 while the database has other data than before, with the ID of the newest backup before that, if there is one",
+                "1 while the database has other data than before, with the newest backup before that, and the end of a newer archive",
                 GAUGE,
-                &["backup"],
+                &["backup", "archived_until"],
             )?,
             failures: of_sets(
                 "guardian_hook_failed_timestamp_seconds",
@@ -245,7 +245,8 @@ impl Metrics {
         self.backup_overdue.show(set, state.backups.iter().filter_map(overdue));
         self.backup_problems.show(set, state.backup_problems().map(|problem| ([problem], 1)));
         let backup = state.backup_before_loss().map_or("", |backup| &backup.id);
-        self.data_lost.show(set, state.data.loss.as_ref().map(|_| ([backup], 1)));
+        let archived = state.archived_before_loss().map(|moment| moment.to_string()).unwrap_or_default();
+        self.data_lost.show(set, state.data.loss.as_ref().map(|_| ([backup, &archived], 1)));
     }
 
     /// Sets the latest failures of a StatefulSet according to its history, which a new leader knows too.

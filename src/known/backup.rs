@@ -42,8 +42,7 @@ impl Set {
     pub(crate) fn doubts_about_data(&self) -> Vec<String> {
         let Some(state) = self.ledger().map(|ledger| &ledger.state) else { return Vec::new() };
         let (namespace, set) = (&self.namespace.name, &self.object.name);
-        let suspected = || state.content.suspicion.as_ref().map(|suspicion| suspicion.advice(namespace, set));
-        let loss = state.advice_for_lost_data(namespace, set).or_else(suspected);
+        let loss = state.advice_for_lost_data(namespace, set);
         loss.into_iter().chain(state.failed_load().map(|load| load.advice(namespace, set))).collect()
     }
 

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use guardian_core::backup::postgres::placeholder::Restoring;
 use guardian_core::guard_status::{GuardStatus, State};
 use guardian_core::kubernetes::StatefulSet;
 use guardian_core::ledger::{Hold, Record, Snapshot};
@@ -27,6 +28,8 @@ pub(crate) struct Set {
     pub(crate) refused: Option<String>,
     /// Whether `guardian guard` has begun to restart its pods, and has not ended.
     pub(super) is_in_first_restart: bool,
+    /// The restore to a moment that has begun, and has not ended.
+    pub(super) restoring: Option<Restoring>,
     /// The role that one of its pods should have.
     pub(super) role: Option<String>,
     /// The pods that the guardian updates first, and those that it updates last. `None` if it does not update them.
@@ -57,6 +60,7 @@ impl Set {
             object,
             guard,
             refused: None,
+            restoring: Restoring::of(set),
             is_in_first_restart: guardian_core::request::first_restart::unfinished(set).is_some(),
             stored: ledger,
         }

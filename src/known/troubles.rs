@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use guardian_core::backup::postgres::placeholder::Restoring;
 use guardian_core::ledger::{Record, Verdict};
 use guardian_core::pending::{is_stranded, stranded_advice};
 use guardian_core::reason::Hold;
@@ -22,7 +23,7 @@ impl Set {
             .chain(self.no_writes().cloned())
             .chain(self.hold_for(Hold::LoginFailed).cloned())
             .chain(self.first_restart())
-            .chain(self.not_created())
+            .chain(self.unfinished_restore().or_else(|| self.not_created()))
             .chain(self.vacant_role())
             .chain(self.failed_hooks())
             .chain(self.interrupted_tasks())
@@ -36,6 +37,12 @@ impl Set {
             all.push(format!("and {more} more"));
         }
         all
+    }
+
+    /// The annotation stays if a user gives the restore up, so it counts only while the first pod is missing.
+    fn unfinished_restore(&self) -> Option<String> {
+        let first = guardian_core::names::pod(&self.object.name, self.object.ordinals.start);
+        self.restoring.filter(|_| self.pods.iter().all(|pod| pod.name != first)).map(Restoring::explanation)
     }
 
     fn first_restart(&self) -> Option<String> {

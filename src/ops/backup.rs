@@ -9,17 +9,17 @@
 //! | `create`, `dump` | one backup, and one attempt at its dump |
 //! | `restore`, `load`, `input` | one restore, the load that it shares with a proof, and how that gets its standard input |
 //! | `prove`, `maintain` | one proof, and the check and retention that follow it |
-//! | `archive` | point-in-time recovery for PostgreSQL |
+//! | `postgres` | point-in-time recovery for PostgreSQL |
 //! | `site` | the creation and deletion of a proof's copy |
 //! | `upload` | an exec with a large input |
 //! | `task`, `restic` | the output of the policy's tasks, and the calls of restic |
 
-pub(crate) mod archive;
 pub(crate) mod create;
 mod dump;
 mod input;
 mod load;
 mod maintain;
+pub(crate) mod postgres;
 pub(crate) mod prove;
 pub(crate) mod remote;
 pub(crate) mod restic;
@@ -71,7 +71,7 @@ pub(crate) async fn unschedule(set: &Set) -> Result<(), Failure> {
     }
     let state = set.ledger().await?.state;
     if state.restorable.is_some() || state.backups.contains_key(LOG) {
-        let released = archive::server::release_log(&Runner::of(set.clone()).await?).await;
+        let released = postgres::server::release_log(&Runner::of(set.clone()).await?).await;
         released.map_err(|error| format!("wal_keep_size is not reset yet, so repeat this command: {error}"))?;
     }
     set.note(|ledger| (ledger.state.backups, ledger.state.announced, ledger.state.restorable) = Default::default())

@@ -21,7 +21,7 @@ mod trial;
 use std::time::Duration;
 
 use fastrand::Rng;
-use guardian_core::backup::archive;
+use guardian_core::backup::postgres;
 use guardian_core::copy::ClusterInfo;
 use guardian_core::drill::incident::{Fault, Incident};
 use guardian_core::drill::report::{Report, Row};
@@ -72,7 +72,7 @@ impl Drill<'_> {
             return Err(Failure::usage(format!("--fill needs the command drill.fill in policy {}", original.policy.name)));
         }
         if self.point_in_time {
-            archive::require_postgres(&original.policy).map_err(Failure::usage)?;
+            postgres::require_postgres(&original.policy).map_err(Failure::usage)?;
         }
         self.changes(&ClusterInfo::default()).plan(original).map(drop)
     }

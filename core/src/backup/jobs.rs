@@ -32,6 +32,8 @@ pub struct Limits {
 impl Limits {
     /// Enough for the guardian without restic.
     pub const SMALL: Self = Self { cpu: 500, memory: 256 << 20 };
+    /// For a pod that never runs, so that it takes nothing of a quota.
+    pub const NOTHING: Self = Self { cpu: 0, memory: 0 };
 
     fn resources(self) -> ResourceRequirements {
         let of = |cpu, memory| {
@@ -108,11 +110,11 @@ pub struct Restic {
 }
 
 impl Worker {
-    /// A CronJob whose Jobs are tried again `retries` times, and may each take `timeout`.
+    /// A CronJob whose Jobs are tried again `retries` times, and are ended after `deadline`.
     #[must_use]
-    pub fn cron_job(&self, cron: &str, time_zone: &str, retries: i32, timeout: Duration) -> CronJob {
+    pub fn cron_job(&self, cron: &str, time_zone: &str, retries: i32, deadline: Duration) -> CronJob {
         // Without a deadline, a pod that never starts would keep all later Jobs from running.
-        let job = JobSpec { active_deadline_seconds: i64::try_from(2 * timeout.as_secs()).ok(), ..self.job_spec(retries) };
+        let job = JobSpec { active_deadline_seconds: i64::try_from(deadline.as_secs()).ok(), ..self.job_spec(retries) };
         let spec = CronJobSpec {
             schedule: cron.to_owned(),
             time_zone: Some(time_zone.to_owned()),

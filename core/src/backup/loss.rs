@@ -1,10 +1,9 @@
-//! Notices from the backups that a database has lost data, and names the backup that brings it back.
+//! Notices from the backups that a database has lost data, and finds the last backup before that.
 //!
 //! The size is that of the dump. The catalogue's estimates would stay after a `DELETE`, and fall after a `VACUUM FULL`.
 
-use super::steps::BACKUP;
 use super::stored::{Backup, regular};
-use crate::ledger::{Content, Fingerprint, GoodBackup, State, Suspicion};
+use crate::ledger::{Content, Fingerprint, GoodBackup, Suspicion};
 
 /// A backup is suspect if it has less than this percentage of an earlier one's size, unless the user sets another.
 pub const SHRINK_LIMIT: u8 = 50;
@@ -61,61 +60,6 @@ impl Content {
         let had_doubt = suspicion.is_some() || incomplete.is_some();
         self.accepted = suspicion.map(|suspicion| suspicion.newest).or(self.accepted.take());
         had_doubt
-    }
-}
-
-impl State {
-    /// The newest backup from before the data was gone, if it is.
-    #[must_use]
-    pub fn backup_before_loss(&self) -> Option<&GoodBackup> {
-        let loss = self.data.loss.as_ref()?;
-        self.content.last_good.as_ref().filter(|backup| backup.time < loss.since)
-    }
-
-    /// That the data is gone, if it is, and what a person can do about it.
-    #[must_use]
-    pub fn advice_for_lost_data(&self, namespace: &str, set: &str) -> Option<String> {
-        let (loss, target) = (self.data.loss.as_ref()?, format!("-n {namespace} {set}"));
-        let restore = |id: &str| format!("`guardian restore {target} --backup {id} --replace`");
-        let remedy = match self.backup_before_loss() {
-            Some(GoodBackup { id, time }) => format!("The newest backup is {id} of {time:.0}, and {} restores it", restore(id)),
-            // The CronJobs of an earlier release record no ID.
-            None if self.backups.get(BACKUP).is_some_and(|run| run.succeeded.is_some()) => {
-                format!("Find the newest backup before that with `guardian backup list {target}`, and run {}", restore("ID"))
-            }
-            None => "The guardian knows no backup of it".to_owned(),
-        };
-        Some(format!(
-            "the data is gone since {:.0}, because {}. {remedy}. If the present data is right, run `guardian backup accept {target}`",
-            loss.since, loss.why
-        ))
-    }
-
-    /// A person says that the data is right as it is now. Returns what was doubted.
-    pub fn accept_data(&mut self, present: Fingerprint) -> Option<String> {
-        let incomplete =
-            self.content.incomplete.as_ref().map(|load| format!("the restore of backup {} has not succeeded", load.backup));
-        let doubt = self.content.suspicion.as_ref().map(|suspicion| suspicion.why.clone()).or(incomplete);
-        self.content.accept();
-        if self.data.loss.is_none() {
-            return doubt;
-        }
-        // Otherwise, the next backup would report the same loss again.
-        self.content.accepted = Some(present);
-        self.data.accept().map(|loss| loss.why)
-    }
-}
-
-impl Suspicion {
-    /// The evidence, and what a person can do about it.
-    #[must_use]
-    pub fn advice(&self, namespace: &str, set: &str) -> String {
-        let id = self.last_good.as_deref().unwrap_or("ID");
-        format!(
-            "the database may have lost data: {}. No backup is proven or deleted until you run `guardian restore -n {namespace} {set} \
-             --backup {id} --replace`, or `guardian backup accept -n {namespace} {set}` if the data is right",
-            self.why
-        )
     }
 }
 
@@ -198,22 +142,6 @@ mod tests {
     }
 
     #[test]
-    fn lost_data_names_the_last_good_backup_until_it_is_accepted() {
-        let mut state = State::new("a");
-        for backups in ["1 a 100 volumes=x; 2 a 100 volumes=x", "1 a 100 volumes=x; 2 a 100 volumes=x; 3 a 100 volumes=y"] {
-            state.content.review(&history(backups), "a", SHRINK_LIMIT);
-        }
-        let present = history("4 a 0 volumes=y").remove(0).data;
-        state.data.loss = Some(crate::ledger::DataLoss { since: present.time, why: "PVC x is new".to_owned() });
-        assert!(
-            state.advice_for_lost_data("shop", "db").unwrap().contains("`guardian restore -n shop db --backup a2 --replace`")
-        );
-        assert_eq!(state.accept_data(present).as_deref(), Some("PVC x is new"));
-        state.content.review(&history("2 a 100 volumes=x; 3 a 100 volumes=y; 5 a 10 volumes=y"), "a", SHRINK_LIMIT);
-        assert_eq!((state.advice_for_lost_data("shop", "db"), state.content.suspicion), (None, None));
-    }
-
-    #[test]
     fn the_last_good_backup_is_named_by_the_id_that_it_has_now() {
         for later in ["", "; 3 a 100 volumes=y"] {
             let mut content = Content::default();
@@ -237,7 +165,7 @@ mod tests {
         assert!(!content.accept());
         let before = "1 a 1000 proven identity=1; 2 a 100 identity=2; 3 a 100 identity=2";
         content.review(&history(before), "a", SHRINK_LIMIT);
-        assert!(content.suspicion.as_ref().unwrap().advice("shop", "db").contains("-n shop db --backup a1 --replace"));
+        assert_eq!(content.suspicion.as_ref().unwrap().last_good.as_deref(), Some("a1"));
         assert!(content.accept() && !content.accept());
         for (later, is_suspect) in [("4 a 60 identity=2", false), ("4 a 40 identity=2", true), ("4 a 100 identity=3", true)] {
             content.review(&history(&format!("{before}; {later}")), "a", SHRINK_LIMIT);

@@ -19,6 +19,33 @@ pub struct Requests {
     has_failed_to_lock: bool,
 }
 
+/// Whether a message of restic says that stored data is missing or wrong. A request that has failed says nothing about the data.
+#[must_use]
+pub fn tells_of_damage(line: &str) -> bool {
+    let signs =
+        ["ciphertext verification failed", "decrypting blob", "wrong data", "not found in repository", "not found in index"];
+    let is_pack_gone =
+        line.contains("<data/") && ["does not exist", "no such file", "too short"].iter().any(|sign| line.contains(sign));
+    is_pack_gone || signs.iter().any(|sign| line.contains(sign))
+}
+
+/// What `restic snapshots` has left out. It succeeds all the same, and says so only in a message.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Omission {
+    /// A snapshot that is damaged, or that was deleted after restic had listed its name.
+    One,
+    /// Any number of snapshots.
+    Unknown,
+}
+
+impl Omission {
+    /// Reads a line of restic's standard error.
+    #[must_use]
+    pub fn of(line: &str) -> Option<Self> {
+        line.contains("could not load snapshots").then_some(Self::Unknown).or(line.starts_with("Ignoring ").then_some(Self::One))
+    }
+}
+
 impl Requests {
     /// Takes a line of restic's standard error.
     pub fn hear(&mut self, line: &str, at: Duration) {
@@ -68,6 +95,17 @@ mod tests {
         assert!(is_ended(&["Save(<data/4f1c9a2e00>) failed: client.PutObject: Access Denied"], 0));
         assert_eq!([19, 20].map(|seconds| is_ended(&[RETRY, RETRY, RETRY], seconds)), [false, true]);
         assert!(is_ended(&[RETRY, "Save(<data/ffffffff00>) operation successful after 1 retries"], 30));
+    }
+
+    #[test]
+    fn only_missing_or_wrong_data_counts_as_damage() {
+        assert!(tells_of_damage("Load(<data/4f1c9a2e00>, 512, 0) failed: The specified key does not exist."));
+        assert!(tells_of_damage(
+            "Fatal: cannot dump file: decrypting blob <data/0a1b> from 4f1c failed: ciphertext verification failed"
+        ));
+        for line in ["Load(<data/4f1c9a2e00>, 512, 0) failed: Access Denied", "Fatal: wrong password or no key found", RETRY] {
+            assert!(!tells_of_damage(line), "{line}");
+        }
     }
 
     #[test]

@@ -7,7 +7,7 @@ use jiff::civil::Date;
 use jiff::tz::TimeZone;
 
 use super::stored::{Backup, regular};
-use crate::ledger::Content;
+use crate::ledger::State;
 
 /// What is kept. A backup stays if any rule keeps it. Without a rule, all stay.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -28,8 +28,8 @@ type Period = fn(Date) -> (i16, i16);
 /// The backups that are deleted now that `proven` is proven. These are never among them: the proven backup and newer ones, the backups of
 /// other installations and of replaced data, and any backup while the database may have lost data.
 #[must_use]
-pub fn expired<'b>(backups: &'b [Backup], proven: &Backup, keep: Keep, content: &Content) -> Vec<&'b Backup> {
-    if keep == Keep::default() || content.suspicion.is_some() || content.incomplete.is_some() {
+pub fn expired<'b>(backups: &'b [Backup], proven: &Backup, keep: Keep, state: &State) -> Vec<&'b Backup> {
+    if keep == Keep::default() || state.doubts_data() {
         return Vec::new();
     }
     let is_candidate =
@@ -63,30 +63,32 @@ fn one_of_each<'b>(backups: &[&'b Backup], period: Period, count: Option<u16>) -
 mod tests {
     use super::super::stored::history;
     use super::*;
-    use crate::ledger::{Load, Suspicion};
+    use crate::ledger::{DataLoss, Load, Suspicion};
 
     const WEEK: Keep = Keep { days: Some(7), daily: None, weekly: None, monthly: None };
 
     /// The backups that stay, after a proof of the last one with the word `proven`.
-    fn kept(backups: &str, keep: Keep, content: &Content) -> String {
+    fn kept(backups: &str, keep: Keep, state: &State) -> String {
         let backups = history(backups);
-        let expired = expired(&backups, backups.iter().rfind(|backup| backup.is_proven).unwrap(), keep, content);
+        let expired = expired(&backups, backups.iter().rfind(|backup| backup.is_proven).unwrap(), keep, state);
         Vec::from_iter(backups.iter().filter(|backup| !expired.contains(backup)).map(|backup| backup.id.as_str())).join(" ")
     }
 
     #[test]
     fn only_older_regular_backups_of_the_same_installation_expire() {
         let backups = "1 b 1; 1.5 a 1 replaced; 2 a 1; 3 a 1; 10 a 1 proven; 30 a 1";
-        assert_eq!(kept(backups, WEEK, &Content::default()), "b1 a1.5 a3 a10 a30");
-        assert_eq!(kept(backups, Keep { daily: Some(1), ..Keep::default() }, &Content::default()), "b1 a1.5 a10 a30");
+        assert_eq!(kept(backups, WEEK, &State::default()), "b1 a1.5 a3 a10 a30");
+        assert_eq!(kept(backups, Keep { daily: Some(1), ..Keep::default() }, &State::default()), "b1 a1.5 a10 a30");
     }
 
     #[test]
     fn nothing_expires_without_a_rule_or_while_data_may_be_lost() {
-        let suspect = Content { suspicion: Some(Suspicion::default()), ..Content::default() };
-        let incomplete = Content { incomplete: Some(Load::default()), ..Content::default() };
-        for (keep, content) in [(Keep::default(), Content::default()), (WEEK, suspect), (WEEK, incomplete)] {
-            assert_eq!(kept("1 a 1; 30 a 1 proven", keep, &content), "a1 a30", "{content:?}");
+        let [mut suspect, mut incomplete, mut lost] = [(); 3].map(|()| State::default());
+        suspect.content.suspicion = Some(Suspicion::default());
+        incomplete.content.incomplete = Some(Load::default());
+        lost.data.loss = Some(DataLoss::default());
+        for (keep, state) in [(Keep::default(), State::default()), (WEEK, suspect), (WEEK, incomplete), (WEEK, lost)] {
+            assert_eq!(kept("1 a 1; 30 a 1 proven", keep, &state), "a1 a30", "{state:?}");
         }
     }
 
@@ -97,7 +99,7 @@ mod tests {
         for day in 1..=100 {
             backups.extend(history(&format!("{day} a 1; {day}.5 a 1 proven")));
             let expired: Vec<Backup> =
-                expired(&backups, backups.last().unwrap(), keep, &Content::default()).into_iter().cloned().collect();
+                expired(&backups, backups.last().unwrap(), keep, &State::default()).into_iter().cloned().collect();
             backups.retain(|backup| !expired.contains(backup));
         }
         let dates: Vec<String> = backups.iter().map(|backup| backup.data.time.strftime("%a %m-%d %H").to_string()).collect();
@@ -109,6 +111,6 @@ mod tests {
     fn a_period_keeps_a_proven_backup_rather_than_a_later_one() {
         let keep = Keep { monthly: Some(3), ..Keep::default() };
         let backups = "5 a 1 proven; 20 a 1; 35 a 1; 40 a 1 suspect; 70 a 1 proven";
-        assert_eq!(kept(backups, keep, &Content::default()), "a5 a35 a70");
+        assert_eq!(kept(backups, keep, &State::default()), "a5 a35 a70");
     }
 }

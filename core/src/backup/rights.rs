@@ -85,16 +85,20 @@ impl Rights {
         self
     }
 
-    /// What a restore to a moment takes: into the pod `beside`, or else onto the volume of the first pod.
+    /// What a restore to a moment takes: into the pod `beside`, or else onto the volume of the first pod. It stores the newest log
+    /// first, as a backup does.
     #[must_use]
-    pub fn of_recovery(Original { namespace, set, .. }: Original<'_>, beside: Option<&str>) -> Self {
-        let mut rights = Self::default().with_replay(namespace, beside.unwrap_or(&format!("{set}-restore")));
-        rights.allow(namespace, "get", "statefulsets.apps", &[set]);
-        rights.allow(namespace, "list", "persistentvolumeclaims", &[]);
+    pub fn of_recovery(original: Original<'_>, beside: Option<&str>) -> Self {
+        let Original { namespace, set, .. } = original;
+        let replay = beside.map_or_else(|| format!("{set}-restore"), str::to_owned);
+        let mut rights = Self::of_backup(original).with_replay(namespace, &replay);
         if beside.is_none() {
-            rights.allow(namespace, "get delete", "pods", &[&names::pod(set, 0)]);
+            rights.allow(namespace, "get delete", "pods", &[&names::pod(set, 0), &format!("{replay}-recount")]);
             rights.allow(namespace, "patch", "statefulsets.apps", &[set]);
-            rights.allow(namespace, "create", "persistentvolumeclaims", &[]);
+            // The names of the PVCs are unknown until the user has installed the StatefulSet.
+            rights.allow(namespace, "create patch", "persistentvolumeclaims", &[]);
+            // A StatefulSet that has had no pod may have no ledger yet.
+            rights.allow(namespace, "create", "configmaps", &[]);
         }
         rights
     }

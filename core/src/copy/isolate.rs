@@ -35,6 +35,7 @@ pub(super) fn network_policy(source: &Source, request: &Request<'_>, cluster: &C
         Destination::Beside { name: copy, .. } => {
             ObjectMeta { labels: Some(entries([(INSTANCE, copy)])), ..metadata(Some(&source.namespace), name) }
         }
+        Destination::Replay(_) => return Value::Null,
     };
     let pods = LabelSelector { match_labels: metadata.labels.clone(), match_expressions: None };
     let own = NetworkPolicyPeer { pod_selector: Some(pods.clone()), ..NetworkPolicyPeer::default() };
@@ -90,7 +91,7 @@ pub(super) fn add_test(request: &Request<'_>, objects: &mut [Value]) -> Result<(
 
 /// How the copy may reach its original in spite of its NetworkPolicy.
 pub(super) fn warnings(request: &Request<'_>, cluster: &ClusterInfo) -> Vec<String> {
-    if request.purpose.rules().tests_isolation {
+    if request.purpose.rules().tests_isolation || matches!(request.destination, Destination::Replay(_)) {
         return Vec::new();
     }
     let mut warnings = vec![UNTESTED.to_owned()];

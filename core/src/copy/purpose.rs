@@ -1,4 +1,4 @@
-//! What each kind of copy may keep of its original. None may keep its storage, its selectors or the host's network.
+//! What each kind of copy may keep of its original. None may keep its selectors or the host's network.
 
 /// What a copy is for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -7,13 +7,17 @@ pub enum Purpose {
     Drill,
     /// A proof restores a backup or a snapshot into it, unattended.
     Proof,
-    /// `restore --from` prints it. The user reads it, and may replace the original with it.
+    /// `restore --from` prints it, or `restore --to` creates it. The user reads it, and may replace the original with it.
     Restore,
+    /// A restore of the whole database replays the log in it, onto the volumes of the original, whose pods cannot start meanwhile.
+    Recovery,
 }
 
 /// One row of the table.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Rules {
+    /// The volumes and the variables of the original's first pod.
+    pub(super) keeps_storage: bool,
     /// Its PriorityClass, its annotations, and the approval and window of its updates.
     pub(super) keeps_production_settings: bool,
     /// Privileged containers, and the node's processes.
@@ -34,23 +38,25 @@ impl Purpose {
     pub(super) const fn rules(self) -> Rules {
         const YES: bool = true;
         const NO: bool = false;
-        // The columns are a drill, a proof and a restore.
+        // The columns are a drill, a proof, a restore and a recovery.
         Rules {
-            keeps_production_settings: self.pick([NO, NO, YES]),
-            keeps_node_access: self.pick([NO, NO, YES]),
-            keeps_other_namespaces: self.pick([NO, NO, YES]),
-            removes_host_network: self.pick([NO, NO, YES]),
-            may_call_api_server: self.pick([YES, NO, NO]),
-            accepts_clients: self.pick([YES, NO, YES]),
-            tests_isolation: self.pick([YES, YES, NO]),
+            keeps_storage: self.pick([NO, NO, NO, YES]),
+            keeps_production_settings: self.pick([NO, NO, YES, YES]),
+            keeps_node_access: self.pick([NO, NO, YES, YES]),
+            keeps_other_namespaces: self.pick([NO, NO, YES, YES]),
+            removes_host_network: self.pick([NO, NO, YES, YES]),
+            may_call_api_server: self.pick([YES, NO, NO, NO]),
+            accepts_clients: self.pick([YES, NO, YES, NO]),
+            tests_isolation: self.pick([YES, YES, NO, NO]),
         }
     }
 
-    const fn pick(self, [drill, proof, restore]: [bool; 3]) -> bool {
+    const fn pick(self, [drill, proof, restore, recovery]: [bool; 4]) -> bool {
         match self {
             Self::Drill => drill,
             Self::Proof => proof,
             Self::Restore => restore,
+            Self::Recovery => recovery,
         }
     }
 }

@@ -117,12 +117,15 @@ impl Check<'_> {
         }
         let rules = self.request.purpose.rules();
         let mut refusals = if rules.keeps_other_namespaces { Vec::new() } else { self.other_namespaces(object) };
-        refusals.extend(claims(value).filter_map(|claim| self.claim(claim)));
+        refusals.extend(claims(value).filter(|_| !rules.keeps_storage).filter_map(|claim| self.claim(claim)));
         match (kind, pod_spec(value).and_then(|path| value.pointer(path))) {
             ("Service", _) => refusals.extend(service(value)),
             ("RoleBinding", _) => refusals.extend(role_binding(value)),
             (_, Some(pod)) => {
-                refusals.extend(host_network(pod).chain(self.volumes(value, pod)).chain(self.missing(pod)));
+                refusals.extend(host_network(pod));
+                if !rules.keeps_storage {
+                    refusals.extend([self.volumes(value, pod), self.missing(pod)].concat());
+                }
                 refusals.extend(node_access(pod).filter(|_| !rules.keeps_node_access));
             }
             _ => {}
@@ -139,7 +142,7 @@ impl Check<'_> {
             Purpose::Drill => {
                 format!("Remove that name. If it is the namespace of these manifests, and not {own}, say so with -n")
             }
-            Purpose::Proof | Purpose::Restore => "The copy could act there".to_owned(),
+            Purpose::Proof | Purpose::Restore | Purpose::Recovery => "The copy could act there".to_owned(),
         };
         foreign.map(|found| format!("{} names the namespace {}. {advice}", found.path, found.namespace)).collect()
     }
@@ -188,7 +191,7 @@ impl Check<'_> {
         });
         let advice = match self.request.purpose {
             Purpose::Drill => "which the new namespace does not have. Add one for the drill with -f",
-            Purpose::Proof | Purpose::Restore => "which does not exist",
+            Purpose::Proof | Purpose::Restore | Purpose::Recovery => "which does not exist",
         };
         needed.into_iter().map(|(kind, name)| format!("its pods need the {kind} {name}, {advice}")).collect()
     }

@@ -6,6 +6,7 @@ use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use super::Rest;
+use super::window::Window;
 
 /// Which data a database had at one time, and how much.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -58,6 +59,9 @@ pub struct Content {
     /// The newest backup that was not suspect when it was stored.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub last_good: Option<GoodBackup>,
+    /// The newest times to which the archive restores other data than the database has now.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub earlier_window: Option<Window>,
     /// A load has begun, and has not succeeded.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub incomplete: Option<Load>,

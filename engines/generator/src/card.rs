@@ -14,6 +14,9 @@ pub(crate) struct Card {
     pub(crate) database: Option<Database>,
     pub(crate) same_database_as: Option<String>,
     pub(crate) manifest: Manifest,
+    /// The scripts that the guardian's commands run by themselves, relative to the engine's folder.
+    #[serde(default)]
+    pub(crate) commands: Vec<PathBuf>,
     pub(crate) versions: Vec<Version>,
     #[serde(default)]
     pub(crate) stages: Stages,

@@ -78,6 +78,21 @@ impl Engine {
         Ok(outputs)
     }
 
+    /// The scripts that are in no policy, each as one file. They have no comments, because they are sent with each call.
+    pub(crate) fn commands(&self) -> Result<Vec<Output>, Error> {
+        let command = |file: &PathBuf| {
+            let script = script::without_unused_functions(&script::assemble(&self.sources.join(file))?);
+            let is_code = |line: &&str| !line.is_empty() && !line.trim_start().starts_with('#');
+            let code: String = script.lines().filter(is_code).flat_map(|line| [line, "\n"]).collect();
+            let text = format!("#!/bin/sh\n# `make examples` writes this file from ../{}.\n{code}", file.display());
+            Ok(Output {
+                path: self.sources.join("generated").join(file.file_name().unwrap_or_default()).with_extension(""),
+                text,
+            })
+        };
+        self.card.commands.iter().map(command).collect()
+    }
+
     fn manifest(&self) -> Result<String, Error> {
         let Card { supports, notes, manifest: Manifest { name, stateful_set, scripts, keeps_unused_functions }, .. } = &self.card;
         let mut text =

@@ -50,6 +50,7 @@ fn outdated(repository: &Path) -> Result<Vec<Output>, Error> {
     let mut outputs = listings::outputs(repository, &engines)?;
     for engine in &engines {
         outputs.extend(engine.outputs()?);
+        outputs.extend(engine.commands()?);
     }
     outputs.retain(|output| !fs::read_to_string(&output.path).is_ok_and(|text| text == output.text));
     Ok(outputs)

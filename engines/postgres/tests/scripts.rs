@@ -1,5 +1,6 @@
 //! Tests of PostgreSQL's scripts, with stubs for its programs. The file `base/rows` stands for the tables of a data directory.
 
+mod archive;
 mod init;
 mod known_faults;
 mod preflight;

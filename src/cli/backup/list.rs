@@ -3,8 +3,8 @@
 use std::io::{self, Write};
 
 use clap::ValueEnum as _;
-use guardian_core::backup::archive::History;
 use guardian_core::backup::inventory::in_units;
+use guardian_core::backup::postgres::History;
 use guardian_core::backup::rights::Rights;
 use guardian_core::backup::stored::{Backup, Hosts};
 use guardian_core::kubernetes::text;
@@ -133,6 +133,6 @@ fn document(backups: &[Backup], windows: &[(&History, Window)], present: &str) -
             "replaced": backup.is_of_replaced_data,
         })
     };
-    let window = |(History { installation, identity, .. }, Window { from, to }): &(&History, Window)| json!({"from": from, "to": to, "installation": installation, "present": installation == present, "identity": identity});
+    let window = |(History { installation, identity, .. }, Window { from, to, .. }): &(&History, Window)| json!({"from": from, "to": to, "installation": installation, "present": installation == present, "identity": identity});
     json!({"backups": Vec::from_iter(backups.iter().map(item)), "restorable": Vec::from_iter(windows.iter().map(window))})
 }

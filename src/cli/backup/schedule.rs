@@ -34,8 +34,11 @@ pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
         let schedule = args.flags.schedule(&set).await?;
         let policy = set.policy(&set.observe().await?).await?;
         print_manifests(&schedule.manifests(&set, &policy).await?)?;
-        let (home, first) = (&schedule.home, schedule.name(if schedule.backups.is_some() { BACKUP } else { PROOF }));
-        say!("After applying this, start the first run with: kubectl create job -n {home} --from=cronjob/{first} {first}-first");
+        let first_steps =
+            schedule.archive.iter().map(|_| "base").chain([if schedule.backups.is_some() { BACKUP } else { PROOF }]);
+        let command = |first| format!("kubectl create job -n {} --from=cronjob/{first} {first}-first", schedule.home);
+        let commands = Vec::from_iter(first_steps.map(|step| command(schedule.name(step))));
+        say!("After applying this, start the first run with: {}", commands.join(" && "));
         Ok(())
     })
 }

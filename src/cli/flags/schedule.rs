@@ -1,5 +1,7 @@
 //! The flags from which the CronJobs of backups and proofs are written.
 
+use std::time::Duration;
+
 use guardian_core::backup::jobs::daily_within;
 use guardian_core::backup::steps::{self, BACKUP};
 use guardian_core::policy;
@@ -14,6 +16,8 @@ use crate::ops::set::Set;
 const UTC: &str = "UTC";
 /// The minutes between two runs that store the write-ahead log. A run has the fifth minute to start and to end.
 const LOG_INTERVAL: u64 = 4;
+/// How long such a run may take, and so keep the next ones from starting.
+const LOG_TIMEOUT: Duration = Duration::from_mins(15);
 /// When a run looks whether a base backup is due, as after a gap in the log.
 const LOOK_FOR_BASE: &str = "*/10 * * * *";
 
@@ -37,6 +41,9 @@ pub(in crate::cli) struct ScheduleFlags {
     /// With --point-in-time: how often the write-ahead log is stored (default: 4m, so that at most five minutes of writes are lost)
     #[arg(long, value_name = "DURATION", value_parser = minutes, requires = "point_in_time")]
     log_interval: Option<u64>,
+    /// With --point-in-time: how long one such run may take (default: 15m). Raise it if the log that a server keeps needs longer to be stored
+    #[arg(long, value_name = "DURATION", value_parser = super::duration(24), requires = "point_in_time")]
+    log_timeout: Option<Duration>,
     /// Time zone of both schedules
     #[arg(long, value_name = "ZONE", default_value = UTC)]
     time_zone: String,
@@ -61,6 +68,7 @@ impl ScheduleFlags {
             backup_at: None,
             prove_at: None,
             log_interval: None,
+            log_timeout: None,
             time_zone: UTC.to_owned(),
             no_proof: false,
             bounds: Bounds::default(),
@@ -89,7 +97,7 @@ impl ScheduleFlags {
             .collect()
     }
 
-    /// A run of the log that hangs would keep the next ones from starting, so it has a shorter timeout than the other steps.
+    /// A run of the log that hangs, or whose pod never starts, would keep the next ones from starting, so it has a shorter timeout than the other steps.
     fn archive(&self, set: &Set, backups: &str) -> [Entry; 2] {
         let (cron, zone) = (format!("*/{} * * * *", self.log_interval.unwrap_or(LOG_INTERVAL)), &self.time_zone);
         let arguments = |verb: &str, own: Vec<String>| {
@@ -97,9 +105,11 @@ impl ScheduleFlags {
             [vec!["backup".to_owned(), verb.to_owned()], target::arguments(set), expected, own].concat()
         };
         let base = [self.bounds.flags(), vec![format!("--if-due={backups} {zone}")]].concat();
+        let timeout = self.log_timeout.unwrap_or(LOG_TIMEOUT);
+        let log = arguments("log", vec![format!("--timeout={}s", timeout.as_secs())]);
         [
-            Entry { cron: cron.clone(), arguments: arguments("log", vec!["--timeout=1h".to_owned()]) },
-            Entry { cron: LOOK_FOR_BASE.to_owned(), arguments: arguments("base", base) },
+            Entry { cron: cron.clone(), arguments: log, deadline: timeout + Duration::from_mins(1) },
+            Entry { cron: LOOK_FOR_BASE.to_owned(), arguments: arguments("base", base), deadline: 2 * self.bounds.timeout },
         ]
     }
 
@@ -112,6 +122,7 @@ impl ScheduleFlags {
         let entry = |cron, verb: &str, own: Vec<String>| Entry {
             cron,
             arguments: [vec!["backup".to_owned(), verb.to_owned()], shared.clone(), own].concat(),
+            deadline: 2 * self.bounds.timeout,
         };
         let cluster_name = Vec::from_iter(self.cluster_name.of(&set.cluster).map(|name| format!("--cluster-name={name}")));
         let [backups, proofs] = times;
@@ -122,7 +133,6 @@ impl ScheduleFlags {
             restic: self.secret.as_ref().map(|secret| self.pod.restic(secret)),
             limits: self.pod.limits(),
             time_zone: self.time_zone.clone(),
-            timeout: self.bounds.timeout,
             backups: backups.map(|cron| entry(cron, "create", cluster_name)),
             proofs: proofs.map(|cron| (entry(cron, "prove", self.proof.flags(&image)), self.proof.proof())),
             archive,

@@ -176,7 +176,7 @@ pub(super) fn tasks(set: &Set, now: Timestamp) -> Markup {
     let columns = |first| [first, "Next run", "Last success", "Last run", "Result"];
     let of_backups = html! {
         @for overdue in set.overdue_backups(now) { p.because { (words::mark(Tone::Bad)) " " (overdue) } }
-        @if let Some(window) = set.restorable() { p { "It can be restored to any moment " (window) "." } }
+        @if let Some(window) = set.restorable() { p { "It can be restored to any moment " (window) ". " (window.lacking_checks().unwrap_or_default()) } }
         (table("backups-h", columns("Step"), backups.iter().map(task_row)))
     };
     html! {

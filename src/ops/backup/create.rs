@@ -4,9 +4,11 @@ use std::time::Duration;
 
 use guardian_core::backup::inventory::Inventory;
 use guardian_core::backup::loading::REPLACE_VARIABLE;
+use guardian_core::backup::postgres::require_postgres;
 use guardian_core::backup::steps::{BACKUP, PROOF};
 use guardian_core::backup::stored::{self, Backup, DUMP_FILE, Hosts, Note};
 use guardian_core::backup::{DUMP, INVENTORY};
+use guardian_core::ledger::State;
 use guardian_core::lifecycle::command::{self, Command};
 
 use super::dump::{self, NoDump};
@@ -32,11 +34,14 @@ pub(crate) async fn create(set: &Set, settings: &Settings, cluster: Option<&str>
         let (id, inventory) = maker.first_that_succeeds(&unless_stopped(stop, maker.sources()).await?).await?;
         let backups = restic.list(&hosts).await?;
         let backup = find(&backups, &id)?;
-        let ledger = set.note(|ledger| ledger.state.content.review(&backups, set.uid(), settings.shrink_limit)).await?;
-        let suspicion = ledger.state.content.suspicion;
-        suspicion.iter().for_each(|suspicion| say!("Warning: {}", suspicion.advice(&set.namespace, set.name())));
-        let described =
-            restic.note(&hosts, backup, Note::Description { is_suspect: suspicion.is_some() }, &inventory.to_string()).await;
+        let state = review(&runner, &restic, (backup, &backups), settings).await?;
+        let advice = state
+            .advice_for_suspicion(&set.namespace, set.name())
+            .or_else(|| state.advice_for_lost_data(&set.namespace, set.name()));
+        advice.iter().for_each(|advice| say!("Warning: {advice}"));
+        let described = restic
+            .note(&hosts, backup, Note::Description { is_suspect: state.content.suspicion.is_some() }, &inventory.to_string())
+            .await;
         described.map_err(|error| format!("{backup} is stored, but its inventory is not: {error}"))?;
         Ok(summary(backup, &inventory))
     });
@@ -47,6 +52,28 @@ pub(crate) async fn create(set: &Set, settings: &Settings, cluster: Option<&str>
         maintain::check_if_due(set, settings).await.unwrap_or_else(|error| say!("Warning: {error}"));
     }
     Ok(summary)
+}
+
+/// Compares a new backup with the other ones. The first backup of a PostgreSQL's data is compared with its archive, too.
+async fn review(
+    runner: &Runner,
+    restic: &Restic,
+    (new, all): (&Backup, &[Backup]),
+    settings: &Settings,
+) -> Result<State, Failure> {
+    let (set, earlier) = (&runner.set, Vec::from_iter(all.iter().filter(|backup| backup.id != new.id).cloned()));
+    let is_first = earlier.iter().all(|backup| backup.data.identity != new.data.identity);
+    let compared = match &new.data.identity {
+        Some(identity) if is_first && require_postgres(&runner.policy).is_ok() => {
+            Some((identity, restic.archive(&set.full_name()).await?))
+        }
+        _ => None,
+    };
+    let noted = set.note(|ledger| {
+        ledger.state.content.review(all, set.uid(), settings.shrink_limit);
+        compared.iter().for_each(|(identity, archive)| ledger.state.compare_with_repository(identity, &earlier, archive));
+    });
+    Ok(noted.await?.state)
 }
 
 /// Stores what a restore is about to replace. It uses the primary and the newest built-in `dump`, which leaves nothing out in silence.

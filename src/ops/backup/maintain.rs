@@ -34,7 +34,7 @@ pub(super) async fn delete_expired(set: &Set, settings: &Settings, proven: &Back
         // A backup of lost data may have been stored during the proof.
         let backups = restic.list(&hosts).await?;
         let ledger = set.note(|ledger| ledger.state.content.review(&backups, set.uid(), settings.shrink_limit)).await?;
-        let expired = retention::expired(&backups, proven, keep, &ledger.state.content);
+        let expired = retention::expired(&backups, proven, keep, &ledger.state);
         if !expired.is_empty() {
             restic.delete(&hosts, &expired).await?;
         }

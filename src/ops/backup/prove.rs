@@ -19,7 +19,7 @@ use super::load::{self, Loader, Scope};
 use super::restic::Restic;
 use super::site::ProofSite;
 use super::step::{Settings, unless_stopped};
-use super::{archive, maintain, task};
+use super::{maintain, postgres, task};
 use crate::ops::copy;
 use crate::ops::failure::Failure;
 use crate::ops::isolation;
@@ -63,7 +63,7 @@ impl Proof {
         // The copy has the Secrets with which the image is pulled, so it stays until both proofs have ended.
         let mut replayed = Ok(());
         if self.point_in_time.is_some() {
-            replayed = archive::prove::run(&site, settings, self.storage_class.as_deref()).await.map(|summary| report(&summary));
+            replayed = postgres::prove::run(&site, settings, self.storage_class.as_deref()).await.map(|summary| report(&summary));
         }
         if let (Err(_), Err(error)) = (&ended, &replayed) {
             say!("guardian: {error}");
@@ -76,7 +76,7 @@ impl Proof {
         let deleted = maintain::delete_expired(set, settings, &proven, self.keep).await?;
         deleted.iter().for_each(|backup| report(&format!("deleted {backup}")));
         if let Some(days) = self.point_in_time {
-            report(&archive::prove::delete_expired(set, settings, days).await?);
+            report(&postgres::prove::delete_expired(set, settings, days).await?);
         }
         Ok(())
     }
@@ -129,8 +129,8 @@ impl Proof {
         let backup = stored::newest(&backups, set.uid());
         let backup = backup.ok_or_else(|| format!("no backup of {} has been stored since it was installed", set.full_name()))?;
         let state = set.note(|ledger| ledger.state.content.review(&backups, set.uid(), settings.shrink_limit)).await?.state;
-        if let Some(suspicion) = &state.content.suspicion {
-            return Err(suspicion.advice(&set.namespace, set.name()).into());
+        if let Some(advice) = state.advice_for_suspicion(&set.namespace, set.name()) {
+            return Err(advice.into());
         }
         steps::check_age(&backup.to_string(), backup.data.time, self.max_age, state.backups.get(BACKUP), now())?;
         let inventory = restic.inventory(backup).await?;

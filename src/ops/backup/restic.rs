@@ -12,8 +12,9 @@ use std::cell::Cell;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use guardian_core::backup::archive::{self, Archive};
 use guardian_core::backup::inventory::Inventory;
+use guardian_core::backup::postgres::{self, Archive};
+use guardian_core::backup::repository::{Omission, tells_of_damage};
 use guardian_core::backup::stored::{self, Backup, DUMP_FILE, Hosts, NOTE_FILE, Note, Snapshot};
 use guardian_core::kubernetes::text;
 use serde_json::Value;
@@ -63,11 +64,6 @@ impl Restic {
         Ok(restic)
     }
 
-    /// Returns a handle for this repository whose calls end when `stop` is cancelled.
-    pub(super) fn until(&self, stop: &CancellationToken) -> Self {
-        Self { stop: stop.clone(), is_read_only: self.is_read_only.clone(), local: self.local.clone() }
-    }
-
     /// The backups of a StatefulSet, oldest first.
     pub(crate) async fn list(&self, hosts: &Hosts) -> Result<Vec<Backup>, Failure> {
         Ok(stored::backups(&self.snapshots(&hosts.all()).await?, hosts))
@@ -75,14 +71,23 @@ impl Restic {
 
     /// The base backups and the log of `NAMESPACE/SET`.
     pub(crate) async fn archive(&self, set: &str) -> Result<Archive, Failure> {
-        Ok(Archive::of(&self.snapshots(&[&archive::host(set)]).await?))
+        Ok(Archive::of(&self.snapshots(&[&postgres::host(set)]).await?))
     }
 
     async fn snapshots(&self, hosts: &[&str]) -> Result<Vec<Snapshot>, Failure> {
         let mut output = Vec::new();
         let mut arguments = vec!["snapshots", "--no-lock", "--json"];
         arguments.extend(hosts.iter().flat_map(|host| ["--host", host]));
-        self.run(&arguments, &mut output, &self.stop).await?;
+        // If a snapshot was replaced during the listing, both it and its successor are missing. A damaged one is missing each time.
+        for is_last in [false, false, true] {
+            output.clear();
+            match self.run(&arguments, &mut output, &self.stop).await {
+                Err(error) if error.problem != Problem::Omitted(Omission::One) => return Err(error.into()),
+                Err(error) if is_last => say!("Warning: a snapshot is left out. Run `restic check`. {}", error.messages),
+                Err(_) => {}
+                Ok(()) => break,
+            }
+        }
         Ok(serde_json::from_slice(&output).map_err(|error| format!("cannot read the output of `restic snapshots`: {error}"))?)
     }
 
@@ -140,9 +145,15 @@ impl Restic {
     }
 
     /// Writes the file of a snapshot. A writer that fails ends restic, and has to report that itself.
-    pub(super) async fn read_to(&self, id: &str, file: &str, to: &mut (impl AsyncWrite + Unpin)) -> Result<(), Failure> {
-        match self.read_file(id, file, to, &self.stop).await {
-            Err(error) if error.problem != Problem::Stopped || self.stop.is_cancelled() => Err(error.into()),
+    pub(super) async fn read_to(
+        &self,
+        id: &str,
+        file: &str,
+        to: &mut (impl AsyncWrite + Unpin),
+        stop: &CancellationToken,
+    ) -> Result<(), Failure> {
+        match self.read_file(id, file, to, stop).await {
+            Err(error) if error.problem != Problem::Stopped || stop.is_cancelled() => Err(error.into()),
             _ => Ok(()),
         }
     }
@@ -267,6 +278,11 @@ impl Restic {
     ) -> Result<(), ResticError> {
         process::run(self.local.as_deref(), arguments, output, stop).await
     }
+}
+
+/// Whether restic has failed because stored data is missing or wrong.
+pub(super) fn is_damage(error: &Failure) -> bool {
+    error.cause().is_some_and(|error: &ResticError| error.messages.lines().iter().any(|line| tells_of_damage(line)))
 }
 
 fn snapshot_id(output: &[u8]) -> Result<String, Failure> {

@@ -17,7 +17,7 @@ use serde_json::{Value, json};
 
 use super::prove::Proof;
 use super::site::{PROOF_OF, ProofSite};
-use super::{archive, remote, task};
+use super::{postgres, remote, task};
 use crate::ops::cluster::call;
 use crate::ops::copy::cluster_info;
 use crate::ops::failure::Failure;
@@ -33,6 +33,8 @@ const RETRIES: i32 = 3;
 pub(crate) struct Entry {
     pub(crate) cron: String,
     pub(crate) arguments: Vec<String>,
+    /// After this time, Kubernetes ends a Job, also one whose pod has never started.
+    pub(crate) deadline: Duration,
 }
 
 /// The CronJobs of one StatefulSet.
@@ -45,7 +47,6 @@ pub(crate) struct Schedule {
     pub(crate) restic: Option<Restic>,
     pub(crate) limits: Limits,
     pub(crate) time_zone: String,
-    pub(crate) timeout: Duration,
     pub(crate) backups: Option<Entry>,
     pub(crate) proofs: Option<(Entry, Proof)>,
     /// The runs that store the write-ahead log, and those that make a base backup if one is due.
@@ -76,7 +77,7 @@ impl Schedule {
             announcement.schedules.extend(step.map(|step| (step.to_owned(), format!("{} {}", entry.cron, self.time_zone))));
             [
                 rights.manifests(&self.home, &worker.name),
-                vec![json!(worker.cron_job(&entry.cron, &self.time_zone, retries, self.timeout))],
+                vec![json!(worker.cron_job(&entry.cron, &self.time_zone, retries, entry.deadline))],
             ]
             .concat()
         };
@@ -85,7 +86,7 @@ impl Schedule {
             all.extend(add(BACKUP, Some(BACKUP), entry, Rights::of_backup(remote::original(set)), RETRIES));
         }
         if let Some([log, base]) = &self.archive {
-            archive::server::check(&Runner::of(set.clone()).await?).await?;
+            postgres::server::check(&Runner::of(set.clone()).await?).await?;
             // Their next run is sooner than a retry would be useful.
             all.extend(add("log", Some(LOG), log, Rights::of_backup(remote::original(set)), 0));
             all.extend(add("base", None, base, Rights::of_backup(remote::original(set)), 0));

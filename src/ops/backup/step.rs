@@ -28,6 +28,10 @@ pub(crate) struct Settings {
 }
 
 impl Settings {
+    pub(super) const fn reason(&self) -> reason::Start {
+        if self.schedules.is_empty() { reason::Start::Requested } else { reason::Start::Scheduled }
+    }
+
     /// Runs the work of a step, and records the sentence that it returns, or its error.
     pub(super) async fn run(
         &self,
@@ -41,8 +45,7 @@ impl Settings {
         })
         .await?;
         let ended = interruptible(step, self.timeout, work).await;
-        let record =
-            record(step, if self.schedules.is_empty() { reason::Start::Requested } else { reason::Start::Scheduled }, &ended);
+        let record = record(step, self.reason(), &ended);
         let recorded = set.note(|ledger| {
             ledger.state.end_step(step, began, ended.is_ok());
             ledger.record(&record);

@@ -34,7 +34,7 @@ const STATUS: u8 = 3;
 const CLOSE: u8 = 255;
 
 /// A command that runs in a pod. Output that is not wanted has to be dropped.
-pub(super) struct Upload {
+pub(crate) struct Upload {
     pub(super) stdin: DuplexStream,
     pub(super) stdout: DuplexStream,
     pub(super) stderr: DuplexStream,

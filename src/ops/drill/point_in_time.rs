@@ -2,12 +2,14 @@
 
 use std::collections::BTreeSet;
 
-use guardian_core::backup::archive::pods::Template;
+use guardian_core::copy::Purpose;
 use jiff::Timestamp;
 use tempfile::TempDir;
 
-use crate::ops::backup::archive::replay::Replayer;
-use crate::ops::backup::archive::store::Archiver;
+use crate::ops::backup::postgres::pod::ReplayPod;
+use crate::ops::backup::postgres::replay::{Replayer, Target};
+use crate::ops::backup::postgres::repository::{InRestic, Repository as _};
+use crate::ops::backup::postgres::store;
 use crate::ops::backup::restic::Restic;
 use crate::ops::failure::Failure;
 use crate::ops::runner::Runner;
@@ -16,7 +18,7 @@ use crate::ops::set::Set;
 /// The archive of a drill, in a temporary repository on this machine.
 pub(super) struct Archive {
     runner: Runner,
-    restic: Restic,
+    repository: InRestic,
     _directory: TempDir,
 }
 
@@ -24,31 +26,31 @@ impl Archive {
     /// Makes the base backup.
     pub(super) async fn begin(set: Set) -> Result<Self, Failure> {
         let directory = tempfile::Builder::new().prefix("guardian-drill-").tempdir()?;
-        let archive =
-            Self { runner: Runner::of(set).await?, restic: Restic::create(directory.path()).await?, _directory: directory };
+        let repository = InRestic { restic: Restic::create(directory.path()).await?, of: set.full_name() };
+        let this = Self { runner: Runner::of(set).await?, repository, _directory: directory };
         say!("Making a base backup.");
-        archive.archiver().base().await?;
-        Ok(archive)
+        let (archiver, archive) = store::begin(&this.runner, &this.repository).await?;
+        archiver.base(archive).await?;
+        Ok(this)
     }
 
     /// Stores the log, and returns the moment of its mark.
     pub(super) async fn store_log(&self) -> Result<Timestamp, Failure> {
-        Ok(self.archiver().log().await?.1.mark.time)
+        let (archiver, mut archive) = store::begin(&self.runner, &self.repository).await?;
+        Ok(archiver.log(&mut archive).await?.mark.time)
     }
 
     /// The numbers that the clients had written at this moment.
     pub(super) async fn numbers_at(&self, moment: Timestamp) -> Result<BTreeSet<u64>, Failure> {
-        let (set @ Set { cluster, namespace, .. }, restic) = (&self.runner.set, &self.restic);
-        let archive = restic.archive(&set.full_name()).await?;
+        let (set, repository) = (&self.runner.set, &self.repository);
+        let archive = repository.archive().await?;
         archive.growing_window(set.uid())?;
-        let (recovery, claims) = (archive.recovery(moment, "")?, cluster.claims(namespace).await?);
-        let replay = Template::of(&set.object)?.on_own_volume("guardian-point-in-time", &recovery.base, &claims, None)?;
-        let replayer = Replayer { cluster, namespace, restic, recovery: &recovery, replay };
+        let target = Target::find(repository, archive.recovery(moment, "")?).await?;
+        let pod =
+            ReplayPod::plan(set, Purpose::Drill, (&set.namespace, "guardian-point-in-time"), &target.recovery, None).await?;
+        pod.create().await?;
+        let replayer = Replayer { repository, shell: &pod, target: &target, keeps_subscriptions: false };
         replayer.restore().await?;
-        Ok(replayer.query("select n from guardian_drill").await?.lines().flat_map(str::parse).collect())
-    }
-
-    const fn archiver(&self) -> Archiver<'_> {
-        Archiver { runner: &self.runner, restic: &self.restic }
+        Ok(replayer.query("select n from public.guardian_drill").await?.lines().flat_map(str::parse).collect())
     }
 }

@@ -9,6 +9,7 @@ const REDIRECTED: &[&str] = &[
     "/docker-entrypoint-initdb.d",
     "/etc",
     "/guardian",
+    "/guardian-restore",
     "/opt",
     "/proc",
     "/run",

@@ -27,6 +27,9 @@ pub struct Card {
     #[serde(rename = "manifest")]
     _manifest: IgnoredAny,
     /// Only the generator reads this key.
+    #[serde(rename = "commands")]
+    _commands: Option<IgnoredAny>,
+    /// Only the generator reads this key.
     #[serde(rename = "stages")]
     _stages: Option<IgnoredAny>,
     /// The versions of its policy, from 1 on.

@@ -6,7 +6,7 @@ use std::path::Path;
 use std::process::Stdio;
 use std::time::Duration;
 
-use guardian_core::backup::repository::Requests;
+use guardian_core::backup::repository::{Omission, Requests};
 use guardian_core::kubernetes::text;
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
@@ -32,6 +32,8 @@ pub(super) enum Problem {
     ReadOnly,
     /// The caller has ended it, or no longer takes its output.
     Stopped,
+    /// The list of snapshots is not complete.
+    Omitted(Omission),
     /// Anything else, in a few words.
     Other(String),
 }
@@ -52,6 +54,7 @@ impl Display for ResticError {
             Problem::Stopped => return write!(f, "`restic {}` was stopped", self.verb),
             Problem::Locked => "the repository stays locked",
             Problem::ReadOnly => "the repository refuses writes",
+            Problem::Omitted(_) => "it could not read all snapshots",
             Problem::Other(why) => why,
         };
         write!(f, "`restic {}` has failed ({why}): {}", self.verb, self.messages)
@@ -76,7 +79,9 @@ pub(super) async fn run(
     command.args(arguments);
     let ended = if stop.is_cancelled() { Err(Problem::Stopped) } else { supervise(command, output, stop, &log).await };
     let Log { messages, requests } = log.into_inner();
-    let problem = match ended {
+    let omissions =
+        messages.lines().iter().filter(|_| arguments.first() == Some(&"snapshots")).filter_map(|line| Omission::of(line));
+    let problem = match ended.and(omissions.max().map_or(Ok(()), |omission| Err(Problem::Omitted(omission)))) {
         Ok(()) => {
             messages.lines().iter().filter(|line| !is_retry(line)).for_each(|line| say!("restic: {line}"));
             return Ok(());

@@ -7,8 +7,9 @@ use super::facts::Facts;
 
 /// The share of the space that is free or used by the log, in percent.
 pub const SHARE: u64 = 20;
-/// The fewest megabytes with which a run may be late: each run closes a segment of 16 MB.
+/// The fewest megabytes and the fewest segments with which a run may be late. Each run closes a segment.
 const LEAST: u64 = 256;
+const LEAST_SEGMENTS: u64 = 4;
 /// The guardian's values are one megabyte above a multiple of this. PostgreSQL keeps whole segments, so that has no effect, but it
 /// tells them from a user's values, also in a standby that has copied them.
 const STEP: u64 = 16;
@@ -16,9 +17,13 @@ const STEP: u64 = 16;
 /// The settings and the disk of one server. Sizes are megabytes.
 #[derive(Clone, Debug)]
 pub struct Server {
+    /// PostgreSQL's system identifier.
+    pub identity: String,
     kept: u64,
     source: String,
+    allows_alter_system: bool,
     space: u64,
+    least: u64,
     obstacle: Option<String>,
 }
 
@@ -29,6 +34,9 @@ impl Server {
     /// If something is missing.
     pub fn read(facts: &Facts) -> Result<Self, String> {
         Ok(Self {
+            identity: facts.get("identity")?,
+            allows_alter_system: facts.get::<String>("alter-system")? == "on",
+            least: LEAST.max(LEAST_SEGMENTS * (facts.get::<u64>("segment-size")? >> 20)),
             kept: facts.get("kept")?,
             source: facts.get("source")?,
             space: facts.get::<u64>("free")? + facts.get::<u64>("log")?,
@@ -48,7 +56,7 @@ impl Server {
         let share = self.space * SHARE / 100 / STEP * STEP + 1;
         let is_due =
             if self.is_set_by_guardian() { self.kept > 2 * share || share > 2 * self.kept } else { self.kept + STEP < share };
-        (is_due && !self.is_fixed()).then_some(share)
+        (is_due && self.fixed_by().is_none()).then_some(share)
     }
 
     /// How much the server will keep.
@@ -56,21 +64,26 @@ impl Server {
     /// # Errors
     /// If that is too little, or the server cannot be archived at all, with the remedy.
     pub fn check(&self) -> Result<u64, String> {
-        match (&self.obstacle, self.change().unwrap_or(self.kept)) {
-            (Some(obstacle), _) => Err(obstacle.clone()),
-            (None, kept @ LEAST..) => Ok(kept),
-            (None, kept) if self.is_fixed() => Err(format!(
-                "the command line of the server fixes wal_keep_size at {kept} MB, which a short outage of the bucket would use up. \
-                 Remove it there, or raise it to at least {LEAST}MB"
+        let least = self.least;
+        match (&self.obstacle, self.change().unwrap_or(self.kept), self.fixed_by()) {
+            (Some(obstacle), ..) => Err(obstacle.clone()),
+            (None, kept, _) if kept >= least => Ok(kept),
+            (None, kept, Some(cause)) => Err(format!(
+                "{cause} fixes wal_keep_size at {kept} MB, which a short outage of the bucket would use up. Remove it there, or raise \
+                 wal_keep_size to at least {least}MB"
             )),
-            (None, _) => Err(format!(
-                "the server may keep {SHARE} % of its free disk for the log, and that is less than {LEAST} MB. Grow the volume"
+            (None, ..) => Err(format!(
+                "the server may keep {SHARE} % of its free disk for the log, and that is less than {least} MB. Grow the volume by at \
+                 least {} MB, or set wal_keep_size to {least}MB yourself",
+                (least * 100 / SHARE).saturating_sub(self.space)
             )),
         }
     }
 
-    fn is_fixed(&self) -> bool {
-        self.source == "command line"
+    /// What keeps the guardian from changing the value.
+    fn fixed_by(&self) -> Option<&'static str> {
+        let forbidden = (!self.allows_alter_system).then_some("`allow_alter_system = off` in the configuration");
+        (self.source == "command line").then_some("the command line of the server").or(forbidden)
     }
 }
 
@@ -79,7 +92,12 @@ mod tests {
     use super::*;
 
     fn server(kept: u64, source: &str, free: u64) -> Server {
-        Server::read(&Facts(format!("kept {kept}\nsource {source}\nfree {free}\nlog 100\n"))).unwrap()
+        server_with("", kept, source, free)
+    }
+
+    fn server_with(first: &str, kept: u64, source: &str, free: u64) -> Server {
+        let usual = "log 100\nidentity 7\nalter-system on\nsegment-size 16777216";
+        Server::read(&Facts(format!("{first}\nkept {kept}\nsource {source}\nfree {free}\n{usual}"))).unwrap()
     }
 
     #[test]
@@ -94,7 +112,11 @@ mod tests {
     #[test]
     fn too_little_is_refused_with_its_remedy() {
         assert!(server(128, "command line", 7900).check().unwrap_err().contains("Remove it there"));
-        assert!(server(0, "default", 900).check().unwrap_err().contains("Grow the volume"));
+        assert!(server(0, "default", 900).check().unwrap_err().contains("Grow the volume by at least 280 MB"));
+        assert!(server(0, "default", 900 + 280).check().is_ok());
+        let forbidden = server_with("alter-system off", 0, "default", 7900);
+        assert!(forbidden.change().is_none() && forbidden.check().unwrap_err().contains("allow_alter_system"));
+        assert!(server_with("segment-size 268435456", 512, "command line", 7900).check().unwrap_err().contains("1024MB"));
         assert_eq!(server(1024, "configuration file", 900).check(), Ok(1024));
     }
 }

@@ -1,13 +1,16 @@
 //! How the parts of an archive are stored. Each is a snapshot of the host `NAMESPACE/SET:archive`, and one tag describes it, so that
 //! `restic snapshots` alone shows what can be restored.
-
-use std::collections::BTreeSet;
+//!
+//! A CronJob keeps its image, so an earlier guardian may add and merge entries. It leaves out the optional fields, and ignores the
+//! kinds of entries that it does not know.
 
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use super::facts::Facts;
 use super::timeline::{Lineage, Segment};
+use super::wal::Reader;
+use crate::backup::stored::NOTE_FILE;
 
 /// The only file of a base backup.
 pub const BASE_FILE: &str = "/base.tar";
@@ -35,6 +38,8 @@ pub enum Entry {
     },
     /// That description.
     Base(Base),
+    /// The failure of a proof.
+    FailedReplay(FailedReplay),
 }
 
 impl Entry {
@@ -42,6 +47,16 @@ impl Entry {
     #[must_use]
     pub fn tag(&self) -> String {
         format!("{TAG}={}", serde_json::json!(self).to_string().replace(';', r"\u003b").replace(',', ";"))
+    }
+
+    /// The only file of its snapshot.
+    #[must_use]
+    pub const fn file(&self) -> &'static str {
+        match self {
+            Self::Log(_) => LOG_FILE,
+            Self::Files { .. } => BASE_FILE,
+            Self::Base(_) | Self::FailedReplay(_) => NOTE_FILE,
+        }
     }
 
     pub(super) fn read(value: &str) -> Option<Self> {
@@ -81,6 +96,58 @@ pub struct Mark {
     pub segment: u64,
     /// The timeline of the server.
     pub lineage: Lineage,
+    /// The last bytes of that segment. A guardian that records them also reads the log for what would end a replay.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub tail: Option<Tail>,
+}
+
+/// The last bytes that a server has written into a segment.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Tail {
+    /// Their end within the segment.
+    pub end: u64,
+    /// The beginning of the SHA-256 of up to 8 KiB before that.
+    pub digest: String,
+}
+
+/// What a server has needed, so that a replay of its log needs it too. An unknown value is 0.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Needs {
+    /// The setting `max_prepared_transactions`.
+    pub prepared: u32,
+    /// The size of the largest PVC in bytes.
+    pub volume: u64,
+    /// The bytes that were used on the volume with the data directory.
+    pub used: u64,
+}
+
+impl Needs {
+    /// The higher value of each.
+    pub(super) fn and(self, other: Self) -> Self {
+        Self {
+            prepared: self.prepared.max(other.prepared),
+            volume: self.volume.max(other.volume),
+            used: self.used.max(other.used),
+        }
+    }
+
+    /// The size to which a volume of `size` bytes has to grow, if the original's was larger and the data would nearly fill this one.
+    #[must_use]
+    pub fn growth_of(self, size: u64) -> Option<u64> {
+        (self.volume > size && self.used.saturating_add(self.used / 4) > size).then_some(self.volume)
+    }
+}
+
+/// A replay that has failed because of the archive. No window needs the log between its two times any more.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FailedReplay {
+    /// The history to which it belongs.
+    pub history: History,
+    /// The end of the base backup with which it has begun.
+    pub from: Timestamp,
+    /// The moment that it should have reached.
+    pub to: Timestamp,
 }
 
 /// The segments that one run has stored, or all runs of a day.
@@ -92,6 +159,12 @@ pub struct Log {
     pub ranges: Vec<(u32, u64, u64)>,
     /// The mark of the last run.
     pub mark: Mark,
+    /// What the server has needed.
+    #[serde(default)]
+    pub needs: Needs,
+    /// Why these segments do not follow the earlier ones, if the run has found a reason.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub gap: Option<String>,
 }
 
 impl Log {
@@ -103,11 +176,17 @@ impl Log {
                 _ => ranges.push((timeline, number, number)),
             }
         }
-        Self { history, ranges, mark }
+        Self { history, ranges, mark, needs: Needs::default(), gap: None }
     }
 
     pub(super) fn segments(&self) -> impl Iterator<Item = Segment> {
         self.ranges.iter().flat_map(|&(timeline, first, last)| (first..=last).map(move |number| Segment { number, timeline }))
+    }
+
+    /// A reader for its records.
+    #[must_use]
+    pub fn reader(&self) -> Reader {
+        Reader::new(self.segments().next().map_or(self.mark.segment, |first| first.number), self.history.segment_size)
     }
 
     /// For each range, the names of its first and last file without a separator. Spaces separate the ranges.
@@ -147,6 +226,12 @@ pub struct Base {
     pub user: String,
     /// The setting `shared_preload_libraries`.
     pub libraries: String,
+    /// The container's variable `PGDATA`, from which a start script may have derived the data directory.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub pgdata: String,
+    /// The OIDs of the databases whose `DROP DATABASE` had begun when it ended.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub invalid: Vec<u32>,
 }
 
 impl Base {
@@ -169,36 +254,8 @@ impl Base {
             folder: facts.get("folder")?,
             user: facts.get("user")?,
             libraries: facts.get("libraries")?,
+            pgdata: facts.get("pgdata")?,
+            invalid: facts.all("invalid").flat_map(str::parse).collect(),
         })
-    }
-}
-
-/// Where a primary is, after it has made a mark.
-#[derive(Clone, Debug)]
-pub struct Position {
-    pub(super) identity: String,
-    pub(super) segment_size: u64,
-    pub(super) mark: Mark,
-    /// The files in its `pg_wal`, including those that it has prepared for later.
-    pub(super) files: BTreeSet<Segment>,
-}
-
-impl Position {
-    /// Reads the server's answer.
-    ///
-    /// # Errors
-    /// If something is missing.
-    pub fn read(facts: &Facts) -> Result<Self, String> {
-        let segment_size = facts.get::<std::num::NonZeroU64>("segment-size")?.get();
-        let mark = Mark {
-            time: facts.get("time")?,
-            before: facts.get("before")?,
-            after: facts.get("after")?,
-            // The position is that of the first byte after the segment's last record.
-            segment: facts.get::<u64>("position")?.saturating_sub(1) / segment_size,
-            lineage: Lineage::read(facts.get("timeline")?, facts.all("history")),
-        };
-        let files = facts.all("file").filter_map(|name| Segment::parse(name, segment_size)).collect();
-        Ok(Self { identity: facts.get("identity")?, segment_size, mark, files })
     }
 }

@@ -11,7 +11,11 @@ impl Facts {
         self.0.lines().filter_map(move |line| line.strip_prefix(key)?.strip_prefix(' '))
     }
 
-    pub(super) fn get<T: FromStr>(&self, key: &str) -> Result<T, String> {
+    /// The first value for a key.
+    ///
+    /// # Errors
+    /// If there is none, or it is not of this type.
+    pub fn get<T: FromStr>(&self, key: &str) -> Result<T, String> {
         let value = self.all(key).next().and_then(|value| value.parse().ok());
         value.ok_or_else(|| format!("the server's answer has no valid `{key}`"))
     }

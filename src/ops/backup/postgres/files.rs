@@ -19,7 +19,7 @@ fn invalid(what: &str) -> io::Error {
 /// One piece of a file.
 struct Row {
     path: String,
-    /// The size that the file had when it was listed, or `None` for a directory.
+    /// The size that the file had when it was opened, or `None` for a directory.
     size: Option<u64>,
     length: u64,
     /// It is shorter than `length` if the file has shrunk, and `None` if it is gone.
@@ -48,10 +48,12 @@ async fn row(from: &mut (impl AsyncRead + Unpin)) -> io::Result<Option<Row>> {
 
 /// Writes the files that a server sends as a tar archive. Returns their number, and the facts among them.
 ///
-/// A file that has shrunk is filled with zeros, and one that has vanished is left out. The log has these changes.
+/// A large file that has shrunk is filled with zeros, and one that has vanished is left out. The log has these changes.
+/// `inspect` gets the data of all files, and can refuse it.
 pub(super) async fn to_tar(
     from: &mut (impl AsyncBufRead + Unpin),
     to: &mut (impl AsyncWrite + Unpin),
+    mut inspect: impl FnMut(&[u8]) -> io::Result<()>,
 ) -> io::Result<(usize, String)> {
     let (mut files, mut facts) = (0, String::new());
     while !from.fill_buf().await?.is_empty() {
@@ -72,6 +74,7 @@ pub(super) async fn to_tar(
                 (files, left) = (files + 1, size.unwrap_or_default());
             }
             let mut data = data.unwrap_or_default();
+            inspect(&data)?;
             left = left.checked_sub(length).ok_or_else(|| invalid("a file is longer than its size"))?;
             let padding = if left == 0 { padding(size.unwrap_or_default()) } else { 0 };
             data.resize(usize::try_from(length + padding).map_err(io::Error::other)?, 0);
@@ -111,6 +114,8 @@ pub(super) enum Framing {
     Tar,
     /// A line with its name and its mebibytes, which a shell can read.
     Line,
+    /// Nothing, so that the segments form one stream.
+    Nothing,
 }
 
 /// Passes on the segments with these names from a tar archive, and reads that to its end.
@@ -133,6 +138,7 @@ pub(super) async fn select(
             match framing {
                 Framing::Tar => to.write_all(header.as_bytes()).await?,
                 Framing::Line => to.write_all(format!("{name} {}\n", size >> 20).as_bytes()).await?,
+                Framing::Nothing => {}
             }
             if io::copy_buf(&mut data, to).await? < size {
                 return Err(invalid(&format!("segment {name} is incomplete")));
@@ -164,7 +170,7 @@ mod tests {
 
     async fn tar_of(copies: &[Vec<u8>]) -> io::Result<(Vec<u8>, String)> {
         let mut tar = Vec::new();
-        let (_, facts) = to_tar(&mut copies.concat().as_slice(), &mut tar).await?;
+        let (_, facts) = to_tar(&mut copies.concat().as_slice(), &mut tar, |_| Ok(())).await?;
         finish(&mut tar).await.map(|()| (tar, facts))
     }
 

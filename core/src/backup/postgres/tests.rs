@@ -4,7 +4,6 @@ use jiff::{SignedDuration, Timestamp};
 use proptest::prelude::*;
 use serde_json::json;
 
-use super::pods::Template;
 use super::*;
 use crate::backup::stored::Snapshot;
 use crate::ledger::State;
@@ -21,12 +20,14 @@ struct World {
     oldest: u64,
     snapshots: Vec<Snapshot>,
     stored: usize,
+    /// The first segment that a volume from a snapshot has written anew.
+    rewritten_from: u64,
 }
 
 impl World {
     fn new() -> Self {
         let (now, lineage) = ("2026-01-01T00:00:00Z".parse().unwrap(), Lineage { timeline: 1, forks: Vec::new() });
-        Self { now, uid: "one", lineage, current: 254, oldest: 250, snapshots: Vec::new(), stored: 0 }
+        Self { now, uid: "one", lineage, current: 254, oldest: 250, snapshots: Vec::new(), stored: 0, rewritten_from: u64::MAX }
     }
 
     fn wait(&mut self, minutes: i64) -> Timestamp {
@@ -46,7 +47,7 @@ impl World {
         id
     }
 
-    fn log(&mut self) -> Log {
+    fn mark(&mut self) -> Position {
         // The disk also has files that are prepared for later, and the incomplete last file of each former timeline.
         let partial = self.lineage.forks.iter().map(|(timeline, end)| Segment { number: end / SIZE, timeline: *timeline });
         let files = (self.oldest..self.current + 3).map(|number| self.lineage.segment(number, SIZE)).chain(partial);
@@ -55,9 +56,26 @@ impl World {
         facts += &format!("position {}\ntimeline {}\n", self.current * SIZE + 500, self.lineage.timeline);
         facts.extend(self.lineage.history_file().1.lines().map(|line| format!("history {line}\n")));
         facts.extend(files.map(|file| format!("file {}\n", file.name(SIZE))));
+        for number in self.oldest..=self.current {
+            facts += &format!(
+                "prepared 0\ntail {}:500 {}\n",
+                self.lineage.segment(number, SIZE).name(SIZE),
+                number < self.rewritten_from
+            );
+        }
         self.wait(2);
         self.current += 1;
-        let log = self.archive().next_log(self.uid, Position::read(&Facts(facts)).unwrap());
+        Position::read(&Facts(facts), 0).unwrap()
+    }
+
+    fn log(&mut self) -> Log {
+        self.log_with(|position| position, |_| ())
+    }
+
+    fn log_with(&mut self, position: impl FnOnce(Position) -> Position, edit: impl FnOnce(&mut Log)) -> Log {
+        let position = position(self.mark());
+        let mut log = self.archive().next_log(self.uid, position);
+        edit(&mut log);
         self.store(&Entry::Log(log.clone()));
         log
     }
@@ -79,6 +97,8 @@ impl World {
             folder,
             user,
             libraries,
+            pgdata: String::new(),
+            invalid: Vec::new(),
         }));
         self.current += 2;
     }
@@ -114,7 +134,7 @@ impl World {
     }
 
     fn names(&self, moment: Timestamp) -> Result<Vec<String>, String> {
-        Ok(self.archive().recovery(moment, "")?.pieces.into_iter().flat_map(|piece| piece.names).collect())
+        Ok(self.archive().recovery(moment, "")?.log.pieces.into_iter().flat_map(|piece| piece.names).collect())
     }
 }
 
@@ -144,10 +164,31 @@ fn a_moment_before_an_asynchronous_failover_has_the_writes_that_it_lost() {
 }
 
 #[test]
+fn a_failover_in_the_middle_of_the_segments_of_one_run_continues_the_history_unless_the_log_before_it_differs() {
+    for (lag, is_rewritten) in [(1, false), (3, false), (1, true)] {
+        let mut world = World::new();
+        world.base();
+        let first = world.log();
+        world.current += 4;
+        world.log();
+        world.fail_over(lag);
+        world.rewritten_from = if is_rewritten { first.mark.segment } else { u64::MAX };
+        assert_eq!(world.log().history != first.history, is_rewritten, "{lag}");
+    }
+}
+
+#[test]
 fn a_gap_and_a_failover_during_a_base_backup_are_reported_until_the_next_one() {
     type Fault = fn(&mut World);
-    let cases: [(Fault, &str); 2] =
-        [(World::outrun, "segment 00000001000000010000000A is missing"), (|world| world.fail_over(2), "has abandoned")];
+    let cases: [(Fault, &str); 4] = [
+        (World::outrun, "segment 00000001000000010000000A is missing"),
+        (|world| world.fail_over(2), "has abandoned"),
+        (
+            |world| drop(world.log_with(|position| position.after_gap("of a tablespace".to_owned()), |_| ())),
+            "because of a tablespace",
+        ),
+        (|world| world.rewritten_from = world.log().mark.segment, "does not continue the stored one"),
+    ];
     for (fault, words) in cases {
         let mut world = World::new();
         world.copy();
@@ -158,6 +199,59 @@ fn a_gap_and_a_failover_during_a_base_backup_are_reported_until_the_next_one() {
         world.base();
         assert!(world.archive().proof("one").is_ok() && !world.archive().is_base_due("one", "0 3 * * * UTC", world.now));
     }
+}
+
+#[test]
+fn a_database_that_was_restored_to_just_before_a_failover_is_on_its_new_timeline_at_once() {
+    let lineage = Lineage { timeline: 3, forks: vec![(1, 18 * SIZE + 9), (2, 11 * SIZE + 9)] };
+    assert_eq!([10, 11, 17, 18].map(|number| lineage.segment(number, SIZE).timeline), [1, 3, 3, 3]);
+    assert!(lineage.first_like(19, SIZE) == 11 && !lineage.contains(1, 12 * SIZE));
+}
+
+#[test]
+fn a_failed_proof_shrinks_the_window_but_its_moments_can_be_tried_and_do_not_expire() {
+    let (mut world, state) = (World::new(), State::new("one"));
+    world.base();
+    let moment = world.wait(600);
+    world.log();
+    world.store(&world.archive().proof("one").unwrap().failed());
+    assert!(world.archive().growing_window("one").unwrap_err().contains("a proof could not replay"));
+    assert!(world.archive().windows().is_empty() && world.archive().is_base_due("one", "0 3 * * * UTC", world.now));
+    world.base();
+    assert!(world.archive().growing_window("one").unwrap().from > moment);
+    world.delete(&world.archive().expired("one", 1, &state));
+    assert!(world.names(moment).unwrap_err().contains("--ignore-failed-proofs"));
+    assert!(world.archive().without_failed_replays().recovery(moment, "").is_ok());
+}
+
+#[test]
+fn the_log_of_an_earlier_guardian_is_continued_and_stays_marked_as_unchecked_after_a_merge() {
+    let mut world = World::new();
+    world.base();
+    let lacks = |world: &World| world.archive().growing_window("one").unwrap().lacking_checks().unwrap_or_default();
+    assert_eq!(lacks(&world), "");
+    world.log_with(|position| position, |log| log.mark.tail = None);
+    world.log();
+    world.wait(24 * 60);
+    world.merge();
+    assert!(lacks(&world).starts_with("These moments"), "{}", lacks(&world));
+    world.base();
+    assert!(lacks(&world).starts_with("The moments before 2026-01-02T00:"), "{}", lacks(&world));
+}
+
+#[test]
+fn a_restore_finds_its_segments_again_after_a_merge_and_searches_only_the_end_of_its_log() {
+    let mut world = World::new();
+    world.base();
+    for _ in 0..20 {
+        world.log();
+    }
+    let Recovery { log, last_part, .. } = world.archive().proof("one").unwrap();
+    assert_eq!((log.pieces.len(), last_part.pieces.len()), (21, 6));
+    world.wait(24 * 60);
+    world.merge();
+    let [merged] = world.archive().relocate(&log.history, &log.pieces).unwrap().try_into().unwrap();
+    assert_eq!(merged.names, Vec::from_iter(log.pieces.into_iter().flat_map(|piece| piece.names)));
 }
 
 #[test]
@@ -234,24 +328,4 @@ proptest! {
 fn a_moment_needs_its_zone() {
     assert_eq!(moment("2026-11-21 18:00:00+01"), moment("2026-11-21T17:00:00Z"));
     assert!(["2026-11-21T17:00:00", "2026-11-21 17:00 CET", "17:00Z"].iter().all(|text| moment(text).is_err()));
-}
-
-#[test]
-fn a_pod_with_its_own_volume_shares_nothing_with_the_original() {
-    let secret = json!({"name": "POSTGRES_PASSWORD", "valueFrom": {"secretKeyRef": {"name": "shared", "key": "password"}}});
-    let mounts = json!([{"name": "data", "mountPath": "/var/lib/postgresql/data"}, {"name": "files", "mountPath": "/files"}]);
-    let container = json!({"name": "db", "image": "postgres:17", "env": [secret], "volumeMounts": mounts});
-    let pod =
-        json!({"hostNetwork": true, "containers": [container], "volumes": [{"name": "files", "hostPath": {"path": "/shared"}}]});
-    let claim = |name, size| json!({"metadata": {"name": name}, "spec": {"volumeName": "shared", "resources": {"requests": {"storage": size}}}});
-    let template = json!({"metadata": {"labels": {"app": "shared"}}, "spec": pod});
-    let set = json!({"metadata": {"name": "db"}, "spec": {"template": template, "volumeClaimTemplates": [claim("data", "1Gi")]}});
-    let mut world = World::new();
-    world.base();
-    let (template, base) = (Template::of(&set).unwrap(), world.archive().proof("one").unwrap().base);
-    let own =
-        template.on_own_volume("old", &base, &[claim("data-db-0", "5Gi"), claim("other", "9Gi")], None).unwrap().pod.to_string();
-    assert!(!own.contains("shared") && !own.contains("hostNetwork") && own.contains("5Gi"), "{own}");
-    assert_eq!(template.on_first_volume("db-restore").unwrap().volumes, ["/var/lib/postgresql/data"]);
-    assert!(template.is_of_replica("data-db-1") && !template.is_of_replica("data-db-0"));
 }

@@ -2,6 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::wal::position_text;
+
 /// One file of the log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Segment {
@@ -48,24 +50,33 @@ impl Lineage {
     /// The name and the text of the timeline's history file.
     #[must_use]
     pub fn history_file(&self) -> (String, String) {
-        let line = |(ancestor, end): &(u32, u64)| format!("{ancestor}\t{:X}/{:X}\tpromotion\n", end >> 32, end & 0xFFFF_FFFF);
+        let line = |(ancestor, end): &(u32, u64)| format!("{ancestor}\t{}\tpromotion\n", position_text(*end));
         (format!("{:08X}.history", self.timeline), self.forks.iter().map(line).collect())
     }
 
     /// The file that recovery reads for this number. The segment with a fork is that of the newer timeline, which begins with a copy
     /// of the older one's part. So the incomplete file that a promoted standby has under the older name is never used.
     pub(super) fn segment(&self, number: u64, size: u64) -> Segment {
-        let ancestor = self.forks.iter().find(|(_, end)| number < end / size);
-        Segment { number, timeline: ancestor.map_or(self.timeline, |(timeline, _)| *timeline) }
+        let ancestor = self.ends().take_while(|(_, end)| number < end / size).last();
+        Segment { number, timeline: ancestor.map_or(self.timeline, |(timeline, _)| timeline) }
     }
 
     /// The first number whose file has the same timeline as the file for this number.
     pub(super) fn first_like(&self, number: u64, size: u64) -> u64 {
-        self.forks.iter().map(|(_, end)| end / size).rfind(|first| *first <= number).unwrap_or_default()
+        self.ends().map(|(_, end)| end / size).find(|first| *first <= number).unwrap_or_default()
     }
 
     /// Whether a timeline was still part of it at this position.
     pub(super) fn contains(&self, timeline: u32, position: u64) -> bool {
-        timeline == self.timeline || self.forks.iter().any(|(ancestor, end)| *ancestor == timeline && position <= *end)
+        timeline == self.timeline || self.ends().any(|(ancestor, end)| ancestor == timeline && position <= end)
+    }
+
+    /// Each ancestor, newest first, and the position at which its part of the log ends. After a restore to just before a failover, the
+    /// forks do not ascend: PostgreSQL then adds an earlier fork to the history of the timeline that it has never reached.
+    fn ends(&self) -> impl Iterator<Item = (u32, u64)> {
+        self.forks.iter().rev().scan(u64::MAX, |end, (ancestor, fork)| {
+            *end = (*end).min(*fork);
+            Some((*ancestor, *end))
+        })
     }
 }

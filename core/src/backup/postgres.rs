@@ -4,26 +4,40 @@
 //! |---|---|
 //! | `timeline` | which files of the log lead to a position |
 //! | `entry` | how the parts of an archive are stored |
-//! | `chain` | to which moments an archive restores, and what the next run has to store |
+//! | `chain` | to which moments an archive restores |
+//! | `continuity` | whether a server's log continues the stored one, and what the next run has to store |
+//! | `recovery` | which snapshots a restore reads |
+//! | `wal` | what the records of the log say |
+//! | `replayable` | which records end a window, and before which one a replay stops |
+//! | `transactions` | which transactions may have been an accident |
 //! | `upkeep` | when a base backup is due, and what is merged or deleted |
 //! | `keep` | how much log a server keeps for the next run |
-//! | `pods` | the pods in which a restore runs |
+//! | `placeholder` | what keeps a StatefulSet from starting during its restore |
+//!
+//! [`crate::copy`] plans the pod in which the log is replayed.
 
 mod chain;
+mod continuity;
 mod entry;
 mod facts;
 pub mod keep;
-pub mod pods;
+pub mod placeholder;
+mod recovery;
+pub mod replayable;
 #[cfg(test)]
 mod tests;
 mod timeline;
+pub mod transactions;
 mod upkeep;
+pub mod wal;
 
 use jiff::Timestamp;
 
-pub use chain::{Archive, Piece, Recovery};
-pub use entry::{BASE_FILE, Base, Entry, History, LOG_FILE, Log, Mark, Position, host};
+pub use chain::Archive;
+pub use continuity::Position;
+pub use entry::{BASE_FILE, Base, Entry, History, LOG_FILE, Log, Mark, Needs, host};
 pub use facts::Facts;
+pub use recovery::{Piece, Recovery, Stretch};
 pub use timeline::{Lineage, Segment};
 pub use upkeep::Merge;
 

@@ -1,0 +1,152 @@
+//! What the next run has to store. It adds to a history only if the server shows that it has written the stored log.
+//!
+//! The names of segments prove nothing: a server whose volume was put back to a snapshot writes other records under the same names.
+//! So each mark has a digest of the last bytes before it, and the next run asks the server for the digest of the same bytes.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::num::NonZeroU64;
+
+use super::chain::{Archive, Chain};
+use super::entry::{History, Log, Mark, Needs, Tail};
+use super::facts::Facts;
+use super::timeline::{Lineage, Segment};
+
+/// For how many of the last marks the server is asked. After a failover, it may lack the newest ones.
+const ASKED: usize = 3;
+
+/// Where a primary is, after it has made a mark.
+#[derive(Clone, Debug)]
+pub struct Position {
+    identity: String,
+    segment_size: u64,
+    mark: Mark,
+    needs: Needs,
+    /// The files in its `pg_wal`, including those that it has prepared for later.
+    files: BTreeSet<Segment>,
+    /// The digests of the bytes before earlier marks, by [`Mark::place`].
+    tails: BTreeMap<String, String>,
+    /// Why the segments before the mark must not be stored.
+    gap: Option<String>,
+}
+
+impl Position {
+    /// Reads the server's answer. `volume` is the size of the largest PVC of its StatefulSet.
+    ///
+    /// # Errors
+    /// If something is missing, or the server writes a log that cannot be replayed.
+    pub fn read(facts: &Facts, volume: u64) -> Result<Self, String> {
+        facts.get::<String>("obstacle").ok().map_or(Ok(()), Err)?;
+        let segment_size = facts.get::<NonZeroU64>("segment-size")?.get();
+        // The position is that of the first byte after the segment's last record.
+        let last_byte = facts.get::<u64>("position")?.saturating_sub(1);
+        let mut mark = Mark {
+            time: facts.get("time")?,
+            before: facts.get("before")?,
+            after: facts.get("after")?,
+            segment: last_byte / segment_size,
+            lineage: Lineage::read(facts.get("timeline")?, facts.all("history")),
+            tail: None,
+        };
+        let tail = |line: &str| line.split_once(' ').map(|(place, digest)| (place.to_owned(), digest.to_owned()));
+        let (tails, end) = (BTreeMap::from_iter(facts.all("tail").filter_map(tail)), last_byte % segment_size + 1);
+        let digest =
+            tails.get(&mark.place(end, segment_size)).ok_or("the server has recycled the segment that it has just closed")?;
+        mark.tail = Some(Tail { end, digest: digest.clone() });
+        let needs = Needs { prepared: facts.get("prepared")?, volume, used: facts.get::<u64>("used").unwrap_or_default() << 20 };
+        let files = facts.all("file").filter_map(|name| Segment::parse(name, segment_size)).collect();
+        Ok(Self { identity: facts.get("identity")?, segment_size, mark, needs, files, tails, gap: None })
+    }
+
+    /// Leaves out the segments before the mark, because no replay could pass them. Every guardian sees missing segments as a gap.
+    #[must_use]
+    pub fn after_gap(self, why: String) -> Self {
+        Self { files: BTreeSet::new(), gap: Some(why), ..self }
+    }
+
+    fn segment(&self, number: u64) -> Segment {
+        self.mark.lineage.segment(number, self.segment_size)
+    }
+
+    /// Whether the server is further in the same database, as far as numbers tell.
+    fn is_after(&self, Log { history, mark: earlier, .. }: &Log) -> bool {
+        let Mark { segment, lineage, .. } = &self.mark;
+        let is_further = lineage.timeline > earlier.lineage.timeline || *lineage == earlier.lineage && *segment > earlier.segment;
+        history.identity == self.identity && history.segment_size == self.segment_size && is_further
+    }
+
+    /// Whether the stored segment with this number is the one that this server has.
+    fn has_written(&self, chain: &Chain, number: u64) -> bool {
+        let mut marks = chain.logs.iter().rev().map(|(_, log)| &log.mark);
+        let Some(last) = marks.clone().next() else { return false };
+        // A standby may have been promoted before it had the last marks. Then the last mark before its timeline has to match.
+        let is_promoted = self.mark.lineage.timeline > last.lineage.timeline;
+        let decides = |mark: &&Mark| {
+            (mark.segment == number || is_promoted && mark.segment < number)
+                && mark.lineage.segment(mark.segment, self.segment_size) == self.segment(mark.segment)
+        };
+        match marks.find(decides) {
+            Some(mark @ Mark { tail: Some(Tail { end, digest }), .. }) => {
+                self.tails.get(&mark.place(*end, self.segment_size)) == Some(digest)
+            }
+            // An earlier guardian has recorded no digest, so only the numbers can be compared. The window says so.
+            Some(_) => true,
+            None => last.tail.is_none(),
+        }
+    }
+
+    /// The first segment to add to a history, unless this server's log does not continue it.
+    fn first_new_segment(&self, chain: &Chain) -> Option<u64> {
+        let is_stored = |number| chain.run(self.segment(number)).is_some();
+        match (0..self.mark.segment).rfind(|number| is_stored(*number) || !self.files.contains(&self.segment(*number))) {
+            Some(number) if is_stored(number) => self.has_written(chain, number).then_some(number + 1),
+            // After a gap, no base backup can use what the server still has, and the server is about to recycle it.
+            _ => Some(self.mark.segment),
+        }
+    }
+}
+
+impl Mark {
+    /// How the server is asked for the bytes of the mark's segment up to `end`.
+    fn place(&self, end: u64, segment_size: u64) -> String {
+        format!("{}:{end}", self.lineage.segment(self.segment, segment_size).name(segment_size))
+    }
+}
+
+impl Archive {
+    /// The places before the last marks of an installation, for which the server has to print digests. Spaces separate them.
+    #[must_use]
+    pub fn tails_to_ask_for(&self, installation: &str) -> String {
+        let logs = self.present(installation).into_iter().flat_map(|(chain, _)| chain.logs.iter().rev().take(ASKED));
+        let place = |(_, log): &(String, Log)| Some(log.mark.place(log.mark.tail.as_ref()?.end, log.history.segment_size));
+        Vec::from_iter(logs.filter_map(place)).join(" ")
+    }
+
+    /// What has to be stored from a primary at this position.
+    #[must_use]
+    pub fn next_log(&self, installation: &str, position: Position) -> Log {
+        let present = self.present(installation);
+        let continued = present
+            .filter(|(_, last)| position.is_after(last))
+            .and_then(|(chain, last)| Some((last.history.clone(), position.first_new_segment(chain)?)));
+        let mut gap = position.gap.clone();
+        let (history, first) = continued.unwrap_or_else(|| {
+            if present.is_some_and(|(_, last)| last.history.identity == position.identity) {
+                let why = "the server's log does not continue the stored one, as after a restore or on a volume from a snapshot";
+                gap = Some(why.to_owned());
+            }
+            (self.new_history(installation, &position), position.mark.segment)
+        });
+        let segments = Vec::from_iter((first..=position.mark.segment).map(|number| position.segment(number)));
+        Log { gap, needs: position.needs, ..Log::of(history, segments, position.mark) }
+    }
+
+    fn new_history(&self, installation: &str, position: &Position) -> History {
+        let earlier = self.chains.keys().filter(|history| history.installation == installation);
+        History {
+            installation: installation.to_owned(),
+            epoch: earlier.map(|history| history.epoch + 1).max().unwrap_or_default(),
+            identity: position.identity.clone(),
+            segment_size: position.segment_size,
+        }
+    }
+}

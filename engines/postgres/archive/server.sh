@@ -1,0 +1,168 @@
+#!/bin/sh
+# The steps of point-in-time recovery in a running server. GUARDIAN_STEP names the step.
+# Every file is read through SQL, so that no replication connection is needed, and no program besides psql.
+set -eu
+. ../../postgres-basic/scripts/client.sh
+
+. ./databases.sh
+
+session() { psql -XAtqw -v ON_ERROR_STOP=1 "$@"; }
+
+version=$(($(sql 'show server_version_num') / 10000))
+find_server || true
+session -c 'select 1' > /dev/null 2>&1 || export PGHOST=127.0.0.1
+# A mark must not wait for a synchronous standby.
+PGOPTIONS="-c synchronous_commit=local $(options_without_limits $version)"
+export PGAPPNAME=guardian-archive PGCLIENTENCODING=UTF8 PGOPTIONS
+
+NOW="to_char(clock_timestamp() at time zone 'UTC', 'YYYY-MM-DD\"T\"HH24:MI:SS.US\"Z\"')"
+
+# The query that copies a file, as an argument of format(). Each row has the path, the size, and the length and data of one piece.
+# A small file is read in one call, because the log cannot repair it if it is rewritten meanwhile. A large one is measured just before
+# it is read. The last piece may be empty, so a file that is renamed while it is read is always noticed.
+# shellcheck disable=SC2016 # These are the placeholders of format().
+COPY='copy (with head as materialized (select pg_read_binary_file(%2$L, 0, 1048576, %3$L) as data),
+  file as materialized (select data, case when length(data) < 1048576 then length(data)
+    else greatest((pg_stat_file(%2$L, %3$L)).size, 1048576) end as size from head where data is not null)
+  select %1$L, size::text, least(1048576, size - at)::text,
+    case when at = 0 then data else pg_read_binary_file(%2$L, at, least(1048576, size - at), %3$L) end
+  from file, generate_series(0, size, 1048576) at) to stdout (format binary)'
+
+# Prints a line for each reason why the log that the server writes now could not be replayed.
+obstacles() {
+  session <<'SQL'
+select 'obstacle wal_level is minimal, so the log cannot be replayed. Set it to replica, and restart the server'
+  where current_setting('wal_level') = 'minimal';
+select format('obstacle base backups cannot include the tablespace %I. Move its objects to pg_default, and drop it', spcname)
+  from pg_tablespace where oid >= 16384;
+SQL
+}
+
+# disk_space DIRECTORY NAME COLUMN prints a number of df in mebibytes.
+disk_space() { df -Pk "$1" | { read -r _ && read -r line && echo "$2 $(($(echo "$line" | tr -s ' ' | cut -d ' ' -f "$3") / 1024))"; }; }
+
+describe() {
+  [ "$(sql 'show is_superuser')" = on ] || fail "The user $PGUSER is no superuser. Set the superuser's password in the pod."
+  [ $version -ge 13 ] || fail "Point-in-time recovery needs PostgreSQL 13 or newer."
+  for program in tar dd postgres pg_ctl pg_controldata; do
+    command -v $program > /dev/null || echo "obstacle a restore needs the program $program, which is not in the PATH of the image"
+  done
+  obstacles
+  disk_space "$(sql 'show data_directory')/pg_wal/" free 4
+  session <<'SQL'
+select 'log ' || coalesce(sum(size), 0)::bigint / 1048576 from pg_ls_waldir();
+select 'kept ' || setting || E'\nsource ' || case when sourcefile like '%/postgresql.auto.conf' then 'alter system' else source end
+  from pg_settings where name = 'wal_keep_size';
+select 'alter-system ' || coalesce(current_setting('allow_alter_system', true), 'on');
+select 'segment-size ' || setting from pg_settings where name = 'wal_segment_size';
+select 'identity ' || system_identifier from pg_control_system();
+SQL
+}
+
+keep() {
+  if [ -n "$GUARDIAN_MEGABYTES" ]; then change="set wal_keep_size = '${GUARDIAN_MEGABYTES}MB'"; else change='reset wal_keep_size'; fi
+  session -c "alter system $change" -c 'select pg_reload_conf()'
+}
+
+# Commits two transactions, and closes the segment. It prints a digest of the bytes before that position, and of those before each
+# earlier one in GUARDIAN_TAILS, which has words of the form FILE:END. They show whether this server has written the stored log.
+mark() {
+  found=$(obstacles)
+  if [ -n "$found" ]; then echo "$found"; return; fi
+  disk_space "$(sql 'show data_directory')" used 3 || true
+  session -v now="$NOW" -v tails="$GUARDIAN_TAILS" <<'SQL'
+select 'before ' || pg_current_xact_id();
+select 'time ' || :now;
+select from pg_sleep(0.002);
+select 'after ' || pg_current_xact_id();
+-- If the switch has filled its segment, the position is behind the header of the next one, which is not closed.
+select to_hex(ending >> 32) || '/' || to_hex(ending % 4294967296) as position
+  from pg_switch_wal() switched, cast(switched - '0/0' as bigint) bytes,
+    (select setting::bigint as size from pg_settings where name = 'wal_segment_size') segment,
+    cast(bytes - case when bytes % size <= 40 then bytes % size else 0 end as bigint) ending \gset
+select left(pg_walfile_name(:'position'), 8) as timeline \gset
+select 'position ' || (:'position'::pg_lsn - '0/0');
+select 'timeline ' || ('x' || :'timeline')::bit(32)::int;
+select 'history ' || regexp_split_to_table(pg_read_file('pg_wal/' || :'timeline' || '.history', 0, 1048576, true), E'\n');
+select 'identity ' || system_identifier from pg_control_system();
+select 'segment-size ' || setting from pg_settings where name = 'wal_segment_size';
+select 'prepared ' || current_setting('max_prepared_transactions');
+select 'file ' || name from pg_ls_dir('pg_wal') name;
+select :'timeline' || upper(lpad(to_hex(last >> 32), 8, '0') || lpad(to_hex(last % 4294967296 / size), 8, '0')) || ':' || last % size + 1 as own
+  from (select (:'position'::pg_lsn - '0/0')::bigint - 1 as last, setting::bigint as size from pg_settings where name = 'wal_segment_size') mark \gset
+select 'tail ' || tail || ' ' || left(encode(sha256(data), 'hex'), 16)
+  from unnest(string_to_array(:'tails', ' ') || :'own'::text) tail, cast(split_part(tail, ':', 2) as bigint) ending,
+    pg_read_binary_file('pg_wal/' || split_part(tail, ':', 1), greatest(ending - 8192, 0), least(ending, 8192), true) data
+  where data is not null;
+SQL
+}
+
+# Copies the segments in GUARDIAN_RANGES, which are pairs of names. It fails in a standby, whose files pg_rewind may have replaced.
+copy_log() {
+  session -v copy="$COPY" -v ranges="$GUARDIAN_RANGES" <<'SQL'
+select pg_current_wal_lsn() \gset
+select format(:'copy', name, 'pg_wal/' || name, false)
+  from unnest(string_to_array(:'ranges', ' ')) with ordinality ranges(range, place), pg_ls_dir('pg_wal') name
+  where length(name) = 24 and name collate "C" between left(range, 24) and right(range, 24)
+  order by place, name collate "C" \gexec
+SQL
+}
+
+# Copies the data directory without what PostgreSQL's manual lets a base backup leave out. A directory has the size -1.
+# An empty file is not opened, because it may be a socket or a pipe.
+copy_base() {
+  if [ $version -ge 15 ]; then
+    start="pg_backup_start('stateful-guardian', true)" stop='pg_backup_stop(false)'
+  else
+    start="pg_start_backup('stateful-guardian', true, false)" stop='pg_stop_backup(false, false)'
+  fi
+  session -v copy="$COPY" -v now="$NOW" -v start="$start" -v stop="$stop" -v pgdata="${PGDATA:-}" <<'SQL'
+select :start - '0/0' as first \gset
+with recursive entries(path, size) as (
+  select ''::text, -1::bigint
+  union all
+  select child, case when file.isdir then -1 else file.size end
+    from entries, pg_ls_dir('./' || path, true, false) name, concat(path, case when path <> '' then '/' end, name) child,
+      pg_stat_file(child, true) file
+    where entries.size = -1 and file.size is not null
+      and path !~ '^(pg_(wal|replslot|dynshmem|notify|serial|snapshots|stat_tmp|subtrans)|log|lost\+found)$'
+      and name !~ '^(pgsql_tmp|pg_internal\.init|\.s\.PGSQL\.)'
+      and child !~ '^(postmaster\.(pid|opts)|backup_(label|manifest)|tablespace_map|(standby|recovery)\.signal|lost\+found|guardian-restored)$'
+)
+select case when size > 0 then format(:'copy', path, path, true)
+    else format($$copy (select %L, %L, '0', ''::bytea) to stdout (format binary)$$, path, size) end
+  from entries where path <> '' order by path collate "C" \gexec
+select lsn - '0/0' as last, ('x' || left(pg_walfile_name(lsn), 8))::bit(32)::int as timeline, labelfile as label from :stop \gset
+copy (
+  select name, length(data)::text, length(data)::text, data from (values
+    ('backup_label', :'label'),
+    ('guardian-facts', concat_ws(E'\n', 'start ' || :'first', 'stop ' || :'last', 'timeline ' || :'timeline', 'time ' || :now,
+      'identity ' || (select system_identifier from pg_control_system()), 'version ' || current_setting('server_version_num')::int / 10000,
+      'folder ' || current_setting('data_directory'), 'user ' || current_user, 'libraries ' || current_setting('shared_preload_libraries'),
+      'pgdata ' || :'pgdata', (select string_agg('invalid ' || oid, E'\n') from pg_database where datconnlimit = -2)))
+  ) files(name, text), convert_to(text, 'UTF8') data
+) to stdout (format binary);
+SQL
+}
+
+# Prints the names of the databases, and those of the tables with the numbers of their files, by which the log knows them.
+catalogue() {
+  session -c "select 'identity ' || system_identifier from pg_control_system()"
+  session -c "select 'database ' || oid || ' ' || regexp_replace(quote_ident(datname), '[[:cntrl:]]', ' ', 'g') from pg_database"
+  for uri in $(database_uris); do
+    session -d "$uri" <<'SQL' || true
+select concat_ws(' ', 'file', (select oid from pg_database where datname = current_database()), relfilenode, class.oid,
+    case when relkind in ('r', 'm') and class.oid >= 16384 then regexp_replace(class.oid::regclass::text, '[[:cntrl:]]', ' ', 'g') end)
+  from pg_class class where relfilenode >= 16384 and relpersistence <> 't';
+SQL
+  done
+}
+
+case $GUARDIAN_STEP in
+  describe) describe;;
+  keep) keep;;
+  mark) mark;;
+  copy_log) copy_log;;
+  copy_base) copy_base;;
+  catalogue) catalogue;;
+esac

@@ -1,0 +1,39 @@
+//! Point-in-time recovery for PostgreSQL. `guardian_core::backup::postgres` decides, and the scripts are in `engines/postgres/archive`.
+//!
+//! | module | what |
+//! |---|---|
+//! | `server` | the steps of `server.sh` in a running server |
+//! | `files` | the formats in which files leave the server, rest in the repository, and enter a restore |
+//! | `repository` | the archive in restic, and how its log is read |
+//! | `archiver` | one run of the log, one base backup, and the merging of finished days |
+//! | `store` | the commands that run these, and record them in the ledger |
+//! | `replay`, `pod` | the steps of `replay.sh`, and the pod in which they run |
+//! | `source` | which archive and which moment a user means |
+//! | `restore`, `in_place` | the restore beside a StatefulSet, and that of the whole StatefulSet |
+//! | `prove` | the nightly proof, and the retention after it |
+//! | `transactions` | the search for the moment of an accident |
+//!
+//! `archiver` and `replay` know no cluster, so the `histories` test them with a real server alone.
+
+pub(crate) mod archiver;
+mod files;
+#[cfg(test)]
+mod histories;
+mod in_place;
+pub(crate) mod pod;
+pub(super) mod prove;
+pub(crate) mod replay;
+pub(crate) mod repository;
+pub(crate) mod restore;
+pub(crate) mod server;
+pub(crate) mod source;
+pub(crate) mod store;
+pub(crate) mod transactions;
+
+/// The size of the pipes through which files pass.
+const BUFFER: usize = 256 << 10;
+
+/// A failure whose cause is in the archive, and not in the pod, the cluster or the connection. A repetition cannot help.
+#[derive(Debug, thiserror::Error)]
+#[error("{0}")]
+struct Unrestorable(String);

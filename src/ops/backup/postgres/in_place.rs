@@ -1,0 +1,255 @@
+//! The restore of a whole StatefulSet to a moment. It can be killed at any step, and repeated.
+//!
+//! A placeholder keeps the first pod from starting while its volume is filled. The restore has succeeded only when that pod runs on the
+//! restored data.
+
+use std::time::Duration;
+
+use guardian_core::backup::jobs::Limits;
+use guardian_core::backup::postgres::Facts;
+use guardian_core::backup::postgres::placeholder::{PLACEHOLDER, Restoring, placeholder};
+use guardian_core::copy::{FirstPod, Purpose};
+use guardian_core::kubernetes::{self, text};
+use guardian_core::ledger::Verdict;
+use guardian_core::{names, quantity, reason};
+use jiff::Timestamp;
+use k8s_openapi::api::apps::v1::StatefulSet;
+use k8s_openapi::api::core::v1::{PersistentVolumeClaim, Pod};
+use kube::ResourceExt as _;
+use kube::api::{Patch, PatchParams};
+use serde_json::{Value, json};
+use tokio::io::AsyncReadExt as _;
+use tokio::time::timeout;
+use tokio_util::sync::CancellationToken;
+
+use super::Unrestorable;
+use super::pod::{self, ReplayPod, START};
+use super::replay::{Replayer, Target};
+use super::source::{LONGEST, Source};
+use crate::ops::backup::step::{interruptible, unless_stopped};
+use crate::ops::backup::upload::Upload;
+use crate::ops::cluster::call;
+use crate::ops::failure::Failure;
+use crate::ops::ledger;
+use crate::ops::messages::printable;
+use crate::ops::runner::Runner;
+use crate::ops::set::Set;
+use crate::ops::wait::{self, Found};
+
+const STARTED: &str = include_str!("../../../../engines/postgres/generated/started");
+/// The annotation of a StatefulSet with the moment to which it was restored.
+const RESTORED_TO: &str = "stateful-guardian.io/restored-to";
+/// How long a volume may take to grow, before the restore is tried on what there is.
+const GROWTH: Duration = Duration::from_mins(10);
+/// After so many restarts of a container, the first pod is not expected to start any more.
+const MOST_RESTARTS: i32 = 3;
+
+pub(super) struct InPlace<'a> {
+    pub(super) source: Source<'a>,
+    pub(super) target: &'a Target,
+    pub(super) keeps_subscriptions: bool,
+}
+
+impl InPlace<'_> {
+    pub(super) async fn run(&self) -> Result<String, Failure> {
+        let (Source { cluster, namespace, set: name, .. }, moment) = (self.source, self.target.recovery.moment);
+        let set = self.source.find_set().await?;
+        let first = names::pod(name, set.as_ref().map_or(0, |set| set.facts().ordinals.start));
+        let is_starting = set.as_ref().is_some_and(|set| Restoring::of(&set.object) == Some(Restoring::Starting(moment)));
+        let is_released = cluster.find::<Pod>(namespace, &first).await?.is_some_and(|pod| !pod::is_for(&pod, PLACEHOLDER));
+        if !(is_starting && is_released) {
+            let placeholder = self.hold_first_pod(set.as_ref(), &first).await?;
+            let filled = interruptible("restore", LONGEST, async |stop| self.fill_volume(&placeholder, stop).await).await;
+            filled.map_err(|error| self.with_advice(&error, &first))?;
+        }
+        interruptible("restore", LONGEST, async |stop| unless_stopped(stop, self.start(&first, is_released)).await).await
+    }
+
+    /// Returns the placeholder, which an earlier command may have created.
+    async fn hold_first_pod(&self, set: Option<&Set>, name: &str) -> Result<Pod, Failure> {
+        let Source { cluster, namespace, .. } = self.source;
+        if cluster.find::<Pod>(namespace, name).await?.is_none() {
+            set.into_iter().try_for_each(|set| FirstPod::of(&set.object)?.require_unmanaged())?;
+            let image = cluster.image().await.unwrap_or_else(|| PLACEHOLDER.to_owned());
+            // A LimitRange may refuse a pod that takes nothing.
+            if pod::create(cluster, namespace, &placeholder(name, &image, Limits::NOTHING)).await.is_err() {
+                pod::create(cluster, namespace, &placeholder(name, &image, Limits::SMALL)).await?;
+            }
+        }
+        let pod: Option<Pod> = cluster.find(namespace, name).await?;
+        pod.filter(|pod| pod::is_for(pod, PLACEHOLDER)).ok_or_else(|| {
+            format!(
+                "the archive has this moment, but the pod {name} exists, and a restore never overwrites data. Restore beside it with --to \
+                 NAME, or into another namespace with --of. If you no longer need the present data, run `guardian backup log` to store its \
+                 last writes, then scale the StatefulSet to 0 and delete its PVCs"
+            )
+            .into()
+        })
+    }
+
+    fn with_advice(&self, error: &Failure, first: &str) -> String {
+        let remedy = match error.cause::<Unrestorable>() {
+            Some(_) => "The cause is in the archive, so repeat this command only with another moment",
+            None => "When the cause is gone, repeat this command",
+        };
+        format!(
+            "{error}\nThe placeholder {first} still keeps the database from starting. {remedy}. To give up, and let the database start \
+             with what its volume had before, run: kubectl delete pod -n {} {first}",
+            self.source.namespace
+        )
+    }
+
+    async fn fill_volume(&self, placeholder: &Pod, stop: &CancellationToken) -> Result<(), Failure> {
+        let (Source { namespace, set: name, .. }, recovery) = (self.source, &self.target.recovery);
+        let install = format!("Now install StatefulSet {name} in {namespace} as usual. It starts when the restore has ended.");
+        let look = async || Ok(self.source.find_set().await?.map_or_else(|| Found::Pending(install.clone()), Found::Done));
+        let set = unless_stopped(stop, wait::follow(|why| say!("{why}"), look)).await?;
+        let first = FirstPod::of(&set.object)?;
+        if first.name() != placeholder.name_any() {
+            return Err("the ordinals of the StatefulSet do not start at 0: install it with 0 replicas, and then restore".into());
+        }
+        let pod = ReplayPod::plan(&set, Purpose::Recovery, (namespace, &format!("{name}-restore")), recovery, None).await?;
+        self.create_claims(&first, placeholder).await?;
+        self.annotate(json!({(names::RESTORING): Restoring::Filling(recovery.moment).annotation(), RESTORED_TO: null})).await?;
+        unless_stopped(stop, pod.remove()).await?;
+        unless_stopped(stop, pod.create()).await?;
+        if let Err(error) = unless_stopped(stop, self.grow_volume(&first)).await {
+            say!("Warning: the volume is smaller than that of the original, and may be too small: {error}");
+        }
+        let (repository, keeps_subscriptions) = (&self.source.repository(stop), self.keeps_subscriptions);
+        let installed = match (Replayer { repository, shell: &pod, target: self.target, keeps_subscriptions }).install().await {
+            Err(error) => Err(pod.explain(error).await),
+            installed => installed,
+        };
+        installed.and(pod.remove().await)?;
+        self.tell_ledger(&set).await;
+        self.annotate(json!({(names::RESTORING): Restoring::Starting(recovery.moment).annotation()})).await
+    }
+
+    async fn create_claims(&self, first: &FirstPod<'_>, placeholder: &Pod) -> Result<(), Failure> {
+        let (Source { cluster, namespace, .. }, since) = (self.source, placeholder.creation_timestamp().map(|time| time.0));
+        let is_old = |claim| text(claim, "/metadata/creationTimestamp").parse::<Timestamp>().ok() < since;
+        let claims = cluster.claims(namespace).await?;
+        if let Some(old) = claims.iter().find(|claim| first.is_of_replica(kubernetes::name(claim)) && is_old(claim)) {
+            let why = "is older than this restore, so its replica could not follow. Delete it, if you no longer need it";
+            return Err(format!("the PVC {} {why}", kubernetes::name(old)).into());
+        }
+        for claim in first.claims() {
+            let created = cluster.create(namespace, &claim).await;
+            created.or_else(|error| if error.code() == Some(409) { Ok(()) } else { Err(error) })?;
+        }
+        Ok(())
+    }
+
+    /// The release has the size with which the original was installed. Only a PVC that is bound can grow, so the pod has to run first.
+    async fn grow_volume(&self, first: &FirstPod<'_>) -> Result<(), Failure> {
+        let (Source { cluster, namespace, .. }, needs) = (self.source, self.target.recovery.needs);
+        let claims = cluster.claims(namespace).await?;
+        let Some((claim, requested)) = first.largest(&claims) else { return Ok(()) };
+        let capacity = |claim: &Value| quantity::parse_bytes(text(claim, "/status/capacity/storage")).unwrap_or(requested);
+        let (name, Some(wanted)) = (kubernetes::name(claim), needs.growth_of(capacity(claim))) else { return Ok(()) };
+        let size = quantity::size(wanted.max(requested));
+        say!("Growing the PVC {name} to {size}, as the original's had grown. The PVCs of replicas need that size, too.");
+        let change = Patch::Merge(json!({"spec": {"resources": {"requests": {"storage": size}}}}));
+        let api = cluster.api::<PersistentVolumeClaim>(namespace);
+        call(format!("expand the PVC {name}"), api.patch(name, &PatchParams::default(), &change)).await?;
+        wait::until("the volume to grow", GROWTH, async || {
+            let claims = cluster.claims(namespace).await?;
+            Ok(Found::when(claims.iter().any(|claim| kubernetes::name(claim) == name && capacity(claim) >= wanted)))
+        })
+        .await
+    }
+
+    /// Without this, the controller would take the new volumes for a loss of data.
+    async fn tell_ledger(&self, set: &Set) {
+        let Ok(runner) = Runner::of(set.clone()).await else { return };
+        let message = format!("{} has restored {}", runner.who, self.target.data());
+        let noted = set.note(|ledger| {
+            ledger.state.expect_restored(set.uid(), &self.target.recovery.base.history.identity, runner.now());
+            ledger.record(&ledger::decision("restore", &reason::Start::Requested, Verdict::Noted, message.clone()));
+        });
+        if let Err(error) = noted.await {
+            say!("Warning: the ledger does not know the restored data, so `guardian status` may report a loss: {error}");
+        }
+    }
+
+    /// Lets the first pod start, and checks on which data it runs.
+    async fn start(&self, first: &str, is_released: bool) -> Result<String, Failure> {
+        let (Source { cluster, namespace, set: name, .. }, data) = (self.source, self.target.data());
+        if !is_released {
+            pod::delete(cluster, namespace, first, PLACEHOLDER).await?;
+        }
+        // Kubernetes tries ever more rarely to create a pod whose name is taken. A change of the StatefulSet makes it try at once.
+        self.annotate(json!({RESTORED_TO: self.target.recovery.moment})).await?;
+        let set = Set::open(cluster, namespace, name).await?;
+        let result = if set.facts().replicas() == 0 {
+            let is_watched = Runner::of(set.clone()).await.is_ok_and(|runner| runner.policy.identity.is_some());
+            let check = if is_watched {
+                "`guardian status` reports it if the first pod starts on other data"
+            } else {
+                "Check its data then"
+            };
+            format!(
+                "The volume of {first} has {data}. That the chart starts on it is not checked yet, because StatefulSet {name} has 0 replicas. Scale it up now. {check}."
+            )
+        } else {
+            let container = FirstPod::of(&set.object)?.container().to_owned();
+            wait::until(&format!("the pod {first}"), START, async || self.look_at(first, &container).await).await?;
+            format!("The pod {first} runs on {data}.")
+        };
+        self.annotate(json!({(names::RESTORING): null})).await?;
+        Ok(format!(
+            "{result}\npostgresql.conf, pg_hba.conf and ALTER SYSTEM are as they were at the base backup of {:.0}.\nRun `guardian backup \
+             schedule` again if the CronJobs are gone, and make a base backup now: until then, new writes cannot be restored.",
+            self.target.recovery.base.time
+        ))
+    }
+
+    async fn look_at(&self, name: &str, container: &str) -> Result<Found<()>, Failure> {
+        let Source { cluster, namespace, .. } = self.source;
+        let Some(pod) = cluster.find::<Pod>(namespace, name).await?.filter(|pod| !pod::is_for(pod, PLACEHOLDER)) else {
+            return Ok(Found::when(false));
+        };
+        let status = pod.status.unwrap_or_default();
+        let is_ready = status.conditions.iter().flatten().any(|one| one.type_ == "Ready" && one.status == "True");
+        let mut containers = status.init_container_statuses.iter().chain(&status.container_statuses).flatten();
+        if let Some(failing) = containers.find(|one| one.restart_count >= MOST_RESTARTS && !one.ready) {
+            let logs = format!("kubectl logs -n {namespace} {name} -c {}", failing.name);
+            return Err(format!(
+                "the data is restored, but {name} does not start on it. `{logs}` says why. Then repeat this command"
+            )
+            .into());
+        }
+        let facts = timeout(Duration::from_mins(1), self.ask(name, container)).await.ok().flatten();
+        let Some((folder, restore)) =
+            facts.and_then(|facts| facts.get::<String>("folder").ok().zip(facts.get::<String>("restore").ok()))
+        else {
+            return Ok(Found::Pending("its server does not run yet".to_owned()));
+        };
+        if restore != self.target.recovery.name() {
+            return Err(format!(
+                "the restore has FAILED: {name} runs on other data, in {}. The restored data is in the folder that PGDATA names, or else \
+                 in {}. Make the chart use that folder, and keep the application away until then",
+                printable(&folder),
+                printable(&self.target.recovery.base.folder)
+            )
+            .into());
+        }
+        Ok(if is_ready { Found::Done(()) } else { Found::Pending("it has the restored data, and is not ready yet".to_owned()) })
+    }
+
+    async fn ask(&self, pod: &str, container: &str) -> Option<Facts> {
+        let (command, mut output) = (["sh", "-c", STARTED].map(str::to_owned).into(), String::new());
+        let started = Upload::start(self.source.cluster, (self.source.namespace, pod, container), command, false);
+        let Upload { mut stdout, has_succeeded, .. } = started.await.ok()?;
+        let (read, has_succeeded) = tokio::join!(stdout.read_to_string(&mut output), has_succeeded);
+        (read.is_ok() && has_succeeded?).then_some(Facts(output))
+    }
+
+    async fn annotate(&self, annotations: Value) -> Result<(), Failure> {
+        let (Source { cluster, namespace, set, .. }, params) = (self.source, PatchParams::default());
+        let (sets, change) =
+            (cluster.api::<StatefulSet>(namespace), Patch::Merge(json!({"metadata": {"annotations": annotations}})));
+        call(format!("annotate StatefulSet {set}"), sets.patch(set, &params, &change)).await.map(drop)
+    }
+}

@@ -1,0 +1,84 @@
+//! Proves that the archive restores to a moment, and then deletes what the window no longer needs.
+
+use guardian_core::backup::postgres::{Mark, Recovery};
+use guardian_core::backup::steps::{PROOF, REPLAY, RETENTION};
+use guardian_core::copy::Purpose;
+use guardian_core::quantity::counted;
+use tokio::io::AsyncWriteExt as _;
+use tokio::net::UnixStream;
+
+use super::Unrestorable;
+use super::pod::ReplayPod;
+use super::replay::{Replayer, Target};
+use super::repository::{InRestic, Repository as _};
+use crate::ops::backup::site::ProofSite;
+use crate::ops::backup::step::{Settings, unless_stopped};
+use crate::ops::failure::Failure;
+use crate::ops::set::Set;
+
+/// Restores to the moment between the two transactions of the last mark. Returns a sentence about the result.
+pub(in crate::ops::backup) async fn run(
+    site: &ProofSite<'_>,
+    settings: &Settings,
+    class: Option<&str>,
+) -> Result<String, Failure> {
+    let (set, mut settings) = (site.original, settings.clone());
+    let with_proofs = settings.schedules.iter().find(|(step, _)| *step == PROOF).map(|(_, at)| (REPLAY, at.clone()));
+    settings.schedules.extend(with_proofs);
+    let proven = settings.run(set, REPLAY, async |stop| {
+        let repository = InRestic::new(set.full_name(), stop);
+        let recovery = repository.archive().await?.proof(set.uid())?;
+        let pod = ReplayPod::plan(set, Purpose::Proof, (&site.namespace, &site.name()), &recovery, class).await?;
+        pod.remove().await?;
+        let checked = match check(&repository, &pod, recovery.clone()).await {
+            Ok(()) => Ok(()),
+            Err(error) => {
+                let consequence = match error.cause() {
+                    Some(Unrestorable(why)) => shrink_window(set, &repository, &recovery, why).await,
+                    None => String::new(),
+                };
+                Err(format!("{} cannot be restored: {error}{consequence}", recovery.moment).into())
+            }
+        };
+        checked.and(pod.remove().await)?;
+        let Mark { time, before, after, .. } = recovery.mark;
+        let base = recovery.base.time;
+        Ok(format!("the base backup of {base:.0} restores to {time}: transaction {before} is there, and {after} is not"))
+    });
+    proven.await
+}
+
+/// Takes the log of a replay out of the window, which also makes a base backup due. Returns a sentence about that.
+async fn shrink_window(set: &Set, repository: &InRestic, recovery: &Recovery, why: &str) -> String {
+    let shrink = async {
+        repository
+            .store(&recovery.failed(), async |sink: &mut UnixStream, _: &_| Ok(sink.write_all(why.as_bytes()).await?))
+            .await?;
+        let window = repository.archive().await?.last_window(set.uid());
+        set.note(|ledger| ledger.state.restorable.clone_from(&window)).await
+    };
+    match shrink.await {
+        Ok(_) => format!("\nThe moments from {:.0} to the next base backup no longer count as restorable.", recovery.base.time),
+        Err(error) => format!("\nThe window still has these moments, because the failure could not be recorded: {error}"),
+    }
+}
+
+async fn check(repository: &InRestic, pod: &ReplayPod<'_>, recovery: Recovery) -> Result<(), Failure> {
+    let target = Target::find(repository, recovery).await?;
+    unless_stopped(repository.stop(), pod.create()).await?;
+    match (Replayer { repository, shell: pod, target: &target, keeps_subscriptions: false }).prove().await {
+        Err(error) => Err(pod.explain(error).await),
+        proven => proven,
+    }
+}
+
+/// Deletes what no moment of the last `days` needs. Returns a sentence about it.
+pub(in crate::ops::backup) async fn delete_expired(set: &Set, settings: &Settings, days: u16) -> Result<String, Failure> {
+    let deleted = settings.run(set, RETENTION, async |stop| {
+        let repository = InRestic::new(set.full_name(), stop);
+        let expired = repository.archive().await?.expired(set.uid(), days, &set.ledger().await?.state);
+        repository.delete(&expired).await?;
+        Ok(format!("deleted {} of base backups and the log", counted(expired.len(), "snapshot")))
+    });
+    deleted.await
+}

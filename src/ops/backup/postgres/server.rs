@@ -1,0 +1,136 @@
+//! The steps of `server.sh` in a running server. They are not recorded as runs, so they wait for no dump, and no update waits for them.
+
+use std::time::Duration;
+
+use guardian_core::backup::DUMP;
+use guardian_core::backup::postgres::keep::{self, SHARE};
+use guardian_core::backup::postgres::{self, Facts};
+use guardian_core::lifecycle::command::{self, Command};
+use guardian_core::names;
+use guardian_core::policy::{Hook, Policy, Program, Target, When};
+use tokio::io::DuplexStream;
+use tokio_util::sync::CancellationToken;
+
+use crate::ops::backup::{dump, task};
+use crate::ops::failure::Failure;
+use crate::ops::runner::{Runner, refused};
+
+pub(super) const SCRIPT: &str = include_str!("../../../../engines/postgres/generated/server");
+/// How long a step may take that copies nothing.
+const QUESTION: Duration = Duration::from_mins(1);
+
+/// A step of the script, as the variables with which it runs.
+pub(crate) struct Step(pub(super) Vec<(&'static str, String)>);
+
+impl Step {
+    pub(super) fn new(name: &str) -> Self {
+        Self(vec![("GUARDIAN_STEP", name.to_owned())])
+    }
+
+    pub(super) fn with(mut self, variable: &'static str, value: String) -> Self {
+        self.0.push((variable, value));
+        self
+    }
+
+    /// It runs in the container and with the variables of the task `dump`.
+    fn command(self, policy: &Policy, timeout: Option<Duration>) -> Result<Command, Failure> {
+        postgres::require_postgres(policy)?;
+        let mut hook = Hook {
+            program: Program::Script { name: "archive.sh".to_owned(), text: SCRIPT.to_owned() },
+            target: Some(Target::Role("primary".to_owned())),
+            when: When::Running,
+            ..task::own(policy, DUMP)?.hook
+        };
+        hook.timeout = timeout.unwrap_or(hook.timeout);
+        let name = self.0.first().map(|(_, name)| format!("tasks.{name}")).unwrap_or_default();
+        hook.env.extend(self.0.into_iter().map(|(key, value)| (key.to_owned(), value)));
+        Ok(Command { name, hook })
+    }
+}
+
+/// One running server.
+pub(crate) trait Server {
+    /// Runs a step that prints facts.
+    async fn ask(&self, step: Step) -> Result<Facts, Failure>;
+
+    /// Runs a step that sends files. Returns `false` if `stop` or a failure of `to` has ended it.
+    async fn stream(&self, step: Step, to: &mut DuplexStream, stop: &CancellationToken) -> Result<bool, Failure>;
+}
+
+/// The server in a pod of a guarded StatefulSet.
+#[derive(Clone, Copy)]
+pub(crate) struct InPod<'r> {
+    runner: &'r Runner,
+    ordinal: u32,
+}
+
+impl<'r> InPod<'r> {
+    pub(super) async fn primary(runner: &'r Runner) -> Result<Self, Failure> {
+        let (view, any) = (runner.set.observe().await?, Step::new("mark").command(&runner.policy, None)?);
+        let pods = command::pods(view.observed(), &runner.policy, &any, None).map_err(refused)?;
+        Ok(Self { runner, ordinal: *pods.first().ok_or("no pod is the primary")? })
+    }
+
+    async fn keep(self, megabytes: Option<u64>) -> Result<(), Failure> {
+        let value = megabytes.map(|megabytes| megabytes.to_string()).unwrap_or_default();
+        self.ask(Step::new("keep").with("GUARDIAN_MEGABYTES", value)).await.map(drop)
+    }
+}
+
+impl Server for InPod<'_> {
+    async fn ask(&self, step: Step) -> Result<Facts, Failure> {
+        task::read(self.runner, self.ordinal, &step.command(&self.runner.policy, Some(QUESTION))?).await.map(Facts)
+    }
+
+    async fn stream(&self, step: Step, to: &mut DuplexStream, stop: &CancellationToken) -> Result<bool, Failure> {
+        dump::unrecorded(self.runner, self.ordinal, &step.command(&self.runner.policy, None)?, to, stop).await
+    }
+}
+
+/// The settings of each pod, or why they are unknown.
+async fn servers(runner: &Runner) -> Result<Vec<(InPod<'_>, Result<keep::Server, Failure>)>, Failure> {
+    postgres::require_postgres(&runner.policy)?;
+    let describe = async |pod: InPod<'_>| Ok(keep::Server::read(&pod.ask(Step::new("describe")).await?)?);
+    let pods = runner.set.facts().ordinals.map(|ordinal| InPod { runner, ordinal });
+    Ok(futures::future::join_all(pods.map(async |pod| (pod, describe(pod).await))).await)
+}
+
+/// Fails unless every server can be archived, and says how much log each will keep. It changes nothing.
+pub(crate) async fn check(runner: &Runner) -> Result<(), Failure> {
+    for (InPod { ordinal, .. }, server) in servers(runner).await? {
+        let (server, pod) = (server?, names::pod(runner.set.name(), ordinal));
+        let kept = server.check().map_err(|why| format!("pod {pod}: {why}"))?;
+        match server.change() {
+            Some(_) => say!("Note: the first run sets wal_keep_size in {pod} to {kept} MB, which is {SHARE} % of its free disk"),
+            None => say!("Note: {pod} keeps {kept} MB of its log"),
+        }
+    }
+    Ok(())
+}
+
+/// Has each server keep its share of the log. A standby needs that too, because it may be the primary of the next run. Returns the
+/// system identifier of this primary, if it has answered.
+pub(super) async fn keep_log(primary: InPod<'_>) -> Result<Option<String>, Failure> {
+    let mut identity = None;
+    for (pod, server) in servers(primary.runner).await? {
+        if pod.ordinal == primary.ordinal {
+            identity = server.as_ref().ok().map(|server| server.identity.clone());
+        }
+        let kept = match server.map(|server| server.change()) {
+            Ok(Some(megabytes)) => pod.keep(Some(megabytes)).await,
+            unchanged => unchanged.map(drop),
+        };
+        kept.unwrap_or_else(|error| say!("Warning: wal_keep_size may be too low: {error}"));
+    }
+    Ok(identity)
+}
+
+/// Resets what `keep_log` has set.
+pub(crate) async fn release_log(runner: &Runner) -> Result<(), Failure> {
+    for (pod, server) in servers(runner).await? {
+        if server?.is_set_by_guardian() {
+            pod.keep(None).await?;
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,104 @@
+//! Which archive and which moment a user means.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use guardian_core::backup::loss::SHRINK_LIMIT;
+use guardian_core::backup::postgres::Archive;
+use guardian_core::backup::postgres::transactions::whole_id;
+use guardian_core::backup::postgres::wal::{Event, Record};
+use jiff::{SignedDuration, Timestamp};
+use k8s_openapi::api::apps::v1::StatefulSet;
+use tokio_util::sync::CancellationToken;
+
+use super::repository::{InRestic, Repository, find_in_log};
+use super::store;
+use crate::ops::backup::step::Settings;
+use crate::ops::cluster::Cluster;
+use crate::ops::failure::Failure;
+use crate::ops::set::Set;
+
+/// A restore has no time limit of its own.
+pub(super) const LONGEST: Duration = Duration::from_hours(30 * 24);
+
+/// A StatefulSet, which need not exist, and the archive that a user has named for it.
+#[derive(Clone, Copy)]
+pub(crate) struct Source<'a> {
+    pub(crate) cluster: &'a Cluster,
+    pub(crate) namespace: &'a str,
+    pub(crate) set: &'a str,
+    /// `NAMESPACE/SET` of the archive, if that is another StatefulSet.
+    pub(crate) of: Option<&'a str>,
+    /// The beginning of the UID of the StatefulSet that has stored it, or empty.
+    pub(crate) installation: &'a str,
+}
+
+impl Source<'_> {
+    pub(super) fn repository(&self, stop: &CancellationToken) -> InRestic {
+        InRestic::new(self.of.map_or_else(|| format!("{}/{}", self.namespace, self.set), str::to_owned), stop)
+    }
+
+    pub(super) async fn find_set(&self) -> Result<Option<Set>, Failure> {
+        match self.cluster.find::<StatefulSet>(self.namespace, self.set).await? {
+            Some(_) => Set::open(self.cluster, self.namespace, self.set).await.map(Some),
+            None => Ok(None),
+        }
+    }
+
+    /// The StatefulSet that adds to the archive, if it exists.
+    pub(super) async fn original(&self, repository: &InRestic) -> Result<Option<Set>, Failure> {
+        let (namespace, set) = repository.of.split_once('/').unwrap_or((self.namespace, self.set));
+        Ok(Source { namespace, set, ..*self }.find_set().await?.filter(|set| set.uid().starts_with(self.installation)))
+    }
+
+    /// Lists the archive. If that ends before this moment and its database still exists, the newest log is stored first.
+    pub(super) async fn archive_until(&self, repository: &InRestic, moment: Timestamp) -> Result<Archive, Failure> {
+        let archive = repository.archive().await?;
+        let original = self.original(repository).await.unwrap_or_else(|error| {
+            say!("Note: only the log that is stored already can be used, because {} cannot be read: {error}", repository.of);
+            None
+        });
+        let Some(set) = original.filter(|set| archive.ends_before(set.uid(), moment)) else {
+            return Ok(archive);
+        };
+        say!("Storing the newest log of {} first.", set.full_name());
+        let settings = Settings { timeout: LONGEST, schedules: Vec::new(), shrink_limit: SHRINK_LIMIT };
+        if let Err(error) = Box::pin(store::log(&set, &settings)).await {
+            let again = format!("guardian backup log -n {} {}", set.namespace, set.name());
+            say!(
+                "Warning: {error}\nThe newest writes may be only on the database's volumes. Keep those, and run `{again}` again."
+            );
+        }
+        repository.archive().await
+    }
+}
+
+/// The last moment before a transaction has committed.
+pub(super) async fn moment_before(
+    repository: &impl Repository,
+    archive: &Archive,
+    installation: &str,
+    id: u64,
+) -> Result<Timestamp, Failure> {
+    let mut moments = BTreeSet::new();
+    for log in archive.log_from_transaction(installation, id) {
+        let commit = |record: Record| match record.event {
+            Event::Committed(commit) if whole_id(commit.id, log.transaction) == id => Some(commit.time),
+            _ => None,
+        };
+        moments.extend(
+            find_in_log(repository, &log, commit).await?.and_then(|time| time.checked_sub(SignedDuration::from_micros(1)).ok()),
+        );
+    }
+    match Vec::from_iter(moments).as_slice() {
+        [moment] => Ok(*moment),
+        [] => Err(format!("the archive has no commit of transaction {id}: `guardian backup transactions` lists some").into()),
+        several => {
+            let times = Vec::from_iter(several.iter().map(Timestamp::to_string)).join(", ");
+            Err(format!(
+                "several transactions in the archive have the ID {id}. Name the moment before one with --to-time: {times}"
+            )
+            .into())
+        }
+    }
+}

@@ -1,0 +1,75 @@
+//! `guardian backup log` and `guardian backup base`: they archive the primary of a StatefulSet, and record the window in its ledger.
+
+use guardian_core::backup::postgres::Archive;
+use guardian_core::backup::steps::{self, BASE, LOG};
+use guardian_core::backup::stored::Hosts;
+use guardian_core::copy::FirstPod;
+use guardian_core::quantity::counted;
+
+use super::archiver::Archiver;
+use super::repository::{InRestic, Repository as _};
+use super::server::{self, InPod};
+use crate::ops::backup::restic::Restic;
+use crate::ops::backup::step::{self, Settings, unless_stopped};
+use crate::ops::failure::Failure;
+use crate::ops::now;
+use crate::ops::runner::Runner;
+use crate::ops::set::Set;
+
+/// Stores the log that the repository lacks, and records the window. It fails unless that window has grown.
+pub(crate) async fn log(set: &Set, settings: &Settings) -> Result<String, Failure> {
+    let (began, mut window) = (now(), None);
+    let ended = step::interruptible(LOG, settings.timeout, async |stop| {
+        let (runner, repository) = (Runner::of(set.clone()).await?, InRestic::new(set.full_name(), stop));
+        let (archiver, mut archive) = begin(&runner, &repository).await?;
+        let log = archiver.log(&mut archive).await?;
+        window = Some(archive.last_window(set.uid()));
+        let grown = archive.growing_window(set.uid()).map_err(|why| format!("the log is stored, but {why}"))?;
+        Ok(format!("stored {}: the database can be restored {grown}", counted(log.names().len(), "segment")))
+    });
+    let ended = ended.await;
+    let record = step::record(LOG, settings.reason(), &ended);
+    let recorded = set.note(|ledger| {
+        settings.schedules.iter().for_each(|(step, at)| ledger.state.expect_step(step, at, steps::generation(), began));
+        ledger.end_log(began, window.clone(), &record);
+    });
+    recorded.await.and(ended)
+}
+
+/// Makes a base backup, unless `schedule` says that none is due. Then it merges the log of finished days.
+pub(crate) async fn base(set: &Set, settings: &Settings, schedule: Option<&str>) -> Result<String, Failure> {
+    if let Some(schedule) = schedule
+        && !Restic::default().archive(&set.full_name()).await?.is_base_due(set.uid(), schedule, now())
+    {
+        return Ok("no base backup is due".to_owned());
+    }
+    let made = settings.run(set, BASE, async |stop| {
+        let (runner, repository) = (Runner::of(set.clone()).await?, InRestic::new(set.full_name(), stop));
+        let (archiver, archive) = begin(&runner, &repository).await?;
+        let archive = archiver.base(archive).await?;
+        let window = archive.growing_window(set.uid()).map_err(|why| format!("the base backup is useless, because {why}"))?;
+        set.note(|ledger| ledger.state.restorable = Some(window.clone())).await?;
+        let merged = archiver.merge(&archive.merges(set.uid(), now())).await;
+        merged.map_err(|error| format!("the base backup is stored, but the log of earlier days was not merged: {error}"))?;
+        Ok(format!("stored a base backup: the database can be restored {window}"))
+    });
+    made.await
+}
+
+/// Finds the primary, has the servers keep their log, and lists the archive.
+pub(crate) async fn begin<'a>(
+    runner: &'a Runner,
+    repository: &'a InRestic,
+) -> Result<(Archiver<'a, InRestic, InPod<'a>>, Archive), Failure> {
+    let (set, primary) = (&runner.set, InPod::primary(runner).await?);
+    let identity = unless_stopped(repository.stop(), server::keep_log(primary)).await?;
+    let archive = repository.archive().await?;
+    if let Some(identity) = identity.filter(|identity| archive.identities().all(|(known, _)| known != identity)) {
+        let backups = repository.restic.list(&Hosts::of(&set.full_name())).await?;
+        let ledger = set.note(|ledger| ledger.state.compare_with_repository(&identity, &backups, &archive)).await?;
+        ledger.state.advice_for_lost_data(&set.namespace, set.name()).inspect(|advice| say!("Warning: {advice}"));
+    }
+    let claims = set.cluster.claims(&set.namespace).await.unwrap_or_default();
+    let volume = FirstPod::of(&set.object).map_or(0, |first| first.largest_of_any_pod(&claims));
+    Ok((Archiver { repository, primary, installation: set.uid(), volume }, archive))
+}
