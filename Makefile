@@ -6,7 +6,7 @@ export PATH := $(cache)/tools/bin:$(PATH)
 
 include e2e/cluster.mk
 
-.PHONY: help build examples fetch fmt lint check stages due scripts dumps unit kubectl-tables browser monitoring properties model mutants fuzz fuzz-short rotation upgrade test test-inside test-outside test-all test-vm test-long engines e2e release release-test demo demo-down tools bench bench-build bench-create bench-stop bench-policies bench-update bench-failover bench-switchover bench-collect bench-dump bench-point-in-time bench-fleet bench-instructions bench-instructions-update
+.PHONY: help build examples fetch fmt lint check stages due scripts dumps histories unit kubectl-tables browser monitoring properties model mutants fuzz fuzz-short rotation upgrade test test-inside test-outside test-all test-vm test-long engines e2e release release-test demo demo-down tools bench bench-build bench-create bench-stop bench-policies bench-update bench-failover bench-switchover bench-collect bench-dump bench-point-in-time bench-fleet bench-instructions bench-instructions-update
 
 help: ## This list
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  make %-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -25,7 +25,7 @@ check: ## What to run before a change lands, in 15 minutes: lints, tests, and on
 	@.ci/run-stages.sh check
 
 stages: ## The named stages of .ci/stages.sh: make stages STAGES="lint kafka"
-	@.ci/run-stages.sh $(STAGES)
+	@.ci/run-stages.sh -- $(STAGES)
 
 lint: tools ## Format, clippy, ShellCheck, dependencies, lock files, one crypto provider
 	cargo fmt --all --check
@@ -61,6 +61,9 @@ scripts: tools ## The scripts of the built-in policies, under dash and BusyBox, 
 
 dumps: ## Dumps, loads and verifies each database with its real server; needs root: make dumps DATABASES="postgres etcd"
 	e2e/dumps/run.sh $(DATABASES)
+
+histories: ## Archives and restores real PostgreSQL servers in random histories; needs root: make histories VERSIONS=18 SEED=7 MOMENTS=200
+	e2e/histories/run.sh $(VERSIONS)
 
 browser: tools ## The dashboard in a Chromium, which is installed where it is missing
 	e2e/browser/install.sh

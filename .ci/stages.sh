@@ -15,7 +15,8 @@ product='core src hook webhook-certs manifests Cargo.lock'
 # A pass counts for the present code only if these files are unchanged too, besides those of the stage. The manual is not among them.
 # shellcheck disable=SC2034 # record.sh reads it.
 common="$product engines examples Cargo.toml rust-toolchain.toml .cargo .config Containerfile Makefile testing/src testing/Cargo.toml \
-  e2e/Cargo.toml e2e/src e2e/cluster e2e/cluster.mk e2e/helm e2e/restic :(glob)e2e/*.sh :(glob)e2e/tests/*/main.rs :!*.md"
+  e2e/Cargo.toml e2e/src e2e/cluster e2e/cluster.mk e2e/helm e2e/restic e2e/demo/load.sh e2e/monitoring/install.sh \
+  :(glob)e2e/*.sh :(glob)e2e/tests/*/main.rs :!*.md"
 
 harness='e2e/src e2e/suite.sh'
 # The code that runs a task in a pod, and passes on its input and output.
@@ -23,8 +24,12 @@ tasks='src/ops/run* src/ops/exec.rs src/ops/set.rs src/controller/exec* hook/src
 # The code that stores backups and reads them back.
 backups="$tasks core/src/backup* core/src/copy* src/ops/backup* src/ops/copy.rs src/ops/isolation.rs src/cli/backup* src/cli/restore* \
   src/cli/flags/backup.rs src/cli/flags/schedule.rs e2e/restic e2e/tests/cluster/backups*"
+# The scripts of point-in-time recovery.
+archive='engines/postgres/generated'
 # The code that causes an incident, and the code that decides and acts in it.
 incidents='core/src/lifecycle core/src/ledger* core/src/role* src/controller hook/src core/src/drill* src/ops/drill* e2e/src/drill*'
+# The code that reads what earlier releases have stored, or that runs beside theirs.
+stored='core/src/ledger* core/src/admission core/src/guard_status core/src/policy hook/src webhook-certs manifests/base'
 # The images of PostgreSQL, and the StatefulSets and policies that most cluster tests with a database use.
 postgres='engines/postgres*/tests/image* examples/postgres examples/postgres-basic'
 
@@ -40,12 +45,13 @@ stage properties     180 -      "make unit ONLY='package(guardian-core) - test(/
 stage monitoring      80 -      'make monitoring' manifests/monitoring e2e/monitoring
 stage kubectl-tables  10 -      'make kubectl-tables' tests/kubectl
 stage browser         60 -      'make browser' src/dashboard src/known 'tests/browser*' e2e/browser
-stage cluster-scripts 300 -     'make cluster-test' e2e/cluster Containerfile
+stage histories      400 -      'make histories' e2e/histories 'core/src/backup/postgres*' 'src/ops/backup/postgres*' "$archive"
+stage cluster-scripts 300 -     'make cluster-test' e2e/cluster 'e2e/demo*' Containerfile
 
 stage smoke           90 always 'e2e/suite.sh smoke' e2e/tests/cluster
 stage runner-size     10 ci     'e2e/suite.sh runner-size' hook Cargo.lock
 stage stand-ins       40 -      'e2e/suite.sh stand-ins' e2e/tests/cluster/stand_ins.rs e2e/cluster "$postgres"
-stage admission      120 -      'e2e/suite.sh admission' "$harness" e2e/tests/cluster \
+stage admission      120 -      'e2e/suite.sh admission' "$harness" e2e/tests/cluster docs/metrics.md \
   core/src/admission core/src/checks core/src/policy 'src/webhook*' src/server src/cluster webhook-certs manifests
 stage commands       120 -      'e2e/suite.sh commands' "$harness" e2e/tests/cluster "$tasks" \
   src/cli src/ops src/known 'core/src/request*' docs
@@ -58,27 +64,32 @@ stage data           240 -      'e2e/suite.sh data' "$harness" e2e/tests/cluster
   core/src/scan core/src/request/first_restart.rs 'src/*/scan*' 'src/*/guard.rs' src/ops/guard engines/postgres-basic/tests/charts \
   core/src/admission/data_change.rs core/src/admission/delay core/src/recognition/stored_data.rs core/src/lifecycle/upkeep/lost_data.rs \
   core/src/lifecycle/scenarios/update src/controller/group.rs src/controller/action/grant.rs
-stage backups        900 -      'e2e/suite.sh backups' "$backups" "$postgres" 'src/cli/run*' src/ops/guard/backups.rs
-stage point-in-time  420 -      'e2e/suite.sh point-in-time' "$backups" "$postgres" e2e/tests/cluster/point_in_time.rs \
-  src/ops/drill/point_in_time.rs docs/point-in-time.md
+stage backups        900 -      'e2e/suite.sh backups' "$backups" "$postgres" 'src/cli/run*' src/ops/guard/backups.rs \
+  e2e/tests/cluster/metrics.rs
+stage point-in-time  420 -      'e2e/suite.sh point-in-time' "$backups" "$archive" "$postgres" 'e2e/tests/cluster/point_in_time*' \
+  e2e/tests/cluster/data.rs src/ops/drill/point_in_time.rs docs/point-in-time.md
 stage volumes        150 -      'e2e/suite.sh volumes' "$harness" 'e2e/tests/*/volumes.rs' docs/volumes.md "$postgres" \
-  src/cli/replace.rs src/ops/replace.rs core/src/request/replace.rs \
+  e2e/tests/cluster/admission.rs src/cli/replace.rs src/ops/replace.rs core/src/request/replace.rs \
   'core/src/lifecycle/upkeep/expansion*' 'core/src/lifecycle/scenarios/replace*' core/src/admission/volumes.rs e2e/cluster/addons
-stage lost-node      130 ci     'e2e/suite.sh lost-node' e2e/tests/alone/lost_primary.rs "$incidents" "$postgres"
-stage disruptions    300 ci     'e2e/suite.sh disruptions' "$harness" e2e/tests/alone "$incidents"
+stage lost-node      130 ci     'e2e/suite.sh lost-node' e2e/tests/alone/{lost_primary,nodes}.rs "$incidents" "$postgres"
+stage disruptions    300 -      'e2e/suite.sh disruptions' "$harness" e2e/tests/alone "$incidents"
 stage installation   420 -      'e2e/suite.sh installation' "$harness" e2e/tests/alone core/src/admission src/server manifests
 stage manual         180 -      'e2e/suite.sh manual' "$harness" e2e/tests/alone/pages.rs docs src/cli src/ops
 stage task-pages     180 -      'e2e/suite.sh task-pages' e2e/src/page.rs e2e/tests/cluster/task_pages.rs docs/tasks src/cli src/ops "$postgres"
-stage upgrade        600 ci     'e2e/suite.sh upgrade' e2e/released.sh 'e2e/tests/alone/upgrade*' "$backups" "$postgres" 'core/src/ledger*'
+stage upgrade        600 -      'e2e/suite.sh upgrade' e2e/released.sh 'e2e/tests/alone/upgrade*' "$backups" "$archive" "$postgres" \
+  "$stored"
 stage oldest         120 -      'e2e/suite.sh oldest' e2e/tests/cluster/tutorial.rs manifests core/src/admission src/cluster Cargo.lock
 stage demo            60 -      'e2e/suite.sh demo' 'e2e/demo*' examples/redis manifests
 stage rotation        60 -      'e2e/suite.sh rotation' webhook-certs src/cli/certs.rs src/ops/process/certs.rs src/server/tls.rs \
   manifests/base/certs.yaml e2e/tests/alone/rotation.rs
 # Its time includes compiling the earlier releases, which the cache of a machine often lacks.
 stage old-upgrades  1500 -      'e2e/suite.sh old-upgrades' e2e/released.sh e2e/tests/alone/upgrade{,_of_backups}.rs \
-  e2e/tests/cluster/backups/{bucket,jobs}.rs
+  "$backups" "$stored"
 
 # The stages of the built-in policies. Each engine.yaml lists its own under `stages`, and `make examples` writes them into engine-stages.sh.
+
+# A basic policy is tested with the images of its full policy, if there is one.
+images_of() { compgen -G "engines/${1%-basic}/tests/image*" | xargs; }
 
 # A full policy, in every kind of incident.
 incidents() { # policy, seconds, when
@@ -87,13 +98,13 @@ incidents() { # policy, seconds, when
 
 # The tasks dump, load, verify and inventory with a real server.
 dumps() { # policy, seconds, when, server
-  stage "dumps-$4" "$2" "$3" "make dumps DATABASES=$4" "examples/$1/policy.yaml" e2e/dumps
+  stage "dumps-$4" "$2" "$3" "make dumps DATABASES=$4" "examples/$1/policy.yaml" e2e/dumps "$(images_of "$1")"
 }
 
 # The fixtures that behave like charts, with the policy that `guardian new` chooses. The generated policy has the scripts that it shares with others.
 charts() { # policy, seconds, when
   stage "charts-$1" "$2" "$3" "e2e/suite.sh charts $1" "examples/$1" "engines/$1" ":!engines/$1/*.rs" 'e2e/tests/cluster/charts*' \
-    'core/src/recognition*' 'core/src/draft*' 'src/cli/new*' 'src/ops/new*'
+    "$(images_of "$1")" 'core/src/recognition*' 'core/src/draft*' 'src/cli/new*' 'src/ops/new*'
 }
 
 # shellcheck source=engine-stages.sh

@@ -119,7 +119,7 @@ fn the_full_run_continues_after_a_failure_and_then_repeats_only_what_has_not_pas
     let machine = Machine::new();
     machine.write("../script", "false");
     let run = machine.stages("all");
-    assert_eq!((run.stages(), run.1, run.why_due("kafka")), (ALL.into(), false, "it has no pass, and its files have CHANGED"));
+    assert_eq!((run.stages(), run.1, run.why_due("kafka")), (ALL.into(), false, "its last run has FAILED"));
     machine.write("../script", "true");
     let run = machine.run("rm -r ../cache; bash .ci/run-stages.sh all");
     assert_eq!((run.stages(), run.1), (vec!["kafka"], true));
@@ -155,17 +155,39 @@ fn a_change_of_the_product_makes_every_stage_due_and_a_change_of_the_manual_does
 }
 
 #[test]
-fn no_pass_is_recorded_for_edited_code_or_for_other_versions_and_a_failure_revokes_one() {
+fn no_pass_is_recorded_for_edited_code_or_for_other_versions_and_a_failure_overrules_one() {
     let machine = Machine::new();
     for (script, variable) in [("echo 2 >> product/file", ""), ("true", "NEWEST=1")] {
         machine.write("../script", script);
-        assert!(machine.run(&format!("{variable} bash .ci/run-stages.sh kafka && git checkout -q product")).1);
+        assert!(machine.run(&format!("{variable} bash .ci/run-stages.sh kafka docs && git checkout -q product")).1);
         assert!(machine.stages("due").why_due("kafka").starts_with("it has no pass"), "{script}");
     }
     assert!(machine.stages("all").1);
+    machine.write("../script", "echo 2 >> kafka/file; false");
+    assert!(machine.run("bash .ci/run-stages.sh kafka; git checkout -q kafka; bash .ci/run-stages.sh due").1);
     machine.write("../script", "false");
-    assert!(!machine.stages("kafka").1);
-    assert_eq!(machine.stages("all").stages(), ["kafka"]);
+    assert!(machine.run("git add . && git commit -qm passed && cp -r ../cache ../other && ! bash .ci/run-stages.sh kafka").1);
+    // The pass is still in a colleague's cache, and then in the record, whose change is discarded.
+    for situation in ["export XDG_CACHE_HOME=../other", "git checkout -q .ci/passed.tsv"] {
+        assert_eq!(machine.run(&format!("{situation}; bash .ci/run-stages.sh due")).why_due("kafka"), "its last run has FAILED");
+    }
+}
+
+#[test]
+fn a_failure_takes_down_only_a_cluster_that_the_run_has_started_and_an_edited_build_records_no_pass() {
+    let machine = Machine::new();
+    machine.write(".ci/stages.sh", "common=product; for name in bad good; do stage $name 1 - \"e2e/suite.sh $name\" docs; done");
+    machine.write("e2e/suite.sh", "git checkout -q product; [ $1 = good ] || { rm ../healthy; false; }");
+    machine.write("e2e/prepare.sh", "touch ../healthy; bash ../script");
+    machine.write("e2e/cluster/status.sh", "test -e ../healthy");
+    machine.write("e2e/cluster/down.sh", "rm -f ../healthy; echo is down");
+    machine.write("../script", "echo 2 >> product/file");
+    let edited = machine.stages("bad good");
+    assert_eq!((edited.stages(), edited.0.matches("is down").count()), (vec!["cluster-up", "bad", "cluster-up", "good"], 2));
+    assert!(machine.stages("due").why_due("good").starts_with("it has no pass"));
+    machine.write("../script", "true");
+    let found = machine.run("touch ../healthy; bash .ci/run-stages.sh bad good");
+    assert!(!found.0.contains("is down") && !machine.stages("due").0.contains("Due: good"), "{}", found.0);
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! The last release begins an archive for point-in-time recovery, and this version continues and restores it.
+//! The last release makes a dump and begins an archive, and this version continues that archive and restores both.
 
 use guardian_e2e::{Outcome, guardian};
 
@@ -28,6 +28,7 @@ async fn moment_before_a_mistake(jobs: &Jobs<'_>) -> Outcome<[String; 2]> {
 async fn upgrade(bucket: &Bucket<'_>, jobs: &Jobs<'_>) -> Outcome {
     let (ns, present) = (jobs.ns, Version::present());
     jobs.succeeds("base", "stored a base backup").await?;
+    jobs.succeeds("backup", "stored").await?;
     let of_the_release = moment_before_a_mistake(jobs).await?;
     jobs.succeeds("log", "can be restored from").await?;
 
@@ -40,6 +41,7 @@ async fn upgrade(bucket: &Bucket<'_>, jobs: &Jobs<'_>) -> Outcome {
     jobs.scheduled(&[FLAG], async || {
         let of_this_version = moment_before_a_mistake(jobs).await?;
         jobs.succeeds("log", "can be restored from").await?;
+        assert!(guardian(&["status", "-n", &ns.name, SET]).await?.stdout.contains("NOT CHECKED"));
         let bases = bucket.shell("restic snapshots --no-lock --json --path /base.tar").await?.json()?;
         assert_eq!(bases.as_array().map(Vec::len), Some(1), "each restore must begin with the base backup of the release");
         let secret = format!("--secret={}/restic", bucket.ns.name);
@@ -47,7 +49,8 @@ async fn upgrade(bucket: &Bucket<'_>, jobs: &Jobs<'_>) -> Outcome {
             guardian(&["restore", "-n", &ns.name, SET, "--to-time", &moment, "--to", pod, &secret]).await?.ok()?;
             assert_eq!(ns.kubectl.exec(pod, &["psql", "-d", "shop", "-Atc", DIGEST]).await?, digest, "{moment}");
         }
-        Ok(())
+        // The only dump is that of the release.
+        jobs.succeeds("proof", "nothing is missing").await
     })
     .await
 }

@@ -1,5 +1,7 @@
 //! PostgreSQL is restored to a moment, from base backups and a write-ahead log in restic.
 
+mod whole;
+
 use guardian_e2e::page::{read, root, typed};
 use guardian_e2e::{Done, Failure, Namespace, Outcome, eventually, guardian, namespace, shell_within, until_gone};
 use jiff::Timestamp;
@@ -54,8 +56,9 @@ struct Shown {
     schedule: String,
     first_base: String,
     status: String,
+    transactions: String,
     restore_beside: String,
-    dump_table: String,
+    copy_table: String,
     delete_pod: String,
     restore_whole: String,
 }
@@ -70,10 +73,11 @@ impl Shown {
             .replace("2026-11-21T16:59:59Z", moment)
             // The test applies the CronJobs itself, and its cluster does not enforce NetworkPolicies.
             .replace("| kubectl apply -f -", "--skip-isolation-test")
-            .replace("orders shop > orders.sql", "orders postgres");
-        let [schedule, first_base, status, restore_beside, dump_table, delete_pod, restore_whole] =
+            .replace("-d shop", "-d postgres");
+        // The test creates and enables its namespaces itself.
+        let [schedule, first_base, status, transactions, restore_beside, copy_table, delete_pod, _, restore_whole] =
             typed(&page).try_into().map_err(|all| Failure::Unexpected(format!("the page has other commands: {all:?}")))?;
-        Ok(Self { schedule, first_base, status, restore_beside, dump_table, delete_pod, restore_whole })
+        Ok(Self { schedule, first_base, status, transactions, restore_beside, copy_table, delete_pod, restore_whole })
     }
 }
 
@@ -132,10 +136,11 @@ async fn a_wrong_delete_is_undone_beside_the_database_and_after_its_namespace_is
             // The manual's way for a StatefulSet that exists: at 0 replicas, and without its PVC.
             ns.delete_volume("data-postgres-0").await?;
             until_gone(&ns.api::<v1::PersistentVolumeClaim>(), "data-postgres-0").await?;
-            run(bucket, ns, &format!("{restore} {moment}")).await?.ok()?;
+            assert!(run(bucket, ns, &format!("{restore} {moment}")).await?.ok()?.stdout.contains("not checked yet"));
             ns.scale_to(SET, 1).await?;
             settled(ns).await?;
             assert_eq!(ns.kubectl.exec(FIRST, &["sh", "-c", &login]).await?, digest);
+            assert!(ns.ledger(SET).await?.records().all(|record| record.hook != "data"), "a loss was reported");
             Ok(())
         })
         .await
@@ -153,6 +158,10 @@ async fn archive(bucket: &Bucket<'_>, jobs: &Jobs<'_>) -> Outcome<[String; 3]> {
     sql(ns, FIRST, INSERT).await?;
     let (digest, moment) = (sql(ns, FIRST, DIGEST).await?, sql(ns, FIRST, NOW).await?.trim().to_owned());
     sql(ns, FIRST, "delete from orders where id > 10").await?;
+    let shown = Shown::read(bucket, ns, &moment)?;
+    let found = types(&shown.transactions).await?;
+    let accident = found.lines().find(|line| line.ends_with("deleted 19990 rows of public.orders in postgres"));
+    let accident = accident.and_then(|line| line.split_whitespace().nth(1)).ok_or_else(|| Failure::Unexpected(found.clone()))?;
     jobs.succeeds("log", "can be restored from").await?;
     let listed = run(bucket, ns, "backup list -o json").await?.json()?;
     let window = jobs.status().await?["restorable"].take();
@@ -164,11 +173,10 @@ async fn archive(bucket: &Bucket<'_>, jobs: &Jobs<'_>) -> Outcome<[String; 3]> {
     assert!((from..to).contains(&time(Some(&moment))?), "{moment} is not within {window}");
     assert_eq!(to, time(listed["restorable"][0]["to"].as_str())?);
 
-    let shown = Shown::read(bucket, ns, &moment)?;
-    types(&shown.status).await?;
-    types(&shown.restore_beside).await?;
-    assert!(types(&shown.dump_table).await?.contains("COPY public.orders"));
-    assert_eq!(ns.kubectl.exec("earlier", &["psql", "-Atc", DIGEST]).await?, digest);
+    assert!(!types(&shown.status).await?.contains("NOT CHECKED"));
+    types(&shown.restore_beside.replace("48213", accident)).await?;
+    types(&shown.copy_table).await?;
+    assert_eq!(sql(ns, FIRST, &DIGEST.replace("from orders", "from orders_earlier")).await?, digest);
     ns.expect_deletion("earlier-data").await;
     types(&shown.delete_pod).await?;
 
@@ -278,6 +286,7 @@ async fn a_proof_passes_after_a_merge_and_fails_for_a_damaged_or_missing_segment
                 let prove = "backup prove --point-in-time --skip-isolation-test";
                 sql(ns, FIRST, &format!("{CREATE}; {INSERT}")).await?;
                 Box::pin(merge_and_expire(bucket, ns, prove)).await?;
+                let before_damage = sql(ns, FIRST, NOW).await?;
                 sql(ns, FIRST, INSERT).await?;
                 run(bucket, ns, "backup log").await?.ok()?;
                 bucket
@@ -286,8 +295,10 @@ async fn a_proof_passes_after_a_merge_and_fails_for_a_damaged_or_missing_segment
                 assert_fails(&run(bucket, ns, prove).await?, "cannot be restored: `restic dump` has failed");
                 let damaged = bucket.shell("restic snapshots --json --path /log.tar").await?.json()?;
                 let damaged = damaged.as_array().and_then(|all| all.last()?["id"].as_str()).unwrap_or_default();
-                run(bucket, ns, "backup log").await?.ok()?;
-                bucket.shell(&format!("restic forget {damaged}")).await?.ok()?;
+                assert_eq!(jobs.status().await?["restorable"]["to"].as_str().filter(|to| *to > before_damage.trim()), None);
+                assert_fails(&run(bucket, ns, "backup log").await?, "a proof could not replay the log");
+                let failure = "$(restic snapshots --json | jq -r '.[] | select(.tags[0] | contains(\"failedReplay\")).id')";
+                bucket.shell(&format!("restic forget {damaged} {failure}")).await?.ok()?;
                 assert_fails(&run(bucket, ns, prove).await?, "the log has a gap");
                 Ok(())
             })
