@@ -27,7 +27,8 @@ prepare() {
 }
 compile() (                                          # commit tag
   set -euo pipefail
-  mkdir "$work/$2"; git archive "$1" | tar -x -C "$work/$2"; cd "$work/$2"
+  # The files get the present time. With that of their commit, cargo would keep the crates of the release that was built before.
+  mkdir "$work/$2"; git archive "$1" | tar -x -m -C "$work/$2"; cd "$work/$2"
   sed -i "s/stateful-guardian:dev/stateful-guardian:$2/" e2e/cluster/image.sh
   sed -i "s/newTag: dev/newTag: $2/" manifests/overlays/dev/kustomization.yaml
   export CARGO_TARGET_DIR=$work/target
