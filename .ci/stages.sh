@@ -66,7 +66,7 @@ stage data           240 -      'e2e/suite.sh data' "$harness" e2e/tests/cluster
   core/src/lifecycle/scenarios/update src/controller/group.rs src/controller/action/grant.rs
 stage backups        900 -      'e2e/suite.sh backups' "$backups" "$postgres" 'src/cli/run*' src/ops/guard/backups.rs \
   e2e/tests/cluster/metrics.rs
-stage point-in-time  420 -      'e2e/suite.sh point-in-time' "$backups" "$archive" "$postgres" 'e2e/tests/cluster/point_in_time*' \
+stage point-in-time  540 -      'e2e/suite.sh point-in-time' "$backups" "$archive" "$postgres" 'e2e/tests/cluster/point_in_time*' \
   e2e/tests/cluster/data.rs src/ops/drill/point_in_time.rs docs/point-in-time.md
 stage volumes        150 -      'e2e/suite.sh volumes' "$harness" 'e2e/tests/*/volumes.rs' docs/volumes.md "$postgres" \
   e2e/tests/cluster/admission.rs src/cli/replace.rs src/ops/replace.rs core/src/request/replace.rs \

@@ -241,7 +241,7 @@ impl Visit<'_> for Literals {
 }
 
 /// The names that are no string literal of this code. A longer name, or a sentence about it, does not count.
-fn unused<'n>(names: &'n str, sources: impl IntoIterator<Item = String>) -> Vec<&'n str> {
+fn unused(names: &str, sources: impl IntoIterator<Item = String>) -> Vec<&str> {
     let mut literals = Literals::default();
     sources.into_iter().for_each(|source| literals.visit_file(&syn::parse_file(&source).expect("code that compiles")));
     // A name that ends with a hyphen is the prefix of names.

@@ -48,7 +48,13 @@ each_entry() {
   done
 }
 
-refuse_data() { fail "$folder already has files, such as ${1##*/}. Nothing was changed."; }
+refuse_data() {
+  if [ -e "$folder/guardian-restored" ] && [ ! -e "$folder/postmaster.opts" ]; then
+    fail "$folder already has files, from a restore to $(head -n 1 "$folder/guardian-restored" | cut -d ' ' -f 1) on which no server has run.
+Repeat the restore to that moment, or delete the PVC to restore another one. Nothing was changed."
+  fi
+  fail "$folder already has files, such as ${1##*/}. Nothing was changed."
+}
 
 # Whether this very restore has put its files in place already. Each start of a server writes postmaster.opts.
 is_installed() {
@@ -168,12 +174,19 @@ SQL
 
 name_subscriptions() { session -c "select format('The subscription %I stays enabled.', subname) from pg_subscription where subenabled"; }
 
+name_prepared_transactions() {
+  session <<'SQL'
+select format('A prepared transaction is open, and holds its locks. To undo it, run in the database %I: ROLLBACK PREPARED %L;', database, gid)
+  from pg_prepared_xacts order by prepared;
+SQL
+}
+
 # Looks at the result of the replay, and prints what the user should know about it. A repetition of the restore prints that again.
 check() {
   {
     revive_databases
     if [ -n "$GUARDIAN_KEEP_SUBSCRIPTIONS" ]; then name_subscriptions; else disable_subscriptions; fi
-    session -c "select count(*) || ' prepared transactions were open. pg_prepared_xacts lists them.' from pg_prepared_xacts having count(*) > 0"
+    name_prepared_transactions
   } > "$stage/notes"
   cat "$stage/notes"
   uris=$(database_uris)

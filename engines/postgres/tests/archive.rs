@@ -10,6 +10,7 @@ fn step(name: &str) -> Script {
         .stub("postgres", "echo 'postgres (PostgreSQL) 17.2'")
         .stub("pg_ctl", "")
         .stub("sync", "")
+        .stub("id", "echo 999")
         .env("PGDATA", "/data/pg")
         .env("GUARDIAN_STEP", name)
         .env("GUARDIAN_VERSION", "17")
@@ -46,7 +47,7 @@ fn a_repetition_accepts_only_the_data_of_the_same_restore_on_which_no_server_has
 fn a_failed_restore_removes_what_it_has_unpacked_unless_it_has_begun_to_move_that() {
     let unpacked = || step("abandon").file(&format!("{STAGE}/data/base/rows"), "half");
     with_database(unpacked()).run().succeeds().lacks(STAGE).keeps("/data/pg/base");
-    unpacked().file(&format!("{STAGE}/moving"), "").run().succeeds().keeps("/data/pg");
+    unpacked().file(&format!("{STAGE}/moving"), "").run().fails().says("have been moved").keeps("/data/pg");
 }
 
 #[test]

@@ -182,7 +182,8 @@ impl Archive {
             let last = chain.logs.partition_point(|(_, log)| log.mark.time < *period.end());
             chain.stretches(chain.logs.iter().map(|(_, log)| log).take(last + 1).skip(first))
         };
-        self.chains_like(installation).flat_map(of_chain).collect()
+        let has_begun = |chain: &&Chain| chain.logs.first().is_some_and(|(_, log)| log.mark.time <= *period.end());
+        self.chains_like(installation).filter(has_begun).flat_map(of_chain).collect()
     }
 
     /// The stored log that can have the commit of a transaction. The ID may have been given out in several histories.

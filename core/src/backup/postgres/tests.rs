@@ -325,6 +325,15 @@ proptest! {
 }
 
 #[test]
+fn a_period_before_the_archive_has_no_log() {
+    let mut world = World::new();
+    let before = world.wait(1);
+    world.base();
+    let has_log = |end| !world.archive().log_of_period("", &(Timestamp::UNIX_EPOCH..=end)).is_empty();
+    assert_eq!([before, world.now].map(has_log), [false, true]);
+}
+
+#[test]
 fn a_moment_needs_its_zone() {
     assert_eq!(moment("2026-11-21 18:00:00+01"), moment("2026-11-21T17:00:00Z"));
     assert!(["2026-11-21T17:00:00", "2026-11-21 17:00 CET", "17:00Z"].iter().all(|text| moment(text).is_err()));

@@ -78,6 +78,10 @@ impl InPlace<'_> {
         }
         let pod: Option<Pod> = cluster.find(namespace, name).await?;
         pod.filter(|pod| pod::is_for(pod, PLACEHOLDER)).ok_or_else(|| {
+            if let Some(Restoring::Filling(moment)) = set.and_then(|set| Restoring::of(&set.object)) {
+                let why = format!("the pod {name} has replaced the placeholder of a restore to {moment}, which has not ended");
+                return format!("{why}. To go on, scale the StatefulSet to 0 and repeat this command. It overwrites no data").into();
+            }
             format!(
                 "the archive has this moment, but the pod {name} exists, and a restore never overwrites data. Restore beside it with --to \
                  NAME, or into another namespace with --of. If you no longer need the present data, run `guardian backup log` to store its \

@@ -5,7 +5,7 @@ use std::fs;
 use guardian_core::backup::postgres::transactions::Transaction;
 use jiff::{SignedDuration, Timestamp};
 
-use super::super::replay::Target;
+use super::super::replay::{Replayer, Target};
 use super::super::source::moment_before;
 use super::super::{Unrestorable, transactions};
 use super::local::{LIVE, Postgres, RESTORED, clear, shell};
@@ -65,10 +65,16 @@ async fn installed_data_has_the_settings_that_changed_during_the_base_backup_and
     world.replayer(&proof).prove().await.unwrap();
     clear(RESTORED);
     let target = world.target(moment).await;
+    let keeping = Replayer { keeps_subscriptions: true, ..world.replayer(&target) };
+    keeping.restore().await.unwrap();
+    assert_eq!(keeping.query("select subenabled from pg_subscription").await.unwrap(), "t\n");
+    clear(RESTORED);
     // The second run is the repetition of one that was killed after its last step.
     for _ in 0..2 {
         world.replayer(&target).install().await.unwrap();
     }
+    let other = world.replayer(&proof).install().await.unwrap_err().to_string();
+    assert!(other.contains(&format!("from a restore to {moment} ")), "{other}");
     world.server.stop("fast");
     world.server.start(RESTORED);
     assert_eq!(world.data(), data);

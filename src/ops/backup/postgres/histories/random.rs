@@ -118,9 +118,9 @@ impl Administrator {
         shell(&format!("rm -r {LIVE}; mv /data/snapshot {LIVE}"), "").unwrap();
         let is_promoted = self.random.bool();
         if is_promoted {
-            self.start_as_standby_and_promote()
+            self.start_as_standby_and_promote();
         } else {
-            server.start(LIVE)
+            server.start(LIVE);
         }
         server.sql("postgres", &"select pg_current_xact_id(); select pg_switch_wal();".repeat(self.random.usize(..12)));
         if is_promoted { "failover with a loss" } else { "volume put back" }
