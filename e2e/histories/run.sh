@@ -43,4 +43,4 @@ ip link set lo up
 new_pod server "PATH=/usr/lib/postgresql/$1/bin:/usr/bin:/bin" "SEED=${SEED:-$1}" "MOMENTS=${MOMENTS:-15}"
 # The private server of a restore always has the same directory, so the tests run one after the other.
 in_pod server /tests --ignored --test-threads 1 --show-output "postgres::histories::${ONLY:-}" 2>&1 |
-  grep -vE '^(Unpacking |Replaying |The database |$)'
+  grep -vE '^(Unpacking |Replaying |The database |A prepared |$)'

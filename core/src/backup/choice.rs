@@ -60,7 +60,8 @@ pub fn choose<'b>(backups: &'b [Backup], wanted: &Wanted<'_>) -> Result<&'b Back
 fn named<'b>(backups: &'b [Backup], Wanted { id, advised, .. }: &Wanted<'_>) -> Vec<&'b Backup> {
     let matches = |known: &String| !id.is_empty() && known.starts_with(id);
     let present = Vec::from_iter(backups.iter().filter(|backup| matches(&backup.id)));
-    let advised_time = advised.filter(|good| matches(&good.id)).map(|good| good.time);
+    // The ledger has only the beginning of the ID.
+    let advised_time = advised.filter(|good| matches(&good.id) || id.starts_with(&good.id)).map(|good| good.time);
     let had_it = |backup: &&Backup| backup.earlier_id.iter().any(matches) || advised_time == Some(backup.data.time);
     if present.is_empty() { backups.iter().filter(had_it).collect() } else { present }
 }
@@ -182,7 +183,7 @@ mod tests {
         // `restic rewrite` without --forget keeps the first snapshot beside the second.
         let backups = "1 a 100; 2 a 100 was=a1; 3 a 100 was=f00d";
         assert_eq!((chosen(backups, "a1", false).unwrap(), chosen(backups, "f0", false).unwrap()), ("a1".into(), "a3".into()));
-        assert_eq!(chosen(backups, "900d", false).unwrap(), "a2");
+        assert_eq!(["90", "900d", "900d1234"].map(|id| chosen(backups, id, false).unwrap()), ["a2"; 3]);
         assert!(chosen(backups, "beef", false).unwrap_err().contains("find its new ID by its time"));
     }
 
