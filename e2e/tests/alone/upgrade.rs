@@ -12,7 +12,7 @@ use guardian_core::names;
 use guardian_e2e::ledger::attempts;
 use guardian_e2e::{
     Failure, Kubectl, Namespace, Outcome, application, container_id, eventually, guardian, guardian_at, installation, namespace,
-    policy, uid, until,
+    policy, restarts, uid, until,
 };
 use k8s_openapi::api::coordination::v1::Lease;
 use k8s_openapi::api::core::v1::{ConfigMap, PersistentVolumeClaim, Pod};
@@ -25,6 +25,8 @@ use crate::{ALONE, every_webhook_writes, policy_text};
 /// Two that hand the role over to each other, one that crashes, and one that stays as it is: after its start, the released controller hands no role over
 /// while the readiness of all other pods has changed within two minutes.
 const PODS: u32 = 4;
+/// After the third crash of a pod, the kubelet waits 20 s before it starts the container again, and after the sixth 160 s.
+const MOST_CRASHES: i32 = 3;
 const PARTS: [&str; 3] = ["guardian-certs", "guardian-webhook", "guardian-controller"];
 /// Twelve installations, with all hooks in up to six sets after most of them. A busy machine takes several times as long as an idle one.
 const ALL: Duration = Duration::from_mins(30);
@@ -260,6 +262,7 @@ async fn every_hook_runs(ns: &Namespace, set: &str, version: u32) -> Outcome {
     })
     .await?;
 
+    end_back_off(ns, set, &third).await?;
     let back = ns.kill_server(&third).await?;
     ns.until_answered(set, &third, &container_id(&back), Verdict::Succeeded).await?;
     told(ns, &third, &["postMortem Crash", "rejoin Crash"]).await?;
@@ -283,6 +286,18 @@ async fn every_hook_runs(ns: &Namespace, set: &str, version: u32) -> Outcome {
     ns.until_answered(set, &primary, &container_id(&after), Verdict::Succeeded).await?;
     told(ns, &primary, &["switchover Drained", "preStop Drain", "init", "rejoin Drained"]).await?;
     knows_its_peer(ns, &replica, &after).await
+}
+
+/// Replaces a pod that has crashed often, because the kubelet doubles its pause after each crash. The new pod has the same template.
+async fn end_back_off(ns: &Namespace, set: &str, pod: &str) -> Outcome {
+    let crashed = ns.api::<Pod>().get(pod).await?;
+    if restarts(&crashed) >= MOST_CRASHES {
+        ns.kubectl.run(&["delete", "pod", pod, "--wait=false"]).await?.ok()?;
+        let new = ns.replaced(&crashed).await?;
+        ns.until_answered(set, pod, &container_id(&new), Verdict::Succeeded).await?;
+        ns.kubectl.exec(pod, &["rm", "/data/told"]).await?;
+    }
+    Ok(())
 }
 
 /// Compares what the hooks have told since the last time, and forgets it. So it also shows a hook that ran without need.
