@@ -134,7 +134,7 @@ pub fn rows(report: &Value) -> &[Value] {
     report["incidents"].as_array().map_or(&[], Vec::as_slice)
 }
 
-/// Fails unless the incident of this row was caused, has lost no write, and is over.
+/// Fails unless the incident of this row was caused, has lost no write, has raised no false alarm, and is over.
 ///
 /// # Errors
 /// A [`Violation`] if a write is lost, and a timeout if the database has only not become whole.
@@ -143,12 +143,18 @@ pub fn has_passed(row: &Value) -> Outcome {
     let lost: BTreeMap<String, Vec<u64>> = serde_json::from_value(row["lostNumbers"].clone())?;
     match (lost.into_iter().next(), row["result"].as_str()) {
         (Some((member, lost)), _) => Err(Failure::from(Violation::LostWrite { member, lost }).during(what)),
-        (None, Some("passed")) => Ok(()),
+        (None, Some("passed")) => false_alarm(row).map_or(Ok(()), |record| Err(Failure::Unexpected(format!("{what}: {record}")))),
         (None, Some("failed")) if why.contains("it has not recovered after") => {
             Err(Failure::NotInTime { what, within: WITHIN, last: why })
         }
         _ => Err(Failure::Unexpected(format!("{what}: {why}"))),
     }
+}
+
+/// The record of an alarm about the data or the database, although every write is there. A test that acts by hand may cause a true one.
+fn false_alarm(row: &Value) -> Option<&Value> {
+    let mut history = row["history"].as_array().filter(|_| row["incident"] != "manual")?.iter();
+    history.find(|record| ["DataLost", "ProblemFound"].iter().any(|reason| record["reason"] == *reason))
 }
 
 #[cfg(test)]
@@ -163,6 +169,12 @@ mod tests {
         let row = |lost: Value| json!({"result": "failed", "why": "it has not recovered after 300 s", "lostNumbers": lost});
         assert!(has_passed(&row(json!({}))).unwrap_err().is_timeout());
         assert!(has_passed(&row(json!({"db-0": [7]}))).unwrap_err().is_violation());
+    }
+
+    #[test]
+    fn an_alarm_about_data_that_is_whole_fails_a_test() {
+        let row = |reason| json!({"incident": "crash:0", "result": "passed", "lostNumbers": {}, "history": [{"reason": reason}]});
+        assert!(has_passed(&row("Crash")).is_ok() && has_passed(&row("DataLost")).is_err());
     }
 
     #[test]
