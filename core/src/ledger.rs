@@ -14,6 +14,7 @@
 //! | `resize`, `lasting` | the next size of a container, and what lasts for a time: holds, failures, rules |
 //! | `volume` | expansions of PVCs, and the replacement of a member's volumes |
 //! | `data`, `content` | whether the data is gone, as the pods and as the backups show it |
+//! | `inspection` | the problems that the database reports, and which versions can use its data |
 //! | `turn` | the turn of the StatefulSet in its group |
 //! | `history` | the records for people |
 
@@ -24,6 +25,7 @@ mod failover;
 mod former;
 mod history;
 mod holder;
+mod inspection;
 mod lasting;
 pub(crate) mod names;
 mod overdue;
@@ -53,6 +55,7 @@ pub use failover::{Candidate, Failover, Outage, Setback, Stage};
 pub use former::DepartedMember;
 pub use history::{MAX_RECORD, MAX_RECORDS, Record, Verdict, failures};
 pub use holder::Holder;
+pub use inspection::{Inspection, Limit, Reported, Server, password_remedies};
 pub use lasting::{Failure, Failures, Hold, Released, Shed, TriggeredRule};
 pub use overdue::Overdue;
 pub use resize::Resize;
@@ -202,6 +205,9 @@ pub struct State {
     /// What the pods and their volumes have shown of the data.
     #[serde(default, skip_serializing_if = "KnownData::is_empty")]
     pub data: KnownData,
+    /// What the policy's command `inspect` has found.
+    #[serde(default, skip_serializing_if = "Inspection::is_empty")]
+    pub inspection: Inspection,
     /// Its latest request for the turn in its group.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub turn: Option<Turn>,

@@ -4,6 +4,7 @@
 
 pub mod adopt;
 pub mod first_restart;
+pub mod password;
 pub mod replace;
 pub mod shutdown;
 pub mod snapshot;

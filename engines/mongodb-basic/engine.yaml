@@ -19,7 +19,7 @@ database:
   - {word: --replset, title: MongoDB}
   dataFolderKeys: [dbpath, dbPath]
   releases:
-  # The previous series opens the data as long as featureCompatibilityVersion has not been raised, which no manifest shows.
+  # The previous series opens the data as long as featureCompatibilityVersion has not been raised, which only the database shows.
   - title: MongoDB
     images: [mongo, mongodb, mongodb-community-server, percona-server-mongodb]
     numbers: 2
@@ -27,6 +27,8 @@ database:
     upgrades: true
     downgrades: true
     stops: ["4.2", "4.4", "5.0", "6.0", "7.0", "8.0"]
+    caveats:
+    - warning: MongoDB starts only if featureCompatibilityVersion is that of the new series or of the one before it. Check that first
     folders: [{path: /data/db}]
 manifest:
   name: mongodb-basic-policy

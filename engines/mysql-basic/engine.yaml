@@ -22,13 +22,40 @@ database:
   dataFolderKeys: [datadir]
   releases:
   - title: MySQL
-    images: [mysql, mysql-server, percona-server]
+    images: [mysql]
     numbers: 2
     oldest: 5
     upgrades: true
-    stops: ["5.7", "8.0", "8.4", "9.7"]
+    stops: &stops ["5.7", "8.0", "8.4", "9.7"]
+    oldestPatch: 8.0.35
+    movingTags: ["5.7", "8.4", "9.7"]
+    formats: &formats [{since: "5", name: MySQL 5}, {since: "8", name: MySQL 8}]
+    caveats: &caveats
+    - release: "8.4"
+      liftedBy: [mysql_native_password on, mysql_native_password 1, mysql_native_password force]
+      warning: MySQL 8.4 locks out accounts that use mysql_native_password, and cannot be downgraded. Look for them in mysql.user first
+    - release: "9.0"
+      warning: MySQL 9 locks out accounts that use mysql_native_password, and cannot be downgraded. Look for them in mysql.user first
     folders: [{path: /var/lib/mysql}]
-  - {title: MariaDB, images: [mariadb, mariadb-galera], numbers: 2, oldest: 10, upgrades: true, folders: [{path: /var/lib/mysql}]}
+  # Their tags with one number do not follow those of the official image.
+  - title: MySQL
+    images: [mysql-server, percona-server, percona]
+    numbers: 2
+    oldest: 5
+    upgrades: true
+    stops: *stops
+    oldestPatch: 8.0.35
+    formats: *formats
+    caveats: *caveats
+    folders: [{path: /var/lib/mysql}]
+  - title: MariaDB
+    images: [mariadb, mariadb-galera]
+    numbers: 2
+    oldest: 10
+    upgrades: true
+    movingTags: ["10.11", "11.8", "12.3"]
+    formats: [{since: "10", name: MySQL 5}, {since: "10", name: MariaDB}]
+    folders: [{path: /var/lib/mysql}]
   loginErrors: [ERROR 1045, ERROR 1698, ERROR 1130, ERROR 1820]
   durability:
     offWith: [innodb_flush_log_at_trx_commit 0, innodb_flush_log_at_trx_commit 2]

@@ -17,7 +17,15 @@ database:
   elects: true
   formsItself: true
   releases:
-  - {title: OpenSearch, images: [opensearch], numbers: 2, oldest: 1, upgrades: true, stops: ["2"], folders: [{path: /usr/share/opensearch/data}]}
+  # A node refuses every downgrade, also to an earlier patch release.
+  - title: OpenSearch
+    images: [opensearch]
+    numbers: 3
+    oldest: 1
+    upgrades: true
+    stops: ["2.19"]
+    movingTags: ["1.3", "2.19"]
+    folders: [{path: /usr/share/opensearch/data}]
   dataFolderKeys: [path.data]
   loginErrors: [refuses each login]
 manifest:

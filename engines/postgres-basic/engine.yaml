@@ -10,7 +10,7 @@ database:
   logic: Postgres
   signs:
     servers: [postgres, patroni, pg_autoctl, stolon-keeper]
-    images: [postgres, postgresql, postgis, timescaledb, pgvector, spilo, patroni]
+    images: [postgres, postgresql, postgis, timescaledb, pgvector, pgvecto, spilo, patroni]
     variables: [PGDATA, POSTGRES_INITDB_, PATRONI_]
     decisive: [PGDATA]
     probes: [pg_isready, psql]
@@ -28,8 +28,22 @@ database:
     images: [postgres, postgresql, postgresql-repmgr, postgis]
     numbers: 1
     oldest: 9
-    folders: [{path: /var/lib/postgresql/data}, {since: 18, path: /var/lib/postgresql/MAJOR/docker}]
-  - {title: PostgreSQL, images: [timescaledb, pgvector], tagPrefix: pg, numbers: 1, oldest: 9}
+    libc: glibc
+    publishers: [library, bitnami, bitnamilegacy, postgis, immich-app]
+    folders: &official
+    - {path: /var/lib/postgresql/data, declaredVolume: /var/lib/postgresql/data}
+    - {since: 18, path: /var/lib/postgresql/MAJOR/docker, declaredVolume: /var/lib/postgresql}
+  - title: PostgreSQL
+    images: [pgvector, pgvecto-rs, vchord-postgres]
+    tagPrefix: pg
+    numbers: 1
+    oldest: 9
+    libc: glibc
+    publishers: [pgvector, tensorchord]
+    folders: *official
+  - {title: PostgreSQL, images: [timescaledb], tagPrefix: pg, numbers: 1, oldest: 9, libc: musl, publishers: [timescale]}
+  - {title: PostgreSQL, images: [timescaledb-ha], tagPrefix: pg, numbers: 1, oldest: 9, libc: glibc, publishers: [timescale]}
+  - {title: PostgreSQL, images: [percona-distribution-postgresql], numbers: 1, oldest: 9, libc: glibc, publishers: [percona]}
   loginErrors: [authentication failed, no password supplied, no pg_hba.conf entry, is not permitted to log in, 'role "']
   durability:
     offWith: [fsync off, synchronous_commit off]

@@ -16,7 +16,7 @@ database:
   elects: true
   formedBy: [peer_discovery, cluster_formation, join_cluster]
   releases:
-  - {title: RabbitMQ, images: [rabbitmq], numbers: 2, oldest: 3, upgrades: true, stops: ["3.11", "3.12", "3.13"]}
+  - {title: RabbitMQ, images: [rabbitmq], numbers: 2, oldest: 3, upgrades: true, stops: ["3.11", "3.12", "3.13", "4.2"], movingTags: ["3.13", "4.3"]}
 manifest:
   name: rabbitmq-basic-policy
   statefulSet: rabbitmq

@@ -15,6 +15,37 @@ database:
     port: 6379
   replicaWith: ["replicaof ", "slaveof "]
   dataFolderKeys: [dir]
+  releases:
+  - title: Redis
+    images: [redis, redis-cluster]
+    numbers: 2
+    oldest: 5
+    upgrades: true
+    downgrades: true
+    movingTags: ["6.2", "7.4", "8.10"]
+    formats:
+    - {since: "5.0", name: RDB 9}
+    - {since: "7.0", name: RDB 10}
+    - {since: "7.2", name: RDB 11}
+    - {since: "7.4", name: RDB 12}
+    - {since: "8.6", name: RDB 13 or later}
+    folders: [{path: /data, isWorkingDirectory: true}]
+  - title: Valkey
+    images: [valkey, valkey-cluster]
+    numbers: 2
+    oldest: 7
+    upgrades: true
+    downgrades: true
+    formats: [{since: "7.2", name: RDB 9}, {since: "7.2", name: RDB 10}, {since: "7.2", name: RDB 11}, {since: "9.0", name: RDB 80}]
+    anyFormatWith: [rdb-version-check relaxed]
+    folders: [{path: /data, isWorkingDirectory: true}]
+  switch:
+    onWith: [appendonly yes, aof_enabled yes]
+    offWith: [appendonly no, aof_enabled no]
+    refusal: >-
+      the server has no append-only file, so with `appendonly yes` it would start empty, and then overwrite its snapshot. First run
+      `CONFIG SET appendonly yes` in each pod
+    warning: with `appendonly yes`, a server without that file starts empty. First run `CONFIG SET appendonly yes` in each pod
   loginErrors: [accepts no password, NOAUTH, WRONGPASS]
   durability:
     offWith: [appendonly no, aof_enabled no]

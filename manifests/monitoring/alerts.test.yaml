@@ -458,3 +458,38 @@ tests:
     eval_time: 47m
     exp_samples:
     - {labels: 'ALERTS{alertname="GuardianSeriesDropped",alertstate="firing",namespace="shop",reason="bound",set="redis",severity="warning"}', value: 1}
+- name: 'GuardianPasswordRejected: only a rejected password counts'
+  interval: 1m
+  input_series:
+  - {series: 'guardian_database_problem{namespace="shop",set="db",rule="password-rejected"}', values: '_x10 1+0x30'}
+  - {series: 'guardian_database_problem{namespace="shop",set="other",rule="collation-changed"}', values: '1+0x40'}
+  promql_expr_test:
+  - {expr: 'ALERTS{alertname="GuardianPasswordRejected",alertstate="firing"}', eval_time: 10m, exp_samples: []}
+  - expr: 'ALERTS{alertname="GuardianPasswordRejected",alertstate="firing"}'
+    eval_time: 30m
+    exp_samples:
+    - {labels: 'ALERTS{alertname="GuardianPasswordRejected",alertstate="firing",namespace="shop",set="db",severity="critical"}', value: 1}
+- name: 'GuardianDatabaseProblem: a rejected password has an alert of its own'
+  interval: 1m
+  input_series:
+  - {series: 'guardian_database_problem{namespace="shop",set="db",rule="collation-changed"}', values: '_x10 1+0x30'}
+  - {series: 'guardian_database_problem{namespace="shop",set="other",rule="password-rejected"}', values: '1+0x40'}
+  promql_expr_test:
+  - {expr: 'ALERTS{alertname="GuardianDatabaseProblem",alertstate="firing"}', eval_time: 10m, exp_samples: []}
+  - expr: 'ALERTS{alertname="GuardianDatabaseProblem",alertstate="firing"}'
+    eval_time: 30m
+    exp_samples:
+    - {labels: 'ALERTS{alertname="GuardianDatabaseProblem",alertstate="firing",namespace="shop",set="db",rule="collation-changed",severity="warning"}', value: 1}
+- name: 'GuardianDatabaseCertificateExpires: one pod still serves the old certificate'
+  interval: 1m
+  input_series:
+  - {series: 'guardian_set_guarded{namespace="shop",set="db"}', values: '1+0x40'}
+  - {series: 'tls_certificate_expiry_timestamp_seconds{namespace="shop",set="db",pod="db-0"}', values: '605400+0x40'}
+  - {series: 'tls_certificate_expiry_timestamp_seconds{namespace="shop",set="db",pod="db-1"}', values: '7776000+0x40'}
+  - {series: 'tls_certificate_expiry_timestamp_seconds{namespace="shop",job="another-exporter"}', values: '0+0x40'}
+  promql_expr_test:
+  - {expr: 'ALERTS{alertname="GuardianDatabaseCertificateExpires",alertstate="firing"}', eval_time: 10m, exp_samples: []}
+  - expr: 'ALERTS{alertname="GuardianDatabaseCertificateExpires",alertstate="firing"}'
+    eval_time: 30m
+    exp_samples:
+    - {labels: 'ALERTS{alertname="GuardianDatabaseCertificateExpires",alertstate="firing",namespace="shop",set="db",severity="warning"}', value: 1}

@@ -22,6 +22,9 @@ use crate::ops::run::{Done, Run};
 /// A task named `dump` without a `target` runs in a replica that has caught up, or else in the primary. If it exits with code 75 and
 /// no standard output, the next pod is tried.
 ///
+/// The task `store-password` is refused while a password in the pod differs from that in its Secret. That check needs permission to read
+/// the Secret.
+///
 /// Interrupting `guardian run` does not stop the command: it continues in the pod until it ends or its timeout is reached.
 ///
 /// You need permission to exec into the pods, to read the StatefulSet, its pods, the policies and their approvals, and to write ConfigMaps in the

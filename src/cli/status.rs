@@ -104,7 +104,7 @@ fn details(out: &mut impl Write, set: &Set) -> io::Result<()> {
     section(out, ["TASK", "SCHEDULE", "LAST SUCCESS", "NEXT RUN", "LAST RUN"], set.tasks(now()).iter().map(task_cells))?;
     section(out, ["BACKUPS", "SCHEDULE", "LAST SUCCESS", "AGE", "LAST RUN"], set.backups(now()).iter().map(backup_cells))?;
     section(out, ["POINT-IN-TIME RECOVERY"], set.restorable().map(|window| [window.to_string()]))?;
-    paragraphs(out, "NOT CHECKED", set.restorable().and_then(Window::lacking_checks))?;
+    paragraphs(out, "NOT CHECKED", set.restorable().and_then(Window::lacking_checks).into_iter().chain(set.unchecked()))?;
     section(out, ["LAST SNAPSHOT", "REQUESTED", "VOLUMES", "FROZEN", "PROBLEMS"], set.snapshot().map(snapshot_cells))?;
     let restart = set.last_restart().map(|(at, pod, data)| [known::time(at), pod.to_owned(), data.to_owned()]);
     section(out, ["LAST CLUSTER RESTART", "FIRST POD", "ITS DATA"], restart)?;

@@ -11,11 +11,13 @@
 //! | `query` | what is asked in the pods |
 //! | `queue` | when each query is due, and in which exec it runs |
 //! | `kills` | runners that are killed between two queries |
+//! | `inspections` | the problems and facts that the databases have reported |
 //! | `agent` | pods whose own agent runs the queries |
 //! | `roles`, `writes`, `identities`, `samples`, `members_files` | what the pods have answered: their roles, whether they accept writes, which data they have, their metrics, and whether they have the list of members |
 
 mod agent;
 mod identities;
+mod inspections;
 mod kills;
 mod members_files;
 mod query;
@@ -46,6 +48,7 @@ use crate::errors;
 use crate::mutex::Mutex;
 pub(super) use agent::address;
 use identities::Identities;
+use inspections::Inspections;
 use kills::Kills;
 use members_files::MembersFiles;
 pub(super) use query::{Container, ContainerQueries, Query};
@@ -69,6 +72,7 @@ pub(super) struct Collector {
     roles: Roles,
     writes: Writes,
     identities: Identities,
+    inspections: Inspections,
     samples: Samples,
     members_files: MembersFiles,
     metrics: Metrics,
@@ -87,6 +91,7 @@ impl Collector {
             roles,
             writes,
             identities: Identities::default(),
+            inspections: Inspections::default(),
             samples,
             members_files: MembersFiles::default(),
             metrics,
@@ -110,6 +115,11 @@ impl Collector {
         &self.identities
     }
 
+    /// The problems and facts of their databases.
+    pub(super) const fn inspections(&self) -> &Inspections {
+        &self.inspections
+    }
+
     /// Everything else that they have reported.
     pub(super) const fn samples(&self) -> &Samples {
         &self.samples
@@ -125,6 +135,7 @@ impl Collector {
         self.roles.keep(set, &asked);
         self.writes.keep(set, policy, &asked);
         self.identities.keep(set, &asked);
+        self.inspections.keep(set, &asked);
         self.samples.keep(set, policy, &asked);
         self.members_files.keep(set, &asked);
         self.queue.lock().keep(set, asked);
@@ -265,6 +276,7 @@ impl Collector {
             Query::Role(_) => self.roles.hear(set, &container.pod_uid, answer, ended.follows_kill),
             Query::Writes(_) => self.writes.hear(set, &container.pod_uid, answer),
             Query::Identity(_) => self.identities.hear(set, &container.pod_uid, answer),
+            Query::Inspect(_) => self.inspections.hear(set, &container.pod_uid, answer),
             Query::Metric(metric) => {
                 self.samples.hear(set, (&container.pod_uid, &ended.pod), metric, answer);
                 false
@@ -279,6 +291,7 @@ impl Collector {
             Query::Role(_) => "role",
             Query::Writes(_) => "writes",
             Query::Identity(_) => "identity",
+            Query::Inspect(_) => "inspect",
             Query::Members(..) => "members",
             Query::Metric(_) | Query::Usage(_) => "metric",
         };

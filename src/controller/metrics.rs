@@ -47,6 +47,8 @@ pub(super) struct Metrics {
     backup_problems: OfSets,
     /// By the backup that brings the data back.
     data_lost: OfSets,
+    /// By the rule of `inspect`.
+    database_problems: OfSets,
     /// By hook.
     failures: OfSets,
     guarded: OfSets,
@@ -182,6 +184,12 @@ impl Metrics {
                 GAUGE,
                 &["backup", "archived_until"],
             )?,
+            database_problems: of_sets(
+                "guardian_database_problem",
+                "1 while the policy's command `inspect` reports a problem with this rule",
+                GAUGE,
+                &["rule"],
+            )?,
             failures: of_sets(
                 "guardian_hook_failed_timestamp_seconds",
                 "When a hook last failed for good in a pod in which it has not succeeded since",
@@ -244,6 +252,7 @@ impl Metrics {
         self.overdue.show(set, state.ticks.iter().filter_map(overdue));
         self.backup_overdue.show(set, state.backups.iter().filter_map(overdue));
         self.backup_problems.show(set, state.backup_problems().map(|problem| ([problem], 1)));
+        self.database_problems.show(set, state.inspection.problems().map(|problem| ([problem.rule.as_str()], 1)));
         let backup = state.backup_before_loss().map_or("", |backup| &backup.id);
         let archived = state.archived_before_loss().map(|moment| moment.to_string()).unwrap_or_default();
         self.data_lost.show(set, state.data.loss.as_ref().map(|_| ([backup, &archived], 1)));
@@ -277,6 +286,7 @@ impl Metrics {
             &self.backup_overdue,
             &self.backup_problems,
             &self.data_lost,
+            &self.database_problems,
             &self.guarded,
         ] {
             gauges.forget(set);

@@ -141,6 +141,7 @@ impl Set {
             "state": guard.state,
             "because": guard.because(),
             "problems": ([self.troubles(), self.overdue_backups(now)].concat()),
+            "notChecked": self.unchecked(),
             "policy": guard.policy.as_ref().map(|(name, _)| name),
             "revision": self.in_force(),
             "awaits": guard.awaits.as_ref().map(|(name, revision)| json!({"policy": name, "revision": revision})),

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use guardian_core::backup::postgres::placeholder::Restoring;
-use guardian_core::ledger::{Record, Verdict};
+use guardian_core::ledger::{Inspection, Record, Reported, Verdict};
 use guardian_core::pending::{is_stranded, stranded_advice};
 use guardian_core::reason::Hold;
 
@@ -22,6 +22,7 @@ impl Set {
             .into_iter()
             .chain(self.no_writes().cloned())
             .chain(self.hold_for(Hold::LoginFailed).cloned())
+            .chain(self.described(Inspection::problems))
             .chain(self.first_restart())
             .chain(self.unfinished_restore().or_else(|| self.not_created()))
             .chain(self.vacant_role())
@@ -37,6 +38,16 @@ impl Set {
             all.push(format!("and {more} more"));
         }
         all
+    }
+
+    /// What the policy's command `inspect` could not check.
+    pub(crate) fn unchecked(&self) -> Vec<String> {
+        self.described(Inspection::unchecked)
+    }
+
+    fn described<'s, I: Iterator<Item = &'s Reported>>(&'s self, select: impl Fn(&'s Inspection) -> I) -> Vec<String> {
+        let findings = self.ledger().into_iter().flat_map(|ledger| select(&ledger.state.inspection));
+        findings.map(|finding| finding.describe(&self.namespace.name, &self.object.name)).collect()
     }
 
     /// The annotation stays if a user gives the restore up, so it counts only while the first pod is missing.

@@ -2,6 +2,7 @@
 
 mod done;
 mod output;
+mod password;
 
 use std::time::Duration;
 
@@ -41,7 +42,9 @@ impl Run {
         } else {
             command::pods(view.observed(), &runner.policy, &command, pod)
         };
-        Ok(Self { ordinals: ordinals.map_err(refused)?, runner, command, view, are_alternatives })
+        let ordinals = ordinals.map_err(refused)?;
+        password::check(&runner, &command, &ordinals).await?;
+        Ok(Self { runner, command, view, ordinals, are_alternatives })
     }
 
     /// What the runner in each pod would be asked.

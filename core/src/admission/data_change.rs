@@ -10,8 +10,8 @@ use super::review::{Review, Verb};
 use super::stateful_set::StatefulSet;
 use crate::kubernetes::image_tag;
 use crate::names;
-use crate::policy::Labels;
-use crate::recognition::StoredData;
+use crate::policy::{Labels, Policy};
+use crate::recognition::{StoredData, Succession};
 
 /// What a request does to the data.
 pub(super) enum DataChange {
@@ -19,10 +19,12 @@ pub(super) enum DataChange {
     Harms(String),
     /// The data may not fit, but the user has the last word.
     Doubtful(String),
+    /// The ledger may have the database's own answer. This is the result without it.
+    NeedsLedger(Option<Box<Self>>),
 }
 
 /// `None` if nothing speaks against the request.
-pub(super) fn of(review: &Review<'_>, facts: &ClusterFacts) -> Option<DataChange> {
+pub(super) fn of(review: &Review<'_>, facts: &ClusterFacts, policy: &Policy) -> Option<DataChange> {
     let is_update = review.verb == Verb::Update && review.subresource.is_none();
     let (old, new) = (review.old_set().ok().filter(|_| is_update)??, review.set().ok()??);
     let part = |set: StatefulSet<'_>, field| set.at(&["spec", "template", "spec", field]).map(|json| json.text().to_owned());
@@ -31,8 +33,33 @@ pub(super) fn of(review: &Review<'_>, facts: &ClusterFacts) -> Option<DataChange
     }
     let (old_template, new_template) = (template(old)?, template(new)?);
     let (before, after) = (StoredData::of(&old_template)?, StoredData::of(&new_template)?);
-    let objection = before.objection_to(&after)?;
-    if is_allowed(new, after.container) || facts.revisions.as_deref().is_some_and(|all| is_return(all, old, &before, &after)) {
+    if is_allowed(new, after.container) {
+        return None;
+    }
+    let change = judge(review, facts, (old, new), (&before, &after));
+    // Most changes, such as those of the resources, cost no further request.
+    let may_matter = ["image", "command", "args", "env", "envFrom", "workingDir", "volumeMounts"];
+    let is_affected = may_matter.into_iter().any(|field| before.container.get(field) != after.container.get(field));
+    if facts.ledger.is_none() && policy.inspect.is_some() && is_affected {
+        return Some(DataChange::NeedsLedger(change.map(Box::new)));
+    }
+    change
+}
+
+fn judge(
+    review: &Review<'_>,
+    facts: &ClusterFacts,
+    (old, new): (StatefulSet<'_>, StatefulSet<'_>),
+    (before, after): (&StoredData<'_>, &StoredData<'_>),
+) -> Option<DataChange> {
+    // The ledger may be that of an earlier StatefulSet with this name.
+    let ledger = facts.ledger.as_deref().filter(|ledger| ledger.set_uid == old.uid());
+    let succession = Succession::of(before, after, ledger.and_then(|ledger| ledger.inspection.server.as_ref()));
+    let may_start_empty = ledger.is_some_and(|ledger| ledger.data.has_only_replicas);
+    let Some(objection) = succession.objection().filter(|objection| !(may_start_empty && objection.is_switch())) else {
+        return succession.doubt().map(|doubt| DataChange::Doubtful(format!("not checked: {doubt}")));
+    };
+    if facts.revisions.as_deref().is_some_and(|all| is_return(all, old, before, after)) && !objection.is_answer() {
         return None;
     }
     // The stored template may itself be the mistake, for example in a new StatefulSet on old volumes.
@@ -60,13 +87,14 @@ fn template(set: StatefulSet<'_>) -> Option<Value> {
 /// Whether the new template fits what last ran on its data: the revision before an unfinished rollout, or the last one in a folder that was left since.
 fn is_return(revisions: &[Revision], old: StatefulSet<'_>, before: &StoredData<'_>, after: &StoredData<'_>) -> bool {
     let all = || revisions.iter().filter_map(|revision| Some((revision.name.as_str(), StoredData::of(&revision.template)?)));
+    let fits = |last: &StoredData<'_>| Succession::of(last, after, None).objection().is_none();
     let current = old.current_revision().filter(|_| old.is_rolling_out());
     if let Some((_, last)) = all().find(|(name, _)| Some(*name) == current.as_deref())
-        && last.objection_to(after).is_none()
+        && fits(&last)
     {
         return true;
     }
     // Only a folder that was used before the present one counts, so that going back does not allow going forth again.
     let earlier = all().map(|(_, data)| data).take_while(|data| data.is_moved_by(before));
-    earlier.filter(|data| !data.is_moved_by(after)).last().is_some_and(|last| last.objection_to(after).is_none())
+    earlier.filter(|data| !data.is_moved_by(after)).last().is_some_and(|last| fits(&last))
 }

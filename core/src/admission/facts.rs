@@ -54,6 +54,8 @@ pub struct ClusterFacts {
     pub group: Option<BTreeMap<String, (StoredObject, Members)>>,
     /// The templates that the request's StatefulSet has had, in the order of their first use, if they were looked up.
     pub revisions: Option<Vec<Revision>>,
+    /// The ledger of the request's StatefulSet, if it was looked up. It is empty if there is none that can be read.
+    pub ledger: Option<Arc<State>>,
     /// The names of the volume and of the StatefulSet for which the request's PVC is created, if they were looked up.
     pub claimant: Option<(String, String)>,
 }

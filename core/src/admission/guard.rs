@@ -174,8 +174,14 @@ impl Request {
     fn protect_data(&self, review: &Review<'_>, facts: &ClusterFacts) -> Option<Verdict> {
         let stored = self.stored.as_ref().filter(|stored| !stored.terminating)?;
         let (policy, _others) = facts.choose(&review.namespace, &self.name, &stored.labels, &stored.annotations)?;
-        let verdict = match data_change::of(review, facts).filter(|_| !fit::is_kept_out(policy, stored))? {
-            DataChange::Doubtful(warning) => Verdict::untouched(Reason::NothingToGuard).warn(warning),
+        let change = data_change::of(review, facts, policy).filter(|_| !fit::is_kept_out(policy, stored))?;
+        Some(Verdict { policy: Some(policy.version()), ..self.about_data(change, stored, review, facts) })
+    }
+
+    fn about_data(&self, change: DataChange, stored: &StoredObject, review: &Review<'_>, facts: &ClusterFacts) -> Verdict {
+        let allowed = Verdict::untouched(Reason::NothingToGuard);
+        match change {
+            DataChange::Doubtful(warning) => allowed.warn(warning),
             DataChange::Harms(message) => {
                 let denied =
                     self.deny((Reason::DataCannotFollow, message), stored, facts.namespaces.get(review.namespace.as_ref()));
@@ -184,8 +190,11 @@ impl Request {
                     ..denied
                 }
             }
-        };
-        Some(Verdict { policy: Some(policy.version()), ..verdict })
+            DataChange::NeedsLedger(meanwhile) => Verdict {
+                question: Some(Question::Ledger(self.name.clone())),
+                ..meanwhile.map_or(allowed, |change| self.about_data(*change, stored, review, facts))
+            },
+        }
     }
 
     /// Why the policy forbids the request.

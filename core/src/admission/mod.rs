@@ -18,7 +18,7 @@
 //! | `plan`, `record`, `template`, `strip` | what is written into a template, the record of that, how it is told from the user's part, and the user's part alone |
 //! | `delay` | requests that wait: evictions, scale-ins, updates |
 //! | `guard`, `validate`, `serving` | scale-ins and deletions that a policy denies, policies themselves, and selectors of Services |
-//! | `data_change` | a version or a data folder that the data cannot follow |
+//! | `data_change` | a version, a data folder or a setting that the data cannot follow |
 //! | `volumes` | the size of a new PVC, and warnings about sizes |
 //! | `json`, `shape`, `digest` | JSON that is read in place: its values, their types, and a digest of them |
 //! | `tree`, `editor`, `patch` | JSON that is edited, and the patch that comes of it |

@@ -105,6 +105,8 @@ pub enum Question {
     Group(String),
     /// Which templates has the request's StatefulSet had?
     Revisions,
+    /// What does the ledger of the StatefulSet with this name say?
+    Ledger(String),
     /// Is the guardian's controller there?
     Controller,
     /// May the user run commands in the pods of the request's namespace?

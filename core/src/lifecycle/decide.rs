@@ -14,7 +14,9 @@ use super::scenarios::{
     bootstrap, command, failover, fence, follow, hand_over, leave, replace, restart, rules, scale_in, scheduled, shutdown,
     snapshot, start, traffic, update,
 };
-use super::upkeep::{self, backups, budget, expansion, lost_data, pinned, readiness, roles, stuck, switching, writes};
+use super::upkeep::{
+    self, backups, budget, expansion, inspection, lost_data, pinned, readiness, roles, stuck, switching, writes,
+};
 use crate::ledger::State;
 use crate::policy::Policy;
 use crate::reason;
@@ -66,6 +68,7 @@ pub fn decide(observed: &Observed, policy: Option<&Policy>, ledger: &State, now:
     }
     if owner == LedgerOwner::Holds {
         update::group::correct(&view, &mut decision);
+        inspection::store(&view, &mut decision);
     }
     for scenario in SCENARIOS.iter().filter(|_| owner != LedgerOwner::Lost) {
         for next in scenario.next(&view) {

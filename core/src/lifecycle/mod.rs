@@ -55,8 +55,8 @@ pub use observed::group::{Grant, GrantChange, Group, GroupMember};
 pub use observed::resources::{Amounts, ContainerSpec, Requirements, Resizing, Resources};
 pub use observed::toggles::Toggles;
 pub use observed::{
-    Container, Departed, HandOver, Loss, Node, Observed, Pending, Pod, RunEnd, ScaleIn, Set, Terminated, Volume, WriteReport,
-    WriteResult,
+    Container, Departed, HandOver, Inspected, Loss, Node, Observed, Pending, Pod, RunEnd, ScaleIn, Set, Terminated, Volume,
+    WriteReport, WriteResult,
 };
 pub use scenarios::failover::STOP_GRACE;
 pub use scenarios::fence::OUT_OF_SERVICE;

@@ -16,7 +16,7 @@ use std::sync::{LazyLock, OnceLock};
 use serde::Deserialize;
 
 pub use card::{Card, Kind, Level, Need, Setting, Version};
-pub use description::{Description, Durability, Logic, Releases, Signs, WithoutShell};
+pub use description::{DefaultFolder, Description, Durability, Logic, Releases, Signs, WithoutShell};
 
 use crate::names::POLICY_KEY;
 

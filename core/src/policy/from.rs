@@ -272,9 +272,9 @@ fn give(policy: &mut Node, scripts: &Data, variable: &str, value: Option<&String
     }
     let naming = scripts.iter().filter(|(_, text)| text.contains(variable)).map(|(name, _)| name.as_str()).collect();
     let mut is_used = false;
-    for section in ["hooks", "tasks", "writes", "identity", "drill"] {
+    for section in ["hooks", "tasks", "writes", "identity", "inspect", "drill"] {
         let Some(node) = policy.get_mut(section) else { continue };
-        for hook in if matches!(section, "writes" | "identity" | "drill") { vec![node] } else { node.parts_mut() } {
+        for hook in if matches!(section, "writes" | "identity" | "inspect" | "drill") { vec![node] } else { node.parts_mut() } {
             if !sets(hook, variable) && names(hook, &naming, variable) {
                 is_used = true;
                 value.into_iter().for_each(|value| set(hook, variable, value));

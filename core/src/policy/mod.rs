@@ -52,7 +52,8 @@ pub use approval::{Approval, Approvals, Full};
 pub use condensed::condensed;
 pub use drill::Drill;
 pub use engine::{
-    Card, Description, Durability, Engine, Kind, Level, Logic, Need, Releases, Setting, Signs, Version, WithoutShell,
+    Card, DefaultFolder, Description, Durability, Engine, Kind, Level, Logic, Need, Releases, Setting, Signs, Version,
+    WithoutShell,
 };
 pub use from::Origin;
 pub use guardian_hook::metric::MetricKind;
@@ -129,6 +130,8 @@ pub struct Policy {
     pub writes: Option<Arc<Poll>>,
     /// The command that prints the identity of the data.
     pub identity: Option<Arc<Poll>>,
+    /// The command that prints the problems of the database, and which versions can use its data.
+    pub inspect: Option<Arc<Poll>>,
     /// The metrics of the application.
     pub metrics: Vec<Arc<Metric>>,
     /// Who polls the role and the metrics.

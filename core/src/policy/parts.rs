@@ -162,7 +162,7 @@ pub struct Group {
     pub order: u32,
 }
 
-/// A command that the controller runs regularly: the write check, or the one that prints the identity of the data.
+/// A command that the controller runs regularly: the write check, `identity` or `inspect`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Poll {
     /// The command.

@@ -10,6 +10,7 @@ impl Policy {
         let role = self.role.iter().map(|role| ("role".to_owned(), &role.probe.program));
         let writes = self.writes.iter().map(|check| ("writes".to_owned(), &check.probe.program));
         let identity = self.identity.iter().map(|identity| ("identity".to_owned(), &identity.probe.program));
+        let inspect = self.inspect.iter().map(|inspect| ("inspect".to_owned(), &inspect.probe.program));
         let metrics = self.metrics.iter().map(|metric| (format!("metrics.{}", metric.name), &metric.probe.program));
         let tasks = self.tasks.iter().map(|(name, task)| (format!("tasks.{name}"), &task.hook.program));
         let drain = self.traffic.iter().filter_map(|traffic| traffic.drain.as_ref());
@@ -20,6 +21,7 @@ impl Policy {
             .chain(role)
             .chain(writes)
             .chain(identity)
+            .chain(inspect)
             .chain(metrics)
             .chain(tasks)
             .chain(drain)
@@ -76,6 +78,7 @@ hooks:
 role: {command: [role], every: 5s}
 writes: {command: [writes]}
 identity: {command: [identity]}
+inspect: {command: [inspect]}
 metrics: [{name: a_b, type: gauge, help: x, every: 15s, command: [metrics.a_b]}]
 tasks: {nightly: {command: [tasks.nightly]}}
 traffic: {services: [redis], drain: {command: [traffic.drain]}}

@@ -64,7 +64,9 @@ pub(super) struct Document {
     /// Command that succeeds if the database [accepts writes](roles.md#checking-writes) through its pod
     pub(super) writes: Option<Spanned<WriteCheck>>,
     /// Command that prints the [identity of the data](data.md#when-the-data-is-gone), such as PostgreSQL's system identifier
-    pub(super) identity: Option<Spanned<Identity>>,
+    pub(super) identity: Option<Spanned<Poll>>,
+    /// Command that prints the [problems of the database](data.md#what-the-database-reports), and which versions can use its data
+    pub(super) inspect: Option<Spanned<Poll>>,
     /// Commands that print [metrics](metrics.md) of the database. At most 50
     pub(super) metrics: Option<Vec<Spanned<Metric>>>,
     /// What runs the commands of `role`, `writes` and `metrics`: the controller (`exec`, the default) or a [sidecar](metrics.md#agents) (`agent`)
@@ -202,7 +204,7 @@ pub(super) struct WriteCheck {
 
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
-pub(super) struct Identity {
+pub(super) struct Poll {
     /// Key of this ConfigMap that holds the script
     pub(super) script: Option<Spanned<String>>,
     /// Program and arguments, as a list

@@ -1,4 +1,4 @@
-//! The names of the tasks with which a policy takes part in backups.
+//! The names of the tasks that have a meaning for the guardian.
 
 /// The task that writes a backup to its standard output.
 pub const DUMP: &str = "dump";
@@ -8,3 +8,5 @@ pub const LOAD: &str = "load";
 pub const VERIFY: &str = "verify";
 /// The task that lists what a database contains.
 pub const INVENTORY: &str = "inventory";
+/// The task that makes the database accept the passwords that its pod has. Only a person starts it.
+pub const STORE_PASSWORD: &str = "store-password";

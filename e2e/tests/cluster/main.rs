@@ -19,6 +19,7 @@ mod first_steps;
 mod groups;
 mod guards;
 mod hand_overs;
+mod inspection;
 mod lives;
 mod members;
 mod metrics;

@@ -64,11 +64,13 @@ fn of_pod(policy: &Policy, pod: &Pod, members: Option<&Arc<str>>) -> Vec<Query> 
     // Before it is ready, a pod may have a database that its start script is about to replace with a copy.
     let identity = policy.identity.iter().filter(|poll| pod.ready && (poll.on.is_none() || poll.on == pod.role));
     let identity = identity.map(|poll| Query::Identity(Arc::clone(poll)));
+    let inspect = policy.inspect.iter().filter(|poll| pod.ready && (poll.on.is_none() || poll.on == pod.role));
+    let inspect = inspect.map(|poll| Query::Inspect(Arc::clone(poll)));
     let uses = policy.rules.iter().any(|rule| matches!(rule.when, Condition::Usage { volume: None, .. }));
     let usage = uses.then(|| Query::Usage(runner(&["version"])));
     let members = members.map(|content| Query::Members(runner(&["put", MEMBERS]), Arc::clone(content)));
     let metrics = metrics.map(|metric| Query::Metric(Arc::clone(metric)));
-    role.chain(members).chain(writes).chain(identity).chain(metrics).chain(usage).collect()
+    role.chain(members).chain(writes).chain(identity).chain(metrics).chain(inspect).chain(usage).collect()
 }
 
 /// Whether agents run this query. Not the resource usage, because a sidecar cannot see that of the application, and not the list of members.

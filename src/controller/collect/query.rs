@@ -40,6 +40,7 @@ pub(crate) enum Query {
     Role(Arc<Role>),
     Writes(Arc<Poll>),
     Identity(Arc<Poll>),
+    Inspect(Arc<Poll>),
     Metric(Arc<Metric>),
     /// The container's resource usage. It comes with every answer, so this is a command that does nothing, for rules that need it when
     /// nothing else is queried.
@@ -60,6 +61,7 @@ impl Query {
             Self::Role(_) => "role".to_owned(),
             Self::Writes(_) => "writes".to_owned(),
             Self::Identity(_) => "identity".to_owned(),
+            Self::Inspect(_) => "inspect".to_owned(),
             Self::Metric(metric) => format!("metrics.{}", metric.name),
             Self::Usage(_) => "usage".to_owned(),
             Self::Members(..) => "members".to_owned(),
@@ -69,7 +71,7 @@ impl Query {
     pub(crate) fn probe(&self) -> &Probe {
         match self {
             Self::Role(role) => &role.probe,
-            Self::Writes(check) | Self::Identity(check) => &check.probe,
+            Self::Writes(check) | Self::Identity(check) | Self::Inspect(check) => &check.probe,
             Self::Metric(metric) => &metric.probe,
             Self::Usage(probe) | Self::Members(probe, _) => probe,
         }
@@ -79,7 +81,7 @@ impl Query {
     pub(super) fn every(&self) -> Duration {
         match self {
             Self::Role(role) => role.every,
-            Self::Writes(check) | Self::Identity(check) => check.every,
+            Self::Writes(check) | Self::Identity(check) | Self::Inspect(check) => check.every,
             Self::Metric(metric) => metric.every,
             Self::Usage(_) => USAGE_EVERY,
             Self::Members(..) => MEMBERS_EVERY,
@@ -100,7 +102,7 @@ impl Query {
         let mut env = env.clone();
         match self {
             Self::Role(role) => env.extend(role.env.clone()),
-            Self::Writes(check) | Self::Identity(check) => env.extend(check.env.clone()),
+            Self::Writes(check) | Self::Identity(check) | Self::Inspect(check) => env.extend(check.env.clone()),
             Self::Metric(metric) => env.extend(metric.env.clone()),
             Self::Usage(_) | Self::Members(..) => {}
         }
@@ -109,7 +111,9 @@ impl Query {
             env.insert(protocol::PUT_CONTENT.to_owned(), content.to_string());
         }
         let max_output = match self {
-            Self::Role(_) | Self::Writes(_) | Self::Identity(_) | Self::Usage(_) | Self::Members(..) => protocol::MAX_ANSWER,
+            Self::Role(_) | Self::Writes(_) | Self::Identity(_) | Self::Inspect(_) | Self::Usage(_) | Self::Members(..) => {
+                protocol::MAX_ANSWER
+            }
             Self::Metric(_) => metric::MAX_OUTPUT,
         };
         let timeout_ms = u64::try_from(probe.timeout.as_millis()).unwrap_or(u64::MAX);

@@ -60,7 +60,12 @@ impl Samples {
             pod.containers.insert(container.name.clone());
             pod.metrics.extend(asking.queries.iter().filter_map(|query| match query {
                 Query::Metric(metric) => Some(metric.name.clone()),
-                Query::Role(_) | Query::Writes(_) | Query::Identity(_) | Query::Usage(_) | Query::Members(..) => None,
+                Query::Role(_)
+                | Query::Writes(_)
+                | Query::Identity(_)
+                | Query::Inspect(_)
+                | Query::Usage(_)
+                | Query::Members(..) => None,
             }));
         }
         if wanted.pods.is_empty() {

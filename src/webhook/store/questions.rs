@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use futures::future::try_join_all;
 use guardian_core::admission::{Author, ClusterFacts, Limits, Members, Question, Review, StoredObject, sync_lease};
-use guardian_core::ledger::name_for;
+use guardian_core::ledger::{State, name_for};
 use guardian_core::names;
 use guardian_core::policy::Policies;
 use k8s_openapi::api::authorization::v1::{ResourceAttributes, SubjectAccessReview, SubjectAccessReviewSpec};
@@ -99,6 +99,10 @@ impl Store {
                 Question::Revisions => {
                     facts.revisions = self.revisions(review).await?;
                     Ok(facts.revisions.is_some())
+                }
+                Question::Ledger(set) => {
+                    facts.ledger = Some(self.ledger(namespace, set).await?.unwrap_or_default());
+                    Ok(true)
                 }
                 Question::Controller => {
                     facts.controller = self.controller().await?;
@@ -208,15 +212,19 @@ impl Store {
     /// The pods of a StatefulSet, and what its ledger says; `None` if it has none that can be read.
     async fn members(&self, namespace: &str, set: &str, selector: &str) -> kube::Result<Option<Members>> {
         let pods: Api<SlimPod> = Api::namespaced(self.client.clone(), namespace);
+        let selected = ListParams::default().labels(selector);
+        let (pods, ledger) = tokio::try_join!(pods.list(&selected), self.ledger(namespace, set))?;
+        let ordinal = |pod: &SlimPod| pod.name_any().strip_prefix(set)?.strip_prefix('-')?.parse::<u32>().ok();
+        let pods = pods.items.into_iter().filter_map(|pod| Some((ordinal(&pod)?, pod.into()))).collect();
+        Ok(ledger.map(|ledger| Members { pods, ledger }))
+    }
+
+    /// What the ledger of a StatefulSet says; `None` if it has none that can be read.
+    async fn ledger(&self, namespace: &str, set: &str) -> kube::Result<Option<Arc<State>>> {
         let ledgers: Api<ConfigMap> = Api::namespaced(self.client.clone(), namespace);
         // The webhook may list ConfigMaps, but not get them.
         let own = ListParams::default().fields(&format!("metadata.name={}", name_for(set)));
-        let selected = ListParams::default().labels(selector);
-        let (pods, ledgers) = tokio::try_join!(pods.list(&selected), ledgers.list(&own))?;
-        let ledger = ledgers.items.iter().find_map(|map| ledger::read(map).ok());
-        let ordinal = |pod: &SlimPod| pod.name_any().strip_prefix(set)?.strip_prefix('-')?.parse::<u32>().ok();
-        let pods = pods.items.into_iter().filter_map(|pod| Some((ordinal(&pod)?, pod.into()))).collect();
-        Ok(ledger.map(|ledger| Members { pods, ledger: Arc::new(ledger.state) }))
+        Ok(ledgers.list(&own).await?.items.iter().find_map(|map| ledger::read(map).ok()).map(|ledger| Arc::new(ledger.state)))
     }
 }
 

@@ -1,11 +1,13 @@
 //! A template that the data cannot follow is denied, and the way back to what last ran is not.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use serde_json::{Value, json};
 
 use super::{NOW, facts, policy};
 use crate::admission::{ClusterFacts, Decision, Question, Reason, Review, Revision, StoredObject, Verdict, validate};
+use crate::ledger::{Server, State};
 use crate::names;
 
 /// `17/a` is PostgreSQL 17 with its data in the folder `a`.
@@ -23,7 +25,7 @@ fn request(history: &str, new: &str, more: &Value) -> (Value, Vec<Revision>) {
     let (stored, current) = (marked('*').unwrap(), marked('!'));
     let ready = u8::from(current.as_ref() == Some(&stored));
     let status = json!({"readyReplicas": ready, "updatedReplicas": 1, "currentRevision": current.as_ref().unwrap_or(&stored), "updateRevision": stored});
-    let set = |words| json!({"metadata": {"name": "db"}, "spec": {"template": template(words)}, "status": status});
+    let set = |words| json!({"metadata": {"name": "db", "uid": "own"}, "spec": {"template": template(words)}, "status": status});
     let mut object = set(new);
     json_patch::merge(&mut object, more);
     let request = json!({
@@ -95,4 +97,24 @@ fn only_a_denial_asks_for_the_earlier_templates_and_a_set_without_a_policy_is_le
     let question = |new| verdict("17/a!*", new, &json!({}), |facts| facts.revisions = None).question;
     assert_eq!((question("18/a"), question("17.6/a")), (Some(Question::Revisions), None));
     assert_eq!(verdict("17/a!*", "18/a", &json!({}), |facts| facts.policies.clear()).decision, Decision::Allowed);
+}
+
+#[test]
+fn the_answer_in_its_own_ledger_decides_where_the_tag_cannot() {
+    let with_ledger = |owner: Option<&str>, more: &Value| {
+        verdict("latest/a!*", "18/a", more, |known| {
+            known.policies = facts(Some(&policy("inspect: {command: [inspect]}"))).policies;
+            known.ledger = owner.map(|owner| {
+                let mut state = State { set_uid: owner.to_owned(), ..State::default() };
+                state.inspection.server = Some(Server { version: Some("PostgreSQL 17.6".to_owned()), ..Server::default() });
+                Arc::new(state)
+            });
+        })
+    };
+    assert_eq!(with_ledger(Some("own"), &json!({})).reason, Reason::DataCannotFollow);
+    for (owner, question) in [(Some("earlier"), None), (None, Some(Question::Ledger("db".to_owned())))] {
+        let verdict = with_ledger(owner, &json!({}));
+        assert!(verdict.decision == Decision::Allowed && verdict.warnings[0].starts_with("not checked: "), "{verdict:?}");
+        assert_eq!(verdict.question, question);
+    }
 }

@@ -6,8 +6,8 @@ use jiff::Timestamp;
 
 use crate::backup::announcement::Announcement;
 use crate::ledger::{
-    Expansion, Failures, Holder, KnownData, LetIn, Outage, Replacement, Shed, Shutdown, Snapshot, Start, State, TaskRun,
-    TriggeredRule, Turn,
+    Expansion, Failures, Holder, Inspection, KnownData, LetIn, Outage, Replacement, Shed, Shutdown, Snapshot, Start, State,
+    TaskRun, TriggeredRule, Turn,
 };
 
 /// A change of the ledger.
@@ -73,6 +73,8 @@ pub enum Change {
     Data(Box<KnownData>),
     /// Records that the StatefulSet asks for the turn in its group, has it, or is done.
     Turn(Box<Turn>),
+    /// Records what the policy's command `inspect` has found.
+    Inspection(Box<Inspection>),
     /// Forgets a failed load, because the volumes that it had changed are gone.
     LoadForgotten,
     /// Forgets the snapshot before the last update, and requests this one for the next.
@@ -166,6 +168,7 @@ impl Change {
             Self::Announced { announcement, at } => announcement.apply(state, *at),
             Self::Data(data) => state.data = (**data).clone(),
             Self::Turn(turn) => state.turn = Some((**turn).clone()),
+            Self::Inspection(inspection) => state.inspection = (**inspection).clone(),
             Self::LoadForgotten => state.content.incomplete = None,
             Self::SnapshotForUpdate(snapshot) => {
                 state.snapshotted_for = None;

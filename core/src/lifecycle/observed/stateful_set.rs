@@ -11,6 +11,7 @@ use super::around::{Budget, Service};
 use super::disk::{Disk, Mounts};
 use super::gauge::Gauge;
 use super::group::Group;
+use super::inspected::Inspected;
 use super::pod::{Departed, Pod};
 use super::writes::WriteReport;
 use crate::backup::announcement::Announcement;
@@ -42,6 +43,8 @@ pub struct Observed {
     pub identities: BTreeMap<u32, String>,
     /// Its group. It has no others if the policy names none.
     pub group: Group,
+    /// What the policy's command `inspect` has printed last, by ordinal.
+    pub inspected: BTreeMap<u32, Inspected>,
     /// The values that the rules of its policy evaluate, by `RULE/POD UID`.
     pub gauges: BTreeMap<String, Gauge>,
     /// Since when this process has measured these values without interruption.

@@ -10,6 +10,7 @@
 //! | `expansion` | expands PVCs |
 //! | `backups` | records when backups are due |
 //! | `lost_data` | notices that the database has other data than before |
+//! | `inspection` | stores the problems and facts that the database reports |
 //! | `members` | lists the members for the programs in the pods |
 //! | `writes` | reports a database that does not accept writes |
 //! | `readiness`, `stuck` | report pods whose readiness flaps, and pods that do not start or stop |
@@ -17,6 +18,7 @@
 pub(super) mod backups;
 pub(super) mod budget;
 pub(super) mod expansion;
+pub(super) mod inspection;
 pub(super) mod lost_data;
 pub(super) mod members;
 pub(super) mod pinned;

@@ -166,7 +166,8 @@ fn named(policy: &Policy) -> Vec<(String, &str)> {
     let hooks = hooks.filter_map(|(name, hook)| Some((format!("hooks.{name}.target"), hook.role()?)));
     let tasks = policy.tasks.iter().filter_map(|(name, task)| Some((format!("tasks.{name}.target"), task.hook.role()?)));
     let identity = policy.identity.iter().filter_map(|poll| Some(("identity.on".to_owned(), poll.on.as_deref()?)));
-    update.into_iter().chain(writes).chain(identity).chain(metrics).chain(hooks).chain(tasks).collect()
+    let inspect = policy.inspect.iter().filter_map(|poll| Some(("inspect.on".to_owned(), poll.on.as_deref()?)));
+    update.into_iter().chain(writes).chain(identity).chain(inspect).chain(metrics).chain(hooks).chain(tasks).collect()
 }
 
 /// Whether the pod of an ordinal is there, and may not have all data yet.

@@ -35,6 +35,8 @@ pub struct Description {
     pub data_folder_keys: Vec<String>,
     /// Which versions can open the data of which others.
     pub releases: Vec<Releases>,
+    /// The setting with which the server starts empty, unless it was first turned on in the running one.
+    pub switch: Option<Switch>,
     /// Texts in the error of a write check which mean that the server runs, and has refused the login of the hooks.
     pub login_errors: Vec<String>,
     /// Phrases without which it stores no data in its pods. Without any, it always does.
@@ -126,7 +128,7 @@ pub struct WithoutShell {
 #[derive(Debug, Default, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "camelCase", default)]
 pub struct Releases {
-    /// The server's name in messages. Only versions with the same title are compared.
+    /// The server's name in messages. Between servers with different titles, only the `formats` are compared.
     pub title: String,
     /// The whole names of the images, without their registry and folder.
     pub images: Vec<String>,
@@ -142,16 +144,70 @@ pub struct Releases {
     pub downgrades: bool,
     /// The series that no upgrade or downgrade may skip.
     pub stops: Vec<String>,
+    /// The oldest patch release to which its series can be downgraded, such as `8.0.35`.
+    pub oldest_patch: Option<String>,
+    /// The series that tags with one number have reached, such as `8.4` for `mysql:8`.
+    pub moving_tags: Vec<String>,
+    /// The formats of its files, from the oldest to the newest. A version reads all that it has reached, and writes the last of them.
+    pub formats: Vec<Format>,
+    /// Phrases with which the server tries to read files of any format.
+    pub any_format_with: Vec<String>,
+    /// The changes of the version about which only the database can tell.
+    pub caveats: Vec<Caveat>,
+    /// The C library of the tags without `alpine`, if the indexes depend on it.
+    pub libc: Option<String>,
+    /// The folders in a registry whose images are known to have that library, besides the official images.
+    pub publishers: Vec<String>,
     /// Where the images have their data if nothing else is set, from the oldest version to the newest.
     pub folders: Vec<DefaultFolder>,
 }
 
 /// The folder of the data in an image.
 #[derive(Debug, Default, PartialEq, Eq, Deserialize)]
-#[serde(deny_unknown_fields, default)]
+#[serde(deny_unknown_fields, rename_all = "camelCase", default)]
 pub struct DefaultFolder {
     /// The first major version that has it.
     pub since: u32,
     /// Its path, in which `MAJOR` stands for the first number of the version.
     pub path: String,
+    /// Whether it is the server's working directory, which `workingDir` and a configuration file can change.
+    pub is_working_directory: bool,
+    /// The path of the volume that the image declares for it.
+    pub declared_volume: Option<String>,
+}
+
+/// A format of a server's files.
+#[derive(Debug, PartialEq, Eq, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Format {
+    /// The first release that reads it.
+    pub since: String,
+    /// Its name in messages. Servers with different titles use the same name for the same format.
+    pub name: String,
+}
+
+/// A change of the version that some data cannot follow. The policy's command `inspect` reports whether this data can.
+#[derive(Debug, Default, PartialEq, Eq, Deserialize)]
+#[serde(deny_unknown_fields, rename_all = "camelCase", default)]
+pub struct Caveat {
+    /// The first release to which it applies. Without one, it applies to every change of the series.
+    pub release: Option<String>,
+    /// Phrases with which that release accepts the data all the same.
+    pub lifted_by: Vec<String>,
+    /// What the webhook says if the database has not answered.
+    pub warning: String,
+}
+
+/// A setting that has to be turned on in the running server first.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields, rename_all = "camelCase")]
+pub struct Switch {
+    /// Phrases that turn it on.
+    pub on_with: Vec<String>,
+    /// Phrases that turn it off. The command `inspect` prints one of them while it is off.
+    pub off_with: Vec<String>,
+    /// What the webhook says if it is off in the running server.
+    pub refusal: String,
+    /// What it says if the server has not answered.
+    pub warning: String,
 }

@@ -19,7 +19,7 @@ use crate::role::is_label_value;
 
 /// Default interval of the role and of the write check.
 const EVERY_ROLE: Duration = Duration::from_secs(5);
-/// Default interval of a metric and of the identity.
+/// Default interval of a metric, of `identity` and of `inspect`.
 const EVERY_METRIC: Duration = Duration::from_secs(15);
 
 impl Check<'_> {
@@ -51,13 +51,14 @@ impl Check<'_> {
         }
     }
 
-    pub(super) fn identity(&mut self, identity: Spanned<schema::Identity>) -> Poll {
-        let Spanned { value: own, referenced: at } = identity;
+    /// `key` is `identity` or `inspect`.
+    pub(super) fn poll(&mut self, key: &str, poll: Spanned<schema::Poll>) -> Poll {
+        let Spanned { value: own, referenced: at } = poll;
         Poll {
-            probe: self.probe("identity", at, (own.script, own.command), own.container, own.timeout),
-            every: self.duration("identity.every".to_owned(), own.every, EVERY_METRIC, MAX_TIMEOUT),
-            on: own.on.and_then(|on| self.on_role("identity.on", &on)),
-            env: own.env.into_iter().flatten().map(|(name, value)| self.variable("identity", name, value)).collect(),
+            probe: self.probe(key, at, (own.script, own.command), own.container, own.timeout),
+            every: self.duration(format!("{key}.every"), own.every, EVERY_METRIC, MAX_TIMEOUT),
+            on: own.on.and_then(|on| self.on_role(&format!("{key}.on"), &on)),
+            env: own.env.into_iter().flatten().map(|(name, value)| self.variable(key, name, value)).collect(),
         }
     }
 

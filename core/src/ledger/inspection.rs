@@ -1,0 +1,109 @@
+//! What the policy's command `inspect` has found out about a database: its problems, and the facts on which the webhook refuses a change.
+
+use std::collections::BTreeSet;
+
+use jiff::Timestamp;
+use serde::{Deserialize, Serialize};
+
+use super::Rest;
+use crate::finding::{NOT_CHECKED, PASSWORD_REJECTED};
+use crate::policy::tasks::STORE_PASSWORD;
+
+/// The latest answers of the pods. They stay while no pod answers.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+pub struct Inspection {
+    /// What the primary has said about itself and its data.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub server: Option<Server>,
+    /// The problems, and what could not be checked.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub findings: Vec<Reported>,
+    /// What a newer guardian added.
+    #[serde(flatten)]
+    pub rest: Rest,
+}
+
+/// The facts about a running server that its pod template may not show.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+pub struct Server {
+    /// Its title and its version, such as `PostgreSQL 17.6`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub version: Option<String>,
+    /// Its C library: `glibc` or `musl`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub libc: Option<String>,
+    /// The folder of its data.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub folder: Option<String>,
+    /// Its settings that matter for the next start, such as `appendonly no`.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub settings: BTreeSet<String>,
+    /// The releases from which on the data cannot be used.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub blocks: BTreeSet<Limit>,
+    /// The releases before which the data cannot be used.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub needs: BTreeSet<Limit>,
+}
+
+/// A release that limits the versions which can use the data.
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+pub struct Limit {
+    /// Its number, such as `8.4`.
+    pub release: String,
+    /// The reason and the remedy, in sentences.
+    pub why: String,
+}
+
+/// A finding, with the pods that report it.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+pub struct Reported {
+    /// The name of its rule.
+    pub rule: String,
+    /// What the script has printed.
+    pub text: String,
+    /// The ordinals of the pods.
+    pub pods: BTreeSet<u32>,
+    /// When the first of them reported it.
+    pub since: Timestamp,
+}
+
+impl Inspection {
+    pub(super) fn is_empty(&self) -> bool {
+        *self == Self::default()
+    }
+
+    /// What is wrong with the database.
+    pub fn problems(&self) -> impl Iterator<Item = &Reported> {
+        self.findings.iter().filter(|finding| finding.rule != NOT_CHECKED)
+    }
+
+    /// What could not be checked.
+    pub fn unchecked(&self) -> impl Iterator<Item = &Reported> {
+        self.findings.iter().filter(|finding| finding.rule == NOT_CHECKED)
+    }
+}
+
+impl Reported {
+    /// The finding with its pods, and with the remedies that its script cannot name.
+    #[must_use]
+    pub fn describe(&self, namespace: &str, set: &str) -> String {
+        let pods: Vec<String> = self.pods.iter().map(|ordinal| crate::names::pod(set, *ordinal)).collect();
+        let remedies = (self.rule == PASSWORD_REJECTED).then(|| format!(" {}", password_remedies(namespace, set)));
+        format!("{}: {}{}", pods.join(", "), self.text, remedies.unwrap_or_default())
+    }
+}
+
+/// What to do when the database rejects a password that its pod has.
+#[must_use]
+pub fn password_remedies(namespace: &str, set: &str) -> String {
+    format!(
+        "If the Secret has the database's password, restart the pod, because its variable is outdated. If the Secret has changed by \
+         mistake, restore it, and restart the pod. To give the database the new password, run \
+         `guardian run -n {namespace} {set} {STORE_PASSWORD}`."
+    )
+}

@@ -1,0 +1,83 @@
+//! What one pod has printed for the policy's command `inspect`.
+
+use crate::finding::{self, Severity};
+use crate::ledger::{Limit, Server};
+
+/// The rule of a finding whose script names none.
+const UNNAMED: &str = "unnamed";
+/// The most characters of a text that are kept, because the ledger has little room.
+const LONGEST: usize = 600;
+/// The most findings, settings or limits of one answer that are kept.
+const MOST: usize = 8;
+/// A rule's name becomes the label of a metric.
+const LONGEST_RULE: usize = 40;
+
+/// The answer of one pod.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Inspected {
+    /// What it says about the server and its data.
+    pub server: Server,
+    /// The rule and the text of each warning and error.
+    pub findings: Vec<(String, String)>,
+}
+
+impl Inspected {
+    /// Reads the lines of the command. `None` if it has printed nothing, which means that the server does not answer.
+    #[must_use]
+    pub fn parse(output: &str) -> Option<Self> {
+        let mut answer = Self::default();
+        output.lines().for_each(|line| answer.read(line));
+        (!output.trim().is_empty()).then_some(answer)
+    }
+
+    fn read(&mut self, line: &str) {
+        if let Some(line) = finding::parse_line(line) {
+            if line.severity != Severity::Ok && self.findings.len() < MOST {
+                let rule = line.rule.filter(|rule| rule.len() <= LONGEST_RULE).unwrap_or(UNNAMED);
+                self.findings.push((rule.to_owned(), kept(line.text)));
+            }
+            return;
+        }
+        let Some((key, value)) = line.split_once(": ") else { return };
+        let (server, value) = (&mut self.server, kept(value));
+        let limit = value.split_once(' ').map(|(release, why)| Limit { release: release.to_owned(), why: why.to_owned() });
+        match key {
+            "version" => server.version = Some(value),
+            "libc" => server.libc = Some(value),
+            "folder" => server.folder = Some(value),
+            "setting" if server.settings.len() < MOST => drop(server.settings.insert(value)),
+            "blocks" if server.blocks.len() < MOST => server.blocks.extend(limit),
+            "needs" if server.needs.len() < MOST => server.needs.extend(limit),
+            _ => {}
+        }
+    }
+}
+
+/// The text without control characters, because it is shown in terminals.
+fn kept(text: &str) -> String {
+    text.trim().chars().filter(|letter| !letter.is_control()).take(LONGEST).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn facts_and_findings_are_read_and_other_lines_are_ignored() {
+        let output = "version: MySQL 8.0.40\nblocks: 8.4 Two accounts would be locked out.\nblocks: 9\nok: It logs in.\nnoise\n\
+                      colour: blue\nerror: It is \u{1b}wrong. [password-rejected]\nwarning: Look at this.\n";
+        let answer = Inspected::parse(output).unwrap();
+        let blocks = [Limit { release: "8.4".into(), why: "Two accounts would be locked out.".into() }].into();
+        assert_eq!(answer.server, Server { version: Some("MySQL 8.0.40".into()), blocks, ..Server::default() });
+        let findings = [("password-rejected", "It is wrong."), (UNNAMED, "Look at this.")];
+        assert_eq!(answer.findings, findings.map(|(rule, text)| (rule.to_owned(), text.to_owned())));
+    }
+
+    #[test]
+    fn silence_is_no_answer_and_a_flood_is_cut() {
+        assert_eq!(Inspected::parse(" \n"), None);
+        assert_eq!(Inspected::parse("ok: All is well."), Some(Inspected::default()));
+        let flood = Inspected::parse(&format!("error: {} [{}]\n", "ä".repeat(700), "a".repeat(41)).repeat(20)).unwrap();
+        assert_eq!(flood.findings, vec![(UNNAMED.to_owned(), "ä".repeat(LONGEST)); MOST]);
+    }
+}

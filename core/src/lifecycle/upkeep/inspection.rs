@@ -1,0 +1,147 @@
+//! Keeps what the policy's command `inspect` has printed in the ledger, where `status`, the metrics and the webhook read it.
+//!
+//! A finding stays until its pod answers without it, so a restart of the pod or of the controller does not hide it.
+
+use std::collections::BTreeSet;
+
+use super::roles;
+use crate::ledger::{Inspection, Record, Reported, Server, Verdict};
+use crate::lifecycle::driver::change::Change;
+use crate::lifecycle::driver::step::Step;
+use crate::lifecycle::driver::view::{Decision, View};
+use crate::policy::Policy;
+
+/// The name in the history.
+const NAME: &str = "inspect";
+/// The most findings of all pods that the ledger keeps.
+const MOST_FINDINGS: usize = 16;
+
+pub(crate) fn store(view: &View<'_>, decision: &mut Decision) {
+    let (Some(policy), before) = (view.policy, &view.ledger.inspection) else { return };
+    let now = match policy.inspect {
+        Some(_) => Inspection {
+            server: server(view, policy).or_else(|| before.server.clone()),
+            findings: findings(view),
+            ..before.clone()
+        },
+        None => Inspection::default(),
+    };
+    if now != *before {
+        let record = record(view, before, &now);
+        decision.steps.push(Step::Note { change: Change::Inspection(Box::new(now)), record });
+    }
+}
+
+/// What the primary has said. Without a single one, as in Redis Cluster or in a StatefulSet of replicas, the limits of all pods count.
+fn server(view: &View<'_>, policy: &Policy) -> Option<Server> {
+    let answers = &view.observed.inspected;
+    if let Some(primary) = roles::primary(view.observed, policy) {
+        return answers.get(&primary).map(|answer| answer.server.clone());
+    }
+    answers.values().map(|answer| answer.server.clone()).reduce(|mut all, other| {
+        all.settings.extend(other.settings);
+        let known: BTreeSet<String> = all.blocks.iter().map(|limit| limit.release.clone()).collect();
+        all.blocks.extend(other.blocks.into_iter().filter(|limit| !known.contains(&limit.release)));
+        all
+    })
+}
+
+fn findings(view: &View<'_>) -> Vec<Reported> {
+    let (answers, ordinals) = (&view.observed.inspected, &view.observed.set.ordinals);
+    let mut all = view.ledger.inspection.findings.clone();
+    for finding in &mut all {
+        // At zero replicas, the data and its problems are still there.
+        finding.pods.retain(|ordinal| !answers.contains_key(ordinal) && (ordinals.contains(ordinal) || ordinals.is_empty()));
+    }
+    for (ordinal, answer) in answers.iter().filter(|(ordinal, _)| ordinals.contains(ordinal)) {
+        for (rule, text) in &answer.findings {
+            match all.iter_mut().find(|known| known.rule == *rule && known.text == *text) {
+                Some(known) => drop(known.pods.insert(*ordinal)),
+                None => all.push(Reported { rule: rule.clone(), text: text.clone(), pods: [*ordinal].into(), since: view.now }),
+            }
+        }
+    }
+    all.retain(|finding| !finding.pods.is_empty());
+    all.truncate(MOST_FINDINGS);
+    all
+}
+
+/// The record of the first rule that is newly broken, or else of those that no longer are.
+fn record(view: &View<'_>, before: &Inspection, now: &Inspection) -> Option<Record> {
+    let lacks = |other: &Inspection, finding: &Reported| other.problems().all(|known| known.rule != finding.rule);
+    if let Some(new) = now.problems().find(|finding| lacks(before, finding)) {
+        return Some(Record::new(NAME, &"ProblemFound", Verdict::Noted, new.text.clone(), view.now));
+    }
+    let gone: BTreeSet<&str> =
+        before.problems().filter(|finding| lacks(now, finding)).map(|finding| finding.rule.as_str()).collect();
+    let message = format!("no pod reports this any more: {}", Vec::from_iter(gone.iter().copied()).join(", "));
+    (!gone.is_empty()).then(|| Record::new(NAME, &"ProblemGone", Verdict::Noted, message, view.now))
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::lifecycle::Inspected;
+    use crate::lifecycle::tests::example::{Example, policy_of};
+
+    const REJECTED: &str = "version: MySQL 8.0.40\nerror: The server rejects app. [password-rejected]";
+    const WELL: &str = "version: MySQL 8.0.40";
+
+    fn cluster() -> Example {
+        let mut example = Example::at_rest(2);
+        example.policy = Some(policy_of("role: {command: [role]}\ninspect: {command: [inspect]}"));
+        for (ordinal, pod) in &mut example.observed.pods {
+            pod.role = Some(if *ordinal == 1 { "primary" } else { "replica" }.to_owned());
+        }
+        example
+    }
+
+    /// Returns the problems as `status` shows them.
+    fn hear(example: &mut Example, heard: &[(u32, &str)]) -> Vec<String> {
+        example.later(30);
+        example.observed.inspected =
+            heard.iter().map(|(ordinal, output)| (*ordinal, Inspected::parse(output).unwrap())).collect();
+        example.pass();
+        example.ledger.state.inspection.problems().map(|problem| problem.describe("shop", "db")).collect()
+    }
+
+    #[test]
+    fn a_problem_stays_until_its_pod_answers_without_it() {
+        let mut example = cluster();
+        let both = hear(&mut example, &[(0, REJECTED), (1, REJECTED)]);
+        assert!(both.len() == 1 && both[0].starts_with("db-0, db-1: The server rejects app. If the Secret"), "{both:?}");
+        assert!(both[0].contains("`guardian run -n shop db store-password`"));
+        assert_eq!(hear(&mut example, &[]), both);
+        assert!(hear(&mut example, &[(0, WELL)])[0].starts_with("db-1: "));
+        assert_eq!(hear(&mut example, &[(1, WELL)]), [""; 0]);
+    }
+
+    #[test]
+    fn the_same_answers_write_nothing_and_what_was_not_checked_is_no_problem() {
+        let mut example = cluster();
+        let answers = [(0, "warning: Everybody is trusted. [not-checked]"), (1, REJECTED)];
+        assert_eq!(hear(&mut example, &answers).len(), 1);
+        let stored = example.ledger.clone();
+        hear(&mut example, &answers);
+        assert_eq!((&example.ledger, stored.state.inspection.unchecked().count()), (&stored, 1));
+    }
+
+    #[test]
+    fn the_facts_are_the_primarys_and_go_with_the_command() {
+        let mut example = cluster();
+        let version = |example: &Example| example.ledger.state.inspection.server.clone().and_then(|server| server.version);
+        hear(&mut example, &[(0, "version: MySQL 8.4.3"), (1, WELL)]);
+        hear(&mut example, &[(0, "version: MySQL 8.4.3")]);
+        assert_eq!(version(&example).as_deref(), Some("MySQL 8.0.40"));
+        example.policy = Some(policy_of("role: {command: [role]}"));
+        example.pass();
+        assert_eq!(version(&example), None);
+    }
+
+    #[test]
+    fn without_a_single_primary_the_settings_of_every_pod_count() {
+        let mut example = cluster();
+        example.observed.pods.values_mut().for_each(|pod| pod.role = None);
+        hear(&mut example, &[(0, "setting: appendonly yes"), (1, "setting: appendonly no")]);
+        assert_eq!(example.ledger.state.inspection.server.unwrap().settings.len(), 2);
+    }
+}

@@ -1,0 +1,91 @@
+//! What one pod template shows of its database's data: the server's version, its C library and its folder.
+
+use std::path::{Path, PathBuf};
+
+use serde_json::{Value, json};
+
+use super::folder::Folder;
+use super::version::Version;
+use crate::kubernetes::{image_name, image_tag, list, text};
+use crate::policy::{Description, Releases};
+use crate::recognition::database;
+use crate::recognition::settings::Settings;
+
+/// The C library of the images whose tag has [`ALPINE`].
+pub(super) const MUSL: &str = "musl";
+const ALPINE: &str = "alpine";
+/// With a file of this kind on its command line, a server may have any data folder.
+const CONFIGURATION_FILE: &str = ".conf";
+
+/// The database of a pod template, as far as its data depends on it.
+#[derive(Debug)]
+pub(crate) struct StoredData<'t> {
+    pub(crate) container: &'t Value,
+    pub(super) description: &'static Description,
+    pub(super) settings: Settings,
+    /// The rules for its image, if that is a well-known one.
+    pub(super) rules: Option<&'static Releases>,
+    pub(super) version: Option<Version>,
+    pub(super) folder: Folder<'t>,
+}
+
+impl<'t> StoredData<'t> {
+    /// `None` if the template runs no known database.
+    pub(crate) fn of(template: &'t Value) -> Option<Self> {
+        let pod = template.get("spec")?;
+        let (database, container) = database::server(list(pod, "/containers"))?;
+        let (description, settings) = (database.server().description, settings_of(container));
+        let rules = description.releases.iter().find(|rules| rules.images.iter().any(|image| image == image_name(container)));
+        let version = rules.and_then(|rules| Version::of_tag(rules, image_tag(container)));
+        let only_folder = || rules.and_then(|rules| rules.folders.first().filter(|_| rules.folders.len() == 1));
+        let of_image = version.as_ref().map_or_else(only_folder, Version::default_folder);
+        let may_set_it = settings.has_unseen_variables
+            || description.data_folder_keys.iter().any(|key| settings.contains(key))
+            || of_image.is_some_and(|folder| folder.is_working_directory && settings.contains(CONFIGURATION_FILE));
+        let default = of_image.filter(|_| !may_set_it).map(|folder| match text(container, "/workingDir") {
+            own if folder.is_working_directory && !own.is_empty() => PathBuf::from(own),
+            _ => folder.path.replace("MAJOR", &version.as_ref().and_then(Version::major).unwrap_or_default().to_string()).into(),
+        });
+        let declared = of_image.and_then(|folder| folder.declared_volume.as_deref()).map(Path::new);
+        let folder = Folder { pod, container, named: settings.data_folder(database).map(PathBuf::from), default, declared };
+        Some(Self { container, description, settings, rules, version, folder })
+    }
+
+    /// Whether `new` looks for the data in another place.
+    pub(crate) fn is_moved_by(&self, new: &StoredData<'_>) -> bool {
+        self.folder.move_to(&new.folder).is_some()
+    }
+
+    pub(super) fn image(&self) -> &'t str {
+        text(self.container, "/image")
+    }
+
+    /// The part of the image's name before its last slash.
+    pub(super) fn source(&self) -> &'t str {
+        self.image().rsplit_once('/').map_or("", |(source, _)| source)
+    }
+
+    /// The C library that the tag suggests. A digest suggests none.
+    pub(super) fn libc(&self) -> Option<&'static str> {
+        let (usual, tag) = (self.rules?.libc.as_deref()?, image_tag(self.container));
+        (!tag.contains(':')).then_some(if tag.contains(ALPINE) { MUSL } else { usual })
+    }
+
+    /// The same, unless the image may be somebody's own one, which can be built on either.
+    pub(super) fn certain_libc(&self) -> Option<&'static str> {
+        let publisher = self.source().rsplit('/').next().unwrap_or_default();
+        let is_official = publisher.is_empty() || publisher == "docker.io";
+        let is_known = is_official || self.rules?.publishers.iter().any(|known| known == publisher);
+        self.libc().filter(|_| is_known || image_tag(self.container).contains(ALPINE))
+    }
+}
+
+/// The folder of the data, if the command or the variables of this container name it.
+pub(crate) fn named_folder(container: &Value) -> Option<String> {
+    let (database, _) = database::server(std::slice::from_ref(container))?;
+    settings_of(container).data_folder(database).map(str::to_owned)
+}
+
+fn settings_of(container: &Value) -> Settings {
+    Settings::of(&json!({"spec": {"template": {"spec": {"containers": [container]}}}}), container, &[])
+}

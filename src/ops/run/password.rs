@@ -1,0 +1,60 @@
+//! Refuses the task `store-password` while a pod has another password than its Secret.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use guardian_core::lifecycle::command::Command;
+use guardian_core::names;
+use guardian_core::policy::Program;
+use guardian_core::request::password::{self, Place, STORE_PASSWORD, Secrets, Template};
+use k8s_openapi::api::core::v1::Secret;
+
+use crate::ops::exec::Direct;
+use crate::ops::failure::Failure;
+use crate::ops::runner::Runner;
+use crate::ops::set::Set;
+
+const TIMEOUT: Duration = Duration::from_secs(30);
+
+/// Does nothing for any other command. The passwords pass only through this process, and are never printed.
+pub(super) async fn check(runner: &Runner, command: &Command, ordinals: &[u32]) -> Result<(), Failure> {
+    if command.name.strip_prefix("tasks.") != Some(STORE_PASSWORD) {
+        return Ok(());
+    }
+    let set = &runner.set;
+    let container = command.hook.container.as_deref().or(runner.policy.container.as_deref());
+    let template = Template::of(&set.object, container).ok_or("the pod template lacks the container of this task".to_owned())?;
+    for pod in ordinals.iter().map(|ordinal| names::pod(set.name(), *ordinal)) {
+        let variables = password::variables(&read(set, &pod, template, "/proc/self/environ").await?);
+        let secrets = secrets(set, template.secrets(&variables)).await?;
+        for expected in template.expected(&variables, &secrets) {
+            let found = match &expected.place {
+                Place::Variable(name) => variables.get(name).cloned(),
+                Place::File(path) => Some(read(set, &pod, template, path).await?),
+            };
+            if let Some(objection) = expected.objection_to(&pod, found.as_deref()) {
+                return Err(objection.into());
+            }
+        }
+    }
+    Ok(())
+}
+
+async fn read(set: &Set, pod: &str, template: Template<'_>, path: &str) -> Result<String, Failure> {
+    let (program, env) = (&Program::Command(vec!["cat".to_owned(), path.to_owned()]), &BTreeMap::new());
+    let direct = Direct { name: STORE_PASSWORD, program, container: template.container(), env, timeout: TIMEOUT };
+    // The text of the error may be a part of the output, and so a password.
+    direct.run(set, pod, None).await.map_err(|_| {
+        format!("{path} in pod {pod} cannot be read, so its passwords cannot be compared with their Secret. Check that the pod runs, and that you may exec into it").into()
+    })
+}
+
+/// A Secret that does not exist is left out, because it may be optional.
+async fn secrets(set: &Set, names: impl IntoIterator<Item = &str>) -> Result<Secrets, Failure> {
+    let mut all = Secrets::new();
+    for name in names {
+        let data = set.cluster.find::<Secret>(&set.namespace, name).await?.and_then(|secret| secret.data);
+        all.extend(data.map(|data| (name.to_owned(), data.into_iter().map(|(key, value)| (key, value.0)).collect())));
+    }
+    Ok(all)
+}
