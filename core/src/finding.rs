@@ -13,6 +13,10 @@ pub const PASSWORD_REJECTED: &str = "password-rejected";
 /// The C library sorts text differently than when the indexes were built.
 pub const COLLATION_CHANGED: &str = "collation-changed";
 
+/// What to do about [`PASSWORD_REJECTED`].
+pub const REMEDIES_FOR_A_PASSWORD: &str = "If the pod's variable is outdated, restart the pod. If the Secret has changed by mistake, restore it. \
+                                           To make the server accept the new password, run the task `store-password` with `guardian run`.";
+
 /// How serious a finding is. The worst is the first. Each command has its own words for these.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Severity {
@@ -26,6 +30,51 @@ pub enum Severity {
     Ok,
 }
 
+impl Severity {
+    /// Its name in the output of `lint`, and in the lines of scripts.
+    #[must_use]
+    pub const fn as_str(self) -> &'static str {
+        match self {
+            Self::Error => "error",
+            Self::Warning => "warning",
+            Self::Note => "note",
+            Self::Ok => "ok",
+        }
+    }
+}
+
+/// What `lint`, `scan` or `check` has found. Each command prints it with its own keys.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Finding<Rule = &'static str, Subject = String> {
+    /// The rule or the check, whose name never changes.
+    pub rule: Rule,
+    /// How serious it is.
+    pub severity: Severity,
+    /// What it is about.
+    pub subject: Subject,
+    /// What was found, with names and numbers.
+    pub message: String,
+    /// What to do about it. It is empty if nothing is wrong, or if the message says it.
+    pub remedy: String,
+}
+
+impl Finding {
+    /// Something is right.
+    pub fn ok(rule: &'static str, subject: impl Into<String>, message: impl Into<String>) -> Self {
+        Self { severity: Severity::Ok, ..Self::error(rule, subject, message, "") }
+    }
+
+    /// Something is wrong.
+    pub fn error(rule: &'static str, subject: impl Into<String>, message: impl Into<String>, remedy: impl Into<String>) -> Self {
+        Self { rule, severity: Severity::Error, subject: subject.into(), message: message.into(), remedy: remedy.into() }
+    }
+
+    /// Something could not be checked.
+    pub fn note(rule: &'static str, subject: impl Into<String>, message: impl Into<String>, remedy: impl Into<String>) -> Self {
+        Self { severity: Severity::Note, ..Self::error(rule, subject, message, remedy) }
+    }
+}
+
 /// One finding in the output of the task `preflight` or of the command `inspect`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Line<'a> {
@@ -35,6 +84,14 @@ pub struct Line<'a> {
     pub rule: Option<&'a str>,
     /// Its sentences, without the first word and the rule.
     pub text: &'a str,
+}
+
+impl Line<'_> {
+    /// How serious it is for the database. A rejected password locks clients out, whatever the script has called it.
+    #[must_use]
+    pub fn weight(&self) -> Severity {
+        if self.rule == Some(PASSWORD_REJECTED) { Severity::Error } else { self.severity }
+    }
 }
 
 /// Reads `ok: TEXT`, `warning: TEXT [rule-name]` or `error: TEXT [rule-name]`. The rule is optional. Other lines are no findings.

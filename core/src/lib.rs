@@ -20,6 +20,7 @@
 //! | `checks`, `lint`, `rehearse`, `simulated` | findings in policies and manifests, the simulation of a failure, and the cluster that it shares with the tests |
 //! | `recognition`, `draft` | which database a StatefulSet runs, who forms its cluster, and the first policy for it |
 //! | `scan` | the risks of databases, whether they are guarded or not |
+//! | `support` | what the tag of an image tells: the release, its end of life, and whether it gets updates |
 //! | `kubernetes`, `names`, `quantity`, `retention`, `sha256`, `yaml` | objects, names and quantities of Kubernetes, data that it deletes, digests, and YAML for `kubectl` |
 
 pub mod admission;
@@ -51,5 +52,6 @@ pub mod scan;
 mod sha256;
 mod simulated;
 pub mod stop;
+mod support;
 pub mod switching;
 pub mod yaml;

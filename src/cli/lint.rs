@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 use std::io::{self, Write};
 
 use anstyle::{AnsiColor, Style};
-use guardian_core::lint::{Level, Rule};
+use guardian_core::finding::Severity;
+use guardian_core::lint::Rule;
 use guardian_core::quantity::counted;
 use serde_json::{Value, json};
 
@@ -36,7 +37,8 @@ pub(super) struct Args {
 pub(super) fn run(args: &Args) -> Result<(), Failure> {
     let checked = lint::lint(&args.manifests.files, &args.manifests.policy)?;
     args.output.print(|out| text(out, &checked), || document(&checked))?;
-    let bad = |finding: &&Located| finding.rule.level == Level::Error || (args.strict && finding.rule.level == Level::Warning);
+    let bad =
+        |finding: &&Located| finding.rule.level == Severity::Error || (args.strict && finding.rule.level == Severity::Warning);
     match checked.found.iter().filter(bad).count() {
         0 => Ok(()),
         // The findings have already been printed.
@@ -55,7 +57,7 @@ fn text(out: &mut impl Write, checked: &Checked) -> io::Result<()> {
         let style = style(rule.level);
         writeln!(out, "{file}:{line}: {style}{}{style:#} {}: {message}", rule.level.as_str(), rule.name)?;
     }
-    let rules: BTreeMap<(Level, &str), &Rule> = found.iter().map(|f| ((f.rule.level, f.rule.name), f.rule)).collect();
+    let rules: BTreeMap<(Severity, &str), &Rule> = found.iter().map(|f| ((f.rule.level, f.rule.name), f.rule)).collect();
     for rule in rules.values() {
         writeln!(out, "\n{}\n  why: {}\n  do:  {}", rule.name, rule.reason, rule.remedy)?;
     }
@@ -84,14 +86,14 @@ fn document(checked: &Checked) -> Value {
 }
 
 fn counts(found: &[Located]) -> [usize; 3] {
-    [Level::Error, Level::Warning, Level::Note].map(|level| found.iter().filter(|f| f.rule.level == level).count())
+    [Severity::Error, Severity::Warning, Severity::Note].map(|level| found.iter().filter(|f| f.rule.level == level).count())
 }
 
-fn style(level: Level) -> Style {
+fn style(level: Severity) -> Style {
     let colour = match level {
-        Level::Error => AnsiColor::Red,
-        Level::Warning => AnsiColor::Yellow,
-        Level::Note => AnsiColor::Cyan,
+        Severity::Error => AnsiColor::Red,
+        Severity::Warning => AnsiColor::Yellow,
+        Severity::Note | Severity::Ok => AnsiColor::Cyan,
     };
     Style::new().fg_color(Some(colour.into())).bold()
 }

@@ -7,7 +7,7 @@ use std::io::{self, Write as _};
 use std::path::PathBuf;
 
 use guardian_core::quantity::counted;
-use guardian_core::scan::{Database, Report, Severity};
+use guardian_core::scan::{Database, HIGH, MEDIUM, Report, SEVERITIES, word};
 use serde_json::json;
 
 use super::output::Output;
@@ -21,7 +21,8 @@ const FOUND: u8 = 3;
 /// List the databases of a cluster with their risks; needs no installation, and changes nothing
 ///
 /// Reads all namespaces that you may read, or manifests. It reads no Secret. Each risk comes with its consequence and a remedy,
-/// and the report ends with what could not be checked. StatefulSets that an operator owns get no advice.
+/// and the report ends with what could not be checked. It finds databases in StatefulSets and Deployments. Those
+/// that an operator owns get no advice.
 ///
 /// The exit code is 3 if a risk is as severe as --fail-on.
 #[derive(Debug, clap::Args)]
@@ -84,31 +85,41 @@ pub(super) fn run(args: &Args, connection: &Connection) -> Result<u8, Failure> {
     }
     let counting = match args.fail_on {
         FailOn::Never => [].as_slice(),
-        FailOn::High => &[Severity::High],
-        FailOn::Medium => &[Severity::High, Severity::Medium],
-        FailOn::Low => &Severity::ALL,
+        FailOn::High => &[HIGH],
+        FailOn::Medium => &[HIGH, MEDIUM],
+        FailOn::Low => &SEVERITIES,
     };
     Ok(if counting.iter().any(|severity| report.count(*severity) > 0) { FOUND } else { 0 })
 }
 
 impl Args {
     fn next_command(&self, report: &Report) -> Option<String> {
-        let worst = report.databases.iter().find(|database| !database.guarded).or(report.databases.first())?;
-        let set = format!("-n {} {}", worst.namespace, worst.set);
-        Some(match (self.files.is_empty(), self.exec, worst.guarded) {
-            (false, ..) => "guardian scan".to_owned(),
-            (true, false, _) => {
-                format!("guardian scan{} --exec", self.namespace.as_ref().map(|name| format!(" -n {name}")).unwrap_or_default())
-            }
-            (true, true, false) => format!("guardian guard {set}"),
-            (true, true, true) => format!("guardian status {set}"),
-        })
+        report.databases.first()?;
+        if !self.files.is_empty() {
+            return Some("guardian scan".to_owned());
+        }
+        if !self.exec {
+            let namespace = self.namespace.as_ref().map(|name| format!(" -n {name}")).unwrap_or_default();
+            return report
+                .databases
+                .iter()
+                .any(|database| !database.is_deployment())
+                .then(|| format!("guardian scan{namespace} --exec"));
+        }
+        let next = report.next()?;
+        Some(format!("guardian {} -n {} {}", if next.guarded { "status" } else { "guard" }, next.namespace, next.set))
     }
 }
 
 /// What a database is, such as `PostgreSQL, 3 pods, guarded`.
 fn description(database: &Database) -> String {
-    format!("{}, {}{}", database.database, counted(database.replicas, "pod"), if database.guarded { ", guarded" } else { "" })
+    let marks = [
+        (database.is_deployment(), ", in a Deployment"),
+        (database.guarded, ", guarded"),
+        (database.cache, ", taken for a cache"),
+    ];
+    let marks: String = marks.into_iter().filter_map(|(applies, mark)| applies.then_some(mark)).collect();
+    format!("{}, {}{marks}", database.database, counted(database.replicas, "pod"))
 }
 
 /// Sentences about a database that are no risks.
@@ -120,7 +131,7 @@ fn facts(database: &Database) -> impl Iterator<Item = String> {
 }
 
 fn summary(report: &Report) -> String {
-    let counts = Severity::ALL.map(|severity| format!("{} {}", report.count(severity), severity.word()));
+    let counts = SEVERITIES.map(|severity| format!("{} {}", report.count(severity), word(severity)));
     format!("{}. Risks: {}.", counted(report.databases.len(), "database"), counts.join(", "))
 }
 
@@ -134,5 +145,12 @@ fn limits(report: &Report) -> Vec<String> {
         "Backups were looked for in: {}. Others, such as those of a cloud provider, are not seen.",
         report.backups_searched.join(", ")
     );
-    left_out.chain(report.not_checked.iter().cloned()).chain((!report.databases.is_empty()).then_some(backups)).collect()
+    let tables = format!(
+        "Frozen images and ends of life are known as of {}, and only if the tag shows the version.",
+        report.tables_checked
+    );
+    let caches = "Nothing shows whether the data of a Redis can be made again. One that is taken for a cache may hold a queue.";
+    let caches = report.databases.iter().any(|database| database.cache).then(|| caches.to_owned());
+    let general = [backups, tables].into_iter().filter(|_| !report.databases.is_empty());
+    left_out.chain(report.not_checked.iter().cloned()).chain(caches).chain(general).collect()
 }

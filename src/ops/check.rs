@@ -7,7 +7,7 @@
 //! | `rights` | permissions of the user and of the guardian |
 //! | `namespaces` | the enabled namespaces, and their policies |
 //! | `set`, `findings` | with the name of a StatefulSet: what its policy assumes, in the running pods |
-//! | `result` | the result of one check |
+//! | `result` | a finding as `check` prints it |
 
 mod certificates;
 mod configurations;
@@ -18,10 +18,13 @@ mod result;
 mod rights;
 mod set;
 
+use guardian_core::finding::{Finding, Severity};
+
 use super::cluster::Cluster;
 use super::now;
 use crate::known::Namespace;
 use configurations::Configurations;
+use result::unread;
 pub(crate) use result::{Check, State};
 pub(crate) use set::{against, approved_policies, check as of_sets};
 
@@ -38,8 +41,8 @@ pub(super) async fn failures(cluster: &Cluster, webhooks: &str, namespaces: &[Na
     for namespace in namespaces.iter().filter(|namespace| namespace.enabled) {
         checks.push(namespaces::binding(cluster, installation, &namespace.name).await);
     }
-    let failed = checks.into_iter().filter(|check| check.state == State::Failed);
-    failed.map(|Check { subject, message, remedy, .. }| format!("{subject}: {message}; {remedy}")).collect()
+    let failed = checks.into_iter().filter(|check| check.severity == Severity::Error);
+    failed.map(|Finding { subject, message, remedy, .. }| format!("{subject}: {message}; {remedy}")).collect()
 }
 
 /// Checks the installation, with one namespace or all enabled ones. `webhooks` is the name of the webhook configurations.
@@ -57,7 +60,7 @@ pub(crate) async fn of_installation(cluster: &Cluster, webhooks: &str, namespace
             checks.extend(rights::check(cluster, installation, webhooks, &namespaces).await);
             checks.extend(namespaces::check(cluster, installation, &namespaces).await);
         }
-        Err(error) => checks.push(Check::unread("namespaces", "", &error)),
+        Err(error) => checks.push(unread("namespaces", "", &error)),
     }
-    checks
+    checks.into_iter().map(Check::from).collect()
 }

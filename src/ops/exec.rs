@@ -9,6 +9,7 @@ use guardian_core::policy::Program;
 use k8s_openapi::api::core::v1::Pod;
 use kube::Api;
 use kube::api::AttachParams;
+use kube::client::UpgradeConnectionError;
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::time::timeout;
 
@@ -20,8 +21,8 @@ const MOST_OUTPUT: u64 = 256 << 20;
 
 /// The interpreters that can be given a script without a file.
 const SHELLS: [&str; 4] = ["sh", "bash", "dash", "ash"];
-/// The error for a script with another interpreter.
-pub(crate) const NOT_A_SHELL_SCRIPT: &str = "its script is not a shell script";
+/// What a container runtime says if the image lacks the program with which each command begins.
+const NO_ENV: &str = r#""env": executable file not found"#;
 
 /// A command for the pods of a StatefulSet.
 pub(crate) struct Direct<'a> {
@@ -41,6 +42,19 @@ pub(crate) struct ExecError {
     message: String,
     /// Whether it was killed, or its connection ended without a result.
     pub(crate) was_cut_off: bool,
+    /// Why it could not even start, if that is known.
+    pub(crate) obstacle: Option<Obstacle>,
+}
+
+/// What keeps a command from starting.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Obstacle {
+    /// Its script needs another interpreter.
+    NotAShellScript,
+    /// The caller may not run commands in the pod.
+    Forbidden,
+    /// The image has no shell.
+    NoShell,
 }
 
 impl Direct<'_> {
@@ -50,7 +64,10 @@ impl Direct<'_> {
         let (program, input) = match self.program {
             Program::Command(words) => (words.clone(), ""),
             Program::Script { text, .. } => {
-                let words = through_input(text, &tools).ok_or_else(|| failed(NOT_A_SHELL_SCRIPT.to_owned(), false))?;
+                let words = through_input(text, &tools).ok_or_else(|| ExecError {
+                    obstacle: Some(Obstacle::NotAShellScript),
+                    ..failed("its script is not a shell script".to_owned(), false)
+                })?;
                 (words, text.as_str())
             }
         };
@@ -80,8 +97,17 @@ impl Direct<'_> {
     }
 }
 
-const fn failed(message: String, was_cut_off: bool) -> ExecError {
-    ExecError { message, was_cut_off }
+fn failed(message: String, was_cut_off: bool) -> ExecError {
+    ExecError { obstacle: message.contains(NO_ENV).then_some(Obstacle::NoShell), message, was_cut_off }
+}
+
+fn not_started(error: &kube::Error) -> ExecError {
+    let code = match error {
+        kube::Error::UpgradeConnection(UpgradeConnectionError::ProtocolSwitch(code)) => Some(code.as_u16()),
+        kube::Error::Api(status) => Some(status.code),
+        _ => None,
+    };
+    ExecError { obstacle: (code == Some(403)).then_some(Obstacle::Forbidden), ..failed(errors::chain(error), false) }
 }
 
 /// The command that reads a shell script from standard input, and runs it without further input. `tools` is the directory of the
@@ -99,7 +125,7 @@ fn through_input(script: &str, tools: &str) -> Option<Vec<String>> {
 /// Standard input is not closed, because older API servers would end the command then.
 async fn exec(pods: &Api<Pod>, pod: &str, container: &str, command: Vec<String>, input: &str) -> Result<String, ExecError> {
     let streams = AttachParams::default().container(container).stdin(!input.is_empty());
-    let mut process = pods.exec(pod, command, &streams).await.map_err(|error| failed(errors::chain(&error), false))?;
+    let mut process = pods.exec(pod, command, &streams).await.map_err(|error| not_started(&error))?;
     let mut stdin = process.stdin();
     // If the command ends before it has read its input, its status says why.
     let send = async { stdin.as_mut()?.write_all(input.as_bytes()).await.ok() };

@@ -63,7 +63,9 @@ fn check(manifests: &Manifests) -> Vec<Located> {
     let doubts = manifests.items.iter().flat_map(Item::doubts);
     let found = namespaces.values().flat_map(|(objects, items)| {
         let found = lint::check(objects).into_iter();
-        found.filter_map(|finding| Some(items.get(&finding.subject)?.locate(finding.rule, &finding.path, finding.message)))
+        found.filter_map(|finding| {
+            Some(items.get(&finding.subject.object)?.locate(finding.rule, &finding.subject.path, finding.message))
+        })
     });
     doubts.chain(found).collect()
 }

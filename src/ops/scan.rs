@@ -8,6 +8,8 @@ use std::path::PathBuf;
 use futures::{StreamExt as _, stream};
 use guardian_core::kubernetes::text;
 use guardian_core::scan::{self, Inventory, Kind, Report};
+use jiff::civil::Date;
+use jiff::tz::TimeZone;
 use serde_json::Value;
 
 use super::cluster::Cluster;
@@ -26,26 +28,41 @@ pub(crate) fn of_files(files: &[PathBuf]) -> Result<Report, Failure> {
     for document in documents.iter().filter(|document| text(&document.value, "/kind") != "Secret") {
         inventory.add(document.namespace(unnamed), document.value.clone());
     }
-    Ok(scan::scan(&inventory, false))
+    Ok(scan::scan(&inventory, today(), false))
 }
 
 /// Scans one namespace, or all that the caller may read.
 pub(crate) async fn of_cluster(cluster: &Cluster, namespace: Option<&str>, asks_pods: bool) -> Result<Report, Failure> {
     let mut reader = Reader { cluster, inventory: Inventory::default() };
     reader.inventory.is_cluster = true;
-    let sets = reader.sets(namespace).await?;
-    let namespaces: BTreeSet<String> = sets.iter().map(|set| text(set, "/metadata/namespace").to_owned()).collect();
+    let sets = reader.workloads(Kind::STATEFUL_SET, namespace).await?;
+    let mut deployments = match reader.workloads(Kind::DEPLOYMENT, namespace).await {
+        Err(error) if error.code() == Some(403) => {
+            reader.inventory.add_unread(Kind::DEPLOYMENT, namespace);
+            Vec::new()
+        }
+        deployments => deployments?,
+    };
+    let databases = sets.iter().chain(deployments.iter().filter(|deployment| scan::may_run_database(deployment)));
+    let namespaces: BTreeSet<String> = databases.map(|set| text(set, "/metadata/namespace").to_owned()).collect();
+    deployments.retain(|deployment| namespaces.contains(text(deployment, "/metadata/namespace")));
     reader.add(sets);
+    reader.add(deployments);
     let each = |kind| namespaces.iter().map(move |namespace| (kind, Some(namespace.as_str())));
-    let refused = reader.read([Kind::STORAGE_CLASS].into_iter().chain(Kind::ANYWHERE).map(|kind| (kind, None)).collect()).await?;
+    let refused = reader.read(Kind::ELSEWHERE.into_iter().chain(Kind::ANYWHERE).map(|kind| (kind, None)).collect()).await?;
     // A user who may not look everywhere may still see the backups beside a database.
     let nearby = Kind::ANYWHERE.into_iter().filter(|kind| refused.contains(kind));
     reader.read(Kind::BESIDE.into_iter().chain(nearby).flat_map(each).collect()).await?;
-    let mut report = scan::scan(&reader.inventory, asks_pods);
+    let mut report = scan::scan(&reader.inventory, today(), asks_pods);
+    report.cluster = Some(cluster.name.clone());
     if asks_pods {
         report.add_answers(ask::pods(cluster, &reader.inventory, &report.databases).await);
     }
     Ok(report)
+}
+
+fn today() -> Date {
+    super::now().to_zoned(TimeZone::UTC).date()
 }
 
 struct Reader<'c> {
@@ -61,9 +78,9 @@ impl Reader<'_> {
         }
     }
 
-    /// The StatefulSets. Without the permission for the whole cluster, each namespace is tried, or else the current one.
-    async fn sets(&mut self, namespace: Option<&str>) -> Result<Vec<Value>, Failure> {
-        let (cluster, kind) = (self.cluster, Kind::STATEFUL_SET);
+    /// The StatefulSets or the Deployments. Without the permission for the whole cluster, each namespace is tried, or else the current one.
+    async fn workloads(&mut self, kind: Kind, namespace: Option<&str>) -> Result<Vec<Value>, Failure> {
+        let cluster = self.cluster;
         let refusal = match cluster.objects(kind, namespace).await {
             Err(error) if error.code() == Some(403) && namespace.is_none() => error,
             sets => return sets,
@@ -71,7 +88,7 @@ impl Reader<'_> {
         let namespaces = cluster.namespace_names().await.unwrap_or_else(|_| vec![cluster.namespace_or_default(None)]);
         let lists = stream::iter(&namespaces).map(|namespace| cluster.objects(kind, Some(namespace))).buffered(AT_ONCE);
         let readable: Vec<Vec<Value>> = lists.collect::<Vec<_>>().await.into_iter().flatten().collect();
-        if readable.is_empty() {
+        if readable.is_empty() && kind == Kind::STATEFUL_SET {
             return Err(format!("{refusal}. Name a namespace that you may read with -n").into());
         }
         self.inventory.add_unread(kind, None);

@@ -12,7 +12,8 @@ fn set(name: &str, image: &str) -> Value {
 }
 
 fn manifests() -> String {
-    let sets = [set("fine", "postgres:18.1"), set("<script>alert(1)</script>", "postgres"), set("web", "nginx")];
+    // No end of life is known for this version, so the test does not depend on the date.
+    let sets = [set("fine", "postgres:99.1"), set("<script>alert(1)</script>", "postgres"), set("web", "nginx")];
     let velero = json!({"apiVersion": "velero.io/v1", "kind": "Schedule", "metadata": {"name": "all", "namespace": "velero"}});
     sets.iter().chain([&velero]).map(Value::to_string).collect::<Vec<_>>().join("\n---\n")
 }
@@ -23,6 +24,8 @@ fn the_worst_database_comes_first_and_the_exit_code_follows_the_severity() {
     let report: Value = serde_json::from_str(&scan(&["-o", "json"]).stdout).expect("JSON");
     assert_eq!(report["databases"][0]["risks"][0]["rule"], "floating-tag");
     assert_eq!((&report["databases"][1]["set"], &report["databases"][1]["risks"]), (&json!("fine"), &json!([])));
+    let keys: Vec<&String> = report["databases"][0]["risks"][0].as_object().expect("a risk").keys().collect();
+    assert!(["rule", "severity", "consequence", "remedy"].iter().all(|key| keys.iter().any(|own| own == key)), "{keys:?}");
     assert_eq!(report["leftOut"][0]["set"], "web");
     assert_eq!(["never", "high", "medium", "low"].map(|level| scan(&["--fail-on", level]).code), [0, 0, 3, 3].map(Some));
     let text = scan(&[]).stdout;
@@ -33,4 +36,5 @@ fn the_worst_database_comes_first_and_the_exit_code_follows_the_severity() {
 fn names_stay_text_in_the_web_page() {
     let page = guardian(&["scan", "-f", "-", "-o", "html"], &manifests()).stdout;
     assert!(page.contains("shop/&lt;script&gt;alert(1)") && !page.contains("<script"), "{page}");
+    assert!(page.contains("<h1>Risks of databases in manifests</h1>"), "{page}");
 }

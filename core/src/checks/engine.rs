@@ -6,11 +6,12 @@ use serde_json::Value;
 
 use super::login::has_only_password_hashes;
 use super::objects::{Finding, Guarded, Objects, Subject};
-use super::rule::{ENGINE_CANNOT_WORK, ENGINE_CHANGED, ENGINE_NEEDS, ENGINE_UNSAFE};
+use super::rule::{ENGINE_CANNOT_WORK, ENGINE_CHANGED, ENGINE_NEEDS, ENGINE_UNSAFE, SERVER_TOO_OLD};
 use crate::kubernetes::{list, name, name_of, sends_to, text, texts};
 use crate::names;
 use crate::policy::{Engine, Kind, Logic, Need, Policy, Setting};
 use crate::recognition::{Arrangement, Database, SENTINEL_HOST, Settings, lacks_shell};
+use crate::support::Release;
 
 /// Reports what keeps corrections from reaching the policy.
 pub(crate) fn changed(policy: &Policy, subject: Subject) -> Vec<Finding> {
@@ -50,6 +51,16 @@ pub(crate) fn check(set: &Guarded<'_>, objects: &Objects<'_>) -> Vec<Finding> {
     };
     let at_root = pod.postgres_at_volume_root(set).filter(|_| has(Logic::Postgres) && !engine.is_basic());
     needs.chain(values).chain(shell(set, container)).chain(at_root).map(found).collect()
+}
+
+/// Reports a server whose tag shows that it is older than the built-in policy supports.
+pub(crate) fn server_too_old(set: &Guarded<'_>) -> Option<Finding> {
+    let ((engine, version), found) = (set.policy?.engine()?, set.recognised()?);
+    let release = Release::of(found.database, found.container)?;
+    let oldest = release.is_too_old_for(engine)?;
+    let message =
+        format!("for {engine}@{version}, StatefulSet {} runs {release}, but the policy needs {oldest} or later", set.name);
+    Some(set.find(SERVER_TOO_OLD, &["spec", "template", "spec", "containers"], message))
 }
 
 /// Something that the scripts miss.

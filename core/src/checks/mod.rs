@@ -21,9 +21,9 @@ pub mod rule;
 
 use serde_json::Value;
 
+use crate::finding::Severity;
 use crate::policy::Policy;
 use objects::{Finding, Objects};
-use rule::Level;
 
 /// Why the hooks of a policy plainly cannot work in a StatefulSet. `others` are the objects of its namespace.
 #[must_use]
@@ -41,5 +41,5 @@ pub(crate) fn errors_of(set: &Value, policy: &Policy) -> Vec<Finding> {
     }
     let all =
         [engine::check(&guarded, &objects), ordering::check(&guarded), failover::check(&guarded), availability::check(&guarded)];
-    all.into_iter().flatten().filter(|finding| finding.rule.level == Level::Error).collect()
+    all.into_iter().flatten().filter(|finding| finding.severity == Severity::Error).collect()
 }

@@ -8,6 +8,7 @@ use serde_json::Value;
 
 use super::index::{Index, Near};
 use super::rule::Rule;
+use crate::finding;
 use crate::kubernetes::{list, name, name_of, text, texts};
 use crate::policy::{Policy, Program, opt_out};
 use crate::recognition::{self, Recognised, Settings};
@@ -73,22 +74,22 @@ pub enum Subject {
     Budget(usize),
 }
 
-/// Something that a rule has found.
+/// The place of a finding.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Finding {
-    /// The rule.
-    pub rule: &'static Rule,
+pub struct Place {
     /// The object.
-    pub subject: Subject,
+    pub object: Subject,
     /// The path in the object, from the outermost member; empty for the object as a whole.
     pub path: Vec<String>,
-    /// What was found, with names and numbers.
-    pub message: String,
 }
 
+/// Something that a rule has found.
+pub type Finding = finding::Finding<&'static Rule, Place>;
+
 impl Finding {
-    pub(crate) fn new(rule: &'static Rule, subject: Subject, path: &[&str], message: String) -> Self {
-        Self { rule, subject, path: path.iter().map(ToString::to_string).collect(), message }
+    pub(crate) fn new(rule: &'static Rule, object: Subject, path: &[&str], message: String) -> Self {
+        let subject = Place { object, path: path.iter().map(ToString::to_string).collect() };
+        Self { rule, severity: rule.level, subject, message, remedy: rule.remedy.to_owned() }
     }
 }
 

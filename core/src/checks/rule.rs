@@ -1,39 +1,18 @@
 //! The rules: name, level, reason and remedy of each.
 
+use crate::finding::Severity;
+
 /// A known mistake.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Rule {
     /// Its name, which never changes. `docs/lint.md` has a section of this name.
     pub name: &'static str,
     /// How serious it is.
-    pub level: Level,
+    pub level: Severity,
     /// Why it matters.
     pub reason: &'static str,
     /// What to do about it.
     pub remedy: &'static str,
-}
-
-/// How serious a finding is.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Level {
-    /// Certainly wrong.
-    Error,
-    /// Wrong, unless something outside of the files makes it right.
-    Warning,
-    /// Something could not be checked.
-    Note,
-}
-
-impl Level {
-    /// The level as a word.
-    #[must_use]
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Self::Error => "error",
-            Self::Warning => "warning",
-            Self::Note => "note",
-        }
-    }
 }
 
 impl Rule {
@@ -50,7 +29,7 @@ macro_rules! rules {
         $(
             #[doc = $reason]
             pub const $constant: &Rule =
-                &Rule { name: $name, level: Level::$level, reason: $reason, remedy: $remedy };
+                &Rule { name: $name, level: Severity::$level, reason: $reason, remedy: $remedy };
         )*
         /// Every rule, in the order of `docs/lint.md`.
         pub const RULES: &[&Rule] = &[$($constant),*];
@@ -102,6 +81,10 @@ rules! {
     ENGINE_UNSAFE "engine-unsafe" Warning
         "This version of a built-in policy can lose data or leak a password. A later version corrects that."
         "Name the newest version in `from`, and then run `kubectl rollout restart`. For a copy of the scripts, run `guardian new` again."
+    SERVER_TOO_OLD "server-too-old" Warning
+        "The scripts of the built-in policy were neither written for nor tested with this version of the server, so hooks and backups \
+         can fail."
+        "Upgrade the server. Until then, test the policy with `guardian check`, `guardian drill` and `guardian backup prove`."
     GENERATED_POLICY_NAME "generated-policy-name" Warning
         "kustomize gives each edit of a generated ConfigMap another name. Unless the old ones are pruned, the first by name applies, \
          so most edits have no effect."

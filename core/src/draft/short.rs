@@ -9,7 +9,8 @@ use serde_saphyr::{FlowMap, FlowSeq};
 use super::fit::Fit;
 use super::selection::Selection;
 use super::{Choice, Objects, config_map, failover, head, services, with_example};
-use crate::lint::{self, Finding, Level, rule};
+use crate::finding::Severity;
+use crate::lint::{self, Finding, rule};
 use crate::policy::{self, API_VERSION, Engine, KIND, Kind, Setting};
 use crate::recognition::{Arrangement, SENTINEL_HOST};
 use crate::{kubernetes, names, yaml};
@@ -122,10 +123,10 @@ impl Short {
         // `about_the_set` names the Services that are missing, so lint gets none.
         let (policies, sets, others) = (vec![&policy], vec![objects.set], objects.all.clone());
         let found = lint::check(&lint::Objects { policies, sets, others, ..lint::Objects::default() });
-        let told = [rule::ENGINE_CANNOT_WORK, rule::ENGINE_NEEDS, rule::FAILOVER_IMPOSSIBLE];
+        let told = [rule::ENGINE_CANNOT_WORK, rule::ENGINE_NEEDS, rule::FAILOVER_IMPOSSIBLE, rule::SERVER_TOO_OLD];
         let found: Vec<Finding> = found.into_iter().filter(|finding| told.contains(&finding.rule)).collect();
         self.decisions.extend(found.iter().map(|finding| without_subject(&finding.message, objects)));
-        self.errors = found.into_iter().filter(|finding| finding.rule.level == Level::Error).collect();
+        self.errors = found.into_iter().filter(|finding| finding.severity == Severity::Error).collect();
         Ok(())
     }
 

@@ -24,8 +24,8 @@ mod tests;
 mod variables;
 
 pub use crate::checks::misfit;
-pub use crate::checks::objects::{Finding, Objects, Subject};
-pub use crate::checks::rule::{self, Level, RULES, Rule};
+pub use crate::checks::objects::{Finding, Objects, Place, Subject};
+pub use crate::checks::rule::{self, RULES, Rule};
 use crate::checks::{availability, engine, failover, fit, ordering};
 
 /// All findings of all rules about these objects, in the order of the objects.
@@ -40,6 +40,7 @@ pub fn check(objects: &Objects<'_>) -> Vec<Finding> {
         findings.extend(policies::not_guarded(&guarded, objects));
         findings.extend(policies::opt_out_in_vain(&guarded));
         findings.extend(engine::check(&guarded, objects));
+        findings.extend(engine::server_too_old(&guarded));
         findings.extend(fit::pinned_service(&guarded));
         findings.extend(ordering::check(&guarded));
         findings.extend(network::check(&guarded, objects));
@@ -49,6 +50,6 @@ pub fn check(objects: &Objects<'_>) -> Vec<Finding> {
         findings.extend(stopping::leaves_cluster(&guarded));
         findings.extend(availability::check(&guarded));
     }
-    findings.sort_by_key(|finding| finding.subject);
+    findings.sort_by_key(|finding| finding.subject.object);
     findings
 }

@@ -5,7 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use super::{Level, Objects, RULES, check};
+use super::{Objects, RULES, check};
+use crate::finding::Severity;
 use crate::policy::{self, Policy};
 
 /// What is changed, and what is found then.
@@ -98,7 +99,9 @@ impl Case {
     }
 
     fn findings(&self) -> Vec<String> {
-        let text = |f: super::Finding| format!("{} {:?} {}", f.rule.name, f.subject, f.path.join(".")).trim_end().to_owned();
+        let text = |f: super::Finding| {
+            format!("{} {:?} {}", f.rule.name, f.subject.object, f.subject.path.join(".")).trim_end().to_owned()
+        };
         self.check().into_iter().map(text).collect()
     }
 }
@@ -168,7 +171,7 @@ fn a_policy_with_every_key_has_no_error() {
     put(&mut set, "pod.initContainers", &json!([{"name": "prepare"}]));
     put(&mut set, "pod.containers", &json!([{"name": "redis"}]));
     let found = check(&Objects { policies: vec![&policy], sets: vec![&set], ..Objects::default() });
-    assert!(found.iter().all(|finding| finding.rule.level != Level::Error), "{found:?}");
+    assert!(found.iter().all(|finding| finding.severity != Severity::Error), "{found:?}");
     assert!(found.iter().all(|finding| finding.rule.name != "policy-selects-nothing"), "{found:?}");
 }
 

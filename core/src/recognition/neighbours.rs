@@ -14,12 +14,15 @@ use crate::policy::Selector;
 /// The kinds that have pods, and can name a database in their settings.
 const WORKLOADS: [&str; 3] = ["StatefulSet", "Deployment", "Job"];
 
+/// The kinds that can run a database.
+const SERVERS: [&str; 2] = ["StatefulSet", "Deployment"];
+
 /// The objects of one namespace, divided into parts.
 #[derive(Debug)]
 pub struct Neighbours<'o> {
     objects: Vec<&'o Value>,
-    /// For each StatefulSet by its name, the index of its part.
-    part_of: BTreeMap<&'o str, usize>,
+    /// For each StatefulSet and Deployment by its kind and name, the index of its part.
+    part_of: BTreeMap<(&'o str, &'o str), usize>,
     /// The indices of the objects in each part. A ConfigMap can be in several.
     parts: Vec<BTreeSet<usize>>,
 }
@@ -30,13 +33,13 @@ impl<'o> Neighbours<'o> {
     pub fn of(objects: Vec<&'o Value>) -> Self {
         let links = Links::of(&objects);
         let (mut part_of, mut parts) = (BTreeMap::new(), Vec::new());
-        for (first, set) in of_kinds(&objects, &["StatefulSet"]) {
-            if part_of.contains_key(name(set)) {
+        for (first, set) in of_kinds(&objects, &SERVERS) {
+            if part_of.contains_key(&(kind(set), name(set))) {
                 continue;
             }
             let part = links.reached_from(first);
-            let sets = part.iter().filter_map(|at| objects.get(*at)).filter(|object| kind(object) == "StatefulSet");
-            part_of.extend(sets.map(|set| (name(set), parts.len())));
+            let sets = part.iter().filter_map(|at| objects.get(*at)).filter(|object| SERVERS.contains(&kind(object)));
+            part_of.extend(sets.map(|set| ((kind(set), name(set)), parts.len())));
             parts.push(part);
         }
         let classes: Vec<usize> = of_kinds(&objects, &["PriorityClass"]).map(|(at, _)| at).collect();
@@ -52,7 +55,8 @@ impl<'o> Neighbours<'o> {
 
     /// The indices of those objects.
     pub(crate) fn indices_around(&self, set: &Value) -> impl Iterator<Item = usize> {
-        self.part_of.get(name(set)).and_then(|part| self.parts.get(*part)).into_iter().flatten().copied()
+        let part = self.part_of.get(&(kind(set), name(set))).copied();
+        part.and_then(|part| self.parts.get(part)).into_iter().flatten().copied()
     }
 }
 

@@ -2,19 +2,19 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::data::{LOSES_WRITES, NOT_ON_A_VOLUME};
-use super::risk::{Risk, Severity};
+use super::data::CRASH_LOSES_WRITES;
+use super::risk::{HIGH, MEDIUM, Risk, for_a_cache, risk};
+use super::storage;
 use super::subject::Subject;
 use super::{Database, Report};
 use crate::draft::{self, Objects, Wishes};
+use crate::finding::{self, DATA_NOT_ON_VOLUME, LOSES_WRITES, Line, NOT_CHECKED, NOT_PERSISTENT, Severity};
 use crate::kubernetes::{name, name_of, text};
 use crate::policy::{self, Policy};
 use crate::{kubernetes, names};
 
-/// With one of these words, a line of `preflight` is about what the guardian could do in the pod, and not about the database.
-const ABOUT_THE_POLICY: [&str; 6] = ["hooks", "policy", "with.", "switchover", "was not found", "cannot see"];
 /// From these percentages on, a disk is reported.
-const FULL: [(u8, Severity); 2] = [(90, Severity::High), (80, Severity::Medium)];
+const FULL: [(u8, Severity); 2] = [(90, HIGH), (80, MEDIUM)];
 
 /// What the pods of a database can be asked.
 #[derive(Debug)]
@@ -44,7 +44,7 @@ impl Questions {
         Self {
             policy: policy(),
             container: name_of(subject.found.container).to_owned(),
-            folders: subject.lasting_mounts().map(str::to_owned).collect(),
+            folders: storage::mounts(subject).iter().filter(|mount| mount.lasts).map(|mount| mount.path.to_owned()).collect(),
             pods: running.map(|pod| (name(pod).to_owned(), shell(pod))).collect(),
         }
     }
@@ -80,7 +80,7 @@ type Said<K> = BTreeMap<K, BTreeSet<String>>;
 impl Database {
     /// Returns what could not be checked.
     fn add_answers(&mut self, answers: &[Answer]) -> Vec<String> {
-        let (mut findings, mut gaps): (Said<(Severity, &str)>, Said<&str>) = Default::default();
+        let (mut findings, mut gaps): (Said<Line<'_>>, Said<&str>) = Default::default();
         for answer in answers {
             let failures =
                 [&answer.role, &answer.preflight, &answer.disks].into_iter().flatten().filter_map(|result| result.as_ref().err());
@@ -90,24 +90,24 @@ impl Database {
             for doubt in doubts {
                 gaps.entry(doubt).or_default().insert(answer.pod.clone());
             }
-            for risk in risks {
-                findings.entry(risk).or_default().insert(answer.pod.clone());
+            for line in risks {
+                findings.entry(line).or_default().insert(answer.pod.clone());
             }
             let role = printed(answer.role.as_ref()).split_whitespace().next();
             self.roles.extend(role.map(|role| (answer.pod.clone(), role.to_owned())));
         }
         if gaps.is_empty() && !answers.is_empty() && answers.iter().all(|answer| answer.preflight.is_some()) {
             // The servers know their settings better than the manifests do.
-            self.risks.retain(|risk| risk.rule != LOSES_WRITES);
+            self.risks.retain(|risk| ![CRASH_LOSES_WRITES, NOT_PERSISTENT].contains(&risk.rule));
+            self.restart_empties = self.risks.iter().any(|risk| risk.rule == DATA_NOT_ON_VOLUME);
         }
-        let lacks_volume = self.risks.iter().any(|risk| risk.rule == NOT_ON_A_VOLUME);
-        for ((severity, line), pods) in findings {
-            if !(lacks_volume && ["volume", "emptydir"].iter().any(|word| line.to_lowercase().contains(word))) {
-                let (consequence, remedy) = line.split_once(". ").unwrap_or((line.trim_end_matches('.'), ""));
-                self.risks.push(Risk::new("preflight", severity, format!("{}: {consequence}.", listed(&pods)), remedy));
-            }
+        for (line, pods) in findings {
+            self.add_line(line, &pods);
         }
         self.risks.extend(fullest_disk(answers));
+        if self.questions.is_none() {
+            return vec!["The pods of a Deployment are not asked.".to_owned()];
+        }
         let missing = usize::try_from(self.replicas).unwrap_or(usize::MAX).saturating_sub(answers.len());
         let not_running =
             (missing > 0).then(|| format!("{missing} of its pods do not run, or could not be listed, so they were not asked."));
@@ -115,6 +115,23 @@ impl Database {
             .map(|(gap, pods)| format!("{} could not be asked everything: {gap}", listed(&pods)))
             .chain(not_running)
             .collect()
+    }
+
+    fn add_line(&mut self, line: Line<'_>, pods: &BTreeSet<String>) {
+        let rule = line.rule.unwrap_or_default();
+        let is_loss = [DATA_NOT_ON_VOLUME, NOT_PERSISTENT, LOSES_WRITES].contains(&rule);
+        self.restart_empties |= [DATA_NOT_ON_VOLUME, NOT_PERSISTENT].contains(&rule);
+        if is_loss && self.risks.iter().any(|risk| risk.rule == DATA_NOT_ON_VOLUME) {
+            return;
+        }
+        let severity = if is_loss && self.cache { for_a_cache(line.weight()) } else { line.weight() };
+        let (consequence, remedy) = line.text.split_once(". ").unwrap_or((line.text.trim_end_matches('.'), ""));
+        let remedy = if rule == finding::PASSWORD_REJECTED {
+            format!("{remedy} {}", finding::REMEDIES_FOR_A_PASSWORD)
+        } else {
+            remedy.to_owned()
+        };
+        self.risks.push(risk("preflight", severity, format!("{}: {consequence}.", listed(pods)), remedy.trim_start()));
     }
 }
 
@@ -127,15 +144,10 @@ fn listed(pods: &BTreeSet<String>) -> String {
 }
 
 /// The risks in the output of `preflight`, and its complaints about what it could not do.
-fn lines(output: &str) -> (Vec<(Severity, &str)>, Vec<&str>) {
-    let finding = |line| match str::split_once(line, ": ")? {
-        ("error", sentence) => Some((Severity::High, sentence)),
-        ("warning", sentence) => Some((Severity::Medium, sentence)),
-        _ => None,
-    };
-    let is_doubt = |(_, sentence): &(Severity, &str)| ABOUT_THE_POLICY.iter().any(|word| sentence.contains(word));
-    let (doubts, risks): (Vec<_>, Vec<_>) = output.lines().filter_map(finding).partition(is_doubt);
-    (risks, doubts.into_iter().map(|(_, sentence)| sentence).collect())
+fn lines(output: &str) -> (Vec<Line<'_>>, Vec<&str>) {
+    let findings = output.lines().filter_map(finding::parse_line).filter(|line| line.severity != Severity::Ok);
+    let (doubts, risks): (Vec<_>, Vec<_>) = findings.partition(|line| line.rule == Some(NOT_CHECKED));
+    (risks, doubts.into_iter().map(|line| line.text).collect())
 }
 
 fn fullest_disk(answers: &[Answer]) -> Option<Risk> {
@@ -148,5 +160,5 @@ fn fullest_disk(answers: &[Answer]) -> Option<Risk> {
     let ((percent, path), pod) = disks.max()?;
     let (_, severity) = FULL.into_iter().find(|(from, _)| percent >= *from)?;
     let consequence = format!("Writes fail when the disk is full, and {path} in {pod} is {percent} % full.");
-    Some(Risk::new("disk-nearly-full", severity, consequence, "Enlarge the PVC, or delete data."))
+    Some(risk("disk-nearly-full", severity, consequence, "Enlarge the PVC, or delete data."))
 }

@@ -5,8 +5,7 @@ use std::collections::BTreeSet;
 use serde_json::Value;
 
 use super::inventory::Kind;
-use super::risk::Risk;
-use super::risk::Severity::{Low, Medium};
+use super::risk::{LOW, MEDIUM, Risk, risk};
 use super::subject::Subject;
 use crate::checks::availability::{allows_nothing, selects};
 use crate::kubernetes::{StatefulSet, list, name, share, text, texts};
@@ -29,8 +28,7 @@ fn on_one_node(subject: &Subject<'_>) -> Option<Risk> {
     let node = nodes.first().filter(|node| !node.is_empty() && nodes.len() == 1 && pods.len() > 1)?;
     let consequence = format!("The loss of node {node} stops the whole database, because all {} pods run there.", pods.len());
     let remedy = "Spread the pods with a podAntiAffinity or topologySpreadConstraints.";
-    (subject.is_replicated() && !subject.found.has_only_replicas())
-        .then(|| Risk::new("all-on-one-node", Medium, consequence, remedy))
+    (subject.is_replicated() && !subject.found.has_only_replicas()).then(|| risk("all-on-one-node", MEDIUM, consequence, remedy))
 }
 
 fn budget(subject: &Subject<'_>) -> Option<Risk> {
@@ -45,7 +43,7 @@ fn budget(subject: &Subject<'_>) -> Option<Risk> {
         [] => {
             return (ours.is_empty() && lacks_budget(subject)).then(|| {
                 let consequence = "Drains of several nodes can evict all pods at once, because no PodDisruptionBudget was found.";
-                Risk::new("no-budget", Low, consequence, remedy)
+                risk("no-budget", LOW, consequence, remedy)
             });
         }
         [only] => *only,
@@ -55,7 +53,7 @@ fn budget(subject: &Subject<'_>) -> Option<Risk> {
                 "A drain of its node never ends, because several PodDisruptionBudgets select the pods: {}.",
                 names.join(", ")
             );
-            return Some(Risk::new("budget-blocks-drains", Medium, consequence, remedy));
+            return Some(risk("budget-blocks-drains", MEDIUM, consequence, remedy));
         }
     };
     let workloads = subject.around.iter().filter(|other| ["StatefulSet", "Deployment"].contains(&text(other, "/kind")));
@@ -63,7 +61,7 @@ fn budget(subject: &Subject<'_>) -> Option<Risk> {
     if let Some((field, value)) = allows_nothing(budget, pods) {
         let consequence =
             format!("A drain of its node never ends, because the PodDisruptionBudget {} has {field}: {value}.", name(budget));
-        return Some(Risk::new("budget-blocks-drains", Medium, consequence, remedy));
+        return Some(risk("budget-blocks-drains", MEDIUM, consequence, remedy));
     }
     let field = |field: &str| share(budget.pointer(field)?, pods);
     let allowed = field("/spec/maxUnavailable").or_else(|| Some(pods.saturating_sub(field("/spec/minAvailable")?)))?;
@@ -72,8 +70,7 @@ fn budget(subject: &Subject<'_>) -> Option<Risk> {
         "Drains can evict {most} of its {own} pods at once, because the PodDisruptionBudget {} allows that.",
         name(budget)
     );
-    (subject.is_replicated() && most > 1 && most * 2 >= own)
-        .then(|| Risk::new("budget-allows-too-much", Medium, consequence, remedy))
+    (subject.is_replicated() && most > 1 && most * 2 >= own).then(|| risk("budget-allows-too-much", MEDIUM, consequence, remedy))
 }
 
 fn lacks_budget(subject: &Subject<'_>) -> bool {
@@ -102,7 +99,7 @@ fn update(subject: &Subject<'_>) -> Option<Risk> {
     };
     let consequence = format!("An update can stop the next pod before the last one has caught up, because {why}.");
     let remedy = format!("Let updates wait for replication: guardian guard {}", subject.arguments());
-    Some(Risk::new("update-does-not-wait", Medium, consequence, remedy))
+    Some(risk("update-does-not-wait", MEDIUM, consequence, remedy))
 }
 
 /// Whether a probe of this container may look at replication.

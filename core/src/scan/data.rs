@@ -1,122 +1,115 @@
-//! The risks to the data: its volumes, its durability, and the version that opens it.
+//! The risks to the data: its volumes and its durability.
 
 use std::collections::BTreeSet;
-use std::path::Path;
 
 use serde_json::Value;
 
-use super::inventory::Kind;
-use super::risk::Risk;
-use super::risk::Severity::{High, Low, Medium};
-use super::subject::{Subject, claim_names, named_claims};
-use crate::kubernetes::{image_tag, list, name, name_of, text};
+use super::risk::{HIGH, LOW, MEDIUM, Risk, risk};
+use super::storage::{Claim, Storage};
+use super::subject::Subject;
+use crate::finding::{DATA_NOT_ON_VOLUME, NOT_PERSISTENT};
+use crate::kubernetes::{list, name, text};
+use crate::policy::Logic;
 use crate::retention::{self, WHEN_DELETED, WHEN_SCALED};
 
-pub(super) const NOT_ON_A_VOLUME: &str = "data-not-on-volume";
-pub(super) const LOSES_WRITES: &str = "crash-loses-writes";
+pub(super) const CRASH_LOSES_WRITES: &str = "crash-loses-writes";
+/// Follows the advice to turn on the append-only file of Redis.
+const IN_THAT_ORDER: &str = "Do not skip CONFIG SET: a Redis that starts with appendonly yes and without that file starts empty, \
+                             which destroys the data.";
 
-pub(super) fn risks(subject: &Subject<'_>) -> impl Iterator<Item = Risk> {
-    let of_data = subject.stores_data().then(|| {
-        [
-            not_on_a_volume(subject),
-            claims_deleted(subject),
-            claim_of_release(subject),
-            loses_writes(subject),
-            cannot_grow(subject),
-        ]
-    });
-    of_data.into_iter().flatten().flatten().chain(floating_tag(subject))
+/// The ways in which data is lost.
+pub(super) fn losses(subject: &Subject<'_>, storage: &Storage<'_>) -> Vec<Risk> {
+    match &storage.lost {
+        _ if !subject.stores_data() => Vec::new(),
+        Some(why) => {
+            let consequence = format!("A pod that is replaced starts without its data, because {why}.");
+            let remedy = "Unless it is a cache, take a dump before anything restarts the pod. Then put the data on a PVC, and load the dump.";
+            vec![risk(DATA_NOT_ON_VOLUME, HIGH, consequence, remedy)]
+        }
+        None => {
+            [claims_deleted(subject), claim_of_release(subject, storage), loses_writes(subject)].into_iter().flatten().collect()
+        }
+    }
 }
 
-fn not_on_a_volume(subject: &Subject<'_>) -> Option<Risk> {
-    let consequence = if subject.lasting_mounts().next().is_none() {
-        "A pod that is replaced starts without its data, because the server has no persistent volume.".to_owned()
-    } else {
-        // Only a variable of the server is certain to be in force: a ConfigMap may have the settings of other cases, too.
-        let folder = subject.found.settings.data_folder(subject.found.database)?;
-        let is_set = subject.found.settings.variables().values().any(|value| value.trim_end_matches('/') == folder);
-        let above = subject.mounts().filter(|(path, _)| Path::new(folder).starts_with(path));
-        let is_kept = above.max_by_key(|(path, _)| path.len()).is_some_and(|(_, lasts)| lasts)
-            || subject.lasting_mounts().any(|path| Path::new(path).starts_with(folder));
-        (is_set && !is_kept)
-            .then(|| format!("A pod that is replaced starts without its data, because {folder} is on no persistent volume."))?
-    };
-    Some(Risk::new(NOT_ON_A_VOLUME, High, consequence, "Unless it is a cache, take a backup, and then put the data on a PVC."))
+/// Whether its settings say that it is a cache: it saves nothing, or drops any key when its memory is full.
+pub(super) fn is_set_up_as_cache(subject: &Subject<'_>) -> bool {
+    saves_nothing(subject) || subject.found.settings.says("maxmemory-policy allkeys")
 }
 
 fn claims_deleted(subject: &Subject<'_>) -> Option<Risk> {
-    let (severity, when, field) = if retention::deletes_claims(subject.set, WHEN_DELETED) {
-        (High, "Deleting the StatefulSet, as `helm uninstall` does, deletes its PVCs", WHEN_DELETED)
+    let (when, field) = if retention::deletes_claims(subject.set, WHEN_DELETED) {
+        ("Deleting the StatefulSet, as `helm uninstall` does, deletes its PVCs", WHEN_DELETED)
     } else if retention::deletes_claims(subject.set, WHEN_SCALED) {
-        (High, "Scaling the StatefulSet to zero deletes all its PVCs", WHEN_SCALED)
+        ("Scaling the StatefulSet to zero deletes all its PVCs", WHEN_SCALED)
     } else {
         return None;
     };
     let consequence = format!("{when}, because persistentVolumeClaimRetentionPolicy.{field} is Delete.");
-    Some(Risk::new("volumes-deleted", severity, consequence, "Set both fields of that policy to Retain."))
+    Some(risk("volumes-deleted", HIGH, consequence, "Set both fields of that policy to Retain."))
 }
 
 /// Helm deletes a PVC that is an object of the release. It leaves those alone that Kubernetes has made from a template.
-fn claim_of_release(subject: &Subject<'_>) -> Option<Risk> {
-    let is_deleted = |claim: &&Value| {
-        let annotation = |key: &str| claim.pointer("/metadata/annotations").and_then(|all| all.get(key)?.as_str());
-        annotation("meta.helm.sh/release-name").is_some() && annotation("helm.sh/resource-policy") != Some("keep")
+fn claim_of_release(subject: &Subject<'_>, storage: &Storage<'_>) -> Option<Risk> {
+    let is_named = |claim: &&Claim<'_>| {
+        let mut volumes = list(subject.set, "/spec/template/spec/volumes").iter();
+        volumes.any(|volume| text(volume, "/persistentVolumeClaim/claimName") == claim.name)
     };
-    let mut claims = named_claims(subject.set).filter_map(|claim| subject.inventory.find(Kind::CLAIM, subject.namespace, claim));
-    let consequence =
-        format!("`helm uninstall` deletes the PVC {}, because it is part of a release.", name(claims.find(is_deleted)?));
-    Some(Risk::new("volumes-deleted", High, consequence, "Give it the annotation helm.sh/resource-policy: keep in the chart."))
+    let is_deleted = |claim: &&Claim<'_>| {
+        // Helm adds its annotations when it installs, so a rendered chart has only its labels.
+        let is_rendered = !subject.inventory.is_cluster
+            && ["app.kubernetes.io/managed-by", "heritage"]
+                .iter()
+                .any(|key| claim.labels.get(*key).is_some_and(|by| by == "Helm"));
+        (is_rendered || claim.annotation("meta.helm.sh/release-name").is_some())
+            && claim.annotation("helm.sh/resource-policy") != Some("keep")
+    };
+    let claim = storage.claims().filter(is_named).find(is_deleted)?;
+    let consequence = format!("`helm uninstall` deletes the PVC {}, because it is part of a release.", claim.name);
+    Some(risk("volumes-deleted", HIGH, consequence, "Give it the annotation helm.sh/resource-policy: keep in the chart."))
 }
 
 fn loses_writes(subject: &Subject<'_>) -> Option<Risk> {
-    let (rules, settings) = (subject.found.database.description.durability.as_ref()?, &subject.found.settings);
+    let rules = subject.found.database.description.durability.as_ref().filter(|_| lacks_durability(subject))?;
+    let remedy =
+        if subject.found.database.has(Logic::Redis) { format!("{} {IN_THAT_ORDER}", rules.remedy) } else { rules.remedy.clone() };
+    Some(if saves_nothing(subject) {
+        let consequence = "Each restart empties it, because the configuration has neither snapshots nor an append-only file.";
+        risk(NOT_PERSISTENT, HIGH, consequence, remedy)
+    } else {
+        risk(CRASH_LOSES_WRITES, MEDIUM, &rules.consequence, remedy)
+    })
+}
+
+fn lacks_durability(subject: &Subject<'_>) -> bool {
+    let (Some(rules), settings) = (&subject.found.database.description.durability, &subject.found.settings) else { return false };
     let says = |phrases: &[String]| phrases.iter().any(|phrase| settings.says(phrase));
     let image = text(subject.found.container, "/image");
     let has_default = !rules.off_unless.is_empty()
         && !says(&rules.off_unless)
         && !rules.off_unless.iter().any(|word| image.contains(word))
-        && sees_configuration(subject);
-    let is_off = settings.unseen.is_empty() && says(&rules.off_with) && !says(&rules.on_with);
-    (is_off || has_default).then(|| Risk::new(LOSES_WRITES, Medium, &rules.consequence, &rules.remedy))
+        && subject.sees_configuration();
+    has_default || settings.unseen.is_empty() && says(&rules.off_with) && !says(&rules.on_with)
 }
 
-/// Whether the manifests have all that configures the server. A configuration file can also be in a Secret or in the image.
-fn sees_configuration(subject: &Subject<'_>) -> bool {
-    let settings = &subject.found.settings;
-    let volumes = list(subject.set, "/spec/template/spec/volumes");
-    let has_map = volumes.iter().any(|volume| volume.get("configMap").is_some());
-    let is_configuration = |volume: &Value| volume.get("secret").is_some() && name_of(volume).contains("conf");
-    settings.is_complete() && (has_map || !settings.contains(".conf")) && !volumes.iter().any(is_configuration)
+/// Whether a Redis has `save ""`, and no append-only file.
+fn saves_nothing(subject: &Subject<'_>) -> bool {
+    let (settings, container) = (&subject.found.settings, subject.found.container);
+    let arguments = || list(container, "/command").iter().chain(list(container, "/args"));
+    let is_off = arguments().zip(arguments().skip(1)).any(|(option, value)| option == "--save" && value == "")
+        || settings.contains(r#"save """#)
+        || settings.contains("save ''");
+    let has_points = settings.after("save ").iter().any(|rest| rest.starts_with(|first: char| first.is_ascii_digit()));
+    subject.found.database.has(Logic::Redis) && is_off && !has_points && lacks_durability(subject)
 }
 
-fn cannot_grow(subject: &Subject<'_>) -> Option<Risk> {
-    let inventory = subject.inventory;
-    let existing: Vec<&Value> =
-        claim_names(subject.set).filter_map(|claim| inventory.find(Kind::CLAIM, subject.namespace, &claim)).collect();
-    let claims = if existing.is_empty() { list(subject.set, "/spec/volumeClaimTemplates").iter().collect() } else { existing };
-    let classes =
-        claims.into_iter().filter_map(|claim| inventory.class(claim.pointer("/spec/storageClassName").and_then(Value::as_str)));
-    // These provisioners give a folder of the node, whose size is not that of the PVC.
-    let is_limited =
-        |class: &&Value| !["local-path", "hostpath", "host-path"].iter().any(|word| text(class, "/provisioner").contains(word));
+pub(super) fn cannot_grow(subject: &Subject<'_>, storage: &Storage<'_>) -> Option<Risk> {
+    let limited = storage.claims().filter(|claim| subject.stores_data() && !claim.is_folder_of_node(subject.inventory));
+    let classes = limited.filter_map(|claim| claim.class(subject.inventory));
     let fixed: BTreeSet<&str> =
-        classes.filter(|class| class.get("allowVolumeExpansion") != Some(&true.into())).filter(is_limited).map(name).collect();
+        classes.filter(|class| class.get("allowVolumeExpansion") != Some(&Value::Bool(true))).map(name).collect();
     let consequence =
         format!("A full disk cannot be enlarged, because the StorageClass {} does not allow volume expansion.", fixed.first()?);
     let remedy = "Set allowVolumeExpansion in that class if its driver supports it, or move the data to another class.";
-    Some(Risk::new("disk-cannot-grow", Low, consequence, remedy))
-}
-
-fn floating_tag(subject: &Subject<'_>) -> Option<Risk> {
-    let (image, tag) = (text(subject.found.container, "/image"), image_tag(subject.found.container));
-    let version = tag.trim_start_matches('v').split('-').next().unwrap_or_default();
-    let is_moving = ["latest", "stable", "edge", "main", "lts", "alpine", "management", "bookworm", "trixie"].contains(&version);
-    let (severity, what) = match version.parse::<u8>() {
-        _ if image.contains('@') => return None,
-        Ok(_) => (Low, "another release than the other pods, or than before"),
-        Err(_) if is_moving => (Medium, "another major version, which may not open the data"),
-        Err(_) => return None,
-    };
-    let consequence = format!("A new pod can get {what}, because the tag `{tag}` of its image moves.");
-    Some(Risk::new("floating-tag", severity, consequence, "Name the exact version or a digest."))
+    Some(risk("disk-cannot-grow", LOW, consequence, remedy))
 }

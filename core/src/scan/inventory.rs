@@ -27,6 +27,8 @@ const fn kind(api_version: &'static str, kind: &'static str, resource: &'static 
 impl Kind {
     /// What a scan begins with.
     pub const STATEFUL_SET: Self = kind("apps/v1", "StatefulSet", "statefulsets", "StatefulSets");
+    /// These can run databases, too.
+    pub const DEPLOYMENT: Self = kind("apps/v1", "Deployment", "deployments", "Deployments");
     /// These belong to no namespace.
     pub const STORAGE_CLASS: Self = kind("storage.k8s.io/v1", "StorageClass", "storageclasses", "StorageClasses");
     pub(super) const POD: Self = kind("v1", "Pod", "pods", "pods");
@@ -40,22 +42,39 @@ impl Kind {
     pub(super) const K8UP: Self = kind("k8up.io/v1", "Schedule", "schedules", "Schedules of K8up");
     pub(super) const VOLSYNC: Self =
         kind("volsync.backube/v1alpha1", "ReplicationSource", "replicationsources", "ReplicationSources of VolSync");
+    pub(super) const K8UP_POD: Self = kind("k8up.io/v1", "PreBackupPod", "prebackuppods", "PreBackupPods of K8up");
+    pub(super) const LONGHORN: Self = kind("longhorn.io/v1beta2", "RecurringJob", "recurringjobs", "RecurringJobs of Longhorn");
+    pub(super) const LONGHORN_VOLUME: Self = kind("longhorn.io/v1beta2", "Volume", "volumes", "Volumes of Longhorn");
+    pub(super) const KASTEN: Self = kind("config.kio.kasten.io/v1alpha1", "Policy", "policies", "Policies of Kasten");
+    pub(super) const STASH: Self =
+        kind("stash.appscode.com/v1beta1", "BackupConfiguration", "backupconfigurations", "BackupConfigurations of Stash");
+    pub(super) const APP_BINDING: Self =
+        kind("appcatalog.appscode.com/v1alpha1", "AppBinding", "appbindings", "AppBindings of Stash");
+    pub(super) const KOPIUR: Self =
+        kind("kopiur.home-operations.com/v1alpha1", "SnapshotPolicy", "snapshotpolicies", "SnapshotPolicies of kopiur");
+    pub(super) const KOPIUR_SCHEDULE: Self =
+        kind("kopiur.home-operations.com/v1alpha1", "SnapshotSchedule", "snapshotschedules", "SnapshotSchedules of kopiur");
 
-    /// What is read in each namespace that has StatefulSets.
-    pub const BESIDE: [Self; 10] = [
-        Self::POD,
-        Self::CLAIM,
-        Self::CONFIG_MAP,
-        Self::SERVICE,
-        Self::BUDGET,
-        kind("apps/v1", "Deployment", "deployments", "Deployments"),
-        kind("batch/v1", "Job", "jobs", "Jobs"),
+    /// What is read in each namespace that may have databases.
+    pub const BESIDE: [Self; 6] =
+        [Self::POD, Self::CLAIM, Self::CONFIG_MAP, Self::SERVICE, Self::BUDGET, kind("batch/v1", "Job", "jobs", "Jobs")];
+    /// What is read once for the whole cluster, or else beside the databases. Most clusters have few of these kinds.
+    pub const ANYWHERE: [Self; 12] = [
+        Self::CRON_JOB,
         Self::SNAPSHOT,
+        Self::VELERO,
         Self::K8UP,
+        Self::K8UP_POD,
         Self::VOLSYNC,
+        Self::KASTEN,
+        Self::STASH,
+        Self::APP_BINDING,
+        Self::KOPIUR,
+        Self::KOPIUR_SCHEDULE,
+        Self::LONGHORN,
     ];
-    /// What can back up a database from another namespace.
-    pub const ANYWHERE: [Self; 2] = [Self::CRON_JOB, Self::VELERO];
+    /// What is never in the namespace of a database.
+    pub const ELSEWHERE: [Self; 2] = [Self::STORAGE_CLASS, Self::LONGHORN_VOLUME];
 
     fn group(api_version: &str) -> &str {
         api_version.rsplit_once('/').map_or("", |(group, _)| group)
@@ -66,6 +85,17 @@ impl Kind {
     }
 }
 
+/// `NAMESPACE/NAME`, or only the latter if manifests name no namespace.
+#[must_use]
+pub fn full_name(namespace: &str, name: &str) -> String {
+    if namespace.is_empty() { name.to_owned() } else { format!("{namespace}/{name}") }
+}
+
+/// Whether the field at this path is `true`.
+pub(super) fn is_on(object: &Value, pointer: &str) -> bool {
+    object.pointer(pointer) == Some(&Value::Bool(true))
+}
+
 /// What a scan knows.
 #[derive(Debug, Default)]
 pub struct Inventory {
@@ -73,8 +103,8 @@ pub struct Inventory {
     pub is_cluster: bool,
     /// The policies among manifests, which would guard StatefulSets once they are applied.
     pub policies: Vec<Policy>,
-    /// By namespace, and then by name.
-    objects: BTreeMap<String, BTreeMap<String, Vec<Value>>>,
+    /// By namespace, `kind` and name. Two programs can have a kind of the same name.
+    objects: BTreeMap<String, BTreeMap<String, BTreeMap<String, Vec<Value>>>>,
     classes: Vec<Value>,
     /// The kinds that could not be listed, each with the namespaces, of which an empty one stands for the whole cluster.
     unread: BTreeMap<Kind, BTreeSet<String>>,
@@ -86,7 +116,9 @@ impl Inventory {
         if Kind::STORAGE_CLASS.is(&object) {
             self.classes.push(object);
         } else {
-            self.objects.entry(namespace.to_owned()).or_default().entry(name(&object).to_owned()).or_default().push(object);
+            let alike =
+                self.objects.entry(namespace.to_owned()).or_default().entry(text(&object, "/kind").to_owned()).or_default();
+            alike.entry(name(&object).to_owned()).or_default().push(object);
         }
     }
 
@@ -96,20 +128,28 @@ impl Inventory {
     }
 
     pub(super) fn namespaces(&self) -> impl Iterator<Item = (&str, Vec<&Value>)> {
-        self.objects.iter().map(|(namespace, objects)| (namespace.as_str(), objects.values().flatten().collect()))
+        self.objects
+            .iter()
+            .map(|(namespace, objects)| (namespace.as_str(), objects.values().flat_map(BTreeMap::values).flatten().collect()))
     }
 
     /// All objects of a kind, each with its namespace.
     pub(super) fn all(&self, kind: Kind) -> impl Iterator<Item = (&str, &Value)> {
-        self.objects.iter().flat_map(move |(namespace, objects)| {
-            objects.values().flatten().filter(move |object| kind.is(object)).map(|object| (namespace.as_str(), object))
-        })
+        self.objects
+            .keys()
+            .flat_map(move |namespace| self.of_kind(kind, namespace).map(move |object| (namespace.as_str(), object)))
+    }
+
+    /// The objects of a kind in one namespace.
+    pub(super) fn of_kind<'i>(&'i self, kind: Kind, namespace: &str) -> impl Iterator<Item = &'i Value> + use<'i> {
+        let alike = self.objects.get(namespace).and_then(|objects| objects.get(kind.kind));
+        alike.into_iter().flat_map(BTreeMap::values).flatten().filter(move |object| kind.is(object))
     }
 
     /// The object with this name.
     #[must_use]
     pub fn find(&self, kind: Kind, namespace: &str, name: &str) -> Option<&Value> {
-        self.objects.get(namespace)?.get(name)?.iter().find(|object| kind.is(object))
+        self.objects.get(namespace)?.get(kind.kind)?.get(name)?.iter().find(|object| kind.is(object))
     }
 
     /// The StorageClass with this name, or the default one.
@@ -129,11 +169,14 @@ impl Inventory {
 
     /// What is missing, as sentences.
     pub(super) fn gaps(&self) -> BTreeSet<String> {
-        let unread = self.unread.iter().map(|(kind, namespaces)| {
+        let mut by_place: BTreeMap<String, Vec<&str>> = BTreeMap::new();
+        for (kind, namespaces) in &self.unread {
             let named: Vec<&str> = namespaces.iter().map(String::as_str).filter(|name| !name.is_empty()).collect();
             let place = if named.is_empty() { "of the whole cluster".to_owned() } else { format!("in {}", named.join(", ")) };
-            format!("The {} {place} could not be listed.", kind.title)
-        });
+            by_place.entry(place).or_default().push(kind.title);
+        }
+        let unread =
+            by_place.into_iter().map(|(place, titles)| format!("The {} {place} could not be listed.", titles.join(", ")));
         let of_files = "Manifests do not show the nodes of the pods, or the StorageClasses, budgets and backups that the cluster already has.";
         unread.chain((!self.is_cluster).then(|| of_files.to_owned())).collect()
     }

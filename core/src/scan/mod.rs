@@ -4,50 +4,61 @@
 //! | module | what |
 //! |---|---|
 //! | `inventory` | the objects, and which of them could not be read |
-//! | `subject`, `risk` | one database with its surroundings, and what is found |
-//! | `data`, `backups`, `availability` | the rules |
+//! | `subject`, `storage`, `risk` | one database with its surroundings, the volumes with its data, and what is found |
+//! | `data`, `backups`, `availability`, `images`, `deployments` | the rules |
 //! | `answers` | what the running pods have said |
 
 mod answers;
 mod availability;
 mod backups;
 mod data;
+mod deployments;
+mod images;
 mod inventory;
 mod risk;
+mod storage;
 mod subject;
 #[cfg(test)]
 mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use jiff::civil::Date;
 use serde::Serialize;
 use serde_json::Value;
 
 pub use answers::{Answer, Questions};
-pub use inventory::{Inventory, Kind};
-pub use risk::{Risk, Severity};
+pub use inventory::{Inventory, Kind, full_name};
+pub use risk::{HIGH, LOW, MEDIUM, Risk, SEVERITIES, word};
 
-use crate::draft;
+use crate::finding::{DATA_NOT_ON_VOLUME, NOT_PERSISTENT, Severity};
 use crate::kubernetes::name;
-use crate::recognition::{self, Neighbours};
+use crate::policy::Logic;
+use crate::recognition::{self, Neighbours, Unknown};
+use crate::{draft, support};
 use backups::Backups;
+use storage::Storage;
 use subject::Subject;
 
 /// The result of a scan.
 #[derive(Debug, Default, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Report {
-    /// The databases, those with the worst risks first.
+    /// The name of the cluster, unless manifests were scanned.
+    pub cluster: Option<String>,
+    /// The databases, those with the worst risks first, and caches last.
     pub databases: Vec<Database>,
-    /// The StatefulSets that get no advice.
+    /// The workloads that get no advice.
     pub left_out: Vec<LeftOut>,
     /// What could not be checked, as sentences.
     pub not_checked: BTreeSet<String>,
     /// Where backups were looked for.
     pub backups_searched: Vec<&'static str>,
+    /// The day on which the tables of frozen images and ends of life were compared with their sources.
+    pub tables_checked: Date,
 }
 
-/// A StatefulSet that runs a database.
+/// A StatefulSet or a Deployment that runs a database.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Database {
@@ -55,13 +66,21 @@ pub struct Database {
     pub namespace: String,
     /// Its name.
     pub set: String,
+    /// `StatefulSet` or `Deployment`.
+    pub kind: &'static str,
     /// What it runs.
     pub database: &'static str,
     /// How many pods it should have.
     pub replicas: u32,
     /// Whether the guardian has written into its pod template.
     pub guarded: bool,
+    /// Whether it is taken for a cache: a Redis that is set up as one, or that runs beside another database.
+    pub cache: bool,
+    /// Whether a restart of its pods loses the data.
+    #[serde(skip)]
+    pub restart_empties: bool,
     /// Its risks, the worst first.
+    #[serde(serialize_with = "risk::serialize")]
     pub risks: Vec<Risk>,
     /// The objects that seem to back it up.
     pub backups: Vec<String>,
@@ -72,7 +91,7 @@ pub struct Database {
     pub questions: Option<Questions>,
 }
 
-/// A StatefulSet that gets no advice.
+/// A StatefulSet or a Deployment that gets no advice.
 #[derive(Debug, Serialize)]
 pub struct LeftOut {
     /// Its namespace.
@@ -83,24 +102,42 @@ pub struct LeftOut {
     pub why: String,
 }
 
-/// `NAMESPACE/SET`, or only the latter if manifests name no namespace.
+/// Whether a scan can have something to say about a Deployment.
 #[must_use]
-pub fn full_name(namespace: &str, set: &str) -> String {
-    if namespace.is_empty() { set.to_owned() } else { format!("{namespace}/{set}") }
+pub fn may_run_database(deployment: &Value) -> bool {
+    match recognition::recognise(deployment, &[]) {
+        Ok(found) => deployments::runs_server(&found),
+        Err(Unknown::Other(_)) => deployments::has_claim(deployment),
+        Err(Unknown::Nothing(_)) => false,
+    }
 }
 
-/// Finds the databases and their risks. With `will_ask`, each one has the [`Questions`] for its pods.
+/// Finds the databases and their risks. With `will_ask`, each StatefulSet has the [`Questions`] for its pods.
 #[must_use]
-pub fn scan(inventory: &Inventory, will_ask: bool) -> Report {
+pub fn scan(inventory: &Inventory, today: Date, will_ask: bool) -> Report {
     let backups = Backups::among(inventory);
-    let mut report = Report { not_checked: inventory.gaps(), backups_searched: backups::places(inventory), ..Report::default() };
+    let (not_checked, backups_searched) = (inventory.gaps(), backups::places(inventory));
+    let mut report = Report { not_checked, backups_searched, tables_checked: support::checked(), ..Report::default() };
     for (namespace, objects) in inventory.namespaces() {
         let neighbours = Neighbours::of(objects.clone());
-        for set in objects.into_iter().filter(|object| Kind::STATEFUL_SET.is(object)) {
+        let counts = |object: &&Value| Kind::STATEFUL_SET.is(object) || Kind::DEPLOYMENT.is(object) && may_run_database(object);
+        let mut subjects = Vec::new();
+        for set in objects.into_iter().filter(counts) {
             match recognise(inventory, namespace, set, neighbours.around(set)) {
-                Ok(subject) => report.databases.push(examine(&subject, &backups, will_ask)),
+                Ok(subject) => subjects.push(subject),
                 Err(why) => report.left_out.push(LeftOut { namespace: namespace.to_owned(), set: name(set).to_owned(), why }),
             }
+        }
+        let is_redis = |subject: &Subject<'_>| subject.found.database.has(Logic::Redis);
+        let has_other = subjects.iter().any(|subject| !is_redis(subject) && subject.stores_data());
+        for subject in &subjects {
+            let cache = is_redis(subject) && (has_other || data::is_set_up_as_cache(subject));
+            let found = backups.of(subject);
+            let mut database = examine(subject, found.backups, cache, today);
+            database.questions = (will_ask && !subject.is_deployment()).then(|| Questions::for_pods_of(subject));
+            let doubts = found.doubts.iter().filter(|_| database.backups.is_empty());
+            report.not_checked.extend(doubts.map(|doubt| format!("{}: {doubt}", database.full_name())));
+            report.databases.push(database);
         }
     }
     report.sort();
@@ -117,25 +154,37 @@ fn recognise<'a>(
         return Err(format!("the operator of {owner} manages it"));
     }
     let found = recognition::recognise(set, &around).map_err(|unknown| match unknown {
-        recognition::Unknown::Other(title) => format!("it runs {title}, for which there are no rules"),
-        recognition::Unknown::Nothing(_) => "it runs no database that the guardian knows".to_owned(),
+        Unknown::Other(title) => format!("it runs {title}, for which there are no rules"),
+        Unknown::Nothing(_) => "no database was recognised in it".to_owned(),
     })?;
     Ok(Subject::new(inventory, namespace, set, found, around))
 }
 
-fn examine(subject: &Subject<'_>, backups: &Backups<'_>, will_ask: bool) -> Database {
-    let found = backups.of(subject);
-    let no_backup = found.is_empty().then(|| backups::missing(subject)).flatten();
+fn examine(subject: &Subject<'_>, backups: BTreeSet<String>, cache: bool, today: Date) -> Database {
+    let storage = Storage::of(subject);
+    let mut risks = data::losses(subject, &storage);
+    let restart_empties = risks.iter().any(|risk| [DATA_NOT_ON_VOLUME, NOT_PERSISTENT].contains(&risk.rule));
+    // Nobody backs up a cache that each restart empties.
+    risks.extend(backups::missing(subject).filter(|_| backups.is_empty() && !(cache && restart_empties)));
+    risks.extend(deployments::second_server(subject, &storage));
+    if cache {
+        risks.iter_mut().for_each(|risk| risk.severity = risk::for_a_cache(risk.severity));
+    }
+    risks.extend(data::cannot_grow(subject, &storage).into_iter().chain(images::risks(subject, today)));
+    risks.extend(availability::risks(subject));
     Database {
         namespace: subject.namespace.to_owned(),
         set: name(subject.set).to_owned(),
+        kind: if subject.is_deployment() { Kind::DEPLOYMENT.kind } else { Kind::STATEFUL_SET.kind },
         database: subject.found.database.title(),
         replicas: subject.replicas(),
         guarded: subject.is_guarded(),
-        risks: data::risks(subject).chain(no_backup).chain(availability::risks(subject)).collect(),
-        backups: found,
+        cache,
+        restart_empties,
+        risks,
+        backups: backups.into_iter().collect(),
         roles: BTreeMap::new(),
-        questions: will_ask.then(|| Questions::for_pods_of(subject)),
+        questions: None,
     }
 }
 
@@ -144,6 +193,12 @@ impl Database {
     #[must_use]
     pub fn full_name(&self) -> String {
         full_name(&self.namespace, &self.set)
+    }
+
+    /// Whether it is a Deployment, which cannot be guarded.
+    #[must_use]
+    pub fn is_deployment(&self) -> bool {
+        self.kind == Kind::DEPLOYMENT.kind
     }
 }
 
@@ -154,13 +209,21 @@ impl Report {
         self.databases.iter().flat_map(|database| &database.risks).filter(|risk| risk.severity == severity).count()
     }
 
+    /// The database to look after first: the worst one that `guardian guard` can restart without a loss, or else the worst guarded one.
+    #[must_use]
+    pub fn next(&self) -> Option<&Database> {
+        let candidates = || self.databases.iter().filter(|database| !database.cache && !database.is_deployment());
+        let can_be_guarded = |database: &&Database| !database.guarded && !database.restart_empties && database.replicas > 0;
+        candidates().find(can_be_guarded).or_else(|| candidates().find(|database| database.guarded))
+    }
+
     fn sort(&mut self) {
         for database in &mut self.databases {
             database.risks.sort_by_key(|risk| risk.severity);
         }
         self.databases.sort_by_cached_key(|database| {
             let count = |severity| std::cmp::Reverse(database.risks.iter().filter(|risk| risk.severity == severity).count());
-            (Severity::ALL.map(count), database.full_name())
+            (database.cache, SEVERITIES.map(count), database.full_name())
         });
     }
 }

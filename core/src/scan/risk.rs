@@ -1,49 +1,43 @@
-//! What a scan finds.
+//! What a scan finds: findings with the keys and words of its report.
 
-use serde::Serialize;
+use serde::Serializer;
+use serde_json::json;
 
-/// How bad a risk is. The worst is the first.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
-#[serde(rename_all = "lowercase")]
-pub enum Severity {
-    /// The database can be lost, or does not work now.
-    High,
-    /// Recent writes can be lost, or the database can become unavailable.
-    Medium,
-    /// It makes an incident longer or more likely.
-    Low,
-}
+use crate::finding::{Finding, Severity};
 
-impl Severity {
-    /// All of them, the worst first.
-    pub const ALL: [Self; 3] = [Self::High, Self::Medium, Self::Low];
+/// The database can be lost, or does not work now.
+pub const HIGH: Severity = Severity::Error;
+/// Recent writes can be lost, or the database can become unavailable.
+pub const MEDIUM: Severity = Severity::Warning;
+/// It makes an incident longer or more likely.
+pub const LOW: Severity = Severity::Note;
+/// The severities of risks, the worst first.
+pub const SEVERITIES: [Severity; 3] = [HIGH, MEDIUM, LOW];
 
-    /// Its name in reports.
-    #[must_use]
-    pub const fn word(self) -> &'static str {
-        match self {
-            Self::High => "high",
-            Self::Medium => "medium",
-            Self::Low => "low",
-        }
+/// A risk of one database. Its message says what can happen, and why.
+pub type Risk = Finding<&'static str, ()>;
+
+/// The name of a severity in a report.
+#[must_use]
+pub const fn word(severity: Severity) -> &'static str {
+    match severity {
+        Severity::Error => "high",
+        Severity::Warning => "medium",
+        Severity::Note | Severity::Ok => "low",
     }
 }
 
-/// A risk of one database.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct Risk {
-    /// The name of its rule, which never changes.
-    pub rule: &'static str,
-    /// How bad it is.
-    pub severity: Severity,
-    /// What can happen, and why.
-    pub consequence: String,
-    /// What to do.
-    pub remedy: String,
+pub(super) fn risk(rule: &'static str, severity: Severity, consequence: impl Into<String>, remedy: impl Into<String>) -> Risk {
+    Risk { rule, severity, subject: (), message: consequence.into(), remedy: remedy.into() }
 }
 
-impl Risk {
-    pub(super) fn new(rule: &'static str, severity: Severity, consequence: impl Into<String>, remedy: impl Into<String>) -> Self {
-        Self { rule, severity, consequence: consequence.into(), remedy: remedy.into() }
-    }
+/// The severity that a loss of data has for a cache.
+pub(super) const fn for_a_cache(severity: Severity) -> Severity {
+    if matches!(severity, HIGH) { MEDIUM } else { LOW }
+}
+
+pub(super) fn serialize<S: Serializer>(risks: &[Risk], serializer: S) -> Result<S::Ok, S::Error> {
+    serializer.collect_seq(risks.iter().map(
+        |risk| json!({"rule": risk.rule, "severity": word(risk.severity), "consequence": risk.message, "remedy": risk.remedy}),
+    ))
 }

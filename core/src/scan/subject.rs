@@ -1,19 +1,19 @@
-//! One database of a scan, with its pods and its volumes.
+//! One database of a scan, with its pods and its Services.
+
+use std::collections::BTreeMap;
 
 use serde_json::Value;
 
 use super::inventory::{Inventory, Kind};
-use crate::kubernetes::{StatefulSet, list, name, name_of, text};
+use crate::kubernetes::{StatefulSet, list, name, name_of, sends_to, text, texts};
 use crate::policy::Policy;
 use crate::recognition::{self, Arrangement, Recognised};
 use crate::{guard_status, names};
 
-/// The kinds of volume that have no data, or lose it with their pod.
-const SHORT_LIVED: [&str; 7] = ["emptyDir", "ephemeral", "configMap", "secret", "projected", "downwardAPI", "image"];
 /// No rule looks at more pods of one StatefulSet.
 const MOST_PODS: usize = 1000;
 
-/// A StatefulSet that runs a known database.
+/// A StatefulSet or a Deployment that runs a known database.
 pub(super) struct Subject<'a> {
     pub(super) inventory: &'a Inventory,
     pub(super) namespace: &'a str,
@@ -33,10 +33,24 @@ impl<'a> Subject<'a> {
         found: Recognised<'a>,
         around: Vec<&'a Value>,
     ) -> Self {
-        let others = recognition::group(set, &around).into_iter().filter(|other| *other != name(set));
+        let others =
+            recognition::group(set, &around).into_iter().filter(|other| *other != name(set) && Kind::STATEFUL_SET.is(set));
         let others = others.filter_map(|other| inventory.find(Kind::STATEFUL_SET, namespace, other));
         let members = [set].into_iter().chain(others.filter(|other| recognition::recognise(other, &around).is_ok())).collect();
         Self { inventory, namespace, set, found, around, members }
+    }
+
+    /// The other `members`.
+    pub(super) fn other_members(&self) -> Vec<Self> {
+        let member = |set: &'a Value| {
+            let found = recognition::recognise(set, &self.around).ok()?;
+            Some(Self { set, found, around: self.around.clone(), members: vec![set], ..*self })
+        };
+        self.members.iter().skip(1).copied().filter_map(member).collect()
+    }
+
+    pub(super) fn is_deployment(&self) -> bool {
+        Kind::DEPLOYMENT.is(self.set)
     }
 
     pub(super) fn replicas(&self) -> u32 {
@@ -68,7 +82,7 @@ impl<'a> Subject<'a> {
     /// Whether its pods are members of one cluster with others.
     pub(super) fn is_replicated(&self) -> bool {
         let pods: u64 = self.members.iter().map(|set| u64::from(StatefulSet::of(set).replicas())).sum();
-        pods > 1 && self.found.arrangement != Arrangement::Nobody
+        pods > 1 && !self.is_deployment() && self.found.arrangement != Arrangement::Nobody
     }
 
     /// The pods of one of the `members` that exist.
@@ -76,39 +90,58 @@ impl<'a> Subject<'a> {
         pod_names(set).filter_map(|pod| self.inventory.find(Kind::POD, self.namespace, &pod)).collect()
     }
 
-    /// The paths at which the server has mounted a volume that outlives the pod.
-    pub(super) fn lasting_mounts(&self) -> impl Iterator<Item = &'a str> {
-        self.mounts().filter(|(_, lasts)| *lasts).map(|(path, _)| path)
+    pub(super) fn pod_labels(&self) -> BTreeMap<String, String> {
+        texts(self.set, "/spec/template/metadata/labels")
     }
 
-    /// The path of each mount of the server, and whether its volume outlives the pod.
-    pub(super) fn mounts(&self) -> impl Iterator<Item = (&'a str, bool)> {
+    /// An annotation of its pods, or an empty text.
+    pub(super) fn pod_annotation(&self, key: &str) -> &'a str {
+        self.set.pointer("/spec/template/metadata/annotations").and_then(|all| all.get(key)?.as_str()).unwrap_or_default()
+    }
+
+    /// The names of the Services that lead to its pods.
+    pub(super) fn services(&self) -> impl Iterator<Item = &str> {
+        let labels = self.pod_labels();
+        let leads_here = move |service: &&&Value| {
+            let mut selector = texts(service, "/spec/selector");
+            selector.retain(|key, _| !names::PER_POD.contains(&key.as_str()));
+            Kind::SERVICE.is(service) && sends_to(&selector, &labels)
+        };
+        let selecting = self.around.iter().filter(leads_here).map(|service| name(service));
+        selecting.chain([text(self.set, "/spec/serviceName")]).filter(|name| !name.is_empty())
+    }
+
+    /// Whether the manifests have all that configures the server. A configuration file can also be in a Secret or in the image.
+    pub(super) fn sees_configuration(&self) -> bool {
+        let settings = &self.found.settings;
         let volumes = list(self.set, "/spec/template/spec/volumes");
-        let is_claimed =
-            |mount: &Value| list(self.set, "/spec/volumeClaimTemplates").iter().any(|claim| name(claim) == name_of(mount));
-        list(self.found.container, "/volumeMounts").iter().map(move |mount| {
-            let volume = volumes.iter().find(|volume| name_of(volume) == name_of(mount)).and_then(Value::as_object);
-            // A volume that has only its name is an emptyDir.
-            let lasts =
-                volume.is_some_and(|volume| volume.len() > 1 && !SHORT_LIVED.iter().any(|kind| volume.contains_key(*kind)));
-            (text(mount, "/mountPath"), lasts || is_claimed(mount))
-        })
+        let has_map = volumes.iter().any(|volume| volume.get("configMap").is_some());
+        let is_configuration = |volume: &Value| volume.get("secret").is_some() && name_of(volume).contains("conf");
+        settings.is_complete() && (has_map || !settings.contains(".conf")) && !volumes.iter().any(is_configuration)
     }
 }
 
+/// The names of the pods of a StatefulSet. Those of a Deployment have no fixed names.
 pub(super) fn pod_names(set: &Value) -> impl Iterator<Item = String> {
-    StatefulSet::of(set).ordinals.take(MOST_PODS).map(|ordinal| names::pod(name(set), ordinal))
+    let most = if Kind::DEPLOYMENT.is(set) { 0 } else { MOST_PODS };
+    StatefulSet::of(set).ordinals.take(most).map(|ordinal| names::pod(name(set), ordinal))
 }
 
-/// The names of the PVCs that the template names itself, and that all pods share.
-pub(super) fn named_claims(set: &Value) -> impl Iterator<Item = &str> {
-    let volumes = list(set, "/spec/template/spec/volumes").iter();
-    volumes.filter_map(|volume| volume.pointer("/persistentVolumeClaim/claimName")?.as_str())
+/// The words in the command and the arguments of a container.
+pub(super) fn command_words(container: &Value) -> Vec<&str> {
+    let arguments = list(container, "/command").iter().chain(list(container, "/args")).filter_map(Value::as_str);
+    let words = arguments.flat_map(|text| text.split(|letter: char| letter.is_whitespace() || "=;\"'".contains(letter)));
+    words.filter(|word| !word.is_empty()).collect()
 }
 
-/// The names of all PVCs of a StatefulSet.
-pub(super) fn claim_names(set: &Value) -> impl Iterator<Item = String> {
-    let templates = list(set, "/spec/volumeClaimTemplates").iter();
-    let of_pods = templates.flat_map(|claim| pod_names(set).map(move |pod| format!("{}-{pod}", name(claim))));
-    of_pods.chain(named_claims(set).map(str::to_owned))
+/// Whether a container leaves the start of the server to its image, and at most gives it options.
+pub(super) fn starts_as_its_image_does(container: &Value) -> bool {
+    command_words(container).first().is_none_or(|first| first.starts_with('-') || first.ends_with("docker-entrypoint.sh"))
+}
+
+/// Whether a name fits a pattern in which one `*` stands for any text.
+pub(super) fn fits_pattern(pattern: &str, name: &str) -> bool {
+    pattern
+        .split_once('*')
+        .map_or(pattern == name, |(start, end)| name.strip_prefix(start).is_some_and(|rest| rest.ends_with(end)))
 }

@@ -53,6 +53,11 @@ fn inventory(changes: &[(&str, Value)]) -> Inventory {
     inventory
 }
 
+/// The tests do not depend on the day on which they run.
+fn scan(inventory: &Inventory, will_ask: bool) -> Report {
+    super::scan(inventory, jiff::civil::date(2026, 9, 1), will_ask)
+}
+
 fn rules(report: &Report) -> Vec<&'static str> {
     report.databases[0].risks.iter().map(|risk| risk.rule).collect()
 }
@@ -78,6 +83,14 @@ fn each_risk_is_found_alone_and_a_sound_database_has_none() {
         ("/4/spec/nodeName".to_owned(), json!("a"), Some("all-on-one-node")),
         (server("image"), json!("redis"), Some("floating-tag")),
         (server("image"), json!("redis:8-alpine"), Some("floating-tag")),
+        (server("image"), json!("redis:7.0.15"), Some("end-of-life")),
+        // Its end is announced, and has not come yet.
+        (server("image"), json!("redis:8.0.5"), None),
+        (server("image"), json!("bitnamilegacy/redis:8.2.1"), Some("frozen-image")),
+        (server("image"), json!("docker.io/bitnami/redis:8.2.1"), Some("withdrawn-image")),
+        (server("volumeMounts/0/mountPath"), json!("/mnt/redis"), Some("data-not-on-volume")),
+        (server("args"), json!(["--save", "", "--replicaof", "db-0.db-pods"]), Some("not-persistent")),
+        (server("args"), json!(["--save", "", "--appendonly", "yes", "--replicaof", "db-0.db-pods"]), None),
         (server("image"), json!("redis:latest@sha256:0"), None),
         ("/1/spec/maxUnavailable".to_owned(), json!(0), Some("budget-blocks-drains")),
         ("/1/spec/maxUnavailable".to_owned(), json!("50%"), Some("budget-allows-too-much")),
@@ -86,46 +99,192 @@ fn each_risk_is_found_alone_and_a_sound_database_has_none() {
         (server("readinessProbe"), json!({"exec": {"command": ["redis-cli", "ping"]}}), Some("update-does-not-wait")),
         (server("readinessProbe"), json!({"exec": {"command": ["/opt/ready"]}}), None),
     ] {
-        assert_eq!(rules_after(&[(&path, value.clone())]), Vec::from_iter(rule), "{path}: {value}");
+        let mut expected = Vec::from_iter(rule);
+        // The snapshot is one of a volume without the data.
+        expected.extend((rule == Some("data-not-on-volume")).then_some("no-backup-found"));
+        assert_eq!(rules_after(&[(&path, value.clone())]), expected, "{path}: {value}");
+    }
+}
+
+/// A case of `testdata/backups.yaml`.
+#[derive(serde::Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Case {
+    case: String,
+    counts: bool,
+    objects: Vec<Value>,
+    #[serde(default)]
+    changes: BTreeMap<String, Value>,
+}
+
+#[test]
+fn only_what_stores_the_data_of_this_database_counts_as_its_backup() {
+    let cases: Vec<Case> = serde_saphyr::from_str(include_str!("testdata/backups.yaml")).unwrap();
+    let mut wrong = Vec::new();
+    for Case { case, counts, objects, changes } in cases {
+        let changes = changes.iter().map(|(path, value)| (path.as_str(), value.clone())).chain([(SNAPSHOT, json!({}))]);
+        let mut inventory = inventory(&changes.collect::<Vec<_>>());
+        for object in objects {
+            let object = written_out(object);
+            let namespace =
+                Some(text(&object, "/metadata/namespace")).filter(|name| !name.is_empty()).unwrap_or("shop").to_owned();
+            inventory.add(&namespace, object);
+        }
+        let report = scan(&inventory, false);
+        if (report.databases[0].backups.is_empty(), rules(&report).contains(&"no-backup-found")) != (!counts, !counts) {
+            wrong.push(case);
+        }
+    }
+    assert!(wrong.is_empty(), "{wrong:#?}");
+}
+
+/// An object of a case. `is` names its kind, and a CronJob has only its `run` and further members of its `pod`.
+fn written_out(mut short: Value) -> Value {
+    let kind = match text(&short, "/is") {
+        "job" => Kind::CRON_JOB,
+        "map" => Kind::CONFIG_MAP,
+        "velero" => Kind::VELERO,
+        "k8up" => Kind::K8UP,
+        "k8upPod" => Kind::K8UP_POD,
+        "volsync" => Kind::VOLSYNC,
+        "snapshot" => Kind::SNAPSHOT,
+        "longhorn" => Kind::LONGHORN,
+        "volume" => Kind::LONGHORN_VOLUME,
+        "claim" => Kind::CLAIM,
+        "kasten" => Kind::KASTEN,
+        "stash" => Kind::STASH,
+        "binding" => Kind::APP_BINDING,
+        "kopiur" => Kind::KOPIUR,
+        "kopiurSchedule" => Kind::KOPIUR_SCHEDULE,
+        other => panic!("{other}"),
+    };
+    if let Some(run) = short["run"].as_str() {
+        let mut pod = json!({"containers": [{"image": short.get("image").unwrap_or(&json!("tools")), "args": [run]}]});
+        pod["volumes"] = short["volumes"].clone();
+        short["spec"]["jobTemplate"] = json!({"spec": {"template": {"spec": pod}}});
+    }
+    let mut object = json!({"apiVersion": kind.api_version, "kind": kind.kind, "metadata": {"name": "daily"}});
+    json_patch::merge(&mut object, &short);
+    object
+}
+
+/// The report for workloads in the namespace `shop`.
+fn report_of(objects: &[Value]) -> Report {
+    let mut inventory = Inventory::default();
+    for object in objects {
+        inventory.add("shop", object.clone());
+    }
+    scan(&inventory, false)
+}
+
+/// A workload whose container has these members, and which has the PVC `data`.
+fn workload(kind: &str, name: &str, container: &str) -> Value {
+    let mut container: Value = serde_saphyr::from_str(&format!("{{{container}}}")).unwrap();
+    container["name"] = "main".into();
+    let pod = json!({"containers": [container], "volumes": [{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}]});
+    json!({"apiVersion": "apps/v1", "kind": kind, "metadata": {"name": name}, "spec": {"template": {"spec": pod}}})
+}
+
+fn mounting(image: &str, path: &str) -> String {
+    format!("image: '{image}', volumeMounts: [{{name: data, mountPath: {path}}}]")
+}
+
+#[test]
+fn a_volume_above_the_one_that_the_image_declares_does_not_hold_the_data() {
+    let above = "/var/lib/postgresql";
+    for (container, is_lost) in [
+        (mounting("postgres:17.6", above), true),
+        (mounting("pgvector/pgvector:pg16", above), true),
+        (mounting("mirror.example.com/library/postgres:17.6", above), true),
+        (mounting("postgres:17.6", above) + ", env: [{name: PGDATA, value: /var/lib/postgresql/data/pg}]", true),
+        (mounting("mongo:8.0.1", "/data"), true),
+        (mounting("postgres:17.6", above) + ", env: [{name: PGDATA, value: /var/lib/postgresql/pg}]", false),
+        (mounting("postgres:17.6", above) + ", envFrom: [{secretRef: {name: db}}]", false),
+        (mounting("postgres:17.6", "/var/lib/postgresql/data/"), false),
+        (mounting("postgres:18.1", above), false),
+        (mounting("postgres:latest", above), false),
+        (mounting("shop/postgres:17.6", above), false),
+        (mounting("mongo:8.0.1", "/data") + ", args: [--dbpath=/data/mongo]", false),
+    ] {
+        let report = report_of(&[workload("StatefulSet", "db", &container)]);
+        assert_eq!(rules(&report).contains(&"data-not-on-volume"), is_lost, "{container}");
     }
 }
 
 #[test]
-fn only_what_takes_this_database_counts_as_its_backup() {
-    let job = |namespace: &str, command: &str| {
-        let pod = json!({"containers": [{"name": "db", "image": "db", "args": command.split(' ').collect::<Vec<_>>()}]});
-        let metadata = json!({"name": "nightly", "namespace": namespace});
-        json!({"apiVersion": "batch/v1", "kind": "CronJob", "metadata": metadata, "spec": {"jobTemplate": {"spec": {"template": {"spec": pod}}}}})
-    };
-    let object = |version: &str, kind: &str, namespace: &str, spec: Value| json!({"apiVersion": version, "kind": kind, "metadata": {"name": "daily", "namespace": namespace}, "spec": spec});
-    let velero = |template: Value| object("velero.io/v1", "Schedule", "velero", json!({"template": template}));
-    let volsync = |claim: &str| object("volsync.backube/v1alpha1", "ReplicationSource", "shop", json!({"sourcePVC": claim}));
-    let mut suspended = job("shop", "redis-cli -h orders --rdb /out");
-    suspended["spec"]["suspend"] = true.into();
-    for (object, counts) in [
-        (job("shop", "redis-cli -h orders --rdb /out"), true),
-        (job("shop", "redis-cli -h db-0.db-pods --rdb /out"), true),
-        (job("tools", "redis-cli -h orders.shop.svc.cluster.local --rdb /out"), true),
-        (job("backups", "backup create db --namespace=shop"), true),
-        (job("backups", "backup prove db --namespace=shop"), false),
-        (job("shop", "redis-cli -h orders.bank.svc --rdb /out"), false),
-        (job("bank", "redis-cli -h orders --rdb /out"), false),
-        (job("shop", "redis-cli -h other --rdb /out"), false),
-        (job("shop", "redis-cli -h orders flushall"), false),
-        (suspended, false),
-        (velero(json!({})), true),
-        (velero(json!({"includedNamespaces": ["sh*"], "labelSelector": {"matchLabels": {"app": "db"}}})), true),
-        (velero(json!({"includedNamespaces": ["bank"]})), false),
-        (velero(json!({"excludedNamespaces": ["shop"]})), false),
-        (velero(json!({"labelSelector": {"matchLabels": {"app": "web"}}})), false),
-        (object("k8up.io/v1", "Schedule", "shop", json!({"backup": {}})), true),
-        (object("k8up.io/v1", "Schedule", "shop", json!({"prune": {}})), false),
-        (object("k8up.io/v1", "Schedule", "bank", json!({"backup": {}})), false),
-        (volsync("data-db-0"), true),
-        (volsync("data-web-0"), false),
-    ] {
-        assert_eq!(rules_after(&[(SNAPSHOT, object.clone())]).is_empty(), counts, "{object}");
+fn a_tag_that_names_only_the_major_version_of_postgres_moves() {
+    for (tag, severity) in [("pg16", Some(LOW)), ("latest-pg16", Some(LOW)), ("latest", Some(MEDIUM)), ("0.8.0-pg16", None)] {
+        let report = report_of(&[workload("StatefulSet", "db", &format!("image: 'pgvector/pgvector:{tag}'"))]);
+        assert_eq!(report.databases[0].risks.iter().find(|risk| risk.rule == "floating-tag").map(|risk| risk.severity), severity);
     }
+}
+
+#[test]
+fn a_deployment_is_listed_if_it_runs_a_server_and_not_if_it_runs_a_client() {
+    for (container, is_server) in [
+        ("image: postgres:17.6", true),
+        ("image: redis:8.2.1, args: [--appendonly, 'yes']", true),
+        ("image: shop/mysql-db:1, ports: [{containerPort: 3306}]", true),
+        ("image: shop/tuned:1, command: [/usr/bin/redis-server]", true),
+        ("image: shop/postgres-meta:1, ports: [{containerPort: 8080}]", false),
+        ("image: postgres:17.6, command: [psql, -U, postgres]", false),
+        ("image: redis:8.2.1, command: [sleep, infinity]", false),
+        ("image: pgbouncer:1, ports: [{containerPort: 5432}], readinessProbe: {exec: {command: [pg_isready]}}", false),
+        ("image: shop:1", false),
+    ] {
+        let report = report_of(&[workload("Deployment", "db", container)]);
+        assert_eq!((report.databases.len(), report.left_out.len()), (usize::from(is_server), 0), "{container}");
+    }
+}
+
+#[test]
+fn a_deployment_can_start_a_second_server_on_its_volume() {
+    let severity = |kind: &str, spec: Value, mode: &str| {
+        let mut object = workload(kind, "db", &mounting("postgres:18.1", "/var/lib/postgresql"));
+        json_patch::merge(&mut object["spec"], &spec);
+        let claim = json!({"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": "data"}, "spec": {"accessModes": [mode]}});
+        let report = report_of(&[object, claim]);
+        report.databases[0].risks.iter().find(|risk| risk.rule == "second-server-on-volume").map(|risk| risk.severity)
+    };
+    let (shared, exclusive) = ("ReadWriteOnce", "ReadWriteOncePod");
+    assert_eq!(severity("Deployment", json!({}), shared), Some(HIGH));
+    assert_eq!(severity("Deployment", json!({"replicas": 2, "strategy": {"type": "Recreate"}}), shared), Some(HIGH));
+    assert_eq!(severity("Deployment", json!({}), exclusive), Some(MEDIUM));
+    assert_eq!(severity("Deployment", json!({"strategy": {"rollingUpdate": {"maxUnavailable": 1}}}), exclusive), None);
+    assert_eq!(severity("Deployment", json!({"strategy": {"type": "Recreate"}}), shared), None);
+    assert_eq!(severity("StatefulSet", json!({}), shared), None);
+}
+
+#[test]
+fn helm_deletes_the_claim_of_a_rendered_chart_unless_it_is_kept() {
+    let is_deleted = |metadata: Value| {
+        let mut claim = json!({"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": metadata});
+        claim["metadata"]["name"] = "data".into();
+        rules(&report_of(&[workload("Deployment", "db", &mounting("mongo:8.0.1", "/data/db")), claim]))
+            .contains(&"volumes-deleted")
+    };
+    let labels = json!({"app.kubernetes.io/managed-by": "Helm"});
+    assert!(is_deleted(json!({"labels": labels})));
+    assert!(!is_deleted(json!({"labels": labels, "annotations": {"helm.sh/resource-policy": "keep"}})) && !is_deleted(json!({})));
+}
+
+#[test]
+fn a_cache_comes_last_and_the_next_step_is_for_a_database_that_survives_a_restart() {
+    let redis = workload("StatefulSet", "a-redis", &mounting("redis:latest", "/data"));
+    let sound = workload("StatefulSet", "z-sound", &mounting("postgres:18.1", "/var/lib/postgresql"));
+    let (bare, deployment) =
+        (workload("StatefulSet", "bare", "image: postgres:18.1"), workload("Deployment", "d", "image: mongo"));
+    let next = |objects: &[Value]| report_of(objects).next().map(|database| database.set.clone());
+    let all = [redis.clone(), sound, bare, deployment];
+    let report = report_of(&all);
+    let last = report.databases.last().unwrap();
+    assert!(last.set == "a-redis" && last.cache && last.risks.iter().all(|risk| risk.severity != HIGH));
+    assert!(last.risks.iter().any(|risk| risk.remedy.contains("Do not skip CONFIG SET")));
+    assert_eq!(next(&all).as_deref(), Some("z-sound"));
+    assert_eq!(next(&[all[0].clone(), all[2].clone(), all[3].clone()]), None);
+    // A Redis by itself may well be the database.
+    let alone = report_of(&[redis]);
+    assert!(alone.count(HIGH) == 1 && alone.next().is_some());
 }
 
 #[test]
@@ -167,6 +326,24 @@ fn the_answers_of_the_pods_replace_what_the_manifests_suggest_unless_one_has_fai
     };
     assert_eq!(after(answer("db-2", Ok("ok: Fine."), 79)), (vec![], 0));
     assert_eq!(after(answer("db-2", Ok("warning: It lags. Wait."), 91)), (vec!["disk-nearly-full", "preflight"], 0));
-    assert_eq!(after(answer("db-2", Ok("error: The hooks cannot log in."), 9)), (vec!["crash-loses-writes"], 1));
+    assert_eq!(after(answer("db-2", Ok("error: The hooks cannot log in. [not-checked]"), 9)), (vec!["crash-loses-writes"], 1));
+    assert_eq!(after(answer("db-2", Ok("warning: The policy protects 3 of 5 voters."), 9)), (vec!["preflight"], 0));
     assert_eq!(after(answer("db-2", Err("no result within 30 s"), 9)), (vec!["crash-loses-writes"], 1));
+}
+
+#[test]
+fn the_rule_of_a_line_decides_whether_a_restart_is_safe_and_how_severe_it_is() {
+    let after = |line: &str| {
+        let mut report = scan(&inventory(&[]), true);
+        report.add_answers(vec![vec![Answer {
+            pod: "db-0".to_owned(),
+            preflight: Some(Ok(line.to_owned())),
+            ..Answer::default()
+        }]]);
+        (report.next().is_some(), report.databases[0].risks[0].severity)
+    };
+    assert_eq!(after("warning: It saves nothing. [not-persistent]"), (false, MEDIUM));
+    assert_eq!(after("error: It is in an emptyDir. [data-not-on-volume]"), (false, HIGH));
+    assert_eq!(after("warning: The volume is slow."), (true, MEDIUM));
+    assert_eq!(after("warning: No login. [password-rejected]"), (true, HIGH));
 }

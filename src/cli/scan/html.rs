@@ -1,6 +1,6 @@
 //! The report of a scan as one web page. It has no script and loads nothing. maud escapes all names and messages.
 
-use guardian_core::scan::{Database, Report};
+use guardian_core::scan::{Database, Report, word};
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 
 use super::{description, facts, limits, summary};
@@ -8,6 +8,10 @@ use super::{description, facts, limits, summary};
 const STYLE: &str = include_str!("report.css");
 
 pub(super) fn page(report: &Report) -> Markup {
+    let title = report
+        .cluster
+        .as_ref()
+        .map_or_else(|| "Risks of databases in manifests".to_owned(), |name| format!("Risks of databases in the cluster {name}"));
     html! {
         (DOCTYPE)
         html lang="en" {
@@ -15,11 +19,11 @@ pub(super) fn page(report: &Report) -> Markup {
                 meta charset="utf-8";
                 meta name="viewport" content="width=device-width, initial-scale=1";
                 meta http-equiv="Content-Security-Policy" content="default-src 'none'; style-src 'unsafe-inline'";
-                title { "Risks of databases" }
+                title { (title) }
                 style { (PreEscaped(STYLE)) }
             }
             body {
-                h1 { "Risks of databases" }
+                h1 { (title) }
                 p { (summary(report)) }
                 @for database in &report.databases { (section(database)) }
                 h2 { "Not checked" }
@@ -36,8 +40,8 @@ fn section(database: &Database) -> Markup {
             h2 { (database.full_name()) " " small { (description(database)) } }
             @for risk in &database.risks {
                 div.risk {
-                    span class=(risk.severity.word()) { (risk.severity.word()) }
-                    p { (risk.consequence) br; small { (risk.remedy) } }
+                    span class=(word(risk.severity)) { (word(risk.severity)) }
+                    p { (risk.message) br; small { (risk.remedy) } }
                 }
             }
             @for fact in facts(database) { p { (fact) } }

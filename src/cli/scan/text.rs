@@ -3,7 +3,7 @@
 use std::io::{self, Write};
 
 use anstyle::{AnsiColor, Style};
-use guardian_core::scan::{Report, Risk, Severity};
+use guardian_core::scan::{HIGH, MEDIUM, Report, Risk, word};
 
 use super::{description, facts, limits, summary};
 use crate::cli::output::paragraph::wrapped;
@@ -32,11 +32,11 @@ pub(super) fn write(out: &mut impl Write, report: &Report, next: Option<&str>) -
 
 fn risk(out: &mut impl Write, risk: &Risk) -> io::Result<()> {
     let colour = match risk.severity {
-        Severity::High => AnsiColor::Red,
-        Severity::Medium => AnsiColor::Yellow,
-        Severity::Low => AnsiColor::Cyan,
+        HIGH => AnsiColor::Red,
+        MEDIUM => AnsiColor::Yellow,
+        _ => AnsiColor::Cyan,
     };
     let style = Style::new().fg_color(Some(colour.into()));
-    writeln!(out, "  {style}{:8}{style:#}{}", risk.severity.word(), wrapped(&risk.consequence, COLUMN))?;
+    writeln!(out, "  {style}{:8}{style:#}{}", word(risk.severity), wrapped(&risk.message, COLUMN))?;
     if risk.remedy.is_empty() { Ok(()) } else { writeln!(out, "{:COLUMN$}{}", "", wrapped(&risk.remedy, COLUMN)) }
 }

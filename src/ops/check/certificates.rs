@@ -1,12 +1,13 @@
 //! Checks that the webhook configurations are complete, and the CAs that they trust.
 
+use guardian_core::finding::Finding;
 use jiff::{SignedDuration, Timestamp};
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject as _;
 use x509_parser::parse_x509_certificate;
 
 use super::configurations::{Configuration, Configurations, Webhook};
-use super::result::Check;
+use super::result::unread;
 use crate::ops::failure::Failure;
 
 /// A CA that has not been replaced this long before it expires (or a twelfth of its lifetime, if that is shorter) was probably not renewed.
@@ -44,7 +45,7 @@ fn authority(webhook: &Webhook, now: Timestamp) -> Result<Authority, (String, &'
     })
 }
 
-pub(super) fn check(configurations: &Configurations, now: Timestamp) -> Vec<Check> {
+pub(super) fn check(configurations: &Configurations, now: Timestamp) -> Vec<Finding> {
     let Configurations { name, mutating, validating } = configurations;
     let webhooks = |found: &Option<Configuration>| found.as_ref().map(|found| found.webhooks.clone());
     let both =
@@ -52,11 +53,11 @@ pub(super) fn check(configurations: &Configurations, now: Timestamp) -> Vec<Chec
     both.map(|(kind, found, wanted)| configuration(&format!("{kind}/{name}"), found.as_ref().map(webhooks), wanted, now)).into()
 }
 
-fn configuration(subject: &str, found: Result<Option<Vec<Webhook>>, &Failure>, wanted: &[&str], now: Timestamp) -> Check {
+fn configuration(subject: &str, found: Result<Option<Vec<Webhook>>, &Failure>, wanted: &[&str], now: Timestamp) -> Finding {
     match found.map(|webhooks| trusted(webhooks, wanted, now)) {
-        Err(error) => Check::unread("webhooks", subject, error),
-        Ok(Err((message, remedy))) => Check::failed("webhooks", subject, message, remedy),
-        Ok(Ok(end)) => Check::ok("webhooks", subject, format!("trusts a CA that is valid until {end}")),
+        Err(error) => unread("webhooks", subject, error),
+        Ok(Err((message, remedy))) => Finding::error("webhooks", subject, message, remedy),
+        Ok(Ok(end)) => Finding::ok("webhooks", subject, format!("trusts a CA that is valid until {end}")),
     }
 }
 
@@ -103,8 +104,8 @@ mod tests {
     use rcgen::{CertificateParams, KeyPair};
     use serde_json::json;
 
-    use super::super::result::State;
     use super::*;
+    use guardian_core::finding::Severity;
 
     fn bundle(year: i32) -> ByteString {
         let mut parameters = CertificateParams::new(vec!["ca".to_owned()]).unwrap();
@@ -121,7 +122,7 @@ mod tests {
     }
 
     /// The first two webhooks have these bundles, the others a valid one.
-    fn looked_at(bundles: [Option<ByteString>; 2]) -> Check {
+    fn looked_at(bundles: [Option<ByteString>; 2]) -> Finding {
         let now = "2027-01-01T00:00:00Z".parse().unwrap();
         let bundles = bundles.into_iter().chain(std::iter::repeat(Some(bundle(2030))));
         let webhooks = VALIDATING.iter().zip(bundles).map(|(name, bundle)| webhook(name, bundle.as_ref(), true));
@@ -132,39 +133,39 @@ mod tests {
     fn each_webhook_must_trust_an_authority_that_is_valid_for_a_while() {
         let both = ByteString([bundle(2021).0, bundle(2030).0].concat());
         let cases = [
-            ([Some(bundle(2030)), Some(both)], State::Ok, "trusts a CA that is valid until 2030-01-01T00:00:00Z"),
-            ([Some(bundle(2030)), None], State::Failed, "guards.stateful-guardian.io has no caBundle"),
-            ([Some(bundle(2030)), Some(ByteString(Vec::new()))], State::Failed, "guards.stateful-guardian.io has no caBundle"),
+            ([Some(bundle(2030)), Some(both)], Severity::Ok, "trusts a CA that is valid until 2030-01-01T00:00:00Z"),
+            ([Some(bundle(2030)), None], Severity::Error, "guards.stateful-guardian.io has no caBundle"),
+            ([Some(bundle(2030)), Some(ByteString(Vec::new()))], Severity::Error, "guards.stateful-guardian.io has no caBundle"),
             (
                 [Some(bundle(2021)), Some(bundle(2030))],
-                State::Failed,
+                Severity::Error,
                 "the caBundle of policies.stateful-guardian.io has no certificate",
             ),
-            ([Some(ByteString(b"rubbish".to_vec())), Some(bundle(2030))], State::Failed, "has no certificate"),
+            ([Some(ByteString(b"rubbish".to_vec())), Some(bundle(2030))], Severity::Error, "has no certificate"),
         ];
         for (bundles, state, words) in cases {
             let check = looked_at(bundles);
-            assert!(check.state == state && check.message.contains(words), "{words}: {check:?}");
-            assert_eq!(check.remedy.is_empty(), state == State::Ok, "each failure says what to do");
+            assert!(check.severity == state && check.message.contains(words), "{words}: {check:?}");
+            assert_eq!(check.remedy.is_empty(), state == Severity::Ok, "each failure says what to do");
         }
         let now = "2029-12-31T12:00:00Z".parse().unwrap();
         let webhooks = MUTATING.iter().map(|name| webhook(name, Some(&bundle(2030)), true));
         let late = configuration("M/x", Ok(Some(webhooks.collect())), &MUTATING, now);
-        assert!(late.state == State::Failed && late.message.contains("expires at 2030"), "{late:?}");
+        assert!(late.severity == Severity::Error && late.message.contains("expires at 2030"), "{late:?}");
         let none = configuration("M/x", Ok(None), &MUTATING, now);
-        assert!(none.state == State::Failed && none.message.contains("does not exist"), "{none:?}");
+        assert!(none.severity == Severity::Error && none.message.contains("does not exist"), "{none:?}");
         for absent in VALIDATING {
             let others = VALIDATING.iter().filter(|name| **name != absent);
             let webhooks = others.map(|name| webhook(name, Some(&bundle(2040)), true));
             let lacks = configuration("V/x", Ok(Some(webhooks.collect())), &VALIDATING, now);
-            assert!(lacks.state == State::Failed && lacks.message.contains(absent), "{lacks:?}");
+            assert!(lacks.severity == Severity::Error && lacks.message.contains(absent), "{lacks:?}");
         }
         let webhooks = MUTATING.iter().map(|name| webhook(name, Some(&bundle(2040)), false));
         let open = configuration("M/x", Ok(Some(webhooks.collect())), &MUTATING, now);
-        assert!(open.state == State::Failed && open.message.contains("can be guessed"), "{open:?}");
+        assert!(open.severity == Severity::Error && open.message.contains("can be guessed"), "{open:?}");
         let lacks = configuration("M/x", Ok(Some(Vec::new())), &MUTATING, now);
         assert!(
-            lacks.state == State::Failed && lacks.message.contains("statefulsets.stateful-guardian.io is missing"),
+            lacks.severity == Severity::Error && lacks.message.contains("statefulsets.stateful-guardian.io is missing"),
             "{lacks:?}"
         );
     }

@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 use std::fmt::Debug;
 
+use guardian_core::finding::Finding;
 use guardian_core::kubernetes::text;
 use guardian_core::names;
 use guardian_core::policy::Selector;
@@ -15,7 +16,6 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::result::Check;
 use crate::known::Namespace;
 use crate::ops::cluster::{Cluster, call};
 use crate::ops::failure::Failure;
@@ -125,7 +125,7 @@ impl Configurations {
     }
 
     /// A failed check for each difference that matters.
-    pub(super) fn check(&self, namespaces: &[Namespace]) -> Vec<Check> {
+    pub(super) fn check(&self, namespaces: &[Namespace]) -> Vec<Finding> {
         let shipped: Vec<Value> = serde_saphyr::from_multiple(SHIPPED).unwrap_or_default();
         let both = [("MutatingWebhookConfiguration", &self.mutating), ("ValidatingWebhookConfiguration", &self.validating)];
         let of_kind = |(kind, found): (&str, &Found)| {
@@ -138,7 +138,7 @@ impl Configurations {
                           changes it back, exempt this configuration from it";
             let subject = format!("{kind}/{}", self.name);
             let found = pairs.flat_map(|(stored, ours)| differences(stored, ours, namespaces));
-            found.map(|message| Check::failed("webhooks", &subject, message, remedy)).collect::<Vec<_>>()
+            found.map(|message| Finding::error("webhooks", &subject, message, remedy)).collect::<Vec<_>>()
         };
         both.into_iter().flat_map(of_kind).collect()
     }

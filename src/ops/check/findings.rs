@@ -2,25 +2,22 @@
 
 use std::collections::BTreeMap;
 
+use guardian_core::finding::{Finding, Line, PASSWORD_REJECTED, REMEDIES_FOR_A_PASSWORD, Severity, parse_line};
 use guardian_core::names;
 use guardian_core::names::POD_NAME;
 use guardian_core::policy::Policy;
 
-use super::result::{Check, State};
-use crate::ops::exec::NOT_A_SHELL_SCRIPT;
+use crate::ops::exec::{ExecError, Obstacle};
 use crate::ops::messages::printable;
 
 /// The result for a StatefulSet that the policy selects, and in which nothing was run. `misfit` says why its hooks cannot work there.
-pub(super) fn also_selected(policy: &Policy, set: &str, misfit: Option<String>) -> Check {
+pub(super) fn also_selected(policy: &Policy, set: &str, misfit: Option<String>) -> Finding {
     let remedy = format!("list the StatefulSets that policy {} is meant for in its key `statefulSets`", policy.name);
     match misfit {
-        Some(why) => Check::failed("selector", set, why, remedy),
-        None => Check::skipped(
-            "selector",
-            set,
-            format!("policy {} also selects this StatefulSet", policy.name),
-            "check that one, too",
-        ),
+        Some(why) => Finding::error("selector", set, why, remedy),
+        None => {
+            Finding::note("selector", set, format!("policy {} also selects this StatefulSet", policy.name), "check that one, too")
+        }
     }
 }
 
@@ -31,68 +28,63 @@ pub(super) struct Endpoints {
     pub(super) pods: Vec<String>,
 }
 
-pub(super) fn role(pod: &str, role: &str) -> Check {
+pub(super) fn role(pod: &str, role: &str) -> Finding {
     match role {
-        "" => Check::failed("role", pod, "the command prints no role", "correct the policy's `role`"),
-        _ => Check::ok("role", pod, shown(role)),
+        "" => Finding::error("role", pod, "the command prints no role", "correct the policy's `role`"),
+        _ => Finding::ok("role", pod, shown(role)),
     }
 }
 
 /// The lines of a `preflight` task that begin with `ok:`, `warning:` or `error:`.
-pub(super) fn preflight(pod: &str, output: &str) -> Vec<Check> {
-    let finding = |line: &str| {
-        let (word, sentence) = line.split_once(": ")?;
-        let state = match word {
-            "ok" => State::Ok,
-            "warning" => State::Warning,
-            "error" => State::Failed,
-            _ => return None,
-        };
-        Some(Check { state, ..Check::ok("preflight", pod, shown(sentence)) })
+pub(super) fn preflight(pod: &str, output: &str) -> Vec<Finding> {
+    let finding = |line: Line<'_>| {
+        let remedy = if line.rule == Some(PASSWORD_REJECTED) { REMEDIES_FOR_A_PASSWORD } else { "" };
+        Finding { severity: line.weight(), ..Finding::error("preflight", pod, shown(line.text), remedy) }
     };
-    let findings: Vec<Check> = output.lines().filter_map(finding).collect();
+    let findings: Vec<Finding> = output.lines().filter_map(parse_line).map(finding).collect();
     if findings.is_empty() {
         let remedy = "let it print lines that begin with `ok: `, `warning: ` or `error: `";
-        return vec![Check::failed("preflight", pod, "the task has reported nothing", remedy)];
+        return vec![Finding::error("preflight", pod, "the task has reported nothing", remedy)];
     }
     findings
 }
 
 /// The result for a command that has failed, or could not be started.
-pub(super) fn not_run(name: &'static str, pod: &str, error: &str, brings_shell: bool) -> Check {
-    if error == NOT_A_SHELL_SCRIPT {
-        Check::skipped(name, pod, error, "run it with `guardian run`")
-    } else if error.contains("403 Forbidden") {
-        Check::skipped(name, pod, "you may not run commands in this pod", "ask for the permission `create` on `pods/exec`")
-    } else if !error.contains(r#""env": executable file not found"#) {
-        Check::failed(name, pod, shown(error), "")
-    } else if brings_shell {
-        Check::skipped(name, pod, "the image has no shell", "check again after the restart that adds the shell of `inject.shell`")
-    } else {
-        Check::failed(name, pod, "the image has no shell", "add `inject: {shell: busybox:1.37-musl}` to the policy")
+pub(super) fn not_run(name: &'static str, pod: &str, error: &ExecError, brings_shell: bool) -> Finding {
+    let no_shell = "the image has no shell";
+    match error.obstacle {
+        Some(Obstacle::NotAShellScript) => Finding::note(name, pod, error.to_string(), "run it with `guardian run`"),
+        Some(Obstacle::Forbidden) => {
+            Finding::note(name, pod, "you may not run commands in this pod", "ask for the permission `create` on `pods/exec`")
+        }
+        Some(Obstacle::NoShell) if brings_shell => {
+            Finding::note(name, pod, no_shell, "check again after the restart that adds the shell of `inject.shell`")
+        }
+        Some(Obstacle::NoShell) => Finding::error(name, pod, no_shell, "add `inject: {shell: busybox:1.37-musl}` to the policy"),
+        None => Finding::error(name, pod, shown(&error.to_string()), ""),
     }
 }
 
 /// Whether clients that write reach the primary. Only a Service that selects one pod or the primary's role is known to be meant for
 /// them, and a Service for each pod is meant for the members.
-pub(super) fn services(policy: &Policy, services: &[Endpoints], primaries: &[&String]) -> Vec<Check> {
+pub(super) fn services(policy: &Policy, services: &[Endpoints], primaries: &[&String]) -> Vec<Finding> {
     let [primary] = primaries else { return Vec::new() };
     let is_pinned = |service: &&Endpoints| service.selector.contains_key(POD_NAME);
     let pinned: Vec<&Endpoints> = services.iter().filter(is_pinned).collect();
     let pinned = pinned.iter().copied().filter(|service| pinned.iter().all(|other| other.pods == service.pods));
     let by_role = services.iter().filter(|service| service.selector.get(names::ROLE).is_some_and(|role| policy.is_primary(role)));
     let check = |Endpoints { service, selector, pods }: &Endpoints| match pods.as_slice() {
-        [only] if only == *primary => Check::ok("service", service, format!("it leads to the primary {primary}")),
-        [] if !selector.contains_key(POD_NAME) => Check {
-            state: State::Warning,
-            ..Check::failed(
+        [only] if only == *primary => Finding::ok("service", service, format!("it leads to the primary {primary}")),
+        [] if !selector.contains_key(POD_NAME) => Finding {
+            severity: Severity::Warning,
+            ..Finding::error(
                 "service",
                 service,
                 "it leads to no pod",
                 format!("it will once {primary} is guarded, and has its role label"),
             )
         },
-        _ => Check::failed(
+        _ => Finding::error(
             "service",
             service,
             format!("it does not lead to the primary {primary}, so writes through it fail"),
@@ -103,10 +95,11 @@ pub(super) fn services(policy: &Policy, services: &[Endpoints], primaries: &[&St
 }
 
 /// Joins the results that differ only in their pod.
-pub(super) fn merged(checks: Vec<Check>) -> Vec<Check> {
-    let mut merged: Vec<Check> = Vec::new();
+pub(super) fn merged(checks: Vec<Finding>) -> Vec<Finding> {
+    let mut merged: Vec<Finding> = Vec::new();
     for check in checks {
-        let is_same = |other: &&mut Check| (other.name, other.state, &other.message) == (check.name, check.state, &check.message);
+        let is_same =
+            |other: &&mut Finding| (other.rule, other.severity, &other.message) == (check.rule, check.severity, &check.message);
         match merged.iter_mut().find(is_same) {
             Some(other) => other.subject.extend([", ", &check.subject]),
             None => merged.push(check),
@@ -126,21 +119,29 @@ mod tests {
 
     use super::*;
 
-    fn states(checks: &[Check]) -> Vec<(State, &str)> {
-        checks.iter().map(|check| (check.state, check.subject.as_str())).collect()
+    fn states(checks: &[Finding]) -> Vec<(Severity, &str)> {
+        checks.iter().map(|check| (check.severity, check.subject.as_str())).collect()
     }
 
     #[test]
     fn pods_that_say_the_same_share_a_line() {
         let said = [("db-0", "ok: Logs in.\nnoise: x\nerror: No volume."), ("db-1", "ok: Logs in.\nwarning: No \u{1b}[2Jlog.")];
         let checks = merged(said.into_iter().flat_map(|(pod, output)| preflight(pod, output)).collect());
-        assert_eq!(states(&checks), [(State::Ok, "db-0, db-1"), (State::Failed, "db-0"), (State::Warning, "db-1")]);
+        assert_eq!(states(&checks), [(Severity::Ok, "db-0, db-1"), (Severity::Error, "db-0"), (Severity::Warning, "db-1")]);
         assert_eq!(checks[2].message, "No  [2Jlog.");
     }
 
     #[test]
+    fn a_rejected_password_is_an_error_with_remedies_and_other_warnings_stay_warnings() {
+        let checks = preflight("db-0", "warning: No login. [password-rejected]\nwarning: No fsync. [loses-writes]");
+        assert_eq!(states(&checks), [(Severity::Error, "db-0"), (Severity::Warning, "db-0")]);
+        assert_eq!((checks[0].message.as_str(), checks[0].remedy.as_str()), ("No login.", REMEDIES_FOR_A_PASSWORD));
+        assert_eq!((checks[1].message.as_str(), checks[1].remedy.as_str()), ("No fsync.", ""));
+    }
+
+    #[test]
     fn a_task_that_reports_nothing_has_not_passed() {
-        assert_eq!(states(&preflight("db-0", "done\n")), [(State::Failed, "db-0")]);
+        assert_eq!(states(&preflight("db-0", "done\n")), [(Severity::Error, "db-0")]);
     }
 
     #[test]
@@ -153,8 +154,8 @@ mod tests {
             pods: vec![pod.to_owned()],
         };
         let primary = "db-1".to_owned();
-        assert_eq!(states(&services(&policy, &[pinned("db-0")], &[&primary])), [(State::Failed, "to-db-0")]);
-        assert_eq!(states(&services(&policy, &[pinned("db-1")], &[&primary])), [(State::Ok, "to-db-1")]);
+        assert_eq!(states(&services(&policy, &[pinned("db-0")], &[&primary])), [(Severity::Error, "to-db-0")]);
+        assert_eq!(states(&services(&policy, &[pinned("db-1")], &[&primary])), [(Severity::Ok, "to-db-1")]);
         assert_eq!(states(&services(&policy, &[pinned("db-0"), pinned("db-1")], &[&primary])), []);
     }
 }

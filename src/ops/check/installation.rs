@@ -1,19 +1,20 @@
 //! Checks the Deployments, and the endpoints of the webhook's Service.
 
+use guardian_core::finding::Finding;
 use k8s_openapi::api::apps::v1::Deployment;
 use k8s_openapi::api::discovery::v1::EndpointSlice;
 use kube::Api;
 use kube::api::ListParams;
 
 use super::configurations::Configurations;
-use super::result::Check;
+use super::result::unread;
 use crate::ops::cluster::{Cluster, call};
 
 /// This Deployment does not exist if cert-manager creates the certificates, because only one of them may write the caBundle.
 const CERTS: (&str, &str) = ("guardian-certs", "certificates are not renewed");
 const SERVICE: &str = "guardian-webhook";
 
-pub(super) async fn check(cluster: &Cluster, installation: &str, configurations: &Configurations) -> Vec<Check> {
+pub(super) async fn check(cluster: &Cluster, installation: &str, configurations: &Configurations) -> Vec<Finding> {
     let mut checks = vec![part(cluster, installation, CERTS, configurations.is_injected()).await];
     checks.extend(running(cluster, installation, configurations).await);
     let slices: Api<EndpointSlice> = cluster.api(installation);
@@ -21,13 +22,13 @@ pub(super) async fn check(cluster: &Cluster, installation: &str, configurations:
     let subject = format!("{installation}/{SERVICE}");
     checks.push(match call(format!("list the EndpointSlices of {installation}"), slices.list(&of_service)).await {
         Ok(slices) => endpoints(&slices.items, subject),
-        Err(error) => Check::unread("endpoints", subject, &error),
+        Err(error) => unread("endpoints", subject, &error),
     });
     checks
 }
 
 /// Whether webhook and controller are running.
-pub(super) async fn running(cluster: &Cluster, installation: &str, configurations: &Configurations) -> Vec<Check> {
+pub(super) async fn running(cluster: &Cluster, installation: &str, configurations: &Configurations) -> Vec<Finding> {
     let without = configurations.without_webhook();
     let (webhook, controller) = tokio::join!(
         part(cluster, installation, ("guardian-webhook", &without), Some(false)),
@@ -37,18 +38,18 @@ pub(super) async fn running(cluster: &Cluster, installation: &str, configuration
 }
 
 /// Checks a Deployment, given the consequence if it is missing. `injected`: whether cert-manager writes the caBundle; `None` if that is not known.
-async fn part(cluster: &Cluster, installation: &str, (name, without): (&str, &str), injected: Option<bool>) -> Check {
+async fn part(cluster: &Cluster, installation: &str, (name, without): (&str, &str), injected: Option<bool>) -> Finding {
     let deployments: Api<Deployment> = cluster.api(installation);
     let subject = format!("{installation}/{name}");
     match call(format!("read the Deployment {subject}"), deployments.get_opt(name)).await {
         Ok(None) if injected != Some(false) => without_certs(injected, subject),
         Ok(deployment) => replicas(deployment.as_ref(), &subject, (installation, name), without),
-        Err(error) => Check::unread("deployment", subject, &error),
+        Err(error) => unread("deployment", subject, &error),
     }
 }
 
 /// The result if the Deployment that creates certificates does not exist.
-fn without_certs(injected: Option<bool>, subject: String) -> Check {
+fn without_certs(injected: Option<bool>, subject: String) -> Finding {
     let (message, remedy) = match injected {
         Some(_) => (
             "it does not exist, because cert-manager writes the caBundle",
@@ -59,20 +60,20 @@ fn without_certs(injected: Option<bool>, subject: String) -> Check {
             "ask somebody who has the permission to read the ValidatingWebhookConfiguration",
         ),
     };
-    Check::skipped("deployment", subject, message, remedy)
+    Finding::note("deployment", subject, message, remedy)
 }
 
-fn replicas(deployment: Option<&Deployment>, subject: &str, (installation, name): (&str, &str), without: &str) -> Check {
+fn replicas(deployment: Option<&Deployment>, subject: &str, (installation, name): (&str, &str), without: &str) -> Finding {
     let Some(deployment) = deployment else {
         let remedy =
             "install it: kubectl apply -k manifests/base; if it is installed in another namespace, name that with --installation";
-        return Check::failed("deployment", subject, format!("it does not exist: {without}"), remedy);
+        return Finding::error("deployment", subject, format!("it does not exist: {without}"), remedy);
     };
     let wanted = deployment.spec.as_ref().and_then(|spec| spec.replicas).unwrap_or(1);
     let available = deployment.status.as_ref().and_then(|status| status.available_replicas).unwrap_or(0);
     let message = format!("{available} of {wanted} replicas are available");
     match available {
-        0 => Check::failed(
+        0 => Finding::error(
             "deployment",
             subject,
             format!("{message}: {without}"),
@@ -81,11 +82,11 @@ fn replicas(deployment: Option<&Deployment>, subject: &str, (installation, name)
                  deployment/{name}"
             ),
         ),
-        _ => Check::ok("deployment", subject, message),
+        _ => Finding::ok("deployment", subject, message),
     }
 }
 
-fn endpoints(slices: &[EndpointSlice], subject: String) -> Check {
+fn endpoints(slices: &[EndpointSlice], subject: String) -> Finding {
     let all = slices.iter().flat_map(|slice| &slice.endpoints);
     // A missing condition counts as ready (`discovery.k8s.io/v1`).
     let ready = all.filter(|endpoint| endpoint.conditions.as_ref().and_then(|c| c.ready).unwrap_or(true));
@@ -94,11 +95,11 @@ fn endpoints(slices: &[EndpointSlice], subject: String) -> Check {
         let together = first.filter(|_| !others.is_empty() && others.iter().all(|other| other == first));
         let together =
             together.map(|node| format!(", all on node {node}: if there are others, delete one of the pods, which moves it"));
-        return Check::ok("endpoints", subject, format!("{} ready{}", nodes.len(), together.unwrap_or_default()));
+        return Finding::ok("endpoints", subject, format!("{} ready{}", nodes.len(), together.unwrap_or_default()));
     }
     let remedy =
         "a replica is ready once it has listed all policies and has a valid certificate: see /readyz of the webhook, or its log";
-    Check::failed("endpoints", subject, "the Service has no ready endpoints, so the API server cannot reach the webhook", remedy)
+    Finding::error("endpoints", subject, "the Service has no ready endpoints, so the API server cannot reach the webhook", remedy)
 }
 
 #[cfg(test)]

@@ -1,9 +1,10 @@
 //! Checks the enabled namespaces: the controller's permissions, and whether the API server calls the webhook.
 
+use guardian_core::finding::Finding;
 use k8s_openapi::api::rbac::v1::RoleBinding;
 use kube::Api;
 
-use super::result::Check;
+use super::result::unread;
 use crate::known::Namespace;
 use crate::ops::approve::submit_invalid_policy;
 use crate::ops::cluster::{Cluster, POLICY_WEBHOOK, call};
@@ -11,7 +12,7 @@ use crate::ops::failure::Failure;
 use crate::ops::messages::Progress;
 use crate::ops::namespace::{CONTROLLER, is_for};
 
-pub(super) async fn check(cluster: &Cluster, installation: &str, namespaces: &[Namespace]) -> Vec<Check> {
+pub(super) async fn check(cluster: &Cluster, installation: &str, namespaces: &[Namespace]) -> Vec<Finding> {
     let mut checks = Vec::new();
     let mut progress = Progress::start();
     for namespace in namespaces {
@@ -20,18 +21,13 @@ pub(super) async fn check(cluster: &Cluster, installation: &str, namespaces: &[N
             checks.push(binding(cluster, installation, &namespace.name).await);
         } else {
             let message = "it is not enabled: nothing is guarded there";
-            checks.push(Check::skipped(
-                "namespace",
-                &namespace.name,
-                message,
-                format!("run: guardian enable {}", namespace.name),
-            ));
+            checks.push(Finding::note("namespace", &namespace.name, message, format!("run: guardian enable {}", namespace.name)));
         }
     }
     checks.extend(approved(cluster, namespaces).await);
     checks.push(match namespaces.iter().find(|namespace| namespace.enabled) {
         Some(namespace) => asked(submit_invalid_policy(cluster, &namespace.name).await, &namespace.name, installation),
-        None => Check::skipped(
+        None => Finding::note(
             "webhook is called",
             "",
             "there is no enabled namespace in which this could be tested",
@@ -42,46 +38,46 @@ pub(super) async fn check(cluster: &Cluster, installation: &str, namespaces: &[N
 }
 
 /// Whether the controller may work there.
-pub(super) async fn binding(cluster: &Cluster, installation: &str, namespace: &str) -> Check {
+pub(super) async fn binding(cluster: &Cluster, installation: &str, namespace: &str) -> Finding {
     let bindings: Api<RoleBinding> = cluster.api(namespace);
     let remedy = format!("run: guardian enable {namespace}");
     match call(format!("read the RoleBindings of {namespace}"), bindings.get_opt(CONTROLLER)).await {
-        Err(error) => Check::unread("namespace", namespace, &error),
+        Err(error) => unread("namespace", namespace, &error),
         Ok(None) => {
             let message = format!("the RoleBinding {CONTROLLER} is missing, so no hooks run there");
-            Check::failed("namespace", namespace, message, remedy)
+            Finding::error("namespace", namespace, message, remedy)
         }
         Ok(Some(binding)) => {
             if is_for(&binding, installation) {
-                return Check::ok("namespace", namespace, "enabled, and the controller has its permissions");
+                return Finding::ok("namespace", namespace, "enabled, and the controller has its permissions");
             }
             let message = format!("the RoleBinding {CONTROLLER} belongs to another installation than {installation}");
-            Check::failed("namespace", namespace, message, format!("delete it, then {remedy}"))
+            Finding::error("namespace", namespace, message, format!("delete it, then {remedy}"))
         }
     }
 }
 
 /// Checks whether the policies of the enabled namespaces are in force.
-async fn approved(cluster: &Cluster, namespaces: &[Namespace]) -> Vec<Check> {
+async fn approved(cluster: &Cluster, namespaces: &[Namespace]) -> Vec<Finding> {
     let name = "policies";
     let approvals = match cluster.approvals().await {
         Ok((Some(approvals), None)) => approvals,
         Ok((Some(_), Some(lost))) => {
             let remedy =
                 "apply the manifests again: kubectl apply -k manifests/base, or your overlay; then run `guardian approve`";
-            return vec![Check::failed(name, "", lost, remedy)];
+            return vec![Finding::error(name, "", lost, remedy)];
         }
         Ok((None, unknown)) => {
             let remedy =
                 "name the namespace of the guardian with --installation, or ask somebody who has the permission to read it";
-            return vec![Check::skipped(name, "", unknown.unwrap_or_default(), remedy)];
+            return vec![Finding::note(name, "", unknown.unwrap_or_default(), remedy)];
         }
-        Err(error) => return vec![Check::unread(name, "", &error)],
+        Err(error) => return vec![unread(name, "", &error)],
     };
     let mut checks = Vec::new();
     for Namespace { name: namespace, .. } in namespaces.iter().filter(|namespace| namespace.enabled) {
         checks.push(match cluster.policies(namespace, Some(&approvals)).await {
-            Err(error) => Check::unread(name, namespace, &error),
+            Err(error) => unread(name, namespace, &error),
             Ok(policies) => match policies.facts.waiting.get(namespace) {
                 None => {
                     let in_force = policies.facts.policies.get(namespace).into_iter().flatten();
@@ -92,12 +88,12 @@ async fn approved(cluster: &Cluster, namespaces: &[Namespace]) -> Vec<Check> {
                             short.join(", ")
                         )
                     });
-                    Check::ok(name, namespace, format!("all are approved{}", older.unwrap_or_default()))
+                    Finding::ok(name, namespace, format!("all are approved{}", older.unwrap_or_default()))
                 }
                 Some(waiting) => {
                     let names = waiting.keys().map(String::as_str).collect::<Vec<_>>().join(" ");
                     let message = format!("not approved, so not in force as stored: {names}");
-                    Check::failed(name, namespace, message, format!("run: guardian approve -n {namespace} {names}"))
+                    Finding::error(name, namespace, message, format!("run: guardian approve -n {namespace} {names}"))
                 }
             },
         });
@@ -106,24 +102,24 @@ async fn approved(cluster: &Cluster, namespaces: &[Namespace]) -> Vec<Check> {
 }
 
 /// What the API server's answer says about the webhook.
-fn asked(answer: Result<(), Failure>, namespace: &str, installation: &str) -> Check {
+fn asked(answer: Result<(), Failure>, namespace: &str, installation: &str) -> Finding {
     let name = "webhook is called";
     let Err(error) = answer else {
         let message = "an invalid policy was accepted: the API server does not call the webhook for this namespace";
         let remedy = "compare the namespaceSelector of the ValidatingWebhookConfiguration with the namespace's labels";
-        return Check::failed(name, namespace, message, remedy);
+        return Finding::error(name, namespace, message, remedy);
     };
     let text = without_secret(&error.to_string());
     if text.contains("failed calling webhook") || text.contains("failed to call webhook") {
         let remedy = format!(
             "check whether the webhook's pods are ready and reachable: kubectl -n {installation} get pods,endpointslices"
         );
-        return Check::failed(name, namespace, text, remedy);
+        return Finding::error(name, namespace, text, remedy);
     }
     if text.contains(POLICY_WEBHOOK) {
-        return Check::ok(name, namespace, "it rejected an invalid policy, as it should");
+        return Finding::ok(name, namespace, "it rejected an invalid policy, as it should");
     }
-    Check::unread(name, namespace, &error)
+    unread(name, namespace, &error)
 }
 
 /// The API server's message contains the URL of the webhook, with its secret path.
@@ -137,9 +133,9 @@ fn without_secret(message: &str) -> String {
 mod tests {
     use kube::core::Status;
 
-    use super::super::result::State;
     use super::*;
     use crate::cluster::ApiError;
+    use guardian_core::finding::Severity;
 
     fn refused(code: u16, message: &str) -> Failure {
         let status = Status { code, message: message.to_owned(), ..Status::default() };
@@ -149,19 +145,19 @@ mod tests {
     #[test]
     fn a_refusal_of_ours_alone_shows_that_we_are_asked() {
         let cases = [
-            (Err(refused(422, "admission webhook \"policies.stateful-guardian.io\" denied the request: no")), State::Ok),
-            (Ok(()), State::Failed),
+            (Err(refused(422, "admission webhook \"policies.stateful-guardian.io\" denied the request: no")), Severity::Ok),
+            (Ok(()), Severity::Error),
             (
                 Err(refused(500, "failed calling webhook \"policies.stateful-guardian.io\": no endpoints available")),
-                State::Failed,
+                Severity::Error,
             ),
-            (Err(refused(403, "configmaps is forbidden: User \"a\" cannot create")), State::Skipped),
-            (Err(refused(503, "too busy")), State::Failed),
+            (Err(refused(403, "configmaps is forbidden: User \"a\" cannot create")), Severity::Note),
+            (Err(refused(503, "too busy")), Severity::Error),
         ];
         for (answer, state) in cases {
             let check = asked(answer, "shop", "stateful-guardian");
-            assert_eq!(check.state, state, "{check:?}");
-            assert_eq!(check.remedy.is_empty(), state == State::Ok, "{check:?}");
+            assert_eq!(check.severity, state, "{check:?}");
+            assert_eq!(check.remedy.is_empty(), state == Severity::Ok, "{check:?}");
         }
     }
 }

@@ -1,5 +1,6 @@
-//! The result of one check.
+//! A finding with the keys and words that `guardian check` prints.
 
+use guardian_core::finding::{Finding, Severity};
 use serde::Serialize;
 
 use crate::ops::failure::Failure;
@@ -29,36 +30,22 @@ pub(crate) enum State {
     Skipped,
 }
 
-impl Check {
-    pub(super) fn ok(name: &'static str, subject: impl Into<String>, message: impl Into<String>) -> Self {
-        Self { name, subject: subject.into(), state: State::Ok, message: message.into(), remedy: String::new() }
+impl From<Finding> for Check {
+    fn from(Finding { rule, severity, subject, message, remedy }: Finding) -> Self {
+        let state = match severity {
+            Severity::Error => State::Failed,
+            Severity::Warning => State::Warning,
+            Severity::Note => State::Skipped,
+            Severity::Ok => State::Ok,
+        };
+        Self { name: rule, subject, state, message, remedy }
     }
+}
 
-    pub(super) fn failed(
-        name: &'static str,
-        subject: impl Into<String>,
-        message: impl Into<String>,
-        remedy: impl Into<String>,
-    ) -> Self {
-        Self { name, subject: subject.into(), state: State::Failed, message: message.into(), remedy: remedy.into() }
-    }
-
-    pub(super) fn skipped(
-        name: &'static str,
-        subject: impl Into<String>,
-        message: impl Into<String>,
-        remedy: impl Into<String>,
-    ) -> Self {
-        Self { state: State::Skipped, ..Self::failed(name, subject, message, remedy) }
-    }
-
-    /// The result if something could not be read. A missing permission of the caller is not a failure of the installation.
-    pub(super) fn unread(name: &'static str, subject: impl Into<String>, error: &Failure) -> Self {
-        match error.code() {
-            Some(401 | 403) => Self::skipped(name, subject, error.to_string(), "ask somebody who has the permission to read it"),
-            _ => {
-                Self::failed(name, subject, error.to_string(), "check whether the API server responds: kubectl get --raw /readyz")
-            }
-        }
+/// The finding if something could not be read. A missing permission of the caller is not a failure of the installation.
+pub(super) fn unread(name: &'static str, subject: impl Into<String>, error: &Failure) -> Finding {
+    match error.code() {
+        Some(401 | 403) => Finding::note(name, subject, error.to_string(), "ask somebody who has the permission to read it"),
+        _ => Finding::error(name, subject, error.to_string(), "check whether the API server responds: kubectl get --raw /readyz"),
     }
 }

@@ -1,5 +1,6 @@
 //! Checks the permissions of the caller and of the guardian's ServiceAccounts.
 
+use guardian_core::finding::Finding;
 use guardian_core::kubernetes::{name, text};
 use k8s_openapi::api::admissionregistration::v1::{ValidatingAdmissionPolicy, ValidatingAdmissionPolicyBinding};
 use k8s_openapi::api::authorization::v1::{
@@ -10,7 +11,7 @@ use kube::Api;
 use kube::api::PostParams;
 use serde_json::Value;
 
-use super::result::Check;
+use super::result::unread;
 use crate::known::Namespace;
 use crate::ops::cluster::{Cluster, call};
 use crate::ops::failure::Failure;
@@ -25,7 +26,7 @@ const CONFIGURATIONS: &str = "stateful-guardian";
 const LEDGERS: &str = "guardian-ledgers";
 const APPLY: &str = "apply the manifests again: kubectl apply -k manifests/base, or your overlay";
 
-pub(super) async fn check(cluster: &Cluster, installation: &str, webhooks: &str, namespaces: &[Namespace]) -> Vec<Check> {
+pub(super) async fn check(cluster: &Cluster, installation: &str, webhooks: &str, namespaces: &[Namespace]) -> Vec<Finding> {
     let mut checks = own(cluster, installation).await;
     for (name, manifest) in [("guardian-webhook", WEBHOOK), ("guardian-controller", CONTROLLER)] {
         let mut rights = granted(manifest, "ClusterRole", name, None);
@@ -46,19 +47,19 @@ pub(super) async fn check(cluster: &Cluster, installation: &str, webhooks: &str,
 }
 
 /// Whether the API server refuses changes of ledgers by users who may not run commands in pods.
-async fn ledgers(cluster: &Cluster) -> Check {
+async fn ledgers(cluster: &Cluster) -> Finding {
     let policies: Api<ValidatingAdmissionPolicy> = Api::all(cluster.client.clone());
     let bindings: Api<ValidatingAdmissionPolicyBinding> = Api::all(cluster.client.clone());
     let (name, subject) = ("permissions", "to change ledgers");
     let both = async { tokio::try_join!(policies.get_metadata_opt(LEDGERS), bindings.get_metadata_opt(LEDGERS)) };
     match call(format!("read the ValidatingAdmissionPolicy {LEDGERS}"), both).await {
-        Err(error) => Check::unread(name, subject, &error),
-        Ok((Some(_), Some(_))) => Check::ok(name, subject, "only with the permission to create pods/exec"),
+        Err(error) => unread(name, subject, &error),
+        Ok((Some(_), Some(_))) => Finding::ok(name, subject, "only with the permission to create pods/exec"),
         Ok(_) => {
             let message = format!(
                 "the ValidatingAdmissionPolicy {LEDGERS} or its binding is missing, so hooks can be run by anybody who may write ConfigMaps"
             );
-            Check::failed(name, subject, message, APPLY)
+            Finding::error(name, subject, message, APPLY)
         }
     }
 }
@@ -84,7 +85,7 @@ fn granted(manifests: &str, kind: &str, role: &str, namespace: Option<&str>) -> 
 }
 
 /// Checks the caller's own permissions. A missing one is not a failure: the result says what to ask an administrator for.
-async fn own(cluster: &Cluster, installation: &str) -> Vec<Check> {
+async fn own(cluster: &Cluster, installation: &str) -> Vec<Finding> {
     let enable = [("patch", "", "namespaces"), ("create", "rbac.authorization.k8s.io", "rolebindings")];
     let audit = [("get", "", "pods/log")];
     let run = [("create", "", "pods/exec"), ("update", "", "configmaps")];
@@ -104,9 +105,9 @@ async fn own(cluster: &Cluster, installation: &str) -> Vec<Check> {
             }
         }
         checks.push(match missing {
-            None => Check::ok("your permissions", what, "granted"),
+            None => Finding::ok("your permissions", what, "granted"),
             Some(missing) => {
-                Check::skipped("your permissions", what, missing, "if you need this, ask an administrator of the cluster")
+                Finding::note("your permissions", what, missing, "if you need this, ask an administrator of the cluster")
             }
         });
     }
@@ -119,7 +120,7 @@ async fn service_account(
     name: &str,
     namespace: Option<&str>,
     rights: Vec<ResourceAttributes>,
-) -> Check {
+) -> Finding {
     let subject = namespace.map_or_else(|| name.to_owned(), |namespace| format!("{name} in {namespace}"));
     let user = format!("system:serviceaccount:{installation}:{name}");
     for right in rights {
@@ -133,12 +134,12 @@ async fn service_account(
                         format!("run: guardian enable {namespace}. If that does not help, apply the manifests of this version: ClusterRole guardian-namespace is older")
                     },
                 );
-                return Check::failed("permissions", subject, format!("{user} may not {what}"), remedy);
+                return Finding::error("permissions", subject, format!("{user} may not {what}"), remedy);
             }
-            Err(error) => return Check::unread("permissions", subject, &error),
+            Err(error) => return unread("permissions", subject, &error),
         }
     }
-    Check::ok("permissions", subject, "all granted")
+    Finding::ok("permissions", subject, "all granted")
 }
 
 async fn may(cluster: &Cluster, attributes: ResourceAttributes) -> Result<bool, Failure> {

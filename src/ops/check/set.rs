@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use guardian_core::finding::Finding;
 use guardian_core::kubernetes::{self, list, name_of, sends_to, texts};
 use guardian_core::policy::Policy;
 use guardian_core::{lint, names};
@@ -13,7 +14,7 @@ use kube::api::ListParams;
 use serde_json::Value;
 
 use super::findings::{self, Endpoints};
-use super::result::Check;
+use super::result::{Check, unread};
 use crate::ops::cluster::Cluster;
 use crate::ops::exec::Direct;
 use crate::ops::failure::Failure;
@@ -57,10 +58,10 @@ pub(crate) async fn check(
             if files.is_empty() { approved_policy(&set, &policies)? } else { manifests::policy_among(&set.object, &policies)? };
         let selected = guarded().filter(|(_, other)| other.name == policy.name).map(|(set, _)| set);
         for other in selected.filter(|other| !names.contains(&kubernetes::name(other))) {
-            checks.push(findings::also_selected(policy, kubernetes::name(other), lint::misfit(other, policy, &around)));
+            checks.push(findings::also_selected(policy, kubernetes::name(other), lint::misfit(other, policy, &around)).into());
         }
         match lint::misfit(&set.object, policy, &around).filter(|_| name.is_none()) {
-            Some(why) => checks.push(findings::also_selected(policy, own, Some(why))),
+            Some(why) => checks.push(findings::also_selected(policy, own, Some(why)).into()),
             None => checks.extend(against(&set, policy).await?),
         }
     }
@@ -69,7 +70,7 @@ pub(crate) async fn check(
 
 /// Checks one StatefulSet against a policy.
 pub(crate) async fn against(set: &Set, policy: &Policy) -> Result<Vec<Check>, Failure> {
-    Subject { set, policy }.check().await
+    Ok(Subject { set, policy }.check().await?.into_iter().map(Check::from).collect())
 }
 
 /// The policy's commands run with the caller's permissions, so a policy that nobody has approved must not count.
@@ -86,7 +87,7 @@ fn approved_policy<'p>(set: &Set, policies: &'p [Policy]) -> Result<&'p Policy, 
 }
 
 impl Subject<'_> {
-    async fn check(&self) -> Result<Vec<Check>, Failure> {
+    async fn check(&self) -> Result<Vec<Finding>, Failure> {
         let (mut checks, pods) = self.running_pods().await?;
         let (roles, failures) = self.roles(&pods).await;
         checks.extend(failures);
@@ -96,13 +97,13 @@ impl Subject<'_> {
     }
 
     /// The pods that run, and a result for each one that does not.
-    async fn running_pods(&self) -> Result<(Vec<Check>, Vec<Pod>), Failure> {
+    async fn running_pods(&self) -> Result<(Vec<Finding>, Vec<Pod>), Failure> {
         let (mut checks, mut pods) = (Vec::new(), Vec::new());
         for name in self.set.pod_names() {
             let found = self.set.cluster.find::<Pod>(&self.set.namespace, &name).await?;
             match found.filter(|pod| pod.status.as_ref().and_then(|status| status.phase.as_deref()) == Some("Running")) {
                 Some(pod) => pods.push(pod),
-                None => checks.push(Check::skipped("pod", name, "it is not running", "check again when it runs")),
+                None => checks.push(Finding::note("pod", name, "it is not running", "check again when it runs")),
             }
         }
         if pods.is_empty() {
@@ -112,7 +113,7 @@ impl Subject<'_> {
     }
 
     /// The role that each pod prints, and the results of asking.
-    async fn roles(&self, pods: &[Pod]) -> (BTreeMap<String, String>, Vec<Check>) {
+    async fn roles(&self, pods: &[Pod]) -> (BTreeMap<String, String>, Vec<Finding>) {
         let (mut roles, mut checks) = (BTreeMap::new(), Vec::new());
         let Some(role) = &self.policy.role else { return (roles, checks) };
         let (probe, env) = (&role.probe, &role.env);
@@ -134,10 +135,10 @@ impl Subject<'_> {
     }
 
     /// Whether the Services that select a single pod lead to the primary.
-    async fn services(&self, pods: &[Pod], roles: &BTreeMap<String, String>) -> Vec<Check> {
+    async fn services(&self, pods: &[Pod], roles: &BTreeMap<String, String>) -> Vec<Finding> {
         let services: Vec<Service> = match self.set.cluster.list("Services", &self.set.namespace, &ListParams::default()).await {
             Ok(services) => services,
-            Err(error) => return vec![Check::unread("service", "", &error)],
+            Err(error) => return vec![unread("service", "", &error)],
         };
         let template = texts(&self.set.object, "/spec/template/metadata/labels");
         let of_this_set = services.into_iter().filter_map(|service| {
@@ -150,10 +151,10 @@ impl Subject<'_> {
         findings::services(self.policy, &of_this_set.collect::<Vec<_>>(), &primaries)
     }
 
-    async fn preflight(&self, pods: &[Pod]) -> Vec<Check> {
+    async fn preflight(&self, pods: &[Pod]) -> Vec<Finding> {
         let Some(hook) = self.policy.tasks.get(PREFLIGHT).map(|task| &task.hook) else {
             let message = format!("policy {} has no task `{PREFLIGHT}`", self.policy.name);
-            return vec![Check::skipped(PREFLIGHT, "", message, "`guardian drill` tests the whole policy on a copy")];
+            return vec![Finding::note(PREFLIGHT, "", message, "`guardian drill` tests the whole policy on a copy")];
         };
         let (program, container, env) = (&hook.program, self.container(hook.container.as_ref()), &hook.env);
         let command = Direct { name: PREFLIGHT, program, container, env, timeout: hook.timeout };
@@ -174,11 +175,11 @@ impl Subject<'_> {
     }
 
     /// Runs a command in a pod, and returns its output.
-    async fn run(&self, pod: &Pod, command: &Direct<'_>) -> Result<String, Check> {
+    async fn run(&self, pod: &Pod, command: &Direct<'_>) -> Result<String, Finding> {
         let mut inits = pod.spec.iter().flat_map(|spec| spec.init_containers.iter().flatten());
         let tools = inits.any(|init| init.name == names::INIT_SHELL).then_some(names::SHELL_PATH);
         let (name, brings_shell) = (pod.name_any(), self.policy.inject.shell.is_some());
         let output = command.run(self.set, &name, tools).await;
-        output.map_err(|error| findings::not_run(command.name, &name, &error.to_string(), brings_shell))
+        output.map_err(|error| findings::not_run(command.name, &name, &error, brings_shell))
     }
 }

@@ -8,7 +8,7 @@ use guardian_core::policy::Program;
 use guardian_core::scan::{Answer, Database, Inventory, Kind, Questions};
 
 use crate::ops::cluster::Cluster;
-use crate::ops::exec::Direct;
+use crate::ops::exec::{Direct, ExecError, Obstacle};
 use crate::ops::messages::Progress;
 use crate::ops::set::Set;
 
@@ -44,7 +44,7 @@ async fn ask(set: &Set, questions: &Questions, pod: &str, shell: Option<&str>) -
     let run = async |name, command: Option<(&Program, &BTreeMap<String, String>)>| {
         let (program, env) = command?;
         let direct = Direct { name, program, container: &questions.container, env, timeout: TIMEOUT };
-        Some(direct.run(set, pod, shell).await.map_err(|error| explained(&error.to_string())))
+        Some(direct.run(set, pod, shell).await.map_err(|error| explained(&error)))
     };
     let policy = questions.policy.as_ref();
     let df = [format!("{}df", shell.map(|folder| format!("{folder}/")).unwrap_or_default()), "-P".to_owned()];
@@ -60,12 +60,10 @@ async fn ask(set: &Set, questions: &Questions, pod: &str, shell: Option<&str>) -
     Answer { pod: pod.to_owned(), role, preflight, disks }
 }
 
-fn explained(error: &str) -> String {
-    if error.contains("403 Forbidden") {
-        "You may not run commands in pods there.".to_owned()
-    } else if error.contains("executable file not found") {
-        "The image has no shell.".to_owned()
-    } else {
-        error.to_owned()
+fn explained(error: &ExecError) -> String {
+    match error.obstacle {
+        Some(Obstacle::Forbidden) => "You may not run commands in pods there.".to_owned(),
+        Some(Obstacle::NoShell) => "The image has no shell.".to_owned(),
+        Some(Obstacle::NotAShellScript) | None => error.to_string(),
     }
 }

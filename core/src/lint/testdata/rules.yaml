@@ -304,6 +304,9 @@
 - {case: a guarded update with the strategy Recreate, policy: {update: {strategy: guarded}}, set: {spec.updateStrategy: {type: Recreate}},
    finds: [update-by-recreate Set(0) spec.updateStrategy]}
 - {case: all at once with the strategy Recreate, policy: {update: {strategy: recreate}}, set: {spec.updateStrategy: {type: Recreate}}}
+- {case: a server that is older than the policy supports, policy: {from: redis@3}, set: {container.image: 'redis:6.2.7'},
+   finds: [server-too-old Set(0) spec.template.spec.containers]}
+- {case: the oldest server that the policy supports, policy: {from: redis@3}, set: {container.image: 'redis:7.0.1'}}
 - {case: what an engine needs, policy: {from: redis@3}}
 - {case: what a first version needs is only a warning, policy: {from: redis@1}, set: {container.ports: [{containerPort: 6380}]},
    finds: [engine-changed Policy(0), engine-changed Policy(0), engine-unsafe Policy(0), engine-needs Set(0) spec]}

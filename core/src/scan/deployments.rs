@@ -1,0 +1,73 @@
+//! Databases in Deployments: which Deployments run one, and what only they risk.
+
+use serde_json::Value;
+
+use super::risk::{HIGH, MEDIUM, Risk, risk};
+use super::storage::Storage;
+use super::subject::{Subject, command_words, starts_as_its_image_does};
+use crate::kubernetes::{image_name, list, name_of, share, text};
+use crate::policy::Logic;
+use crate::recognition::Recognised;
+use crate::support;
+
+const SECOND_SERVER: &str = "second-server-on-volume";
+
+/// Whether the recognised container is the server. Most Deployments with the name of a database in their image are its clients.
+pub(super) fn runs_server(found: &Recognised<'_>) -> bool {
+    let (container, signs) = (found.container, &support::server_of(found.database).description.signs);
+    let (image, words) = (image_name(container), command_words(container));
+    let program = words.first().and_then(|word| word.rsplit('/').next()).unwrap_or_default();
+    let variables = || list(container, "/env").iter().map(name_of);
+    let is_named = image.split(['-', '_', '.']).any(|word| signs.images.iter().any(|known| known == word));
+    let has_variable = variables().any(|name| signs.variables.iter().any(|start| name.starts_with(start)));
+    let has_port = list(container, "/ports").iter().any(|port| port.get("containerPort") == Some(&signs.port.into()));
+    let line = format!(" {} ", words.join(" ").replace('/', " "));
+    // The name of PostgreSQL's server is also that of a user and of a host.
+    let starts = |server: &String| {
+        server == program || line.contains(&format!(" exec {server} ")) || line.contains(&format!("entrypoint.sh {server} "))
+    };
+
+    signs.servers.iter().any(starts)
+        || variables().any(|name| signs.decisive.iter().any(|decisive| decisive == name))
+        || has_port && (is_named || has_variable)
+        || starts_as_its_image_does(container) && signs.images.iter().any(|known| known == image)
+}
+
+/// All pods of a Deployment mount the same PVC, and a rolling update does not wait until the old pod has stopped.
+pub(super) fn second_server(subject: &Subject<'_>, storage: &Storage<'_>) -> Option<Risk> {
+    let shared = storage.volumes.iter().filter(|volume| volume.lasts).collect::<Vec<_>>();
+    if !subject.is_deployment() || shared.is_empty() || subject.replicas() == 0 {
+        return None;
+    }
+    let remedy = "Set replicas: 1 and strategy.type: Recreate, or move the database to a StatefulSet.";
+    let is_exclusive = shared.iter().flat_map(|volume| &volume.claims).any(|claim| claim.has_mode("ReadWriteOncePod"));
+    if subject.replicas() > 1 && !is_exclusive {
+        let consequence =
+            format!("Its {} servers share one volume, so they fail to start or damage the data.", subject.replicas());
+        return Some(risk(SECOND_SERVER, HIGH, consequence, remedy));
+    }
+    if text(subject.set, "/spec/strategy/type") == "Recreate" {
+        return None;
+    }
+    if is_exclusive {
+        // A percentage of one pod is rounded down.
+        let unavailable = subject.set.pointer("/spec/strategy/rollingUpdate/maxUnavailable");
+        let stops_first = unavailable.is_some_and(|amount| share(amount, 100) >= Some(if amount.is_string() { 100 } else { 1 }));
+        let consequence = "An update never ends, because the new pod waits for the volume that the old one keeps.";
+        return (!stops_first).then(|| risk(SECOND_SERVER, MEDIUM, consequence, remedy));
+    }
+    // The lock file of PostgreSQL names a process, which another container cannot see.
+    let (severity, harm) = if subject.found.database.has(Logic::Postgres) {
+        (HIGH, "On the same node, both write to the files and damage them.")
+    } else {
+        (MEDIUM, "It may fail to start, or overwrite the files of the first.")
+    };
+    let consequence =
+        format!("An update can start a second server on the same volume, because the strategy is RollingUpdate. {harm}");
+    Some(risk(SECOND_SERVER, severity, consequence, remedy))
+}
+
+/// Whether a workload mounts a PVC.
+pub(super) fn has_claim(workload: &Value) -> bool {
+    list(workload, "/spec/template/spec/volumes").iter().any(|volume| volume.get("persistentVolumeClaim").is_some())
+}

@@ -1,0 +1,168 @@
+//! The volumes that hold the data of a database, and their PVCs.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use serde_json::Value;
+
+use super::inventory::{Inventory, Kind};
+use super::subject::{Subject, command_words, pod_names, starts_as_its_image_does};
+use crate::kubernetes::{list, name, name_of, text, texts};
+use crate::support;
+
+/// The kinds of volume that have no data, or lose it with their pod.
+const SHORT_LIVED: [&str; 7] = ["emptyDir", "ephemeral", "configMap", "secret", "projected", "downwardAPI", "image"];
+/// With one of these in its path, a volume beside others is not taken for that of the data.
+const BESIDE_THE_DATA: [&str; 6] = ["backup", "dump", "/log", "conf", "init", "/etc/"];
+
+/// Where a workload has its data.
+pub(super) struct Storage<'a> {
+    /// The volumes with the data. If its folder is unknown, they are those that outlive the pod.
+    pub(super) volumes: Vec<Volume<'a>>,
+    /// Why the data is lost with the pod, as a clause.
+    pub(super) lost: Option<String>,
+}
+
+/// A mount of the server.
+pub(super) struct Volume<'a> {
+    /// Its name in the pod.
+    pub(super) name: &'a str,
+    pub(super) path: &'a str,
+    /// Whether it outlives the pod.
+    pub(super) lasts: bool,
+    pub(super) is_host_path: bool,
+    /// Its PVC for each pod, or the one that all share.
+    pub(super) claims: Vec<Claim<'a>>,
+}
+
+/// A PVC, which need not exist yet.
+pub(super) struct Claim<'a> {
+    pub(super) name: String,
+    /// The PVC, or else its template, or null.
+    pub(super) object: &'a Value,
+    pub(super) labels: BTreeMap<String, String>,
+}
+
+impl<'a> Claim<'a> {
+    pub(super) fn annotation(&self, key: &str) -> Option<&'a str> {
+        self.object.pointer("/metadata/annotations")?.get(key)?.as_str()
+    }
+
+    pub(super) fn has_mode(&self, mode: &str) -> bool {
+        list(self.object, "/spec/accessModes").iter().any(|own| own == mode)
+    }
+
+    pub(super) fn class_name(&self) -> Option<&'a str> {
+        self.object.pointer("/spec/storageClassName")?.as_str()
+    }
+
+    pub(super) fn class<'i>(&self, inventory: &'i Inventory) -> Option<&'i Value> {
+        inventory.class(self.class_name()).filter(|_| !self.object.is_null())
+    }
+
+    /// Whether its provisioner only gives a folder of the node, which has no size of its own and no snapshots.
+    pub(super) fn is_folder_of_node(&self, inventory: &Inventory) -> bool {
+        let provisioner =
+            self.class(inventory).map_or(self.class_name().unwrap_or_default(), |class| text(class, "/provisioner"));
+        ["local-path", "hostpath", "host-path"].iter().any(|word| provisioner.contains(word)) && !provisioner.contains("csi")
+    }
+}
+
+impl<'a> Storage<'a> {
+    pub(super) fn of(subject: &Subject<'a>) -> Self {
+        let mut volumes = mounts(subject);
+        let has_none = !volumes.iter().any(|volume| volume.lasts);
+        let none = has_none.then(|| "the server has no persistent volume".to_owned());
+        let declared = support::declared_volume(subject.found.database, subject.found.container);
+        let Some(folder) = folder(subject, declared) else {
+            volumes.retain(|volume| volume.lasts);
+            let is_beside = |volume: &Volume<'_>| BESIDE_THE_DATA.iter().any(|word| volume.path.contains(word));
+            if !volumes.iter().all(is_beside) {
+                volumes.retain(|volume| !is_beside(volume));
+            }
+            return Self { volumes, lost: none };
+        };
+        let is_above = |path: &str| Path::new(folder).starts_with(path);
+        let nearest = volumes.iter().map(|volume| volume.path).filter(|path| is_above(path)).max_by_key(|path| path.len());
+        // The container runtime mounts a temporary folder where the image declares a volume, unless the pod mounts something there.
+        let hiding =
+            declared.filter(|declared| is_above(declared) && nearest.is_some_and(|path| !Path::new(path).starts_with(declared)));
+        let holds_data = |volume: &Volume<'_>| {
+            Some(volume.path) == nearest && hiding.is_none() || volume.lasts && Path::new(volume.path).starts_with(folder)
+        };
+        volumes.retain(holds_data);
+        let why = || match hiding.zip(nearest) {
+            Some((declared, mount)) => format!(
+                "the image declares a volume at {declared}, for which containerd mounts a temporary folder over the volume at {mount}"
+            ),
+            None => format!("{folder} is on no persistent volume"),
+        };
+        let lost = none.or_else(|| (!volumes.iter().any(|volume| volume.lasts)).then(why));
+        Self { volumes, lost }
+    }
+
+    pub(super) fn claims(&self) -> impl Iterator<Item = &Claim<'a>> {
+        self.volumes.iter().flat_map(|volume| &volume.claims)
+    }
+
+    /// Whether each volume with data meets a condition. Without such volumes, none does.
+    pub(super) fn each(&self, is_taken: impl Fn(&Volume<'a>) -> bool) -> bool {
+        !self.volumes.is_empty() && self.volumes.iter().all(is_taken)
+    }
+
+    /// Whether each volume with data has a PVC that meets a condition. That of one pod is enough.
+    pub(super) fn each_has(&self, is_taken: impl Fn(&Claim<'a>) -> bool) -> bool {
+        self.each(|volume| volume.claims.iter().any(&is_taken))
+    }
+}
+
+/// The folder of the data, if that is certain. A ConfigMap may have the settings of other cases, too.
+fn folder<'s>(subject: &'s Subject<'_>, declared: Option<&'static str>) -> Option<&'s str> {
+    let (settings, container) = (&subject.found.settings, subject.found.container);
+    let words = command_words(container);
+    if let Some(folder) = settings.data_folder(subject.found.database) {
+        let mut values = settings.variables().values().map(String::as_str).chain(words);
+        return values.any(|value| value.trim_end_matches('/') == folder).then_some(folder);
+    }
+    let description = support::server_of(subject.found.database).description;
+    let mut keys = description.data_folder_keys.iter();
+    let may_name_one = !subject.sees_configuration() || keys.any(|key| settings.contains(key));
+    // A script, or a working directory, can lead the server elsewhere.
+    let is_server = words.first().is_some_and(|program| description.signs.servers.iter().any(|server| server == program));
+    let has_script = !is_server && !starts_as_its_image_does(container);
+    declared.filter(|_| !may_name_one && !has_script && container.get("workingDir").is_none())
+}
+
+/// All mounts of the server.
+pub(super) fn mounts<'a>(subject: &Subject<'a>) -> Vec<Volume<'a>> {
+    let (set, inventory) = (subject.set, subject.inventory);
+    let claim = |name: String, template: Option<&'a Value>| {
+        let object = inventory.find(Kind::CLAIM, subject.namespace, &name).or(template).unwrap_or(&Value::Null);
+        // Kubernetes adds the labels of the selector to a PVC that it makes from a template.
+        let mut labels = template.map(|_| texts(set, "/spec/selector/matchLabels")).unwrap_or_default();
+        labels.extend(texts(object, "/metadata/labels"));
+        Claim { name, object, labels }
+    };
+    let volume = |mount: &'a Value| {
+        let own = name_of(mount);
+        let template = list(set, "/spec/volumeClaimTemplates").iter().find(|template| name(template) == own);
+        let listed =
+            list(set, "/spec/template/spec/volumes").iter().find(|volume| name_of(volume) == own).and_then(Value::as_object);
+        let named =
+            listed.and_then(|listed| listed.get("persistentVolumeClaim")).map(|source| text(source, "/claimName").to_owned());
+        let claims = match template {
+            Some(_) => pod_names(set).map(|pod| claim(format!("{own}-{pod}"), template)).collect(),
+            None => named.map(|name| claim(name, None)).into_iter().collect(),
+        };
+        // A volume that has only its name is an emptyDir.
+        let lasts = listed.is_some_and(|listed| listed.len() > 1 && !SHORT_LIVED.iter().any(|kind| listed.contains_key(*kind)));
+        let is_host_path = listed.is_some_and(|listed| listed.contains_key("hostPath"));
+        Volume { name: own, path: text(mount, "/mountPath"), lasts: lasts || template.is_some(), is_host_path, claims }
+    };
+    // Many pods mount the time zone of their node.
+    list(subject.found.container, "/volumeMounts")
+        .iter()
+        .filter(|mount| mount.get("readOnly") != Some(&true.into()))
+        .map(volume)
+        .collect()
+}
