@@ -16,6 +16,7 @@
 //! | `pinned` | selectors of Services that choose one pod, and how they are moved to a role |
 //! | `switching` | the selector of a Service during a switchover |
 //! | `guard_status`, `pending`, `reason` | what people are told: how a StatefulSet is guarded, what waits, and why |
+//! | `finding` | what `lint`, `scan`, `check` and the scripts of a policy find |
 //! | `checks`, `lint`, `rehearse`, `simulated` | findings in policies and manifests, the simulation of a failure, and the cluster that it shares with the tests |
 //! | `recognition`, `draft` | which database a StatefulSet runs, who forms its cluster, and the first policy for it |
 //! | `scan` | the risks of databases, whether they are guarded or not |
@@ -27,6 +28,7 @@ mod checks;
 pub mod copy;
 pub mod draft;
 pub mod drill;
+pub mod finding;
 pub mod guard_status;
 pub mod kubernetes;
 pub mod ledger;
