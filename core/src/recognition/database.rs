@@ -1,5 +1,6 @@
 //! Which database runs in a container. The signs of each database are in its `engine.yaml`.
 
+use std::cmp::Reverse;
 use std::sync::LazyLock;
 
 use serde::Deserialize;
@@ -104,9 +105,15 @@ pub(crate) fn image_names(image: &str, database: Database) -> bool {
 pub(super) fn server(containers: &[Value]) -> Option<(Database, &Value)> {
     let candidates = containers.iter().filter(|container| Unsupported::of(container).is_none()).flat_map(|container| {
         let seen = Seen::of(container);
-        Database::all().map(move |database| (seen.weight(&database.description.signs), database, container))
+        Database::all().map(move |database| {
+            let signs = &database.description.signs;
+            let weight = seen.weight(signs);
+            // A helper with the server's image, variables and port counts only if no other container does.
+            let rank = if seen.idles(signs) { weight.min(ENOUGH) } else { weight };
+            ((rank, weight), database, container)
+        })
     });
-    let best = candidates.filter(|(weight, ..)| *weight >= ENOUGH).min_by_key(|(weight, ..)| u32::MAX - weight);
+    let best = candidates.filter(|((_, weight), ..)| *weight >= ENOUGH).min_by_key(|(order, ..)| Reverse(*order));
     best.map(|(_, database, container)| (database, container))
 }
 
@@ -136,6 +143,13 @@ impl<'c> Seen<'c> {
         Self { container, image, commands: commands(&command_line(container)).collect(), probes }
     }
 
+    /// Whether its script does not start the server, and ends in a command that only keeps the container alive.
+    fn idles(&self, signs: &Signs) -> bool {
+        let last = self.commands.iter().rfind(|command| !is_one_of(command, &["done", "fi", "wait"]));
+        last.is_some_and(|last| is_one_of(last, &["sleep", "tail"]))
+            && !self.commands.iter().any(|command| is_one_of(command, &signs.servers))
+    }
+
     fn weight(&self, signs: &Signs) -> u32 {
         let starts = |programs: &[String]| self.commands.iter().any(|command| is_one_of(command, programs));
         let variables = || list(self.container, "/env").iter().map(name_of);
@@ -159,6 +173,8 @@ pub struct Unsupported {
     pub title: &'static str,
     /// The database whose clients work with it. A user may know that the scripts for that one work, too.
     pub speaks: Option<Database>,
+    /// Whether it stores data, unlike a proxy or a pure cache.
+    pub keeps_data: bool,
 }
 
 /// An entry of `engines/unsupported.yaml`.
@@ -168,6 +184,8 @@ struct Listed {
     image: String,
     title: String,
     speaks: Option<String>,
+    #[serde(default)]
+    stateless: bool,
 }
 
 static LISTED: LazyLock<Vec<Listed>> = LazyLock::new(|| {
@@ -178,11 +196,34 @@ static LISTED: LazyLock<Vec<Listed>> = LazyLock::new(|| {
 });
 
 impl Unsupported {
-    pub(super) fn of(container: &Value) -> Option<Self> {
+    pub(crate) fn of(container: &Value) -> Option<Self> {
         let image = image_name(container);
         let listed = LISTED.iter().find(|listed| has_word(image, &[&listed.image]) && !names_a_tool(image));
-        listed
-            .map(|listed| Self { title: &listed.title, speaks: listed.speaks.as_deref().and_then(Database::of_engine) })
-            .or_else(|| is_sentinel(container).then(|| Self { title: "only Sentinel", speaks: Database::with(Logic::Redis) }))
+        let Some(Listed { title, speaks, stateless, .. }) = listed else {
+            let sentinel = || Self { title: "only Sentinel", speaks: Database::with(Logic::Redis), keeps_data: false };
+            return is_sentinel(container).then(sentinel);
+        };
+        Some(Self { title, speaks: speaks.as_deref().and_then(Database::of_engine), keeps_data: !stateless })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn a_helper_that_only_stays_alive_is_not_taken_for_the_server_beside_it() {
+        let plain = json!({"name": "plain", "image": "postgres:17"});
+        let with = |script: &str| json!({"name": "scripted", "image": "postgres:17", "command": ["sh", "-c", script], "ports": [{"containerPort": 5432}]});
+        let chosen = |containers: &[Value]| name_of(server(containers).unwrap().1).to_owned();
+        for idle in ["sh /accounts.sh; exec sleep infinity", "tail -f /dev/null", "while true; do /sync.sh; sleep 60; done"] {
+            assert_eq!(chosen(&[with(idle), plain.clone()]), "plain", "{idle}");
+            assert_eq!(chosen(&[with(idle)]), "scripted", "{idle}");
+        }
+        for serving in ["sleep 5; exec /start.sh", "postgres -D /data & sleep infinity"] {
+            assert_eq!(chosen(&[plain.clone(), with(serving)]), "scripted", "{serving}");
+        }
     }
 }
