@@ -7,14 +7,16 @@ use super::output::confirm::confirm;
 use crate::ops::cluster::Cluster;
 use crate::ops::connection::Connection;
 use crate::ops::disable::{self, eject, unpin};
+use crate::ops::emptied;
 use crate::ops::failure::Failure;
 use crate::ops::messages::dry;
 
 /// Disable a namespace: the controller runs no hooks there, and the webhook changes nothing
 ///
 /// The guardian's additions to pod templates stay. Most work without the controller, but some pods wait for it when they start.
-/// The command lists those StatefulSets, and asks before it continues. With --eject, it removes the additions, which restarts the
-/// pods of every guarded StatefulSet.
+/// The command lists those StatefulSets, and those in which an interrupted `guard` has left a partition, and asks before it
+/// continues. With --eject, it removes the additions and that partition, which restarts the pods of every guarded StatefulSet. It
+/// refuses if a restart would empty a database.
 ///
 /// If the guardian has pointed a Service from the first pod to the primary, the original selector is restored. If another pod is
 /// the primary, `switchover` runs first.
@@ -31,6 +33,9 @@ pub(super) struct Args {
     /// Also remove the guardian from pod templates, which restarts the pods of each guarded StatefulSet
     #[arg(long)]
     eject: bool,
+    /// With --eject: restart the pods even if that empties a database, as for a cache
+    #[arg(long, requires = "eject")]
+    accept_data_loss: bool,
     /// Do not ask for confirmation
     #[arg(long)]
     yes: bool,
@@ -42,9 +47,12 @@ pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
         let mut guarded = Vec::new();
         if args.eject {
             guarded = eject::guarded_sets(&cluster, &args.namespace).await?;
+            let outlooks = eject::outlooks(&cluster, &args.namespace, &guarded).await?;
+            emptied::refuse(&outlooks, args.accept_data_loss)?;
+            outlooks.iter().filter_map(|outlook| outlook.loss.as_ref()).for_each(|loss| say!("You have accepted that {loss}"));
             args.confirm_restarts(&cluster, &guarded)?;
         } else {
-            args.confirm_waiting(&cluster, &disable::waiting_sets(&cluster, &args.namespace).await?)?;
+            args.confirm_harms(&cluster, &disable::left_behind(&cluster, &args.namespace).await?)?;
         }
         unpin::hand_back(&cluster, &args.namespace, args.dry_run, args.yes).await?;
         disable::disable(&cluster, &args.namespace, args.dry_run).await?;
@@ -63,23 +71,18 @@ impl Args {
         confirm(cluster, "--eject restarts pods", &sets.iter().map(consequence).collect::<Vec<_>>(), &what)
     }
 
-    /// Names the StatefulSets whose pods wait for the controller, which ignores a disabled namespace, and asks.
-    fn confirm_waiting(&self, cluster: &Cluster, sets: &[String]) -> Result<(), Failure> {
-        if sets.is_empty() {
+    /// Names what stays in the StatefulSets and does harm without the guardian, and asks.
+    fn confirm_harms(&self, cluster: &Cluster, harms: &[String]) -> Result<(), Failure> {
+        if harms.is_empty() {
             return Ok(());
         }
-        let lines: Vec<String> =
-            sets.iter().map(|set| format!("StatefulSet {set}: its pods wait for the controller when they start")).collect();
-        let what = format!(
-            "In a disabled namespace they may never start again. Use `guardian disable {} --eject`, which removes what waits.",
-            self.namespace
-        );
+        let what = format!("`guardian disable {} --eject` removes the cause, and restarts the pods.", self.namespace);
+        let lines: Vec<String> = harms.iter().map(|harm| format!("Warning: {harm}")).collect();
         if self.yes || self.dry_run {
             lines.iter().chain([&what]).for_each(|line| say!("{line}"));
             return Ok(());
         }
-        let danger = format!("without --eject, the pods of {} may never start again", sets.join(", "));
-        confirm(cluster, &danger, &lines, &what)
+        confirm(cluster, &format!("without --eject, {}", harms.join("; ")), &lines, &what)
     }
 
     /// One StatefulSet that fails does not leave the others with hooks that no guardian serves any more.
@@ -93,7 +96,7 @@ impl Args {
         }
         for set in sets {
             if !self.dry_run
-                && let Err(error) = eject::eject(cluster, namespace, set.clone()).await
+                && let Err(error) = eject::eject(cluster, namespace, set).await
             {
                 say!("guardian: StatefulSet {}: {error}", kubernetes::name(set));
                 left.push(kubernetes::name(set));

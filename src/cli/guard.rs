@@ -13,14 +13,16 @@ use crate::ops::check::State;
 use crate::ops::connection::Connection;
 use crate::ops::failure::Failure;
 use crate::ops::guard::{self, Backups, Member};
-use crate::ops::namespace;
 use crate::ops::set::Set;
+use crate::ops::{emptied, namespace};
 
 /// Guard a running database: write its policy, check it, and restart its pods safely
 ///
 /// Writes the policy as `new` does, tests it in the running pods as `check` does, shows what it will do, and asks. Then it enables
 /// the namespace, stores the policy, and restarts one pod at a time, each only after the last one has caught up. It takes all
 /// StatefulSets of the database, the one with the primary last. If an approved policy already selects a StatefulSet, that is used.
+///
+/// It refuses a restart that would empty the database, because the data is on no PersistentVolume or is not saved.
 ///
 /// If the command is interrupted, run it again. Until then, `status` reports the unfinished restart.
 #[derive(Debug, clap::Args)]
@@ -34,6 +36,9 @@ pub(super) struct Args {
     /// Do not ask
     #[arg(short, long)]
     yes: bool,
+    /// Restart the pods even if that empties the database, as for a cache
+    #[arg(long)]
+    accept_data_loss: bool,
     /// Check the policy and show the plan, but change nothing
     #[arg(long)]
     dry_run: bool,
@@ -80,7 +85,7 @@ pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
         }
         let restarts = members.iter().any(|member| member.manifest.is_some() || guard::is_needed(&member.set));
         if restarts {
-            check(&mut members).await?;
+            check(&set, &mut members, args.accept_data_loss).await?;
             show_plan(&set, &members).await;
         }
         backups.iter().for_each(show_backups);
@@ -121,14 +126,15 @@ fn print_files(set: &Set, members: &[Member], backups: Option<&Backups>) -> Resu
 }
 
 /// A restart that has begun goes on in spite of a failed check, because a pod that is restarting fails it. Each step waits for the pods.
-async fn check(members: &mut [Member]) -> Result<(), Failure> {
-    guard::check(members).await?;
+async fn check(set: &Set, members: &mut [Member], accepts_loss: bool) -> Result<(), Failure> {
+    guard::check(set, members).await?;
     let all = || members.iter().flat_map(|member| &member.checks);
     let mut out = anstream::AutoStream::auto(io::stdout());
     all()
         .filter(|check| check.state != State::Ok || check.name == "role")
         .try_for_each(|check| checks::write(&mut out, check))?;
-    let failed = all().filter(|check| check.state == State::Failed).count();
+    emptied::refuse(members.iter().map(|member| &member.outlook), accepts_loss)?;
+    let failed: usize = members.iter().map(Member::failures).sum();
     if failed > 0 && !members.iter().any(|member| guard::has_begun(&member.set)) {
         let instead = "To adapt the policy, write it with `guardian new`, apply it, and run this command again";
         return Err(format!("{} failed, so nothing was changed. {instead}", counted(failed, "check")).into());
@@ -145,19 +151,22 @@ async fn show_plan(set: &Set, members: &[Member]) {
     }
     for member in members.iter().filter(|member| guard::is_needed(&member.set)) {
         let waits_for = if member.policy.hooks.rejoin.is_some() { "has caught up" } else { "is ready" };
-        match (member.set.name(), member.set.facts().replicas()) {
-            (name, 1) => anstream::println!("  - Restart the pod of {name}."),
-            (name, pods) => {
-                anstream::println!("  - Restart the {pods} pods of {name}, each only after the one before it {waits_for}.");
+        let (name, replicas) = (member.set.name(), member.set.facts().replicas());
+        match member.left.as_slice() {
+            [] => anstream::println!("  - Finish the restart of {name}, which has no pod left to restart."),
+            [pod] => anstream::println!("  - Restart the pod {pod}."),
+            pods => {
+                anstream::println!("  - Restart {} pods of {name}, each only after the one before it {waits_for}.", pods.len());
             }
         }
-        for primary in member.primaries() {
+        if let Some(loss) = &member.outlook.loss {
+            anstream::println!("    You have accepted that {loss}");
+        }
+        let or_elected = if replicas > 1 { ", or until another pod is elected" } else { "" };
+        for primary in member.primaries().into_iter().filter(|primary| member.left.iter().any(|pod| pod == primary)) {
             let took =
                 guard::last_start(&member.set, primary).await.map(|took| format!(" Its last start took {} s.", took.as_secs()));
-            anstream::println!(
-                "    Writes pause while the primary {primary} restarts, or until another pod is elected.{}",
-                took.unwrap_or_default()
-            );
+            anstream::println!("    Writes pause while the primary {primary} restarts{or_elected}.{}", took.unwrap_or_default());
         }
     }
 }

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use guardian_core::kubernetes::{self, list, name_of};
 use guardian_core::names;
+use guardian_core::request::first_restart;
 use guardian_hook::protocol::FOREVER;
 use k8s_openapi::api::core::v1::Service;
 use k8s_openapi::api::policy::v1::PodDisruptionBudget;
@@ -24,15 +25,24 @@ use crate::managers;
 /// The webhook restores the selector of a Service until every API server has noticed that the namespace is disabled. That usually takes milliseconds.
 const NOTICED: Wait = Wait::within(Duration::from_secs(10)).every(Duration::from_millis(200));
 
-/// The names of the StatefulSets whose pods may never start again without the controller.
-pub(crate) async fn waiting_sets(cluster: &Cluster, namespace: &str) -> Result<Vec<String>, Failure> {
-    Ok(cluster
-        .sets(namespace)
-        .await?
-        .iter()
-        .filter(|set| waits_forever(set))
-        .map(|set| kubernetes::name(set).to_owned())
-        .collect())
+/// One sentence for each harm that a StatefulSet has if the namespace is disabled while its template stays.
+pub(crate) async fn left_behind(cluster: &Cluster, namespace: &str) -> Result<Vec<String>, Failure> {
+    let mut all = Vec::new();
+    for set in cluster.sets(namespace).await? {
+        let name = kubernetes::name(&set);
+        if waits_forever(&set) {
+            all.push(format!(
+                "the pods of StatefulSet {name} wait for the controller when they start, and may never start again"
+            ));
+        }
+        // Resetting the partition would restart the other pods, which only --eject may do.
+        if first_restart::unfinished(&set).is_some() {
+            all.push(format!(
+                "the first restart of StatefulSet {name} has not ended, and its partition keeps updates from its pods"
+            ));
+        }
+    }
+    Ok(all)
 }
 
 /// Whether the pods of a StatefulSet wait for the controller when they start, however long that takes.

@@ -6,17 +6,19 @@ mod restart;
 use guardian_core::draft::{self, Objects, Wishes};
 use guardian_core::kubernetes::{self, texts};
 use guardian_core::policy::{self, Policy};
-use guardian_core::recognition;
+use guardian_core::{names, recognition};
 use serde_json::{Value, json};
 
 use super::check::{self, Check, State};
 use super::cluster::Cluster;
+use super::emptied::{self, Outlook};
 use super::failure::Failure;
 use super::manifests::is_set;
 use super::new::stored;
 use super::set::Set;
 use super::{approve, namespace};
 pub(crate) use backups::Backups;
+pub(super) use restart::end as end_restart;
 pub(crate) use restart::{has_begun, is_needed, last_start};
 
 /// One StatefulSet of the database.
@@ -27,6 +29,10 @@ pub(crate) struct Member {
     pub(crate) manifest: Option<String>,
     /// What the policy's commands have found in its pods.
     pub(crate) checks: Vec<Check>,
+    /// The pods that still have to restart, once it is checked.
+    pub(crate) left: Vec<String>,
+    /// What their restart does to the data.
+    pub(crate) outlook: Outlook,
 }
 
 /// The StatefulSets of the database to which this one belongs, with their policies. It changes nothing, and runs nothing in the pods.
@@ -52,7 +58,7 @@ pub(crate) async fn plan(named: &Set) -> Result<Vec<Member>, Failure> {
             )
             .into());
         }
-        members.push(Member { set, policy, manifest, checks: Vec::new() });
+        members.push(Member { set, policy, manifest, checks: Vec::new(), left: Vec::new(), outlook: Outlook::default() });
     }
     Ok(members)
 }
@@ -74,16 +80,29 @@ fn write(set: &Value, around: &[&Value]) -> Result<(Policy, String), Failure> {
     Ok((policy::parse(name, &data).map_err(|invalid| invalid.to_string())?, draft.manifest))
 }
 
-/// Tests each policy in the running pods, and puts the StatefulSet with the primary last.
-pub(crate) async fn check(members: &mut [Member]) -> Result<(), Failure> {
+/// Tests each policy in the running pods, asks what a restart does to their data, and puts the StatefulSet with the primary last.
+pub(crate) async fn check(named: &Set, members: &mut [Member]) -> Result<(), Failure> {
+    let around = stored::objects(&named.cluster, &named.namespace).await?;
     for member in members.iter_mut() {
-        member.checks = check::against(&member.set, &member.policy).await?;
+        let (set, pods) = (&member.set, member.set.view().await?.pods);
+        let is_left = |ordinal: u32| {
+            set.facts().ordinals.contains(&ordinal) && pods.get(&ordinal).is_some_and(|pod| restart::is_left(set, ordinal, pod))
+        };
+        member.left = pods.keys().filter(|ordinal| is_left(**ordinal)).map(|ordinal| names::pod(set.name(), ordinal)).collect();
+        member.checks = check::against(set, &member.policy).await?;
+        member.outlook = emptied::outlook(set, Some(&member.policy), &around, is_left).await?;
     }
     members.sort_by_key(|member| (member.policy.group.as_ref().map(|group| group.order), !member.primaries().is_empty()));
     Ok(())
 }
 
 impl Member {
+    /// How many checks have failed, apart from those that say only that a restart loses data.
+    pub(crate) fn failures(&self) -> usize {
+        let is_explained = |check: &Check| check.name == "preflight" && self.outlook.explains_errors;
+        self.checks.iter().filter(|check| check.state == State::Failed && !is_explained(check)).count()
+    }
+
     /// The pods that have said that they are primaries.
     pub(crate) fn primaries(&self) -> Vec<&str> {
         let is_primary =
@@ -125,7 +144,7 @@ pub(crate) async fn carry_out(named: &Set, members: &[Member], mut report: impl 
 
 /// What enables a namespace, for a GitOps repository.
 pub(crate) fn enabling(set: &Set) -> Vec<Value> {
-    let labels = json!({guardian_core::names::ENABLED: "true"});
+    let labels = json!({names::ENABLED: "true"});
     let mut binding = namespace::controller_binding(&set.cluster.installation);
     binding.metadata.namespace = Some(set.namespace.clone());
     vec![json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": set.namespace, "labels": labels}}), json!(binding)]

@@ -7,6 +7,7 @@
 //! |---|---|
 //! | `connection`, `cluster` | the way to the API server, and requests to it |
 //! | `set`, `ledger`, `settled` | one StatefulSet, its ledger, and whether Kubernetes and the guardian have finished with it |
+//! | `emptied` | whether a restart would empty a database |
 //! | `wait` | how to wait for something |
 //! | `runner`, `exec` | a command in a pod, with the runner and without it |
 //! | `copy`, `isolation` | the facts from which the core plans a copy of a StatefulSet, and the test that it is isolated |
@@ -29,6 +30,7 @@ pub(crate) mod copy;
 pub(crate) mod dashboard;
 pub(crate) mod disable;
 pub(crate) mod drill;
+pub(crate) mod emptied;
 pub(crate) mod exec;
 pub(crate) mod explain;
 pub(crate) mod failure;

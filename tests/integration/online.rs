@@ -5,6 +5,7 @@ mod decisions;
 mod drill;
 mod history;
 mod logs;
+mod restarts;
 mod run;
 mod start;
 mod status;

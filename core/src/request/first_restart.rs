@@ -49,7 +49,16 @@ pub fn unfinished(set: &Value) -> Option<u32> {
     texts(set, "/metadata/annotations").get(names::FIRST_RESTART).map(|partition| partition.parse().unwrap_or_default())
 }
 
-fn is_on_delete(set: &Value) -> bool {
+/// Whether a new template is meant for the pod of this ordinal, which is not so below the partition that the user has set.
+#[must_use]
+pub fn reaches(set: &Value, ordinal: u32) -> bool {
+    let facts = StatefulSet::of(set);
+    ordinal.saturating_sub(facts.ordinals.start) >= unfinished(set).unwrap_or(facts.partition)
+}
+
+/// Whether Kubernetes replaces no pod by itself when the template changes.
+#[must_use]
+pub fn is_on_delete(set: &Value) -> bool {
     text(set, "/spec/updateStrategy/type") == "OnDelete"
 }
 
@@ -84,7 +93,7 @@ pub fn with_partition(set: &Value, partition: u32) -> Value {
 pub fn next(set: &Value, pods: &BTreeMap<u32, Pod>) -> Step {
     let facts = StatefulSet::of(set);
     if facts.present_revision().is_none() {
-        return Step::Wait("Kubernetes has not seen the change of the StatefulSet".to_owned());
+        return Step::Wait("waiting for Kubernetes to process the changed StatefulSet".to_owned());
     }
     let (start, on_delete) = (facts.ordinals.start, is_on_delete(set));
     let is_due = |ordinal: u32| !on_delete && ordinal - start >= facts.partition;

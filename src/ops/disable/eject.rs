@@ -4,6 +4,8 @@ use std::time::Duration;
 
 use guardian_core::admission::{self, Patch};
 use guardian_core::kubernetes;
+use guardian_core::policy::Policy;
+use guardian_core::request::first_restart;
 use http::Request;
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
@@ -11,8 +13,12 @@ use serde_json::{Value, json};
 
 use crate::managers;
 use crate::ops::cluster::{Cluster, call};
+use crate::ops::emptied::{self, Outlook};
 use crate::ops::failure::Failure;
+use crate::ops::new::stored;
+use crate::ops::set::Set;
 use crate::ops::wait::{Found, Wait};
+use crate::ops::{check, guard};
 
 /// Each API server notices only after a moment that a namespace is disabled: usually milliseconds, sometimes seconds. Until then, the webhook
 /// restores what is removed.
@@ -20,14 +26,43 @@ const NOTICED: Wait = Wait::within(Duration::from_secs(30)).every(Duration::from
 /// Maximum number of conflicts with another writer.
 const ATTEMPTS: usize = 5;
 
-/// The StatefulSets of a namespace that contain something of the guardian.
+/// The StatefulSets of a namespace that contain something of the guardian, if only the partition of an unfinished first restart.
 pub(crate) async fn guarded_sets(cluster: &Cluster, namespace: &str) -> Result<Vec<Value>, Failure> {
     let mut sets = cluster.sets(namespace).await?;
-    sets.retain(|set| !admission::eject(set).is_empty());
+    sets.retain(|set| !admission::eject(set).is_empty() || first_restart::unfinished(set).is_some());
     Ok(sets)
 }
 
-pub(crate) async fn eject(cluster: &Cluster, namespace: &str, mut set: Value) -> Result<(), Failure> {
+/// What the restarts do to the data of these StatefulSets.
+pub(crate) async fn outlooks(cluster: &Cluster, namespace: &str, sets: &[Value]) -> Result<Vec<Outlook>, Failure> {
+    let mut all = Vec::new();
+    if sets.is_empty() {
+        return Ok(all);
+    }
+    let around = stored::objects(cluster, namespace).await?;
+    // The guardian may be uninstalled by now, and its approvals with it.
+    let policies = check::approved_policies(cluster, namespace).await.unwrap_or_default();
+    for object in sets {
+        let set = Set { cluster: cluster.clone(), namespace: namespace.to_owned(), object: object.clone(), is_dry_run: false };
+        let policy = Policy::choose_for(&policies, object).map(|(policy, _)| policy);
+        let restarts = |ordinal| !first_restart::is_on_delete(object) && first_restart::reaches(object, ordinal);
+        all.push(emptied::outlook(&set, policy, &around, restarts).await?);
+    }
+    Ok(all)
+}
+
+/// Restores the user's template, and then the user's partition. In the other order, pods would first restart with the guardian's part.
+pub(crate) async fn eject(cluster: &Cluster, namespace: &str, set: &Value) -> Result<(), Failure> {
+    restore_template(cluster, namespace, set.clone()).await?;
+    let end_restart = async || {
+        let set = Set::open(cluster, namespace, kubernetes::name(set)).await?;
+        if guard::has_begun(&set) { guard::end_restart(&set, &set.object).await } else { Ok(Found::Done(())) }
+    };
+    let changing = "another writer keeps changing it, so the partition of its first restart stays: try again";
+    NOTICED.poll(|_| (), end_restart).await?.or_fail(|_| changing.to_owned())
+}
+
+async fn restore_template(cluster: &Cluster, namespace: &str, mut set: Value) -> Result<(), Failure> {
     let (name, mut before, mut conflicts) = (kubernetes::name(&set).to_owned(), metadata(&set), 0);
     // The result is whether this process has changed the StatefulSet.
     let attempt = async || {

@@ -35,6 +35,13 @@ pub(crate) fn has_begun(set: &Set) -> bool {
     first_restart::unfinished(&set.object).is_some()
 }
 
+/// Whether this pod still has to restart.
+pub(super) fn is_left(set: &Set, ordinal: u32, pod: &Pod) -> bool {
+    let is_written = guard_status::record(&set.object).is_some();
+    let is_done = is_written && set.facts().present_revision().is_some_and(|latest| pod.labels().get(REVISION) == Some(latest));
+    is_needed(set) && !is_done && first_restart::reaches(&set.object, ordinal)
+}
+
 pub(super) async fn pods(member: &Member, report: &mut impl FnMut(&str)) -> Result<(), Failure> {
     if !is_needed(&member.set.reread().await?) {
         return Ok(());
@@ -82,16 +89,17 @@ async fn step(member: &Member) -> Result<Found<()>, Failure> {
                 .await
                 .map(|_| Found::when(false))
         }
-        Step::End => {
-            let Some(changed) = patch(set, &first_restart::end(&view.stored), false).await? else {
-                return Ok(Found::when(false));
-            };
-            // Otherwise a server-side apply that changes the partition would be refused.
-            let api: Api<StatefulSet> = set.cluster.api(&set.namespace);
-            let restored = managers::restore(&api, &changed.metadata, managers::others(&changed.metadata));
-            call(format!("give the fields of StatefulSet {} back", set.name()), restored).await.map(Found::Done)
-        }
+        Step::End => end(set, &view.stored).await,
     }
+}
+
+/// Restores the user's partition, unless the StatefulSet has changed since it was `stored` like this.
+pub(in crate::ops) async fn end(set: &Set, stored: &Value) -> Result<Found<()>, Failure> {
+    let Some(changed) = patch(set, &first_restart::end(stored), false).await? else { return Ok(Found::when(false)) };
+    // Otherwise a server-side apply that changes the partition would be refused.
+    let api: Api<StatefulSet> = set.cluster.api(&set.namespace);
+    let restored = managers::restore(&api, &changed.metadata, managers::others(&changed.metadata));
+    call(format!("give the fields of StatefulSet {} back", set.name()), restored).await.map(Found::Done)
 }
 
 fn facts(member: &Member, view: &View, ordinal: u32, pod: &Pod) -> first_restart::Pod {

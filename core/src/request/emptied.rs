@@ -1,0 +1,206 @@
+//! Whether a restart of its pods would empty a database, for `guardian guard` and `guardian disable --eject`.
+//!
+//! The manifests and the running pods are both asked, and either is enough. A pod cannot see that its PVC is an ephemeral volume, or that
+//! a setting ends with the server, and the manifests do not show a folder or a setting of the image.
+//!
+//! Only a replica may lose its data, because it copies the primary's again. Whether a primary or a member of an elected cluster gets its
+//! data back depends on the chart's start script. If it comes back empty, its replicas copy that.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use serde_json::Value;
+
+use crate::draft::{self, Objects, Wishes};
+use crate::finding::{DATA_NOT_ON_VOLUME, NOT_PERSISTENT, Severity, parse_line};
+use crate::kubernetes::{self, StatefulSet, list, name_of, text};
+use crate::names;
+use crate::policy::{self, Hook, Logic, Policy};
+use crate::recognition::{self, Arrangement, Recognised, Unsupported};
+
+const PREFLIGHT: &str = "preflight";
+/// The kinds of volumes that end with their pod, or to which a server cannot write.
+const SHORT_LIVED: [&str; 7] = ["emptyDir", "ephemeral", "configMap", "secret", "projected", "downwardAPI", "image"];
+
+/// A StatefulSet whose pods are to restart.
+#[derive(Debug)]
+pub struct Subject<'a> {
+    set: &'a Value,
+    around: &'a [&'a Value],
+    found: Option<Recognised<'a>>,
+}
+
+/// The `preflight` that tells whether a pod keeps its data.
+#[derive(Debug)]
+pub struct Question {
+    /// The policy that it comes from, for its container and its `role`.
+    pub policy: Policy,
+    /// The task.
+    pub preflight: Hook,
+    /// Whether it is the StatefulSet's own `preflight`, or a newer version of that.
+    pub is_own: bool,
+}
+
+/// What is known about one pod.
+#[derive(Clone, Debug, Default)]
+pub struct Pod {
+    /// Its name.
+    pub name: String,
+    /// Whether the command restarts it.
+    pub restarts: bool,
+    /// Whether it is a primary. `None` if it has not said its role.
+    pub is_primary: Option<bool>,
+    /// What the [`Question`] has printed. `None` if it could not be asked.
+    pub preflight: Option<String>,
+}
+
+impl Pod {
+    /// Why it keeps no data, in the words of its `preflight`.
+    #[must_use]
+    pub fn forgets(&self) -> Option<&str> {
+        let mut lines = self.preflight.as_deref()?.lines().filter_map(parse_line);
+        lines.find(|line| line.severity != Severity::Ok && is_about_loss(line.rule)).map(|line| line.text)
+    }
+
+    /// Whether its `preflight` has found an error of another kind.
+    #[must_use]
+    pub fn has_other_error(&self) -> bool {
+        let mut lines = self.preflight.iter().flat_map(|output| output.lines()).filter_map(parse_line);
+        lines.any(|line| line.severity == Severity::Error && !is_about_loss(line.rule))
+    }
+}
+
+fn is_about_loss(rule: Option<&str>) -> bool {
+    matches!(rule, Some(DATA_NOT_ON_VOLUME | NOT_PERSISTENT))
+}
+
+impl<'a> Subject<'a> {
+    /// `around` are the objects of its namespace.
+    #[must_use]
+    pub fn new(set: &'a Value, around: &'a [&'a Value]) -> Self {
+        Self { set, around, found: recognition::recognise(set, around).ok() }
+    }
+
+    /// The policy's own `preflight` if that names its rules, or else the newest one of the database's basic policy.
+    #[must_use]
+    pub fn question(&self, own: Option<&Policy>) -> Option<Question> {
+        let of = |policy: Policy, is_own| {
+            let preflight = policy.newest_task(PREFLIGHT).filter(|task| task.mentions(&[DATA_NOT_ON_VOLUME, NOT_PERSISTENT]))?;
+            Some(Question { policy, preflight, is_own })
+        };
+        own.and_then(|policy| of(policy.clone(), true)).or_else(|| of(self.basic_policy()?, false))
+    }
+
+    fn basic_policy(&self) -> Option<Policy> {
+        let engine = self.found.as_ref().filter(|found| stores_data(found))?.basic().ok()?;
+        let wishes = Wishes { engine: Some(engine), ..Wishes::default() };
+        let text = draft::write(&Objects::new(self.set, self.around.to_vec()), wishes).ok()?.text?;
+        policy::parse(engine.name, &BTreeMap::from([(names::POLICY_KEY.to_owned(), text)])).ok()
+    }
+
+    /// Why its pods keep no data, according to the manifests.
+    #[must_use]
+    pub fn forgets(&self) -> Option<String> {
+        let Some(found) = &self.found else { return self.forgets_without_policy() };
+        let saves_nothing = || {
+            let why = "Redis starts with `save \"\"` and without an append-only file, so it saves no data.";
+            saves_nothing(found).then(|| why.to_owned())
+        };
+        stores_data(found).then(|| self.lacks_volume(found.container).or_else(saves_nothing)).flatten()
+    }
+
+    /// An unknown program counts as a database only if it has a volume for its data.
+    fn forgets_without_policy(&self) -> Option<String> {
+        let containers = list(self.set, "/spec/template/spec/containers");
+        if let Some((other, container)) = containers.iter().find_map(|container| Some((Unsupported::of(container)?, container))) {
+            return self.lacks_volume(container).filter(|_| other.keeps_data);
+        }
+        let mounts = || containers.iter().flat_map(|container| list(container, "/volumeMounts"));
+        let is_for_data = |mount: &&Value| {
+            let words = [name_of(mount), text(mount, "/mountPath")].into_iter().flat_map(|name| name.split(['/', '-', '_']));
+            words.into_iter().any(|word| ["data", "datadir", "db"].contains(&word))
+        };
+        let is_scratch = |mount: &&Value| self.volume(mount).is_some_and(is_scratch);
+        let mount = mounts().filter(is_for_data).find(is_scratch).filter(|_| !mounts().any(|mount| self.lasts(mount)))?;
+        Some(format!("The folder {} is on no PersistentVolume.", text(mount, "/mountPath")))
+    }
+
+    fn lacks_volume(&self, server: &Value) -> Option<String> {
+        let mounts =
+            || list(server, "/volumeMounts").iter().map(|mount| (Path::new(text(mount, "/mountPath")), self.lasts(mount)));
+        if !mounts().any(|(_, lasts)| lasts) {
+            return Some(format!("The container {} has no PersistentVolume.", name_of(server)));
+        }
+        let folder = recognition::named_folder(server)?;
+        let above = mounts().filter(|(path, _)| Path::new(&folder).starts_with(path));
+        let is_kept = above.max_by_key(|(path, _)| path.components().count()).is_some_and(|(_, lasts)| lasts)
+            || mounts().any(|(path, lasts)| lasts && path.starts_with(&folder));
+        (!is_kept).then(|| format!("The data folder {folder} is on no PersistentVolume."))
+    }
+
+    /// The volume of a mount. `None` if it comes from `volumeClaimTemplates`, which win over a volume of the same name.
+    fn volume(&self, mount: &Value) -> Option<&'a Value> {
+        let is_claimed =
+            list(self.set, "/spec/volumeClaimTemplates").iter().any(|claim| kubernetes::name(claim) == name_of(mount));
+        list(self.set, "/spec/template/spec/volumes").iter().find(|volume| name_of(volume) == name_of(mount) && !is_claimed)
+    }
+
+    fn lasts(&self, mount: &Value) -> bool {
+        self.volume(mount).is_none_or(|volume| SHORT_LIVED.iter().all(|kind| volume.get(kind).is_none()))
+    }
+
+    /// What the restart would lose, in sentences. `pods` are all that exist.
+    #[must_use]
+    pub fn loss(&self, pods: &[Pod]) -> Option<String> {
+        let of_manifests = self.forgets();
+        let keeps = |pod: &Pod| of_manifests.is_none() && pod.forgets().is_none();
+        let has_primary_elsewhere = self.found.as_ref().is_some_and(Recognised::has_only_replicas);
+        let has_sound_primary = pods.iter().any(|pod| pod.is_primary == Some(true) && keeps(pod));
+        // A replica with an error may have lost its primary, and be the last copy.
+        let copies_again = |pod: &Pod| match pod.is_primary {
+            _ if pod.has_other_error() => false,
+            Some(true) => false,
+            Some(false) => has_primary_elsewhere || has_sound_primary,
+            None => has_primary_elsewhere,
+        };
+        let lost = || pods.iter().filter(|pod| pod.restarts && !keeps(pod) && !copies_again(pod));
+        let first = lost().min_by_key(|pod| pod.is_primary != Some(true))?;
+        let (set, why) = (kubernetes::name(self.set), first.forgets().or(of_manifests.as_deref())?);
+        let is_alone = StatefulSet::of(self.set).replicas() <= 1 && recognition::group(self.set, self.around).is_empty();
+        let what = match first.is_primary {
+            _ if is_alone => format!("a restart empties StatefulSet {set}"),
+            Some(true) => {
+                format!("a restart empties the primary {}, and its replicas can then copy the empty database", first.name)
+            }
+            _ => format!("a restart empties the pods of StatefulSet {set}, and nothing shows that they get their data back"),
+        };
+        Some(format!("{what}. {why}"))
+    }
+}
+
+fn is_scratch(volume: &Value) -> bool {
+    volume.get("emptyDir").or(volume.get("ephemeral")).is_some()
+}
+
+/// Arbiters and routers have no data, and some servers have none unless they are told so.
+fn stores_data(found: &Recognised<'_>) -> bool {
+    let phrases = &found.database.description.stores_with;
+    !matches!(found.arrangement, Arrangement::WithoutData(_))
+        && (phrases.is_empty() || phrases.iter().any(|phrase| found.settings.says(phrase)))
+}
+
+/// Whether a Redis starts without snapshots and without an append-only file. Bitnami's image has that file unless it is turned off.
+fn saves_nothing(found: &Recognised<'_>) -> bool {
+    let settings = &found.settings;
+    let Some(rules) = found.database.description.durability.as_ref().filter(|_| found.database.has(Logic::Redis)) else {
+        return false;
+    };
+    let says = |phrases: &[String]| phrases.iter().any(|phrase| settings.says(phrase));
+    let has_file = says(&rules.on_with) || text(found.container, "/image").contains("bitnami") && !says(&rules.off_with);
+    let points = [settings.after("--save"), settings.after("\nsave ")].concat();
+    let is_empty = |rest: &&str| rest.trim().is_empty() || rest.starts_with(" __");
+    settings.is_complete() && !has_file && !points.is_empty() && points.iter().all(is_empty)
+}
+
+#[cfg(test)]
+mod tests;

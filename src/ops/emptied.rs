@@ -1,0 +1,105 @@
+//! Asks the pods of a StatefulSet whether a restart would empty its database. `guardian_core::request::emptied` decides.
+
+use std::time::Duration;
+
+use futures::future::join_all;
+use guardian_core::kubernetes::{list, name_of};
+use guardian_core::names;
+use guardian_core::policy::Policy;
+use guardian_core::request::emptied::{self, Question, Subject};
+use k8s_openapi::api::core::v1::Pod;
+use kube::ResourceExt as _;
+use serde_json::Value;
+
+use super::exec::Direct;
+use super::failure::Failure;
+use super::messages::printable;
+use super::set::Set;
+
+/// The time for the connection of an exec, in addition to that of its command.
+const CONNECTING: Duration = Duration::from_secs(10);
+
+/// What a restart would do to one StatefulSet.
+#[derive(Default)]
+pub(crate) struct Outlook {
+    /// What it would lose, in sentences.
+    pub(crate) loss: Option<String>,
+    /// Whether the errors of the policy's `preflight` say only that pods keep no data, so that `loss` has the last word on them.
+    pub(crate) explains_errors: bool,
+}
+
+/// `around` are the objects of the namespace, and `restarts` tells by its ordinal whether the command restarts a pod.
+pub(super) async fn outlook(
+    set: &Set,
+    policy: Option<&Policy>,
+    around: &[Value],
+    restarts: impl Fn(u32) -> bool,
+) -> Result<Outlook, Failure> {
+    let mut found = Vec::new();
+    for ordinal in set.facts().ordinals {
+        let pod: Option<Pod> = set.cluster.find(&set.namespace, &names::pod(set.name(), ordinal)).await?;
+        found.extend(pod.map(|pod| (restarts(ordinal), pod)));
+    }
+    let around: Vec<&Value> = around.iter().collect();
+    let subject = Subject::new(&set.object, &around);
+    let question = subject.question(policy);
+    let mut pods = join_all(found.iter().map(async |(restarts, pod)| {
+        let preflight = async { preflight(set, question.as_ref()?, pod).await };
+        emptied::Pod { name: pod.name_any(), restarts: *restarts, is_primary: None, preflight: preflight.await }
+    }))
+    .await;
+    let forgets = pods.iter().any(|pod| pod.forgets().is_some());
+    let with_role = policy.into_iter().chain(question.as_ref().map(|question| &question.policy)).find(|it| it.role.is_some());
+    if let Some(policy) = with_role.filter(|_| forgets || subject.forgets().is_some()) {
+        let roles = join_all(found.iter().map(|(_, pod)| is_primary(set, policy, pod))).await;
+        pods.iter_mut().zip(roles).for_each(|(pod, is_primary)| pod.is_primary = is_primary);
+    }
+    let is_explained = |pod: &emptied::Pod| pod.preflight.is_some() && !pod.has_other_error();
+    Ok(Outlook {
+        loss: subject.loss(&pods).map(|loss| printable(&loss)),
+        explains_errors: forgets && question.is_some_and(|question| question.is_own) && pods.iter().all(is_explained),
+    })
+}
+
+/// Fails if there is a loss that the user has not accepted.
+pub(crate) fn refuse<'o>(outlooks: impl IntoIterator<Item = &'o Outlook>, is_accepted: bool) -> Result<(), Failure> {
+    let losses: Vec<&str> = outlooks.into_iter().filter_map(|outlook| outlook.loss.as_deref()).collect();
+    if losses.is_empty() || is_accepted {
+        return Ok(());
+    }
+    Err(format!(
+        "{}\nNothing was changed. Back up the data first, because turning on persistence also restarts the pods. If the data may be \
+         lost, as that of a cache, add --accept-data-loss",
+        losses.join("\nAlso, ")
+    )
+    .into())
+}
+
+async fn preflight(set: &Set, Question { policy, preflight, .. }: &Question, pod: &Pod) -> Option<String> {
+    let (program, env, container) = (&preflight.program, &preflight.env, container(set, policy, preflight.container.as_ref()));
+    let answer = run(set, pod, &Direct { name: "preflight", program, container, env, timeout: preflight.timeout }).await;
+    let warn =
+        |why: &String| say!("Warning: only the manifests show whether {} keeps its data in a restart: {why}", pod.name_any());
+    answer.inspect_err(warn).ok()
+}
+
+async fn is_primary(set: &Set, policy: &Policy, pod: &Pod) -> Option<bool> {
+    let role = policy.role.as_ref()?;
+    let (program, container) = (&role.probe.program, container(set, policy, role.probe.container.as_ref()));
+    let command = Direct { name: "role", program, container, env: &role.env, timeout: role.probe.timeout + CONNECTING };
+    Some(policy.is_primary(run(set, pod, &command).await.ok()?.split_whitespace().next()?))
+}
+
+fn container<'a>(set: &'a Set, policy: &'a Policy, own: Option<&'a String>) -> &'a str {
+    let first = list(&set.object, "/spec/template/spec/containers").first().map(name_of).unwrap_or_default();
+    own.or(policy.container.as_ref()).map_or(first, String::as_str)
+}
+
+async fn run(set: &Set, pod: &Pod, command: &Direct<'_>) -> Result<String, String> {
+    if pod.status.as_ref().and_then(|status| status.phase.as_deref()) != Some("Running") {
+        return Err("it is not running".to_owned());
+    }
+    let mut inits = pod.spec.iter().flat_map(|spec| spec.init_containers.iter().flatten());
+    let tools = inits.any(|init| init.name == names::INIT_SHELL).then_some(names::SHELL_PATH);
+    command.run(set, &pod.name_any(), tools).await.map_err(|error| printable(&error.to_string()))
+}
