@@ -243,6 +243,9 @@ pub struct GivenUp {
     /// The request for which it was tried, or the pod in which it has to be tried again.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub about: Option<String>,
+    /// Whether an update has stopped before a pod was replaced, so that nothing is left to do once all pods have the new template.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub before_replacement: bool,
     /// When it is tried again, although nothing has changed. Without this, an older guardian has given it up for good, or its scenario does.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub overdue: Option<Overdue>,

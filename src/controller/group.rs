@@ -11,15 +11,13 @@ use crate::errors;
 /// It never fails, because a pass may have a failover to carry out. What cannot be read only keeps an update waiting.
 pub(super) async fn observe(context: &Context, key: &SetKey, policy: &Policy) -> Group {
     let Some(group) = &policy.group else { return Group::default() };
-    let mut others = Vec::new();
+    let mut members = Vec::new();
     for other in context.cluster.sets_of(&key.namespace).iter().filter(|other| *other != key) {
-        others.extend(member(context, other, policy).await);
+        members.extend(member(context, other, policy).await);
     }
     let waits = context.ledgers.remembered(key).is_none_or(|state| state.turn.as_ref().is_some_and(Turn::is_awaited));
-    if !waits {
-        return Group { others, grant: None };
-    }
-    let grant = grant::read(&context.actions.client, &key.namespace, &group.name).await.unwrap_or_else(|error| {
+    let grant = if waits { grant::read(&context.actions.client, &key.namespace, &group.name).await } else { Ok(None) };
+    let grant = grant.unwrap_or_else(|error| {
         tracing::warn!(
             namespace = key.namespace,
             group = group.name,
@@ -28,20 +26,16 @@ pub(super) async fn observe(context: &Context, key: &SetKey, policy: &Policy) ->
         );
         None
     });
-    Group { others, grant }
+    let others = members.into_iter().map(|member| member.unwrap_or_else(|name| GroupMember::unreadable(&name, grant.as_ref())));
+    Group { others: others.collect(), grant }
 }
 
-/// `None` if the StatefulSet is not in the group of this policy.
-async fn member(context: &Context, key: &SetKey, policy: &Policy) -> Option<GroupMember> {
+/// `None` if the StatefulSet is not in the group of this policy. The error is the name of one whose ledger cannot be read.
+async fn member(context: &Context, key: &SetKey, policy: &Policy) -> Option<Result<GroupMember, String>> {
     let set = context.cluster.set(key).filter(|set| set.metadata.deletion_timestamp.is_none())?;
     let guard = context.cluster.guard(&set);
     let own = guard.policy().filter(|own| own.shares_group(policy))?;
     let observed = context.cluster.look(&set, &context.runs)?;
-    Some(match context.ledgers.look(key, &observed.set.uid).await {
-        Ok(state) => group_member(&observed, own, &state, context.clock.now()),
-        Err(_) => {
-            let missing = Some(format!("StatefulSet {}, whose ledger cannot be read", key.name));
-            GroupMember { name: key.name.clone(), missing, ..GroupMember::default() }
-        }
-    })
+    let state = context.ledgers.look(key, &observed.set.uid).await;
+    Some(state.map(|state| group_member(&observed, own, &state, context.clock.now())).map_err(|_| key.name.clone()))
 }

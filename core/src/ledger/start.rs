@@ -64,6 +64,9 @@ pub struct Unfinished {
     /// Whether it is unknown how far it got.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub unknown: bool,
+    /// Whether it has failed because the primary rejects the password of this pod.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub other_password: bool,
     /// How many attempts in a row have ended together with their container, in this pod.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub cut_short: u32,

@@ -3,11 +3,11 @@
 use std::path::Path;
 use std::time::Duration;
 
-use guardian_e2e::{Failure, Namespace, Outcome, eventually, guardian, guardian_started, namespace, shell_within};
+use guardian_e2e::{Done, Failure, Namespace, Outcome, eventually, guardian, guardian_started, namespace, shell_within};
 use serde_json::{Value, json};
 
 use crate::data::until_status;
-use crate::groups::replaced_in_order;
+use crate::groups::{redis, replaced_in_order, until_redis};
 
 const WITHIN: Duration = Duration::from_mins(10);
 const RELEASE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../engines/postgres-basic/tests/charts/primary-and-read-set.yaml");
@@ -58,6 +58,61 @@ async fn a_release_is_scanned_and_then_guarded_by_a_command_that_is_killed_and_r
         assert_eq!(ns.kubectl.get("statefulset", "db-read").await?["spec"], before["spec"]);
         assert_eq!(before["spec"]["updateStrategy"]["rollingUpdate"]["partition"], 0);
         Ok(())
+    })
+    .await
+}
+
+/// Runs a command of the guardian, in which `NS` stands for the namespace.
+async fn run(ns: &Namespace, command: &str) -> Outcome<Done> {
+    shell_within(Path::new("."), &format!("guardian {}", command.replace("NS", &ns.name)), WITHIN).await
+}
+
+#[tokio::test]
+async fn no_restart_empties_a_database_unless_that_is_accepted() -> Outcome {
+    namespace::not_enabled_within("first-loss", WITHIN, async |ns| {
+        let scratch = json!({"name": "data", "emptyDir": {}});
+        let sets = [
+            redis("queue", 1, "secret", &["--appendonly", "yes"], &scratch),
+            redis("unsaved", 1, "secret", &[], &Value::Null),
+            redis("main", 1, "secret", &["--appendonly", "yes"], &Value::Null),
+            redis("copy", 1, "secret", &["--replicaof", "main-0.main", "6379"], &scratch),
+        ];
+        ns.kubectl.apply_objects(&sets.concat()).await?;
+        // Only the running server shows this.
+        until_redis(ns, "unsaved-0", "config set save ''", "OK").await?;
+        for set in ["queue", "unsaved", "main"] {
+            until_redis(ns, &format!("{set}-0"), "set job kept", "OK").await?;
+        }
+        until_redis(ns, "copy-0", "get job", "kept").await?;
+        for set in ["queue", "unsaved"] {
+            let said = run(ns, &format!("guard -n NS {set} --yes")).await?.stderr;
+            assert!(said.contains(&format!("a restart empties StatefulSet {set}")), "{said}");
+            until_redis(ns, &format!("{set}-0"), "get job", "kept").await?;
+        }
+        run(ns, "guard -n NS main --yes").await?.ok()?;
+        until_redis(ns, "copy-0", "get job", "kept").await?;
+
+        run(ns, "guard -n NS queue --yes --accept-data-loss").await?.ok()?;
+        let said = run(ns, "disable NS --eject --yes").await?.stderr;
+        assert!(said.contains("a restart empties StatefulSet queue") && !said.contains("StatefulSet copy"), "{said}");
+        run(ns, "disable NS --eject --yes --accept-data-loss").await?.ok().map(drop)
+    })
+    .await
+}
+
+#[tokio::test]
+async fn eject_leaves_no_partition_of_an_interrupted_guard() -> Outcome {
+    namespace::not_enabled_within("first-eject", WITHIN, async |ns| {
+        ns.kubectl.apply_objects(&redis("db", 3, "secret", &["--appendonly", "yes"], &Value::Null)).await?;
+        let old = [ns.ready("db-0").await?, ns.ready("db-2").await?];
+        let first = guardian_started(&["guard", "--yes", "-n", &ns.name, "db"])?;
+        ns.replaced(&old[1]).await?;
+        drop(first);
+        run(ns, "disable NS --eject --yes").await?.ok()?;
+        let set = ns.kubectl.get("statefulset", "db").await?;
+        assert_eq!(set["spec"]["updateStrategy"]["rollingUpdate"]["partition"], 0);
+        assert!(!set.to_string().contains(guardian_core::names::FIRST_RESTART), "{set}");
+        ns.replaced(&old[0]).await.map(drop)
     })
     .await
 }

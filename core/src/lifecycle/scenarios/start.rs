@@ -186,6 +186,11 @@ fn advance(current: &OpenEpisode<'_>) -> Option<Next> {
         let unfinished = current.start.unfinished.clone().map(Box::new);
         return recreate::advance(current, Effect::Recreated, Effect::Start { unfinished });
     }
+    // Neither a new pod nor a new copy of the data would change the password, so `onFailure` does not apply.
+    if let Some(over) = unfinished::locked_out(current).filter(|_| current.view.policy.is_some()) {
+        let unfinished = unfinished::of(current, &over);
+        return Some(current.end(over.record, Effect::Start { unfinished }));
+    }
     match current.advance()? {
         HookState::Continues(next) => Some(next),
         // What is due waits for a policy.

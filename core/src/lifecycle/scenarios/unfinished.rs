@@ -13,12 +13,12 @@ use super::bootstrap;
 use crate::ledger::names::{REINIT, REJOIN};
 use crate::ledger::{Overdue, Start, Unfinished, Verdict};
 use crate::lifecycle::cause::Cause;
-use crate::lifecycle::driver::attempt::{HookEnd, backoff, overdue};
+use crate::lifecycle::driver::attempt::{HookEnd, backoff, in_words, last_words, overdue, says_no};
 use crate::lifecycle::driver::data_origin::{self, DataOrigin};
 use crate::lifecycle::driver::repeats;
 use crate::lifecycle::driver::scenario::OpenEpisode;
 use crate::lifecycle::driver::view::{Next, View, later};
-use crate::lifecycle::observed::Pod;
+use crate::lifecycle::observed::{Pod, RunEnd};
 use crate::policy::{Hook, OnFailure};
 use crate::reason;
 
@@ -29,6 +29,20 @@ const MOST: u32 = 3;
 /// How long a container has to run before the last attempt: as long as the kubelet waits before it forgets earlier crashes. If the application
 /// ended by itself so far, it runs now, and still has to rejoin.
 const STABLE: SignedDuration = SignedDuration::from_mins(10);
+
+/// The end of a line by which a failed `rejoin` says that the primary rejects the password of its pod.
+const OTHER_PASSWORD: &str = "[primary-has-other-password]";
+
+/// The end of a `rejoin` that has just said so. Its `retries` cannot help, and the pod's probes may restart it before they are over.
+pub(super) fn locked_out(current: &OpenEpisode<'_>) -> Option<HookEnd> {
+    let (run_id, run) = current.run().filter(|(_, run)| run.hook == REJOIN)?;
+    let RunEnd::Outcome(outcome) = current.view.observed.ends.get(run_id)? else { return None };
+    let mut lines = outcome.stderr.text.lines().chain(outcome.stdout.text.lines());
+    (says_no(outcome) && lines.any(|line| line.trim_end().ends_with(OTHER_PASSWORD))).then(|| {
+        let message = in_words(REJOIN, outcome) + &last_words(outcome);
+        HookEnd { record: current.record(Some((run_id, run)), Verdict::Failed, &message), unknown: false }
+    })
+}
 
 /// What a finished hook of a start leaves to do.
 pub(super) fn of(current: &OpenEpisode<'_>, over: &HookEnd) -> Option<Box<Unfinished>> {
@@ -68,12 +82,16 @@ pub(super) fn of(current: &OpenEpisode<'_>, over: &HookEnd) -> Option<Box<Unfini
         let attempts = earlier.filter(|_| is_whole).map_or(overdue.attempts, |earlier| earlier.attempts);
         Overdue { attempts, ..overdue }
     });
+    // A container that has ended says nothing new about the password of its pod.
+    let is_cut_off = over.record.verdict == Verdict::Superseded && answered.is_some_and(|it| it.pod_uid == current.start.pod_uid);
+    let other_password = locked_out(current).is_some() || is_cut_off && before.is_some_and(|before| before.other_password);
     (!is_done).then(|| {
         Box::new(Unfinished {
             hook: hook.clone(),
             reason: episode.reason.clone(),
             revision: view.revision(),
             unknown,
+            other_password,
             cut_short,
             overdue,
             ..Unfinished::default()
@@ -170,7 +188,8 @@ pub(super) fn hold(view: &View<'_>, ordinal: u32, pod: &Pod) -> Option<Next> {
             } else {
                 "it runs again at the next start of the pod, with the next revision of the policy, or with"
             };
-            format!("{name} has not succeeded in pod {}: {then} {}{or_copy}", pod.name, by_hand(name))
+            let because = if unfinished.other_password { ", because the primary rejects its password" } else { "" };
+            format!("{name} has not succeeded in pod {}{because}: {then} {}{or_copy}", pod.name, by_hand(name))
         }
         None if unfinished.is_half_a_copy() => {
             bootstrap::adopt(view, &format!("{name} has not succeeded in pod {}, and the policy no longer has it", pod.name))

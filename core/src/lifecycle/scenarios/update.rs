@@ -12,6 +12,7 @@
 //! | `group`, `turn` | waits for the other StatefulSets of a group, and how one of them gets the turn |
 //! | `backups` | waits for a dump or a load, and for the snapshot before the update |
 //! | `at_once` | which pods are updated although others are not back |
+//! | `password` | the primary that goes early, because an updated replica cannot log in to it |
 //! | `prepare` | begins to replace a pod |
 //! | `replace` | removes the old pod, or undoes what has been prepared in it |
 //! | `back` | waits for the new pod, and runs `afterUpdate` in it |
@@ -25,6 +26,7 @@ mod by_kubernetes;
 pub(crate) mod group;
 mod health;
 mod order;
+mod password;
 mod prepare;
 mod replace;
 mod told;
@@ -77,7 +79,7 @@ fn shares_pod(observed: &Observed, open: &Episode, new: &Episode) -> bool {
 fn next_pod(view: &View<'_>) -> Option<Next> {
     // All may have been replaced, but what the last one needs after that has not succeeded.
     let unfinished =
-        || waits::given_up(view).filter(|given_up| given_up.why.starts_with(AFTER)).map(|why| waits::stopped(view, why));
+        || waits::given_up(view).filter(|given_up| !given_up.before_replacement).map(|why| waits::stopped(view, why));
     let Some(settings) = view.updates() else { return by_kubernetes::begin(view).or_else(unfinished) };
     let Some((ordinal, pod)) = order::first(view, settings) else { return unfinished() };
     let works = health::works(view, ordinal, pod);
@@ -146,7 +148,8 @@ fn follow(current: &OpenEpisode<'_>, over: HookEnd) -> Next {
     if is_before && has_after && !unknown && matches!(record.verdict, Verdict::Failed | Verdict::Superseded) {
         return replace::prepared(current, AFTER, record, why.unwrap_or_default());
     }
-    let effect = why.map_or(Effect::Nothing, |why| view.gives_up(unknown, why, view.observed.set.revision.clone()));
+    let is_after = current.episode.hook == AFTER && (record.verdict == Verdict::Failed || is_cut_off);
+    let effect = why.map_or(Effect::Nothing, |why| waits::stops(view, why, unknown, !is_after));
     current.end(record, effect)
 }
 

@@ -1,9 +1,9 @@
-//! Pods that are updated although others are not back: because they have never run, or because the policy (`strategy: recreate`) or a
-//! user (`guardian update resume`) says so.
+//! Pods that are updated although others are not back: because they have never run, because a replica needs their new password, or
+//! because the policy (`strategy: recreate`) or a user (`guardian update resume`) says so.
 
-use super::health;
 use super::order::due;
 use super::waits::withheld;
+use super::{health, password};
 use crate::lifecycle::driver::view::View;
 use crate::lifecycle::observed::Pod;
 
@@ -22,8 +22,9 @@ pub(super) fn is(view: &View<'_>, ordinal: u32, pod: &Pod) -> bool {
     // While nothing has ever run, there is nothing that an update could wait for.
     let may = || health::has_never_run(view) && !set.on_delete || withheld(view, settings, health::is_odd(view)).is_none();
     // With its own type `Recreate`, Kubernetes would create no successor for a single evicted pod.
-    let is_policy = (settings.recreate || set.recreates) && withheld(view, settings, false).is_none();
-    is_asked(view, ordinal) || is_policy || never_runs(view, ordinal, pod) && may()
+    let is_policy = settings.recreate || set.recreates;
+    let is_due_now = (is_policy || password::primary_due(view) == Some(ordinal)) && withheld(view, settings, false).is_none();
+    is_asked(view, ordinal) || is_due_now || never_runs(view, ordinal, pod) && may()
 }
 
 /// Whether a user has asked to update the pod of this ordinal at once.

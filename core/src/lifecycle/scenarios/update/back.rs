@@ -1,6 +1,6 @@
 //! Waits for the new pod, and runs `afterUpdate` in it.
 
-use super::health::{effect, joins_until, obstacle, restarts};
+use super::health::{effect, is_rejected, joins_until, obstacle, restarts};
 use super::order::first;
 use super::prepare::{AFTER, BEFORE, LEFT, PATIENCE, RESTARTS};
 use super::waits::withheld;
@@ -88,7 +88,8 @@ fn overdue(current: &OpenEpisode<'_>, pod: Option<&Pod>) -> Next {
     let (view, episode, name) = (current.view, current.episode, &current.episode.pod);
     let since = pod.map_or(episode.next.unwrap_or(episode.opened), |pod| pod.created);
     let until = later(pod.map_or(since, |pod| view.prepares_until(pod)), PATIENCE);
-    let restarts = pod.map_or(0, |pod| restarts(view, pod));
+    // Its probes may restart a replica until the primary has its password.
+    let restarts = pod.filter(|pod| !is_rejected(view, current.ordinal, pod)).map_or(0, |pod| restarts(view, pod));
     if let Some(until) = pod.and_then(|pod| effect(view, pod).or_else(|| joins_until(view, pod))) {
         return Next::Wait { until };
     }

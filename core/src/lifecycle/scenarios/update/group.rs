@@ -4,6 +4,7 @@ use jiff::{SignedDuration, Timestamp};
 
 use super::health::{self, works};
 use super::order::due;
+use super::password;
 use super::turn::{self, Move};
 use super::waits::{given_up, withheld};
 use crate::ledger::{Episode, Record, State, Turn, Verdict};
@@ -11,7 +12,7 @@ use crate::lifecycle::driver::change::Change;
 use crate::lifecycle::driver::step::Step;
 use crate::lifecycle::driver::view::{Decision, Next, View, later};
 use crate::lifecycle::observed::Observed;
-use crate::lifecycle::observed::group::GroupMember;
+use crate::lifecycle::observed::group::{Grant, GroupMember};
 use crate::lifecycle::upkeep::roles;
 use crate::policy::Policy;
 use crate::reason;
@@ -26,14 +27,30 @@ pub fn group_member(observed: &Observed, policy: &Policy, ledger: &State, now: T
     member(&View { observed, policy: Some(policy), ledger, now })
 }
 
+impl GroupMember {
+    /// A StatefulSet whose ledger cannot be read. It may be updating, so it keeps a turn that was granted to it, however long ago.
+    #[must_use]
+    pub fn unreadable(name: &str, grant: Option<&Grant>) -> Self {
+        let held = |grant: &Grant| Turn { ticket: grant.ticket, granted_by: Some(grant.uid.clone()), ..Turn::default() };
+        Self {
+            name: name.to_owned(),
+            is_outdated: true,
+            missing: Some(format!("StatefulSet {name}, whose ledger cannot be read")),
+            turn: grant.filter(|grant| grant.holder == name).map(held),
+            ..Self::default()
+        }
+    }
+}
+
 fn member(view: &View<'_>) -> GroupMember {
     let (set, policy) = (&view.observed.set, view.policy);
-    let order = policy.and_then(|policy| policy.group.as_ref()).map_or(0, |group| group.order);
+    let order =
+        policy.and_then(|policy| policy.group.as_ref()).map_or(0, |group| group.order.min(password::AFTER_THE_PRIMARY.0 - 1));
     let has_primary =
         policy.is_some_and(|policy| roles::primary(view.observed, policy).is_some()) || roles::holder(view).is_some();
     GroupMember {
         name: set.name.clone(),
-        rank: (order, has_primary),
+        rank: if password::has_locked_out(view) { password::AFTER_THE_PRIMARY } else { (order, has_primary) },
         is_outdated: set.revision.is_none() || is_updating(view) || view.updates().is_some() && due(view).next().is_some(),
         missing: health::missing(view),
         turn: view.ledger.turn.clone(),

@@ -66,6 +66,9 @@ pub(super) fn missing(view: &View<'_>) -> Option<String> {
 
 /// Why the pod cannot be relied on yet.
 pub(super) fn obstacle(view: &View<'_>, ordinal: u32, pod: &Pod) -> Option<&'static str> {
+    if is_rejected(view, ordinal, pod) {
+        return Some("whose password the primary rejects");
+    }
     if !pod.serves() {
         return Some("which is not ready");
     }
@@ -78,6 +81,12 @@ pub(super) fn obstacle(view: &View<'_>, ordinal: u32, pod: &Pod) -> Option<&'sta
     // Its cluster is created once all pods are there.
     let is_early = || bootstrap::hook(view).is_some() && !view.ledger.bootstrapped;
     (!is_answered && !is_hookless() && !is_early()).then_some("which has not rejoined its cluster yet")
+}
+
+/// Whether the primary has rejected the password of this pod.
+pub(super) fn is_rejected(view: &View<'_>, ordinal: u32, pod: &Pod) -> bool {
+    let answered = view.ledger.answered.get(&ordinal).filter(|answered| answered.pod_uid == pod.uid);
+    answered.and_then(|answered| answered.unfinished.as_ref()).is_some_and(|unfinished| unfinished.other_password)
 }
 
 /// Whether the `join` or `rejoin` of the pod has failed for good.

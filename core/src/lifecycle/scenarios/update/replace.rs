@@ -3,7 +3,7 @@
 use super::health::{lapse, recovers, works};
 use super::order::{self, first};
 use super::prepare::{AFTER, LEFT};
-use super::waits::{for_budget, withheld};
+use super::waits::{for_budget, stops, withheld};
 use super::{at_once, by_kubernetes, group};
 use crate::admission::HAND_OVER;
 use crate::ledger::{Episode, Record, Unfinished, Verdict};
@@ -118,7 +118,7 @@ fn hands_over(current: &OpenEpisode<'_>, pod: &Pod) -> Option<Next> {
     if is_prepared(current) {
         return Some(prepared(current, AFTER, record, why));
     }
-    Some(current.end(record, view.gives_up(false, why, view.observed.set.revision.clone())))
+    Some(current.end(record, stops(view, why, false, true)))
 }
 
 #[cfg(test)]

@@ -5,6 +5,7 @@ use super::order::due;
 use super::prepare::LAPSE;
 use crate::ledger::GivenUp;
 use crate::ledger::names::UPDATE;
+use crate::lifecycle::driver::effect::Effect;
 use crate::lifecycle::driver::view::{Next, View, later};
 use crate::lifecycle::observed::Pod;
 use crate::lifecycle::scenarios::window::Waits;
@@ -81,6 +82,12 @@ pub(super) fn without_partition(view: &View<'_>) -> Next {
          '{{\"spec\":{{\"updateStrategy\":{{\"rollingUpdate\":{{\"partition\":0}}}}}}}}'` fixes that"
     );
     Next::hold(reason::Hold::UpdateStopped, why)
+}
+
+/// Stops the update to the present revision.
+pub(super) fn stops(view: &View<'_>, why: String, unknown: bool, before_replacement: bool) -> Effect {
+    let (revision, about) = (view.revision(), view.observed.set.revision.clone());
+    Effect::GivesUp(GivenUp { revision, unknown, why, about, before_replacement, ..GivenUp::default() })
 }
 
 pub(super) fn stopped(view: &View<'_>, given_up: &GivenUp) -> Next {

@@ -1,13 +1,16 @@
+use super::super::password::tests::{REJECTED, end_hooks};
 use super::super::tests::{change, replace};
 use super::group_member;
-use crate::lifecycle::tests::example::{Example, OK, policy_of};
-use crate::lifecycle::{Grant, GrantChange, Group};
+use crate::lifecycle::tests::example::{Example, policy_of};
+use crate::lifecycle::{Grant, GrantChange, Group, GroupMember};
 
 /// The StatefulSet `a` has the primary, and `b` two replicas. Both have a new template.
 struct Release {
     sets: [Example; 2],
     grant: Option<Grant>,
     evicted: Vec<String>,
+    /// The error of the replicas' `rejoin` while the primary has the old template.
+    error: Option<&'static str>,
 }
 
 impl Release {
@@ -22,16 +25,17 @@ impl Release {
         };
         let mut sets = [set("a", 1, ""), set("b", 2, rest_of_b)];
         sets[0].observed.pods.get_mut(&0).unwrap().role = Some("primary".into());
-        Self { sets, grant: None, evicted: Vec::new() }
+        Self { sets, grant: None, evicted: Vec::new(), error: None }
     }
 
     fn pass(&mut self, at: usize, is_ready: bool) {
         let other = &self.sets[1 - at];
         let others = vec![group_member(&other.observed, other.policy.as_ref().unwrap(), &other.ledger.state, other.now)];
+        let error = self.error.filter(|_| at == 1 && other.observed.pods[&0].revision == "r1");
         let set = &mut self.sets[at];
         set.observed.group = Group { others, grant: self.grant.clone() };
         let decision = set.pass();
-        set.end_all(&OK);
+        end_hooks(set, error);
         decision.steps.iter().for_each(|step| replace(set, step, is_ready));
         let holder = set.observed.set.name.clone();
         self.evicted.extend(set.evicted.drain(..).map(|_| holder.clone()));
@@ -95,4 +99,25 @@ fn a_holder_that_is_gone_loses_the_turn() {
     let mut release = Release::new("");
     release.grant = Some(Grant { uid: "old".into(), created: release.sets[0].now, holder: "gone".into(), ticket: 4 });
     assert_eq!(release.roll(true), "bba");
+}
+
+#[test]
+fn the_primary_needs_no_turn_if_it_rejects_the_password_of_an_updated_replica() {
+    let mut release = Release { error: Some(REJECTED), ..Release::new("") };
+    assert_eq!(release.roll(true), "bab");
+    assert_eq!((release.hold_of(0), release.hold_of(1), release.grant), (String::new(), String::new(), None));
+    let mut release = Release { error: Some("FATAL: password authentication failed"), ..Release::new("") };
+    assert_eq!(release.roll(true), "b");
+}
+
+#[test]
+fn a_holder_whose_ledger_cannot_be_read_keeps_the_turn() {
+    for (holder, is_freed) in [("b", false), ("gone", true)] {
+        let [mut set, _] = Release::new("").sets;
+        let grant = Grant { uid: "old".into(), created: set.now, holder: holder.into(), ticket: 4 };
+        set.observed.group = Group { others: vec![GroupMember::unreadable("b", Some(&grant))], grant: Some(grant) };
+        set.pass();
+        set.later(3600);
+        assert_eq!(matches!(set.pass().upkeep.grant, Some(GrantChange::Free { .. })), is_freed, "{holder}");
+    }
 }
