@@ -5,6 +5,7 @@
 //! | `yaml`, `scalar` | a document with the position of each value |
 //! | `place` | the position of a value in a file, for messages |
 //! | `stored` | an object as the API server stores it |
+//! | `types` | a value whose type the API server would refuse |
 //! | `policy` | the policies among the objects |
 //! | `select` | the StatefulSet that is meant |
 
@@ -15,6 +16,7 @@ mod select;
 mod stored;
 #[cfg(test)]
 mod tests;
+mod types;
 mod yaml;
 
 use std::cell::OnceCell;
@@ -92,6 +94,13 @@ impl Document {
         is_one && self.value.as_object().is_some_and(|object| object.keys().any(is_more))
     }
 
+    /// Fails at a value of the wrong type. A policy has its own checks.
+    fn require_types(&self) -> Result<(), ManifestError> {
+        let Some((path, problem)) = types::wrong(&self.value).filter(|_| self.policy().is_none()) else { return Ok(()) };
+        let (line, column) = self.place(&path);
+        Err(ManifestError::Syntax { file: self.file().to_owned(), line, column, problem })
+    }
+
     /// The namespace that it names.
     fn own_namespace(&self) -> Option<&str> {
         self.value.pointer("/metadata/namespace").and_then(Value::as_str).filter(|namespace| !namespace.is_empty())
@@ -112,7 +121,8 @@ pub(crate) fn namespace_of_unnamed<'d>(documents: impl IntoIterator<Item = &'d D
     }
 }
 
-/// Reads all objects of these files, of all manifests below these directories, or of standard input (`-`).
+/// Reads all objects of these files, of all manifests below these directories, or of standard input (`-`). Like the API server,
+/// it refuses a value of the wrong type.
 pub(crate) fn read(paths: &[PathBuf]) -> Result<Vec<Document>, ManifestError> {
     let mut all = Vec::new();
     for path in paths {
@@ -120,6 +130,7 @@ pub(crate) fn read(paths: &[PathBuf]) -> Result<Vec<Document>, ManifestError> {
             all.extend(read_file(&file)?);
         }
     }
+    all.iter().try_for_each(Document::require_types)?;
     Ok(all)
 }
 

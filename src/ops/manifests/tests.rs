@@ -17,6 +17,16 @@ fn of_text(text: &str) -> Vec<Document> {
     documents("f", text.as_bytes()).expect("is YAML")
 }
 
+#[test]
+fn a_wrong_type_is_refused_with_its_place() {
+    let set = "kind: Namespace\n---\napiVersion: apps/v1\nkind: StatefulSet\nmetadata: {name: db}\nspec:\n  replicas: \"1\"\n";
+    let file = tempfile::NamedTempFile::new().expect("a file");
+    let read = |text: &str| fs::write(&file, text).map(|()| read(&[file.path().to_owned()])).expect("written");
+    let said = read(set).expect_err("a string").to_string();
+    assert!(said.contains(":7:13: StatefulSet db: spec.replicas is a string"), "{said}");
+    assert_eq!(read(&set.replace('"', "")).expect("a number").len(), 2);
+}
+
 fn saved(text: &str, encoding: &str) -> Vec<u8> {
     let marked = || std::iter::once(0xfeff).chain(text.encode_utf16());
     match encoding {
