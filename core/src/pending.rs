@@ -1,5 +1,6 @@
 //! Why a pod does not start, in the words of Kubernetes, and what ends that. The status of the pod says it, or an Event does, such as of a missing Secret.
 
+use guardian_hook::protocol::FAILED;
 use jiff::Timestamp;
 
 /// Maximum bytes of a message of Kubernetes that are quoted. That of an image or a network may contain a whole answer of another program.
@@ -72,6 +73,14 @@ pub fn obstacle(unscheduled: Option<(&str, &str)>, containers: &[Container<'_>])
     }
     let vague = containers.iter().find_map(|container| container.waits)?;
     Some(Obstacle { kind: Kind::Vague, ..Obstacle::new(vague.0.to_owned(), "`kubectl describe` shows its Events") })
+}
+
+/// The last output of the hook `init`, if the runner has written its failure into this termination message.
+#[must_use]
+pub fn why_init_failed(message: &str) -> Option<String> {
+    let of_init = message.lines().rev().filter_map(|line| line.strip_prefix(FAILED)?.strip_prefix("init "));
+    let (_, output) = of_init.into_iter().find_map(|line| line.split_once(", last output: "))?;
+    Some(output.trim().replace(char::is_control, " ")).filter(|output| !output.is_empty())
 }
 
 /// Whether the scheduler has ruled out nodes because the pod's volume is bound to another one. Its words differ between versions of Kubernetes.

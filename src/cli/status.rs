@@ -84,7 +84,7 @@ fn write_problems(out: &mut impl Write, set: &Set, operations: &[Operation]) -> 
     let holds = set.other_holds(operations).into_iter().filter(|hold| hold.reason != "OnHold" || on_hold.is_none());
     let holds: Vec<String> = holds.map(hold_text).collect();
     let troubles = set.troubles().into_iter().filter(|trouble| set.holds().iter().all(|hold| hold.why != *trouble));
-    let because = Some(set.guard.because()).filter(|because| !because.is_empty());
+    let because = Some(set.because()).filter(|because| !because.is_empty());
     let all = on_hold.into_iter().chain(troubles).chain(holds).chain(set.overdue_backups(now())).chain(because);
     paragraphs(out, &format!("{}/{}", set.namespace.name, set.object.name), all)
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use guardian_core::names;
-use guardian_core::pending::{Container, Kind, Obstacle, complaint, obstacle};
+use guardian_core::pending::{Container, Kind, Obstacle, complaint, obstacle, why_init_failed};
 use guardian_core::stop::Leaving;
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::core::v1 as core;
@@ -136,10 +136,20 @@ fn waits(status: &core::PodStatus) -> Option<Waits> {
 fn stuck(status: &core::PodStatus, complaint: Option<&String>) -> Option<String> {
     let obstacle = obstacle_of(status)?;
     match obstacle.kind {
-        Kind::Explained => Some(obstacle.what),
+        Kind::Explained => Some(init_failure(status).into_iter().fold(obstacle.what, |what, why| format!("{what}: {why}"))),
         Kind::Vague => complaint.cloned(),
         Kind::Progress => None,
     }
+}
+
+/// Why the hook `init` keeps the pod from starting, in its own words.
+fn init_failure(status: &core::PodStatus) -> Option<String> {
+    let init = status.init_container_statuses.iter().flatten().find(|container| container.name == names::INIT_HOOK)?;
+    why_init_failed(last_end(init).filter(|ended| ended.exit_code != 0)?.message.as_deref()?)
+}
+
+fn last_end(status: &core::ContainerStatus) -> Option<&core::ContainerStateTerminated> {
+    [&status.state, &status.last_state].into_iter().flatten().find_map(|state| state.terminated.as_ref())
 }
 
 fn obstacle_of(status: &core::PodStatus) -> Option<Obstacle> {
@@ -156,7 +166,6 @@ fn obstacle_of(status: &core::PodStatus) -> Option<Obstacle> {
 
 fn container(status: &core::ContainerStatus, is_init: bool) -> Container<'_> {
     let state = status.state.as_ref();
-    let ended = [state, status.last_state.as_ref()].into_iter().flatten().find_map(|state| state.terminated.as_ref());
     let waiting = state.and_then(|state| state.waiting.as_ref());
     Container {
         name: &status.name,
@@ -164,6 +173,6 @@ fn container(status: &core::ContainerStatus, is_init: bool) -> Container<'_> {
         waits: waiting.map(|w| (w.reason.as_deref().unwrap_or_default(), w.message.as_deref().unwrap_or_default())),
         runs: state.is_some_and(|state| state.running.is_some()),
         is_sidecar: is_init && status.ready,
-        exit_code: ended.map(|ended| ended.exit_code),
+        exit_code: last_end(status).map(|ended| ended.exit_code),
     }
 }

@@ -6,6 +6,7 @@ use guardian_core::admission::ClusterFacts;
 use guardian_core::kubernetes;
 use guardian_core::names;
 use guardian_core::policy::{self, Approvals, Origin, Policy, Target};
+use guardian_core::role::USUAL_PRIMARY;
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt as _;
 use serde_json::Value;
@@ -84,9 +85,14 @@ impl Policies {
     /// The pods that the policy in force updates first, and those that it updates last: the primary, if it names none. `None` if it does not update pods.
     pub(super) fn updated(&self, namespace: &str, policy: &str) -> Option<(Option<Target>, Vec<Target>)> {
         let update = self.facts.policies.get(namespace)?.get(policy)?.update.as_ref()?;
-        let primary = || self.moved_role(namespace, policy).map_or_else(|| vec!["primary", "master"], |role| vec![role]);
+        let primary = || self.moved_role(namespace, policy).map_or_else(|| USUAL_PRIMARY.to_vec(), |role| vec![role]);
         let roles = || primary().into_iter().map(|role| Target::Role(role.to_owned())).collect();
         Some((update.first.clone(), update.last.clone().map_or_else(roles, |last| vec![last])))
+    }
+
+    /// Whether `guardian guard` can do the first restart with the policy in force.
+    pub(super) fn suits_guard(&self, namespace: &str, policy: &str) -> bool {
+        self.facts.policies.get(namespace).and_then(|all| all.get(policy)).is_some_and(|policy| !policy.prepares_data())
     }
 
     /// The role that the policy in force moves before an eviction, so that one pod always has it.

@@ -5,8 +5,9 @@ use std::sync::Arc;
 
 use guardian_core::backup::postgres::placeholder::Restoring;
 use guardian_core::guard_status::{GuardStatus, State};
-use guardian_core::kubernetes::StatefulSet;
+use guardian_core::kubernetes::{StatefulSet, image_tag, list, texts};
 use guardian_core::ledger::{Hold, Record, Snapshot};
+use guardian_core::names;
 use guardian_core::policy::Target;
 use jiff::Timestamp;
 use serde_json::{Value, json};
@@ -28,6 +29,10 @@ pub(crate) struct Set {
     pub(crate) refused: Option<String>,
     /// Whether `guardian guard` has begun to restart its pods, and has not ended.
     pub(super) is_in_first_restart: bool,
+    /// Whether `guardian guard` takes its policy.
+    suits_guard: bool,
+    /// Where it has the annotation `allow-data-change` with the tag of one of its images.
+    pub(super) allowance: Option<Allowance>,
     /// The restore to a moment that has begun, and has not ended.
     pub(super) restoring: Option<Restoring>,
     /// The role that one of its pods should have.
@@ -38,6 +43,26 @@ pub(crate) struct Set {
     pub(crate) pods: Vec<Arc<Pod>>,
     /// The content of its ledger, or why that cannot be read. `None` if there is none.
     stored: Option<Arc<Result<StoredLedger, String>>>,
+}
+
+/// The place of the annotation `allow-data-change`.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Allowance {
+    OfSet,
+    OfTemplate,
+}
+
+impl Allowance {
+    /// With another tag, the annotation has no effect, or is meant for a change that is still to come.
+    fn of(set: &Value) -> Option<Self> {
+        let is_used =
+            |tag: &String| list(set, "/spec/template/spec/containers").iter().any(|container| image_tag(container) == tag);
+        let places = [(Self::OfSet, "/metadata/annotations"), (Self::OfTemplate, "/spec/template/metadata/annotations")];
+        places
+            .into_iter()
+            .find(|(_, at)| texts(set, at).get(names::ALLOW_DATA_CHANGE).is_some_and(is_used))
+            .map(|(place, _)| place)
+    }
 }
 
 impl Set {
@@ -55,11 +80,13 @@ impl Set {
         Self {
             role: policy.and_then(|policy| policies.moved_role(&namespace.name, policy)).map(str::to_owned),
             updated: policy.and_then(|policy| policies.updated(&namespace.name, policy)),
+            suits_guard: policy.is_some_and(|policy| policies.suits_guard(&namespace.name, policy)),
             pods: pods.get(&object.uid).cloned().unwrap_or_default(),
             namespace: namespace.clone(),
             object,
             guard,
             refused: None,
+            allowance: Allowance::of(set),
             restoring: Restoring::of(set),
             is_in_first_restart: guardian_core::request::first_restart::unfinished(set).is_some(),
             stored: ledger,
@@ -69,6 +96,17 @@ impl Set {
     /// The reason of its own hold, or of its namespace's.
     pub(crate) fn hold(&self) -> Option<&String> {
         self.guard.hold.as_ref().or(self.namespace.hold.as_ref())
+    }
+
+    /// Why it has its state. `kubectl rollout restart` would not wait for the replicas, so `guard` is named where that can do the restart.
+    pub(crate) fn because(&self) -> String {
+        if self.guard.state != State::Unguarded || !self.suits_guard {
+            return self.guard.because();
+        }
+        let command = format!("guardian guard -n {} {}", self.namespace.name, self.object.name);
+        format!(
+            "its pods have not restarted with its policy: the next template change guards them, and `{command}` does so safely"
+        )
     }
 
     /// Whether something takes effect with its next template change.
@@ -139,7 +177,7 @@ impl Set {
             "namespace": self.namespace.name,
             "name": self.object.name,
             "state": guard.state,
-            "because": guard.because(),
+            "because": self.because(),
             "problems": ([self.troubles(), self.overdue_backups(now)].concat()),
             "policy": guard.policy.as_ref().map(|(name, _)| name),
             "revision": self.in_force(),

@@ -8,7 +8,7 @@ use guardian_core::pending::{is_stranded, stranded_advice};
 use guardian_core::reason::Hold;
 
 use super::pod::Pod;
-use super::set::Set;
+use super::set::{Allowance, Set};
 
 /// Maximum number of sentences. One cause often affects all pods.
 const MOST: usize = 5;
@@ -30,6 +30,7 @@ impl Set {
             .chain(self.failed_backups())
             .chain(stuck)
             .chain(self.out_of_services())
+            .chain(self.forgotten_allowance())
             .chain(self.outdated_cron_jobs())
             .collect();
         if all.len() > MOST {
@@ -55,6 +56,19 @@ impl Set {
                 set.name
             )
         })
+    }
+
+    /// The annotation that allows a change of the data, once all pods run with the image that it names.
+    fn forgotten_allowance(&self) -> Option<String> {
+        let (set, key) = (&self.object, guardian_core::names::ALLOW_DATA_CHANGE);
+        let is_done = set.is_observed && set.replicas() > 0 && set.updated.min(set.ready) >= set.replicas();
+        let remedy = match self.allowance.filter(|_| is_done && self.in_force().is_some())? {
+            Allowance::OfSet => format!("run `kubectl -n {} annotate statefulset {} {key}-`", self.namespace.name, set.name),
+            Allowance::OfTemplate => "remove it from the pod template".to_owned(),
+        };
+        Some(format!(
+            "the annotation {key} switches off the checks of the data for the running image. If the change is done, {remedy}"
+        ))
     }
 
     /// Why the database does not accept writes, if that is so.
@@ -124,7 +138,15 @@ impl Set {
         let is_made_good = |record: &Record| self.ledger().is_some_and(|ledger| ledger.is_made_good(record));
         let failed =
             last.into_values().filter(|record| record.verdict == Verdict::Failed && !is_made_good(record)).filter(is_there);
-        failed.map(|record| format!("{} failed in {}", record.hook, record.pod)).collect()
+        // A pod that does not start is reported with the words of its `init`.
+        let is_stuck = |record: &Record| self.pods.iter().any(|pod| pod.uid == record.pod_uid && pod.stuck.is_some());
+        let told = |record: &Record| match record.message.as_str() {
+            message if message.is_empty() || record.hook == "init" && is_stuck(record) => {
+                format!("{} failed in {}", record.hook, record.pod)
+            }
+            message => format!("{} failed in {}: {message}", record.hook, record.pod),
+        };
+        failed.map(told).collect()
     }
 }
 

@@ -22,7 +22,7 @@ const VALUE: usize = 120;
 
 /// Its name, its state, what is done with it as a whole, and what its next template change will write.
 pub(super) fn head(set: &Set) -> Markup {
-    let because = set.guard.because();
+    let because = set.because();
     html! {
         div.title { h1 { (set.object.name) } (words::state(set)) @if set.hold().is_some() { (words::badge(Tone::Wait, "on hold")) } }
         @for operation in set.operations() { (whole(&operation)) }

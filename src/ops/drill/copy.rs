@@ -160,8 +160,9 @@ fn service_for_writers(original: &Original, chosen: Option<&str>) -> Result<Stri
     let in_policy: Vec<&String> = original.policy.origin.iter().flat_map(|origin| origin.with.values()).collect();
     // A program in the pods, such as Patroni, can give the primary a label of its own, which counts like that of the guardian.
     let selector_of = |service: &Object| -> BTreeMap<String, String> {
-        let is_role =
-            |key: &str, value: &str| key.contains("role") && ["primary", "master"].contains(&value) && !pods.contains_key(key);
+        let is_role = |key: &str, value: &str| {
+            key.contains("role") && guardian_core::role::USUAL_PRIMARY.contains(&value) && !pods.contains_key(key)
+        };
         let label = |(key, value): (String, String)| {
             if key != names::ROLE && is_role(&key, &value) {
                 (names::ROLE.to_owned(), "primary".to_owned())

@@ -134,3 +134,36 @@ fn status_fits_a_terminal_with_each_command_on_a_line_and_shows_revisions_on_req
     }
     assert!(world.guardian(&["status", "--revisions"]).stdout.contains("IN FORCE"));
 }
+
+#[test]
+fn status_quotes_the_check_that_has_stopped_a_pod() {
+    let (world, why) = (world(), "PostgreSQL 17 cannot open the data of PostgreSQL 15.");
+    let ended = |code: i32| {
+        let message = format!("guardian-hook: init exited with 1, last output: {why}\n");
+        json!({"terminated": {"exitCode": code, "message": message}})
+    };
+    let waiting = json!({"waiting": {"reason": "CrashLoopBackOff"}});
+    for (state, last, is_quoted) in [(ended(1), json!({}), true), (waiting, ended(1), true), (ended(0), ended(1), false)] {
+        let init = json!({
+            "name": names::INIT_HOOK, "image": "", "imageID": "", "ready": false, "restartCount": 4, "state": state, "lastState": last,
+        });
+        pod(&world, "db-0", false, &json!({"phase": "Pending", "initContainerStatuses": [init]}));
+        assert_eq!(world.guardian(&["status", "db"]).stdout.contains("cannot open"), is_quoted, "{init}");
+        assert_eq!(shown(&world).1.contains(why), is_quoted, "{init}");
+    }
+}
+
+#[test]
+fn status_reports_an_allowed_change_of_the_data_once_it_is_done() {
+    for (place, tag, updated, is_reported) in
+        [("", "1", 1, true), ("/spec/template", "1", 1, true), ("", "1", 0, false), ("", "2", 1, false)]
+    {
+        let world = World::new();
+        world.guarded("db");
+        let mut set = world.stored("db");
+        set.pointer_mut(place).expect("the place")["metadata"]["annotations"][names::ALLOW_DATA_CHANGE] = json!(tag);
+        set["status"] = json!({"observedGeneration": 99, "replicas": 1, "readyReplicas": 1, "updatedReplicas": updated});
+        world.put("apps/v1", "statefulsets", "shop", "db", set);
+        assert_eq!(shown(&world).1.contains(names::ALLOW_DATA_CHANGE), is_reported, "{place} {tag} {updated}");
+    }
+}

@@ -19,9 +19,6 @@ use crate::role::{self, Assignment, Candidate, Claim, Last, Single};
 
 const NAME: &str = "role";
 
-/// Usual names for the role of the pod that accepts writes, if the policy does not name it.
-const USUAL: [&str; 2] = ["primary", "master"];
-
 /// How long a role may be missing: a primary that restarts or is handed over takes less.
 const MISSING: SignedDuration = SignedDuration::from_secs(60);
 
@@ -248,7 +245,7 @@ fn remember(view: &View<'_>, policy: &Policy, changes: &BTreeMap<u32, Option<Str
 fn names(policy: &Policy) -> Vec<&str> {
     let moved = policy.hooks.switchover.as_ref().and_then(Hook::role);
     let last = policy.update.as_ref().and_then(|update| update.last.as_ref()?.role());
-    moved.or(last).map_or_else(|| USUAL.to_vec(), |role| vec![role])
+    moved.or(last).map_or_else(|| role::USUAL_PRIMARY.to_vec(), |role| vec![role])
 }
 
 /// Ordinal of the primary: the only pod with the role that `switchover` moves, else with the role in `update.last`, else with `primary` or

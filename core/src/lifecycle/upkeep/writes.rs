@@ -15,6 +15,8 @@ const LOGIN_ERROR: &str = "cannot log in";
 
 /// A switchover or a restart interrupts writes for less than this.
 const SHORTEST_OUTAGE: SignedDuration = SignedDuration::from_secs(15);
+/// Replicas take less than this to notice that their primary has restarted, and to connect again.
+const RECONNECTING: SignedDuration = SignedDuration::from_mins(2);
 /// The time that the second check after the last success may take.
 const SECOND_CHECK: SignedDuration = SignedDuration::from_secs(2);
 
@@ -24,7 +26,8 @@ pub(crate) fn report(view: &View<'_>, decision: &mut Decision) {
     let why = match refusal(view, report).or_else(|| absence(view, check)) {
         Some(why) => {
             // One failed check is no outage.
-            let due = later(report.accepted, SHORTEST_OUTAGE.max(signed(check.every.saturating_mul(2)) + SECOND_CHECK));
+            let shortest = if has_primary_elsewhere(view) { RECONNECTING } else { SHORTEST_OUTAGE };
+            let due = later(report.accepted, shortest.max(signed(check.every.saturating_mul(2)) + SECOND_CHECK));
             if view.now < due {
                 return decision.look_again(due);
             }
@@ -41,9 +44,19 @@ pub(crate) fn report(view: &View<'_>, decision: &mut Decision) {
                 format!("the hooks cannot log in, so writes are not checked. {advice}: {why}"),
             );
         }
+        Some(why) if has_primary_elsewhere(view) => {
+            decision.hold(NAME, Hold::NoWrites, format!("these replicas do not reach a primary that accepts writes: {why}"));
+        }
         Some(why) => decision.hold(NAME, Hold::NoWrites, format!("the database does not accept writes: {why}")),
         None => {}
     }
+}
+
+/// Whether another StatefulSet of the group has the primary. That one reports an outage of the database itself.
+fn has_primary_elsewhere(view: &View<'_>) -> bool {
+    let has_own =
+        view.policy.is_some_and(|policy| roles::primary(view.observed, policy).is_some()) || roles::holder(view).is_some();
+    !has_own && view.observed.group.others.iter().any(|other| other.rank.1)
 }
 
 /// Whether the server runs, and has only refused the check's own login. That says nothing about the application's.

@@ -1,5 +1,5 @@
 use crate::lifecycle::tests::example::{Example, policy_of};
-use crate::lifecycle::{Service, WriteReport, WriteResult};
+use crate::lifecycle::{GroupMember, Service, WriteReport, WriteResult};
 use crate::reason::Hold;
 
 /// Three pods, of which the first one is the primary and has just accepted a write.
@@ -115,4 +115,15 @@ fn a_refused_login_of_the_hooks_is_no_outage() {
         example.later(60);
         assert!(example.held_by().contains(&Hold::LoginFailed) && !example.held_by().contains(&Hold::NoWrites), "{from}");
     }
+}
+
+#[test]
+fn replicas_of_a_primary_in_another_set_get_time_to_reconnect_and_claim_no_outage_of_the_database() {
+    let mut example = cluster("");
+    example.observed.pods.values_mut().for_each(|pod| pod.role = Some("replica".to_owned()));
+    example.observed.group.others = vec![GroupMember { rank: (0, true), ..GroupMember::default() }];
+    example.checked(0, WriteResult::Refused("it streams from no primary".to_owned()));
+    assert_eq!(example.outage_after(119), None);
+    example.later(1);
+    assert!(example.decide().holds.iter().any(|held| held.why.starts_with("these replicas do not reach a primary")));
 }
