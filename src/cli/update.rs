@@ -1,7 +1,10 @@
 //! `guardian update`: pauses, allows, awaits and rolls back the update of a StatefulSet's pods.
 
+use std::time::Duration;
+
 use guardian_core::request::update::{Decision, Order};
 
+use super::flags::duration;
 use super::flags::target::Target;
 use crate::ops::connection::Connection;
 use crate::ops::failure::Failure;
@@ -17,7 +20,7 @@ use crate::ops::update;
 /// reads. The history records your decision.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
-  guardian update wait -n shop redis
+  guardian update wait -n shop redis --timeout 30m
   guardian update pause -n shop redis
   guardian update approve -n shop redis
   guardian update resume -n shop redis --recreate")]
@@ -34,6 +37,9 @@ pub(super) struct Args {
     /// With `resume` or `approve`: replace all remaining pods at once. Use it for a change that works only when all pods have it
     #[arg(long)]
     recreate: bool,
+    /// With `wait`: fail if the pods are not updated within this time. The update goes on
+    #[arg(long, value_name = "DURATION", value_parser = duration(30 * 24))]
+    timeout: Option<Duration>,
     /// Only validate the change on the server, without storing it
     #[arg(long)]
     dry_run: bool,
@@ -58,6 +64,9 @@ pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
     if !matches!(order, Order::Usual) && !matches!(args.action, Action::Resume | Action::Approve) {
         return Err("--first and --recreate are for `guardian update resume` and `approve`".into());
     }
+    if args.timeout.is_some() && !matches!(args.action, Action::Wait) {
+        return Err(Failure::usage("--timeout is for `guardian update wait`"));
+    }
     args.target.open(connection, async |set| {
         let (set, name) = (set.with_dry_run(args.dry_run), &args.target.set);
         let result = match args.action {
@@ -66,7 +75,7 @@ pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
             Action::Approve => update::decide(&set, Decision::Approve(order)).await?,
             Action::Abort => update::roll_back(&set).await?,
             Action::Wait => {
-                update::until_updated(&set, |progress| anstream::println!("{name}: {progress}")).await?;
+                update::until_updated(&set, args.timeout, |progress| anstream::println!("{name}: {progress}")).await?;
                 anstream::println!("all pods of StatefulSet {name} are updated");
                 return Ok(());
             }

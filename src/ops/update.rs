@@ -1,6 +1,7 @@
 //! Records a person's decision about a guarded update, rolls one back, and waits for one.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use guardian_core::kubernetes::{self, text};
 use guardian_core::request::update::{self, Decision};
@@ -26,9 +27,20 @@ pub(crate) async fn decide(set: &Set, decision: Decision<'_>) -> Result<String, 
     Ok(set.change_ledger(|ledger| Ok(update::decide(ledger, &facts, decision, &by)?)).await?.1)
 }
 
-pub(crate) async fn until_updated(set: &Set, report: impl FnMut(&str)) -> Result<(), Failure> {
-    let mut watch = update::Watch::default();
-    set.follow(report, |facts, state| watch.progress(facts, state)).await.map(drop)
+/// Waits until all pods are updated, for at most `within`.
+pub(crate) async fn until_updated(set: &Set, within: Option<Duration>, mut report: impl FnMut(&str)) -> Result<(), Failure> {
+    let (mut watch, mut last) = (update::Watch::default(), "the API server has not answered".to_owned());
+    let remember = |progress: &str| {
+        progress.clone_into(&mut last);
+        report(progress);
+    };
+    let (within, updated) = (within.unwrap_or(Duration::MAX), set.follow(remember, |facts, state| watch.progress(facts, state)));
+    match tokio::time::timeout(within, updated).await {
+        Ok(ended) => ended.map(drop),
+        Err(_) => {
+            Err(format!("the update of StatefulSet {} has not ended within {} s: {last}", set.name(), within.as_secs()).into())
+        }
+    }
 }
 
 /// Restores the template that the pods had before the update, and returns what becomes of the update.

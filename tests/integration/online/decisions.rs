@@ -73,3 +73,10 @@ fn an_update_is_taken_back_to_the_oldest_template_that_a_pod_has() {
     assert_eq!(world.ledger_state()["update"]["approved"], "db-r1", "the way back waits for nobody");
     assert_eq!(world.stored("db")["metadata"]["managedFields"], json!([{"manager": "kubectl", "operation": "Apply"}]));
 }
+
+#[test]
+fn a_wait_for_an_update_that_never_ends_fails_at_its_timeout() {
+    let done = world().guardian(&["update", "wait", "db", "--timeout", "1s"]);
+    assert!(done.code == Some(1) && done.stderr.contains("has not ended within 1 s"), "{}", done.stderr);
+    assert_eq!(world().guardian(&["update", "pause", "db", "--timeout", "1s"]).code, Some(2));
+}
