@@ -1,5 +1,6 @@
 //! One restore: chooses the backup, saves what it replaces, loads it, and checks the result.
 
+use std::cell::Cell;
 use std::time::Duration;
 
 use guardian_core::backup::INVENTORY;
@@ -76,8 +77,9 @@ impl Request {
     /// Restores the backup, and records that. Returns a sentence about the result.
     pub(crate) async fn restore(&self, runner: &Runner, chosen: Chosen) -> Result<String, Failure> {
         let (set, backup) = (&runner.set, chosen.backup.clone());
-        let ended =
-            step::interruptible(RESTORE, LONGEST, async |stop| self.carry_out(runner, &Restic::new(stop), chosen).await).await;
+        let has_load_failed = Cell::new(false);
+        let carry_out = async |stop| self.carry_out(runner, &Restic::new(stop), chosen, &has_load_failed).await;
+        let ended = step::interruptible(RESTORE, LONGEST, carry_out).await;
         let ended = ended.map(|summary| format!("restored {backup}: {summary}"));
         let record = step::record(RESTORE, reason::Start::Requested, &ended);
         let recorded = set.note(|ledger| ledger.record(&record)).await;
@@ -90,8 +92,9 @@ impl Request {
             Some(_) => {
                 "\nThe database may be half loaded, and is not backed up. When the cause is gone, repeat this restore with --replace."
             }
-            None if !self.scope.replaces && error.to_string().contains("already has data") => {
-                "\nTo replace that data, add --replace. It shows what will go, and backs that up first."
+            // A `load` does not tell by its exit code why it has refused.
+            None if !self.scope.replaces && has_load_failed.get() => {
+                "\nIf the database has data that the backup is to replace, add --replace. It shows what will go, and backs that up first."
             }
             None => "",
         };
@@ -103,6 +106,7 @@ impl Request {
         runner: &Runner,
         restic: &Restic,
         Chosen { backup, host, inventory }: Chosen,
+        has_load_failed: &Cell<bool>,
     ) -> Result<String, Failure> {
         let (set, loader) = (&runner.set, Loader::new(runner, restic, &self.scope)?);
         let primary = loader.primary().await?;
@@ -118,7 +122,8 @@ impl Request {
         set.note(|ledger| ledger.record(&ledger::decision(RESTORE, &reason::Start::Requested, Verdict::Noted, begins.clone())))
             .await?;
         // The primary may have changed during the dump.
-        loader.load(&backup, if self.scope.replaces { loader.primary().await? } else { primary }).await?;
+        let primary = if self.scope.replaces { loader.primary().await? } else { primary };
+        loader.load(&backup, primary).await.inspect_err(|_| has_load_failed.set(true))?;
         say!("Checking the restored data.");
         let (summary, identity) = loader.check(inventory).await.map_err(|error| format!("{backup} is loaded, but {error}"))?;
         if self.scope.database.is_none() {
