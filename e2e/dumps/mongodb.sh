@@ -3,6 +3,7 @@ engine=mongodb image=mongodb policies=(mongodb-basic mongodb)
 # run.sh reads this file once before it leaves the network.
 packages=$("$here/mongodb/packages.sh")
 declare -A login_of
+. "$here/mongodb/inspection.sh"
 
 # js POD CODE runs JavaScript with the names of mongodb/client.js.
 js() {
@@ -212,4 +213,7 @@ more_checks() {
   check_busy_secondary
   check_one_database
   check_cancelled_dumps
+  check_standalone_inspection
+  check_replica_set_inspection
+  check_certificate_expiry
 }

@@ -6,6 +6,7 @@ fixtures=$here/mysql-family
 # The tests have no network, so this is fetched when run.sh first reads this file.
 applications=$("$fixtures/applications.sh")
 . "$here/mysql-family/checks.sh"
+. "$here/mysql-family/inspection.sh"
 
 sql() { in_pod "$1" sh -c 'MYSQL_PWD=$MYSQL_ROOT_PASSWORD "$@"' sh "$client" "$socket" -uroot -BN --comments --default-character-set=utf8mb4 "${@:2}"; }
 
@@ -53,7 +54,8 @@ content() {
 more_checks() {
   local check
   install copy new-secret
-  for check in ${CHECKS:-accounts_work group_member exact_copy one_database released_dump replacement late_writer refusals limited_login omissions replica $product}; do
+  for check in ${CHECKS:-accounts_work group_member exact_copy one_database released_dump replacement late_writer refusals limited_login omissions replica $product \
+    identity passwords stored_passwords certificate ${product}_upgrade}; do
     "check_$check"
     echo "ok: ${check//_/ }, after $SECONDS s"
   done

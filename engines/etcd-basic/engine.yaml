@@ -40,6 +40,9 @@ versions:
   released: bd433bb6bf097e48a5a01a90ea9590acd59b0604e3f9d06b17e43dc3c77ca425
   corrects: backups work in images without a shell, and name the users, roles and leased keys that they lack
   worksBeside: [1]
+- revision: ""
+  corrects: each warning and error of the preflight task names its rule, so that a scan tells risks from what was not checked
+  worksBeside: [1, 2]
 with:
   clientCertificate: {variable: ETCDCTL_CERT, is: File, found: true, example: /etc/tls/client.crt}
   clientKey: {variable: ETCDCTL_KEY, is: File, found: true, example: /etc/tls/client.key}

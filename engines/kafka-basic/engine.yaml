@@ -23,7 +23,6 @@ database:
 manifest:
   name: kafka-basic-policy
   statefulSet: kafka
-  keepsUnusedFunctions: true
   scripts:
   - scripts/role.sh
   - scripts/in-sync.sh
@@ -34,6 +33,9 @@ manifest:
 versions:
 - revision: "72cdac87d95ae92b"
   released: 84078854240d7b82cea58add2e46571129bb3c8128556df5852b9a2103e8c714
+- revision: ""
+  corrects: each warning and error of the preflight task names its rule, so that a scan tells risks from what was not checked
+  worksBeside: [1]
 with:
   clientCertificate: {variable: CLIENT_CERTIFICATE_FILE, is: File, found: true, example: /etc/tls/client.crt}
   clientKey: {variable: CLIENT_KEY_FILE, is: File, found: true, example: /etc/tls/client.key}

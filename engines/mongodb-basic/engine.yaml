@@ -2,7 +2,7 @@ about: MongoDB as its chart runs it
 supports: MongoDB 5.0 to 8
 notes: |
   The chart creates the replica set. The policy lets the primary step down before its pod goes, and waits until each secondary has caught up.
-  The hooks take the port, TLS and the login from the pod. Only the switchover starts mongosh, which needs 200 MiB.
+  The hooks take the port, TLS and the login from the pod. Only the switchover and tasks start mongosh, which needs 200 MiB.
 level: basic
 database:
   title: MongoDB
@@ -38,6 +38,10 @@ manifest:
   - scripts/step-down.sh
   - scripts/writes.sh
   - scripts/lag.sh
+  - scripts/identity.sh
+  - scripts/inspect.sh
+  - scripts/store-password.sh
+  - scripts/certificate.sh
   - scripts/preflight.sh
   - scripts/backup.sh
   - scripts/drill.sh
@@ -48,6 +52,9 @@ versions:
   released: 0be4b25b69b756f2c449a86fd6d0d0d712a3819a6b284c99d797ea670fbd4889
   corrects: a check of the data before each start; dumps fail if the login cannot see all databases, and restores cope with validators and init scripts
   worksBeside: [1]
+- revision: ""
+  corrects: reports a database that was created anew, rejected passwords, and the releases that the compatibility version rules out; has the task store-password, and a metric for the expiry of the certificate
+  worksBeside: [1, 2]
 with:
   clientCertificate: {variable: CLIENT_CERTIFICATE_FILE, is: File, found: true, example: /etc/tls/client.pem}
   drillPort: {variable: DRILL_PORT, is: Port, found: true, example: "27017"}

@@ -7,6 +7,8 @@ protect:
   quorum: majority
   disruptionBudget: true
 role: {script: role.sh, every: 3s}
+identity: {script: identity.sh, on: "role:primary"}
+inspect: {script: inspect.sh, every: 30s, timeout: 20s}
 update: {strategy: guarded}
 # The chart's own init containers may move or upgrade the data, so the check runs after them.
 inject: {initOrder: last}
@@ -20,12 +22,20 @@ metrics:
   type: gauge
   help: "Time between the last write of the primary and the last one that this member has"
   script: lag.sh
+- name: tls_certificate_expiry_timestamp_seconds
+  type: gauge
+  help: End of validity of the certificate that clients see
+  labels: [port]
+  script: certificate.sh
+  every: 30s
+  timeout: 20s
 tasks:
   dump: {script: backup.sh, timeout: 12h}
   load: {script: backup.sh, target: "role:primary", timeout: 24h}
   verify: {script: backup.sh, target: "role:primary", timeout: 12h}
   inventory: {script: backup.sh, target: "role:primary", timeout: 10m}
   preflight: {script: preflight.sh, timeout: 60s}
+  store-password: {script: store-password.sh, target: "role:primary", timeout: 2m}
 drill:
   # mongosh needs seconds to start, so there is no client that connects for each write.
   session: {script: drill.sh, timeout: 30s}

@@ -18,7 +18,6 @@ database:
 manifest:
   name: nats-policy
   statefulSet: nats
-  keepsUnusedFunctions: true
   scripts:
   - scripts/role.sh
   - scripts/writes.sh
@@ -29,6 +28,9 @@ manifest:
 versions:
 - revision: "0399908a3ae7f806"
   released: a43268ed843d6280a211afa4a590b6c940f4a75828d08e41263470710b5a8970
+- revision: ""
+  corrects: each warning and error of the preflight task names its rule, so that a scan tells risks from what was not checked
+  worksBeside: [1]
 with:
   monitorPort: {variable: HOOK_MONITOR_PORT, is: Port, example: "8222", found: true}
 stages:

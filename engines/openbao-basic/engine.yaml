@@ -20,7 +20,6 @@ database:
 manifest:
   name: openbao-policy
   statefulSet: vault
-  keepsUnusedFunctions: true
   scripts:
   - scripts/role.sh
   - scripts/writes.sh
@@ -32,6 +31,9 @@ manifest:
 versions:
 - revision: "55e2a35d2076ffee"
   released: 1ec50254a6745b0c976d8388848624454bf3bcf091a8da841fbe41de69397cd2
+- revision: ""
+  corrects: each warning and error of the preflight task names its rule, so that a scan tells risks from what was not checked
+  worksBeside: [1]
 with:
   port: {variable: HOOK_PORT, is: Port, example: "8200", found: true}
   tokenFile: {variable: HOOK_TOKEN_FILE, is: File, example: /etc/vault-token/token, found: true}

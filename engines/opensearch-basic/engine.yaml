@@ -37,6 +37,9 @@ manifest:
 versions:
 - revision: "1aed2b0f78adefed"
   released: 11885657c27302464e70038bbb3e1a223e2ccf80ca8be7a2a890db947adec493
+- revision: ""
+  corrects: each warning and error of the preflight task names its rule, so that a scan tells risks from what was not checked
+  worksBeside: [1]
 with:
   port: {variable: HOOK_PORT, is: Port, example: "9200", found: true}
   user: {variable: HOOK_USER, is: Name, example: admin, found: true}

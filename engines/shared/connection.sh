@@ -91,7 +91,7 @@ tls_advice() {
 # Ends `preflight` if it could connect only after converting the key store.
 end_if_jks_is_unconverted() {
   if $uses_tls && [[ -z ${CLIENT_CERTIFICATE_FILE:-} && -r $key_store && ! /guardian/key-store.p12 -nt $key_store ]] && is_jks "$key_store"; then
-    warning "The connection was not tested, because the hooks first have to convert the JKS file $key_store. Check again once the pod is guarded."
+    warning "The connection was not tested, because the hooks first have to convert the JKS file $key_store. Check again once the pod is guarded. [not-checked]"
     exit 0
   fi
 }

@@ -26,13 +26,13 @@ storage_of() {
 # check_volume WHAT FOLDER
 check_volume() {
   if [ ! -d "$2" ]; then
-    warning "$1 should be in $2, but the hooks cannot see that folder. Make sure that it is on a PersistentVolume."
+    warning "$1 should be in $2, but the hooks cannot see that folder. Make sure that it is on a PersistentVolume. [not-checked]"
     return
   fi
   storage=$(storage_of "$(readlink -f "$2")")
   if [ "$storage" = volume ]; then
     ok "$1 is on a volume, in $2."
   else
-    error "$1 is in $2, which is on $storage and is lost with the pod. Back it up, and mount a PersistentVolume there."
+    error "$1 is in $2, which is on $storage and is lost with the pod. Back it up, and mount a PersistentVolume there. [data-not-on-volume]"
   fi
 }

@@ -18,7 +18,6 @@ database:
 manifest:
   name: zookeeper-basic-policy
   statefulSet: zookeeper
-  keepsUnusedFunctions: true
   scripts:
   - scripts/role.sh
   - scripts/caught-up.sh
@@ -29,6 +28,9 @@ manifest:
 versions:
 - revision: "8aa4f8b89cc98ba3"
   released: 94293f902d3a672e6c54bfd952aa13bff4bf3e25f81efe25029741b7f4f87f3f
+- revision: ""
+  corrects: each warning and error of the preflight task names its rule, so that a scan tells risks from what was not checked
+  worksBeside: [1]
 with:
   clientCertificate: {variable: CLIENT_CERTIFICATE_FILE, is: File, found: true, example: /etc/tls/client.crt}
   clientKey: {variable: CLIENT_KEY_FILE, is: File, found: true, example: /etc/tls/client.key}

@@ -996,14 +996,14 @@ data:
     # check_volume WHAT FOLDER
     check_volume() {
       if [ ! -d "$2" ]; then
-        warning "$1 should be in $2, but the hooks cannot see that folder. Make sure that it is on a PersistentVolume."
+        warning "$1 should be in $2, but the hooks cannot see that folder. Make sure that it is on a PersistentVolume. [not-checked]"
         return
       fi
       storage=$(storage_of "$(readlink -f "$2")")
       if [ "$storage" = volume ]; then
         ok "$1 is on a volume, in $2."
       else
-        error "$1 is in $2, which is on $storage and is lost with the pod. Back it up, and mount a PersistentVolume there."
+        error "$1 is in $2, which is on $storage and is lost with the pod. Back it up, and mount a PersistentVolume there. [data-not-on-volume]"
       fi
     }
 
@@ -1013,7 +1013,7 @@ data:
       wal_folder=$(setting wal-dir ETCD_WAL_DIR)
       if [ -n "$wal_folder" ]; then check_volume "The write-ahead log" "$(server_path "$wal_folder")"; fi
       if [ "$(setting unsafe-no-fsync ETCD_UNSAFE_NO_FSYNC)" = true ]; then
-        warning "etcd runs with unsafe-no-fsync, so a power cut loses acknowledged writes. Remove that setting."
+        warning "etcd runs with unsafe-no-fsync, so a power cut loses acknowledged writes. Remove that setting. [loses-writes]"
       fi
     }
 
@@ -1022,23 +1022,23 @@ data:
       if [ "$voters" = "$GUARDIAN_REPLICAS" ]; then
         ok "The cluster has as many voting members as there are pods ($voters)."
       else
-        warning "The cluster has $voters voting members, but the policy protects a majority of $GUARDIAN_REPLICAS pods. Compare them: etcdctl member list"
+        warning "The cluster has $voters voting members, but the policy protects a majority of $GUARDIAN_REPLICAS pods. Compare them: etcdctl member list [members-differ-from-pods]"
       fi
     }
 
-    find_server || last_error "No process etcd runs in this container. Set \`container\` in the policy to the one with the server."
-    command -v etcdctl > /dev/null || last_error "The hooks need etcdctl, which is not on the PATH of this container. Use an image that has it."
+    find_server || last_error "No process etcd runs in this container. Set \`container\` in the policy to the one with the server. [not-checked]"
+    command -v etcdctl > /dev/null || last_error "The hooks need etcdctl, which is not on the PATH of this container. Use an image that has it. [not-checked]"
     check_storage
-    read_status || last_error "The hooks get no status from $endpoint: $(reason "$status"). If etcd has a quorum, it rejects them. $login_advice"
+    read_status || last_error "The hooks get no status from $endpoint: $(reason "$status"). If etcd has a quorum, it rejects them. $login_advice [not-checked]"
     ok "The hooks reach etcd at $endpoint."
-    [ "$(field Leader)" != 0 ] || last_error "This member knows no leader. Bring back the members that are down before you restart any."
+    [ "$(field Leader)" != 0 ] || last_error "This member knows no leader. Bring back the members that are down before you restart any. [no-quorum]"
     if alarms=$(ask alarm list 2>&1); then
       case $alarms in
-        *alarm:*) error "etcd refuses writes because of an alarm. See: etcdctl alarm list";;
+        *alarm:*) error "etcd refuses writes because of an alarm. See: etcdctl alarm list [writes-refused]";;
         *) ok "The cluster commits requests, and has no alarm.";;
       esac
     else
-      error "The write check fails: $(reason "$alarms"). $login_advice"
+      error "The write check fails: $(reason "$alarms"). $login_advice [not-checked]"
     fi
     check_members
   backup.sh: |

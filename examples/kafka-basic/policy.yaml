@@ -68,13 +68,6 @@ data:
       return 1
     }
 
-    # server_variable NAME prints a variable of the server, which a start script may have set. If the server runs as another user, the container's counts.
-    server_variable() {
-      variable_value=$({ tr '\0' '\n' < "/proc/$server_pid/environ" | sed -n "s/^$1=//p"; } 2> /dev/null) || true
-      [ -n "$variable_value" ] || eval "variable_value=\${$1:-}"
-      printf '%s\n' "$variable_value"
-    }
-
     # server_path PATH prints a path that is relative to the server's working directory as an absolute one.
     server_path() {
       case $1 in
@@ -83,26 +76,6 @@ data:
       esac
     }
 
-    # first_secret NAME... prints the first of these variables that is set, or the content of the file that NAME_FILE names.
-    first_secret() {
-      secret_value='' secret_file=''
-      for secret_name; do
-        eval "secret_value=\${$secret_name:-} secret_file=\${${secret_name}_FILE:-}"
-        if [ -z "$secret_value" ] && [ -r "$secret_file" ]; then secret_value=$(cat "$secret_file"); fi
-        if [ -n "$secret_value" ]; then
-          printf '%s\n' "$secret_value"
-          return
-        fi
-      done
-    }
-
-    # local_address ADDRESS prints the address at which a server that listens on ADDRESS is reached from its own pod.
-    local_address() {
-      case $1 in
-        "" | 0.0.0.0 | :: | "[::]" | "*" | localhost) echo 127.0.0.1;;
-        *) echo "$1";;
-      esac
-    }
     # Reads the configuration of a Java server.
     declare -A settings=()
 
@@ -137,8 +110,6 @@ data:
     require_server() {
       find_server || fail "Kafka does not run in $GUARDIAN_POD. Read its log: kubectl logs -n $GUARDIAN_NAMESPACE $GUARDIAN_POD"
     }
-
-    uses_kraft() { [ -n "${settings[process.roles]:-}" ]; }
 
     is_broker() { [[ ${settings[process.roles]:-broker} = *broker* ]]; }
 
@@ -283,17 +254,6 @@ data:
       printf '\0\x02\x13__cluster_metadata\x02\0\0\0\0\0\0\0'
     }
 
-    # Prints `leader ID EPOCH` of the KRaft controllers, or `error CODE`. The broker forwards the request, so without a quorum no answer comes.
-    controller_quorum() {
-      request 127.0.0.1 put_quorum_request | awk "$decoder"'
-        BEGIN {
-          skip(5); error = integer(2)
-          if (!error) { skip(25); error = integer(2) }
-          if (error) { print "error", error; exit }
-          id = int32(); epoch = int32()
-          print "leader", id, epoch
-        }'
-    }
     # Reads the configuration of the Kafka server in this container.
     # Finds the server in this container, and the values with which it was started.
     export LC_ALL=C
@@ -318,32 +278,12 @@ data:
       return 1
     }
 
-    # server_variable NAME prints a variable of the server, which a start script may have set. If the server runs as another user, the container's counts.
-    server_variable() {
-      variable_value=$({ tr '\0' '\n' < "/proc/$server_pid/environ" | sed -n "s/^$1=//p"; } 2> /dev/null) || true
-      [ -n "$variable_value" ] || eval "variable_value=\${$1:-}"
-      printf '%s\n' "$variable_value"
-    }
-
     # server_path PATH prints a path that is relative to the server's working directory as an absolute one.
     server_path() {
       case $1 in
         "" | [/]*) echo "$1";;
         *) echo "$(readlink "/proc/$server_pid/cwd" || pwd)/$1";;
       esac
-    }
-
-    # first_secret NAME... prints the first of these variables that is set, or the content of the file that NAME_FILE names.
-    first_secret() {
-      secret_value='' secret_file=''
-      for secret_name; do
-        eval "secret_value=\${$secret_name:-} secret_file=\${${secret_name}_FILE:-}"
-        if [ -z "$secret_value" ] && [ -r "$secret_file" ]; then secret_value=$(cat "$secret_file"); fi
-        if [ -n "$secret_value" ]; then
-          printf '%s\n' "$secret_value"
-          return
-        fi
-      done
     }
 
     # local_address ADDRESS prints the address at which a server that listens on ADDRESS is reached from its own pod.
@@ -383,12 +323,6 @@ data:
     }
 
     find_server() { find_process java '^kafka\.Kafka$' && read_settings && read_identity; }
-
-    require_server() {
-      find_server || fail "Kafka does not run in $GUARDIAN_POD. Read its log: kubectl logs -n $GUARDIAN_NAMESPACE $GUARDIAN_POD"
-    }
-
-    uses_kraft() { [ -n "${settings[process.roles]:-}" ]; }
 
     is_broker() { [[ ${settings[process.roles]:-broker} = *broker* ]]; }
     # A connection with or without TLS, for scripts that speak a database's protocol themselves.
@@ -479,13 +413,6 @@ data:
       fi
     }
 
-    # Ends `preflight` if it could connect only after converting the key store.
-    end_if_jks_is_unconverted() {
-      if $uses_tls && [[ -z ${CLIENT_CERTIFICATE_FILE:-} && -r $key_store && ! /guardian/key-store.p12 -nt $key_store ]] && is_jks "$key_store"; then
-        warning "The connection was not tested, because the hooks first have to convert the JKS file $key_store. Check again once the pod is guarded."
-        exit 0
-      fi
-    }
     # Chooses the listener for the hooks, and finds its TLS settings and a login in the server's configuration.
 
     # listener_setting LISTENER NAME prints a setting that a listener may override.
@@ -831,17 +758,6 @@ data:
       printf '\0\x02\x13__cluster_metadata\x02\0\0\0\0\0\0\0'
     }
 
-    # Prints `leader ID EPOCH` of the KRaft controllers, or `error CODE`. The broker forwards the request, so without a quorum no answer comes.
-    controller_quorum() {
-      request 127.0.0.1 put_quorum_request | awk "$decoder"'
-        BEGIN {
-          skip(5); error = integer(2)
-          if (!error) { skip(25); error = integer(2) }
-          if (error) { print "error", error; exit }
-          id = int32(); epoch = int32()
-          print "leader", id, epoch
-        }'
-    }
     # Reads the configuration of the Kafka server in this container.
     # Finds the server in this container, and the values with which it was started.
     export LC_ALL=C
@@ -866,32 +782,12 @@ data:
       return 1
     }
 
-    # server_variable NAME prints a variable of the server, which a start script may have set. If the server runs as another user, the container's counts.
-    server_variable() {
-      variable_value=$({ tr '\0' '\n' < "/proc/$server_pid/environ" | sed -n "s/^$1=//p"; } 2> /dev/null) || true
-      [ -n "$variable_value" ] || eval "variable_value=\${$1:-}"
-      printf '%s\n' "$variable_value"
-    }
-
     # server_path PATH prints a path that is relative to the server's working directory as an absolute one.
     server_path() {
       case $1 in
         "" | [/]*) echo "$1";;
         *) echo "$(readlink "/proc/$server_pid/cwd" || pwd)/$1";;
       esac
-    }
-
-    # first_secret NAME... prints the first of these variables that is set, or the content of the file that NAME_FILE names.
-    first_secret() {
-      secret_value='' secret_file=''
-      for secret_name; do
-        eval "secret_value=\${$secret_name:-} secret_file=\${${secret_name}_FILE:-}"
-        if [ -z "$secret_value" ] && [ -r "$secret_file" ]; then secret_value=$(cat "$secret_file"); fi
-        if [ -n "$secret_value" ]; then
-          printf '%s\n' "$secret_value"
-          return
-        fi
-      done
     }
 
     # local_address ADDRESS prints the address at which a server that listens on ADDRESS is reached from its own pod.
@@ -1027,13 +923,6 @@ data:
       fi
     }
 
-    # Ends `preflight` if it could connect only after converting the key store.
-    end_if_jks_is_unconverted() {
-      if $uses_tls && [[ -z ${CLIENT_CERTIFICATE_FILE:-} && -r $key_store && ! /guardian/key-store.p12 -nt $key_store ]] && is_jks "$key_store"; then
-        warning "The connection was not tested, because the hooks first have to convert the JKS file $key_store. Check again once the pod is guarded."
-        exit 0
-      fi
-    }
     # Chooses the listener for the hooks, and finds its TLS settings and a login in the server's configuration.
 
     # listener_setting LISTENER NAME prints a setting that a listener may override.
@@ -1177,9 +1066,6 @@ data:
         echo "Kafka does not answer on the listener $listener (port $port) in $GUARDIAN_POD.$(tls_advice)"
       fi
     }
-
-    # A list of all topics omits those that ACLs hide, but a request by name gets error 29, TOPIC_AUTHORIZATION_FAILED. The topic need not exist.
-    topics_are_hidden() { read_metadata any-topic && [ -n "$(query '$1 == "topic" && $3 == 29')" ]; }
 
     hidden_topics="ACLs hide topics from the hooks. Allow the user with which brokers log in to each other the operation Describe on all topics."
 
@@ -1355,23 +1241,6 @@ data:
         '"$2"
     }
 
-    # DescribeQuorum, version 0, for partition 0 of the metadata log.
-    put_quorum_request() {
-      put_header 55 0
-      printf '\0\x02\x13__cluster_metadata\x02\0\0\0\0\0\0\0'
-    }
-
-    # Prints `leader ID EPOCH` of the KRaft controllers, or `error CODE`. The broker forwards the request, so without a quorum no answer comes.
-    controller_quorum() {
-      request 127.0.0.1 put_quorum_request | awk "$decoder"'
-        BEGIN {
-          skip(5); error = integer(2)
-          if (!error) { skip(25); error = integer(2) }
-          if (error) { print "error", error; exit }
-          id = int32(); epoch = int32()
-          print "leader", id, epoch
-        }'
-    }
     # Reads the configuration of the Kafka server in this container.
     # Finds the server in this container, and the values with which it was started.
     export LC_ALL=C
@@ -1396,32 +1265,12 @@ data:
       return 1
     }
 
-    # server_variable NAME prints a variable of the server, which a start script may have set. If the server runs as another user, the container's counts.
-    server_variable() {
-      variable_value=$({ tr '\0' '\n' < "/proc/$server_pid/environ" | sed -n "s/^$1=//p"; } 2> /dev/null) || true
-      [ -n "$variable_value" ] || eval "variable_value=\${$1:-}"
-      printf '%s\n' "$variable_value"
-    }
-
     # server_path PATH prints a path that is relative to the server's working directory as an absolute one.
     server_path() {
       case $1 in
         "" | [/]*) echo "$1";;
         *) echo "$(readlink "/proc/$server_pid/cwd" || pwd)/$1";;
       esac
-    }
-
-    # first_secret NAME... prints the first of these variables that is set, or the content of the file that NAME_FILE names.
-    first_secret() {
-      secret_value='' secret_file=''
-      for secret_name; do
-        eval "secret_value=\${$secret_name:-} secret_file=\${${secret_name}_FILE:-}"
-        if [ -z "$secret_value" ] && [ -r "$secret_file" ]; then secret_value=$(cat "$secret_file"); fi
-        if [ -n "$secret_value" ]; then
-          printf '%s\n' "$secret_value"
-          return
-        fi
-      done
     }
 
     # local_address ADDRESS prints the address at which a server that listens on ADDRESS is reached from its own pod.
@@ -1465,8 +1314,6 @@ data:
     require_server() {
       find_server || fail "Kafka does not run in $GUARDIAN_POD. Read its log: kubectl logs -n $GUARDIAN_NAMESPACE $GUARDIAN_POD"
     }
-
-    uses_kraft() { [ -n "${settings[process.roles]:-}" ]; }
 
     is_broker() { [[ ${settings[process.roles]:-broker} = *broker* ]]; }
     # A connection with or without TLS, for scripts that speak a database's protocol themselves.
@@ -1557,13 +1404,6 @@ data:
       fi
     }
 
-    # Ends `preflight` if it could connect only after converting the key store.
-    end_if_jks_is_unconverted() {
-      if $uses_tls && [[ -z ${CLIENT_CERTIFICATE_FILE:-} && -r $key_store && ! /guardian/key-store.p12 -nt $key_store ]] && is_jks "$key_store"; then
-        warning "The connection was not tested, because the hooks first have to convert the JKS file $key_store. Check again once the pod is guarded."
-        exit 0
-      fi
-    }
     # Chooses the listener for the hooks, and finds its TLS settings and a login in the server's configuration.
 
     # listener_setting LISTENER NAME prints a setting that a listener may override.
@@ -1673,32 +1513,6 @@ data:
     # query PROGRAM runs an awk program on `cluster`, in which `me` is the id of this node.
     query() { select_from "$cluster" "$1" -v me="$node_id"; }
 
-    # Prints the hosts that may know the state of the KRaft quorum. A broker forwards the question, and of the controllers only the leader answers it.
-    quorum_hosts() {
-      echo "$host"
-      is_broker || echo "${settings[controller.quorum.voters]:-${settings[controller.quorum.bootstrap.servers]:-}}" | tr , '\n' | sed 's/.*@//; s/:[0-9]* *$//'
-    }
-
-    # Prints the high watermark of the metadata log, and the offset up to which this node has it as a voter, or -1.
-    describe_quorum() {
-      local candidate
-      for candidate in $(quorum_hosts); do
-        request "$candidate" put_quorum_request | awk -v me="$node_id" "$decoder"'
-          BEGIN {
-            skip(5); error = integer(2); own = -1
-            # Error 31 is CLUSTER_AUTHORIZATION_FAILED, which only a controller that runs can send.
-            if (error == 31) { print 0, own; exit }
-            if (error) exit 1
-            skip(25)
-            if (integer(2)) exit 1
-            skip(8); committed = integer(8)
-            for (voters = byte() - 1; voters > 0; voters--) { id = int32(); offset = integer(8); skip(1); if (id == me) own = offset }
-            printf "%.0f %.0f\n", committed, own
-          }' && return
-      done
-      return 1
-    }
-
     # explain STATUS prints why a request has failed.
     explain() {
       if [ "$1" = $LOGIN_REJECTED ]; then
@@ -1707,9 +1521,6 @@ data:
         echo "Kafka does not answer on the listener $listener (port $port) in $GUARDIAN_POD.$(tls_advice)"
       fi
     }
-
-    # A list of all topics omits those that ACLs hide, but a request by name gets error 29, TOPIC_AUTHORIZATION_FAILED. The topic need not exist.
-    topics_are_hidden() { read_metadata any-topic && [ -n "$(query '$1 == "topic" && $3 == 29')" ]; }
 
     hidden_topics="ACLs hide topics from the hooks. Allow the user with which brokers log in to each other the operation Describe on all topics."
 
@@ -1730,11 +1541,6 @@ data:
     port=9092
     request_timeout=10
     largest_response=2147483647
-
-    fail() {
-      echo "$*" >&2
-      exit 1
-    }
 
     # These functions write the types of the protocol.
     put_int16() {
@@ -1852,25 +1658,9 @@ data:
       printf '\0\x02\x13__cluster_metadata\x02\0\0\0\0\0\0\0'
     }
 
-    # Prints `leader ID EPOCH` of the KRaft controllers, or `error CODE`. The broker forwards the request, so without a quorum no answer comes.
-    controller_quorum() {
-      request 127.0.0.1 put_quorum_request | awk "$decoder"'
-        BEGIN {
-          skip(5); error = integer(2)
-          if (!error) { skip(25); error = integer(2) }
-          if (error) { print "error", error; exit }
-          id = int32(); epoch = int32()
-          print "leader", id, epoch
-        }'
-    }
     # Reads the configuration of the Kafka server in this container.
     # Finds the server in this container, and the values with which it was started.
     export LC_ALL=C
-
-    fail() {
-      echo "$*" >&2
-      exit 1
-    }
 
     # find_process PROGRAM [PATTERN] sets `server_pid`, and `server_arguments` with one argument on each line. With a pattern, an argument has to match it.
     find_process() {
@@ -1887,32 +1677,12 @@ data:
       return 1
     }
 
-    # server_variable NAME prints a variable of the server, which a start script may have set. If the server runs as another user, the container's counts.
-    server_variable() {
-      variable_value=$({ tr '\0' '\n' < "/proc/$server_pid/environ" | sed -n "s/^$1=//p"; } 2> /dev/null) || true
-      [ -n "$variable_value" ] || eval "variable_value=\${$1:-}"
-      printf '%s\n' "$variable_value"
-    }
-
     # server_path PATH prints a path that is relative to the server's working directory as an absolute one.
     server_path() {
       case $1 in
         "" | [/]*) echo "$1";;
         *) echo "$(readlink "/proc/$server_pid/cwd" || pwd)/$1";;
       esac
-    }
-
-    # first_secret NAME... prints the first of these variables that is set, or the content of the file that NAME_FILE names.
-    first_secret() {
-      secret_value='' secret_file=''
-      for secret_name; do
-        eval "secret_value=\${$secret_name:-} secret_file=\${${secret_name}_FILE:-}"
-        if [ -z "$secret_value" ] && [ -r "$secret_file" ]; then secret_value=$(cat "$secret_file"); fi
-        if [ -n "$secret_value" ]; then
-          printf '%s\n' "$secret_value"
-          return
-        fi
-      done
     }
 
     # local_address ADDRESS prints the address at which a server that listens on ADDRESS is reached from its own pod.
@@ -1952,10 +1722,6 @@ data:
     }
 
     find_server() { find_process java '^kafka\.Kafka$' && read_settings && read_identity; }
-
-    require_server() {
-      find_server || fail "Kafka does not run in $GUARDIAN_POD. Read its log: kubectl logs -n $GUARDIAN_NAMESPACE $GUARDIAN_POD"
-    }
 
     uses_kraft() { [ -n "${settings[process.roles]:-}" ]; }
 
@@ -2051,7 +1817,7 @@ data:
     # Ends `preflight` if it could connect only after converting the key store.
     end_if_jks_is_unconverted() {
       if $uses_tls && [[ -z ${CLIENT_CERTIFICATE_FILE:-} && -r $key_store && ! /guardian/key-store.p12 -nt $key_store ]] && is_jks "$key_store"; then
-        warning "The connection was not tested, because the hooks first have to convert the JKS file $key_store. Check again once the pod is guarded."
+        warning "The connection was not tested, because the hooks first have to convert the JKS file $key_store. Check again once the pod is guarded. [not-checked]"
         exit 0
       fi
     }
@@ -2230,14 +1996,14 @@ data:
     # check_volume WHAT FOLDER
     check_volume() {
       if [ ! -d "$2" ]; then
-        warning "$1 should be in $2, but the hooks cannot see that folder. Make sure that it is on a PersistentVolume."
+        warning "$1 should be in $2, but the hooks cannot see that folder. Make sure that it is on a PersistentVolume. [not-checked]"
         return
       fi
       storage=$(storage_of "$(readlink -f "$2")")
       if [ "$storage" = volume ]; then
         ok "$1 is on a volume, in $2."
       else
-        error "$1 is in $2, which is on $storage and is lost with the pod. Back it up, and mount a PersistentVolume there."
+        error "$1 is in $2, which is on $storage and is lost with the pod. Back it up, and mount a PersistentVolume there. [data-not-on-volume]"
       fi
     }
     may_write=false
@@ -2253,33 +2019,33 @@ data:
       lacking=$(query 'is_under_replicated { found = name } END { print found }')
       single=$(query 'is_partition && replicas == "," me "," { found = name } END { print found }')
       if [ -n "$lacking" ]; then
-        warning "Partitions such as $lacking are under-replicated. An update waits until their replicas are in sync, or were reassigned."
+        warning "Partitions such as $lacking are under-replicated. An update waits until their replicas are in sync, or were reassigned. [under-replicated]"
       else
         ok "All replicas of all partitions are in sync."
       fi
       if [[ -n $single && $GUARDIAN_REPLICAS -gt 1 ]]; then
-        warning "Partitions such as $single have their only replica here, and are offline while this pod restarts. Raise their replication factor."
+        warning "Partitions such as $single have their only replica here, and are offline while this pod restarts. Raise their replication factor. [too-few-copies]"
       fi
     }
 
     check_broker() {
-      read_metadata || last_error "$(explain $?)"
+      read_metadata || last_error "$(explain $?) [not-checked]"
       ok "The hooks reach the broker $node_id on the listener $listener${user:+, as the user $user}."
       check_partitions
-      if topics_are_hidden; then error "$hidden_topics"; fi
+      if topics_are_hidden; then error "$hidden_topics [not-checked]"; fi
     }
 
-    find_server || last_error "No Kafka server with a readable configuration runs in this container. Set \`container\` in the policy to the one with the server."
+    find_server || last_error "No Kafka server with a readable configuration runs in this container. Set \`container\` in the policy to the one with the server. [not-checked]"
     check_storage
-    choose_listener || last_error "$no_listener"
+    choose_listener || last_error "$no_listener [not-checked]"
     end_if_jks_is_unconverted
     if is_broker; then check_broker; fi
     if ! uses_kraft; then
-      warning "This broker uses ZooKeeper, so the policy does not know which broker is the controller, and does not update that one last."
+      warning "This broker uses ZooKeeper, so the policy does not know which broker is the controller, and does not update that one last. [not-checked]"
     elif describe_quorum > /dev/null; then
       ok "The KRaft controllers have a leader."
     else
-      error "No leader of the KRaft controllers answers. Bring back the controllers that are down before you restart any.$(tls_advice)"
+      error "No leader of the KRaft controllers answers. Bring back the controllers that are down before you restart any.$(tls_advice) [no-quorum]"
     fi
   drill.sh: |
     #!/bin/bash
@@ -2406,23 +2172,6 @@ data:
         '"$2"
     }
 
-    # DescribeQuorum, version 0, for partition 0 of the metadata log.
-    put_quorum_request() {
-      put_header 55 0
-      printf '\0\x02\x13__cluster_metadata\x02\0\0\0\0\0\0\0'
-    }
-
-    # Prints `leader ID EPOCH` of the KRaft controllers, or `error CODE`. The broker forwards the request, so without a quorum no answer comes.
-    controller_quorum() {
-      request 127.0.0.1 put_quorum_request | awk "$decoder"'
-        BEGIN {
-          skip(5); error = integer(2)
-          if (!error) { skip(25); error = integer(2) }
-          if (error) { print "error", error; exit }
-          id = int32(); epoch = int32()
-          print "leader", id, epoch
-        }'
-    }
     # Reads the configuration of the Kafka server in this container.
     # Finds the server in this container, and the values with which it was started.
     export LC_ALL=C
@@ -2445,13 +2194,6 @@ data:
       done
       server_pid='' server_arguments=''
       return 1
-    }
-
-    # server_variable NAME prints a variable of the server, which a start script may have set. If the server runs as another user, the container's counts.
-    server_variable() {
-      variable_value=$({ tr '\0' '\n' < "/proc/$server_pid/environ" | sed -n "s/^$1=//p"; } 2> /dev/null) || true
-      [ -n "$variable_value" ] || eval "variable_value=\${$1:-}"
-      printf '%s\n' "$variable_value"
     }
 
     # server_path PATH prints a path that is relative to the server's working directory as an absolute one.
@@ -2516,8 +2258,6 @@ data:
     require_server() {
       find_server || fail "Kafka does not run in $GUARDIAN_POD. Read its log: kubectl logs -n $GUARDIAN_NAMESPACE $GUARDIAN_POD"
     }
-
-    uses_kraft() { [ -n "${settings[process.roles]:-}" ]; }
 
     is_broker() { [[ ${settings[process.roles]:-broker} = *broker* ]]; }
     # A connection with or without TLS, for scripts that speak a database's protocol themselves.
@@ -2608,13 +2348,6 @@ data:
       fi
     }
 
-    # Ends `preflight` if it could connect only after converting the key store.
-    end_if_jks_is_unconverted() {
-      if $uses_tls && [[ -z ${CLIENT_CERTIFICATE_FILE:-} && -r $key_store && ! /guardian/key-store.p12 -nt $key_store ]] && is_jks "$key_store"; then
-        warning "The connection was not tested, because the hooks first have to convert the JKS file $key_store. Check again once the pod is guarded."
-        exit 0
-      fi
-    }
     # Chooses the listener for the hooks, and finds its TLS settings and a login in the server's configuration.
 
     # listener_setting LISTENER NAME prints a setting that a listener may override.
@@ -2724,32 +2457,6 @@ data:
     # query PROGRAM runs an awk program on `cluster`, in which `me` is the id of this node.
     query() { select_from "$cluster" "$1" -v me="$node_id"; }
 
-    # Prints the hosts that may know the state of the KRaft quorum. A broker forwards the question, and of the controllers only the leader answers it.
-    quorum_hosts() {
-      echo "$host"
-      is_broker || echo "${settings[controller.quorum.voters]:-${settings[controller.quorum.bootstrap.servers]:-}}" | tr , '\n' | sed 's/.*@//; s/:[0-9]* *$//'
-    }
-
-    # Prints the high watermark of the metadata log, and the offset up to which this node has it as a voter, or -1.
-    describe_quorum() {
-      local candidate
-      for candidate in $(quorum_hosts); do
-        request "$candidate" put_quorum_request | awk -v me="$node_id" "$decoder"'
-          BEGIN {
-            skip(5); error = integer(2); own = -1
-            # Error 31 is CLUSTER_AUTHORIZATION_FAILED, which only a controller that runs can send.
-            if (error == 31) { print 0, own; exit }
-            if (error) exit 1
-            skip(25)
-            if (integer(2)) exit 1
-            skip(8); committed = integer(8)
-            for (voters = byte() - 1; voters > 0; voters--) { id = int32(); offset = integer(8); skip(1); if (id == me) own = offset }
-            printf "%.0f %.0f\n", committed, own
-          }' && return
-      done
-      return 1
-    }
-
     # explain STATUS prints why a request has failed.
     explain() {
       if [ "$1" = $LOGIN_REJECTED ]; then
@@ -2758,9 +2465,6 @@ data:
         echo "Kafka does not answer on the listener $listener (port $port) in $GUARDIAN_POD.$(tls_advice)"
       fi
     }
-
-    # A list of all topics omits those that ACLs hide, but a request by name gets error 29, TOPIC_AUTHORIZATION_FAILED. The topic need not exist.
-    topics_are_hidden() { read_metadata any-topic && [ -n "$(query '$1 == "topic" && $3 == 29')" ]; }
 
     hidden_topics="ACLs hide topics from the hooks. Allow the user with which brokers log in to each other the operation Describe on all topics."
     # The clients' pod of a drill has no server to ask, so its commands look for settings and certificates in the mounted Secrets and ConfigMaps.

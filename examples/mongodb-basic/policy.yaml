@@ -1,6 +1,6 @@
 # Policy for the StatefulSet mongodb, with MongoDB 5.0 to 8. Apply it before the StatefulSet.
 # The chart creates the replica set. The policy lets the primary step down before its pod goes, and waits until each secondary has caught up.
-# The hooks take the port, TLS and the login from the pod. Only the switchover starts mongosh, which needs 200 MiB.
+# The hooks take the port, TLS and the login from the pod. Only the switchover and tasks start mongosh, which needs 200 MiB.
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -20,6 +20,8 @@ data:
       quorum: majority
       disruptionBudget: true
     role: {script: role.sh, every: 3s}
+    identity: {script: identity.sh, on: "role:primary"}
+    inspect: {script: inspect.sh, every: 30s, timeout: 20s}
     update: {strategy: guarded}
     # The chart's own init containers may move or upgrade the data, so the check runs after them.
     inject: {initOrder: last}
@@ -33,12 +35,20 @@ data:
       type: gauge
       help: "Time between the last write of the primary and the last one that this member has"
       script: lag.sh
+    - name: tls_certificate_expiry_timestamp_seconds
+      type: gauge
+      help: End of validity of the certificate that clients see
+      labels: [port]
+      script: certificate.sh
+      every: 30s
+      timeout: 20s
     tasks:
       dump: {script: backup.sh, timeout: 12h}
       load: {script: backup.sh, target: "role:primary", timeout: 24h}
       verify: {script: backup.sh, target: "role:primary", timeout: 12h}
       inventory: {script: backup.sh, target: "role:primary", timeout: 10m}
       preflight: {script: preflight.sh, timeout: 60s}
+      store-password: {script: store-password.sh, target: "role:primary", timeout: 2m}
     drill:
       # mongosh needs seconds to start, so there is no client that connects for each write.
       session: {script: drill.sh, timeout: 30s}
@@ -1512,6 +1522,1424 @@ data:
       newest=$(last_write_of_primary) || fail "$GUARDIAN_POD reaches no primary."
       echo $((newest > own ? (newest >> 32) - (own >> 32) : 0))
     fi
+  identity.sh: |
+    #!/bin/bash
+    # Prints the UUID of the collection admin.system.version. The first start creates it, an initial sync copies it, and a load leaves it alone.
+    set -eu
+    # Finds the port and TLS of the mongod in this container, and sends `hello` in the wire protocol. That needs no login, and no mongosh.
+    # Finds the server in this container, and the values with which it was started.
+    export LC_ALL=C
+
+    # find_process PROGRAM [PATTERN] sets `server_pid`, and `server_arguments` with one argument on each line. With a pattern, an argument has to match it.
+    find_process() {
+      for process in /proc/[0-9]*; do
+        { read -r program_name < "$process/comm"; } 2> /dev/null || continue
+        [ "$program_name" = "$1" ] || continue
+        server_arguments=$(tr '\0' '\n' < "$process/cmdline") || continue
+        if printf '%s\n' "$server_arguments" | grep -qE "${2:-.}"; then
+          server_pid=${process##*/}
+          return 0
+        fi
+      done
+      server_pid='' server_arguments=''
+      return 1
+    }
+
+    # server_path PATH prints a path that is relative to the server's working directory as an absolute one.
+    server_path() {
+      case $1 in
+        "" | [/]*) echo "$1";;
+        *) echo "$(readlink "/proc/$server_pid/cwd" || pwd)/$1";;
+      esac
+    }
+
+    # first_secret NAME... prints the first of these variables that is set, or the content of the file that NAME_FILE names.
+    first_secret() {
+      secret_value='' secret_file=''
+      for secret_name; do
+        eval "secret_value=\${$secret_name:-} secret_file=\${${secret_name}_FILE:-}"
+        if [ -z "$secret_value" ] && [ -r "$secret_file" ]; then secret_value=$(cat "$secret_file"); fi
+        if [ -n "$secret_value" ]; then
+          printf '%s\n' "$secret_value"
+          return
+        fi
+      done
+    }
+
+    # local_address ADDRESS prints the address at which a server that listens on ADDRESS is reached from its own pod.
+    local_address() {
+      case $1 in
+        "" | 0.0.0.0 | :: | "[::]" | "*" | localhost) echo 127.0.0.1;;
+        *) echo "$1";;
+      esac
+    }
+    # A connection with or without TLS, for scripts that speak a database's protocol themselves.
+    # The server's certificate is not verified: it rarely names 127.0.0.1, and the scripts connect only to pods of their own cluster.
+    uses_tls=false
+    # If the server demands a client certificate, this is a PEM, PKCS #12 or JKS file with that certificate and its key.
+    key_store='' key_store_password='' key_password=''
+    # The seconds for which a server may be silent.
+    patience=5
+
+    is_jks() { [ "$(od -An -N4 -tx1 "$1")" = " fe ed fe ed" ]; }
+
+    # OpenSSL cannot read JKS, so Java converts the file, once for each version of it. The copy is encrypted with the same password.
+    convert_jks() {
+      local copy=/guardian/key-store.p12
+      if [[ ! $copy -nt $key_store ]]; then
+        # `preflight` writes nothing.
+        [ "${may_write:-true}" = true ] || return 1
+        JAVA_TOOL_OPTIONS='' keytool -J-Xmx32m -J-XX:+UseSerialGC -importkeystore -noprompt -srckeystore "$key_store" -srcstorepass:env STORE_PASSWORD \
+          -destkeystore "$copy.$BASHPID" -deststoretype PKCS12 -deststorepass:env STORE_PASSWORD >&2 && mv "$copy.$BASHPID" "$copy" || return 1
+      fi
+      key_store=$copy
+    }
+
+    # Prints the client certificate and its key as PEM. The files that the policy names in `with` come first.
+    print_client_certificate() {
+      if [ -n "${CLIENT_CERTIFICATE_FILE:-}" ]; then
+        awk 1 "$CLIENT_CERTIFICATE_FILE" ${CLIENT_KEY_FILE:+"$CLIENT_KEY_FILE"}
+      elif [ -z "$key_store" ]; then
+        return 0
+      elif grep -q -e '-----BEGIN' "$key_store"; then
+        cat "$key_store"
+      else
+        if is_jks "$key_store"; then convert_jks || return 1; fi
+        openssl pkcs12 -in "$key_store" -passin env:STORE_PASSWORD -nodes || openssl pkcs12 -legacy -in "$key_store" -passin env:STORE_PASSWORD -nodes
+      fi
+    }
+
+    # run_tunnel ADDRESS PEM passes its standard input and output through TLS. The key reaches OpenSSL through a pipe, and never a disk.
+    run_tunnel() {
+      local client=(openssl s_client -quiet -no_ign_eof -nocommands -connect "$1")
+      if [ -z "$2" ]; then exec "${client[@]}"; fi
+      exec "${client[@]}" -cert <(echo "$2") -key <(echo "$2") -CAfile <(echo "$2") -pass env:KEY_PASSWORD
+    }
+
+    # open_connection HOST PORT opens descriptor 3 for requests, and 4 for responses. Call it in a subshell, whose end closes the connection.
+    open_connection() {
+      local pem
+      if ! $uses_tls; then
+        { exec 3<> "/dev/tcp/$1/$2"; } 2> /dev/null || return 1
+        exec 4<&3
+        return
+      fi
+      export STORE_PASSWORD=$key_store_password KEY_PASSWORD=${key_password:-$key_store_password}
+      pem=$(print_client_certificate 2> /dev/null) || return 1
+      coproc tunnel { run_tunnel "$1:$2" "$pem" 2> /dev/null; }
+      tunnel_process=$!
+      trap '{ kill "$tunnel_process"; wait "$tunnel_process"; } 2> /dev/null || true' EXIT
+      { exec 3>&"${tunnel[1]:-}" 4<&"${tunnel[0]:-}"; } 2> /dev/null
+    }
+
+    # receive_bytes COUNT leaves the next bytes in the array `bytes`, as numbers. It is for headers: it starts no process, but is slow.
+    receive_bytes() {
+      local character index
+      bytes=()
+      for ((index = 0; index < $1; index++)); do
+        IFS='' read -r -d '' -n 1 -t "$patience" -u 4 character 2> /dev/null || return 1
+        printf -v "bytes[index]" %d "'$character"
+        bytes[index]=$((bytes[index] & 255))
+      done
+    }
+
+    declare -A settings=()
+
+    # Prints each flag of the server as `NAME VALUE`. A flag without a value is `true`.
+    print_flags() {
+      printf '%s\n' "$server_arguments" | awk '
+        name && $0 !~ "^-" { print name, $0 }
+        { name = "" }
+        sub("^--?", "") { if (sub("=", " ")) print; else { name = $0; print name, "true" } }'
+    }
+
+    # Prints each value of a configuration file as `net.port 27017`, or as `port 27017` if the file has the old format.
+    print_file_settings() {
+      awk '
+        { sub("(^|[ \t])#.*", "") }
+        $0 ~ "^[A-Za-z_]+ *=" { sub(" *= *", " "); print; next }
+        match($0, "^ *[A-Za-z.]+:") {
+          key = substr($0, 1, RLENGTH - 1); value = substr($0, RLENGTH + 1); indent = gsub(" ", "", key)
+          while (depth && indents[depth] >= indent) depth--
+          depth++; indents[depth] = indent; paths[depth] = (depth > 1 ? paths[depth - 1] "." : "") key
+          print paths[depth], value
+        }' "$1" | tr -d "\"'\r"
+    }
+
+    add_settings() {
+      local name value
+      while read -r name value; do
+        if [ -n "$value" ]; then settings[$name]=$value; fi
+      done
+    }
+
+    # setting NAME... prints the first of these settings that the server has. Flags win over the file, so they are named first.
+    setting() {
+      local name
+      for name; do
+        if [ -n "${settings[$name]:-}" ]; then printf '%s\n' "${settings[$name]}"; return; fi
+      done
+    }
+
+    # If the server demands a client certificate, the hooks use the one with which it connects to other members.
+    set_up_tls() {
+      uses_tls=true
+      [ -n "$(setting tlsCAFile sslCAFile net.tls.CAFile net.ssl.CAFile tlsUseSystemCA setParameter.tlsUseSystemCA)" ] || return 0
+      [ "$(setting {tls,ssl,net.tls.,net.ssl.}{A,a}llowConnectionsWithoutCertificates)" != true ] || return 0
+      key_store=$(setting {tls,ssl}ClusterFile net.{tls,ssl}.clusterFile) key_password=$(setting {tls,ssl}ClusterPassword net.{tls,ssl}.clusterPassword)
+      if [ -z "$key_store" ]; then
+        key_store=$(setting tlsCertificateKeyFile sslPEMKeyFile net.tls.certificateKeyFile net.ssl.PEMKeyFile)
+        key_password=$(setting tlsCertificateKeyFilePassword sslPEMKeyPassword net.tls.certificateKeyFilePassword net.ssl.PEMKeyPassword)
+      fi
+      key_store=$(server_path "$key_store")
+    }
+
+    # Sets `host` and `port`.
+    choose_port() {
+      local addresses
+      port=$(setting port net.port) addresses=$(setting bind_ip net.bindIp) host=127.0.0.1
+      if [ "$(setting shardsvr)" = true ] || [ "$(setting sharding.clusterRole)" = shardsvr ]; then port=${port:-27018}; fi
+      if [ "$(setting configsvr)" = true ] || [ "$(setting sharding.clusterRole)" = configsvr ]; then port=${port:-27019}; fi
+      port=${port:-27017}
+      if [[ $(setting bind_ip_all net.bindIpAll) != true && ! $addresses =~ 127.0.0.1|localhost|0.0.0.0 ]]; then host=$(local_address "${addresses%%,*}"); fi
+      if [[ $(setting tlsMode sslMode net.tls.mode net.ssl.mode) = require* ]]; then set_up_tls; fi
+    }
+
+    find_server() {
+      local file
+      find_process mongod || return 1
+      settings=()
+      add_settings < <(print_flags)
+      file=$(server_path "$(setting config f)")
+      if [ -r "$file" ]; then add_settings < <(print_file_settings "$file"; print_flags); fi
+      choose_port
+    }
+
+    # send_hello HOST PORT leaves the bytes of the response in `response`, as hexadecimal numbers with a space before each.
+    send_hello() {
+      response=$(
+        open_connection "$1" "$2" || exit 1
+        # An OP_MSG with the document {hello: 1, $db: "admin"}.
+        printf '\x34\0\0\0\x01\0\0\0\0\0\0\0\xdd\x07\0\0\0\0\0\0\0\x1f\0\0\0\x10hello\0\x01\0\0\0\x02$db\0\x06\0\0\0admin\0\0' >&3
+        receive_bytes 4 && ((bytes[2] + bytes[3] == 0)) || exit 1
+        head -c $((bytes[0] + (bytes[1] << 8) - 4)) <&4 | od -An -v -tx1 | tr -d '\n'
+      ) && find_field 08 isWritablePrimary
+    }
+
+    # find_field TYPE NAME leaves the bytes from a BSON element's value on in `value`, three characters for each. It fails if there is no such element.
+    find_field() {
+      local pattern=" $1" byte i
+      for ((i = 0; i < ${#2}; i++)); do
+        printf -v byte ' %02x' "'${2:i:1}"
+        pattern+=$byte
+      done
+      [[ $response =~ $pattern\ 00\ (.*) ]] && value=${BASH_REMATCH[1]}
+    }
+
+    is_true() { find_field 08 "$1" && [ "${value:0:2}" = 01 ]; }
+
+    # A server that waits for its replica set has `isreplicaset` in place of `setName`.
+    is_standalone() { ! find_field 02 setName && ! is_true isreplicaset; }
+
+    # On an empty volume, the images first run a standalone server in the background, to create the users.
+    is_temporary_server() { is_standalone && [ "$(setting fork)" = true ]; }
+
+    # The digest is too short to give away a password in the text.
+    short_digest() { printf '%s' "$1" | sha256sum | cut -c 1-6; }
+
+    # note_failure ACCOUNT STATE SECONDS CODE notes that a login has failed. The note holds for these seconds, unless the state changes.
+    note_failure() {
+      ${may_write:-true} || return 0
+      { echo "$(short_digest "$2") $(($(date +%s) + $3)) $4" > "/guardian/failed-login-$(short_digest "$1")"; } 2> /dev/null || true
+    }
+
+    # recall_failure ACCOUNT STATE sets `code` to that of a note which still holds, and fails if there is none.
+    recall_failure() {
+      { read -r _digest _end code < "/guardian/failed-login-$(short_digest "$1")"; } 2> /dev/null &&
+        [ "$_digest" = "$(short_digest "$2")" ] && [ "$(date +%s)" -lt "${_end:-0}" ]
+    }
+
+    # The task store-password logs in with the password in this file, if the server accepts none that the pod has.
+    PREVIOUS_PASSWORD=/guardian/previous-password
+
+    # Prints a word that changes with each start of the server.
+    name_server_run() { echo "$server_pid-$(cut -d ' ' -f 22 "/proc/$server_pid/stat" 2> /dev/null)"; }
+
+    yaml_line() {
+      local quote=\'
+      printf "%s: '%s'\n" "$1" "${2//$quote/$quote$quote}"
+    }
+
+    # dump_as ADDRESS DATABASE USER PASSWORD OPTION... leaves mongodump's output in `response`, in the form of send_hello.
+    # It sets `code` to ok, rejected, unauthorized or failed. The password reaches the program through a pipe.
+    dump_as() {
+      local options=(--host="$1" --port="$port") password=$4 certificate=${CLIENT_CERTIFICATE_FILE:-$key_store} output log
+      if [[ $1 = *:* ]]; then options=(--host="[$1]:$port"); fi
+      if [ -n "$3" ]; then options+=(--authenticationDatabase="$2" --username="$3"); fi
+      if $uses_tls; then options+=(--ssl --tlsInsecure ${certificate:+"--sslPEMKeyFile=$certificate"}); fi
+      output=$(
+        exec 5>&1
+        set -o pipefail
+        log=$({ timeout 8 mongodump "${options[@]}" --config=<(yaml_line password "$password"; yaml_line sslPEMKeyPassword "$key_password") "${@:5}" < /dev/null |
+          od -An -v -tx1 | tr -d '\n' >&5; } 2>&1) && { echo '=ok'; exit; }
+        case $log in *AuthenticationFailed*) echo '=rejected';; *'(Unauthorized)'*) echo '=unauthorized';; *) echo '=failed';; esac
+      )
+      response=${output%=*} code=${output##*=}
+      [ "$code" = ok ]
+    }
+
+    # Succeeds if the server demands a login.
+    has_access_control() {
+      [[ $(setting transitionToAuth security.transitionToAuth) != true &&
+        ($(setting auth) = true || $(setting security.authorization) = enabled || -n $(setting keyFile security.keyFile clusterAuthMode security.clusterAuthMode)) ]]
+    }
+
+    ROOT_PASSWORDS=(MONGO_INITDB_ROOT_PASSWORD MONGODB_INITDB_ROOT_PASSWORD MONGODB_ROOT_PASSWORD)
+
+    root_user() { first_secret MONGO_INITDB_ROOT_USERNAME MONGODB_INITDB_ROOT_USERNAME MONGODB_ROOT_USER | grep . || echo root; }
+
+    # Prints the password with which members log in to each other. The file has one key, or a list of them.
+    member_key() {
+      local file
+      file=$(server_path "$(setting keyFile security.keyFile)")
+      if [ -r "$file" ]; then { sed -n 's/^- //p' "$file" | awk 'NR == 1; END { exit !NR }' || cat "$file"; } | tr -d ' \t\r\n'; fi
+    }
+
+    # try_login ADDRESS DATABASE USER PASSWORD OPTION... is dump_as, but does not repeat a rejected login for five minutes.
+    try_login() {
+      local account="$1 $2.$3" state
+      state="$(name_server_run) $4"
+      if recall_failure "$account" "$state"; then return 1; fi
+      dump_as "$@" && return
+      if [ "$code" = rejected ]; then note_failure "$account" "$state" 300 "$code"; fi
+      return 1
+    }
+
+    # read_as_hooks OPTION... reads from the database admin with a login of the hooks.
+    read_as_hooks() {
+      local key password
+      has_access_control || { dump_as "$host" '' '' '' --db=admin "$@"; return; }
+      key=$(member_key) password=$(first_secret "${ROOT_PASSWORDS[@]}")
+      { [ -n "$password" ] && try_login "$host" admin "$(root_user)" "$password" --db=admin "$@"; } ||
+        { [ -n "$key" ] && try_login "$host" local __system "$key" --db=admin "$@"; }
+    }
+
+    # Succeeds after `hello` if the server has its data. An arbiter has none, and a member that waits for its replica set or copies it has other data.
+    has_its_data() { ! is_temporary_server && { is_true isWritablePrimary || is_true secondary; }; }
+
+    # The UUID cannot change while a server that has its data runs, so one login is enough.
+    NOTE=/guardian/identity
+
+    if ! find_server || ! send_hello "$host" "$port" || ! has_its_data; then exit 0; fi
+    run=$(name_server_run)
+    if ! { read -r noted uuid < $NOTE; } 2> /dev/null || [ "$noted" != "$run" ]; then
+      if ! command -v mongodump > /dev/null || ! read_as_hooks --collection=system.version --archive; then exit 0; fi
+      # The archive describes the collection in JSON.
+      pattern='"uuid":"([0-9a-f]{32})"'
+      [[ $(printf '%b' "${response// /\\x}" | tr -d '\0') =~ $pattern ]] || exit 0
+      uuid=${BASH_REMATCH[1]}
+      { echo "$run $uuid" > $NOTE; } 2> /dev/null || true
+    fi
+    echo "$uuid"
+  inspect.sh: |
+    #!/bin/bash
+    # Prints the server's version and folder, the releases that can open its data, and the passwords of the pod that it rejects.
+    set -eu
+    # Finds the port and TLS of the mongod in this container, and sends `hello` in the wire protocol. That needs no login, and no mongosh.
+    # Finds the server in this container, and the values with which it was started.
+    export LC_ALL=C
+
+    fail() {
+      echo "$*" >&2
+      exit 1
+    }
+
+    # find_process PROGRAM [PATTERN] sets `server_pid`, and `server_arguments` with one argument on each line. With a pattern, an argument has to match it.
+    find_process() {
+      for process in /proc/[0-9]*; do
+        { read -r program_name < "$process/comm"; } 2> /dev/null || continue
+        [ "$program_name" = "$1" ] || continue
+        server_arguments=$(tr '\0' '\n' < "$process/cmdline") || continue
+        if printf '%s\n' "$server_arguments" | grep -qE "${2:-.}"; then
+          server_pid=${process##*/}
+          return 0
+        fi
+      done
+      server_pid='' server_arguments=''
+      return 1
+    }
+
+    # server_path PATH prints a path that is relative to the server's working directory as an absolute one.
+    server_path() {
+      case $1 in
+        "" | [/]*) echo "$1";;
+        *) echo "$(readlink "/proc/$server_pid/cwd" || pwd)/$1";;
+      esac
+    }
+
+    # first_secret NAME... prints the first of these variables that is set, or the content of the file that NAME_FILE names.
+    first_secret() {
+      secret_value='' secret_file=''
+      for secret_name; do
+        eval "secret_value=\${$secret_name:-} secret_file=\${${secret_name}_FILE:-}"
+        if [ -z "$secret_value" ] && [ -r "$secret_file" ]; then secret_value=$(cat "$secret_file"); fi
+        if [ -n "$secret_value" ]; then
+          printf '%s\n' "$secret_value"
+          return
+        fi
+      done
+    }
+
+    # local_address ADDRESS prints the address at which a server that listens on ADDRESS is reached from its own pod.
+    local_address() {
+      case $1 in
+        "" | 0.0.0.0 | :: | "[::]" | "*" | localhost) echo 127.0.0.1;;
+        *) echo "$1";;
+      esac
+    }
+    # A connection with or without TLS, for scripts that speak a database's protocol themselves.
+    # The server's certificate is not verified: it rarely names 127.0.0.1, and the scripts connect only to pods of their own cluster.
+    uses_tls=false
+    # If the server demands a client certificate, this is a PEM, PKCS #12 or JKS file with that certificate and its key.
+    key_store='' key_store_password='' key_password=''
+    # The seconds for which a server may be silent.
+    patience=5
+
+    is_jks() { [ "$(od -An -N4 -tx1 "$1")" = " fe ed fe ed" ]; }
+
+    # OpenSSL cannot read JKS, so Java converts the file, once for each version of it. The copy is encrypted with the same password.
+    convert_jks() {
+      local copy=/guardian/key-store.p12
+      if [[ ! $copy -nt $key_store ]]; then
+        # `preflight` writes nothing.
+        [ "${may_write:-true}" = true ] || return 1
+        JAVA_TOOL_OPTIONS='' keytool -J-Xmx32m -J-XX:+UseSerialGC -importkeystore -noprompt -srckeystore "$key_store" -srcstorepass:env STORE_PASSWORD \
+          -destkeystore "$copy.$BASHPID" -deststoretype PKCS12 -deststorepass:env STORE_PASSWORD >&2 && mv "$copy.$BASHPID" "$copy" || return 1
+      fi
+      key_store=$copy
+    }
+
+    # Prints the client certificate and its key as PEM. The files that the policy names in `with` come first.
+    print_client_certificate() {
+      if [ -n "${CLIENT_CERTIFICATE_FILE:-}" ]; then
+        awk 1 "$CLIENT_CERTIFICATE_FILE" ${CLIENT_KEY_FILE:+"$CLIENT_KEY_FILE"}
+      elif [ -z "$key_store" ]; then
+        return 0
+      elif grep -q -e '-----BEGIN' "$key_store"; then
+        cat "$key_store"
+      else
+        if is_jks "$key_store"; then convert_jks || return 1; fi
+        openssl pkcs12 -in "$key_store" -passin env:STORE_PASSWORD -nodes || openssl pkcs12 -legacy -in "$key_store" -passin env:STORE_PASSWORD -nodes
+      fi
+    }
+
+    # run_tunnel ADDRESS PEM passes its standard input and output through TLS. The key reaches OpenSSL through a pipe, and never a disk.
+    run_tunnel() {
+      local client=(openssl s_client -quiet -no_ign_eof -nocommands -connect "$1")
+      if [ -z "$2" ]; then exec "${client[@]}"; fi
+      exec "${client[@]}" -cert <(echo "$2") -key <(echo "$2") -CAfile <(echo "$2") -pass env:KEY_PASSWORD
+    }
+
+    # open_connection HOST PORT opens descriptor 3 for requests, and 4 for responses. Call it in a subshell, whose end closes the connection.
+    open_connection() {
+      local pem
+      if ! $uses_tls; then
+        { exec 3<> "/dev/tcp/$1/$2"; } 2> /dev/null || return 1
+        exec 4<&3
+        return
+      fi
+      export STORE_PASSWORD=$key_store_password KEY_PASSWORD=${key_password:-$key_store_password}
+      pem=$(print_client_certificate 2> /dev/null) || return 1
+      coproc tunnel { run_tunnel "$1:$2" "$pem" 2> /dev/null; }
+      tunnel_process=$!
+      trap '{ kill "$tunnel_process"; wait "$tunnel_process"; } 2> /dev/null || true' EXIT
+      { exec 3>&"${tunnel[1]:-}" 4<&"${tunnel[0]:-}"; } 2> /dev/null
+    }
+
+    # receive_bytes COUNT leaves the next bytes in the array `bytes`, as numbers. It is for headers: it starts no process, but is slow.
+    receive_bytes() {
+      local character index
+      bytes=()
+      for ((index = 0; index < $1; index++)); do
+        IFS='' read -r -d '' -n 1 -t "$patience" -u 4 character 2> /dev/null || return 1
+        printf -v "bytes[index]" %d "'$character"
+        bytes[index]=$((bytes[index] & 255))
+      done
+    }
+
+    # Prints what may be wrong with TLS, as a sentence for the end of an error message.
+    tls_advice() {
+      if ! $uses_tls; then
+        return
+      elif ! command -v openssl > /dev/null; then
+        echo " The port needs TLS, for which the hooks need the program openssl. Use an image that has it."
+      elif [ -n "$key_store" ] && [ -z "${CLIENT_CERTIFICATE_FILE:-}" ]; then
+        echo " The hooks use $key_store as their client certificate. If that is only valid for servers, name another one in the policy," \
+          "as with.clientCertificate."
+      fi
+    }
+
+    declare -A settings=()
+
+    # Prints each flag of the server as `NAME VALUE`. A flag without a value is `true`.
+    print_flags() {
+      printf '%s\n' "$server_arguments" | awk '
+        name && $0 !~ "^-" { print name, $0 }
+        { name = "" }
+        sub("^--?", "") { if (sub("=", " ")) print; else { name = $0; print name, "true" } }'
+    }
+
+    # Prints each value of a configuration file as `net.port 27017`, or as `port 27017` if the file has the old format.
+    print_file_settings() {
+      awk '
+        { sub("(^|[ \t])#.*", "") }
+        $0 ~ "^[A-Za-z_]+ *=" { sub(" *= *", " "); print; next }
+        match($0, "^ *[A-Za-z.]+:") {
+          key = substr($0, 1, RLENGTH - 1); value = substr($0, RLENGTH + 1); indent = gsub(" ", "", key)
+          while (depth && indents[depth] >= indent) depth--
+          depth++; indents[depth] = indent; paths[depth] = (depth > 1 ? paths[depth - 1] "." : "") key
+          print paths[depth], value
+        }' "$1" | tr -d "\"'\r"
+    }
+
+    add_settings() {
+      local name value
+      while read -r name value; do
+        if [ -n "$value" ]; then settings[$name]=$value; fi
+      done
+    }
+
+    # setting NAME... prints the first of these settings that the server has. Flags win over the file, so they are named first.
+    setting() {
+      local name
+      for name; do
+        if [ -n "${settings[$name]:-}" ]; then printf '%s\n' "${settings[$name]}"; return; fi
+      done
+    }
+
+    # If the server demands a client certificate, the hooks use the one with which it connects to other members.
+    set_up_tls() {
+      uses_tls=true
+      [ -n "$(setting tlsCAFile sslCAFile net.tls.CAFile net.ssl.CAFile tlsUseSystemCA setParameter.tlsUseSystemCA)" ] || return 0
+      [ "$(setting {tls,ssl,net.tls.,net.ssl.}{A,a}llowConnectionsWithoutCertificates)" != true ] || return 0
+      key_store=$(setting {tls,ssl}ClusterFile net.{tls,ssl}.clusterFile) key_password=$(setting {tls,ssl}ClusterPassword net.{tls,ssl}.clusterPassword)
+      if [ -z "$key_store" ]; then
+        key_store=$(setting tlsCertificateKeyFile sslPEMKeyFile net.tls.certificateKeyFile net.ssl.PEMKeyFile)
+        key_password=$(setting tlsCertificateKeyFilePassword sslPEMKeyPassword net.tls.certificateKeyFilePassword net.ssl.PEMKeyPassword)
+      fi
+      key_store=$(server_path "$key_store")
+    }
+
+    # Sets `host` and `port`.
+    choose_port() {
+      local addresses
+      port=$(setting port net.port) addresses=$(setting bind_ip net.bindIp) host=127.0.0.1
+      if [ "$(setting shardsvr)" = true ] || [ "$(setting sharding.clusterRole)" = shardsvr ]; then port=${port:-27018}; fi
+      if [ "$(setting configsvr)" = true ] || [ "$(setting sharding.clusterRole)" = configsvr ]; then port=${port:-27019}; fi
+      port=${port:-27017}
+      if [[ $(setting bind_ip_all net.bindIpAll) != true && ! $addresses =~ 127.0.0.1|localhost|0.0.0.0 ]]; then host=$(local_address "${addresses%%,*}"); fi
+      if [[ $(setting tlsMode sslMode net.tls.mode net.ssl.mode) = require* ]]; then set_up_tls; fi
+    }
+
+    find_server() {
+      local file
+      find_process mongod || return 1
+      settings=()
+      add_settings < <(print_flags)
+      file=$(server_path "$(setting config f)")
+      if [ -r "$file" ]; then add_settings < <(print_file_settings "$file"; print_flags); fi
+      choose_port
+    }
+
+    # send_hello HOST PORT leaves the bytes of the response in `response`, as hexadecimal numbers with a space before each.
+    send_hello() {
+      response=$(
+        open_connection "$1" "$2" || exit 1
+        # An OP_MSG with the document {hello: 1, $db: "admin"}.
+        printf '\x34\0\0\0\x01\0\0\0\0\0\0\0\xdd\x07\0\0\0\0\0\0\0\x1f\0\0\0\x10hello\0\x01\0\0\0\x02$db\0\x06\0\0\0admin\0\0' >&3
+        receive_bytes 4 && ((bytes[2] + bytes[3] == 0)) || exit 1
+        head -c $((bytes[0] + (bytes[1] << 8) - 4)) <&4 | od -An -v -tx1 | tr -d '\n'
+      ) && find_field 08 isWritablePrimary
+    }
+
+    require_hello() {
+      find_server || fail "mongod does not run in $GUARDIAN_POD. Read its log: kubectl -n $GUARDIAN_NAMESPACE logs $GUARDIAN_POD"
+      send_hello "$host" "$port" || fail "mongod does not answer on port $port in $GUARDIAN_POD.$(tls_advice)"
+    }
+
+    # find_field TYPE NAME leaves the bytes from a BSON element's value on in `value`, three characters for each. It fails if there is no such element.
+    find_field() {
+      local pattern=" $1" byte i
+      for ((i = 0; i < ${#2}; i++)); do
+        printf -v byte ' %02x' "'${2:i:1}"
+        pattern+=$byte
+      done
+      [[ $response =~ $pattern\ 00\ (.*) ]] && value=${BASH_REMATCH[1]}
+    }
+
+    is_true() { find_field 08 "$1" && [ "${value:0:2}" = 01 ]; }
+
+    text_field() {
+      find_field 02 "$1" || return 1
+      value=${value:11}
+      value=${value%% 00*}
+      printf '%b\n' "${value// /\\x}"
+    }
+
+    # A server that waits for its replica set has `isreplicaset` in place of `setName`.
+    is_standalone() { ! find_field 02 setName && ! is_true isreplicaset; }
+
+    # On an empty volume, the images first run a standalone server in the background, to create the users.
+    is_temporary_server() { is_standalone && [ "$(setting fork)" = true ]; }
+
+    # Logs in and reads a few documents with mongodump, which needs a tenth of the memory of mongosh.
+    # What the checks of passwords have in common: the address that clients use, and notes of failed logins, so that those are seldom repeated.
+    # Prints the address at which clients reach this pod, as the kubelet has written it down. In the host's network, it prints nothing.
+    own_address() {
+      awk -v pod="$GUARDIAN_POD" '$1 !~ /^(#|127[.]|::1$)/ { for (n = 2; n <= NF; n++) if ($n == pod) { print $1; exit } }' /etc/hosts 2> /dev/null || true
+    }
+
+    # source_of NAME prints whether this setting comes from the variable, or from the file that NAME_FILE names.
+    source_of() {
+      eval "_variable=\${$1:-} _file=\${${1}_FILE:-}"
+      if [ -n "$_variable" ]; then echo "the variable $1"; else echo "the file $(printable "$_file")"; fi
+    }
+
+    printable() { printf '%.80s' "$1" | tr '\000-\037' ' '; }
+
+    # The digest is too short to give away a password in the text.
+    short_digest() { printf '%s' "$1" | sha256sum | cut -c 1-6; }
+
+    # note_failure ACCOUNT STATE SECONDS CODE notes that a login has failed. The note holds for these seconds, unless the state changes.
+    note_failure() {
+      ${may_write:-true} || return 0
+      { echo "$(short_digest "$2") $(($(date +%s) + $3)) $4" > "/guardian/failed-login-$(short_digest "$1")"; } 2> /dev/null || true
+    }
+
+    # recall_failure ACCOUNT STATE sets `code` to that of a note which still holds, and fails if there is none.
+    recall_failure() {
+      { read -r _digest _end code < "/guardian/failed-login-$(short_digest "$1")"; } 2> /dev/null &&
+        [ "$_digest" = "$(short_digest "$2")" ] && [ "$(date +%s)" -lt "${_end:-0}" ]
+    }
+
+    # report_rejection ACCOUNT SETTING [CONSEQUENCE]
+    report_rejection() {
+      printf '%s\n' "error: The server rejects the password of $(printable "$1") in $(source_of "$2")${3:-}. The Secret may have changed since the database was created. [password-rejected]"
+    }
+
+    # report_unchecked ACCOUNT REASON
+    report_unchecked() { printf '%s\n' "warning: The password of $(printable "$1") was not checked, because $2. [not-checked]"; }
+
+    # The task store-password logs in with the password in this file, if the server accepts none that the pod has.
+    PREVIOUS_PASSWORD=/guardian/previous-password
+
+    # Prints a word that changes with each start of the server.
+    name_server_run() { echo "$server_pid-$(cut -d ' ' -f 22 "/proc/$server_pid/stat" 2> /dev/null)"; }
+
+    yaml_line() {
+      local quote=\'
+      printf "%s: '%s'\n" "$1" "${2//$quote/$quote$quote}"
+    }
+
+    # dump_as ADDRESS DATABASE USER PASSWORD OPTION... leaves mongodump's output in `response`, in the form of send_hello.
+    # It sets `code` to ok, rejected, unauthorized or failed. The password reaches the program through a pipe.
+    dump_as() {
+      local options=(--host="$1" --port="$port") password=$4 certificate=${CLIENT_CERTIFICATE_FILE:-$key_store} output log
+      if [[ $1 = *:* ]]; then options=(--host="[$1]:$port"); fi
+      if [ -n "$3" ]; then options+=(--authenticationDatabase="$2" --username="$3"); fi
+      if $uses_tls; then options+=(--ssl --tlsInsecure ${certificate:+"--sslPEMKeyFile=$certificate"}); fi
+      output=$(
+        exec 5>&1
+        set -o pipefail
+        log=$({ timeout 8 mongodump "${options[@]}" --config=<(yaml_line password "$password"; yaml_line sslPEMKeyPassword "$key_password") "${@:5}" < /dev/null |
+          od -An -v -tx1 | tr -d '\n' >&5; } 2>&1) && { echo '=ok'; exit; }
+        case $log in *AuthenticationFailed*) echo '=rejected';; *'(Unauthorized)'*) echo '=unauthorized';; *) echo '=failed';; esac
+      )
+      response=${output%=*} code=${output##*=}
+      [ "$code" = ok ]
+    }
+
+    # Succeeds if the server demands a login.
+    has_access_control() {
+      [[ $(setting transitionToAuth security.transitionToAuth) != true &&
+        ($(setting auth) = true || $(setting security.authorization) = enabled || -n $(setting keyFile security.keyFile clusterAuthMode security.clusterAuthMode)) ]]
+    }
+
+    ROOT_PASSWORDS=(MONGO_INITDB_ROOT_PASSWORD MONGODB_INITDB_ROOT_PASSWORD MONGODB_ROOT_PASSWORD)
+
+    root_user() { first_secret MONGO_INITDB_ROOT_USERNAME MONGODB_INITDB_ROOT_USERNAME MONGODB_ROOT_USER | grep . || echo root; }
+
+    # Prints the password with which members log in to each other. The file has one key, or a list of them.
+    member_key() {
+      local file
+      file=$(server_path "$(setting keyFile security.keyFile)")
+      if [ -r "$file" ]; then { sed -n 's/^- //p' "$file" | awk 'NR == 1; END { exit !NR }' || cat "$file"; } | tr -d ' \t\r\n'; fi
+    }
+
+    # try_login ADDRESS DATABASE USER PASSWORD OPTION... is dump_as, but does not repeat a rejected login for five minutes.
+    try_login() {
+      local account="$1 $2.$3" state
+      state="$(name_server_run) $4"
+      if recall_failure "$account" "$state"; then return 1; fi
+      dump_as "$@" && return
+      if [ "$code" = rejected ]; then note_failure "$account" "$state" 300 "$code"; fi
+      return 1
+    }
+
+    # read_as_hooks OPTION... reads from the database admin with a login of the hooks.
+    read_as_hooks() {
+      local key password
+      has_access_control || { dump_as "$host" '' '' '' --db=admin "$@"; return; }
+      key=$(member_key) password=$(first_secret "${ROOT_PASSWORDS[@]}")
+      { [ -n "$password" ] && try_login "$host" admin "$(root_user)" "$password" --db=admin "$@"; } ||
+        { [ -n "$key" ] && try_login "$host" local __system "$key" --db=admin "$@"; }
+    }
+
+    # Succeeds after `hello` if the server has its data. An arbiter has none, and a member that waits for its replica set or copies it has other data.
+    has_its_data() { ! is_temporary_server && { is_true isWritablePrimary || is_true secondary; }; }
+    # Finds the passwords that the pod has, and logs in with each as a client does, at the pod's own address.
+
+    # offer FUNCTION DATABASE USER SETTING calls the function if the pod has all of these.
+    offer() {
+      local password
+      password=$(first_secret "$4")
+      if [[ -n $2 && -n $3 && -n $password ]]; then "$1" "$2" "$3" "$password" "$4"; fi
+    }
+
+    # Bitnami's lists are separated by commas or semicolons.
+    offer_extra_users() {
+      local users passwords databases i
+      IFS=',;' read -r -a users < <(first_secret MONGODB_EXTRA_USERNAMES) || return 0
+      IFS=',;' read -r -a passwords < <(first_secret MONGODB_EXTRA_PASSWORDS) || return 0
+      IFS=',;' read -r -a databases < <(first_secret MONGODB_EXTRA_DATABASES) || databases=()
+      for i in "${!users[@]}"; do
+        if [[ -n ${users[i]} && -n ${passwords[i]:-} ]]; then "$1" "${databases[i]:-test}" "${users[i]}" "${passwords[i]}" MONGODB_EXTRA_PASSWORDS; fi
+      done
+    }
+
+    # for_each_password FUNCTION calls it with the database, the user, the password and the name of the setting. Root comes first.
+    for_each_password() {
+      local name
+      for name in "${ROOT_PASSWORDS[@]}"; do
+        if [ -n "$(first_secret "$name")" ]; then offer "$1" admin "$(root_user)" "$name"; break; fi
+      done
+      offer "$1" "$(first_secret MONGODB_DATABASE | grep . || echo test)" "$(first_secret MONGODB_USERNAME)" MONGODB_PASSWORD
+      offer_extra_users "$1"
+      # CloudPirates' chart numbers its users.
+      for name in "${!MONGO_CUSTOM_USER_@}"; do
+        if [[ $name = *_NAME ]]; then offer "$1" "$(first_secret "${name%NAME}DATABASE")" "${!name}" "${name%NAME}PASSWORD"; fi
+      done
+    }
+
+    json_string() {
+      local text=${1//\\/\\\\}
+      printf '"%s"' "${text//\"/\\\"}"
+    }
+
+    # The server gives the same answer to a wrong password and to a forbidden address. A role can have such a rule, too.
+    may_be_restricted() {
+      local rule='"authenticationRestrictions.0": {"$exists": true}'
+      if read_as_hooks --collection=system.users --out=- --query="{\"_id\": $(json_string "$1.$2"), $rule}" && [ -n "$response" ]; then return 0; fi
+      read_as_hooks --collection=system.roles --out=- --query="{$rule}" && [ -n "$response" ]
+    }
+
+    # judge_password DATABASE USER PASSWORD sets `code` as dump_as does, or to restricted.
+    judge_password() {
+      local state
+      state="$(name_server_run) $3"
+      if recall_failure "$1.$2" "$state"; then return; fi
+      dump_as "$address" "$1" "$2" "$3" --db="$1" --collection=stateful_guardian_login --out=- || true
+      [ "$code" = rejected ] || return 0
+      if may_be_restricted "$1" "$2"; then code=restricted; else code=rejected; fi
+      note_failure "$1.$2" "$state" 300 "$code"
+    }
+
+    check_password() {
+      judge_password "$@"
+      case $code in
+        # A user who may read nothing has still logged in.
+        ok | unauthorized) ok "The server accepts the password of $(printable "$1.$2") in $(source_of "$4").";;
+        rejected) report_rejection "$1.$2" "$4";;
+        restricted) report_unchecked "$1.$2" "authenticationRestrictions may forbid the pod's address";;
+        *) report_unchecked "$1.$2" "mongodump has failed for another reason than the password";;
+      esac
+    }
+
+    print_setting() { echo "$4"; }
+
+    report_passwords() {
+      address=$(own_address)
+      if ! has_access_control; then
+        report_unchecked 'each user' 'the server demands no login'
+      elif [ -z "$(for_each_password print_setting)" ]; then
+        report_unchecked 'each user' 'the pod has none'
+      elif ! command -v mongodump > /dev/null; then
+        report_unchecked 'each user' 'the image lacks mongodump'
+      elif [ -z "$address" ] || ! (send_hello "$address" "$port"); then
+        report_unchecked 'each user' "the server does not answer at the pod's address"
+      else
+        for_each_password check_password
+      fi
+    }
+    # The output of `preflight`, and its check of the volumes.
+
+    ok() { echo "ok: $*"; }
+    warning() { echo "warning: $*"; }
+    error() { echo "error: $*"; }
+
+    # buildInfo needs a login from 8.1 on, but the program knows its version.
+    server_version() { mongod --version 2> /dev/null | sed -n 's/^db version v\([0-9.]*\).*/\1/p'; }
+
+    # first_unreachable VERSION prints the first release that cannot open data with this compatibility version. A release opens that of
+    # the release before it, and that of the last major release. From 5.0 on, three rapid releases lie between two major ones.
+    first_unreachable() {
+      local major=${1%.*}
+      case $1 in
+        4.0) echo 4.4;;
+        4.2) echo 5.0;;
+        *.1) echo "$major.3";;
+        *.2) echo "$((major + 1)).0";;
+        *) echo "$((major + 1)).1";;
+      esac
+    }
+
+    # While the version is being raised or lowered, the document names two, and only the release of the higher one opens the data.
+    report_compatibility() {
+      local stored series=${version%.*} remedy confirmation=''
+      if ! command -v mongodump > /dev/null ||
+        ! read_as_hooks --collection=system.version --query='{"_id": "featureCompatibilityVersion"}' --out=- ||
+        ! stored=$(text_field previousVersion || text_field targetVersion || text_field version) || [[ ! $stored =~ ^[0-9]+\.[0-9]+$ ]]; then
+        warning "featureCompatibilityVersion is unknown, because the hooks need mongodump and a login to read it. [not-checked]"
+        return
+      fi
+      if [[ -z $version || $stored = "$series" ]]; then
+        remedy="Upgrade one release at a time, and run setFeatureCompatibilityVersion after each."
+      else
+        if ((${series%.*} >= 7)); then confirmation=', confirm: true'; fi
+        remedy="Once you no longer want to go back, run in the primary: db.adminCommand({setFeatureCompatibilityVersion: \"$series\"$confirmation})"
+      fi
+      echo "blocks: $(first_unreachable "$stored") featureCompatibilityVersion is $stored, with which that release does not start. $remedy"
+      echo "needs: $stored featureCompatibilityVersion is $stored, with which no earlier release starts. Lower it first where MongoDB supports that, or restore a dump into a new database."
+    }
+
+    require_hello
+    if is_temporary_server; then exit 0; fi
+    version=$(server_version) folder=$(setting dbpath storage.dbPath)
+    folder=$(server_path "${folder:-/data/db}")
+    [ -z "$version" ] || echo "version: MongoDB $version"
+    printf '%s\n' "folder: ${folder%/}"
+    has_its_data || exit 0
+    report_compatibility
+    report_passwords | sed '/^ok: /d'
+  store-password.sh: |
+    #!/bin/bash
+    # Makes the server accept the passwords that this pod has for root and for the application. It creates no user, and changes no role.
+    set -eu
+    # Finds the port and TLS of the mongod in this container, and sends `hello` in the wire protocol. That needs no login, and no mongosh.
+    # Finds the server in this container, and the values with which it was started.
+    export LC_ALL=C
+
+    fail() {
+      echo "$*" >&2
+      exit 1
+    }
+
+    # find_process PROGRAM [PATTERN] sets `server_pid`, and `server_arguments` with one argument on each line. With a pattern, an argument has to match it.
+    find_process() {
+      for process in /proc/[0-9]*; do
+        { read -r program_name < "$process/comm"; } 2> /dev/null || continue
+        [ "$program_name" = "$1" ] || continue
+        server_arguments=$(tr '\0' '\n' < "$process/cmdline") || continue
+        if printf '%s\n' "$server_arguments" | grep -qE "${2:-.}"; then
+          server_pid=${process##*/}
+          return 0
+        fi
+      done
+      server_pid='' server_arguments=''
+      return 1
+    }
+
+    # server_path PATH prints a path that is relative to the server's working directory as an absolute one.
+    server_path() {
+      case $1 in
+        "" | [/]*) echo "$1";;
+        *) echo "$(readlink "/proc/$server_pid/cwd" || pwd)/$1";;
+      esac
+    }
+
+    # first_secret NAME... prints the first of these variables that is set, or the content of the file that NAME_FILE names.
+    first_secret() {
+      secret_value='' secret_file=''
+      for secret_name; do
+        eval "secret_value=\${$secret_name:-} secret_file=\${${secret_name}_FILE:-}"
+        if [ -z "$secret_value" ] && [ -r "$secret_file" ]; then secret_value=$(cat "$secret_file"); fi
+        if [ -n "$secret_value" ]; then
+          printf '%s\n' "$secret_value"
+          return
+        fi
+      done
+    }
+
+    # local_address ADDRESS prints the address at which a server that listens on ADDRESS is reached from its own pod.
+    local_address() {
+      case $1 in
+        "" | 0.0.0.0 | :: | "[::]" | "*" | localhost) echo 127.0.0.1;;
+        *) echo "$1";;
+      esac
+    }
+    # A connection with or without TLS, for scripts that speak a database's protocol themselves.
+    # The server's certificate is not verified: it rarely names 127.0.0.1, and the scripts connect only to pods of their own cluster.
+    uses_tls=false
+    # If the server demands a client certificate, this is a PEM, PKCS #12 or JKS file with that certificate and its key.
+    key_store='' key_store_password='' key_password=''
+    # The seconds for which a server may be silent.
+    patience=5
+
+    is_jks() { [ "$(od -An -N4 -tx1 "$1")" = " fe ed fe ed" ]; }
+
+    # OpenSSL cannot read JKS, so Java converts the file, once for each version of it. The copy is encrypted with the same password.
+    convert_jks() {
+      local copy=/guardian/key-store.p12
+      if [[ ! $copy -nt $key_store ]]; then
+        # `preflight` writes nothing.
+        [ "${may_write:-true}" = true ] || return 1
+        JAVA_TOOL_OPTIONS='' keytool -J-Xmx32m -J-XX:+UseSerialGC -importkeystore -noprompt -srckeystore "$key_store" -srcstorepass:env STORE_PASSWORD \
+          -destkeystore "$copy.$BASHPID" -deststoretype PKCS12 -deststorepass:env STORE_PASSWORD >&2 && mv "$copy.$BASHPID" "$copy" || return 1
+      fi
+      key_store=$copy
+    }
+
+    # Prints the client certificate and its key as PEM. The files that the policy names in `with` come first.
+    print_client_certificate() {
+      if [ -n "${CLIENT_CERTIFICATE_FILE:-}" ]; then
+        awk 1 "$CLIENT_CERTIFICATE_FILE" ${CLIENT_KEY_FILE:+"$CLIENT_KEY_FILE"}
+      elif [ -z "$key_store" ]; then
+        return 0
+      elif grep -q -e '-----BEGIN' "$key_store"; then
+        cat "$key_store"
+      else
+        if is_jks "$key_store"; then convert_jks || return 1; fi
+        openssl pkcs12 -in "$key_store" -passin env:STORE_PASSWORD -nodes || openssl pkcs12 -legacy -in "$key_store" -passin env:STORE_PASSWORD -nodes
+      fi
+    }
+
+    # run_tunnel ADDRESS PEM passes its standard input and output through TLS. The key reaches OpenSSL through a pipe, and never a disk.
+    run_tunnel() {
+      local client=(openssl s_client -quiet -no_ign_eof -nocommands -connect "$1")
+      if [ -z "$2" ]; then exec "${client[@]}"; fi
+      exec "${client[@]}" -cert <(echo "$2") -key <(echo "$2") -CAfile <(echo "$2") -pass env:KEY_PASSWORD
+    }
+
+    # open_connection HOST PORT opens descriptor 3 for requests, and 4 for responses. Call it in a subshell, whose end closes the connection.
+    open_connection() {
+      local pem
+      if ! $uses_tls; then
+        { exec 3<> "/dev/tcp/$1/$2"; } 2> /dev/null || return 1
+        exec 4<&3
+        return
+      fi
+      export STORE_PASSWORD=$key_store_password KEY_PASSWORD=${key_password:-$key_store_password}
+      pem=$(print_client_certificate 2> /dev/null) || return 1
+      coproc tunnel { run_tunnel "$1:$2" "$pem" 2> /dev/null; }
+      tunnel_process=$!
+      trap '{ kill "$tunnel_process"; wait "$tunnel_process"; } 2> /dev/null || true' EXIT
+      { exec 3>&"${tunnel[1]:-}" 4<&"${tunnel[0]:-}"; } 2> /dev/null
+    }
+
+    # receive_bytes COUNT leaves the next bytes in the array `bytes`, as numbers. It is for headers: it starts no process, but is slow.
+    receive_bytes() {
+      local character index
+      bytes=()
+      for ((index = 0; index < $1; index++)); do
+        IFS='' read -r -d '' -n 1 -t "$patience" -u 4 character 2> /dev/null || return 1
+        printf -v "bytes[index]" %d "'$character"
+        bytes[index]=$((bytes[index] & 255))
+      done
+    }
+
+    # Prints what may be wrong with TLS, as a sentence for the end of an error message.
+    tls_advice() {
+      if ! $uses_tls; then
+        return
+      elif ! command -v openssl > /dev/null; then
+        echo " The port needs TLS, for which the hooks need the program openssl. Use an image that has it."
+      elif [ -n "$key_store" ] && [ -z "${CLIENT_CERTIFICATE_FILE:-}" ]; then
+        echo " The hooks use $key_store as their client certificate. If that is only valid for servers, name another one in the policy," \
+          "as with.clientCertificate."
+      fi
+    }
+
+    declare -A settings=()
+
+    # Prints each flag of the server as `NAME VALUE`. A flag without a value is `true`.
+    print_flags() {
+      printf '%s\n' "$server_arguments" | awk '
+        name && $0 !~ "^-" { print name, $0 }
+        { name = "" }
+        sub("^--?", "") { if (sub("=", " ")) print; else { name = $0; print name, "true" } }'
+    }
+
+    # Prints each value of a configuration file as `net.port 27017`, or as `port 27017` if the file has the old format.
+    print_file_settings() {
+      awk '
+        { sub("(^|[ \t])#.*", "") }
+        $0 ~ "^[A-Za-z_]+ *=" { sub(" *= *", " "); print; next }
+        match($0, "^ *[A-Za-z.]+:") {
+          key = substr($0, 1, RLENGTH - 1); value = substr($0, RLENGTH + 1); indent = gsub(" ", "", key)
+          while (depth && indents[depth] >= indent) depth--
+          depth++; indents[depth] = indent; paths[depth] = (depth > 1 ? paths[depth - 1] "." : "") key
+          print paths[depth], value
+        }' "$1" | tr -d "\"'\r"
+    }
+
+    add_settings() {
+      local name value
+      while read -r name value; do
+        if [ -n "$value" ]; then settings[$name]=$value; fi
+      done
+    }
+
+    # setting NAME... prints the first of these settings that the server has. Flags win over the file, so they are named first.
+    setting() {
+      local name
+      for name; do
+        if [ -n "${settings[$name]:-}" ]; then printf '%s\n' "${settings[$name]}"; return; fi
+      done
+    }
+
+    # If the server demands a client certificate, the hooks use the one with which it connects to other members.
+    set_up_tls() {
+      uses_tls=true
+      [ -n "$(setting tlsCAFile sslCAFile net.tls.CAFile net.ssl.CAFile tlsUseSystemCA setParameter.tlsUseSystemCA)" ] || return 0
+      [ "$(setting {tls,ssl,net.tls.,net.ssl.}{A,a}llowConnectionsWithoutCertificates)" != true ] || return 0
+      key_store=$(setting {tls,ssl}ClusterFile net.{tls,ssl}.clusterFile) key_password=$(setting {tls,ssl}ClusterPassword net.{tls,ssl}.clusterPassword)
+      if [ -z "$key_store" ]; then
+        key_store=$(setting tlsCertificateKeyFile sslPEMKeyFile net.tls.certificateKeyFile net.ssl.PEMKeyFile)
+        key_password=$(setting tlsCertificateKeyFilePassword sslPEMKeyPassword net.tls.certificateKeyFilePassword net.ssl.PEMKeyPassword)
+      fi
+      key_store=$(server_path "$key_store")
+    }
+
+    # Sets `host` and `port`.
+    choose_port() {
+      local addresses
+      port=$(setting port net.port) addresses=$(setting bind_ip net.bindIp) host=127.0.0.1
+      if [ "$(setting shardsvr)" = true ] || [ "$(setting sharding.clusterRole)" = shardsvr ]; then port=${port:-27018}; fi
+      if [ "$(setting configsvr)" = true ] || [ "$(setting sharding.clusterRole)" = configsvr ]; then port=${port:-27019}; fi
+      port=${port:-27017}
+      if [[ $(setting bind_ip_all net.bindIpAll) != true && ! $addresses =~ 127.0.0.1|localhost|0.0.0.0 ]]; then host=$(local_address "${addresses%%,*}"); fi
+      if [[ $(setting tlsMode sslMode net.tls.mode net.ssl.mode) = require* ]]; then set_up_tls; fi
+    }
+
+    find_server() {
+      local file
+      find_process mongod || return 1
+      settings=()
+      add_settings < <(print_flags)
+      file=$(server_path "$(setting config f)")
+      if [ -r "$file" ]; then add_settings < <(print_file_settings "$file"; print_flags); fi
+      choose_port
+    }
+
+    # send_hello HOST PORT leaves the bytes of the response in `response`, as hexadecimal numbers with a space before each.
+    send_hello() {
+      response=$(
+        open_connection "$1" "$2" || exit 1
+        # An OP_MSG with the document {hello: 1, $db: "admin"}.
+        printf '\x34\0\0\0\x01\0\0\0\0\0\0\0\xdd\x07\0\0\0\0\0\0\0\x1f\0\0\0\x10hello\0\x01\0\0\0\x02$db\0\x06\0\0\0admin\0\0' >&3
+        receive_bytes 4 && ((bytes[2] + bytes[3] == 0)) || exit 1
+        head -c $((bytes[0] + (bytes[1] << 8) - 4)) <&4 | od -An -v -tx1 | tr -d '\n'
+      ) && find_field 08 isWritablePrimary
+    }
+
+    require_hello() {
+      find_server || fail "mongod does not run in $GUARDIAN_POD. Read its log: kubectl -n $GUARDIAN_NAMESPACE logs $GUARDIAN_POD"
+      send_hello "$host" "$port" || fail "mongod does not answer on port $port in $GUARDIAN_POD.$(tls_advice)"
+    }
+
+    # find_field TYPE NAME leaves the bytes from a BSON element's value on in `value`, three characters for each. It fails if there is no such element.
+    find_field() {
+      local pattern=" $1" byte i
+      for ((i = 0; i < ${#2}; i++)); do
+        printf -v byte ' %02x' "'${2:i:1}"
+        pattern+=$byte
+      done
+      [[ $response =~ $pattern\ 00\ (.*) ]] && value=${BASH_REMATCH[1]}
+    }
+
+    is_true() { find_field 08 "$1" && [ "${value:0:2}" = 01 ]; }
+
+    # A server that waits for its replica set has `isreplicaset` in place of `setName`.
+    is_standalone() { ! find_field 02 setName && ! is_true isreplicaset; }
+
+    # On an empty volume, the images first run a standalone server in the background, to create the users.
+    is_temporary_server() { is_standalone && [ "$(setting fork)" = true ]; }
+
+    # Runs JavaScript in mongosh, for the commands that need a login. Passwords stay in the environment.
+
+    functions='
+      const env = process.env;
+      const AUTHENTICATION_FAILED = 18;
+
+      function fail(message) {
+        fs.writeSync(2, message.split("\n")[0] + "\n");
+        quit(1);
+      }
+
+      // Returns the ways to log in: as the root user of the image, and with the key file, as members log in to each other.
+      function logins() {
+        const found = [];
+        if (env.LOGIN_PASSWORD) found.push([env.LOGIN_USER, env.LOGIN_PASSWORD, "admin"]);
+        if (env.LOGIN_KEY_FILE) {
+          const text = fs.readFileSync(env.LOGIN_KEY_FILE, "utf8");
+          found.push(["__system", (text.match(new RegExp("^- (.*)", "m"))?.[1] ?? text).replace(new RegExp("\\s", "g"), ""), "local"]);
+        }
+        return found;
+      }
+
+      function connectTo(address, options) {
+        if (env.LOGIN_TLS === "true") options += "&tls=true&tlsAllowInvalidCertificates=true&tlsAllowInvalidHostnames=true";
+        if (env.LOGIN_CERTIFICATE) options += "&tlsCertificateKeyFile=" + encodeURIComponent(env.LOGIN_CERTIFICATE);
+        if (env.LOGIN_KEY_PASSWORD) options += "&tlsCertificateKeyFilePassword=" + encodeURIComponent(env.LOGIN_KEY_PASSWORD);
+        const open = (login, source) => new Mongo(`mongodb://${login}${address}/?serverSelectionTimeoutMS=5000&${source}${options}`);
+        for (const [user, password, source] of logins()) {
+          try {
+            const client = open(`${encodeURIComponent(user)}:${encodeURIComponent(password)}@`, `authSource=${source}&`);
+            // The client logs in with its first command.
+            client.getDB("admin").runCommand({ ping: 1 });
+            return client;
+          } catch (error) {
+            if (error.code !== AUTHENTICATION_FAILED) throw error;
+          }
+        }
+        return open("", "");
+      }
+
+      const thisMember = () => connectTo(env.LOGIN_ADDRESS, "directConnection=true&readPreference=secondaryPreferred");
+    '
+
+    # run_mongosh PROGRAM. mongosh writes a log into its home folder, which is removed afterwards. `preflight` gives it one in which it cannot write.
+    run_mongosh() {
+      local key_file home=/dev/null status=0
+      if [ "${may_write:-true}" = true ]; then home=$(mktemp -d /guardian/mongosh.XXXXXX) || return 1; fi
+      key_file=$(server_path "$(setting keyFile security.keyFile)")
+      [ -r "$key_file" ] || key_file=''
+      LOGIN_USER=$(first_secret MONGO_INITDB_ROOT_USERNAME MONGODB_INITDB_ROOT_USERNAME MONGODB_ROOT_USER | grep . || echo root) \
+        LOGIN_PASSWORD=$(first_secret MONGO_INITDB_ROOT_PASSWORD MONGODB_INITDB_ROOT_PASSWORD MONGODB_ROOT_PASSWORD) LOGIN_KEY_FILE=$key_file \
+        LOGIN_ADDRESS=$host:$port LOGIN_TLS=$uses_tls LOGIN_CERTIFICATE=${CLIENT_CERTIFICATE_FILE:-$key_store} LOGIN_KEY_PASSWORD=$key_password \
+        HOME=$home mongosh --nodb --quiet --norc --eval "$functions try { $1 } catch (error) { fail(error.message); } quit(0);" || status=$?
+      if [ -d "$home" ]; then rm -rf "$home"; fi
+      return "$status"
+    }
+
+    login_advice="Set MONGO_INITDB_ROOT_USERNAME and MONGO_INITDB_ROOT_PASSWORD in the container to those of a user with the role root or clusterManager."
+
+    forget_failures() { rm -f /guardian/failed-login-*; }
+
+    # The task store-password logs in with the password in this file, if the server accepts none that the pod has.
+    PREVIOUS_PASSWORD=/guardian/previous-password
+
+    # Sets `previous_password`, and deletes the file, so that it serves one run.
+    take_previous_password() {
+      previous_password=$(cat $PREVIOUS_PASSWORD 2> /dev/null) || true
+      rm -f $PREVIOUS_PASSWORD
+    }
+
+    previous_password_advice() {
+      echo "Pass the previous password to: kubectl -n $GUARDIAN_NAMESPACE exec -i $GUARDIAN_POD -- sh -c 'cat > $PREVIOUS_PASSWORD'. Then run this task again."
+    }
+
+    # Succeeds if the server demands a login.
+    has_access_control() {
+      [[ $(setting transitionToAuth security.transitionToAuth) != true &&
+        ($(setting auth) = true || $(setting security.authorization) = enabled || -n $(setting keyFile security.keyFile clusterAuthMode security.clusterAuthMode)) ]]
+    }
+
+    ROOT_PASSWORDS=(MONGO_INITDB_ROOT_PASSWORD MONGODB_INITDB_ROOT_PASSWORD MONGODB_ROOT_PASSWORD)
+
+    root_user() { first_secret MONGO_INITDB_ROOT_USERNAME MONGODB_INITDB_ROOT_USERNAME MONGODB_ROOT_USER | grep . || echo root; }
+
+    # Finds the passwords that the pod has, and logs in with each as a client does, at the pod's own address.
+
+    # offer FUNCTION DATABASE USER SETTING calls the function if the pod has all of these.
+    offer() {
+      local password
+      password=$(first_secret "$4")
+      if [[ -n $2 && -n $3 && -n $password ]]; then "$1" "$2" "$3" "$password" "$4"; fi
+    }
+
+    # Bitnami's lists are separated by commas or semicolons.
+    offer_extra_users() {
+      local users passwords databases i
+      IFS=',;' read -r -a users < <(first_secret MONGODB_EXTRA_USERNAMES) || return 0
+      IFS=',;' read -r -a passwords < <(first_secret MONGODB_EXTRA_PASSWORDS) || return 0
+      IFS=',;' read -r -a databases < <(first_secret MONGODB_EXTRA_DATABASES) || databases=()
+      for i in "${!users[@]}"; do
+        if [[ -n ${users[i]} && -n ${passwords[i]:-} ]]; then "$1" "${databases[i]:-test}" "${users[i]}" "${passwords[i]}" MONGODB_EXTRA_PASSWORDS; fi
+      done
+    }
+
+    # for_each_password FUNCTION calls it with the database, the user, the password and the name of the setting. Root comes first.
+    for_each_password() {
+      local name
+      for name in "${ROOT_PASSWORDS[@]}"; do
+        if [ -n "$(first_secret "$name")" ]; then offer "$1" admin "$(root_user)" "$name"; break; fi
+      done
+      offer "$1" "$(first_secret MONGODB_DATABASE | grep . || echo test)" "$(first_secret MONGODB_USERNAME)" MONGODB_PASSWORD
+      offer_extra_users "$1"
+      # CloudPirates' chart numbers its users.
+      for name in "${!MONGO_CUSTOM_USER_@}"; do
+        if [[ $name = *_NAME ]]; then offer "$1" "$(first_secret "${name%NAME}DATABASE")" "${!name}" "${name%NAME}PASSWORD"; fi
+      done
+    }
+
+    STORE='
+    // Gives each user in ACCOUNT_0, ACCOUNT_1 and so on the password in PASSWORD_0, PASSWORD_1 and so on. This file has no single quotes.
+    const client = thisMember(), lacking = [];
+    if (!client.getDB("admin").runCommand({ connectionStatus: 1 }).authInfo.authenticatedUsers.length) fail(env.NO_LOGIN);
+    for (let i = 0; env[`ACCOUNT_${i}`]; i++) {
+      const [name, ...parts] = env[`ACCOUNT_${i}`].split("."), database = client.getDB(name), user = parts.join(".");
+      const [present] = database.runCommand({ usersInfo: { user, db: name } }).users;
+      if (present) {
+        database.runCommand({ updateUser: user, pwd: env[`PASSWORD_${i}`], mechanisms: present.mechanisms });
+        print(`The server has stored the password that this pod has for ${name}.${user}.`);
+      } else {
+        lacking.push(`${name}.${user}`);
+      }
+    }
+    if (lacking.length) fail(`The server has no user ${lacking.join(", ")}. Create it with db.createUser(), or remove its variables from the pod.`);
+    '
+
+    count=0
+    add_account() {
+      export "ACCOUNT_$count=$1.$2" "PASSWORD_$count=$3"
+      count=$((count + 1))
+    }
+
+    take_previous_password
+    require_hello
+    if is_temporary_server || ! is_true isWritablePrimary; then fail "$GUARDIAN_POD is not the primary. Run this task in the primary. Nothing was changed."; fi
+    has_access_control || { echo "The server demands no login, so there is no password to store."; exit 0; }
+    command -v mongosh > /dev/null || fail "The image lacks mongosh. Nothing was changed."
+    for_each_password add_account
+    ((count > 0)) || fail "$GUARDIAN_POD has no password. Nothing was changed. $login_advice"
+
+    NO_LOGIN="The server accepts no login that $GUARDIAN_POD has. Nothing was changed. $(previous_password_advice) If that password is lost, \
+    start the server once with --bind_ip 127.0.0.1 and without --auth and the variables of root, and run db.changeUserPassword() in the database admin."
+    export NO_LOGIN
+    trap forget_failures EXIT
+    # run_mongosh prefers this variable, and then tries the key file of a replica set.
+    MONGO_INITDB_ROOT_PASSWORD=${previous_password:-${MONGO_INITDB_ROOT_PASSWORD:-}} run_mongosh "$STORE"
+  certificate.sh: |
+    #!/bin/bash
+    # Prints the metric tls_certificate_expiry_timestamp_seconds.
+    set -eu
+    # Finds the port and TLS of the mongod in this container, and sends `hello` in the wire protocol. That needs no login, and no mongosh.
+    # Finds the server in this container, and the values with which it was started.
+    export LC_ALL=C
+
+    fail() {
+      echo "$*" >&2
+      exit 1
+    }
+
+    # find_process PROGRAM [PATTERN] sets `server_pid`, and `server_arguments` with one argument on each line. With a pattern, an argument has to match it.
+    find_process() {
+      for process in /proc/[0-9]*; do
+        { read -r program_name < "$process/comm"; } 2> /dev/null || continue
+        [ "$program_name" = "$1" ] || continue
+        server_arguments=$(tr '\0' '\n' < "$process/cmdline") || continue
+        if printf '%s\n' "$server_arguments" | grep -qE "${2:-.}"; then
+          server_pid=${process##*/}
+          return 0
+        fi
+      done
+      server_pid='' server_arguments=''
+      return 1
+    }
+
+    # server_path PATH prints a path that is relative to the server's working directory as an absolute one.
+    server_path() {
+      case $1 in
+        "" | [/]*) echo "$1";;
+        *) echo "$(readlink "/proc/$server_pid/cwd" || pwd)/$1";;
+      esac
+    }
+
+    # local_address ADDRESS prints the address at which a server that listens on ADDRESS is reached from its own pod.
+    local_address() {
+      case $1 in
+        "" | 0.0.0.0 | :: | "[::]" | "*" | localhost) echo 127.0.0.1;;
+        *) echo "$1";;
+      esac
+    }
+    # A connection with or without TLS, for scripts that speak a database's protocol themselves.
+    # The server's certificate is not verified: it rarely names 127.0.0.1, and the scripts connect only to pods of their own cluster.
+    uses_tls=false
+    # If the server demands a client certificate, this is a PEM, PKCS #12 or JKS file with that certificate and its key.
+    key_store='' key_store_password='' key_password=''
+    # The seconds for which a server may be silent.
+    patience=5
+
+    declare -A settings=()
+
+    # Prints each flag of the server as `NAME VALUE`. A flag without a value is `true`.
+    print_flags() {
+      printf '%s\n' "$server_arguments" | awk '
+        name && $0 !~ "^-" { print name, $0 }
+        { name = "" }
+        sub("^--?", "") { if (sub("=", " ")) print; else { name = $0; print name, "true" } }'
+    }
+
+    # Prints each value of a configuration file as `net.port 27017`, or as `port 27017` if the file has the old format.
+    print_file_settings() {
+      awk '
+        { sub("(^|[ \t])#.*", "") }
+        $0 ~ "^[A-Za-z_]+ *=" { sub(" *= *", " "); print; next }
+        match($0, "^ *[A-Za-z.]+:") {
+          key = substr($0, 1, RLENGTH - 1); value = substr($0, RLENGTH + 1); indent = gsub(" ", "", key)
+          while (depth && indents[depth] >= indent) depth--
+          depth++; indents[depth] = indent; paths[depth] = (depth > 1 ? paths[depth - 1] "." : "") key
+          print paths[depth], value
+        }' "$1" | tr -d "\"'\r"
+    }
+
+    add_settings() {
+      local name value
+      while read -r name value; do
+        if [ -n "$value" ]; then settings[$name]=$value; fi
+      done
+    }
+
+    # setting NAME... prints the first of these settings that the server has. Flags win over the file, so they are named first.
+    setting() {
+      local name
+      for name; do
+        if [ -n "${settings[$name]:-}" ]; then printf '%s\n' "${settings[$name]}"; return; fi
+      done
+    }
+
+    # If the server demands a client certificate, the hooks use the one with which it connects to other members.
+    set_up_tls() {
+      uses_tls=true
+      [ -n "$(setting tlsCAFile sslCAFile net.tls.CAFile net.ssl.CAFile tlsUseSystemCA setParameter.tlsUseSystemCA)" ] || return 0
+      [ "$(setting {tls,ssl,net.tls.,net.ssl.}{A,a}llowConnectionsWithoutCertificates)" != true ] || return 0
+      key_store=$(setting {tls,ssl}ClusterFile net.{tls,ssl}.clusterFile) key_password=$(setting {tls,ssl}ClusterPassword net.{tls,ssl}.clusterPassword)
+      if [ -z "$key_store" ]; then
+        key_store=$(setting tlsCertificateKeyFile sslPEMKeyFile net.tls.certificateKeyFile net.ssl.PEMKeyFile)
+        key_password=$(setting tlsCertificateKeyFilePassword sslPEMKeyPassword net.tls.certificateKeyFilePassword net.ssl.PEMKeyPassword)
+      fi
+      key_store=$(server_path "$key_store")
+    }
+
+    # Sets `host` and `port`.
+    choose_port() {
+      local addresses
+      port=$(setting port net.port) addresses=$(setting bind_ip net.bindIp) host=127.0.0.1
+      if [ "$(setting shardsvr)" = true ] || [ "$(setting sharding.clusterRole)" = shardsvr ]; then port=${port:-27018}; fi
+      if [ "$(setting configsvr)" = true ] || [ "$(setting sharding.clusterRole)" = configsvr ]; then port=${port:-27019}; fi
+      port=${port:-27017}
+      if [[ $(setting bind_ip_all net.bindIpAll) != true && ! $addresses =~ 127.0.0.1|localhost|0.0.0.0 ]]; then host=$(local_address "${addresses%%,*}"); fi
+      if [[ $(setting tlsMode sslMode net.tls.mode net.ssl.mode) = require* ]]; then set_up_tls; fi
+    }
+
+    find_server() {
+      local file
+      find_process mongod || return 1
+      settings=()
+      add_settings < <(print_flags)
+      file=$(server_path "$(setting config f)")
+      if [ -r "$file" ]; then add_settings < <(print_file_settings "$file"; print_flags); fi
+      choose_port
+    }
+
+    # Prints a word that changes with each start of the server.
+    name_server_run() { echo "$server_pid-$(cut -d ' ' -f 22 "/proc/$server_pid/stat" 2> /dev/null)"; }
+    # Notices renewed TLS files, has the server load them, and finds out when the certificate that clients see expires.
+    #
+    # One script serves the task `reload-certificate` and the metrics `tls_certificate_expiry_timestamp_seconds`, with the label `port`, and
+    # `tls_certificate_files_changed`. A rule runs the task when the latter is above 0, so the history has records only of renewals, and
+    # none without TLS. The script ends with `run_certificate_hook`, and before that, it provides:
+    #
+    #   certificate_files   the certificate, its key and the authorities, one path on each line. It is empty without TLS
+    #   server_start        when the server started, as Unix time
+    #   server_run          a word that changes with each start of the server
+    #   tls_port            the port, which is the label of the expiry
+    #   load_certificate    a function that makes the server load the files. It fails with a message if the server keeps the old ones
+    #   served_expiry       a function that prints the end of validity as Unix time, or nothing if it cannot be found out
+    RELOAD_NOTE=/guardian/certificate-reload EXPIRY_NOTE=/guardian/certificate-expiry
+
+    # describe_files FORMAT prints a line of stat for each file. The kubelet renews a Secret by changing a link, so links are followed.
+    describe_files() {
+      printf '%s\n' "$certificate_files" | while IFS='' read -r _file; do
+        if [ -e "$_file" ]; then stat -L -c "$1" "$_file"; fi
+      done
+    }
+
+    files_version() { describe_files %i.%s.%Y | tr '\n' /; }
+
+    # A server logs a handshake that is not followed by a login. So the answer is kept for an hour, unless something has changed.
+    print_certificate_expiry() {
+      _state=$server_run/$(files_version)$({ tr ' ' / < $RELOAD_NOTE; } 2> /dev/null || true)/$(($(date +%s) / 3600))
+      if ! { read -r _noted _expiry < $EXPIRY_NOTE; } 2> /dev/null || [ "$_noted" != "$_state" ]; then
+        _expiry=$(served_expiry)
+        [ -z "$_expiry" ] || { echo "$_state $_expiry" > $EXPIRY_NOTE; } 2> /dev/null || true
+      fi
+      [ -z "$_expiry" ] || echo "$tls_port $_expiry"
+    }
+
+    # Turns a line with a time in UTC into Unix time. It has the form `20270131235959`, or OpenSSL's `Jan 31 23:59:59 2027 GMT`.
+    unix_time() {
+      awk -F '[ :]+' '
+        /^[0-9]+$/ { y = substr($0, 1, 4); m = substr($0, 5, 2) + 0; d = substr($0, 7, 2); s = substr($0, 9, 2) * 3600 + substr($0, 11, 2) * 60 + substr($0, 13, 2) }
+        / GMT$/ { y = $6; m = (index("JanFebMarAprMayJunJulAugSepOctNovDec", $1) + 2) / 3; d = $2; s = $3 * 3600 + $4 * 60 + $5 }
+        y {
+          if (m < 3) { y--; m += 12 }
+          printf "%.0f\n", (365 * y + int(y / 4) - int(y / 100) + int(y / 400) + int((153 * (m - 3) + 2) / 5) + d - 719469) * 86400 + s
+        }'
+    }
+    # Fetches the certificate that a server shows its clients. Many images have no openssl, but bash or nc.
+
+    # Prints a ClientHello of TLS 1.2, to which a server answers with its certificate unencrypted, and the alert that ends the connection.
+    print_client_hello() {
+      if [ "${1:-}" = postgres ]; then printf '\0\0\0\10\4\322\26\57'; sleep 1; fi
+      printf '\26\3\1\0\147\1\0\0\143\3\3%032d\0' 0
+      printf '\0\20\300\53\300\54\300\57\300\60\314\250\314\251\0\236\0\377\1\0\0\52'
+      printf '\0\12\0\12\0\10\0\35\0\27\0\30\0\31\0\13\0\2\1\0'
+      printf '\0\15\0\22\0\20\4\3\5\3\6\3\10\4\10\5\10\7\4\1\5\1'
+      printf '\25\3\3\0\2\1\0'
+    }
+
+    as_hex() { od -An -v -tx1 | tr -d '\n'; }
+
+    # Prints the bytes of the first certificate in PEM input.
+    first_certificate() { awk '/^-----END CERT/ { exit } is_inside; /^-----BEGIN CERT/ { is_inside = 1 }' | tr -d '\r' | base64 -d | as_hex; }
+
+    # served_certificate HOST PORT [postgres] prints bytes that contain the certificate, or nothing if it cannot be fetched.
+    served_certificate() {
+      if command -v openssl > /dev/null; then
+        timeout 5 openssl s_client -connect "$1:$2" ${3:+-starttls "$3"} < /dev/null | first_certificate
+      elif command -v bash > /dev/null; then
+        print_client_hello "${3:-}" | timeout 5 bash -c 'exec 3<> "/dev/tcp/$0/$1" && cat >&3 && exec cat <&3' "$1" "$2" | as_hex
+      else
+        print_client_hello "${3:-}" | timeout 5 nc "$1" "$2" | as_hex
+      fi 2> /dev/null
+    }
+
+    # Prints the end of validity of the first certificate among these bytes, for unix_time. It is the second of two adjacent times in DER.
+    end_of_validity() {
+      awk 'match($0, / 30 (1e|20|22) 1[78] 0[df]( 3[0-9])+ 5a 1[78] 0[df]( 3[0-9])+ 5a/) {
+        time = substr($0, RSTART, RLENGTH - 3); sub(/^.* 0[df]/, "", time); gsub(/ 3/, "", time)
+        print (length(time) == 14 ? "" : time ~ /^[0-4]/ ? 20 : 19) time
+      }'
+    }
+
+    served_expiry() { served_certificate "$host" "$port" | end_of_validity | unix_time; }
+
+    find_server || fail "mongod does not run in $GUARDIAN_POD."
+    certificate_files=$(server_path "$(setting tlsCertificateKeyFile sslPEMKeyFile net.tls.certificateKeyFile net.ssl.PEMKeyFile)")
+    server_run=$(name_server_run) tls_port=$port
+    [ -z "$certificate_files" ] || print_certificate_expiry
   preflight.sh: |
     #!/bin/bash
     # Tests what the policy assumes, for `guardian check`. It changes nothing.
@@ -1760,6 +3188,9 @@ data:
     # A server that waits for its replica set has `isreplicaset` in place of `setName`.
     is_standalone() { ! find_field 02 setName && ! is_true isreplicaset; }
 
+    # On an empty volume, the images first run a standalone server in the background, to create the users.
+    is_temporary_server() { is_standalone && [ "$(setting fork)" = true ]; }
+
     # Prints the timestamp of the last entry in the oplog. Its upper half is the time in seconds.
     last_write() { number_field 11 ts; }
 
@@ -1825,6 +3256,195 @@ data:
     }
 
     login_advice="Set MONGO_INITDB_ROOT_USERNAME and MONGO_INITDB_ROOT_PASSWORD in the container to those of a user with the role root or clusterManager."
+    # Logs in and reads a few documents with mongodump, which needs a tenth of the memory of mongosh.
+    # What the checks of passwords have in common: the address that clients use, and notes of failed logins, so that those are seldom repeated.
+    # Prints the address at which clients reach this pod, as the kubelet has written it down. In the host's network, it prints nothing.
+    own_address() {
+      awk -v pod="$GUARDIAN_POD" '$1 !~ /^(#|127[.]|::1$)/ { for (n = 2; n <= NF; n++) if ($n == pod) { print $1; exit } }' /etc/hosts 2> /dev/null || true
+    }
+
+    # source_of NAME prints whether this setting comes from the variable, or from the file that NAME_FILE names.
+    source_of() {
+      eval "_variable=\${$1:-} _file=\${${1}_FILE:-}"
+      if [ -n "$_variable" ]; then echo "the variable $1"; else echo "the file $(printable "$_file")"; fi
+    }
+
+    printable() { printf '%.80s' "$1" | tr '\000-\037' ' '; }
+
+    # The digest is too short to give away a password in the text.
+    short_digest() { printf '%s' "$1" | sha256sum | cut -c 1-6; }
+
+    # note_failure ACCOUNT STATE SECONDS CODE notes that a login has failed. The note holds for these seconds, unless the state changes.
+    note_failure() {
+      ${may_write:-true} || return 0
+      { echo "$(short_digest "$2") $(($(date +%s) + $3)) $4" > "/guardian/failed-login-$(short_digest "$1")"; } 2> /dev/null || true
+    }
+
+    # recall_failure ACCOUNT STATE sets `code` to that of a note which still holds, and fails if there is none.
+    recall_failure() {
+      { read -r _digest _end code < "/guardian/failed-login-$(short_digest "$1")"; } 2> /dev/null &&
+        [ "$_digest" = "$(short_digest "$2")" ] && [ "$(date +%s)" -lt "${_end:-0}" ]
+    }
+
+    # report_rejection ACCOUNT SETTING [CONSEQUENCE]
+    report_rejection() {
+      printf '%s\n' "error: The server rejects the password of $(printable "$1") in $(source_of "$2")${3:-}. The Secret may have changed since the database was created. [password-rejected]"
+    }
+
+    # report_unchecked ACCOUNT REASON
+    report_unchecked() { printf '%s\n' "warning: The password of $(printable "$1") was not checked, because $2. [not-checked]"; }
+
+    # The task store-password logs in with the password in this file, if the server accepts none that the pod has.
+    PREVIOUS_PASSWORD=/guardian/previous-password
+
+    # Prints a word that changes with each start of the server.
+    name_server_run() { echo "$server_pid-$(cut -d ' ' -f 22 "/proc/$server_pid/stat" 2> /dev/null)"; }
+
+    yaml_line() {
+      local quote=\'
+      printf "%s: '%s'\n" "$1" "${2//$quote/$quote$quote}"
+    }
+
+    # dump_as ADDRESS DATABASE USER PASSWORD OPTION... leaves mongodump's output in `response`, in the form of send_hello.
+    # It sets `code` to ok, rejected, unauthorized or failed. The password reaches the program through a pipe.
+    dump_as() {
+      local options=(--host="$1" --port="$port") password=$4 certificate=${CLIENT_CERTIFICATE_FILE:-$key_store} output log
+      if [[ $1 = *:* ]]; then options=(--host="[$1]:$port"); fi
+      if [ -n "$3" ]; then options+=(--authenticationDatabase="$2" --username="$3"); fi
+      if $uses_tls; then options+=(--ssl --tlsInsecure ${certificate:+"--sslPEMKeyFile=$certificate"}); fi
+      output=$(
+        exec 5>&1
+        set -o pipefail
+        log=$({ timeout 8 mongodump "${options[@]}" --config=<(yaml_line password "$password"; yaml_line sslPEMKeyPassword "$key_password") "${@:5}" < /dev/null |
+          od -An -v -tx1 | tr -d '\n' >&5; } 2>&1) && { echo '=ok'; exit; }
+        case $log in *AuthenticationFailed*) echo '=rejected';; *'(Unauthorized)'*) echo '=unauthorized';; *) echo '=failed';; esac
+      )
+      response=${output%=*} code=${output##*=}
+      [ "$code" = ok ]
+    }
+
+    # Succeeds if the server demands a login.
+    has_access_control() {
+      [[ $(setting transitionToAuth security.transitionToAuth) != true &&
+        ($(setting auth) = true || $(setting security.authorization) = enabled || -n $(setting keyFile security.keyFile clusterAuthMode security.clusterAuthMode)) ]]
+    }
+
+    ROOT_PASSWORDS=(MONGO_INITDB_ROOT_PASSWORD MONGODB_INITDB_ROOT_PASSWORD MONGODB_ROOT_PASSWORD)
+
+    root_user() { first_secret MONGO_INITDB_ROOT_USERNAME MONGODB_INITDB_ROOT_USERNAME MONGODB_ROOT_USER | grep . || echo root; }
+
+    # Prints the password with which members log in to each other. The file has one key, or a list of them.
+    member_key() {
+      local file
+      file=$(server_path "$(setting keyFile security.keyFile)")
+      if [ -r "$file" ]; then { sed -n 's/^- //p' "$file" | awk 'NR == 1; END { exit !NR }' || cat "$file"; } | tr -d ' \t\r\n'; fi
+    }
+
+    # try_login ADDRESS DATABASE USER PASSWORD OPTION... is dump_as, but does not repeat a rejected login for five minutes.
+    try_login() {
+      local account="$1 $2.$3" state
+      state="$(name_server_run) $4"
+      if recall_failure "$account" "$state"; then return 1; fi
+      dump_as "$@" && return
+      if [ "$code" = rejected ]; then note_failure "$account" "$state" 300 "$code"; fi
+      return 1
+    }
+
+    # read_as_hooks OPTION... reads from the database admin with a login of the hooks.
+    read_as_hooks() {
+      local key password
+      has_access_control || { dump_as "$host" '' '' '' --db=admin "$@"; return; }
+      key=$(member_key) password=$(first_secret "${ROOT_PASSWORDS[@]}")
+      { [ -n "$password" ] && try_login "$host" admin "$(root_user)" "$password" --db=admin "$@"; } ||
+        { [ -n "$key" ] && try_login "$host" local __system "$key" --db=admin "$@"; }
+    }
+
+    # Succeeds after `hello` if the server has its data. An arbiter has none, and a member that waits for its replica set or copies it has other data.
+    has_its_data() { ! is_temporary_server && { is_true isWritablePrimary || is_true secondary; }; }
+    # Finds the passwords that the pod has, and logs in with each as a client does, at the pod's own address.
+
+    # offer FUNCTION DATABASE USER SETTING calls the function if the pod has all of these.
+    offer() {
+      local password
+      password=$(first_secret "$4")
+      if [[ -n $2 && -n $3 && -n $password ]]; then "$1" "$2" "$3" "$password" "$4"; fi
+    }
+
+    # Bitnami's lists are separated by commas or semicolons.
+    offer_extra_users() {
+      local users passwords databases i
+      IFS=',;' read -r -a users < <(first_secret MONGODB_EXTRA_USERNAMES) || return 0
+      IFS=',;' read -r -a passwords < <(first_secret MONGODB_EXTRA_PASSWORDS) || return 0
+      IFS=',;' read -r -a databases < <(first_secret MONGODB_EXTRA_DATABASES) || databases=()
+      for i in "${!users[@]}"; do
+        if [[ -n ${users[i]} && -n ${passwords[i]:-} ]]; then "$1" "${databases[i]:-test}" "${users[i]}" "${passwords[i]}" MONGODB_EXTRA_PASSWORDS; fi
+      done
+    }
+
+    # for_each_password FUNCTION calls it with the database, the user, the password and the name of the setting. Root comes first.
+    for_each_password() {
+      local name
+      for name in "${ROOT_PASSWORDS[@]}"; do
+        if [ -n "$(first_secret "$name")" ]; then offer "$1" admin "$(root_user)" "$name"; break; fi
+      done
+      offer "$1" "$(first_secret MONGODB_DATABASE | grep . || echo test)" "$(first_secret MONGODB_USERNAME)" MONGODB_PASSWORD
+      offer_extra_users "$1"
+      # CloudPirates' chart numbers its users.
+      for name in "${!MONGO_CUSTOM_USER_@}"; do
+        if [[ $name = *_NAME ]]; then offer "$1" "$(first_secret "${name%NAME}DATABASE")" "${!name}" "${name%NAME}PASSWORD"; fi
+      done
+    }
+
+    json_string() {
+      local text=${1//\\/\\\\}
+      printf '"%s"' "${text//\"/\\\"}"
+    }
+
+    # The server gives the same answer to a wrong password and to a forbidden address. A role can have such a rule, too.
+    may_be_restricted() {
+      local rule='"authenticationRestrictions.0": {"$exists": true}'
+      if read_as_hooks --collection=system.users --out=- --query="{\"_id\": $(json_string "$1.$2"), $rule}" && [ -n "$response" ]; then return 0; fi
+      read_as_hooks --collection=system.roles --out=- --query="{$rule}" && [ -n "$response" ]
+    }
+
+    # judge_password DATABASE USER PASSWORD sets `code` as dump_as does, or to restricted.
+    judge_password() {
+      local state
+      state="$(name_server_run) $3"
+      if recall_failure "$1.$2" "$state"; then return; fi
+      dump_as "$address" "$1" "$2" "$3" --db="$1" --collection=stateful_guardian_login --out=- || true
+      [ "$code" = rejected ] || return 0
+      if may_be_restricted "$1" "$2"; then code=restricted; else code=rejected; fi
+      note_failure "$1.$2" "$state" 300 "$code"
+    }
+
+    check_password() {
+      judge_password "$@"
+      case $code in
+        # A user who may read nothing has still logged in.
+        ok | unauthorized) ok "The server accepts the password of $(printable "$1.$2") in $(source_of "$4").";;
+        rejected) report_rejection "$1.$2" "$4";;
+        restricted) report_unchecked "$1.$2" "authenticationRestrictions may forbid the pod's address";;
+        *) report_unchecked "$1.$2" "mongodump has failed for another reason than the password";;
+      esac
+    }
+
+    print_setting() { echo "$4"; }
+
+    report_passwords() {
+      address=$(own_address)
+      if ! has_access_control; then
+        report_unchecked 'each user' 'the server demands no login'
+      elif [ -z "$(for_each_password print_setting)" ]; then
+        report_unchecked 'each user' 'the pod has none'
+      elif ! command -v mongodump > /dev/null; then
+        report_unchecked 'each user' 'the image lacks mongodump'
+      elif [ -z "$address" ] || ! (send_hello "$address" "$port"); then
+        report_unchecked 'each user' "the server does not answer at the pod's address"
+      else
+        for_each_password check_password
+      fi
+    }
     # The output of `preflight`, and its check of the volumes.
 
     ok() { echo "ok: $*"; }
@@ -1852,14 +3472,14 @@ data:
     # check_volume WHAT FOLDER
     check_volume() {
       if [ ! -d "$2" ]; then
-        warning "$1 should be in $2, but the hooks cannot see that folder. Make sure that it is on a PersistentVolume."
+        warning "$1 should be in $2, but the hooks cannot see that folder. Make sure that it is on a PersistentVolume. [not-checked]"
         return
       fi
       storage=$(storage_of "$(readlink -f "$2")")
       if [ "$storage" = volume ]; then
         ok "$1 is on a volume, in $2."
       else
-        error "$1 is in $2, which is on $storage and is lost with the pod. Back it up, and mount a PersistentVolume there."
+        error "$1 is in $2, which is on $storage and is lost with the pod. Back it up, and mount a PersistentVolume there. [data-not-on-volume]"
       fi
     }
     may_write=false
@@ -1869,7 +3489,7 @@ data:
       folder=$(setting dbpath storage.dbPath)
       check_volume "The data" "$(server_path "${folder:-/data/db}")"
       if [ "$(setting nojournal)" = true ] || [ "$(setting storage.journal.enabled)" = false ]; then
-        warning "The journal is off, so a crash loses acknowledged writes. Switch it on."
+        warning "The journal is off, so a crash loses acknowledged writes. Switch it on. [loses-writes]"
       fi
     }
 
@@ -1877,41 +3497,42 @@ data:
       if is_true isWritablePrimary; then
         ok "This member is the primary."
       elif ! is_true secondary; then
-        error "This member is neither primary nor secondary. See its state before you restart any: rs.status()"
+        error "This member is neither primary nor secondary. See its state before you restart any: rs.status() [member-unhealthy]"
       elif last_write_of_primary > /dev/null; then
         ok "This member is a secondary, and the hooks reach its primary."
       else
-        error "This secondary knows no primary, or the hooks cannot connect to it, so rejoin would wait. See rs.status(), and the NetworkPolicies."
+        error "This secondary knows no primary, or the hooks cannot connect to it, so rejoin would wait. See rs.status(), and the NetworkPolicies. [not-checked]"
       fi
     }
 
     check_switchover() {
       local electable
-      command -v mongosh > /dev/null || last_error "The switchover needs mongosh. Use an image that has it, or add \`without: [switchover]\` to the policy."
+      command -v mongosh > /dev/null || last_error "The switchover needs mongosh. Use an image that has it, or add \`without: [switchover]\` to the policy. [not-checked]"
       electable=$(run_mongosh '
         const { members } = thisMember().getDB("admin").runCommand({ replSetGetConfig: 1 }).config;
         print(members.filter(member => member.priority > 0 && !member.arbiterOnly).length);' 2>&1) ||
-        last_error "The switchover cannot log in (${electable##*$'\n'}). $login_advice"
+        last_error "The switchover cannot log in (${electable##*$'\n'}). $login_advice [not-checked]"
       if [ "${electable##*$'\n'}" = 1 ]; then
-        error "Only one member can become the primary, so a switchover fails. Raise the priority of another, or add \`without: [switchover]\` to the policy."
+        error "Only one member can become the primary, so a switchover fails. Raise the priority of another, or add \`without: [switchover]\` to the policy. [not-checked]"
       else
         ok "The switchover can log in, and several members can become the primary."
       fi
     }
 
-    find_server || last_error "No process mongod runs in this container. Set \`container\` in the policy to the one with the server."
-    send_hello "$host" "$port" || last_error "mongod does not answer on port $port.$(tls_advice)"
+    find_server || last_error "No process mongod runs in this container. Set \`container\` in the policy to the one with the server. [not-checked]"
+    send_hello "$host" "$port" || last_error "mongod does not answer on port $port.$(tls_advice) [not-checked]"
     ok "The hooks reach mongod on port $port."
     if is_true arbiterOnly; then
       ok "This member is an arbiter, which has no data."
       exit 0
     fi
     check_storage
+    if has_its_data; then (report_passwords); fi
     if ! is_standalone; then
       check_replication
       if ((GUARDIAN_REPLICAS > 1)); then check_switchover; fi
     elif ((GUARDIAN_REPLICAS > 1)); then
-      error "This server is standalone, so the $GUARDIAN_REPLICAS pods do not share their data. Let the chart create a replica set."
+      error "This server is standalone, so the $GUARDIAN_REPLICAS pods do not share their data. Let the chart create a replica set. [pods-not-clustered]"
     fi
   backup.sh: |
     #!/bin/bash

@@ -21,6 +21,8 @@ data:
       disruptionBudget: true
     update: {strategy: guarded}
     role: {script: role.sh}
+    identity: {script: identity.sh}
+    inspect: {script: inspect.sh, every: 30s, timeout: 20s}
     # It also runs in replicas, because their source may belong to another StatefulSet.
     writes: {script: writes.sh, every: 10s, timeout: 8s}
     # The chart's own init containers may move or upgrade the data, so the check runs after them.
@@ -35,6 +37,8 @@ data:
       verify: {script: backup.sh, target: "role:primary", timeout: 12h}
       inventory: {script: backup.sh, target: "role:primary", timeout: 10m}
       preflight: {script: preflight.sh}
+      store-password: {script: store-password.sh, target: "role:primary", timeout: 2m}
+      reload-certificate: {script: certificate.sh, timeout: 1m, retries: 2}
     metrics:
     - name: mysql_follows
       type: gauge
@@ -48,6 +52,23 @@ data:
       type: gauge
       help: "Client connections as a share of max_connections"
       script: metric.sh
+    - name: tls_certificate_expiry_timestamp_seconds
+      type: gauge
+      help: End of validity of the certificate that clients see
+      labels: [port]
+      script: certificate.sh
+      every: 30s
+      timeout: 20s
+    - name: tls_certificate_files_changed
+      type: gauge
+      help: "1 if the TLS files have changed since the server loaded them"
+      script: certificate.sh
+      every: 30s
+      timeout: 20s
+    rules:
+    - name: renewed-certificate
+      when: {metric: tls_certificate_files_changed, above: 0}
+      do: [{run: reload-certificate}]
     drill:
       write: {script: drill.sh}
       session: {script: drill.sh}
@@ -780,6 +801,1118 @@ data:
       answer=$(sql "show global status like 'Threads_connected'; select @@max_connections")
       printf '%s\n' "$answer" | awk 'NR == 1 { used = $2 } NR == 2 { printf "%.3f\n", used / $1 }';;
     esac
+  identity.sh: |
+    #!/bin/sh
+    # Prints a token that names the creation of the data. It comes from the content of the volume, so restarts, upgrades and restores keep it.
+    set -eu
+    # Finds the client of MySQL or MariaDB, the login and the server's socket, and has the calls of the client.
+    # find_setting NAME... sets `value` to the first of these variables that is set, or to the content of the file that NAME_FILE names.
+    # It fails if there is none.
+    find_setting() {
+      for name; do
+        eval "value=\${$name:-} value_file=\${${name}_FILE:-}"
+        if [ -z "$value" ] && [ -r "$value_file" ]; then value=$(cat "$value_file"); fi
+        if [ -n "$value" ]; then return 0; fi
+      done
+      return 1
+    }
+
+    # Sets `user` and MYSQL_PWD. A replica may have only the root password of its source. If the image has made up a password for root,
+    # only the application's user is left.
+    find_login() {
+      find_setting MARIADB_ROOT_USER MYSQL_ROOT_USER MARIADB_MASTER_ROOT_USER MYSQL_MASTER_ROOT_USER || value=root
+      user=$value
+      if find_setting MARIADB_ROOT_PASSWORD MYSQL_ROOT_PASSWORD MARIADB_MASTER_ROOT_PASSWORD MYSQL_MASTER_ROOT_PASSWORD MYSQL_PWD; then
+        export MYSQL_PWD="$value"
+      elif find_setting MARIADB_RANDOM_ROOT_PASSWORD MYSQL_RANDOM_ROOT_PASSWORD MARIADB_ROOT_PASSWORD_HASH && find_setting MARIADB_USER MYSQL_USER; then
+        user=$value
+        if find_setting MARIADB_PASSWORD MYSQL_PASSWORD; then export MYSQL_PWD="$value"; fi
+      fi
+    }
+
+    # Sets `socket` to the one on which the server listens. The socket needs neither a port nor TLS, and root may log in only there.
+    find_socket() {
+      socket=''
+      [ -r /proc/net/unix ] || return 0
+      # The flags 00010000 mark a listener. Abstract sockets begin with @.
+      socket=$(awk '$4 == "00010000" && $8 ~ "^[^@]*(mysql|maria)" && $8 !~ "mysqlx|router" { print $8; exit }' /proc/net/unix)
+    }
+
+    if command -v mariadb > /dev/null; then program=mariadb; else program=mysql; fi
+    given_password=${MYSQL_PWD:-}
+
+    # use_login NAME logs in as root with the password in this variable. A chart may set one that its image ignores, so the likely one can be
+    # wrong. The application's user is no substitute, because it cannot see whether the server is a replica.
+    use_login() {
+      export MYSQL_PWD="$given_password"
+      case $1 in
+        likely) find_login;;
+        none) user=root MYSQL_PWD='';;
+        *) find_setting "$1" && user=root MYSQL_PWD=$value;;
+      esac
+    }
+
+    # The login that has worked last, so that the server does not log a failed one at each check.
+    LOGIN_FILE=/guardian/login
+    { [ -r $LOGIN_FILE ] && read -r login < $LOGIN_FILE && use_login "$login"; } || use_login likely
+
+    is_wrong_login() {
+      case $1 in *'ERROR 1045'* | *'ERROR 1698'*) return 0;; esac
+      return 1
+    }
+
+    # choose_login COMMAND... runs a statement with this command for each login of the pod, and keeps the first one that the server accepts.
+    choose_login() {
+      tried=''
+      for login in likely MARIADB_ROOT_PASSWORD MYSQL_ROOT_PASSWORD MARIADB_MASTER_ROOT_PASSWORD MYSQL_MASTER_ROOT_PASSWORD MYSQL_PWD none; do
+        use_login $login || continue
+        case $tried in *"|$user|$MYSQL_PWD|"*) continue;; esac
+        tried="$tried|$user|$MYSQL_PWD|"
+        if login_error=$("$@" 'select 1' 2>&1); then
+          echo $login 2> /dev/null > $LOGIN_FILE || true
+          return 0
+        fi
+        is_wrong_login "$login_error" || break
+      done
+      use_login likely
+      return 1
+    }
+
+    client() { "$program" --user="$user" --connect-timeout=3 --batch --skip-column-names "$@"; }
+
+    ask_server() {
+      [ -n "${socket:-}" ] || find_socket
+      statements=$1
+      shift
+      client --host=localhost --protocol=socket ${socket:+"--socket=$socket"} --execute="$statements" "$@"
+    }
+
+    # Warnings of the client come before its answer or its error.
+    last_line() { printf '%s\n' "$1" | tail -n 1; }
+
+    LOGIN_ADVICE="Set MYSQL_ROOT_PASSWORD or MYSQL_ROOT_PASSWORD_FILE in the container to the password that the database has."
+
+    # The digest is too short to give away a password in the text.
+    short_digest() { printf '%s' "$1" | sha256sum | cut -c 1-6; }
+
+    # note_failure ACCOUNT STATE SECONDS CODE notes that a login has failed. The note holds for these seconds, unless the state changes.
+    note_failure() {
+      ${may_write:-true} || return 0
+      { echo "$(short_digest "$2") $(($(date +%s) + $3)) $4" > "/guardian/failed-login-$(short_digest "$1")"; } 2> /dev/null || true
+    }
+
+    # recall_failure ACCOUNT STATE sets `code` to that of a note which still holds, and fails if there is none.
+    recall_failure() {
+      { read -r _digest _end code < "/guardian/failed-login-$(short_digest "$1")"; } 2> /dev/null &&
+        [ "$_digest" = "$(short_digest "$2")" ] && [ "$(date +%s)" -lt "${_end:-0}" ]
+    }
+
+    # The task store-password logs in with the password in this file, if the server accepts none that the pod has.
+    PREVIOUS_PASSWORD=/guardian/previous-password
+
+    ROOT_VARIABLES='MARIADB_ROOT_PASSWORD MYSQL_ROOT_PASSWORD MARIADB_MASTER_ROOT_PASSWORD MYSQL_MASTER_ROOT_PASSWORD'
+
+    # error_code OUTPUT prints the number of the client's error. Its text may quote a statement.
+    error_code() { printf '%s\n' "$1" | sed -n 's/^ERROR \([0-9]*\).*/\1/p' | tail -n 1; }
+
+    # The password is wrong or has expired, or wrong ones have blocked the account.
+    is_rejection() {
+      case $1 in 1045 | 1698 | 1820 | 1862 | 3955 | 4150) return 0;; esac
+      return 1
+    }
+
+    # Chooses the login, or fails with the number of the error in `code`. `server_run` is the inode of the socket, which each start changes.
+    log_in() {
+      find_socket
+      server_run=$(awk -v socket="$socket" '$4 == "00010000" && $8 == socket { print $7; exit }' /proc/net/unix 2> /dev/null) || true
+      own_state=$server_run$(for variable in $ROOT_VARIABLES MARIADB_PASSWORD MYSQL_PASSWORD; do ! find_setting "$variable" || printf ' %s' "$value"; done)
+      if recall_failure 'the hooks' "$own_state"; then use_login likely; return 1; fi
+      login_error=$(ask_server 'select 1' 2>&1) && return
+      if is_wrong_login "$login_error" && choose_login ask_server; then return; fi
+      code=$(error_code "$login_error")
+      if is_rejection "$code"; then note_failure 'the hooks' "$own_state" 300 "$code"; fi
+      return 1
+    }
+
+    # Sets `product`, `version`, `series` (804 for 8.4), `port`, `folder` and `is_temporary`.
+    # The server that an image runs for its first start or for an upgrade has no network. Bitnami's listens only on loopback, and does not replicate.
+    describe_server() {
+      answer=$(ask_server 'select version(), @@port, @@skip_networking, @@bind_address, @@datadir') || return 1
+      IFS=$(printf '\t') read -r version port has_no_network addresses folder <<END
+    $answer
+    END
+      case $version in *MariaDB*) product=MariaDB;; *) product=MySQL;; esac
+      version=${version%%[!0-9.]*} folder=${folder%/} is_temporary=false
+      series=$(echo "$version" | series_of)
+      case $has_no_network/$addresses in
+        1/* | ON/*) is_temporary=true;;
+        */127.0.0.1) if runs_without_replication; then is_temporary=true; fi;;
+      esac
+    }
+
+    series_of() { awk -F . '$1 ~ "^[0-9]+$" && $2 ~ "^[0-9]+$" { print $1 * 100 + $2; exit }'; }
+
+    runs_without_replication() { cat /proc/[0-9]*/cmdline 2> /dev/null | tr '\0' '\n' | grep -qxE -e '--skip-(slave|replica)-start'; }
+
+    # The control file of the engine Aria, which has the system tables, begins with a UUID from the first start.
+    mariadb_token() {
+      logs=$(ask_server "show global variables like 'aria_log_dir_path'" | cut -f2)
+      (cd "$folder" && od -An -j4 -N16 -tx1 "${logs:-.}/aria_log_control") | tr -d ' \n'
+    }
+
+    # The initialisation fills the table server_cost. server_uuid is only for a login that may not read it, because start scripts and
+    # XtraBackup remove the file that has that UUID.
+    mysql_token() {
+      if token=$(ask_server 'select unix_timestamp(min(last_update)) from mysql.server_cost' 2>&1); then
+        last_line "$token"
+      elif [ "$(error_code "$token")" = 1142 ]; then
+        ask_server 'select @@server_uuid'
+      fi
+    }
+
+    if ! log_in || ! describe_server || $is_temporary; then exit 0; fi
+    if [ "$product" = MariaDB ]; then token=$(mariadb_token); else token=$(mysql_token); fi
+    case $token in '' | NULL) ;; *) echo "created: $token";; esac
+  inspect.sh: |
+    #!/bin/sh
+    # Prints the server's version and folder, the releases that would lock out its accounts, and the passwords of the pod that it rejects.
+    set -u
+    # Finds the client of MySQL or MariaDB, the login and the server's socket, and has the calls of the client.
+    # find_setting NAME... sets `value` to the first of these variables that is set, or to the content of the file that NAME_FILE names.
+    # It fails if there is none.
+    find_setting() {
+      for name; do
+        eval "value=\${$name:-} value_file=\${${name}_FILE:-}"
+        if [ -z "$value" ] && [ -r "$value_file" ]; then value=$(cat "$value_file"); fi
+        if [ -n "$value" ]; then return 0; fi
+      done
+      return 1
+    }
+
+    # Sets `user` and MYSQL_PWD. A replica may have only the root password of its source. If the image has made up a password for root,
+    # only the application's user is left.
+    find_login() {
+      find_setting MARIADB_ROOT_USER MYSQL_ROOT_USER MARIADB_MASTER_ROOT_USER MYSQL_MASTER_ROOT_USER || value=root
+      user=$value
+      if find_setting MARIADB_ROOT_PASSWORD MYSQL_ROOT_PASSWORD MARIADB_MASTER_ROOT_PASSWORD MYSQL_MASTER_ROOT_PASSWORD MYSQL_PWD; then
+        export MYSQL_PWD="$value"
+      elif find_setting MARIADB_RANDOM_ROOT_PASSWORD MYSQL_RANDOM_ROOT_PASSWORD MARIADB_ROOT_PASSWORD_HASH && find_setting MARIADB_USER MYSQL_USER; then
+        user=$value
+        if find_setting MARIADB_PASSWORD MYSQL_PASSWORD; then export MYSQL_PWD="$value"; fi
+      fi
+    }
+
+    # Sets `socket` to the one on which the server listens. The socket needs neither a port nor TLS, and root may log in only there.
+    find_socket() {
+      socket=''
+      [ -r /proc/net/unix ] || return 0
+      # The flags 00010000 mark a listener. Abstract sockets begin with @.
+      socket=$(awk '$4 == "00010000" && $8 ~ "^[^@]*(mysql|maria)" && $8 !~ "mysqlx|router" { print $8; exit }' /proc/net/unix)
+    }
+
+    if command -v mariadb > /dev/null; then program=mariadb; else program=mysql; fi
+    given_password=${MYSQL_PWD:-}
+
+    # use_login NAME logs in as root with the password in this variable. A chart may set one that its image ignores, so the likely one can be
+    # wrong. The application's user is no substitute, because it cannot see whether the server is a replica.
+    use_login() {
+      export MYSQL_PWD="$given_password"
+      case $1 in
+        likely) find_login;;
+        none) user=root MYSQL_PWD='';;
+        *) find_setting "$1" && user=root MYSQL_PWD=$value;;
+      esac
+    }
+
+    # The login that has worked last, so that the server does not log a failed one at each check.
+    LOGIN_FILE=/guardian/login
+    { [ -r $LOGIN_FILE ] && read -r login < $LOGIN_FILE && use_login "$login"; } || use_login likely
+
+    is_wrong_login() {
+      case $1 in *'ERROR 1045'* | *'ERROR 1698'*) return 0;; esac
+      return 1
+    }
+
+    # choose_login COMMAND... runs a statement with this command for each login of the pod, and keeps the first one that the server accepts.
+    choose_login() {
+      tried=''
+      for login in likely MARIADB_ROOT_PASSWORD MYSQL_ROOT_PASSWORD MARIADB_MASTER_ROOT_PASSWORD MYSQL_MASTER_ROOT_PASSWORD MYSQL_PWD none; do
+        use_login $login || continue
+        case $tried in *"|$user|$MYSQL_PWD|"*) continue;; esac
+        tried="$tried|$user|$MYSQL_PWD|"
+        if login_error=$("$@" 'select 1' 2>&1); then
+          echo $login 2> /dev/null > $LOGIN_FILE || true
+          return 0
+        fi
+        is_wrong_login "$login_error" || break
+      done
+      use_login likely
+      return 1
+    }
+
+    client() { "$program" --user="$user" --connect-timeout=3 --batch --skip-column-names "$@"; }
+
+    # sql STATEMENTS [OPTION...] asks the server of this pod.
+    sql() {
+      { sql_error=$(ask_server "$@" 2>&1 >&3) && return; } 3>&1
+      if is_wrong_login "$sql_error" && choose_login ask_server; then ask_server "$@"; else echo "$sql_error" >&2; return 1; fi
+    }
+
+    ask_server() {
+      [ -n "${socket:-}" ] || find_socket
+      statements=$1
+      shift
+      client --host=localhost --protocol=socket ${socket:+"--socket=$socket"} --execute="$statements" "$@"
+    }
+
+    LOGIN_ADVICE="Set MYSQL_ROOT_PASSWORD or MYSQL_ROOT_PASSWORD_FILE in the container to the password that the database has."
+
+    # Sets `status` to the replica status as lines of NAME=VALUE, with the names of MySQL 8.4. It is empty in a server without a source,
+    # and for a user who may not see it.
+    read_replica_status() {
+      if ! status=$(sql 'show replica status' --column-names --vertical 2>&1); then
+        case $status in
+        *'ERROR 1064'*) status=$(sql 'show slave status' --column-names --vertical) || return 1;;
+        *'ERROR 1227'*) status='';;
+        *) echo "$status" >&2; return 1;;
+        esac
+      fi
+      [ -z "$status" ] || status=$(printf '%s\n' "$status" | sed 's/^ *//; s/: /=/; s/^Slave_/Replica_/; s/^\([A-Za-z_]*\)Master/\1Source/')
+    }
+
+    # The login of the commands that only observe the server. They do not repeat a rejected one for five minutes.
+    # What the checks of passwords have in common: the address that clients use, and notes of failed logins, so that those are seldom repeated.
+    # Prints the address at which clients reach this pod, as the kubelet has written it down. In the host's network, it prints nothing.
+    own_address() {
+      awk -v pod="$GUARDIAN_POD" '$1 !~ /^(#|127[.]|::1$)/ { for (n = 2; n <= NF; n++) if ($n == pod) { print $1; exit } }' /etc/hosts 2> /dev/null || true
+    }
+
+    # source_of NAME prints whether this setting comes from the variable, or from the file that NAME_FILE names.
+    source_of() {
+      eval "_variable=\${$1:-} _file=\${${1}_FILE:-}"
+      if [ -n "$_variable" ]; then echo "the variable $1"; else echo "the file $(printable "$_file")"; fi
+    }
+
+    printable() { printf '%.80s' "$1" | tr '\000-\037' ' '; }
+
+    # The digest is too short to give away a password in the text.
+    short_digest() { printf '%s' "$1" | sha256sum | cut -c 1-6; }
+
+    # note_failure ACCOUNT STATE SECONDS CODE notes that a login has failed. The note holds for these seconds, unless the state changes.
+    note_failure() {
+      ${may_write:-true} || return 0
+      { echo "$(short_digest "$2") $(($(date +%s) + $3)) $4" > "/guardian/failed-login-$(short_digest "$1")"; } 2> /dev/null || true
+    }
+
+    # recall_failure ACCOUNT STATE sets `code` to that of a note which still holds, and fails if there is none.
+    recall_failure() {
+      { read -r _digest _end code < "/guardian/failed-login-$(short_digest "$1")"; } 2> /dev/null &&
+        [ "$_digest" = "$(short_digest "$2")" ] && [ "$(date +%s)" -lt "${_end:-0}" ]
+    }
+
+    # report_rejection ACCOUNT SETTING [CONSEQUENCE]
+    report_rejection() {
+      printf '%s\n' "error: The server rejects the password of $(printable "$1") in $(source_of "$2")${3:-}. The Secret may have changed since the database was created. [password-rejected]"
+    }
+
+    # report_unchecked ACCOUNT REASON
+    report_unchecked() { printf '%s\n' "warning: The password of $(printable "$1") was not checked, because $2. [not-checked]"; }
+
+    # The task store-password logs in with the password in this file, if the server accepts none that the pod has.
+    PREVIOUS_PASSWORD=/guardian/previous-password
+
+    ROOT_VARIABLES='MARIADB_ROOT_PASSWORD MYSQL_ROOT_PASSWORD MARIADB_MASTER_ROOT_PASSWORD MYSQL_MASTER_ROOT_PASSWORD'
+
+    # error_code OUTPUT prints the number of the client's error. Its text may quote a statement.
+    error_code() { printf '%s\n' "$1" | sed -n 's/^ERROR \([0-9]*\).*/\1/p' | tail -n 1; }
+
+    # The password is wrong or has expired, or wrong ones have blocked the account.
+    is_rejection() {
+      case $1 in 1045 | 1698 | 1820 | 1862 | 3955 | 4150) return 0;; esac
+      return 1
+    }
+
+    # Chooses the login, or fails with the number of the error in `code`. `server_run` is the inode of the socket, which each start changes.
+    log_in() {
+      find_socket
+      server_run=$(awk -v socket="$socket" '$4 == "00010000" && $8 == socket { print $7; exit }' /proc/net/unix 2> /dev/null) || true
+      own_state=$server_run$(for variable in $ROOT_VARIABLES MARIADB_PASSWORD MYSQL_PASSWORD; do ! find_setting "$variable" || printf ' %s' "$value"; done)
+      if recall_failure 'the hooks' "$own_state"; then use_login likely; return 1; fi
+      login_error=$(ask_server 'select 1' 2>&1) && return
+      if is_wrong_login "$login_error" && choose_login ask_server; then return; fi
+      code=$(error_code "$login_error")
+      if is_rejection "$code"; then note_failure 'the hooks' "$own_state" 300 "$code"; fi
+      return 1
+    }
+
+    # Sets `product`, `version`, `series` (804 for 8.4), `port`, `folder` and `is_temporary`.
+    # The server that an image runs for its first start or for an upgrade has no network. Bitnami's listens only on loopback, and does not replicate.
+    describe_server() {
+      answer=$(ask_server 'select version(), @@port, @@skip_networking, @@bind_address, @@datadir') || return 1
+      IFS=$(printf '\t') read -r version port has_no_network addresses folder <<END
+    $answer
+    END
+      case $version in *MariaDB*) product=MariaDB;; *) product=MySQL;; esac
+      version=${version%%[!0-9.]*} folder=${folder%/} is_temporary=false
+      series=$(echo "$version" | series_of)
+      case $has_no_network/$addresses in
+        1/* | ON/*) is_temporary=true;;
+        */127.0.0.1) if runs_without_replication; then is_temporary=true; fi;;
+      esac
+    }
+
+    series_of() { awk -F . '$1 ~ "^[0-9]+$" && $2 ~ "^[0-9]+$" { print $1 * 100 + $2; exit }'; }
+
+    runs_without_replication() { cat /proc/[0-9]*/cmdline 2> /dev/null | tr '\0' '\n' | grep -qxE -e '--skip-(slave|replica)-start'; }
+
+    # Finds the passwords that the pod has, and logs in with each as a client does: over the network, at the pod's own address.
+
+    # A chart may set the variables of both products. The images prefer their own.
+    find_own_setting() {
+      if [ "$product" = MySQL ]; then find_setting "MYSQL_$1" "MARIADB_$1"; else find_setting "MARIADB_$1" "MYSQL_$1"; fi
+    }
+
+    root_user() {
+      if find_own_setting ROOT_USER || find_own_setting MASTER_ROOT_USER; then printf %s "$value"; else echo root; fi
+    }
+
+    # Sets `name` to the setting that has the password of the hooks' login. It fails if they log in without one.
+    find_own_password() {
+      for variable in $ROOT_VARIABLES MARIADB_PASSWORD MYSQL_PASSWORD; do
+        if find_setting "$variable" && [ "$value" = "$MYSQL_PWD" ]; then return 0; fi
+      done
+      return 1
+    }
+
+    # for_each_password FUNCTION calls it for root and for the application, with the account, the password and the name of the setting.
+    # Of several passwords for root, the one that works on the socket counts, because the image ignores the others.
+    for_each_password() {
+      root=''
+      if find_own_password && [ "${name#*ROOT}" != "$name" ]; then
+        root=$user
+      elif find_own_setting ROOT_PASSWORD || find_own_setting MASTER_ROOT_PASSWORD; then
+        root=$(root_user)
+      fi
+      [ -z "$root" ] || "$1" "$root" "$value" "$name"
+      if find_own_setting USER && application=$value && [ "$application" != "$root" ] && find_own_setting PASSWORD; then
+        "$1" "$application" "$value" "$name"
+      fi
+    }
+
+    as_bytes() { echo "x'$(printf %s "$1" | od -An -v -tx1 | tr -d ' \n')'"; }
+
+    # Prints the condition for an account whose host, a pattern or a network, covers the pod's address.
+    covers_address() {
+      mask="substring_index(host, '/', -1)"
+      echo "ifnull('$address' like host or host like '%/%' and inet_aton(substring_index(host, '/', 1)) =
+        inet_aton('$address') & if($mask like '%.%', inet_aton($mask), ~0 << 32 - $mask), 0)"
+    }
+
+    HAS_PASSWORD="cast(plugin as binary) in ('', 'mysql_native_password', 'caching_sha2_password', 'sha256_password', 'ed25519', 'parsec')"
+
+    # list_accounts USER prints a line for each account of this name: what stands in the way of a login, and the hash of the password.
+    list_accounts() {
+      if [ "$product" = MariaDB ]; then
+        can_lock='@@max_password_errors < 4294967295'
+      elif [ "$series" -ge 800 ]; then
+        can_lock="json_extract(user_attributes, '\$.Password_locking.failed_login_attempts') > 0"
+      else
+        can_lock=false
+      fi
+      ask_server "select case when host = @@hostname then 'shadow' when not $(covers_address) then 'elsewhere' when not $HAS_PASSWORD then 'plugin'
+          when cast(ssl_type as binary) in ('X509', 'SPECIFIED') then 'certificate' when $can_lock then 'locks' else 'open' end, hex(authentication_string)
+        from mysql.user where cast(user as binary) = $(as_bytes "$1") or user = '' and host = @@hostname"
+    }
+
+    # try_password USER PASSWORD prints 0, or the number of the error. No option file may supply another password.
+    try_password() {
+      if [ "$program" = mariadb ] || [ "$product" = MariaDB ]; then tls='--loose-ssl --loose-skip-ssl-verify-server-cert'; else tls=''; fi
+      if outcome=$(MYSQL_PWD=$2 "$program" --no-defaults $tls --user="$1" --host="$address" --port="$port" --protocol=tcp --connect-timeout=3 \
+        --execute='select 1' 2>&1); then echo 0; else error_code "$outcome" | grep . || echo 2000; fi
+    }
+
+    # Prints why a login would prove nothing, or could do harm.
+    obstacle_in() {
+      case $1 in
+        *shadow*) echo "an account for the pod's host name takes precedence";;
+        *plugin*) echo "the account logs in through another plugin";;
+        *certificate*) echo "the account needs a client certificate";;
+        *locks*) echo "failed logins would lock the account";;
+        *open*) ;;
+        *) echo "the account may not log in from the pod's address";;
+      esac
+    }
+
+    # A rejected password is tried again when it, the account or the server's run has changed, and otherwise after an hour.
+    check_password() {
+      accounts=$(list_accounts "$1" 2>&1) || { report_unchecked "$1" "the user $(printable "$user") cannot read the accounts"; return; }
+      if [ -z "$accounts" ]; then
+        # A new replica gets the accounts from its source.
+        if read_replica_status && [ -z "$status" ]; then report_rejection "$1" "$3" ', and has no such account'; else report_unchecked "$1" 'this replica lacks the account'; fi
+        return
+      fi
+      obstacle=$(obstacle_in "$accounts")
+      [ -z "$obstacle" ] || { report_unchecked "$1" "$obstacle"; return; }
+      state="$server_run $accounts $2"
+      if ! recall_failure "$1" "$state"; then
+        code=$(try_password "$1" "$2")
+        if is_rejection "$code"; then note_failure "$1" "$state" 3600 "$code"; elif [ "$code" != 0 ]; then note_failure "$1" "$state" 300 "$code"; fi
+      fi
+      if [ "$code" = 0 ]; then
+        printf '%s\n' "ok: The server accepts the password of $(printable "$1") in $(source_of "$3")."
+      elif is_rejection "$code"; then
+        report_rejection "$1" "$3"
+      else
+        report_unchecked "$1" "a login at the pod's address ends with error $code"
+      fi
+    }
+
+    print_setting() { echo "$3"; }
+
+    report_passwords() {
+      address=$(own_address)
+      if [ -z "$(for_each_password print_setting)" ]; then
+        report_unchecked root 'the pod has none'
+      elif [ -z "$address" ]; then
+        report_unchecked 'each account' "/etc/hosts does not have the pod's address"
+      else
+        for_each_password check_password
+      fi
+    }
+
+    # Reports why log_in has failed. The other passwords are not tried then, because it is unknown whether that would lock an account.
+    report_failed_login() {
+      if ! is_rejection "${code:-}"; then
+        echo "error: The hooks cannot log in as $(printable "$user") (ERROR ${code:-2000}). Check that the server runs. [not-checked]"
+      elif find_own_password; then
+        report_rejection "$user" "$name" " (ERROR $code), so the hooks cannot log in either"
+      else
+        echo "error: The hooks cannot log in as $(printable "$user") (ERROR $code). $LOGIN_ADVICE [not-checked]"
+      fi
+    }
+
+    # MySQL 8.4 turns the plugin mysql_native_password off unless an option asks for it, and 9.0 lacks it. Both upgrade the files first.
+    # While the plugin is off, its accounts cannot log in anyway.
+    report_old_plugin() {
+      [ "$product" = MySQL ] && [ "$series" -lt 900 ] || return 0
+      if ! old=$(ask_server "select left(concat(user, '@', host), 40) from mysql.user where plugin = 'mysql_native_password' and account_locked = 'N'
+        and exists (select 1 from information_schema.plugins where plugin_name = 'mysql_native_password' and plugin_status = 'ACTIVE')
+        order by user, host limit 4" 2> /dev/null); then
+        echo "warning: The user $(printable "$user") cannot read the accounts, so it is unknown whether an upgrade would lock some out. [not-checked]"
+        return
+      fi
+      [ -n "$old" ] || return 0
+      old=$(printf '%s\n' "$old" | awk 'NR < 4 { printf "%s%s", (NR > 1 ? ", " : ""), $0 } NR == 4 { printf " and others" }')
+      if [ "$series" -lt 800 ]; then remedy='In MySQL 8.0, run'; else remedy=Run; fi
+      remedy="$remedy ALTER USER ... IDENTIFIED WITH caching_sha2_password BY ... for each"
+      [ "$series" -ge 804 ] ||
+        printf '%s\n' "blocks: 8.4 MySQL 8.4 turns off mysql_native_password, and would lock out $old. $remedy, or start 8.4 with --mysql-native-password=ON."
+      printf '%s\n' "blocks: 9.0 MySQL 9 lacks mysql_native_password, and would lock out $old. $remedy."
+    }
+
+    if ! log_in; then
+      is_rejection "$code" || exit 1
+      report_failed_login
+      exit 0
+    fi
+    describe_server || exit 1
+    if $is_temporary; then exit 0; fi
+    echo "version: $product $version"
+    printf '%s\n' "folder: $folder"
+    report_old_plugin
+    report_passwords | sed '/^ok: /d'
+  store-password.sh: |
+    #!/bin/sh
+    # Makes the server accept the passwords that this pod has for root and for the application. It creates no account, and changes no privilege.
+    # The account for replication keeps its password, because each replica has stored the old one.
+    set -eu
+    # Finds the client of MySQL or MariaDB, the login and the server's socket, and has the calls of the client.
+    # find_setting NAME... sets `value` to the first of these variables that is set, or to the content of the file that NAME_FILE names.
+    # It fails if there is none.
+    find_setting() {
+      for name; do
+        eval "value=\${$name:-} value_file=\${${name}_FILE:-}"
+        if [ -z "$value" ] && [ -r "$value_file" ]; then value=$(cat "$value_file"); fi
+        if [ -n "$value" ]; then return 0; fi
+      done
+      return 1
+    }
+
+    # Sets `user` and MYSQL_PWD. A replica may have only the root password of its source. If the image has made up a password for root,
+    # only the application's user is left.
+    find_login() {
+      find_setting MARIADB_ROOT_USER MYSQL_ROOT_USER MARIADB_MASTER_ROOT_USER MYSQL_MASTER_ROOT_USER || value=root
+      user=$value
+      if find_setting MARIADB_ROOT_PASSWORD MYSQL_ROOT_PASSWORD MARIADB_MASTER_ROOT_PASSWORD MYSQL_MASTER_ROOT_PASSWORD MYSQL_PWD; then
+        export MYSQL_PWD="$value"
+      elif find_setting MARIADB_RANDOM_ROOT_PASSWORD MYSQL_RANDOM_ROOT_PASSWORD MARIADB_ROOT_PASSWORD_HASH && find_setting MARIADB_USER MYSQL_USER; then
+        user=$value
+        if find_setting MARIADB_PASSWORD MYSQL_PASSWORD; then export MYSQL_PWD="$value"; fi
+      fi
+    }
+
+    # Sets `socket` to the one on which the server listens. The socket needs neither a port nor TLS, and root may log in only there.
+    find_socket() {
+      socket=''
+      [ -r /proc/net/unix ] || return 0
+      # The flags 00010000 mark a listener. Abstract sockets begin with @.
+      socket=$(awk '$4 == "00010000" && $8 ~ "^[^@]*(mysql|maria)" && $8 !~ "mysqlx|router" { print $8; exit }' /proc/net/unix)
+    }
+
+    if command -v mariadb > /dev/null; then program=mariadb; else program=mysql; fi
+    given_password=${MYSQL_PWD:-}
+
+    # use_login NAME logs in as root with the password in this variable. A chart may set one that its image ignores, so the likely one can be
+    # wrong. The application's user is no substitute, because it cannot see whether the server is a replica.
+    use_login() {
+      export MYSQL_PWD="$given_password"
+      case $1 in
+        likely) find_login;;
+        none) user=root MYSQL_PWD='';;
+        *) find_setting "$1" && user=root MYSQL_PWD=$value;;
+      esac
+    }
+
+    # The login that has worked last, so that the server does not log a failed one at each check.
+    LOGIN_FILE=/guardian/login
+    { [ -r $LOGIN_FILE ] && read -r login < $LOGIN_FILE && use_login "$login"; } || use_login likely
+
+    is_wrong_login() {
+      case $1 in *'ERROR 1045'* | *'ERROR 1698'*) return 0;; esac
+      return 1
+    }
+
+    # choose_login COMMAND... runs a statement with this command for each login of the pod, and keeps the first one that the server accepts.
+    choose_login() {
+      tried=''
+      for login in likely MARIADB_ROOT_PASSWORD MYSQL_ROOT_PASSWORD MARIADB_MASTER_ROOT_PASSWORD MYSQL_MASTER_ROOT_PASSWORD MYSQL_PWD none; do
+        use_login $login || continue
+        case $tried in *"|$user|$MYSQL_PWD|"*) continue;; esac
+        tried="$tried|$user|$MYSQL_PWD|"
+        if login_error=$("$@" 'select 1' 2>&1); then
+          echo $login 2> /dev/null > $LOGIN_FILE || true
+          return 0
+        fi
+        is_wrong_login "$login_error" || break
+      done
+      use_login likely
+      return 1
+    }
+
+    fail() { echo "$1" >&2; exit 1; }
+
+    client() { "$program" --user="$user" --connect-timeout=3 --batch --skip-column-names "$@"; }
+
+    # sql STATEMENTS [OPTION...] asks the server of this pod.
+    sql() {
+      { sql_error=$(ask_server "$@" 2>&1 >&3) && return; } 3>&1
+      if is_wrong_login "$sql_error" && choose_login ask_server; then ask_server "$@"; else echo "$sql_error" >&2; return 1; fi
+    }
+
+    ask_server() {
+      [ -n "${socket:-}" ] || find_socket
+      statements=$1
+      shift
+      client --host=localhost --protocol=socket ${socket:+"--socket=$socket"} --execute="$statements" "$@"
+    }
+
+    LOGIN_ADVICE="Set MYSQL_ROOT_PASSWORD or MYSQL_ROOT_PASSWORD_FILE in the container to the password that the database has."
+
+    # Sets `status` to the replica status as lines of NAME=VALUE, with the names of MySQL 8.4. It is empty in a server without a source,
+    # and for a user who may not see it.
+    read_replica_status() {
+      if ! status=$(sql 'show replica status' --column-names --vertical 2>&1); then
+        case $status in
+        *'ERROR 1064'*) status=$(sql 'show slave status' --column-names --vertical) || return 1;;
+        *'ERROR 1227'*) status='';;
+        *) echo "$status" >&2; return 1;;
+        esac
+      fi
+      [ -z "$status" ] || status=$(printf '%s\n' "$status" | sed 's/^ *//; s/: /=/; s/^Slave_/Replica_/; s/^\([A-Za-z_]*\)Master/\1Source/')
+    }
+
+    # MariaDB 12 prints OFF in place of 0.
+    is_read_only() {
+      read_only=$(sql 'select @@read_only') || exit 1
+      [ "$read_only" != 0 ] && [ "$read_only" != OFF ]
+    }
+
+    # The login of the commands that only observe the server. They do not repeat a rejected one for five minutes.
+    # What the checks of passwords have in common: the address that clients use, and notes of failed logins, so that those are seldom repeated.
+    # Prints the address at which clients reach this pod, as the kubelet has written it down. In the host's network, it prints nothing.
+    own_address() {
+      awk -v pod="$GUARDIAN_POD" '$1 !~ /^(#|127[.]|::1$)/ { for (n = 2; n <= NF; n++) if ($n == pod) { print $1; exit } }' /etc/hosts 2> /dev/null || true
+    }
+
+    printable() { printf '%.80s' "$1" | tr '\000-\037' ' '; }
+
+    # The digest is too short to give away a password in the text.
+    short_digest() { printf '%s' "$1" | sha256sum | cut -c 1-6; }
+
+    # note_failure ACCOUNT STATE SECONDS CODE notes that a login has failed. The note holds for these seconds, unless the state changes.
+    note_failure() {
+      ${may_write:-true} || return 0
+      { echo "$(short_digest "$2") $(($(date +%s) + $3)) $4" > "/guardian/failed-login-$(short_digest "$1")"; } 2> /dev/null || true
+    }
+
+    # recall_failure ACCOUNT STATE sets `code` to that of a note which still holds, and fails if there is none.
+    recall_failure() {
+      { read -r _digest _end code < "/guardian/failed-login-$(short_digest "$1")"; } 2> /dev/null &&
+        [ "$_digest" = "$(short_digest "$2")" ] && [ "$(date +%s)" -lt "${_end:-0}" ]
+    }
+
+    forget_failures() { rm -f /guardian/failed-login-*; }
+
+    # The task store-password logs in with the password in this file, if the server accepts none that the pod has.
+    PREVIOUS_PASSWORD=/guardian/previous-password
+
+    # Sets `previous_password`, and deletes the file, so that it serves one run.
+    take_previous_password() {
+      previous_password=$(cat $PREVIOUS_PASSWORD 2> /dev/null) || true
+      rm -f $PREVIOUS_PASSWORD
+    }
+
+    previous_password_advice() {
+      echo "Pass the previous password to: kubectl -n $GUARDIAN_NAMESPACE exec -i $GUARDIAN_POD -- sh -c 'cat > $PREVIOUS_PASSWORD'. Then run this task again."
+    }
+
+    ROOT_VARIABLES='MARIADB_ROOT_PASSWORD MYSQL_ROOT_PASSWORD MARIADB_MASTER_ROOT_PASSWORD MYSQL_MASTER_ROOT_PASSWORD'
+
+    # error_code OUTPUT prints the number of the client's error. Its text may quote a statement.
+    error_code() { printf '%s\n' "$1" | sed -n 's/^ERROR \([0-9]*\).*/\1/p' | tail -n 1; }
+
+    # The password is wrong or has expired, or wrong ones have blocked the account.
+    is_rejection() {
+      case $1 in 1045 | 1698 | 1820 | 1862 | 3955 | 4150) return 0;; esac
+      return 1
+    }
+
+    # Chooses the login, or fails with the number of the error in `code`. `server_run` is the inode of the socket, which each start changes.
+    log_in() {
+      find_socket
+      server_run=$(awk -v socket="$socket" '$4 == "00010000" && $8 == socket { print $7; exit }' /proc/net/unix 2> /dev/null) || true
+      own_state=$server_run$(for variable in $ROOT_VARIABLES MARIADB_PASSWORD MYSQL_PASSWORD; do ! find_setting "$variable" || printf ' %s' "$value"; done)
+      if recall_failure 'the hooks' "$own_state"; then use_login likely; return 1; fi
+      login_error=$(ask_server 'select 1' 2>&1) && return
+      if is_wrong_login "$login_error" && choose_login ask_server; then return; fi
+      code=$(error_code "$login_error")
+      if is_rejection "$code"; then note_failure 'the hooks' "$own_state" 300 "$code"; fi
+      return 1
+    }
+
+    # Sets `product`, `version`, `series` (804 for 8.4), `port`, `folder` and `is_temporary`.
+    # The server that an image runs for its first start or for an upgrade has no network. Bitnami's listens only on loopback, and does not replicate.
+    describe_server() {
+      answer=$(ask_server 'select version(), @@port, @@skip_networking, @@bind_address, @@datadir') || return 1
+      IFS=$(printf '\t') read -r version port has_no_network addresses folder <<END
+    $answer
+    END
+      case $version in *MariaDB*) product=MariaDB;; *) product=MySQL;; esac
+      version=${version%%[!0-9.]*} folder=${folder%/} is_temporary=false
+      series=$(echo "$version" | series_of)
+      case $has_no_network/$addresses in
+        1/* | ON/*) is_temporary=true;;
+        */127.0.0.1) if runs_without_replication; then is_temporary=true; fi;;
+      esac
+    }
+
+    series_of() { awk -F . '$1 ~ "^[0-9]+$" && $2 ~ "^[0-9]+$" { print $1 * 100 + $2; exit }'; }
+
+    runs_without_replication() { cat /proc/[0-9]*/cmdline 2> /dev/null | tr '\0' '\n' | grep -qxE -e '--skip-(slave|replica)-start'; }
+
+    # Finds the passwords that the pod has, and logs in with each as a client does: over the network, at the pod's own address.
+
+    # A chart may set the variables of both products. The images prefer their own.
+    find_own_setting() {
+      if [ "$product" = MySQL ]; then find_setting "MYSQL_$1" "MARIADB_$1"; else find_setting "MARIADB_$1" "MYSQL_$1"; fi
+    }
+
+    root_user() {
+      if find_own_setting ROOT_USER || find_own_setting MASTER_ROOT_USER; then printf %s "$value"; else echo root; fi
+    }
+
+    # Sets `name` to the setting that has the password of the hooks' login. It fails if they log in without one.
+    find_own_password() {
+      for variable in $ROOT_VARIABLES MARIADB_PASSWORD MYSQL_PASSWORD; do
+        if find_setting "$variable" && [ "$value" = "$MYSQL_PWD" ]; then return 0; fi
+      done
+      return 1
+    }
+
+    # for_each_password FUNCTION calls it for root and for the application, with the account, the password and the name of the setting.
+    # Of several passwords for root, the one that works on the socket counts, because the image ignores the others.
+    for_each_password() {
+      root=''
+      if find_own_password && [ "${name#*ROOT}" != "$name" ]; then
+        root=$user
+      elif find_own_setting ROOT_PASSWORD || find_own_setting MASTER_ROOT_PASSWORD; then
+        root=$(root_user)
+      fi
+      [ -z "$root" ] || "$1" "$root" "$value" "$name"
+      if find_own_setting USER && application=$value && [ "$application" != "$root" ] && find_own_setting PASSWORD; then
+        "$1" "$application" "$value" "$name"
+      fi
+    }
+
+    as_bytes() { echo "x'$(printf %s "$1" | od -An -v -tx1 | tr -d ' \n')'"; }
+
+    # Prints the condition for an account whose host, a pattern or a network, covers the pod's address.
+    covers_address() {
+      mask="substring_index(host, '/', -1)"
+      echo "ifnull('$address' like host or host like '%/%' and inet_aton(substring_index(host, '/', 1)) =
+        inet_aton('$address') & if($mask like '%.%', inet_aton($mask), ~0 << 32 - $mask), 0)"
+    }
+
+    HAS_PASSWORD="cast(plugin as binary) in ('', 'mysql_native_password', 'caching_sha2_password', 'sha256_password', 'ed25519', 'parsec')"
+
+    # list_accounts USER prints a line for each account of this name: what stands in the way of a login, and the hash of the password.
+    list_accounts() {
+      if [ "$product" = MariaDB ]; then
+        can_lock='@@max_password_errors < 4294967295'
+      elif [ "$series" -ge 800 ]; then
+        can_lock="json_extract(user_attributes, '\$.Password_locking.failed_login_attempts') > 0"
+      else
+        can_lock=false
+      fi
+      ask_server "select case when host = @@hostname then 'shadow' when not $(covers_address) then 'elsewhere' when not $HAS_PASSWORD then 'plugin'
+          when cast(ssl_type as binary) in ('X509', 'SPECIFIED') then 'certificate' when $can_lock then 'locks' else 'open' end, hex(authentication_string)
+        from mysql.user where cast(user as binary) = $(as_bytes "$1") or user = '' and host = @@hostname"
+    }
+
+    # try_password USER PASSWORD prints 0, or the number of the error. No option file may supply another password.
+    try_password() {
+      if [ "$program" = mariadb ] || [ "$product" = MariaDB ]; then tls='--loose-ssl --loose-skip-ssl-verify-server-cert'; else tls=''; fi
+      if outcome=$(MYSQL_PWD=$2 "$program" --no-defaults $tls --user="$1" --host="$address" --port="$port" --protocol=tcp --connect-timeout=3 \
+        --execute='select 1' 2>&1); then echo 0; else error_code "$outcome" | grep . || echo 2000; fi
+    }
+
+    # Prints why a login would prove nothing, or could do harm.
+    obstacle_in() {
+      case $1 in
+        *shadow*) echo "an account for the pod's host name takes precedence";;
+        *plugin*) echo "the account logs in through another plugin";;
+        *certificate*) echo "the account needs a client certificate";;
+        *locks*) echo "failed logins would lock the account";;
+        *open*) ;;
+        *) echo "the account may not log in from the pod's address";;
+      esac
+    }
+
+    log_in_with_previous_password() {
+      is_rejection "$code" || fail "The server in $GUARDIAN_POD does not answer (ERROR ${code:-2000}). Nothing was changed."
+      if [ -n "$previous_password" ]; then
+        MYSQL_PWD=$previous_password
+        if ask_server 'select 1' > /dev/null 2>&1; then return; fi
+        echo "The server rejects the previous password, too." >&2
+      fi
+      fail "The server accepts no password that $GUARDIAN_POD has for $user. Nothing was changed. $(previous_password_advice)
+    If that password is lost, mount a Secret with the line ALTER USER '$user'@'localhost' IDENTIFIED BY 'NEW_PASSWORD'; and start the server once
+    with --init-file=PATH_OF_THAT_FILE. Then run this task again, and remove the option."
+    }
+
+    # These passwords stay: those of accounts that are only for other hosts, and those that the server accepts, which it may refuse to set again.
+    plan_change() {
+      accounts=$(list_accounts "$1") || fail "The user $user cannot read the accounts. Nothing was changed. $LOGIN_ADVICE"
+      is_concerned="host in ('localhost', '127.0.0.1', '::1') or $(covers_address)"
+      if [ -z "$(obstacle_in "$accounts")" ] && [ "$(try_password "$1" "$2")" = 0 ]; then
+        # Only root's account for the socket can still have another password.
+        if [ "$1" != "$user" ] || [ "$2" = "$MYSQL_PWD" ]; then return; fi
+        is_concerned="host = 'localhost'"
+      fi
+      hosts=$(ask_server "select host from mysql.user where cast(user as binary) = $(as_bytes "$1") and $HAS_PASSWORD and ($is_concerned)")
+      if [ -z "$hosts" ]; then
+        lacking="$lacking $(printable "$1")"
+        return
+      fi
+      # SET PASSWORD keeps the account's plugin, and the binary log gets only the hash.
+      if [ "$product" = MariaDB ]; then password="password($(quoted "$2"))"; else password=$(quoted "$2"); fi
+      for host in $hosts; do
+        statements_to_run="$statements_to_run set password for $(quoted "$1")@$(quoted "$host") = $password;"
+      done
+      changed="$changed $(printable "$1")"
+    }
+
+    quoted() { printf "'%s'" "$(printf '%s\n' "$1" | sed "s/[\\\\']/\\\\&/g")"; }
+
+    # MariaDB's query logs would get the passwords. Reloading the privileges ends the blocks that failed logins have caused.
+    run_changes() {
+      if [ "$product" = MariaDB ]; then no_logs=', sql_log_off = 1, slow_query_log = 0'; else no_logs=''; fi
+      outcome=$(printf '%s\n' "set sql_mode = ''$no_logs;" "$statements_to_run" 'flush local privileges;' |
+        client --host=localhost --protocol=socket ${socket:+"--socket=$socket"} --default-character-set=utf8mb4 --binary-mode 2>&1) ||
+        fail "The server has refused a password with error $(error_code "$outcome"). Compare it with the server's rules for passwords, and run guardian check."
+    }
+
+    take_previous_password
+    forget_failures
+    log_in || log_in_with_previous_password
+    describe_server
+    read_replica_status
+    if $is_temporary; then fail "The server in $GUARDIAN_POD is still being set up. Nothing was changed."; fi
+    if [ -n "$status" ] || is_read_only; then fail "$GUARDIAN_POD is a replica, or read-only. Run this task in the primary. Nothing was changed."; fi
+
+    address=$(own_address) statements_to_run='' changed='' lacking=''
+    for_each_password plan_change
+    if [ -n "$changed" ]; then
+      run_changes
+      forget_failures
+      printf '%s\n' "The server has stored this pod's password for:$changed."
+    fi
+    [ -z "$lacking" ] || fail "The server has no account with a password for:$lacking. Create it with CREATE USER and GRANT, or remove its variables from the pod."
+    [ -n "$changed" ] || echo "The server already accepts the passwords that this pod has."
+  certificate.sh: |
+    #!/bin/sh
+    # The task reload-certificate, and the metrics of the server's certificate.
+    set -eu
+    # Finds the client of MySQL or MariaDB, the login and the server's socket, and has the calls of the client.
+    # find_setting NAME... sets `value` to the first of these variables that is set, or to the content of the file that NAME_FILE names.
+    # It fails if there is none.
+    find_setting() {
+      for name; do
+        eval "value=\${$name:-} value_file=\${${name}_FILE:-}"
+        if [ -z "$value" ] && [ -r "$value_file" ]; then value=$(cat "$value_file"); fi
+        if [ -n "$value" ]; then return 0; fi
+      done
+      return 1
+    }
+
+    # Sets `user` and MYSQL_PWD. A replica may have only the root password of its source. If the image has made up a password for root,
+    # only the application's user is left.
+    find_login() {
+      find_setting MARIADB_ROOT_USER MYSQL_ROOT_USER MARIADB_MASTER_ROOT_USER MYSQL_MASTER_ROOT_USER || value=root
+      user=$value
+      if find_setting MARIADB_ROOT_PASSWORD MYSQL_ROOT_PASSWORD MARIADB_MASTER_ROOT_PASSWORD MYSQL_MASTER_ROOT_PASSWORD MYSQL_PWD; then
+        export MYSQL_PWD="$value"
+      elif find_setting MARIADB_RANDOM_ROOT_PASSWORD MYSQL_RANDOM_ROOT_PASSWORD MARIADB_ROOT_PASSWORD_HASH && find_setting MARIADB_USER MYSQL_USER; then
+        user=$value
+        if find_setting MARIADB_PASSWORD MYSQL_PASSWORD; then export MYSQL_PWD="$value"; fi
+      fi
+    }
+
+    # Sets `socket` to the one on which the server listens. The socket needs neither a port nor TLS, and root may log in only there.
+    find_socket() {
+      socket=''
+      [ -r /proc/net/unix ] || return 0
+      # The flags 00010000 mark a listener. Abstract sockets begin with @.
+      socket=$(awk '$4 == "00010000" && $8 ~ "^[^@]*(mysql|maria)" && $8 !~ "mysqlx|router" { print $8; exit }' /proc/net/unix)
+    }
+
+    if command -v mariadb > /dev/null; then program=mariadb; else program=mysql; fi
+    given_password=${MYSQL_PWD:-}
+
+    # use_login NAME logs in as root with the password in this variable. A chart may set one that its image ignores, so the likely one can be
+    # wrong. The application's user is no substitute, because it cannot see whether the server is a replica.
+    use_login() {
+      export MYSQL_PWD="$given_password"
+      case $1 in
+        likely) find_login;;
+        none) user=root MYSQL_PWD='';;
+        *) find_setting "$1" && user=root MYSQL_PWD=$value;;
+      esac
+    }
+
+    # The login that has worked last, so that the server does not log a failed one at each check.
+    LOGIN_FILE=/guardian/login
+    { [ -r $LOGIN_FILE ] && read -r login < $LOGIN_FILE && use_login "$login"; } || use_login likely
+
+    is_wrong_login() {
+      case $1 in *'ERROR 1045'* | *'ERROR 1698'*) return 0;; esac
+      return 1
+    }
+
+    # choose_login COMMAND... runs a statement with this command for each login of the pod, and keeps the first one that the server accepts.
+    choose_login() {
+      tried=''
+      for login in likely MARIADB_ROOT_PASSWORD MYSQL_ROOT_PASSWORD MARIADB_MASTER_ROOT_PASSWORD MYSQL_MASTER_ROOT_PASSWORD MYSQL_PWD none; do
+        use_login $login || continue
+        case $tried in *"|$user|$MYSQL_PWD|"*) continue;; esac
+        tried="$tried|$user|$MYSQL_PWD|"
+        if login_error=$("$@" 'select 1' 2>&1); then
+          echo $login 2> /dev/null > $LOGIN_FILE || true
+          return 0
+        fi
+        is_wrong_login "$login_error" || break
+      done
+      use_login likely
+      return 1
+    }
+
+    fail() { echo "$1" >&2; exit 1; }
+
+    client() { "$program" --user="$user" --connect-timeout=3 --batch --skip-column-names "$@"; }
+
+    ask_server() {
+      [ -n "${socket:-}" ] || find_socket
+      statements=$1
+      shift
+      client --host=localhost --protocol=socket ${socket:+"--socket=$socket"} --execute="$statements" "$@"
+    }
+
+    # Warnings of the client come before its answer or its error.
+    last_line() { printf '%s\n' "$1" | tail -n 1; }
+
+    LOGIN_ADVICE="Set MYSQL_ROOT_PASSWORD or MYSQL_ROOT_PASSWORD_FILE in the container to the password that the database has."
+
+    # The digest is too short to give away a password in the text.
+    short_digest() { printf '%s' "$1" | sha256sum | cut -c 1-6; }
+
+    # note_failure ACCOUNT STATE SECONDS CODE notes that a login has failed. The note holds for these seconds, unless the state changes.
+    note_failure() {
+      ${may_write:-true} || return 0
+      { echo "$(short_digest "$2") $(($(date +%s) + $3)) $4" > "/guardian/failed-login-$(short_digest "$1")"; } 2> /dev/null || true
+    }
+
+    # recall_failure ACCOUNT STATE sets `code` to that of a note which still holds, and fails if there is none.
+    recall_failure() {
+      { read -r _digest _end code < "/guardian/failed-login-$(short_digest "$1")"; } 2> /dev/null &&
+        [ "$_digest" = "$(short_digest "$2")" ] && [ "$(date +%s)" -lt "${_end:-0}" ]
+    }
+
+    # The task store-password logs in with the password in this file, if the server accepts none that the pod has.
+    PREVIOUS_PASSWORD=/guardian/previous-password
+
+    ROOT_VARIABLES='MARIADB_ROOT_PASSWORD MYSQL_ROOT_PASSWORD MARIADB_MASTER_ROOT_PASSWORD MYSQL_MASTER_ROOT_PASSWORD'
+
+    # error_code OUTPUT prints the number of the client's error. Its text may quote a statement.
+    error_code() { printf '%s\n' "$1" | sed -n 's/^ERROR \([0-9]*\).*/\1/p' | tail -n 1; }
+
+    # The password is wrong or has expired, or wrong ones have blocked the account.
+    is_rejection() {
+      case $1 in 1045 | 1698 | 1820 | 1862 | 3955 | 4150) return 0;; esac
+      return 1
+    }
+
+    # Chooses the login, or fails with the number of the error in `code`. `server_run` is the inode of the socket, which each start changes.
+    log_in() {
+      find_socket
+      server_run=$(awk -v socket="$socket" '$4 == "00010000" && $8 == socket { print $7; exit }' /proc/net/unix 2> /dev/null) || true
+      own_state=$server_run$(for variable in $ROOT_VARIABLES MARIADB_PASSWORD MYSQL_PASSWORD; do ! find_setting "$variable" || printf ' %s' "$value"; done)
+      if recall_failure 'the hooks' "$own_state"; then use_login likely; return 1; fi
+      login_error=$(ask_server 'select 1' 2>&1) && return
+      if is_wrong_login "$login_error" && choose_login ask_server; then return; fi
+      code=$(error_code "$login_error")
+      if is_rejection "$code"; then note_failure 'the hooks' "$own_state" 300 "$code"; fi
+      return 1
+    }
+
+    # Sets `product`, `version`, `series` (804 for 8.4), `port`, `folder` and `is_temporary`.
+    # The server that an image runs for its first start or for an upgrade has no network. Bitnami's listens only on loopback, and does not replicate.
+    describe_server() {
+      answer=$(ask_server 'select version(), @@port, @@skip_networking, @@bind_address, @@datadir') || return 1
+      IFS=$(printf '\t') read -r version port has_no_network addresses folder <<END
+    $answer
+    END
+      case $version in *MariaDB*) product=MariaDB;; *) product=MySQL;; esac
+      version=${version%%[!0-9.]*} folder=${folder%/} is_temporary=false
+      series=$(echo "$version" | series_of)
+      case $has_no_network/$addresses in
+        1/* | ON/*) is_temporary=true;;
+        */127.0.0.1) if runs_without_replication; then is_temporary=true; fi;;
+      esac
+    }
+
+    series_of() { awk -F . '$1 ~ "^[0-9]+$" && $2 ~ "^[0-9]+$" { print $1 * 100 + $2; exit }'; }
+
+    runs_without_replication() { cat /proc/[0-9]*/cmdline 2> /dev/null | tr '\0' '\n' | grep -qxE -e '--skip-(slave|replica)-start'; }
+
+    # Notices renewed TLS files, has the server load them, and finds out when the certificate that clients see expires.
+    #
+    # One script serves the task `reload-certificate` and the metrics `tls_certificate_expiry_timestamp_seconds`, with the label `port`, and
+    # `tls_certificate_files_changed`. A rule runs the task when the latter is above 0, so the history has records only of renewals, and
+    # none without TLS. The script ends with `run_certificate_hook`, and before that, it provides:
+    #
+    #   certificate_files   the certificate, its key and the authorities, one path on each line. It is empty without TLS
+    #   server_start        when the server started, as Unix time
+    #   server_run          a word that changes with each start of the server
+    #   tls_port            the port, which is the label of the expiry
+    #   load_certificate    a function that makes the server load the files. It fails with a message if the server keeps the old ones
+    #   served_expiry       a function that prints the end of validity as Unix time, or nothing if it cannot be found out
+    RELOAD_NOTE=/guardian/certificate-reload EXPIRY_NOTE=/guardian/certificate-expiry
+
+    # describe_files FORMAT prints a line of stat for each file. The kubelet renews a Secret by changing a link, so links are followed.
+    describe_files() {
+      printf '%s\n' "$certificate_files" | while IFS='' read -r _file; do
+        if [ -e "$_file" ]; then stat -L -c "$1" "$_file"; fi
+      done
+    }
+
+    files_version() { describe_files %i.%s.%Y | tr '\n' /; }
+
+    # Succeeds if the server has neither started with the present files nor been given them. For two minutes after an attempt, it fails, so
+    # that the rule ends, and can be triggered again. Files that the server has refused are tried again after an hour.
+    has_new_certificate_files() {
+      if { read -r _time _run _version _result < $RELOAD_NOTE; } 2> /dev/null && [ "$_run" = "$server_run" ]; then
+        _age=$(($(date +%s) - _time))
+        [ $_age -ge 120 ] && { [ "$_version" != "$(files_version)" ] || { [ "$_result" != loaded ] && [ $_age -ge 3600 ]; }; }
+      else
+        describe_files %Z | awk -v start="$server_start" '$1 >= start { is_new = 1 } END { exit !is_new }'
+      fi
+    }
+
+    note_reload() { { echo "$(date +%s) $server_run $_version $1" > $RELOAD_NOTE; } 2> /dev/null || true; }
+
+    reload_certificate() {
+      _version=$(files_version)
+      note_reload tried
+      (load_certificate) || exit 1
+      note_reload loaded
+      echo "The server has loaded its certificate again."
+    }
+
+    # A server logs a handshake that is not followed by a login. So the answer is kept for an hour, unless something has changed.
+    print_certificate_expiry() {
+      _state=$server_run/$(files_version)$({ tr ' ' / < $RELOAD_NOTE; } 2> /dev/null || true)/$(($(date +%s) / 3600))
+      if ! { read -r _noted _expiry < $EXPIRY_NOTE; } 2> /dev/null || [ "$_noted" != "$_state" ]; then
+        _expiry=$(served_expiry)
+        [ -z "$_expiry" ] || { echo "$_state $_expiry" > $EXPIRY_NOTE; } 2> /dev/null || true
+      fi
+      [ -z "$_expiry" ] || echo "$tls_port $_expiry"
+    }
+
+    run_certificate_hook() {
+      case $GUARDIAN_HOOK in
+      *expiry*) [ -z "$certificate_files" ] || print_certificate_expiry;;
+      metrics.*) if [ -n "$certificate_files" ] && has_new_certificate_files; then echo 1; else echo 0; fi;;
+      *) if [ -n "$certificate_files" ]; then reload_certificate; else echo "The server uses no TLS, so there is nothing to reload."; fi;;
+      esac
+    }
+
+    # Turns a line with a time in UTC into Unix time. It has the form `20270131235959`, or OpenSSL's `Jan 31 23:59:59 2027 GMT`.
+    unix_time() {
+      awk -F '[ :]+' '
+        /^[0-9]+$/ { y = substr($0, 1, 4); m = substr($0, 5, 2) + 0; d = substr($0, 7, 2); s = substr($0, 9, 2) * 3600 + substr($0, 11, 2) * 60 + substr($0, 13, 2) }
+        / GMT$/ { y = $6; m = (index("JanFebMarAprMayJunJulAugSepOctNovDec", $1) + 2) / 3; d = $2; s = $3 * 3600 + $4 * 60 + $5 }
+        y {
+          if (m < 3) { y--; m += 12 }
+          printf "%.0f\n", (365 * y + int(y / 4) - int(y / 100) + int(y / 400) + int((153 * (m - 3) + 2) / 5) + d - 719469) * 86400 + s
+        }'
+    }
+
+    # status_of NAME [OPTION...]
+    status_of() {
+      status_name=$1
+      shift
+      ask_server "show global status like '$status_name'" "$@" | cut -f2
+    }
+
+    # MariaDB tells only a session with TLS about the certificate.
+    served_expiry() {
+      if [ "$product" = MariaDB ]; then set -- --ssl --skip-ssl-verify-server-cert; fi
+      status_of Ssl_server_not_after "$@" | unix_time
+    }
+
+    load_certificate() {
+      [ "$series" -ge 800 ] || fail "MySQL $version loads a certificate only at its start. Run kubectl rollout restart."
+      if [ "$product" = MariaDB ]; then reload='flush local ssl'; else reload='alter instance reload tls'; fi
+      outcome=$(ask_server "$reload" 2>&1) || fail "The server keeps its previous certificate: $(last_line "$outcome")"
+    }
+
+    log_in || fail "The hooks cannot log in as $user (ERROR ${code:-2000})."
+    describe_server
+    certificate_files=$(ask_server "select @@ssl_cert, @@ssl_key, @@ssl_ca from dual where @@ssl_cert <> ''" | tr '\t' '\n' |
+      awk -v folder="$folder" 'NF && $0 != "NULL" { print ($0 ~ "^/" ? "" : folder "/") $0 }')
+    uptime=$(status_of Uptime)
+    server_start=$(($(date +%s) - uptime)) tls_port=$port
+    run_certificate_hook
   preflight.sh: |
     #!/bin/sh
     # Tests what the policy assumes, and prints one line for each assumption. It changes nothing.
@@ -872,14 +2005,6 @@ data:
       client --host=localhost --protocol=socket ${socket:+"--socket=$socket"} --execute="$statements" "$@"
     }
 
-    is_refusal() {
-      case $1 in *'ERROR 1045'* | *'ERROR 1698'* | *'ERROR 1130'* | *'ERROR 1227'*) return 0;; esac
-      return 1
-    }
-
-    # Warnings of the client come before its answer or its error.
-    last_line() { printf '%s\n' "$1" | tail -n 1; }
-
     LOGIN_ADVICE="Set MYSQL_ROOT_PASSWORD or MYSQL_ROOT_PASSWORD_FILE in the container to the password that the database has."
 
     # Sets `status` to the replica status as lines of NAME=VALUE, with the names of MySQL 8.4. It is empty in a server without a source,
@@ -941,44 +2066,261 @@ data:
       fi
     }
 
-    # Ends the script if the login fails, because nothing else can be tested then.
-    report_login_and_volume() {
-      if ! answer=$(sql 'select @@datadir' 2>&1); then
-        if is_refusal "$answer"; then advice=$LOGIN_ADVICE; else advice="Check that the server runs."; fi
-        echo "error: The hooks cannot log in as $user. $advice $(last_line "$answer")"
-        exit 0
-      fi
-      echo "ok: The hooks log in as $user."
-      directory=$(last_line "$answer")
-      report_volume "${directory%/}"
+    report_data_volume() { report_volume "$1" | sed '/^error: /s/$/ [data-not-on-volume]/'; }
+
+    # The login of the commands that only observe the server. They do not repeat a rejected one for five minutes.
+    # What the checks of passwords have in common: the address that clients use, and notes of failed logins, so that those are seldom repeated.
+    # Prints the address at which clients reach this pod, as the kubelet has written it down. In the host's network, it prints nothing.
+    own_address() {
+      awk -v pod="$GUARDIAN_POD" '$1 !~ /^(#|127[.]|::1$)/ { for (n = 2; n <= NF; n++) if ($n == pod) { print $1; exit } }' /etc/hosts 2> /dev/null || true
     }
+
+    # source_of NAME prints whether this setting comes from the variable, or from the file that NAME_FILE names.
+    source_of() {
+      eval "_variable=\${$1:-} _file=\${${1}_FILE:-}"
+      if [ -n "$_variable" ]; then echo "the variable $1"; else echo "the file $(printable "$_file")"; fi
+    }
+
+    printable() { printf '%.80s' "$1" | tr '\000-\037' ' '; }
+
+    # The digest is too short to give away a password in the text.
+    short_digest() { printf '%s' "$1" | sha256sum | cut -c 1-6; }
+
+    # note_failure ACCOUNT STATE SECONDS CODE notes that a login has failed. The note holds for these seconds, unless the state changes.
+    note_failure() {
+      ${may_write:-true} || return 0
+      { echo "$(short_digest "$2") $(($(date +%s) + $3)) $4" > "/guardian/failed-login-$(short_digest "$1")"; } 2> /dev/null || true
+    }
+
+    # recall_failure ACCOUNT STATE sets `code` to that of a note which still holds, and fails if there is none.
+    recall_failure() {
+      { read -r _digest _end code < "/guardian/failed-login-$(short_digest "$1")"; } 2> /dev/null &&
+        [ "$_digest" = "$(short_digest "$2")" ] && [ "$(date +%s)" -lt "${_end:-0}" ]
+    }
+
+    # report_rejection ACCOUNT SETTING [CONSEQUENCE]
+    report_rejection() {
+      printf '%s\n' "error: The server rejects the password of $(printable "$1") in $(source_of "$2")${3:-}. The Secret may have changed since the database was created. [password-rejected]"
+    }
+
+    # report_unchecked ACCOUNT REASON
+    report_unchecked() { printf '%s\n' "warning: The password of $(printable "$1") was not checked, because $2. [not-checked]"; }
+
+    # The task store-password logs in with the password in this file, if the server accepts none that the pod has.
+    PREVIOUS_PASSWORD=/guardian/previous-password
+
+    ROOT_VARIABLES='MARIADB_ROOT_PASSWORD MYSQL_ROOT_PASSWORD MARIADB_MASTER_ROOT_PASSWORD MYSQL_MASTER_ROOT_PASSWORD'
+
+    # error_code OUTPUT prints the number of the client's error. Its text may quote a statement.
+    error_code() { printf '%s\n' "$1" | sed -n 's/^ERROR \([0-9]*\).*/\1/p' | tail -n 1; }
+
+    # The password is wrong or has expired, or wrong ones have blocked the account.
+    is_rejection() {
+      case $1 in 1045 | 1698 | 1820 | 1862 | 3955 | 4150) return 0;; esac
+      return 1
+    }
+
+    # Chooses the login, or fails with the number of the error in `code`. `server_run` is the inode of the socket, which each start changes.
+    log_in() {
+      find_socket
+      server_run=$(awk -v socket="$socket" '$4 == "00010000" && $8 == socket { print $7; exit }' /proc/net/unix 2> /dev/null) || true
+      own_state=$server_run$(for variable in $ROOT_VARIABLES MARIADB_PASSWORD MYSQL_PASSWORD; do ! find_setting "$variable" || printf ' %s' "$value"; done)
+      if recall_failure 'the hooks' "$own_state"; then use_login likely; return 1; fi
+      login_error=$(ask_server 'select 1' 2>&1) && return
+      if is_wrong_login "$login_error" && choose_login ask_server; then return; fi
+      code=$(error_code "$login_error")
+      if is_rejection "$code"; then note_failure 'the hooks' "$own_state" 300 "$code"; fi
+      return 1
+    }
+
+    # Sets `product`, `version`, `series` (804 for 8.4), `port`, `folder` and `is_temporary`.
+    # The server that an image runs for its first start or for an upgrade has no network. Bitnami's listens only on loopback, and does not replicate.
+    describe_server() {
+      answer=$(ask_server 'select version(), @@port, @@skip_networking, @@bind_address, @@datadir') || return 1
+      IFS=$(printf '\t') read -r version port has_no_network addresses folder <<END
+    $answer
+    END
+      case $version in *MariaDB*) product=MariaDB;; *) product=MySQL;; esac
+      version=${version%%[!0-9.]*} folder=${folder%/} is_temporary=false
+      series=$(echo "$version" | series_of)
+      case $has_no_network/$addresses in
+        1/* | ON/*) is_temporary=true;;
+        */127.0.0.1) if runs_without_replication; then is_temporary=true; fi;;
+      esac
+    }
+
+    series_of() { awk -F . '$1 ~ "^[0-9]+$" && $2 ~ "^[0-9]+$" { print $1 * 100 + $2; exit }'; }
+
+    runs_without_replication() { cat /proc/[0-9]*/cmdline 2> /dev/null | tr '\0' '\n' | grep -qxE -e '--skip-(slave|replica)-start'; }
+
+    # Finds the passwords that the pod has, and logs in with each as a client does: over the network, at the pod's own address.
+
+    # A chart may set the variables of both products. The images prefer their own.
+    find_own_setting() {
+      if [ "$product" = MySQL ]; then find_setting "MYSQL_$1" "MARIADB_$1"; else find_setting "MARIADB_$1" "MYSQL_$1"; fi
+    }
+
+    root_user() {
+      if find_own_setting ROOT_USER || find_own_setting MASTER_ROOT_USER; then printf %s "$value"; else echo root; fi
+    }
+
+    # Sets `name` to the setting that has the password of the hooks' login. It fails if they log in without one.
+    find_own_password() {
+      for variable in $ROOT_VARIABLES MARIADB_PASSWORD MYSQL_PASSWORD; do
+        if find_setting "$variable" && [ "$value" = "$MYSQL_PWD" ]; then return 0; fi
+      done
+      return 1
+    }
+
+    # for_each_password FUNCTION calls it for root and for the application, with the account, the password and the name of the setting.
+    # Of several passwords for root, the one that works on the socket counts, because the image ignores the others.
+    for_each_password() {
+      root=''
+      if find_own_password && [ "${name#*ROOT}" != "$name" ]; then
+        root=$user
+      elif find_own_setting ROOT_PASSWORD || find_own_setting MASTER_ROOT_PASSWORD; then
+        root=$(root_user)
+      fi
+      [ -z "$root" ] || "$1" "$root" "$value" "$name"
+      if find_own_setting USER && application=$value && [ "$application" != "$root" ] && find_own_setting PASSWORD; then
+        "$1" "$application" "$value" "$name"
+      fi
+    }
+
+    as_bytes() { echo "x'$(printf %s "$1" | od -An -v -tx1 | tr -d ' \n')'"; }
+
+    # Prints the condition for an account whose host, a pattern or a network, covers the pod's address.
+    covers_address() {
+      mask="substring_index(host, '/', -1)"
+      echo "ifnull('$address' like host or host like '%/%' and inet_aton(substring_index(host, '/', 1)) =
+        inet_aton('$address') & if($mask like '%.%', inet_aton($mask), ~0 << 32 - $mask), 0)"
+    }
+
+    HAS_PASSWORD="cast(plugin as binary) in ('', 'mysql_native_password', 'caching_sha2_password', 'sha256_password', 'ed25519', 'parsec')"
+
+    # list_accounts USER prints a line for each account of this name: what stands in the way of a login, and the hash of the password.
+    list_accounts() {
+      if [ "$product" = MariaDB ]; then
+        can_lock='@@max_password_errors < 4294967295'
+      elif [ "$series" -ge 800 ]; then
+        can_lock="json_extract(user_attributes, '\$.Password_locking.failed_login_attempts') > 0"
+      else
+        can_lock=false
+      fi
+      ask_server "select case when host = @@hostname then 'shadow' when not $(covers_address) then 'elsewhere' when not $HAS_PASSWORD then 'plugin'
+          when cast(ssl_type as binary) in ('X509', 'SPECIFIED') then 'certificate' when $can_lock then 'locks' else 'open' end, hex(authentication_string)
+        from mysql.user where cast(user as binary) = $(as_bytes "$1") or user = '' and host = @@hostname"
+    }
+
+    # try_password USER PASSWORD prints 0, or the number of the error. No option file may supply another password.
+    try_password() {
+      if [ "$program" = mariadb ] || [ "$product" = MariaDB ]; then tls='--loose-ssl --loose-skip-ssl-verify-server-cert'; else tls=''; fi
+      if outcome=$(MYSQL_PWD=$2 "$program" --no-defaults $tls --user="$1" --host="$address" --port="$port" --protocol=tcp --connect-timeout=3 \
+        --execute='select 1' 2>&1); then echo 0; else error_code "$outcome" | grep . || echo 2000; fi
+    }
+
+    # Prints why a login would prove nothing, or could do harm.
+    obstacle_in() {
+      case $1 in
+        *shadow*) echo "an account for the pod's host name takes precedence";;
+        *plugin*) echo "the account logs in through another plugin";;
+        *certificate*) echo "the account needs a client certificate";;
+        *locks*) echo "failed logins would lock the account";;
+        *open*) ;;
+        *) echo "the account may not log in from the pod's address";;
+      esac
+    }
+
+    # A rejected password is tried again when it, the account or the server's run has changed, and otherwise after an hour.
+    check_password() {
+      accounts=$(list_accounts "$1" 2>&1) || { report_unchecked "$1" "the user $(printable "$user") cannot read the accounts"; return; }
+      if [ -z "$accounts" ]; then
+        # A new replica gets the accounts from its source.
+        if read_replica_status && [ -z "$status" ]; then report_rejection "$1" "$3" ', and has no such account'; else report_unchecked "$1" 'this replica lacks the account'; fi
+        return
+      fi
+      obstacle=$(obstacle_in "$accounts")
+      [ -z "$obstacle" ] || { report_unchecked "$1" "$obstacle"; return; }
+      state="$server_run $accounts $2"
+      if ! recall_failure "$1" "$state"; then
+        code=$(try_password "$1" "$2")
+        if is_rejection "$code"; then note_failure "$1" "$state" 3600 "$code"; elif [ "$code" != 0 ]; then note_failure "$1" "$state" 300 "$code"; fi
+      fi
+      if [ "$code" = 0 ]; then
+        printf '%s\n' "ok: The server accepts the password of $(printable "$1") in $(source_of "$3")."
+      elif is_rejection "$code"; then
+        report_rejection "$1" "$3"
+      else
+        report_unchecked "$1" "a login at the pod's address ends with error $code"
+      fi
+    }
+
+    print_setting() { echo "$3"; }
+
+    report_passwords() {
+      address=$(own_address)
+      if [ -z "$(for_each_password print_setting)" ]; then
+        report_unchecked root 'the pod has none'
+      elif [ -z "$address" ]; then
+        report_unchecked 'each account' "/etc/hosts does not have the pod's address"
+      else
+        for_each_password check_password
+      fi
+    }
+
+    # Reports why log_in has failed. The other passwords are not tried then, because it is unknown whether that would lock an account.
+    report_failed_login() {
+      if ! is_rejection "${code:-}"; then
+        echo "error: The hooks cannot log in as $(printable "$user") (ERROR ${code:-2000}). Check that the server runs. [not-checked]"
+      elif find_own_password; then
+        report_rejection "$user" "$name" " (ERROR $code), so the hooks cannot log in either"
+      else
+        echo "error: The hooks cannot log in as $(printable "$user") (ERROR $code). $LOGIN_ADVICE [not-checked]"
+      fi
+    }
+    may_write=false
 
     report_durability() {
       if [ "$(sql 'select @@innodb_flush_log_at_trx_commit in (1, 3)')" = 1 ]; then
         echo "ok: InnoDB flushes each commit to disk."
       else
-        echo "warning: A crash can lose acknowledged commits. Set innodb_flush_log_at_trx_commit to 1."
+        echo "warning: A crash can lose acknowledged commits. Set innodb_flush_log_at_trx_commit to 1. [loses-writes]"
       fi
     }
 
     report_replication() {
       case $(sql 'show replica status' 2>&1) in *'ERROR 1227'*)
-        echo "warning: The user $user cannot see the replica status, so an update would not wait for a replica. $LOGIN_ADVICE"
+        echo "warning: The user $user cannot see the replica status, so an update would not wait for a replica. $LOGIN_ADVICE [not-checked]"
         return;;
       esac
       read_replica_status || return 0
       if [ -n "$status" ] && is_replicating; then
         echo "ok: This replica replicates from $(field Source_Host)."
       elif [ -n "$status" ]; then
-        echo "error: This replica does not replicate, so an update would wait for it. $(replication_error)"
+        echo "error: This replica does not replicate, so an update would wait for it. $(replication_error) [replication-stopped]"
       elif [ "$(sql "show global variables like 'wsrep_on'" | cut -f2)" = ON ]; then
-        echo "error: This server is a member of a Galera cluster, which this policy does not wait for. Use the policy galera-basic."
+        echo "error: This server is a member of a Galera cluster, which this policy does not wait for. Use the policy galera-basic. [not-checked]"
       else
         echo "ok: This server has no source."
       fi
     }
 
-    report_login_and_volume
+    # The file names the version that has created or last upgraded the system tables. Old versions did not write it at the creation.
+    report_upgrade() {
+      [ "$product" = MariaDB ] || return 0
+      upgraded=$({ cat "$folder/mariadb_upgrade_info" || cat "$folder/mysql_upgrade_info"; } 2> /dev/null | tr -d '\0')
+      upgraded_series=$(echo "$upgraded" | series_of)
+      if [ "${upgraded_series:-$series}" -lt "$series" ]; then
+        echo "warning: MariaDB $version runs on the system tables of ${upgraded%%[!0-9.]*}, because mariadb-upgrade was skipped. Make a backup," \
+          "and run it. The official image does so at each start with MARIADB_AUTO_UPGRADE=1. [upgrade-skipped]"
+      fi
+    }
+
+    if ! log_in || ! describe_server; then report_failed_login; exit 0; fi
+    echo "ok: The hooks log in as $user."
+    report_data_volume "$folder"
+    if ! $is_temporary; then report_passwords; fi
+    report_upgrade
     report_durability
     report_replication
   backup.sh: |

@@ -269,16 +269,6 @@ data:
       esac
     }
 
-    # value KEY JSON prints the first text or number with this key.
-    value() { echo "$2" | tr ',' '\n' | sed -n "s/^\(.*[{ ]\)\{0,1\}\"$1\": *\"\{0,1\}\([^\"}]*\).*/\2/p" | head -n 1; }
-
-    # Sets `varz`, and `leader` to the server that leads JetStream's metadata. Without a JetStream cluster, each server leads itself.
-    read_state() {
-      varz=$(monitor varz) || fail "The monitoring port of NATS does not answer at $monitor_url. Set http_port in its configuration"
-      own_name=$(value server_name "$varz")
-      case $varz in *'"meta":'*) leader=$(value leader "$varz");; *) leader=$own_name;; esac
-    }
-
     # A server that is asked through a proxy would be another one.
     unset http_proxy https_proxy HTTP_PROXY HTTPS_PROXY
     find_monitor
@@ -436,13 +426,6 @@ data:
     # value KEY JSON prints the first text or number with this key.
     value() { echo "$2" | tr ',' '\n' | sed -n "s/^\(.*[{ ]\)\{0,1\}\"$1\": *\"\{0,1\}\([^\"}]*\).*/\2/p" | head -n 1; }
 
-    # Sets `varz`, and `leader` to the server that leads JetStream's metadata. Without a JetStream cluster, each server leads itself.
-    read_state() {
-      varz=$(monitor varz) || fail "The monitoring port of NATS does not answer at $monitor_url. Set http_port in its configuration"
-      own_name=$(value server_name "$varz")
-      case $varz in *'"meta":'*) leader=$(value leader "$varz");; *) leader=$own_name;; esac
-    }
-
     # A server that is asked through a proxy would be another one.
     unset http_proxy https_proxy HTTP_PROXY HTTPS_PROXY
     find_monitor
@@ -455,7 +438,7 @@ data:
 
     check_health() {
       if monitor healthz > /dev/null 2>&1; then echo "ok: The server is healthy, and has caught up."; else
-        echo "error: $monitor_url/healthz reports an error, so an update would stop here. The server's log says why."
+        echo "error: $monitor_url/healthz reports an error, so an update would stop here. The server's log says why. [member-unhealthy]"
       fi
     }
 
@@ -466,7 +449,7 @@ data:
       elif is_on_persistent_volume "$folder"; then
         echo "ok: JetStream's folder $folder is on a volume."
       else
-        echo "warning: JetStream's folder $folder is not on a persistent volume, so each new pod starts empty. Turn on the chart's file store with a PVC."
+        echo "warning: JetStream's folder $folder is not on a persistent volume, so each new pod starts empty. Turn on the chart's file store with a PVC. [data-not-on-volume]"
       fi
     }
 
@@ -474,9 +457,9 @@ data:
       [ "${GUARDIAN_REPLICAS:-1}" -gt 1 ] || return 0
       size=$(value cluster_size "$varz")
       if [ "$(value routes "$varz")" = 0 ]; then
-        echo "warning: This server has no route to another one, so the pods do not form a cluster. Check cluster.routes."
+        echo "warning: This server has no route to another one, so the pods do not form a cluster. Check cluster.routes. [pods-not-clustered]"
       elif [ "$size" = 2 ]; then
-        echo "warning: JetStream has two servers, so it has no majority while one restarts. Use three."
+        echo "warning: JetStream has two servers, so it has no majority while one restarts. Use three. [two-members]"
       else
         echo "ok: This server is part of a cluster."
       fi
@@ -486,12 +469,12 @@ data:
     check_streams() {
       single=$(monitor 'jsz?streams=true&config=true' | tr ',' '\n' | grep -cE '"num_replicas": *[12]([^0-9]|$)') || true
       if [ "$single" = 0 ]; then echo "ok: Each stream of this server has at least three replicas."; else
-        echo "warning: Streams with fewer than three replicas are unavailable while this pod restarts, and it has $single of them. Raise their replicas."
+        echo "warning: Streams with fewer than three replicas are unavailable while this pod restarts, and it has $single of them. Raise their replicas. [too-few-copies]"
       fi
     }
 
     if ! varz=$(monitor varz 2> /dev/null); then
-      echo "error: The monitoring port does not answer at $monitor_url. Set http_port in the configuration of NATS, or with.monitorPort."
+      echo "error: The monitoring port does not answer at $monitor_url. Set http_port in the configuration of NATS, or with.monitorPort. [not-checked]"
       exit 0
     fi
     echo "ok: The hooks reach the monitoring port at $monitor_url."
@@ -561,13 +544,6 @@ data:
 
     # value KEY JSON prints the first text or number with this key.
     value() { echo "$2" | tr ',' '\n' | sed -n "s/^\(.*[{ ]\)\{0,1\}\"$1\": *\"\{0,1\}\([^\"}]*\).*/\2/p" | head -n 1; }
-
-    # Sets `varz`, and `leader` to the server that leads JetStream's metadata. Without a JetStream cluster, each server leads itself.
-    read_state() {
-      varz=$(monitor varz) || fail "The monitoring port of NATS does not answer at $monitor_url. Set http_port in its configuration"
-      own_name=$(value server_name "$varz")
-      case $varz in *'"meta":'*) leader=$(value leader "$varz");; *) leader=$own_name;; esac
-    }
 
     # A server that is asked through a proxy would be another one.
     unset http_proxy https_proxy HTTP_PROXY HTTPS_PROXY

@@ -108,23 +108,6 @@ data:
       esac
     }
 
-    why_sealed() {
-      if [ "$(value initialized "$state")" = false ]; then
-        echo "$GUARDIAN_POD is not initialized, and has joined no cluster. Run \`$client_program operator raft join\` in it, or for a new cluster \`$client_program operator init\`"
-      elif [ "$(value type "$state")" = shamir ]; then
-        echo "$GUARDIAN_POD is sealed. To unseal it, run this once for each key: kubectl -n $GUARDIAN_NAMESPACE exec -it $GUARDIAN_POD -- $client_program operator unseal"
-      else
-        echo "$GUARDIAN_POD is sealed, because auto-unseal has not succeeded. The log of its container says why"
-      fi
-    }
-
-    # Succeeds if the client has a token. It reads its own variable, or the file that `login` has left in the home folder.
-    find_token() {
-      token=${BAO_TOKEN:-${VAULT_TOKEN:-}}
-      [ -z "${HOOK_TOKEN_FILE:-}" ] || token=$(cat "$HOOK_TOKEN_FILE") || return 1
-      if [ -n "$token" ]; then export BAO_TOKEN="$token" VAULT_TOKEN="$token"; else [ -n "${HOME:-}" ] && [ -s "$HOME/.vault-token" ]; fi
-    }
-
     if command -v bao > /dev/null; then client_program=bao; else client_program=vault; fi
     # A server that is asked through a proxy would be another one.
     unset http_proxy https_proxy HTTP_PROXY HTTPS_PROXY
@@ -193,13 +176,6 @@ data:
       else
         echo "$GUARDIAN_POD is sealed, because auto-unseal has not succeeded. The log of its container says why"
       fi
-    }
-
-    # Succeeds if the client has a token. It reads its own variable, or the file that `login` has left in the home folder.
-    find_token() {
-      token=${BAO_TOKEN:-${VAULT_TOKEN:-}}
-      [ -z "${HOOK_TOKEN_FILE:-}" ] || token=$(cat "$HOOK_TOKEN_FILE") || return 1
-      if [ -n "$token" ]; then export BAO_TOKEN="$token" VAULT_TOKEN="$token"; else [ -n "${HOME:-}" ] && [ -s "$HOME/.vault-token" ]; fi
     }
 
     if command -v bao > /dev/null; then client_program=bao; else client_program=vault; fi
@@ -274,13 +250,6 @@ data:
       else
         echo "$GUARDIAN_POD is sealed, because auto-unseal has not succeeded. The log of its container says why"
       fi
-    }
-
-    # Succeeds if the client has a token. It reads its own variable, or the file that `login` has left in the home folder.
-    find_token() {
-      token=${BAO_TOKEN:-${VAULT_TOKEN:-}}
-      [ -z "${HOOK_TOKEN_FILE:-}" ] || token=$(cat "$HOOK_TOKEN_FILE") || return 1
-      if [ -n "$token" ]; then export BAO_TOKEN="$token" VAULT_TOKEN="$token"; else [ -n "${HOME:-}" ] && [ -s "$HOME/.vault-token" ]; fi
     }
 
     if command -v bao > /dev/null; then client_program=bao; else client_program=vault; fi
@@ -365,16 +334,6 @@ data:
       esac
     }
 
-    why_sealed() {
-      if [ "$(value initialized "$state")" = false ]; then
-        echo "$GUARDIAN_POD is not initialized, and has joined no cluster. Run \`$client_program operator raft join\` in it, or for a new cluster \`$client_program operator init\`"
-      elif [ "$(value type "$state")" = shamir ]; then
-        echo "$GUARDIAN_POD is sealed. To unseal it, run this once for each key: kubectl -n $GUARDIAN_NAMESPACE exec -it $GUARDIAN_POD -- $client_program operator unseal"
-      else
-        echo "$GUARDIAN_POD is sealed, because auto-unseal has not succeeded. The log of its container says why"
-      fi
-    }
-
     # Succeeds if the client has a token. It reads its own variable, or the file that `login` has left in the home folder.
     find_token() {
       token=${BAO_TOKEN:-${VAULT_TOKEN:-}}
@@ -452,23 +411,6 @@ data:
       false:true:*) role=standby;;
       *) role=''; return 1;;
       esac
-    }
-
-    why_sealed() {
-      if [ "$(value initialized "$state")" = false ]; then
-        echo "$GUARDIAN_POD is not initialized, and has joined no cluster. Run \`$client_program operator raft join\` in it, or for a new cluster \`$client_program operator init\`"
-      elif [ "$(value type "$state")" = shamir ]; then
-        echo "$GUARDIAN_POD is sealed. To unseal it, run this once for each key: kubectl -n $GUARDIAN_NAMESPACE exec -it $GUARDIAN_POD -- $client_program operator unseal"
-      else
-        echo "$GUARDIAN_POD is sealed, because auto-unseal has not succeeded. The log of its container says why"
-      fi
-    }
-
-    # Succeeds if the client has a token. It reads its own variable, or the file that `login` has left in the home folder.
-    find_token() {
-      token=${BAO_TOKEN:-${VAULT_TOKEN:-}}
-      [ -z "${HOOK_TOKEN_FILE:-}" ] || token=$(cat "$HOOK_TOKEN_FILE") || return 1
-      if [ -n "$token" ]; then export BAO_TOKEN="$token" VAULT_TOKEN="$token"; else [ -n "${HOME:-}" ] && [ -s "$HOME/.vault-token" ]; fi
     }
 
     if command -v bao > /dev/null; then client_program=bao; else client_program=vault; fi
@@ -582,7 +524,7 @@ data:
 
     check_seal() {
       if [ "$(value type "$state")" = shamir ]; then
-        echo "warning: The server has no auto-unseal, so an update or a drain waits after each pod until it is unsealed. Have the keys ready."
+        echo "warning: The server has no auto-unseal, so an update or a drain waits after each pod until it is unsealed. Have the keys ready. [manual-unseal]"
       else
         echo "ok: The server unseals itself after a restart."
       fi
@@ -602,19 +544,19 @@ data:
     check_storage() {
       storage=$(value storage_type "$state")
       case $storage in
-      inmem*) echo "error: The server keeps its data in memory, as in dev mode, so a restart loses all secrets. Configure a storage first.";;
+      inmem*) echo "error: The server keeps its data in memory, as in dev mode, so a restart loses all secrets. Configure a storage first. [not-persistent]";;
       raft | file)
         folder=$(data_folder)
         if [ -z "$folder" ]; then
-          echo "warning: The configuration does not show the folder of the $storage storage. Check that it is on a persistent volume."
+          echo "warning: The configuration does not show the folder of the $storage storage. Check that it is on a persistent volume. [not-checked]"
         elif is_on_persistent_volume "$folder"; then
           echo "ok: The $storage storage in $folder is on a volume."
         else
-          echo "error: The $storage storage in $folder is not on a persistent volume, so a new pod starts without it. Back it up before any restart."
+          echo "error: The $storage storage in $folder is not on a persistent volume, so a new pod starts without it. Back it up before any restart. [data-not-on-volume]"
         fi;;
       *) echo "ok: The data is kept outside the pod, in $storage.";;
       esac
-      if [ "$storage:${GUARDIAN_REPLICAS:-}" = raft:2 ]; then echo "warning: Raft has no majority while one of two pods restarts. Use three."; fi
+      if [ "$storage:${GUARDIAN_REPLICAS:-}" = raft:2 ]; then echo "warning: Raft has no majority while one of two pods restarts. Use three. [two-members]"; fi
     }
 
     check_token() {
@@ -622,12 +564,12 @@ data:
       find_token 2> /dev/null || { echo "ok: The container has no token, so a standby takes over when the active server stops."; return; }
       case $(cli "$own_url" token capabilities sys/step-down 2> /dev/null) in
       *root* | *sudo*update*) echo "ok: The container's token lets the active server step down before it is updated.";;
-      *) echo "warning: The container's token has expired, or lacks update and sudo on sys/step-down. A standby takes over only when the active server stops.";;
+      *) echo "warning: The container's token has expired, or lacks update and sudo on sys/step-down. A standby takes over only when the active server stops. [not-checked]";;
       esac
     }
 
-    read_state || { echo "error: $NO_ANSWER."; exit 0; }
-    if has_caught_up || { sleep 1; has_caught_up; }; then echo "ok: The server is unsealed and up to date, and its role is $role."; else echo "error: $obstacle."; fi
+    read_state || { echo "error: $NO_ANSWER. [not-checked]"; exit 0; }
+    if has_caught_up || { sleep 1; has_caught_up; }; then echo "ok: The server is unsealed and up to date, and its role is $role."; else echo "error: $obstacle. [member-unhealthy]"; fi
     check_seal
     check_storage
     check_token

@@ -990,14 +990,14 @@ data:
     # check_volume WHAT FOLDER
     check_volume() {
       if [ ! -d "$2" ]; then
-        warning "$1 should be in $2, but the hooks cannot see that folder. Make sure that it is on a PersistentVolume."
+        warning "$1 should be in $2, but the hooks cannot see that folder. Make sure that it is on a PersistentVolume. [not-checked]"
         return
       fi
       storage=$(storage_of "$(readlink -f "$2")")
       if [ "$storage" = volume ]; then
         ok "$1 is on a volume, in $2."
       else
-        error "$1 is in $2, which is on $storage and is lost with the pod. Back it up, and mount a PersistentVolume there."
+        error "$1 is in $2, which is on $storage and is lost with the pod. Back it up, and mount a PersistentVolume there. [data-not-on-volume]"
       fi
     }
 
@@ -1007,21 +1007,21 @@ data:
         if [ "${started[$shard]:-0}" -le 1 ]; then alone+=("$shard"); fi
       done
       if [ "$data_nodes" = 1 ]; then
-        warning "The cluster has one data node, so all indexes are unavailable while it restarts."
+        warning "The cluster has one data node, so all indexes are unavailable while it restarts. [one-data-node]"
       elif [ ${#alone[@]} != 0 ]; then
-        warning "This node has the only copy of $(some "${alone[@]}"), which an update makes unavailable. Give these indexes a replica."
+        warning "This node has the only copy of $(some "${alone[@]}"), which an update makes unavailable. Give these indexes a replica. [too-few-copies]"
       else
         ok "Each shard of this node has a copy on another one."
       fi
     }
 
-    command -v curl > /dev/null || last_error "The image has no curl, which the hooks need."
-    connect || last_error "$problem."
+    command -v curl > /dev/null || last_error "The image has no curl, which the hooks need. [not-checked]"
+    connect || last_error "$problem. [not-checked]"
     ok "The hooks reach OpenSearch at $scheme://$host:${HOOK_PORT:-9200}."
-    [ "$node" = "$GUARDIAN_POD" ] || warning "The node is named $node, so a scale-in cannot move its shards away. Set node.name to the name of the pod."
-    { read_health && read_shards "$node"; } || last_error "$problem."
+    [ "$node" = "$GUARDIAN_POD" ] || warning "The node is named $node, so a scale-in cannot move its shards away. Set node.name to the name of the pod. [node-name-differs]"
+    { read_health && read_shards "$node"; } || last_error "$problem. [not-checked]"
     check_copies
-    ask GET '_nodes/_local/stats/fs?filter_path=nodes.*.fs.data.path' || last_error "$problem."
+    ask GET '_nodes/_local/stats/fs?filter_path=nodes.*.fs.data.path' || last_error "$problem. [not-checked]"
     check_volume "The data" "$(value path)"
   drill.sh: |
     #!/bin/bash

@@ -70,32 +70,12 @@ data:
       return 1
     }
 
-    # server_variable NAME prints a variable of the server, which a start script may have set. If the server runs as another user, the container's counts.
-    server_variable() {
-      variable_value=$({ tr '\0' '\n' < "/proc/$server_pid/environ" | sed -n "s/^$1=//p"; } 2> /dev/null) || true
-      [ -n "$variable_value" ] || eval "variable_value=\${$1:-}"
-      printf '%s\n' "$variable_value"
-    }
-
     # server_path PATH prints a path that is relative to the server's working directory as an absolute one.
     server_path() {
       case $1 in
         "" | [/]*) echo "$1";;
         *) echo "$(readlink "/proc/$server_pid/cwd" || pwd)/$1";;
       esac
-    }
-
-    # first_secret NAME... prints the first of these variables that is set, or the content of the file that NAME_FILE names.
-    first_secret() {
-      secret_value='' secret_file=''
-      for secret_name; do
-        eval "secret_value=\${$secret_name:-} secret_file=\${${secret_name}_FILE:-}"
-        if [ -z "$secret_value" ] && [ -r "$secret_file" ]; then secret_value=$(cat "$secret_file"); fi
-        if [ -n "$secret_value" ]; then
-          printf '%s\n' "$secret_value"
-          return
-        fi
-      done
     }
 
     # local_address ADDRESS prints the address at which a server that listens on ADDRESS is reached from its own pod.
@@ -174,23 +154,6 @@ data:
       { exec 3>&"${tunnel[1]:-}" 4<&"${tunnel[0]:-}"; } 2> /dev/null
     }
 
-    # receive_bytes COUNT leaves the next bytes in the array `bytes`, as numbers. It is for headers: it starts no process, but is slow.
-    receive_bytes() {
-      local character index
-      bytes=()
-      for ((index = 0; index < $1; index++)); do
-        IFS='' read -r -d '' -n 1 -t "$patience" -u 4 character 2> /dev/null || return 1
-        printf -v "bytes[index]" %d "'$character"
-        bytes[index]=$((bytes[index] & 255))
-      done
-    }
-
-    # Leaves a 32-bit number whose high byte comes first in `received`.
-    receive_int32() {
-      receive_bytes 4 || return 1
-      received=$(((bytes[0] << 24 | bytes[1] << 16 | bytes[2] << 8 | bytes[3]) - (bytes[0] > 127 ? 1 << 32 : 0)))
-    }
-
     # Prints what may be wrong with TLS, as a sentence for the end of an error message.
     tls_advice() {
       if ! $uses_tls; then
@@ -200,14 +163,6 @@ data:
       elif [ -n "$key_store" ] && [ -z "${CLIENT_CERTIFICATE_FILE:-}" ]; then
         echo " The hooks use $key_store as their client certificate. If that is only valid for servers, name another one in the policy," \
           "as with.clientCertificate."
-      fi
-    }
-
-    # Ends `preflight` if it could connect only after converting the key store.
-    end_if_jks_is_unconverted() {
-      if $uses_tls && [[ -z ${CLIENT_CERTIFICATE_FILE:-} && -r $key_store && ! /guardian/key-store.p12 -nt $key_store ]] && is_jks "$key_store"; then
-        warning "The connection was not tested, because the hooks first have to convert the JKS file $key_store. Check again once the pod is guarded."
-        exit 0
       fi
     }
 
@@ -280,14 +235,6 @@ data:
     # A member of an ensemble has one of these modes only once it has synchronized with a leader.
     serves() {
       [[ $(field Mode) =~ ^(leader|follower|observer|standalone)$ ]]
-    }
-
-    # Prints a line for each member in the configuration that votes.
-    voters() {
-      local key
-      for key in "${!settings[@]}"; do
-        if [[ $key = server.* && ${settings[$key]} != *:observer* ]]; then echo "$key"; fi
-      done
     }
 
     require_status
@@ -307,11 +254,6 @@ data:
     # Finds the server in this container, and the values with which it was started.
     export LC_ALL=C
 
-    fail() {
-      echo "$*" >&2
-      exit 1
-    }
-
     # find_process PROGRAM [PATTERN] sets `server_pid`, and `server_arguments` with one argument on each line. With a pattern, an argument has to match it.
     find_process() {
       for process in /proc/[0-9]*; do
@@ -327,32 +269,12 @@ data:
       return 1
     }
 
-    # server_variable NAME prints a variable of the server, which a start script may have set. If the server runs as another user, the container's counts.
-    server_variable() {
-      variable_value=$({ tr '\0' '\n' < "/proc/$server_pid/environ" | sed -n "s/^$1=//p"; } 2> /dev/null) || true
-      [ -n "$variable_value" ] || eval "variable_value=\${$1:-}"
-      printf '%s\n' "$variable_value"
-    }
-
     # server_path PATH prints a path that is relative to the server's working directory as an absolute one.
     server_path() {
       case $1 in
         "" | [/]*) echo "$1";;
         *) echo "$(readlink "/proc/$server_pid/cwd" || pwd)/$1";;
       esac
-    }
-
-    # first_secret NAME... prints the first of these variables that is set, or the content of the file that NAME_FILE names.
-    first_secret() {
-      secret_value='' secret_file=''
-      for secret_name; do
-        eval "secret_value=\${$secret_name:-} secret_file=\${${secret_name}_FILE:-}"
-        if [ -z "$secret_value" ] && [ -r "$secret_file" ]; then secret_value=$(cat "$secret_file"); fi
-        if [ -n "$secret_value" ]; then
-          printf '%s\n' "$secret_value"
-          return
-        fi
-      done
     }
 
     # local_address ADDRESS prints the address at which a server that listens on ADDRESS is reached from its own pod.
@@ -431,23 +353,6 @@ data:
       { exec 3>&"${tunnel[1]:-}" 4<&"${tunnel[0]:-}"; } 2> /dev/null
     }
 
-    # receive_bytes COUNT leaves the next bytes in the array `bytes`, as numbers. It is for headers: it starts no process, but is slow.
-    receive_bytes() {
-      local character index
-      bytes=()
-      for ((index = 0; index < $1; index++)); do
-        IFS='' read -r -d '' -n 1 -t "$patience" -u 4 character 2> /dev/null || return 1
-        printf -v "bytes[index]" %d "'$character"
-        bytes[index]=$((bytes[index] & 255))
-      done
-    }
-
-    # Leaves a 32-bit number whose high byte comes first in `received`.
-    receive_int32() {
-      receive_bytes 4 || return 1
-      received=$(((bytes[0] << 24 | bytes[1] << 16 | bytes[2] << 8 | bytes[3]) - (bytes[0] > 127 ? 1 << 32 : 0)))
-    }
-
     # Prints what may be wrong with TLS, as a sentence for the end of an error message.
     tls_advice() {
       if ! $uses_tls; then
@@ -457,14 +362,6 @@ data:
       elif [ -n "$key_store" ] && [ -z "${CLIENT_CERTIFICATE_FILE:-}" ]; then
         echo " The hooks use $key_store as their client certificate. If that is only valid for servers, name another one in the policy," \
           "as with.clientCertificate."
-      fi
-    }
-
-    # Ends `preflight` if it could connect only after converting the key store.
-    end_if_jks_is_unconverted() {
-      if $uses_tls && [[ -z ${CLIENT_CERTIFICATE_FILE:-} && -r $key_store && ! /guardian/key-store.p12 -nt $key_store ]] && is_jks "$key_store"; then
-        warning "The connection was not tested, because the hooks first have to convert the JKS file $key_store. Check again once the pod is guarded."
-        exit 0
       fi
     }
 
@@ -524,11 +421,6 @@ data:
       ) && [[ $status = *"Mode: "* || $status = *"not currently serving"* ]]
     }
 
-    require_status() {
-      find_server || fail "ZooKeeper does not run in $GUARDIAN_POD. Read its log: kubectl logs -n $GUARDIAN_NAMESPACE $GUARDIAN_POD"
-      read_status || fail "ZooKeeper does not answer on port $port in $GUARDIAN_POD.$(tls_advice)"
-    }
-
     # field NAME prints a value of the status.
     field() {
       if [[ $status =~ $'\n'$1:\ ([^$'\n']*) ]]; then echo "${BASH_REMATCH[1]}"; fi
@@ -539,13 +431,6 @@ data:
       [[ $(field Mode) =~ ^(leader|follower|observer|standalone)$ ]]
     }
 
-    # Prints a line for each member in the configuration that votes.
-    voters() {
-      local key
-      for key in "${!settings[@]}"; do
-        if [[ $key = server.* && ${settings[$key]} != *:observer* ]]; then echo "$key"; fi
-      done
-    }
     # For hooks that wait until a member has caught up.
 
     # Prints a message unless it is the same as the previous one, because a hook may wait for hours.
@@ -603,32 +488,12 @@ data:
       return 1
     }
 
-    # server_variable NAME prints a variable of the server, which a start script may have set. If the server runs as another user, the container's counts.
-    server_variable() {
-      variable_value=$({ tr '\0' '\n' < "/proc/$server_pid/environ" | sed -n "s/^$1=//p"; } 2> /dev/null) || true
-      [ -n "$variable_value" ] || eval "variable_value=\${$1:-}"
-      printf '%s\n' "$variable_value"
-    }
-
     # server_path PATH prints a path that is relative to the server's working directory as an absolute one.
     server_path() {
       case $1 in
         "" | [/]*) echo "$1";;
         *) echo "$(readlink "/proc/$server_pid/cwd" || pwd)/$1";;
       esac
-    }
-
-    # first_secret NAME... prints the first of these variables that is set, or the content of the file that NAME_FILE names.
-    first_secret() {
-      secret_value='' secret_file=''
-      for secret_name; do
-        eval "secret_value=\${$secret_name:-} secret_file=\${${secret_name}_FILE:-}"
-        if [ -z "$secret_value" ] && [ -r "$secret_file" ]; then secret_value=$(cat "$secret_file"); fi
-        if [ -n "$secret_value" ]; then
-          printf '%s\n' "$secret_value"
-          return
-        fi
-      done
     }
 
     # local_address ADDRESS prints the address at which a server that listens on ADDRESS is reached from its own pod.
@@ -736,14 +601,6 @@ data:
       fi
     }
 
-    # Ends `preflight` if it could connect only after converting the key store.
-    end_if_jks_is_unconverted() {
-      if $uses_tls && [[ -z ${CLIENT_CERTIFICATE_FILE:-} && -r $key_store && ! /guardian/key-store.p12 -nt $key_store ]] && is_jks "$key_store"; then
-        warning "The connection was not tested, because the hooks first have to convert the JKS file $key_store. Check again once the pod is guarded."
-        exit 0
-      fi
-    }
-
     # Reads the system properties and the configuration file, which is the last argument. Each setting can be in either.
     read_settings() {
       local file
@@ -815,13 +672,6 @@ data:
       [[ $(field Mode) =~ ^(leader|follower|observer|standalone)$ ]]
     }
 
-    # Prints a line for each member in the configuration that votes.
-    voters() {
-      local key
-      for key in "${!settings[@]}"; do
-        if [[ $key = server.* && ${settings[$key]} != *:observer* ]]; then echo "$key"; fi
-      done
-    }
     # Sessions in ZooKeeper's client protocol, because zkCli.sh starts a Java of its own.
 
     # Prints 32-bit numbers as escapes for `printf %b`.
@@ -879,32 +729,12 @@ data:
       return 1
     }
 
-    # server_variable NAME prints a variable of the server, which a start script may have set. If the server runs as another user, the container's counts.
-    server_variable() {
-      variable_value=$({ tr '\0' '\n' < "/proc/$server_pid/environ" | sed -n "s/^$1=//p"; } 2> /dev/null) || true
-      [ -n "$variable_value" ] || eval "variable_value=\${$1:-}"
-      printf '%s\n' "$variable_value"
-    }
-
     # server_path PATH prints a path that is relative to the server's working directory as an absolute one.
     server_path() {
       case $1 in
         "" | [/]*) echo "$1";;
         *) echo "$(readlink "/proc/$server_pid/cwd" || pwd)/$1";;
       esac
-    }
-
-    # first_secret NAME... prints the first of these variables that is set, or the content of the file that NAME_FILE names.
-    first_secret() {
-      secret_value='' secret_file=''
-      for secret_name; do
-        eval "secret_value=\${$secret_name:-} secret_file=\${${secret_name}_FILE:-}"
-        if [ -z "$secret_value" ] && [ -r "$secret_file" ]; then secret_value=$(cat "$secret_file"); fi
-        if [ -n "$secret_value" ]; then
-          printf '%s\n' "$secret_value"
-          return
-        fi
-      done
     }
 
     # local_address ADDRESS prints the address at which a server that listens on ADDRESS is reached from its own pod.
@@ -983,23 +813,6 @@ data:
       { exec 3>&"${tunnel[1]:-}" 4<&"${tunnel[0]:-}"; } 2> /dev/null
     }
 
-    # receive_bytes COUNT leaves the next bytes in the array `bytes`, as numbers. It is for headers: it starts no process, but is slow.
-    receive_bytes() {
-      local character index
-      bytes=()
-      for ((index = 0; index < $1; index++)); do
-        IFS='' read -r -d '' -n 1 -t "$patience" -u 4 character 2> /dev/null || return 1
-        printf -v "bytes[index]" %d "'$character"
-        bytes[index]=$((bytes[index] & 255))
-      done
-    }
-
-    # Leaves a 32-bit number whose high byte comes first in `received`.
-    receive_int32() {
-      receive_bytes 4 || return 1
-      received=$(((bytes[0] << 24 | bytes[1] << 16 | bytes[2] << 8 | bytes[3]) - (bytes[0] > 127 ? 1 << 32 : 0)))
-    }
-
     # Prints what may be wrong with TLS, as a sentence for the end of an error message.
     tls_advice() {
       if ! $uses_tls; then
@@ -1009,14 +822,6 @@ data:
       elif [ -n "$key_store" ] && [ -z "${CLIENT_CERTIFICATE_FILE:-}" ]; then
         echo " The hooks use $key_store as their client certificate. If that is only valid for servers, name another one in the policy," \
           "as with.clientCertificate."
-      fi
-    }
-
-    # Ends `preflight` if it could connect only after converting the key store.
-    end_if_jks_is_unconverted() {
-      if $uses_tls && [[ -z ${CLIENT_CERTIFICATE_FILE:-} && -r $key_store && ! /guardian/key-store.p12 -nt $key_store ]] && is_jks "$key_store"; then
-        warning "The connection was not tested, because the hooks first have to convert the JKS file $key_store. Check again once the pod is guarded."
-        exit 0
       fi
     }
 
@@ -1091,14 +896,6 @@ data:
       [[ $(field Mode) =~ ^(leader|follower|observer|standalone)$ ]]
     }
 
-    # Prints a line for each member in the configuration that votes.
-    voters() {
-      local key
-      for key in "${!settings[@]}"; do
-        if [[ $key = server.* && ${settings[$key]} != *:observer* ]]; then echo "$key"; fi
-      done
-    }
-
     require_status
     case $GUARDIAN_HOOK in
       *_serves) if serves; then echo 1; else echo 0; fi;;
@@ -1111,11 +908,6 @@ data:
     # Finds the client port of the ZooKeeper in this container, and asks it with the four-letter command `srvr`, which is always allowed.
     # Finds the server in this container, and the values with which it was started.
     export LC_ALL=C
-
-    fail() {
-      echo "$*" >&2
-      exit 1
-    }
 
     # find_process PROGRAM [PATTERN] sets `server_pid`, and `server_arguments` with one argument on each line. With a pattern, an argument has to match it.
     find_process() {
@@ -1132,32 +924,12 @@ data:
       return 1
     }
 
-    # server_variable NAME prints a variable of the server, which a start script may have set. If the server runs as another user, the container's counts.
-    server_variable() {
-      variable_value=$({ tr '\0' '\n' < "/proc/$server_pid/environ" | sed -n "s/^$1=//p"; } 2> /dev/null) || true
-      [ -n "$variable_value" ] || eval "variable_value=\${$1:-}"
-      printf '%s\n' "$variable_value"
-    }
-
     # server_path PATH prints a path that is relative to the server's working directory as an absolute one.
     server_path() {
       case $1 in
         "" | [/]*) echo "$1";;
         *) echo "$(readlink "/proc/$server_pid/cwd" || pwd)/$1";;
       esac
-    }
-
-    # first_secret NAME... prints the first of these variables that is set, or the content of the file that NAME_FILE names.
-    first_secret() {
-      secret_value='' secret_file=''
-      for secret_name; do
-        eval "secret_value=\${$secret_name:-} secret_file=\${${secret_name}_FILE:-}"
-        if [ -z "$secret_value" ] && [ -r "$secret_file" ]; then secret_value=$(cat "$secret_file"); fi
-        if [ -n "$secret_value" ]; then
-          printf '%s\n' "$secret_value"
-          return
-        fi
-      done
     }
 
     # local_address ADDRESS prints the address at which a server that listens on ADDRESS is reached from its own pod.
@@ -1236,23 +1008,6 @@ data:
       { exec 3>&"${tunnel[1]:-}" 4<&"${tunnel[0]:-}"; } 2> /dev/null
     }
 
-    # receive_bytes COUNT leaves the next bytes in the array `bytes`, as numbers. It is for headers: it starts no process, but is slow.
-    receive_bytes() {
-      local character index
-      bytes=()
-      for ((index = 0; index < $1; index++)); do
-        IFS='' read -r -d '' -n 1 -t "$patience" -u 4 character 2> /dev/null || return 1
-        printf -v "bytes[index]" %d "'$character"
-        bytes[index]=$((bytes[index] & 255))
-      done
-    }
-
-    # Leaves a 32-bit number whose high byte comes first in `received`.
-    receive_int32() {
-      receive_bytes 4 || return 1
-      received=$(((bytes[0] << 24 | bytes[1] << 16 | bytes[2] << 8 | bytes[3]) - (bytes[0] > 127 ? 1 << 32 : 0)))
-    }
-
     # Prints what may be wrong with TLS, as a sentence for the end of an error message.
     tls_advice() {
       if ! $uses_tls; then
@@ -1268,7 +1023,7 @@ data:
     # Ends `preflight` if it could connect only after converting the key store.
     end_if_jks_is_unconverted() {
       if $uses_tls && [[ -z ${CLIENT_CERTIFICATE_FILE:-} && -r $key_store && ! /guardian/key-store.p12 -nt $key_store ]] && is_jks "$key_store"; then
-        warning "The connection was not tested, because the hooks first have to convert the JKS file $key_store. Check again once the pod is guarded."
+        warning "The connection was not tested, because the hooks first have to convert the JKS file $key_store. Check again once the pod is guarded. [not-checked]"
         exit 0
       fi
     }
@@ -1327,11 +1082,6 @@ data:
         IFS='' read -r -d '' -t "$patience" -u 4 answer 2> /dev/null || true
         echo "${answer:-}"
       ) && [[ $status = *"Mode: "* || $status = *"not currently serving"* ]]
-    }
-
-    require_status() {
-      find_server || fail "ZooKeeper does not run in $GUARDIAN_POD. Read its log: kubectl logs -n $GUARDIAN_NAMESPACE $GUARDIAN_POD"
-      read_status || fail "ZooKeeper does not answer on port $port in $GUARDIAN_POD.$(tls_advice)"
     }
 
     # field NAME prints a value of the status.
@@ -1378,14 +1128,14 @@ data:
     # check_volume WHAT FOLDER
     check_volume() {
       if [ ! -d "$2" ]; then
-        warning "$1 should be in $2, but the hooks cannot see that folder. Make sure that it is on a PersistentVolume."
+        warning "$1 should be in $2, but the hooks cannot see that folder. Make sure that it is on a PersistentVolume. [not-checked]"
         return
       fi
       storage=$(storage_of "$(readlink -f "$2")")
       if [ "$storage" = volume ]; then
         ok "$1 is on a volume, in $2."
       else
-        error "$1 is in $2, which is on $storage and is lost with the pod. Back it up, and mount a PersistentVolume there."
+        error "$1 is in $2, which is on $storage and is lost with the pod. Back it up, and mount a PersistentVolume there. [data-not-on-volume]"
       fi
     }
     may_write=false
@@ -1393,27 +1143,27 @@ data:
     check_storage() {
       check_volume "The data" "$(server_path "${settings[dataDir]:-.}")"
       if [ -n "${settings[dataLogDir]:-}" ]; then check_volume "The transaction log" "$(server_path "${settings[dataLogDir]}")"; fi
-      if [ "${settings[forceSync]:-yes}" = no ]; then warning "forceSync is off, so a power cut loses acknowledged writes. Remove that setting."; fi
+      if [ "${settings[forceSync]:-yes}" = no ]; then warning "forceSync is off, so a power cut loses acknowledged writes. Remove that setting. [loses-writes]"; fi
     }
 
     check_members() {
       local count
       count=$(voters | grep -c .) || count=1
       if [[ $(field Mode) = standalone && $GUARDIAN_REPLICAS -gt 1 ]]; then
-        error "This server is standalone, so the $GUARDIAN_REPLICAS pods do not share their data. List all of them as server.ID in its configuration."
+        error "This server is standalone, so the $GUARDIAN_REPLICAS pods do not share their data. List all of them as server.ID in its configuration. [pods-not-clustered]"
       elif [ "$count" = "$GUARDIAN_REPLICAS" ]; then
         ok "The configuration has as many voting members as there are pods ($count)."
       else
-        warning "The configuration has $count voting members, but the policy protects a majority of $GUARDIAN_REPLICAS pods. Compare its server.ID lines."
+        warning "The configuration has $count voting members, but the policy protects a majority of $GUARDIAN_REPLICAS pods. Compare its server.ID lines. [members-differ-from-pods]"
       fi
     }
 
-    find_server || last_error "No ZooKeeper server runs in this container. Set \`container\` in the policy to the one with the server."
+    find_server || last_error "No ZooKeeper server runs in this container. Set \`container\` in the policy to the one with the server. [not-checked]"
     check_storage
     end_if_jks_is_unconverted
-    read_status || last_error "ZooKeeper does not answer the command srvr on port $port.$(tls_advice)"
+    read_status || last_error "ZooKeeper does not answer the command srvr on port $port.$(tls_advice) [not-checked]"
     ok "The hooks reach ZooKeeper on port $port."
-    serves || last_error "This member has no leader. Bring back the members that are down before you restart any."
+    serves || last_error "This member has no leader. Bring back the members that are down before you restart any. [no-quorum]"
     ok "This member serves clients, in the mode $(field Mode)."
     check_members
   drill.sh: |
@@ -1444,32 +1194,12 @@ data:
       return 1
     }
 
-    # server_variable NAME prints a variable of the server, which a start script may have set. If the server runs as another user, the container's counts.
-    server_variable() {
-      variable_value=$({ tr '\0' '\n' < "/proc/$server_pid/environ" | sed -n "s/^$1=//p"; } 2> /dev/null) || true
-      [ -n "$variable_value" ] || eval "variable_value=\${$1:-}"
-      printf '%s\n' "$variable_value"
-    }
-
     # server_path PATH prints a path that is relative to the server's working directory as an absolute one.
     server_path() {
       case $1 in
         "" | [/]*) echo "$1";;
         *) echo "$(readlink "/proc/$server_pid/cwd" || pwd)/$1";;
       esac
-    }
-
-    # first_secret NAME... prints the first of these variables that is set, or the content of the file that NAME_FILE names.
-    first_secret() {
-      secret_value='' secret_file=''
-      for secret_name; do
-        eval "secret_value=\${$secret_name:-} secret_file=\${${secret_name}_FILE:-}"
-        if [ -z "$secret_value" ] && [ -r "$secret_file" ]; then secret_value=$(cat "$secret_file"); fi
-        if [ -n "$secret_value" ]; then
-          printf '%s\n' "$secret_value"
-          return
-        fi
-      done
     }
 
     # local_address ADDRESS prints the address at which a server that listens on ADDRESS is reached from its own pod.
@@ -1577,14 +1307,6 @@ data:
       fi
     }
 
-    # Ends `preflight` if it could connect only after converting the key store.
-    end_if_jks_is_unconverted() {
-      if $uses_tls && [[ -z ${CLIENT_CERTIFICATE_FILE:-} && -r $key_store && ! /guardian/key-store.p12 -nt $key_store ]] && is_jks "$key_store"; then
-        warning "The connection was not tested, because the hooks first have to convert the JKS file $key_store. Check again once the pod is guarded."
-        exit 0
-      fi
-    }
-
     # Reads the system properties and the configuration file, which is the last argument. Each setting can be in either.
     read_settings() {
       local file
@@ -1644,16 +1366,6 @@ data:
     require_status() {
       find_server || fail "ZooKeeper does not run in $GUARDIAN_POD. Read its log: kubectl logs -n $GUARDIAN_NAMESPACE $GUARDIAN_POD"
       read_status || fail "ZooKeeper does not answer on port $port in $GUARDIAN_POD.$(tls_advice)"
-    }
-
-    # field NAME prints a value of the status.
-    field() {
-      if [[ $status =~ $'\n'$1:\ ([^$'\n']*) ]]; then echo "${BASH_REMATCH[1]}"; fi
-    }
-
-    # A member of an ensemble has one of these modes only once it has synchronized with a leader.
-    serves() {
-      [[ $(field Mode) =~ ^(leader|follower|observer|standalone)$ ]]
     }
 
     # Prints a line for each member in the configuration that votes.

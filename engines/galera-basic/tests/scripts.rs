@@ -77,7 +77,7 @@ fn the_preflight_reports_the_membership() {
         ("COMPONENT", "non-Primary", "error: This member is not in a primary component"),
         ("STATE", "Joined", "warning: This member is in the state Joined"),
         ("STATE", "", "Use the policy mysql-basic"),
-        ("FLUSHES", "0", "warning: If all members crash together"),
+        ("FLUSHES", "0", "set innodb_flush_log_at_trx_commit to 1. [loses-writes]"),
     ];
     for (name, value, line) in cases {
         script("preflight.sh", "preflight").env(name, value).run().succeeds().says(line);

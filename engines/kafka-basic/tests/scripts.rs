@@ -84,7 +84,11 @@ fn a_login_that_cannot_work_ends_the_hook() {
     script("in-sync.sh", "rejoin", PLAIN).server("127.0.0.1", 9094, &[login(58)]).run().fails().says("rejects the user broker");
     let only_scram = format!("{PLAIN}\nsasl.enabled.mechanisms=SCRAM-SHA-512");
     script("in-sync.sh", "rejoin", &only_scram).run().fails().says("offer the mechanism PLAIN");
-    script("preflight.sh", "preflight", &only_scram).run().succeeds().says("error: Each listener demands");
+    script("preflight.sh", "preflight", &only_scram)
+        .run()
+        .succeeds()
+        .says("error: Each listener demands")
+        .says("127.0.0.1. [not-checked]");
 }
 
 #[test]

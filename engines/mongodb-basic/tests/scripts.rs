@@ -116,3 +116,48 @@ fn the_server_does_not_start_empty_beside_its_old_data() {
     in_folder("/data/old").succeeds();
     in_folder("").succeeds();
 }
+
+/// A server of this release. `document` has the fields of featureCompatibilityVersion, as pairs of a name and a value.
+fn inspect(release: &str, document: &str) -> Script {
+    script("inspect.sh", "inspect", &[member(true, 1)])
+        .tool("sha256sum")
+        .stub("timeout", r#"shift; exec "$@""#)
+        .stub("mongod", &format!("echo 'db version v{release}.1'"))
+        .stub("mongodump", &format!(r"printf '\002%s\000\004\000\000\000%s\000' {document}"))
+}
+
+#[test]
+fn the_compatibility_version_bounds_the_releases_that_open_the_data() {
+    let cases = [
+        ("5.0", "version 4.4", "5.1", "4.4"),
+        ("7.0", "version 6.0", "7.1", "6.0"),
+        ("7.0", "version 7.0", "8.1", "7.0"),
+        ("7.1", "version 7.1", "7.3", "7.1"),
+        ("7.3", "version 7.3", "8.1", "7.3"),
+        ("8.2", "version 8.0", "9.1", "8.0"),
+        ("8.2", "version 8.2", "9.0", "8.2"),
+        ("7.0", "version 6.0 targetVersion 7.0", "8.1", "7.0"),
+        ("7.0", "version 6.0 targetVersion 6.0 previousVersion 7.0", "8.1", "7.0"),
+    ];
+    for (release, document, blocked, needed) in cases {
+        let done = inspect(release, document).run();
+        done.succeeds().says(&format!("version: MongoDB {release}.1\n"));
+        done.says(&format!("blocks: {blocked} ")).says(&format!("needs: {needed} "));
+    }
+    inspect("6.0", "version 5.0").run().says(r#"{setFeatureCompatibilityVersion: "6.0"}"#);
+    inspect("8.0", "version 7.0").run().says(r#"{setFeatureCompatibilityVersion: "8.0", confirm: true}"#);
+    inspect("8.0", "").stub("mongodump", "exit 1").run().succeeds().says("to read it. [not-checked]");
+}
+
+#[test]
+fn a_server_without_the_data_of_its_replica_set_has_no_identity() {
+    let identity = |answer| {
+        script("identity.sh", "identity", &[answer])
+            .stub("timeout", r#"shift; exec "$@""#)
+            .stub("mongodump", r#"echo '{"uuid":"0123456789abcdef0123456789abcdef"}'"#)
+    };
+    identity(member(false, 1)).run().prints("0123456789abcdef0123456789abcdef");
+    identity(hello(false, &[element(8, "isreplicaset", &[1])])).run().prints("");
+    with_server(identity(hello(true, &[])), "mongod", &["--port", "27117", "--fork"]).run().prints("");
+    with_server(identity(hello(true, &[])), "mongos", &["--port", "27117"]).run().prints("");
+}

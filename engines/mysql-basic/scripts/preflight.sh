@@ -7,31 +7,52 @@ set -u
 
 . ./reports.sh
 
+. ./session.sh
+
+. ./passwords.sh
+# shellcheck disable=SC2034 # logins.sh reads the variable.
+may_write=false
+
 report_durability() {
   if [ "$(sql 'select @@innodb_flush_log_at_trx_commit in (1, 3)')" = 1 ]; then
     echo "ok: InnoDB flushes each commit to disk."
   else
-    echo "warning: A crash can lose acknowledged commits. Set innodb_flush_log_at_trx_commit to 1."
+    echo "warning: A crash can lose acknowledged commits. Set innodb_flush_log_at_trx_commit to 1. [loses-writes]"
   fi
 }
 
 report_replication() {
   case $(sql 'show replica status' 2>&1) in *'ERROR 1227'*)
-    echo "warning: The user $user cannot see the replica status, so an update would not wait for a replica. $LOGIN_ADVICE"
+    echo "warning: The user $user cannot see the replica status, so an update would not wait for a replica. $LOGIN_ADVICE [not-checked]"
     return;;
   esac
   read_replica_status || return 0
   if [ -n "$status" ] && is_replicating; then
     echo "ok: This replica replicates from $(field Source_Host)."
   elif [ -n "$status" ]; then
-    echo "error: This replica does not replicate, so an update would wait for it. $(replication_error)"
+    echo "error: This replica does not replicate, so an update would wait for it. $(replication_error) [replication-stopped]"
   elif [ "$(sql "show global variables like 'wsrep_on'" | cut -f2)" = ON ]; then
-    echo "error: This server is a member of a Galera cluster, which this policy does not wait for. Use the policy galera-basic."
+    echo "error: This server is a member of a Galera cluster, which this policy does not wait for. Use the policy galera-basic. [not-checked]"
   else
     echo "ok: This server has no source."
   fi
 }
 
-report_login_and_volume
+# The file names the version that has created or last upgraded the system tables. Old versions did not write it at the creation.
+report_upgrade() {
+  [ "$product" = MariaDB ] || return 0
+  upgraded=$({ cat "$folder/mariadb_upgrade_info" || cat "$folder/mysql_upgrade_info"; } 2> /dev/null | tr -d '\0')
+  upgraded_series=$(echo "$upgraded" | series_of)
+  if [ "${upgraded_series:-$series}" -lt "$series" ]; then
+    echo "warning: MariaDB $version runs on the system tables of ${upgraded%%[!0-9.]*}, because mariadb-upgrade was skipped. Make a backup," \
+      "and run it. The official image does so at each start with MARIADB_AUTO_UPGRADE=1. [upgrade-skipped]"
+  fi
+}
+
+if ! log_in || ! describe_server; then report_failed_login; exit 0; fi
+echo "ok: The hooks log in as $user."
+report_data_volume "$folder"
+if ! $is_temporary; then report_passwords; fi
+report_upgrade
 report_durability
 report_replication

@@ -3,14 +3,16 @@
 # The lines of the preflight task that all policies for MySQL and MariaDB have.
 . ../../postgres/scripts/mounts.sh
 
+report_data_volume() { report_volume "$1" | sed '/^error: /s/$/ [data-not-on-volume]/'; }
+
 # Ends the script if the login fails, because nothing else can be tested then.
 report_login_and_volume() {
   if ! answer=$(sql 'select @@datadir' 2>&1); then
     if is_refusal "$answer"; then advice=$LOGIN_ADVICE; else advice="Check that the server runs."; fi
-    echo "error: The hooks cannot log in as $user. $advice $(last_line "$answer")"
+    echo "error: The hooks cannot log in as $user. $advice $(last_line "$answer") [not-checked]"
     exit 0
   fi
   echo "ok: The hooks log in as $user."
   directory=$(last_line "$answer")
-  report_volume "${directory%/}"
+  report_data_volume "${directory%/}"
 }

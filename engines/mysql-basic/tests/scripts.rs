@@ -28,6 +28,9 @@ const CLIENT: &str = r#"
       *'show binary log status'*) printf 'binlog.000010\t800\t\t\n';;
       *--protocol=tcp*processlist*) echo "${SOURCE_OBSTACLE:-none}";;
       *processlist*) echo "${OWN_OBSTACLE:-none}";;
+      *'select version()'*) printf '%s\t3306\t%s\t*\t/var/lib/mysql/\n' "${VERSION:-8.4.2}" "${IS_TEMPORARY:-0}";;
+      *plugin_status*) printf '%b' "${OLD_ACCOUNTS:-}";;
+      *'from mysql.user'*) printf '%s\t%s\n' "${ACCOUNT:-open}" "${HASH:-2A}";;
       *skip_networking*) echo "${IS_TEMPORARY:-0}";;
       *read_only*) echo "${READ_ONLY:-0}";;
       *replication_group_members*) echo "${MEMBER_STATE:-}";;
@@ -42,6 +45,8 @@ fn script(name: &str, hook: &str) -> Script {
     Script::of("mysql-basic", name, hook)
         .set("db", "db")
         .file("/proc/net/unix", SOCKETS)
+        .file("/etc/hosts", "127.0.0.1 localhost\n10.0.0.7 db-0.db.shop.svc db-0")
+        .tool("sha256sum")
         .stub("mysql", CLIENT)
         .stub("df", r#"echo 'Filesystem 1024-blocks Used Available'; echo "volume 2000000 0 ${FREE_KIB:-1000000} 1% volume""#)
 }
@@ -191,14 +196,25 @@ fn a_stopped_replica_reports_no_lag() {
 
 #[test]
 fn the_preflight_reports_each_assumption() {
-    let preflight = || script("preflight.sh", "preflight").file("/proc/self/mountinfo", "2 1 8:1 / /var/lib/mysql rw");
+    let preflight = || {
+        script("preflight.sh", "preflight")
+            .env("MYSQL_ROOT_PASSWORD", "one")
+            .file("/proc/self/mountinfo", "2 1 8:1 / /var/lib/mysql rw")
+    };
     preflight().run().succeeds().prints(
         "ok: The hooks log in as root.\nok: The data in /var/lib/mysql is on the volume at /var/lib/mysql.\n\
+         ok: The server accepts the password of root in the variable MYSQL_ROOT_PASSWORD.\n\
          ok: InnoDB flushes each commit to disk.\nok: This server has no source.",
     );
     let cases = [
-        (preflight().env("ERROR", "ERROR 1045"), "error: The hooks cannot log in as root. Set MYSQL_ROOT_PASSWORD"),
-        (preflight().env("FLUSHES", "0"), "warning: A crash can lose"),
+        (
+            preflight().env("ERROR", "ERROR 1045"),
+            "The Secret may have changed since the database was created. [password-rejected]",
+        ),
+        (preflight().env("ERROR", "ERROR 1045").env("MYSQL_ROOT_PASSWORD", ""), "that the database has. [not-checked]"),
+        (preflight().env("ERROR", "ERROR 2002"), "Check that the server runs. [not-checked]"),
+        (preflight().file("/proc/self/mountinfo", ""), "mount a PVC there. [data-not-on-volume]"),
+        (preflight().env("FLUSHES", "0"), "Set innodb_flush_log_at_trx_commit to 1. [loses-writes]"),
         (preflight().env("STATUS_ERROR", "ERROR 1227"), "warning: The user root cannot see the replica status"),
         (preflight().env("APPLIED", "000010 800").env("IO", "No"), "error: This replica does not replicate"),
         (preflight().env("WSREP", "ON"), "Use the policy galera-basic"),
@@ -258,4 +274,53 @@ fn a_server_does_not_start_empty_beside_its_old_data() {
     // A start script may pass another folder.
     pod().env("DATADIR", "/data").run().succeeds();
     pod().env("DATADIR", "").run().succeeds();
+}
+
+fn inspect() -> Script {
+    script("inspect.sh", "inspect").env("MYSQL_ROOT_PASSWORD", "one").folder("/guardian")
+}
+
+#[test]
+fn accounts_with_the_old_plugin_block_only_the_releases_that_are_still_ahead() {
+    let pod = |version| inspect().env("VERSION", version).env("OLD_ACCOUNTS", r"a@%\nb@%\nc@%\nd@%\n").run();
+    pod("5.7.44-log")
+        .says("version: MySQL 5.7.44\n")
+        .says("blocks: 8.4 ")
+        .says("blocks: 9.0 ")
+        .says("In MySQL 8.0, run ALTER USER");
+    pod("8.0.36").says("blocks: 8.4 ").says("blocks: 9.0 ").says("lock out a@%, b@%, c@% and others. Run ALTER USER");
+    pod("8.4.2").says("folder: /var/lib/mysql\nblocks: 9.0 ");
+    pod("9.1.0").prints("version: MySQL 9.1.0\nfolder: /var/lib/mysql");
+    pod("10.11.6-MariaDB-log").prints("version: MariaDB 10.11.6\nfolder: /var/lib/mysql");
+    inspect().env("VERSION", "8.0.36").run().prints("version: MySQL 8.0.36\nfolder: /var/lib/mysql");
+}
+
+#[test]
+fn only_a_refusal_of_the_password_counts_as_a_rejection() {
+    for (error, rule) in [(1045, "password-rejected"), (1862, "password-rejected"), (1040, "not-checked"), (1130, "not-checked")]
+    {
+        inspect()
+            .env("SOURCE_ERROR", &format!("ERROR {error}"))
+            .run()
+            .succeeds()
+            .says(&format!("[{rule}]"))
+            .calls("--host=10.0.0.7");
+    }
+    inspect().env("ACCOUNT", "locks").run().says("[not-checked]").never_calls("--protocol=tcp");
+    inspect().file("/etc/hosts", "127.0.1.1 db-0").run().says("[not-checked]").never_calls("--protocol=tcp");
+    inspect().env("ERROR", "ERROR 2002").run().fails();
+    inspect().env("IS_TEMPORARY", "1").run().prints("");
+}
+
+#[test]
+fn a_rejected_password_is_tried_again_only_after_a_change_or_an_hour() {
+    // These are the digests of `root`, and of the socket's inode with the account and the password. The clock shows 1700000000.
+    let pod = |end: u32| inspect().file("/guardian/failed-login-481349", &format!("ce67aa {end} 1045"));
+    pod(1_700_000_001).run().says("[password-rejected]").never_calls("--protocol=tcp");
+    for changed in
+        [pod(1_700_000_000), pod(1_700_000_001).env("HASH", "2B"), pod(1_700_000_001).env("MYSQL_ROOT_PASSWORD", "two")]
+    {
+        changed.run().prints("version: MySQL 8.4.2\nfolder: /var/lib/mysql").calls("--protocol=tcp");
+    }
+    inspect().env("SOURCE_ERROR", "ERROR 1045").run().has("/guardian/failed-login-481349", "ce67aa 1700003600 1045");
 }

@@ -64,4 +64,5 @@ fn preflight_finds_a_temporary_transaction_log_and_pods_that_are_no_ensemble() {
     let script = script("preflight.sh", "preflight", "dataLogDir=/var/scratch").folder("/var/scratch");
     let done = script.server("127.0.0.1", 2181, &[status("standalone")]).run();
     done.succeeds().says("error: The transaction log is in").says("error: This server is standalone");
+    done.says("mount a PersistentVolume there. [data-not-on-volume]");
 }

@@ -1,0 +1,52 @@
+#!/bin/bash
+# Prints the server's version and folder, the releases that can open its data, and the passwords of the pod that it rejects.
+set -eu
+. ./client.sh
+. ./documents.sh
+. ./passwords.sh
+. ../../shared/findings.sh
+
+# buildInfo needs a login from 8.1 on, but the program knows its version.
+server_version() { mongod --version 2> /dev/null | sed -n 's/^db version v\([0-9.]*\).*/\1/p'; }
+
+# first_unreachable VERSION prints the first release that cannot open data with this compatibility version. A release opens that of
+# the release before it, and that of the last major release. From 5.0 on, three rapid releases lie between two major ones.
+first_unreachable() {
+  local major=${1%.*}
+  case $1 in
+    4.0) echo 4.4;;
+    4.2) echo 5.0;;
+    *.1) echo "$major.3";;
+    *.2) echo "$((major + 1)).0";;
+    *) echo "$((major + 1)).1";;
+  esac
+}
+
+# While the version is being raised or lowered, the document names two, and only the release of the higher one opens the data.
+report_compatibility() {
+  local stored series=${version%.*} remedy confirmation=''
+  if ! command -v mongodump > /dev/null ||
+    ! read_as_hooks --collection=system.version --query='{"_id": "featureCompatibilityVersion"}' --out=- ||
+    ! stored=$(text_field previousVersion || text_field targetVersion || text_field version) || [[ ! $stored =~ ^[0-9]+\.[0-9]+$ ]]; then
+    warning "featureCompatibilityVersion is unknown, because the hooks need mongodump and a login to read it. [not-checked]"
+    return
+  fi
+  if [[ -z $version || $stored = "$series" ]]; then
+    remedy="Upgrade one release at a time, and run setFeatureCompatibilityVersion after each."
+  else
+    if ((${series%.*} >= 7)); then confirmation=', confirm: true'; fi
+    remedy="Once you no longer want to go back, run in the primary: db.adminCommand({setFeatureCompatibilityVersion: \"$series\"$confirmation})"
+  fi
+  echo "blocks: $(first_unreachable "$stored") featureCompatibilityVersion is $stored, with which that release does not start. $remedy"
+  echo "needs: $stored featureCompatibilityVersion is $stored, with which no earlier release starts. Lower it first where MongoDB supports that, or restore a dump into a new database."
+}
+
+require_hello
+if is_temporary_server; then exit 0; fi
+version=$(server_version) folder=$(setting dbpath storage.dbPath)
+folder=$(server_path "${folder:-/data/db}")
+[ -z "$version" ] || echo "version: MongoDB $version"
+printf '%s\n' "folder: ${folder%/}"
+has_its_data || exit 0
+report_compatibility
+report_passwords | sed '/^ok: /d'

@@ -1,0 +1,26 @@
+#!/bin/sh
+# Prints a token that names the creation of the data. It comes from the content of the volume, so restarts, upgrades and restores keep it.
+set -eu
+. ./client.sh
+
+. ./session.sh
+
+# The control file of the engine Aria, which has the system tables, begins with a UUID from the first start.
+mariadb_token() {
+  logs=$(ask_server "show global variables like 'aria_log_dir_path'" | cut -f2)
+  (cd "$folder" && od -An -j4 -N16 -tx1 "${logs:-.}/aria_log_control") | tr -d ' \n'
+}
+
+# The initialisation fills the table server_cost. server_uuid is only for a login that may not read it, because start scripts and
+# XtraBackup remove the file that has that UUID.
+mysql_token() {
+  if token=$(ask_server 'select unix_timestamp(min(last_update)) from mysql.server_cost' 2>&1); then
+    last_line "$token"
+  elif [ "$(error_code "$token")" = 1142 ]; then
+    ask_server 'select @@server_uuid'
+  fi
+}
+
+if ! log_in || ! describe_server || $is_temporary; then exit 0; fi
+if [ "$product" = MariaDB ]; then token=$(mariadb_token); else token=$(mysql_token); fi
+case $token in '' | NULL) ;; *) echo "created: $token";; esac

@@ -1,0 +1,41 @@
+#!/bin/sh
+# Prints the server's version and folder, the releases that would lock out its accounts, and the passwords of the pod that it rejects.
+set -u
+. ./client.sh
+
+. ./replication.sh
+
+. ./session.sh
+
+. ./passwords.sh
+
+# MySQL 8.4 turns the plugin mysql_native_password off unless an option asks for it, and 9.0 lacks it. Both upgrade the files first.
+# While the plugin is off, its accounts cannot log in anyway.
+report_old_plugin() {
+  [ "$product" = MySQL ] && [ "$series" -lt 900 ] || return 0
+  if ! old=$(ask_server "select left(concat(user, '@', host), 40) from mysql.user where plugin = 'mysql_native_password' and account_locked = 'N'
+    and exists (select 1 from information_schema.plugins where plugin_name = 'mysql_native_password' and plugin_status = 'ACTIVE')
+    order by user, host limit 4" 2> /dev/null); then
+    echo "warning: The user $(printable "$user") cannot read the accounts, so it is unknown whether an upgrade would lock some out. [not-checked]"
+    return
+  fi
+  [ -n "$old" ] || return 0
+  old=$(printf '%s\n' "$old" | awk 'NR < 4 { printf "%s%s", (NR > 1 ? ", " : ""), $0 } NR == 4 { printf " and others" }')
+  if [ "$series" -lt 800 ]; then remedy='In MySQL 8.0, run'; else remedy=Run; fi
+  remedy="$remedy ALTER USER ... IDENTIFIED WITH caching_sha2_password BY ... for each"
+  [ "$series" -ge 804 ] ||
+    printf '%s\n' "blocks: 8.4 MySQL 8.4 turns off mysql_native_password, and would lock out $old. $remedy, or start 8.4 with --mysql-native-password=ON."
+  printf '%s\n' "blocks: 9.0 MySQL 9 lacks mysql_native_password, and would lock out $old. $remedy."
+}
+
+if ! log_in; then
+  is_rejection "$code" || exit 1
+  report_failed_login
+  exit 0
+fi
+describe_server || exit 1
+if $is_temporary; then exit 0; fi
+echo "version: $product $version"
+printf '%s\n' "folder: $folder"
+report_old_plugin
+report_passwords | sed '/^ok: /d'
