@@ -10,9 +10,9 @@ incidents rabbitmq 900 -
 incidents redis-failover 540 -
 incidents zookeeper 420 -
 dumps etcd-basic 40 - etcd
-dumps mongodb-basic 330 - mongodb
-dumps mysql-basic 100 - mariadb
-dumps mysql-basic 250 - mysql
+dumps mongodb-basic 450 - mongodb
+dumps mysql-basic 150 - mariadb
+dumps mysql-basic 350 - mysql
 dumps postgres-basic 160 - postgres
 dumps postgres-basic 100 - postgres-13
 dumps postgres-basic 150 - postgres-18

@@ -12,12 +12,12 @@ run_basic() {
   in_pod "$1" "GUARDIAN_HOOK=$3" GUARDIAN_REPLICAS=1 "${@:4}" "${interpreter#??}" -c "$text" < /dev/null 2>&1 | tee -a tasks.log
 }
 
-# These take a pod, and further variables for it.
-identity_in() { run_basic "$1" identity.sh identity "${@:2}"; }
+# These take a pod, and further variables for it. `one_script` names a script that serves several commands.
+identity_in() { run_basic "$1" "${one_script:-identity.sh}" identity "${@:2}"; }
 inspect_in() { run_basic "$1" inspect.sh inspect "${@:2}"; }
 preflight_in() { run_basic "$1" preflight.sh preflight "${@:2}"; }
 store_in() { run_basic "$1" store-password.sh tasks.store-password "${@:2}"; }
-expiry_in() { run_basic "$1" certificate.sh metrics.tls_certificate_expiry_timestamp_seconds; }
+expiry_in() { run_basic "$1" "${one_script:-certificate.sh}" metrics.tls_certificate_expiry_timestamp_seconds; }
 
 # shows PATTERN COMMAND... and never_shows PATTERN COMMAND... expect a success with, or without, such a line.
 shows() {

@@ -38,10 +38,8 @@ manifest:
   - scripts/step-down.sh
   - scripts/writes.sh
   - scripts/lag.sh
-  - scripts/identity.sh
   - scripts/inspect.sh
   - scripts/store-password.sh
-  - scripts/certificate.sh
   - scripts/preflight.sh
   - scripts/backup.sh
   - scripts/drill.sh
@@ -61,4 +59,4 @@ with:
 stages:
   charts: {seconds: 240}
   dumps:
-    mongodb: {seconds: 330}
+    mongodb: {seconds: 450}

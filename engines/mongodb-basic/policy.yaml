@@ -7,7 +7,7 @@ protect:
   quorum: majority
   disruptionBudget: true
 role: {script: role.sh, every: 3s}
-identity: {script: identity.sh, on: "role:primary"}
+identity: {script: inspect.sh, on: "role:primary"}
 inspect: {script: inspect.sh, every: 30s, timeout: 20s}
 update: {strategy: guarded}
 # The chart's own init containers may move or upgrade the data, so the check runs after them.
@@ -26,7 +26,7 @@ metrics:
   type: gauge
   help: End of validity of the certificate that clients see
   labels: [port]
-  script: certificate.sh
+  script: inspect.sh
   every: 30s
   timeout: 20s
 tasks:

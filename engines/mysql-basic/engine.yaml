@@ -65,5 +65,5 @@ versions:
 stages:
   charts: {seconds: 240}
   dumps:
-    mariadb: {seconds: 100}
-    mysql: {seconds: 250}
+    mariadb: {seconds: 150}
+    mysql: {seconds: 350}

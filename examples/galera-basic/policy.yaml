@@ -680,7 +680,7 @@ data:
       fi
     }
 
-    report_data_volume() { report_volume "$1" | sed '/^error: /s/$/ [data-not-on-volume]/'; }
+    report_data_volume() { report_volume "$1" | sed 's/^error: .*/& [data-not-on-volume]/'; }
 
     # Ends the script if the login fails, because nothing else can be tested then.
     report_login_and_volume() {

@@ -20,7 +20,7 @@ data:
       quorum: majority
       disruptionBudget: true
     role: {script: role.sh, every: 3s}
-    identity: {script: identity.sh, on: "role:primary"}
+    identity: {script: inspect.sh, on: "role:primary"}
     inspect: {script: inspect.sh, every: 30s, timeout: 20s}
     update: {strategy: guarded}
     # The chart's own init containers may move or upgrade the data, so the check runs after them.
@@ -39,7 +39,7 @@ data:
       type: gauge
       help: End of validity of the certificate that clients see
       labels: [port]
-      script: certificate.sh
+      script: inspect.sh
       every: 30s
       timeout: 20s
     tasks:
@@ -1522,328 +1522,9 @@ data:
       newest=$(last_write_of_primary) || fail "$GUARDIAN_POD reaches no primary."
       echo $((newest > own ? (newest >> 32) - (own >> 32) : 0))
     fi
-  identity.sh: |
-    #!/bin/bash
-    # Prints the UUID of the collection admin.system.version. The first start creates it, an initial sync copies it, and a load leaves it alone.
-    set -eu
-    # Finds the port and TLS of the mongod in this container, and sends `hello` in the wire protocol. That needs no login, and no mongosh.
-    # Finds the server in this container, and the values with which it was started.
-    export LC_ALL=C
-
-    # find_process PROGRAM [PATTERN] sets `server_pid`, and `server_arguments` with one argument on each line. With a pattern, an argument has to match it.
-    find_process() {
-      for process in /proc/[0-9]*; do
-        { read -r program_name < "$process/comm"; } 2> /dev/null || continue
-        [ "$program_name" = "$1" ] || continue
-        server_arguments=$(tr '\0' '\n' < "$process/cmdline") || continue
-        if printf '%s\n' "$server_arguments" | grep -qE "${2:-.}"; then
-          server_pid=${process##*/}
-          return 0
-        fi
-      done
-      server_pid='' server_arguments=''
-      return 1
-    }
-
-    # server_path PATH prints a path that is relative to the server's working directory as an absolute one.
-    server_path() {
-      case $1 in
-        "" | [/]*) echo "$1";;
-        *) echo "$(readlink "/proc/$server_pid/cwd" || pwd)/$1";;
-      esac
-    }
-
-    # first_secret NAME... prints the first of these variables that is set, or the content of the file that NAME_FILE names.
-    first_secret() {
-      secret_value='' secret_file=''
-      for secret_name; do
-        eval "secret_value=\${$secret_name:-} secret_file=\${${secret_name}_FILE:-}"
-        if [ -z "$secret_value" ] && [ -r "$secret_file" ]; then secret_value=$(cat "$secret_file"); fi
-        if [ -n "$secret_value" ]; then
-          printf '%s\n' "$secret_value"
-          return
-        fi
-      done
-    }
-
-    # local_address ADDRESS prints the address at which a server that listens on ADDRESS is reached from its own pod.
-    local_address() {
-      case $1 in
-        "" | 0.0.0.0 | :: | "[::]" | "*" | localhost) echo 127.0.0.1;;
-        *) echo "$1";;
-      esac
-    }
-    # A connection with or without TLS, for scripts that speak a database's protocol themselves.
-    # The server's certificate is not verified: it rarely names 127.0.0.1, and the scripts connect only to pods of their own cluster.
-    uses_tls=false
-    # If the server demands a client certificate, this is a PEM, PKCS #12 or JKS file with that certificate and its key.
-    key_store='' key_store_password='' key_password=''
-    # The seconds for which a server may be silent.
-    patience=5
-
-    is_jks() { [ "$(od -An -N4 -tx1 "$1")" = " fe ed fe ed" ]; }
-
-    # OpenSSL cannot read JKS, so Java converts the file, once for each version of it. The copy is encrypted with the same password.
-    convert_jks() {
-      local copy=/guardian/key-store.p12
-      if [[ ! $copy -nt $key_store ]]; then
-        # `preflight` writes nothing.
-        [ "${may_write:-true}" = true ] || return 1
-        JAVA_TOOL_OPTIONS='' keytool -J-Xmx32m -J-XX:+UseSerialGC -importkeystore -noprompt -srckeystore "$key_store" -srcstorepass:env STORE_PASSWORD \
-          -destkeystore "$copy.$BASHPID" -deststoretype PKCS12 -deststorepass:env STORE_PASSWORD >&2 && mv "$copy.$BASHPID" "$copy" || return 1
-      fi
-      key_store=$copy
-    }
-
-    # Prints the client certificate and its key as PEM. The files that the policy names in `with` come first.
-    print_client_certificate() {
-      if [ -n "${CLIENT_CERTIFICATE_FILE:-}" ]; then
-        awk 1 "$CLIENT_CERTIFICATE_FILE" ${CLIENT_KEY_FILE:+"$CLIENT_KEY_FILE"}
-      elif [ -z "$key_store" ]; then
-        return 0
-      elif grep -q -e '-----BEGIN' "$key_store"; then
-        cat "$key_store"
-      else
-        if is_jks "$key_store"; then convert_jks || return 1; fi
-        openssl pkcs12 -in "$key_store" -passin env:STORE_PASSWORD -nodes || openssl pkcs12 -legacy -in "$key_store" -passin env:STORE_PASSWORD -nodes
-      fi
-    }
-
-    # run_tunnel ADDRESS PEM passes its standard input and output through TLS. The key reaches OpenSSL through a pipe, and never a disk.
-    run_tunnel() {
-      local client=(openssl s_client -quiet -no_ign_eof -nocommands -connect "$1")
-      if [ -z "$2" ]; then exec "${client[@]}"; fi
-      exec "${client[@]}" -cert <(echo "$2") -key <(echo "$2") -CAfile <(echo "$2") -pass env:KEY_PASSWORD
-    }
-
-    # open_connection HOST PORT opens descriptor 3 for requests, and 4 for responses. Call it in a subshell, whose end closes the connection.
-    open_connection() {
-      local pem
-      if ! $uses_tls; then
-        { exec 3<> "/dev/tcp/$1/$2"; } 2> /dev/null || return 1
-        exec 4<&3
-        return
-      fi
-      export STORE_PASSWORD=$key_store_password KEY_PASSWORD=${key_password:-$key_store_password}
-      pem=$(print_client_certificate 2> /dev/null) || return 1
-      coproc tunnel { run_tunnel "$1:$2" "$pem" 2> /dev/null; }
-      tunnel_process=$!
-      trap '{ kill "$tunnel_process"; wait "$tunnel_process"; } 2> /dev/null || true' EXIT
-      { exec 3>&"${tunnel[1]:-}" 4<&"${tunnel[0]:-}"; } 2> /dev/null
-    }
-
-    # receive_bytes COUNT leaves the next bytes in the array `bytes`, as numbers. It is for headers: it starts no process, but is slow.
-    receive_bytes() {
-      local character index
-      bytes=()
-      for ((index = 0; index < $1; index++)); do
-        IFS='' read -r -d '' -n 1 -t "$patience" -u 4 character 2> /dev/null || return 1
-        printf -v "bytes[index]" %d "'$character"
-        bytes[index]=$((bytes[index] & 255))
-      done
-    }
-
-    declare -A settings=()
-
-    # Prints each flag of the server as `NAME VALUE`. A flag without a value is `true`.
-    print_flags() {
-      printf '%s\n' "$server_arguments" | awk '
-        name && $0 !~ "^-" { print name, $0 }
-        { name = "" }
-        sub("^--?", "") { if (sub("=", " ")) print; else { name = $0; print name, "true" } }'
-    }
-
-    # Prints each value of a configuration file as `net.port 27017`, or as `port 27017` if the file has the old format.
-    print_file_settings() {
-      awk '
-        { sub("(^|[ \t])#.*", "") }
-        $0 ~ "^[A-Za-z_]+ *=" { sub(" *= *", " "); print; next }
-        match($0, "^ *[A-Za-z.]+:") {
-          key = substr($0, 1, RLENGTH - 1); value = substr($0, RLENGTH + 1); indent = gsub(" ", "", key)
-          while (depth && indents[depth] >= indent) depth--
-          depth++; indents[depth] = indent; paths[depth] = (depth > 1 ? paths[depth - 1] "." : "") key
-          print paths[depth], value
-        }' "$1" | tr -d "\"'\r"
-    }
-
-    add_settings() {
-      local name value
-      while read -r name value; do
-        if [ -n "$value" ]; then settings[$name]=$value; fi
-      done
-    }
-
-    # setting NAME... prints the first of these settings that the server has. Flags win over the file, so they are named first.
-    setting() {
-      local name
-      for name; do
-        if [ -n "${settings[$name]:-}" ]; then printf '%s\n' "${settings[$name]}"; return; fi
-      done
-    }
-
-    # If the server demands a client certificate, the hooks use the one with which it connects to other members.
-    set_up_tls() {
-      uses_tls=true
-      [ -n "$(setting tlsCAFile sslCAFile net.tls.CAFile net.ssl.CAFile tlsUseSystemCA setParameter.tlsUseSystemCA)" ] || return 0
-      [ "$(setting {tls,ssl,net.tls.,net.ssl.}{A,a}llowConnectionsWithoutCertificates)" != true ] || return 0
-      key_store=$(setting {tls,ssl}ClusterFile net.{tls,ssl}.clusterFile) key_password=$(setting {tls,ssl}ClusterPassword net.{tls,ssl}.clusterPassword)
-      if [ -z "$key_store" ]; then
-        key_store=$(setting tlsCertificateKeyFile sslPEMKeyFile net.tls.certificateKeyFile net.ssl.PEMKeyFile)
-        key_password=$(setting tlsCertificateKeyFilePassword sslPEMKeyPassword net.tls.certificateKeyFilePassword net.ssl.PEMKeyPassword)
-      fi
-      key_store=$(server_path "$key_store")
-    }
-
-    # Sets `host` and `port`.
-    choose_port() {
-      local addresses
-      port=$(setting port net.port) addresses=$(setting bind_ip net.bindIp) host=127.0.0.1
-      if [ "$(setting shardsvr)" = true ] || [ "$(setting sharding.clusterRole)" = shardsvr ]; then port=${port:-27018}; fi
-      if [ "$(setting configsvr)" = true ] || [ "$(setting sharding.clusterRole)" = configsvr ]; then port=${port:-27019}; fi
-      port=${port:-27017}
-      if [[ $(setting bind_ip_all net.bindIpAll) != true && ! $addresses =~ 127.0.0.1|localhost|0.0.0.0 ]]; then host=$(local_address "${addresses%%,*}"); fi
-      if [[ $(setting tlsMode sslMode net.tls.mode net.ssl.mode) = require* ]]; then set_up_tls; fi
-    }
-
-    find_server() {
-      local file
-      find_process mongod || return 1
-      settings=()
-      add_settings < <(print_flags)
-      file=$(server_path "$(setting config f)")
-      if [ -r "$file" ]; then add_settings < <(print_file_settings "$file"; print_flags); fi
-      choose_port
-    }
-
-    # send_hello HOST PORT leaves the bytes of the response in `response`, as hexadecimal numbers with a space before each.
-    send_hello() {
-      response=$(
-        open_connection "$1" "$2" || exit 1
-        # An OP_MSG with the document {hello: 1, $db: "admin"}.
-        printf '\x34\0\0\0\x01\0\0\0\0\0\0\0\xdd\x07\0\0\0\0\0\0\0\x1f\0\0\0\x10hello\0\x01\0\0\0\x02$db\0\x06\0\0\0admin\0\0' >&3
-        receive_bytes 4 && ((bytes[2] + bytes[3] == 0)) || exit 1
-        head -c $((bytes[0] + (bytes[1] << 8) - 4)) <&4 | od -An -v -tx1 | tr -d '\n'
-      ) && find_field 08 isWritablePrimary
-    }
-
-    # find_field TYPE NAME leaves the bytes from a BSON element's value on in `value`, three characters for each. It fails if there is no such element.
-    find_field() {
-      local pattern=" $1" byte i
-      for ((i = 0; i < ${#2}; i++)); do
-        printf -v byte ' %02x' "'${2:i:1}"
-        pattern+=$byte
-      done
-      [[ $response =~ $pattern\ 00\ (.*) ]] && value=${BASH_REMATCH[1]}
-    }
-
-    is_true() { find_field 08 "$1" && [ "${value:0:2}" = 01 ]; }
-
-    # A server that waits for its replica set has `isreplicaset` in place of `setName`.
-    is_standalone() { ! find_field 02 setName && ! is_true isreplicaset; }
-
-    # On an empty volume, the images first run a standalone server in the background, to create the users.
-    is_temporary_server() { is_standalone && [ "$(setting fork)" = true ]; }
-
-    # The digest is too short to give away a password in the text.
-    short_digest() { printf '%s' "$1" | sha256sum | cut -c 1-6; }
-
-    # note_failure ACCOUNT STATE SECONDS CODE notes that a login has failed. The note holds for these seconds, unless the state changes.
-    note_failure() {
-      ${may_write:-true} || return 0
-      { echo "$(short_digest "$2") $(($(date +%s) + $3)) $4" > "/guardian/failed-login-$(short_digest "$1")"; } 2> /dev/null || true
-    }
-
-    # recall_failure ACCOUNT STATE sets `code` to that of a note which still holds, and fails if there is none.
-    recall_failure() {
-      { read -r _digest _end code < "/guardian/failed-login-$(short_digest "$1")"; } 2> /dev/null &&
-        [ "$_digest" = "$(short_digest "$2")" ] && [ "$(date +%s)" -lt "${_end:-0}" ]
-    }
-
-    # The task store-password logs in with the password in this file, if the server accepts none that the pod has.
-    PREVIOUS_PASSWORD=/guardian/previous-password
-
-    # Prints a word that changes with each start of the server.
-    name_server_run() { echo "$server_pid-$(cut -d ' ' -f 22 "/proc/$server_pid/stat" 2> /dev/null)"; }
-
-    yaml_line() {
-      local quote=\'
-      printf "%s: '%s'\n" "$1" "${2//$quote/$quote$quote}"
-    }
-
-    # dump_as ADDRESS DATABASE USER PASSWORD OPTION... leaves mongodump's output in `response`, in the form of send_hello.
-    # It sets `code` to ok, rejected, unauthorized or failed. The password reaches the program through a pipe.
-    dump_as() {
-      local options=(--host="$1" --port="$port") password=$4 certificate=${CLIENT_CERTIFICATE_FILE:-$key_store} output log
-      if [[ $1 = *:* ]]; then options=(--host="[$1]:$port"); fi
-      if [ -n "$3" ]; then options+=(--authenticationDatabase="$2" --username="$3"); fi
-      if $uses_tls; then options+=(--ssl --tlsInsecure ${certificate:+"--sslPEMKeyFile=$certificate"}); fi
-      output=$(
-        exec 5>&1
-        set -o pipefail
-        log=$({ timeout 8 mongodump "${options[@]}" --config=<(yaml_line password "$password"; yaml_line sslPEMKeyPassword "$key_password") "${@:5}" < /dev/null |
-          od -An -v -tx1 | tr -d '\n' >&5; } 2>&1) && { echo '=ok'; exit; }
-        case $log in *AuthenticationFailed*) echo '=rejected';; *'(Unauthorized)'*) echo '=unauthorized';; *) echo '=failed';; esac
-      )
-      response=${output%=*} code=${output##*=}
-      [ "$code" = ok ]
-    }
-
-    # Succeeds if the server demands a login.
-    has_access_control() {
-      [[ $(setting transitionToAuth security.transitionToAuth) != true &&
-        ($(setting auth) = true || $(setting security.authorization) = enabled || -n $(setting keyFile security.keyFile clusterAuthMode security.clusterAuthMode)) ]]
-    }
-
-    ROOT_PASSWORDS=(MONGO_INITDB_ROOT_PASSWORD MONGODB_INITDB_ROOT_PASSWORD MONGODB_ROOT_PASSWORD)
-
-    root_user() { first_secret MONGO_INITDB_ROOT_USERNAME MONGODB_INITDB_ROOT_USERNAME MONGODB_ROOT_USER | grep . || echo root; }
-
-    # Prints the password with which members log in to each other. The file has one key, or a list of them.
-    member_key() {
-      local file
-      file=$(server_path "$(setting keyFile security.keyFile)")
-      if [ -r "$file" ]; then { sed -n 's/^- //p' "$file" | awk 'NR == 1; END { exit !NR }' || cat "$file"; } | tr -d ' \t\r\n'; fi
-    }
-
-    # try_login ADDRESS DATABASE USER PASSWORD OPTION... is dump_as, but does not repeat a rejected login for five minutes.
-    try_login() {
-      local account="$1 $2.$3" state
-      state="$(name_server_run) $4"
-      if recall_failure "$account" "$state"; then return 1; fi
-      dump_as "$@" && return
-      if [ "$code" = rejected ]; then note_failure "$account" "$state" 300 "$code"; fi
-      return 1
-    }
-
-    # read_as_hooks OPTION... reads from the database admin with a login of the hooks.
-    read_as_hooks() {
-      local key password
-      has_access_control || { dump_as "$host" '' '' '' --db=admin "$@"; return; }
-      key=$(member_key) password=$(first_secret "${ROOT_PASSWORDS[@]}")
-      { [ -n "$password" ] && try_login "$host" admin "$(root_user)" "$password" --db=admin "$@"; } ||
-        { [ -n "$key" ] && try_login "$host" local __system "$key" --db=admin "$@"; }
-    }
-
-    # Succeeds after `hello` if the server has its data. An arbiter has none, and a member that waits for its replica set or copies it has other data.
-    has_its_data() { ! is_temporary_server && { is_true isWritablePrimary || is_true secondary; }; }
-
-    # The UUID cannot change while a server that has its data runs, so one login is enough.
-    NOTE=/guardian/identity
-
-    if ! find_server || ! send_hello "$host" "$port" || ! has_its_data; then exit 0; fi
-    run=$(name_server_run)
-    if ! { read -r noted uuid < $NOTE; } 2> /dev/null || [ "$noted" != "$run" ]; then
-      if ! command -v mongodump > /dev/null || ! read_as_hooks --collection=system.version --archive; then exit 0; fi
-      # The archive describes the collection in JSON.
-      pattern='"uuid":"([0-9a-f]{32})"'
-      [[ $(printf '%b' "${response// /\\x}" | tr -d '\0') =~ $pattern ]] || exit 0
-      uuid=${BASH_REMATCH[1]}
-      { echo "$run $uuid" > $NOTE; } 2> /dev/null || true
-    fi
-    echo "$uuid"
   inspect.sh: |
     #!/bin/bash
-    # Prints the server's version and folder, the releases that can open its data, and the passwords of the pod that it rejects.
+    # The commands inspect and identity, and the metric of the certificate. They share one script, which keeps the policy small.
     set -eu
     # Finds the port and TLS of the mongod in this container, and sends `hello` in the wire protocol. That needs no login, and no mongosh.
     # Finds the server in this container, and the values with which it was started.
@@ -2092,7 +1773,7 @@ data:
     # On an empty volume, the images first run a standalone server in the background, to create the users.
     is_temporary_server() { is_standalone && [ "$(setting fork)" = true ]; }
 
-    # Logs in and reads a few documents with mongodump, which needs a tenth of the memory of mongosh.
+    # Logs in and reads a few documents with mongodump, which needs far less memory than mongosh.
     # What the checks of passwords have in common: the address that clients use, and notes of failed logins, so that those are seldom repeated.
     # Prints the address at which clients reach this pod, as the kubelet has written it down. In the host's network, it prints nothing.
     own_address() {
@@ -2133,9 +1814,6 @@ data:
     # The task store-password logs in with the password in this file, if the server accepts none that the pod has.
     PREVIOUS_PASSWORD=/guardian/previous-password
 
-    # Prints a word that changes with each start of the server.
-    name_server_run() { echo "$server_pid-$(cut -d ' ' -f 22 "/proc/$server_pid/stat" 2> /dev/null)"; }
-
     yaml_line() {
       local quote=\'
       printf "%s: '%s'\n" "$1" "${2//$quote/$quote$quote}"
@@ -2175,6 +1853,9 @@ data:
       file=$(server_path "$(setting keyFile security.keyFile)")
       if [ -r "$file" ]; then { sed -n 's/^- //p' "$file" | awk 'NR == 1; END { exit !NR }' || cat "$file"; } | tr -d ' \t\r\n'; fi
     }
+
+    # Prints a word that changes with each start of the server.
+    name_server_run() { echo "$server_pid-$(cut -d ' ' -f 22 "/proc/$server_pid/stat" 2> /dev/null)"; }
 
     # try_login ADDRESS DATABASE USER PASSWORD OPTION... is dump_as, but does not repeat a rejected login for five minutes.
     try_login() {
@@ -2281,6 +1962,111 @@ data:
         for_each_password check_password
       fi
     }
+    IDENTITY_NOTE=/guardian/identity
+
+    # Prints the UUID of the collection admin.system.version. The first start creates it, an initial sync copies it, and a load leaves it alone.
+    # It cannot change while a server that has its data runs, so one login is enough.
+    print_identity() {
+      local run noted uuid pattern='"uuid":"([0-9a-f]{32})"'
+      if ! find_server || ! send_hello "$host" "$port" || ! has_its_data; then return 0; fi
+      run=$(name_server_run)
+      if ! { read -r noted uuid < $IDENTITY_NOTE; } 2> /dev/null || [ "$noted" != "$run" ]; then
+        if ! command -v mongodump > /dev/null || ! read_as_hooks --collection=system.version --archive; then return 0; fi
+        # The archive describes the collection in JSON.
+        [[ $(printf '%b' "${response// /\\x}" | tr -d '\0') =~ $pattern ]] || return 0
+        uuid=${BASH_REMATCH[1]}
+        { echo "$run $uuid" > $IDENTITY_NOTE; } 2> /dev/null || true
+      fi
+      echo "$uuid"
+    }
+    # Notices renewed TLS files, has the server load them, and finds out when the certificate that clients see expires.
+    #
+    # One script serves the task `reload-certificate` and the metrics `tls_certificate_expiry_timestamp_seconds`, with the label `port`, and
+    # `tls_certificate_files_changed`. A rule runs the task when the latter is above 0, so the history has records only of renewals, and
+    # none without TLS. The script ends with `run_certificate_hook`, and before that, it provides:
+    #
+    #   certificate_files   the certificate, its key and the authorities, one path on each line. It is empty without TLS
+    #   server_start        when the server started, as Unix time
+    #   server_run          a word that changes with each start of the server
+    #   tls_port            the port, which is the label of the expiry
+    #   load_certificate    a function that makes the server load the files. It fails with a message if the server keeps the old ones
+    #   served_expiry       a function that prints the end of validity as Unix time, or nothing if it cannot be found out
+    RELOAD_NOTE=/guardian/certificate-reload EXPIRY_NOTE=/guardian/certificate-expiry
+
+    # describe_files FORMAT prints a line of stat for each file. The kubelet renews a Secret by changing a link, so links are followed.
+    describe_files() {
+      printf '%s\n' "$certificate_files" | while IFS='' read -r _file; do
+        if [ -e "$_file" ]; then stat -L -c "$1" "$_file"; fi
+      done
+    }
+
+    files_version() { describe_files %i.%s.%Y | tr '\n' /; }
+
+    # A server logs a handshake that is not followed by a login. So the answer is kept for an hour, unless something has changed.
+    print_certificate_expiry() {
+      _state=$server_run/$(files_version)$({ tr ' ' / < $RELOAD_NOTE; } 2> /dev/null || true)/$(($(date +%s) / 3600))
+      if ! { read -r _noted _expiry < $EXPIRY_NOTE; } 2> /dev/null || [ "$_noted" != "$_state" ]; then
+        _expiry=$(served_expiry)
+        [ -z "$_expiry" ] || { echo "$_state $_expiry" > $EXPIRY_NOTE; } 2> /dev/null || true
+      fi
+      [ -z "$_expiry" ] || echo "$tls_port $_expiry"
+    }
+
+    # Turns a line with a time in UTC into Unix time. It has the form `20270131235959`, or OpenSSL's `Jan 31 23:59:59 2027 GMT`.
+    unix_time() {
+      awk -F '[ :]+' '
+        /^[0-9]+$/ { y = substr($0, 1, 4); m = substr($0, 5, 2) + 0; d = substr($0, 7, 2); s = substr($0, 9, 2) * 3600 + substr($0, 11, 2) * 60 + substr($0, 13, 2) }
+        / GMT$/ { y = $6; m = (index("JanFebMarAprMayJunJulAugSepOctNovDec", $1) + 2) / 3; d = $2; s = $3 * 3600 + $4 * 60 + $5 }
+        y {
+          if (m < 3) { y--; m += 12 }
+          printf "%.0f\n", (365 * y + int(y / 4) - int(y / 100) + int(y / 400) + int((153 * (m - 3) + 2) / 5) + d - 719469) * 86400 + s
+        }'
+    }
+    # Fetches the certificate that a server shows its clients. Many images have no openssl, but bash or nc.
+
+    # Prints a ClientHello of TLS 1.2, to which a server answers with its certificate unencrypted, and the alert that ends the connection.
+    print_client_hello() {
+      if [ "${1:-}" = postgres ]; then printf '\0\0\0\10\4\322\26\57'; sleep 1; fi
+      printf '\26\3\1\0\147\1\0\0\143\3\3%032d\0' 0
+      printf '\0\20\300\53\300\54\300\57\300\60\314\250\314\251\0\236\0\377\1\0\0\52'
+      printf '\0\12\0\12\0\10\0\35\0\27\0\30\0\31\0\13\0\2\1\0'
+      printf '\0\15\0\22\0\20\4\3\5\3\6\3\10\4\10\5\10\7\4\1\5\1'
+      printf '\25\3\3\0\2\1\0'
+    }
+
+    as_hex() { od -An -v -tx1 | tr -d '\n'; }
+
+    # Prints the bytes of the first certificate in PEM input.
+    first_certificate() { awk '/^-----END CERT/ { exit } is_inside; /^-----BEGIN CERT/ { is_inside = 1 }' | tr -d '\r' | base64 -d | as_hex; }
+
+    # served_certificate HOST PORT [postgres] prints bytes that contain the certificate, or nothing if it cannot be fetched.
+    served_certificate() {
+      if command -v openssl > /dev/null; then
+        timeout 5 openssl s_client -connect "$1:$2" ${3:+-starttls "$3"} < /dev/null | first_certificate
+      elif command -v bash > /dev/null; then
+        print_client_hello "${3:-}" | timeout 5 bash -c 'exec 3<> "/dev/tcp/$0/$1" && cat >&3 && exec cat <&3' "$1" "$2" | as_hex
+      else
+        print_client_hello "${3:-}" | timeout 5 nc "$1" "$2" | as_hex
+      fi 2> /dev/null
+    }
+
+    # Prints the end of validity of the first certificate among these bytes, for unix_time. It is the second of two adjacent times in DER.
+    end_of_validity() {
+      awk 'match($0, / 30 (1e|20|22) 1[78] 0[df]( 3[0-9])+ 5a 1[78] 0[df]( 3[0-9])+ 5a/) {
+        time = substr($0, RSTART, RLENGTH - 3); sub(/^.* 0[df]/, "", time); gsub(/ 3/, "", time)
+        print (length(time) == 14 ? "" : time ~ /^[0-4]/ ? 20 : 19) time
+      }'
+    }
+
+    served_expiry() { served_certificate "$host" "$port" | end_of_validity | unix_time; }
+
+    # Prints the metric tls_certificate_expiry_timestamp_seconds.
+    print_expiry() {
+      find_server || fail "mongod does not run in $GUARDIAN_POD."
+      certificate_files=$(server_path "$(setting tlsCertificateKeyFile sslPEMKeyFile net.tls.certificateKeyFile net.ssl.PEMKeyFile)")
+      server_run=$(name_server_run) tls_port=$port
+      [ -z "$certificate_files" ] || print_certificate_expiry
+    }
     # The output of `preflight`, and its check of the volumes.
 
     ok() { echo "ok: $*"; }
@@ -2322,15 +2108,24 @@ data:
       echo "needs: $stored featureCompatibilityVersion is $stored, with which no earlier release starts. Lower it first where MongoDB supports that, or restore a dump into a new database."
     }
 
-    require_hello
-    if is_temporary_server; then exit 0; fi
-    version=$(server_version) folder=$(setting dbpath storage.dbPath)
-    folder=$(server_path "${folder:-/data/db}")
-    [ -z "$version" ] || echo "version: MongoDB $version"
-    printf '%s\n' "folder: ${folder%/}"
-    has_its_data || exit 0
-    report_compatibility
-    report_passwords | sed '/^ok: /d'
+    # Prints the server's version and folder, the releases that can open its data, and the passwords of the pod that it rejects.
+    inspect() {
+      require_hello
+      if is_temporary_server; then return 0; fi
+      version=$(server_version) folder=$(setting dbpath storage.dbPath)
+      folder=$(server_path "${folder:-/data/db}")
+      [ -z "$version" ] || echo "version: MongoDB $version"
+      printf '%s\n' "folder: ${folder%/}"
+      has_its_data || return 0
+      report_compatibility
+      report_passwords | sed '/^ok/d'
+    }
+
+    case $GUARDIAN_HOOK in
+      identity) print_identity;;
+      metrics.*) print_expiry;;
+      *) inspect;;
+    esac
   store-password.sh: |
     #!/bin/bash
     # Makes the server accept the passwords that this pod has for root and for the application. It creates no user, and changes no role.
@@ -2730,216 +2525,6 @@ data:
     trap forget_failures EXIT
     # run_mongosh prefers this variable, and then tries the key file of a replica set.
     MONGO_INITDB_ROOT_PASSWORD=${previous_password:-${MONGO_INITDB_ROOT_PASSWORD:-}} run_mongosh "$STORE"
-  certificate.sh: |
-    #!/bin/bash
-    # Prints the metric tls_certificate_expiry_timestamp_seconds.
-    set -eu
-    # Finds the port and TLS of the mongod in this container, and sends `hello` in the wire protocol. That needs no login, and no mongosh.
-    # Finds the server in this container, and the values with which it was started.
-    export LC_ALL=C
-
-    fail() {
-      echo "$*" >&2
-      exit 1
-    }
-
-    # find_process PROGRAM [PATTERN] sets `server_pid`, and `server_arguments` with one argument on each line. With a pattern, an argument has to match it.
-    find_process() {
-      for process in /proc/[0-9]*; do
-        { read -r program_name < "$process/comm"; } 2> /dev/null || continue
-        [ "$program_name" = "$1" ] || continue
-        server_arguments=$(tr '\0' '\n' < "$process/cmdline") || continue
-        if printf '%s\n' "$server_arguments" | grep -qE "${2:-.}"; then
-          server_pid=${process##*/}
-          return 0
-        fi
-      done
-      server_pid='' server_arguments=''
-      return 1
-    }
-
-    # server_path PATH prints a path that is relative to the server's working directory as an absolute one.
-    server_path() {
-      case $1 in
-        "" | [/]*) echo "$1";;
-        *) echo "$(readlink "/proc/$server_pid/cwd" || pwd)/$1";;
-      esac
-    }
-
-    # local_address ADDRESS prints the address at which a server that listens on ADDRESS is reached from its own pod.
-    local_address() {
-      case $1 in
-        "" | 0.0.0.0 | :: | "[::]" | "*" | localhost) echo 127.0.0.1;;
-        *) echo "$1";;
-      esac
-    }
-    # A connection with or without TLS, for scripts that speak a database's protocol themselves.
-    # The server's certificate is not verified: it rarely names 127.0.0.1, and the scripts connect only to pods of their own cluster.
-    uses_tls=false
-    # If the server demands a client certificate, this is a PEM, PKCS #12 or JKS file with that certificate and its key.
-    key_store='' key_store_password='' key_password=''
-    # The seconds for which a server may be silent.
-    patience=5
-
-    declare -A settings=()
-
-    # Prints each flag of the server as `NAME VALUE`. A flag without a value is `true`.
-    print_flags() {
-      printf '%s\n' "$server_arguments" | awk '
-        name && $0 !~ "^-" { print name, $0 }
-        { name = "" }
-        sub("^--?", "") { if (sub("=", " ")) print; else { name = $0; print name, "true" } }'
-    }
-
-    # Prints each value of a configuration file as `net.port 27017`, or as `port 27017` if the file has the old format.
-    print_file_settings() {
-      awk '
-        { sub("(^|[ \t])#.*", "") }
-        $0 ~ "^[A-Za-z_]+ *=" { sub(" *= *", " "); print; next }
-        match($0, "^ *[A-Za-z.]+:") {
-          key = substr($0, 1, RLENGTH - 1); value = substr($0, RLENGTH + 1); indent = gsub(" ", "", key)
-          while (depth && indents[depth] >= indent) depth--
-          depth++; indents[depth] = indent; paths[depth] = (depth > 1 ? paths[depth - 1] "." : "") key
-          print paths[depth], value
-        }' "$1" | tr -d "\"'\r"
-    }
-
-    add_settings() {
-      local name value
-      while read -r name value; do
-        if [ -n "$value" ]; then settings[$name]=$value; fi
-      done
-    }
-
-    # setting NAME... prints the first of these settings that the server has. Flags win over the file, so they are named first.
-    setting() {
-      local name
-      for name; do
-        if [ -n "${settings[$name]:-}" ]; then printf '%s\n' "${settings[$name]}"; return; fi
-      done
-    }
-
-    # If the server demands a client certificate, the hooks use the one with which it connects to other members.
-    set_up_tls() {
-      uses_tls=true
-      [ -n "$(setting tlsCAFile sslCAFile net.tls.CAFile net.ssl.CAFile tlsUseSystemCA setParameter.tlsUseSystemCA)" ] || return 0
-      [ "$(setting {tls,ssl,net.tls.,net.ssl.}{A,a}llowConnectionsWithoutCertificates)" != true ] || return 0
-      key_store=$(setting {tls,ssl}ClusterFile net.{tls,ssl}.clusterFile) key_password=$(setting {tls,ssl}ClusterPassword net.{tls,ssl}.clusterPassword)
-      if [ -z "$key_store" ]; then
-        key_store=$(setting tlsCertificateKeyFile sslPEMKeyFile net.tls.certificateKeyFile net.ssl.PEMKeyFile)
-        key_password=$(setting tlsCertificateKeyFilePassword sslPEMKeyPassword net.tls.certificateKeyFilePassword net.ssl.PEMKeyPassword)
-      fi
-      key_store=$(server_path "$key_store")
-    }
-
-    # Sets `host` and `port`.
-    choose_port() {
-      local addresses
-      port=$(setting port net.port) addresses=$(setting bind_ip net.bindIp) host=127.0.0.1
-      if [ "$(setting shardsvr)" = true ] || [ "$(setting sharding.clusterRole)" = shardsvr ]; then port=${port:-27018}; fi
-      if [ "$(setting configsvr)" = true ] || [ "$(setting sharding.clusterRole)" = configsvr ]; then port=${port:-27019}; fi
-      port=${port:-27017}
-      if [[ $(setting bind_ip_all net.bindIpAll) != true && ! $addresses =~ 127.0.0.1|localhost|0.0.0.0 ]]; then host=$(local_address "${addresses%%,*}"); fi
-      if [[ $(setting tlsMode sslMode net.tls.mode net.ssl.mode) = require* ]]; then set_up_tls; fi
-    }
-
-    find_server() {
-      local file
-      find_process mongod || return 1
-      settings=()
-      add_settings < <(print_flags)
-      file=$(server_path "$(setting config f)")
-      if [ -r "$file" ]; then add_settings < <(print_file_settings "$file"; print_flags); fi
-      choose_port
-    }
-
-    # Prints a word that changes with each start of the server.
-    name_server_run() { echo "$server_pid-$(cut -d ' ' -f 22 "/proc/$server_pid/stat" 2> /dev/null)"; }
-    # Notices renewed TLS files, has the server load them, and finds out when the certificate that clients see expires.
-    #
-    # One script serves the task `reload-certificate` and the metrics `tls_certificate_expiry_timestamp_seconds`, with the label `port`, and
-    # `tls_certificate_files_changed`. A rule runs the task when the latter is above 0, so the history has records only of renewals, and
-    # none without TLS. The script ends with `run_certificate_hook`, and before that, it provides:
-    #
-    #   certificate_files   the certificate, its key and the authorities, one path on each line. It is empty without TLS
-    #   server_start        when the server started, as Unix time
-    #   server_run          a word that changes with each start of the server
-    #   tls_port            the port, which is the label of the expiry
-    #   load_certificate    a function that makes the server load the files. It fails with a message if the server keeps the old ones
-    #   served_expiry       a function that prints the end of validity as Unix time, or nothing if it cannot be found out
-    RELOAD_NOTE=/guardian/certificate-reload EXPIRY_NOTE=/guardian/certificate-expiry
-
-    # describe_files FORMAT prints a line of stat for each file. The kubelet renews a Secret by changing a link, so links are followed.
-    describe_files() {
-      printf '%s\n' "$certificate_files" | while IFS='' read -r _file; do
-        if [ -e "$_file" ]; then stat -L -c "$1" "$_file"; fi
-      done
-    }
-
-    files_version() { describe_files %i.%s.%Y | tr '\n' /; }
-
-    # A server logs a handshake that is not followed by a login. So the answer is kept for an hour, unless something has changed.
-    print_certificate_expiry() {
-      _state=$server_run/$(files_version)$({ tr ' ' / < $RELOAD_NOTE; } 2> /dev/null || true)/$(($(date +%s) / 3600))
-      if ! { read -r _noted _expiry < $EXPIRY_NOTE; } 2> /dev/null || [ "$_noted" != "$_state" ]; then
-        _expiry=$(served_expiry)
-        [ -z "$_expiry" ] || { echo "$_state $_expiry" > $EXPIRY_NOTE; } 2> /dev/null || true
-      fi
-      [ -z "$_expiry" ] || echo "$tls_port $_expiry"
-    }
-
-    # Turns a line with a time in UTC into Unix time. It has the form `20270131235959`, or OpenSSL's `Jan 31 23:59:59 2027 GMT`.
-    unix_time() {
-      awk -F '[ :]+' '
-        /^[0-9]+$/ { y = substr($0, 1, 4); m = substr($0, 5, 2) + 0; d = substr($0, 7, 2); s = substr($0, 9, 2) * 3600 + substr($0, 11, 2) * 60 + substr($0, 13, 2) }
-        / GMT$/ { y = $6; m = (index("JanFebMarAprMayJunJulAugSepOctNovDec", $1) + 2) / 3; d = $2; s = $3 * 3600 + $4 * 60 + $5 }
-        y {
-          if (m < 3) { y--; m += 12 }
-          printf "%.0f\n", (365 * y + int(y / 4) - int(y / 100) + int(y / 400) + int((153 * (m - 3) + 2) / 5) + d - 719469) * 86400 + s
-        }'
-    }
-    # Fetches the certificate that a server shows its clients. Many images have no openssl, but bash or nc.
-
-    # Prints a ClientHello of TLS 1.2, to which a server answers with its certificate unencrypted, and the alert that ends the connection.
-    print_client_hello() {
-      if [ "${1:-}" = postgres ]; then printf '\0\0\0\10\4\322\26\57'; sleep 1; fi
-      printf '\26\3\1\0\147\1\0\0\143\3\3%032d\0' 0
-      printf '\0\20\300\53\300\54\300\57\300\60\314\250\314\251\0\236\0\377\1\0\0\52'
-      printf '\0\12\0\12\0\10\0\35\0\27\0\30\0\31\0\13\0\2\1\0'
-      printf '\0\15\0\22\0\20\4\3\5\3\6\3\10\4\10\5\10\7\4\1\5\1'
-      printf '\25\3\3\0\2\1\0'
-    }
-
-    as_hex() { od -An -v -tx1 | tr -d '\n'; }
-
-    # Prints the bytes of the first certificate in PEM input.
-    first_certificate() { awk '/^-----END CERT/ { exit } is_inside; /^-----BEGIN CERT/ { is_inside = 1 }' | tr -d '\r' | base64 -d | as_hex; }
-
-    # served_certificate HOST PORT [postgres] prints bytes that contain the certificate, or nothing if it cannot be fetched.
-    served_certificate() {
-      if command -v openssl > /dev/null; then
-        timeout 5 openssl s_client -connect "$1:$2" ${3:+-starttls "$3"} < /dev/null | first_certificate
-      elif command -v bash > /dev/null; then
-        print_client_hello "${3:-}" | timeout 5 bash -c 'exec 3<> "/dev/tcp/$0/$1" && cat >&3 && exec cat <&3' "$1" "$2" | as_hex
-      else
-        print_client_hello "${3:-}" | timeout 5 nc "$1" "$2" | as_hex
-      fi 2> /dev/null
-    }
-
-    # Prints the end of validity of the first certificate among these bytes, for unix_time. It is the second of two adjacent times in DER.
-    end_of_validity() {
-      awk 'match($0, / 30 (1e|20|22) 1[78] 0[df]( 3[0-9])+ 5a 1[78] 0[df]( 3[0-9])+ 5a/) {
-        time = substr($0, RSTART, RLENGTH - 3); sub(/^.* 0[df]/, "", time); gsub(/ 3/, "", time)
-        print (length(time) == 14 ? "" : time ~ /^[0-4]/ ? 20 : 19) time
-      }'
-    }
-
-    served_expiry() { served_certificate "$host" "$port" | end_of_validity | unix_time; }
-
-    find_server || fail "mongod does not run in $GUARDIAN_POD."
-    certificate_files=$(server_path "$(setting tlsCertificateKeyFile sslPEMKeyFile net.tls.certificateKeyFile net.ssl.PEMKeyFile)")
-    server_run=$(name_server_run) tls_port=$port
-    [ -z "$certificate_files" ] || print_certificate_expiry
   preflight.sh: |
     #!/bin/bash
     # Tests what the policy assumes, for `guardian check`. It changes nothing.
@@ -3256,7 +2841,7 @@ data:
     }
 
     login_advice="Set MONGO_INITDB_ROOT_USERNAME and MONGO_INITDB_ROOT_PASSWORD in the container to those of a user with the role root or clusterManager."
-    # Logs in and reads a few documents with mongodump, which needs a tenth of the memory of mongosh.
+    # Logs in and reads a few documents with mongodump, which needs far less memory than mongosh.
     # What the checks of passwords have in common: the address that clients use, and notes of failed logins, so that those are seldom repeated.
     # Prints the address at which clients reach this pod, as the kubelet has written it down. In the host's network, it prints nothing.
     own_address() {
@@ -3297,9 +2882,6 @@ data:
     # The task store-password logs in with the password in this file, if the server accepts none that the pod has.
     PREVIOUS_PASSWORD=/guardian/previous-password
 
-    # Prints a word that changes with each start of the server.
-    name_server_run() { echo "$server_pid-$(cut -d ' ' -f 22 "/proc/$server_pid/stat" 2> /dev/null)"; }
-
     yaml_line() {
       local quote=\'
       printf "%s: '%s'\n" "$1" "${2//$quote/$quote$quote}"
@@ -3339,6 +2921,9 @@ data:
       file=$(server_path "$(setting keyFile security.keyFile)")
       if [ -r "$file" ]; then { sed -n 's/^- //p' "$file" | awk 'NR == 1; END { exit !NR }' || cat "$file"; } | tr -d ' \t\r\n'; fi
     }
+
+    # Prints a word that changes with each start of the server.
+    name_server_run() { echo "$server_pid-$(cut -d ' ' -f 22 "/proc/$server_pid/stat" 2> /dev/null)"; }
 
     # try_login ADDRESS DATABASE USER PASSWORD OPTION... is dump_as, but does not repeat a rejected login for five minutes.
     try_login() {

@@ -2,6 +2,7 @@
 # The checks of identity, inspect, store-password and the certificate of mongodb-basic. They run in the order of this file.
 # shellcheck source=../basic-hooks.sh
 . "$here/basic-hooks.sh"
+one_script=inspect.sh
 findings='^(warning|error):'
 application=(MONGODB_DATABASE=shop MONGODB_USERNAME=app MONGODB_PASSWORD=new-secret)
 

@@ -132,6 +132,15 @@ check_stored_passwords() {
   start_watched --init-file=/tmp/init.sql
   shows 'stored .* for: root app\.$' store_in watched "${application[@]}"
   never_shows "$findings" inspect_in watched "${application[@]}"
+
+  # The image has made up root's password.
+  changed=(MYSQL_ROOT_PASSWORD= MYSQL_RANDOM_ROOT_PASSWORD=yes MYSQL_USER=app MYSQL_PASSWORD=changed)
+  refuses_with "ALTER USER 'app'@'%'" store_in watched "${changed[@]}"
+  put_file watched /guardian/previous-password <<< new-secret
+  shows 'stored .* for: app\.$' store_in watched "${changed[@]}"
+  never_shows password-rejected inspect_in watched "${changed[@]}"
+  shows 'stored .* for: app\.$' store_in watched "${application[@]}"
+
   sql watched -e 'set global read_only = on'
   refuses_with 'read-only' store_in watched MYSQL_USER=app MYSQL_PASSWORD=changed
 }
@@ -193,6 +202,7 @@ check_mysql_upgrade() {
 check_mariadb_upgrade() {
   start_watched
   never_shows upgrade-skipped preflight_in watched
+  in_pod watched rm -f /data/db/mariadb_upgrade_info
   put_file watched /data/db/mysql_upgrade_info <<< 10.6.4-MariaDB
   shows '^warning: .* tables of 10.6.4, .*\[upgrade-skipped\]$' preflight_in watched
   sql watched -e 'select version()' | put_file watched /data/db/mariadb_upgrade_info

@@ -1,7 +1,6 @@
 # shellcheck shell=bash disable=SC2034,SC2154 # The files of one script share their variables.
-# Logs in and reads a few documents with mongodump, which needs a tenth of the memory of mongosh.
+# Logs in and reads a few documents with mongodump, which needs far less memory than mongosh.
 . ../../shared/logins.sh
-. ./server-run.sh
 
 yaml_line() {
   local quote=\'
@@ -42,6 +41,9 @@ member_key() {
   file=$(server_path "$(setting keyFile security.keyFile)")
   if [ -r "$file" ]; then { sed -n 's/^- //p' "$file" | awk 'NR == 1; END { exit !NR }' || cat "$file"; } | tr -d ' \t\r\n'; fi
 }
+
+# Prints a word that changes with each start of the server.
+name_server_run() { echo "$server_pid-$(cut -d ' ' -f 22 "/proc/$server_pid/stat" 2> /dev/null)"; }
 
 # try_login ADDRESS DATABASE USER PASSWORD OPTION... is dump_as, but does not repeat a rejected login for five minutes.
 try_login() {

@@ -1,9 +1,11 @@
 #!/bin/bash
-# Prints the server's version and folder, the releases that can open its data, and the passwords of the pod that it rejects.
+# The commands inspect and identity, and the metric of the certificate. They share one script, which keeps the policy small.
 set -eu
 . ./client.sh
 . ./documents.sh
 . ./passwords.sh
+. ./identity.sh
+. ./certificate.sh
 . ../../shared/findings.sh
 
 # buildInfo needs a login from 8.1 on, but the program knows its version.
@@ -41,12 +43,21 @@ report_compatibility() {
   echo "needs: $stored featureCompatibilityVersion is $stored, with which no earlier release starts. Lower it first where MongoDB supports that, or restore a dump into a new database."
 }
 
-require_hello
-if is_temporary_server; then exit 0; fi
-version=$(server_version) folder=$(setting dbpath storage.dbPath)
-folder=$(server_path "${folder:-/data/db}")
-[ -z "$version" ] || echo "version: MongoDB $version"
-printf '%s\n' "folder: ${folder%/}"
-has_its_data || exit 0
-report_compatibility
-report_passwords | sed '/^ok: /d'
+# Prints the server's version and folder, the releases that can open its data, and the passwords of the pod that it rejects.
+inspect() {
+  require_hello
+  if is_temporary_server; then return 0; fi
+  version=$(server_version) folder=$(setting dbpath storage.dbPath)
+  folder=$(server_path "${folder:-/data/db}")
+  [ -z "$version" ] || echo "version: MongoDB $version"
+  printf '%s\n' "folder: ${folder%/}"
+  has_its_data || return 0
+  report_compatibility
+  report_passwords | sed '/^ok/d'
+}
+
+case $GUARDIAN_HOOK in
+  identity) print_identity;;
+  metrics.*) print_expiry;;
+  *) inspect;;
+esac

@@ -152,7 +152,7 @@ fn the_compatibility_version_bounds_the_releases_that_open_the_data() {
 #[test]
 fn a_server_without_the_data_of_its_replica_set_has_no_identity() {
     let identity = |answer| {
-        script("identity.sh", "identity", &[answer])
+        script("inspect.sh", "identity", &[answer])
             .stub("timeout", r#"shift; exec "$@""#)
             .stub("mongodump", r#"echo '{"uuid":"0123456789abcdef0123456789abcdef"}'"#)
     };

@@ -14,7 +14,7 @@ mariadb_token() {
 # The initialisation fills the table server_cost. server_uuid is only for a login that may not read it, because start scripts and
 # XtraBackup remove the file that has that UUID.
 mysql_token() {
-  if token=$(ask_server 'select unix_timestamp(min(last_update)) from mysql.server_cost' 2>&1); then
+  if token=$(ask_server 'select min(unix_timestamp(last_update)) from mysql.server_cost' 2>&1); then
     last_line "$token"
   elif [ "$(error_code "$token")" = 1142 ]; then
     ask_server 'select @@server_uuid'

@@ -38,4 +38,4 @@ if $is_temporary; then exit 0; fi
 echo "version: $product $version"
 printf '%s\n' "folder: $folder"
 report_old_plugin
-report_passwords | sed '/^ok: /d'
+report_passwords | sed '/^ok/d'

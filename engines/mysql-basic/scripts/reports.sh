@@ -3,7 +3,7 @@
 # The lines of the preflight task that all policies for MySQL and MariaDB have.
 . ../../postgres/scripts/mounts.sh
 
-report_data_volume() { report_volume "$1" | sed '/^error: /s/$/ [data-not-on-volume]/'; }
+report_data_volume() { report_volume "$1" | sed 's/^error: .*/& [data-not-on-volume]/'; }
 
 # Ends the script if the login fails, because nothing else can be tested then.
 report_login_and_volume() {

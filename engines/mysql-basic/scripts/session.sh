@@ -16,8 +16,8 @@ is_rejection() {
 # Chooses the login, or fails with the number of the error in `code`. `server_run` is the inode of the socket, which each start changes.
 log_in() {
   find_socket
-  server_run=$(awk -v socket="$socket" '$4 == "00010000" && $8 == socket { print $7; exit }' /proc/net/unix 2> /dev/null) || true
-  own_state=$server_run$(for variable in $ROOT_VARIABLES MARIADB_PASSWORD MYSQL_PASSWORD; do ! find_setting "$variable" || printf ' %s' "$value"; done)
+  server_run=$(awk -v socket="$socket" '$4 == "00010000" && $8 == socket { printf "%s", $7 }' /proc/net/unix 2> /dev/null) || true
+  own_state=$server_run$(for variable in $ROOT_VARIABLES MARIADB_PASSWORD MYSQL_PASSWORD; do ! find_setting "$variable" || printf ' %s' "$variable=$value"; done)
   if recall_failure 'the hooks' "$own_state"; then use_login likely; return 1; fi
   login_error=$(ask_server 'select 1' 2>&1) && return
   if is_wrong_login "$login_error" && choose_login ask_server; then return; fi

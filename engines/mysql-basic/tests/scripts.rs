@@ -28,7 +28,7 @@ const CLIENT: &str = r#"
       *'show binary log status'*) printf 'binlog.000010\t800\t\t\n';;
       *--protocol=tcp*processlist*) echo "${SOURCE_OBSTACLE:-none}";;
       *processlist*) echo "${OWN_OBSTACLE:-none}";;
-      *'select version()'*) printf '%s\t3306\t%s\t*\t/var/lib/mysql/\n' "${VERSION:-8.4.2}" "${IS_TEMPORARY:-0}";;
+      *'select version()'*) printf '%s\t3306\t%s\t*\t%s\n' "${VERSION:-8.4.2}" "${IS_TEMPORARY:-0}" /var/lib/mysql/;;
       *plugin_status*) printf '%b' "${OLD_ACCOUNTS:-}";;
       *'from mysql.user'*) printf '%s\t%s\n' "${ACCOUNT:-open}" "${HASH:-2A}";;
       *skip_networking*) echo "${IS_TEMPORARY:-0}";;
@@ -45,7 +45,7 @@ fn script(name: &str, hook: &str) -> Script {
     Script::of("mysql-basic", name, hook)
         .set("db", "db")
         .file("/proc/net/unix", SOCKETS)
-        .file("/etc/hosts", "127.0.0.1 localhost\n10.0.0.7 db-0.db.shop.svc db-0")
+        .file("/etc/hosts", "127.0.0.1 localhost\n10.0.0.7 db-1.db.shop.svc db-1")
         .tool("sha256sum")
         .stub("mysql", CLIENT)
         .stub("df", r#"echo 'Filesystem 1024-blocks Used Available'; echo "volume 2000000 0 ${FREE_KIB:-1000000} 1% volume""#)
@@ -307,7 +307,7 @@ fn only_a_refusal_of_the_password_counts_as_a_rejection() {
             .calls("--host=10.0.0.7");
     }
     inspect().env("ACCOUNT", "locks").run().says("[not-checked]").never_calls("--protocol=tcp");
-    inspect().file("/etc/hosts", "127.0.1.1 db-0").run().says("[not-checked]").never_calls("--protocol=tcp");
+    inspect().file("/etc/hosts", "127.0.1.1 db-1").run().says("[not-checked]").never_calls("--protocol=tcp");
     inspect().env("ERROR", "ERROR 2002").run().fails();
     inspect().env("IS_TEMPORARY", "1").run().prints("");
 }
