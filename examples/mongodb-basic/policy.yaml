@@ -21,7 +21,8 @@ data:
       disruptionBudget: true
     role: {script: role.sh, every: 3s}
     identity: {script: inspect.sh, on: "role:primary"}
-    inspect: {script: inspect.sh, every: 30s, timeout: 20s}
+    # The server logs some thirty lines for each login.
+    inspect: {script: inspect.sh, every: 1m, timeout: 40s}
     update: {strategy: guarded}
     # The chart's own init containers may move or upgrade the data, so the check runs after them.
     inject: {initOrder: last}
