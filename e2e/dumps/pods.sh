@@ -2,6 +2,8 @@
 # Stand-ins for pods: the image as a read-only root, with processes and volumes of their own, and the user 999. All share one loopback.
 declare -A pid_of port_of
 next_port=7000
+# The address of every pod. It exists only in the network namespace of the test.
+POD_ADDRESS=192.0.2.1
 
 die() {
   echo "FAILED: $*" >&2
@@ -31,12 +33,14 @@ fails_with() {
 new_pod() {
   port_of[$1]=$((next_port += 10))
   printf '%s\n' PATH=/usr/local/bin:/usr/sbin:/usr/bin:/bin "GUARDIAN_POD=$1" GUARDIAN_NAMESPACE=test "${@:2}" > "$1.env"
+  rm -f "$1.started"
   mkdir -p image/{data,guardian,run/mysqld}
-  echo '127.0.0.1 localhost' > image/etc/hosts
+  printf '%s\n' '127.0.0.1 localhost' "$POD_ADDRESS ${!port_of[*]}" > image/etc/hosts
   # shellcheck disable=SC2016 # The inner shell expands it.
   unshare --pid --mount --fork --kill-child bash -ec '
     mount --bind -o ro image image
     for directory in data guardian tmp run/mysqld dev; do mount -t tmpfs tmpfs "image/$directory"; done
+    if [ -d "$0.volume" ]; then mount --bind "$0.volume" image/data; fi
     for device in null zero urandom; do touch "image/dev/$device"; mount --bind "/dev/$device" "image/dev/$device"; done
     mkdir -m 1777 image/dev/shm
     ln -s /proc/self/fd image/dev/fd
@@ -46,6 +50,9 @@ new_pod() {
   eventually test -e "$1.started"
   pid_of[$1]=$(pgrep -P $!)
 }
+
+# with_volume POD gives the next pod of this name a /data that is on a disk, and outlives it.
+with_volume() { mkdir -p "$1.volume" && chmod 777 "$1.volume"; }
 
 stop_pod() { kill -KILL "${pid_of[$1]}"; }
 
@@ -59,8 +66,8 @@ in_pod() {
 # serve POD COMMAND... starts a server.
 serve() { in_pod "$@" < /dev/null >> "$1.log" 2>&1 & }
 
-# script_of POLICY prints backup.sh from the generated policy.
-script_of() { awk '/^  [^ ]/ { is_wanted = $1 == "backup.sh:"; next } is_wanted { print substr($0, 5) }' "$here/../../examples/$1/policy.yaml"; }
+# script_of POLICY [SCRIPT] prints a script of the generated policy, by default backup.sh.
+script_of() { awk -v name="${2:-backup.sh}:" '/^  [^ ]/ { is_wanted = $1 == name; next } is_wanted { print substr($0, 5) }' "$here/../../examples/$1/policy.yaml"; }
 
 # task POD TASK shows the task's standard error only if it fails.
 task() {
@@ -76,4 +83,36 @@ declines() {
   local status=0
   task "$1" dump > declined || status=$?
   [ $status = 75 ] && [ ! -s declined ]
+}
+
+# hook POD POLICY SCRIPT HOOK [VARIABLE=VALUE...] runs any script of a policy.
+hook() {
+  local text
+  text=$(script_of "$2" "$3")
+  local interpreter=${text%%$'\n'*}
+  in_pod "$1" "GUARDIAN_HOOK=$4" "${@:5}" "${interpreter#??}" -c "$text" < /dev/null 2> >(tee -a tasks.log >&2) | tee -a tasks.log
+}
+
+# prints PATTERN COMMAND... expects a success with an output that matches. never_prints expects one that does not.
+prints() {
+  local output
+  output=$("${@:2}") || die "${FUNCNAME[1]}: this has failed: ${*:2}"
+  [[ $output =~ $1 ]] || die "${FUNCNAME[1]}: ${*:2} should have printed '$1', but printed: $output"
+}
+
+never_prints() {
+  local output
+  output=$("${@:2}") || die "${FUNCNAME[1]}: this has failed: ${*:2}"
+  [[ ! $output =~ $1 ]] || die "${FUNCNAME[1]}: ${*:2} should not have printed '$1', but printed: $output"
+}
+
+# run_checks CHECK... runs these functions, or those of them that the variable CHECKS names.
+run_checks() {
+  local check began
+  for check; do
+    [[ " ${CHECKS:-$check} " = *" $check "* ]] || continue
+    began=$SECONDS
+    "$check"
+    echo "ok: $check, in $((SECONDS - began)) s"
+  done
 }

@@ -1,5 +1,5 @@
 #!/bin/bash
-# run.sh [DATABASE...]: tests the tasks dump, load, verify and inventory with real servers. Needs root, but no cluster.
+# run.sh [DATABASE...]: tests the tasks dump, load, verify and inventory, and other hooks, with real servers. Needs root, but no cluster.
 #
 # Each database has a file in this directory, which sets `engine`, `image` and `policies`, and has these functions:
 #
@@ -7,6 +7,7 @@
 #   fill POD               writes data of many kinds
 #   content POD            prints that data
 #   more_checks            tests what is special, with the pods `original` and `restored`
+#   hook_checks            optional: tests the other scripts of the policies. ONLY=hooks runs only these, and ONLY=dumps the rest
 #
 # In place of `engine` and `image`, it can set the array `root_builder` to a command that prints the directory of a root file system.
 # shellcheck disable=SC2154 # The file of the database sets the variables.
@@ -29,7 +30,7 @@ unpack_image() (
 
 # Each test gets a network without a way out, and processes and mounts that end with it.
 if [ -z "${DUMP_TEST_DIRECTORY:-}" ]; then
-  [ $# -gt 0 ] || set -- postgres{,-13,-18,-extensions} mariadb mysql mongodb redis redis-8 valkey etcd
+  [ $# -gt 0 ] || set -- postgres{,-13,-18,-extensions} mariadb mysql mongodb redis redis-6 redis-8 valkey etcd
   work=$(mktemp -d)
   trap 'rm -rf "$work"' EXIT
   for database; do
@@ -45,6 +46,17 @@ fi
 . "$here/$1.sh"
 cd "$DUMP_TEST_DIRECTORY"
 ip link set lo up
+ip address add "$POD_ADDRESS" dev lo
+
+check_secrecy() { if grep -E '(old|new)-secret' tasks.log; then die "a task has printed a password"; fi; }
+
+if [ "${ONLY:-}" != dumps ] && declare -F hook_checks > /dev/null; then
+  touch tasks.log
+  hook_checks
+  check_secrecy
+  echo "ok: the hooks work with $1, in $SECONDS s"
+fi
+[ "${ONLY:-}" != hooks ] || exit 0
 
 script=$(script_of "${policies[0]}")
 for policy in "${policies[@]}"; do
@@ -75,5 +87,5 @@ task restored load < <(cat saved)
 content restored | diff - expected
 summary=$(task restored verify)
 more_checks
-if grep -E '(old|new)-secret' tasks.log; then die "a task has printed a password"; fi
+check_secrecy
 echo "ok: $1 restores $summary from $size bytes, in $SECONDS s"

@@ -46,6 +46,10 @@ manifest:
   - scripts/caught-up.sh
   - scripts/metric.sh
   - scripts/preflight.sh
+  - scripts/inspect.sh
+  - scripts/store-password.sh
+  - scripts/reindex-collations.sh
+  - scripts/certificate.sh
   - scripts/backup.sh
   - scripts/drill.sh
 versions:
@@ -56,10 +60,13 @@ versions:
   released: 6a310ec526ae5b25411fe688c62e52570c05430456a1b011429e07125fceb77b
   corrects: a check of the data before each start; dumps that are complete or fail, and loads that never replace data
   worksBeside: [1]
+- revision: ""
+  corrects: rejected passwords and changed collations are reported and can be repaired, and a renewed certificate is served without a restart
+  worksBeside: [1, 2]
 stages:
   charts: {seconds: 180}
   dumps:
-    postgres: {seconds: 160}
-    postgres-13: {seconds: 100}
-    postgres-18: {seconds: 150}
+    postgres: {seconds: 200}
+    postgres-13: {seconds: 140}
+    postgres-18: {seconds: 190}
     postgres-extensions: {seconds: 240}

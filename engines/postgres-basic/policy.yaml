@@ -9,6 +9,7 @@ protect:
 update: {strategy: guarded}
 role: {script: role.sh}
 identity: {script: identity.sh, on: "role:primary"}
+inspect: {script: inspect.sh, every: 30s, timeout: 20s}
 # It also runs in standbys, because their primary may belong to another StatefulSet.
 writes: {script: writes.sh, every: 10s, timeout: 8s}
 # The chart's own init containers may move or upgrade the data, so the check runs after them.
@@ -23,6 +24,9 @@ tasks:
   verify: {script: backup.sh, target: "role:primary", timeout: 12h}
   inventory: {script: backup.sh, target: "role:primary", timeout: 10m}
   preflight: {script: preflight.sh}
+  store-password: {script: store-password.sh, target: "role:primary", timeout: 2m}
+  reindex-collations: {script: reindex-collations.sh, target: "role:primary", timeout: 24h}
+  reload-certificate: {script: certificate.sh, timeout: 1m, retries: 2}
 metrics:
 - name: postgres_follows
   type: gauge
@@ -36,6 +40,23 @@ metrics:
   type: gauge
   help: "Client connections as a share of max_connections"
   script: metric.sh
+- name: tls_certificate_expiry_timestamp_seconds
+  type: gauge
+  help: End of validity of the certificate that clients see
+  labels: [port]
+  script: certificate.sh
+  every: 30s
+  timeout: 20s
+- name: tls_certificate_files_changed
+  type: gauge
+  help: "1 if the TLS files have changed since the server loaded them"
+  script: certificate.sh
+  every: 30s
+  timeout: 20s
+rules:
+- name: renewed-certificate
+  when: {metric: tls_certificate_files_changed, above: 0}
+  do: [{run: reload-certificate}]
 drill:
   write: {script: drill.sh}
   session: {script: drill.sh}

@@ -23,6 +23,10 @@ manifest:
   - scripts/let-go.sh
   - scripts/take-over.sh
   - scripts/preflight.sh
+  - ../postgres-basic/scripts/inspect.sh
+  - ../postgres-basic/scripts/store-password.sh
+  - ../postgres-basic/scripts/reindex-collations.sh
+  - ../postgres-basic/scripts/certificate.sh
   - ../postgres-basic/scripts/backup.sh
   - scripts/drill.sh
 commands: [archive/server.sh, archive/replay.sh, archive/started.sh]
@@ -39,6 +43,9 @@ versions:
   released: b4f5d797c029671b952cf0c378d1b9d7a3ab7bb30296ba566e316c08db512423
   corrects: dumps that are complete or fail, loads that never replace data, and faster failovers
   worksBeside: [1, 2]
+- revision: ""
+  corrects: rejected passwords and changed collations are reported and can be repaired, and a renewed certificate is served without a restart
+  worksBeside: [1, 2, 3]
 with:
   primaryService: {variable: PRIMARY_SERVICE, is: Service, role: primary, example: postgres-primary}
 needs:

@@ -18,6 +18,7 @@ writes:
   on: "role:primary"
   timeout: 10s
 identity: {script: identity.sh, on: "role:primary"}
+inspect: {script: inspect.sh, every: 30s, timeout: 20s}
 update: {strategy: guarded}
 hooks:
   init:
@@ -63,14 +64,33 @@ tasks:
   verify: {script: backup.sh, target: "role:primary", timeout: 12h}
   inventory: {script: backup.sh, target: "role:primary", timeout: 10m}
   preflight: {script: preflight.sh}
+  store-password: {script: store-password.sh, target: "role:primary", timeout: 2m}
+  reindex-collations: {script: reindex-collations.sh, target: "role:primary", timeout: 24h}
+  reload-certificate: {script: certificate.sh, timeout: 1m, retries: 2}
 metrics:
 - name: postgres_follows
   type: gauge
   help: "1 if this is the primary, or a replica that is connected to it"
   every: 10s
   script: follows.sh
-# A standby that was ahead of a promoted one cannot follow it. When it is recreated, follow.sh rewinds it.
+- name: tls_certificate_expiry_timestamp_seconds
+  type: gauge
+  help: End of validity of the certificate that clients see
+  labels: [port]
+  script: certificate.sh
+  every: 30s
+  timeout: 20s
+- name: tls_certificate_files_changed
+  type: gauge
+  help: "1 if the TLS files have changed since the server loaded them"
+  script: certificate.sh
+  every: 30s
+  timeout: 20s
 rules:
+- name: renewed-certificate
+  when: {metric: tls_certificate_files_changed, above: 0}
+  do: [{run: reload-certificate}]
+# A standby that was ahead of a promoted one cannot follow it. When it is recreated, follow.sh rewinds it.
 - name: lost-its-primary
   when: {metric: postgres_follows, below: 1, for: 1m}
   do: [recreate]

@@ -32,6 +32,7 @@ manifest:
   - scripts/cluster-failover.sh
   - scripts/metrics.sh
   - scripts/preflight.sh
+  - scripts/inspect.sh
   - scripts/backup.sh
   - scripts/drill.sh
 versions:
@@ -41,6 +42,9 @@ versions:
   released: 817b6fca032f54070cf16f8f3ed58adb5b4281e310bf4c5e2f92d8eb2c4bc5f6
   corrects: a restore brings back module types and search indexes, Valkey dumps hash fields that expire, and expired keys fail no proof
   worksBeside: [1]
+- revision: ""
+  corrects: a start without the data and a rejected password are reported, an update with a new password finishes, and a renewed certificate is served without a restart
+  worksBeside: [1, 2]
 with:
   port: {variable: HOOK_PORT, is: Port, example: "6379", found: true}
   user: {variable: HOOK_USER, is: Name, example: default, found: true}
@@ -50,8 +54,9 @@ with:
 stages:
   charts: {seconds: 180}
   dumps:
-    redis: {seconds: 120}
-    redis-8: {seconds: 120}
-    valkey: {seconds: 120}
+    redis: {seconds: 160}
+    redis-6: {seconds: 60}
+    redis-8: {seconds: 160}
+    valkey: {seconds: 160}
     # The only build of Redis Stack that we can install is not from its makers.
     redis-stack: {seconds: 150, onRequest: true}

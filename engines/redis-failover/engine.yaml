@@ -19,7 +19,7 @@ manifest:
   - scripts/let-go.sh
   - scripts/take-over.sh
   - scripts/stop.sh
-  - scripts/preflight.sh
+  - scripts/inspect.sh
   - ../redis-basic/scripts/backup.sh
   - ../redis/scripts/drill.sh
 versions:
@@ -34,6 +34,9 @@ versions:
   released: b5029f824525097a1cd04503ea7f44470bd9d455f70365bb298fe241527c62e6
   corrects: a restore brings back module types and search indexes, Valkey dumps hash fields that expire, expired keys fail no proof, and a deleted primary hands over
   worksBeside: [1, 2]
+- revision: ""
+  corrects: a start without the data and a rejected password are reported, and a renewed certificate is served without a restart
+  worksBeside: [1, 2, 3]
 findsUnreadyPodsSince: 2
 with:
   dataFolder: {variable: DATA_FOLDER, is: Folder, example: /data}

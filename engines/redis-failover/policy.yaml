@@ -24,6 +24,9 @@ writes:
   on: "role:primary"
   every: 2s
   timeout: 5s
+# preStop writes a snapshot, so this Redis is no cache, even without save points.
+identity: {script: inspect.sh, every: 10s, env: {KEEPS_DATA: "true"}}
+inspect: {script: inspect.sh, every: 30s, timeout: 20s}
 update: {strategy: guarded}
 hooks:
   init:
@@ -71,7 +74,26 @@ tasks:
   load: {script: backup.sh, target: "role:primary", timeout: 24h}
   verify: {script: backup.sh, target: "role:primary", timeout: 12h}
   inventory: {script: backup.sh, target: "role:primary", timeout: 10m}
-  preflight: {script: preflight.sh}
+  preflight: {script: inspect.sh}
+  reload-certificate: {script: inspect.sh, timeout: 1m, retries: 2}
+metrics:
+- name: tls_certificate_expiry_timestamp_seconds
+  type: gauge
+  help: End of validity of the certificate that clients see
+  labels: [port]
+  script: inspect.sh
+  every: 30s
+  timeout: 20s
+- name: tls_certificate_files_changed
+  type: gauge
+  help: "1 if the TLS files have changed since the server loaded them"
+  script: inspect.sh
+  every: 30s
+  timeout: 20s
+rules:
+- name: renewed-certificate
+  when: {metric: tls_certificate_files_changed, above: 0}
+  do: [{run: reload-certificate}]
 drill:
   write: {script: drill.sh}
   session: {script: drill.sh}

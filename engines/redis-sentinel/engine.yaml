@@ -14,6 +14,7 @@ manifest:
   - scripts/switchover.sh
   - ../redis-basic/scripts/metrics.sh
   - scripts/preflight.sh
+  - ../redis-basic/scripts/inspect.sh
   - ../redis-basic/scripts/backup.sh
   - scripts/drill.sh
 versions:
@@ -23,6 +24,9 @@ versions:
   released: e1fde8b4d033d6560573f0a7f6afa42b70c890a7ff2dd8fb05c6bae1f2cc7a2c
   corrects: a switchover loses no write with Sentinels behind a Service, a restore brings back module types and search indexes, Valkey dumps hash fields that expire, and expired keys fail no proof
   worksBeside: [1]
+- revision: ""
+  corrects: a start without the data and a rejected password are reported, and a renewed certificate is served without a restart
+  worksBeside: [1, 2]
 with:
   port: {variable: HOOK_PORT, is: Port, example: "6379", found: true}
   user: {variable: HOOK_USER, is: Name, example: default, found: true}

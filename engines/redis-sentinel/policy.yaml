@@ -16,6 +16,8 @@ writes:
   on: "role:primary"
   every: 10s
   timeout: 5s
+identity: {script: inspect.sh, every: 10s}
+inspect: {script: inspect.sh, every: 30s, timeout: 20s}
 update: {strategy: guarded}
 hooks:
   # The timeout includes the time in which Redis loads and copies its data.
@@ -38,6 +40,7 @@ tasks:
   verify: {script: backup.sh, target: "role:primary", timeout: 12h}
   inventory: {script: backup.sh, target: "role:primary", timeout: 10m}
   preflight: {script: preflight.sh}
+  reload-certificate: {script: inspect.sh, timeout: 1m, retries: 2}
 metrics:
 - name: redis_connected_clients
   type: gauge
@@ -54,6 +57,23 @@ metrics:
   help: Replicas that are connected to this pod
   script: metrics.sh
   every: 30s
+- name: tls_certificate_expiry_timestamp_seconds
+  type: gauge
+  help: End of validity of the certificate that clients see
+  labels: [port]
+  script: inspect.sh
+  every: 30s
+  timeout: 20s
+- name: tls_certificate_files_changed
+  type: gauge
+  help: "1 if the TLS files have changed since the server loaded them"
+  script: inspect.sh
+  every: 30s
+  timeout: 20s
+rules:
+- name: renewed-certificate
+  when: {metric: tls_certificate_files_changed, above: 0}
+  do: [{run: reload-certificate}]
 drill:
   write: {script: drill.sh}
   session: {script: drill.sh}

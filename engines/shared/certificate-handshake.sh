@@ -31,7 +31,7 @@ served_certificate() {
 # Prints the end of validity of the first certificate among these bytes, for unix_time. It is the second of two adjacent times in DER.
 end_of_validity() {
   awk 'match($0, / 30 (1e|20|22) 1[78] 0[df]( 3[0-9])+ 5a 1[78] 0[df]( 3[0-9])+ 5a/) {
-    time = substr($0, RSTART, RLENGTH - 3); sub(/.* 0[df]/, "", time); gsub(/ 3/, "", time)
+    time = substr($0, RSTART, RLENGTH - 3); sub(/^.* 0[df]/, "", time); gsub(/ 3/, "", time)
     print (length(time) == 14 ? "" : time ~ /^[0-4]/ ? 20 : 19) time
   }'
 }

@@ -22,6 +22,7 @@ data:
     update: {strategy: guarded}
     role: {script: role.sh}
     identity: {script: identity.sh, on: "role:primary"}
+    inspect: {script: inspect.sh, every: 30s, timeout: 20s}
     # It also runs in standbys, because their primary may belong to another StatefulSet.
     writes: {script: writes.sh, every: 10s, timeout: 8s}
     # The chart's own init containers may move or upgrade the data, so the check runs after them.
@@ -36,6 +37,9 @@ data:
       verify: {script: backup.sh, target: "role:primary", timeout: 12h}
       inventory: {script: backup.sh, target: "role:primary", timeout: 10m}
       preflight: {script: preflight.sh}
+      store-password: {script: store-password.sh, target: "role:primary", timeout: 2m}
+      reindex-collations: {script: reindex-collations.sh, target: "role:primary", timeout: 24h}
+      reload-certificate: {script: certificate.sh, timeout: 1m, retries: 2}
     metrics:
     - name: postgres_follows
       type: gauge
@@ -49,6 +53,23 @@ data:
       type: gauge
       help: "Client connections as a share of max_connections"
       script: metric.sh
+    - name: tls_certificate_expiry_timestamp_seconds
+      type: gauge
+      help: End of validity of the certificate that clients see
+      labels: [port]
+      script: certificate.sh
+      every: 30s
+      timeout: 20s
+    - name: tls_certificate_files_changed
+      type: gauge
+      help: "1 if the TLS files have changed since the server loaded them"
+      script: certificate.sh
+      every: 30s
+      timeout: 20s
+    rules:
+    - name: renewed-certificate
+      when: {metric: tls_certificate_files_changed, above: 0}
+      do: [{run: reload-certificate}]
     drill:
       write: {script: drill.sh}
       session: {script: drill.sh}
@@ -129,6 +150,17 @@ data:
       [ -n "${POSTGRESQL_UPGRADE:-}" ]
     }
 
+    # Bitnami's image keeps postgresql.conf outside of the data, and the official one looks for it there, unless an argument names a mounted file.
+    lacks_configuration() {
+      [ ! -e "$1/postgresql.conf" ] && [ ! -d /opt/bitnami ] && grep -qs /opt/bitnami/ "$1/postmaster.opts" && command -v docker-entrypoint.sh > /dev/null &&
+        [ -r /proc/self/mountinfo ] || return 1
+      while read -r _ _ _ _ point _; do
+        for file in "$point" "$point"/*.conf; do
+          case $file in */resolv.conf) ;; *.conf) [ ! -f "$file" ] || return 1;; esac
+        done
+      done < /proc/self/mountinfo
+    }
+
     folder=${GUARDIAN_FOLDER:-${PGDATA:-}}
     [ -n "$folder" ] || exit 0
     server=$(postgres --version 2> /dev/null | sed -n 's/^postgres (PostgreSQL) \([0-9][0-9]\).*/\1/p')
@@ -137,6 +169,8 @@ data:
       stored=$(cat "$folder/PG_VERSION") || exit 0
       if [ -n "$server" ] && [ "$stored" != "$server" ] && ! has_programs_of "$stored"; then
         stop "PostgreSQL $server cannot open the data of PostgreSQL $stored in $folder."
+      elif lacks_configuration "$folder"; then
+        stop "The data in $folder comes from Bitnami's image, and lacks postgresql.conf and pg_hba.conf, which this image needs. Copy both files there, or mount them and name them in the arguments config_file and hba_file."
       fi
     # Patroni moves a broken copy aside before it makes a new one, and never creates a second database for its cluster.
     elif ! command -v patroni > /dev/null && would_start_beside_old_data "$folder"; then
@@ -243,10 +277,17 @@ data:
     # This query gives 0 in a standby, and the timeline in a primary. The timeline grows with each promotion.
     TIMELINE="select case when pg_is_in_recovery() then 0 else ('x' || left(pg_walfile_name(pg_current_wal_lsn()), 8))::bit(32)::int end"
 
+    # It has the time at which the server refused all logins of the hooks, until it accepts one again.
+    REFUSAL_FILE=/guardian/login-refused
+
     # sql QUERY asks the server of this pod.
     sql() {
-      { sql_error=$(ask_server "$1" 2>&1 >&3) && return; } 3>&1
-      if is_refusal "$sql_error" && choose_login ask_server; then ask_server "$1"; else echo "$sql_error" >&2; return 1; fi
+      if ! { sql_error=$(ask_server "$1" 2>&1 >&3); } 3>&1; then
+        is_refusal "$sql_error" || { echo "$sql_error" >&2; return 1; }
+        choose_login ask_server || { { date +%s > $REFUSAL_FILE; } 2> /dev/null || true; echo "$sql_error" >&2; return 1; }
+        ask_server "$1" || return 1
+      fi
+      [ ! -e $REFUSAL_FILE ] || rm -f $REFUSAL_FILE
     }
 
     # If the socket admits only the Unix user of the server, it uses TCP.
@@ -367,10 +408,17 @@ data:
 
     fail() { echo "$1" >&2; exit 1; }
 
+    # It has the time at which the server refused all logins of the hooks, until it accepts one again.
+    REFUSAL_FILE=/guardian/login-refused
+
     # sql QUERY asks the server of this pod.
     sql() {
-      { sql_error=$(ask_server "$1" 2>&1 >&3) && return; } 3>&1
-      if is_refusal "$sql_error" && choose_login ask_server; then ask_server "$1"; else echo "$sql_error" >&2; return 1; fi
+      if ! { sql_error=$(ask_server "$1" 2>&1 >&3); } 3>&1; then
+        is_refusal "$sql_error" || { echo "$sql_error" >&2; return 1; }
+        choose_login ask_server || { { date +%s > $REFUSAL_FILE; } 2> /dev/null || true; echo "$sql_error" >&2; return 1; }
+        ask_server "$1" || return 1
+      fi
+      [ ! -e $REFUSAL_FILE ] || rm -f $REFUSAL_FILE
     }
 
     # If the socket admits only the Unix user of the server, it uses TCP.
@@ -554,10 +602,17 @@ data:
 
     fail() { echo "$1" >&2; exit 1; }
 
+    # It has the time at which the server refused all logins of the hooks, until it accepts one again.
+    REFUSAL_FILE=/guardian/login-refused
+
     # sql QUERY asks the server of this pod.
     sql() {
-      { sql_error=$(ask_server "$1" 2>&1 >&3) && return; } 3>&1
-      if is_refusal "$sql_error" && choose_login ask_server; then ask_server "$1"; else echo "$sql_error" >&2; return 1; fi
+      if ! { sql_error=$(ask_server "$1" 2>&1 >&3); } 3>&1; then
+        is_refusal "$sql_error" || { echo "$sql_error" >&2; return 1; }
+        choose_login ask_server || { { date +%s > $REFUSAL_FILE; } 2> /dev/null || true; echo "$sql_error" >&2; return 1; }
+        ask_server "$1" || return 1
+      fi
+      [ ! -e $REFUSAL_FILE ] || rm -f $REFUSAL_FILE
     }
 
     # If the socket admits only the Unix user of the server, it uses TCP.
@@ -727,10 +782,17 @@ data:
     # This query gives 0 in a standby, and the timeline in a primary. The timeline grows with each promotion.
     TIMELINE="select case when pg_is_in_recovery() then 0 else ('x' || left(pg_walfile_name(pg_current_wal_lsn()), 8))::bit(32)::int end"
 
+    # It has the time at which the server refused all logins of the hooks, until it accepts one again.
+    REFUSAL_FILE=/guardian/login-refused
+
     # sql QUERY asks the server of this pod.
     sql() {
-      { sql_error=$(ask_server "$1" 2>&1 >&3) && return; } 3>&1
-      if is_refusal "$sql_error" && choose_login ask_server; then ask_server "$1"; else echo "$sql_error" >&2; return 1; fi
+      if ! { sql_error=$(ask_server "$1" 2>&1 >&3); } 3>&1; then
+        is_refusal "$sql_error" || { echo "$sql_error" >&2; return 1; }
+        choose_login ask_server || { { date +%s > $REFUSAL_FILE; } 2> /dev/null || true; echo "$sql_error" >&2; return 1; }
+        ask_server "$1" || return 1
+      fi
+      [ ! -e $REFUSAL_FILE ] || rm -f $REFUSAL_FILE
     }
 
     # If the socket admits only the Unix user of the server, it uses TCP.
@@ -759,6 +821,118 @@ data:
     #!/bin/sh
     # Tests what the policy assumes, and prints one line for each assumption. It changes nothing.
     set -u
+    # Prints a finding for each password of the pod. It needs the function `sql`, and `can_query` says whether that works.
+    # Finds the accounts whose passwords this pod has, and logs in as a client does. It needs setting.sh.
+    # Prints the address at which clients reach this pod, as the kubelet has written it down. In the host's network, it prints nothing.
+    own_address() {
+      awk -v pod="$GUARDIAN_POD" '$1 !~ /^(#|127[.]|::1$)/ { for (n = 2; n <= NF; n++) if ($n == pod) { print $1; exit } }' /etc/hosts 2> /dev/null || true
+    }
+
+    # client.sh replaces these variables, so it is included later.
+    given_user=${PGUSER:-} given_password=${PGPASSWORD:-}
+
+    # setting_or DEFAULT NAME... prints the first of these settings, or the default.
+    setting_or() { _default=$1; shift; find_setting "$@" || value=$_default; printf %s "$value"; }
+
+    # visit_account USER DATABASE VARIABLE... calls the visitor, if one of the variables has a password and the user has had no turn yet.
+    visit_account() {
+      account=$1 account_database=$2
+      shift 2
+      if [ -z "$account" ] || ! find_setting "$@"; then return 0; fi
+      case $visited in *"|$account|"*) return 0;; esac
+      visited="$visited|$account|" account_password=$value account_variable=$name
+      if eval "[ -n \"\${$name:-}\" ]"; then account_source="the variable $name"; else account_source="the file $value_file"; fi
+      "$visitor"
+    }
+
+    # each_account FUNCTION calls it with `account`, `account_database`, `account_password`, `account_variable` and `account_source`.
+    each_account() {
+      visitor=$1 visited=''
+      _database=$(setting_or postgres POSTGRES_DB POSTGRES_DATABASE POSTGRESQL_DATABASE)
+      visit_account "$(setting_or postgres PATRONI_SUPERUSER_USERNAME PGUSER_SUPERUSER)" postgres PATRONI_SUPERUSER_PASSWORD PGPASSWORD_SUPERUSER
+      visit_account postgres postgres POSTGRES_POSTGRES_PASSWORD POSTGRESQL_POSTGRES_PASSWORD POSTGRESQL_ADMIN_PASSWORD
+      visit_account "$(setting_or postgres POSTGRES_USER POSTGRESQL_USERNAME POSTGRES_USERNAME POSTGRESQL_USER)" "$_database" POSTGRES_PASSWORD POSTGRESQL_PASSWORD
+      visit_account "$(setting_or '' CUSTOM_USER USERDB_USER)" "$(setting_or "$_database" CUSTOM_DB)" CUSTOM_PASSWORD USERDB_PASSWORD
+      visit_account "$(setting_or '' POSTGRES_REPLICATION_USER POSTGRESQL_REPLICATION_USER REPLICATION_USER)" postgres \
+        POSTGRES_REPLICATION_PASSWORD POSTGRESQL_REPLICATION_PASSWORD REPLICATION_PASSWORD
+      visit_account "$(setting_or standby PATRONI_REPLICATION_USERNAME PGUSER_STANDBY)" postgres PATRONI_REPLICATION_PASSWORD PGPASSWORD_STANDBY
+      visit_account "$(setting_or repmgr REPMGR_USERNAME)" "$(setting_or repmgr REPMGR_DATABASE)" REPMGR_PASSWORD
+      case $visited in *"|$given_user|"*) return 0;; esac
+      if [ -z "$given_user" ] || [ -z "$given_password" ]; then return 0; fi
+      account=$given_user account_database=postgres account_password=$given_password account_variable=PGPASSWORD account_source='the variable PGPASSWORD'
+      "$visitor"
+    }
+
+    # Prints the account's name as an SQL value.
+    account_in_sql() { echo "convert_from(decode('$(printf %s "$account" | od -An -v -tx1 | tr -d ' \n')', 'hex'), 'UTF8')"; }
+
+    # A chart may set variables that its image ignores. Only for these is a missing account a reason to worry.
+    is_main_account() { case $account_variable in POSTGRES_PASSWORD | POSTGRESQL_PASSWORD | CUSTOM_PASSWORD | USERDB_PASSWORD) ;; *) return 1;; esac; }
+
+    has_line_break() { [ "$(printf %s "$account_password" | wc -l)" -gt 0 ]; }
+
+    connect_as_client() (
+      unset PGHOSTADDR PGSERVICE PGOPTIONS
+      LC_ALL=C PGUSER=$account PGPASSWORD=$1 PGDATABASE=$account_database PGPASSFILE=/guardian/no-such-file PGCONNECT_TIMEOUT=3 psql -h "$address" -XAtqwc '' 2>&1
+    )
+
+    # Prints `accepted`, `rejected`, `trusted`, `forbidden` or `unknown`. The server logs nothing about a client that has no password to give.
+    try_account() {
+      address=$(own_address)
+      if [ -z "$address" ] || has_line_break; then echo unknown; return; fi
+      if _answer=$(connect_as_client ''); then echo trusted; return; fi
+      case $_answer in
+      *"no password supplied"*) ;;
+      *FATAL*"system is"* | *FATAL*"too many"*) echo unknown; return;;
+      *FATAL*) echo forbidden; return;;
+      *) echo unknown; return;;
+      esac
+      if _answer=$(connect_as_client "$account_password"); then echo accepted; return; fi
+      case $_answer in
+      *"password authentication failed"*) echo rejected;;
+      *"authentication failed"* | *"not permitted to log in"* | *'database "'*) echo forbidden;;
+      *) echo unknown;;
+      esac
+    }
+
+    # Prints what decides a login in the server: `missing`, or a digest of the account's verifier and of when the rules were loaded.
+    account_state() {
+      $can_query || return 0
+      _name=$(account_in_sql)
+      case $(sql "select exists (select from pg_roles where rolname = $_name), has_table_privilege('pg_authid', 'select')" 2> /dev/null) in
+      f*) echo missing;;
+      *t) sql "select sha256(convert_to(concat(rolpassword, rolcanlogin, rolvaliduntil, pg_conf_load_time()), 'UTF8')) from pg_authid where rolname = $_name";;
+      *f) echo hidden;;
+      esac
+    }
+
+    # Sets `outcome`. A login that the server logs as failed is repeated only after a change, or after an hour. If the verifier is hidden from
+    # the hooks, they cannot see such a change, and wait for ten minutes.
+    find_outcome() {
+      state=$(account_state 2> /dev/null) || state=''
+      if [ "$state" = missing ] && ! is_main_account; then outcome=unused; return; fi
+      note=/guardian/client-login-$account_variable now=$(date +%s)
+      key=$(printf '%s\n' "$(head -n 3 "${data_directory-}/postmaster.pid" 2> /dev/null)" "$state" "$account" "$account_password" | sha256sum | cut -c 1-16)
+      if { read -r noted_key noted_until outcome < "$note"; } 2> /dev/null && [ "$noted_key" = "$key" ] && [ "$now" -lt "$noted_until" ]; then return; fi
+      outcome=$(try_account)
+      case $state in "" | hidden) pause=600;; *) pause=3600;; esac
+      case $GUARDIAN_HOOK/$outcome in inspect/rejected | inspect/forbidden) { echo "$key $((now + pause)) $outcome" > "$note"; } 2> /dev/null || true;; esac
+    }
+
+    report_account() {
+      find_outcome
+      unchecked="warning: The password of $account in $account_source was not checked, because"
+      case $outcome in
+      accepted) echo "ok: Clients can log in as $account with the password in $account_source.";;
+      rejected) echo "error: PostgreSQL rejects the password of $account in $account_source. The Secret may have changed since the database was created. [password-rejected]";;
+      trusted) echo "$unchecked the server asks for no password at the pod's own address. [not-checked]";;
+      forbidden) echo "$unchecked the server's rules do not admit that login from the pod's own address. [not-checked]";;
+      unknown) echo "$unchecked it could not be tried at the pod's own address. [not-checked]";;
+      esac
+    }
+
+    report_client_logins() { each_account report_account; }
+
     # Finds the login and the server, and has the calls of psql. PGUSER and PGPASSWORD are tried first.
     # find_setting NAME... sets `value` to the first of these variables that is set, or to the content of the file that NAME_FILE names.
     # It fails if there is none.
@@ -853,10 +1027,17 @@ data:
     # This query gives 0 in a standby, and the timeline in a primary. The timeline grows with each promotion.
     TIMELINE="select case when pg_is_in_recovery() then 0 else ('x' || left(pg_walfile_name(pg_current_wal_lsn()), 8))::bit(32)::int end"
 
+    # It has the time at which the server refused all logins of the hooks, until it accepts one again.
+    REFUSAL_FILE=/guardian/login-refused
+
     # sql QUERY asks the server of this pod.
     sql() {
-      { sql_error=$(ask_server "$1" 2>&1 >&3) && return; } 3>&1
-      if is_refusal "$sql_error" && choose_login ask_server; then ask_server "$1"; else echo "$sql_error" >&2; return 1; fi
+      if ! { sql_error=$(ask_server "$1" 2>&1 >&3); } 3>&1; then
+        is_refusal "$sql_error" || { echo "$sql_error" >&2; return 1; }
+        choose_login ask_server || { { date +%s > $REFUSAL_FILE; } 2> /dev/null || true; echo "$sql_error" >&2; return 1; }
+        ask_server "$1" || return 1
+      fi
+      [ ! -e $REFUSAL_FILE ] || rm -f $REFUSAL_FILE
     }
 
     # If the socket admits only the Unix user of the server, it uses TCP.
@@ -879,54 +1060,96 @@ data:
 
     first_line() { printf '%s\n' "$1" | head -n 1; }
 
-    # find_mount FOLDER sets `mount_point` to that of the folder's file system, and `mount_source` to the directory that is mounted there.
-    # Both are empty if the folder is part of the container's own file system.
-    find_mount() {
-      mount_point='' mount_source=''
-      [ -r /proc/self/mountinfo ] || return 0
-      while read -r _ _ _ source point _; do
-        case $1/ in "$point"/*) [ ${#point} -lt ${#mount_point} ] || mount_point=$point mount_source=$source;; esac
-      done < /proc/self/mountinfo
-    }
+    # The output of `preflight`, and its check of the volumes.
 
-    # Succeeds if the mount that find_mount has found ends with its container. A runtime makes one for each VOLUME of the image.
-    is_container_storage() {
-      case $mount_source in "" | *cri/containers/*/volumes/*) return 0;; esac
-      return 1
+    ok() { echo "ok: $*"; }
+    warning() { echo "warning: $*"; }
+    error() { echo "error: $*"; }
+
+    # storage_of FOLDER prints `volume`, or the kind of temporary storage that holds the folder. The last mount above the folder counts.
+    storage_of() {
+      awk -v folder="$1/" '
+        index(folder, ($5 == "/" ? "" : $5) "/") == 1 && length($5) >= longest { longest = length($5); source = $4; target = $5; line = $0 }
+        END {
+          if (target == "/") print "the file system of the container"
+          else if (index(source, "kubernetes.io~empty-dir") || index(line, " - tmpfs ")) print "an emptyDir"
+          else if (source ~ "containers/[0-9a-f]+/(userdata/)?volumes/") print "a volume that the image declares for " target
+          else print "volume"
+        }' /proc/self/mountinfo
     }
 
     # Prints a line of the preflight task about the volume of this folder.
-    report_volume() {
-      find_mount "$1"
-      if is_container_storage; then
-        echo "error: The data in $1 is on no volume of the pod, so a restart loses it. Dump it, and then mount a PVC there."
-      elif [ "${mount_source#*kubernetes.io~empty-dir}" != "$mount_source" ]; then
-        echo "error: The data in $1 is on an emptyDir, so replacing the pod loses it. Dump it, and then turn on persistence."
-      else
-        echo "ok: The data in $1 is on the volume at $mount_point."
-      fi
+    report_storage() {
+      case $(storage_of "$1") in
+      volume) echo "ok: The data in $1 is on a volume.";;
+      *emptyDir) echo "error: The data in $1 is on an emptyDir, so replacing the pod loses it. Dump it, and then turn on persistence. [data-not-on-volume]";;
+      *) echo "error: The data in $1 is on no volume of the pod, so a restart loses it. Dump it, and then mount a PVC there. [data-not-on-volume]";;
+      esac
     }
 
     # Prints a line of the preflight task about the settings that decide whether commits survive a crash.
     report_durability() {
       unsafe=$(sql "select string_agg(name, ' and ') from pg_settings where name in ('fsync', 'synchronous_commit') and setting = 'off'") || return 0
       if [ -n "$unsafe" ]; then
-        echo "warning: A crash can lose acknowledged commits. Turn on $unsafe."
+        echo "warning: A crash can lose acknowledged commits. Turn on $unsafe. [loses-writes]"
       else
         echo "ok: PostgreSQL flushes each commit to disk."
       fi
     }
 
-    report_login() {
-      choose_login ask_server || true
-      if ! message=$(sql 'select 1' 2>&1); then
-        echo "error: The hooks cannot log in as $PGUSER. If the server runs, set PGUSER and PGPASSWORD in the container. $(first_line "$message")"
-        exit 0
-      fi
-      if [ "$(sql "select pg_has_role('pg_read_all_stats', 'usage')")" = t ]; then
-        echo "ok: The hooks log in as $PGUSER."
+    # Finds the databases whose indexes were sorted by another version of the C library or of ICU. It needs client.sh.
+    IS_CHANGED='collversion is distinct from pg_collation_actual_version(oid)'
+    # PostgreSQL 13 and 14 record no version for a database, but initdb has recorded one for the collation of the same name.
+    OLD_LOCALES="from pg_collation where collprovider = 'c' and collversion is not null and $IS_CHANGED"
+    INDEXED_COLLATIONS="from pg_collation where collprovider <> 'd' and collversion is not null
+      and case when oid in (select unnest(indcollation::oid[]) from pg_index) then $IS_CHANGED end"
+    DATABASES="select datname from pg_database where datallowconn and datconnlimit <> -2 and datname !~ '[[:cntrl:]]'"
+
+    # sql_in DATABASE QUERY
+    sql_in() (export PGDATABASE="$1"; ask_server "$2")
+
+    records_database_collations() { [ "$(sql 'show server_version_num')" -ge 150000 ]; }
+
+    with_changed_default() {
+      if records_database_collations; then
+        sql "$DATABASES and datcollversion is distinct from pg_database_collation_actual_version(oid)"
       else
-        echo "warning: The hooks log in as $PGUSER, who cannot see how far a standby is behind its primary. Grant pg_monitor to that user."
+        sql "$DATABASES and lower(replace(datcollate, '-', '')) in (select lower(replace(collcollate, '-', '')) $OLD_LOCALES)"
+      fi
+    }
+
+    # changed_databases LIMIT prints one name on each line. It looks for indexes with a collation of their own in this many databases.
+    changed_databases() {
+      _defaults=$(with_changed_default) && _all=$(sql "$DATABASES and has_database_privilege(oid, 'connect') order by oid limit $1") || return 1
+      {
+        printf '%s\n' "$_defaults"
+        printf '%s\n' "$_all" | while IFS='' read -r _database; do
+          sql_in "$_database" "select current_database() $INDEXED_COLLATIONS limit 1" < /dev/null 2> /dev/null || true
+        done
+      } | LC_ALL=C sort -u | sed '/^$/d'
+    }
+
+    # The libraries change only with a start of the server. So a good answer is kept until then, and a bad one for five minutes.
+    report_collations() {
+      note=/guardian/collations now=$(date +%s) run=$(sed -n 3p "${data_directory-}/postmaster.pid" 2> /dev/null) || true
+      if ! { read -r noted_run noted_time changed < $note; } 2> /dev/null || [ "$noted_run" != "$run" ] || { [ -n "$changed" ] && [ $((now - noted_time)) -ge 300 ]; }; then
+        changed=$(changed_databases 50 2> /dev/null) || return 0
+        changed=$(printf '%s\n' "$changed" | awk 'NR == 1 { names = $0 } NR == 2 { names = names " and others" } END { print names }')
+        [ "$GUARDIAN_HOOK" != inspect ] || { printf '%s\n' "$run $now $changed" > $note; } 2> /dev/null || true
+      fi
+      [ -z "$changed" ] || printf '%s %s\n' "warning: The collation version has changed in the database $changed, so indexes on text can miss rows and admit duplicates." \
+        "Go back to the previous image, or run the task reindex-collations, which rebuilds the indexes and then refreshes the recorded version. [collation-changed]"
+    }
+
+    # Ends the script if the hooks cannot log in, because nothing else can be tested then.
+    report_hook_login() {
+      if ! $can_query; then
+        echo "error: The hooks cannot log in as $PGUSER. If the server runs, the Secret may have changed since the database was created. If the container has no password, set PGUSER and PGPASSWORD. $(first_line "$message") [not-checked]"
+        exit 0
+      elif [ "$(sql "select pg_has_role('pg_read_all_stats', 'usage')")" = t ]; then
+        echo "ok: The hooks can query the server as $PGUSER."
+      else
+        echo "warning: The hooks query the server as $PGUSER, who cannot see how far a standby is behind its primary. Grant pg_monitor to that user. [not-checked]"
       fi
     }
 
@@ -934,24 +1157,1033 @@ data:
       if [ "$(sql 'select count(*) from pg_stat_wal_receiver')" = 1 ]; then
         echo "ok: This standby streams from a primary."
       else
-        echo "error: This standby streams from no primary, so an update would wait for it. The log of its container has the reason."
+        echo "error: This standby streams from no primary, so an update would wait for it. The log of its container has the reason. [not-replicating]"
       fi
     }
 
     report_primary() {
       for peer in ${GUARDIAN_PEERS:-}; do
         if [ "$(sql_on "$peer" 'select pg_is_in_recovery()' 2> /dev/null)" = f ]; then
-          echo "error: Both this pod and ${peer%%.*} are primaries, so they have different data. Make one of them a standby, or run a single pod."
+          echo "error: Both this pod and ${peer%%.*} are primaries, so they have different data. Make one of them a standby, or run a single pod. [two-primaries]"
           return
         fi
       done
       echo "ok: This pod is the primary. Connected standbys: $(sql 'select count(*) from pg_stat_replication')."
     }
 
-    report_login
-    if find_server; then report_volume "$data_directory"; else echo "warning: The data directory was not found. Set PGDATA in the container."; fi
+    if find_server; then report_storage "$data_directory"; else echo "warning: The data directory was not found. Set PGDATA in the container. [not-checked]"; fi
+    choose_login ask_server || true
+    if message=$(sql 'select 1' 2>&1); then can_query=true; else can_query=false; fi
+    report_client_logins
+    report_hook_login
+    report_collations
     report_durability
     if [ "$(sql 'select pg_is_in_recovery()')" = t ]; then report_standby; else report_primary; fi
+  inspect.sh: |
+    #!/bin/sh
+    # Prints what the webhook has to know of the running server, and what is wrong although the server answers.
+    set -u
+    # Prints a finding for each password of the pod. It needs the function `sql`, and `can_query` says whether that works.
+    # Finds the accounts whose passwords this pod has, and logs in as a client does. It needs setting.sh.
+    # Prints the address at which clients reach this pod, as the kubelet has written it down. In the host's network, it prints nothing.
+    own_address() {
+      awk -v pod="$GUARDIAN_POD" '$1 !~ /^(#|127[.]|::1$)/ { for (n = 2; n <= NF; n++) if ($n == pod) { print $1; exit } }' /etc/hosts 2> /dev/null || true
+    }
+
+    # client.sh replaces these variables, so it is included later.
+    given_user=${PGUSER:-} given_password=${PGPASSWORD:-}
+
+    # setting_or DEFAULT NAME... prints the first of these settings, or the default.
+    setting_or() { _default=$1; shift; find_setting "$@" || value=$_default; printf %s "$value"; }
+
+    # visit_account USER DATABASE VARIABLE... calls the visitor, if one of the variables has a password and the user has had no turn yet.
+    visit_account() {
+      account=$1 account_database=$2
+      shift 2
+      if [ -z "$account" ] || ! find_setting "$@"; then return 0; fi
+      case $visited in *"|$account|"*) return 0;; esac
+      visited="$visited|$account|" account_password=$value account_variable=$name
+      if eval "[ -n \"\${$name:-}\" ]"; then account_source="the variable $name"; else account_source="the file $value_file"; fi
+      "$visitor"
+    }
+
+    # each_account FUNCTION calls it with `account`, `account_database`, `account_password`, `account_variable` and `account_source`.
+    each_account() {
+      visitor=$1 visited=''
+      _database=$(setting_or postgres POSTGRES_DB POSTGRES_DATABASE POSTGRESQL_DATABASE)
+      visit_account "$(setting_or postgres PATRONI_SUPERUSER_USERNAME PGUSER_SUPERUSER)" postgres PATRONI_SUPERUSER_PASSWORD PGPASSWORD_SUPERUSER
+      visit_account postgres postgres POSTGRES_POSTGRES_PASSWORD POSTGRESQL_POSTGRES_PASSWORD POSTGRESQL_ADMIN_PASSWORD
+      visit_account "$(setting_or postgres POSTGRES_USER POSTGRESQL_USERNAME POSTGRES_USERNAME POSTGRESQL_USER)" "$_database" POSTGRES_PASSWORD POSTGRESQL_PASSWORD
+      visit_account "$(setting_or '' CUSTOM_USER USERDB_USER)" "$(setting_or "$_database" CUSTOM_DB)" CUSTOM_PASSWORD USERDB_PASSWORD
+      visit_account "$(setting_or '' POSTGRES_REPLICATION_USER POSTGRESQL_REPLICATION_USER REPLICATION_USER)" postgres \
+        POSTGRES_REPLICATION_PASSWORD POSTGRESQL_REPLICATION_PASSWORD REPLICATION_PASSWORD
+      visit_account "$(setting_or standby PATRONI_REPLICATION_USERNAME PGUSER_STANDBY)" postgres PATRONI_REPLICATION_PASSWORD PGPASSWORD_STANDBY
+      visit_account "$(setting_or repmgr REPMGR_USERNAME)" "$(setting_or repmgr REPMGR_DATABASE)" REPMGR_PASSWORD
+      case $visited in *"|$given_user|"*) return 0;; esac
+      if [ -z "$given_user" ] || [ -z "$given_password" ]; then return 0; fi
+      account=$given_user account_database=postgres account_password=$given_password account_variable=PGPASSWORD account_source='the variable PGPASSWORD'
+      "$visitor"
+    }
+
+    # Prints the account's name as an SQL value.
+    account_in_sql() { echo "convert_from(decode('$(printf %s "$account" | od -An -v -tx1 | tr -d ' \n')', 'hex'), 'UTF8')"; }
+
+    # A chart may set variables that its image ignores. Only for these is a missing account a reason to worry.
+    is_main_account() { case $account_variable in POSTGRES_PASSWORD | POSTGRESQL_PASSWORD | CUSTOM_PASSWORD | USERDB_PASSWORD) ;; *) return 1;; esac; }
+
+    has_line_break() { [ "$(printf %s "$account_password" | wc -l)" -gt 0 ]; }
+
+    connect_as_client() (
+      unset PGHOSTADDR PGSERVICE PGOPTIONS
+      LC_ALL=C PGUSER=$account PGPASSWORD=$1 PGDATABASE=$account_database PGPASSFILE=/guardian/no-such-file PGCONNECT_TIMEOUT=3 psql -h "$address" -XAtqwc '' 2>&1
+    )
+
+    # Prints `accepted`, `rejected`, `trusted`, `forbidden` or `unknown`. The server logs nothing about a client that has no password to give.
+    try_account() {
+      address=$(own_address)
+      if [ -z "$address" ] || has_line_break; then echo unknown; return; fi
+      if _answer=$(connect_as_client ''); then echo trusted; return; fi
+      case $_answer in
+      *"no password supplied"*) ;;
+      *FATAL*"system is"* | *FATAL*"too many"*) echo unknown; return;;
+      *FATAL*) echo forbidden; return;;
+      *) echo unknown; return;;
+      esac
+      if _answer=$(connect_as_client "$account_password"); then echo accepted; return; fi
+      case $_answer in
+      *"password authentication failed"*) echo rejected;;
+      *"authentication failed"* | *"not permitted to log in"* | *'database "'*) echo forbidden;;
+      *) echo unknown;;
+      esac
+    }
+
+    # Prints what decides a login in the server: `missing`, or a digest of the account's verifier and of when the rules were loaded.
+    account_state() {
+      $can_query || return 0
+      _name=$(account_in_sql)
+      case $(sql "select exists (select from pg_roles where rolname = $_name), has_table_privilege('pg_authid', 'select')" 2> /dev/null) in
+      f*) echo missing;;
+      *t) sql "select sha256(convert_to(concat(rolpassword, rolcanlogin, rolvaliduntil, pg_conf_load_time()), 'UTF8')) from pg_authid where rolname = $_name";;
+      *f) echo hidden;;
+      esac
+    }
+
+    # Sets `outcome`. A login that the server logs as failed is repeated only after a change, or after an hour. If the verifier is hidden from
+    # the hooks, they cannot see such a change, and wait for ten minutes.
+    find_outcome() {
+      state=$(account_state 2> /dev/null) || state=''
+      if [ "$state" = missing ] && ! is_main_account; then outcome=unused; return; fi
+      note=/guardian/client-login-$account_variable now=$(date +%s)
+      key=$(printf '%s\n' "$(head -n 3 "${data_directory-}/postmaster.pid" 2> /dev/null)" "$state" "$account" "$account_password" | sha256sum | cut -c 1-16)
+      if { read -r noted_key noted_until outcome < "$note"; } 2> /dev/null && [ "$noted_key" = "$key" ] && [ "$now" -lt "$noted_until" ]; then return; fi
+      outcome=$(try_account)
+      case $state in "" | hidden) pause=600;; *) pause=3600;; esac
+      case $GUARDIAN_HOOK/$outcome in inspect/rejected | inspect/forbidden) { echo "$key $((now + pause)) $outcome" > "$note"; } 2> /dev/null || true;; esac
+    }
+
+    report_account() {
+      find_outcome
+      unchecked="warning: The password of $account in $account_source was not checked, because"
+      case $outcome in
+      accepted) echo "ok: Clients can log in as $account with the password in $account_source.";;
+      rejected) echo "error: PostgreSQL rejects the password of $account in $account_source. The Secret may have changed since the database was created. [password-rejected]";;
+      trusted) echo "$unchecked the server asks for no password at the pod's own address. [not-checked]";;
+      forbidden) echo "$unchecked the server's rules do not admit that login from the pod's own address. [not-checked]";;
+      unknown) echo "$unchecked it could not be tried at the pod's own address. [not-checked]";;
+      esac
+    }
+
+    report_client_logins() { each_account report_account; }
+
+    # Finds the login and the server, and has the calls of psql. PGUSER and PGPASSWORD are tried first.
+    # find_setting NAME... sets `value` to the first of these variables that is set, or to the content of the file that NAME_FILE names.
+    # It fails if there is none.
+    find_setting() {
+      for name; do
+        eval "value=\${$name:-} value_file=\${${name}_FILE:-}"
+        if [ -z "$value" ] && [ -r "$value_file" ]; then value=$(cat "$value_file"); fi
+        if [ -n "$value" ]; then return 0; fi
+      done
+      return 1
+    }
+
+    # read_lock_file DIRECTORY has the client use the socket and the port of the server that runs in this data directory.
+    read_lock_file() {
+      [ -r "$1/postmaster.pid" ] || return 1
+      { read -r _ && read -r directory && read -r _ && read -r port && read -r socket; } < "$1/postmaster.pid" || return 1
+      data_directory=$directory
+      export PGHOST="${socket:-127.0.0.1}" PGPORT="$port"
+      unset PGHOSTADDR
+    }
+
+    # Finds the server of this container. Without PGDATA, it uses the fact that each process of PostgreSQL works in the data directory.
+    find_server() {
+      if [ -n "${PGDATA:-}" ] && read_lock_file "$PGDATA"; then return; fi
+      for process in /proc/[0-9]*; do
+        if read_lock_file "$process/cwd"; then return; fi
+      done
+      return 1
+    }
+
+    # Sets `user` and `password` to the superuser of Patroni or the image. Some images name it apart from the application's user.
+    find_superuser() {
+      user=postgres
+      if find_setting PATRONI_SUPERUSER_PASSWORD PGPASSWORD_SUPERUSER; then
+        user=${PATRONI_SUPERUSER_USERNAME:-${PGUSER_SUPERUSER:-postgres}} password=$value
+      elif find_setting POSTGRES_POSTGRES_PASSWORD POSTGRESQL_POSTGRES_PASSWORD POSTGRESQL_ADMIN_PASSWORD; then
+        password=$value
+      else
+        find_image_user
+      fi
+    }
+
+    find_image_user() {
+      find_setting POSTGRES_USER POSTGRESQL_USERNAME POSTGRES_USERNAME POSTGRESQL_USER || value=postgres
+      user=$value
+      find_setting POSTGRES_PASSWORD POSTGRESQL_PASSWORD || true
+      password=$value
+    }
+
+    find_superuser
+    # If only one of PGUSER and PGPASSWORD is set, it may be that of the application's user.
+    if [ -n "${PGUSER:-}" ]; then
+      [ "$PGUSER" = "$user" ] || find_image_user
+    else
+      [ "${PGPASSWORD:-$password}" = "$password" ] || find_image_user
+    fi
+    likely_user=${PGUSER:-$user} likely_password=${PGPASSWORD:-$password}
+    export PGDATABASE=postgres PGCONNECT_TIMEOUT=3
+
+    # use_login KIND sets PGUSER and PGPASSWORD. A chart may set variables that its image ignores, so the likely login can be the wrong one.
+    use_login() {
+      case $1 in
+        superuser) find_superuser;;
+        image) find_image_user;;
+        postgres) find_image_user; user=postgres;;
+        *) user=$likely_user password=$likely_password;;
+      esac
+      export PGUSER="$user" PGPASSWORD="$password"
+    }
+
+    # The kind of login that has worked last, so that the server does not log a failed one at each check.
+    LOGIN_FILE=/guardian/login
+    if [ -r $LOGIN_FILE ] && read -r login < $LOGIN_FILE; then use_login "$login"; else use_login likely; fi
+
+    # choose_login COMMAND... runs a query with this command for each login of the pod, and keeps the first one that the server accepts.
+    choose_login() {
+      tried=''
+      for login in likely superuser image postgres; do
+        use_login $login
+        case $tried in *"|$PGUSER|$PGPASSWORD|"*) continue;; esac
+        tried="$tried|$PGUSER|$PGPASSWORD|"
+        if login_error=$("$@" 'select 1' 2>&1); then
+          echo $login 2> /dev/null > $LOGIN_FILE || true
+          return 0
+        fi
+        is_refusal "$login_error" || break
+      done
+      use_login likely
+      return 1
+    }
+
+    # This query gives 0 in a standby, and the timeline in a primary. The timeline grows with each promotion.
+    TIMELINE="select case when pg_is_in_recovery() then 0 else ('x' || left(pg_walfile_name(pg_current_wal_lsn()), 8))::bit(32)::int end"
+
+    fail() { echo "$1" >&2; exit 1; }
+
+    # It has the time at which the server refused all logins of the hooks, until it accepts one again.
+    REFUSAL_FILE=/guardian/login-refused
+
+    was_refused_recently() { { read -r refused_at < $REFUSAL_FILE; } 2> /dev/null && [ $(($(date +%s) - refused_at)) -lt 300 ]; }
+
+    # sql QUERY asks the server of this pod.
+    sql() {
+      if ! { sql_error=$(ask_server "$1" 2>&1 >&3); } 3>&1; then
+        is_refusal "$sql_error" || { echo "$sql_error" >&2; return 1; }
+        choose_login ask_server || { { date +%s > $REFUSAL_FILE; } 2> /dev/null || true; echo "$sql_error" >&2; return 1; }
+        ask_server "$1" || return 1
+      fi
+      [ ! -e $REFUSAL_FILE ] || rm -f $REFUSAL_FILE
+    }
+
+    # If the socket admits only the Unix user of the server, it uses TCP.
+    ask_server() {
+      find_server || true
+      { error=$(psql -XAtqwc "$1" 2>&1 >&3) && return; } 3>&1
+      case $error in *"Peer authentication failed"*) { error=$(psql -h 127.0.0.1 -XAtqwc "$1" 2>&1 >&3) && return; } 3>&1;; esac
+      echo "$error" >&2
+      return 1
+    }
+
+    # Succeeds if this message of psql means that the server runs, and does not accept the login.
+    is_refusal() {
+      case $1 in *"authentication failed"* | *"no password supplied"* | *pg_hba.conf* | *"does not exist"* | *certificate*) return 0;; esac
+      return 1
+    }
+
+    # Finds the databases whose indexes were sorted by another version of the C library or of ICU. It needs client.sh.
+    IS_CHANGED='collversion is distinct from pg_collation_actual_version(oid)'
+    # PostgreSQL 13 and 14 record no version for a database, but initdb has recorded one for the collation of the same name.
+    OLD_LOCALES="from pg_collation where collprovider = 'c' and collversion is not null and $IS_CHANGED"
+    INDEXED_COLLATIONS="from pg_collation where collprovider <> 'd' and collversion is not null
+      and case when oid in (select unnest(indcollation::oid[]) from pg_index) then $IS_CHANGED end"
+    DATABASES="select datname from pg_database where datallowconn and datconnlimit <> -2 and datname !~ '[[:cntrl:]]'"
+
+    # sql_in DATABASE QUERY
+    sql_in() (export PGDATABASE="$1"; ask_server "$2")
+
+    records_database_collations() { [ "$(sql 'show server_version_num')" -ge 150000 ]; }
+
+    with_changed_default() {
+      if records_database_collations; then
+        sql "$DATABASES and datcollversion is distinct from pg_database_collation_actual_version(oid)"
+      else
+        sql "$DATABASES and lower(replace(datcollate, '-', '')) in (select lower(replace(collcollate, '-', '')) $OLD_LOCALES)"
+      fi
+    }
+
+    # changed_databases LIMIT prints one name on each line. It looks for indexes with a collation of their own in this many databases.
+    changed_databases() {
+      _defaults=$(with_changed_default) && _all=$(sql "$DATABASES and has_database_privilege(oid, 'connect') order by oid limit $1") || return 1
+      {
+        printf '%s\n' "$_defaults"
+        printf '%s\n' "$_all" | while IFS='' read -r _database; do
+          sql_in "$_database" "select current_database() $INDEXED_COLLATIONS limit 1" < /dev/null 2> /dev/null || true
+        done
+      } | LC_ALL=C sort -u | sed '/^$/d'
+    }
+
+    # The libraries change only with a start of the server. So a good answer is kept until then, and a bad one for five minutes.
+    report_collations() {
+      note=/guardian/collations now=$(date +%s) run=$(sed -n 3p "${data_directory-}/postmaster.pid" 2> /dev/null) || true
+      if ! { read -r noted_run noted_time changed < $note; } 2> /dev/null || [ "$noted_run" != "$run" ] || { [ -n "$changed" ] && [ $((now - noted_time)) -ge 300 ]; }; then
+        changed=$(changed_databases 50 2> /dev/null) || return 0
+        changed=$(printf '%s\n' "$changed" | awk 'NR == 1 { names = $0 } NR == 2 { names = names " and others" } END { print names }')
+        [ "$GUARDIAN_HOOK" != inspect ] || { printf '%s\n' "$run $now $changed" > $note; } 2> /dev/null || true
+      fi
+      [ -z "$changed" ] || printf '%s %s\n' "warning: The collation version has changed in the database $changed, so indexes on text can miss rows and admit duplicates." \
+        "Go back to the previous image, or run the task reindex-collations, which rebuilds the indexes and then refreshes the recorded version. [collation-changed]"
+    }
+
+    find_server || exit 0
+    can_query=false
+    if ! was_refused_recently; then
+      if about=$(sql 'select version()' 2>&1); then can_query=true; elif ! is_refusal "$about"; then fail "$about"; fi
+    fi
+
+    if $can_query; then
+      echo "$about" | awk '{ match($2, /^[0-9.]+/); print "version: PostgreSQL", substr($2, 1, RLENGTH) } /-linux-musl/ { print "libc: musl" } /-linux-gnu/ { print "libc: glibc" }'
+    else
+      echo "version: PostgreSQL $(cat "$data_directory/PG_VERSION")"
+    fi
+    echo "folder: $data_directory"
+    report_client_logins | sed -n '/^ok:/!p'
+    if $can_query; then report_collations; fi
+  store-password.sh: |
+    #!/bin/sh
+    # Makes the server accept the passwords that this pod has. psql sends only their hashes, and the session logs no statement.
+    set -eu
+    # Finds the accounts whose passwords this pod has, and logs in as a client does. It needs setting.sh.
+    # Prints the address at which clients reach this pod, as the kubelet has written it down. In the host's network, it prints nothing.
+    own_address() {
+      awk -v pod="$GUARDIAN_POD" '$1 !~ /^(#|127[.]|::1$)/ { for (n = 2; n <= NF; n++) if ($n == pod) { print $1; exit } }' /etc/hosts 2> /dev/null || true
+    }
+
+    # client.sh replaces these variables, so it is included later.
+    given_user=${PGUSER:-} given_password=${PGPASSWORD:-}
+
+    # setting_or DEFAULT NAME... prints the first of these settings, or the default.
+    setting_or() { _default=$1; shift; find_setting "$@" || value=$_default; printf %s "$value"; }
+
+    # visit_account USER DATABASE VARIABLE... calls the visitor, if one of the variables has a password and the user has had no turn yet.
+    visit_account() {
+      account=$1 account_database=$2
+      shift 2
+      if [ -z "$account" ] || ! find_setting "$@"; then return 0; fi
+      case $visited in *"|$account|"*) return 0;; esac
+      visited="$visited|$account|" account_password=$value account_variable=$name
+      if eval "[ -n \"\${$name:-}\" ]"; then account_source="the variable $name"; else account_source="the file $value_file"; fi
+      "$visitor"
+    }
+
+    # each_account FUNCTION calls it with `account`, `account_database`, `account_password`, `account_variable` and `account_source`.
+    each_account() {
+      visitor=$1 visited=''
+      _database=$(setting_or postgres POSTGRES_DB POSTGRES_DATABASE POSTGRESQL_DATABASE)
+      visit_account "$(setting_or postgres PATRONI_SUPERUSER_USERNAME PGUSER_SUPERUSER)" postgres PATRONI_SUPERUSER_PASSWORD PGPASSWORD_SUPERUSER
+      visit_account postgres postgres POSTGRES_POSTGRES_PASSWORD POSTGRESQL_POSTGRES_PASSWORD POSTGRESQL_ADMIN_PASSWORD
+      visit_account "$(setting_or postgres POSTGRES_USER POSTGRESQL_USERNAME POSTGRES_USERNAME POSTGRESQL_USER)" "$_database" POSTGRES_PASSWORD POSTGRESQL_PASSWORD
+      visit_account "$(setting_or '' CUSTOM_USER USERDB_USER)" "$(setting_or "$_database" CUSTOM_DB)" CUSTOM_PASSWORD USERDB_PASSWORD
+      visit_account "$(setting_or '' POSTGRES_REPLICATION_USER POSTGRESQL_REPLICATION_USER REPLICATION_USER)" postgres \
+        POSTGRES_REPLICATION_PASSWORD POSTGRESQL_REPLICATION_PASSWORD REPLICATION_PASSWORD
+      visit_account "$(setting_or standby PATRONI_REPLICATION_USERNAME PGUSER_STANDBY)" postgres PATRONI_REPLICATION_PASSWORD PGPASSWORD_STANDBY
+      visit_account "$(setting_or repmgr REPMGR_USERNAME)" "$(setting_or repmgr REPMGR_DATABASE)" REPMGR_PASSWORD
+      case $visited in *"|$given_user|"*) return 0;; esac
+      if [ -z "$given_user" ] || [ -z "$given_password" ]; then return 0; fi
+      account=$given_user account_database=postgres account_password=$given_password account_variable=PGPASSWORD account_source='the variable PGPASSWORD'
+      "$visitor"
+    }
+
+    # Prints the account's name as an SQL value.
+    account_in_sql() { echo "convert_from(decode('$(printf %s "$account" | od -An -v -tx1 | tr -d ' \n')', 'hex'), 'UTF8')"; }
+
+    # A chart may set variables that its image ignores. Only for these is a missing account a reason to worry.
+    is_main_account() { case $account_variable in POSTGRES_PASSWORD | POSTGRESQL_PASSWORD | CUSTOM_PASSWORD | USERDB_PASSWORD) ;; *) return 1;; esac; }
+
+    has_line_break() { [ "$(printf %s "$account_password" | wc -l)" -gt 0 ]; }
+
+    connect_as_client() (
+      unset PGHOSTADDR PGSERVICE PGOPTIONS
+      LC_ALL=C PGUSER=$account PGPASSWORD=$1 PGDATABASE=$account_database PGPASSFILE=/guardian/no-such-file PGCONNECT_TIMEOUT=3 psql -h "$address" -XAtqwc '' 2>&1
+    )
+
+    # Prints `accepted`, `rejected`, `trusted`, `forbidden` or `unknown`. The server logs nothing about a client that has no password to give.
+    try_account() {
+      address=$(own_address)
+      if [ -z "$address" ] || has_line_break; then echo unknown; return; fi
+      if _answer=$(connect_as_client ''); then echo trusted; return; fi
+      case $_answer in
+      *"no password supplied"*) ;;
+      *FATAL*"system is"* | *FATAL*"too many"*) echo unknown; return;;
+      *FATAL*) echo forbidden; return;;
+      *) echo unknown; return;;
+      esac
+      if _answer=$(connect_as_client "$account_password"); then echo accepted; return; fi
+      case $_answer in
+      *"password authentication failed"*) echo rejected;;
+      *"authentication failed"* | *"not permitted to log in"* | *'database "'*) echo forbidden;;
+      *) echo unknown;;
+      esac
+    }
+
+    # Finds the login and the server, and has the calls of psql. PGUSER and PGPASSWORD are tried first.
+    # find_setting NAME... sets `value` to the first of these variables that is set, or to the content of the file that NAME_FILE names.
+    # It fails if there is none.
+    find_setting() {
+      for name; do
+        eval "value=\${$name:-} value_file=\${${name}_FILE:-}"
+        if [ -z "$value" ] && [ -r "$value_file" ]; then value=$(cat "$value_file"); fi
+        if [ -n "$value" ]; then return 0; fi
+      done
+      return 1
+    }
+
+    # read_lock_file DIRECTORY has the client use the socket and the port of the server that runs in this data directory.
+    read_lock_file() {
+      [ -r "$1/postmaster.pid" ] || return 1
+      { read -r _ && read -r directory && read -r _ && read -r port && read -r socket; } < "$1/postmaster.pid" || return 1
+      data_directory=$directory
+      export PGHOST="${socket:-127.0.0.1}" PGPORT="$port"
+      unset PGHOSTADDR
+    }
+
+    # Finds the server of this container. Without PGDATA, it uses the fact that each process of PostgreSQL works in the data directory.
+    find_server() {
+      if [ -n "${PGDATA:-}" ] && read_lock_file "$PGDATA"; then return; fi
+      for process in /proc/[0-9]*; do
+        if read_lock_file "$process/cwd"; then return; fi
+      done
+      return 1
+    }
+
+    # Sets `user` and `password` to the superuser of Patroni or the image. Some images name it apart from the application's user.
+    find_superuser() {
+      user=postgres
+      if find_setting PATRONI_SUPERUSER_PASSWORD PGPASSWORD_SUPERUSER; then
+        user=${PATRONI_SUPERUSER_USERNAME:-${PGUSER_SUPERUSER:-postgres}} password=$value
+      elif find_setting POSTGRES_POSTGRES_PASSWORD POSTGRESQL_POSTGRES_PASSWORD POSTGRESQL_ADMIN_PASSWORD; then
+        password=$value
+      else
+        find_image_user
+      fi
+    }
+
+    find_image_user() {
+      find_setting POSTGRES_USER POSTGRESQL_USERNAME POSTGRES_USERNAME POSTGRESQL_USER || value=postgres
+      user=$value
+      find_setting POSTGRES_PASSWORD POSTGRESQL_PASSWORD || true
+      password=$value
+    }
+
+    find_superuser
+    # If only one of PGUSER and PGPASSWORD is set, it may be that of the application's user.
+    if [ -n "${PGUSER:-}" ]; then
+      [ "$PGUSER" = "$user" ] || find_image_user
+    else
+      [ "${PGPASSWORD:-$password}" = "$password" ] || find_image_user
+    fi
+    likely_user=${PGUSER:-$user} likely_password=${PGPASSWORD:-$password}
+    export PGDATABASE=postgres PGCONNECT_TIMEOUT=3
+
+    # use_login KIND sets PGUSER and PGPASSWORD. A chart may set variables that its image ignores, so the likely login can be the wrong one.
+    use_login() {
+      case $1 in
+        superuser) find_superuser;;
+        image) find_image_user;;
+        postgres) find_image_user; user=postgres;;
+        *) user=$likely_user password=$likely_password;;
+      esac
+      export PGUSER="$user" PGPASSWORD="$password"
+    }
+
+    # The kind of login that has worked last, so that the server does not log a failed one at each check.
+    LOGIN_FILE=/guardian/login
+    if [ -r $LOGIN_FILE ] && read -r login < $LOGIN_FILE; then use_login "$login"; else use_login likely; fi
+
+    # Keeps the first login of the pod that the server accepts as that of a superuser.
+    find_superuser_login() {
+      for login in likely superuser image postgres; do
+        use_login $login
+        [ "$(ask_server 'show is_superuser' 2> /dev/null)" != on ] || return 0
+      done
+      return 1
+    }
+
+    # This query gives 0 in a standby, and the timeline in a primary. The timeline grows with each promotion.
+    TIMELINE="select case when pg_is_in_recovery() then 0 else ('x' || left(pg_walfile_name(pg_current_wal_lsn()), 8))::bit(32)::int end"
+
+    fail() { echo "$1" >&2; exit 1; }
+
+    # It has the time at which the server refused all logins of the hooks, until it accepts one again.
+    REFUSAL_FILE=/guardian/login-refused
+
+    # If the socket admits only the Unix user of the server, it uses TCP.
+    ask_server() {
+      find_server || true
+      { error=$(psql -XAtqwc "$1" 2>&1 >&3) && return; } 3>&1
+      case $error in *"Peer authentication failed"*) { error=$(psql -h 127.0.0.1 -XAtqwc "$1" 2>&1 >&3) && return; } 3>&1;; esac
+      echo "$error" >&2
+      return 1
+    }
+
+    MARK='# Added by stateful-guardian for the task store-password.'
+
+    # write_rules [RULE] puts the rule in front of pg_hba.conf, or removes it, and has the server read that file.
+    write_rules() {
+      cp -p "$rules" "$rules.guardian" && { [ $# = 0 ] || echo "$1 $MARK"; grep -avF "$MARK" "$rules"; } > "$rules.guardian" &&
+        mv "$rules.guardian" "$rules" && kill -HUP "$(head -n 1 "$data_directory/postmaster.pid")"
+    }
+
+    close_socket() {
+      rm -f "$rules.guardian"
+      if grep -qsF "$MARK" "$rules"; then write_rules || fail "Remove the first line of $rules, which lets everyone in the pod log in, and run: pg_ctl reload"; fi
+    }
+
+    # Some images demand a password even on the Unix socket. That rule is lifted while this task runs. It never affects the network.
+    open_socket() {
+      case $PGHOST in [/]*) ;; *) return 1;; esac
+      write_rules 'local postgres all trust' 2> /dev/null || return 1
+      for _ in 1 2 3 4 5; do
+        sleep 1
+        if find_superuser_login; then return 0; fi
+      done
+      return 1
+    }
+
+    store_account() {
+      [ "$(try_account)" != accepted ] || { echo "The server already accepts the password of $account."; return; }
+      kind=$(ask_server "select case when rolpassword like 'md5%' then 'md5' else current_setting('password_encryption') end from pg_authid where rolname = $(account_in_sql)")
+      if [ -z "$kind" ]; then
+        if is_main_account; then problem="There is no account $account. Create it, or go back to the previous user name."; fi
+      # The psql of PostgreSQL 13 reads 99 bytes.
+      elif has_line_break || { [ "$(printf %s "$account_password" | wc -c)" -gt 99 ] && [ "$(cat "$data_directory/PG_VERSION")" -lt 14 ]; }; then
+        problem="The password in $account_source has a line break, or is too long for psql. Choose another one."
+      else
+        _output=$(printf '%s\n' "$account_password" "$account_password" |
+          PGOPTIONS="$PGOPTIONS -c password_encryption=$kind" psql -h "$host" -Xqw -v VERBOSITY=terse -v "account=$account" -c '\password :"account"' 2>&1) ||
+          fail "The password of $account was not stored: $(printf '%s\n' "$_output" | tail -n 1)"
+        echo "The password of $account is now the one in $account_source."
+        [ "$(try_account)" != rejected ] || problem="The server still rejects the password of $account. Check its VALID UNTIL, and the method in pg_hba.conf."
+      fi
+    }
+
+    find_server || fail "PostgreSQL does not run in this container."
+    rules=$(sed -n 's/.*"\(--\)\{0,1\}hba[_-]file=\([^"]*\)".*/\2/p' "$data_directory/postmaster.opts")
+    : "${rules:=$data_directory/pg_hba.conf}"
+    trap close_socket EXIT
+    trap 'exit 1' HUP INT TERM
+    find_superuser_login || open_socket ||
+      fail "No superuser can log in, and $rules cannot be changed for that. Nothing was stored. Put the line \`local all all trust\` at the top of the server's pg_hba.conf, run \`pg_ctl reload\` in the container, and run this task again. Then remove the line, and reload again."
+    case $(psql -XAtqwc '' 2>&1) in *"Peer authentication failed"*) host=127.0.0.1;; *) host=$PGHOST;; esac
+    [ "$(ask_server 'select pg_is_in_recovery()')" = f ] || fail "This pod is a standby. Run the task in the primary."
+
+    # The standbys may be locked out, too, so the commit does not wait for them.
+    export PGOPTIONS='-c synchronous_commit=local -c default_transaction_read_only=off -c log_statement=none -c log_min_error_statement=panic'
+    PGOPTIONS="$PGOPTIONS -c log_min_duration_statement=-1 -c log_min_duration_sample=-1 -c log_transaction_sample_rate=0"
+    PGOPTIONS="$PGOPTIONS -c pg_stat_statements.track_utility=off -c pgaudit.log=none"
+    problem=''
+    each_account store_account
+    rm -f /guardian/client-login-* "$REFUSAL_FILE"
+    [ -z "$problem" ] || fail "$problem"
+  reindex-collations.sh: |
+    #!/bin/sh
+    # Rebuilds the indexes of each database whose collation version has changed, and only then records the new version. Each table is locked
+    # while its indexes are rebuilt.
+    set -eu
+    # Finds the login and the server, and has the calls of psql. PGUSER and PGPASSWORD are tried first.
+    # find_setting NAME... sets `value` to the first of these variables that is set, or to the content of the file that NAME_FILE names.
+    # It fails if there is none.
+    find_setting() {
+      for name; do
+        eval "value=\${$name:-} value_file=\${${name}_FILE:-}"
+        if [ -z "$value" ] && [ -r "$value_file" ]; then value=$(cat "$value_file"); fi
+        if [ -n "$value" ]; then return 0; fi
+      done
+      return 1
+    }
+
+    # read_lock_file DIRECTORY has the client use the socket and the port of the server that runs in this data directory.
+    read_lock_file() {
+      [ -r "$1/postmaster.pid" ] || return 1
+      { read -r _ && read -r directory && read -r _ && read -r port && read -r socket; } < "$1/postmaster.pid" || return 1
+      data_directory=$directory
+      export PGHOST="${socket:-127.0.0.1}" PGPORT="$port"
+      unset PGHOSTADDR
+    }
+
+    # Finds the server of this container. Without PGDATA, it uses the fact that each process of PostgreSQL works in the data directory.
+    find_server() {
+      if [ -n "${PGDATA:-}" ] && read_lock_file "$PGDATA"; then return; fi
+      for process in /proc/[0-9]*; do
+        if read_lock_file "$process/cwd"; then return; fi
+      done
+      return 1
+    }
+
+    # Sets `user` and `password` to the superuser of Patroni or the image. Some images name it apart from the application's user.
+    find_superuser() {
+      user=postgres
+      if find_setting PATRONI_SUPERUSER_PASSWORD PGPASSWORD_SUPERUSER; then
+        user=${PATRONI_SUPERUSER_USERNAME:-${PGUSER_SUPERUSER:-postgres}} password=$value
+      elif find_setting POSTGRES_POSTGRES_PASSWORD POSTGRESQL_POSTGRES_PASSWORD POSTGRESQL_ADMIN_PASSWORD; then
+        password=$value
+      else
+        find_image_user
+      fi
+    }
+
+    find_image_user() {
+      find_setting POSTGRES_USER POSTGRESQL_USERNAME POSTGRES_USERNAME POSTGRESQL_USER || value=postgres
+      user=$value
+      find_setting POSTGRES_PASSWORD POSTGRESQL_PASSWORD || true
+      password=$value
+    }
+
+    find_superuser
+    # If only one of PGUSER and PGPASSWORD is set, it may be that of the application's user.
+    if [ -n "${PGUSER:-}" ]; then
+      [ "$PGUSER" = "$user" ] || find_image_user
+    else
+      [ "${PGPASSWORD:-$password}" = "$password" ] || find_image_user
+    fi
+    likely_user=${PGUSER:-$user} likely_password=${PGPASSWORD:-$password}
+    export PGDATABASE=postgres PGCONNECT_TIMEOUT=3
+
+    # use_login KIND sets PGUSER and PGPASSWORD. A chart may set variables that its image ignores, so the likely login can be the wrong one.
+    use_login() {
+      case $1 in
+        superuser) find_superuser;;
+        image) find_image_user;;
+        postgres) find_image_user; user=postgres;;
+        *) user=$likely_user password=$likely_password;;
+      esac
+      export PGUSER="$user" PGPASSWORD="$password"
+    }
+
+    # The kind of login that has worked last, so that the server does not log a failed one at each check.
+    LOGIN_FILE=/guardian/login
+    if [ -r $LOGIN_FILE ] && read -r login < $LOGIN_FILE; then use_login "$login"; else use_login likely; fi
+
+    # choose_login COMMAND... runs a query with this command for each login of the pod, and keeps the first one that the server accepts.
+    choose_login() {
+      tried=''
+      for login in likely superuser image postgres; do
+        use_login $login
+        case $tried in *"|$PGUSER|$PGPASSWORD|"*) continue;; esac
+        tried="$tried|$PGUSER|$PGPASSWORD|"
+        if login_error=$("$@" 'select 1' 2>&1); then
+          echo $login 2> /dev/null > $LOGIN_FILE || true
+          return 0
+        fi
+        is_refusal "$login_error" || break
+      done
+      use_login likely
+      return 1
+    }
+
+    # Keeps the first login of the pod that the server accepts as that of a superuser.
+    find_superuser_login() {
+      for login in likely superuser image postgres; do
+        use_login $login
+        [ "$(ask_server 'show is_superuser' 2> /dev/null)" != on ] || return 0
+      done
+      return 1
+    }
+
+    # This query gives 0 in a standby, and the timeline in a primary. The timeline grows with each promotion.
+    TIMELINE="select case when pg_is_in_recovery() then 0 else ('x' || left(pg_walfile_name(pg_current_wal_lsn()), 8))::bit(32)::int end"
+
+    fail() { echo "$1" >&2; exit 1; }
+
+    # It has the time at which the server refused all logins of the hooks, until it accepts one again.
+    REFUSAL_FILE=/guardian/login-refused
+
+    # sql QUERY asks the server of this pod.
+    sql() {
+      if ! { sql_error=$(ask_server "$1" 2>&1 >&3); } 3>&1; then
+        is_refusal "$sql_error" || { echo "$sql_error" >&2; return 1; }
+        choose_login ask_server || { { date +%s > $REFUSAL_FILE; } 2> /dev/null || true; echo "$sql_error" >&2; return 1; }
+        ask_server "$1" || return 1
+      fi
+      [ ! -e $REFUSAL_FILE ] || rm -f $REFUSAL_FILE
+    }
+
+    # If the socket admits only the Unix user of the server, it uses TCP.
+    ask_server() {
+      find_server || true
+      { error=$(psql -XAtqwc "$1" 2>&1 >&3) && return; } 3>&1
+      case $error in *"Peer authentication failed"*) { error=$(psql -h 127.0.0.1 -XAtqwc "$1" 2>&1 >&3) && return; } 3>&1;; esac
+      echo "$error" >&2
+      return 1
+    }
+
+    # Succeeds if this message of psql means that the server runs, and does not accept the login.
+    is_refusal() {
+      case $1 in *"authentication failed"* | *"no password supplied"* | *pg_hba.conf* | *"does not exist"* | *certificate*) return 0;; esac
+      return 1
+    }
+
+    # Finds the databases whose indexes were sorted by another version of the C library or of ICU. It needs client.sh.
+    IS_CHANGED='collversion is distinct from pg_collation_actual_version(oid)'
+    # PostgreSQL 13 and 14 record no version for a database, but initdb has recorded one for the collation of the same name.
+    OLD_LOCALES="from pg_collation where collprovider = 'c' and collversion is not null and $IS_CHANGED"
+    INDEXED_COLLATIONS="from pg_collation where collprovider <> 'd' and collversion is not null
+      and case when oid in (select unnest(indcollation::oid[]) from pg_index) then $IS_CHANGED end"
+    DATABASES="select datname from pg_database where datallowconn and datconnlimit <> -2 and datname !~ '[[:cntrl:]]'"
+
+    # sql_in DATABASE QUERY
+    sql_in() (export PGDATABASE="$1"; ask_server "$2")
+
+    records_database_collations() { [ "$(sql 'show server_version_num')" -ge 150000 ]; }
+
+    with_changed_default() {
+      if records_database_collations; then
+        sql "$DATABASES and datcollversion is distinct from pg_database_collation_actual_version(oid)"
+      else
+        sql "$DATABASES and lower(replace(datcollate, '-', '')) in (select lower(replace(collcollate, '-', '')) $OLD_LOCALES)"
+      fi
+    }
+
+    # changed_databases LIMIT prints one name on each line. It looks for indexes with a collation of their own in this many databases.
+    changed_databases() {
+      _defaults=$(with_changed_default) && _all=$(sql "$DATABASES and has_database_privilege(oid, 'connect') order by oid limit $1") || return 1
+      {
+        printf '%s\n' "$_defaults"
+        printf '%s\n' "$_all" | while IFS='' read -r _database; do
+          sql_in "$_database" "select current_database() $INDEXED_COLLATIONS limit 1" < /dev/null 2> /dev/null || true
+        done
+      } | LC_ALL=C sort -u | sed '/^$/d'
+    }
+
+    # run_result DATABASE QUERY runs the statements that the query returns.
+    run_result() { _statements=$(sql_in "$1" "$2") && { [ -z "$_statements" ] || sql_in "$1" "$_statements" > /dev/null; }; }
+
+    REFRESH="select format('alter collation %s.%I refresh version;', collnamespace::regnamespace, collname)"
+
+    repair() {
+      run_result "$1" "select format('reindex database %I', current_database())" ||
+        fail "The indexes of $1 were not all rebuilt, so its recorded version stays. If a unique index has found duplicates, delete them, and run this task again."
+      run_result "$1" "$REFRESH $INDEXED_COLLATIONS"
+      if records_database_collations; then
+        # ALTER DATABASE refuses a change from or to a library without versions, such as musl.
+        sql_in "$1" 'update pg_database set datcollversion = pg_database_collation_actual_version(oid) where datname = current_database()'
+      fi
+      printf '%s\n' "The indexes of $1 are rebuilt."
+    }
+
+    export PGOPTIONS='-c statement_timeout=0 -c lock_timeout=0 -c default_transaction_read_only=off -c search_path=pg_catalog'
+    find_superuser_login || fail "The hooks cannot log in as a superuser. Set PGUSER and PGPASSWORD in the container to those of one."
+    changed=$(changed_databases all)
+    [ -n "$changed" ] || { echo "No collation version has changed."; exit 0; }
+    printf '%s\n' "$changed" | while IFS='' read -r database; do repair "$database" < /dev/null; done
+    # These versions stand for all databases, so they come last.
+    records_database_collations || sql "update pg_collation set collversion = pg_collation_actual_version(oid) where oid in (select oid $OLD_LOCALES)"
+    rm -f /guardian/collations
+  certificate.sh: |
+    #!/bin/sh
+    # Has PostgreSQL load a renewed certificate, and measures when the one that it serves expires.
+    set -eu
+    # Finds the login and the server, and has the calls of psql. PGUSER and PGPASSWORD are tried first.
+    # find_setting NAME... sets `value` to the first of these variables that is set, or to the content of the file that NAME_FILE names.
+    # It fails if there is none.
+    find_setting() {
+      for name; do
+        eval "value=\${$name:-} value_file=\${${name}_FILE:-}"
+        if [ -z "$value" ] && [ -r "$value_file" ]; then value=$(cat "$value_file"); fi
+        if [ -n "$value" ]; then return 0; fi
+      done
+      return 1
+    }
+
+    # read_lock_file DIRECTORY has the client use the socket and the port of the server that runs in this data directory.
+    read_lock_file() {
+      [ -r "$1/postmaster.pid" ] || return 1
+      { read -r _ && read -r directory && read -r _ && read -r port && read -r socket; } < "$1/postmaster.pid" || return 1
+      data_directory=$directory
+      export PGHOST="${socket:-127.0.0.1}" PGPORT="$port"
+      unset PGHOSTADDR
+    }
+
+    # Finds the server of this container. Without PGDATA, it uses the fact that each process of PostgreSQL works in the data directory.
+    find_server() {
+      if [ -n "${PGDATA:-}" ] && read_lock_file "$PGDATA"; then return; fi
+      for process in /proc/[0-9]*; do
+        if read_lock_file "$process/cwd"; then return; fi
+      done
+      return 1
+    }
+
+    # Sets `user` and `password` to the superuser of Patroni or the image. Some images name it apart from the application's user.
+    find_superuser() {
+      user=postgres
+      if find_setting PATRONI_SUPERUSER_PASSWORD PGPASSWORD_SUPERUSER; then
+        user=${PATRONI_SUPERUSER_USERNAME:-${PGUSER_SUPERUSER:-postgres}} password=$value
+      elif find_setting POSTGRES_POSTGRES_PASSWORD POSTGRESQL_POSTGRES_PASSWORD POSTGRESQL_ADMIN_PASSWORD; then
+        password=$value
+      else
+        find_image_user
+      fi
+    }
+
+    find_image_user() {
+      find_setting POSTGRES_USER POSTGRESQL_USERNAME POSTGRES_USERNAME POSTGRESQL_USER || value=postgres
+      user=$value
+      find_setting POSTGRES_PASSWORD POSTGRESQL_PASSWORD || true
+      password=$value
+    }
+
+    find_superuser
+    # If only one of PGUSER and PGPASSWORD is set, it may be that of the application's user.
+    if [ -n "${PGUSER:-}" ]; then
+      [ "$PGUSER" = "$user" ] || find_image_user
+    else
+      [ "${PGPASSWORD:-$password}" = "$password" ] || find_image_user
+    fi
+    likely_user=${PGUSER:-$user} likely_password=${PGPASSWORD:-$password}
+    export PGDATABASE=postgres PGCONNECT_TIMEOUT=3
+
+    # use_login KIND sets PGUSER and PGPASSWORD. A chart may set variables that its image ignores, so the likely login can be the wrong one.
+    use_login() {
+      case $1 in
+        superuser) find_superuser;;
+        image) find_image_user;;
+        postgres) find_image_user; user=postgres;;
+        *) user=$likely_user password=$likely_password;;
+      esac
+      export PGUSER="$user" PGPASSWORD="$password"
+    }
+
+    # The kind of login that has worked last, so that the server does not log a failed one at each check.
+    LOGIN_FILE=/guardian/login
+    if [ -r $LOGIN_FILE ] && read -r login < $LOGIN_FILE; then use_login "$login"; else use_login likely; fi
+
+    # choose_login COMMAND... runs a query with this command for each login of the pod, and keeps the first one that the server accepts.
+    choose_login() {
+      tried=''
+      for login in likely superuser image postgres; do
+        use_login $login
+        case $tried in *"|$PGUSER|$PGPASSWORD|"*) continue;; esac
+        tried="$tried|$PGUSER|$PGPASSWORD|"
+        if login_error=$("$@" 'select 1' 2>&1); then
+          echo $login 2> /dev/null > $LOGIN_FILE || true
+          return 0
+        fi
+        is_refusal "$login_error" || break
+      done
+      use_login likely
+      return 1
+    }
+
+    # This query gives 0 in a standby, and the timeline in a primary. The timeline grows with each promotion.
+    TIMELINE="select case when pg_is_in_recovery() then 0 else ('x' || left(pg_walfile_name(pg_current_wal_lsn()), 8))::bit(32)::int end"
+
+    fail() { echo "$1" >&2; exit 1; }
+
+    # It has the time at which the server refused all logins of the hooks, until it accepts one again.
+    REFUSAL_FILE=/guardian/login-refused
+
+    was_refused_recently() { { read -r refused_at < $REFUSAL_FILE; } 2> /dev/null && [ $(($(date +%s) - refused_at)) -lt 300 ]; }
+
+    # sql QUERY asks the server of this pod.
+    sql() {
+      if ! { sql_error=$(ask_server "$1" 2>&1 >&3); } 3>&1; then
+        is_refusal "$sql_error" || { echo "$sql_error" >&2; return 1; }
+        choose_login ask_server || { { date +%s > $REFUSAL_FILE; } 2> /dev/null || true; echo "$sql_error" >&2; return 1; }
+        ask_server "$1" || return 1
+      fi
+      [ ! -e $REFUSAL_FILE ] || rm -f $REFUSAL_FILE
+    }
+
+    # If the socket admits only the Unix user of the server, it uses TCP.
+    ask_server() {
+      find_server || true
+      { error=$(psql -XAtqwc "$1" 2>&1 >&3) && return; } 3>&1
+      case $error in *"Peer authentication failed"*) { error=$(psql -h 127.0.0.1 -XAtqwc "$1" 2>&1 >&3) && return; } 3>&1;; esac
+      echo "$error" >&2
+      return 1
+    }
+
+    # Succeeds if this message of psql means that the server runs, and does not accept the login.
+    is_refusal() {
+      case $1 in *"authentication failed"* | *"no password supplied"* | *pg_hba.conf* | *"does not exist"* | *certificate*) return 0;; esac
+      return 1
+    }
+
+    first_line() { printf '%s\n' "$1" | head -n 1; }
+
+    # Prints the address at which clients reach this pod, as the kubelet has written it down. In the host's network, it prints nothing.
+    own_address() {
+      awk -v pod="$GUARDIAN_POD" '$1 !~ /^(#|127[.]|::1$)/ { for (n = 2; n <= NF; n++) if ($n == pod) { print $1; exit } }' /etc/hosts 2> /dev/null || true
+    }
+
+    # Notices renewed TLS files, has the server load them, and finds out when the certificate that clients see expires.
+    #
+    # One script serves the task `reload-certificate` and the metrics `tls_certificate_expiry_timestamp_seconds`, with the label `port`, and
+    # `tls_certificate_files_changed`. A rule runs the task when the latter is above 0, so the history has records only of renewals, and
+    # none without TLS. The script ends with `run_certificate_hook`, and before that, it provides:
+    #
+    #   certificate_files   the certificate, its key and the authorities, one path on each line. It is empty without TLS
+    #   server_start        when the server started, as Unix time
+    #   server_run          a word that changes with each start of the server
+    #   tls_port            the port, which is the label of the expiry
+    #   load_certificate    a function that makes the server load the files. It fails with a message if the server keeps the old ones
+    #   served_expiry       a function that prints the end of validity as Unix time, or nothing if it cannot be found out
+    RELOAD_NOTE=/guardian/certificate-reload EXPIRY_NOTE=/guardian/certificate-expiry
+
+    # describe_files FORMAT prints a line of stat for each file. The kubelet renews a Secret by changing a link, so links are followed.
+    describe_files() {
+      printf '%s\n' "$certificate_files" | while IFS='' read -r _file; do
+        if [ -e "$_file" ]; then stat -L -c "$1" "$_file"; fi
+      done
+    }
+
+    files_version() { describe_files %i.%s.%Y | tr '\n' /; }
+
+    # Succeeds if the server has neither started with the present files nor been given them. For two minutes after an attempt, it fails, so
+    # that the rule ends, and can be triggered again. Files that the server has refused are tried again after an hour.
+    has_new_certificate_files() {
+      if { read -r _time _run _version _result < $RELOAD_NOTE; } 2> /dev/null && [ "$_run" = "$server_run" ]; then
+        _age=$(($(date +%s) - _time))
+        [ $_age -ge 120 ] && { [ "$_version" != "$(files_version)" ] || { [ "$_result" != loaded ] && [ $_age -ge 3600 ]; }; }
+      else
+        describe_files %Z | awk -v start="$server_start" '$1 >= start { is_new = 1 } END { exit !is_new }'
+      fi
+    }
+
+    note_reload() { { echo "$(date +%s) $server_run $_version $1" > $RELOAD_NOTE; } 2> /dev/null || true; }
+
+    reload_certificate() {
+      _version=$(files_version)
+      note_reload tried
+      (load_certificate) || exit 1
+      note_reload loaded
+      echo "The server has loaded its certificate again."
+    }
+
+    # A server logs a handshake that is not followed by a login. So the answer is kept for an hour, unless something has changed.
+    print_certificate_expiry() {
+      _state=$server_run/$(files_version)$({ tr ' ' / < $RELOAD_NOTE; } 2> /dev/null || true)/$(($(date +%s) / 3600))
+      if ! { read -r _noted _expiry < $EXPIRY_NOTE; } 2> /dev/null || [ "$_noted" != "$_state" ]; then
+        _expiry=$(served_expiry)
+        [ -z "$_expiry" ] || { echo "$_state $_expiry" > $EXPIRY_NOTE; } 2> /dev/null || true
+      fi
+      [ -z "$_expiry" ] || echo "$tls_port $_expiry"
+    }
+
+    run_certificate_hook() {
+      case $GUARDIAN_HOOK in
+      *expiry*) [ -z "$certificate_files" ] || print_certificate_expiry;;
+      metrics.*) if [ -n "$certificate_files" ] && has_new_certificate_files; then echo 1; else echo 0; fi;;
+      *) if [ -n "$certificate_files" ]; then reload_certificate; else echo "The server uses no TLS, so there is nothing to reload."; fi;;
+      esac
+    }
+
+    # Turns a line with a time in UTC into Unix time. It has the form `20270131235959`, or OpenSSL's `Jan 31 23:59:59 2027 GMT`.
+    unix_time() {
+      awk -F '[ :]+' '
+        /^[0-9]+$/ { y = substr($0, 1, 4); m = substr($0, 5, 2) + 0; d = substr($0, 7, 2); s = substr($0, 9, 2) * 3600 + substr($0, 11, 2) * 60 + substr($0, 13, 2) }
+        / GMT$/ { y = $6; m = (index("JanFebMarAprMayJunJulAugSepOctNovDec", $1) + 2) / 3; d = $2; s = $3 * 3600 + $4 * 60 + $5 }
+        y {
+          if (m < 3) { y--; m += 12 }
+          printf "%.0f\n", (365 * y + int(y / 4) - int(y / 100) + int(y / 400) + int((153 * (m - 3) + 2) / 5) + d - 719469) * 86400 + s
+        }'
+    }
+
+    # Fetches the certificate that a server shows its clients. Many images have no openssl, but bash or nc.
+
+    # Prints a ClientHello of TLS 1.2, to which a server answers with its certificate unencrypted, and the alert that ends the connection.
+    print_client_hello() {
+      if [ "${1:-}" = postgres ]; then printf '\0\0\0\10\4\322\26\57'; sleep 1; fi
+      printf '\26\3\1\0\147\1\0\0\143\3\3%032d\0' 0
+      printf '\0\20\300\53\300\54\300\57\300\60\314\250\314\251\0\236\0\377\1\0\0\52'
+      printf '\0\12\0\12\0\10\0\35\0\27\0\30\0\31\0\13\0\2\1\0'
+      printf '\0\15\0\22\0\20\4\3\5\3\6\3\10\4\10\5\10\7\4\1\5\1'
+      printf '\25\3\3\0\2\1\0'
+    }
+
+    as_hex() { od -An -v -tx1 | tr -d '\n'; }
+
+    # Prints the bytes of the first certificate in PEM input.
+    first_certificate() { awk '/^-----END CERT/ { exit } is_inside; /^-----BEGIN CERT/ { is_inside = 1 }' | tr -d '\r' | base64 -d | as_hex; }
+
+    # served_certificate HOST PORT [postgres] prints bytes that contain the certificate, or nothing if it cannot be fetched.
+    served_certificate() {
+      if command -v openssl > /dev/null; then
+        timeout 5 openssl s_client -connect "$1:$2" ${3:+-starttls "$3"} < /dev/null | first_certificate
+      elif command -v bash > /dev/null; then
+        print_client_hello "${3:-}" | timeout 5 bash -c 'exec 3<> "/dev/tcp/$0/$1" && cat >&3 && exec cat <&3' "$1" "$2" | as_hex
+      else
+        print_client_hello "${3:-}" | timeout 5 nc "$1" "$2" | as_hex
+      fi 2> /dev/null
+    }
+
+    # Prints the end of validity of the first certificate among these bytes, for unix_time. It is the second of two adjacent times in DER.
+    end_of_validity() {
+      awk 'match($0, / 30 (1e|20|22) 1[78] 0[df]( 3[0-9])+ 5a 1[78] 0[df]( 3[0-9])+ 5a/) {
+        time = substr($0, RSTART, RLENGTH - 3); sub(/^.* 0[df]/, "", time); gsub(/ 3/, "", time)
+        print (length(time) == 14 ? "" : time ~ /^[0-4]/ ? 20 : 19) time
+      }'
+    }
+
+    fetch_certificate() {
+      _bytes=$(served_certificate 127.0.0.1 "$tls_port" postgres)
+      if [ -z "$_bytes" ] && [ -n "$(own_address)" ]; then served_certificate "$(own_address)" "$tls_port" postgres; else echo "$_bytes"; fi
+    }
+
+    served_expiry() { fetch_certificate | end_of_validity | unix_time; }
+
+    # If the files are invalid, PostgreSQL only logs that, and keeps the old ones. So the result is compared with the file.
+    load_certificate() {
+      kill -HUP "$(head -n 1 "$data_directory/postmaster.pid")" 2> /dev/null || sql 'select pg_reload_conf()' > /dev/null || return 1
+      file=$(first_line "$certificate_files")
+      wanted=$(first_certificate < "$file") || true
+      for _ in 1 2 3 4 5; do
+        sleep 1
+        served=$(fetch_certificate)
+        case $served in *"${wanted:-none}"*) return 0;; esac
+        [ -n "$(echo "$served" | end_of_validity)" ] || { echo "Which certificate the server shows was not checked, because the image has no openssl."; return 0; }
+      done
+      fail "PostgreSQL keeps its old certificate, and would not start with the new files. Check that $file and its key belong together. The server's log has the reason."
+    }
+
+    find_server || fail "PostgreSQL does not run in this container."
+    case $GUARDIAN_HOOK in metrics.*) ! was_refused_recently || fail "The hooks cannot log in.";; esac
+    certificate_files=$(sql "select setting from pg_settings where name in ('ssl_cert_file', 'ssl_key_file', 'ssl_ca_file', 'ssl_crl_file')
+      and setting <> '' and current_setting('ssl')::bool order by name <> 'ssl_cert_file', name")
+    certificate_files=$(printf '%s\n' "$certificate_files" | folder=$data_directory awk 'NF { print (/^\// ? "" : ENVIRON["folder"] "/") $0 }')
+    server_start=$(sed -n 3p "$data_directory/postmaster.pid") tls_port=$PGPORT
+    server_run=$server_start
+    run_certificate_hook
   backup.sh: |
     #!/bin/sh
     # The tasks dump, load, verify and inventory. A dump is an SQL script with all roles and databases, so psql can load it, too.
@@ -1051,6 +2283,9 @@ data:
     TIMELINE="select case when pg_is_in_recovery() then 0 else ('x' || left(pg_walfile_name(pg_current_wal_lsn()), 8))::bit(32)::int end"
 
     fail() { echo "$1" >&2; exit 1; }
+
+    # It has the time at which the server refused all logins of the hooks, until it accepts one again.
+    REFUSAL_FILE=/guardian/login-refused
 
     # If the socket admits only the Unix user of the server, it uses TCP.
     ask_server() {
@@ -2149,10 +3384,17 @@ data:
 
     fail() { echo "$1" >&2; exit 1; }
 
+    # It has the time at which the server refused all logins of the hooks, until it accepts one again.
+    REFUSAL_FILE=/guardian/login-refused
+
     # sql QUERY asks the server of this pod.
     sql() {
-      { sql_error=$(ask_server "$1" 2>&1 >&3) && return; } 3>&1
-      if is_refusal "$sql_error" && choose_login ask_server; then ask_server "$1"; else echo "$sql_error" >&2; return 1; fi
+      if ! { sql_error=$(ask_server "$1" 2>&1 >&3); } 3>&1; then
+        is_refusal "$sql_error" || { echo "$sql_error" >&2; return 1; }
+        choose_login ask_server || { { date +%s > $REFUSAL_FILE; } 2> /dev/null || true; echo "$sql_error" >&2; return 1; }
+        ask_server "$1" || return 1
+      fi
+      [ ! -e $REFUSAL_FILE ] || rm -f $REFUSAL_FILE
     }
 
     # If the socket admits only the Unix user of the server, it uses TCP.

@@ -28,6 +28,8 @@ data:
       on: "role:primary"
       every: 10s
       timeout: 5s
+    identity: {script: inspect.sh, every: 10s}
+    inspect: {script: inspect.sh, every: 30s, timeout: 20s}
     update: {strategy: guarded}
     hooks:
       # The timeout includes the time in which Redis loads and copies its data.
@@ -50,6 +52,7 @@ data:
       verify: {script: backup.sh, target: "role:primary", timeout: 12h}
       inventory: {script: backup.sh, target: "role:primary", timeout: 10m}
       preflight: {script: preflight.sh}
+      reload-certificate: {script: inspect.sh, timeout: 1m, retries: 2}
     metrics:
     - name: redis_connected_clients
       type: gauge
@@ -66,6 +69,23 @@ data:
       help: Replicas that are connected to this pod
       script: metrics.sh
       every: 30s
+    - name: tls_certificate_expiry_timestamp_seconds
+      type: gauge
+      help: End of validity of the certificate that clients see
+      labels: [port]
+      script: inspect.sh
+      every: 30s
+      timeout: 20s
+    - name: tls_certificate_files_changed
+      type: gauge
+      help: "1 if the TLS files have changed since the server loaded them"
+      script: inspect.sh
+      every: 30s
+      timeout: 20s
+    rules:
+    - name: renewed-certificate
+      when: {metric: tls_certificate_files_changed, above: 0}
+      do: [{run: reload-certificate}]
     drill:
       write: {script: drill.sh}
       session: {script: drill.sh}
@@ -1630,34 +1650,117 @@ data:
     *) find_connection 127.0.0.1;;
     esac
     # The checks of `guardian check` that all Redis policies share. Each prints lines that begin with `ok:`, `warning:` or `error:`.
-    # is_on_persistent_volume FOLDER fails for a folder in the container's own file system, in an emptyDir, or in memory.
-    is_on_persistent_volume() {
+    # Finds out where and how the server keeps its data, also if CONFIG is renamed or forbidden. It needs client.sh, and INFO in `info`.
+    # The output of `preflight`, and its check of the volumes.
+
+    ok() { echo "ok: $*"; }
+    warning() { echo "warning: $*"; }
+    error() { echo "error: $*"; }
+
+    # storage_of FOLDER prints `volume`, or the kind of temporary storage that holds the folder. The last mount above the folder counts.
+    storage_of() {
       awk -v folder="$1/" '
-        index(folder, $5 "/") == 1 && length($5) >= longest { longest = length($5); lasts = $0 !~ "kubernetes.io~empty-dir| - tmpfs " }
-        END { exit !lasts }' /proc/self/mountinfo
+        index(folder, ($5 == "/" ? "" : $5) "/") == 1 && length($5) >= longest { longest = length($5); source = $4; target = $5; line = $0 }
+        END {
+          if (target == "/") print "the file system of the container"
+          else if (index(source, "kubernetes.io~empty-dir") || index(line, " - tmpfs ")) print "an emptyDir"
+          else if (source ~ "containers/[0-9a-f]+/(userdata/)?volumes/") print "a volume that the image declares for " target
+          else print "volume"
+        }' /proc/self/mountinfo
     }
 
     # config_value NAME prints a setting, and fails if CONFIG is renamed or forbidden.
     config_value() { _reply=$(cli config get "$1" 2> /dev/null) && echo "$_reply" | sed -n 2p; }
 
+    # Sets `folder`. It fails if that is only a guess.
+    find_folder() {
+      if folder=$(config_value dir) && [ -n "$folder" ]; then return; fi
+      if [ -n "$server_process" ] && folder=$(readlink "$server_process/cwd" 2> /dev/null); then return; fi
+      find_data_folder
+      folder=$DATA_FOLDER
+      return 1
+    }
+
+    is_on_volume() { [ "$(storage_of "$folder")" = volume ]; }
+
+    # Succeeds if the server has neither an append-only file nor a save point. Arguments may override the configuration files, so without
+    # CONFIG, these count only if there is no snapshot.
+    saves_nothing() {
+      [ "$(field aof_enabled "$info")" != 1 ] || return 1
+      if _points=$(config_value save); then [ -z "$_points" ]; return; fi
+      for _file in "$folder"/*.rdb; do [ ! -e "$_file" ] || return 1; done
+      awk '$1 == "save" { if ($2 ~ /^[0-9]/) on = 1; else off = 1 } END { exit on || !off }' $config_files /dev/null
+    }
+
+    # Logs in as a client does, with each password that the pod has. Redis neither logs a rejected login nor locks an account.
+    # Prints the address at which clients reach this pod, as the kubelet has written it down. In the host's network, it prints nothing.
+    own_address() {
+      awk -v pod="$GUARDIAN_POD" '$1 !~ /^(#|127[.]|::1$)/ { for (n = 2; n <= NF; n++) if ($n == pod) { print $1; exit } }' /etc/hosts 2> /dev/null || true
+    }
+
+    # ping_as USER PASSWORD OPTION... prints the answer of a server.
+    ping_as() (
+      _user=$1 _password=$2
+      shift 2
+      unset REDISCLI_AUTH
+      [ "${_user:-default}" = default ] || set -- "$@" --user "$_user"
+      set -- timeout 3 ${REDIS_CLI% --user *} "$@" ping
+      if [ -n "$_password" ]; then REDISCLI_AUTH=$_password "$@"; else "$@"; fi 2>&1 || true
+    )
+
+    # The variables do not say whose password it is, so it may be that of any user.
+    is_password_of_a_user() { cli acl list 2> /dev/null | grep ' on ' | grep -qF "#$(printf %s "$1" | sha256sum | cut -c 1-64)"; }
+
+    # report_password SOURCE PASSWORD
+    report_password() {
+      case $NEWLINE$tried in *"$NEWLINE$2$NEWLINE"*) return 0;; esac
+      [ -n "$2" ] || return 0
+      tried=$tried$2$NEWLINE account=${HOOK_USER:-${REDIS_USERNAME:-${VALKEY_USERNAME:-default}}} _answer=''
+      case $REDIS_CLI in *" --user "*) [ "$2" != "${REDISCLI_AUTH:-}" ] || account=${REDIS_CLI##* --user };; esac
+      [ -z "$address" ] || _answer=$(ping_as "$account" "$2" -h "$address")
+      _unchecked="warning: The password in $1 was not checked, because"
+      case $_answer in
+      *WRONGPASS*)
+        if is_password_of_a_user "$2"; then echo "$_unchecked it belongs to another user than $account. [not-checked]"; else
+          echo "error: Redis rejects the password of the user $account in $1. The Secret may have changed since the server read it at its start. [password-rejected]"
+        fi;;
+      *"without any password"*) echo "$_unchecked the server asks for none. [not-checked]";;
+      PONG | NOPERM* | LOADING* | MASTERDOWN* | BUSY*) echo "ok: Clients can log in as $account with the password in $1.";;
+      *) echo "$_unchecked the server cannot be asked at the pod's own address. [not-checked]";;
+      esac
+    }
+
+    report_client_logins() {
+      address=$(own_address) tried=''
+      for _file in "${REDIS_PASSWORD_FILE:-}" "${VALKEY_PASSWORD_FILE:-}" "${HOOK_PASSWORD_FILE:-}"; do
+        if [ -r "$_file" ]; then report_password "the file $_file" "$(head -n 1 "$_file")"; fi
+      done
+      report_password 'the variable REDIS_PASSWORD' "${REDIS_PASSWORD:-}"
+      report_password 'the variable VALKEY_PASSWORD' "${VALKEY_PASSWORD:-}"
+      report_password 'the variable REDISCLI_AUTH' "$given_password"
+      report_password 'the variable VALKEYCLI_AUTH' "$given_valkey_password"
+    }
+
     # Sets `info` for the other checks. Without a login, it ends the script.
     check_login() {
       case $REDIS_CLI in *--tls*) _how="port $REDIS_PORT with TLS";; *) _how="port $REDIS_PORT";; esac
-      if info=$(cli info 2>&1); then echo "ok: The hooks can log in on $_how."; else
+      report_client_logins
+      if info=$(cli info 2>&1); then echo "ok: The hooks can query the server on $_how."; else
         case $info in
-        *NOAUTH* | *WRONGPASS*) echo "error: $NO_LOGIN.";;
-        *NOPERM*) echo "error: The user of the hooks may not run INFO. Set with.user and with.passwordFile to an administrator.";;
-        *) echo "error: Redis does not answer on $_how (${info%%"$NEWLINE"*}). Set with.port, and for TLS with.tlsFolder.";;
+        *NOAUTH* | *WRONGPASS*) echo "error: $NO_LOGIN. [not-checked]";;
+        *NOPERM*) echo "error: The user of the hooks may not run INFO. Set with.user and with.passwordFile to an administrator. [not-checked]";;
+        *) echo "error: Redis does not answer on $_how (${info%%"$NEWLINE"*}). Set with.port, and for TLS with.tlsFolder. [not-checked]";;
         esac
         exit 0
       fi
-      case $REDIS_CLI in *--insecure*) echo "warning: The hooks find no CA certificate, so they do not verify the servers. Set with.tlsFolder to a folder with ca.crt.";; esac
+      case $REDIS_CLI in *--insecure*) echo "warning: The hooks find no CA certificate, so they do not verify the servers. Set with.tlsFolder to a folder with ca.crt. [not-checked]";; esac
     }
 
-    check_volume() {
-      _folder=$(config_value dir) || { find_data_folder; _folder=$DATA_FOLDER; }
-      if is_on_persistent_volume "$_folder"; then echo "ok: The data folder $_folder is on a volume."; else
-        echo "warning: The data folder $_folder is not on a persistent volume, so each new pod starts empty, and its replicas copy that. Turn on persistence in the chart."
+    # It needs no login.
+    check_folder() {
+      find_folder || true
+      if is_on_volume; then echo "ok: The data folder $folder is on a volume."; else
+        echo "warning: The data folder $folder is not on a persistent volume, so each new pod starts empty, and its replicas copy that. Turn on persistence in the chart. [data-not-on-volume]"
       fi
     }
 
@@ -1665,10 +1768,12 @@ data:
       _advice="Run CONFIG SET appendonly yes in each pod, and then add appendonly yes to the chart's configuration."
       if [ "$(field aof_enabled "$info")" = 1 ]; then
         echo "ok: Redis has an append-only file, so its data survives a crash."
-      elif _points=$(config_value save) && [ -z "$_points" ]; then
-        echo "warning: Redis saves no data, so a restarted primary is empty, and its replicas copy that. Unless it is a cache: $_advice"
+      elif saves_nothing; then
+        echo "warning: Redis saves no data, so a restarted primary is empty, and its replicas copy that. Unless it is a cache: $_advice [not-persistent]"
+      elif ! config_value save > /dev/null && [ "$(echo "$folder"/*.rdb)" = "$folder/*.rdb" ]; then
+        echo "warning: Redis has written no file, and the hooks may not run CONFIG to see whether it will. So a restarted primary may be empty. Unless it is a cache, turn on snapshots or appendonly. [not-persistent]"
       else
-        echo "warning: Redis has only snapshots, so a crashed primary loses all writes since the last one, also in its replicas. $_advice"
+        echo "warning: Redis has only snapshots, so a crashed primary loses all writes since the last one, also in its replicas. $_advice [loses-writes]"
       fi
     }
 
@@ -1677,7 +1782,7 @@ data:
       [ -n "${REDISCLI_AUTH:-}" ] && [ "${GUARDIAN_REPLICAS:-1}" -gt 1 ] || return 0
       _password=$(config_value masterauth) || return 0
       if [ -n "$_password" ]; then echo "ok: This pod has a password with which it can replicate another one."; else
-        echo "error: Redis needs a password, but masterauth is not set, so this pod cannot become a replica. Add masterauth to its configuration."
+        echo "error: Redis needs a password, but masterauth is not set, so this pod cannot become a replica. Add masterauth to its configuration. [no-masterauth]"
       fi
     }
 
@@ -1686,11 +1791,11 @@ data:
       if [ "$(field master_link_status "$info")" = up ]; then
         echo "ok: This pod replicates $_source."
       elif [ -n "$_source" ]; then
-        echo "error: This replica is not connected to its primary $_source, so an update would stop here. Check that pod, masterauth, and the log of this container."
+        echo "error: This replica is not connected to its primary $_source, so an update would stop here. Check that pod, masterauth, and the log of this container. [not-replicating]"
       elif [ "${_replicas:-0}" -gt 0 ]; then
         echo "ok: This pod is a primary, and $_replicas of its replicas are connected."
       elif [ "${GUARDIAN_REPLICAS:-1}" -gt 1 ]; then
-        echo "warning: This pod is a primary without a replica, so its data is unavailable while it restarts. Check whether the other pods are meant to replicate it."
+        echo "warning: This pod is a primary without a replica, so its data is unavailable while it restarts. Check whether the other pods are meant to replicate it. [no-replica]"
       fi
     }
     # Finds out how to reach Sentinel, and what it knows. It needs client.sh.
@@ -1779,15 +1884,15 @@ data:
     }
 
     check_sentinel() {
-      find_own_sentinel || { echo "error: $(why_no_sentinel)."; return; }
+      find_own_sentinel || { echo "error: $(why_no_sentinel). [not-checked]"; return; }
       read_group "$info"
       if [ "$group_run_id" = "$run_id" ] || reachable_replicas | grep -q "^$run_id "; then
         echo "ok: Sentinel watches this pod in the group $group."
       else
-        echo "error: Sentinel does not reach this pod in the group $group, so an update would stop here. Check replica-announce-ip, and the log of Sentinel."
+        echo "error: Sentinel does not reach this pod in the group $group, so an update would stop here. Check replica-announce-ip, and the log of Sentinel. [unknown-to-sentinel]"
       fi
       if answer=$(sentinel ckquorum "$group" 2>&1); then echo "ok: Enough Sentinels are up for a failover."; else
-        echo "warning: Sentinel cannot replace a crashed primary (${answer%%.*}). If it counts Sentinels of former pods, run SENTINEL RESET $group in one pod after the other."
+        echo "warning: Sentinel cannot replace a crashed primary (${answer%%.*}). If it counts Sentinels of former pods, run SENTINEL RESET $group in one pod after the other. [no-sentinel-quorum]"
       fi
     }
 
@@ -1795,18 +1900,548 @@ data:
     check_commands() {
       for name in client replicaof; do
         if [ -z "$(cli command info $name 2>&1)" ]; then
-          echo "error: The command $name is renamed or removed, and the switchover needs it. Remove that rename-command."
+          echo "error: The command $name is renamed or removed, and the switchover needs it. Remove that rename-command. [not-checked]"
         fi
       done
     }
 
+    check_folder
     check_login
-    check_volume
     check_persistence
     check_replication
     check_replication_login
     check_commands
     check_sentinel
+  inspect.sh: |
+    #!/bin/sh
+    set -eu
+    # Finds out how to reach Redis or Valkey, and sets REDIS_PORT, REDISCLI_AUTH and REDIS_CLI. The last is the client with its options
+    # for port, TLS and user. Use it without quotes where the function `cli` does not fit: timeout 1 $REDIS_CLI -h HOST ping
+    #
+    # Redis overwrites its own arguments, so the settings come from variables and from the files on the container's volumes. The server
+    # is asked only if there is a choice. The keys of `with` set the variables HOOK_*, which come first.
+
+    # Sets `server_process` and `server_port` from a process title such as `redis-server *:6379`.
+    find_server_process() {
+      server_process='' server_port=''
+      for _process in /proc/[0-9]*; do
+        { read -r _title < "$_process/comm"; } 2> /dev/null || continue
+        case $_title in redis-server | valkey-server) ;; *) continue;; esac
+        { read -r _title _address _mode < "$_process/cmdline"; } 2> /dev/null || true
+        case $_address$_mode in *sentinel*) continue;; esac
+        server_process=$_process
+        case ${_address##*:} in "" | *[!0-9]*) ;; *) server_port=${_address##*:};; esac
+        return
+      done
+    }
+
+    # Lists the files with settings, passwords and certificates. Writable volumes come first: a start script completes its files there.
+    find_files() {
+      _writable='' _read_only='' config_files='' sentinel_files='' password_files='' tls_folder=${HOOK_TLS_FOLDER:-}
+      if [ -r /proc/mounts ]; then
+        while read -r _ _folder _ _options _; do
+          case ${_folder#/} in "" | proc* | sys* | dev* | guardian* | etc/resolv.conf | *run/secrets/*.*) continue;; esac
+          case $_options in rw*) _writable="$_writable $_folder";; *) _read_only="$_read_only $_folder";; esac
+        done < /proc/mounts
+      fi
+      for _folder in ${HOOK_CONFIG_FILE:-} $_writable $_read_only /etc/redis /etc/valkey /usr/local/etc/redis /usr/local/etc/valkey; do
+        for _file in "$_folder" "$_folder"/* "$_folder"/conf/* "$_folder"/redis/*.conf "$_folder"/valkey/*.conf; do
+          if [ ! -f "$_file" ] || [ ! -r "$_file" ]; then continue; fi
+          case ${_file##*/} in
+          nodes*.conf | *.sh) ;;
+          *sentinel*.conf) sentinel_files="$sentinel_files $_file";;
+          *.conf | *.acl) config_files="$config_files $_file";;
+          *password*) password_files="$password_files $_file";;
+          *.key | *key.pem) : "${tls_folder:=${_file%/*}}";;
+          *) [ "$_file" != "${HOOK_CONFIG_FILE:-}" ] || config_files="$config_files $_file";;
+          esac
+        done
+      done
+    }
+
+    # Prints `login USER PASSWORD` for each password, the likeliest first, and `NAME VALUE` for the other settings.
+    print_settings() {
+      REDISCLI_AUTH=$given_password VALKEYCLI_AUTH=$given_valkey_password REDIS_PORT=$given_port awk -v password_files="$password_files" '
+        function login(user, password) { if (password != "" && !seen[user, password]++) print "login", user, password }
+        function first_line(file,  line) { if (file != "") { getline line < file; close(file) } return line }
+        function variable(name) { return ENVIRON["REDIS_" name] != "" ? ENVIRON["REDIS_" name] : ENVIRON["VALKEY_" name] }
+        function take(name, text) { if (text != "" && (!(name in value) || source[name] == FILENAME)) { value[name] = text; source[name] = FILENAME } }
+        function take_variable(name, text) { if (text != "" && !(name in value)) { value[name] = text; source[name] = "variable" } }
+        BEGIN {
+          user = ENVIRON["HOOK_USER"] != "" ? ENVIRON["HOOK_USER"] : variable("USERNAME") != "" ? variable("USERNAME") : "default"
+          login(user, first_line(ENVIRON["HOOK_PASSWORD_FILE"]))
+          login(user, ENVIRON["VALKEYCLI_AUTH"]); login(user, ENVIRON["REDISCLI_AUTH"])
+          login(user, first_line(variable("PASSWORD_FILE"))); login(user, variable("PASSWORD"))
+          for (name in ENVIRON) if (name ~ /^((REDIS|VALKEY)_.*)?(PASS|PASSWORD|AUTH)$/ && name !~ "TLS|SENTINEL|EMPTY") login(user, ENVIRON[name])
+          for (n = split(variable("ARGS") " " variable("EXTRA_FLAGS"), words, " "); n > 1; n--) if (words[n - 1] == "--requirepass") login("default", words[n])
+          if (variable("TLS_ENABLED") ~ /^(yes|true)$/) {
+            take_variable("tls-port", variable("TLS_PORT")); take_variable("tls-port", variable("TLS_PORT_NUMBER")); take_variable("tls-port", 6379)
+            take_variable("tls-replication", "yes"); take_variable("tls-ca-cert-file", variable("TLS_CA_FILE"))
+            take_variable("tls-cert-file", variable("TLS_CERT_FILE")); take_variable("tls-key-file", variable("TLS_KEY_FILE"))
+          }
+          # For a Service with the name redis, Kubernetes sets REDIS_PORT to a URL.
+          if (variable("PORT") ~ /^[0-9]+$/) take_variable("port", variable("PORT"))
+          take_variable("dir", variable("DATA_DIR"))
+        }
+        { sub(/\r$/, ""); text = $0; sub(/^[ \t]*[^ \t]+[ \t]+/, "", text); gsub(/^["\047]|["\047]?[ \t]*$/, "", text) }
+        $1 == "requirepass" { login("default", text) }
+        $1 == "user" && / [+]@all| allcommands/ { for (n = 3; n <= NF; n++) if ($n ~ /^>/) login($2, substr($n, 2)) }
+        $1 ~ /^(port|dir|appendonly|tls-[a-z-]*(port|cert-file|key-file|replication|clients)|(master|primary)(auth|user))$/ { sub(/^primary/, "master", $1); take($1, text) }
+        END {
+          for (n = split(password_files, files, " "); n > 0; n--) login(user, first_line(files[n]))
+          login(value["masteruser"] != "" ? value["masteruser"] : "default", value["masterauth"])
+          take_variable("port", variable("PORT_NUMBER"))
+          for (name in value) print name, value[name]
+        }' $config_files /dev/null
+    }
+
+    # setting_of NAME sets `value` to what print_settings has found.
+    setting_of() {
+      case $settings in *"$NEWLINE$1 "*) value=${settings#*"$NEWLINE$1 "} value=${value%%"$NEWLINE"*};; *) value='';; esac
+    }
+
+    # add_tls_file OPTION SETTING FILE... adds the file of the setting, or else the first of the others that exists.
+    add_tls_file() {
+      _option=$1
+      setting_of "tls-client-$2"
+      [ -n "$value" ] || setting_of "tls-$2"
+      shift 2
+      for _file in "$value" "$@"; do
+        if [ -f "$_file" ] && [ -r "$_file" ]; then tls_options="$tls_options $_option $_file"; return; fi
+      done
+      return 1
+    }
+
+    # Sets `transports` to `PORT` and `PORT/tls`, the likelier first, and `tls_options`.
+    find_transports() {
+      setting_of port; _plain=${value:-6379}
+      setting_of tls-port; _secure=${value#0}
+      setting_of tls-replication
+      if [ -n "$_secure" ] && { [ "$_plain" = 0 ] || [ "$value" = yes ]; }; then
+        transports="${HOOK_PORT:-$_secure}/tls ${HOOK_PORT:-${server_port:-$_secure}}"
+      else
+        transports=${HOOK_PORT:-${server_port:-$_plain}}
+        [ -n "$tls_folder" ] || return 0
+        # A plain attempt at a TLS port leaves an error in the server's log, so `role` notes what has worked.
+        if [ -e /guardian/redis-has-tls ]; then transports="$transports/tls $transports"; else transports="$transports $transports/tls"; fi
+      fi
+      tls_options=--tls _in=${tls_folder:-.}
+      add_tls_file --cacert ca-cert-file "$_in"/ca.* "$_in"/*[Cc][Aa].crt "$_in"/*[Cc][Aa].pem || tls_options="$tls_options --insecure"
+      setting_of tls-auth-clients
+      if [ "$value" != no ] && add_tls_file --key key-file "$_in"/client.key "$_in"/tls.key "$_in"/[!c]*.key "$_in"/*key.pem; then
+        add_tls_file --cert cert-file "${_file%.key}.crt" "${_file%key.pem}cert.pem" "${_file%?key.pem}.pem" "${_file%.key}.pem" || true
+      fi
+    }
+
+    # use_connection TRANSPORT LOGINS takes the first line of LOGINS. Without one, it uses no password.
+    use_connection() {
+      REDIS_PORT=${1%/tls} REDIS_CLI=$client_program _login=${2%%"$NEWLINE"*}
+      [ "$REDIS_PORT" = 6379 ] || REDIS_CLI="$REDIS_CLI -p $REDIS_PORT"
+      case $1 in */tls) REDIS_CLI="$REDIS_CLI $tls_options";; esac
+      case $_login in "login "*) _login=${_login#login };; *) unset REDISCLI_AUTH; return;; esac
+      [ "${_login%% *}" = default ] || REDIS_CLI="$REDIS_CLI --user ${_login%% *}"
+      export REDISCLI_AUTH="${_login#* }"
+    }
+
+    # try_logins HOST TRANSPORT keeps the first login with which the server tells its role.
+    try_logins() {
+      _logins=${settings#"$NEWLINE"}
+      while :; do
+        use_connection "$2" "$_logins"
+        case $(timeout 1 $REDIS_CLI -h "$1" role 2>&1) in
+        master* | slave*) return 0;;
+        *AUTH* | *NOPERM*) known_transport=$2;;
+        *) return 1;;
+        esac
+        case $_logins in "login "*) _logins=${_logins#*"$NEWLINE"};; *) return 1;; esac
+      done
+    }
+
+    # find_connection HOST... chooses among the settings with the first host that answers, and otherwise takes the likeliest.
+    find_connection() {
+      find_server_process
+      find_files
+      settings=$NEWLINE$(print_settings)$NEWLINE
+      find_transports
+      known_transport=''
+      case $transports$settings in
+      */tls"$NEWLINE"* | *"/tls "* | *"${NEWLINE}login "*)
+        for _host; do
+          for _transport in $transports; do
+            if try_logins "$_host" "$_transport"; then note_transport; return; fi
+            [ -z "$known_transport" ] || break 2
+          done
+        done;;
+      esac
+      use_connection "${known_transport:-${transports%% *}}" "${settings#"$NEWLINE"}"
+    }
+
+    note_transport() {
+      case ${GUARDIAN_HOOK:-}.$_transport in role.*/tls) [ -e /guardian/redis-has-tls ] || touch /guardian/redis-has-tls 2> /dev/null || true;; esac
+    }
+
+    # Sets DATA_FOLDER, unless `with` has. The server works in that folder.
+    find_data_folder() {
+      [ -n "${DATA_FOLDER:-}" ] || [ -z "$server_process" ] || DATA_FOLDER=$(readlink "$server_process/cwd" 2> /dev/null) || true
+      setting_of dir
+      case $value in [!.]*) : "${DATA_FOLDER:=$value}";; *) : "${DATA_FOLDER:=/data}";; esac
+    }
+
+    cli() { $REDIS_CLI -e "$@"; }
+    # field NAME INFO prints one value of the output of INFO.
+    field() { echo "$2" | tr -d '\r' | sed -n "s/^$1://p"; }
+    fail() { echo "$1" >&2; exit 1; }
+
+    NEWLINE='
+    '
+    NO_LOGIN="Redis accepts no password that this container has. Put it into the variable REDISCLI_AUTH, or mount it and set with.passwordFile"
+    given_password=${REDISCLI_AUTH:-} given_valkey_password=${VALKEYCLI_AUTH:-} given_port=${REDIS_PORT:-}
+    unset VALKEYCLI_AUTH
+    if command -v redis-cli > /dev/null; then client_program=redis-cli; else client_program=valkey-cli; fi
+    case ${GUARDIAN_HOOK:-} in
+    drill.write | drill.session)
+      # A Service may keep the usual port while the server has another one for TLS. Kubernetes names the Service's port in a variable.
+      if env | grep -qix "$(echo "${GUARDIAN_HOST:-}" | tr - _)_SERVICE_PORT=6379"; then HOOK_PORT=6379; fi
+      find_connection "${GUARDIAN_HOST:-}";;
+    *) find_connection 127.0.0.1;;
+    esac
+    # Finds out where and how the server keeps its data, also if CONFIG is renamed or forbidden. It needs client.sh, and INFO in `info`.
+    # The output of `preflight`, and its check of the volumes.
+
+    ok() { echo "ok: $*"; }
+    warning() { echo "warning: $*"; }
+    error() { echo "error: $*"; }
+
+    # storage_of FOLDER prints `volume`, or the kind of temporary storage that holds the folder. The last mount above the folder counts.
+    storage_of() {
+      awk -v folder="$1/" '
+        index(folder, ($5 == "/" ? "" : $5) "/") == 1 && length($5) >= longest { longest = length($5); source = $4; target = $5; line = $0 }
+        END {
+          if (target == "/") print "the file system of the container"
+          else if (index(source, "kubernetes.io~empty-dir") || index(line, " - tmpfs ")) print "an emptyDir"
+          else if (source ~ "containers/[0-9a-f]+/(userdata/)?volumes/") print "a volume that the image declares for " target
+          else print "volume"
+        }' /proc/self/mountinfo
+    }
+
+    # config_value NAME prints a setting, and fails if CONFIG is renamed or forbidden.
+    config_value() { _reply=$(cli config get "$1" 2> /dev/null) && echo "$_reply" | sed -n 2p; }
+
+    # Sets `folder`. It fails if that is only a guess.
+    find_folder() {
+      if folder=$(config_value dir) && [ -n "$folder" ]; then return; fi
+      if [ -n "$server_process" ] && folder=$(readlink "$server_process/cwd" 2> /dev/null); then return; fi
+      find_data_folder
+      folder=$DATA_FOLDER
+      return 1
+    }
+
+    is_on_volume() { [ "$(storage_of "$folder")" = volume ]; }
+
+    # Succeeds if the server has neither an append-only file nor a save point. Arguments may override the configuration files, so without
+    # CONFIG, these count only if there is no snapshot.
+    saves_nothing() {
+      [ "$(field aof_enabled "$info")" != 1 ] || return 1
+      if _points=$(config_value save); then [ -z "$_points" ]; return; fi
+      for _file in "$folder"/*.rdb; do [ ! -e "$_file" ] || return 1; done
+      awk '$1 == "save" { if ($2 ~ /^[0-9]/) on = 1; else off = 1 } END { exit on || !off }' $config_files /dev/null
+    }
+
+    # Prints when the server started, as Unix time.
+    start_time() {
+      _now=$(field server_time_usec "$info")
+      echo $((${_now:-$(date +%s)000000} / 1000000 - $(field uptime_in_seconds "$info")))
+    }
+    # Logs in as a client does, with each password that the pod has. Redis neither logs a rejected login nor locks an account.
+    # Prints the address at which clients reach this pod, as the kubelet has written it down. In the host's network, it prints nothing.
+    own_address() {
+      awk -v pod="$GUARDIAN_POD" '$1 !~ /^(#|127[.]|::1$)/ { for (n = 2; n <= NF; n++) if ($n == pod) { print $1; exit } }' /etc/hosts 2> /dev/null || true
+    }
+
+    # ping_as USER PASSWORD OPTION... prints the answer of a server.
+    ping_as() (
+      _user=$1 _password=$2
+      shift 2
+      unset REDISCLI_AUTH
+      [ "${_user:-default}" = default ] || set -- "$@" --user "$_user"
+      set -- timeout 3 ${REDIS_CLI% --user *} "$@" ping
+      if [ -n "$_password" ]; then REDISCLI_AUTH=$_password "$@"; else "$@"; fi 2>&1 || true
+    )
+
+    # The variables do not say whose password it is, so it may be that of any user.
+    is_password_of_a_user() { cli acl list 2> /dev/null | grep ' on ' | grep -qF "#$(printf %s "$1" | sha256sum | cut -c 1-64)"; }
+
+    # report_password SOURCE PASSWORD
+    report_password() {
+      case $NEWLINE$tried in *"$NEWLINE$2$NEWLINE"*) return 0;; esac
+      [ -n "$2" ] || return 0
+      tried=$tried$2$NEWLINE account=${HOOK_USER:-${REDIS_USERNAME:-${VALKEY_USERNAME:-default}}} _answer=''
+      case $REDIS_CLI in *" --user "*) [ "$2" != "${REDISCLI_AUTH:-}" ] || account=${REDIS_CLI##* --user };; esac
+      [ -z "$address" ] || _answer=$(ping_as "$account" "$2" -h "$address")
+      _unchecked="warning: The password in $1 was not checked, because"
+      case $_answer in
+      *WRONGPASS*)
+        if is_password_of_a_user "$2"; then echo "$_unchecked it belongs to another user than $account. [not-checked]"; else
+          echo "error: Redis rejects the password of the user $account in $1. The Secret may have changed since the server read it at its start. [password-rejected]"
+        fi;;
+      *"without any password"*) echo "$_unchecked the server asks for none. [not-checked]";;
+      PONG | NOPERM* | LOADING* | MASTERDOWN* | BUSY*) echo "ok: Clients can log in as $account with the password in $1.";;
+      *) echo "$_unchecked the server cannot be asked at the pod's own address. [not-checked]";;
+      esac
+    }
+
+    report_client_logins() {
+      address=$(own_address) tried=''
+      for _file in "${REDIS_PASSWORD_FILE:-}" "${VALKEY_PASSWORD_FILE:-}" "${HOOK_PASSWORD_FILE:-}"; do
+        if [ -r "$_file" ]; then report_password "the file $_file" "$(head -n 1 "$_file")"; fi
+      done
+      report_password 'the variable REDIS_PASSWORD' "${REDIS_PASSWORD:-}"
+      report_password 'the variable VALKEY_PASSWORD' "${VALKEY_PASSWORD:-}"
+      report_password 'the variable REDISCLI_AUTH' "$given_password"
+      report_password 'the variable VALKEYCLI_AUTH' "$given_valkey_password"
+    }
+    # Serves `identity`, `inspect`, and the certificate's metrics and task. They share a script, because each copy of client.sh counts towards
+    # the size of the policy. It needs storage.sh and logins.sh.
+    # Redis has no identifier of its data, so this finds out whether the start of the server found any keys. It needs storage.sh.
+    # KEEPS_DATA is set by a policy that has a key of its own, and that writes a snapshot before each stop.
+
+    # Later snapshots and rewrites destroy the evidence, so the first answer is kept: `found`, `nothing`, or the time of a file without keys.
+    START_NOTE=/guardian/redis-start
+
+    # Prints when each of these files was written, the oldest first.
+    times_of() { stat -L -c %Y "$@" 2> /dev/null | sort -n; }
+
+    judge_snapshot() {
+      _name=$(config_value dbfilename) || _name=''
+      if [ -n "$_name" ]; then set -- "$folder/$_name"; else set -- "$folder"/*.rdb; fi
+      _time=$(times_of "$@" | tail -n 1)
+      # Redis 6.2 does not count what it has loaded. In a snapshot, each database with keys begins with FE, its number, and FB.
+      if [ -z "$loaded" ]; then
+        if ! $is_folder_known || [ ! -r "$folder" ]; then echo found; return; fi
+        if [ -n "$_time" ] && { [ "$_time" -gt "$started" ] || [ "$(cat "$@" | head -c 4096 | wc -c)" = 4096 ] || od -An -v -tx1 "$@" | tr -d '\n' | grep -q ' fe .. fb'; }; then
+          echo found; return
+        fi
+      fi
+      if [ -n "$_time" ] && { [ "$_time" -le "$started" ] || [ "$(field rdb_saves "$info")" = 0 ]; }; then echo "$_time"; else echo nothing; fi
+    }
+
+    # Redis does not count the keys that the commands of an append-only file create. So the question is whether that file is new.
+    judge_append_only_file() {
+      _name=$(config_value appenddirname) || _name=''
+      _times=$(times_of "$folder/${_name:-appendonlydir}"/* "$folder"/*.aof)
+      case $(field aof_last_rewrite_time_sec "$info")/$(field aof_rewrite_in_progress "$info")$(field aof_rewrite_scheduled "$info") in -1/00)
+        if [ -z "$loaded" ]; then
+          [ "$(field aof_base_size "$info")" != 0 ] || { echo nothing; return; }
+        else
+          _oldest=$(times_of "$folder/${_name:-appendonlydir}"/* | head -n 1)
+          [ "${_oldest:-0}" -lt $((started - 1)) ] || { echo nothing; return; }
+        fi;;
+      esac
+      if [ "$size" = 0 ] && [ -n "$_times" ]; then echo "$_times" | tail -n 1; else echo found; fi
+    }
+
+    judge_start() {
+      started=$(start_time) loaded=$(field rdb_last_load_keys_loaded "$info") _expired=$(field rdb_last_load_keys_expired "$info")
+      if [ $((${loaded:-0} + ${_expired:-0})) -gt "$own_keys" ] || ! command -v stat > /dev/null; then
+        echo found
+      elif [ "$(field aof_enabled "$info")" = 1 ]; then
+        judge_append_only_file
+      else
+        judge_snapshot
+      fi
+    }
+
+    # A replica that is promoted before it has received anything has not.
+    has_copied_a_primary() {
+      case $(field master_link_status "$info")/$(field total_net_repl_input_bytes "$info") in
+      up/* | */[1-9]*) return 0;;
+      /) [ "$(field second_repl_offset "$info")" != -1 ];;
+      *) return 1;;
+      esac
+    }
+
+    # A node that joins a Redis Cluster is meant to be empty. The nodes of a new cluster get their slots by ADDSLOTS instead.
+    is_new_shard() {
+      [ "$(field cluster_enabled "$info")" = 1 ] || return 1
+      case $(cli cluster info) in
+      *cluster_slots_assigned:0*) return 0;;
+      *_meet_*) ! cli info commandstats | grep -q '^cmdstat_cluster|addslots';;
+      *) return 1;;
+      esac
+    }
+
+    print_identity() {
+      size=$(echo "$info" | awk -F '[=,]' '/^db[0-9]+:keys=/ { sum += $2 } END { printf "%.0f", sum }') own_keys=0
+      if [ -n "${KEEPS_DATA:-}" ] && [ "$size" != 0 ] && [ "$(cli exists guardian)" = 1 ]; then own_keys=1 size=$((size - 1)); fi
+      if find_folder; then is_folder_known=true; else is_folder_known=false; fi
+      run=$(field run_id "$info")
+      { read -r noted_run noted < $START_NOTE; } 2> /dev/null && [ "$noted_run" = "$run" ] || noted=''
+      if has_copied_a_primary; then start=found; else start=${noted:-$(judge_start)}; fi
+      [ "$start" = "$noted" ] || { echo "$run $start" > $START_NOTE; } 2> /dev/null || true
+      if [ "$start" != found ] && [ "$(field role "$info")" = master ] && ! is_new_shard; then
+        echo "created: $run"
+        [ "$start" = nothing ] || echo "emptied: $start"
+      fi
+      echo "size: $size"
+      if { $is_folder_known && ! is_on_volume; } || { [ -z "${KEEPS_DATA:-}" ] && saves_nothing; }; then echo "persistence: none"; fi
+    }
+    # Has Redis load a renewed certificate, and measures when the one that it serves expires. It needs storage.sh.
+    # Notices renewed TLS files, has the server load them, and finds out when the certificate that clients see expires.
+    #
+    # One script serves the task `reload-certificate` and the metrics `tls_certificate_expiry_timestamp_seconds`, with the label `port`, and
+    # `tls_certificate_files_changed`. A rule runs the task when the latter is above 0, so the history has records only of renewals, and
+    # none without TLS. The script ends with `run_certificate_hook`, and before that, it provides:
+    #
+    #   certificate_files   the certificate, its key and the authorities, one path on each line. It is empty without TLS
+    #   server_start        when the server started, as Unix time
+    #   server_run          a word that changes with each start of the server
+    #   tls_port            the port, which is the label of the expiry
+    #   load_certificate    a function that makes the server load the files. It fails with a message if the server keeps the old ones
+    #   served_expiry       a function that prints the end of validity as Unix time, or nothing if it cannot be found out
+    RELOAD_NOTE=/guardian/certificate-reload EXPIRY_NOTE=/guardian/certificate-expiry
+
+    # describe_files FORMAT prints a line of stat for each file. The kubelet renews a Secret by changing a link, so links are followed.
+    describe_files() {
+      printf '%s\n' "$certificate_files" | while IFS='' read -r _file; do
+        if [ -e "$_file" ]; then stat -L -c "$1" "$_file"; fi
+      done
+    }
+
+    files_version() { describe_files %i.%s.%Y | tr '\n' /; }
+
+    # Succeeds if the server has neither started with the present files nor been given them. For two minutes after an attempt, it fails, so
+    # that the rule ends, and can be triggered again. Files that the server has refused are tried again after an hour.
+    has_new_certificate_files() {
+      if { read -r _time _run _version _result < $RELOAD_NOTE; } 2> /dev/null && [ "$_run" = "$server_run" ]; then
+        _age=$(($(date +%s) - _time))
+        [ $_age -ge 120 ] && { [ "$_version" != "$(files_version)" ] || { [ "$_result" != loaded ] && [ $_age -ge 3600 ]; }; }
+      else
+        describe_files %Z | awk -v start="$server_start" '$1 >= start { is_new = 1 } END { exit !is_new }'
+      fi
+    }
+
+    note_reload() { { echo "$(date +%s) $server_run $_version $1" > $RELOAD_NOTE; } 2> /dev/null || true; }
+
+    reload_certificate() {
+      _version=$(files_version)
+      note_reload tried
+      (load_certificate) || exit 1
+      note_reload loaded
+      echo "The server has loaded its certificate again."
+    }
+
+    # A server logs a handshake that is not followed by a login. So the answer is kept for an hour, unless something has changed.
+    print_certificate_expiry() {
+      _state=$server_run/$(files_version)$({ tr ' ' / < $RELOAD_NOTE; } 2> /dev/null || true)/$(($(date +%s) / 3600))
+      if ! { read -r _noted _expiry < $EXPIRY_NOTE; } 2> /dev/null || [ "$_noted" != "$_state" ]; then
+        _expiry=$(served_expiry)
+        [ -z "$_expiry" ] || { echo "$_state $_expiry" > $EXPIRY_NOTE; } 2> /dev/null || true
+      fi
+      [ -z "$_expiry" ] || echo "$tls_port $_expiry"
+    }
+
+    run_certificate_hook() {
+      case $GUARDIAN_HOOK in
+      *expiry*) [ -z "$certificate_files" ] || print_certificate_expiry;;
+      metrics.*) if [ -n "$certificate_files" ] && has_new_certificate_files; then echo 1; else echo 0; fi;;
+      *) if [ -n "$certificate_files" ]; then reload_certificate; else echo "The server uses no TLS, so there is nothing to reload."; fi;;
+      esac
+    }
+
+    # Turns a line with a time in UTC into Unix time. It has the form `20270131235959`, or OpenSSL's `Jan 31 23:59:59 2027 GMT`.
+    unix_time() {
+      awk -F '[ :]+' '
+        /^[0-9]+$/ { y = substr($0, 1, 4); m = substr($0, 5, 2) + 0; d = substr($0, 7, 2); s = substr($0, 9, 2) * 3600 + substr($0, 11, 2) * 60 + substr($0, 13, 2) }
+        / GMT$/ { y = $6; m = (index("JanFebMarAprMayJunJulAugSepOctNovDec", $1) + 2) / 3; d = $2; s = $3 * 3600 + $4 * 60 + $5 }
+        y {
+          if (m < 3) { y--; m += 12 }
+          printf "%.0f\n", (365 * y + int(y / 4) - int(y / 100) + int(y / 400) + int((153 * (m - 3) + 2) / 5) + d - 719469) * 86400 + s
+        }'
+    }
+
+    # Fetches the certificate that a server shows its clients. Many images have no openssl, but bash or nc.
+
+    # Prints a ClientHello of TLS 1.2, to which a server answers with its certificate unencrypted, and the alert that ends the connection.
+    print_client_hello() {
+      if [ "${1:-}" = postgres ]; then printf '\0\0\0\10\4\322\26\57'; sleep 1; fi
+      printf '\26\3\1\0\147\1\0\0\143\3\3%032d\0' 0
+      printf '\0\20\300\53\300\54\300\57\300\60\314\250\314\251\0\236\0\377\1\0\0\52'
+      printf '\0\12\0\12\0\10\0\35\0\27\0\30\0\31\0\13\0\2\1\0'
+      printf '\0\15\0\22\0\20\4\3\5\3\6\3\10\4\10\5\10\7\4\1\5\1'
+      printf '\25\3\3\0\2\1\0'
+    }
+
+    as_hex() { od -An -v -tx1 | tr -d '\n'; }
+
+    # Prints the bytes of the first certificate in PEM input.
+    first_certificate() { awk '/^-----END CERT/ { exit } is_inside; /^-----BEGIN CERT/ { is_inside = 1 }' | tr -d '\r' | base64 -d | as_hex; }
+
+    # served_certificate HOST PORT [postgres] prints bytes that contain the certificate, or nothing if it cannot be fetched.
+    served_certificate() {
+      if command -v openssl > /dev/null; then
+        timeout 5 openssl s_client -connect "$1:$2" ${3:+-starttls "$3"} < /dev/null | first_certificate
+      elif command -v bash > /dev/null; then
+        print_client_hello "${3:-}" | timeout 5 bash -c 'exec 3<> "/dev/tcp/$0/$1" && cat >&3 && exec cat <&3' "$1" "$2" | as_hex
+      else
+        print_client_hello "${3:-}" | timeout 5 nc "$1" "$2" | as_hex
+      fi 2> /dev/null
+    }
+
+    # Prints the end of validity of the first certificate among these bytes, for unix_time. It is the second of two adjacent times in DER.
+    end_of_validity() {
+      awk 'match($0, / 30 (1e|20|22) 1[78] 0[df]( 3[0-9])+ 5a 1[78] 0[df]( 3[0-9])+ 5a/) {
+        time = substr($0, RSTART, RLENGTH - 3); sub(/^.* 0[df]/, "", time); gsub(/ 3/, "", time)
+        print (length(time) == 14 ? "" : time ~ /^[0-4]/ ? 20 : 19) time
+      }'
+    }
+
+    served_expiry() { served_certificate 127.0.0.1 "$tls_port" | end_of_validity | unix_time; }
+
+    # Setting one of the files makes Redis read all of them. If they are invalid, it keeps the old ones.
+    load_certificate() {
+      _file=$(config_value tls-cert-file) || fail "The hooks may not run CONFIG, so Redis loads the new certificate only at its next start. Restart the pods."
+      _answer=$(cli config set tls-cert-file "$_file" 2>&1) ||
+        fail "Redis keeps its old certificate, and would not start with the new files. Check that $_file and its key belong together. $_answer"
+    }
+
+    find_certificate_files() {
+      _all=$(cli config get 'tls-*' 2> /dev/null) && _all=$(echo "$_all" | awk 'NR % 2 { name = $0; next } { print name, $0 }') || _all=$settings
+      tls_port=$(echo "$_all" | sed -n 's/^tls-port //p') certificate_files=''
+      [ "${tls_port:-0}" != 0 ] || return 0
+      find_folder || true
+      certificate_files=$(echo "$_all" | folder=$folder awk 'sub(/^tls-[a-z-]*(cert|key)-file /, "") && NF { print (/^\// ? "" : ENVIRON["folder"] "/") $0 }' | sort)
+      server_start=$(start_time) server_run=$(field run_id "$info")
+    }
+
+    print_facts() {
+      _version=$(field valkey_version "$info")
+      if [ -n "$_version" ]; then echo "version: Valkey $_version"; else echo "version: Redis $(field redis_version "$info")"; fi
+      if find_folder; then echo "folder: $folder"; fi
+      # An append-only file that has just been turned on exists only after its first rewrite.
+      case $(field aof_enabled "$info")/$(field aof_base_size "$info")/$(field aof_rewrite_in_progress "$info")$(field aof_rewrite_scheduled "$info") in
+      0/* | 1/0/*1*) echo "setting: appendonly no";;
+      *) echo "setting: appendonly yes";;
+      esac
+    }
+
+    run_inspection() {
+      # The certificate that this pod's own server still shows may have expired, or come from an authority whose file has been replaced.
+      case $GUARDIAN_HOOK/$REDIS_CLI in *certificate*/*--tls*) REDIS_CLI="${REDIS_CLI%% --tls*} --insecure --tls${REDIS_CLI#* --tls}";; esac
+      if ! info=$(cli info 2>&1); then
+        case $GUARDIAN_HOOK/$info in
+        identity/*) exit 0;;
+        inspect/*NOAUTH*) report_client_logins | sed -n '/^ok:/!p'; exit 0;;
+        *) fail "Redis does not answer: $info";;
+        esac
+      fi
+      case $GUARDIAN_HOOK/$info in
+      identity/*loading:1* | identity/*_mode:sentinel* | inspect/*_mode:sentinel*) ;;
+      identity/*) print_identity;;
+      inspect/*) print_facts; report_client_logins | sed -n '/^ok:/!p';;
+      *) find_certificate_files; run_certificate_hook;;
+      esac
+    }
+    run_inspection
   backup.sh: |
     #!/bin/sh
     # The tasks dump, load, verify and inventory, for Redis 7 or newer and Valkey. A dump is an RDB file, which a server can also load at its start.

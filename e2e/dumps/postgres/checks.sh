@@ -2,6 +2,8 @@
 # The tests for each version of PostgreSQL.
 # shellcheck source=server.sh
 . "$here/postgres/server.sh"
+# shellcheck source=hooks.sh
+. "$here/postgres/hooks.sh"
 
 install() {
   initialize "$@"

@@ -60,13 +60,3 @@ released() (
 objects_of() { task "$1" inventory | awk -F '\t' '$1 == "database" { print $1, $2 } $1 == "object"' | sort; }
 expect_silence() { [ ! -s task.stderr ] || die "$1 has printed: $(cat task.stderr)"; }
 expect_message() { grep -qE "$1" task.stderr || die "the task should have said '$1', but said: $(cat task.stderr)"; }
-
-# run_checks CHECK... runs these functions, or those in the variable CHECKS.
-run_checks() {
-  local check began
-  for check in ${CHECKS:-$*}; do
-    began=$SECONDS
-    "$check"
-    echo "ok: $check, in $((SECONDS - began)) s"
-  done
-}

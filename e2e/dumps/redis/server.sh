@@ -8,6 +8,8 @@ special_checks() { :; }
 
 # shellcheck source=/dev/null
 . "$here/redis/checks.sh"
+# shellcheck source=/dev/null
+. "$here/redis/hooks.sh"
 
 cli() { in_pod "$1" sh -c 'REDISCLI_AUTH=$REDIS_PASSWORD "$0" -e "$@"' "$product-cli" -p "${port_of[$1]}" "${@:2}"; }
 

@@ -12,6 +12,17 @@ has_programs_of() {
   [ -n "${POSTGRESQL_UPGRADE:-}" ]
 }
 
+# Bitnami's image keeps postgresql.conf outside of the data, and the official one looks for it there, unless an argument names a mounted file.
+lacks_configuration() {
+  [ ! -e "$1/postgresql.conf" ] && [ ! -d /opt/bitnami ] && grep -qs /opt/bitnami/ "$1/postmaster.opts" && command -v docker-entrypoint.sh > /dev/null &&
+    [ -r /proc/self/mountinfo ] || return 1
+  while read -r _ _ _ _ point _; do
+    for file in "$point" "$point"/*.conf; do
+      case $file in */resolv.conf) ;; *.conf) [ ! -f "$file" ] || return 1;; esac
+    done
+  done < /proc/self/mountinfo
+}
+
 folder=${GUARDIAN_FOLDER:-${PGDATA:-}}
 [ -n "$folder" ] || exit 0
 server=$(postgres --version 2> /dev/null | sed -n 's/^postgres (PostgreSQL) \([0-9][0-9]\).*/\1/p')
@@ -20,6 +31,8 @@ if is_database "$folder"; then
   stored=$(cat "$folder/PG_VERSION") || exit 0
   if [ -n "$server" ] && [ "$stored" != "$server" ] && ! has_programs_of "$stored"; then
     stop "PostgreSQL $server cannot open the data of PostgreSQL $stored in $folder."
+  elif lacks_configuration "$folder"; then
+    stop "The data in $folder comes from Bitnami's image, and lacks postgresql.conf and pg_hba.conf, which this image needs. Copy both files there, or mount them and name them in the arguments config_file and hba_file."
   fi
 # Patroni moves a broken copy aside before it makes a new one, and never creates a second database for its cluster.
 elif ! command -v patroni > /dev/null && would_start_beside_old_data "$folder"; then

@@ -65,16 +65,34 @@ choose_login() {
   return 1
 }
 
+# Keeps the first login of the pod that the server accepts as that of a superuser.
+find_superuser_login() {
+  for login in likely superuser image postgres; do
+    use_login $login
+    [ "$(ask_server 'show is_superuser' 2> /dev/null)" != on ] || return 0
+  done
+  return 1
+}
+
 # This query gives 0 in a standby, and the timeline in a primary. The timeline grows with each promotion.
 # shellcheck disable=SC2034 # Not every script uses it.
 TIMELINE="select case when pg_is_in_recovery() then 0 else ('x' || left(pg_walfile_name(pg_current_wal_lsn()), 8))::bit(32)::int end"
 
 fail() { echo "$1" >&2; exit 1; }
 
+# It has the time at which the server refused all logins of the hooks, until it accepts one again.
+REFUSAL_FILE=/guardian/login-refused
+
+was_refused_recently() { { read -r refused_at < $REFUSAL_FILE; } 2> /dev/null && [ $(($(date +%s) - refused_at)) -lt 300 ]; }
+
 # sql QUERY asks the server of this pod.
 sql() {
-  { sql_error=$(ask_server "$1" 2>&1 >&3) && return; } 3>&1
-  if is_refusal "$sql_error" && choose_login ask_server; then ask_server "$1"; else echo "$sql_error" >&2; return 1; fi
+  if ! { sql_error=$(ask_server "$1" 2>&1 >&3); } 3>&1; then
+    is_refusal "$sql_error" || { echo "$sql_error" >&2; return 1; }
+    choose_login ask_server || { { date +%s > $REFUSAL_FILE; } 2> /dev/null || true; echo "$sql_error" >&2; return 1; }
+    ask_server "$1" || return 1
+  fi
+  [ ! -e $REFUSAL_FILE ] || rm -f $REFUSAL_FILE
 }
 
 # If the socket admits only the Unix user of the server, it uses TCP.

@@ -1,22 +1,25 @@
 #!/bin/sh
 # Tests what the policy assumes, and prints one line for each assumption. It changes nothing.
 set -u
+. ./logins.sh
+
 . ./client.sh
 
-. ../../postgres/scripts/mounts.sh
+. ./volume.sh
 
 . ../../postgres/scripts/durability.sh
 
-report_login() {
-  choose_login ask_server || true
-  if ! message=$(sql 'select 1' 2>&1); then
-    echo "error: The hooks cannot log in as $PGUSER. If the server runs, set PGUSER and PGPASSWORD in the container. $(first_line "$message")"
+. ./collations.sh
+
+# Ends the script if the hooks cannot log in, because nothing else can be tested then.
+report_hook_login() {
+  if ! $can_query; then
+    echo "error: The hooks cannot log in as $PGUSER. If the server runs, the Secret may have changed since the database was created. If the container has no password, set PGUSER and PGPASSWORD. $(first_line "$message") [not-checked]"
     exit 0
-  fi
-  if [ "$(sql "select pg_has_role('pg_read_all_stats', 'usage')")" = t ]; then
-    echo "ok: The hooks log in as $PGUSER."
+  elif [ "$(sql "select pg_has_role('pg_read_all_stats', 'usage')")" = t ]; then
+    echo "ok: The hooks can query the server as $PGUSER."
   else
-    echo "warning: The hooks log in as $PGUSER, who cannot see how far a standby is behind its primary. Grant pg_monitor to that user."
+    echo "warning: The hooks query the server as $PGUSER, who cannot see how far a standby is behind its primary. Grant pg_monitor to that user. [not-checked]"
   fi
 }
 
@@ -24,21 +27,25 @@ report_standby() {
   if [ "$(sql 'select count(*) from pg_stat_wal_receiver')" = 1 ]; then
     echo "ok: This standby streams from a primary."
   else
-    echo "error: This standby streams from no primary, so an update would wait for it. The log of its container has the reason."
+    echo "error: This standby streams from no primary, so an update would wait for it. The log of its container has the reason. [not-replicating]"
   fi
 }
 
 report_primary() {
   for peer in ${GUARDIAN_PEERS:-}; do
     if [ "$(sql_on "$peer" 'select pg_is_in_recovery()' 2> /dev/null)" = f ]; then
-      echo "error: Both this pod and ${peer%%.*} are primaries, so they have different data. Make one of them a standby, or run a single pod."
+      echo "error: Both this pod and ${peer%%.*} are primaries, so they have different data. Make one of them a standby, or run a single pod. [two-primaries]"
       return
     fi
   done
   echo "ok: This pod is the primary. Connected standbys: $(sql 'select count(*) from pg_stat_replication')."
 }
 
-report_login
-if find_server; then report_volume "$data_directory"; else echo "warning: The data directory was not found. Set PGDATA in the container."; fi
+if find_server; then report_storage "$data_directory"; else echo "warning: The data directory was not found. Set PGDATA in the container. [not-checked]"; fi
+choose_login ask_server || true
+if message=$(sql 'select 1' 2>&1); then can_query=true; else can_query=false; fi
+report_client_logins
+report_hook_login
+report_collations
 report_durability
 if [ "$(sql 'select pg_is_in_recovery()')" = t ]; then report_standby; else report_primary; fi

@@ -12,6 +12,10 @@ const PSQL: &str = r#"
     if [ "$1" = -h ]; then error=${REMOTE_ERROR:-}; else error=${LOCAL_ERROR:-}; fi
     if [ -n "$error" ]; then echo "$error" >&2; exit 2; fi
     case $* in
+      *server_version_num) echo 170006;;
+      *'version()') echo "PostgreSQL 17.6 on x86_64-pc-linux-${LIBC:-gnu}, compiled by gcc";;
+      *datcollversion*) echo "${CHANGED_COLLATION:-}";;
+      *pg_database*) ;;
       -h*transaction_read_only*) echo "${REMOTE_OBSTACLE:-none}";;
       *transaction_read_only*) echo "${OWN_OBSTACLE:-none}";;
       -h*'then 0'*) echo "${REMOTE_TIMELINE:-0}";;
@@ -171,7 +175,7 @@ fn preflight() -> Script {
 #[test]
 fn the_preflight_of_a_healthy_primary_has_no_complaint() {
     preflight().run().succeeds().prints(
-        "ok: The hooks log in as postgres.\nok: The data in /data/main is on the volume at /data.\n\
+        "ok: The data in /data/main is on a volume.\nok: The hooks can query the server as postgres.\n\
          ok: PostgreSQL flushes each commit to disk.\nok: This pod is the primary. Connected standbys: 1.",
     );
 }
@@ -181,7 +185,8 @@ fn the_preflight_reports_each_assumption_that_fails() {
     let cases = [
         (preflight().env("LOCAL_ERROR", "password authentication failed"), "error: The hooks cannot log in as postgres"),
         (preflight().env("IS_PRIVILEGED", "f"), "Grant pg_monitor"),
-        (preflight().env("UNSAFE", "fsync"), "warning: A crash can lose acknowledged commits. Turn on fsync"),
+        (preflight().env("UNSAFE", "fsync"), "warning: A crash can lose acknowledged commits. Turn on fsync. [loses-writes]"),
+        (preflight().env("CHANGED_COLLATION", "shop"), "version. [collation-changed]"),
         (preflight().env("REMOTE_IN_RECOVERY", "f"), "error: Both this pod and db-0 are primaries"),
         (preflight().env("IN_RECOVERY", "t").env("STREAMS", "0"), "error: This standby streams from no primary"),
     ];
@@ -198,8 +203,71 @@ fn the_preflight_finds_data_that_a_restart_would_lose() {
     mounted("/var/pods/1/volumes/kubernetes.io~empty-dir/data", "/data/main")
         .says("error: The data in /data/main is on an emptyDir");
     mounted("/var/cri/containers/1/volumes/2", "/data/main").says("error: The data in /data/main is on no volume");
-    mounted("/var/pods/1/volumes/kubernetes.io~empty-dir/data", "/data/mai").says("is on the volume at /data.");
-    preflight().file("/proc/self/mountinfo", "1 0 0:1 / / rw").run().says("is on no volume");
+    mounted("/var/pods/1/volumes/kubernetes.io~empty-dir/data", "/data/mai").says("is on a volume.");
+    mounted("/var/containers/1/userdata/volumes/2", "/data/main").says("[data-not-on-volume]");
+    let in_memory = format!("{ON_A_CLAIM}\n3 1 0:9 / /data/main rw - tmpfs tmpfs rw");
+    preflight().file("/proc/self/mountinfo", &in_memory).run().says("[data-not-on-volume]");
+    let without_volume = || preflight().file("/proc/self/mountinfo", "1 0 0:1 / / rw");
+    without_volume().run().says("is on no volume");
+    without_volume().env("LOCAL_ERROR", "password authentication failed").run().says("[data-not-on-volume]");
+}
+
+fn inspect() -> Script {
+    script("inspect.sh", "inspect").folder("/guardian").file("/data/main/PG_VERSION", "17")
+}
+
+#[test]
+fn the_inspection_names_the_version_and_the_c_library() {
+    inspect().run().prints("version: PostgreSQL 17.6\nlibc: glibc\nfolder: /data/main");
+    inspect().env("LIBC", "musl").run().prints("version: PostgreSQL 17.6\nlibc: musl\nfolder: /data/main");
+    inspect().env("LOCAL_ERROR", "the database system is starting up").run().fails();
+    inspect().env("ONLY_LOGIN", "postgres:other").run().prints("version: PostgreSQL 17\nfolder: /data/main");
+}
+
+#[test]
+fn the_inspection_leaves_a_refused_login_to_the_role_check() {
+    role().folder("/guardian").env("ONLY_LOGIN", "postgres:other").run().fails().creates("/guardian/login-refused");
+    inspect().file("/guardian/login-refused", "9999999999").run().succeeds().never_calls("psql");
+    role().file("/guardian/login-refused", "9999999999").run().succeeds().lacks("/guardian/login-refused");
+}
+
+#[test]
+fn the_inspection_tries_each_account_once_with_its_own_password() {
+    let psql = r#"
+        case $1/${PGPASSWORD:-} in
+          -h/) echo 'fe_sendauth: no password supplied' >&2; exit 2;;
+          -h/*) record "client $PGUSER:$PGPASSWORD at $2"; echo 'FATAL:  password authentication failed' >&2; exit 2;;
+        esac
+        case $* in *pg_roles*) echo "${HAS_ROLE:-t}|f";; *server_version_num) echo 170006;; esac"#;
+    let pod = |variables: &[(&str, &str)]| {
+        let pod = inspect().stub("psql", psql).tool("sha256sum").file("/etc/hosts", "127.0.0.1 localhost\n10.0.0.7 db-1.db db-1");
+        variables.iter().fold(pod.file("/run/password", "from-file"), |pod, (name, value)| pod.env(name, value)).run()
+    };
+    let cases: [(&[(&str, &str)], &str); 7] = [
+        (&[("POSTGRES_PASSWORD_FILE", "/run/password")], "postgres:from-file"),
+        (&[("POSTGRES_USER", "shop"), ("POSTGRES_PASSWORD", "one"), ("POSTGRES_POSTGRES_PASSWORD", "two")], "shop:one"),
+        (&[("POSTGRES_USER", "shop"), ("POSTGRES_PASSWORD", "one"), ("POSTGRES_POSTGRES_PASSWORD", "two")], "postgres:two"),
+        (&[("POSTGRES_REPLICATION_USER", "copier"), ("POSTGRES_REPLICATION_PASSWORD", "one")], "copier:one"),
+        (&[("PATRONI_SUPERUSER_USERNAME", "admin"), ("PATRONI_SUPERUSER_PASSWORD", "one")], "admin:one"),
+        (&[("USERDB_USER", "shop"), ("USERDB_PASSWORD", "one")], "shop:one"),
+        (&[("PGUSER", "own"), ("PGPASSWORD", "one")], "own:one"),
+    ];
+    for (variables, login) in cases {
+        pod(variables).calls(&format!("client {login} at 10.0.0.7")).says("[password-rejected]");
+    }
+    // The hooks have guessed this login, and no client uses it.
+    let guessed =
+        inspect().stub("psql", psql).tool("sha256sum").file("/etc/hosts", "10.0.0.7 db-1").file("/guardian/login", "postgres");
+    guessed
+        .env("POSTGRES_USER", "shop")
+        .env("POSTGRES_PASSWORD", "one")
+        .run()
+        .calls("client shop:one")
+        .never_calls("client postgres");
+    // The read replicas of some charts have the application's password without its user's name.
+    pod(&[("POSTGRES_PASSWORD", "one"), ("POSTGRES_POSTGRES_PASSWORD", "two")]).never_calls("client postgres:one");
+    pod(&[("POSTGRES_POSTGRES_PASSWORD", "two"), ("HAS_ROLE", "f")]).never_calls("client");
+    pod(&[("POSTGRES_PASSWORD", "one"), ("GUARDIAN_POD", "in-the-host-network")]).never_calls("client").says("[not-checked]");
 }
 
 /// The check before the start of PostgreSQL 18, whose volume at `/data` has a database of this version in `old`.
@@ -239,6 +307,23 @@ fn the_server_does_not_start_empty_beside_its_old_data() {
     let by_script =
         [check_data("18", "/data"), check_data("18", "/var/lib/image"), started_with_folder(check_data("18", "/data/new"))];
     for pod in [upgraded, named("/data/new").stub("patroni", ""), check_data("17", "")].into_iter().chain(by_script) {
+        pod.run().succeeds();
+    }
+}
+
+#[test]
+fn the_official_image_does_not_start_on_data_whose_configuration_was_in_another_image() {
+    let started_by =
+        |program| check_data("18", "/data/old").stub("docker-entrypoint.sh", "").file("/data/old/postmaster.opts", program);
+    let moved = || started_by("/opt/bitnami/postgresql/bin/postgres");
+    moved().run().fails().says("lacks postgresql.conf").keeps("/data");
+    let mounts = format!("{ON_A_CLAIM}\n3 1 8:2 / /etc/postgresql ro - ext4 disk rw");
+    for pod in [
+        moved().file("/proc/self/mountinfo", &mounts).file("/etc/postgresql/own.conf", "port = 5432"),
+        moved().file("/data/old/postgresql.conf", "port = 5432"),
+        moved().folder("/opt/bitnami"),
+        started_by("/usr/local/bin/postgres"),
+    ] {
         pod.run().succeeds();
     }
 }

@@ -2,8 +2,11 @@
 # Tests what the policy assumes, and prints one line for each assumption. It changes nothing.
 set -u
 : "${PRIMARY_SERVICE:=postgres-primary}"
+. ../../postgres-basic/scripts/logins.sh
+
 . ./client.sh
-. ./mounts.sh
+
+. ../../postgres-basic/scripts/volume.sh
 
 . ./asynchronous.sh
 
@@ -11,35 +14,39 @@ set -u
 
 . ./replication-rule.sh
 
+. ./server.sh
+
 first_line() { printf '%s\n' "$1" | head -n 1; }
 
 # Ends the script if the login fails, because nothing else can be tested then.
 report_login() {
-  if ! message=$(psql -XAtqwc 'select 1' 2>&1); then
-    echo "error: The hooks cannot log in as $PGUSER. If the server runs, set PGUSER and PGPASSWORD, and for another port or socket PGPORT or PGHOST. $(first_line "$message")"
+  if message=$(psql -XAtqwc 'select 1' 2>&1); then can_query=true; else can_query=false; fi
+  (find_server || true; report_client_logins)
+  if ! $can_query; then
+    [ -z "${PGDATA:-}" ] || report_storage "${PGDATA%/}"
+    echo "error: The hooks cannot log in as $PGUSER. If the server runs, the Secret may have changed since the database was created. Otherwise set PGUSER and PGPASSWORD, and for another port or socket PGPORT or PGHOST. $(first_line "$message") [not-checked]"
     exit 0
   elif [ "$(sql 'show is_superuser')" != on ]; then
-    echo "error: The hooks log in as $PGUSER, who is no superuser. Set PGUSER and PGPASSWORD to the superuser."
+    echo "error: The hooks log in as $PGUSER, who is no superuser. Set PGUSER and PGPASSWORD to the superuser. [not-checked]"
     exit 0
   elif ! message=$(timeout 10 psql -h "$GUARDIAN_POD" -XAtqwc 'select 1' 2>&1); then
-    echo "error: Other pods cannot log in as $PGUSER. Check the password, listen_addresses and pg_hba.conf. $(first_line "$message")"
+    echo "error: Other pods cannot log in as $PGUSER. Check whether the Secret has changed, and listen_addresses and pg_hba.conf. $(first_line "$message") [peers-cannot-log-in]"
   else
-    echo "ok: The hooks log in as $PGUSER, also over the network."
+    echo "ok: The hooks can query the server as $PGUSER, also over the network."
   fi
 }
 
 report_data_directory() {
   directory=$(sql 'show data_directory') expected=${PGDATA:-}
-  if [ "$directory" = "${expected%/}" ]; then
-    report_volume "$directory"
-  else
-    echo "error: The server has its data in $directory, but PGDATA is ${expected:-not set}. Set PGDATA to $directory."
+  report_storage "$directory"
+  if [ "$directory" != "${expected%/}" ]; then
+    echo "error: The server has its data in $directory, but PGDATA is ${expected:-not set}. Set PGDATA to $directory. [other-data-folder]"
   fi
 }
 
 report_unix_user() {
   if [ "$(id -u)" = 0 ] && ! command -v gosu > /dev/null; then
-    echo "error: The container runs as root, and the image has no gosu. Set runAsUser to the id of the user postgres."
+    echo "error: The container runs as root, and the image has no gosu. Set runAsUser to the id of the user postgres. [not-checked]"
   fi
 }
 
@@ -54,7 +61,7 @@ report_manager() {
     echo "ok: Nothing else is known to choose the primary."
     return
   fi
-  echo "error: The primary is chosen by $manager, which this policy would fight. Use the policy postgres-basic."
+  echo "error: The primary is chosen by $manager, which this policy would fight. Use the policy postgres-basic. [other-manager]"
 }
 
 report_replication_rule() {
@@ -62,9 +69,9 @@ report_replication_rule() {
   if timeout 10 psql -d "host=$GUARDIAN_POD replication=true" -XAtqwc IDENTIFY_SYSTEM > /dev/null 2>&1; then
     echo "ok: Standbys may replicate from this pod."
   elif [ "$rules" = "$directory/pg_hba.conf" ] && [ -n "$(missing_replication_rules "$rules")" ] && [ "${GUARDIAN_REPLICAS:-1}" = 1 ]; then
-    echo "warning: pg_hba.conf allows no replication yet. The policy adds that when this pod restarts, so restart it before you add pods."
+    echo "warning: pg_hba.conf allows no replication yet. The policy adds that when this pod restarts, so restart it before you add pods. [no-replication-rule]"
   else
-    echo "error: Standbys may not replicate from this pod as $PGUSER. Add the line \`host replication $PGUSER all scram-sha-256\` to $rules, and reload."
+    echo "error: Standbys may not replicate from this pod as $PGUSER. Add the line \`host replication $PGUSER all scram-sha-256\` to $rules, and reload. [no-replication-rule]"
   fi
 }
 
@@ -72,7 +79,7 @@ report_rewind() {
   if [ "$(sql "select 'on' in (current_setting('data_checksums'), current_setting('wal_log_hints'))")" = t ]; then
     echo "ok: A former primary can follow the next one with pg_rewind."
   else
-    echo "warning: Without data checksums, a former primary copies all data again after each switchover. Set wal_log_hints to on."
+    echo "warning: Without data checksums, a former primary copies all data again after each switchover. Set wal_log_hints to on. [no-rewind]"
   fi
 }
 
@@ -81,7 +88,7 @@ report_synchronous_commit() {
   if [ -z "$causes" ]; then
     echo "ok: Each commit waits for a standby."
   else
-    echo "warning: A failover can lose acknowledged commits, because $causes. The example examples/postgres has the arguments that prevent that."
+    echo "warning: A failover can lose acknowledged commits, because $causes. The example examples/postgres has the arguments that prevent that. [asynchronous-replication]"
   fi
 }
 
@@ -89,8 +96,8 @@ report_synchronous_commit() {
 report_service() {
   case $(timeout 5 psql -h "$PRIMARY_SERVICE" -XAtqwc 'select pg_is_in_recovery()' 2> /dev/null) in
   f) echo "ok: The Service $PRIMARY_SERVICE leads to a primary.";;
-  t) echo "error: The Service $PRIMARY_SERVICE leads to a standby. Select the label stateful-guardian.io/role: primary in it.";;
-  *) echo "warning: No primary answers at the Service $PRIMARY_SERVICE. Before the first restart, label the primary: kubectl label pod -n $GUARDIAN_NAMESPACE POD stateful-guardian.io/role=primary";;
+  t) echo "error: The Service $PRIMARY_SERVICE leads to a standby. Select the label stateful-guardian.io/role: primary in it. [service-misses-primary]";;
+  *) echo "warning: No primary answers at the Service $PRIMARY_SERVICE. Before the first restart, label the primary: kubectl label pod -n $GUARDIAN_NAMESPACE POD stateful-guardian.io/role=primary [service-misses-primary]";;
   esac
 }
 

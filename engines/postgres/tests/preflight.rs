@@ -29,8 +29,8 @@ fn preflight() -> Script {
 #[test]
 fn a_healthy_cluster_gets_no_complaint() {
     preflight().run().succeeds().keeps(DATA).prints(
-        "ok: The hooks log in as postgres, also over the network.\n\
-         ok: The data in /var/lib/postgresql/data/main is on the volume at /var/lib/postgresql/data.\n\
+        "ok: The hooks can query the server as postgres, also over the network.\n\
+         ok: The data in /var/lib/postgresql/data/main is on a volume.\n\
          ok: Nothing else is known to choose the primary.\n\
          ok: PostgreSQL flushes each commit to disk.\n\
          ok: Standbys may replicate from this pod.\n\

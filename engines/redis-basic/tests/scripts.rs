@@ -90,6 +90,34 @@ fn a_replica_has_rejoined_only_with_the_data_of_its_primary() {
 }
 
 #[test]
+fn a_replica_stops_waiting_for_a_primary_that_has_another_password() {
+    let pod = |answer: &str| {
+        let replica = format!(
+            r"case $* in
+            -h*ping) echo '{answer}';;
+            *ping) echo PONG;;
+            *cluster* | *config*) exit 1;;
+            *) printf 'role:slave\nmaster_host:db-0\nmaster_port:6379\nmaster_link_status:down\n';;
+            esac"
+        );
+        script("rejoin.sh", "rejoin", &replica).each_sleep_takes(50).run()
+    };
+    for answer in ["AUTH failed: WRONGPASS", "NOAUTH", "ERR AUTH called without any password configured"] {
+        pod(answer).fails().says("[primary-has-other-password]").never_calls("sleep");
+    }
+    for answer in ["PONG", "LOADING", "Connection refused"] {
+        pod(answer).fails().says("not connected to its primary").calls("sleep");
+    }
+}
+
+#[test]
+fn the_identity_is_unknown_while_the_server_loads_or_does_not_answer() {
+    let identity = |server| script("inspect.sh", "identity", server).run();
+    identity(r"printf 'role:master\nloading:1\nrdb_last_load_keys_loaded:0\n'").succeeds().prints("");
+    identity("echo 'Connection refused' >&2; exit 1").succeeds().prints("");
+}
+
+#[test]
 fn a_primary_has_rejoined_unless_its_cluster_is_down() {
     let primary = |cluster| format!("case $* in *ping) echo PONG;; *cluster*) {cluster};; *) echo role:master;; esac");
     script("rejoin.sh", "rejoin", &primary("exit 1")).run().succeeds().never_calls("sleep");
@@ -124,6 +152,7 @@ fn preflight_reports_an_empty_dir_snapshots_and_sentinel() {
     };
     let done = pod("kubernetes.io~empty-dir").run();
     done.succeeds().says("not on a persistent volume").says("warning: Redis has only snapshots").says("error: Sentinel watches");
+    pod("cri/containers/0a1b/volumes/2c3d").run().says("[data-not-on-volume]");
     pod("pvc").run().says("ok: The data folder /data is on a volume");
     script("preflight.sh", "preflight", &server("", "secret")).run().succeeds().says("error: Redis accepts no password");
 }

@@ -2,7 +2,7 @@
 # Checks what this policy assumes, and changes nothing.
 set -eu
 . ./client.sh
-. ../../redis-basic/scripts/checks.sh
+. ./server-checks.sh
 . ./checks.sh
 check_login
 check_volume

@@ -1,0 +1,135 @@
+# shellcheck shell=bash disable=SC2016,SC2034,SC2154 # run.sh and pods.sh share variables with this file.
+# The tests of `inspect`, `preflight`, and the tasks for passwords, collations and certificates.
+# shellcheck source=../certificates.sh
+. "$here/certificates.sh"
+
+inspect() { hook "$1" postgres-basic inspect.sh inspect "${@:2}"; }
+preflight() { hook "$1" postgres-basic preflight.sh tasks.preflight "${@:2}"; }
+store_password() { hook "$1" postgres-basic store-password.sh tasks.store-password "${@:2}"; }
+reindex_collations() { hook "$1" postgres-basic reindex-collations.sh tasks.reindex-collations; }
+failed_logins() { grep -c FATAL "$1.log" || true; }
+
+# set_rules POD RULE... replaces pg_hba.conf.
+set_rules() {
+  local before
+  before=$(sql "$1" -c 'select pg_conf_load_time()')
+  printf '%s\n' "${@:2}" > "$1.volume/pg/pg_hba.conf"
+  sql "$1" -c 'select pg_reload_conf()' > /dev/null
+  eventually answers_true "$1" "select pg_conf_load_time() > '$before'"
+}
+
+# like_the_official_image POD [ARGUMENT...] starts a server that trusts its socket, and has the account of an application.
+like_the_official_image() {
+  local settings=(-h '*' -c log_statement=all "${@:2}")
+  with_volume "$1"
+  initialize "$1" old-secret
+  set_rules "$1" 'local all all trust' 'host all all 127.0.0.1/32 trust' 'host all,replication all all md5'
+  sql "$1" -c 'set log_statement = none' -c "create role \"the shop's\" login password 'old-secret'" -c 'create database shop'
+  printf '%s\n' "CUSTOM_USER=the shop's" CUSTOM_PASSWORD=old-secret CUSTOM_DB=shop >> "$1.env"
+}
+
+tells_facts_and_nothing_else() {
+  like_the_official_image well
+  prints $'^version: PostgreSQL 1[0-9]\\.[0-9]+\nlibc: glibc\nfolder: /data/pg$' inspect well
+  prints 'ok: Clients can log in as postgres.*ok: Clients can log in as the shop' preflight well
+  never_prints 'warning|error' preflight well
+  # A chart sets this variable for another image.
+  never_prints 'warning|error' inspect well POSTGRES_REPLICATION_USER=absent POSTGRES_REPLICATION_PASSWORD=unused
+  check_no_certificate well postgres-basic certificate.sh
+  prints 'already accepts' store_password well
+  [ "$(failed_logins well)" -le "$(grep -c 'FATAL.*starting up' well.log)" ] || die "the server has logged a failed login"
+  stop_pod well
+}
+
+notices_and_stores_a_new_password() {
+  local before new="new-secret '\"\\ :x \$(y) ü"
+  like_the_official_image changed
+  in_pod changed sh -c 'printf %s "$0" > /tmp/new' "$new"
+  local pod=(changed POSTGRES_PASSWORD= POSTGRES_PASSWORD_FILE=/tmp/new "CUSTOM_PASSWORD=$new")
+  prints 'error: [^[]* of postgres in the file /tmp/new[^[]*\[password-rejected\].error: [^[]*shop.s in the variable CUSTOM_PASSWORD' inspect "${pod[@]}"
+  before=$(failed_logins changed)
+  prints 'password-rejected.*password-rejected' inspect "${pod[@]}"
+  [ "$(failed_logins changed)" = "$before" ] || die "a rejected login was repeated"
+  prints 'Secret may have changed.*password-rejected' preflight "${pod[@]}"
+  prints 'password-rejected' hook changed postgres preflight.sh tasks.preflight "PGPORT=${port_of[changed]}" PGHOST=/tmp PRIMARY_SERVICE=localhost "${pod[@]:1}"
+  # Standbys that are locked out, too, must not hold up the task.
+  sql changed -c "alter system set synchronous_standby_names = 'absent'" -c 'select pg_reload_conf()' > /dev/null
+  prints 'postgres is now.*shop.s is now' store_password "${pod[@]}"
+  never_prints 'warning|error' inspect "${pod[@]}"
+  if grep -E 'new-secret|SCRAM-SHA-256\$|PASSWORD .md5' changed.log; then die "the server has logged a password"; fi
+  # A repair by hand is noticed at once.
+  prints 'password-rejected' inspect changed
+  sql changed -c 'set synchronous_commit = local' -c "alter role postgres password 'old-secret'" -c "alter role \"the shop's\" password 'old-secret'"
+  never_prints 'warning|error' inspect changed
+  fails_with 'There is no account renamed' store_password changed CUSTOM_USER=renamed
+  stop_pod changed
+}
+
+does_not_judge_what_it_cannot_try() {
+  local before
+  like_the_official_image ruled
+  set_rules ruled 'local all all trust' 'host all postgres all trust' 'host all all all reject'
+  prints 'asks for no password[^[]*\[not-checked\].*do not admit[^[]*\[not-checked\]$' inspect ruled POSTGRES_PASSWORD=new-secret CUSTOM_PASSWORD=new-secret
+  before=$(failed_logins ruled)
+  never_prints 'error' inspect ruled POSTGRES_PASSWORD=new-secret CUSTOM_PASSWORD=new-secret
+  [ "$(failed_logins ruled)" = "$before" ] || die "a forbidden login was repeated"
+  stop_pod ruled
+}
+
+stores_a_password_without_a_trusted_socket() {
+  local before pod=(locked POSTGRES_PASSWORD=new-secret CUSTOM_PASSWORD=new-secret)
+  like_the_official_image locked
+  set_rules locked 'local all all md5' 'host all all all md5'
+  prints 'version: PostgreSQL 1.*password-rejected.*password-rejected' inspect "${pod[@]}"
+  before=$(failed_logins locked)
+  prints 'password-rejected' inspect "${pod[@]}"
+  [ "$(failed_logins locked)" = "$before" ] || die "a rejected login was repeated"
+  prints 'ok: The data in.*password-rejected.*error: The hooks cannot log in' preflight "${pod[@]}"
+  cp locked.volume/pg/pg_hba.conf rules
+  chmod u-w locked.volume/pg
+  fails_with 'Nothing was stored.*pg_ctl reload' store_password "${pod[@]}"
+  chmod u+w locked.volume/pg
+  prints 'postgres is now.*shop.s is now' store_password "${pod[@]}"
+  cmp rules locked.volume/pg/pg_hba.conf
+  never_prints 'warning|error' inspect "${pod[@]}"
+  fails_with 'authentication failed' sql locked -c 'select 1'
+  stop_pod locked
+}
+
+# The roots of these tests have no locales, so the test records another version for the C locale, which has none.
+repairs_changed_collations() {
+  like_the_official_image sorted
+  sql sorted -c "create database \"it's\"" -d shop -c "create collation old (locale = 'C')" -c 'create table words (word text collate old)' \
+    -c "update pg_collation set collversion = '2.28' where collname = 'old'"
+  never_prints collation-changed preflight sorted
+  sql sorted -d shop -c 'create unique index on words (word)' -c "insert into words values ('a')" \
+    -c "update pg_index set indisready = false where indrelid = 'words'::regclass" -c "insert into words values ('a')"
+  prints 'in the database shop, .*reindex-collations.*\[collation-changed\]' inspect sorted
+  fails_with 'not all rebuilt' reindex_collations sorted
+  prints collation-changed preflight sorted
+  sql sorted -d shop -c 'delete from words'
+  if answers_true sorted "select current_setting('server_version_num')::int >= 150000"; then
+    sql sorted -c "update pg_database set datcollversion = '2.28' where datname = 'it''s'"
+  else
+    sql sorted -c "update pg_collation set collversion = '2.28' where collname = 'C'"
+  fi
+  prints "The indexes of it's are rebuilt.*of shop are rebuilt" reindex_collations sorted
+  never_prints collation-changed inspect sorted
+  prints 'No collation version has changed' reindex_collations sorted
+  stop_pod sorted
+}
+
+serves_a_renewed_certificate() {
+  issue 30
+  sleep 1
+  like_the_official_image secure -c ssl=on -c ssl_cert_file=/tls/tls.crt -c ssl_key_file=/tls/tls.key
+  check_renewal secure postgres-basic certificate.sh
+  never_prints 'warning|error' inspect secure
+  stop_pod secure
+  rm -r image/tls
+}
+
+hook_checks() {
+  run_checks tells_facts_and_nothing_else notices_and_stores_a_new_password does_not_judge_what_it_cannot_try \
+    stores_a_password_without_a_trusted_socket repairs_changed_collations serves_a_renewed_certificate
+}

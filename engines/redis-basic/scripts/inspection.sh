@@ -1,0 +1,34 @@
+# shellcheck shell=sh
+# Serves `identity`, `inspect`, and the certificate's metrics and task. They share a script, because each copy of client.sh counts towards
+# the size of the policy. It needs storage.sh and logins.sh.
+. ./identity.sh
+. ./certificate.sh
+
+print_facts() {
+  _version=$(field valkey_version "$info")
+  if [ -n "$_version" ]; then echo "version: Valkey $_version"; else echo "version: Redis $(field redis_version "$info")"; fi
+  if find_folder; then echo "folder: $folder"; fi
+  # An append-only file that has just been turned on exists only after its first rewrite.
+  case $(field aof_enabled "$info")/$(field aof_base_size "$info")/$(field aof_rewrite_in_progress "$info")$(field aof_rewrite_scheduled "$info") in
+  0/* | 1/0/*1*) echo "setting: appendonly no";;
+  *) echo "setting: appendonly yes";;
+  esac
+}
+
+run_inspection() {
+  # The certificate that this pod's own server still shows may have expired, or come from an authority whose file has been replaced.
+  case $GUARDIAN_HOOK/$REDIS_CLI in *certificate*/*--tls*) REDIS_CLI="${REDIS_CLI%% --tls*} --insecure --tls${REDIS_CLI#* --tls}";; esac
+  if ! info=$(cli info 2>&1); then
+    case $GUARDIAN_HOOK/$info in
+    identity/*) exit 0;;
+    inspect/*NOAUTH*) report_client_logins | sed -n '/^ok:/!p'; exit 0;;
+    *) fail "Redis does not answer: $info";;
+    esac
+  fi
+  case $GUARDIAN_HOOK/$info in
+  identity/*loading:1* | identity/*_mode:sentinel* | inspect/*_mode:sentinel*) ;;
+  identity/*) print_identity;;
+  inspect/*) print_facts; report_client_logins | sed -n '/^ok:/!p';;
+  *) find_certificate_files; run_certificate_hook;;
+  esac
+}

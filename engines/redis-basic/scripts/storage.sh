@@ -1,0 +1,34 @@
+# shellcheck shell=sh
+# shellcheck disable=SC2034,SC2154 # client.sh and the including scripts share variables with this file.
+# Finds out where and how the server keeps its data, also if CONFIG is renamed or forbidden. It needs client.sh, and INFO in `info`.
+. ../../shared/findings.sh
+
+# config_value NAME prints a setting, and fails if CONFIG is renamed or forbidden.
+config_value() { _reply=$(cli config get "$1" 2> /dev/null) && echo "$_reply" | sed -n 2p; }
+
+# Sets `folder`. It fails if that is only a guess.
+find_folder() {
+  if folder=$(config_value dir) && [ -n "$folder" ]; then return; fi
+  if [ -n "$server_process" ] && folder=$(readlink "$server_process/cwd" 2> /dev/null); then return; fi
+  find_data_folder
+  folder=$DATA_FOLDER
+  return 1
+}
+
+is_on_volume() { [ "$(storage_of "$folder")" = volume ]; }
+
+# Succeeds if the server has neither an append-only file nor a save point. Arguments may override the configuration files, so without
+# CONFIG, these count only if there is no snapshot.
+saves_nothing() {
+  [ "$(field aof_enabled "$info")" != 1 ] || return 1
+  if _points=$(config_value save); then [ -z "$_points" ]; return; fi
+  for _file in "$folder"/*.rdb; do [ ! -e "$_file" ] || return 1; done
+  # shellcheck disable=SC2086 # It is a list.
+  awk '$1 == "save" { if ($2 ~ /^[0-9]/) on = 1; else off = 1 } END { exit on || !off }' $config_files /dev/null
+}
+
+# Prints when the server started, as Unix time.
+start_time() {
+  _now=$(field server_time_usec "$info")
+  echo $((${_now:-$(date +%s)000000} / 1000000 - $(field uptime_in_seconds "$info")))
+}
