@@ -45,6 +45,13 @@ check_renewal() {
   prints " $expiry\$" "${expires[@]}"
 }
 
+# check_with_openssl PORT [PROTOCOL] fetches the certificate as in an image that has openssl. Those of the tests have none.
+# shellcheck source=/dev/null disable=SC2154 # run.sh sets `here`.
+check_with_openssl() (
+  for library in certificate certificate-handshake; do . "$here/../../engines/shared/$library.sh"; done
+  [ "$(served_certificate 127.0.0.1 "$@" | end_of_validity | unix_time)" = "$expiry" ] || die "openssl has not found the expiry"
+)
+
 # check_no_certificate POD POLICY SCRIPT
 check_no_certificate() {
   prints '^0$' hook "$@" metrics.tls_certificate_files_changed

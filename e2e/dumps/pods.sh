@@ -42,6 +42,7 @@ new_pod() {
     for directory in data guardian tmp run/mysqld dev; do mount -t tmpfs tmpfs "image/$directory"; done
     if [ -d "$0.volume" ]; then mount --bind "$0.volume" image/data; fi
     for device in null zero urandom; do touch "image/dev/$device"; mount --bind "/dev/$device" "image/dev/$device"; done
+    chmod 755 image/dev
     mkdir -m 1777 image/dev/shm
     ln -s /proc/self/fd image/dev/fd
     mount -t proc proc image/proc

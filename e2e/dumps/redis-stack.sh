@@ -3,6 +3,7 @@
 engine=redis-stack
 # shellcheck source=/dev/null
 . "$here/redis/server.sh"
+ONLY=dumps
 for module in redisearch rejson redistimeseries redisbloom; do server_options+=(--loadmodule "/lib/$module.so"); done
 application_options=(search)
 

@@ -54,6 +54,7 @@ if [ "${ONLY:-}" != dumps ] && declare -F hook_checks > /dev/null; then
   touch tasks.log
   hook_checks
   check_secrecy
+  rm -rf ./*.volume
   echo "ok: the hooks work with $1, in $SECONDS s"
 fi
 [ "${ONLY:-}" != hooks ] || exit 0

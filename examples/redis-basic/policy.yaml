@@ -1374,13 +1374,16 @@ data:
 
     is_on_volume() { [ "$(storage_of "$folder")" = volume ]; }
 
+    has_snapshot() { [ "$(echo "$folder"/*.rdb)" != "$folder/*.rdb" ]; }
+
+    # Prints `on`, `off` or nothing, according to the configuration files.
+    configured_snapshots() { awk '$1 == "save" && answer != "on" { answer = $2 ~ /^[0-9]/ ? "on" : "off" } END { print answer }' $config_files /dev/null; }
+
     # Succeeds if the server has neither an append-only file nor a save point. Arguments may override the configuration files, so without
     # CONFIG, these count only if there is no snapshot.
     saves_nothing() {
       [ "$(field aof_enabled "$info")" != 1 ] || return 1
-      if _points=$(config_value save); then [ -z "$_points" ]; return; fi
-      for _file in "$folder"/*.rdb; do [ ! -e "$_file" ] || return 1; done
-      awk '$1 == "save" { if ($2 ~ /^[0-9]/) on = 1; else off = 1 } END { exit on || !off }' $config_files /dev/null
+      if _points=$(config_value save); then [ -z "$_points" ]; else ! has_snapshot && [ "$(configured_snapshots)" = off ]; fi
     }
 
     # Logs in as a client does, with each password that the pod has. Redis neither logs a rejected login nor locks an account.
@@ -1461,7 +1464,7 @@ data:
         echo "ok: Redis has an append-only file, so its data survives a crash."
       elif saves_nothing; then
         echo "warning: Redis saves no data, so a restarted primary is empty, and its replicas copy that. Unless it is a cache: $_advice [not-persistent]"
-      elif ! config_value save > /dev/null && [ "$(echo "$folder"/*.rdb)" = "$folder/*.rdb" ]; then
+      elif ! config_value save > /dev/null && ! has_snapshot && [ "$(configured_snapshots)" != on ]; then
         echo "warning: Redis has written no file, and the hooks may not run CONFIG to see whether it will. So a restarted primary may be empty. Unless it is a cache, turn on snapshots or appendonly. [not-persistent]"
       else
         echo "warning: Redis has only snapshots, so a crashed primary loses all writes since the last one, also in its replicas. $_advice [loses-writes]"
@@ -1726,13 +1729,16 @@ data:
 
     is_on_volume() { [ "$(storage_of "$folder")" = volume ]; }
 
+    has_snapshot() { [ "$(echo "$folder"/*.rdb)" != "$folder/*.rdb" ]; }
+
+    # Prints `on`, `off` or nothing, according to the configuration files.
+    configured_snapshots() { awk '$1 == "save" && answer != "on" { answer = $2 ~ /^[0-9]/ ? "on" : "off" } END { print answer }' $config_files /dev/null; }
+
     # Succeeds if the server has neither an append-only file nor a save point. Arguments may override the configuration files, so without
     # CONFIG, these count only if there is no snapshot.
     saves_nothing() {
       [ "$(field aof_enabled "$info")" != 1 ] || return 1
-      if _points=$(config_value save); then [ -z "$_points" ]; return; fi
-      for _file in "$folder"/*.rdb; do [ ! -e "$_file" ] || return 1; done
-      awk '$1 == "save" { if ($2 ~ /^[0-9]/) on = 1; else off = 1 } END { exit on || !off }' $config_files /dev/null
+      if _points=$(config_value save); then [ -z "$_points" ]; else ! has_snapshot && [ "$(configured_snapshots)" = off ]; fi
     }
 
     # Prints when the server started, as Unix time.
@@ -1806,7 +1812,7 @@ data:
       # Redis 6.2 does not count what it has loaded. In a snapshot, each database with keys begins with FE, its number, and FB.
       if [ -z "$loaded" ]; then
         if ! $is_folder_known || [ ! -r "$folder" ]; then echo found; return; fi
-        if [ -n "$_time" ] && { [ "$_time" -gt "$started" ] || [ "$(cat "$@" | head -c 4096 | wc -c)" = 4096 ] || od -An -v -tx1 "$@" | tr -d '\n' | grep -q ' fe .. fb'; }; then
+        if [ -n "$_time" ] && { [ "$(cat "$@" | head -c 4096 | wc -c)" = 4096 ] || od -An -v -tx1 "$@" | tr -d '\n' | grep -q ' fe .. fb'; }; then
           echo found; return
         fi
       fi
@@ -1839,7 +1845,7 @@ data:
       fi
     }
 
-    # A replica that is promoted before it has received anything has not.
+    # Succeeds if the data comes from another server. Redis 6.2 only tells whether it has been a replica.
     has_copied_a_primary() {
       case $(field master_link_status "$info")/$(field total_net_repl_input_bytes "$info") in
       up/* | */[1-9]*) return 0;;
@@ -2018,7 +2024,7 @@ data:
       if ! info=$(cli info 2>&1); then
         case $GUARDIAN_HOOK/$info in
         identity/*) exit 0;;
-        inspect/*NOAUTH*) report_client_logins | sed -n '/^ok:/!p'; exit 0;;
+        inspect/*NOAUTH* | inspect/*WRONGPASS*) report_client_logins | sed -n '/^ok:/!p'; exit 0;;
         *) fail "Redis does not answer: $info";;
         esac
       fi

@@ -96,10 +96,12 @@ stores_a_password_without_a_trusted_socket() {
   stop_pod locked
 }
 
-# The roots of these tests have no locales, so the test records another version for the C locale, which has none.
+# The test records an older version. The C locales have none, so one of them gets another name.
 repairs_changed_collations() {
+  mkdir -p image/usr/lib/locale
+  cp -rT /usr/lib/locale/C.utf8 image/usr/lib/locale/en_GB.utf8
   like_the_official_image sorted
-  sql sorted -c "create database \"it's\"" -d shop -c "create collation old (locale = 'C')" -c 'create table words (word text collate old)' \
+  sql sorted -c "create database \"it's\" template template0 locale 'en_GB.utf8'" -d shop -c "create collation old (locale = 'en_GB.utf8')" -c 'create table words (word text collate old)' \
     -c "update pg_collation set collversion = '2.28' where collname = 'old'"
   never_prints collation-changed preflight sorted
   sql sorted -d shop -c 'create unique index on words (word)' -c "insert into words values ('a')" \
@@ -111,7 +113,7 @@ repairs_changed_collations() {
   if answers_true sorted "select current_setting('server_version_num')::int >= 150000"; then
     sql sorted -c "update pg_database set datcollversion = '2.28' where datname = 'it''s'"
   else
-    sql sorted -c "update pg_collation set collversion = '2.28' where collname = 'C'"
+    sql sorted -c "create collation imported (locale = 'en_GB.utf8', version = '2.28')"
   fi
   prints "The indexes of it's are rebuilt.*of shop are rebuilt" reindex_collations sorted
   never_prints collation-changed inspect sorted
@@ -124,6 +126,7 @@ serves_a_renewed_certificate() {
   sleep 1
   like_the_official_image secure -c ssl=on -c ssl_cert_file=/tls/tls.crt -c ssl_key_file=/tls/tls.key
   check_renewal secure postgres-basic certificate.sh
+  check_with_openssl "${port_of[secure]}" postgres
   never_prints 'warning|error' inspect secure
   stop_pod secure
   rm -r image/tls

@@ -61,6 +61,12 @@ knows_a_start_from_a_snapshot() {
   restart rdb nosave "$@"
   run rdb set refilled 1
   prints "${CREATED}size: 1\$" identity rdb
+  # The same with a snapshot that the new server writes at once, as for a replica that connects.
+  restart rdb nosave "$@"
+  sleep 1
+  run rdb save
+  run rdb set refilled 1
+  prints "${CREATED}size: 1\$" identity rdb
   mkdir -m 777 rdb.volume/moved
   restart rdb save "$@" --dir /data/moved
   prints "${CREATED}size: 0\$" identity rdb
@@ -123,6 +129,11 @@ knows_a_cache() {
   never_prints persistence hook cache redis-failover inspect.sh identity KEEPS_DATA=true
   restart cache nosave --save '' --rename-command config ''
   prints '\[not-persistent\]' preflight cache
+  in_pod cache sh -c 'echo save \"\" > /tmp/redis.conf'
+  prints 'persistence: none' identity cache
+  in_pod cache sh -c 'echo save 60 1 > /tmp/redis.conf'
+  never_prints persistence identity cache
+  never_prints not-persistent preflight cache
   restart cache nosave --dir /tmp
   prints $'\npersistence: none$' identity cache
   prints '\[data-not-on-volume\]' preflight cache REDIS_PASSWORD=new-secret
@@ -238,6 +249,7 @@ serves_a_renewed_certificate() {
   eventually grep -q 'Ready to accept' only-tls.log
   never_prints 'warning|error' inspect only-tls
   check_renewal only-tls redis-failover inspect.sh
+  check_with_openssl 6390
   stop_pod only-tls
   rm -r image/tls
 }

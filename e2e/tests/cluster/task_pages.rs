@@ -76,6 +76,7 @@ async fn a_renewed_certificate_is_served_without_a_restart() -> Outcome {
         let before = container_id(&ns.ready("postgres-0").await?);
         reader.run(issue).await?;
         reader.follow("renew-a-certificate.md").await?;
+        reader.run("kubectl -n shop exec postgres-0 -c postgres -- cat /tls/tls.crt | cmp - tls.crt").await?;
         // Both certificates are self-signed, so this client accepts only the new one.
         reader.has_all_rows("postgres-0", "sslmode=verify-full sslrootcert=/tls/tls.crt").await?;
         assert_eq!(container_id(&ns.ready("postgres-0").await?), before);

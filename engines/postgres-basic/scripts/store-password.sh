@@ -59,7 +59,7 @@ case $(psql -XAtqwc '' 2>&1) in *"Peer authentication failed"*) host=127.0.0.1;;
 # The standbys may be locked out, too, so the commit does not wait for them.
 export PGOPTIONS='-c synchronous_commit=local -c default_transaction_read_only=off -c log_statement=none -c log_min_error_statement=panic'
 PGOPTIONS="$PGOPTIONS -c log_min_duration_statement=-1 -c log_min_duration_sample=-1 -c log_transaction_sample_rate=0"
-PGOPTIONS="$PGOPTIONS -c pg_stat_statements.track_utility=off -c pgaudit.log=none"
+PGOPTIONS="$PGOPTIONS -c pg_stat_statements.track_utility=off -c pgaudit.log=none -c lock_timeout=10s"
 problem=''
 each_account store_account
 rm -f /guardian/client-login-* "$REFUSAL_FILE"

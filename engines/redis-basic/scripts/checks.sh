@@ -33,7 +33,7 @@ check_persistence() {
     echo "ok: Redis has an append-only file, so its data survives a crash."
   elif saves_nothing; then
     echo "warning: Redis saves no data, so a restarted primary is empty, and its replicas copy that. Unless it is a cache: $_advice [not-persistent]"
-  elif ! config_value save > /dev/null && [ "$(echo "$folder"/*.rdb)" = "$folder/*.rdb" ]; then
+  elif ! config_value save > /dev/null && ! has_snapshot && [ "$(configured_snapshots)" != on ]; then
     echo "warning: Redis has written no file, and the hooks may not run CONFIG to see whether it will. So a restarted primary may be empty. Unless it is a cache, turn on snapshots or appendonly. [not-persistent]"
   else
     echo "warning: Redis has only snapshots, so a crashed primary loses all writes since the last one, also in its replicas. $_advice [loses-writes]"

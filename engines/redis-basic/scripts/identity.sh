@@ -16,7 +16,7 @@ judge_snapshot() {
   # Redis 6.2 does not count what it has loaded. In a snapshot, each database with keys begins with FE, its number, and FB.
   if [ -z "$loaded" ]; then
     if ! $is_folder_known || [ ! -r "$folder" ]; then echo found; return; fi
-    if [ -n "$_time" ] && { [ "$_time" -gt "$started" ] || [ "$(cat "$@" | head -c 4096 | wc -c)" = 4096 ] || od -An -v -tx1 "$@" | tr -d '\n' | grep -q ' fe .. fb'; }; then
+    if [ -n "$_time" ] && { [ "$(cat "$@" | head -c 4096 | wc -c)" = 4096 ] || od -An -v -tx1 "$@" | tr -d '\n' | grep -q ' fe .. fb'; }; then
       echo found; return
     fi
   fi
@@ -49,7 +49,7 @@ judge_start() {
   fi
 }
 
-# A replica that is promoted before it has received anything has not.
+# Succeeds if the data comes from another server. Redis 6.2 only tells whether it has been a replica.
 has_copied_a_primary() {
   case $(field master_link_status "$info")/$(field total_net_repl_input_bytes "$info") in
   up/* | */[1-9]*) return 0;;

@@ -17,14 +17,17 @@ find_folder() {
 
 is_on_volume() { [ "$(storage_of "$folder")" = volume ]; }
 
+has_snapshot() { [ "$(echo "$folder"/*.rdb)" != "$folder/*.rdb" ]; }
+
+# Prints `on`, `off` or nothing, according to the configuration files.
+# shellcheck disable=SC2086 # It is a list.
+configured_snapshots() { awk '$1 == "save" && answer != "on" { answer = $2 ~ /^[0-9]/ ? "on" : "off" } END { print answer }' $config_files /dev/null; }
+
 # Succeeds if the server has neither an append-only file nor a save point. Arguments may override the configuration files, so without
 # CONFIG, these count only if there is no snapshot.
 saves_nothing() {
   [ "$(field aof_enabled "$info")" != 1 ] || return 1
-  if _points=$(config_value save); then [ -z "$_points" ]; return; fi
-  for _file in "$folder"/*.rdb; do [ ! -e "$_file" ] || return 1; done
-  # shellcheck disable=SC2086 # It is a list.
-  awk '$1 == "save" { if ($2 ~ /^[0-9]/) on = 1; else off = 1 } END { exit on || !off }' $config_files /dev/null
+  if _points=$(config_value save); then [ -z "$_points" ]; else ! has_snapshot && [ "$(configured_snapshots)" = off ]; fi
 }
 
 # Prints when the server started, as Unix time.
