@@ -14,6 +14,7 @@
 //! | `resize`, `lasting` | the next size of a container, and what lasts for a time: holds, failures, rules |
 //! | `volume` | expansions of PVCs, and the replacement of a member's volumes |
 //! | `data`, `content` | whether the data is gone, as the pods and as the backups show it |
+//! | `home` | whose database it is and on which PVCs, and the StatefulSets whose place it has taken |
 //! | `turn` | the turn of the StatefulSet in its group |
 //! | `history` | the records for people |
 
@@ -24,6 +25,7 @@ mod failover;
 mod former;
 mod history;
 mod holder;
+mod home;
 mod lasting;
 pub(crate) mod names;
 mod overdue;
@@ -47,12 +49,13 @@ use serde_json::Value;
 use names::{JOIN, LEAVE, REINIT};
 
 pub use content::{Content, Fingerprint, GoodBackup, Load, Suspicion};
-pub use data::{DataLoss, KnownData};
+pub use data::{DataLoss, EarlierData, KnownData, MemberData};
 pub use episode::{Episode, Run, Scope};
 pub use failover::{Candidate, Failover, Outage, Setback, Stage};
 pub use former::DepartedMember;
 pub use history::{MAX_RECORD, MAX_RECORDS, Record, Verdict, failures};
 pub use holder::Holder;
+pub use home::{Home, Succession};
 pub use lasting::{Failure, Failures, Hold, Released, Shed, TriggeredRule};
 pub use overdue::Overdue;
 pub use resize::Resize;
@@ -456,7 +459,15 @@ impl State {
     /// because some of them may be the new ones.
     pub(crate) fn begin_anew(&mut self) {
         let (volumes, rest) = (std::mem::take(&mut self.volumes), std::mem::take(&mut self.rest));
-        *self = Self { volumes, rest, ..Self::new(&self.set_uid) };
+        let mut new = Self { volumes, rest, ..Self::new(&self.set_uid) };
+        // The older data is not forgotten while it is missed.
+        if self.data.loss.is_some()
+            && self.data.succession.as_ref().is_some_and(|succession| succession.successor == self.set_uid)
+        {
+            new.data = std::mem::take(&mut self.data);
+            (new.content.last_good, new.content.earlier_window) = (self.content.last_good.take(), self.restorable.take());
+        }
+        *self = new;
     }
 }
 

@@ -18,6 +18,7 @@
 //! | `guard_status`, `pending`, `reason` | what people are told: how a StatefulSet is guarded, what waits, and why |
 //! | `checks`, `lint`, `rehearse`, `simulated` | findings in policies and manifests, the simulation of a failure, and the cluster that it shares with the tests |
 //! | `recognition`, `draft` | which database a StatefulSet runs, who forms its cluster, and the first policy for it |
+//! | `succession` | whether a new StatefulSet takes the place of another one without its data |
 //! | `scan` | the risks of databases, whether they are guarded or not |
 //! | `kubernetes`, `names`, `quantity`, `retention`, `sha256`, `yaml` | objects, names and quantities of Kubernetes, data that it deletes, digests, and YAML for `kubectl` |
 
@@ -49,5 +50,6 @@ pub mod scan;
 mod sha256;
 mod simulated;
 pub mod stop;
+pub mod succession;
 pub mod switching;
 pub mod yaml;

@@ -50,6 +50,8 @@ pub const UPDATE_WHY: &str = "stateful-guardian.io/update-why";
 /// Annotation of a StatefulSet or its pod template, with the tag of the database's image as its value: that image may start although the data does
 /// not seem to fit it.
 pub const ALLOW_DATA_CHANGE: &str = "stateful-guardian.io/allow-data-change";
+/// Annotation of a new StatefulSet or its pod template, with the names of its predecessors, separated by commas: it may start without their data.
+pub const ALLOW_EMPTY_START: &str = "stateful-guardian.io/allow-empty-start";
 /// Variable of the `init` hook: `true` if [`ALLOW_DATA_CHANGE`] names the tag of its image.
 pub const ALLOW_DATA_CHANGE_VARIABLE: &str = "GUARDIAN_ALLOW_DATA_CHANGE";
 /// Variable of the `init` hook: the folder of the data, if the command or the variables of the database's container name it.

@@ -180,14 +180,14 @@ webhooks:
   - apiGroups: [apps]
     apiVersions: [v1]
     resources: [statefulsets]
-    operations: [UPDATE, DELETE]
+    operations: [CREATE, UPDATE, DELETE]
     scope: Namespaced
   - apiGroups: [apps]
     apiVersions: [v1]
     resources: [statefulsets/scale]
     operations: [UPDATE]
     scope: Namespaced
-  # Without the webhook, nothing is denied: a StatefulSet can always be scaled and deleted.
+  # Without the webhook, nothing is denied: a StatefulSet can always be created, scaled and deleted.
   failurePolicy: Ignore
   timeoutSeconds: 2
   matchPolicy: Equivalent

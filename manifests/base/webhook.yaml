@@ -37,6 +37,10 @@ rules:
 - apiGroups: [""]
   resources: [pods]
   verbs: [list]
+# A new StatefulSet must not start empty beside the PVCs of its predecessor.
+- apiGroups: [""]
+  resources: [persistentvolumeclaims]
+  verbs: [list]
 # The sidecar of `collect: agent` must be as large as a LimitRange demands, and must fit into the quotas.
 - apiGroups: [""]
   resources: [limitranges, resourcequotas]

@@ -9,6 +9,7 @@
 //! | `ledger` | the ledger of a StatefulSet in its ConfigMap |
 //! | `lease` | what the Lease of an eviction or scale-in says that waits |
 //! | `revision` | the templates of a StatefulSet in its ControllerRevisions |
+//! | `claim` | whether the volume of a PVC is a new one |
 //! | `condition` | the conditions in the status of an object: whether a pod is ready |
 //!
 //! How long the API server may take, and what happens if it takes longer:
@@ -22,6 +23,7 @@
 //! | the configurations that name the webhook's paths | 0.5 s (`paths`) | an unknown path is rejected |
 //! | the Leases that are swept | 30 s (`store`) | the next sweep deletes them |
 
+pub(crate) mod claim;
 mod client;
 pub(crate) mod condition;
 pub(crate) mod lease;

@@ -80,13 +80,14 @@ type Done = Result<(), ExecError>;
 
 impl Collector {
     pub(super) fn new(exec: Arc<dyn Exec>, clock: Clock, samples: Samples, metrics: Metrics) -> Self {
+        let identities = Identities::new(clock.clone());
         let writes = Writes::new(clock.clone());
         let roles = Roles::new(clock, metrics.role_answers.clone());
         Self {
             exec,
             roles,
             writes,
-            identities: Identities::default(),
+            identities,
             samples,
             members_files: MembersFiles::default(),
             metrics,

@@ -17,6 +17,7 @@ use super::record::Recorder;
 use super::retries::Retries;
 use super::runs::Runs;
 use super::starts::Starts;
+use super::successors::Suspects;
 use super::watch::Cluster;
 
 pub(super) struct Context {
@@ -30,6 +31,7 @@ pub(super) struct Context {
     pub(super) recorder: Recorder,
     pub(super) clock: Clock,
     pub(super) retries: Retries,
+    pub(super) suspects: Suspects,
 }
 
 impl Context {
@@ -49,6 +51,7 @@ impl Context {
         self.ledgers.forget(set);
         self.retries.forget(set);
         self.starts.forget(set);
+        self.suspects.forget(set);
         self.cluster.own_failures.forget(set);
     }
 

@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use futures::{Stream, StreamExt as _, future};
+use futures::{Stream, StreamExt as _, stream};
 use guardian_core::ledger::{Episode, Ledger, LedgerError, NAME_PREFIX, State, name_for};
 use k8s_openapi::api::core::v1::ConfigMap;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
@@ -91,12 +91,14 @@ impl Ledgers {
     /// memory, or was deleted. Only metadata is transferred, 1 kB per write.
     pub(super) fn written_by_others(self: Arc<Self>) -> impl Stream<Item = SetKey> + use<> {
         let maps: Api<PartialObjectMeta<ConfigMap>> = Api::all(self.client.clone());
-        quiet(events(maps, labelled(LEDGER)), "ledgers").filter_map(move |event| {
-            self.memory.lock().names.see(&event, |map| set_of(&map.metadata));
-            future::ready(match event {
-                Event::Apply(map) | Event::InitApply(map) => self.is_outdated(&map.metadata),
-                Event::Delete(map) => self.deleted(&map.metadata),
-                Event::Init | Event::InitDone => None,
+        quiet(events(maps, labelled(LEDGER)), "ledgers").flat_map(move |event| {
+            let named = self.memory.lock().names.see(&event, |map| set_of(&map.metadata));
+            stream::iter(match event {
+                Event::Apply(map) | Event::InitApply(map) => Vec::from_iter(self.is_outdated(&map.metadata)),
+                Event::Delete(map) => Vec::from_iter(self.deleted(&map.metadata)),
+                Event::Init => Vec::new(),
+                // Only now is it known which ledgers have no StatefulSet.
+                Event::InitDone => named.into_iter().flatten().filter(|set| self.kept(set).is_none()).collect(),
             })
         })
     }
@@ -110,6 +112,26 @@ impl Ledgers {
     /// The StatefulSets that have a ledger, whether or not they still exist.
     pub(super) fn known(&self) -> BTreeSet<SetKey> {
         self.memory.lock().names.known().iter().flatten().cloned().collect()
+    }
+
+    /// Whether the watch has shown a ledger of this StatefulSet.
+    pub(super) fn exists(&self, set: &SetKey) -> bool {
+        self.memory.lock().names.known().contains(&Some(set.clone()))
+    }
+
+    /// The names of the StatefulSets in the namespace of this one that have a ledger.
+    pub(super) fn beside(&self, set: &SetKey) -> Vec<String> {
+        let memory = self.memory.lock();
+        let from_here = memory.names.known().range(Some(set.named(""))..).flatten();
+        from_here.take_while(|other| other.namespace == set.namespace).map(|other| other.name.clone()).collect()
+    }
+
+    /// The last known state. It is read if there is none.
+    pub(super) async fn state(&self, set: &SetKey, set_uid: &str) -> Result<Arc<State>, StoreError> {
+        match self.remembered(set) {
+            Some(state) => Ok(state),
+            None => Ok(Arc::new(self.load(set, set_uid).await?.ledger.state)),
+        }
     }
 
     /// Returns the StatefulSet of a ledger that has been deleted. If it could not be read, the StatefulSet has been waiting for this.

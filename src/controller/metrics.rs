@@ -244,6 +244,11 @@ impl Metrics {
         self.overdue.show(set, state.ticks.iter().filter_map(overdue));
         self.backup_overdue.show(set, state.backups.iter().filter_map(overdue));
         self.backup_problems.show(set, state.backup_problems().map(|problem| ([problem], 1)));
+        self.loss(set, state);
+    }
+
+    /// Sets whether the data of a StatefulSet is gone.
+    pub(super) fn loss(&self, set: &SetKey, state: &State) {
         let backup = state.backup_before_loss().map_or("", |backup| &backup.id);
         let archived = state.archived_before_loss().map(|moment| moment.to_string()).unwrap_or_default();
         self.data_lost.show(set, state.data.loss.as_ref().map(|_| ([backup, &archived], 1)));

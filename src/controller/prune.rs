@@ -9,12 +9,13 @@ use std::time::Duration;
 use guardian_core::ledger::name_for;
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{ConfigMap, PersistentVolumeClaim};
-use kube::api::ListParams;
+use kube::api::{ListParams, ObjectMeta};
 use kube::{Api, Client, ResourceExt as _};
 use tokio::time::{Instant, sleep};
 
 use super::observed::claimants;
 use super::{Context, SetKey};
+use crate::cluster::ledger::read;
 use crate::cluster::{ApiError, call, if_unchanged};
 use crate::errors;
 
@@ -73,14 +74,17 @@ async fn prune(client: &Client, set: &SetKey) -> Result<bool, ApiError> {
     let sets: Api<StatefulSet> = Api::namespaced(client.clone(), &set.namespace);
     let claims: Api<PersistentVolumeClaim> = Api::namespaced(client.clone(), &set.namespace);
     let name = name_for(&set.name);
-    let Some(ledger) = call("read a ledger without a StatefulSet", ledgers.get_metadata_opt(&name)).await? else {
+    let Some(ledger) = call("read a ledger without a StatefulSet", ledgers.get_opt(&name)).await? else {
         return Ok(false);
     };
     if call("read the StatefulSet of a ledger", sets.get_metadata_opt(&set.name)).await?.is_some() {
         return Ok(false);
     }
     let claims = call("list the PVCs of a namespace", claims.list_metadata(&ListParams::default())).await?;
-    if claims.items.iter().any(|claim| claimants(&claim.metadata).contains(set)) {
+    // The name of an ordinary PVC does not show its StatefulSet.
+    let home = read(&ledger).ok().and_then(|ledger| ledger.state.data.home).unwrap_or_default();
+    let is_home = |claim: &ObjectMeta| home.claims.values().any(|uid| claim.uid.as_ref() == Some(uid));
+    if claims.items.iter().any(|claim| claimants(&claim.metadata).contains(set) || is_home(&claim.metadata)) {
         return Ok(false);
     }
     match call("delete a ledger", ledgers.delete(&name, &if_unchanged(ledger.uid(), ledger.resource_version()))).await {

@@ -63,6 +63,13 @@ fn name(set: SetKey, due: &mut Due, context: &Context) {
     if context.cluster.is_complete() && context.cluster.has_waiting_init(&set) {
         context.starts.hurry(set.clone());
     }
+    // One of the others may be the successor of a StatefulSet that is gone.
+    if context.cluster.set(&set).is_none() && context.ledgers.exists(&set) && context.cluster.is_enabled(&set.namespace) {
+        let has_database = |other: &SetKey| context.cluster.set(other).is_some_and(|other| other.footprint().database.is_some());
+        for other in context.cluster.sets_of(&set.namespace).into_iter().filter(has_database) {
+            due.name(other, Instant::now());
+        }
+    }
     due.name(set, Instant::now());
 }
 

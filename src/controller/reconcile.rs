@@ -26,7 +26,7 @@ use super::ledger::StoreError;
 use super::observed::StatefulSet;
 use super::pass::Pass;
 use super::stops::AT_ONCE;
-use super::{Context, SetKey, action, group};
+use super::{Context, SetKey, action, group, successors};
 use crate::cluster::ledger::StoredLedger;
 use crate::errors;
 
@@ -39,9 +39,10 @@ pub(super) async fn reconcile(
     since: Instant,
     context: &Context,
 ) -> Result<Option<Duration>, StoreError> {
+    let of_successor = successors::notice(key, set, context).await?;
     let again = pass(key, set, since, context).await?;
     record_own_failures(key, set, context).await?;
-    Ok(again.into_iter().chain(finish_snapshot(key, set, context).await?).min())
+    Ok(again.into_iter().chain(of_successor).chain(finish_snapshot(key, set, context).await?).min())
 }
 
 async fn pass(key: &SetKey, set: &StatefulSet, since: Instant, context: &Context) -> Result<Option<Duration>, StoreError> {
@@ -101,6 +102,10 @@ fn rest(key: &SetKey, set: &StatefulSet, context: &Context) {
         let waits = matches!(context.cluster.guard(set), Guard::Held(reason::Hold::PolicyNotApproved, _));
         let waits = waits.then_some(reason::Hold::PolicyNotApproved.as_str());
         context.recorder.metrics.held(key, waits.into_iter(), std::iter::empty());
+        // A successor often has no policy, and so no guarded pods.
+        if let Some(state) = context.ledgers.remembered(key).filter(|state| state.data.succession.is_some()) {
+            context.recorder.metrics.loss(key, &state);
+        }
     } else {
         // After disabling a namespace, users may delete its ledgers for good.
         context.ledgers.forget(key);

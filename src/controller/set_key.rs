@@ -15,6 +15,11 @@ impl SetKey {
         Some(Self { namespace: metadata.namespace.clone()?, name: metadata.name.clone()? })
     }
 
+    /// Another StatefulSet in its namespace.
+    pub(super) fn named(&self, name: &str) -> Self {
+        Self { namespace: self.namespace.clone(), name: name.to_owned() }
+    }
+
     /// An object of this name in the namespace of the StatefulSet.
     pub(super) fn beside<K: Lookup<DynamicType = ()>>(&self, name: &str) -> ObjectRef<K> {
         ObjectRef::new(name).within(&self.namespace)

@@ -1,5 +1,6 @@
 //! The state of the cluster, kept up to date by watches, and which StatefulSet each change affects.
 
+mod claims;
 mod stopping;
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -7,6 +7,7 @@
 //! | `leases` | the Leases of evictions and scale-ins that wait |
 //! | `questions` | questions that a review raises, and that the known facts do not answer |
 //! | `running_template` | the template of the pods that a recreated StatefulSet takes over |
+//! | `surroundings` | what shows whether a new StatefulSet has a predecessor |
 //! | `shared` | one read for all reviews that wait at the same time |
 //! | `objects` | the objects that such questions are about, with only the fields that are needed |
 
@@ -16,6 +17,7 @@ mod objects;
 mod questions;
 mod running_template;
 mod shared;
+mod surroundings;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -26,6 +28,7 @@ use arc_swap::ArcSwap;
 use futures::StreamExt as _;
 use guardian_core::admission::{ClusterFacts, Limits, Review};
 use guardian_core::policy::Policies;
+use guardian_core::succession::Surroundings;
 use k8s_openapi::api::scheduling::v1::PriorityClass;
 use kube::api::PartialObjectMeta;
 use kube::runtime::watcher::Event;
@@ -64,6 +67,7 @@ pub struct Store {
     /// The policies of a namespace, and whether it has a ConfigMap with their label. `None` if they cannot be read.
     policy_reads: SharedReads<Option<(Policies, bool)>>,
     limit_reads: SharedReads<Limits>,
+    surrounding_reads: SharedReads<Option<Surroundings>>,
 }
 
 impl Store {
@@ -77,6 +81,7 @@ impl Store {
             ledgers: Mutex::default(),
             policy_reads: SharedReads::new(),
             limit_reads: SharedReads::new(),
+            surrounding_reads: SharedReads::new(),
             client: bounded(client),
             installation: installation.to_owned(),
             recording: tokio::sync::Mutex::new(()),

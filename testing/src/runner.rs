@@ -164,6 +164,11 @@ impl Runner {
         self.says(pod, &format!("metrics.{metric}"), text);
     }
 
+    /// The same for the command `identity`.
+    pub fn identifies(&self, pod: &str, text: &str) {
+        self.says(pod, "identity", text);
+    }
+
     fn says(&self, pod: &str, name: &str, text: &str) {
         let probe = Probe { takes: Duration::from_millis(50), result: RunResult::Exited { code: 0 }, prints: text.to_owned() };
         self.lock().probes.insert((pod.to_owned(), name.to_owned()), probe);

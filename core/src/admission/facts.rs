@@ -11,6 +11,7 @@ use super::verdict::{Question, Reason, Verdict};
 use crate::ledger::{self, State};
 use crate::names;
 use crate::policy::{ByNamespace, Labels, Policy};
+use crate::succession::Surroundings;
 
 /// How long the guardian's controller may be silent before requests no longer wait for it: another one takes over within 20 s.
 const SILENCE: SignedDuration = SignedDuration::from_secs(60);
@@ -56,6 +57,8 @@ pub struct ClusterFacts {
     pub revisions: Option<Vec<Revision>>,
     /// The names of the volume and of the StatefulSet for which the request's PVC is created, if they were looked up.
     pub claimant: Option<(String, String)>,
+    /// What is beside the StatefulSet that the request creates, if that was looked up.
+    pub surroundings: Option<Surroundings>,
 }
 
 /// What is known about an object that the request does not contain.

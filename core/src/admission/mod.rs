@@ -19,6 +19,7 @@
 //! | `delay` | requests that wait: evictions, scale-ins, updates |
 //! | `guard`, `validate`, `serving` | scale-ins and deletions that a policy denies, policies themselves, and selectors of Services |
 //! | `data_change` | a version or a data folder that the data cannot follow |
+//! | `successor` | a new StatefulSet that would start empty beside the data of its predecessor |
 //! | `volumes` | the size of a new PVC, and warnings about sizes |
 //! | `json`, `shape`, `digest` | JSON that is read in place: its values, their types, and a digest of them |
 //! | `tree`, `editor`, `patch` | JSON that is edited, and the patch that comes of it |
@@ -43,6 +44,7 @@ mod serving;
 mod shape;
 mod stateful_set;
 mod strip;
+mod successor;
 mod template;
 #[cfg(test)]
 mod tests;
@@ -65,6 +67,7 @@ pub use plan::{shell_container, stop_seconds};
 pub use record::InjectionRecord;
 pub use review::{Author, Resource, Review, ReviewError, Verb};
 pub use shape::ShapeError;
+pub use successor::footprint;
 pub use verdict::{Decision, Question, Reason, ScaleIn, Verdict, Wait};
 
 use json::Json;
@@ -114,6 +117,7 @@ pub fn validate(review: &Review<'_>, facts: &ClusterFacts, now: Timestamp) -> Ve
         {
             delay::warn_of_delay(review, facts, now, guard::judge(review, facts))
         }
+        ("apps/v1/StatefulSet", "", Verb::Create) if of_a_set => successor::judge(review, facts),
         // Requests in older API versions arrive converted.
         ("policy/v1/Eviction", "eviction", Verb::Create) if of_a_pod => delay::evict(review, facts, now),
         ("v1/Pod", "", Verb::Delete) if of_a_pod => delay::delete_pod(review, facts, now),

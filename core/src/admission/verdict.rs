@@ -105,6 +105,8 @@ pub enum Question {
     Group(String),
     /// Which templates has the request's StatefulSet had?
     Revisions,
+    /// Which StatefulSets, PVCs and ledgers are beside the StatefulSet that the request creates?
+    Surroundings,
     /// Is the guardian's controller there?
     Controller,
     /// May the user run commands in the pods of the request's namespace?
@@ -184,6 +186,8 @@ pub enum Reason {
     DeletionDenied,
     /// The new pod template has a version or a data folder that the data cannot follow.
     DataCannotFollow,
+    /// A new StatefulSet would start empty beside the PVCs of its predecessor.
+    EmptySuccessor,
     /// Would be denied if the StatefulSet or its namespace were not on hold.
     Held,
     /// A deletion that policies never deny: the pods stay, or Kubernetes itself deletes the dependents of a deleted owner.

@@ -69,11 +69,14 @@ impl State {
             (None, _) if self.backups.get(BACKUP).is_some_and(|run| run.succeeded.is_some()) => {
                 format!("Find the newest backup before that with `guardian backup list {target}`, and run {}. ", restore("ID"))
             }
+            // `elsewhere` names the backups of a predecessor.
+            (None, None) if self.data.succession.as_ref().is_some_and(|succession| succession.has_backup) => String::new(),
             (None, None) => "The guardian knows no backup of it. ".to_owned(),
             (None, Some(_)) => String::new(),
         };
+        let elsewhere: String = self.data.elsewhere.iter().flat_map(|sentence| [sentence, " "]).collect();
         Some(format!(
-            "the data is gone since {since:.0}, because {why}. {}{of_dump}If the present data is right, run `guardian backup accept {target}`",
+            "the data is gone since {since:.0}, because {why}. {elsewhere}{}{of_dump}If the present data is right, run `guardian backup accept {target}`",
             of_archive.unwrap_or_default()
         ))
     }

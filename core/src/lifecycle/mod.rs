@@ -58,6 +58,7 @@ pub use observed::{
     Container, Departed, HandOver, Loss, Node, Observed, Pending, Pod, RunEnd, ScaleIn, Set, Terminated, Volume, WriteReport,
     WriteResult,
 };
+pub use observed::{Identity, IdentityReport, OwnData};
 pub use scenarios::failover::STOP_GRACE;
 pub use scenarios::fence::OUT_OF_SERVICE;
 pub use scenarios::hand_over::setback;

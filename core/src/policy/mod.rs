@@ -141,6 +141,8 @@ pub struct Policy {
     pub traffic: Option<Traffic>,
     /// Whether each pod has a file with all members of the StatefulSet.
     pub members: bool,
+    /// Whether the database may lose its data without an alarm.
+    pub cache: bool,
     /// How pods are updated; `None` for the StatefulSet's own strategy.
     pub update: Option<Update>,
     /// With its own strategy: whether a pod is recreated that does not work and keeps Kubernetes from updating the others.

@@ -174,6 +174,7 @@ impl Check<'_> {
             tasks: self.tasks(document.tasks),
             traffic: document.traffic.map(|t| self.traffic(t)),
             members: document.members.unwrap_or_default(),
+            cache: document.cache.unwrap_or_default(),
             update: document.update.and_then(|u| self.update(u)),
             unblocks,
             volumes: self.volumes(document.volumes),

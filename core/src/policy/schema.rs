@@ -78,6 +78,8 @@ pub(super) struct Document {
     pub(super) traffic: Option<Traffic>,
     /// If `true`, a [file](roles.md#members) in each pod lists all members
     pub(super) members: Option<bool>,
+    /// If `true`, the database is a [cache](data.md#caches): nothing is reported or refused because it starts empty
+    pub(super) cache: Option<bool>,
     /// How pods are updated. Default: Kubernetes follows the StatefulSet's `updateStrategy`
     pub(super) update: Option<Update>,
     /// [Sizes of the PVCs](volumes.md#grow-a-volume), by their name in `volumeClaimTemplates`

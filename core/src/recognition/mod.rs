@@ -15,12 +15,14 @@
 //! | `neighbours` | the few objects of a namespace that can matter for a StatefulSet |
 //! | `kafka` | Kafka listeners to which the hooks cannot log in |
 //! | `stored_data` | where the data is, and which versions can open it |
+//! | `footprint` | whose database a StatefulSet is, and on which PVCs |
 //! | `shell` | images that have no shell |
 
 mod arrangement;
 mod container;
 mod database;
 mod fit;
+mod footprint;
 mod group;
 mod kafka;
 mod neighbours;
@@ -36,6 +38,7 @@ pub use arrangement::Arrangement;
 pub(crate) use database::image_names;
 pub use database::{Database, Unsupported};
 pub use fit::{SENTINEL_HOST, another_database};
+pub use footprint::{Footprint, releases};
 pub use group::group;
 pub use neighbours::Neighbours;
 pub(crate) use neighbours::words;

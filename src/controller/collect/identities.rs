@@ -1,49 +1,77 @@
-//! The identity of the data that each pod has printed, kept as long as the pod is asked for it.
+//! What each pod has printed about its data, kept as long as the same containers run and the pod is asked for it.
 
 use std::collections::BTreeMap;
 
-use guardian_core::lifecycle::Pod;
+use guardian_core::lifecycle::{Identity, IdentityReport, Pod};
 use guardian_core::probe::{self, Failure};
 use guardian_hook::protocol::Sample;
 
 use super::query::{Container, ContainerQueries, Query};
 use crate::controller::SetKey;
+use crate::controller::clock::Clock;
 use crate::mutex::Mutex;
 
-/// A longer output is no identity.
-const LONGEST: usize = 128;
+/// The answers of all pods that are asked.
+pub(crate) struct Identities {
+    clock: Clock,
+    /// By StatefulSet, then by the pod's UID.
+    pods: Mutex<BTreeMap<SetKey, BTreeMap<String, Asked>>>,
+}
 
-/// By StatefulSet, then by the pod's UID. A pod that has printed none has `None`.
+/// A pod that is asked.
 #[derive(Default)]
-pub(crate) struct Identities(Mutex<BTreeMap<SetKey, BTreeMap<String, Option<String>>>>);
+struct Asked {
+    /// The name of the container that answers.
+    container: String,
+    /// Its `containerID`, once the pod has been observed.
+    id: Option<String>,
+    answer: Option<IdentityReport>,
+}
 
 impl Identities {
+    pub(super) fn new(clock: Clock) -> Self {
+        Self { clock, pods: Mutex::default() }
+    }
+
     /// Forgets the pods that no longer run or are no longer asked.
     pub(super) fn keep(&self, set: &SetKey, asked: &BTreeMap<Container, ContainerQueries>) {
         let is_asked =
             |asking: &ContainerQueries| asking.runs && asking.queries.iter().any(|query| matches!(query, Query::Identity(_)));
-        let mut all = self.0.lock();
+        let mut all = self.pods.lock();
         let mut before = all.remove(set).unwrap_or_default();
-        let pods = asked.iter().filter(|(_, asking)| is_asked(asking)).map(|(container, _)| &container.pod_uid);
-        let now: BTreeMap<_, _> = pods.map(|uid| (uid.clone(), before.remove(uid).flatten())).collect();
+        let kept = |(Container { pod_uid, name, .. }, _): (&Container, _)| {
+            (pod_uid.clone(), Asked { container: name.clone(), ..before.remove(pod_uid).unwrap_or_default() })
+        };
+        let now: BTreeMap<_, _> = asked.iter().filter(|(_, asking)| is_asked(asking)).map(kept).collect();
         if !now.is_empty() {
             all.insert(set.clone(), now);
         }
     }
 
-    /// The answers of these pods, by ordinal.
-    pub(crate) fn of(&self, set: &SetKey, pods: &BTreeMap<u32, Pod>) -> BTreeMap<u32, String> {
-        let all = self.0.lock();
-        pods.iter().filter_map(|(ordinal, pod)| Some((*ordinal, all.get(set)?.get(&pod.uid)?.clone()?))).collect()
+    /// The answers of these pods, by ordinal. That of an earlier container is dropped: a pod may stay ready during a quick restart.
+    pub(crate) fn of(&self, set: &SetKey, pods: &BTreeMap<u32, Pod>) -> BTreeMap<u32, IdentityReport> {
+        let mut all = self.pods.lock();
+        let current = |(ordinal, pod): (&u32, &Pod)| {
+            let asked = all.get_mut(set)?.get_mut(&pod.uid)?;
+            let id = &pod.containers.get(&asked.container)?.id;
+            if asked.id.replace(id.clone()).is_some_and(|before| before != *id) {
+                asked.answer = None;
+            }
+            Some((*ordinal, asked.answer.clone()?))
+        };
+        pods.iter().filter_map(current).collect()
     }
 
-    /// Stores the answer of a pod, if that is one word. Returns whether it differs from that pod's previous one.
+    /// Stores the answer of a pod. Returns whether it differs from that pod's previous one.
     pub(super) fn hear(&self, set: &SetKey, pod_uid: &str, answer: Result<&Sample, Failure>) -> bool {
-        let is_word = |text: &&str| (1..=LONGEST).contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_graphic());
-        let word = answer.and_then(probe::output).ok().map(str::trim).filter(is_word).map(str::to_owned);
-        let mut all = self.0.lock();
-        all.get_mut(set)
-            .and_then(|pods| pods.get_mut(pod_uid))
-            .is_some_and(|known| std::mem::replace(known, word.clone()) != word)
+        let identity = answer.and_then(probe::output).ok().and_then(Identity::parse);
+        let mut all = self.pods.lock();
+        let Some(Asked { answer, .. }) = all.get_mut(set).and_then(|pods| pods.get_mut(pod_uid)) else { return false };
+        let before = answer.take();
+        *answer = identity.map(|identity| {
+            let same = before.as_ref().filter(|before| before.identity.name() == identity.name());
+            IdentityReport { since: same.map_or_else(|| self.clock.now(), |same| same.since), identity }
+        });
+        *answer != before
     }
 }

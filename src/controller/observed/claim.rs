@@ -1,17 +1,16 @@
 //! PersistentVolumeClaims.
 
-use guardian_core::{lifecycle, names, quantity};
+use guardian_core::{lifecycle, names, quantity, succession};
 use k8s_openapi::api::core::v1::PersistentVolumeClaim as CoreClaim;
 use kube::api::ObjectMeta;
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 
 use super::slim::keep;
+use crate::cluster::claim::{BOUND_BY_CONTROLLER, is_reused};
 use crate::cluster::condition::{Condition, is_true};
 use crate::controller::SetKey;
 
-/// Annotation of a PVC for which Kubernetes has chosen the PersistentVolume.
-const BOUND_BY_CONTROLLER: &str = "pv.kubernetes.io/bound-by-controller";
 /// Annotation of a PVC that pvc-autoresizer expands.
 const AUTORESIZER: &str = "resize.topolvm.io/storage_limit";
 
@@ -87,7 +86,7 @@ impl Claim {
             uid: metadata.uid.clone()?,
             created: metadata.creation_timestamp.as_ref()?.0,
             is_copy: self.spec.data_source.or(self.spec.data_source_ref).is_some(),
-            is_reused: self.is_reused(),
+            is_reused: is_reused(metadata, &self.spec.volume_name),
             is_member: mark.is_some_and(|of| of == set),
         })
     }
@@ -111,12 +110,11 @@ impl Claim {
         })
     }
 
-    /// Whether its PersistentVolume existed before: it was provisioned for another PVC, whose UID it has in its name, or a user has named it in this one.
-    fn is_reused(&self) -> bool {
-        let (metadata, volume) = (&self.metadata, self.spec.volume_name.as_str());
-        let is_of_another = |uid: &str| uid.len() == 36 && metadata.uid.as_deref() != Some(uid);
-        let is_chosen = || !metadata.annotations.as_ref().is_some_and(|all| all.contains_key(BOUND_BY_CONTROLLER));
-        !volume.is_empty() && (volume.strip_prefix("pvc-").is_some_and(is_of_another) || is_chosen())
+    /// As it matters for the successor of a StatefulSet; `None` if it is being deleted.
+    pub(crate) fn lasting(&self) -> Option<succession::Claim> {
+        let volume = self.observed("").filter(|_| self.metadata.deletion_timestamp.is_none())?;
+        let has_source = volume.is_copy || volume.is_reused;
+        Some(succession::Claim { uid: volume.uid, created: volume.created, has_source, ..succession::Claim::default() })
     }
 }
 

@@ -2,9 +2,11 @@
 
 use std::collections::BTreeMap;
 use std::ops::Deref;
+use std::sync::Arc;
 
 use guardian_core::lifecycle;
 use guardian_core::names;
+use guardian_core::recognition::Footprint;
 use guardian_core::stop::Owner;
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::apps::v1::StatefulSet as CoreStatefulSet;
@@ -21,12 +23,33 @@ use crate::marks;
 /// A StatefulSet, guarded or not.
 #[derive(Clone, Debug, Deserialize, kube::Resource)]
 #[resource(inherit = "CoreStatefulSet")]
+#[serde(try_from = "Value")]
 pub(crate) struct StatefulSet {
     pub(crate) metadata: ObjectMeta,
+    spec: SetSpec,
+    status: SetStatus,
+    footprint: Arc<Footprint>,
+}
+
+/// What is kept of its fields.
+#[derive(Deserialize)]
+struct Fields {
+    metadata: ObjectMeta,
     #[serde(default)]
     spec: SetSpec,
     #[serde(default)]
     status: SetStatus,
+}
+
+/// The footprint needs the whole template, which is too large to keep.
+impl TryFrom<Value> for StatefulSet {
+    type Error = serde_json::Error;
+
+    fn try_from(set: Value) -> Result<Self, Self::Error> {
+        let footprint = Arc::new(Footprint::of(&set));
+        let Fields { metadata, spec, status } = serde_json::from_value(set)?;
+        Ok(Self { metadata, spec, status, footprint })
+    }
 }
 
 #[derive(Clone, Debug, Default, Deserialize)]
@@ -136,6 +159,16 @@ impl StatefulSet {
         let labels = self.metadata.labels.take();
         keep(&mut self.metadata, &[], &[names::HOLD, names::POLICY, names::INJECT, names::UPDATE, names::UPDATE_WHY]);
         self.metadata.labels = labels;
+    }
+
+    /// Whose database it is, and on which PVCs.
+    pub(crate) const fn footprint(&self) -> &Arc<Footprint> {
+        &self.footprint
+    }
+
+    /// Whether one of its pods is ready.
+    pub(crate) const fn has_ready_pod(&self) -> bool {
+        self.status.ready_replicas > 0
     }
 
     /// `spec.template.metadata.labels`.

@@ -1,6 +1,7 @@
 //! The objects that questions are about, with only the fields that are needed.
 
 use guardian_core::admission::{Pod, StoredObject};
+use guardian_core::recognition::Footprint;
 use guardian_core::{kubernetes, names, retention};
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::Pod as CorePod;
@@ -41,6 +42,13 @@ pub(super) struct SlimSet {
 impl SlimSet {
     pub(super) fn has_volume(&self, name: &str) -> bool {
         kubernetes::list(&self.spec, "/volumeClaimTemplates").iter().any(|template| kubernetes::name(template) == name)
+    }
+
+    /// `None` if it is being deleted.
+    pub(super) fn footprint(self) -> Option<Footprint> {
+        let Self { metadata, spec } = self;
+        let metadata = ObjectMeta { managed_fields: None, ..metadata };
+        metadata.deletion_timestamp.is_none().then(|| Footprint::of(&json!({"metadata": metadata, "spec": spec})))
     }
 
     pub(super) fn known(self) -> StoredObject {

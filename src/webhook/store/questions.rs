@@ -100,6 +100,10 @@ impl Store {
                     facts.revisions = self.revisions(review).await?;
                     Ok(facts.revisions.is_some())
                 }
+                Question::Surroundings => {
+                    facts.surroundings = self.surroundings(review).await?;
+                    Ok(facts.surroundings.is_some())
+                }
                 Question::Controller => {
                     facts.controller = self.controller().await?;
                     Ok(facts.controller.is_some())

@@ -11,6 +11,7 @@ mod failovers;
 mod hand_overs;
 mod leadership;
 mod lives;
+mod lost_data;
 mod members;
 mod metrics;
 mod nodes;

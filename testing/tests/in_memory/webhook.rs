@@ -4,6 +4,7 @@
 mod approvals;
 mod hostile;
 mod recreated;
+mod successors;
 
 use std::path::Path;
 use std::sync::Arc;

@@ -17,6 +17,7 @@ mod reviews;
 mod same_again;
 mod scale_ins;
 mod serving;
+mod successors;
 mod testdata;
 mod updates;
 mod volumes;

@@ -11,6 +11,7 @@ use super::around::{Budget, Service};
 use super::disk::{Disk, Mounts};
 use super::gauge::Gauge;
 use super::group::Group;
+use super::identity::IdentityReport;
 use super::pod::{Departed, Pod};
 use super::writes::WriteReport;
 use crate::backup::announcement::Announcement;
@@ -39,7 +40,7 @@ pub struct Observed {
     /// What the policy's write check has found; `None` while no pod is asked anything.
     pub writes: Option<WriteReport>,
     /// What the policy's command `identity` has printed last, by ordinal.
-    pub identities: BTreeMap<u32, String>,
+    pub identities: BTreeMap<u32, IdentityReport>,
     /// Its group. It has no others if the policy names none.
     pub group: Group,
     /// The values that the rules of its policy evaluate, by `RULE/POD UID`.

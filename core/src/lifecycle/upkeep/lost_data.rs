@@ -1,33 +1,63 @@
-//! Notices that a database runs on other data than before: its identity has changed, or no member has its volume any more.
+//! Notices that a database runs on other data than before: its identity has changed, a primary has started empty, or no member has its
+//! volume any more.
 //!
-//! The loss stays in the ledger until a person accepts it, a restore ends, or the earlier identity is back.
+//! The loss stays in the ledger until a person accepts it, a restore ends, or the earlier data is back.
+
+mod creations;
+#[cfg(test)]
+mod tests;
 
 use std::collections::BTreeSet;
 
-use crate::ledger::{DataLoss, Fingerprint, KnownData, Record, Verdict};
+use jiff::SignedDuration;
+
+use crate::ledger::{DataLoss, Fingerprint, KnownData};
 use crate::lifecycle::driver::change::Change;
 use crate::lifecycle::driver::step::Step;
 use crate::lifecycle::driver::view::{Decision, View};
+use crate::lifecycle::observed::{Identity, IdentityReport};
 
 /// The usual roles of a pod that has only a copy of the data.
 const REPLICAS: [&str; 6] = ["replica", "standby", "secondary", "slave", "follower", "member"];
+/// How long one of several pods may be a primary with other data. Sentinel and the scripts of charts need a moment to make it a replica.
+const SETTLES_WITHIN: SignedDuration = SignedDuration::from_secs(30);
+
+/// What shows a loss.
+struct Sign {
+    /// A clause that says what was seen.
+    why: String,
+    /// The pod that has other data; `None` if it concerns all.
+    ordinal: Option<u32>,
+}
 
 pub(crate) fn notice(view: &View<'_>, decision: &mut Decision) {
     let (before, mut data) = (&view.ledger.data, view.ledger.data.clone());
-    if view.policy.is_none() {
-        return;
-    }
-    let of_volumes = compare_volumes(view, &mut data);
-    let of_identity = compare_identity(view, &mut data);
+    let Some(policy) = view.policy else { return };
+    data.is_cache = policy.cache;
     data.has_only_replicas = has_only_replicas(view).unwrap_or(data.has_only_replicas);
-    data.loss = data.loss.or(of_volumes.or(of_identity).map(|why| DataLoss { since: view.now, why }));
-    let (reason, message) = match (&before.loss, &data.loss) {
-        (None, Some(loss)) => ("DataLost", Some(format!("the data is gone, because {}", loss.why))),
-        (Some(_), None) => ("DataBack", Some("the database has its earlier data again".to_owned())),
-        _ => ("", None),
-    };
+    if policy.identity.is_none() {
+        // They would be out of date if the policy got the command back.
+        (data.members, data.is_volatile) = Default::default();
+    }
+    if policy.cache {
+        data.accept();
+    } else {
+        let of_volumes = compare_volumes(view, &mut data).map(|why| Sign { why, ordinal: None });
+        let of_identity = compare_identity(view, &mut data, decision);
+        let of_creations = creations::compare(view, &mut data, decision);
+        let sign = of_volumes.filter(|_| !data.is_volatile).or(of_identity).or(of_creations);
+        match sign.filter(|_| data.loss.is_none()) {
+            Some(sign) => {
+                data.earlier = creations::earlier(view, &before.members, sign.ordinal);
+                data.elsewhere = sign.ordinal.map(|ordinal| elsewhere(view, ordinal)).unwrap_or_default();
+                data.loss = Some(DataLoss { since: view.now, why: sign.why });
+            }
+            None if data.loss.is_none() => (data.earlier, data.elsewhere) = Default::default(),
+            None => {}
+        }
+    }
     if data != *before {
-        let record = message.map(|message| Record::new("data", &reason, Verdict::Noted, message, view.now));
+        let record = data.record_since(before, view.now);
         decision.steps.push(Step::Note { change: Change::Data(Box::new(data)), record });
     }
 }
@@ -41,8 +71,10 @@ fn compare_volumes(view: &View<'_>, data: &mut KnownData) -> Option<String> {
     let may_have_data = volumes
         .values()
         .any(|volume| known.contains(&Fingerprint::short(&volume.uid)) || volume.is_copy || volume.is_reused || volume.is_member);
-    let first =
-        volumes.values().next().filter(|_| !may_have_data && !data.has_only_replicas && !known.is_subset(&data.lost_volumes))?;
+    let first = volumes
+        .values()
+        .next()
+        .filter(|_| !may_have_data && !view.ledger.data.has_only_replicas && !known.is_subset(&data.lost_volumes))?;
     data.lost_volumes = known;
     Some(if ordinals.len() == 1 {
         format!("the only copy was on a volume that is lost, and PVC {} is a new one", first.claim)
@@ -51,123 +83,66 @@ fn compare_volumes(view: &View<'_>, data: &mut KnownData) -> Option<String> {
     })
 }
 
-/// Learns the identity, ends a loss if it is back, or says how it has changed.
-fn compare_identity(view: &View<'_>, data: &mut KnownData) -> Option<String> {
-    let identities = &view.observed.identities;
-    let first = identities.values().next()?;
-    let Some(known) = &data.identity else {
-        // Pods that disagree teach nothing.
-        data.identity = identities.values().all(|other| other == first).then(|| first.clone()).filter(|_| data.loss.is_none());
-        return None;
-    };
-    let Some((ordinal, other)) = identities.iter().find(|(_, identity)| *identity != known) else {
+/// Learns the identity that all members share, ends a loss if it is back, or says how it has changed.
+fn compare_identity(view: &View<'_>, data: &mut KnownData, decision: &mut Decision) -> Option<Sign> {
+    let mut words = view.observed.identities.iter().filter_map(|(ordinal, report)| match &report.identity {
+        Identity::Shared(word) => Some((*ordinal, word, report)),
+        Identity::Own(_) => None,
+    });
+    let (first, word, _) = words.clone().next()?;
+    // Pods that disagree teach nothing.
+    if data.identity.is_none() && data.loss.is_none() && words.clone().all(|(_, other, _)| other == word) {
+        data.identity = Some(word.clone());
+    }
+    let known = data.identity.as_ref()?;
+    let Some((ordinal, other, report)) = words.find(|(_, other, _)| *other != known) else {
         data.loss = None;
+        confirm(view, data, first);
         return None;
     };
-    Some(format!("the identity of the data in pod {} is {other} instead of {known}", view.observed.pod_name(*ordinal)))
+    let why = format!("the identity of the data in pod {} is {other} instead of {known}", view.observed.pod_name(ordinal));
+    is_settled(view, report, decision).then_some(Sign { why, ordinal: Some(ordinal) })
+}
+
+/// Whether a pod has had other data for so long that it is no new replica. If not, the decision is made again at that time.
+fn is_settled(view: &View<'_>, report: &IdentityReport, decision: &mut Decision) -> bool {
+    let is_alone = view.observed.set.ordinals.len() == 1 && view.observed.group.others.is_empty();
+    let settles = report.since.saturating_add(SETTLES_WITHIN).ok().filter(|at| !is_alone && view.now < *at);
+    settles.inspect(|at| decision.look_again(*at)).is_none()
+}
+
+/// Notes the template with which a pod runs on the right data.
+fn confirm(view: &View<'_>, data: &mut KnownData, ordinal: u32) {
+    if let Some(pod) = view.observed.pods.get(&ordinal).filter(|_| data.loss.is_none()) {
+        data.revision.clone_from(&pod.revision);
+    }
+}
+
+/// Sentences that say where the data may still be which this pod lacks.
+fn elsewhere(view: &View<'_>, ordinal: u32) -> Vec<String> {
+    let (observed, revision) = (view.observed, &view.ledger.data.revision);
+    let is_changed = !revision.is_empty() && observed.pods.get(&ordinal).is_some_and(|pod| pod.revision != *revision);
+    let of_template = is_changed.then(|| {
+        format!("The pod template has changed, so the old files may still be in the folder that revision {revision} has used.")
+    });
+    let is_empty = |report: &IdentityReport| matches!(&report.identity, Identity::Own(own) if !own.has_data);
+    let others =
+        observed.staying().filter(|(other, _)| *other != ordinal && !observed.identities.get(other).is_some_and(is_empty));
+    let replicas = others.filter(|(_, pod)| pod.role.as_deref().is_some_and(is_replica)).map(|(_, pod)| pod.name.clone());
+    let sets = observed.group.others.iter().map(|other| format!("StatefulSet {}", other.name));
+    let replicas: Vec<String> = replicas.chain(sets).take(3).collect();
+    let of_replicas = (!replicas.is_empty())
+        .then(|| format!("A replica may still have the data, unless it has copied the new primary: {}.", replicas.join(", ")));
+    of_template.into_iter().chain(of_replicas).collect()
+}
+
+fn is_replica(role: &str) -> bool {
+    REPLICAS.contains(&role)
 }
 
 /// `None` while a pod has no role. A StatefulSet that has had a primary does not count, because its replicas only wait for the next one.
 fn has_only_replicas(view: &View<'_>) -> Option<bool> {
     let role = |ordinal| view.observed.pods.get(&ordinal)?.role.as_deref();
     let roles = view.observed.set.ordinals.clone().map(role).collect::<Option<Vec<&str>>>().filter(|roles| !roles.is_empty())?;
-    Some(view.ledger.holders.is_empty() && roles.iter().all(|role| REPLICAS.contains(role)))
-}
-
-#[cfg(test)]
-mod tests {
-    use crate::lifecycle::tests::example::{Example, OK};
-
-    fn with_volumes(replicas: u32) -> Example {
-        let mut example = Example::at_rest(replicas);
-        example.observed.set.has_volumes = true;
-        (0..replicas).for_each(|ordinal| lose_volume(&mut example, ordinal));
-        example.play(&OK);
-        assert_eq!(loss(&example), None);
-        example
-    }
-
-    fn lose_volume(example: &mut Example, ordinal: u32) {
-        example.later(5);
-        example.new_volume(ordinal);
-        example.new_pod(ordinal);
-    }
-
-    fn loss(example: &Example) -> Option<&str> {
-        example.ledger.state.data.loss.as_ref().map(|loss| loss.why.as_str())
-    }
-
-    #[test]
-    fn the_loss_of_the_only_volume_is_reported_until_it_is_accepted_and_then_not_again() {
-        let mut example = with_volumes(1);
-        lose_volume(&mut example, 0);
-        example.pass();
-        assert!(loss(&example).unwrap().contains("the only copy"));
-        let mut accepted_early = example.clone();
-        example.play(&OK);
-        assert!(loss(&example).is_some());
-        accepted_early.ledger.state.data.accept();
-        accepted_early.play(&OK);
-        assert_eq!(loss(&accepted_early), None);
-        lose_volume(&mut accepted_early, 0);
-        accepted_early.pass();
-        assert!(loss(&accepted_early).is_some());
-    }
-
-    #[test]
-    fn members_may_lose_their_volumes_in_turn_but_not_at_once() {
-        let mut example = with_volumes(3);
-        for ordinal in 0..3 {
-            lose_volume(&mut example, ordinal);
-            example.play(&OK);
-        }
-        assert_eq!(loss(&example), None);
-        (0..3).for_each(|ordinal| lose_volume(&mut example, ordinal));
-        example.pass();
-        assert_eq!(loss(&example), Some("the volumes of all members are lost"));
-    }
-
-    #[test]
-    fn a_restart_a_restored_volume_and_a_new_replica_of_another_set_are_no_loss() {
-        let stories: [fn(&mut Example); 3] = [
-            |example| example.new_pod(0),
-            |example| {
-                lose_volume(example, 0);
-                example.observed.volumes.get_mut(&0).unwrap().is_copy = true;
-            },
-            |example| {
-                example.observed.pods.get_mut(&0).unwrap().role = Some("replica".into());
-                example.pass();
-                lose_volume(example, 0);
-            },
-        ];
-        for story in stories {
-            let mut example = with_volumes(1);
-            story(&mut example);
-            example.play(&OK);
-            assert_eq!(loss(&example), None);
-        }
-    }
-
-    #[test]
-    fn another_identity_is_a_loss_until_the_earlier_one_is_back_or_it_is_accepted() {
-        let mut example = Example::at_rest(2);
-        let hear = |example: &mut Example, heard: &[(u32, &str)]| {
-            example.observed.identities = heard.iter().map(|(ordinal, identity)| (*ordinal, (*identity).to_owned())).collect();
-            example.pass();
-            loss(example).map(str::to_owned)
-        };
-        // The first answer, a silence, and a failover.
-        for heard in [&[(0, "7")][..], &[], &[(1, "7")]] {
-            assert_eq!(hear(&mut example, heard), None);
-        }
-        assert_eq!(
-            hear(&mut example, &[(0, "9"), (1, "7")]).unwrap(),
-            "the identity of the data in pod redis-0 is 9 instead of 7"
-        );
-        assert!(hear(&mut example, &[]).is_some() && hear(&mut example, &[(0, "7")]).is_none());
-        assert!(hear(&mut example, &[(0, "9")]).is_some());
-        example.ledger.state.data.accept();
-        assert!(hear(&mut example, &[(0, "9")]).is_none() && hear(&mut example, &[(0, "7")]).is_some());
-    }
+    Some(view.ledger.holders.is_empty() && roles.iter().all(|role| is_replica(role)))
 }

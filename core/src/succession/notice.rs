@@ -1,0 +1,102 @@
+//! What the controller writes into the ledgers: the home of a database, and the loss that its successor means.
+
+use std::collections::BTreeMap;
+
+use jiff::{SignedDuration, Timestamp};
+
+use super::{Claim, Predecessor, Surroundings, place_of, predecessors};
+use crate::ledger::{DataLoss, EarlierData, Fingerprint, Home, KnownData, State, Succession};
+use crate::recognition::Footprint;
+
+/// A StatefulSet that has run beside another one for longer is a second database. Argo CD may prune only when a person says so.
+const REPLACES_WITHIN: SignedDuration = SignedDuration::from_hours(24);
+
+/// Records the home of a guarded StatefulSet. `claim` finds a PVC by its name. During a loss, the home stays that of the lost data.
+pub fn remember(set: &Footprint, claim: impl Fn(&str) -> Option<Claim>, state: &mut State, now: Timestamp) {
+    if state.set_uid != set.uid || state.answered.is_empty() || state.data.loss.is_some() {
+        return;
+    }
+    let claims: BTreeMap<_, _> = set.data_claims().filter_map(|(name, _)| claim(&name).map(|claim| (name, claim.uid))).collect();
+    if set.ordinals.is_empty() {
+        state.data.home.iter_mut().for_each(|home| home.stopped = home.stopped.or(Some(now)));
+    } else if !claims.is_empty() {
+        let Home { since, rest, .. } = state.data.home.take().unwrap_or_else(|| Home { since: now, ..Home::default() });
+        state.data.home = Some(Home { claims, since, rest, ..place_of(set) });
+    }
+}
+
+/// Records that a StatefulSet has taken the place of others, as a loss unless that was intended. Ends the loss if it has their PVCs again.
+/// `state` is the ledger with its name, which may still be that of its predecessor.
+pub fn notice(namespace: &str, set: &Footprint, around: &Surroundings, state: &mut State, now: Timestamp) {
+    end_loss(set, around, state);
+    let created = set.created.unwrap_or(now);
+    let judged = state.data.succession.clone().filter(|succession| succession.successor == set.uid);
+    let is_replaced = |old: &Predecessor<'_>| {
+        let follows = created.as_second() >= old.home.since.as_second() && now.duration_since(created) <= REPLACES_WITHIN;
+        let is_judged = judged.as_ref().is_some_and(|judged| judged.predecessors.contains(&old.state.set_uid));
+        !old.exists && !is_judged && (old.name == set.name || follows)
+    };
+    let replaced: Vec<Predecessor<'_>> = predecessors(set, around).into_iter().filter(is_replaced).collect();
+    if replaced.is_empty() {
+        return;
+    }
+    let missed = replaced.iter().find(|old| !is_intended(set, old, state));
+    // An open loss keeps its PVCs.
+    let earlier = judged.or_else(|| state.data.succession.clone().filter(|_| state.data.loss.is_some()));
+    let mut succession = Succession { successor: set.uid.clone(), ..earlier.unwrap_or_default() };
+    succession.predecessors.extend(replaced.iter().map(|old| old.state.set_uid.clone()));
+    if let Some(old) = missed.filter(|_| state.data.loss.is_none()) {
+        let of_backups = backups(namespace, set, old);
+        (succession.claims, succession.has_backup) = (old.home.claims.clone(), of_backups.is_some());
+        let why = if old.name == set.name {
+            format!("StatefulSet {} was created again without its volumes", set.name)
+        } else {
+            format!("StatefulSet {} has taken the place of {} without its volumes", set.name, old.name)
+        };
+        let of_claims = format!("The old data is still on {}: keep that, and go back to the previous manifests.", old.claims());
+        let KnownData { identity, members, .. } = old.state.data.clone();
+        // New keys cannot be told from the old ones.
+        let earlier = EarlierData { members, ordinal: set.ordinals.start, is_refilled: true, ..EarlierData::default() };
+        let data = &mut state.data;
+        (data.identity, data.earlier) = (identity, Some(earlier).filter(|earlier| !earlier.members.is_empty()));
+        data.elsewhere = [of_claims].into_iter().chain(of_backups).collect();
+        data.loss = Some(DataLoss { since: now, why });
+    }
+    state.data.succession = Some(succession);
+}
+
+/// Whether a person has allowed the empty start, or the data was moved: by a restore, by replication, or while the predecessor was stopped.
+fn is_intended(set: &Footprint, old: &Predecessor<'_>, state: &State) -> bool {
+    let (data, is_own) = (&state.data, state.set_uid == set.uid);
+    let is_restored = state.content.accepted.is_some() || state.content.incomplete.is_some();
+    let has_same_data = data.identity.is_some() && data.identity == old.state.data.identity;
+    let was_stopped = old.home.stopped.is_some() && old.home.stopped > set.created;
+    set.allowed.contains(old.name) || was_stopped || is_own && (is_restored || has_same_data || data.is_volatile)
+}
+
+/// The way to the backups of a predecessor with another name.
+fn backups(namespace: &str, set: &Footprint, old: &Predecessor<'_>) -> Option<String> {
+    let backup = old.state.content.last_good.as_ref().filter(|_| old.name != set.name)?;
+    Some(format!(
+        "Its newest backup is {0} of {1:.0}, and `guardian restore -n {namespace} {2} --of {namespace}/{3} --backup {0} --replace` restores it once a \
+         policy guards {2}.",
+        backup.id, backup.time, set.name, old.name
+    ))
+}
+
+/// The loss ends if the StatefulSet has the old PVCs. It does not concern a later StatefulSet with the same name once those are deleted.
+fn end_loss(set: &Footprint, around: &Surroundings, state: &mut State) {
+    let Some(succession) = state.data.succession.as_ref().filter(|it| state.data.loss.is_some() && !it.claims.is_empty()) else {
+        // A later loss has another cause.
+        state.data.succession.iter_mut().for_each(|succession| (succession.claims, succession.has_backup) = Default::default());
+        return;
+    };
+    let left = || succession.claims.iter().filter(|(name, uid)| around.has_claim(name, uid));
+    if left().any(|(name, _)| set.uses(name)) || succession.successor != set.uid && left().next().is_none() {
+        state.data.accept();
+        state.data.succession = None;
+        // Leaving the empty volumes is no further loss.
+        state.data.lost_volumes =
+            state.answered.values().filter_map(|start| start.volume.as_deref()).map(Fingerprint::short).collect();
+    }
+}

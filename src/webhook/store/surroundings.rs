@@ -1,0 +1,84 @@
+//! The StatefulSets, PVCs and ledgers beside a new StatefulSet, which show whether it has a predecessor.
+
+use std::sync::Arc;
+
+use futures::future::try_join_all;
+use guardian_core::admission::{self, Review};
+use guardian_core::ledger::{NAME_PREFIX, name_for};
+use guardian_core::recognition::releases;
+use guardian_core::succession::{Claim, Surroundings};
+use k8s_openapi::api::core::v1::{ConfigMap, PersistentVolumeClaim};
+use kube::api::ListParams;
+use kube::{Api, ResourceExt as _};
+use serde_json::json;
+
+use super::Store;
+use super::objects::SlimSet;
+use crate::cluster::claim::is_reused;
+use crate::cluster::ledger;
+
+/// Maximum number of ledgers that are read for one review. Each has up to 0.5 MiB.
+const MOST_LEDGERS: usize = 16;
+
+impl Store {
+    /// `None` if there can be no predecessor. That costs no request in a namespace without ledgers, or for a StatefulSet without a database.
+    pub(super) async fn surroundings(&self, review: &Review<'_>) -> kube::Result<Option<Surroundings>> {
+        let namespace = review.namespace.as_ref();
+        let names = self.sets_with_ledger(namespace);
+        let Some(set) = (!names.is_empty()).then(|| admission::footprint(review)).flatten().filter(|set| set.database.is_some())
+        else {
+            return Ok(None);
+        };
+        let read = self.surrounding_reads.get(namespace, Box::pin(self.read_objects(namespace))).await;
+        let Some(mut around) = Option::clone(&read) else { return Ok(None) };
+        let maps: Api<ConfigMap> = Api::namespaced(self.client.clone(), namespace);
+        let read = async |name: &str| {
+            // The webhook may list ConfigMaps, but not get them.
+            let found = maps.list(&ListParams::default().fields(&format!("metadata.name={}", name_for(name)))).await?;
+            let state = found.items.iter().find_map(|map| ledger::read(map).ok()).map(|ledger| Arc::new(ledger.state));
+            Ok::<_, kube::Error>(state.map(|state| (name.to_owned(), state)))
+        };
+        let wanted = around.ledgers_for(&set, names.iter().map(String::as_str));
+        let ledgers = try_join_all(wanted.into_iter().take(MOST_LEDGERS).map(read).collect::<Vec<_>>()).await?;
+        around.ledgers = ledgers.into_iter().flatten().collect();
+        Ok(Some(around))
+    }
+
+    fn sets_with_ledger(&self, namespace: &str) -> Vec<String> {
+        let ledgers = self.ledgers.lock();
+        let here = ledgers.known().range((namespace.to_owned(), String::new())..).take_while(|(of, _)| of == namespace);
+        here.filter_map(|(_, name)| name.strip_prefix(NAME_PREFIX)).map(str::to_owned).collect()
+    }
+
+    /// The StatefulSets and PVCs of a namespace; `None` if they cannot be read, or if there is no PVC.
+    async fn read_objects(&self, namespace: &str) -> Option<Surroundings> {
+        let sets: Api<SlimSet> = Api::namespaced(self.client.clone(), namespace);
+        let claims: Api<PersistentVolumeClaim> = Api::namespaced(self.client.clone(), namespace);
+        let all = ListParams::default();
+        let (sets, claims) = tokio::try_join!(sets.list(&all), claims.list(&all))
+            .inspect_err(|error| tracing::warn!(namespace, %error, "it is unknown whether a new StatefulSet has a predecessor"))
+            .ok()
+            .filter(|(_, claims)| !claims.items.is_empty())?;
+        Some(Surroundings {
+            sets: sets.items.into_iter().filter_map(SlimSet::footprint).map(Arc::new).collect(),
+            claims: claims.items.iter().filter_map(|claim| Some((claim.name_any(), known(claim)?))).collect(),
+            ..Surroundings::default()
+        })
+    }
+}
+
+/// `None` if it is being deleted.
+fn known(claim: &PersistentVolumeClaim) -> Option<Claim> {
+    let metadata = Some(&claim.metadata).filter(|metadata| metadata.deletion_timestamp.is_none())?;
+    let has_source = claim.spec.as_ref().is_some_and(|spec| {
+        spec.data_source.is_some()
+            || spec.data_source_ref.is_some()
+            || is_reused(metadata, spec.volume_name.as_deref().unwrap_or_default())
+    });
+    Some(Claim {
+        uid: metadata.uid.clone()?,
+        created: metadata.creation_timestamp.as_ref()?.0,
+        has_source,
+        releases: releases(&json!({"metadata": {"labels": metadata.labels}})),
+    })
+}
