@@ -17,7 +17,7 @@ use super::record::Recorder;
 use super::retries::Retries;
 use super::runs::Runs;
 use super::starts::Starts;
-use super::successors::Suspects;
+use super::suspects::Suspects;
 use super::watch::Cluster;
 
 pub(super) struct Context {

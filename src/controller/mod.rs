@@ -7,7 +7,7 @@
 //! | `queue`, `due`, `retries` | which StatefulSet is reconciled next, and when again after a failure |
 //! | `reconcile` | collects what is known about it, in an order that matters |
 //! | `pass` | decides, writes the ledger, and acts |
-//! | `successors` | notices a StatefulSet that has taken the place of another one without its data |
+//! | `successors`, `suspects` | notice a StatefulSet that has taken the place of another one without its data |
 //! | `context`, `set_key` | what every pass uses, and which StatefulSet is meant |
 //! | **what is known** | |
 //! | `watch`, `observed` | the watched state of the cluster, and which StatefulSet a change affects |
@@ -63,6 +63,7 @@ mod snapshots;
 mod starts;
 mod stops;
 mod successors;
+mod suspects;
 mod toggles;
 mod watch;
 
@@ -182,7 +183,7 @@ async fn lead(client: Client, config: Config, policies: WatchedPolicies, metrics
         recorder: Recorder::new(config.clock.clone(), events, metrics.clone()),
         clock: config.clock,
         retries: Retries::default(),
-        suspects: successors::Suspects::default(),
+        suspects: suspects::Suspects::default(),
     });
 
     // All of these name StatefulSets that are due.

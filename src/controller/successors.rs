@@ -3,39 +3,18 @@
 //! This runs before each pass, because that clears the ledger of an earlier StatefulSet with the same name. It also runs for a StatefulSet that
 //! no policy selects, which gets a ledger for the purpose.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use guardian_core::ledger::State;
 use guardian_core::succession::{self, Surroundings};
-use tokio::time::Instant;
 
 use super::ledger::StoreError;
 use super::observed::StatefulSet;
 use super::{Context, SetKey};
-use crate::mutex::Mutex;
 
-/// Whoever deletes a StatefulSet on purpose deletes its PVCs a moment later, so a loss is reported only if they stay for this long.
-const CLAIMS_FOLLOW: Duration = Duration::from_secs(20);
 /// Pause after a ledger could not be read.
 const READ_AGAIN: Duration = Duration::from_secs(15);
-
-/// The StatefulSets whose predecessor has just gone, and since when that is known.
-#[derive(Default)]
-pub(super) struct Suspects(Mutex<BTreeMap<SetKey, Instant>>);
-
-impl Suspects {
-    pub(super) fn forget(&self, set: &SetKey) {
-        self.0.lock().remove(set);
-    }
-
-    /// How much longer the report has to wait.
-    fn wait(&self, set: &SetKey) -> Option<Duration> {
-        let since = *self.0.lock().entry(set.clone()).or_insert_with(Instant::now);
-        CLAIMS_FOLLOW.checked_sub(since.elapsed()).filter(|rest| !rest.is_zero())
-    }
-}
 
 /// Returns when to look again. It costs no request unless a ledger is unknown or has to change.
 pub(super) async fn notice(key: &SetKey, set: &StatefulSet, context: &Context) -> Result<Option<Duration>, StoreError> {
@@ -58,7 +37,9 @@ pub(super) async fn notice(key: &SetKey, set: &StatefulSet, context: &Context) -
     let mut around = Surroundings::default();
     if !is_cache && (is_recreated || has_orphan || own.data.succession.is_some()) {
         around = cluster.namespace_of(key);
-        for name in around.ledgers_for(footprint, names.iter().map(String::as_str)).into_iter().filter(|name| *name != key.name) {
+        let mut others = around.ledgers_for(footprint, names.iter().map(String::as_str));
+        others.retain(|name| *name != key.name);
+        for name in others {
             match ledgers.state(&key.named(name), "").await {
                 Ok(state) => drop(around.ledgers.insert(name.to_owned(), state)),
                 Err(StoreError::Ledger(_)) => {}
@@ -90,6 +71,9 @@ pub(super) async fn notice(key: &SetKey, set: &StatefulSet, context: &Context) -
     }
     let mut stored = ledgers.load(key, &footprint.uid).await?;
     let data = changed(&Arc::new(stored.ledger.state.clone()));
+    if data == stored.ledger.state.data {
+        return Ok(None);
+    }
     let record = data.record_since(&stored.ledger.state.data, now);
     record.iter().for_each(|record| stored.ledger.record(record));
     stored.ledger.state.data = data;

@@ -93,7 +93,7 @@ impl Footprint {
 
     /// The names of the PVCs with its data, and for each whether Kubernetes creates it from a template.
     pub fn data_claims(&self) -> impl Iterator<Item = (String, bool)> {
-        self.volumes.iter().filter(|volume| volume.has_data).flat_map(|volume| {
+        self.volumes.iter().filter(|volume| volume.has_data).flat_map(move |volume| {
             let of_pods = self.ordinals.clone().take(if volume.is_template { MOST_MEMBERS } else { 0 });
             let of_pods = of_pods.map(move |ordinal| (format!("{}-{}-{ordinal}", volume.name, self.name), true));
             of_pods.chain((!volume.is_template).then(|| (volume.name.clone(), false)))

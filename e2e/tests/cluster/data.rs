@@ -28,12 +28,12 @@ pub(crate) async fn until_status(ns: &Namespace, set: &str, words: &str) -> Outc
     .await
 }
 
-async fn sql(ns: &Namespace, statement: &str) -> Outcome<String> {
+pub(crate) async fn sql(ns: &Namespace, statement: &str) -> Outcome<String> {
     let command = ["psql", "-XAt", "-U", "shop", "-d", "postgres", "-c", statement];
     eventually(statement, async || ns.kubectl.exec("postgres-0", &command).await).await
 }
 
-async fn with_orders(ns: &Namespace) -> Outcome {
+pub(crate) async fn with_orders(ns: &Namespace) -> Outcome {
     install(ns, "examples/postgres-basic/statefulset.yaml").await?;
     ns.settled("postgres").await?;
     sql(ns, "create table orders as select generate_series(1, 1000)").await?;

@@ -20,6 +20,7 @@ mod groups;
 mod guards;
 mod hand_overs;
 mod lives;
+mod lost_data;
 mod members;
 mod metrics;
 mod namespaces;

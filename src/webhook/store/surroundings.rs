@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use futures::future::try_join_all;
 use guardian_core::admission::{self, Review};
-use guardian_core::ledger::{NAME_PREFIX, name_for};
+use guardian_core::ledger::{NAME_PREFIX, State, name_for};
 use guardian_core::recognition::releases;
 use guardian_core::succession::{Claim, Surroundings};
 use k8s_openapi::api::core::v1::{ConfigMap, PersistentVolumeClaim};
@@ -31,17 +31,18 @@ impl Store {
         };
         let read = self.surrounding_reads.get(namespace, Box::pin(self.read_objects(namespace))).await;
         let Some(mut around) = Option::clone(&read) else { return Ok(None) };
-        let maps: Api<ConfigMap> = Api::namespaced(self.client.clone(), namespace);
-        let read = async |name: &str| {
-            // The webhook may list ConfigMaps, but not get them.
-            let found = maps.list(&ListParams::default().fields(&format!("metadata.name={}", name_for(name)))).await?;
-            let state = found.items.iter().find_map(|map| ledger::read(map).ok()).map(|ledger| Arc::new(ledger.state));
-            Ok::<_, kube::Error>(state.map(|state| (name.to_owned(), state)))
-        };
         let wanted = around.ledgers_for(&set, names.iter().map(String::as_str));
-        let ledgers = try_join_all(wanted.into_iter().take(MOST_LEDGERS).map(read).collect::<Vec<_>>()).await?;
-        around.ledgers = ledgers.into_iter().flatten().collect();
+        let reads: Vec<_> = wanted.into_iter().take(MOST_LEDGERS).map(|name| self.state_of(namespace, name)).collect();
+        around.ledgers = try_join_all(reads).await?.into_iter().flatten().collect();
         Ok(Some(around))
+    }
+
+    /// The name of a StatefulSet with its ledger, if that can be read.
+    async fn state_of(&self, namespace: &str, set: &str) -> kube::Result<Option<(String, Arc<State>)>> {
+        let maps: Api<ConfigMap> = Api::namespaced(self.client.clone(), namespace);
+        // The webhook may list ConfigMaps, but not get them.
+        let found = maps.list(&ListParams::default().fields(&format!("metadata.name={}", name_for(set)))).await?;
+        Ok(found.items.iter().find_map(|map| ledger::read(map).ok()).map(|ledger| (set.to_owned(), Arc::new(ledger.state))))
     }
 
     fn sets_with_ledger(&self, namespace: &str) -> Vec<String> {

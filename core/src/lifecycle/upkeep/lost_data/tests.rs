@@ -229,7 +229,8 @@ fn a_role_from_before_the_answer_teaches_nothing() {
 
 #[test]
 fn a_cache_and_a_policy_that_was_without_the_command_report_nothing() {
-    for (meanwhile, afterwards) in [("role: {command: [role]}\n", POLICY), (POLICY, &format!("{POLICY}cache: true\n"))] {
+    let of_cache = format!("{POLICY}cache: true\n");
+    for (meanwhile, afterwards) in [("role: {command: [role]}\n", POLICY), (POLICY, of_cache.as_str())] {
         let (_, mut example) = story("Pa+");
         for (policy, pod) in [(meanwhile, "-"), (afterwards, "Pb0")] {
             example.policy = Some(policy_of(policy));

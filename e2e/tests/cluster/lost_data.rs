@@ -1,0 +1,118 @@
+//! A database that starts empty: a Redis that has lost its files, and a PostgreSQL whose StatefulSet or claim is renamed.
+
+use std::time::Duration;
+
+use guardian_core::names;
+use guardian_e2e::{Failure, Namespace, Outcome, eventually, guardian, namespace};
+use serde_json::{Value, json};
+
+use crate::data::{install, sql, until_status, with_orders};
+
+const WITHIN: Duration = Duration::from_mins(8);
+
+/// The manifest of the running PostgreSQL under these names, without the guardian's part. Only the name `postgres` has a policy.
+async fn renamed(ns: &Namespace, name: &str, claim: &str) -> Outcome<Value> {
+    let stored = ns.kubectl.get("statefulset", "postgres").await?;
+    let applied = stored["metadata"]["annotations"]["kubectl.kubernetes.io/last-applied-configuration"].as_str();
+    let mut set: Value = serde_json::from_str(applied.unwrap_or_default())
+        .map_err(|error| Failure::Unexpected(format!("the applied manifest: {error}")))?;
+    let labels = json!({"app": name});
+    set["metadata"] = json!({"name": name, "labels": labels});
+    set["spec"]["selector"]["matchLabels"] = labels.clone();
+    set["spec"]["template"]["metadata"]["labels"] = labels;
+    set["spec"]["template"]["spec"]["containers"][0]["volumeMounts"][0]["name"] = json!(claim);
+    set["spec"]["volumeClaimTemplates"][0]["metadata"]["name"] = json!(claim);
+    Ok(set)
+}
+
+async fn with_known_home(ns: &Namespace) -> Outcome {
+    with_orders(ns).await?;
+    let known = ns.until_ledger("postgres", "its home is known", |ledger| {
+        ledger.state.data.home.as_ref().map(drop).ok_or_else(|| "it is unknown".to_owned())
+    });
+    known.await.map(drop)
+}
+
+async fn delete_set(ns: &Namespace, set: &str) -> Outcome {
+    ns.kubectl.run(&["annotate", "statefulset", set, &format!("{}=true", names::ALLOW_DELETION)]).await?.ok()?;
+    ns.kubectl.run(&["delete", "statefulset", set, "--cascade=foreground"]).await?.ok().map(drop)
+}
+
+#[tokio::test]
+async fn a_set_on_another_claim_is_refused_until_it_is_allowed_and_one_on_the_old_claim_is_not() -> Outcome {
+    namespace::enabled_within("other-claim", WITHIN, async |ns| {
+        with_known_home(ns).await?;
+        let (same, mut other) = (renamed(ns, "postgres", "data").await?, renamed(ns, "postgres", "storage").await?);
+        delete_set(ns, "postgres").await?;
+        let said = ns.kubectl.try_apply_objects(std::slice::from_ref(&other)).await?.stderr;
+        assert!(said.contains("denied the request") && said.contains("PVC data-postgres-0"), "{said}");
+
+        ns.kubectl.apply_objects(&[same]).await?;
+        assert_eq!(sql(ns, "select count(*) from orders").await?.trim(), "1000");
+        ns.settled("postgres").await?;
+        until_status(ns, "postgres", "").await?;
+
+        delete_set(ns, "postgres").await?;
+        other["metadata"]["annotations"] = json!({(names::ALLOW_EMPTY_START): "postgres"});
+        ns.kubectl.apply_objects(&[other]).await?;
+        let ledger = ns.until_ledger("postgres", "the new volume is its home", |ledger| {
+            let home = ledger.state.data.home.as_ref().filter(|home| home.claims.contains_key("storage-postgres-0"));
+            home.map(drop).ok_or_else(|| format!("{:?}", ledger.state.data))
+        });
+        assert_eq!(ledger.await?.state.data.loss, None);
+        Ok(())
+    })
+    .await
+}
+
+#[tokio::test]
+async fn a_renamed_set_without_a_policy_is_warned_and_reported_once_its_predecessor_is_gone() -> Outcome {
+    namespace::enabled_within("renamed-set", WITHIN, async |ns| {
+        with_known_home(ns).await?;
+        let said = ns.kubectl.apply_objects(&[renamed(ns, "shop-db", "data").await?]).await?.stderr;
+        assert!(said.contains("If it replaces postgres"), "{said}");
+        ns.settled("shop-db").await?;
+        until_status(ns, "shop-db", "").await?;
+
+        delete_set(ns, "postgres").await?;
+        let problems = until_status(ns, "shop-db", "has taken the place of postgres").await?;
+        assert!(problems.contains("PVC data-postgres-0"), "{problems}");
+        guardian(&["backup", "accept", "-n", &ns.name, "shop-db"]).await?.ok()?;
+        until_status(ns, "shop-db", "").await.map(drop)
+    })
+    .await
+}
+
+/// Runs a line of shell in the primary, in which `redis-cli` is logged in.
+async fn in_redis(ns: &Namespace, line: &str) -> Outcome<String> {
+    let script = format!("REDISCLI_AUTH=$(cat \"$REDIS_PASSWORD_FILE\"); export REDISCLI_AUTH; {line}");
+    eventually(line, async || ns.kubectl.exec("redis-0", &["sh", "-ec", &script]).await).await
+}
+
+async fn until_primary(ns: &Namespace, has_token: bool) -> Outcome {
+    let known = ns.until_ledger("redis", "the primary has keys", |ledger| {
+        let primary = ledger.state.data.members.get(&0).filter(|member| member.filled.is_some());
+        primary.filter(|member| member.created.is_some() == has_token).map(drop).ok_or_else(|| format!("{:?}", ledger.state.data))
+    });
+    assert_eq!(known.await?.state.data.loss, None);
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_redis_whose_container_restarts_is_reported_only_if_it_has_lost_its_files() -> Outcome {
+    namespace::enabled_within("empty-redis", WITHIN, async |ns| {
+        install(ns, "examples/redis-basic/statefulset.yaml").await?;
+        ns.settled("redis").await?;
+        in_redis(ns, "redis-cli set order 1 | grep OK").await?;
+        until_primary(ns, true).await?;
+        ns.kill_server("redis-0").await?;
+        until_primary(ns, false).await?;
+
+        in_redis(ns, "rm -r /data/appendonlydir; rm -f /data/dump.rdb").await?;
+        ns.kill_server("redis-0").await?;
+        until_status(ns, "redis", "pod redis-0 has started empty").await?;
+        guardian(&["backup", "accept", "-n", &ns.name, "redis"]).await?.ok()?;
+        until_status(ns, "redis", "").await.map(drop)
+    })
+    .await
+}
