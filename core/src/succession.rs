@@ -11,13 +11,16 @@ pub(crate) mod tests;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use jiff::Timestamp;
+use jiff::{SignedDuration, Timestamp};
 
 pub use notice::{notice, remember};
 
 use crate::ledger::{Home, State};
 use crate::policy::Logic;
 use crate::recognition::{Database, Footprint, image_names};
+
+/// The databases of a release that have first run within this time were installed together.
+const TOGETHER: SignedDuration = SignedDuration::from_mins(5);
 
 /// What is known about the namespace of a StatefulSet. Objects that are being deleted are left out.
 #[derive(Clone, Debug, Default)]
@@ -77,6 +80,12 @@ impl Surroundings {
         content.filter_map(|state| state.data.succession.as_ref()).any(|it| it.predecessors.contains(&predecessor.set_uid))
     }
 
+    /// Whether an earlier StatefulSet with the name of this one was installed together with another database, and so is not its successor.
+    fn was_beside(&self, set: &Footprint, other: &Home) -> bool {
+        let earlier = self.ledgers.get(&set.name).filter(|state| state.set_uid != set.uid && state.data.succession.is_none());
+        earlier.and_then(|state| state.data.home.as_ref()).is_some_and(|home| home.since.duration_since(other.since) <= TOGETHER)
+    }
+
     /// Whether a StatefulSet has a PVC that somebody has prepared. Helm creates an ordinary PVC itself, so that one has to be older than the predecessor.
     fn brings_data(&self, set: &Footprint, predecessor: &Home) -> bool {
         let earlier =
@@ -116,7 +125,8 @@ pub fn predecessors<'s>(set: &Footprint, around: &'s Surroundings) -> Vec<Predec
         }
         let mut home = state.data.home.clone().unwrap_or_else(|| released_home(state, database, *name == set.name, around));
         home.claims.retain(|claim, uid| around.has_claim(claim, uid));
-        let is_same = home.database == database.engine.name && (*name == set.name || is_same_place(set, &home));
+        let is_same = home.database == database.engine.name
+            && (*name == set.name || is_same_place(set, &home) && !around.was_beside(set, &home));
         if !is_same || home.claims.is_empty() || around.brings_data(set, &home) {
             return None;
         }

@@ -13,8 +13,8 @@ use super::ledger::StoreError;
 use super::observed::StatefulSet;
 use super::{Context, SetKey};
 
-/// Pause after a ledger could not be read.
-const READ_AGAIN: Duration = Duration::from_secs(15);
+/// Pause after a ledger could not be read, and while a loss lasts, because nothing else tells that the predecessor is back.
+const LOOK_AGAIN: Duration = Duration::from_secs(15);
 
 /// Returns when to look again. It costs no request unless a ledger is unknown or has to change.
 pub(super) async fn notice(key: &SetKey, set: &StatefulSet, context: &Context) -> Result<Option<Duration>, StoreError> {
@@ -25,7 +25,7 @@ pub(super) async fn notice(key: &SetKey, set: &StatefulSet, context: &Context) -
     let names = ledgers.beside(key);
     let own = if set.is_written() || names.contains(&key.name) {
         // The pass says why it cannot be read.
-        let Ok(own) = ledgers.state(key, &footprint.uid).await else { return Ok(Some(READ_AGAIN)) };
+        let Ok(own) = ledgers.state(key, &footprint.uid).await else { return Ok(Some(LOOK_AGAIN)) };
         own
     } else {
         Arc::new(State::new(&footprint.uid))
@@ -43,7 +43,7 @@ pub(super) async fn notice(key: &SetKey, set: &StatefulSet, context: &Context) -
             match ledgers.state(&key.named(name), "").await {
                 Ok(state) => drop(around.ledgers.insert(name.to_owned(), state)),
                 Err(StoreError::Ledger(_)) => {}
-                Err(StoreError::Api(_)) => return Ok(Some(READ_AGAIN)),
+                Err(StoreError::Api(_)) => return Ok(Some(LOOK_AGAIN)),
             }
         }
     }
@@ -66,13 +66,14 @@ pub(super) async fn notice(key: &SetKey, set: &StatefulSet, context: &Context) -
     } else if let Some(rest) = suspects.wait(key) {
         return Ok(Some(rest));
     }
+    let again = (data.loss.is_some() && data.succession.is_some()).then_some(LOOK_AGAIN);
     if data == own.data {
-        return Ok(None);
+        return Ok(again);
     }
     let mut stored = ledgers.load(key, &footprint.uid).await?;
     let data = changed(&Arc::new(stored.ledger.state.clone()));
     if data == stored.ledger.state.data {
-        return Ok(None);
+        return Ok(again);
     }
     let record = data.record_since(&stored.ledger.state.data, now);
     record.iter().for_each(|record| stored.ledger.record(record));
@@ -81,5 +82,5 @@ pub(super) async fn notice(key: &SetKey, set: &StatefulSet, context: &Context) -
     if let Some((record, observed)) = record.zip(cluster.look(set, &context.runs)) {
         context.recorder.written(key, &observed, &record);
     }
-    Ok(None)
+    Ok(again)
 }

@@ -10,6 +10,8 @@ use crate::recognition::Footprint;
 
 /// A StatefulSet that has run beside another one for longer is a second database. Argo CD may prune only when a person says so.
 const REPLACES_WITHIN: SignedDuration = SignedDuration::from_hours(24);
+/// A rollback deletes the successor just after it has created the predecessor. The loss stays in that ledger for the next attempt.
+const ROLLBACK_WITHIN: SignedDuration = SignedDuration::from_secs(30);
 
 /// Records the home of a guarded StatefulSet. `claim` finds a PVC by its name. During a loss, the home stays that of the lost data.
 pub fn remember(set: &Footprint, claim: impl Fn(&str) -> Option<Claim>, state: &mut State, now: Timestamp) {
@@ -28,7 +30,7 @@ pub fn remember(set: &Footprint, claim: impl Fn(&str) -> Option<Claim>, state: &
 /// Records that a StatefulSet has taken the place of others, as a loss unless that was intended. Ends the loss if it has their PVCs again.
 /// `state` is the ledger with its name, which may still be that of its predecessor.
 pub fn notice(namespace: &str, set: &Footprint, around: &Surroundings, state: &mut State, now: Timestamp) {
-    end_loss(set, around, state);
+    end_loss(set, around, state, now);
     let created = set.created.unwrap_or(now);
     let judged = state.data.succession.clone().filter(|succession| succession.successor == set.uid);
     let is_replaced = |old: &Predecessor<'_>| {
@@ -84,15 +86,22 @@ fn backups(namespace: &str, set: &Footprint, old: &Predecessor<'_>) -> Option<St
     ))
 }
 
-/// The loss ends if the StatefulSet has the old PVCs. It does not concern a later StatefulSet with the same name once those are deleted.
-fn end_loss(set: &Footprint, around: &Surroundings, state: &mut State) {
+/// The loss ends if the StatefulSet has the old PVCs, or goes on running beside the one that has. It does not concern a later StatefulSet with the same name once those are deleted.
+fn end_loss(set: &Footprint, around: &Surroundings, state: &mut State, now: Timestamp) {
     let Some(succession) = state.data.succession.as_ref().filter(|it| state.data.loss.is_some() && !it.claims.is_empty()) else {
         // A later loss has another cause.
         state.data.succession.iter_mut().for_each(|succession| (succession.claims, succession.has_backup) = Default::default());
         return;
     };
     let left = || succession.claims.iter().filter(|(name, uid)| around.has_claim(name, uid));
-    if left().any(|(name, _)| set.uses(name)) || succession.successor != set.uid && left().next().is_none() {
+    let has_them = |set: &Footprint| left().any(|(name, _)| set.uses(name));
+    let has_lasted = |other: &Footprint| other.created.is_some_and(|created| now.duration_since(created) >= ROLLBACK_WITHIN);
+    let is_over = if succession.successor == set.uid {
+        around.sets.iter().any(|other| has_them(other) && has_lasted(other))
+    } else {
+        left().next().is_none()
+    };
+    if is_over || has_them(set) {
         state.data.accept();
         state.data.succession = None;
         // Leaving the empty volumes is no further loss.

@@ -209,3 +209,22 @@ fn the_loss_outlives_the_ledger_of_the_same_name_and_ends_on_the_old_pvcs() {
     assert_eq!(noticed(&again("data"), &around, |_| ()).data.loss, None);
     assert_eq!(noticed(&again("another"), &Surroundings { claims: BTreeMap::new(), ..around }, |_| ()).data.loss, None);
 }
+
+#[test]
+fn a_second_database_is_no_successor_of_a_first_one_that_is_created_again() {
+    let (second, (around, first)) = (set("pg", "data", &json!({})), left_by(&json!({})));
+    let lost = noticed(&second, &around, |_| ());
+    for (created, is_lost) in [(UPGRADED + SignedDuration::from_secs(55), true), (UPGRADED, false)] {
+        let mut back = Footprint::clone(&first);
+        back.created = Some(created);
+        let around = Surroundings { sets: vec![Arc::new(back)], ..around.clone() };
+        assert_eq!(noticed(&second, &around, |state| state.clone_from(&lost)).data.loss.is_some(), is_lost);
+    }
+    // The release is installed again, and only the PVCs of the second database were deleted.
+    for (since, expected) in [(INSTALLED, false), (UPGRADED, true)] {
+        let (mut around, mut earlier) = (left(), State::new("earlier"));
+        earlier.data.home = Some(Home { since, ..Home::default() });
+        around.ledgers.insert("pg".into(), Arc::new(earlier));
+        assert_eq!(is_successor(&second, &around), expected);
+    }
+}
