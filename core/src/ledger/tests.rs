@@ -74,6 +74,12 @@ fn full() -> Value {
         "holders": {"primary": {"ordinal": 0, "version": 7, "volume": "v", "at": "2026-01-01T00:00:00Z", "later": 1}},
         "former": {"1": {"podUid": "b", "volume": "w", "at": "2026-01-01T00:00:00Z", "later": 1}},
         "released": {"0": {"node": "n", "at": "2026-01-01T00:00:00Z", "later": 1}},
+        "data": {
+            "members": {"0": {"created": "a", "isPrimary": true, "later": 1}}, "elsewhere": ["e"], "later": 1,
+            "earlier": {"members": {}, "ordinal": 0, "place": "p", "isRefilled": false, "later": 1},
+            "home": {"database": "d", "selector": {}, "service": "s", "claims": {"c": "v"}, "since": "2026-01-01T00:00:00Z", "later": 1},
+            "succession": {"successor": "u", "predecessors": ["t"], "later": 1},
+        },
         "breaker": {"open": true}, "budgets": {"memory-pressure": ["2026-01-01T00:00:00Z"]}, "later": "kept"
     })
 }

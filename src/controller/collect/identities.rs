@@ -75,3 +75,27 @@ impl Identities {
         *answer != before
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use guardian_core::lifecycle;
+    use jiff::Timestamp;
+
+    use super::*;
+
+    #[test]
+    fn the_answer_of_an_earlier_container_is_dropped_and_the_restart_of_a_sidecar_changes_nothing() {
+        let (identities, set) = (Identities::new(Clock::system()), SetKey { namespace: "shop".into(), name: "redis".into() });
+        let answer = Some(IdentityReport { identity: Identity::Shared("7".into()), since: Timestamp::UNIX_EPOCH });
+        let asked = Asked { container: "redis".into(), id: None, answer };
+        identities.pods.lock().insert(set.clone(), BTreeMap::from([("uid".into(), asked)]));
+        for (server, sidecar, is_kept) in [("a", "x", true), ("a", "y", true), ("b", "y", false), ("b", "y", false)] {
+            let status = |(name, id): (&str, &str)| {
+                (name.to_owned(), lifecycle::Container { id: id.into(), ..lifecycle::Container::default() })
+            };
+            let containers = [("redis", server), ("exporter", sidecar)].map(status).into();
+            let pods = BTreeMap::from([(0, Pod { uid: "uid".into(), containers, ..Pod::default() })]);
+            assert_eq!(identities.of(&set, &pods).contains_key(&0), is_kept, "{server} {sidecar}");
+        }
+    }
+}
