@@ -15,6 +15,7 @@
 //! | `volume` | expansions of PVCs, and the replacement of a member's volumes |
 //! | `data`, `content` | whether the data is gone, as the pods and as the backups show it |
 //! | `inspection` | the problems that the database reports, and which versions can use its data |
+//! | `home` | whose database it is and on which PVCs, and the StatefulSets whose place it has taken |
 //! | `turn` | the turn of the StatefulSet in its group |
 //! | `history` | the records for people |
 
@@ -26,6 +27,7 @@ mod former;
 mod history;
 mod holder;
 mod inspection;
+mod home;
 mod lasting;
 pub(crate) mod names;
 mod overdue;
@@ -49,13 +51,14 @@ use serde_json::Value;
 use names::{JOIN, LEAVE, REINIT};
 
 pub use content::{Content, Fingerprint, GoodBackup, Load, Suspicion};
-pub use data::{DataLoss, KnownData};
+pub use data::{DataLoss, EarlierData, KnownData, MemberData};
 pub use episode::{Episode, Run, Scope};
 pub use failover::{Candidate, Failover, Outage, Setback, Stage};
 pub use former::DepartedMember;
 pub use history::{MAX_RECORD, MAX_RECORDS, Record, Verdict, failures};
 pub use holder::Holder;
 pub use inspection::{Inspection, Limit, Reported, Server, password_remedies};
+pub use home::{Home, Succession};
 pub use lasting::{Failure, Failures, Hold, Released, Shed, TriggeredRule};
 pub use overdue::Overdue;
 pub use resize::Resize;
@@ -465,7 +468,15 @@ impl State {
     /// because some of them may be the new ones.
     pub(crate) fn begin_anew(&mut self) {
         let (volumes, rest) = (std::mem::take(&mut self.volumes), std::mem::take(&mut self.rest));
-        *self = Self { volumes, rest, ..Self::new(&self.set_uid) };
+        let mut new = Self { volumes, rest, ..Self::new(&self.set_uid) };
+        // The older data is not forgotten while it is missed.
+        if self.data.loss.is_some()
+            && self.data.succession.as_ref().is_some_and(|succession| succession.successor == self.set_uid)
+        {
+            new.data = std::mem::take(&mut self.data);
+            (new.content.last_good, new.content.earlier_window) = (self.content.last_good.take(), self.restorable.take());
+        }
+        *self = new;
     }
 }
 

@@ -107,6 +107,8 @@ pub enum Question {
     Revisions,
     /// What does the ledger of the StatefulSet with this name say?
     Ledger(String),
+    /// Which StatefulSets, PVCs and ledgers are beside the StatefulSet that the request creates?
+    Surroundings,
     /// Is the guardian's controller there?
     Controller,
     /// May the user run commands in the pods of the request's namespace?
@@ -186,6 +188,8 @@ pub enum Reason {
     DeletionDenied,
     /// The new pod template has a version or a data folder that the data cannot follow.
     DataCannotFollow,
+    /// A new StatefulSet would start empty beside the PVCs of its predecessor.
+    EmptySuccessor,
     /// Would be denied if the StatefulSet or its namespace were not on hold.
     Held,
     /// A deletion that policies never deny: the pods stay, or Kubernetes itself deletes the dependents of a deleted owner.

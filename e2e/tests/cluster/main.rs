@@ -21,6 +21,7 @@ mod guards;
 mod hand_overs;
 mod inspection;
 mod lives;
+mod lost_data;
 mod members;
 mod metrics;
 mod namespaces;

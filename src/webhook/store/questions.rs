@@ -104,6 +104,10 @@ impl Store {
                     facts.ledger = Some(self.ledger(namespace, set).await?.unwrap_or_default());
                     Ok(true)
                 }
+                Question::Surroundings => {
+                    facts.surroundings = self.surroundings(review).await?;
+                    Ok(facts.surroundings.is_some())
+                }
                 Question::Controller => {
                     facts.controller = self.controller().await?;
                     Ok(facts.controller.is_some())

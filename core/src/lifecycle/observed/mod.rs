@@ -9,6 +9,7 @@
 //! | `group` | the other StatefulSets of its group, and which one has the turn |
 //! | `gauge` | the values that rules measure in a pod |
 //! | `inspected` | the problems and facts that a database reports |
+//! | `identity` | which data a pod has |
 //! | `resources` | the requests and limits of containers |
 //! | `toggles` | how often the readiness of a pod has changed |
 //! | `writes` | whether the database accepts writes |
@@ -18,6 +19,7 @@ pub(super) mod disk;
 pub(super) mod gauge;
 pub(super) mod group;
 mod inspected;
+mod identity;
 mod pod;
 pub(super) mod resources;
 mod stateful_set;
@@ -25,6 +27,7 @@ pub(super) mod toggles;
 mod writes;
 
 pub use inspected::Inspected;
+pub use identity::{Identity, IdentityReport, OwnData};
 pub use pod::{Container, Departed, Node, Pending, Pod, Terminated};
 pub use stateful_set::{HandOver, Loss, Observed, RunEnd, ScaleIn, Set, Taken, Volume};
 pub use writes::{WriteReport, WriteResult};
