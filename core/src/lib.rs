@@ -53,7 +53,7 @@ pub mod scan;
 mod sha256;
 mod simulated;
 pub mod stop;
-mod support;
 pub mod succession;
+mod support;
 pub mod switching;
 pub mod yaml;

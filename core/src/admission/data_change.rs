@@ -11,7 +11,7 @@ use super::stateful_set::StatefulSet;
 use crate::kubernetes::image_tag;
 use crate::names;
 use crate::policy::{Labels, Policy};
-use crate::recognition::{StoredData, Succession};
+use crate::recognition::{StoredData, Transition};
 
 /// What a request does to the data.
 pub(super) enum DataChange {
@@ -54,10 +54,10 @@ fn judge(
 ) -> Option<DataChange> {
     // The ledger may be that of an earlier StatefulSet with this name.
     let ledger = facts.ledger.as_deref().filter(|ledger| ledger.set_uid == old.uid());
-    let succession = Succession::of(before, after, ledger.and_then(|ledger| ledger.inspection.server.as_ref()));
+    let transition = Transition::of(before, after, ledger.and_then(|ledger| ledger.inspection.server.as_ref()));
     let may_start_empty = ledger.is_some_and(|ledger| ledger.data.has_only_replicas);
-    let Some(objection) = succession.objection().filter(|objection| !(may_start_empty && objection.is_switch())) else {
-        return succession.doubt().map(|doubt| DataChange::Doubtful(format!("not checked: {doubt}")));
+    let Some(objection) = transition.objection().filter(|objection| !(may_start_empty && objection.is_switch())) else {
+        return transition.doubt().map(|doubt| DataChange::Doubtful(format!("not checked: {doubt}")));
     };
     if facts.revisions.as_deref().is_some_and(|all| is_return(all, old, before, after)) && !objection.is_answer() {
         return None;
@@ -87,7 +87,7 @@ fn template(set: StatefulSet<'_>) -> Option<Value> {
 /// Whether the new template fits what last ran on its data: the revision before an unfinished rollout, or the last one in a folder that was left since.
 fn is_return(revisions: &[Revision], old: StatefulSet<'_>, before: &StoredData<'_>, after: &StoredData<'_>) -> bool {
     let all = || revisions.iter().filter_map(|revision| Some((revision.name.as_str(), StoredData::of(&revision.template)?)));
-    let fits = |last: &StoredData<'_>| Succession::of(last, after, None).objection().is_none();
+    let fits = |last: &StoredData<'_>| Transition::of(last, after, None).objection().is_none();
     let current = old.current_revision().filter(|_| old.is_rolling_out());
     if let Some((_, last)) = all().find(|(name, _)| Some(*name) == current.as_deref())
         && fits(&last)

@@ -5,11 +5,11 @@
 
 mod folder;
 mod objection;
-mod succession;
 mod template;
 #[cfg(test)]
 mod tests;
+mod transition;
 mod version;
 
-pub(crate) use succession::Succession;
 pub(crate) use template::{StoredData, named_folder};
+pub(crate) use transition::Transition;

@@ -18,16 +18,16 @@ pub(super) mod around;
 pub(super) mod disk;
 pub(super) mod gauge;
 pub(super) mod group;
-mod inspected;
 mod identity;
+mod inspected;
 mod pod;
 pub(super) mod resources;
 mod stateful_set;
 pub(super) mod toggles;
 mod writes;
 
-pub use inspected::Inspected;
 pub use identity::{Identity, IdentityReport, OwnData};
+pub use inspected::Inspected;
 pub use pod::{Container, Departed, Node, Pending, Pod, Terminated};
 pub use stateful_set::{HandOver, Loss, Observed, RunEnd, ScaleIn, Set, Taken, Volume};
 pub use writes::{WriteReport, WriteResult};

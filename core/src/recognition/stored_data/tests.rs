@@ -1,6 +1,6 @@
 use serde_json::{Value, json};
 
-use super::{StoredData, Succession};
+use super::{StoredData, Transition};
 use crate::lifecycle::Inspected;
 
 /// `container` has further members of the container, which mounts the claim `data` at `/srv` unless they say otherwise.
@@ -15,10 +15,10 @@ fn template(image: &str, container: &str) -> Value {
 fn verdict(old: &Value, new: &Value, answer: &str) -> String {
     let (old, new) = (StoredData::of(old).unwrap(), StoredData::of(new).unwrap());
     let answer = Inspected::parse(answer).map(|answer| answer.server);
-    let succession = Succession::of(&old, &new, answer.as_ref());
-    let doubt = succession.doubt().map(|doubt| format!("doubt: {doubt}"));
+    let transition = Transition::of(&old, &new, answer.as_ref());
+    let doubt = transition.doubt().map(|doubt| format!("doubt: {doubt}"));
     assert!(doubt.as_ref().is_none_or(|doubt| doubt.len() < 190), "the API server would cut {doubt:?}");
-    succession.objection().map(|why| why.to_string()).or(doubt).unwrap_or_default()
+    transition.objection().map(|why| why.to_string()).or(doubt).unwrap_or_default()
 }
 
 fn objection(old: &Value, new: &Value) -> String {

@@ -11,7 +11,7 @@ use crate::ledger::{Limit, Server};
 
 /// The change from one template to another.
 #[derive(Debug)]
-pub(crate) struct Succession<'a> {
+pub(crate) struct Transition<'a> {
     old: &'a StoredData<'a>,
     new: &'a StoredData<'a>,
     /// What the running server has said.
@@ -23,7 +23,7 @@ pub(crate) struct Succession<'a> {
     folders: (Folder<'a>, Folder<'a>),
 }
 
-impl<'a> Succession<'a> {
+impl<'a> Transition<'a> {
     /// `answer` is what the server has said that runs with the old template.
     pub(crate) fn of(old: &'a StoredData<'a>, new: &'a StoredData<'a>, answer: Option<&'a Server>) -> Self {
         let said = answer.and_then(|server| Version::of_answer(&old.description.releases, server.version.as_deref()?));
