@@ -13,14 +13,15 @@ dumps etcd-basic 40 - etcd
 dumps mongodb-basic 450 - mongodb
 dumps mysql-basic 150 - mariadb
 dumps mysql-basic 350 - mysql
-dumps postgres-basic 160 - postgres
-dumps postgres-basic 100 - postgres-13
-dumps postgres-basic 150 - postgres-18
+dumps postgres-basic 200 - postgres
+dumps postgres-basic 140 - postgres-13
+dumps postgres-basic 190 - postgres-18
 dumps postgres-basic 240 - postgres-extensions
-dumps redis-basic 120 - redis
-dumps redis-basic 120 - redis-8
+dumps redis-basic 160 - redis
+dumps redis-basic 60 - redis-6
+dumps redis-basic 160 - redis-8
 dumps redis-basic 150 request redis-stack
-dumps redis-basic 120 - valkey
+dumps redis-basic 160 - valkey
 charts etcd-basic 120 -
 charts galera-basic 180 -
 charts kafka-basic 150 -

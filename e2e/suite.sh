@@ -15,7 +15,7 @@ admission=$(modules admission approval chart guards namespaces offline policies 
 commands="($(modules cli pages run snapshots) or test(charts::a_))"
 metrics=$(modules agents clients metrics prometheus rules)
 # A new module of tests belongs to this suite.
-lifecycle="(binary(cluster) - $(modules backups charts data drills engines first_steps groups lost_data point_in_time stand_ins task_pages volumes) - $admission - $commands - $metrics)"
+lifecycle="(binary(cluster) - $(modules backups charts data drills engines first_steps groups inspection lost_data point_in_time stand_ins task_pages volumes) - $admission - $commands - $metrics)"
 volumes='test(/^volumes::/)'
 lost_node='test(lost_primary::)'
 rotation='test(alone_certificates_are_rotated)'
@@ -98,7 +98,7 @@ case ${1:-} in
   commands) e2e/nextest.sh "$commands" ;;
   metrics) e2e/nextest.sh "$metrics" ;;
   drills) e2e/nextest.sh "$(modules drills)" ;;
-  data) e2e/cluster/databases.sh postgres postgres-basic && e2e/nextest.sh "$(modules data first_steps groups lost_data)" ;;
+  data) e2e/cluster/databases.sh postgres postgres-basic && e2e/nextest.sh "$(modules data first_steps groups inspection lost_data)" ;;
   lifecycle) e2e/cluster/databases.sh postgres galera && e2e/nextest.sh "$lifecycle - $smoke" ;;
   backups) e2e/cluster/databases.sh postgres && e2e/restic/install.sh && e2e/nextest.sh "$(modules backups)" ;;
   point-in-time) e2e/cluster/databases.sh postgres && e2e/restic/install.sh && e2e/nextest.sh "$(modules point_in_time)" --test-threads 2 ;;

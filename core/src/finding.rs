@@ -14,8 +14,8 @@ pub const PASSWORD_REJECTED: &str = "password-rejected";
 pub const COLLATION_CHANGED: &str = "collation-changed";
 
 /// What to do about [`PASSWORD_REJECTED`].
-pub const REMEDIES_FOR_A_PASSWORD: &str = "If the pod's variable is outdated, restart the pod. If the Secret has changed by mistake, restore it. \
-                                           To make the server accept the new password, run the task `store-password` with `guardian run`.";
+pub const REMEDIES_FOR_A_PASSWORD: &str = "If the Secret has the database's password, restart the pod, because its variable is outdated. \
+    If the Secret has changed by mistake, restore it, and restart the pod. To give the database the new password, run the task store-password.";
 
 /// How serious a finding is. The worst is the first. Each command has its own words for these.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -58,7 +58,7 @@ pub use former::DepartedMember;
 pub use history::{MAX_RECORD, MAX_RECORDS, Record, Verdict, failures};
 pub use holder::Holder;
 pub use home::{Home, Succession};
-pub use inspection::{Inspection, Limit, Reported, Server, password_remedies};
+pub use inspection::{Inspection, Limit, Reported, Server};
 pub use lasting::{Failure, Failures, Hold, Released, Shed, TriggeredRule};
 pub use overdue::Overdue;
 pub use resize::Resize;

@@ -36,6 +36,8 @@ impl Run {
         let mut command = command::find(&runner.policy, name).map_err(refused)?;
         command.hook.timeout = timeout.unwrap_or(command.hook.timeout);
         let view = runner.set.observe().await?;
+        let only_pod = password::only_pod(&runner.set, &command);
+        let pod = pod.or(only_pod.as_deref());
         let are_alternatives = pod.is_none() && command::has_alternatives(view.observed(), &command);
         let ordinals = if are_alternatives {
             command::dump_sources(view.observed(), &runner.policy, &runner.set.ledger().await?.state, &runner.asked(&command))

@@ -11,7 +11,7 @@ use super::stateful_set::StatefulSet;
 use crate::kubernetes::image_tag;
 use crate::names;
 use crate::policy::{Labels, Policy};
-use crate::recognition::{StoredData, Transition};
+use crate::recognition::{Objection, StoredData, Transition};
 
 /// What a request does to the data.
 pub(super) enum DataChange {
@@ -36,7 +36,7 @@ pub(super) fn of(review: &Review<'_>, facts: &ClusterFacts, policy: &Policy) -> 
     if is_allowed(new, after.container) {
         return None;
     }
-    let change = judge(review, facts, (old, new), (&before, &after));
+    let change = judge(review, facts, policy, (old, new), (&before, &after));
     // Most changes, such as those of the resources, cost no further request.
     let may_matter = ["image", "command", "args", "env", "envFrom", "workingDir", "volumeMounts"];
     let is_affected = may_matter.into_iter().any(|field| before.container.get(field) != after.container.get(field));
@@ -49,14 +49,24 @@ pub(super) fn of(review: &Review<'_>, facts: &ClusterFacts, policy: &Policy) -> 
 fn judge(
     review: &Review<'_>,
     facts: &ClusterFacts,
+    policy: &Policy,
     (old, new): (StatefulSet<'_>, StatefulSet<'_>),
     (before, after): (&StoredData<'_>, &StoredData<'_>),
 ) -> Option<DataChange> {
     // The ledger may be that of an earlier StatefulSet with this name.
     let ledger = facts.ledger.as_deref().filter(|ledger| ledger.set_uid == old.uid());
     let transition = Transition::of(before, after, ledger.and_then(|ledger| ledger.inspection.server.as_ref()));
-    let may_start_empty = ledger.is_some_and(|ledger| ledger.data.has_only_replicas);
-    let Some(objection) = transition.objection().filter(|objection| !(may_start_empty && objection.is_switch())) else {
+    if ledger.is_some_and(|ledger| ledger.data.is_volatile) {
+        return None;
+    }
+    let has_only_replicas = ledger.is_some_and(|ledger| ledger.data.has_only_replicas);
+    // A cache may start empty, and a replica copies the data again.
+    let is_harmless = |objection: &Objection| match objection {
+        Objection::Moves { .. } => policy.cache,
+        Objection::Switch { .. } => policy.cache || has_only_replicas,
+        _ => false,
+    };
+    let Some(objection) = transition.objection().filter(|objection| !is_harmless(objection)) else {
         return transition.doubt().map(|doubt| DataChange::Doubtful(format!("not checked: {doubt}")));
     };
     if facts.revisions.as_deref().is_some_and(|all| is_return(all, old, before, after)) && !objection.is_answer() {

@@ -6,7 +6,7 @@ use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use super::Rest;
-use crate::finding::{NOT_CHECKED, PASSWORD_REJECTED};
+use crate::finding::{NOT_CHECKED, PASSWORD_REJECTED, REMEDIES_FOR_A_PASSWORD};
 use crate::policy::tasks::STORE_PASSWORD;
 
 /// The latest answers of the pods. They stay while no pod answers.
@@ -93,17 +93,8 @@ impl Reported {
     #[must_use]
     pub fn describe(&self, namespace: &str, set: &str) -> String {
         let pods: Vec<String> = self.pods.iter().map(|ordinal| crate::names::pod(set, *ordinal)).collect();
-        let remedies = (self.rule == PASSWORD_REJECTED).then(|| format!(" {}", password_remedies(namespace, set)));
+        let remedies = (self.rule == PASSWORD_REJECTED)
+            .then(|| format!(" {REMEDIES_FOR_A_PASSWORD} The command is `guardian run -n {namespace} {set} {STORE_PASSWORD}`."));
         format!("{}: {}{}", pods.join(", "), self.text, remedies.unwrap_or_default())
     }
-}
-
-/// What to do when the database rejects a password that its pod has.
-#[must_use]
-pub fn password_remedies(namespace: &str, set: &str) -> String {
-    format!(
-        "If the Secret has the database's password, restart the pod, because its variable is outdated. If the Secret has changed by \
-         mistake, restore it, and restart the pod. To give the database the new password, run \
-         `guardian run -n {namespace} {set} {STORE_PASSWORD}`."
-    )
 }

@@ -11,5 +11,6 @@ mod tests;
 mod transition;
 mod version;
 
+pub(crate) use objection::Objection;
 pub(crate) use template::{StoredData, named_folder};
 pub(crate) use transition::Transition;

@@ -16,9 +16,18 @@ use crate::ops::set::Set;
 
 const TIMEOUT: Duration = Duration::from_secs(30);
 
+fn is_the_task(command: &Command) -> bool {
+    command.name.strip_prefix("tasks.") == Some(STORE_PASSWORD)
+}
+
+/// The pod for the task if there is only one. A server that rejects the login of the hooks reports no role, so the task's target finds none.
+pub(super) fn only_pod(set: &Set, command: &Command) -> Option<String> {
+    set.pod_names().next().filter(|_| is_the_task(command) && set.facts().replicas() == 1)
+}
+
 /// Does nothing for any other command. The passwords pass only through this process, and are never printed.
 pub(super) async fn check(runner: &Runner, command: &Command, ordinals: &[u32]) -> Result<(), Failure> {
-    if command.name.strip_prefix("tasks.") != Some(STORE_PASSWORD) {
+    if !is_the_task(command) {
         return Ok(());
     }
     let set = &runner.set;

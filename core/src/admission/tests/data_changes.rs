@@ -118,3 +118,10 @@ fn the_answer_in_its_own_ledger_decides_where_the_tag_cannot() {
         assert_eq!(verdict.question, question);
     }
 }
+
+#[test]
+fn a_cache_may_start_empty_but_gets_no_server_that_cannot_start() {
+    let of_cache =
+        |new| verdict("17/a!*", new, &json!({}), |known| known.policies = facts(Some(&policy("cache: true"))).policies);
+    assert_eq!((of_cache("17/b").decision, of_cache("18/a").reason), (Decision::Allowed, Reason::DataCannotFollow));
+}

@@ -58,9 +58,4 @@ impl Objection {
     pub(crate) const fn is_answer(&self) -> bool {
         matches!(self, Self::Unready { .. } | Self::Switch { .. })
     }
-
-    /// Whether it is about a setting, with which a replica would simply copy the data again.
-    pub(crate) const fn is_switch(&self) -> bool {
-        matches!(self, Self::Switch { .. })
-    }
 }
