@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::data::CRASH_LOSES_WRITES;
+use super::data::{CRASH_LOSES_WRITES, IN_THAT_ORDER};
 use super::risk::{HIGH, MEDIUM, Risk, for_a_cache, risk};
 use super::storage;
 use super::subject::Subject;
@@ -10,7 +10,7 @@ use super::{Database, Report};
 use crate::draft::{self, Objects, Wishes};
 use crate::finding::{self, DATA_NOT_ON_VOLUME, LOSES_WRITES, Line, NOT_CHECKED, NOT_PERSISTENT, Severity};
 use crate::kubernetes::{name, name_of, text};
-use crate::policy::{self, Policy};
+use crate::policy::{self, Logic, Policy};
 use crate::{kubernetes, names};
 
 /// From these percentages on, a disk is reported.
@@ -27,6 +27,7 @@ pub struct Questions {
     pub folders: Vec<String>,
     /// The running pods, each with the folder of a shell that the guardian has copied into it.
     pub pods: Vec<(String, Option<&'static str>)>,
+    is_redis: bool,
 }
 
 impl Questions {
@@ -43,6 +44,7 @@ impl Questions {
         let running = subject.pods(subject.set).into_iter().filter(|pod| text(pod, "/status/phase") == "Running");
         Self {
             policy: policy(),
+            is_redis: subject.found.database.has(Logic::Redis),
             container: name_of(subject.found.container).to_owned(),
             folders: storage::mounts(subject).iter().filter(|mount| mount.lasts).map(|mount| mount.path.to_owned()).collect(),
             pods: running.map(|pod| (name(pod).to_owned(), shell(pod))).collect(),
@@ -126,12 +128,14 @@ impl Database {
         }
         let severity = if is_loss && self.cache { for_a_cache(line.weight()) } else { line.weight() };
         let (consequence, remedy) = line.text.split_once(". ").unwrap_or((line.text.trim_end_matches('.'), ""));
-        let remedy = if rule == finding::PASSWORD_REJECTED {
-            format!("{remedy} {}", finding::REMEDIES_FOR_A_PASSWORD)
-        } else {
-            remedy.to_owned()
+        let is_redis = self.questions.as_ref().is_some_and(|questions| questions.is_redis);
+        let more = match rule {
+            finding::PASSWORD_REJECTED => finding::REMEDIES_FOR_A_PASSWORD,
+            NOT_PERSISTENT | LOSES_WRITES if is_redis => IN_THAT_ORDER,
+            _ => "",
         };
-        self.risks.push(risk("preflight", severity, format!("{}: {consequence}.", listed(pods)), remedy.trim_start()));
+        let remedy = format!("{remedy} {more}");
+        self.risks.push(risk("preflight", severity, format!("{}: {consequence}.", listed(pods)), remedy.trim()));
     }
 }
 

@@ -14,7 +14,7 @@ use crate::retention::{self, WHEN_DELETED, WHEN_SCALED};
 
 pub(super) const CRASH_LOSES_WRITES: &str = "crash-loses-writes";
 /// Follows the advice to turn on the append-only file of Redis.
-const IN_THAT_ORDER: &str = "Do not skip CONFIG SET: a Redis that starts with appendonly yes and without that file starts empty, \
+pub(super) const IN_THAT_ORDER: &str = "Do not skip CONFIG SET: a Redis that starts with appendonly yes and without that file starts empty, \
                              which destroys the data.";
 
 /// The ways in which data is lost.

@@ -41,7 +41,8 @@ pub(super) fn second_server(subject: &Subject<'_>, storage: &Storage<'_>) -> Opt
     }
     let remedy = "Set replicas: 1 and strategy.type: Recreate, or move the database to a StatefulSet.";
     let is_exclusive = shared.iter().flat_map(|volume| &volume.claims).any(|claim| claim.has_mode("ReadWriteOncePod"));
-    if subject.replicas() > 1 && !is_exclusive {
+    // Pods on different nodes do not share a hostPath.
+    if subject.replicas() > 1 && !is_exclusive && !shared.iter().all(|volume| volume.is_host_path) {
         let consequence =
             format!("Its {} servers share one volume, so they fail to start or damage the data.", subject.replicas());
         return Some(risk(SECOND_SERVER, HIGH, consequence, remedy));
