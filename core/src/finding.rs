@@ -13,10 +13,6 @@ pub const PASSWORD_REJECTED: &str = "password-rejected";
 /// The C library sorts text differently than when the indexes were built.
 pub const COLLATION_CHANGED: &str = "collation-changed";
 
-/// What to do about [`PASSWORD_REJECTED`].
-pub const REMEDIES_FOR_A_PASSWORD: &str = "If the Secret has the database's password, restart the pod, because its variable is outdated. \
-    If the Secret has changed by mistake, restore it, and restart the pod. To give the database the new password, run the task store-password.";
-
 /// How serious a finding is. The worst is the first. Each command has its own words for these.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Severity {

@@ -1,5 +1,7 @@
 # shellcheck shell=sh
 # What the checks of passwords have in common: the address that clients use, and notes of failed logins, so that those are seldom repeated.
+. ./password-remedies.sh
+
 . ./address.sh
 
 # source_of NAME prints whether this setting comes from the variable, or from the file that NAME_FILE names.
@@ -31,7 +33,7 @@ forget_failures() { rm -f /guardian/failed-login-*; }
 
 # report_rejection ACCOUNT SETTING [CONSEQUENCE]
 report_rejection() {
-  printf '%s\n' "error: The server rejects the password of $(printable "$1") in $(source_of "$2")${3:-}. The Secret may have changed since the database was created. [password-rejected]"
+  printf '%s\n' "error: The server rejects the password of $(printable "$1") in $(source_of "$2")${3:-}. The Secret may have changed since the database was created. $(password_remedies) [password-rejected]"
 }
 
 # report_unchecked ACCOUNT REASON

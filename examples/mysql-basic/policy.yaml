@@ -1082,6 +1082,13 @@ data:
 
     # The login of the commands that only observe the server. They do not repeat a rejected one for five minutes.
     # What the checks of passwords have in common: the address that clients use, and notes of failed logins, so that those are seldom repeated.
+    # Prints what to do about a password that the database has stored, and that differs from the pod's.
+    password_remedies() {
+      printf '%s ' "If the Secret has the database's password, restart the pod, because its variable is outdated." \
+        "If the Secret has changed by mistake, restore it, and restart the pod." "To give the database the new password, run"
+      printf '%s' "\`guardian run -n ${GUARDIAN_NAMESPACE:-NAMESPACE} ${GUARDIAN_SET:-SET} store-password\`."
+    }
+
     # Prints the address at which clients reach this pod, as the kubelet has written it down. In the host's network, it prints nothing.
     own_address() {
       awk -v pod="$GUARDIAN_POD" '$1 !~ /^(#|127[.]|::1$)/ { for (n = 2; n <= NF; n++) if ($n == pod) { print $1; exit } }' /etc/hosts 2> /dev/null || true
@@ -1112,7 +1119,7 @@ data:
 
     # report_rejection ACCOUNT SETTING [CONSEQUENCE]
     report_rejection() {
-      printf '%s\n' "error: The server rejects the password of $(printable "$1") in $(source_of "$2")${3:-}. The Secret may have changed since the database was created. [password-rejected]"
+      printf '%s\n' "error: The server rejects the password of $(printable "$1") in $(source_of "$2")${3:-}. The Secret may have changed since the database was created. $(password_remedies) [password-rejected]"
     }
 
     # report_unchecked ACCOUNT REASON
@@ -1437,8 +1444,6 @@ data:
       [ "$read_only" != 0 ] && [ "$read_only" != OFF ]
     }
 
-    # The login of the commands that only observe the server. They do not repeat a rejected one for five minutes.
-    # What the checks of passwords have in common: the address that clients use, and notes of failed logins, so that those are seldom repeated.
     # Prints the address at which clients reach this pod, as the kubelet has written it down. In the host's network, it prints nothing.
     own_address() {
       awk -v pod="$GUARDIAN_POD" '$1 !~ /^(#|127[.]|::1$)/ { for (n = 2; n <= NF; n++) if ($n == pod) { print $1; exit } }' /etc/hosts 2> /dev/null || true
@@ -2083,6 +2088,13 @@ data:
 
     # The login of the commands that only observe the server. They do not repeat a rejected one for five minutes.
     # What the checks of passwords have in common: the address that clients use, and notes of failed logins, so that those are seldom repeated.
+    # Prints what to do about a password that the database has stored, and that differs from the pod's.
+    password_remedies() {
+      printf '%s ' "If the Secret has the database's password, restart the pod, because its variable is outdated." \
+        "If the Secret has changed by mistake, restore it, and restart the pod." "To give the database the new password, run"
+      printf '%s' "\`guardian run -n ${GUARDIAN_NAMESPACE:-NAMESPACE} ${GUARDIAN_SET:-SET} store-password\`."
+    }
+
     # Prints the address at which clients reach this pod, as the kubelet has written it down. In the host's network, it prints nothing.
     own_address() {
       awk -v pod="$GUARDIAN_POD" '$1 !~ /^(#|127[.]|::1$)/ { for (n = 2; n <= NF; n++) if ($n == pod) { print $1; exit } }' /etc/hosts 2> /dev/null || true
@@ -2113,7 +2125,7 @@ data:
 
     # report_rejection ACCOUNT SETTING [CONSEQUENCE]
     report_rejection() {
-      printf '%s\n' "error: The server rejects the password of $(printable "$1") in $(source_of "$2")${3:-}. The Secret may have changed since the database was created. [password-rejected]"
+      printf '%s\n' "error: The server rejects the password of $(printable "$1") in $(source_of "$2")${3:-}. The Secret may have changed since the database was created. $(password_remedies) [password-rejected]"
     }
 
     # report_unchecked ACCOUNT REASON

@@ -822,6 +822,13 @@ data:
     # Tests what the policy assumes, and prints one line for each assumption. It changes nothing.
     set -u
     # Prints a finding for each password of the pod. It needs the function `sql`, and `can_query` says whether that works.
+    # Prints what to do about a password that the database has stored, and that differs from the pod's.
+    password_remedies() {
+      printf '%s ' "If the Secret has the database's password, restart the pod, because its variable is outdated." \
+        "If the Secret has changed by mistake, restore it, and restart the pod." "To give the database the new password, run"
+      printf '%s' "\`guardian run -n ${GUARDIAN_NAMESPACE:-NAMESPACE} ${GUARDIAN_SET:-SET} store-password\`."
+    }
+
     # Finds the accounts whose passwords this pod has, and logs in as a client does. It needs setting.sh.
     # Prints the address at which clients reach this pod, as the kubelet has written it down. In the host's network, it prints nothing.
     own_address() {
@@ -924,7 +931,7 @@ data:
       unchecked="warning: The password of $account in $account_source was not checked, because"
       case $outcome in
       accepted) echo "ok: Clients can log in as $account with the password in $account_source.";;
-      rejected) echo "error: PostgreSQL rejects the password of $account in $account_source. The Secret may have changed since the database was created. [password-rejected]";;
+      rejected) echo "error: PostgreSQL rejects the password of $account in $account_source. The Secret may have changed since the database was created. $(password_remedies) [password-rejected]";;
       trusted) echo "$unchecked the server asks for no password at the pod's own address. [not-checked]";;
       forbidden) echo "$unchecked the server's rules do not admit that login from the pod's own address. [not-checked]";;
       unknown) echo "$unchecked it could not be tried at the pod's own address. [not-checked]";;
@@ -1184,6 +1191,13 @@ data:
     # Prints what the webhook has to know of the running server, and what is wrong although the server answers.
     set -u
     # Prints a finding for each password of the pod. It needs the function `sql`, and `can_query` says whether that works.
+    # Prints what to do about a password that the database has stored, and that differs from the pod's.
+    password_remedies() {
+      printf '%s ' "If the Secret has the database's password, restart the pod, because its variable is outdated." \
+        "If the Secret has changed by mistake, restore it, and restart the pod." "To give the database the new password, run"
+      printf '%s' "\`guardian run -n ${GUARDIAN_NAMESPACE:-NAMESPACE} ${GUARDIAN_SET:-SET} store-password\`."
+    }
+
     # Finds the accounts whose passwords this pod has, and logs in as a client does. It needs setting.sh.
     # Prints the address at which clients reach this pod, as the kubelet has written it down. In the host's network, it prints nothing.
     own_address() {
@@ -1286,7 +1300,7 @@ data:
       unchecked="warning: The password of $account in $account_source was not checked, because"
       case $outcome in
       accepted) echo "ok: Clients can log in as $account with the password in $account_source.";;
-      rejected) echo "error: PostgreSQL rejects the password of $account in $account_source. The Secret may have changed since the database was created. [password-rejected]";;
+      rejected) echo "error: PostgreSQL rejects the password of $account in $account_source. The Secret may have changed since the database was created. $(password_remedies) [password-rejected]";;
       trusted) echo "$unchecked the server asks for no password at the pod's own address. [not-checked]";;
       forbidden) echo "$unchecked the server's rules do not admit that login from the pod's own address. [not-checked]";;
       unknown) echo "$unchecked it could not be tried at the pod's own address. [not-checked]";;

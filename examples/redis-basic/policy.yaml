@@ -1416,7 +1416,7 @@ data:
       case $_answer in
       *WRONGPASS*)
         if is_password_of_a_user "$2"; then echo "$_unchecked it belongs to another user than $account. [not-checked]"; else
-          echo "error: Redis rejects the password of the user $account in $1. The Secret may have changed since the server read it at its start. [password-rejected]"
+          echo "error: Redis rejects the password of the user $account in $1. The Secret may have changed since the server read it at its start. Restore the Secret, or restart the pods, so that they use the new password. [password-rejected]"
         fi;;
       *"without any password"*) echo "$_unchecked the server asks for none. [not-checked]";;
       PONG | NOPERM* | LOADING* | MASTERDOWN* | BUSY*) echo "ok: Clients can log in as $account with the password in $1.";;
@@ -1776,7 +1776,7 @@ data:
       case $_answer in
       *WRONGPASS*)
         if is_password_of_a_user "$2"; then echo "$_unchecked it belongs to another user than $account. [not-checked]"; else
-          echo "error: Redis rejects the password of the user $account in $1. The Secret may have changed since the server read it at its start. [password-rejected]"
+          echo "error: Redis rejects the password of the user $account in $1. The Secret may have changed since the server read it at its start. Restore the Secret, or restart the pods, so that they use the new password. [password-rejected]"
         fi;;
       *"without any password"*) echo "$_unchecked the server asks for none. [not-checked]";;
       PONG | NOPERM* | LOADING* | MASTERDOWN* | BUSY*) echo "ok: Clients can log in as $account with the password in $1.";;

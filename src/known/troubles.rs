@@ -48,7 +48,7 @@ impl Set {
 
     fn described<'s, I: Iterator<Item = &'s Reported>>(&'s self, select: impl Fn(&'s Inspection) -> I) -> Vec<String> {
         let findings = self.ledger().into_iter().flat_map(|ledger| select(&ledger.state.inspection));
-        findings.map(|finding| finding.describe(&self.namespace.name, &self.object.name)).collect()
+        findings.map(|finding| finding.describe(&self.object.name)).collect()
     }
 
     /// The annotation stays if a user gives the restore up, so it counts only while the first pod is missing.

@@ -6,8 +6,7 @@ use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use super::Rest;
-use crate::finding::{NOT_CHECKED, PASSWORD_REJECTED, REMEDIES_FOR_A_PASSWORD};
-use crate::policy::tasks::STORE_PASSWORD;
+use crate::finding::NOT_CHECKED;
 
 /// The latest answers of the pods. They stay while no pod answers.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -89,12 +88,10 @@ impl Inspection {
 }
 
 impl Reported {
-    /// The finding with its pods, and with the remedies that its script cannot name.
+    /// The finding with the names of its pods.
     #[must_use]
-    pub fn describe(&self, namespace: &str, set: &str) -> String {
+    pub fn describe(&self, set: &str) -> String {
         let pods: Vec<String> = self.pods.iter().map(|ordinal| crate::names::pod(set, *ordinal)).collect();
-        let remedies = (self.rule == PASSWORD_REJECTED)
-            .then(|| format!(" {REMEDIES_FOR_A_PASSWORD} The command is `guardian run -n {namespace} {set} {STORE_PASSWORD}`."));
-        format!("{}: {}{}", pods.join(", "), self.text, remedies.unwrap_or_default())
+        format!("{}: {}", pods.join(", "), self.text)
     }
 }

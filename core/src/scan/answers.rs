@@ -129,11 +129,7 @@ impl Database {
         let severity = if is_loss && self.cache { for_a_cache(line.weight()) } else { line.weight() };
         let (consequence, remedy) = line.text.split_once(". ").unwrap_or((line.text.trim_end_matches('.'), ""));
         let is_redis = self.questions.as_ref().is_some_and(|questions| questions.is_redis);
-        let more = match rule {
-            finding::PASSWORD_REJECTED => finding::REMEDIES_FOR_A_PASSWORD,
-            NOT_PERSISTENT | LOSES_WRITES if is_redis => IN_THAT_ORDER,
-            _ => "",
-        };
+        let more = if is_redis && [NOT_PERSISTENT, LOSES_WRITES].contains(&rule) { IN_THAT_ORDER } else { "" };
         let remedy = format!("{remedy} {more}");
         self.risks.push(risk("preflight", severity, format!("{}: {consequence}.", listed(pods)), remedy.trim()));
     }

@@ -207,10 +207,7 @@ fn the_preflight_reports_each_assumption() {
          ok: InnoDB flushes each commit to disk.\nok: This server has no source.",
     );
     let cases = [
-        (
-            preflight().env("ERROR", "ERROR 1045"),
-            "The Secret may have changed since the database was created. [password-rejected]",
-        ),
+        (preflight().env("ERROR", "ERROR 1045"), "store-password`. [password-rejected]"),
         (preflight().env("ERROR", "ERROR 1045").env("MYSQL_ROOT_PASSWORD", ""), "that the database has. [not-checked]"),
         (preflight().env("ERROR", "ERROR 2002"), "Check that the server runs. [not-checked]"),
         (preflight().file("/proc/self/mountinfo", ""), "mount a PVC there. [data-not-on-volume]"),

@@ -1,6 +1,8 @@
 # shellcheck shell=sh
 # shellcheck disable=SC2154 # accounts.sh sets the variables of an account.
 # Prints a finding for each password of the pod. It needs the function `sql`, and `can_query` says whether that works.
+. ../../shared/password-remedies.sh
+
 . ./accounts.sh
 
 # Prints what decides a login in the server: `missing`, or a digest of the account's verifier and of when the rules were loaded.
@@ -32,7 +34,7 @@ report_account() {
   unchecked="warning: The password of $account in $account_source was not checked, because"
   case $outcome in
   accepted) echo "ok: Clients can log in as $account with the password in $account_source.";;
-  rejected) echo "error: PostgreSQL rejects the password of $account in $account_source. The Secret may have changed since the database was created. [password-rejected]";;
+  rejected) echo "error: PostgreSQL rejects the password of $account in $account_source. The Secret may have changed since the database was created. $(password_remedies) [password-rejected]";;
   trusted) echo "$unchecked the server asks for no password at the pod's own address. [not-checked]";;
   forbidden) echo "$unchecked the server's rules do not admit that login from the pod's own address. [not-checked]";;
   unknown) echo "$unchecked it could not be tried at the pod's own address. [not-checked]";;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use guardian_core::finding::{Finding, Line, PASSWORD_REJECTED, REMEDIES_FOR_A_PASSWORD, Severity, parse_line};
+use guardian_core::finding::{Finding, Line, Severity, parse_line};
 use guardian_core::names;
 use guardian_core::names::POD_NAME;
 use guardian_core::policy::Policy;
@@ -37,10 +37,7 @@ pub(super) fn role(pod: &str, role: &str) -> Finding {
 
 /// The lines of a `preflight` task that begin with `ok:`, `warning:` or `error:`.
 pub(super) fn preflight(pod: &str, output: &str) -> Vec<Finding> {
-    let finding = |line: Line<'_>| {
-        let remedy = if line.rule == Some(PASSWORD_REJECTED) { REMEDIES_FOR_A_PASSWORD } else { "" };
-        Finding { severity: line.weight(), ..Finding::error("preflight", pod, shown(line.text), remedy) }
-    };
+    let finding = |line: Line<'_>| Finding { severity: line.weight(), ..Finding::error("preflight", pod, shown(line.text), "") };
     let findings: Vec<Finding> = output.lines().filter_map(parse_line).map(finding).collect();
     if findings.is_empty() {
         let remedy = "let it print lines that begin with `ok: `, `warning: ` or `error: `";
@@ -132,10 +129,10 @@ mod tests {
     }
 
     #[test]
-    fn a_rejected_password_is_an_error_with_remedies_and_other_warnings_stay_warnings() {
+    fn a_rejected_password_is_an_error_and_other_warnings_stay_warnings() {
         let checks = preflight("db-0", "warning: No login. [password-rejected]\nwarning: No fsync. [loses-writes]");
         assert_eq!(states(&checks), [(Severity::Error, "db-0"), (Severity::Warning, "db-0")]);
-        assert_eq!((checks[0].message.as_str(), checks[0].remedy.as_str()), ("No login.", REMEDIES_FOR_A_PASSWORD));
+        assert_eq!((checks[0].message.as_str(), checks[0].remedy.as_str()), ("No login.", ""));
         assert_eq!((checks[1].message.as_str(), checks[1].remedy.as_str()), ("No fsync.", ""));
     }
 

@@ -6,7 +6,7 @@ use crate::ledger::{Limit, Server};
 /// The rule of a finding whose script names none.
 const UNNAMED: &str = "unnamed";
 /// The most characters of a text that are kept, because the ledger has little room.
-const LONGEST: usize = 600;
+const LONGEST: usize = 800;
 /// The most findings, settings or limits of one answer that are kept.
 const MOST: usize = 8;
 /// A rule's name becomes the label of a metric.
@@ -77,7 +77,7 @@ mod tests {
     fn silence_is_no_answer_and_a_flood_is_cut() {
         assert_eq!(Inspected::parse(" \n"), None);
         assert_eq!(Inspected::parse("ok: All is well."), Some(Inspected::default()));
-        let flood = Inspected::parse(&format!("error: {} [{}]\n", "ä".repeat(700), "a".repeat(41)).repeat(20)).unwrap();
+        let flood = Inspected::parse(&format!("error: {} [{}]\n", "ä".repeat(900), "a".repeat(41)).repeat(20)).unwrap();
         assert_eq!(flood.findings, vec![(UNNAMED.to_owned(), "ä".repeat(LONGEST)); MOST]);
     }
 }

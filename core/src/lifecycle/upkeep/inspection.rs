@@ -101,15 +101,14 @@ mod tests {
         example.observed.inspected =
             heard.iter().map(|(ordinal, output)| (*ordinal, Inspected::parse(output).unwrap())).collect();
         example.pass();
-        example.ledger.state.inspection.problems().map(|problem| problem.describe("shop", "db")).collect()
+        example.ledger.state.inspection.problems().map(|problem| problem.describe("db")).collect()
     }
 
     #[test]
     fn a_problem_stays_until_its_pod_answers_without_it() {
         let mut example = cluster();
         let both = hear(&mut example, &[(0, REJECTED), (1, REJECTED)]);
-        assert!(both.len() == 1 && both[0].starts_with("db-0, db-1: The server rejects app. If the Secret"), "{both:?}");
-        assert!(both[0].contains("`guardian run -n shop db store-password`"));
+        assert_eq!(both, ["db-0, db-1: The server rejects app."]);
         assert_eq!(hear(&mut example, &[]), both);
         assert!(hear(&mut example, &[(0, WELL)])[0].starts_with("db-1: "));
         assert_eq!(hear(&mut example, &[(1, WELL)]), [""; 0]);
