@@ -238,6 +238,39 @@ spec:
         command: guardian status -n {{ $labels.namespace }} {{ $labels.set }}
         runbook: docs/runbook.md#guardiandataindoubt
         runbook_url: '{{ with "" }}{{ . }}#guardiandataindoubt{{ end }}'
+    - alert: GuardianPasswordRejected
+      expr: max by (namespace, set) (guardian_database_problem{rule="password-rejected"}) > 0
+      for: 2m
+      labels:
+        severity: critical
+      annotations:
+        summary: The database of {{ $labels.namespace }}/{{ $labels.set }} rejects a password that its pod has.
+        description: Clients with that password cannot log in. Restart a pod whose variable is outdated, restore the Secret, or store the new password with `guardian run -n {{ $labels.namespace }} {{ $labels.set }} store-password`.
+        command: guardian status -n {{ $labels.namespace }} {{ $labels.set }}
+        runbook: docs/runbook.md#guardianpasswordrejected
+        runbook_url: '{{ with "" }}{{ . }}#guardianpasswordrejected{{ end }}'
+    - alert: GuardianDatabaseProblem
+      expr: max by (namespace, set, rule) (guardian_database_problem{rule!="password-rejected"}) > 0
+      for: 15m
+      labels:
+        severity: warning
+      annotations:
+        summary: The database of {{ $labels.namespace }}/{{ $labels.set }} reports a problem ({{ $labels.rule }}).
+        description: The status has the finding and its remedy.
+        command: guardian status -n {{ $labels.namespace }} {{ $labels.set }}
+        runbook: docs/runbook.md#guardiandatabaseproblem
+        runbook_url: '{{ with "" }}{{ . }}#guardiandatabaseproblem{{ end }}'
+    - alert: GuardianDatabaseCertificateExpires
+      expr: min by (namespace, set) (tls_certificate_expiry_timestamp_seconds{set!=""} and on (namespace, set) guardian_set_guarded) - time() < 7 * 86400
+      for: 15m
+      labels:
+        severity: warning
+      annotations:
+        summary: The certificate that clients of {{ $labels.namespace }}/{{ $labels.set }} see expires within a week.
+        description: Either it has not been renewed, or the server has not loaded the new files.
+        command: guardian status -n {{ $labels.namespace }} {{ $labels.set }}
+        runbook: docs/runbook.md#guardiandatabasecertificateexpires
+        runbook_url: '{{ with "" }}{{ . }}#guardiandatabasecertificateexpires{{ end }}'
     - alert: GuardianRepositoryFails
       expr: max by (namespace, set, problem) (guardian_backup_problem{problem=~"RetentionFailed|CheckFailed|BaseBackupFailed"}) > 0
       for: 15m
