@@ -78,8 +78,10 @@ impl Request {
     pub(crate) async fn restore(&self, runner: &Runner, chosen: Chosen) -> Result<String, Failure> {
         let (set, backup) = (&runner.set, chosen.backup.clone());
         let has_load_failed = Cell::new(false);
-        let carry_out = async |stop| self.carry_out(runner, &Restic::new(stop), chosen, &has_load_failed).await;
-        let ended = step::interruptible(RESTORE, LONGEST, carry_out).await;
+        let ended = step::interruptible(RESTORE, LONGEST, async |stop| {
+            self.carry_out(runner, &Restic::new(stop), chosen, &has_load_failed).await
+        })
+        .await;
         let ended = ended.map(|summary| format!("restored {backup}: {summary}"));
         let record = step::record(RESTORE, reason::Start::Requested, &ended);
         let recorded = set.note(|ledger| ledger.record(&record)).await;

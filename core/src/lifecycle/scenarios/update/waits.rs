@@ -86,8 +86,10 @@ pub(super) fn without_partition(view: &View<'_>) -> Next {
 
 /// Stops the update to the present revision.
 pub(super) fn stops(view: &View<'_>, why: String, unknown: bool, before_replacement: bool) -> Effect {
-    let (revision, about) = (view.revision(), view.observed.set.revision.clone());
-    Effect::GivesUp(GivenUp { revision, unknown, why, about, before_replacement, ..GivenUp::default() })
+    match view.gives_up(unknown, why, view.observed.set.revision.clone()) {
+        Effect::GivesUp(given_up) => Effect::GivesUp(GivenUp { before_replacement, ..given_up }),
+        other => other,
+    }
 }
 
 pub(super) fn stopped(view: &View<'_>, given_up: &GivenUp) -> Next {
