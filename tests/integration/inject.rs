@@ -156,7 +156,7 @@ fn bad_input_is_told_by_file_line_and_column_with_exit_code_1() {
         (&["-f", "no-such-file.yaml"], "", "no-such-file.yaml: cannot be read"),
         (&["-f", "-"], "a: [1,\n", "standard input:"),
         (&["-f", "src"], "", "src: contains no *.yaml"),
-        (&["-f", "-"], "apiVersion: apps/v1\nkind: StatefulSet\nmetadata: {name: s, labels: 7}\n", "s: not guarded"),
+        (&["-f", "-"], "apiVersion: apps/v1\nkind: StatefulSet\nmetadata: {name: s, labels: 7}\n", "input:3:29: StatefulSet s"),
     ];
     for (arguments, input, expected) in cases {
         let output = inject(&[arguments, policy.as_slice()].concat(), input);
