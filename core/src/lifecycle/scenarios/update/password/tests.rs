@@ -6,14 +6,17 @@ use crate::lifecycle::tests::example::{EXIT_1, Example, OK, outcome, policy_of};
 
 pub(in super::super) const REJECTED: &str = "The primary rejects the password. [primary-has-other-password]";
 
-/// Ends the hooks that run: with this error, or successfully.
+/// The end of a hook: with this error, or successfully.
+fn ended(error: Option<&str>) -> RunEnd {
+    let Some(error) = error else { return outcome(OK) };
+    let stderr = Tail { text: format!("{error}\n"), dropped: 0 };
+    RunEnd::Outcome(Box::new(Outcome { stderr, ..Outcome::of("", EXIT_1) }))
+}
+
+/// Ends all hooks that run like that.
 pub(in super::super) fn end_hooks(example: &mut Example, error: Option<&str>) {
     for run in example.observed.running.clone() {
-        let failed = |text| {
-            let stderr = Tail { text: format!("{text}\n"), dropped: 0 };
-            RunEnd::Outcome(Box::new(Outcome { stderr, ..Outcome::of("", EXIT_1) }))
-        };
-        example.end(&run, error.map_or_else(|| outcome(OK), failed));
+        example.end(&run, ended(error));
     }
 }
 
@@ -34,11 +37,11 @@ fn roll(example: &mut Example, error: &str, is_for_ever: bool, has_probes: bool)
         let decision = example.pass();
         let is_primary = |pod: &crate::lifecycle::Pod| pod.role.as_deref() == Some("primary");
         let fails = is_for_ever || example.observed.pods.values().any(|pod| is_primary(pod) && pod.revision == "r1");
-        let in_primary = example
-            .told_runs
-            .last()
-            .is_some_and(|(_, name)| example.observed.pods.values().any(|pod| pod.name == *name && is_primary(pod)));
-        end_hooks(example, Some(error).filter(|_| fails && !in_primary));
+        for run in example.observed.running.clone() {
+            let name = &example.ledger.state.runs[&run].pod;
+            let in_primary = example.observed.pods.values().any(|pod| pod.name == *name && is_primary(pod));
+            example.end(&run, ended(Some(error).filter(|_| fails && !in_primary)));
+        }
         decision.steps.iter().for_each(|step| replace(example, step, true));
         for (ordinal, pod) in example.observed.pods.clone() {
             if has_probes && pod.revision == "r2" && !is_primary(&pod) {
@@ -87,7 +90,10 @@ fn a_password_that_the_updated_primary_rejects_too_stops_the_update_and_is_named
 #[test]
 fn several_primaries_go_one_at_a_time() {
     let mut example = updated(&["primary", "primary", "replica"], "");
-    while example.evicted.len() < 2 {
+    for _ in 0..40 {
+        if example.evicted.len() == 2 {
+            break;
+        }
         let decision = example.pass();
         end_hooks(&mut example, Some(REJECTED));
         let is_replica = example.evicted.len() < 2;
