@@ -15,7 +15,7 @@ const PSQL: &str = r#"
       *server_version_num) echo 170006;;
       *'version()') echo "PostgreSQL 17.6 on x86_64-pc-linux-${LIBC:-gnu}, compiled by gcc";;
       *datcollversion*) echo "${CHANGED_COLLATION:-}";;
-      *pg_database*) ;;
+      *pg_database* | *pg_collation*) ;;
       -h*transaction_read_only*) echo "${REMOTE_OBSTACLE:-none}";;
       *transaction_read_only*) echo "${OWN_OBSTACLE:-none}";;
       -h*'then 0'*) echo "${REMOTE_TIMELINE:-0}";;
@@ -234,9 +234,9 @@ fn the_inspection_leaves_a_refused_login_to_the_role_check() {
 #[test]
 fn the_inspection_tries_each_account_once_with_its_own_password() {
     let psql = r#"
-        case $1/${PGPASSWORD:-} in
-          -h/) echo 'fe_sendauth: no password supplied' >&2; exit 2;;
-          -h/*) record "client $PGUSER:$PGPASSWORD at $2"; echo 'FATAL:  password authentication failed' >&2; exit 2;;
+        case $1+${PGPASSWORD:-} in
+          -h+) echo 'fe_sendauth: no password supplied' >&2; exit 2;;
+          -h+*) record "client $PGUSER:$PGPASSWORD at $2"; echo 'FATAL:  password authentication failed' >&2; exit 2;;
         esac
         case $* in *pg_roles*) echo "${HAS_ROLE:-t}|f";; *server_version_num) echo 170006;; esac"#;
     let pod = |variables: &[(&str, &str)]| {

@@ -9,6 +9,8 @@ fn preflight() -> Script {
     let psql = r#"
         case $* in
           *"${FAILS:-nothing}"*) echo 'FATAL: refused' >&2; exit 2;;
+          *pg_authid*) echo 't|f';;
+          '-h 10.0.0.7'*) [ -n "$PGPASSWORD" ] || { echo 'no password supplied' >&2; exit 2; };;
           *is_superuser*) echo on;;
           *data_directory*) echo /var/lib/postgresql/data/main;;
           *hba_file*) echo "${RULES:-$PGDATA/pg_hba.conf}";;
@@ -23,13 +25,16 @@ fn preflight() -> Script {
         .file("/proc/self/mountinfo", "2 1 8:1 / /var/lib/postgresql/data rw")
         .file(&data("/pg_hba.conf"), "host all all all md5")
         .stub("psql", psql)
+        .file("/etc/hosts", "10.0.0.7 postgres-1")
+        .tool("sha256sum")
         .stub("id", "echo 999")
 }
 
 #[test]
 fn a_healthy_cluster_gets_no_complaint() {
     preflight().run().succeeds().keeps(DATA).prints(
-        "ok: The hooks can query the server as postgres, also over the network.\n\
+        "ok: Clients can log in as postgres with the password in the variable PGPASSWORD.\n\
+         ok: The hooks can query the server as postgres, also over the network.\n\
          ok: The data in /var/lib/postgresql/data/main is on a volume.\n\
          ok: Nothing else is known to choose the primary.\n\
          ok: PostgreSQL flushes each commit to disk.\n\
