@@ -40,7 +40,7 @@ versions:
   released: bd433bb6bf097e48a5a01a90ea9590acd59b0604e3f9d06b17e43dc3c77ca425
   corrects: backups work in images without a shell, and name the users, roles and leased keys that they lack
   worksBeside: [1]
-- revision: ""
+- revision: "0872fba4abaefd30"
   corrects: each warning and error of the preflight task names its rule, so that a scan tells risks from what was not checked
   worksBeside: [1, 2]
 with:

@@ -33,7 +33,7 @@ manifest:
 versions:
 - revision: "72cdac87d95ae92b"
   released: 84078854240d7b82cea58add2e46571129bb3c8128556df5852b9a2103e8c714
-- revision: ""
+- revision: "69781e0f4401f517"
   corrects: each warning and error of the preflight task names its rule, so that a scan tells risks from what was not checked
   worksBeside: [1]
 with:

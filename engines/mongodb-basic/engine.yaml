@@ -52,7 +52,7 @@ versions:
   released: 0be4b25b69b756f2c449a86fd6d0d0d712a3819a6b284c99d797ea670fbd4889
   corrects: a check of the data before each start; dumps fail if the login cannot see all databases, and restores cope with validators and init scripts
   worksBeside: [1]
-- revision: ""
+- revision: "3add56141470e35b"
   corrects: reports a database that was created anew, rejected passwords, and the releases that the compatibility version rules out; has the task store-password, and a metric for the expiry of the certificate
   worksBeside: [1, 2]
 with:

@@ -28,7 +28,7 @@ manifest:
 versions:
 - revision: "0399908a3ae7f806"
   released: a43268ed843d6280a211afa4a590b6c940f4a75828d08e41263470710b5a8970
-- revision: ""
+- revision: "95c901f640857dc3"
   corrects: each warning and error of the preflight task names its rule, so that a scan tells risks from what was not checked
   worksBeside: [1]
 with:

@@ -31,7 +31,7 @@ manifest:
 versions:
 - revision: "55e2a35d2076ffee"
   released: 1ec50254a6745b0c976d8388848624454bf3bcf091a8da841fbe41de69397cd2
-- revision: ""
+- revision: "0ec8a66331e982f5"
   corrects: each warning and error of the preflight task names its rule, so that a scan tells risks from what was not checked
   worksBeside: [1]
 with:

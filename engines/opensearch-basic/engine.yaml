@@ -45,7 +45,7 @@ manifest:
 versions:
 - revision: "1aed2b0f78adefed"
   released: 11885657c27302464e70038bbb3e1a223e2ccf80ca8be7a2a890db947adec493
-- revision: ""
+- revision: "8b1aef3d1f5ed794"
   corrects: each warning and error of the preflight task names its rule, so that a scan tells risks from what was not checked
   worksBeside: [1]
 with:

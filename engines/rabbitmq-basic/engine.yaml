@@ -33,7 +33,7 @@ versions:
   released: 2c3874746d3fe5ac56bf3bb9803d471c7cddc54377f3982b83d8f7e7e08ad5e9
   corrects: a drill no longer fails because one attempt to list the messages has kept them
   worksBeside: [1]
-- revision: ""
+- revision: "2e087628c8c1a095"
   corrects: each warning and error of the preflight task names its rule, so that a scan tells risks from what was not checked
   worksBeside: [1, 2]
 unusable:

@@ -19,7 +19,7 @@ database:
   - title: Redis
     images: [redis, redis-cluster]
     numbers: 2
-    oldest: 5
+    oldest: 2
     upgrades: true
     downgrades: true
     movingTags: ["6.2", "7.4", "8.10"]
@@ -73,7 +73,7 @@ versions:
   released: 817b6fca032f54070cf16f8f3ed58adb5b4281e310bf4c5e2f92d8eb2c4bc5f6
   corrects: a restore brings back module types and search indexes, Valkey dumps hash fields that expire, and expired keys fail no proof
   worksBeside: [1]
-- revision: ""
+- revision: "79d4575688751c82"
   corrects: a start without the data and a rejected password are reported, an update with a new password finishes, and a renewed certificate is served without a restart
   worksBeside: [1, 2]
 with:

@@ -34,7 +34,7 @@ versions:
   released: b5029f824525097a1cd04503ea7f44470bd9d455f70365bb298fe241527c62e6
   corrects: a restore brings back module types and search indexes, Valkey dumps hash fields that expire, expired keys fail no proof, and a deleted primary hands over
   worksBeside: [1, 2]
-- revision: ""
+- revision: "97b42939b2abf86e"
   corrects: a start without the data and a rejected password are reported, and a renewed certificate is served without a restart
   worksBeside: [1, 2, 3]
 findsUnreadyPodsSince: 2

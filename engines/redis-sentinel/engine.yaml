@@ -24,7 +24,7 @@ versions:
   released: e1fde8b4d033d6560573f0a7f6afa42b70c890a7ff2dd8fb05c6bae1f2cc7a2c
   corrects: a switchover loses no write with Sentinels behind a Service, a restore brings back module types and search indexes, Valkey dumps hash fields that expire, and expired keys fail no proof
   worksBeside: [1]
-- revision: ""
+- revision: "cd11e8e4d9628f1c"
   corrects: a start without the data and a rejected password are reported, and a renewed certificate is served without a restart
   worksBeside: [1, 2]
 with:

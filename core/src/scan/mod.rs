@@ -107,7 +107,7 @@ pub struct LeftOut {
 pub fn may_run_database(deployment: &Value) -> bool {
     match recognition::recognise(deployment, &[]) {
         Ok(found) => deployments::runs_server(&found),
-        Err(Unknown::Other(_)) => deployments::has_claim(deployment),
+        Err(Unknown::Other(other)) => other.keeps_data && deployments::has_claim(deployment),
         Err(Unknown::Nothing(_)) => false,
     }
 }

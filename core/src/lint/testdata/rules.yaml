@@ -329,13 +329,13 @@
 - {case: a policy for a server with the same protocol, policy: {from: redis@3}, set: {container.image: eqalpha/keydb}}
 - {case: hooks in the exporter, policy: {from: redis@3}, set: {pod.containers: [{name: metrics, image: redis_exporter}, {name: db, image: redis}]},
    finds: [wrong-database Set(0) spec.template.spec.containers.0]}
-- {case: a full policy beside Sentinel, policy: {from: redis-failover@3}, finds: [engine-conflict Set(0) spec],
+- {case: a full policy beside Sentinel, policy: {from: redis-failover@4}, finds: [engine-conflict Set(0) spec],
    set: &sentinel {pod.containers: [{name: db, image: redis}, {name: watch, image: redis, command: [redis-sentinel, /data/watch.conf]}]}}
-- {case: the basic policy beside Sentinel, policy: {from: redis-basic@2}, set: *sentinel, finds: [engine-conflict Set(0) spec]}
-- {case: the policy for Sentinel, policy: {from: redis-sentinel@2}, set: *sentinel}
-- {case: the policy for Sentinel without one, policy: {from: redis-sentinel@2}, set: {container.image: redis}, finds: [engine-conflict Set(0) spec]}
-- {case: a Sentinel that the policy names, policy: {from: redis-sentinel@2, with: {sentinelHost: watch}}, set: {container.image: redis}}
-- {case: a Sentinel elsewhere that the policy does not name, policy: {from: redis-sentinel@2}, finds: [engine-cannot-work Set(0) spec],
+- {case: the basic policy beside Sentinel, policy: {from: redis-basic@3}, set: *sentinel, finds: [engine-conflict Set(0) spec]}
+- {case: the policy for Sentinel, policy: {from: redis-sentinel@3}, set: *sentinel}
+- {case: the policy for Sentinel without one, policy: {from: redis-sentinel@3}, set: {container.image: redis}, finds: [engine-conflict Set(0) spec]}
+- {case: a Sentinel that the policy names, policy: {from: redis-sentinel@3, with: {sentinelHost: watch}}, set: {container.image: redis}}
+- {case: a Sentinel elsewhere that the policy does not name, policy: {from: redis-sentinel@3}, finds: [engine-cannot-work Set(0) spec],
    set: {container.image: redis, container.command: [sh, -c, 'redis-cli -h watch sentinel get-master-addr-by-name main']}}
 - {case: a start script that only mentions Sentinel, policy: &lossy {role: {command: [role]}, protect: {spread: [zone]},
      hooks: {rejoin: {command: [follow]}, fence: {command: [let-go], target: all}, failover: {command: [take-over], loss: unreplicated}}},
@@ -348,13 +348,13 @@
    finds: [pinned-service Service(0) spec.selector]}
 - {case: a Service for the first pod that is moved, set: {container.image: redis}, service: *pinned,
    policy: {role: {command: [role], pinned: move}, hooks: {switchover: {command: [hand-over], target: "role:primary"}}}}
-- {case: a Service for the first pod and a primary that stays, policy: {from: redis-basic@2}, set: {container.image: redis}, service: *pinned}
+- {case: a Service for the first pod and a primary that stays, policy: {from: redis-basic@3}, set: {container.image: redis}, service: *pinned}
 - {case: a Service for the first pod of a database whose clients find the leader, policy: *hands-over, set: {container.image: etcd}, service: *pinned}
 - {case: the timeouts of a built-in policy, policy: {from: redis@3}, set: {container.livenessProbe: {tcpSocket: {port: 6379}}, container.resources: {}}}
 - {case: a script that is replaced, policy: {from: redis@3, hooks: {bootstrap: {command: [mine]}}}, finds: [engine-changed Policy(0)]}
-- {case: passwords only as hashes, policy: &redis-basic {from: redis-basic@2}, finds: [engine-cannot-work Set(0) spec],
+- {case: passwords only as hashes, policy: &redis-basic {from: redis-basic@3}, finds: [engine-cannot-work Set(0) spec],
    set: &hashed {pod.initContainers: &hashes [{name: users, command: [sh, -c, 'echo "user default on #$HASH +@all" >>"$ACL"; echo tls-key-file /tls/a.key']}]}}
-- {case: hashes and a password file that the policy names, policy: {from: redis-basic@2, with: {passwordFile: /run/login}}, set: *hashed}
+- {case: hashes and a password file that the policy names, policy: {from: redis-basic@3, with: {passwordFile: /run/login}}, set: *hashed}
 - {case: hashes and a password in a variable, policy: *redis-basic, set: {pod.initContainers: *hashes, container.env: [{name: REDISCLI_AUTH}]}}
 - {case: hashes and a user with a plain password, policy: *redis-basic, set: {pod.initContainers: *hashes, container.args: [--user, admin, 'on', '>one']}}
 - {case: hashes and a mounted Secret, policy: *redis-basic,
@@ -362,6 +362,6 @@
      container.volumeMounts: [{name: data, mountPath: /data}, {name: secret, mountPath: /login}]}}
 - {case: hashes and only the Secret for TLS, policy: *redis-basic, finds: [engine-cannot-work Set(0) spec],
    set: {pod.initContainers: *hashes, pod.volumes: *secret, container.volumeMounts: [{name: data, mountPath: /data}, {name: secret, mountPath: /tls}]}}
-- {case: an image without a shell, policy: {from: etcd-basic@2}, set: &no-shell {container.image: 'quay.io/coreos/etcd:v3.6.0'},
+- {case: an image without a shell, policy: {from: etcd-basic@3}, set: &no-shell {container.image: 'quay.io/coreos/etcd:v3.6.0'},
    finds: [engine-cannot-work Set(0) spec]}
-- {case: a shell for that image, policy: {from: etcd-basic@2, inject: {shell: 'busybox:1.37-musl'}}, set: *no-shell}
+- {case: a shell for that image, policy: {from: etcd-basic@3, inject: {shell: 'busybox:1.37-musl'}}, set: *no-shell}

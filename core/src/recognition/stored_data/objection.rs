@@ -1,16 +1,14 @@
 //! Why the data cannot follow a change of the pod template, and why it may not.
 
-use super::version::Version;
-
 /// Why a template cannot go on with the data of another one. Each message ends with the remedy.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum Objection {
     #[error(
         "{to} cannot open the data of {from}. Copy the data into a new StatefulSet with a dump, as docs/tasks/upgrade-a-major-version.md shows"
     )]
-    Upgrade { from: Version, to: Version },
+    Upgrade { from: String, to: String },
     #[error("{to} cannot open the data that {from} has written. Keep that version, or restore a backup into a new StatefulSet")]
-    Downgrade { from: Version, to: Version },
+    Downgrade { from: String, to: String },
     #[error(
         "{title} {to} cannot open the data that {title} {from} has written. Keep that version: a downgrade needs {oldest} or later"
     )]
@@ -18,11 +16,11 @@ pub(crate) enum Objection {
     #[error(
         "{to} cannot read the files of {from}, which have the format {format}. Keep that server, or copy the data into a new StatefulSet"
     )]
-    Format { from: Version, to: Version, format: &'static str },
+    Format { from: String, to: String, format: &'static str },
     #[error("{from} cannot be changed to {to} in one step. Go to {stop} first, and wait until all pods run with it")]
-    Skips { from: Version, to: Version, stop: &'static str },
+    Skips { from: String, to: String, stop: &'static str },
     #[error("the database has reported that its data is not ready for {to}. {why}. The guardian notices that within a minute")]
-    Unready { to: Version, why: String },
+    Unready { to: String, why: String },
     #[error(
         "the new image sorts text with {to} instead of {from}, so the indexes on text would miss rows, and admit duplicates. Keep an image \
          with {from}, or stop the application, make the change, and run REINDEX in every database"
@@ -40,11 +38,11 @@ pub(crate) enum Objection {
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum Doubt {
     #[error("neither the old tag nor the database shows which version has written the data, and {to} may not open it")]
-    OldVersion { to: Version },
+    OldVersion { to: String },
     #[error("the tag {tag} shows no version, so the new server may not open the data. Use a tag with a version")]
     NewVersion { tag: String },
     #[error("{to} may not read the files of {from}, whose format the guardian does not know")]
-    Format { from: Version, to: Version },
+    Format { from: String, to: String },
     #[error("one image has musl, and the other may not. If the C library changes, run REINDEX in every database")]
     Libc,
     #[error("the template no longer names the data folder {folder}. If the server looks elsewhere, it starts empty")]

@@ -76,7 +76,7 @@ impl<'a> Transition<'a> {
         match (&self.from, &self.to) {
             _ if self.keeps_tag() => None,
             (Some(from), Some(to)) => from.doubt_about(to),
-            (None, Some(to)) => Some(Doubt::OldVersion { to: to.clone() }),
+            (None, Some(to)) => Some(Doubt::OldVersion { to: to.to_string() }),
             (from, None) => {
                 // The tags of somebody's own image never show a version, and that is worth no warning at each of its releases.
                 let is_known =
@@ -103,7 +103,7 @@ impl<'a> Transition<'a> {
         let is_too_old = |limit: &&Limit| !self.keeps_tag() && to.compare_with(&limit.release).is_lt();
         let limit =
             server.blocks.iter().find(|limit| self.reaches(&limit.release)).or_else(|| server.needs.iter().find(is_too_old))?;
-        Some(Objection::Unready { to: to.clone(), why: limit.why.trim_end_matches('.').to_owned() })
+        Some(Objection::Unready { to: to.to_string(), why: limit.why.trim_end_matches('.').to_owned() })
     }
 
     fn doubt_about_limits(&self) -> Option<Doubt> {

@@ -11,7 +11,7 @@ const HIGHEST_MAJOR: u32 = 99;
 
 /// A version such as MySQL 8.4.3. A tag such as `8` has only its first number.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Version {
+pub(super) struct Version {
     pub(super) rules: &'static Releases,
     numbers: Vec<u32>,
 }
@@ -89,15 +89,15 @@ impl Version {
     /// Why `new` may not be able to open the data.
     pub(super) fn doubt_about(&self, new: &Self) -> Option<Doubt> {
         if self.candidates().iter().any(|one| one.exact_objection_to(new).is_some()) {
-            return Some(Doubt::OldVersion { to: new.clone() });
+            return Some(Doubt::OldVersion { to: new.to_string() });
         }
         let is_unknown = self.rules.formats.last().is_some_and(|newest| self.compare_with(&newest.since).is_gt());
         let goes_back = self.rules.title == new.rules.title && compare(self.series(), new.series()).is_gt();
-        (is_unknown && goes_back).then(|| Doubt::Format { from: self.clone(), to: new.clone() })
+        (is_unknown && goes_back).then(|| Doubt::Format { from: self.to_string(), to: new.to_string() })
     }
 
     fn exact_objection_to(&self, new: &Self) -> Option<Objection> {
-        let (rules, from, to) = (self.rules, self.clone(), new.clone());
+        let (rules, from, to) = (self.rules, self.to_string(), new.to_string());
         if rules.title != new.rules.title {
             return self.format_objection_to(new);
         }
@@ -135,7 +135,11 @@ impl Version {
                 .collect::<Vec<_>>()
         };
         let (format, read) = (known(self).pop()?, known(new));
-        (!read.is_empty() && !read.contains(&format)).then(|| Objection::Format { from: self.clone(), to: new.clone(), format })
+        (!read.is_empty() && !read.contains(&format)).then(|| Objection::Format {
+            from: self.to_string(),
+            to: new.to_string(),
+            format,
+        })
     }
 }
 
