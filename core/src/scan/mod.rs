@@ -107,7 +107,11 @@ pub struct LeftOut {
 pub fn may_run_database(deployment: &Value) -> bool {
     match recognition::recognise(deployment, &[]) {
         Ok(found) => deployments::runs_server(&found),
-        Err(Unknown::Other(other)) => other.keeps_data && deployments::has_claim(deployment),
+        Err(Unknown::Other(_)) => {
+            let containers = crate::kubernetes::list(deployment, "/spec/template/spec/containers").iter();
+            containers.filter_map(recognition::Unsupported::of).any(|other| other.keeps_data)
+                && deployments::has_claim(deployment)
+        }
         Err(Unknown::Nothing(_)) => false,
     }
 }
