@@ -27,6 +27,7 @@ database:
     upgrades: true
     downgrades: true
     stops: ["4.2", "4.4", "5.0", "6.0", "7.0", "8.0"]
+    movingTags: ["4.4", "5.0", "6.0", "7.0"]
     caveats:
     - warning: MongoDB starts only if featureCompatibilityVersion is that of the new series or of the one before it. Check that first
     folders: [{path: /data/db}]
@@ -52,7 +53,7 @@ versions:
   released: 0be4b25b69b756f2c449a86fd6d0d0d712a3819a6b284c99d797ea670fbd4889
   corrects: a check of the data before each start; dumps fail if the login cannot see all databases, and restores cope with validators and init scripts
   worksBeside: [1]
-- revision: "3add56141470e35b"
+- revision: "c7a7810e7035fcc1"
   corrects: reports a database that was created anew, rejected passwords, and the releases that the compatibility version rules out; has the task store-password, and a metric for the expiry of the certificate
   worksBeside: [1, 2]
 with:

@@ -1250,6 +1250,14 @@ data:
       esac
     }
 
+    PLUGIN_IS_OFF=1524
+
+    report_missing_plugin() {
+      printf '%s ' "error: The server has not loaded the authentication plugin of $(printable "$1"), so that account is locked out. Start MySQL 8.4" \
+        "with --mysql-native-password=ON, and run ALTER USER ... IDENTIFIED WITH caching_sha2_password BY ... for the account."
+      echo '[password-rejected]'
+    }
+
     # A rejected password is tried again when it, the account or the server's run has changed, and otherwise after an hour.
     check_password() {
       accounts=$(list_accounts "$1" 2>&1) || { report_unchecked "$1" "the user $(printable "$user") cannot read the accounts"; return; }
@@ -1269,6 +1277,8 @@ data:
         printf '%s\n' "ok: The server accepts the password of $(printable "$1") in $(source_of "$3")."
       elif is_rejection "$code"; then
         report_rejection "$1" "$3"
+      elif [ "$code" = $PLUGIN_IS_OFF ]; then
+        report_missing_plugin "$1"
       else
         report_unchecked "$1" "a login at the pod's address ends with error $code"
       fi
@@ -1289,7 +1299,9 @@ data:
 
     # Reports why log_in has failed. The other passwords are not tried then, because it is unknown whether that would lock an account.
     report_failed_login() {
-      if ! is_rejection "${code:-}"; then
+      if [ "${code:-}" = $PLUGIN_IS_OFF ]; then
+        report_missing_plugin "$user"
+      elif ! is_rejection "${code:-}"; then
         echo "error: The hooks cannot log in as $(printable "$user") (ERROR ${code:-2000}). Check that the server runs. [not-checked]"
       elif find_own_password; then
         report_rejection "$user" "$name" " (ERROR $code), so the hooks cannot log in either"
@@ -1306,19 +1318,20 @@ data:
         and exists (select 1 from information_schema.plugins where plugin_name = 'mysql_native_password' and plugin_status = 'ACTIVE')
         order by user, host limit 4" 2> /dev/null); then
         echo "warning: The user $(printable "$user") cannot read the accounts, so it is unknown whether an upgrade would lock some out. [not-checked]"
+        echo 'limits: unknown'
         return
       fi
       [ -n "$old" ] || return 0
       old=$(printf '%s\n' "$old" | awk 'NR < 4 { printf "%s%s", (NR > 1 ? ", " : ""), $0 } NR == 4 { printf " and others" }')
       if [ "$series" -lt 800 ]; then remedy='In MySQL 8.0, run'; else remedy=Run; fi
       remedy="$remedy ALTER USER ... IDENTIFIED WITH caching_sha2_password BY ... for each"
-      [ "$series" -ge 804 ] ||
-        printf '%s\n' "blocks: 8.4 MySQL 8.4 turns off mysql_native_password, and would lock out $old. $remedy, or start 8.4 with --mysql-native-password=ON."
+      option="start it with the argument --mysql-native-password=ON. The guardian cannot see that option in a file, so allow the change then."
+      printf '%s\n' "blocks: 8.4 MySQL 8.4 turns off mysql_native_password, and would lock out $old. $remedy, or $option"
       printf '%s\n' "blocks: 9.0 MySQL 9 lacks mysql_native_password, and would lock out $old. $remedy."
     }
 
     if ! log_in; then
-      is_rejection "$code" || exit 1
+      is_rejection "$code" || [ "$code" = $PLUGIN_IS_OFF ] || exit 1
       report_failed_login
       exit 0
     fi
@@ -1602,6 +1615,8 @@ data:
         *) echo "the account may not log in from the pod's address";;
       esac
     }
+
+    PLUGIN_IS_OFF=1524
 
     log_in_with_previous_password() {
       is_rejection "$code" || fail "The server in $GUARDIAN_POD does not answer (ERROR ${code:-2000}). Nothing was changed."
@@ -2256,6 +2271,14 @@ data:
       esac
     }
 
+    PLUGIN_IS_OFF=1524
+
+    report_missing_plugin() {
+      printf '%s ' "error: The server has not loaded the authentication plugin of $(printable "$1"), so that account is locked out. Start MySQL 8.4" \
+        "with --mysql-native-password=ON, and run ALTER USER ... IDENTIFIED WITH caching_sha2_password BY ... for the account."
+      echo '[password-rejected]'
+    }
+
     # A rejected password is tried again when it, the account or the server's run has changed, and otherwise after an hour.
     check_password() {
       accounts=$(list_accounts "$1" 2>&1) || { report_unchecked "$1" "the user $(printable "$user") cannot read the accounts"; return; }
@@ -2275,6 +2298,8 @@ data:
         printf '%s\n' "ok: The server accepts the password of $(printable "$1") in $(source_of "$3")."
       elif is_rejection "$code"; then
         report_rejection "$1" "$3"
+      elif [ "$code" = $PLUGIN_IS_OFF ]; then
+        report_missing_plugin "$1"
       else
         report_unchecked "$1" "a login at the pod's address ends with error $code"
       fi
@@ -2295,7 +2320,9 @@ data:
 
     # Reports why log_in has failed. The other passwords are not tried then, because it is unknown whether that would lock an account.
     report_failed_login() {
-      if ! is_rejection "${code:-}"; then
+      if [ "${code:-}" = $PLUGIN_IS_OFF ]; then
+        report_missing_plugin "$user"
+      elif ! is_rejection "${code:-}"; then
         echo "error: The hooks cannot log in as $(printable "$user") (ERROR ${code:-2000}). Check that the server runs. [not-checked]"
       elif find_own_password; then
         report_rejection "$user" "$name" " (ERROR $code), so the hooks cannot log in either"

@@ -17,6 +17,9 @@ pub struct KnownData {
     /// Whether all pods were replicas when they last reported their roles. Then the data is also in another StatefulSet.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub has_only_replicas: bool,
+    /// Whether it has ever copied data from another StatefulSet. Then it is no empty successor.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub has_replicated: bool,
     /// The [short UIDs](super::Fingerprint::short) of the PVCs whose loss was reported last, so that it is reported only once.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub lost_volumes: BTreeSet<String>,

@@ -45,6 +45,9 @@ pub struct Server {
     /// The releases before which the data cannot be used.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub needs: BTreeSet<Limit>,
+    /// Whether the command could not find out these releases, for example because its login may not read the accounts.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub has_unknown_limits: bool,
 }
 
 /// A release that limits the versions which can use the data.

@@ -217,7 +217,7 @@ pub(super) struct Poll {
     pub(super) timeout: Option<Spanned<Time>>,
     /// How often the command runs. Default: 15s
     pub(super) every: Option<Spanned<Time>>,
-    /// With `role:NAME`, the command runs only in ready pods with that role. Default: all ready pods
+    /// With `role:NAME`, the command runs only in pods with that role. `identity` also waits until the pod is ready. Default: all pods
     #[schemars(regex(pattern = "^role:.+$"))]
     pub(super) on: Option<Spanned<String>>,
     /// Additional environment variables

@@ -20,7 +20,7 @@ use serde_json::Value;
 use super::inventory::{Inventory, Kind, full_name};
 use super::risk::{HIGH, Risk, risk};
 use super::storage::Storage;
-use super::subject::Subject;
+use super::subject::{Subject, command_words};
 use crate::backup::steps::BACKUP;
 use crate::kubernetes::{image_name, list, name, name_of, text, texts};
 use crate::ledger::{self, Ledger};
@@ -29,6 +29,8 @@ use jobs::Jobs;
 
 /// Words by which a container beside the server is recognised as one that makes backups.
 const SIDECARS: [&str; 4] = ["backup", "wal-g", "pgbackrest", "barman"];
+/// The words of a command that does nothing.
+const IDLE: [&str; 12] = ["sh", "bash", "exec", "sleep", "tail", "infinity", "inf", "null", "while", "true", "do", "done"];
 /// The variables that name the place to which WAL-G or pgBackRest store.
 const ARCHIVES: [&str; 9] = [
     "WALG_S3_PREFIX",
@@ -145,9 +147,18 @@ fn in_pods<'s>(member: &'s Subject<'_>) -> impl Iterator<Item = String> + 's {
     let is_for_backups = |name: &str| SIDECARS.iter().any(|word| name.starts_with(word) || name.ends_with(&format!("-{word}")));
     let is_exporter = |container: &Value| name_of(container).contains("exporter") || image_name(container).contains("exporter");
     let others = list(member.set, "/spec/template/spec/containers").iter().filter(move |other| *other != member.found.container);
-    let found =
-        others.filter(move |other| (is_for_backups(name_of(other)) || is_for_backups(image_name(other))) && !is_exporter(other));
+    let found = others.filter(move |other| {
+        (is_for_backups(name_of(other)) || is_for_backups(image_name(other))) && !is_exporter(other) && !only_waits(other)
+    });
     found.map(|container| format!("the container {}", name_of(container)))
+}
+
+/// Whether a container only waits for a person to run something in it.
+fn only_waits(container: &Value) -> bool {
+    let words = command_words(container);
+    let programs = || words.iter().filter_map(|word| word.rsplit('/').next());
+    let is_idle = |word: &str| IDLE.contains(&word) || word.starts_with(|first: char| first == '-' || first.is_ascii_digit());
+    programs().any(|word| ["sleep", "tail"].contains(&word)) && programs().all(is_idle)
 }
 
 /// Many charts have the settings of an archive although it is switched off, so only a named place counts.

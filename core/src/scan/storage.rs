@@ -60,10 +60,21 @@ impl<'a> Claim<'a> {
         inventory.class(self.class_name()).filter(|_| !self.object.is_null())
     }
 
+    /// Whether its provisioner is known to make no snapshots.
+    pub(super) fn lacks_snapshots(&self, inventory: &Inventory) -> bool {
+        let provisioner = self.provisioner(inventory);
+        self.is_folder_of_node(inventory)
+            || ["nfs-subdir", "nfs-client", "no-provisioner"].iter().any(|word| provisioner.contains(word))
+    }
+
+    /// Without the StorageClass, its name has to do.
+    fn provisioner<'s>(&'s self, inventory: &'s Inventory) -> &'s str {
+        self.class(inventory).map_or(self.class_name().unwrap_or_default(), |class| text(class, "/provisioner"))
+    }
+
     /// Whether its provisioner only gives a folder of the node, which has no size of its own and no snapshots.
     pub(super) fn is_folder_of_node(&self, inventory: &Inventory) -> bool {
-        let provisioner =
-            self.class(inventory).map_or(self.class_name().unwrap_or_default(), |class| text(class, "/provisioner"));
+        let provisioner = self.provisioner(inventory);
         ["local-path", "hostpath", "host-path"].iter().any(|word| provisioner.contains(word)) && !provisioner.contains("csi")
     }
 }

@@ -73,7 +73,9 @@ fn is_intended(set: &Footprint, old: &Predecessor<'_>, state: &State) -> bool {
     let is_restored = state.content.accepted.is_some() || state.content.incomplete.is_some();
     let has_same_data = data.identity.is_some() && data.identity == old.state.data.identity;
     let was_stopped = old.home.stopped.is_some() && old.home.stopped > set.created;
-    set.allowed.contains(old.name) || was_stopped || is_own && (is_restored || has_same_data || data.is_volatile)
+    set.allowed.contains(old.name)
+        || was_stopped
+        || is_own && (is_restored || has_same_data || data.has_replicated || data.is_volatile)
 }
 
 /// The way to the backups of a predecessor with another name.

@@ -189,8 +189,11 @@ fn a_migration_and_a_second_database_are_no_loss() {
     assert!(!is_lost(&created(INSTALLED + SignedDuration::from_hours(1)), &left()), "it has run beside it for a day");
     let installed_later = with(left(), |state| state.data.home.as_mut().unwrap().since = UPGRADED + SignedDuration::from_secs(9));
     assert!(!is_lost(&new, &installed_later));
-    let moves: [fn(&mut State); 2] =
-        [|state| state.accept_restored(Fingerprint::default()), |state| state.data.identity = Some("7".into())];
+    let moves: [fn(&mut State); 3] = [
+        |state| state.data.has_replicated = true,
+        |state| state.accept_restored(Fingerprint::default()),
+        |state| state.data.identity = Some("7".into()),
+    ];
     for moved in moves {
         assert_eq!(noticed(&new, &left(), moved).data.loss, None);
     }

@@ -191,7 +191,7 @@ check_mysql_upgrade() {
   never_shows '^blocks' inspect_in watched
   sql watched -e "create user legacy identified with mysql_native_password by 'a'"
   shows '^blocks: 9.0 .* lock out legacy@%\. Run ALTER USER' inspect_in watched
-  never_shows '^blocks: 8' inspect_in watched
+  shows '^blocks: 8.4 ' inspect_in watched
   stop_watched
   start_watched --upgrade=FORCE
   never_shows '^blocks' inspect_in watched

@@ -31,6 +31,7 @@ report_compatibility() {
     ! read_as_hooks --collection=system.version --query='{"_id": "featureCompatibilityVersion"}' --out=- ||
     ! stored=$(text_field previousVersion || text_field targetVersion || text_field version) || [[ ! $stored =~ ^[0-9]+\.[0-9]+$ ]]; then
     warning "featureCompatibilityVersion is unknown, because the hooks need mongodump and a login to read it. [not-checked]"
+    echo 'limits: unknown'
     return
   fi
   if [[ -z $version || $stored = "$series" ]]; then

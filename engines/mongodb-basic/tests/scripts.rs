@@ -146,7 +146,7 @@ fn the_compatibility_version_bounds_the_releases_that_open_the_data() {
     }
     inspect("6.0", "version 5.0").run().says(r#"{setFeatureCompatibilityVersion: "6.0"}"#);
     inspect("8.0", "version 7.0").run().says(r#"{setFeatureCompatibilityVersion: "8.0", confirm: true}"#);
-    inspect("8.0", "").stub("mongodump", "exit 1").run().succeeds().says("to read it. [not-checked]");
+    inspect("8.0", "").stub("mongodump", "exit 1").run().succeeds().says("to read it. [not-checked]\nlimits: unknown");
 }
 
 #[test]

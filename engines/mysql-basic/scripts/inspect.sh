@@ -17,19 +17,20 @@ report_old_plugin() {
     and exists (select 1 from information_schema.plugins where plugin_name = 'mysql_native_password' and plugin_status = 'ACTIVE')
     order by user, host limit 4" 2> /dev/null); then
     echo "warning: The user $(printable "$user") cannot read the accounts, so it is unknown whether an upgrade would lock some out. [not-checked]"
+    echo 'limits: unknown'
     return
   fi
   [ -n "$old" ] || return 0
   old=$(printf '%s\n' "$old" | awk 'NR < 4 { printf "%s%s", (NR > 1 ? ", " : ""), $0 } NR == 4 { printf " and others" }')
   if [ "$series" -lt 800 ]; then remedy='In MySQL 8.0, run'; else remedy=Run; fi
   remedy="$remedy ALTER USER ... IDENTIFIED WITH caching_sha2_password BY ... for each"
-  [ "$series" -ge 804 ] ||
-    printf '%s\n' "blocks: 8.4 MySQL 8.4 turns off mysql_native_password, and would lock out $old. $remedy, or start 8.4 with --mysql-native-password=ON."
+  option="start it with the argument --mysql-native-password=ON. The guardian cannot see that option in a file, so allow the change then."
+  printf '%s\n' "blocks: 8.4 MySQL 8.4 turns off mysql_native_password, and would lock out $old. $remedy, or $option"
   printf '%s\n' "blocks: 9.0 MySQL 9 lacks mysql_native_password, and would lock out $old. $remedy."
 }
 
 if ! log_in; then
-  is_rejection "$code" || exit 1
+  is_rejection "$code" || [ "$code" = $PLUGIN_IS_OFF ] || exit 1
   report_failed_login
   exit 0
 fi

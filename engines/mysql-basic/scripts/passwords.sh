@@ -78,6 +78,14 @@ obstacle_in() {
   esac
 }
 
+PLUGIN_IS_OFF=1524
+
+report_missing_plugin() {
+  printf '%s ' "error: The server has not loaded the authentication plugin of $(printable "$1"), so that account is locked out. Start MySQL 8.4" \
+    "with --mysql-native-password=ON, and run ALTER USER ... IDENTIFIED WITH caching_sha2_password BY ... for the account."
+  echo '[password-rejected]'
+}
+
 # A rejected password is tried again when it, the account or the server's run has changed, and otherwise after an hour.
 check_password() {
   accounts=$(list_accounts "$1" 2>&1) || { report_unchecked "$1" "the user $(printable "$user") cannot read the accounts"; return; }
@@ -97,6 +105,8 @@ check_password() {
     printf '%s\n' "ok: The server accepts the password of $(printable "$1") in $(source_of "$3")."
   elif is_rejection "$code"; then
     report_rejection "$1" "$3"
+  elif [ "$code" = $PLUGIN_IS_OFF ]; then
+    report_missing_plugin "$1"
   else
     report_unchecked "$1" "a login at the pod's address ends with error $code"
   fi
@@ -117,7 +127,9 @@ report_passwords() {
 
 # Reports why log_in has failed. The other passwords are not tried then, because it is unknown whether that would lock an account.
 report_failed_login() {
-  if ! is_rejection "${code:-}"; then
+  if [ "${code:-}" = $PLUGIN_IS_OFF ]; then
+    report_missing_plugin "$user"
+  elif ! is_rejection "${code:-}"; then
     echo "error: The hooks cannot log in as $(printable "$user") (ERROR ${code:-2000}). Check that the server runs. [not-checked]"
   elif find_own_password; then
     report_rejection "$user" "$name" " (ERROR $code), so the hooks cannot log in either"

@@ -286,7 +286,7 @@ fn accounts_with_the_old_plugin_block_only_the_releases_that_are_still_ahead() {
         .says("blocks: 9.0 ")
         .says("In MySQL 8.0, run ALTER USER");
     pod("8.0.36").says("blocks: 8.4 ").says("blocks: 9.0 ").says("lock out a@%, b@%, c@% and others. Run ALTER USER");
-    pod("8.4.2").says("folder: /var/lib/mysql\nblocks: 9.0 ");
+    pod("8.4.2").says("blocks: 8.4 ").says("blocks: 9.0 ");
     pod("9.1.0").prints("version: MySQL 9.1.0\nfolder: /var/lib/mysql");
     pod("10.11.6-MariaDB-log").prints("version: MariaDB 10.11.6\nfolder: /var/lib/mysql");
     inspect().env("VERSION", "8.0.36").run().prints("version: MySQL 8.0.36\nfolder: /var/lib/mysql");
@@ -294,8 +294,13 @@ fn accounts_with_the_old_plugin_block_only_the_releases_that_are_still_ahead() {
 
 #[test]
 fn only_a_refusal_of_the_password_counts_as_a_rejection() {
-    for (error, rule) in [(1045, "password-rejected"), (1862, "password-rejected"), (1040, "not-checked"), (1130, "not-checked")]
-    {
+    for (error, rule) in [
+        (1045, "password-rejected"),
+        (1862, "password-rejected"),
+        (1524, "password-rejected"),
+        (1040, "not-checked"),
+        (1130, "not-checked"),
+    ] {
         inspect()
             .env("SOURCE_ERROR", &format!("ERROR {error}"))
             .run()

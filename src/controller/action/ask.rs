@@ -64,7 +64,7 @@ fn of_pod(policy: &Policy, pod: &Pod, members: Option<&Arc<str>>) -> Vec<Query> 
     // Before it is ready, a pod may have a database that its start script is about to replace with a copy.
     let identity = policy.identity.iter().filter(|poll| pod.ready && (poll.on.is_none() || poll.on == pod.role));
     let identity = identity.map(|poll| Query::Identity(Arc::clone(poll)));
-    let inspect = policy.inspect.iter().filter(|poll| pod.ready && (poll.on.is_none() || poll.on == pod.role));
+    let inspect = policy.inspect.iter().filter(|poll| poll.on.is_none() || poll.on == pod.role);
     let inspect = inspect.map(|poll| Query::Inspect(Arc::clone(poll)));
     let uses = policy.rules.iter().any(|rule| matches!(rule.when, Condition::Usage { volume: None, .. }));
     let usage = uses.then(|| Query::Usage(runner(&["version"])));

@@ -26,6 +26,8 @@ struct Asked {
     /// Its `containerID`, once the pod has been observed.
     id: Option<String>,
     answer: Option<IdentityReport>,
+    /// The first token that this container has printed.
+    first_token: Option<String>,
 }
 
 impl Identities {
@@ -55,7 +57,7 @@ impl Identities {
             let asked = all.get_mut(set)?.get_mut(&pod.uid)?;
             let id = &pod.containers.get(&asked.container)?.id;
             if asked.id.replace(id.clone()).is_some_and(|before| before != *id) {
-                asked.answer = None;
+                (asked.answer, asked.first_token) = (None, None);
             }
             Some((*ordinal, asked.answer.clone()?))
         };
@@ -64,9 +66,16 @@ impl Identities {
 
     /// Stores the answer of a pod. Returns whether it differs from that pod's previous one.
     pub(super) fn hear(&self, set: &SetKey, pod_uid: &str, answer: Result<&Sample, Failure>) -> bool {
-        let identity = answer.and_then(probe::output).ok().and_then(Identity::parse);
+        let mut identity = answer.and_then(probe::output).ok().and_then(Identity::parse);
         let mut all = self.pods.lock();
-        let Some(Asked { answer, .. }) = all.get_mut(set).and_then(|pods| pods.get_mut(pod_uid)) else { return false };
+        let Some(Asked { answer, first_token, .. }) = all.get_mut(set).and_then(|pods| pods.get_mut(pod_uid)) else {
+            return false;
+        };
+        if let Some(Identity::Own(own)) = &mut identity
+            && let Some(token) = &own.created
+        {
+            own.is_imported = first_token.get_or_insert_with(|| token.clone()) != token;
+        }
         let before = answer.take();
         *answer = identity.map(|identity| {
             let same = before.as_ref().filter(|before| before.identity.name() == identity.name());
@@ -87,7 +96,7 @@ mod tests {
     fn the_answer_of_an_earlier_container_is_dropped_and_the_restart_of_a_sidecar_changes_nothing() {
         let (identities, set) = (Identities::new(Clock::system()), SetKey { namespace: "shop".into(), name: "redis".into() });
         let answer = Some(IdentityReport { identity: Identity::Shared("7".into()), since: Timestamp::UNIX_EPOCH });
-        let asked = Asked { container: "redis".into(), id: None, answer };
+        let asked = Asked { container: "redis".into(), answer, ..Asked::default() };
         identities.pods.lock().insert(set.clone(), BTreeMap::from([("uid".into(), asked)]));
         for (server, sidecar, is_kept) in [("a", "x", true), ("a", "y", true), ("b", "y", false), ("b", "y", false)] {
             let status = |(name, id): (&str, &str)| {

@@ -34,6 +34,8 @@ pub struct OwnData {
     pub emptied: Option<Timestamp>,
     /// `persistence: none`: the server keeps nothing across a restart.
     pub is_volatile: bool,
+    /// Whether the same container has printed another token before. Then a client has replaced it, as the import of a full dump does in MySQL.
+    pub is_imported: bool,
 }
 
 impl Identity {
@@ -43,7 +45,7 @@ impl Identity {
         if let Some(word) = word(output.trim()).filter(|word| !word.ends_with(':')) {
             return Some(Self::Shared(word));
         }
-        let mut own = OwnData { created: None, has_data: true, emptied: None, is_volatile: false };
+        let mut own = OwnData { created: None, has_data: true, emptied: None, is_volatile: false, is_imported: false };
         let mut says_something = false;
         for (key, value) in output.lines().filter_map(|line| line.split_once(':')) {
             match (key.trim(), value.trim()) {
@@ -82,7 +84,7 @@ mod tests {
         let (created, emptied) = (Some("a".to_owned()), Timestamp::from_second(9).ok());
         assert_eq!(
             Identity::parse("created: a\r\nlater: key\nsize: 0\nemptied: 9\npersistence: none\n"),
-            Some(Identity::Own(OwnData { created, has_data: false, emptied, is_volatile: true }))
+            Some(Identity::Own(OwnData { created, has_data: false, emptied, is_volatile: true, is_imported: false }))
         );
         assert_eq!(Identity::parse("created: a\nsize: 1"), Identity::parse("created: a"), "without a size, it has data");
         let long = "a".repeat(LONGEST + 1);

@@ -45,6 +45,7 @@ impl Inspected {
             "version" => server.version = Some(value),
             "libc" => server.libc = Some(value),
             "folder" => server.folder = Some(value),
+            "limits" => server.has_unknown_limits = value == "unknown",
             "setting" if server.settings.len() < MOST => drop(server.settings.insert(value)),
             "blocks" if server.blocks.len() < MOST => server.blocks.extend(limit),
             "needs" if server.needs.len() < MOST => server.needs.extend(limit),

@@ -2,13 +2,14 @@
 //!
 //! A finding stays until its pod answers without it, so a restart of the pod or of the controller does not hide it.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::roles;
 use crate::ledger::{Inspection, Record, Reported, Server, Verdict};
 use crate::lifecycle::driver::change::Change;
 use crate::lifecycle::driver::step::Step;
 use crate::lifecycle::driver::view::{Decision, View};
+use crate::lifecycle::observed::Inspected;
 use crate::policy::Policy;
 
 /// The name in the history.
@@ -18,10 +19,11 @@ const MOST_FINDINGS: usize = 16;
 
 pub(crate) fn store(view: &View<'_>, decision: &mut Decision) {
     let (Some(policy), before) = (view.policy, &view.ledger.inspection) else { return };
+    let answers = answers(view);
     let now = match policy.inspect {
         Some(_) => Inspection {
-            server: server(view, policy).or_else(|| before.server.clone()),
-            findings: findings(view),
+            server: server(&answers, view, policy).or_else(|| before.server.clone()),
+            findings: findings(&answers, view),
             ..before.clone()
         },
         None => Inspection::default(),
@@ -32,13 +34,27 @@ pub(crate) fn store(view: &View<'_>, decision: &mut Decision) {
     }
 }
 
+type Answers<'v> = BTreeMap<u32, &'v Inspected>;
+
+/// A pod that is not ready counts only if it has run on its volume before. Its probe may fail for a rejected password, whereas a new
+/// volume has no accounts yet.
+fn answers<'v>(view: &View<'v>) -> Answers<'v> {
+    let observed = view.observed;
+    let counts = |ordinal: u32| {
+        let volume = observed.volumes.get(&ordinal).map(|volume| &volume.uid);
+        let has_run = volume.is_some() && view.ledger.answered.get(&ordinal).is_some_and(|start| start.volume.as_ref() == volume);
+        has_run || observed.pods.get(&ordinal).is_some_and(|pod| pod.ready)
+    };
+    observed.inspected.iter().filter(|(ordinal, _)| counts(**ordinal)).map(|(ordinal, answer)| (*ordinal, answer)).collect()
+}
+
 /// What the primary has said. Without a single one, as in Redis Cluster or in a StatefulSet of replicas, the limits of all pods count.
-fn server(view: &View<'_>, policy: &Policy) -> Option<Server> {
-    let answers = &view.observed.inspected;
-    if let Some(primary) = roles::primary(view.observed, policy) {
-        return answers.get(&primary).map(|answer| answer.server.clone());
-    }
-    answers.values().map(|answer| answer.server.clone()).reduce(|mut all, other| {
+fn server(answers: &Answers<'_>, view: &View<'_>, policy: &Policy) -> Option<Server> {
+    let primary = roles::primary(view.observed, policy);
+    let leading = answers.iter().filter(|(ordinal, _)| primary.is_none_or(|primary| primary == **ordinal));
+    // A server that rejects the login has said nothing about itself.
+    let servers = leading.map(|(_, answer)| answer.server.clone()).filter(|server| *server != Server::default());
+    servers.reduce(|mut all, other| {
         all.settings.extend(other.settings);
         let known: BTreeSet<String> = all.blocks.iter().map(|limit| limit.release.clone()).collect();
         all.blocks.extend(other.blocks.into_iter().filter(|limit| !known.contains(&limit.release)));
@@ -46,8 +62,8 @@ fn server(view: &View<'_>, policy: &Policy) -> Option<Server> {
     })
 }
 
-fn findings(view: &View<'_>) -> Vec<Reported> {
-    let (answers, ordinals) = (&view.observed.inspected, &view.observed.set.ordinals);
+fn findings(answers: &Answers<'_>, view: &View<'_>) -> Vec<Reported> {
+    let ordinals = &view.observed.set.ordinals;
     let mut all = view.ledger.inspection.findings.clone();
     for finding in &mut all {
         // At zero replicas, the data and its problems are still there.
@@ -130,10 +146,24 @@ mod tests {
         let version = |example: &Example| example.ledger.state.inspection.server.clone().and_then(|server| server.version);
         hear(&mut example, &[(0, "version: MySQL 8.4.3"), (1, WELL)]);
         hear(&mut example, &[(0, "version: MySQL 8.4.3")]);
+        hear(&mut example, &[(1, "error: It rejects root. [password-rejected]")]);
         assert_eq!(version(&example).as_deref(), Some("MySQL 8.0.40"));
         example.policy = Some(policy_of("role: {command: [role]}"));
         example.pass();
         assert_eq!(version(&example), None);
+    }
+
+    #[test]
+    fn a_pod_that_is_not_ready_is_heard_only_on_a_volume_on_which_it_has_run() {
+        for has_run in [true, false] {
+            let mut example = cluster();
+            example.observed.set.has_volumes = true;
+            example.new_volume(0);
+            let volume = example.observed.volumes[&0].uid.clone();
+            example.ledger.state.answered.get_mut(&0).unwrap().volume = Some(if has_run { volume } else { "other".to_owned() });
+            example.observed.pods.get_mut(&0).unwrap().ready = false;
+            assert_eq!(hear(&mut example, &[(0, REJECTED)]).len(), usize::from(has_run));
+        }
     }
 
     #[test]

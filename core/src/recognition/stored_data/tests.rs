@@ -188,7 +188,7 @@ fn a_database_without_a_pvc_may_change_its_version() {
 #[test]
 fn where_a_tag_cannot_tell_the_database_decides_and_without_its_answer_there_is_a_doubt() {
     let native = "version: MySQL 8.0.40\nblocks: 8.4 Change the account app.\nblocks: 9.0 Change the account app.";
-    let compatible_with_6 = "version: MongoDB 7.0.2\nblocks: 8.0 Raise it.\nneeds: 6.0 Lower it.";
+    let compatible_with_6 = "version: MongoDB 7.0.2\nblocks: 7.1 Raise it.\nneeds: 6.0 Lower it.";
     for (old, new, answer, expected) in [
         ("postgres:latest", "postgres:18", "version: PostgreSQL 17.6", "PostgreSQL 18 cannot open the data of PostgreSQL 17"),
         ("postgres:latest", "postgres:17", "version: PostgreSQL 17.6", ""),
@@ -215,6 +215,9 @@ fn where_a_tag_cannot_tell_the_database_decides_and_without_its_answer_there_is_
         ("mongo:7.0", "mongo:6.0", compatible_with_6, ""),
         ("mongo:7.0", "mongo:6.0", "version: MongoDB 7.0.2\nneeds: 7.0 Lower it.", "Lower it"),
         ("mongo:7.0", "mongo:8.0", "", "doubt"),
+        ("mongo:7.0", "mongo:8.0", "version: MongoDB 7.0.2\nlimits: unknown", "doubt"),
+        ("mongo:6", "mongo:7", "version: MongoDB 6.0.9\nblocks: 7.1 Raise it.", ""),
+        ("mongo:7", "mongo:8", "version: MongoDB 7.0.2\nblocks: 8.1 Raise it.", "doubt"),
         ("mongo:7.0.2", "mongo:7.0.3", "", ""),
         ("redis:7", "valkey/valkey:8", "version: Redis 7.4.2", "RDB 12"),
         ("redis:7", "valkey/valkey:8", "version: Redis 7.0.15", ""),

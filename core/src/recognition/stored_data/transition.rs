@@ -94,7 +94,7 @@ impl<'a> Transition<'a> {
         let caveat = to.rules.caveats.iter().find(|caveat| caveat.release.as_deref() == Some(release));
         let is_lifted = |data: &StoredData<'_>| caveat.is_some_and(|caveat| data.settings.says_any(&caveat.lifted_by));
         let is_new = (!self.keeps_tag() && from.compare_with(release).is_lt()) || is_lifted(self.old);
-        from.rules.title == to.rules.title && to.compare_with(release).is_ge() && is_new && !is_lifted(self.new)
+        from.rules.title == to.rules.title && to.is_at_least(release) && is_new && !is_lifted(self.new)
     }
 
     /// The limits that the database has reported, such as MongoDB's compatibility version.
@@ -107,7 +107,11 @@ impl<'a> Transition<'a> {
     }
 
     fn doubt_about_limits(&self) -> Option<Doubt> {
-        let (from, to) = self.versions().filter(|_| self.answer.is_none())?;
+        let (from, to) = self.versions()?;
+        let may_be_reached = |limit: &Limit| to.compare_with(&limit.release).is_eq() && !to.is_at_least(&limit.release);
+        if self.answer.is_some_and(|server| !server.has_unknown_limits && !server.blocks.iter().any(may_be_reached)) {
+            return None;
+        }
         let applies = |release: Option<&str>| release.map_or_else(|| !from.has_series_of(to), |release| self.reaches(release));
         to.rules.caveats.iter().find(|caveat| applies(caveat.release.as_deref())).map(|caveat| Doubt::Unasked(&caveat.warning))
     }

@@ -49,6 +49,11 @@ impl Version {
         compare(&self.numbers, &numbers(release))
     }
 
+    /// Whether it is this release or a later one for certain. The tag `8` may be older than 8.1.
+    pub(super) fn is_at_least(&self, release: &str) -> bool {
+        compare(&[&self.numbers[..], &[0, 0]].concat(), &numbers(release)).is_ge()
+    }
+
     /// Whether both belong to the same release series, as far as their numbers tell.
     pub(super) fn has_series_of(&self, other: &Self) -> bool {
         self.rules.title == other.rules.title && compare(self.series(), other.series()).is_eq()

@@ -23,6 +23,8 @@ const DUMPS: [(&str, &[&str]); 8] = [
     ("opensearch-basic", &["_snapshot"]),
 ];
 const MYSQL: &[&str] = &["mysqldump", "mariadb-dump", "mysqlpump", "mydumper", "xtrabackup", "mariabackup", "mariadb-backup"];
+/// The programs that load a dump into a server.
+const LOADS: [&str; 5] = ["psql", "pg_restore", "mysql", "mariadb", "mongorestore"];
 /// What copies the files of a volume that the job mounts, or makes a snapshot of one that it names.
 const COPIES: [&str; 9] = ["restic", "kopia", "borg", "rclone", "rsync", "tar", "s3 sync", "s3 cp", "volumesnapshot"];
 /// With one of these in its name, its image or its commands, a job may be meant as a backup.
@@ -36,6 +38,8 @@ struct Job<'i> {
     name: &'i str,
     /// Whether it names a Service. If so, a Secret that it shares with a database does not show that it means that one.
     names_service: bool,
+    /// Whether it pipes a dump into a server. That stores no backup, of the source or of the target.
+    loads: bool,
 }
 
 pub(super) struct Jobs<'i> {
@@ -72,7 +76,8 @@ impl<'i> Jobs<'i> {
             .filter_map(|(_, script)| script.as_str())
             .flat_map(str::lines)
             .filter(|line| !line.trim_start().starts_with('#'));
-        let runs = spaced(commands.iter().copied().chain(lines));
+        let script: Vec<&str> = commands.iter().copied().chain(lines).collect();
+        let (runs, loads) = (spaced(script.iter().copied()), pipes_dump_into_server(&script.join(" ")));
         said.extend(maps.iter().flat_map(|map| words(map.get("data"))));
         let other = commands.iter().zip(commands.iter().skip(1)).find(|(flag, _)| ["-n", "--namespace"].contains(flag));
         // The option -n of pg_dump names a schema.
@@ -84,7 +89,7 @@ impl<'i> Jobs<'i> {
             self.by_name.entry(object).or_default().insert(self.all.len());
         }
         let title = format!("{title} {}", full_name(own, name(job)));
-        self.all.push(Job { title, runs, images: containers().map(image_name).collect(), name: name(job), names_service });
+        self.all.push(Job { title, runs, images: containers().map(image_name).collect(), name: name(job), names_service, loads });
     }
 
     /// The jobs that back up a database, and those that name it and may be meant to.
@@ -103,7 +108,7 @@ impl<'i> Jobs<'i> {
         for at in hosts.iter().chain(&secrets).chain(&claims).collect::<BTreeSet<_>>() {
             let Some(job) = self.all.get(*at) else { continue };
             let is_client = hosts.contains(at) || secrets.contains(at) && !job.names_service;
-            if is_client && job.dumps(member) || claims.contains(at) && job.copies() {
+            if is_client && job.dumps(member) && !job.loads || claims.contains(at) && job.copies() {
                 backups.push(job.title.clone());
             } else if (is_client || claims.contains(at)) && job.hints() {
                 unclear.push(job.title.clone());
@@ -111,6 +116,15 @@ impl<'i> Jobs<'i> {
         }
         (backups, unclear)
     }
+}
+
+fn pipes_dump_into_server(script: &str) -> bool {
+    let parts: Vec<&str> = script.split('|').collect();
+    parts.iter().zip(parts.iter().skip(1)).any(|(source, target)| {
+        let source = source.rsplit([';', '&']).next().unwrap_or_default();
+        let program = target.split_whitespace().find(|word| !word.contains('='));
+        source.contains("dump") && program.is_some_and(|program| LOADS.contains(&program))
+    })
 }
 
 impl Job<'_> {

@@ -28,7 +28,7 @@ pub(super) fn takes(schedule: &Value, member: &Subject<'_>, storage: &Storage<'_
         template.has_resource(CLAIMS) && !opts_out(&claim.labels) && (takes_pods || template.selects(&claim.labels))
     };
     let has_snapshot =
-        |claim: &Claim<'_>| template.makes_snapshots() && takes_claim(claim) && !claim.is_folder_of_node(member.inventory);
+        |claim: &Claim<'_>| template.makes_snapshots() && takes_claim(claim) && !claim.lacks_snapshots(member.inventory);
     let is_copied = |volume: &Volume<'_>| {
         let is_in = |key: &str| member.pod_annotation(key).split(',').any(|name| name.trim() == volume.name);
         let by_default = is_on(template.0, "/defaultVolumesToFsBackup") || is_on(template.0, "/defaultVolumesToRestic");

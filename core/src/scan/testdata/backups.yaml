@@ -140,3 +140,15 @@
    {is: binding, spec: {clientConfig: {service: {name: orders}}}}]}
 - {case: Stash dumps another database, counts: false, objects: [{is: stash, spec: {schedule: '@daily', target: {ref: {kind: AppBinding, name: daily}}}},
    {is: binding, spec: {clientConfig: {service: {name: other}}}}]}
+
+# What looks like a backup, and stores nothing.
+- {case: Velero and a share without snapshots, counts: false, objects: [{is: velero, spec: {template: {}}}],
+   changes: {/2/provisioner: cluster.local/nfs-subdir-external-provisioner}}
+- {case: a dump that goes into another server, counts: false, objects: [{is: job, run: "redis-dump -h orders | mysql -h staging"}]}
+- {case: a dump that goes through a compressor, counts: true, objects: [{is: job, run: "redis-dump -h orders | gzip > /out"}]}
+- {case: a container for backups that only sleeps, counts: false, objects: [],
+   changes: {/0/spec/template/spec/containers: [{name: redis, image: redis, volumeMounts: &data [{name: data, mountPath: /data}]},
+     {name: backup, image: tools, command: [/bin/sh, -c, sleep infinity]}]}}
+- {case: a container for backups that sleeps between them, counts: true, objects: [],
+   changes: {/0/spec/template/spec/containers: [{name: redis, image: redis, volumeMounts: *data},
+     {name: backup, image: tools, command: [sh, -c, "while true; do /upload.sh; sleep 3600; done"]}]}}

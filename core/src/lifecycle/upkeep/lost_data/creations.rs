@@ -121,7 +121,10 @@ fn heard<'v>(view: &View<'v>, decision: &mut Decision) -> Vec<Heard<'v>> {
 fn is_new(pod: &Heard<'_>, members: &BTreeMap<u32, MemberData>) -> bool {
     // A server whose folder has left its volume calls itself a cache, although it has just lost its data.
     let is_cache = pod.own.is_volatile && members.get(&pod.ordinal).is_none_or(|member| member.filled.is_none());
-    !is_cache && pod.own.created.is_some() && members.values().all(|member| member.created != pod.own.created)
+    !is_cache
+        && !pod.own.is_imported
+        && pod.own.created.is_some()
+        && members.values().all(|member| member.created != pod.own.created)
 }
 
 /// Whether a pod is ready, and is no replica as far as that is known.

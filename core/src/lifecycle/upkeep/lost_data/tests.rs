@@ -102,7 +102,7 @@ const POLICY: &str = "role: {command: [role]}\nidentity: {command: [identity]}\n
 ///
 /// A part says what the pods answer from then on, for a minute or for the seconds after `@`. `P` is a primary, `R` a replica, and `-` a pod
 /// that is down. Then follow the token, `+` for data or `0`, `e` for a file that was emptied just now, `E` for one that was emptied long
-/// ago, `v` for no persistence, and `^` for another template.
+/// ago, `v` for no persistence, `I` for a token that has changed in a running server, and `^` for another template.
 fn story(text: &str) -> (String, Example) {
     let mut example =
         Example::at_rest(text.split([';', '@']).map(|part| part.split_whitespace().count()).max().unwrap().try_into().unwrap());
@@ -138,10 +138,13 @@ fn answer(example: &mut Example, ordinal: u32, text: &str) {
         'e' => format!("emptied: {}", now.as_second()),
         'E' => "emptied: 1".to_owned(),
         'v' => "persistence: none".to_owned(),
-        '^' => String::new(),
+        '^' | 'I' => String::new(),
         token => format!("created: {token}"),
     });
-    let identity = Identity::parse(&lines.collect::<Vec<_>>().join("\n")).unwrap();
+    let mut identity = Identity::parse(&lines.collect::<Vec<_>>().join("\n")).unwrap();
+    if let Identity::Own(own) = &mut identity {
+        own.is_imported = text.contains('I');
+    }
     let since = before.filter(|before| before.identity.name() == identity.name()).map_or(now, |before| before.since);
     observed.identities.insert(ordinal, IdentityReport { identity, since });
     let claim = Claim { role: if role == "P" { "primary" } else { "replica" }.into(), version: None };
@@ -154,6 +157,7 @@ fn a_primary_that_starts_empty_is_a_loss_and_its_neighbours_are_not() {
         ("the only pod", "Pa+; Pb0 @5", ".!"),
         ("clients fill it at once", "P+; Pb+ @5", ".!"),
         ("a restart", "Pa+; -; Pa+; -; P+", "....."),
+        ("the import of a full dump", "Pa+; Pb+I; -; Pb+", "...."),
         ("it never had data", "Pa0; Pb0", ".."),
         ("a queue that was seen to drain", "Pa+; Pa0; Pb0", "..."),
         ("a queue that has drained unseen", "Pa+; Pb0e; Pb+e; Pc0E", "...!"),
@@ -176,6 +180,13 @@ fn a_primary_that_starts_empty_is_a_loss_and_its_neighbours_are_not() {
         ("the failover of a shard", "Pa+ Pb+ R+; Pa+ - P+; Pa+ Pc0 P+; Pd0 R+ P+", "...!"),
     ] {
         assert_eq!(story(text).0, expected, "{what}");
+    }
+}
+
+#[test]
+fn only_a_replica_with_data_from_elsewhere_has_replicated() {
+    for (text, expected) in [("Pa0; Ra+; Pa+", true), ("R0 R0; Pa+ R+", false), ("Pa+", false)] {
+        assert_eq!(story(text).1.ledger.state.data.has_replicated, expected, "{text}");
     }
 }
 
