@@ -34,6 +34,7 @@ pub(crate) fn notice(view: &View<'_>, decision: &mut Decision) {
     let (before, mut data) = (&view.ledger.data, view.ledger.data.clone());
     let Some(policy) = view.policy else { return };
     data.is_cache = policy.cache;
+    data.has_only_replicas = has_only_replicas(view).unwrap_or(data.has_only_replicas);
     data.has_replicated |= copies_another_set(view);
     if policy.identity.is_none() {
         // They would be out of date if the policy got the command back.
@@ -142,18 +143,19 @@ fn is_replica(role: &str) -> bool {
 
 /// `None` while a pod has no role. A StatefulSet that has had a primary does not count, because its replicas only wait for the next one.
 fn has_only_replicas(view: &View<'_>) -> Option<bool> {
-    Some(all_are_replicas(view)? && view.ledger.holders.is_empty())
+    let role = |ordinal| view.observed.pods.get(&ordinal)?.role.as_deref();
+    let roles = view.observed.set.ordinals.clone().map(role).collect::<Option<Vec<&str>>>().filter(|roles| !roles.is_empty())?;
+    Some(view.ledger.holders.is_empty() && roles.iter().all(|role| is_replica(role)))
 }
 
 /// Whether its pods have data from a primary in another StatefulSet. The replicas of several pods may also just wait for a failover.
 fn copies_another_set(view: &View<'_>) -> bool {
+    let observed = view.observed;
     let has_data = |report: &IdentityReport| matches!(&report.identity, Identity::Own(own) if own.has_data);
-    let has_no_primary = view.observed.set.ordinals.len() == 1 || view.ledger.holders.is_empty();
-    has_no_primary && all_are_replicas(view) == Some(true) && view.observed.identities.values().any(has_data)
-}
-
-fn all_are_replicas(view: &View<'_>) -> Option<bool> {
-    let role = |ordinal| view.observed.pods.get(&ordinal)?.role.as_deref();
-    let roles = view.observed.set.ordinals.clone().map(role).collect::<Option<Vec<&str>>>().filter(|roles| !roles.is_empty())?;
-    Some(roles.iter().all(|role| is_replica(role)))
+    // A pod's label follows what it says only later.
+    let claim = |ordinal| observed.roles.get(&ordinal)?.claim.as_ref();
+    let are_replicas =
+        observed.set.ordinals.clone().all(|ordinal| claim(ordinal).is_some_and(|(claim, _)| is_replica(&claim.role)));
+    let has_no_primary = observed.set.ordinals.len() == 1 || view.ledger.holders.is_empty();
+    are_replicas && has_no_primary && observed.identities.values().any(has_data)
 }
