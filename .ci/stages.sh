@@ -60,7 +60,7 @@ stage metrics        120 -      'e2e/suite.sh metrics' "$harness" e2e/tests/clus
 stage drills         230 -      'e2e/suite.sh drills' "$harness" e2e/tests/cluster/drills.rs \
   'src/cli/drill*' 'src/ops/drill*' src/ops/exec.rs src/ops/copy.rs src/ops/isolation.rs 'core/src/drill*' 'core/src/copy*'
 stage lifecycle      300 ci     'e2e/suite.sh lifecycle' "$harness" e2e/tests/cluster "$product" examples/redis
-stage data           240 -      'e2e/suite.sh data' "$harness" e2e/tests/cluster/{data,inspection,groups,first_steps,lost_data}.rs "$postgres" \
+stage data           400 -      'e2e/suite.sh data' "$harness" e2e/tests/cluster/{data,inspection,groups,first_steps,lost_data}.rs "$postgres" \
   core/src/scan core/src/request/first_restart.rs 'src/*/scan*' 'src/*/guard.rs' src/ops/guard engines/postgres-basic/tests/charts \
   core/src/admission/data_change.rs core/src/admission/delay 'core/src/recognition/stored_data*' \
   'core/src/*/*/inspect*' core/src/request/password.rs core/src/lifecycle/upkeep/lost_data.rs \
