@@ -79,9 +79,9 @@ impl Version {
         Self { overlay, program: None, image: "localhost/stateful-guardian:dev".to_owned() }
     }
 
-    /// The releases before `aa0d1973` have no built-in policies.
-    fn knows_from(&self) -> bool {
-        !["released-3e0d602", "released-c257024"].iter().any(|tag| self.image.ends_with(tag))
+    /// `c257024` has no built-in policies, but knows the keys of their first versions. The release before it lacks some of those too.
+    fn lacks_only_from(&self) -> bool {
+        self.image.ends_with("released-c257024")
     }
 
     pub(crate) async fn run(&self, arguments: &[&str]) -> Outcome<String> {
@@ -157,7 +157,7 @@ async fn upgraded_and_rolled_back(ns: &Namespace, released: &[Version], present:
     }
     for version in released.iter().rev() {
         replaced(ns, version, &sets).await?;
-        if !version.knows_from() {
+        if version.lacks_only_from() {
             reads_from_only_if_it_is_written_out(ns).await?;
         }
         every_hook_runs_in(ns, &mut sets).await?;
@@ -176,8 +176,9 @@ async fn reads_from_only_if_it_is_written_out(ns: &Namespace) -> Outcome {
         return Err(Failure::Unexpected(format!("the released webhook says: {}", refused.stderr)));
     }
     let file = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("{}.yaml", ns.name));
-    // Later versions have keys that such a webhook does not know.
-    std::fs::write(&file, short.stdout.replace("from: redis@3", "from: redis@1"))
+    // Such a webhook knows neither `statefulSets` nor the keys of later versions.
+    let first = short.stdout.replace("from: redis@3", "from: redis@1");
+    std::fs::write(&file, first.replace("statefulSets: [made-0]", "selector: {matchLabels: {app: made-0}}"))
         .map_err(|error| Failure::Unexpected(error.to_string()))?;
     let long = guardian(&["explain", "--full", "-f", &file.display().to_string()]).await?.ok()?.stdout;
     ns.kubectl.with_input(&["apply", "--dry-run=server", "-f", "-"], &long).await?.ok().map(drop)
