@@ -153,7 +153,8 @@ pub fn has_passed(row: &Value) -> Outcome {
 
 /// The record of an alarm about the data or the database, although every write is there. A test that acts by hand may cause a true one.
 fn false_alarm(row: &Value) -> Option<&Value> {
-    let mut history = row["history"].as_array().filter(|_| row["incident"] != "manual")?.iter();
+    let is_by_hand = row["incident"].as_str().is_some_and(|incident| incident.contains("manual"));
+    let mut history = row["history"].as_array().filter(|_| !is_by_hand)?.iter();
     history.find(|record| ["DataLost", "ProblemFound"].iter().any(|reason| record["reason"] == *reason))
 }
 
