@@ -16,7 +16,7 @@ mod select;
 mod stored;
 #[cfg(test)]
 mod tests;
-mod types;
+mod wrong_type;
 mod yaml;
 
 use std::cell::OnceCell;
@@ -96,7 +96,7 @@ impl Document {
 
     /// Fails at a value of the wrong type. A policy has its own checks.
     fn require_types(&self) -> Result<(), ManifestError> {
-        let Some((path, problem)) = types::wrong(&self.value).filter(|_| self.policy().is_none()) else { return Ok(()) };
+        let Some((path, problem)) = wrong_type::wrong(&self.value).filter(|_| self.policy().is_none()) else { return Ok(()) };
         let (line, column) = self.place(&path);
         Err(ManifestError::Syntax { file: self.file().to_owned(), line, column, problem })
     }

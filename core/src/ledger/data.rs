@@ -32,7 +32,7 @@ pub struct KnownData {
     /// The data of each member by ordinal, if they share no identity.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub members: BTreeMap<u32, MemberData>,
-    /// The same before the loss.
+    /// The data that the members had before the loss.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub earlier: Option<EarlierData>,
     /// The revision of the template with which a primary has last run on the right data.

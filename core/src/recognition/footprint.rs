@@ -85,7 +85,7 @@ impl Footprint {
         }
     }
 
-    /// The same before it is stored.
+    /// The footprint of a StatefulSet that the API server has not stored yet.
     #[must_use]
     pub fn unstored(self) -> Self {
         Self { created: None, ..self }

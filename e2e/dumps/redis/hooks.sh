@@ -61,7 +61,7 @@ knows_a_start_from_a_snapshot() {
   restart rdb nosave "$@"
   run rdb set refilled 1
   prints "${CREATED}size: 1\$" identity rdb
-  # The same with a snapshot that the new server writes at once, as for a replica that connects.
+  # An empty start with a snapshot that the new server writes at once, as for a replica that connects.
   restart rdb nosave "$@"
   sleep 1
   run rdb save

@@ -71,7 +71,7 @@ impl<'t> StoredData<'t> {
         (!tag.contains(':')).then_some(if tag.contains(ALPINE) { MUSL } else { usual })
     }
 
-    /// The same, unless the image may be somebody's own one, which can be built on either.
+    /// The C library that the tag suggests, unless the image may be somebody's own one, which can be built on either.
     pub(super) fn certain_libc(&self) -> Option<&'static str> {
         let publisher = self.source().rsplit('/').next().unwrap_or_default();
         let is_official = publisher.is_empty() || publisher == "docker.io";
