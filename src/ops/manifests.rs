@@ -5,7 +5,7 @@
 //! | `yaml`, `scalar` | a document with the position of each value |
 //! | `place` | the position of a value in a file, for messages |
 //! | `stored` | an object as the API server stores it |
-//! | `types` | a value whose type the API server would refuse |
+//! | `wrong_type` | a value whose type the API server would refuse |
 //! | `policy` | the policies among the objects |
 //! | `select` | the StatefulSet that is meant |
 
