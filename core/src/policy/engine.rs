@@ -9,14 +9,14 @@
 
 mod card;
 mod description;
+mod manifest;
 
 use std::collections::BTreeMap;
-use std::sync::{LazyLock, OnceLock};
-
-use serde::Deserialize;
+use std::sync::LazyLock;
 
 pub use card::{Card, Kind, Level, Need, Setting, Version};
 pub use description::{DefaultFolder, Description, Durability, Logic, Releases, Signs, WithoutShell};
+use manifest::{Manifest, Outline};
 
 use crate::names::POLICY_KEY;
 
@@ -39,8 +39,8 @@ pub struct Engine {
     pub card: Card,
     /// The manifests of its example.
     pub set: &'static str,
-    /// The manifest of each version of its policy, and its `data` once that was needed.
-    policies: Vec<(&'static str, OnceLock<BTreeMap<String, String>>)>,
+    /// Each version of its policy.
+    policies: Vec<Manifest>,
 }
 
 impl Engine {
@@ -61,15 +61,15 @@ impl Engine {
     /// The name and version of the policy of which `data` has more than half of the scripts unchanged. Of several, it is the one with
     /// the most, and then the newest.
     pub(super) fn with_scripts_of(data: &BTreeMap<String, String>) -> Option<(&'static str, usize)> {
-        // Only a version that names one of the scripts is parsed.
-        let names_one = |text: &str| data.keys().any(|key| key != POLICY_KEY && text.contains(key.as_str()));
+        let outline = Outline::of(data);
         let versions =
-            Self::all().iter().flat_map(|engine| (1..).zip(&engine.policies).map(move |(n, (text, _))| (engine, n, text)));
-        let matches = versions.filter(|(_, _, text)| names_one(text)).filter_map(|(engine, version, _)| {
-            let scripts = || engine.data(version).into_iter().flatten().filter(|(key, _)| *key != POLICY_KEY);
-            let same = scripts().filter(|(key, text)| data.get(*key) == Some(text)).count();
-            (same * 2 > scripts().count()).then_some((same, version, engine.name))
-        });
+            Self::all().iter().flat_map(|engine| (1..).zip(&engine.policies).map(|(n, policy)| (engine.name, n, policy)));
+        let matches =
+            versions.filter(|(_, _, policy)| policy.may_be_mostly_in(&outline)).filter_map(|(name, version, policy)| {
+                let scripts = || policy.data().iter().filter(|(key, _)| *key != POLICY_KEY);
+                let same = scripts().filter(|(key, text)| data.get(*key) == Some(text)).count();
+                (same * 2 > scripts().count()).then_some((same, version, name))
+            });
         matches.max().map(|(_, version, name)| (name, version))
     }
 
@@ -82,7 +82,7 @@ impl Engine {
     }
 
     fn read(folder: &Folder) -> Option<Self> {
-        let policies = folder.policies.iter().map(|text| (*text, OnceLock::new())).collect();
+        let policies = folder.policies.iter().map(|text| Manifest::new(text)).collect();
         Some(Self { name: folder.name, card: serde_saphyr::from_str(folder.card).ok()?, set: folder.set, policies })
     }
 
@@ -101,17 +101,12 @@ impl Engine {
     /// The manifest of that.
     #[must_use]
     pub fn example(&self) -> &'static str {
-        self.policies.last().map_or("", |(text, _)| text)
+        self.policies.last().map_or("", |policy| policy.text)
     }
 
     /// The `data` of the ConfigMap of a version.
     pub(crate) fn data(&self, version: usize) -> Option<&BTreeMap<String, String>> {
-        #[derive(Default, Deserialize)]
-        struct ConfigMap {
-            data: BTreeMap<String, String>,
-        }
-        let (text, data) = self.policies.get(version.checked_sub(1)?)?;
-        Some(data.get_or_init(|| serde_saphyr::from_str::<ConfigMap>(text).unwrap_or_default().data))
+        Some(self.policies.get(version.checked_sub(1)?)?.data())
     }
 }
 
