@@ -59,6 +59,7 @@ impl Run {
     /// Runs the command in one pod after another, up to the first failure. `ended` gets each result. If a signal arrives in between, it
     /// returns the exit code for that. Unless `is_streamed`, the output is only in the results.
     pub(crate) async fn carry_out(&self, is_streamed: bool, mut ended: impl FnMut(Done)) -> Result<Option<u8>, Failure> {
+        password::wait_for_turn(&self.runner, &self.command, &self.ordinals).await?;
         let mut signals = Signals::new()?;
         for (index, ordinal) in self.ordinals.iter().enumerate() {
             if let Some(number) = signals.recv().now_or_never() {

@@ -1,9 +1,9 @@
-//! Refuses the task `store-password` while a pod has another password than its Secret.
+//! What is special about the task `store-password`. It is refused while a pod has another password than its Secret, and it waits for a busy pod.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use guardian_core::lifecycle::command::Command;
+use guardian_core::lifecycle::command::{Command, Refused};
 use guardian_core::names;
 use guardian_core::policy::Program;
 use guardian_core::request::password::{self, Place, STORE_PASSWORD, Secrets, Template};
@@ -13,8 +13,11 @@ use crate::ops::exec::Direct;
 use crate::ops::failure::Failure;
 use crate::ops::runner::Runner;
 use crate::ops::set::Set;
+use crate::ops::wait::{self, Found};
 
 const TIMEOUT: Duration = Duration::from_secs(30);
+/// A `rejoin` that cannot log in gives up after two minutes.
+const BUSY: Duration = Duration::from_mins(5);
 
 fn is_the_task(command: &Command) -> bool {
     command.name.strip_prefix("tasks.") == Some(STORE_PASSWORD)
@@ -47,6 +50,20 @@ pub(super) async fn check(runner: &Runner, command: &Command, ordinals: &[u32]) 
         }
     }
     Ok(())
+}
+
+/// The rejected password keeps the pod busy with one failing `rejoin` after another, so the remedy waits for a pause between them.
+pub(super) async fn wait_for_turn(runner: &Runner, command: &Command, ordinals: &[u32]) -> Result<(), Failure> {
+    let Some(ordinal) = ordinals.first().filter(|_| is_the_task(command)) else { return Ok(()) };
+    wait::until("the pod", BUSY, async || {
+        let (view, mut ledger) = (runner.set.observe().await?, runner.set.ledger().await?);
+        let refusal = runner.plan(view.observed(), &mut ledger, *ordinal, command).err();
+        Ok(match refusal.as_ref().and_then(Failure::cause) {
+            Some(Refused::HeldBy { hook, .. }) => Found::Pending(format!("it is busy with {hook}")),
+            _ => Found::Done(()),
+        })
+    })
+    .await
 }
 
 async fn read(set: &Set, pod: &str, template: Template<'_>, path: &str) -> Result<String, Failure> {
