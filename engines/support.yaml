@@ -52,12 +52,21 @@ frozen:
 - {account: bitnamilegacy, since: 2025-08-28}
 - {account: bitnami, since: 2025-08-28, movedTo: bitnamilegacy}
 
-# The folder in which an image has its data unless it is told otherwise, and for which it declares a volume. `before` is the first major version
-# that has another one. An image counts also in a mirror, if its path ends with `library/NAME`, or with the whole name here.
-volumes:
+# The folder in which an image has its data unless it is told otherwise, and the path for which it `declares` a volume. `since` and `before` limit
+# an entry to major versions, and `unless` has parts of the variables that can name another folder. An image counts also in a mirror, if its path
+# ends with `library/NAME`, or with the whole name here.
+folders:
 - path: /var/lib/postgresql/data
+  declares: /var/lib/postgresql/data
   images: [postgres, postgis/postgis, pgvector/pgvector, timescale/timescaledb, tensorchord/pgvecto-rs, immich-app/postgres]
   before: 18
-- {path: /var/lib/mysql, images: [mysql, mariadb]}
-- {path: /data/db, images: [mongo]}
-- {path: /data, images: [redis, valkey/valkey]}
+- {path: /var/lib/postgresql/MAJOR/docker, declares: /var/lib/postgresql, images: [postgres, postgis/postgis, pgvector/pgvector], since: 18}
+- {path: /var/lib/mysql, declares: /var/lib/mysql, images: [mysql, mariadb]}
+- {path: /data/db, declares: /data/db, images: [mongo]}
+- {path: /data, declares: /data, images: [redis, valkey/valkey]}
+- {path: /var/lib/rabbitmq/mnesia, images: [rabbitmq], unless: [MNESIA_, RABBITMQ_DATA_DIR]}
+- {path: /usr/share/opensearch/data, images: [opensearchproject/opensearch]}
+- {path: /bitnami/postgresql/data, images: [bitnami/postgresql, bitnamilegacy/postgresql], unless: &bitnami [_DATA_DIR, _VOLUME_DIR]}
+- {path: /bitnami/mysql/data, images: [bitnami/mysql, bitnamilegacy/mysql], unless: *bitnami}
+- {path: /bitnami/mariadb/data, images: [bitnami/mariadb, bitnamilegacy/mariadb], unless: *bitnami}
+- {path: /bitnami/mongodb/data/db, images: [bitnami/mongodb, bitnamilegacy/mongodb], unless: *bitnami}

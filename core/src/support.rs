@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 use std::fmt::{self, Display, Formatter};
+use std::path::PathBuf;
 use std::sync::LazyLock;
 
 use jiff::civil::Date;
@@ -11,7 +12,7 @@ use serde_json::Value;
 
 use crate::kubernetes::{image_name, image_tag, text};
 use crate::policy::Logic;
-use crate::recognition::Database;
+use crate::recognition::{Database, Settings};
 
 /// A larger number in a tag is a date or a build number.
 const HIGHEST_MAJOR: u32 = 99;
@@ -26,7 +27,7 @@ struct Tables {
     checked: Date,
     servers: Vec<Server>,
     frozen: Vec<Frozen>,
-    volumes: Vec<Volume>,
+    folders: Vec<ImageFolder>,
 }
 
 #[derive(Debug, Default, Deserialize)]
@@ -47,11 +48,18 @@ pub(crate) struct Frozen {
     pub(crate) moved_to: Option<String>,
 }
 
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct Volume {
-    path: String,
+/// The folder in which some images have their data unless they are told otherwise.
+#[derive(Default, Deserialize)]
+#[serde(deny_unknown_fields, default)]
+pub(crate) struct ImageFolder {
+    /// `MAJOR` stands for the first number of the version.
+    pub(crate) path: String,
+    /// The path of the volume that they declare.
+    pub(crate) declares: Option<String>,
+    /// Parts of the names of variables with which their start scripts choose another folder.
+    pub(crate) unless: Vec<String>,
     images: Vec<String>,
+    since: Option<u32>,
     before: Option<u32>,
 }
 
@@ -152,16 +160,29 @@ pub(crate) fn frozen(container: &Value) -> Option<&'static Frozen> {
     found.filter(|frozen| frozen.moved_to.is_none() || has_version)
 }
 
-/// The folder for which a known image declares a volume, and in which it has its data by default.
-pub(crate) fn declared_volume(database: Database, container: &Value) -> Option<&'static str> {
+/// The entry for a well-known image.
+pub(crate) fn image_folder(database: Database, container: &Value) -> Option<&'static ImageFolder> {
     let repository = repository(container);
     let is_named = |image: &String| {
         let folder = if image.contains('/') { "" } else { "library/" };
         repository == *image || format!("/{repository}").ends_with(&format!("/{folder}{image}"))
     };
-    let volume = TABLES.volumes.iter().find(|volume| volume.images.iter().any(is_named))?;
-    let major = Release::of(database, container).and_then(|release| release.numbers.first().copied());
-    volume.before.is_none_or(|before| major.is_some_and(|major| major < before)).then_some(volume.path.as_str())
+    let has_release = |folder: &&ImageFolder| {
+        let releases = folder.since.unwrap_or(0)..folder.before.unwrap_or(u32::MAX);
+        folder.since.or(folder.before).is_none() || major(database, container).is_some_and(|major| releases.contains(&major))
+    };
+    TABLES.folders.iter().filter(|folder| folder.images.iter().any(is_named)).find(has_release)
+}
+
+/// The default folder of a well-known image, unless one of these settings may replace it.
+pub(crate) fn default_folder(database: Database, container: &Value, settings: &Settings) -> Option<PathBuf> {
+    let folder = image_folder(database, container)?;
+    let path = folder.path.replace("MAJOR", &major(database, container).unwrap_or_default().to_string());
+    folder.unless.iter().all(|variable| !settings.contains(variable)).then(|| path.into())
+}
+
+fn major(database: Database, container: &Value) -> Option<u32> {
+    Release::of(database, container)?.numbers.first().copied()
 }
 
 #[cfg(test)]

@@ -18,6 +18,7 @@ database:
   managers:
   - {word: --replset, title: MongoDB}
   dataFolderKeys: [dbpath, dbPath]
+  partsOfData: [journal]
   releases:
   # The previous series opens the data as long as featureCompatibilityVersion has not been raised, which only the database shows.
   - title: MongoDB

@@ -23,6 +23,7 @@ database:
   - {word: stolon, title: Stolon}
   - {word: pg_autoctl, title: pg_auto_failover}
   dataFolderKeys: [PGDATA]
+  partsOfData: [pg_wal]
   releases:
   - title: PostgreSQL
     images: [postgres, postgresql, postgresql-repmgr, postgis]

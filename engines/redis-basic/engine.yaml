@@ -15,6 +15,7 @@ database:
     port: 6379
   replicaWith: ["replicaof ", "slaveof "]
   dataFolderKeys: [dir]
+  partsOfData: [appendonlydir]
   releases:
   - title: Redis
     images: [redis, redis-cluster]

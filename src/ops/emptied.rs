@@ -4,6 +4,8 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use guardian_core::kubernetes::{list, name_of};
+use guardian_core::ledger::Server;
+use guardian_core::lifecycle::Inspected;
 use guardian_core::names;
 use guardian_core::policy::Policy;
 use guardian_core::request::emptied::{self, Question, Subject};
@@ -43,14 +45,20 @@ pub(super) async fn outlook(
     let around: Vec<&Value> = around.iter().collect();
     let subject = Subject::new(&set.object, &around);
     let question = subject.question(policy);
+    let basic = subject.basic_policy();
+    let with_inspect = policy.into_iter().chain(&basic).find(|it| it.inspect.is_some());
     let mut pods = join_all(found.iter().map(async |(restarts, pod)| {
         let preflight = async { preflight(set, question.as_ref()?, pod).await };
-        emptied::Pod { name: pod.name_any(), restarts: *restarts, is_primary: None, preflight: preflight.await }
+        let server = async { server(set, with_inspect?, pod).await };
+        let (preflight, server) = tokio::join!(preflight, server);
+        let spec = serde_json::to_value(&pod.spec).unwrap_or_default();
+        emptied::Pod { name: pod.name_any(), restarts: *restarts, is_primary: None, preflight, spec, server }
     }))
     .await;
     let forgets = pods.iter().any(|pod| pod.forgets().is_some());
     let with_role = policy.into_iter().chain(question.as_ref().map(|question| &question.policy)).find(|it| it.role.is_some());
-    if let Some(policy) = with_role.filter(|_| forgets || subject.forgets().is_some()) {
+    let may_lose = forgets || subject.forgets().is_some() || pods.iter().any(|pod| subject.misses_data_of(pod).is_some());
+    if let Some(policy) = with_role.filter(|_| may_lose) {
         let roles = join_all(found.iter().map(|(_, pod)| is_primary(set, policy, pod))).await;
         pods.iter_mut().zip(roles).for_each(|(pod, is_primary)| pod.is_primary = is_primary);
     }
@@ -68,7 +76,7 @@ pub(crate) fn refuse<'o>(outlooks: impl IntoIterator<Item = &'o Outlook>, is_acc
         return Ok(());
     }
     Err(format!(
-        "{}\nNothing was changed. Back up the data first, because turning on persistence also restarts the pods. If the data may be \
+        "{}\nNothing was changed. Back up the data first, because a change of the template also restarts the pods. If the data may be \
          lost, as that of a cache, add --accept-data-loss",
         losses.join("\nAlso, ")
     )
@@ -81,6 +89,14 @@ async fn preflight(set: &Set, Question { policy, preflight, .. }: &Question, pod
     let warn =
         |why: &String| say!("Warning: only the manifests show whether {} keeps its data in a restart: {why}", pod.name_any());
     answer.inspect_err(warn).ok()
+}
+
+/// A pod that cannot be asked has already had its warning from `preflight`.
+async fn server(set: &Set, policy: &Policy, pod: &Pod) -> Option<Server> {
+    let inspect = policy.inspect.as_ref()?;
+    let (program, container) = (&inspect.probe.program, container(set, policy, inspect.probe.container.as_ref()));
+    let command = Direct { name: "inspect", program, container, env: &inspect.env, timeout: inspect.probe.timeout + CONNECTING };
+    Some(Inspected::parse(&run(set, pod, &command).await.ok()?)?.server)
 }
 
 async fn is_primary(set: &Set, policy: &Policy, pod: &Pod) -> Option<bool> {

@@ -63,7 +63,7 @@ fn judge(
     // A cache may start empty, and a replica copies the data again.
     let is_harmless = |objection: &Objection| match objection {
         Objection::Moves { .. } => policy.cache,
-        Objection::Switch { .. } => policy.cache || has_only_replicas,
+        Objection::Switch { .. } | Objection::File { .. } => policy.cache || has_only_replicas,
         _ => false,
     };
     let Some(objection) = transition.objection().filter(|objection| !is_harmless(objection)) else {

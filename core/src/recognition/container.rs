@@ -32,7 +32,7 @@ const TOOLS: [&str; 20] = [
 const BEFORE_PROGRAM: [&str; 7] = ["exec", "then", "else", "do", "tini", "dumb-init", "--"];
 
 /// The command and the arguments of a container as a script.
-pub(super) fn command_line(container: &Value) -> String {
+pub(crate) fn command_line(container: &Value) -> String {
     joined(list(container, "/command").iter().chain(list(container, "/args")))
 }
 

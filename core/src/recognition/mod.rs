@@ -9,6 +9,7 @@
 //! | `container` | the commands, image and ports of a container |
 //! | `database` | the database of a container, by the signs in each `engine.yaml` |
 //! | `settings` | the commands, variables and configuration files of a pod, as a text to search |
+//! | `launch` | the settings that a server ends up with, if no script starts it |
 //! | `arrangement` | who forms the cluster and chooses the primary |
 //! | `fit` | which built-in policy suits that, and which would work against it |
 //! | `group` | which StatefulSets are one database |
@@ -25,6 +26,7 @@ mod fit;
 mod footprint;
 mod group;
 mod kafka;
+mod launch;
 mod neighbours;
 mod settings;
 mod shell;
@@ -35,11 +37,13 @@ mod tests;
 use serde_json::Value;
 
 pub use arrangement::Arrangement;
+pub(crate) use container::command_line;
 pub(crate) use database::image_names;
 pub use database::{Database, Unsupported};
 pub use fit::{SENTINEL_HOST, another_database};
 pub use footprint::{Footprint, releases};
 pub use group::group;
+pub(crate) use launch::{Launch, Persistence};
 pub use neighbours::Neighbours;
 pub(crate) use neighbours::words;
 pub use settings::Settings;

@@ -158,6 +158,6 @@ fn mounted_maps(pod: &Value) -> BTreeSet<&str> {
     sources.map(|source| text(source, "/configMap/name")).filter(is_configuration).collect()
 }
 
-fn find<'o>(objects: &[&'o Value], kind: &str, wanted: &str) -> Option<&'o Value> {
+pub(super) fn find<'o>(objects: &[&'o Value], kind: &str, wanted: &str) -> Option<&'o Value> {
     objects.iter().copied().find(|object| !wanted.is_empty() && text(object, "/kind") == kind && name(object) == wanted)
 }

@@ -3,20 +3,24 @@
 //! The manifests and the running pods are both asked, and either is enough. A pod cannot see that its PVC is an ephemeral volume, or that
 //! a setting ends with the server, and the manifests do not show a folder or a setting of the image.
 //!
+//! A restart also applies what has changed since a pod started: its ConfigMaps, and a template that was not rolled out. So the next start is
+//! compared with the running server, by the rules of the webhook.
+//!
 //! Only a replica may lose its data, because it copies the primary's again. Whether a primary or a member of an elected cluster gets its
 //! data back depends on the chart's start script. If it comes back empty, its replicas copy that.
 
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::draft::{self, Objects, Wishes};
 use crate::finding::{DATA_NOT_ON_VOLUME, NOT_PERSISTENT, Severity, parse_line};
 use crate::kubernetes::{self, StatefulSet, list, name_of, text};
+use crate::ledger::Server;
 use crate::names;
 use crate::policy::{self, Hook, Logic, Policy};
-use crate::recognition::{self, Arrangement, Recognised, Unsupported};
+use crate::recognition::{self, Arrangement, Launch, Objection, Persistence, Recognised, StoredData, Transition, Unsupported};
 
 const PREFLIGHT: &str = "preflight";
 /// The kinds of volumes that end with their pod, or to which a server cannot write.
@@ -52,6 +56,10 @@ pub struct Pod {
     pub is_primary: Option<bool>,
     /// What the [`Question`] has printed. `None` if it could not be asked.
     pub preflight: Option<String>,
+    /// The `spec` with which it runs.
+    pub spec: Value,
+    /// What its server has answered to `inspect`.
+    pub server: Option<Server>,
 }
 
 impl Pod {
@@ -91,7 +99,9 @@ impl<'a> Subject<'a> {
         own.and_then(|policy| of(policy.clone(), true)).or_else(|| of(self.basic_policy()?, false))
     }
 
-    fn basic_policy(&self) -> Option<Policy> {
+    /// The newest basic policy of the database, if it stores data.
+    #[must_use]
+    pub fn basic_policy(&self) -> Option<Policy> {
         let engine = self.found.as_ref().filter(|found| stores_data(found))?.basic().ok()?;
         let wishes = Wishes { engine: Some(engine), ..Wishes::default() };
         let text = draft::write(&Objects::new(self.set, self.around.to_vec()), wishes).ok()?.text?;
@@ -104,9 +114,30 @@ impl<'a> Subject<'a> {
         let Some(found) = &self.found else { return self.forgets_without_policy() };
         let saves_nothing = || {
             let why = "Redis starts with `save \"\"` and without an append-only file, so it saves no data.";
-            saves_nothing(found).then(|| why.to_owned())
+            let exact = self.launch().and_then(|launch| launch.persistence());
+            exact.map_or_else(|| seems_to_save_nothing(found), |kind| kind == Persistence::Nothing).then(|| why.to_owned())
         };
         stores_data(found).then(|| self.lacks_volume(found.container).or_else(saves_nothing)).flatten()
+    }
+
+    fn launch(&self) -> Option<Launch<'a>> {
+        let found = self.found.as_ref()?;
+        Launch::of(found.database, self.set.pointer("/spec/template/spec")?, found.container, self.around)
+    }
+
+    /// Why the next start of a pod would not find the data that it has now.
+    #[must_use]
+    pub fn misses_data_of(&self, pod: &Pod) -> Option<String> {
+        let mut running = json!({"spec": pod.spec});
+        // A pod lists the volumes that its template has from `volumeClaimTemplates`.
+        running.pointer_mut("/spec/volumes")?.as_array_mut()?.retain(|volume| !self.is_claimed(volume));
+        let mut next = self.set.pointer("/spec/template")?.clone();
+        if let Some(volumes) = next.pointer_mut("/spec/volumes").and_then(Value::as_array_mut) {
+            volumes.retain(|volume| !self.is_claimed(volume));
+        }
+        let (old, new) = (StoredData::of(&running)?, StoredData::with_files(&next, self.around)?);
+        let objection = Transition::of(&old, &new, pod.server.as_ref()).of_place().filter(Objection::empties)?;
+        Some(format!("The pod template or a ConfigMap has changed since {} started: {}.", pod.name, objection.for_a_restart()))
     }
 
     /// An unknown program counts as a database only if it has a volume for its data.
@@ -131,7 +162,8 @@ impl<'a> Subject<'a> {
         if !mounts().any(|(_, lasts)| lasts) {
             return Some(format!("The container {} has no PersistentVolume.", name_of(server)));
         }
-        let folder = recognition::named_folder(server)?;
+        let of_launch = self.launch().and_then(|launch| launch.folder()).map(|folder| folder.display().to_string());
+        let folder = of_launch.or_else(|| recognition::named_folder(server))?;
         let above = mounts().filter(|(path, _)| Path::new(&folder).starts_with(path));
         let is_kept = above.max_by_key(|(path, _)| path.components().count()).is_some_and(|(_, lasts)| lasts)
             || mounts().any(|(path, lasts)| lasts && path.starts_with(&folder));
@@ -140,9 +172,12 @@ impl<'a> Subject<'a> {
 
     /// The volume of a mount. `None` if it comes from `volumeClaimTemplates`, which win over a volume of the same name.
     fn volume(&self, mount: &Value) -> Option<&'a Value> {
-        let is_claimed =
-            list(self.set, "/spec/volumeClaimTemplates").iter().any(|claim| kubernetes::name(claim) == name_of(mount));
-        list(self.set, "/spec/template/spec/volumes").iter().find(|volume| name_of(volume) == name_of(mount) && !is_claimed)
+        let mut volumes = list(self.set, "/spec/template/spec/volumes").iter();
+        volumes.find(|volume| name_of(volume) == name_of(mount) && !self.is_claimed(mount))
+    }
+
+    fn is_claimed(&self, volume: &Value) -> bool {
+        list(self.set, "/spec/volumeClaimTemplates").iter().any(|claim| kubernetes::name(claim) == name_of(volume))
     }
 
     fn lasts(&self, mount: &Value) -> bool {
@@ -153,7 +188,9 @@ impl<'a> Subject<'a> {
     #[must_use]
     pub fn loss(&self, pods: &[Pod]) -> Option<String> {
         let of_manifests = self.forgets();
-        let keeps = |pod: &Pod| of_manifests.is_none() && pod.forgets().is_none();
+        let cause =
+            |pod: &Pod| pod.forgets().map(str::to_owned).or_else(|| self.misses_data_of(pod)).or_else(|| of_manifests.clone());
+        let keeps = |pod: &Pod| cause(pod).is_none();
         let has_primary_elsewhere = self.found.as_ref().is_some_and(Recognised::has_only_replicas);
         let has_sound_primary = pods.iter().any(|pod| pod.is_primary == Some(true) && keeps(pod));
         // A replica with an error may have lost its primary, and be the last copy.
@@ -165,7 +202,7 @@ impl<'a> Subject<'a> {
         };
         let lost = || pods.iter().filter(|pod| pod.restarts && !keeps(pod) && !copies_again(pod));
         let first = lost().min_by_key(|pod| pod.is_primary != Some(true))?;
-        let (set, why) = (kubernetes::name(self.set), first.forgets().or(of_manifests.as_deref())?);
+        let (set, why) = (kubernetes::name(self.set), cause(first)?);
         let is_alone = StatefulSet::of(self.set).replicas() <= 1 && recognition::group(self.set, self.around).is_empty();
         let what = match first.is_primary {
             _ if is_alone => format!("a restart empties StatefulSet {set}"),
@@ -190,7 +227,7 @@ fn stores_data(found: &Recognised<'_>) -> bool {
 }
 
 /// Whether a Redis starts without snapshots and without an append-only file. Bitnami's image has that file unless it is turned off.
-fn saves_nothing(found: &Recognised<'_>) -> bool {
+fn seems_to_save_nothing(found: &Recognised<'_>) -> bool {
     let settings = &found.settings;
     let Some(rules) = found.database.description.durability.as_ref().filter(|_| found.database.has(Logic::Redis)) else {
         return false;

@@ -10,6 +10,7 @@
 mod jobs;
 mod kasten;
 mod longhorn;
+mod script;
 mod velero;
 mod volumes;
 

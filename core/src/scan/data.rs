@@ -10,6 +10,7 @@ use super::subject::Subject;
 use crate::finding::{DATA_NOT_ON_VOLUME, NOT_PERSISTENT};
 use crate::kubernetes::{list, name, text};
 use crate::policy::Logic;
+use crate::recognition::Persistence;
 use crate::retention::{self, WHEN_DELETED, WHEN_SCALED};
 
 pub(super) const CRASH_LOSES_WRITES: &str = "crash-loses-writes";
@@ -82,6 +83,9 @@ fn loses_writes(subject: &Subject<'_>) -> Option<Risk> {
 }
 
 fn lacks_durability(subject: &Subject<'_>) -> bool {
+    if let Some(appends) = subject.launch().and_then(|launch| launch.appends()) {
+        return !appends;
+    }
     let (Some(rules), settings) = (&subject.found.database.description.durability, &subject.found.settings) else { return false };
     let says = |phrases: &[String]| phrases.iter().any(|phrase| settings.says(phrase));
     let image = text(subject.found.container, "/image");
@@ -94,6 +98,9 @@ fn lacks_durability(subject: &Subject<'_>) -> bool {
 
 /// Whether a Redis has `save ""`, and no append-only file.
 fn saves_nothing(subject: &Subject<'_>) -> bool {
+    if let Some(persistence) = subject.launch().and_then(|launch| launch.persistence()) {
+        return persistence == Persistence::Nothing;
+    }
     let (settings, container) = (&subject.found.settings, subject.found.container);
     let arguments = || list(container, "/command").iter().chain(list(container, "/args"));
     let is_off = arguments().zip(arguments().skip(1)).any(|(option, value)| option == "--save" && value == "")

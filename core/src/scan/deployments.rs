@@ -1,9 +1,9 @@
-//! Databases in Deployments: which Deployments run one, and what only they risk.
+//! Databases in Deployments: which Deployments run one, and whether a second server can start on its volume.
 
 use serde_json::Value;
 
 use super::risk::{HIGH, MEDIUM, Risk, risk};
-use super::storage::Storage;
+use super::storage::{Folder, Storage};
 use super::subject::{Subject, command_words, starts_as_its_image_does};
 use crate::kubernetes::{image_name, list, name_of, share, text};
 use crate::policy::Logic;
@@ -36,8 +36,11 @@ pub(super) fn runs_server(found: &Recognised<'_>) -> bool {
 /// All pods of a Deployment mount the same PVC, and a rolling update does not wait until the old pod has stopped.
 pub(super) fn second_server(subject: &Subject<'_>, storage: &Storage<'_>) -> Option<Risk> {
     let shared = storage.volumes.iter().filter(|volume| volume.lasts).collect::<Vec<_>>();
-    if !subject.is_deployment() || shared.is_empty() || subject.replicas() == 0 {
+    if shared.is_empty() || subject.replicas() == 0 {
         return None;
+    }
+    if !subject.is_deployment() {
+        return shared_claim(subject, storage);
     }
     let remedy = "Set replicas: 1 and strategy.type: Recreate, or move the database to a StatefulSet.";
     let is_exclusive = shared.iter().flat_map(|volume| &volume.claims).any(|claim| claim.has_mode("ReadWriteOncePod"));
@@ -66,6 +69,15 @@ pub(super) fn second_server(subject: &Subject<'_>, storage: &Storage<'_>) -> Opt
     let consequence =
         format!("An update can start a second server on the same volume, because the strategy is RollingUpdate. {harm}");
     Some(risk(SECOND_SERVER, severity, consequence, remedy))
+}
+
+/// The pods of a StatefulSet share a PVC that the template names, unless each has a folder of its own there.
+fn shared_claim(subject: &Subject<'_>, storage: &Storage<'_>) -> Option<Risk> {
+    let has_own_folder = list(subject.found.container, "/volumeMounts").iter().any(|mount| mount.get("subPathExpr").is_some());
+    let is_shared = storage.folder == Folder::Certain && !has_own_folder && storage.each(|volume| volume.claims.len() == 1);
+    let consequence = format!("Its {} servers share one PVC, so they fail to start or damage the data.", subject.replicas());
+    let remedy = "Set replicas: 1, or give each pod a PVC from volumeClaimTemplates.";
+    (subject.replicas() > 1 && is_shared).then(|| risk(SECOND_SERVER, HIGH, consequence, remedy))
 }
 
 /// Whether a workload mounts a PVC.

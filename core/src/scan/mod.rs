@@ -37,7 +37,7 @@ use crate::policy::Logic;
 use crate::recognition::{self, Neighbours, Unknown};
 use crate::{draft, support};
 use backups::Backups;
-use storage::Storage;
+use storage::{Folder, Storage};
 use subject::Subject;
 
 /// The result of a scan.
@@ -122,6 +122,7 @@ pub fn scan(inventory: &Inventory, today: Date, will_ask: bool) -> Report {
     let backups = Backups::among(inventory);
     let (not_checked, backups_searched) = (inventory.gaps(), backups::places(inventory));
     let mut report = Report { not_checked, backups_searched, tables_checked: support::checked(), ..Report::default() };
+    let mut without_folder = Vec::new();
     for (namespace, objects) in inventory.namespaces() {
         let neighbours = Neighbours::of(objects.clone());
         let counts = |object: &&Value| Kind::STATEFUL_SET.is(object) || Kind::DEPLOYMENT.is(object) && may_run_database(object);
@@ -137,12 +138,24 @@ pub fn scan(inventory: &Inventory, today: Date, will_ask: bool) -> Report {
         for subject in &subjects {
             let cache = is_redis(subject) && (has_other || data::is_set_up_as_cache(subject));
             let found = backups.of(subject);
-            let mut database = examine(subject, found.backups, cache, today);
+            let storage = Storage::of(subject);
+            let mut database = examine(subject, &storage, found.backups, cache, today);
             database.questions = (will_ask && !subject.is_deployment()).then(|| Questions::for_pods_of(subject));
             let doubts = found.doubts.iter().filter(|_| database.backups.is_empty());
             report.not_checked.extend(doubts.map(|doubt| format!("{}: {doubt}", database.full_name())));
+            if storage.folder == Folder::Unknown
+                && storage.lost.is_none()
+                && subject.stores_data()
+                && database.questions.is_none()
+            {
+                without_folder.push(database.full_name());
+            }
             report.databases.push(database);
         }
+    }
+    if !without_folder.is_empty() {
+        let names = without_folder.join(", ");
+        report.not_checked.insert(format!("The manifests do not show whether the data folder is on the volume in {names}."));
     }
     report.sort();
     report
@@ -164,17 +177,16 @@ fn recognise<'a>(
     Ok(Subject::new(inventory, namespace, set, found, around))
 }
 
-fn examine(subject: &Subject<'_>, backups: BTreeSet<String>, cache: bool, today: Date) -> Database {
-    let storage = Storage::of(subject);
-    let mut risks = data::losses(subject, &storage);
+fn examine(subject: &Subject<'_>, storage: &Storage<'_>, backups: BTreeSet<String>, cache: bool, today: Date) -> Database {
+    let mut risks = data::losses(subject, storage);
     let restart_empties = risks.iter().any(|risk| [DATA_NOT_ON_VOLUME, NOT_PERSISTENT].contains(&risk.rule));
     // Nobody backs up a cache that each restart empties.
     risks.extend(backups::missing(subject).filter(|_| backups.is_empty() && !(cache && restart_empties)));
-    risks.extend(deployments::second_server(subject, &storage));
+    risks.extend(deployments::second_server(subject, storage));
     if cache {
         risks.iter_mut().for_each(|risk| risk.severity = risk::for_a_cache(risk.severity));
     }
-    risks.extend(data::cannot_grow(subject, &storage).into_iter().chain(images::risks(subject, today)));
+    risks.extend(data::cannot_grow(subject, storage).into_iter().chain(images::risks(subject, today)));
     risks.extend(availability::risks(subject));
     Database {
         namespace: subject.namespace.to_owned(),

@@ -1,7 +1,7 @@
 //! The volumes that hold the data of a database, and their PVCs.
 
 use std::collections::BTreeMap;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use serde_json::Value;
 
@@ -21,6 +21,16 @@ pub(super) struct Storage<'a> {
     pub(super) volumes: Vec<Volume<'a>>,
     /// Why the data is lost with the pod, as a clause.
     pub(super) lost: Option<String>,
+    pub(super) folder: Folder,
+}
+
+/// What the manifests show of the data folder.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Folder {
+    Certain,
+    /// A script or a file decides, and the folder that it seems to choose is on a volume.
+    Likely,
+    Unknown,
 }
 
 /// A mount of the server.
@@ -84,32 +94,35 @@ impl<'a> Storage<'a> {
         let mut volumes = mounts(subject);
         let has_none = !volumes.iter().any(|volume| volume.lasts);
         let none = has_none.then(|| "the server has no persistent volume".to_owned());
-        let declared = support::declared_volume(subject.found.database, subject.found.container);
-        let Some(folder) = folder(subject, declared) else {
+        let (database, container, settings) = (subject.found.database, subject.found.container, &subject.found.settings);
+        let declared = support::image_folder(database, container).and_then(|folder| folder.declares.as_deref());
+        let default = support::default_folder(database, container, settings);
+        let Some(folder) = folder(subject, default.as_deref()) else {
             volumes.retain(|volume| volume.lasts);
             let is_beside = |volume: &Volume<'_>| BESIDE_THE_DATA.iter().any(|word| volume.path.contains(word));
             if !volumes.iter().all(is_beside) {
                 volumes.retain(|volume| !is_beside(volume));
             }
-            return Self { volumes, lost: none };
+            let likely = settings.data_folder(database).map(Path::new).or(default.as_deref());
+            let is_likely = likely.is_some_and(|folder| volumes.iter().any(|volume| folder.starts_with(volume.path)));
+            return Self { volumes, lost: none, folder: if is_likely { Folder::Likely } else { Folder::Unknown } };
         };
-        let is_above = |path: &str| Path::new(folder).starts_with(path);
+        let is_above = |path: &str| folder.starts_with(path);
         let nearest = volumes.iter().map(|volume| volume.path).filter(|path| is_above(path)).max_by_key(|path| path.len());
         // The container runtime mounts a temporary folder where the image declares a volume, unless the pod mounts something there.
         let hiding =
             declared.filter(|declared| is_above(declared) && nearest.is_some_and(|path| !Path::new(path).starts_with(declared)));
-        let holds_data = |volume: &Volume<'_>| {
-            Some(volume.path) == nearest && hiding.is_none() || volume.lasts && Path::new(volume.path).starts_with(folder)
-        };
-        volumes.retain(holds_data);
+        let has_folder = |volume: &Volume<'_>| Some(volume.path) == nearest && hiding.is_none();
+        let is_kept = volumes.iter().any(|volume| volume.lasts && has_folder(volume));
+        // A volume inside of the folder has only a part of the data.
+        volumes.retain(|volume| has_folder(volume) || is_kept && volume.lasts && Path::new(volume.path).starts_with(&folder));
         let why = || match hiding.zip(nearest) {
             Some((declared, mount)) => format!(
                 "the image declares a volume at {declared}, for which containerd mounts a temporary folder over the volume at {mount}"
             ),
-            None => format!("{folder} is on no persistent volume"),
+            None => format!("{} is on no persistent volume", folder.display()),
         };
-        let lost = none.or_else(|| (!volumes.iter().any(|volume| volume.lasts)).then(why));
-        Self { volumes, lost }
+        Self { lost: none.or_else(|| (!is_kept).then(why)), volumes, folder: Folder::Certain }
     }
 
     pub(super) fn claims(&self) -> impl Iterator<Item = &Claim<'a>> {
@@ -128,12 +141,15 @@ impl<'a> Storage<'a> {
 }
 
 /// The folder of the data, if that is certain. A ConfigMap may have the settings of other cases, too.
-fn folder<'s>(subject: &'s Subject<'_>, declared: Option<&'static str>) -> Option<&'s str> {
+fn folder(subject: &Subject<'_>, default: Option<&Path>) -> Option<PathBuf> {
+    if let Some(folder) = subject.launch().and_then(|launch| launch.folder()) {
+        return Some(folder);
+    }
     let (settings, container) = (&subject.found.settings, subject.found.container);
     let words = command_words(container);
     if let Some(folder) = settings.data_folder(subject.found.database) {
         let mut values = settings.variables().values().map(String::as_str).chain(words);
-        return values.any(|value| value.trim_end_matches('/') == folder).then_some(folder);
+        return values.any(|value| value.trim_end_matches('/') == folder).then(|| folder.into());
     }
     let description = support::server_of(subject.found.database).description;
     let mut keys = description.data_folder_keys.iter();
@@ -141,7 +157,7 @@ fn folder<'s>(subject: &'s Subject<'_>, declared: Option<&'static str>) -> Optio
     // A script, or a working directory, can lead the server elsewhere.
     let is_server = words.first().is_some_and(|program| description.signs.servers.iter().any(|server| server == program));
     let has_script = !is_server && !starts_as_its_image_does(container);
-    declared.filter(|_| !may_name_one && !has_script && container.get("workingDir").is_none())
+    default.filter(|_| !may_name_one && !has_script && container.get("workingDir").is_none()).map(Path::to_owned)
 }
 
 /// All mounts of the server.

@@ -7,7 +7,7 @@ use serde_json::Value;
 use super::inventory::{Inventory, Kind};
 use crate::kubernetes::{StatefulSet, list, name, name_of, sends_to, text, texts};
 use crate::policy::Policy;
-use crate::recognition::{self, Arrangement, Recognised};
+use crate::recognition::{self, Arrangement, Launch, Recognised};
 use crate::{guard_status, names};
 
 /// No rule looks at more pods of one StatefulSet.
@@ -47,6 +47,11 @@ impl<'a> Subject<'a> {
             Some(Self { set, found, around: self.around.clone(), members: vec![set], ..*self })
         };
         self.members.iter().skip(1).copied().filter_map(member).collect()
+    }
+
+    /// The exact settings of its server, unless a script starts that.
+    pub(super) fn launch(&self) -> Option<Launch<'a>> {
+        Launch::of(self.found.database, self.set.pointer("/spec/template/spec")?, self.found.container, &self.around)
     }
 
     pub(super) fn is_deployment(&self) -> bool {

@@ -190,7 +190,7 @@ fn mounting(image: &str, path: &str) -> String {
 }
 
 #[test]
-fn a_volume_above_the_one_that_the_image_declares_does_not_hold_the_data() {
+fn a_volume_holds_the_data_only_if_the_folder_of_the_image_or_the_arguments_is_on_it() {
     let above = "/var/lib/postgresql";
     for (container, is_lost) in [
         (mounting("postgres:17.6", above), true),
@@ -198,6 +198,14 @@ fn a_volume_above_the_one_that_the_image_declares_does_not_hold_the_data() {
         (mounting("mirror.example.com/library/postgres:17.6", above), true),
         (mounting("postgres:17.6", above) + ", env: [{name: PGDATA, value: /var/lib/postgresql/data/pg}]", true),
         (mounting("mongo:8.0.1", "/data"), true),
+        (mounting("postgres:18.1", "/var/lib/postgresql/data"), true),
+        (mounting("postgres:17.6", "/var/lib/postgresql/data") + ", args: [-D, /tmp/x]", true),
+        (mounting("mysql:8.4.3", "/var/lib/mysql/data"), true),
+        (mounting("bitnamilegacy/mysql:8.4.3", "/var/lib/mysql"), true),
+        (mounting("rabbitmq:4.3.0", "/data"), true),
+        (mounting("rabbitmq:4.3.0", "/var/lib/rabbitmq/mnesia"), false),
+        (mounting("bitnamilegacy/mysql:8.4.3", "/bitnami/mysql"), false),
+        (mounting("bitnamilegacy/mysql:8.4.3", "/srv") + ", env: [{name: MYSQL_DATA_DIR, value: /srv/sql}]", false),
         (mounting("postgres:17.6", above) + ", env: [{name: PGDATA, value: /var/lib/postgresql/pg}]", false),
         (mounting("postgres:17.6", above) + ", envFrom: [{secretRef: {name: db}}]", false),
         (mounting("postgres:17.6", "/var/lib/postgresql/data/"), false),
@@ -208,6 +216,20 @@ fn a_volume_above_the_one_that_the_image_declares_does_not_hold_the_data() {
     ] {
         let report = report_of(&[workload("StatefulSet", "db", &container)]);
         assert_eq!(rules(&report).contains(&"data-not-on-volume"), is_lost, "{container}");
+    }
+}
+
+#[test]
+fn a_data_folder_of_which_the_manifests_show_nothing_is_named_as_not_checked() {
+    let script = ", command: [sh, /scripts/start.sh]";
+    for (container, is_named) in [
+        (mounting("shop/postgres:17.6", "/srv"), true),
+        (mounting("postgres:17.6", "/srv") + script, true),
+        (mounting("postgres:17.6", "/var/lib/postgresql/data") + script, false),
+        (mounting("postgres:17.6", "/var/lib/postgresql/data"), false),
+    ] {
+        let report = report_of(&[workload("StatefulSet", "db", &container)]);
+        assert_eq!(report.not_checked.iter().any(|line| line.ends_with("the volume in shop/db.")), is_named, "{container}");
     }
 }
 
@@ -253,6 +275,7 @@ fn a_deployment_can_start_a_second_server_on_its_volume() {
     assert_eq!(severity("Deployment", json!({"strategy": {"rollingUpdate": {"maxUnavailable": 1}}}), exclusive), None);
     assert_eq!(severity("Deployment", json!({"strategy": {"type": "Recreate"}}), shared), None);
     assert_eq!(severity("StatefulSet", json!({}), shared), None);
+    assert_eq!(severity("StatefulSet", json!({"replicas": 2}), shared), Some(HIGH));
 }
 
 #[test]

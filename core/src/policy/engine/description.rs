@@ -33,6 +33,8 @@ pub struct Description {
     pub managers: Vec<Manager>,
     /// The options and variables that name the folder of the data.
     pub data_folder_keys: Vec<String>,
+    /// The subfolders of that folder without which the data is damaged, and which users give a volume of their own.
+    pub parts_of_data: Vec<String>,
     /// Which versions can open the data of which others.
     pub releases: Vec<Releases>,
     /// The setting with which the server starts empty, unless it was first turned on in the running one.

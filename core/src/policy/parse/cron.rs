@@ -57,6 +57,12 @@ fn plain(text: &str) -> String {
 }
 
 impl Schedule {
+    /// Whether a valid schedule has no time at all. People write the 31st of February for a job that they only start by hand.
+    pub(crate) fn never_comes(text: &str) -> bool {
+        let start = Timestamp::UNIX_EPOCH.to_zoned(TimeZone::UTC);
+        matches!(Times::read(text), Ok(Times::Clock(cron)) if cron.find_next_occurrence(&start, false).is_err())
+    }
+
     /// Its first time after `after`, and the latest one up to `now` if that has passed. `None` if there is no such time, such as the 30th of February.
     pub(crate) fn times(&self, after: Timestamp, now: Timestamp) -> Option<(Timestamp, Timestamp)> {
         let cron = match Times::read(&self.cron).ok()? {

@@ -17,8 +17,12 @@ pub(super) struct Folder<'t> {
     pub(super) named: Option<PathBuf>,
     /// The folder of the image, unless the container may set another one.
     pub(super) default: Option<PathBuf>,
+    /// Whether the whole name of the image is known, so that `default` is no guess.
+    pub(super) is_well_known: bool,
     /// The volume that the image declares. The container runtime mounts a temporary folder there, unless the pod has a mount at that very path.
     pub(super) declared: Option<&'static Path>,
+    /// The subfolders without which the data is damaged, and which may have a volume of their own.
+    pub(super) parts: &'static [String],
 }
 
 /// A folder on a PVC.
@@ -46,8 +50,17 @@ impl<'t> Folder<'t> {
     }
 
     pub(super) fn move_to(&self, new: &Folder<'_>) -> Option<Objection> {
-        let theirs = new.path().or(new.default.as_deref().filter(|_| self.named.is_some()));
+        let falls_back = self.named.is_some() || new.is_well_known && new.default != self.default;
+        let theirs = new.path().or(new.default.as_deref().filter(|_| falls_back));
         let Some((ours, theirs)) = self.path().zip(theirs) else { return self.move_of_mount(new) };
+        let of_part = |part: &String| self.move_between(&ours.join(part), new, &theirs.join(part));
+        let is_read_only =
+            |template: &Folder<'_>, folder| template.mount_of(folder).is_some_and(|it| it.get("readOnly") == Some(&true.into()));
+        let of_access = || (is_read_only(new, theirs) && !is_read_only(self, ours)).then_some(Objection::ReadOnly);
+        self.move_between(ours, new, theirs).or_else(|| self.parts.iter().find_map(of_part)).or_else(of_access)
+    }
+
+    fn move_between(&self, ours: &Path, new: &Folder<'_>, theirs: &Path) -> Option<Objection> {
         let (from, to) = (self.locate(ours)?, new.locate(theirs));
         let to = match to {
             None => format!("{}, which is on no PVC", theirs.display()),

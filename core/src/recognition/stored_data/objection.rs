@@ -32,6 +32,10 @@ pub(crate) enum Objection {
     Moves { from: String, to: String },
     #[error("{why}. The guardian notices that within a minute")]
     Switch { why: &'static str },
+    #[error("the data is in {from}, but the server would load {to}, and start empty or with old data. {remedy}")]
+    File { from: String, to: String, remedy: String },
+    #[error("the volume with the data would be read-only, so the server could not start. Remove `readOnly` from its mount")]
+    ReadOnly,
 }
 
 /// What neither the templates nor the database have shown. Each message fits into a warning of the API server.
@@ -52,6 +56,16 @@ pub(crate) enum Doubt {
 }
 
 impl Objection {
+    /// Whether the server would start without its data. With the other objections, it does not start, or gives wrong answers.
+    pub(crate) const fn empties(&self) -> bool {
+        matches!(self, Self::Moves { .. } | Self::Switch { .. } | Self::File { .. })
+    }
+
+    /// The message for a command, which asks the server itself and need not wait for the controller.
+    pub(crate) fn for_a_restart(&self) -> String {
+        if let Self::Switch { why } = self { (*why).to_owned() } else { self.to_string() }
+    }
+
     /// Whether it rests on the answer of the database, which an earlier template cannot overrule.
     pub(crate) const fn is_answer(&self) -> bool {
         matches!(self, Self::Unready { .. } | Self::Switch { .. })

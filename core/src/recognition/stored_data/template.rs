@@ -8,8 +8,9 @@ use super::folder::Folder;
 use super::version::Version;
 use crate::kubernetes::{image_name, image_tag, list, text};
 use crate::policy::{Description, Releases};
-use crate::recognition::database;
 use crate::recognition::settings::Settings;
+use crate::recognition::{Launch, database};
+use crate::support;
 
 /// The C library of the images whose tag has [`ALPINE`].
 pub(super) const MUSL: &str = "musl";
@@ -23,6 +24,8 @@ pub(crate) struct StoredData<'t> {
     pub(crate) container: &'t Value,
     pub(super) description: &'static Description,
     pub(super) settings: Settings,
+    /// Its exact settings, unless a script starts it.
+    pub(super) launch: Option<Launch<'t>>,
     /// The rules for its image, if that is a well-known one.
     pub(super) rules: Option<&'static Releases>,
     pub(super) version: Option<Version>,
@@ -32,6 +35,11 @@ pub(crate) struct StoredData<'t> {
 impl<'t> StoredData<'t> {
     /// `None` if the template runs no known database.
     pub(crate) fn of(template: &'t Value) -> Option<Self> {
+        Self::with_files(template, &[])
+    }
+
+    /// Like [`of`](Self::of), with the configuration files that the next pod gets from the ConfigMaps among `others`.
+    pub(crate) fn with_files(template: &'t Value, others: &[&'t Value]) -> Option<Self> {
         let pod = template.get("spec")?;
         let (database, container) = database::server(list(pod, "/containers"))?;
         let (description, settings) = (database.server().description, settings_of(container));
@@ -42,13 +50,29 @@ impl<'t> StoredData<'t> {
         let may_set_it = settings.has_unseen_variables
             || description.data_folder_keys.iter().any(|key| settings.contains(key))
             || of_image.is_some_and(|folder| folder.is_working_directory && settings.contains(CONFIGURATION_FILE));
-        let default = of_image.filter(|_| !may_set_it).map(|folder| match text(container, "/workingDir") {
+        let usual = of_image.map(|folder| match text(container, "/workingDir") {
             own if folder.is_working_directory && !own.is_empty() => PathBuf::from(own),
             _ => folder.path.replace("MAJOR", &version.as_ref().and_then(Version::major).unwrap_or_default().to_string()).into(),
         });
-        let declared = of_image.and_then(|folder| folder.declared_volume.as_deref()).map(Path::new);
-        let folder = Folder { pod, container, named: settings.data_folder(database).map(PathBuf::from), default, declared };
-        Some(Self { container, description, settings, rules, version, folder })
+        // An image of another publisher, such as Bitnami, has the same name and another folder.
+        let is_well_known = support::image_folder(database, container).is_some() && container.get("workingDir").is_none();
+        let default = if is_well_known { support::default_folder(database, container, &settings) } else { usual };
+        let launch = Launch::of(database, pod, container, others);
+        // Without the files, a default folder stays a default one, which the answer of the server can correct.
+        let given =
+            launch.as_ref().and_then(Launch::folder).filter(|folder| !others.is_empty() || Some(folder) != default.as_ref());
+        let folder = Folder {
+            pod,
+            container,
+            named: given.or_else(|| settings.data_folder(database).map(PathBuf::from)),
+            default: default.filter(|_| !may_set_it),
+            is_well_known,
+            declared: of_image.and_then(|folder| folder.declared_volume.as_deref()).map(Path::new),
+            parts: &description.parts_of_data,
+        };
+        let settings =
+            if others.is_empty() { settings } else { Settings::of(&json!({"spec": {"template": template}}), container, others) };
+        Some(Self { container, description, settings, launch, rules, version, folder })
     }
 
     /// Whether `new` looks for the data in another place.

@@ -266,3 +266,41 @@ fn a_folder_that_only_a_file_names_is_known_from_the_database() {
     let named = template("postgres:17", "env: [{name: PGDATA, value: /srv/pg}]");
     expect(&named, &template("postgres:17", "envFrom: [{configMapRef: {name: db}}]"), "", "doubt");
 }
+
+#[test]
+fn redis_keeps_loading_the_file_that_it_writes() {
+    let with = |args: &str| template("redis:7.4", &format!("args: [--dir, /srv, {args}]"));
+    let (only_log, both) = ("--appendonly, 'yes', --save, ''", "--appendonly, 'yes', --save, 60 1");
+    for (old, new, expected) in [
+        (only_log, "--appendonly, 'no', --save, 60 1", "Add a save point first"),
+        (only_log, both, ""),
+        (both, "--save, 60 1", ""),
+        ("", "--dbfilename, x.rdb", "Keep `dbfilename`"),
+        ("", "--dbfilename, dump.rdb", ""),
+        ("--save, ''", "--save, '', --dbfilename, x.rdb", ""),
+        (both, &format!("{both}, --dbfilename, x.rdb"), ""),
+        (both, &format!("{both}, --appenddirname, log"), "Keep `appenddirname`"),
+    ] {
+        expect(&with(old), &with(new), "", expected);
+    }
+}
+
+#[test]
+fn an_option_a_mount_or_another_publisher_can_take_the_data_away() {
+    let data = "{name: data, mountPath: /var/lib/postgresql/data}";
+    let mounts = |more: &str| format!("volumeMounts: [{data}, {more}]");
+    let old = template("postgres:17", &mounts(""));
+    for (image, container, expected) in [
+        ("postgres:17", mounts("") + ", args: [-D, /tmp/x]", "/tmp/x, which is on no PVC"),
+        ("postgres:17", mounts("") + ", args: [-c, data_directory=/var/lib/postgresql/data/x]", "the folder `x`"),
+        ("postgres:17", mounts("") + ", args: [-D, /var/lib/postgresql/data]", ""),
+        ("postgres:17", mounts("{name: scratch, mountPath: /var/lib/postgresql/data/pg_wal}"), "pg_wal, which is on no PVC"),
+        ("postgres:17", mounts("{name: scratch, mountPath: /var/lib/postgresql/data/pg_stat_tmp}"), ""),
+        ("postgres:17", mounts("").replace("data}", "data, readOnly: true}"), "read-only"),
+        ("bitnamilegacy/postgresql:17.6.0", mounts(""), "/bitnami/postgresql/data, which is on no PVC"),
+        ("bitnamilegacy/postgresql:17.6.0", "volumeMounts: [{name: data, mountPath: /bitnami/postgresql/data}]".to_owned(), ""),
+        ("pgvector/pgvector:pg17", mounts(""), ""),
+    ] {
+        expect(&old, &template(image, &container), "", expected);
+    }
+}

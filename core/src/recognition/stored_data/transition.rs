@@ -8,6 +8,11 @@ use super::template::{MUSL, StoredData};
 use super::version::Version;
 use crate::kubernetes::{image_name, image_tag};
 use crate::ledger::{Limit, Server};
+use crate::recognition::Launch;
+
+/// The settings that name the files which Redis loads, with their defaults.
+const SNAPSHOT_NAMES: &[(&str, &str)] = &[("dbfilename", "dump.rdb")];
+const APPEND_ONLY_NAMES: &[(&str, &str)] = &[("appenddirname", "appendonlydir"), ("appendfilename", "appendonly.aof")];
 
 /// The change from one template to another.
 #[derive(Debug)]
@@ -40,8 +45,13 @@ impl<'a> Transition<'a> {
     /// Why the new template cannot go on with the data.
     pub(crate) fn objection(&self) -> Option<Objection> {
         let of_image = || self.of_version().or_else(|| self.of_limits()).or_else(|| self.of_libc());
-        let of_place = || self.folders.0.move_to(&self.folders.1).or_else(|| self.of_switch());
-        self.folders.0.has_data().then(|| of_image().or_else(of_place)).flatten()
+        self.folders.0.has_data().then(of_image).flatten().or_else(|| self.of_place())
+    }
+
+    /// Why the new template would not find the data, whatever its image can open.
+    pub(crate) fn of_place(&self) -> Option<Objection> {
+        let objection = || self.folders.0.move_to(&self.folders.1).or_else(|| self.of_switch()).or_else(|| self.of_files());
+        self.folders.0.has_data().then(objection).flatten()
     }
 
     /// Why it may not, if there is no [objection](Self::objection).
@@ -140,8 +150,37 @@ impl<'a> Transition<'a> {
     /// Whether the new template turns on a setting that needs preparation, such as Redis's `appendonly`.
     fn turns_switch_on(&self) -> bool {
         let Some(switch) = &self.new.description.switch else { return false };
-        let is_on = |data: &StoredData<'_>| data.settings.says_any(&switch.on_with) && !data.settings.says_any(&switch.off_with);
+        let is_on = |data: &StoredData<'_>| {
+            let seems_on = || data.settings.says_any(&switch.on_with) && !data.settings.says_any(&switch.off_with);
+            data.launch.as_ref().and_then(Launch::appends).unwrap_or_else(seems_on)
+        };
         is_on(self.new) && !is_on(self.old)
+    }
+
+    /// Whether Redis would load another file than the one that it writes now.
+    fn of_files(&self) -> Option<Objection> {
+        let (old, new) = self.old.launch.as_ref().zip(self.new.launch.as_ref())?;
+        let switch = self.new.description.switch.as_ref()?;
+        let has_said_so =
+            || self.answer.is_some_and(|server| server.settings.iter().any(|setting| switch.on_with.contains(setting)));
+        let (has_appended, will_append) = (old.appends().unwrap_or_else(has_said_so), new.appends()?);
+        if has_appended && !will_append && old.takes_snapshots() == Some(false) {
+            let remedy = "Add a save point first, and turn off `appendonly` in a second change".to_owned();
+            return Some(Objection::File { from: "the append-only file".to_owned(), to: "a snapshot".to_owned(), remedy });
+        }
+        let names = match (has_appended, will_append) {
+            (true, true) => APPEND_ONLY_NAMES,
+            (_, false) if old.takes_snapshots() != Some(false) => SNAPSHOT_NAMES,
+            _ => &[],
+        };
+        names.iter().find_map(|&(key, default)| {
+            let (from, to) = (old.directive(key, default)?, new.directive(key, default)?);
+            (from != to).then(|| Objection::File {
+                from: format!("`{from}`"),
+                to: format!("`{to}`"),
+                remedy: format!("Keep `{key}` as it is"),
+            })
+        })
     }
 
     fn of_switch(&self) -> Option<Objection> {

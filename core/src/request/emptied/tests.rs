@@ -24,7 +24,7 @@ fn set(image: &str, replicas: u32, container: &str) -> Value {
 
 fn pod(ordinal: u32, is_primary: Option<bool>, preflight: &str) -> Pod {
     let preflight = Some(preflight.to_owned()).filter(|output| !output.is_empty());
-    Pod { name: format!("db-{ordinal}"), restarts: true, is_primary, preflight }
+    Pod { name: format!("db-{ordinal}"), restarts: true, is_primary, preflight, ..Pod::default() }
 }
 
 fn loss(set: &Value, pods: &[Pod]) -> String {
@@ -76,7 +76,7 @@ fn a_volume_helps_only_if_the_data_is_written_to_it() {
         ("redis", "args: [sh, -c, \"echo '\\nsave \\\"\\\"\\n' | redis-server -\"]", "saves no data"),
         ("redis", "args: [--save, '', --appendonly, 'yes']", ""),
         ("redis", "args: [--save, '60 1']", ""),
-        ("redis", "args: [--save, ''], envFrom: [{secretRef: {name: unseen}}]", ""),
+        ("valkey/valkey", "args: [--save, ''], envFrom: [{secretRef: {name: unseen}}]", ""),
         ("bitnami/redis", "args: [--save, '']", ""),
         ("redis", "args: []", ""),
     ] {
@@ -136,4 +136,32 @@ fn a_preflight_without_names_of_rules_is_not_asked() {
     let is_own = |command| Subject::new(&set, &[]).question(Some(&policy(command))).is_some_and(|question| question.is_own);
     assert!(is_own("echo, 'warning: No file. [not-persistent]'") && !is_own("echo, 'warning: No file.'"));
     assert_eq!(Subject::new(&set, &[]).basic_policy().unwrap().engine().unwrap().0, "redis-basic");
+}
+
+#[test]
+fn a_change_that_waits_for_the_next_start_is_compared_with_the_running_server() {
+    let mounts = "volumeMounts: [{name: claim, mountPath: /data}, {name: conf, mountPath: /conf}]";
+    let with = |args: &str| {
+        let mut set = set("redis:7", 1, &format!("args: [/conf/redis.conf, {args}], {mounts}"));
+        set["spec"]["template"]["spec"]["volumes"] = json!([{"name": "conf", "configMap": {"name": "conf"}}]);
+        set
+    };
+    let mut spec = with("")["spec"]["template"]["spec"].clone();
+    spec["volumes"].as_array_mut().unwrap().push(json!({"name": "claim", "persistentVolumeClaim": {"claimName": "claim-db-0"}}));
+    for (args, file, appends, why) in [
+        ("", "save 5 1", "no", ""),
+        ("", "appendonly yes", "yes", ""),
+        ("--appendonly, 'no'", "appendonly yes", "no", ""),
+        ("", "appendonly yes", "no", "CONFIG SET appendonly yes"),
+        ("--appendonly, 'yes'", "", "no", "CONFIG SET appendonly yes"),
+        ("", "dir /tmp", "no", "/tmp, which is on no PVC"),
+        ("", "dir /data/new", "no", "the folder `new`"),
+    ] {
+        let map = json!({"kind": "ConfigMap", "metadata": {"name": "conf"}, "data": {"redis.conf": file}});
+        let answer = crate::lifecycle::Inspected::parse(&format!("folder: /data\nsetting: appendonly {appends}"));
+        let running =
+            Pod { spec: spec.clone(), server: answer.map(|answer| answer.server), ..pod(0, Some(true), "ok: It saves.") };
+        let said = Subject::new(&with(args), &[&map]).loss(&[running]).unwrap_or_default();
+        assert!(said.contains(why) && said.is_empty() == why.is_empty(), "{args} {file}: {said}");
+    }
 }

@@ -5,8 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
+use super::script::effective_commands;
 use crate::kubernetes::{image_name, list, name, text};
-use crate::recognition::words;
+use crate::policy::Schedule;
+use crate::recognition::{command_line, words};
 use crate::scan::inventory::{Inventory, Kind, full_name, is_on};
 use crate::scan::storage::Storage;
 use crate::scan::subject::{Subject, command_words, pod_names};
@@ -51,7 +53,8 @@ pub(super) struct Jobs<'i> {
 impl<'i> Jobs<'i> {
     pub(super) fn among(inventory: &'i Inventory) -> Self {
         let mut jobs = Self { all: Vec::new(), by_name: BTreeMap::new() };
-        for (namespace, job) in inventory.all(Kind::CRON_JOB).filter(|(_, job)| !is_on(job, "/spec/suspend")) {
+        let runs = |job: &Value| !is_on(job, "/spec/suspend") && !Schedule::never_comes(text(job, "/spec/schedule"));
+        for (namespace, job) in inventory.all(Kind::CRON_JOB).filter(|(_, job)| runs(job)) {
             jobs.add(inventory, "CronJob", (namespace, job), "/spec/jobTemplate/spec/template/spec");
         }
         for (namespace, pod) in inventory.all(Kind::K8UP_POD) {
@@ -72,12 +75,10 @@ impl<'i> Jobs<'i> {
         let maps: Vec<&Value> = said.iter().filter_map(|word| inventory.find(Kind::CONFIG_MAP, own, word)).collect();
         let files = maps.iter().filter_map(|map| map.get("data")?.as_object()).flatten();
         let scripts = files.filter(|(file, _)| commands.iter().any(|word| word.rsplit('/').next() == Some(file.as_str())));
-        let lines = scripts
-            .filter_map(|(_, script)| script.as_str())
-            .flat_map(str::lines)
-            .filter(|line| !line.trim_start().starts_with('#'));
-        let script: Vec<&str> = commands.iter().copied().chain(lines).collect();
-        let (runs, loads) = (spaced(script.iter().copied()), pipes_dump_into_server(&script.join(" ")));
+        let inline: Vec<String> = containers().map(command_line).chain([text(job, "/spec/backupCommand").to_owned()]).collect();
+        let scripts = inline.iter().map(String::as_str).chain(scripts.filter_map(|(_, script)| script.as_str()));
+        let script: Vec<String> = scripts.flat_map(effective_commands).collect();
+        let (runs, loads) = (spaced(script.iter().map(String::as_str)), pipes_dump_into_server(&script.join(" ; ")));
         said.extend(maps.iter().flat_map(|map| words(map.get("data"))));
         let other = commands.iter().zip(commands.iter().skip(1)).find(|(flag, _)| ["-n", "--namespace"].contains(flag));
         // The option -n of pg_dump names a schema.

@@ -12,6 +12,9 @@
 - {case: the same name in another namespace, counts: false, objects: [{is: job, metadata: {namespace: bank}, run: redis-cli -h orders --rdb /out}]}
 - {case: another host, counts: false, objects: [{is: job, run: redis-cli -h other --rdb /out}]}
 - {case: a suspended job, counts: false, objects: [{is: job, run: redis-cli -h orders --rdb /out, spec: {suspend: true}}]}
+- {case: a day that never comes, counts: false, objects: [{is: job, run: redis-cli -h orders --rdb /out, spec: {schedule: 0 0 31 2 *}}]}
+- {case: a day that seldom comes, counts: true, objects: [{is: job, run: redis-cli -h orders --rdb /out, spec: {schedule: 0 0 29 2 *}}]}
+- {case: a dump in a comment, counts: false, objects: [{is: job, run: "# redis-cli --rdb /out\nredis-cli -h orders ping"}]}
 - {case: a job that is only called a backup, counts: false, objects: [{is: job, metadata: {name: backup}, run: tidy --redis orders}]}
 - {case: a dump of another database that names this one too, counts: false, objects: [{is: job, run: REDIS=orders pg_dump -h pg}]}
 - {case: an image for backups of Redis, counts: true, objects: [{is: job, image: redis-backup, run: --host orders}]}
