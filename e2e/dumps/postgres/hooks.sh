@@ -62,6 +62,7 @@ notices_and_stores_a_new_password() {
   sql changed -c 'set synchronous_commit = local' -c "alter role postgres password 'old-secret'" -c "alter role \"the shop's\" password 'old-secret'"
   never_prints 'warning|error' inspect changed
   fails_with 'There is no account renamed' store_password changed CUSTOM_USER=renamed
+  prints 'no such account.*password-rejected' inspect changed CUSTOM_USER=renamed
   stop_pod changed
 }
 

@@ -29,12 +29,21 @@ find_outcome() {
   case $GUARDIAN_HOOK/$outcome in inspect/rejected | inspect/forbidden) { echo "$key $((now + pause)) $outcome" > "$note"; } 2> /dev/null || true;; esac
 }
 
+# The server gives the same answer for an account that does not exist.
+likely_cause() {
+  case $state in
+  missing) echo "There is no such account. Go back to the previous user name, or create the account before you continue.";;
+  "") echo "The Secret may have changed since the database was created. If the user name has changed, go back to the previous one.";;
+  *) echo "The Secret may have changed since the database was created.";;
+  esac
+}
+
 report_account() {
   find_outcome
   unchecked="warning: The password of $account in $account_source was not checked, because"
   case $outcome in
   accepted) echo "ok: Clients can log in as $account with the password in $account_source.";;
-  rejected) echo "error: PostgreSQL rejects the password of $account in $account_source. The Secret may have changed since the database was created. $(password_remedies) [password-rejected]";;
+  rejected) echo "error: PostgreSQL rejects the password of $account in $account_source. $(likely_cause) $(password_remedies) [password-rejected]";;
   trusted) echo "$unchecked the server asks for no password at the pod's own address. [not-checked]";;
   forbidden) echo "$unchecked the server's rules do not admit that login from the pod's own address. [not-checked]";;
   unknown) echo "$unchecked it could not be tried at the pod's own address. [not-checked]";;

@@ -29,6 +29,12 @@ open_socket() {
   return 1
 }
 
+fail_if_user_is_missing() {
+  use_login likely
+  case $(ask_server 'select 1' 2>&1) in *"role \"$PGUSER\" does not exist"*) ;; *) return 1;; esac
+  fail "There is no account $PGUSER, so nothing was stored. An image creates its account only with the database. Go back to the previous user name."
+}
+
 store_account() {
   [ "$(try_account)" != accepted ] || { echo "The server already accepts the password of $account."; return; }
   kind=$(ask_server "select case when rolpassword like 'md5%' then 'md5' else current_setting('password_encryption') end from pg_authid where rolname = $(account_in_sql)")
@@ -51,7 +57,7 @@ rules=$(sed -n 's/.*"\(--\)\{0,1\}hba[_-]file=\([^"]*\)".*/\2/p' "$data_director
 : "${rules:=$data_directory/pg_hba.conf}"
 trap close_socket EXIT
 trap 'exit 1' HUP INT TERM
-find_superuser_login || open_socket ||
+find_superuser_login || open_socket || fail_if_user_is_missing ||
   fail "No superuser can log in, and $rules cannot be changed for that. Nothing was stored. Put the line \`local all all trust\` at the top of the server's pg_hba.conf, run \`pg_ctl reload\` in the container, and run this task again. Then remove the line, and reload again."
 case $(psql -XAtqwc '' 2>&1) in *"Peer authentication failed"*) host=127.0.0.1;; *) host=$PGHOST;; esac
 [ "$(ask_server 'select pg_is_in_recovery()')" = f ] || fail "This pod is a standby. Run the task in the primary."
