@@ -11,8 +11,9 @@ use serde_json::{Value, json};
 
 use crate::{ALONE, guardian_pods, policy_text};
 
-/// The environment variables of a StatefulSet of 1.4 MiB, which is slightly less than an API server stores.
-const VARIABLES: usize = 25_000;
+/// The tolerations of a StatefulSet of 1.3 MiB, which is slightly less than an API server stores. With as many environment variables, the
+/// API server would need minutes to record the manager of each one.
+const TOLERATIONS: usize = 25_000;
 const AT_ONCE: usize = 24;
 
 #[tokio::test]
@@ -21,10 +22,10 @@ async fn alone_a_webhook_under_large_reviews_serves_small_ones_and_is_not_killed
     namespace::enabled("large", async |ns| {
         ns.kubectl.apply_objects(&[policy("app", &policy_text("hooks: {preStop: {command: ['true']}}"), &[])]).await?;
         let before = lives(ns).await?;
-        let variables: Vec<Value> =
-            (0..VARIABLES).map(|n| json!({"name": format!("VARIABLE_{n:05}"), "value": "of some bytes"})).collect();
+        let tolerations: Vec<Value> =
+            (0..TOLERATIONS).map(|n| json!({"key": format!("taint-number-{n:05}"), "value": "of-some-bytes"})).collect();
         let mut large = application("app", 0);
-        large["spec"]["template"]["spec"]["containers"][0]["env"] = Value::from(variables);
+        large["spec"]["template"]["spec"]["tolerations"] = Value::from(tolerations);
         let small = application("app", 0);
         let (large, small) = futures::join!(dry_runs(ns, &large, "large"), dry_runs(ns, &small, "small"));
         // Objects whose review is refused are admitted unchanged: the API server treats a 503 like a webhook that is down. It does the same after
