@@ -43,7 +43,7 @@ versions:
   released: b4f5d797c029671b952cf0c378d1b9d7a3ab7bb30296ba566e316c08db512423
   corrects: dumps that are complete or fail, loads that never replace data, and faster failovers
   worksBeside: [1, 2]
-- revision: "4d43914cfcfdccc9"
+- revision: "1184b60bd69e88c6"
   corrects: rejected passwords and changed collations are reported and can be repaired, and a renewed certificate is served without a restart
   worksBeside: [1, 2, 3]
 with:

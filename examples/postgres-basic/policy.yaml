@@ -926,12 +926,21 @@ data:
       case $GUARDIAN_HOOK/$outcome in inspect/rejected | inspect/forbidden) { echo "$key $((now + pause)) $outcome" > "$note"; } 2> /dev/null || true;; esac
     }
 
+    # The server gives the same answer for an account that does not exist.
+    likely_cause() {
+      case $state in
+      missing) echo "There is no such account. Go back to the previous user name, or create the account before you continue.";;
+      "") echo "The Secret may have changed since the database was created. If the user name has changed, go back to the previous one.";;
+      *) echo "The Secret may have changed since the database was created.";;
+      esac
+    }
+
     report_account() {
       find_outcome
       unchecked="warning: The password of $account in $account_source was not checked, because"
       case $outcome in
       accepted) echo "ok: Clients can log in as $account with the password in $account_source.";;
-      rejected) echo "error: PostgreSQL rejects the password of $account in $account_source. The Secret may have changed since the database was created. $(password_remedies) [password-rejected]";;
+      rejected) echo "error: PostgreSQL rejects the password of $account in $account_source. $(likely_cause) $(password_remedies) [password-rejected]";;
       trusted) echo "$unchecked the server asks for no password at the pod's own address. [not-checked]";;
       forbidden) echo "$unchecked the server's rules do not admit that login from the pod's own address. [not-checked]";;
       unknown) echo "$unchecked it could not be tried at the pod's own address. [not-checked]";;
@@ -1295,12 +1304,21 @@ data:
       case $GUARDIAN_HOOK/$outcome in inspect/rejected | inspect/forbidden) { echo "$key $((now + pause)) $outcome" > "$note"; } 2> /dev/null || true;; esac
     }
 
+    # The server gives the same answer for an account that does not exist.
+    likely_cause() {
+      case $state in
+      missing) echo "There is no such account. Go back to the previous user name, or create the account before you continue.";;
+      "") echo "The Secret may have changed since the database was created. If the user name has changed, go back to the previous one.";;
+      *) echo "The Secret may have changed since the database was created.";;
+      esac
+    }
+
     report_account() {
       find_outcome
       unchecked="warning: The password of $account in $account_source was not checked, because"
       case $outcome in
       accepted) echo "ok: Clients can log in as $account with the password in $account_source.";;
-      rejected) echo "error: PostgreSQL rejects the password of $account in $account_source. The Secret may have changed since the database was created. $(password_remedies) [password-rejected]";;
+      rejected) echo "error: PostgreSQL rejects the password of $account in $account_source. $(likely_cause) $(password_remedies) [password-rejected]";;
       trusted) echo "$unchecked the server asks for no password at the pod's own address. [not-checked]";;
       forbidden) echo "$unchecked the server's rules do not admit that login from the pod's own address. [not-checked]";;
       unknown) echo "$unchecked it could not be tried at the pod's own address. [not-checked]";;
@@ -1694,6 +1712,12 @@ data:
       return 1
     }
 
+    fail_if_user_is_missing() {
+      use_login likely
+      case $(ask_server 'select 1' 2>&1) in *"role \"$PGUSER\" does not exist"*) ;; *) return 1;; esac
+      fail "There is no account $PGUSER, so nothing was stored. An image creates its account only with the database. Go back to the previous user name."
+    }
+
     store_account() {
       [ "$(try_account)" != accepted ] || { echo "The server already accepts the password of $account."; return; }
       kind=$(ask_server "select case when rolpassword like 'md5%' then 'md5' else current_setting('password_encryption') end from pg_authid where rolname = $(account_in_sql)")
@@ -1716,7 +1740,7 @@ data:
     : "${rules:=$data_directory/pg_hba.conf}"
     trap close_socket EXIT
     trap 'exit 1' HUP INT TERM
-    find_superuser_login || open_socket ||
+    find_superuser_login || open_socket || fail_if_user_is_missing ||
       fail "No superuser can log in, and $rules cannot be changed for that. Nothing was stored. Put the line \`local all all trust\` at the top of the server's pg_hba.conf, run \`pg_ctl reload\` in the container, and run this task again. Then remove the line, and reload again."
     case $(psql -XAtqwc '' 2>&1) in *"Peer authentication failed"*) host=127.0.0.1;; *) host=$PGHOST;; esac
     [ "$(ask_server 'select pg_is_in_recovery()')" = f ] || fail "This pod is a standby. Run the task in the primary."
