@@ -6,7 +6,6 @@
 //!
 //! | module | what it has |
 //! |---|---|
-//! | `state` | the JSON document, which consists of the parts below |
 //! | `episode`, `names` | what is in progress, with the claimed attempts of hooks |
 //! | `start`, `overdue` | answered starts, and hooks that are still due |
 //! | `former`, `holder` | members that have left, and pods with roles |
@@ -37,17 +36,19 @@ mod restart;
 mod shutdown;
 mod snapshot;
 mod start;
-mod state;
 mod tick;
 mod turn;
 mod update;
 mod volume;
 mod window;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use serde::Deserialize;
+use jiff::Timestamp;
+use serde::{Deserialize, Serialize};
 use serde_json::Value;
+
+use names::{JOIN, LEAVE, REINIT};
 
 pub use content::{Content, Fingerprint, GoodBackup, Load, Suspicion};
 pub use data::{DataLoss, EarlierData, KnownData, MemberData};
@@ -65,7 +66,6 @@ pub use restart::{Answer, LetIn, Position, Restart};
 pub use shutdown::Shutdown;
 pub use snapshot::{Snapshot, VolumeSnapshot};
 pub use start::{Start, Unfinished};
-pub use state::{Adopted, GivenUp, State};
 pub use tick::TaskRun;
 pub use turn::Turn;
 pub use update::Update;
@@ -105,6 +105,162 @@ pub struct Ledger {
     pub state: State,
     /// One JSON record per line, oldest first.
     history: Vec<String>,
+}
+
+/// What decisions are based on.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct State {
+    /// [`FORMAT`].
+    pub format: u32,
+    /// `metadata.uid` of the StatefulSet that was seen last.
+    pub set_uid: String,
+    /// Whether a cluster exists on these volumes: the `bootstrap` hook has run, or there were members before there was such a hook.
+    #[serde(default)]
+    pub bootstrapped: bool,
+    /// What a person has said about volumes with an unknown history, by `metadata.uid` of the PVC, or of the StatefulSet if it has no volumes.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub volumes: BTreeMap<String, Adopted>,
+    /// The ordinal after the last one that was seen: a start from there on is a scale-out.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub replicas: Option<u32>,
+    /// Ordinals before that one that were added by a scale-out, and whose first start is not answered yet.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub scaled_out: BTreeSet<u32>,
+    /// When it was last seen without replicas: pods created after that are all back at once.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub emptied: Option<Timestamp>,
+    /// What was tried without success, by scenario.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub given_up: BTreeMap<String, GivenUp>,
+    /// How often pods were recreated because their hook failed, by ordinal, since it last succeeded.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub recreated: BTreeMap<u32, u32>,
+    /// Hand-overs whose hook has ended, by `metadata.uid` of the pod, with the time when each of them started.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub handed_over: BTreeMap<String, Timestamp>,
+    /// Pods of lost nodes whose `fence` hook did not prove that they cannot write, by `metadata.uid`, with the time when it ended.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub unfenced: BTreeMap<String, Timestamp>,
+    /// Pods of lost nodes that were deleted once they were fenced, by ordinal.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub released: BTreeMap<u32, Released>,
+    /// The members that have left the cluster, by ordinal, until another pod is a member there.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub former: BTreeMap<u32, DepartedMember>,
+    /// The restart of the whole cluster that is in progress.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub restart: Option<Restart>,
+    /// The silence of the primary, and the failover that is in progress.
+    #[serde(default, skip_serializing_if = "Outage::is_empty")]
+    pub outage: Outage,
+    /// The shutdown from which the StatefulSet is not back yet.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub shutdown: Option<Shutdown>,
+    /// What a person has said about updates of the pods.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub update: Option<Update>,
+    /// The latest snapshot of its volumes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub snapshot: Option<Snapshot>,
+    /// The revision whose update has got the snapshot that `update.snapshot` asks for.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub snapshotted_for: Option<String>,
+    /// The pods that have the roles that only one pod has at a time, or had them last, by role.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub holders: BTreeMap<String, Holder>,
+    /// Pods that are taken out of the Services in `traffic`, by `metadata.uid`.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub sheds: BTreeMap<String, Shed>,
+    /// The last start of each ordinal that needs nothing more. A start needs an answer if and only if it differs from this.
+    #[serde(default)]
+    pub answered: BTreeMap<u32, Start>,
+    /// What is in progress, by id.
+    #[serde(default)]
+    pub episodes: BTreeMap<String, Episode>,
+    /// Claimed attempts whose outcome is unknown, by run id.
+    #[serde(default)]
+    pub runs: BTreeMap<String, Run>,
+    /// The rules that are triggered and not undone yet, by `RULE/POD UID`.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub rules: BTreeMap<String, TriggeredRule>,
+    /// The failures that rules by cause count, by ordinal.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub failures: BTreeMap<u32, Failures>,
+    /// When each rule with a budget was triggered, and when rules recreated each pod (`recreate/POD`), as long as that counts.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub budgets: BTreeMap<String, Vec<Timestamp>>,
+    /// The tasks that run on a schedule, by name.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub ticks: BTreeMap<String, TaskRun>,
+    /// The `backup` and its `proof`, as `guardian backup` has recorded them. The controller only reports them.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub backups: BTreeMap<String, TaskRun>,
+    /// The digest of the announcement from which the schedules in `backups` were last taken.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub announced: Option<String>,
+    /// The newest times to which the archived log restores the database.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub restorable: Option<Window>,
+    /// What backups and restores have found out about the data.
+    #[serde(default, skip_serializing_if = "Content::is_empty")]
+    pub content: Content,
+    /// What the pods and their volumes have shown of the data.
+    #[serde(default, skip_serializing_if = "KnownData::is_empty")]
+    pub data: KnownData,
+    /// What the policy's command `inspect` has found.
+    #[serde(default, skip_serializing_if = "Inspection::is_empty")]
+    pub inspection: Inspection,
+    /// Its latest request for the turn in its group.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub turn: Option<Turn>,
+    /// The latest expansion of each PVC, by its name.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub expansions: BTreeMap<String, Expansion>,
+    /// The replacement of a member's volumes that is in progress.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub replacement: Option<Replacement>,
+    /// What is due but not done, for users. No decision is based on it.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub holds: Vec<Hold>,
+    /// What a newer guardian added.
+    #[serde(flatten)]
+    pub rest: Rest,
+}
+
+/// What a person has said about a volume.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub enum Adopted {
+    /// It holds the data of a member of the cluster.
+    Member,
+    /// It holds nothing that matters.
+    New,
+}
+
+/// Something that was tried without success.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct GivenUp {
+    /// Revision of the policy with which it was tried. Another one is tried.
+    pub revision: String,
+    /// Whether it is unknown how far it got. Then no other revision is tried either.
+    #[serde(default)]
+    pub unknown: bool,
+    /// What happened.
+    pub why: String,
+    /// The request for which it was tried, or the pod in which it has to be tried again.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub about: Option<String>,
+    /// Whether an update has stopped before a pod was replaced, so that nothing is left to do once all pods have the new template.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub before_replacement: bool,
+    /// When it is tried again, although nothing has changed. Without this, an older guardian has given it up for good, or its scenario does.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub overdue: Option<Overdue>,
+    /// What a newer guardian added.
+    #[serde(flatten)]
+    pub rest: Rest,
 }
 
 /// Why a ledger cannot be used. Until that changes, nothing is done for its StatefulSet.
@@ -215,6 +371,112 @@ impl Ledger {
     /// The records that this version can read, oldest first.
     pub fn records(&self) -> impl Iterator<Item = Record> {
         self.history.iter().filter_map(|line| serde_json::from_str(line).ok())
+    }
+}
+
+impl State {
+    /// The state when nothing is known about the StatefulSet yet.
+    #[must_use]
+    pub fn new(set_uid: &str) -> Self {
+        Self { format: FORMAT, set_uid: set_uid.to_owned(), ..Self::default() }
+    }
+
+    /// Records the current identity and the replicas of the StatefulSet. An ordinal beyond the replicas starts afresh when it comes
+    /// back. Part of every write.
+    pub fn sees(&mut self, set_uid: &str, ordinals: &std::ops::Range<u32>) {
+        set_uid.clone_into(&mut self.set_uid);
+        // At a shutdown, the pods keep their places.
+        if let Some(shutdown) = &mut self.shutdown {
+            shutdown.left = shutdown.left.min(ordinals.len());
+        } else if !ordinals.is_empty() {
+            self.replicas = Some(self.replicas.map_or(ordinals.end, |seen| seen.min(ordinals.end)));
+        }
+        self.recreated.retain(|ordinal, _| ordinals.contains(ordinal));
+        self.scaled_out.retain(|ordinal| ordinals.contains(ordinal));
+    }
+
+    /// Whether the pod of an ordinal comes from a scale-out, unless its start is answered.
+    pub(crate) fn is_scaled_out(&self, ordinal: u32) -> bool {
+        self.replicas.is_some_and(|seen| ordinal >= seen) || self.scaled_out.contains(&ordinal)
+    }
+
+    /// Records that a start needs nothing more. Whatever has been answered belongs to an existing cluster.
+    pub(crate) fn answer(&mut self, ordinal: u32, start: Start) {
+        self.bootstrapped = true;
+        if let Some(seen) = self.replicas {
+            self.scaled_out.extend(seen..ordinal);
+            self.replicas = Some(seen.max(ordinal.saturating_add(1)));
+        }
+        self.scaled_out.remove(&ordinal);
+        if start.lacks_join() {
+            // What a person has said about the volume was about the time before `join`.
+            start.volume.as_ref().map(|volume| self.volumes.remove(volume));
+        }
+        self.come_back(ordinal, &start);
+        self.answered.insert(ordinal, start);
+    }
+
+    /// Records that a hook has succeeded, also if it was run by hand. If it was still due at the pod's start, it no longer is. After `leave`, the pod is not a
+    /// member any more.
+    pub(crate) fn finish(&mut self, episode: &Episode, at: Timestamp) {
+        if let (LEAVE, Some(ordinal), Some(start)) = (episode.hook.as_str(), episode.ordinal, &episode.start) {
+            self.leave(ordinal, start, at);
+        }
+        if let (JOIN | REINIT, Some(ordinal)) = (episode.hook.as_str(), episode.ordinal) {
+            self.former.remove(&ordinal);
+        }
+        self.prepare(episode);
+        let answered = episode.ordinal.and_then(|ordinal| self.answered.get_mut(&ordinal));
+        let same = answered.filter(|answered| episode.start.as_ref().is_some_and(|start| answered.is(start)));
+        if let Some(answered) = same
+            && answered.unfinished.as_ref().is_some_and(|unfinished| unfinished.hook == episode.hook || episode.hook == REINIT)
+        {
+            answered.unfinished = None;
+        }
+    }
+
+    /// Records that a `reinit` which a person has requested has not succeeded: there is half a copy.
+    pub(crate) fn leave_half_a_copy(&mut self, episode: &Episode) {
+        let answered = episode.ordinal.and_then(|ordinal| self.answered.get_mut(&ordinal));
+        if let Some(answered) = answered.filter(|_| episode.hook == REINIT) {
+            let (hook, reason) = (REINIT.to_owned(), episode.reason.clone());
+            answered.unfinished = Some(Unfinished { hook, reason, ..Unfinished::default() });
+        }
+    }
+
+    /// Records what a person has said about volumes with an unknown history. What was given up may be tried again.
+    pub fn adopt(&mut self, volumes: impl IntoIterator<Item = String>, what: Adopted) {
+        let volumes: BTreeSet<String> = volumes.into_iter().collect();
+        let is_new = |start: &Start| start.volume.as_ref().is_some_and(|uid| volumes.contains(uid));
+        // If all members have lost their data, the cluster has to be created again, and all other pods join that.
+        if what == Adopted::New && self.answered.values().all(|start| start.lacks_join() || is_new(start)) {
+            self.bootstrapped = false;
+            let unfinished = self.answered.values_mut().filter_map(|start| start.unfinished.as_mut());
+            unfinished.for_each(|unfinished| unfinished.revision.clear());
+        }
+        self.volumes.extend(volumes.into_iter().map(|uid| (uid, what)));
+        self.given_up.clear();
+    }
+
+    /// Records that the hook of a hand-over has ended. Hand-overs that started an hour earlier are forgotten: their Leases exist for 11 minutes.
+    pub(crate) fn hand_over(&mut self, pod_uid: &str, began: Timestamp) {
+        self.handed_over.retain(|_, other| began.duration_since(*other) < jiff::SignedDuration::from_hours(1));
+        self.handed_over.insert(pod_uid.to_owned(), began);
+    }
+
+    /// Forgets what was known about older data under the same name, and what was in progress with it. What a person has said about volumes stays,
+    /// because some of them may be the new ones.
+    pub(crate) fn begin_anew(&mut self) {
+        let (volumes, rest) = (std::mem::take(&mut self.volumes), std::mem::take(&mut self.rest));
+        let mut new = Self { volumes, rest, ..Self::new(&self.set_uid) };
+        // The older data is not forgotten while it is missed.
+        if self.data.loss.is_some()
+            && self.data.succession.as_ref().is_some_and(|succession| succession.successor == self.set_uid)
+        {
+            new.data = std::mem::take(&mut self.data);
+            (new.content.last_good, new.content.earlier_window) = (self.content.last_good.take(), self.restorable.take());
+        }
+        *self = new;
     }
 }
 
