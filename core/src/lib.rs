@@ -21,7 +21,6 @@
 //! | `recognition`, `draft` | which database a StatefulSet runs, who forms its cluster, and the first policy for it |
 //! | `succession` | whether a new StatefulSet takes the place of another one without its data |
 //! | `scan` | the risks of databases, whether they are guarded or not |
-//! | `support` | what the tag of an image tells: the release, its end of life, and whether it gets updates |
 //! | `kubernetes`, `names`, `quantity`, `retention`, `sha256`, `yaml` | objects, names and quantities of Kubernetes, data that it deletes, digests, and YAML for `kubectl` |
 
 pub mod admission;
@@ -54,6 +53,5 @@ mod sha256;
 mod simulated;
 pub mod stop;
 pub mod succession;
-mod support;
 pub mod switching;
 pub mod yaml;

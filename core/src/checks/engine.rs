@@ -10,8 +10,8 @@ use super::rule::{ENGINE_CANNOT_WORK, ENGINE_CHANGED, ENGINE_NEEDS, ENGINE_UNSAF
 use crate::kubernetes::{list, name, name_of, sends_to, text, texts};
 use crate::names;
 use crate::policy::{Engine, Kind, Logic, Need, Policy, Setting};
+use crate::recognition::support::Release;
 use crate::recognition::{Arrangement, Database, SENTINEL_HOST, Settings, lacks_shell};
-use crate::support::Release;
 
 /// Reports what keeps corrections from reaching the policy.
 pub(crate) fn changed(policy: &Policy, subject: Subject) -> Vec<Finding> {

@@ -9,9 +9,9 @@ use serde_json::Value;
 
 use super::database::Database;
 use super::settings::find;
+use super::support;
 use crate::kubernetes::{image_name, list, name_of, text};
 use crate::policy::Logic;
-use crate::support;
 
 /// Servers that add a configuration of their own.
 const WRAPPERS: [&str; 5] = ["redis-stack-server", "patroni", "pg_autoctl", "stolon-keeper", "mysqld_safe"];

@@ -18,6 +18,7 @@
 //! | `stored_data` | where the data is, and which versions can open it |
 //! | `footprint` | whose database a StatefulSet is, and on which PVCs |
 //! | `shell` | images that have no shell |
+//! | `support` | what the name and tag of an image tell: the release, its end of life, and its data folder |
 
 mod arrangement;
 mod container;
@@ -31,6 +32,7 @@ mod neighbours;
 mod settings;
 mod shell;
 mod stored_data;
+pub(crate) mod support;
 #[cfg(test)]
 mod tests;
 

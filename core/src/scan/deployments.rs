@@ -8,7 +8,7 @@ use super::subject::{Subject, command_words, starts_as_its_image_does};
 use crate::kubernetes::{image_name, list, name_of, share, text};
 use crate::policy::Logic;
 use crate::recognition::Recognised;
-use crate::support;
+use crate::recognition::support;
 
 const SECOND_SERVER: &str = "second-server-on-volume";
 

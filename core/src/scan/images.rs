@@ -6,7 +6,7 @@ use super::risk::{LOW, MEDIUM, Risk, risk};
 use super::subject::Subject;
 use crate::kubernetes::{image_name, image_tag, text};
 use crate::policy::Logic;
-use crate::support::{self, Release};
+use crate::recognition::support::{self, Release};
 
 /// Tags that name no version.
 const MOVING: [&str; 9] = ["latest", "stable", "edge", "main", "lts", "alpine", "management", "bookworm", "trixie"];

@@ -31,11 +31,12 @@ pub use answers::{Answer, Questions};
 pub use inventory::{Inventory, Kind, full_name};
 pub use risk::{HIGH, LOW, MEDIUM, Risk, SEVERITIES, word};
 
+use crate::draft;
 use crate::finding::{DATA_NOT_ON_VOLUME, NOT_PERSISTENT, Severity};
 use crate::kubernetes::name;
 use crate::policy::Logic;
+use crate::recognition::support;
 use crate::recognition::{self, Neighbours, Unknown};
-use crate::{draft, support};
 use backups::Backups;
 use storage::{Folder, Storage};
 use subject::Subject;

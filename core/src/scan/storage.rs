@@ -8,7 +8,7 @@ use serde_json::Value;
 use super::inventory::{Inventory, Kind};
 use super::subject::{Subject, command_words, pod_names, starts_as_its_image_does};
 use crate::kubernetes::{list, name, name_of, text, texts};
-use crate::support;
+use crate::recognition::support;
 
 /// The kinds of volume that have no data, or lose it with their pod.
 const SHORT_LIVED: [&str; 7] = ["emptyDir", "ephemeral", "configMap", "secret", "projected", "downwardAPI", "image"];

@@ -9,8 +9,8 @@ use super::version::Version;
 use crate::kubernetes::{image_name, image_tag, list, text};
 use crate::policy::{Description, Releases};
 use crate::recognition::settings::Settings;
+use crate::recognition::support;
 use crate::recognition::{Launch, database};
-use crate::support;
 
 /// The C library of the images whose tag has [`ALPINE`].
 pub(super) const MUSL: &str = "musl";

@@ -1,5 +1,5 @@
-//! What the name and the tag of an image tell about its server: the release, its end of life, and whether the image gets updates. The tables are in
-//! `engines/support.yaml`.
+//! What the name and the tag of an image tell about its server: the release, its end of life, its data folder, and whether the image gets
+//! updates. The tables are in `engines/support.yaml`.
 
 use std::collections::BTreeMap;
 use std::fmt::{self, Display, Formatter};
@@ -10,9 +10,10 @@ use jiff::civil::Date;
 use serde::Deserialize;
 use serde_json::Value;
 
+use super::database::Database;
+use super::settings::Settings;
 use crate::kubernetes::{image_name, image_tag, text};
 use crate::policy::Logic;
-use crate::recognition::{Database, Settings};
 
 /// A larger number in a tag is a date or a build number.
 const HIGHEST_MAJOR: u32 = 99;
@@ -65,7 +66,7 @@ pub(crate) struct ImageFolder {
 
 // The tests show that the file can be read.
 static TABLES: LazyLock<Tables> =
-    LazyLock::new(|| serde_saphyr::from_str(include_str!("../engines/support.yaml")).unwrap_or_default());
+    LazyLock::new(|| serde_saphyr::from_str(include_str!("../../engines/support.yaml")).unwrap_or_default());
 
 /// The day on which the tables were compared with their sources.
 pub(crate) fn checked() -> Date {
