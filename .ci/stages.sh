@@ -20,7 +20,7 @@ common="$product engines examples Cargo.toml rust-toolchain.toml .cargo .config 
 
 harness='e2e/src e2e/suite.sh'
 # The code that runs a task in a pod, and passes on its input and output.
-tasks='src/ops/run* src/ops/exec.rs src/cluster/exec.rs src/ops/set.rs src/controller/exec* hook/src'
+tasks='src/ops/run* src/ops/exec* src/cluster/exec.rs src/ops/set.rs src/controller/exec* hook/src'
 # The code that stores backups and reads them back.
 backups="$tasks core/src/backup* core/src/copy* src/ops/backup* src/ops/copy.rs src/ops/isolation.rs src/cli/backup* src/cli/restore* \
   src/cli/flags/backup.rs src/cli/flags/schedule.rs e2e/restic e2e/tests/cluster/backups*"
@@ -62,7 +62,7 @@ stage strategies      90 -      'e2e/suite.sh strategies' "$harness" e2e/tests/c
 stage metrics        120 -      'e2e/suite.sh metrics' "$harness" e2e/tests/cluster e2e/monitoring \
   'core/src/metric*' 'core/src/lifecycle/scenarios/rules*' 'src/controller/collect*' 'src/controller/metrics*' hook manifests/monitoring
 stage drills         230 -      'e2e/suite.sh drills' "$harness" e2e/tests/cluster/drills.rs \
-  'src/cli/drill*' 'src/ops/drill*' src/ops/exec.rs src/ops/copy.rs src/ops/isolation.rs 'core/src/drill*' 'core/src/copy*'
+  'src/cli/drill*' 'src/ops/drill*' 'src/ops/exec*' src/ops/{copy,isolation,sandbox}.rs 'core/src/drill*' 'core/src/copy*'
 stage lifecycle      300 ci     'e2e/suite.sh lifecycle' "$harness" e2e/tests/cluster "$product" examples/redis
 stage data           400 -      'e2e/suite.sh data' "$harness" e2e/tests/cluster/{data,inspection,groups,first_steps,lost_data}.rs "$postgres" \
   core/src/scan core/src/request/first_restart.rs 'src/*/scan*' 'src/*/guard.rs' src/ops/guard engines/postgres-basic/tests/charts \
@@ -74,6 +74,8 @@ stage backups        900 -      'e2e/suite.sh backups' "$backups" "$postgres" 's
   e2e/tests/cluster/metrics.rs
 stage point-in-time  540 -      'e2e/suite.sh point-in-time' "$backups" "$archive" "$postgres" 'e2e/tests/cluster/point_in_time*' \
   e2e/tests/cluster/data.rs src/ops/drill/point_in_time.rs docs/point-in-time.md
+stage migrations     240 -      'e2e/suite.sh migrations' "$harness" "$postgres" e2e/tests/cluster/migrations.rs docs/migrate.md \
+  'core/src/migration*' 'core/src/copy*' core/src/backup/inventory.rs 'src/*/migrate*' 'src/ops/exec*' src/ops/{copy,isolation,sandbox}.rs
 stage argo           840 -      'e2e/suite.sh argo' e2e/argo 'e2e/tests/cluster/argo*' docs/gitops.md core/src/gitops.rs "$postgres" \
   core/src/admission 'core/src/request*' 'src/*/guard.rs' src/cli/backup/schedule.rs
 stage volumes        150 -      'e2e/suite.sh volumes' "$harness" 'e2e/tests/*/volumes.rs' docs/volumes.md "$postgres" \

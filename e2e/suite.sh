@@ -15,7 +15,7 @@ admission=$(modules admission approval chart guards namespaces offline policies 
 commands="($(modules cli pages run snapshots) or test(charts::a_))"
 metrics=$(modules agents clients metrics prometheus rules)
 # A new module of tests belongs to this suite.
-lifecycle="(binary(cluster) - $(modules argo backups charts connections data drills engines first_steps groups inspection lost_data point_in_time stand_ins strategies task_pages volumes) - $admission - $commands - $metrics)"
+lifecycle="(binary(cluster) - $(modules argo backups charts connections data drills engines first_steps groups inspection lost_data migrations point_in_time stand_ins strategies task_pages volumes) - $admission - $commands - $metrics)"
 volumes='test(/^volumes::/)'
 lost_node='test(lost_primary::)'
 rotation='test(alone_certificates_are_rotated)'
@@ -84,7 +84,7 @@ oldest() {
 portable() {
   e2e/monitoring/install.sh
   e2e/helm/install.sh
-  e2e/nextest.sh "binary(cluster) - $(modules argo backups connections stand_ins strategies volumes 'engines::(kafka|mongodb|mysql|rabbitmq)' 'charts::.*_basic')"
+  e2e/nextest.sh "binary(cluster) - $(modules argo backups connections migrations stand_ins strategies volumes 'engines::(kafka|mongodb|mysql|rabbitmq)' 'charts::.*_basic')"
   one_at_a_time "binary(alone) - $upgrades - test(alone_client_certificates) - test(alone_node) - $volumes"
 }
 
@@ -105,6 +105,7 @@ case ${1:-} in
   lifecycle) e2e/cluster/databases.sh postgres galera && e2e/nextest.sh "$lifecycle - $smoke" ;;
   backups) e2e/cluster/databases.sh postgres && e2e/restic/install.sh && e2e/nextest.sh "$(modules backups)" ;;
   point-in-time) e2e/cluster/databases.sh postgres && e2e/restic/install.sh && e2e/nextest.sh "$(modules point_in_time)" --test-threads 2 ;;
+  migrations) e2e/cluster/databases.sh postgres postgres-basic && e2e/nextest.sh "$(modules migrations)" --test-threads 2 ;;
   volumes) e2e/cluster/databases.sh postgres && e2e/nextest.sh "$(modules volumes)" && one_at_a_time "binary(alone) and $volumes" ;;
   lost-node) e2e/cluster/databases.sh postgres && one_at_a_time "$lost_node" ;;
   disruptions) one_at_a_time "$disruptions" ;;

@@ -1,4 +1,4 @@
-//! Plans every copy of a StatefulSet: that of a drill, those of the proofs, that of `restore --from`, and the pod in which
+//! Plans every copy of a StatefulSet: that of a drill, those of proofs and rehearsals, that of `restore --from`, and the pod in which
 //! PostgreSQL replays its log.
 //!
 //! A copy shares no selector and no host network with its original, and only a [recovery](Purpose::Recovery) shares its storage.
@@ -99,7 +99,10 @@ pub fn plan(source: &Source, request: &Request<'_>, cluster: &ClusterInfo) -> Re
         Destination::Replay(replay) => replay::as_pod(source, request, replay)?,
         _ => detach::from_shared(source, request, &mut notes)?,
     };
-    let as_manifests = running::as_manifests(source, request);
+    let mut as_manifests = running::as_manifests(source, request);
+    if let Some(class) = request.storage_class {
+        as_manifests.objects.iter_mut().for_each(|object| detach::use_class(&mut object.value, class));
+    }
     refuse::check(&as_manifests, request, cluster)?;
     let (objects, mut warnings) = match request.destination {
         Destination::Namespace(_) | Destination::Replay(_) => (as_manifests.objects, Vec::new()),

@@ -14,8 +14,9 @@ use super::flags::target::WithoutVolumes;
 use super::flags::{duration, set_name};
 use super::output::Output;
 use crate::ops::connection::Connection;
-use crate::ops::drill::{self, Drill, Ended, Original};
+use crate::ops::drill::{Drill, Ended, Original};
 use crate::ops::failure::Failure;
+use crate::ops::sandbox::Usage;
 
 /// Test a policy on a copy of your StatefulSet: cause real incidents under writes, and count what is lost
 ///
@@ -134,7 +135,7 @@ pub(super) fn run(args: &Args, connection: &Connection) -> Result<u8, Failure> {
 impl Args {
     fn drill(&self) -> Drill<'_> {
         Drill {
-            namespace: self.new_namespace.clone().unwrap_or_else(drill::new_namespace),
+            namespace: self.new_namespace.clone().unwrap_or_else(|| Usage::DRILL.new_namespace()),
             incidents: &self.incidents,
             random: self.random.map(|time| (time, self.seed.unwrap_or_else(|| fastrand::u32(..)))),
             fill: self.fill,

@@ -1,6 +1,6 @@
 //! The command line, with one file per subcommand. Each turns its flags into a typed configuration, runs, and returns an exit code: 0
 //! success, 1 failure (the reason is on standard error), 2 usage error. `run` returns the exit code of the command that it ran,
-//! `rehearse` returns 3 if something is left to do, `drill` if an incident has failed, and `scan` if it has found a risk.
+//! `rehearse` returns 3 if something is left to do, `drill` if an incident has failed, `migrate` if the migration would fail, and `scan` if it has found a risk.
 //!
 //! A command has only its flags and its printing, and calls [`ops`](crate::ops) for the work. It imports no other command: what several of
 //! them have is in `flags` and `output`.
@@ -25,6 +25,7 @@ mod history;
 mod inject;
 mod install;
 mod lint;
+mod migrate;
 mod new;
 mod output;
 mod rehearse;
@@ -90,6 +91,7 @@ enum Command {
     #[command(subcommand)]
     Backup(backup::Command),
     Restore(Box<restore::Args>),
+    Migrate(migrate::Args),
     Replace(replace::Args),
     Shed(shed::Args),
     Run(run::Args),
@@ -165,6 +167,7 @@ impl Cli {
             Command::Snapshot(args) => finish(snapshot::run(&args, connection)),
             Command::Backup(command) => finish(backup::run(&command, connection)),
             Command::Restore(args) => finish(restore::run(&args, connection)),
+            Command::Migrate(args) => finish(migrate::run(&args, connection).map(ExitCode::from)),
             Command::Replace(args) => finish(replace::run(&args, connection)),
             Command::Shed(args) => finish(shed::run(&args, connection)),
             Command::Run(args) => finish(run::run(&args, connection).map(ExitCode::from)),

@@ -29,7 +29,7 @@ pub(crate) async fn plan(set: &Set, request: &Request<'_>) -> Result<Plan, Failu
     if is_beside {
         info.neighbours = neighbours(&set.cluster, &set.namespace).await;
     }
-    planned(&Source::of_running(&set.namespace, running(set, is_beside).await?), request, &info)
+    planned(&Source::of_running(&set.namespace, running(set, is_beside, &[]).await?), request, &info)
 }
 
 /// The plan, or its refusals as lines that a terminal can show.
@@ -106,23 +106,41 @@ async fn neighbours(cluster: &Cluster, namespace: &str) -> Vec<Value> {
     .concat()
 }
 
-/// A copy beside the original uses its Secrets, so only another one needs them and the PVCs.
-async fn running(Set { cluster, namespace, object, .. }: &Set, is_beside: bool) -> Result<Running, Failure> {
+/// A StatefulSet with the objects that it needs. Those of a new `release` take the place of those in the cluster. A copy beside the
+/// original uses its Secrets, so only another one needs them and the PVCs.
+pub(super) async fn running(set: &Set, is_beside: bool, release: &[Value]) -> Result<Running, Failure> {
+    let Set { cluster, namespace, object, .. } = set;
     let services: Vec<Service> = cluster.list("Services", namespace, &ListParams::default()).await?;
     let (governing, pods) = (text(object, "/spec/serviceName"), texts(object, "/spec/template/metadata/labels"));
     let is_its = |service: &Value| kubernetes::name(service) == governing || sends_to(&texts(service, "/spec/selector"), &pods);
-    let services = services.iter().map(|service| json!(service)).filter(is_its).collect();
+    let mut services = upgraded("Service", services.iter().map(|service| json!(service)).collect(), release);
+    services.retain(is_its);
     let mut running = Running { set: object.clone(), services, ..Running::default() };
     for name in copy::config_maps(object) {
-        running.config_maps.extend(cluster.find::<ConfigMap>(namespace, &name).await?.map(|map| json!(map)));
+        running.config_maps.extend(find::<ConfigMap>(set, release, &name).await?);
     }
     if !is_beside {
         for name in copy::secrets(object) {
-            running.secrets.extend(cluster.find::<Secret>(namespace, name).await?.map(|secret| json!(secret)));
+            running.secrets.extend(find::<Secret>(set, release, name).await?);
         }
-        running.claims = cluster.claims(namespace).await?;
+        running.claims = upgraded("PersistentVolumeClaim", cluster.claims(namespace).await?, release);
     }
     Ok(running)
+}
+
+/// The objects of one kind that a namespace has after a new release is applied. Those of the release come first.
+fn upgraded(kind: &str, mut live: Vec<Value>, release: &[Value]) -> Vec<Value> {
+    let newer: Vec<Value> = release.iter().filter(|object| text(object, "/kind") == kind).cloned().collect();
+    live.retain(|object| !newer.iter().any(|other| kubernetes::name(other) == kubernetes::name(object)));
+    [newer, live].concat()
+}
+
+/// An object of the release, or else of the StatefulSet's namespace.
+pub(super) async fn find<K: Namespaced + Serialize>(set: &Set, release: &[Value], name: &str) -> Result<Option<Value>, Failure> {
+    match release.iter().find(|object| text(object, "/kind") == K::kind(&()) && kubernetes::name(object) == name) {
+        Some(object) => Ok(Some(object.clone())),
+        None => Ok(set.cluster.find::<K>(&set.namespace, name).await?.map(|object| json!(object))),
+    }
 }
 
 /// The VolumeSnapshots of a StatefulSet.

@@ -4,14 +4,13 @@
 //! | module | what |
 //! |---|---|
 //! | `original`, `copy`, `commands` | the manifests, what the drill adds to their [isolated copy](guardian_core::copy), and the policy's commands as files and as a client |
-//! | `sandbox`, `isolation` | the namespace, through which every change goes, and the test that it is isolated |
+//! | `sandbox` | what the drill does in its [namespace](super::sandbox), through which every change goes |
 //! | `point_in_time` | the archive from which the copy is restored to a moment |
 //! | `trial`, `cause`, `members` | one incident from its beginning to its row, how it is caused, and when it is over |
 
 mod cause;
 mod commands;
 mod copy;
-mod isolation;
 mod members;
 mod original;
 mod point_in_time;
@@ -30,11 +29,11 @@ use tokio::time::Instant;
 use super::cluster::Cluster;
 use super::copy::cluster_info;
 use super::failure::Failure;
+use super::isolation;
+use super::sandbox::{Sandbox, Usage};
 use super::signals::Signals;
 use copy::{Changes, Copy};
 pub(crate) use original::Original;
-use sandbox::Sandbox;
-pub(crate) use sandbox::new_namespace;
 use trial::Trials;
 
 /// The user's choices. The flags of `guardian drill` describe them.
@@ -83,7 +82,7 @@ impl Drill<'_> {
         copy.notes.iter().for_each(|note| say!("Note: {note}"));
         // A signal during the creation of the namespace is noticed after it, so that the namespace is deleted.
         let mut signals = Signals::new()?;
-        let sandbox = Sandbox::create(cluster, &self.namespace, copy.starts_guarded).await?;
+        let sandbox = Sandbox::create(cluster, &self.namespace, Usage::DRILL, copy.starts_guarded).await?;
         let mut report = self.empty_report(&copy);
         let add = |row: Row| {
             progress(&row);
@@ -93,7 +92,7 @@ impl Drill<'_> {
             ended = Box::pin(self.cause_incidents(&sandbox, &copy, add)) => ended.map(|()| None),
             number = signals.recv() => Ok(Some(number)),
         };
-        let removed = if self.keeps_namespace { sandbox.keep().await } else { sandbox.remove().await };
+        let removed = if self.keeps_namespace { sandbox.keep_without_clients().await } else { sandbox.remove().await };
         if let (Err(_), Err(not_removed)) = (&ended, &removed) {
             say!("guardian: {not_removed}");
         }

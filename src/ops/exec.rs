@@ -1,24 +1,31 @@
-//! Runs a command of the policy without the runner, with the caller's permissions. `check` and `drill` do that, because their pods
-//! need not be guarded. Nothing is recorded, and nothing is written into the pod.
+//! Runs a command of the policy without the runner, with the caller's permissions. `check`, `drill` and `migrate` do that, because
+//! their pods need not be guarded. Nothing is recorded, and nothing is written into the pod.
+
+mod shell;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use guardian_core::backup::loading::BEGUN;
 use guardian_core::kubernetes::text;
 use guardian_core::policy::Program;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::Status;
 use kube::client::UpgradeConnectionError;
-use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWriteExt as _};
+use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
 use tokio::time::timeout;
 
+use super::messages::{Excerpt, printable};
 use super::set::Set;
 use crate::cluster::exec::{Process, Usage};
 use crate::errors;
+use shell::{Input, pipe};
 
 /// The most bytes that a command may print. The numbers of a drill of 24 hours take less than a tenth of that.
 const MOST_OUTPUT: u64 = 256 << 20;
 
-/// The interpreters that can be given a script without a file.
-const SHELLS: [&str; 4] = ["sh", "bash", "dash", "ash"];
+/// What begins a line of standard error that is no error.
+pub(crate) const WARNING: &str = "Warning: ";
+
 /// What a container runtime says if the image lacks the program with which each command begins.
 const NO_ENV: &str = r#""env": executable file not found"#;
 
@@ -40,6 +47,8 @@ pub(crate) struct ExecError {
     message: String,
     /// Whether it was killed, or its connection ended without a result.
     pub(crate) was_cut_off: bool,
+    /// Whether the command has run, and has ended with an exit code other than 0.
+    pub(crate) has_exited: bool,
     /// Why it could not even start, if that is known.
     pub(crate) obstacle: Option<Obstacle>,
 }
@@ -58,20 +67,52 @@ pub(crate) enum Obstacle {
 impl Direct<'_> {
     /// Runs the command in a pod, and returns its standard output. `tools` is the directory of a shell that was copied into the pod.
     pub(crate) async fn run(&self, set: &Set, pod: &str, tools: Option<&str>) -> Result<String, ExecError> {
+        let (command, script) = self.command(set, pod, tools, Input::None)?;
+        self.in_time(exec(set, pod, self.container, command, script)).await
+    }
+
+    /// Runs the command with an input and an output of any size, and returns its warnings. Dropping the future ends the command
+    /// when it next reads or writes.
+    pub(crate) async fn stream(
+        &self,
+        set: &Set,
+        pod: &str,
+        input: Option<&mut (dyn AsyncRead + Unpin)>,
+        output: &mut (impl AsyncWrite + Unpin),
+    ) -> Result<Vec<String>, ExecError> {
+        let (command, script) = self.command(set, pod, None, if input.is_some() { Input::Data } else { Input::Watched })?;
+        self.in_time(async {
+            let started =
+                Process::start(&set.cluster.client, (&set.namespace, pod, self.container), command, true, Usage::BACKUP);
+            let mut process = started.await.map_err(|error| not_started(&error))?;
+            let pipes = pipe(&mut process.stdin, &mut process.stdout, script, input, output);
+            let (piped, stderr) = tokio::join!(pipes, read_text(&mut process.stderr));
+            let status = process.status.await.map_err(|_| cut_off())?;
+            let warnings = warnings_or_error(&status, &stderr)?;
+            piped.map(|()| warnings).map_err(|error| failed(format!("its output cannot be passed on: {error}"), true))
+        })
+        .await
+    }
+
+    async fn in_time<T>(&self, run: impl Future<Output = Result<T, ExecError>>) -> Result<T, ExecError> {
+        let ended = timeout(self.timeout, run).await;
+        ended.unwrap_or_else(|_| Err(failed(format!("no result within {} s", self.timeout.as_secs()), false)))
+    }
+
+    /// The words of the command, and the script that it reads from standard input, if it is one.
+    fn command(&self, set: &Set, pod: &str, tools: Option<&str>, input: Input) -> Result<(Vec<String>, &str), ExecError> {
         let tools = tools.map(|directory| format!("{directory}/")).unwrap_or_default();
-        let (program, input) = match self.program {
-            Program::Command(words) => (words.clone(), ""),
+        let (program, script) = match self.program {
+            Program::Command(words) => (shell::of_command(words, input), ""),
             Program::Script { text, .. } => {
-                let words = through_input(text, &tools).ok_or_else(|| ExecError {
+                let words = shell::of_script(text, &tools, input).ok_or_else(|| ExecError {
                     obstacle: Some(Obstacle::NotAShellScript),
                     ..failed("its script is not a shell script".to_owned(), false)
                 })?;
                 (words, text.as_str())
             }
         };
-        let command = [format!("{tools}env")].into_iter().chain(self.variables(set, pod)).chain(program).collect();
-        let ended = timeout(self.timeout, exec(set, pod, self.container, command, input)).await;
-        ended.unwrap_or_else(|_| Err(failed(format!("no result within {} s", self.timeout.as_secs()), false)))
+        Ok(([format!("{tools}env")].into_iter().chain(self.variables(set, pod)).chain(program).collect(), script))
     }
 
     /// The environment of a command, as arguments of `env`.
@@ -95,7 +136,11 @@ impl Direct<'_> {
 }
 
 fn failed(message: String, was_cut_off: bool) -> ExecError {
-    ExecError { obstacle: message.contains(NO_ENV).then_some(Obstacle::NoShell), message, was_cut_off }
+    ExecError { obstacle: message.contains(NO_ENV).then_some(Obstacle::NoShell), message, was_cut_off, has_exited: false }
+}
+
+fn cut_off() -> ExecError {
+    failed("the connection has ended without a result".to_owned(), true)
 }
 
 fn not_started(error: &kube::Error) -> ExecError {
@@ -107,16 +152,26 @@ fn not_started(error: &kube::Error) -> ExecError {
     ExecError { obstacle: (code == Some(403)).then_some(Obstacle::Forbidden), ..failed(errors::chain(error), false) }
 }
 
-/// The command that reads a shell script from standard input, and runs it without further input. `tools` is the directory of the
-/// shell that the guardian has copied into the pod, or empty.
-fn through_input(script: &str, tools: &str) -> Option<Vec<String>> {
-    let line = script.lines().next()?.strip_prefix("#!")?;
-    let shell = line.split_whitespace().filter_map(|word| word.rsplit('/').next()).find(|word| SHELLS.contains(word))?;
-    let (shell, path) = match tools {
-        "" => (shell.to_owned(), String::new()),
-        _ => (if shell == "sh" { format!("{tools}sh") } else { shell.to_owned() }, format!("PATH=$PATH:{tools}; ")),
+/// Splits standard error into the warnings of a task and the reason for its failure.
+fn warnings_or_error(status: &Status, stderr: &str) -> Result<Vec<String>, ExecError> {
+    let (mut warnings, mut errors) = (Vec::new(), Excerpt::default());
+    for line in stderr.lines().map(|line| printable(line.trim())).filter(|line| line != BEGUN) {
+        match line.strip_prefix(WARNING) {
+            Some(warning) => warnings.push(warning.to_owned()),
+            None => errors.push(&line),
+        }
+    }
+    if status.status.as_deref() == Some("Success") {
+        return Ok(warnings);
+    }
+    let result = status.message.clone().unwrap_or_default();
+    let (was_killed, has_code) = (result.ends_with("137"), status.reason.as_deref() == Some("NonZeroExitCode"));
+    let message = match errors.lines() {
+        _ if was_killed => "it was killed, for example because its container has run out of memory".to_owned(),
+        [] => result,
+        _ => errors.to_string(),
     };
-    Some(vec![shell, "-c".to_owned(), format!(r#"{path}eval "$(head -c {})" < /dev/null"#, script.len())])
+    Err(ExecError { has_exited: has_code && !was_killed, ..failed(message, was_killed) })
 }
 
 /// Standard input is not closed, because older API servers would end the command then.
@@ -127,7 +182,7 @@ async fn exec(set: &Set, pod: &str, container: &str, command: Vec<String>, input
     // If the command ends before it has read its input, its status says why.
     let send = process.stdin.write_all(input.as_bytes());
     let (_, stdout, stderr) = tokio::join!(send, read_text(&mut process.stdout), read_text(&mut process.stderr));
-    let status = process.status.await.map_err(|_| failed("the connection has ended without a result".to_owned(), true))?;
+    let status = process.status.await.map_err(|_| cut_off())?;
     if status.status.as_deref() == Some("Success") {
         return Ok(stdout);
     }
@@ -142,30 +197,4 @@ async fn read_text(stream: impl AsyncRead + Unpin) -> String {
     // After an error, the missing status tells that the output is incomplete.
     drop(stream.take(MOST_OUTPUT).read_to_end(&mut bytes).await);
     String::from_utf8_lossy(&bytes).into_owned()
-}
-
-#[cfg(test)]
-mod tests {
-    use std::io::Write as _;
-    use std::process::{self, Stdio};
-
-    use super::*;
-
-    #[test]
-    fn a_script_runs_although_its_input_stays_open_and_cannot_read_itself() {
-        let script = "#!/bin/sh\ncat\necho \"it's größer: $#\"\n";
-        let words = through_input(script, "").unwrap();
-        let mut shell = process::Command::new(&words[0]);
-        let mut shell = shell.args(&words[1..]).stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
-        let mut input = shell.stdin.take().unwrap();
-        input.write_all(script.as_bytes()).unwrap();
-        assert_eq!(String::from_utf8(shell.wait_with_output().unwrap().stdout).unwrap(), "it's größer: 0\n");
-    }
-
-    #[test]
-    fn only_shell_scripts_can_run_without_a_file() {
-        assert_eq!(through_input("#!/usr/bin/env bash\n", "").unwrap()[0], "bash");
-        assert_eq!(through_input("#!/bin/sh\n", "/guardian/shell/").unwrap()[0], "/guardian/shell/sh");
-        assert_eq!(through_input("#!/usr/bin/python3\n", ""), None);
-    }
 }

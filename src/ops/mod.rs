@@ -10,7 +10,7 @@
 //! | `emptied` | whether a restart would empty a database |
 //! | `wait` | how to wait for something |
 //! | `runner`, `exec` | a command in a pod, with the runner and without it |
-//! | `copy`, `isolation` | the facts from which the core plans a copy of a StatefulSet, and the test that it is isolated |
+//! | `copy`, `sandbox`, `isolation` | the facts from which the core plans a copy of a StatefulSet, its temporary namespace, and the test that it is isolated |
 //! | `namespace`, `scale` | enabling a namespace, and `shutdown` and `start` |
 //! | `manifests` | objects in files |
 //! | `process` | the webhook, the controller and `certs` as processes |
@@ -42,6 +42,7 @@ pub(crate) mod isolation;
 pub(crate) mod ledger;
 pub(crate) mod lint;
 pub(crate) mod manifests;
+pub(crate) mod migrate;
 pub(crate) mod namespace;
 pub(crate) mod new;
 pub(crate) mod process;
@@ -49,6 +50,7 @@ pub(crate) mod rehearse;
 pub(crate) mod replace;
 pub(crate) mod run;
 pub(crate) mod runner;
+pub(crate) mod sandbox;
 pub(crate) mod scale;
 pub(crate) mod scan;
 pub(crate) mod set;

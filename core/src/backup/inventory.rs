@@ -5,6 +5,7 @@
 //! | `identity`, `version` | a text |
 //! | `database` | its name, and estimates of its bytes and rows |
 //! | `object` | its database, kind and name |
+//! | `property` | a name, such as `setting work_mem`, and its value. Only a migration [asks](PROPERTIES_VARIABLE) for these lines. |
 //! | `warning` | a sentence of the dump. The guardian adds these lines. |
 //!
 //! Other lines are ignored, so that later versions can add some.
@@ -15,6 +16,8 @@ use std::fmt::{self, Display, Formatter};
 use super::stored::tag_value;
 use crate::quantity::counted;
 
+/// The variable that asks the task for properties, too. They are not stored.
+pub const PROPERTIES_VARIABLE: &str = "GUARDIAN_PROPERTIES";
 /// How many objects a message names.
 const NAMED: usize = 10;
 
@@ -29,6 +32,8 @@ pub struct Inventory {
     pub databases: BTreeMap<String, Estimate>,
     /// How many objects there are of each description.
     objects: BTreeMap<Object, usize>,
+    /// The values that another version or chart may change, such as settings and the attributes of accounts.
+    pub properties: BTreeMap<String, String>,
     /// What the dump could not carry.
     pub warnings: Vec<String>,
 }
@@ -59,6 +64,7 @@ impl Inventory {
                 ["identity", identity] if !identity.is_empty() => inventory.identity = Some(tag_value(identity)),
                 ["version", version] => inventory.version = Some((*version).to_owned()),
                 ["warning", warning] => inventory.warnings.push((*warning).to_owned()),
+                ["property", name, value] => drop(inventory.properties.insert((*name).to_owned(), (*value).to_owned())),
                 ["database", name, numbers @ ..] => {
                     let number = |at: usize| numbers.get(at)?.parse().ok();
                     inventory.databases.insert((*name).to_owned(), Estimate { bytes: number(0), rows: number(1) });
@@ -114,12 +120,7 @@ impl Inventory {
     /// # Errors
     /// With what the copy lacks.
     pub fn compare(&self, copy: &Self) -> Result<String, String> {
-        let databases = self.names().filter(|name| !copy.databases.contains_key(*name)).map(|name| format!("database {name}"));
-        let objects = self.objects.iter().filter(|(object, count)| copy.count(object) < **count).map(|(object, _)| {
-            let database = if object.database.is_empty() { String::new() } else { format!(" in {}", object.database) };
-            format!("{} {}{database}", object.kind, object.name)
-        });
-        let missing: Vec<String> = databases.chain(objects).collect();
+        let missing = self.missing_in(copy);
         if !missing.is_empty() {
             return Err(format!(
                 "the restored database lacks {} of the backup: {}",
@@ -130,6 +131,16 @@ impl Inventory {
         let (databases, objects) =
             (counted(self.names().count(), "database"), counted(self.objects.values().sum::<usize>(), "object"));
         Ok(format!("nothing is missing of the inventory's {databases} and {objects}"))
+    }
+
+    /// Describes each database and object that the other inventory lacks.
+    pub(crate) fn missing_in(&self, other: &Self) -> Vec<String> {
+        let databases = self.names().filter(|name| !other.databases.contains_key(*name)).map(|name| format!("database {name}"));
+        let objects = self.objects.iter().filter(|(object, count)| other.count(object) < **count).map(|(object, _)| {
+            let database = if object.database.is_empty() { String::new() } else { format!(" in {}", object.database) };
+            format!("{} {}{database}", object.kind, object.name)
+        });
+        databases.chain(objects).collect()
     }
 
     /// One line about each database, for a person who is about to replace them.

@@ -94,7 +94,7 @@ fn without_priority(fields: &mut Value, notes: &mut Notes) {
 }
 
 /// Puts a PVC, or the volumes of a StatefulSet, into another StorageClass.
-fn use_class(object: &mut Value, class: &str) {
+pub(super) fn use_class(object: &mut Value, class: &str) {
     let change = |claim: &mut Value| json_patch::merge(claim, &json!({"spec": {"storageClassName": class}}));
     if text(object, "/kind") == "PersistentVolumeClaim" {
         change(object);

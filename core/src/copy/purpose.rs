@@ -5,7 +5,7 @@
 pub enum Purpose {
     /// A drill causes faults in it. It is made of the user's manifests, and has no real data.
     Drill,
-    /// A proof restores a backup or a snapshot into it, unattended.
+    /// A proof restores a backup or a snapshot into it, or the rehearsal of a migration loads a dump. It has real data, and no clients.
     Proof,
     /// `restore --from` prints it, or `restore --to` creates it. The user reads it, and may replace the original with it.
     Restore,

@@ -26,6 +26,7 @@ mod lives;
 mod lost_data;
 mod members;
 mod metrics;
+mod migrations;
 mod namespaces;
 mod offline;
 mod pages;

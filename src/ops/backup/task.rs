@@ -9,12 +9,11 @@ use guardian_hook::protocol::{Outcome, RunResult, Streamed};
 
 use crate::controller::Order;
 use crate::mutex::Mutex;
+use crate::ops::exec::WARNING;
 use crate::ops::failure::Failure;
 use crate::ops::messages::{Excerpt, printable};
 use crate::ops::runner::{Listener, Runner};
 
-/// What begins a line of standard error that is kept with the backup.
-const WARNING: &str = "Warning: ";
 const MOST_WARNINGS: usize = 100;
 /// The most bytes of standard output that are kept. An inventory of 200,000 objects takes a third of this.
 const MOST_OUTPUT: usize = 64 << 20;

@@ -18,11 +18,11 @@ use tokio::time::{Instant, sleep};
 use super::Drill;
 use super::copy::Copy;
 use super::members::Members;
-use super::sandbox::Sandbox;
 use crate::ops::cluster::call;
 use crate::ops::failure::Failure;
 use crate::ops::now;
 use crate::ops::runner::Runner;
+use crate::ops::sandbox::Sandbox;
 use crate::ops::settled::{View, container_id};
 use crate::ops::wait::{Found, Wait};
 

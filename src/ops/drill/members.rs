@@ -10,8 +10,8 @@ use kube::ResourceExt as _;
 
 use super::commands;
 use super::copy::Copy;
-use super::sandbox::Sandbox;
 use crate::ops::exec::{Direct, ExecError};
+use crate::ops::sandbox::Sandbox;
 use crate::ops::set::Set;
 use crate::ops::settled::View;
 

@@ -1,0 +1,143 @@
+//! Whether a pod of the copy has started, and how much room its volumes have.
+
+use std::collections::BTreeMap;
+
+use serde_json::{Value, json};
+
+use crate::copy::persistent_mounts;
+use crate::kubernetes::{self, list, name_of, text};
+
+/// A replica may fail a few times while its primary is created.
+const MOST_RESTARTS: u64 = 3;
+/// The reasons for which a container waits until somebody corrects the manifests.
+const LASTING: [&str; 4] = ["ImagePullBackOff", "ErrImageNeverPull", "InvalidImageName", "CreateContainerConfigError"];
+/// How `/proc/net/tcp` writes the state of a listening socket.
+const LISTEN: &str = "0A";
+/// How `/proc/net/tcp6` writes `::1`.
+const LOOPBACK_6: &str = "00000000000000000000000001000000";
+
+/// Why a pod will not start, as a clause that names it.
+#[derive(Debug, PartialEq, Eq)]
+pub enum StartFailure {
+    /// A container cannot be created. The cause may be one of the copy alone, such as a missing pull secret.
+    NotCreated(String),
+    /// A container keeps crashing. The second text is its name.
+    Crashes(String, String),
+}
+
+/// Finds a failure that further waiting would not end.
+#[must_use]
+pub fn start_failure(pod: &Value) -> Option<StartFailure> {
+    let mut statuses = list(pod, "/status/initContainerStatuses").iter().chain(list(pod, "/status/containerStatuses"));
+    statuses.find_map(|status| {
+        let subject = format!("container {} of {}", name_of(status), kubernetes::name(pod));
+        let reason = text(status, "/state/waiting/reason");
+        if LASTING.contains(&reason) {
+            let why = format!("{subject} cannot start ({reason}): {}", text(status, "/state/waiting/message"));
+            return Some(StartFailure::NotCreated(why));
+        }
+        let has_ended = status.pointer("/state/running").is_none() && status.get("ready") != Some(&json!(true));
+        let restarts = status.get("restartCount")?.as_u64().filter(|restarts| has_ended && *restarts >= MOST_RESTARTS)?;
+        let why = format!("{subject} has been restarted {restarts} times ({})", text(status, "/lastState/terminated/reason"));
+        Some(StartFailure::Crashes(why, name_of(status).to_owned()))
+    })
+}
+
+/// Whether the server accepts connections from other pods, according to the text of `/proc/net/tcp` and `tcp6`.
+///
+/// Images initialise a database with a temporary server that listens only inside the pod. It can pass a readiness probe, and is
+/// stopped soon after.
+#[must_use]
+pub fn is_listening(pod: &Value, container: &str, sockets: &str) -> bool {
+    let declared = |is_own: bool| -> Vec<u64> {
+        let containers = list(pod, "/spec/containers").iter().filter(|other| (name_of(other) == container) == is_own);
+        containers.flat_map(|one| list(one, "/ports")).filter_map(|port| port.get("containerPort")?.as_u64()).collect()
+    };
+    let (own, of_sidecars) = (declared(true), declared(false));
+    let open_port = |line: &str| {
+        let [_, local, _, LISTEN, ..] = line.split_whitespace().collect::<Vec<_>>()[..] else { return None };
+        // The first byte of an address comes last, so these are the addresses 127.x.x.x.
+        let (_, port) = local.split_once(':').filter(|(address, _)| !address.ends_with("7F") && *address != LOOPBACK_6)?;
+        u64::from_str_radix(port, 16).ok()
+    };
+    sockets
+        .lines()
+        .filter_map(open_port)
+        .any(|port| if own.is_empty() { !of_sidecars.contains(&port) } else { own.contains(&port) })
+}
+
+/// The paths at which a container mounts persistent volumes.
+#[must_use]
+pub fn volume_paths(pod: &Value, container: &str) -> Vec<String> {
+    let server = list(pod, "/spec/containers").iter().find(|other| name_of(other) == container);
+    let alone = json!({"spec": {"containers": [server], "volumes": list(pod, "/spec/volumes")}});
+    persistent_mounts(&alone).into_iter().map(str::to_owned).collect()
+}
+
+/// The sum of what `du -sk` has printed.
+#[must_use]
+pub fn used_bytes(du: &str) -> Option<u64> {
+    let sizes = du.lines().filter_map(|line| line.split_whitespace().next()?.parse::<u64>().ok());
+    sizes.reduce(u64::saturating_add).map(|kib| kib.saturating_mul(1024))
+}
+
+/// The sum of the available room that `df -Pk` has printed. A file system that is mounted several times counts once.
+#[must_use]
+pub fn free_bytes(df: &str) -> Option<u64> {
+    let available = |line: &'_ str| {
+        let [device, _, _, available, ..] = line.split_whitespace().collect::<Vec<_>>()[..] else { return None };
+        Some((device.to_owned(), available.parse::<u64>().ok()?))
+    };
+    let by_device: BTreeMap<String, u64> = df.lines().filter_map(available).collect();
+    by_device.into_values().reduce(u64::saturating_add).map(|kib| kib.saturating_mul(1024))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn neither_a_temporary_server_nor_a_sidecar_counts_as_the_server() {
+        let exporter = json!({"name": "exporter", "ports": [{"containerPort": 9187}]});
+        for server in [json!({"name": "db", "ports": [{"containerPort": 5432}]}), json!({"name": "db"})] {
+            let pod = json!({"spec": {"containers": [exporter, server]}});
+            for (local, state, expected) in [
+                ("00000000:1538", "0A", true),
+                ("00000000000000000000000000000000:1538", "0A", true),
+                ("0100007F:1538", "0A", false),
+                ("00000000000000000000000001000000:1538", "0A", false),
+                ("0000000000000000FFFF00000100007F:1538", "0A", false),
+                ("0501F40A:1538", "01", false),
+                ("00000000:23E3", "0A", false),
+            ] {
+                let sockets = format!(
+                    "  sl  local_address rem_address   st tx_queue\n   0: {local} 00000000:0000 {state} 00000000:00000000\n"
+                );
+                assert_eq!(is_listening(&pod, "db", &sockets), expected, "{local} {state}");
+            }
+        }
+    }
+
+    #[test]
+    fn only_a_failure_that_lasts_ends_the_wait() {
+        let waiting = |reason: &str| json!({"waiting": {"reason": reason}});
+        for (state, restarts, expected) in [
+            (waiting("ContainerCreating"), 0, None),
+            (waiting("CrashLoopBackOff"), 2, None),
+            (json!({"running": {}}), 3, None),
+            (waiting("CrashLoopBackOff"), 3, Some(true)),
+            (waiting("ImagePullBackOff"), 0, Some(false)),
+        ] {
+            let pod = json!({"status": {"containerStatuses": [{"name": "db", "state": state, "restartCount": restarts}]}});
+            assert_eq!(start_failure(&pod).map(|failure| matches!(failure, StartFailure::Crashes(..))), expected, "{pod}");
+        }
+    }
+
+    #[test]
+    fn a_volume_that_is_mounted_twice_has_its_room_once() {
+        let df = "Filesystem 1024-blocks Used Available Capacity Mounted on\n/dev/sdb 90 60 30 67% /data\n/dev/sdb 90 60 30 67% /logs\n\
+                  /dev/sdc 9 4 5 45% /wal\n";
+        assert_eq!((free_bytes(df), free_bytes("")), (Some(35 * 1024), None));
+        assert_eq!((used_bytes("60\t/data\n4\t/wal\n"), used_bytes("")), (Some(64 * 1024), None));
+    }
+}

@@ -1,0 +1,152 @@
+//! `guardian migrate`: rehearses the move of a database to another major version or another chart.
+
+use std::io::{self, Write};
+use std::path::PathBuf;
+use std::time::Duration;
+
+use guardian_core::backup::inventory::in_units;
+use guardian_core::migration::{Report, Room, Times};
+use guardian_core::quantity::counted;
+use serde_json::{Value, json};
+
+use super::flags::target::{Target, WithoutVolumes};
+use super::flags::{duration, set_name};
+use super::output::Output;
+use crate::ops::connection::Connection;
+use crate::ops::failure::Failure;
+use crate::ops::manifests;
+use crate::ops::messages::printable;
+use crate::ops::migrate::{Change, Ended, Migration};
+
+/// Rehearse a major upgrade or a move to another chart, with your real data
+///
+/// Starts the new image or chart as an isolated copy in a temporary namespace, loads a dump of the running database, and compares the two.
+/// It prints how long writes would have to pause, the room that is needed, and what would differ. At the end it deletes the namespace,
+/// also after Ctrl-C.
+///
+/// The database keeps running. It need not be guarded, and no bucket is used. You need permission to run commands in its pods, to read its
+/// Secrets, and to create and manage a namespace.
+#[derive(Debug, clap::Args)]
+#[command(group = clap::ArgGroup::new("new").required(true), after_help = "\
+Exit codes: 0 the migration would work; 1 the rehearsal cannot run; 2 usage error; 3 the migration would fail or lose something; 130 or 143 the rehearsal was interrupted.
+
+Examples:
+  guardian migrate -n shop postgres --image postgres:17
+  helm template db ./new-chart --namespace shop | guardian migrate -n shop db-postgresql -f -")]
+pub(super) struct Args {
+    #[command(flatten)]
+    target: Target,
+    /// New image of the database's container
+    #[arg(long, value_name = "IMAGE", group = "new", value_parser = clap::builder::NonEmptyStringValueParser::new())]
+    image: Option<String>,
+    /// File or directory with the rendered new release, or `-` for standard input; repeatable
+    #[arg(short = 'f', long = "filename", value_name = "PATH", group = "new")]
+    files: Vec<PathBuf>,
+    /// StatefulSet of the new release that takes the data (default: the one that runs the same database)
+    #[arg(long, value_name = "NAME", conflicts_with = "image", value_parser = set_name)]
+    to: Option<String>,
+    /// StorageClass of the copy's volumes (default: the one that the StatefulSet names)
+    #[arg(long, value_name = "NAME")]
+    storage_class: Option<String>,
+    #[command(flatten)]
+    without: WithoutVolumes,
+    /// Rehearse even if the copy can reach other pods, as in a cluster that does not enforce NetworkPolicies
+    #[arg(long)]
+    skip_isolation_test: bool,
+    /// How long the new database may take to start
+    #[arg(long, value_name = "DURATION", value_parser = duration(24), default_value = "10m")]
+    timeout: Duration,
+    /// Do not delete the copy at the end
+    #[arg(long)]
+    keep: bool,
+    /// Output format
+    #[arg(short = 'o', long, value_enum, default_value_t = Output::Table)]
+    output: Output,
+}
+
+/// The exit code if the migration would fail.
+const WOULD_FAIL: u8 = 3;
+/// How many sentences of each list the text has.
+const LISTED: usize = 40;
+
+/// Returns the exit code.
+pub(super) fn run(args: &Args, connection: &Connection) -> Result<u8, Failure> {
+    let change = match &args.image {
+        Some(image) => Change::Image(image),
+        None => Change::Release(manifests::read(&args.files)?, args.to.as_deref()),
+    };
+    let migration = Migration {
+        change,
+        storage_class: args.storage_class.as_deref(),
+        without_volumes: &args.without.volumes,
+        tests_isolation: !args.skip_isolation_test,
+        timeout: args.timeout,
+        keeps_namespace: args.keep,
+    };
+    args.target.open(connection, async |set| {
+        let (namespace, old) = (set.namespace.clone(), args.target.set.as_str());
+        match migration.rehearse(set).await? {
+            Ended::Interrupted(signal) => Ok(128 + signal),
+            Ended::Reported(new, report) => {
+                args.output.print(|out| text(out, [old, &new], &report), || document(&namespace, [old, &new], &report))?;
+                Ok(if report.obstacles.is_empty() { 0 } else { WOULD_FAIL })
+            }
+        }
+    })
+}
+
+fn text(out: &mut impl Write, [old, new]: [&str; 2], report: &Report) -> io::Result<()> {
+    let version = |version: &Option<String>| {
+        version.as_ref().map(|version| format!(", version {}", printable(version))).unwrap_or_default()
+    };
+    writeln!(out, "From:   StatefulSet {old}{}", version(&report.old_version))?;
+    writeln!(out, "To:     StatefulSet {new}{}", version(&report.new_version))?;
+    if let Some(verified) = &report.verified {
+        writeln!(out, "Loaded: {verified}")?;
+    }
+    if let Some(times) = &report.times {
+        let [pause, transfer, verify, start] = [times.pause(), times.transfer, times.verify, times.start].map(seconds);
+        writeln!(out, "Pause:  {pause} s without writes: {transfer} s to copy the data, and {verify} s to verify it")?;
+        writeln!(out, "Start:  {start} s for the empty new database, which can be done before the pause")?;
+        let Room { dump, new_data, free } = report.room;
+        let [dump, new_data, free] = [dump, new_data, free].map(|bytes| bytes.map_or_else(|| "unknown".to_owned(), in_units));
+        writeln!(out, "Room:   new data {new_data}, dump {dump}, free on the old volumes {free}")?;
+    }
+    for (title, sentences) in
+        [("What would differ", &report.differences), ("Not checked", &report.unchecked), ("What would fail", &report.obstacles)]
+    {
+        if !sentences.is_empty() {
+            writeln!(out, "\n{title}:")?;
+        }
+        sentences.iter().take(LISTED).try_for_each(|sentence| writeln!(out, "  - {}", printable(sentence)))?;
+        if sentences.len() > LISTED {
+            writeln!(out, "  - -o json has {}.", counted(sentences.len() - LISTED, "further line"))?;
+        }
+    }
+    let verdict = if report.obstacles.is_empty() { "The data can be moved" } else { "The migration would fail" };
+    writeln!(out, "\n{verdict}. StatefulSet {old} was not changed.")
+}
+
+fn document(namespace: &str, [old, new]: [&str; 2], report: &Report) -> Value {
+    let durations = |times: &Times| {
+        let [start, copy, verify, pause] = [times.start, times.transfer, times.verify, times.pause()].map(seconds);
+        json!({"start": start, "copy": copy, "verify": verify, "pause": pause})
+    };
+    json!({
+        "namespace": namespace,
+        "from": {"set": old, "version": report.old_version},
+        "to": {"set": new, "version": report.new_version},
+        "failed": !report.obstacles.is_empty(),
+        "verified": report.verified,
+        "seconds": report.times.as_ref().map(durations),
+        "bytes": {"dump": report.room.dump, "newData": report.room.new_data, "free": report.room.free},
+        "obstacles": report.obstacles,
+        "differences": report.differences,
+        "unchecked": report.unchecked,
+    })
+}
+
+/// Rounded to a tenth.
+fn seconds(time: Duration) -> f64 {
+    (time.as_secs_f64() * 10.0).round() / 10.0
+}

@@ -1,0 +1,98 @@
+//! Rehearses a migration: starts the new image or chart as an isolated copy, loads a dump of the running database, and compares the
+//! two. The original is only read, and need not be guarded.
+//!
+//! | module | what |
+//! |---|---|
+//! | `database` | a StatefulSet with the policy whose tasks run in it |
+//! | `plan` | the old database, the new one, and the objects of the copy |
+//! | `start` | the wait for the copy's server |
+//! | `rehearsal` | the dump, the load and the comparison |
+
+mod database;
+mod plan;
+mod rehearsal;
+mod start;
+
+use std::time::Duration;
+
+use guardian_core::guard_status;
+use guardian_core::migration::Report;
+
+use super::failure::Failure;
+use super::isolation;
+use super::manifests::Document;
+use super::sandbox::{Sandbox, Usage};
+use super::set::Set;
+use super::signals::Signals;
+use database::Database;
+use plan::Plan;
+
+/// Where the data is to go.
+pub(crate) enum Change<'a> {
+    /// Into the same StatefulSet with another image.
+    Image(&'a str),
+    /// Into a StatefulSet of a rendered release, which is named if several could take it.
+    Release(Vec<Document>, Option<&'a str>),
+}
+
+/// The user's choices. The flags of `guardian migrate` describe them.
+pub(crate) struct Migration<'a> {
+    pub(crate) change: Change<'a>,
+    pub(crate) storage_class: Option<&'a str>,
+    pub(crate) without_volumes: &'a [String],
+    pub(crate) tests_isolation: bool,
+    pub(crate) timeout: Duration,
+    pub(crate) keeps_namespace: bool,
+}
+
+/// How a rehearsal has ended.
+pub(crate) enum Ended {
+    /// With the name of the new StatefulSet.
+    Reported(String, Box<Report>),
+    /// With the number of the signal.
+    Interrupted(u8),
+}
+
+impl Migration<'_> {
+    pub(crate) async fn rehearse(&self, set: Set) -> Result<Ended, Failure> {
+        let (cluster, namespace) = (set.cluster.clone(), Usage::REHEARSAL.new_namespace());
+        let plan = Plan::of(set, self, &namespace).await?;
+        // A signal during the creation of the namespace is noticed after it, so that the namespace is deleted.
+        let mut signals = Signals::new()?;
+        let sandbox = Sandbox::create(cluster, &namespace, Usage::REHEARSAL, plan.policy.prepares_data()).await?;
+        let rehearse = async {
+            let new = self.install(&sandbox, &plan).await?;
+            let report = rehearsal::run(&plan.old, &new, self.timeout).await?;
+            Ok(Ended::Reported(plan.set.clone(), Box::new(report)))
+        };
+        let ended = tokio::select! {
+            ended = Box::pin(rehearse) => ended,
+            number = signals.recv() => Ok(Ended::Interrupted(number)),
+        };
+        if self.keeps_namespace {
+            sandbox.keep();
+        } else if let Err(error) = sandbox.remove().await {
+            say!("Warning: the copy still has your data: {error}");
+        }
+        ended
+    }
+
+    async fn install(&self, sandbox: &Sandbox, plan: &Plan) -> Result<Database, Failure> {
+        let Sandbox { cluster, namespace, .. } = sandbox;
+        cluster.create(namespace, &plan.network_policy).await?;
+        if self.tests_isolation {
+            isolation::refuse_if_open(sandbox).await?;
+        }
+        if plan.policy.prepares_data() {
+            sandbox.admit_guardian().await?;
+        }
+        for object in &plan.objects {
+            cluster.create(namespace, object).await?;
+        }
+        let set = Set::open(cluster, namespace, &plan.set).await?;
+        if plan.policy.prepares_data() && guard_status::record(&set.object).is_none() {
+            return Err(format!("the webhook has not guarded the copy in {namespace}: `guardian check` says why").into());
+        }
+        Ok(Database { set, policy: plan.policy.clone() })
+    }
+}

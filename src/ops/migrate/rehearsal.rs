@@ -1,0 +1,120 @@
+//! Loads a dump of the old database into the new one, and compares them.
+
+use std::time::Duration;
+
+use guardian_core::backup::inventory::in_units;
+use guardian_core::backup::{DUMP, LOAD, VERIFY};
+use guardian_core::migration::{Report, Times};
+use tokio::io::{self, duplex};
+use tokio::time::Instant;
+use tokio_util::io::InspectReader;
+
+use super::database::{Database, Task};
+use super::start;
+use crate::cluster::exec::Usage;
+use crate::ops::check::{self, Check, State};
+use crate::ops::exec::ExecError;
+use crate::ops::failure::Failure;
+use crate::ops::messages::{Progress, printable};
+
+/// Why a rehearsal has ended early.
+enum Stop {
+    /// The migration would fail for this reason.
+    Obstacle(String),
+    /// The rehearsal itself has failed, which says nothing about the migration.
+    Failed(Failure),
+}
+
+impl From<Failure> for Stop {
+    fn from(failure: Failure) -> Self {
+        Self::Failed(failure)
+    }
+}
+
+/// `timeout` limits the start of the new database.
+pub(super) async fn run(old: &Database, new: &Database, timeout: Duration) -> Result<Report, Failure> {
+    let mut report = Report::default();
+    match fill_and_compare(old, new, timeout, &mut report).await {
+        Ok(()) => {}
+        Err(Stop::Obstacle(why)) => report.obstacles.push(why),
+        Err(Stop::Failed(failure)) => return Err(failure),
+    }
+    Ok(report)
+}
+
+async fn fill_and_compare(old: &Database, new: &Database, timeout: Duration, report: &mut Report) -> Result<(), Stop> {
+    let began = Instant::now();
+    let to = start::primary(new, timeout).await?.map_err(Stop::Obstacle)?;
+    let start = began.elapsed();
+
+    let from = old.require_primary().await?;
+    let before = old.inventory(&from).await?;
+    report.old_version.clone_from(&before.version);
+    report.compare_first_start(&before, &new.inventory(&to).await?);
+    report.room.free = old.free_bytes(&from).await;
+    say!("Copying the data of {}/{from} into {}/{to}.", old.set.namespace, new.set.namespace);
+    let began = Instant::now();
+    let (bytes, warnings) = transfer(&old.task(DUMP, &from)?, &new.task(LOAD, &to)?).await?;
+    let transfer = began.elapsed();
+    report.room.dump = Some(bytes);
+    report.differences.extend(warnings);
+    let after = old.inventory(&from).await?;
+
+    say!("Reading all data of the new database.");
+    let (began, verify) = (Instant::now(), new.task(VERIFY, &to)?);
+    match verify.read().await {
+        Ok((verified, warnings)) => {
+            report.verified = verified.lines().last().map(printable);
+            report.unchecked.extend(warnings);
+        }
+        Err(error) if error.has_exited => {
+            report.add_failed_verification(&after, format!("The new database cannot be verified: {error}"))
+        }
+        Err(error) => return Err(verify.failure(&error).into()),
+    }
+    report.times = Some(Times { start, transfer, verify: began.elapsed() });
+    report.room.new_data = new.used_bytes(&to).await;
+    report.compare([&before, &after], &new.inventory(&to).await?);
+    for Check { state, message, remedy, .. } in check::against(&new.set, &new.policy).await? {
+        let finding = format!("In the new database: {message} {remedy}").trim_end().to_owned();
+        match state {
+            State::Failed => report.obstacles.push(finding),
+            State::Warning => say!("Warning: {}", printable(&finding)),
+            State::Ok | State::Skipped => {}
+        }
+    }
+    Ok(())
+}
+
+/// Passes the output of `dump` to `load` through a small buffer. Returns its size, and the warnings of both.
+async fn transfer(dump: &Task<'_>, load: &Task<'_>) -> Result<(u64, Vec<String>), Stop> {
+    let ((mut written, read), mut progress, mut bytes) = (duplex(Usage::BACKUP.buffer), Progress::start(), 0);
+    let mut read = InspectReader::new(read, |piece| {
+        bytes += piece.len() as u64;
+        progress.report(|| format!("Copied {}.", in_units(bytes)));
+    });
+    // Both ends stay open until their task has succeeded, so the failure of one task never appears as a failure of the other.
+    let dumped = async move {
+        let warnings = dump.stream(None, &mut written).await.map_err(|error| Stop::Failed(dump.failure(&error)))?;
+        drop(written);
+        Ok(warnings)
+    };
+    let loaded = async {
+        let warnings = load.stream(Some(&mut read), &mut io::sink()).await;
+        let warnings = warnings.map_err(|error| of_load(load, &error))?;
+        io::copy(&mut read, &mut io::sink()).await.map_err(Failure::from)?;
+        Ok::<_, Stop>(warnings)
+    };
+    let warnings: [Vec<String>; 2] = tokio::try_join!(dumped, loaded)?.into();
+    drop(read);
+    Ok((bytes, warnings.concat()))
+}
+
+/// A load that has failed by itself shows a fault of the migration. One that could not run or was cut off does not.
+fn of_load(task: &Task<'_>, error: &ExecError) -> Stop {
+    if error.has_exited {
+        Stop::Obstacle(format!("The new database does not take the dump: {error}"))
+    } else {
+        Stop::Failed(task.failure(error))
+    }
+}

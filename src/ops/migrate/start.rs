@@ -1,0 +1,54 @@
+//! Waits until the server of the copy is ready for the dump.
+
+use std::time::Duration;
+
+use guardian_core::migration::{self, StartFailure};
+use k8s_openapi::api::core::v1::Pod;
+use kube::ResourceExt as _;
+use kube::api::LogParams;
+use serde_json::json;
+
+use super::database::Database;
+use crate::ops::cluster::call;
+use crate::ops::failure::Failure;
+use crate::ops::messages::{Excerpt, printable};
+use crate::ops::wait::{self, Found};
+
+/// How many lines of the log of a crashing container are shown.
+const LOG_LINES: i64 = 8;
+
+/// Returns the name of the primary, or a sentence about why the new database does not start.
+pub(super) async fn primary(new: &Database, within: Duration) -> Result<Result<String, String>, Failure> {
+    wait::until("the new database", within, async || {
+        let view = new.set.view().await?;
+        for pod in view.pods.values() {
+            match migration::start_failure(&json!(pod)) {
+                Some(StartFailure::NotCreated(why)) => return Err(format!("in the copy, {}", printable(&why)).into()),
+                Some(StartFailure::Crashes(why, container)) => {
+                    return Ok(Found::Done(Err(explain(new, pod, container, &why).await)));
+                }
+                None => {}
+            }
+        }
+        if let Some(why) = view.unsettled(&new.policy) {
+            return Ok(Found::Pending(why));
+        }
+        // The temporary server of the first start answers too, so the role is asked again after this.
+        let Ok(pod) = new.primary().await else { return Ok(Found::Pending("no pod is the primary".to_owned())) };
+        if !new.is_listening(&pod).await? {
+            return Ok(Found::Pending(format!("the server in {pod} does not accept connections from other pods")));
+        }
+        Ok(new.primary().await.map_or_else(Found::Pending, |pod| Found::Done(Ok(pod))))
+    })
+    .await
+}
+
+async fn explain(new: &Database, pod: &Pod, container: String, why: &str) -> String {
+    let why = format!("The new database does not start: {why}.");
+    let last_lines = LogParams { container: Some(container), tail_lines: Some(LOG_LINES), ..LogParams::default() };
+    let pods = new.set.cluster.api::<Pod>(&new.set.namespace);
+    let Ok(log) = call("read the log of the new database", pods.logs(&pod.name_any(), &last_lines)).await else { return why };
+    let mut excerpt = Excerpt::default();
+    log.lines().for_each(|line| excerpt.push(&printable(line.trim())));
+    format!("{why} Its log ends with: {excerpt}")
+}
