@@ -6,7 +6,7 @@ export PATH := $(cache)/tools/bin:$(PATH)
 
 include e2e/cluster.mk
 
-.PHONY: help build examples fetch fmt lint check stages due scripts dumps histories unit kubectl-tables browser monitoring properties model mutants fuzz fuzz-short rotation upgrade test test-inside test-outside test-all test-vm test-long engines e2e release release-test demo demo-down tools bench bench-build bench-create bench-stop bench-policies bench-update bench-failover bench-switchover bench-collect bench-dump bench-point-in-time bench-fleet bench-instructions bench-instructions-update
+.PHONY: help build examples fetch fmt lint check stages due scripts dumps histories unit kubectl-tables browser monitoring properties model mutants fuzz fuzz-short rotation upgrade test test-inside test-outside test-all test-vm test-long engines e2e release release-test demo demo-down tools bench bench-build bench-create bench-stop bench-policies bench-update bench-failover bench-switchover bench-collect bench-dump bench-point-in-time bench-migration bench-fleet bench-instructions bench-instructions-update
 
 help: ## This list
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  make %-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -153,6 +153,9 @@ bench-failover: build ## A primary is lost, guarded and with Patroni and Sentine
 bench-point-in-time: ## A base backup and its restore beside pgBackRest, on our own cluster: make bench-point-in-time SIZES=500 ROUNDS=3
 	cargo build --release --locked --package stateful-guardian --bin guardian
 	@GUARDIAN=$(abspath $(bin))/release/guardian benches/point-in-time.sh
+
+bench-migration: build ## The pause of a major upgrade beside a dump and load by hand, on the cluster of KUBECONFIG: make bench-migration SIZES=100 ROUNDS=1
+	@GUARDIAN=$(abspath $(bin))/debug/guardian benches/migration.sh
 
 bench-switchover: build ## The pause when a primary is evicted, phase by phase, on the cluster of KUBECONFIG: make bench-switchover EXAMPLES="postgres"
 	@GUARDIAN=$(bin)/debug/guardian benches/switchover.sh $(EXAMPLES)

@@ -31,6 +31,7 @@ incidents='core/src/lifecycle core/src/ledger* core/src/role* src/controller hoo
 # The code that reads what earlier releases have stored, or that runs beside theirs.
 stored='core/src/ledger* core/src/admission core/src/guard_status core/src/policy hook/src webhook-certs manifests/base'
 # The images of PostgreSQL, and the StatefulSets and policies that most cluster tests with a database use.
+exchange='core/src/exchange* src/*/exchange* src/controller/parked.rs e2e/tests/cluster/writer.rs'
 postgres='engines/postgres*/tests/image* examples/postgres examples/postgres-basic'
 
 stage test           240 always 'make test' .
@@ -73,8 +74,8 @@ stage data           400 -      'e2e/suite.sh data' "$harness" e2e/tests/cluster
 stage backups        900 -      'e2e/suite.sh backups' "$backups" "$postgres" 'src/cli/run*' src/ops/guard/backups.rs \
   e2e/tests/cluster/metrics.rs
 stage point-in-time  540 -      'e2e/suite.sh point-in-time' "$backups" "$archive" "$postgres" 'e2e/tests/cluster/point_in_time*' \
-  e2e/tests/cluster/data.rs src/ops/drill/point_in_time.rs docs/point-in-time.md
-stage migrations     240 -      'e2e/suite.sh migrations' "$harness" "$postgres" e2e/tests/cluster/migrations.rs docs/migrate.md \
+  e2e/tests/cluster/data.rs src/ops/drill/point_in_time.rs docs/point-in-time.md "$exchange"
+stage migrations     780 -      'e2e/suite.sh migrations' "$harness" "$postgres" 'e2e/tests/cluster/migrations*' docs/migrate.md "$exchange" \
   'core/src/migration*' 'core/src/copy*' core/src/backup/inventory.rs 'src/*/migrate*' 'src/ops/exec*' src/ops/{copy,isolation,sandbox}.rs
 stage argo           840 -      'e2e/suite.sh argo' e2e/argo 'e2e/tests/cluster/argo*' docs/gitops.md core/src/gitops.rs "$postgres" \
   core/src/admission 'core/src/request*' 'src/*/guard.rs' src/cli/backup/schedule.rs

@@ -105,7 +105,7 @@ case ${1:-} in
   lifecycle) e2e/cluster/databases.sh postgres galera && e2e/nextest.sh "$lifecycle - $smoke" ;;
   backups) e2e/cluster/databases.sh postgres && e2e/restic/install.sh && e2e/nextest.sh "$(modules backups)" ;;
   point-in-time) e2e/cluster/databases.sh postgres && e2e/restic/install.sh && e2e/nextest.sh "$(modules point_in_time)" --test-threads 2 ;;
-  migrations) e2e/cluster/databases.sh postgres postgres-basic && e2e/nextest.sh "$(modules migrations)" --test-threads 2 ;;
+  migrations) e2e/cluster/databases.sh postgres postgres-basic galera && e2e/nextest.sh "$(modules migrations)" --test-threads 2 ;;
   volumes) e2e/cluster/databases.sh postgres && e2e/nextest.sh "$(modules volumes)" && one_at_a_time "binary(alone) and $volumes" ;;
   lost-node) e2e/cluster/databases.sh postgres && one_at_a_time "$lost_node" ;;
   disruptions) one_at_a_time "$disruptions" ;;

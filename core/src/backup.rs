@@ -12,6 +12,7 @@
 //! | `repository` | from restic's messages, whether the repository still works |
 //! | `postgres` | point-in-time recovery for PostgreSQL |
 //! | `announcement`, `jobs`, `rights` | the manifests of a schedule |
+//! | `rescheduling` | the flags with which the backups of a renamed StatefulSet go on |
 
 pub mod announcement;
 pub mod choice;
@@ -22,6 +23,7 @@ pub mod loading;
 pub mod loss;
 pub mod postgres;
 pub mod repository;
+pub mod rescheduling;
 pub mod retention;
 pub mod rights;
 pub mod steps;

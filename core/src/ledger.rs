@@ -16,12 +16,14 @@
 //! | `data`, `content` | whether the data is gone, as the pods and as the backups show it |
 //! | `inspection` | the problems that the database reports, and which versions can use its data |
 //! | `home` | whose database it is and on which PVCs, and the StatefulSets whose place it has taken |
+//! | `exchange` | restores and migrations that replace the data, and the files that they have set aside |
 //! | `turn` | the turn of the StatefulSet in its group |
 //! | `history` | the records for people |
 
 mod content;
 mod data;
 mod episode;
+mod exchange;
 mod failover;
 mod former;
 mod history;
@@ -53,6 +55,7 @@ use names::{JOIN, LEAVE, REINIT};
 pub use content::{Content, Fingerprint, GoodBackup, Load, Suspicion};
 pub use data::{DataLoss, EarlierData, KnownData, MemberData};
 pub use episode::{Episode, Run, Scope};
+pub use exchange::{Exchange, ExchangeStage, Part, Replay, Side, Toward};
 pub use failover::{Candidate, Failover, Outage, Setback, Stage};
 pub use former::DepartedMember;
 pub use history::{MAX_RECORD, MAX_RECORDS, Record, Verdict, failures};
@@ -223,6 +226,9 @@ pub struct State {
     /// The replacement of a member's volumes that is in progress.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replacement: Option<Replacement>,
+    /// The exchanges of the data whose files are kept, oldest first. Only the last one can be in progress.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub exchanges: Vec<Exchange>,
     /// What is due but not done, for users. No decision is based on it.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub holds: Vec<Hold>,
@@ -471,7 +477,7 @@ impl State {
     /// because some of them may be the new ones.
     pub(crate) fn begin_anew(&mut self) {
         let (volumes, rest) = (std::mem::take(&mut self.volumes), std::mem::take(&mut self.rest));
-        let mut new = Self { volumes, rest, ..Self::new(&self.set_uid) };
+        let mut new = Self { volumes, rest, exchanges: std::mem::take(&mut self.exchanges), ..Self::new(&self.set_uid) };
         // The older data is not forgotten while it is missed.
         if self.data.loss.is_some()
             && self.data.succession.as_ref().is_some_and(|succession| succession.successor == self.set_uid)

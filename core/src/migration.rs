@@ -3,13 +3,16 @@
 //! | module | what |
 //! |---|---|
 //! | `target` | the StatefulSet to which the data moves, and what its copy needs |
-//! | `pod` | whether a pod of the copy has started, and how much room its volumes have |
+//! | `pod` | whether a pod of the copy has started, and where it has its volumes |
 //! | `report` | what the rehearsal has found |
+//! | `comparison` | whether the real migration has loaded all data |
 
+mod comparison;
 mod pod;
 mod report;
 mod target;
 
-pub use pod::{StartFailure, free_bytes, is_listening, start_failure, used_bytes, volume_paths};
+pub use comparison::{require_accepted, require_equal};
+pub use pod::{StartFailure, is_listening, start_failure, volume_paths};
 pub use report::{Report, Room, Times};
 pub use target::{for_rehearsal, new_set, require_unmanaged, with_image};

@@ -73,6 +73,11 @@ pub const SNAPSHOT_OF: &str = "stateful-guardian.io/snapshot-of";
 pub const RESTORE: &str = "stateful-guardian.io/restore";
 /// The annotation of a StatefulSet whose restore to a moment has not ended.
 pub const RESTORING: &str = "stateful-guardian.io/restoring";
+/// The finalizer that keeps the name of a stopped pod taken during an exchange of the data. As an annotation, it says that the command has
+/// stopped the pod.
+pub const PARKED: &str = "stateful-guardian.io/parked";
+/// The label of the objects that an exchange of the data creates. Its value is the ID of that exchange.
+pub const EXCHANGE: &str = "stateful-guardian.io/exchange";
 /// VolumeSnapshot label: the task that has requested it, or `before.update`. The guardian deletes only VolumeSnapshots that have this label.
 pub const SNAPSHOT_SERIES: &str = "stateful-guardian.io/snapshot-series";
 /// VolumeSnapshot annotation: its snapshot has succeeded, and had this number of VolumeSnapshots.

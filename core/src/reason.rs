@@ -213,6 +213,8 @@ reasons! {
         MembersNotCurrent,
         /// All members may have been lost, and it is not known yet who has the newest data.
         ClusterRestart,
+        /// A restore or a migration exchanges the data, and keeps the pods stopped or waits for a release.
+        Exchange,
         /// An update of the pods waits for its window, or for a person.
         UpdateWaits,
         /// An update of the pods has stopped, because one did not come back or its hook failed.

@@ -120,7 +120,11 @@ impl Predecessor<'_> {
 pub fn predecessors<'s>(set: &Footprint, around: &'s Surroundings) -> Vec<Predecessor<'s>> {
     let Some(database) = set.database.filter(|_| !set.ordinals.is_empty() && !set.is_restoring) else { return Vec::new() };
     let of_ledger = |(name, state): (&'s String, &'s Arc<State>)| {
-        if state.set_uid == set.uid || !has_data(state, database) || around.is_replaced(state) {
+        if state.set_uid == set.uid
+            || !has_data(state, database)
+            || around.is_replaced(state)
+            || state.is_exchanged_for(name, &set.name)
+        {
             return None;
         }
         let mut home = state.data.home.clone().unwrap_or_else(|| released_home(state, database, *name == set.name, around));

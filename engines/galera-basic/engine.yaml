@@ -31,7 +31,7 @@ versions:
   released: 3b615c52de47bcb9e0770c7230b416144d6e29151859ed52277b920a58b20a53
   corrects: a check of the data before each start; dumps keep row history and the status of events, and loads restore whole accounts and large values
   worksBeside: [1]
-- revision: "57e57980ae222341"
+- revision: "958dc7ed39678128"
   corrects: each warning and error of the preflight task names its rule, so that a scan tells risks from what was not checked
   worksBeside: [1, 2]
 stages:

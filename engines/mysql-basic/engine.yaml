@@ -79,6 +79,7 @@ manifest:
   - scripts/certificate.sh
   - scripts/preflight.sh
   - scripts/backup.sh
+  - scripts/compare.sh
   - scripts/drill.sh
 versions:
 - revision: "feb38334367b3a4b"
@@ -88,7 +89,7 @@ versions:
   released: 8972e5a8b6cbb25e255ef7ae7b09e6f8d91c2b2bc9b54d42d14e53769aee6ae4
   corrects: a check of the data before each start; dumps keep row history and the status of events, and loads restore whole accounts and large values
   worksBeside: [1]
-- revision: "d3ef5524445b0e18"
+- revision: "4014d3c2626c47df"
   corrects: reports a database that was created anew, rejected passwords, accounts that an upgrade would lock out and a skipped mariadb-upgrade; reloads a renewed certificate; has the task store-password
   worksBeside: [1, 2]
 stages:

@@ -66,6 +66,7 @@ manifest:
   - scripts/reindex-collations.sh
   - scripts/certificate.sh
   - scripts/backup.sh
+  - scripts/compare.sh
   - scripts/drill.sh
 versions:
 - revision: "362ddb31fe2b6893"
@@ -75,7 +76,7 @@ versions:
   released: 6a310ec526ae5b25411fe688c62e52570c05430456a1b011429e07125fceb77b
   corrects: a check of the data before each start; dumps that are complete or fail, and loads that never replace data
   worksBeside: [1]
-- revision: "dc56cc5aee8a087b"
+- revision: "6aa36a58996c1196"
   corrects: rejected passwords and changed collations are reported and can be repaired, and a renewed certificate is served without a restart
   worksBeside: [1, 2]
 stages:

@@ -28,6 +28,7 @@ manifest:
   - ../postgres-basic/scripts/reindex-collations.sh
   - ../postgres-basic/scripts/certificate.sh
   - ../postgres-basic/scripts/backup.sh
+  - ../postgres-basic/scripts/compare.sh
   - scripts/drill.sh
 commands: [archive/server.sh, archive/replay.sh, archive/started.sh]
 versions:
@@ -43,7 +44,7 @@ versions:
   released: b4f5d797c029671b952cf0c378d1b9d7a3ab7bb30296ba566e316c08db512423
   corrects: dumps that are complete or fail, loads that never replace data, and faster failovers
   worksBeside: [1, 2]
-- revision: "1184b60bd69e88c6"
+- revision: "12950e41b9f0db81"
   corrects: rejected passwords and changed collations are reported and can be repaired, and a renewed certificate is served without a restart
   worksBeside: [1, 2, 3]
 with:

@@ -62,7 +62,7 @@ tasks:
   dump: {script: backup.sh, timeout: 12h}
   load: {script: backup.sh, target: "role:primary", timeout: 24h}
   verify: {script: backup.sh, target: "role:primary", timeout: 12h}
-  inventory: {script: backup.sh, target: "role:primary", timeout: 10m}
+  inventory: {script: compare.sh, target: "role:primary", timeout: 10m}
   preflight: {script: preflight.sh}
   store-password: {script: store-password.sh, target: "role:primary", timeout: 2m}
   reindex-collations: {script: reindex-collations.sh, target: "role:primary", timeout: 24h}

@@ -113,6 +113,14 @@ data:
 
     stop_for_old_data() { stop "$1 would start empty in $2, although there is a database in $other."; }
 
+    # refuse_half_swapped FOLDER keeps a server from starting while a restore or a migration has moved only some files of its volume.
+    refuse_half_swapped() {
+      find_mount "$1"
+      [ -e "$mount_point/.guardian-exchange/half-swapped" ] || return 0
+      echo "A restore or a migration has moved only some of the files in $mount_point. Nothing was changed. Run guardian exchange continue." >&2
+      exit 1
+    }
+
     is_database() { [ -e "$1/ibdata1" ] && [ -d "$1/mysql" ]; }
 
     # Reads a version such as 10.11.6-MariaDB, and prints its series as a number that can be compared: 1011.
@@ -153,6 +161,7 @@ data:
     done
     [ -n "$folder" ] || folder=$("$server" --print-defaults 2> /dev/null | tr ' ' '\n' | sed -n 's/^--datadir=//p' | tail -n 1)
     folder=${folder:-/var/lib/mysql} folder=${folder%/}
+    refuse_half_swapped "$folder"
 
     if is_database "$folder"; then
       check_version

@@ -35,7 +35,7 @@ data:
       dump: {script: backup.sh, timeout: 12h}
       load: {script: backup.sh, target: "role:primary", timeout: 24h}
       verify: {script: backup.sh, target: "role:primary", timeout: 12h}
-      inventory: {script: backup.sh, target: "role:primary", timeout: 10m}
+      inventory: {script: compare.sh, target: "role:primary", timeout: 10m}
       preflight: {script: preflight.sh}
       store-password: {script: store-password.sh, target: "role:primary", timeout: 2m}
       reload-certificate: {script: certificate.sh, timeout: 1m, retries: 2}
@@ -139,6 +139,14 @@ data:
 
     stop_for_old_data() { stop "$1 would start empty in $2, although there is a database in $other."; }
 
+    # refuse_half_swapped FOLDER keeps a server from starting while a restore or a migration has moved only some files of its volume.
+    refuse_half_swapped() {
+      find_mount "$1"
+      [ -e "$mount_point/.guardian-exchange/half-swapped" ] || return 0
+      echo "A restore or a migration has moved only some of the files in $mount_point. Nothing was changed. Run guardian exchange continue." >&2
+      exit 1
+    }
+
     is_database() { [ -e "$1/ibdata1" ] && [ -d "$1/mysql" ]; }
 
     # Reads a version such as 10.11.6-MariaDB, and prints its series as a number that can be compared: 1011.
@@ -179,6 +187,7 @@ data:
     done
     [ -n "$folder" ] || folder=$("$server" --print-defaults 2> /dev/null | tr ' ' '\n' | sed -n 's/^--datadir=//p' | tail -n 1)
     folder=${folder:-/var/lib/mysql} folder=${folder%/}
+    refuse_half_swapped "$folder"
 
     if is_database "$folder"; then
       check_version
@@ -3542,6 +3551,309 @@ data:
 
     connect
     run_task
+  compare.sh: |
+    #!/bin/sh
+    # The task inventory of backup.sh. For a migration, it also prints digests of the data.
+    set -eu
+    export LC_ALL=C
+    # Finds the client of MySQL or MariaDB, the login and the server's socket, and has the calls of the client.
+    # find_setting NAME... sets `value` to the first of these variables that is set, or to the content of the file that NAME_FILE names.
+    # It fails if there is none.
+    find_setting() {
+      for name; do
+        eval "value=\${$name:-} value_file=\${${name}_FILE:-}"
+        if [ -z "$value" ] && [ -r "$value_file" ]; then value=$(cat "$value_file"); fi
+        if [ -n "$value" ]; then return 0; fi
+      done
+      return 1
+    }
+
+    # Sets `user` and MYSQL_PWD. A replica may have only the root password of its source. If the image has made up a password for root,
+    # only the application's user is left.
+    find_login() {
+      find_setting MARIADB_ROOT_USER MYSQL_ROOT_USER MARIADB_MASTER_ROOT_USER MYSQL_MASTER_ROOT_USER || value=root
+      user=$value
+      if find_setting MARIADB_ROOT_PASSWORD MYSQL_ROOT_PASSWORD MARIADB_MASTER_ROOT_PASSWORD MYSQL_MASTER_ROOT_PASSWORD MYSQL_PWD; then
+        export MYSQL_PWD="$value"
+      elif find_setting MARIADB_RANDOM_ROOT_PASSWORD MYSQL_RANDOM_ROOT_PASSWORD MARIADB_ROOT_PASSWORD_HASH && find_setting MARIADB_USER MYSQL_USER; then
+        user=$value
+        if find_setting MARIADB_PASSWORD MYSQL_PASSWORD; then export MYSQL_PWD="$value"; fi
+      fi
+    }
+
+    # Sets `socket` to the one on which the server listens. The socket needs neither a port nor TLS, and root may log in only there.
+    find_socket() {
+      socket=''
+      [ -r /proc/net/unix ] || return 0
+      # The flags 00010000 mark a listener. Abstract sockets begin with @.
+      socket=$(awk '$4 == "00010000" && $8 ~ "^[^@]*(mysql|maria)" && $8 !~ "mysqlx|router" { print $8; exit }' /proc/net/unix)
+    }
+
+    if command -v mariadb > /dev/null; then program=mariadb; else program=mysql; fi
+    given_password=${MYSQL_PWD:-}
+
+    # use_login NAME logs in as root with the password in this variable. A chart may set one that its image ignores, so the likely one can be
+    # wrong. The application's user is no substitute, because it cannot see whether the server is a replica.
+    use_login() {
+      export MYSQL_PWD="$given_password"
+      case $1 in
+        likely) find_login;;
+        none) user=root MYSQL_PWD='';;
+        *) find_setting "$1" && user=root MYSQL_PWD=$value;;
+      esac
+    }
+
+    # The login that has worked last, so that the server does not log a failed one at each check.
+    LOGIN_FILE=/guardian/login
+    { [ -r $LOGIN_FILE ] && read -r login < $LOGIN_FILE && use_login "$login"; } || use_login likely
+
+    is_wrong_login() {
+      case $1 in *'ERROR 1045'* | *'ERROR 1698'*) return 0;; esac
+      return 1
+    }
+
+    # choose_login COMMAND... runs a statement with this command for each login of the pod, and keeps the first one that the server accepts.
+    choose_login() {
+      tried=''
+      for login in likely MARIADB_ROOT_PASSWORD MYSQL_ROOT_PASSWORD MARIADB_MASTER_ROOT_PASSWORD MYSQL_MASTER_ROOT_PASSWORD MYSQL_PWD none; do
+        use_login $login || continue
+        case $tried in *"|$user|$MYSQL_PWD|"*) continue;; esac
+        tried="$tried|$user|$MYSQL_PWD|"
+        if login_error=$("$@" 'select 1' 2>&1); then
+          echo $login 2> /dev/null > $LOGIN_FILE || true
+          return 0
+        fi
+        is_wrong_login "$login_error" || break
+      done
+      use_login likely
+      return 1
+    }
+
+    fail() { echo "$1" >&2; exit 1; }
+
+    LOGIN_ADVICE="Set MYSQL_ROOT_PASSWORD or MYSQL_ROOT_PASSWORD_FILE in the container to the password that the database has."
+
+    # The common parts of the tasks dump, load, verify and inventory. The script that includes this file has a function for each task, and `fail`.
+    #
+    # GUARDIAN_DATABASE names the one database that `load` restores. With GUARDIAN_REPLACE=true, `load` replaces existing data, and
+    # `dump` saves that data first, even if an earlier load has left it incomplete.
+
+    # The first line of a dump is HEADER with the kind of the database. The number is the version of the format.
+    HEADER='-- stateful-guardian dump 1'
+    END_MARK='stateful-guardian: end of dump'
+    # This file exists from the first change that `load` makes until it has succeeded.
+    INCOMPLETE=/guardian/load-is-incomplete
+
+    # Connects the backup tasks to the server, and tells which of its objects are the user's and whether the login can see them all.
+
+    # The server's defaults must not change the result of a query. Each product skips the comments that are meant for the other one.
+    SESSION="set sql_mode = '', sql_quote_show_create = 1, autocommit = 1, sql_safe_updates = 0, sql_select_limit = 18446744073709551615,
+      group_concat_max_len = 1073741824, wait_timeout = 86400 /*M!100101 , max_statement_time = 0 */ /*!50708 , max_execution_time = 0 */
+      /*!80003 , information_schema_stats_expiry = 0 */"
+
+    lines() { printf '%s\n' "$@"; }
+
+    # on_socket PROGRAM [OPTION...] runs a client against the server of this pod.
+    on_socket() {
+      client_program=$1
+      shift
+      if [ "$program" = mariadb ]; then set -- --skip-ssl-verify-server-cert "$@"; fi
+      "$client_program" --user="$user" --host=localhost --protocol=socket ${socket:+"--socket=$socket"} --default-character-set=utf8mb4 \
+        --max-allowed-packet=1G "$@"
+    }
+
+    # Without --binary-mode, the client removes carriage returns from stored programs, and runs commands of its own.
+    run_input() { on_socket "$program" --batch --raw --skip-column-names --comments --binary-mode --skip-reconnect --init-command="$SESSION" "$@"; }
+    query() { lines "$1" | run_input; }
+
+    # run_generated QUERY runs the statements that the query returns.
+    run_generated() { generated=$(query "$1") && query "$generated"; }
+
+    # These print SQL expressions: the value of a column as a quoted name or on a single line, and a text of the shell as bytes.
+    identifier() { echo "concat('\`', replace($1, '\`', '\`\`'), '\`')"; }
+    one_line() { lines "replace(replace(replace(convert($1 using utf8mb4), '\\t', ' '), '\\n', ' '), '\\r', ' ')"; }
+    bytes() { echo "x'$(printf %s "$1" | od -An -v -tx1 | tr -d ' \n')'"; }
+
+    # is_users COLUMN prints the condition for a database of the user. Names are compared as bytes, because `SYS` is not `sys`.
+    # MariaDB gives the prefix #mysql50# to other folders in its data directory, such as lost+found.
+    is_users() {
+      echo "cast($1 as binary) not in ('mysql', 'sys', 'information_schema', 'performance_schema', 'stateful_guardian') and $1 not like '#mysql50#%'"
+    }
+
+    TABLE="$(identifier table_schema), '.', $(identifier table_name)"
+    DATABASES="from information_schema.schemata where $(is_users schema_name)"
+    RELATIONS="from information_schema.tables where $(is_users table_schema)"
+    IS_TABLE="table_type in ('BASE TABLE', 'SYSTEM VERSIONED')"
+    TABLES="$RELATIONS and $IS_TABLE"
+
+    # Sets the condition `is_invalid_view`. Such a view has an error in place of its comment, or no columns, depending on the server.
+    find_invalid_views() {
+      names=$(run_generated "select concat('select ', quote(concat(',0x', hex(concat($TABLE)))), ' from dual where ', table_comment <> 'VIEW',
+        ' or not exists (select 1 from information_schema.columns where table_schema = ', quote(table_schema), ' and table_name = ', quote(table_name), ');')
+        $RELATIONS and table_type = 'VIEW'")
+      is_invalid_view="(cast(concat($TABLE) as binary) in (0x00 $(lines "$names" | tr -d '\n')))"
+    }
+
+    connect() {
+      find_socket
+      # Without a password for root, MariaDB knows the container's user by its socket.
+      if ! query 'select 1' > /dev/null 2>&1 && ! choose_login query && (user=$(id -un) && query 'select 1') > /dev/null 2>&1; then user=$(id -un); fi
+      version=$(query 'select version()') || fail "The server in $GUARDIAN_POD cannot be asked. If it refuses the user $user: $LOGIN_ADVICE"
+      is_mariadb=false is_mysql_8=false kind=mysql
+      case $version in *MariaDB*) is_mariadb=true kind=mariadb;; 5.*) ;; *) is_mysql_8=true;; esac
+      own_grants=$(query 'show grants')
+      sees_everything=false
+      if lines "$own_grants" | grep -qE '^GRANT (ALL PRIVILEGES|SELECT, .*SHOW VIEW, .*EVENT, TRIGGER.*) ON \*\.\* ' &&
+        ! lines "$own_grants" | grep -qE '^REVOKE .*(SELECT|SHOW VIEW|EVENT|TRIGGER).* ON '; then
+        sees_everything=true
+      fi
+    }
+
+    # This table exists from the first change that `load` makes until it has succeeded. Unlike the file INCOMPLETE, it reaches the other members
+    # and outlasts the pod. It has a row for the database that is being loaded, or one with an empty name for the whole server.
+    LOADS=stateful_guardian.unfinished_loads
+
+    # Prints the accounts and their privileges as SQL. An account that exists where the SQL is loaded keeps its password.
+
+    # The installation creates the accounts that are left out here. A further account of root could take precedence over the new one.
+    IS_CARRIED="user <> 'root' and user not in ('mariadb.sys', 'mysql.sys', 'mysql.session', 'mysql.infoschema')
+      and not (user in ('mysql', 'healthcheck') and host in ('localhost', '127.0.0.1', '::1'))"
+    ACCOUNTS="from mysql.user where $IS_CARRIED"
+    ACCOUNT="concat(quote(user), '@', quote(host))"
+
+    # Functions of awk that take statements of SHOW GRANTS apart.
+    GRANT_FUNCTIONS='
+    # Returns the position of the word outside of quoted names, or 0.
+    function find(text, word,    i, is_quoted) {
+      for (i = 1; i <= length(text); i++) {
+        if (substr(text, i, 1) == "`") is_quoted = !is_quoted
+        else if (!is_quoted && substr(text, i, length(word)) == word) return i
+      }
+      return 0
+    }
+    # Returns one statement for each column and for each dynamic privilege, so that one that no longer exists does not take the others with it.
+    function split_grant(statement,    on, list, target, result, i, privilege, columns) {
+      on = find(statement, " ON ")
+      if (!on || statement !~ /^GRANT /) return statement "\n"
+      list = substr(statement, 7, on - 7) ","
+      target = substr(statement, on) "\n"
+      if (list !~ /\(|,[A-Z]/) return statement "\n"
+      while (match(list, /^[^,(]+/)) {
+        privilege = substr(list, 1, RLENGTH)
+        list = substr(list, RLENGTH + 1)
+        if (list ~ /^\(/) {
+          i = find(list, ")")
+          columns = substr(list, 2, i - 2) ", "
+          list = substr(list, i + 1)
+          for (; (i = find(columns, ", ")); columns = substr(columns, i + 2)) result = result "GRANT " privilege "(" substr(columns, 1, i - 1) ")" target
+        } else result = result "GRANT " privilege target
+        sub(/^, ?/, "", list)
+      }
+      return result
+    }'
+
+    # for_object_grants EXPRESSION TEST prints the expression for each grant on a table, column or routine whose object `exists`, or `not exists`.
+    # The server keeps the privileges on an object that was dropped, but refuses to grant them again.
+    # Each object is looked up by its name, because MariaDB would open every table for a join.
+    for_object_grants() {
+      in_table="' where table_schema = ', quote(db), ' and table_name = ', quote(table_name)"
+      on_table="' ON ', $(identifier db), '.', $(identifier table_name)"
+      run_generated "select concat('select ', quote($1), ' from dual where $2 (select 1 from information_schema.', place, ');') from (
+        select user, host, db, convert(concat($on_table) using utf8mb4) object,
+          convert(concat('tables', $in_table, $(bytes " and not $is_invalid_view")) using utf8mb4) place from mysql.tables_priv where table_priv <> ''
+        union all select user, host, db, convert(concat(' (', $(identifier column_name), ')', $on_table) using utf8mb4),
+          convert(concat('columns', $in_table, ' and column_name = ', quote(column_name)) using utf8mb4) from mysql.columns_priv
+        union all select user, host, db, convert(concat(' ON ', routine_type, ' ', $(identifier db), '.', $(identifier routine_name)) using utf8mb4),
+          convert(concat('routines where routine_schema = ', quote(db), ' and routine_name = ', quote(routine_name),
+            ' and routine_type = ', quote(routine_type)) using utf8mb4) from mysql.procs_priv
+        ) grants where $IS_CARRIED"
+    }
+
+    # Dumps scheduled events with their true status. Only the member on which an event was created or altered knows that. On all others, it is
+    # "replica side disabled", whether it is enabled or not.
+
+    EVENTS="from information_schema.events where $(is_users event_schema)"
+    EVENT="concat($(identifier event_schema), '.', $(identifier event_name))"
+    IS_REPLICATED="status not in ('ENABLED', 'DISABLED')"
+
+    # Names what a server has and its dump does not carry.
+
+    SYSTEM_TABLES='.*_(priv|stats|cost|log)|component|db|default_roles|event|func|global_grants|host|password_history|plugin|proc|servers|user'
+    SYSTEM_TABLES="$SYSTEM_TABLES|(gtid|help|ndb|replication|roles?|slave|time|wsrep)_.*|sys_config|transaction_registry"
+
+    # The task inventory. It prints no identity, because server_uuid differs between the members and the name of a group comes from the configuration.
+
+    # objects DATABASE KIND NAME REST_OF_QUERY prints a query for lines of the inventory.
+    objects() { lines "select 'object', $(one_line "$1"), $2, $(one_line "$3") $4;"; }
+
+    print_database_queries() {
+      lines "select 'database', $(one_line name), sum(size), sum(estimate) from (select cast(schema_name as binary) name, 0 size, 0 estimate $DATABASES
+        union all select cast(table_schema as binary), coalesce(data_length + index_length, 0), coalesce(table_rows, 0) $TABLES) sizes group by name;"
+      objects table_schema "case table_type when 'BASE TABLE' then 'table' when 'SYSTEM VERSIONED' then 'system-versioned table' else lower(table_type) end" \
+        table_name "$RELATIONS and not $is_invalid_view"
+      objects table_schema "'index'" "concat(table_name, '.', index_name)" "from information_schema.statistics where $(is_users table_schema) and seq_in_index = 1"
+      constraints="from information_schema.table_constraints where $(is_users table_schema) and constraint_type"
+      objects table_schema "'foreign key'" "concat(table_name, '.', constraint_name)" "$constraints = 'FOREIGN KEY'"
+      # The server names some check constraints and partitions anew, so those are only counted for each table.
+      objects table_schema "'check constraint'" "concat('of ', table_name)" "$constraints = 'CHECK'"
+      objects table_schema "'partition'" "concat('of ', table_name)" "from information_schema.partitions where $(is_users table_schema) and partition_name is not null"
+      objects trigger_schema "'trigger'" trigger_name "from information_schema.triggers where $(is_users trigger_schema)"
+      objects routine_schema 'lower(routine_type)' routine_name "from information_schema.routines where $(is_users routine_schema)"
+      # An event with an end may have been dropped or disabled by the time of a restore.
+      is_endless="event_type = 'RECURRING' and ends is null"
+      objects event_schema "'event'" event_name "$EVENTS and (on_completion = 'PRESERVE' or $is_endless)"
+      objects event_schema "'enabled event'" event_name "$EVENTS and status = 'ENABLED' and $is_endless"
+    }
+
+    # Grants are named by their object, because the names of privileges change between versions.
+    print_account_queries() {
+      name="concat(user, '@', host)"
+      objects "''" "'account'" "$name" "$ACCOUNTS and user <> 'PUBLIC'"
+      objects "''" "'grant'" "concat('ON ', $(identifier db), '.* TO ', $name)" "from mysql.db where $IS_CARRIED"
+      objects "''" "'grant'" "concat('ON *.* TO ', $name)" "$ACCOUNTS and concat('''', user, '''@''', host, '''') in
+        (select cast(grantee as binary) from information_schema.user_privileges where privilege_type <> 'USAGE')"
+      if $is_mysql_8; then
+        objects "''" "'granted role'" "concat(role, ' TO ', $name)" "from (select from_user role, to_user user, to_host host from mysql.role_edges) edges where $IS_CARRIED"
+        objects "''" "'default role'" "concat(default_role_user, ' OF ', $name)" "from mysql.default_roles where $IS_CARRIED"
+      elif $is_mariadb; then
+        objects "''" "'granted role'" "concat(role, ' TO ', $name)" "from mysql.roles_mapping where $IS_CARRIED"
+        objects "''" "'default role'" "concat(default_role, ' OF ', $name)" "$ACCOUNTS
+          and (cast(default_role as binary), user, host) in (select cast(role as binary), user, host from mysql.roles_mapping)"
+      fi
+    }
+
+    inventory() {
+      printf 'version\t%s\n' "$version"
+      find_invalid_views
+      print_database_queries | run_input --quick
+      $sees_everything || return 0
+      print_account_queries | run_input --quick
+      for_object_grants "concat('object\\t\\tgrant\\t', $(one_line "concat(ltrim(object), ' TO ', user, '@', host)"))" exists
+    }
+
+    # The digests with which a migration compares two databases. They depend neither on the order of rows, nor on how a version stores them.
+    # Generated columns are left out, because a load computes them anew.
+
+    list_digests() {
+      echo digests
+      label="concat('digest\\ttable ', $(one_line "concat(table_schema, '.', table_name)"), '\\t')"
+      # Each value has its length in front of it, so that no text can pass for the next column or for NULL.
+      # The text of a FLOAT has only six digits, also in a dump, so it would hide what the dump has rounded.
+      column="concat($(identifier column_name), if(data_type = 'float', ' + 0e0', ''))"
+      value="concat('ifnull(concat(length(', $column, '), '':'', cast(', $column, ' as binary)), ''-'')')"
+      queries=$(query "select concat('select concat(x''', hex($label), ''', count(*), '' '', ifnull(sum(cast(conv(left(md5(concat(',
+          group_concat($value order by cast(column_name as binary)), ')), 15), 16, 10) as unsigned)), 0)) from ', $TABLE, ';')
+        from information_schema.columns where $(is_users table_schema) and extra not like '% GENERATED%'
+          and (cast(table_schema as binary), cast(table_name as binary)) in (select cast(table_schema as binary), cast(table_name as binary) $TABLES)
+        group by cast(table_schema as binary), cast(table_name as binary), table_schema, table_name;
+        select concat('select concat(x''', hex(concat('digest\\tsequence ', $(one_line "concat(table_schema, '.', table_name)"), '\\t')),
+          ''', next_not_cached_value) from ', $TABLE, ';') $RELATIONS and table_type = 'SEQUENCE'")
+      lines "set time_zone = '+00:00';" "$queries" | run_input --quick
+    }
+
+    connect
+    inventory
+    [ "${GUARDIAN_DIGESTS:-}" != true ] || list_digests
   drill.sh: |
     #!/bin/sh
     # The commands of `guardian drill`, which runs them only in its own copy of the database.

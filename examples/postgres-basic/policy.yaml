@@ -35,7 +35,7 @@ data:
       dump: {script: backup.sh, timeout: 12h}
       load: {script: backup.sh, target: "role:primary", timeout: 24h}
       verify: {script: backup.sh, target: "role:primary", timeout: 12h}
-      inventory: {script: backup.sh, target: "role:primary", timeout: 10m}
+      inventory: {script: compare.sh, target: "role:primary", timeout: 10m}
       preflight: {script: preflight.sh}
       store-password: {script: store-password.sh, target: "role:primary", timeout: 2m}
       reindex-collations: {script: reindex-collations.sh, target: "role:primary", timeout: 24h}
@@ -140,6 +140,14 @@ data:
 
     stop_for_old_data() { stop "$1 would start empty in $2, although there is a database in $other."; }
 
+    # refuse_half_swapped FOLDER keeps a server from starting while a restore or a migration has moved only some files of its volume.
+    refuse_half_swapped() {
+      find_mount "$1"
+      [ -e "$mount_point/.guardian-exchange/half-swapped" ] || return 0
+      echo "A restore or a migration has moved only some of the files in $mount_point. Nothing was changed. Run guardian exchange continue." >&2
+      exit 1
+    }
+
     is_database() { [ -s "$1/PG_VERSION" ] && [ -e "$1/global/pg_control" ]; }
 
     # Some images have several versions, and choose or upgrade by themselves.
@@ -163,6 +171,7 @@ data:
 
     folder=${GUARDIAN_FOLDER:-${PGDATA:-}}
     [ -n "$folder" ] || exit 0
+    refuse_half_swapped "$folder"
     server=$(postgres --version 2> /dev/null | sed -n 's/^postgres (PostgreSQL) \([0-9][0-9]\).*/\1/p')
 
     if is_database "$folder"; then
@@ -2462,6 +2471,8 @@ data:
       override statement_timeout=0 lock_timeout=0 idle_in_transaction_session_timeout=0 default_transaction_read_only=off role=none \
         'default_transaction_isolation=read\ committed' search_path=pg_catalog standard_conforming_strings=on client_min_messages=error \
         quote_all_identifiers=off exit_on_error=off jit=off
+      # The hidden server of a migration has no standby that could acknowledge a commit.
+      [ "${GUARDIAN_HIDDEN:-}" != true ] || override synchronous_commit=local
       [ "$version" -lt 140000 ] || override idle_session_timeout=0
       [ "$version" -lt 170000 ] || override transaction_timeout=0
       answer=$(query "select current_setting('is_superuser'), pg_is_in_recovery()")
@@ -3060,15 +3071,26 @@ data:
     # Succeeds for a database that has to be loaded under its own name: pg_dumpall connects by name, and pg_cron checks the name.
     is_loaded_in_place() { [ -z "$key" ] || has_extension "$1" pg_cron; }
 
+    # Prints the encoding and the locale of a database. In a migration, one that had the default locale of the old server gets that of this
+    # server, if it suits the encoding.
+    options_of() {
+      own=$(listed "database $1")
+      if [ "${GUARDIAN_MIGRATION:-}" = true ] && [ "$own" = "$(listed "database $TEMPLATE1")" ]; then
+        default=$(query "select $CREATE_OPTIONS from pg_database d where datname = 'template0'") encoding=${own%% lc_collate *}
+        case $default in "$encoding "* | *" lc_collate 'C' lc_ctype 'C'"*) own="$encoding lc_collate ${default#* lc_collate }";; esac
+      fi
+      printf '%s\n' "$own"
+    }
+
     # Creates the database that takes the name of this one until the load ends, and prints its ID. It prints nothing if none is needed.
     prepare_database() {
       if [ -n "$key" ]; then
-        create_database "$(staging_of "$1")" "$(listed "database $1")" || return
+        create_database "$(staging_of "$1")" "$(options_of "$1")" || return
         if is_loaded_in_place "$1"; then
           staging_of "$1"
         elif [ "$1" = "$TEMPLATE1" ]; then
           # A new database would inherit the trigger of a placeholder.
-          create_database "$(placeholder_of "$1")" "$(listed "database $1") is_template true" && placeholder_of "$1"
+          create_database "$(placeholder_of "$1")" "$(options_of "$1") is_template true" && placeholder_of "$1"
         elif is_among "$1" "$leaving" && ! is_among "$1" "$with_repmgr"; then
           create_placeholder "$(placeholder_of "$1")" && placeholder_of "$1"
         fi
@@ -3312,6 +3334,365 @@ data:
       select concat_ws(E'\\t', 'object', :'database', kind, $(field name)) from ($OBJECTS) objects (kind, name);
       \\endif"
 
+    inventory() {
+      require_open_databases
+      ids=$(database_ids)
+      query "$SERVER_INVENTORY"
+      for id in $ids; do query_in "$id" "$DATABASE_INVENTORY" || fail "The catalog of the database $(name_of "$id") cannot be read."; done
+    }
+
+    connect
+    run_task
+  compare.sh: |
+    #!/bin/sh
+    # The task inventory of backup.sh. For a migration, it also prints settings, and digests of the data.
+    set -eu
+    # Finds the login and the server, and has the calls of psql. PGUSER and PGPASSWORD are tried first.
+    # find_setting NAME... sets `value` to the first of these variables that is set, or to the content of the file that NAME_FILE names.
+    # It fails if there is none.
+    find_setting() {
+      for name; do
+        eval "value=\${$name:-} value_file=\${${name}_FILE:-}"
+        if [ -z "$value" ] && [ -r "$value_file" ]; then value=$(cat "$value_file"); fi
+        if [ -n "$value" ]; then return 0; fi
+      done
+      return 1
+    }
+
+    # read_lock_file DIRECTORY has the client use the socket and the port of the server that runs in this data directory.
+    read_lock_file() {
+      [ -r "$1/postmaster.pid" ] || return 1
+      { read -r _ && read -r directory && read -r _ && read -r port && read -r socket; } < "$1/postmaster.pid" || return 1
+      data_directory=$directory
+      export PGHOST="${socket:-127.0.0.1}" PGPORT="$port"
+      unset PGHOSTADDR
+    }
+
+    # Finds the server of this container. Without PGDATA, it uses the fact that each process of PostgreSQL works in the data directory.
+    find_server() {
+      if [ -n "${PGDATA:-}" ] && read_lock_file "$PGDATA"; then return; fi
+      for process in /proc/[0-9]*; do
+        if read_lock_file "$process/cwd"; then return; fi
+      done
+      return 1
+    }
+
+    # Sets `user` and `password` to the superuser of Patroni or the image. Some images name it apart from the application's user.
+    find_superuser() {
+      user=postgres
+      if find_setting PATRONI_SUPERUSER_PASSWORD PGPASSWORD_SUPERUSER; then
+        user=${PATRONI_SUPERUSER_USERNAME:-${PGUSER_SUPERUSER:-postgres}} password=$value
+      elif find_setting POSTGRES_POSTGRES_PASSWORD POSTGRESQL_POSTGRES_PASSWORD POSTGRESQL_ADMIN_PASSWORD; then
+        password=$value
+      else
+        find_image_user
+      fi
+    }
+
+    find_image_user() {
+      find_setting POSTGRES_USER POSTGRESQL_USERNAME POSTGRES_USERNAME POSTGRESQL_USER || value=postgres
+      user=$value
+      find_setting POSTGRES_PASSWORD POSTGRESQL_PASSWORD || true
+      password=$value
+    }
+
+    find_superuser
+    # If only one of PGUSER and PGPASSWORD is set, it may be that of the application's user.
+    if [ -n "${PGUSER:-}" ]; then
+      [ "$PGUSER" = "$user" ] || find_image_user
+    else
+      [ "${PGPASSWORD:-$password}" = "$password" ] || find_image_user
+    fi
+    likely_user=${PGUSER:-$user} likely_password=${PGPASSWORD:-$password}
+    export PGDATABASE=postgres PGCONNECT_TIMEOUT=3
+
+    # use_login KIND sets PGUSER and PGPASSWORD. A chart may set variables that its image ignores, so the likely login can be the wrong one.
+    use_login() {
+      case $1 in
+        superuser) find_superuser;;
+        image) find_image_user;;
+        postgres) find_image_user; user=postgres;;
+        *) user=$likely_user password=$likely_password;;
+      esac
+      export PGUSER="$user" PGPASSWORD="$password"
+    }
+
+    # The kind of login that has worked last, so that the server does not log a failed one at each check.
+    LOGIN_FILE=/guardian/login
+    if [ -r $LOGIN_FILE ] && read -r login < $LOGIN_FILE; then use_login "$login"; else use_login likely; fi
+
+    # choose_login COMMAND... runs a query with this command for each login of the pod, and keeps the first one that the server accepts.
+    choose_login() {
+      tried=''
+      for login in likely superuser image postgres; do
+        use_login $login
+        case $tried in *"|$PGUSER|$PGPASSWORD|"*) continue;; esac
+        tried="$tried|$PGUSER|$PGPASSWORD|"
+        if login_error=$("$@" 'select 1' 2>&1); then
+          echo $login 2> /dev/null > $LOGIN_FILE || true
+          return 0
+        fi
+        is_refusal "$login_error" || break
+      done
+      use_login likely
+      return 1
+    }
+
+    # This query gives 0 in a standby, and the timeline in a primary. The timeline grows with each promotion.
+    TIMELINE="select case when pg_is_in_recovery() then 0 else ('x' || left(pg_walfile_name(pg_current_wal_lsn()), 8))::bit(32)::int end"
+
+    fail() { echo "$1" >&2; exit 1; }
+
+    # It has the time at which the server refused all logins of the hooks, until it accepts one again.
+    REFUSAL_FILE=/guardian/login-refused
+
+    # If the socket admits only the Unix user of the server, it uses TCP.
+    ask_server() {
+      find_server || true
+      { error=$(psql -XAtqwc "$1" 2>&1 >&3) && return; } 3>&1
+      case $error in *"Peer authentication failed"*) { error=$(psql -h 127.0.0.1 -XAtqwc "$1" 2>&1 >&3) && return; } 3>&1;; esac
+      echo "$error" >&2
+      return 1
+    }
+
+    # Succeeds if this message of psql means that the server runs, and does not accept the login.
+    is_refusal() {
+      case $1 in *"authentication failed"* | *"no password supplied"* | *pg_hba.conf* | *"does not exist"* | *certificate*) return 0;; esac
+      return 1
+    }
+
+    # The common parts of the tasks dump, load, verify and inventory. The script that includes this file has a function for each task, and `fail`.
+    #
+    # GUARDIAN_DATABASE names the one database that `load` restores. With GUARDIAN_REPLACE=true, `load` replaces existing data, and
+    # `dump` saves that data first, even if an earlier load has left it incomplete.
+
+    # The first line of a dump is HEADER with the kind of the database. The number is the version of the format.
+    HEADER='-- stateful-guardian dump 1'
+    END_MARK='stateful-guardian: end of dump'
+    # This file exists from the first change that `load` makes until it has succeeded.
+    INCOMPLETE=/guardian/load-is-incomplete
+
+    # The sessions of the backup tasks. The name of a database can have any characters, so these scripts pass it around as an ID: its bytes
+    # in hexadecimal digits.
+    export LC_ALL=C PGCLIENTENCODING=SQL_ASCII PGAPPNAME=stateful-guardian
+
+    id_of() { printf %s "$1" | od -An -v -tx1 | tr -d ' \n'; }
+    uri_of() { echo "postgresql:///$(echo "$1" | sed 's/../%&/g')"; }
+    # Prints the name in the quotes of a psql command. With an E in front, that is an SQL string.
+    quoted() { printf "'%s'" "$(echo "$1" | sed 's/../\\x&/g')"; }
+    # Prints the name for a message.
+    name_of() { query "select to_json(E$(quoted "$1")::text)"; }
+
+    POSTGRES=$(id_of postgres) TEMPLATE1=$(id_of template1)
+    # `query` connects to this database.
+    home=$POSTGRES
+
+    # run_in ID runs standard input. A terse error quotes neither a row nor a statement.
+    run_in() { psql -XAtqw -v ON_ERROR_STOP=1 -v VERBOSITY=terse -d "$(uri_of "$1")"; }
+    query_in() { printf '%s\n' "$2" | run_in "$1"; }
+    query() { query_in "$home" "$1"; }
+
+    override() { for setting; do PGOPTIONS="${PGOPTIONS:-} -c $setting"; done; }
+
+    connect() {
+      find_server || true
+      unset PGOPTIONS PGSERVICE
+      # The login of the other hooks may be that of the application.
+      use_login likely
+      answer=$(psql -XAtqwc '' 2>&1) || true
+      if is_refusal "$answer" && choose_login ask_server; then answer=$(psql -XAtqwc '' 2>&1) || true; fi
+      case $answer in *"Peer authentication failed"*) export PGHOST=127.0.0.1;; esac
+      # A busy server may take longer to accept a connection than the hooks can wait.
+      export PGCONNECT_TIMEOUT=30 PGOPTIONS=''
+      version=$(query '\echo :SERVER_VERSION_NUM')
+      # These options take precedence over the defaults of the server, its databases and its roles.
+      override statement_timeout=0 lock_timeout=0 idle_in_transaction_session_timeout=0 default_transaction_read_only=off role=none \
+        'default_transaction_isolation=read\ committed' search_path=pg_catalog standard_conforming_strings=on client_min_messages=error \
+        quote_all_identifiers=off exit_on_error=off jit=off
+      # The hidden server of a migration has no standby that could acknowledge a commit.
+      [ "${GUARDIAN_HIDDEN:-}" != true ] || override synchronous_commit=local
+      [ "$version" -lt 140000 ] || override idle_session_timeout=0
+      [ "$version" -lt 170000 ] || override transaction_timeout=0
+      answer=$(query "select current_setting('is_superuser'), pg_is_in_recovery()")
+      is_standby=${answer#*|}
+      [ "${answer%|*}" = on ] || fail "The user $PGUSER is not a superuser. Set PGUSER and PGPASSWORD in the container to those of one."
+      # A trigger on login could write, or reject the session.
+      [ "$version" -lt 170000 ] || override event_triggers=off
+    }
+
+    # The parts of queries that several tasks have to agree on.
+
+    # `load` works in databases whose names begin with WORK. The one with exactly this name exists until a load has succeeded.
+    WORK=stateful_guardian_load
+    WORK_ID=$(id_of $WORK)
+    # The full policy creates this role for the time of a switchover.
+    SWITCHOVER_ROLE=stateful_guardian_switchover
+
+    ID="encode(textsend(datname), 'hex')"
+    # The limit -2 marks what an interrupted DROP DATABASE has left.
+    DATABASES="from pg_database where datname <> 'template0' and datconnlimit <> -2 and not starts_with(datname, '$WORK')"
+
+    # is_users CATALOG OID prints the condition that neither initdb nor an extension has created an object.
+    is_users() { echo "$2 >= 16384 and not exists (select from pg_depend where classid = '$1'::regclass and objid = $2 and deptype = 'e')"; }
+
+    # The tables and materialized views that can have rows of the user.
+    TABLES="from pg_class c where relkind in ('r', 'm') and relispopulated and relpersistence <> 't' and $(is_users pg_class c.oid)"
+
+    # The tables of extensions. `filter` is the WHERE clause for the rows that pg_dump writes, and `creators` has the transactions that
+    # have created or updated the extension. The tables of repmgr describe the installation, and those of TimescaleDB other tables.
+    EXTENSION_TABLES="from (
+      select c.oid::regclass as name, extname, creators, (select min(age(x::xid)) from unnest(creators) x) as extension_age,
+        coalesce(extcondition[array_position(extconfig, c.oid)], 'where false') as filter
+      from pg_extension e
+      cross join lateral (select array_agg(distinct d.xmin::text) || e.xmin::text from pg_depend d
+        where refclassid = 'pg_extension'::regclass and refobjid = e.oid and deptype = 'e') history (creators)
+      join pg_depend on refclassid = 'pg_extension'::regclass and refobjid = e.oid and deptype = 'e' and classid = 'pg_class'::regclass
+      join pg_class c on c.oid = objid and relkind = 'r' and (relpersistence = 'p' or not pg_is_in_recovery())
+      where extname not in ('repmgr', 'timescaledb')) extension_tables"
+
+    HAS_REPMGR="exists (select from pg_extension where extname = 'repmgr')"
+    # Such a database belongs to the installation, whose repmgrd depends on it.
+    IS_ONLY_FOR_REPMGR="($HAS_REPMGR and current_database() not in ('postgres', 'template1')
+      and not exists (select from pg_class c where relkind in ('r', 'p', 'm', 'v', 'f', 'S') and relpersistence <> 't' and $(is_users pg_class c.oid))
+      and not exists (select from pg_proc p where $(is_users pg_proc p.oid)) and not exists (select from pg_largeobject_metadata))"
+
+    database_ids() { query "select $ID $DATABASES and ${1:-true} order by datname"; }
+
+    require_open_databases() {
+      closed=$(query "select string_agg(to_json(datname)::text, ', ') $DATABASES and not datallowconn")
+      [ -z "$closed" ] || fail "The database $closed cannot be read, because it has ALLOW_CONNECTIONS false."
+    }
+
+    # The task inventory. It leaves out what a correct restore may name differently: the members of extensions, the constraints and triggers
+    # that a partition inherits, and the chunks of TimescaleDB, which its jobs compress and drop.
+
+    # field TEXT prints an SQL expression without tabs and line breaks.
+    field() { printf '%s\n' "translate($1, E'\\t\\n\\r', '   ')"; }
+
+    # grants_in ACL OWNER prints a subquery with a row for each grantee. Version 17 adds MAINTAIN to ALL PRIVILEGES.
+    grants_in() {
+      echo "lateral (select string_agg(distinct privilege_type, ', ') as privileges, case grantee when 0 then 'PUBLIC' else grantee::regrole::text end as grantee
+        from aclexplode(nullif($1, '{}')) where grantee <> $2 and privilege_type <> 'MAINTAIN' group by grantee) grants"
+    }
+
+    SERVER_INVENTORY="select E'identity\\t' || system_identifier from pg_control_system();
+      select E'version\\t' || current_setting('server_version');
+      with accounts as (select oid, rolname from pg_roles where rolname !~ '^pg_' and rolname <> '$SWITCHOVER_ROLE')
+      select E'object\\t\\t' || kind || E'\\t' || $(field name) from (
+        select 'account', rolname::text from accounts
+        union all select distinct 'membership', format('%s in %s', rolname, pg_get_userbyid(roleid)) from pg_auth_members join accounts a on a.oid = member
+        union all select 'setting', format('%s of %s', split_part(entry, '=', 1), coalesce(rolname, 'all roles'))
+          from pg_db_role_setting left join accounts a on a.oid = setrole, unnest(setconfig) entry where setdatabase = 0) objects (kind, name)"
+
+    OBJECTS="with here as (select * from pg_database where datname = current_database()),
+      schemas as (select * from pg_namespace where nspname !~ '^(pg_|_timescaledb_|information_schema\$)'),
+      relations as (select c.* from pg_class c join schemas s on s.oid = relnamespace
+        where relkind in ('r', 'p', 'v', 'm', 'S', 'f') and $(is_users pg_class c.oid)
+          and not exists (select from pg_depend owned join pg_depend e on (e.classid, e.objid) = (owned.refclassid, owned.refobjid) and e.deptype = 'e'
+            where relkind = 'S' and owned.classid = 'pg_class'::regclass and owned.objid = c.oid)),
+      routines as (select p.* from pg_proc p join schemas s on s.oid = pronamespace where $(is_users pg_proc p.oid)
+        and not exists (select from pg_depend where classid = 'pg_proc'::regclass and objid = p.oid and deptype = 'i'))
+      select 'schema', nspname::text from schemas s where $(is_users pg_namespace s.oid)
+      union all select 'extension', extname from pg_extension
+      union all select case relkind when 'v' then 'view' when 'm' then 'materialized view' when 'S' then 'sequence' when 'f' then 'foreign table' else 'table' end,
+        oid::regclass::text from relations
+      union all select 'index', indexrelid::regclass::text from pg_index join relations r on r.oid = indrelid where indisvalid
+      union all select 'constraint', format('%I on %s', conname, conrelid::regclass) from pg_constraint join relations r on r.oid = conrelid
+        where contype in ('c', 'f', 'p', 'u', 'x') and conislocal and conparentid = 0
+      union all select case tgenabled when 'D' then 'disabled trigger' else 'trigger' end, format('%I on %s', tgname, tgrelid::regclass)
+        from pg_trigger join relations r on r.oid = tgrelid where not tgisinternal and tgparentid = 0
+      union all select 'rule', format('%I on %s', rulename, ev_class::regclass) from pg_rewrite join relations r on r.oid = ev_class where rulename <> '_RETURN'
+      union all select 'row security', oid::regclass::text from relations where relrowsecurity
+      union all select 'policy', format('%I on %s', polname, polrelid::regclass) from pg_policy join relations r on r.oid = polrelid
+      union all select case prokind when 'p' then 'procedure' when 'a' then 'aggregate' else 'function' end, oid::regprocedure::text from routines
+      union all select 'type', t.oid::regtype::text from pg_type t join schemas s on s.oid = typnamespace where $(is_users pg_type t.oid)
+        and (typtype in ('d', 'e', 'r') or typrelid in (select oid from pg_class where relkind = 'c'))
+      union all select o.type, o.identity from (
+        $(for catalog in collation:collnamespace conversion:connamespace operator:oprnamespace opclass:opcnamespace statistic_ext:stxnamespace \
+          ts_config:cfgnamespace ts_dict:dictnamespace; do
+          echo "select tableoid, oid from pg_${catalog%:*} x where ${catalog#*:} in (select oid from schemas) and $(is_users "pg_${catalog%:*}" x.oid) union all"
+        done)
+        $(for catalog in event_trigger foreign_data_wrapper foreign_server publication user_mapping; do
+          echo "select tableoid, oid from pg_$catalog x where $(is_users "pg_$catalog" x.oid) union all"
+        done)
+        select tableoid, oid from pg_default_acl where defaclnamespace = 0 or defaclnamespace in (select oid from schemas)
+        union all select tableoid, oid from pg_publication_rel where prrelid in (select oid from relations)) others, pg_identify_object(tableoid, oid, 0) o
+      union all select 'large objects', 'at least one' where exists (select from pg_largeobject_metadata)
+      union all select 'grant', format('%s on %s to %s', privileges, oid::regclass, grantee) from relations, $(grants_in relacl relowner)
+      union all select 'grant', format('%s on %s (%I) to %s', privileges, attrelid::regclass, attname, grantee)
+        from relations r join pg_attribute on attrelid = r.oid and attacl is not null and not attisdropped, $(grants_in attacl relowner)
+      union all select 'grant', format('%s on %s to %s', privileges, oid::regprocedure, grantee) from routines, $(grants_in proacl proowner) where grantee <> 'PUBLIC'
+      union all select 'grant', format('%s on schema %I to %s', privileges, nspname, grantee) from schemas s, $(grants_in nspacl nspowner)
+        where $(is_users pg_namespace s.oid) or nspname = 'public' and grantee <> 'PUBLIC'
+      union all select 'grant', format('%s on the database to %s', privileges, grantee) from here, $(grants_in datacl datdba)
+      union all select 'setting', split_part(entry, '=', 1) || case setrole when 0 then '' else ' of ' || pg_get_userbyid(setrole) end
+        from here join pg_db_role_setting on setdatabase = here.oid, unnest(setconfig) entry where entry not like 'timescaledb.restoring=%'"
+
+    # The size is that of the user's tables and large objects. The catalogs would hide the loss of a small database.
+    DATABASE_INVENTORY="select not $IS_ONLY_FOR_REPMGR as is_wanted, getdatabaseencoding() not in ('SQL_ASCII', 'MULE_INTERNAL') as is_convertible \\gset
+      \\if :is_wanted
+      select $(field 'current_database()') as database \\gset
+      select concat_ws(E'\\t', 'database', :'database', coalesce(sum(pg_table_size(oid)), 0) + pg_relation_size('pg_largeobject'),
+        coalesce(sum(greatest(reltuples::bigint, pg_stat_get_live_tuples(oid))), 0)) $TABLES;
+      \\if :is_convertible
+      \\encoding UTF8
+      \\endif
+      \\set FETCH_COUNT 5000
+      select concat_ws(E'\\t', 'object', :'database', kind, $(field name)) from ($OBJECTS) objects (kind, name);
+      \\endif"
+
+    inventory() {
+      require_open_databases
+      ids=$(database_ids)
+      query "$SERVER_INVENTORY"
+      for id in $ids; do query_in "$id" "$DATABASE_INVENTORY" || fail "The catalog of the database $(name_of "$id") cannot be read."; done
+    }
+
+    # The digests with which a migration compares two databases. They depend neither on the order of rows and columns, nor on the settings
+    # of a server. Materialized views and generated columns are left out, because a load computes them anew.
+
+    # digest_label WHAT prints an SQL expression for the beginning of a line.
+    digest_label() { printf '%s\n' "E'digest\\t' || $(field "$1 || ' in ' || current_database()") || E'\\t'"; }
+
+    # print_table_digests SHARE SHARES prints the queries for one of several sessions.
+    print_table_digests() {
+      printf '%s\n' "select format('select %L || count(*) || '' '' || coalesce(sum(hashtextextended(row(%s)::text collate \"C\", 0)), 0) from only %s t',
+          $(digest_label "'table ' || oid::regclass::text"),
+          (select string_agg(format('t.%I', attname), ', ' order by attname collate \"C\") from pg_attribute
+            where attrelid = c.oid and attnum > 0 and not attisdropped and attgenerated = ''), oid::regclass)
+        $TABLES and relkind = 'r' and abs(hashoid(oid) % $2) = $1 \\gexec"
+    }
+
+    # A load fills the holes in a large object with zeros.
+    print_other_digests() {
+      printf '%s\n' "select format('select %L || last_value || '' '' || is_called from %s', $(digest_label "'sequence ' || oid::regclass::text"), oid::regclass)
+        from pg_class c where relkind = 'S' and relpersistence <> 't' and $(is_users pg_class c.oid) \\gexec
+        select $(digest_label "'large objects'") || (select count(*) from pg_largeobject_metadata) || ' ' ||
+          coalesce(sum(hashtextextended(row(loid, pageno, btrim(data, '\\x00'))::text collate \"C\", 0)), 0)
+        from pg_largeobject where btrim(data, '\\x00') <> '';"
+    }
+
+    # Each session writes to a file of its own, or their lines could mix.
+    list_digests() (
+      override DateStyle=ISO IntervalStyle=postgres TimeZone=UTC extra_float_digits=3 bytea_output=hex lc_monetary=C row_security=off
+      shares=$(nproc 2> /dev/null || echo 2)
+      [ "$shares" -le 4 ] || shares=4
+      files=$(mktemp -d /guardian/digests.XXXXXX 2> /dev/null || mktemp -d)
+      trap 'rm -rf "$files"' EXIT
+      echo digests
+      for id in $ids; do
+        sessions='' has_failed=''
+        for share in $(seq 0 $((shares - 1))); do
+          print_table_digests "$share" "$shares" | run_in "$id" > "$files/$share" &
+          sessions="$sessions $!"
+        done
+        print_other_digests | run_in "$id" || has_failed=yes
+        for session in $sessions; do wait "$session" || has_failed=yes; done
+        [ -z "$has_failed" ] || fail "A table in the database $(name_of "$id") cannot be read."
+        cat "$files"/*
+      done
+    )
+
     # What another version or chart may change. Commands, connection strings and the texts of extensions can have passwords.
     SERVER_PROPERTIES="select concat_ws(E'\\t', 'property', $(field name), $(field value)) from (
         select 'setting ' || name, case when vartype <> 'string' or name !~ '(command|conninfo)\$|[.]' then current_setting(name)
@@ -3341,16 +3722,10 @@ data:
       query "$SERVER_PROPERTIES"
     }
 
-    inventory() {
-      require_open_databases
-      ids=$(database_ids)
-      query "$SERVER_INVENTORY"
-      for id in $ids; do query_in "$id" "$DATABASE_INVENTORY" || fail "The catalog of the database $(name_of "$id") cannot be read."; done
-      [ "${GUARDIAN_PROPERTIES:-}" != true ] || list_comparable_properties
-    }
-
     connect
-    run_task
+    inventory
+    [ "${GUARDIAN_DIGESTS:-}" != true ] || list_digests
+    [ "${GUARDIAN_PROPERTIES:-}" != true ] || list_comparable_properties
   drill.sh: |
     #!/bin/sh
     # The commands of `guardian drill`, which runs them only in its own copy of the database. The clients use the login of the hooks,

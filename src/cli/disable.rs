@@ -43,6 +43,7 @@ pub(super) struct Args {
 
 pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
     connection.run(async |cluster| {
+        disable::refuse_during_exchange(&cluster, &args.namespace).await?;
         // The questions come before any change, because pods will be restarted, or may never start again.
         let mut guarded = Vec::new();
         if args.eject {

@@ -1,4 +1,4 @@
-//! `guardian migrate`: rehearses the move of a database to another major version or another chart.
+//! `guardian migrate`: rehearses the move of a database to another major version or another chart, and carries it out.
 
 use std::io::{self, Write};
 use std::path::PathBuf;
@@ -9,6 +9,7 @@ use guardian_core::migration::{Report, Room, Times};
 use guardian_core::quantity::counted;
 use serde_json::{Value, json};
 
+use super::flags::schedule::moved;
 use super::flags::target::{Target, WithoutVolumes};
 use super::flags::{duration, set_name};
 use super::output::Output;
@@ -16,22 +17,26 @@ use crate::ops::connection::Connection;
 use crate::ops::failure::Failure;
 use crate::ops::manifests;
 use crate::ops::messages::printable;
-use crate::ops::migrate::{Change, Ended, Migration};
+use crate::ops::migrate::{self, Change, Ended, Migration};
 
-/// Rehearse a major upgrade or a move to another chart, with your real data
+/// Rehearse a major upgrade or a move to another chart with your real data, or carry it out
 ///
 /// Starts the new image or chart as an isolated copy in a temporary namespace, loads a dump of the running database, and compares the two.
-/// It prints how long writes would have to pause, the room that is needed, and what would differ. At the end it deletes the namespace,
+/// It prints how long the database would pause, the room that is needed, and what would differ. At the end it deletes the namespace,
 /// also after Ctrl-C.
 ///
 /// The database keeps running. It need not be guarded, and no bucket is used. You need permission to run commands in its pods, to read its
 /// Secrets, and to create and manage a namespace.
+///
+/// With --execute, the real migration follows the rehearsal. It waits until you have upgraded the release, stops the pods, moves and compares
+/// the data, and starts the new pods. The old files are kept: see `guardian exchange`. The database has to be guarded.
 #[derive(Debug, clap::Args)]
 #[command(group = clap::ArgGroup::new("new").required(true), after_help = "\
-Exit codes: 0 the migration would work; 1 the rehearsal cannot run; 2 usage error; 3 the migration would fail or lose something; 130 or 143 the rehearsal was interrupted.
+Exit codes: 0 the migration would work, or is done; 1 the rehearsal cannot run, or the migration has not ended; 2 usage error; 3 the migration would fail or lose something; 130 or 143 the rehearsal was interrupted.
 
 Examples:
   guardian migrate -n shop postgres --image postgres:17
+  guardian migrate -n shop postgres --image postgres:17 --execute
   helm template db ./new-chart --namespace shop | guardian migrate -n shop db-postgresql -f -")]
 pub(super) struct Args {
     #[command(flatten)]
@@ -59,6 +64,15 @@ pub(super) struct Args {
     /// Do not delete the copy at the end
     #[arg(long)]
     keep: bool,
+    /// After a successful rehearsal, wait for your upgrade, and carry the migration out
+    #[arg(long)]
+    execute: bool,
+    /// With --execute: go on although the dump cannot carry everything, as the report shows it
+    #[arg(long, requires = "execute")]
+    accept_omissions: bool,
+    /// With --execute: how long to wait for your upgrade
+    #[arg(long, value_name = "DURATION", value_parser = duration(24), default_value = "30m", requires = "execute")]
+    wait: Duration,
     /// Output format
     #[arg(short = 'o', long, value_enum, default_value_t = Output::Table)]
     output: Output,
@@ -82,13 +96,19 @@ pub(super) fn run(args: &Args, connection: &Connection) -> Result<u8, Failure> {
         tests_isolation: !args.skip_isolation_test,
         timeout: args.timeout,
         keeps_namespace: args.keep,
+        executes: args.execute,
     };
     args.target.open(connection, async |set| {
         let (namespace, old) = (set.namespace.clone(), args.target.set.as_str());
         match migration.rehearse(set).await? {
             Ended::Interrupted(signal) => Ok(128 + signal),
-            Ended::Reported(new, report) => {
+            Ended::Reported(new, report, prepared) => {
                 args.output.print(|out| text(out, [old, &new], &report), || document(&namespace, [old, &new], &report))?;
+                if let Some(prepared) = prepared.filter(|_| report.obstacles.is_empty()) {
+                    let mut driver = Box::pin(prepared.begin(&report, args.accept_omissions, args.wait)).await?;
+                    say!("{}", Box::pin(migrate::resume(&mut driver)).await?);
+                    moved::follow(&driver.cluster, &namespace, &driver.exchange).await;
+                }
                 Ok(if report.obstacles.is_empty() { 0 } else { WOULD_FAIL })
             }
         }
@@ -104,17 +124,26 @@ fn text(out: &mut impl Write, [old, new]: [&str; 2], report: &Report) -> io::Res
     if let Some(verified) = &report.verified {
         writeln!(out, "Loaded: {verified}")?;
     }
+    if let Some(equal) = report.equal {
+        writeln!(out, "Equal:  {} of tables, sequences and large objects", counted(equal, "digest"))?;
+    }
     if let Some(times) = &report.times {
-        let [pause, transfer, verify, start] = [times.pause(), times.transfer, times.verify, times.start].map(seconds);
-        writeln!(out, "Pause:  {pause} s without writes: {transfer} s to copy the data, and {verify} s to verify it")?;
-        writeln!(out, "Start:  {start} s for the empty new database, which can be done before the pause")?;
-        let Room { dump, new_data, free } = report.room;
+        let [pause, transfer, compare, restarts] =
+            [times.pause(), times.transfer, 2 * times.compare, times.restarts()].map(|time| time.as_secs());
+        writeln!(
+            out,
+            "Pause:  about {pause} s: {transfer} s to copy the data, {compare} s to compare it, and {restarts} s to stop and start pods"
+        )?;
+        let Room { dump, new_data, free, .. } = report.room;
         let [dump, new_data, free] = [dump, new_data, free].map(|bytes| bytes.map_or_else(|| "unknown".to_owned(), in_units));
         writeln!(out, "Room:   new data {new_data}, dump {dump}, free on the old volumes {free}")?;
     }
-    for (title, sentences) in
-        [("What would differ", &report.differences), ("Not checked", &report.unchecked), ("What would fail", &report.obstacles)]
-    {
+    for (title, sentences) in [
+        ("What the dump cannot carry", &report.omissions),
+        ("What would differ", &report.differences),
+        ("Not checked", &report.unchecked),
+        ("What would fail", &report.obstacles),
+    ] {
         if !sentences.is_empty() {
             writeln!(out, "\n{title}:")?;
         }
@@ -129,8 +158,8 @@ fn text(out: &mut impl Write, [old, new]: [&str; 2], report: &Report) -> io::Res
 
 fn document(namespace: &str, [old, new]: [&str; 2], report: &Report) -> Value {
     let durations = |times: &Times| {
-        let [start, copy, verify, pause] = [times.start, times.transfer, times.verify, times.pause()].map(seconds);
-        json!({"start": start, "copy": copy, "verify": verify, "pause": pause})
+        let [start, copy, compare, pause] = [times.start, times.transfer, times.compare, times.pause()].map(seconds);
+        json!({"start": start, "copy": copy, "compare": compare, "pause": pause})
     };
     json!({
         "namespace": namespace,
@@ -141,6 +170,8 @@ fn document(namespace: &str, [old, new]: [&str; 2], report: &Report) -> Value {
         "seconds": report.times.as_ref().map(durations),
         "bytes": {"dump": report.room.dump, "newData": report.room.new_data, "free": report.room.free},
         "obstacles": report.obstacles,
+        "equalDigests": report.equal,
+        "omissions": report.omissions,
         "differences": report.differences,
         "unchecked": report.unchecked,
     })

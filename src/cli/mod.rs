@@ -17,6 +17,7 @@ mod dashboard;
 mod disable;
 mod drill;
 mod enable;
+mod exchange;
 mod explain;
 mod flags;
 mod guard;
@@ -92,6 +93,7 @@ enum Command {
     Backup(backup::Command),
     Restore(Box<restore::Args>),
     Migrate(migrate::Args),
+    Exchange(exchange::Args),
     Replace(replace::Args),
     Shed(shed::Args),
     Run(run::Args),
@@ -167,6 +169,7 @@ impl Cli {
             Command::Snapshot(args) => finish(snapshot::run(&args, connection)),
             Command::Backup(command) => finish(backup::run(&command, connection)),
             Command::Restore(args) => finish(restore::run(&args, connection)),
+            Command::Exchange(args) => finish(exchange::run(&args, connection).map(|()| ExitCode::SUCCESS)),
             Command::Migrate(args) => finish(migrate::run(&args, connection).map(ExitCode::from)),
             Command::Replace(args) => finish(replace::run(&args, connection)),
             Command::Shed(args) => finish(shed::run(&args, connection)),

@@ -9,6 +9,7 @@ use super::flags::job::AsJob;
 use super::flags::target::{self, Target, WithoutVolumes, new_name};
 use super::output::confirm::confirm;
 use super::output::print_manifests;
+use crate::ops::backup::postgres::replace::{self, Replacement};
 use crate::ops::backup::postgres::restore::{self as to_time, Until};
 use crate::ops::backup::postgres::source::Source;
 use crate::ops::backup::remote;
@@ -27,7 +28,10 @@ use crate::ops::set::Set;
 /// the policy's task `load`, runs the task `verify`, and compares the result with the backup's inventory. `load` refuses a database that has data, unless you
 /// add --replace. You need the permissions of `guardian run`, and either restic with its usual variables, such as RESTIC_REPOSITORY, or --secret.
 ///
-/// With --to-time: run the command first, and install the StatefulSet when it asks you to. A placeholder keeps the first pod from starting until the command
+/// With --to-time and --replace: stops the pods of the running StatefulSet, restores beside its files, swaps both, and starts the pods again. The old files
+/// are kept: see `guardian exchange`.
+///
+/// With --to-time alone: run the command first, and install the StatefulSet when it asks you to. A placeholder keeps the first pod from starting until the command
 /// has filled its volume from a base backup and the write-ahead log. It then checks that the pod runs on that data. If the moment is not archived yet, the
 /// newest log is stored first. With --to, it restores into a new pod beside the running database instead.
 ///
@@ -42,7 +46,7 @@ use crate::ops::set::Set;
   guardian restore -n shop postgres --backup latest --secret backups/restic
   guardian restore -n shop postgres --backup 4f1c9a2e --database orders --replace
   guardian restore -n staging postgres --backup 4f1c9a2e --of shop/postgres
-  guardian restore -n shop postgres --to-time 2026-11-21T16:59:59Z
+  guardian restore -n shop postgres --to-time 2026-11-21T16:59:59Z --replace
   guardian restore -n shop postgres --to-time 2026-11-21T17:59:59+01:00 --to before-the-delete
   guardian restore -n shop postgres --before-transaction 48213 --to before-the-delete
   guardian restore -n shop redis --from 20261121-120000 --to redis-copy > copy.yaml
@@ -55,10 +59,10 @@ pub(super) struct Args {
     backup: Option<String>,
     /// The moment to restore, with its offset from UTC
     #[arg(long, value_name = "TIME", value_parser = postgres::moment, groups = ["source", "moment"])]
-    #[arg(conflicts_with_all = ["backup", "database", "replace", "volumes"])]
+    #[arg(conflicts_with_all = ["backup", "database", "volumes"])]
     to_time: Option<Timestamp>,
     /// Like --to-time, for the moment just before this transaction has committed. `guardian backup transactions` lists the IDs
-    #[arg(long, value_name = "ID", groups = ["source", "moment"], conflicts_with_all = ["backup", "database", "replace", "volumes"])]
+    #[arg(long, value_name = "ID", groups = ["source", "moment"], conflicts_with_all = ["backup", "database", "volumes"])]
     before_transaction: Option<u64>,
     /// With --to-time: leave the subscriptions of logical replication enabled. They take changes away from the original, if that still runs
     #[arg(long, requires = "moment")]
@@ -75,8 +79,8 @@ pub(super) struct Args {
     /// Restore only this database of the server. The others may have data, and stay as they are
     #[arg(long, value_name = "NAME", conflicts_with = "from", value_parser = NonEmptyStringValueParser::new())]
     database: Option<String>,
-    /// Replace the data that is there. Shows what will go, asks, and backs it up first
-    #[arg(long, conflicts_with = "from")]
+    /// Replace the data that is there. Shows what will go, and asks. --backup backs it up first, and --to-time sets its files aside
+    #[arg(long, conflicts_with_all = ["from", "to"])]
     replace: bool,
     /// Replace without asking
     #[arg(long, requires = "replace")]
@@ -160,8 +164,14 @@ impl Args {
         }
         let arguments = self.arguments_of_moment(namespace);
         if let Some(worker) = self.job.worker(cluster, [&format!("{namespace}-{set}"), "restore"], arguments).await? {
+            let original = Original { namespace, set, installation: &cluster.installation };
             let rights =
-                Rights::of_recovery(Original { namespace, set, installation: &cluster.installation }, self.to.as_deref());
+                if self.replace { Rights::of_replacement(original) } else { Rights::of_recovery(original, self.to.as_deref()) };
+            // The Job's log has the details, which only it can find out.
+            self.confirm_exchange(
+                cluster,
+                &[format!("All pods of {namespace}/{set} stop, and lose every write after that moment.")],
+            )?;
             if self.print_job {
                 return print_job(&remote::manifests(&worker, &rights));
             }
@@ -169,10 +179,28 @@ impl Args {
         }
         let result = match &self.to {
             Some(pod) => request.beside(pod).await?,
+            None if self.replace => Box::pin(self.replace_data(&request)).await?,
             None => request.in_place().await?,
         };
         anstream::println!("{result}");
         Ok(())
+    }
+
+    async fn replace_data(&self, request: &to_time::Request<'_>) -> Result<String, Failure> {
+        if let Some(result) = replace::repeat(request).await? {
+            return Ok(result);
+        }
+        let replacement = Replacement::plan(request).await?;
+        self.confirm_exchange(request.source.cluster, &replacement.description())?;
+        replacement.run().await
+    }
+
+    fn confirm_exchange(&self, cluster: &Cluster, lines: &[String]) -> Result<(), Failure> {
+        if !self.replace {
+            return Ok(());
+        }
+        lines.iter().for_each(|line| say!("{line}"));
+        if self.yes { Ok(()) } else { confirm(cluster, "--replace stops the database", &[], "The present files are kept.") }
     }
 
     async fn confirm_replacement(&self, request: &Request, runner: &Runner, backup: &str) -> Result<(), Failure> {
@@ -200,7 +228,12 @@ impl Args {
             ("of-installation", self.of_installation.clone()),
         ];
         let flags = values.into_iter().filter_map(|(flag, value)| Some(format!("--{flag}={}", value?)));
-        let switches = [("--keep-subscriptions", self.keep_subscriptions), ("--ignore-failed-proofs", self.ignore_failed_proofs)];
+        let switches = [
+            ("--keep-subscriptions", self.keep_subscriptions),
+            ("--ignore-failed-proofs", self.ignore_failed_proofs),
+            ("--replace", self.replace),
+            ("--yes", self.replace),
+        ];
         let switches = switches.into_iter().filter(|(_, is_set)| *is_set).map(|(switch, _)| switch.to_owned());
         ["restore".to_owned(), self.target.set.clone()].into_iter().chain(flags).chain(switches).collect()
     }

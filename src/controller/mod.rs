@@ -25,6 +25,7 @@
 //! | `starts`, `stops` | tell pods that start or stop what only the controller knows |
 //! | **in the cluster** | |
 //! | `action` | turns decisions into requests |
+//! | `parked` | releases the pods that an exchange of the data no longer needs to keep stopped |
 //! | `record`, `events`, `metrics` | Events, logs and metrics |
 //! | `lease` | leader election |
 //! | **others** | |
@@ -48,6 +49,7 @@ mod ledger;
 mod metrics;
 mod observed;
 mod own_hooks;
+mod parked;
 mod pass;
 mod prune;
 mod queue;
@@ -218,6 +220,7 @@ async fn lead(client: Client, config: Config, policies: WatchedPolicies, metrics
         context.cluster.watch_evictions(&client),
         delays.for_each(async |delay| context.report_delay(&delay)),
         prune::drive(&context, &client),
+        parked::drive(&context, &client),
         queue::work(changes, Arc::clone(&context)),
     );
 }

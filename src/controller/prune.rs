@@ -83,6 +83,10 @@ async fn prune(client: &Client, set: &SetKey) -> Result<bool, ApiError> {
     let claims = call("list the PVCs of a namespace", claims.list_metadata(&ListParams::default())).await?;
     // The name of an ordinary PVC does not show its StatefulSet.
     let state = read(&ledger).map(|ledger| ledger.state).unwrap_or_default();
+    // A migration waits for this StatefulSet.
+    if state.open_exchange().is_some() {
+        return Ok(false);
+    }
     let home = state.data.home.unwrap_or_default();
     let is_home = |claim: &ObjectMeta| home.claims.values().any(|uid| claim.uid.as_ref() == Some(uid));
     // A ledger that protects the namespace does so for all of its PVCs.

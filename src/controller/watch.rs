@@ -17,11 +17,12 @@ use guardian_core::names;
 use jiff::Timestamp;
 use k8s_openapi::api::coordination::v1::Lease;
 use k8s_openapi::api::core::v1::ConfigMap;
+use kube::api::ObjectMeta;
 use kube::runtime::WatchStreamExt as _;
 use kube::runtime::reflector::store::{Writer, WriterDropped};
 use kube::runtime::reflector::{ObjectRef, Store};
 use kube::runtime::watcher::{self, Event};
-use kube::{Api, Client, Resource};
+use kube::{Api, Client, Resource, ResourceExt as _};
 
 use super::clock::Clock;
 use super::departed::{DeletedPods, DeletedSets};
@@ -310,6 +311,18 @@ impl Cluster {
 
     fn enabled(&self, namespace: &str) -> Option<Arc<Namespace>> {
         self.namespaces.get(&ObjectRef::new(namespace)).filter(|namespace| namespace.metadata.deletion_timestamp.is_none())
+    }
+
+    /// The deleted pods that the finalizer of an exchange keeps, each with whether its namespace is being deleted.
+    pub(super) fn parked(&self) -> Vec<(ObjectMeta, bool)> {
+        let is_parked = |pod: &&Arc<Pod>| {
+            pod.metadata.deletion_timestamp.is_some() && pod.finalizers().iter().any(|one| one == names::PARKED)
+        };
+        let with_namespace = |pod: &Arc<Pod>| {
+            let namespace = self.namespaces.get(&ObjectRef::new(pod.metadata.namespace.as_deref()?))?;
+            Some((pod.metadata.clone(), namespace.metadata.deletion_timestamp.is_some()))
+        };
+        self.pods.state().iter().filter(is_parked).filter_map(with_namespace).collect()
     }
 
     /// The existing StatefulSets, and those to which an existing pod or PVC may belong.

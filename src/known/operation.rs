@@ -1,5 +1,6 @@
 //! What is done with a StatefulSet as a whole, in the words that every command and the dashboard use for it.
 
+mod exchange;
 mod failover;
 mod restart;
 mod shutdown;
@@ -19,11 +20,11 @@ use super::namespace::time;
 use super::pod::Pod;
 use super::set::Set;
 
-/// A failover, a restart of the whole cluster, a shutdown or an update.
+/// A failover, a restart of the whole cluster, a shutdown, an update, or an exchange of the data.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct Operation {
-    /// `failover`, `restart`, `shutdown` or `update`: the scenario.
+    /// `failover`, `restart`, `shutdown`, `update` or `exchange`: the scenario.
     pub(crate) name: &'static str,
     /// Its reason in the history.
     pub(crate) reason: &'static str,
@@ -95,7 +96,9 @@ impl Operation {
 impl Set {
     /// What is done with it as a whole.
     pub(crate) fn operations(&self) -> Vec<Operation> {
-        [self.failover(), self.restart(), self.shutdown(), self.update()].into_iter().flatten().collect()
+        // The template changes during an exchange, but no update follows.
+        let update = self.update().filter(|_| !self.is_in_exchange());
+        [self.exchange(), self.failover(), self.restart(), self.shutdown(), update].into_iter().flatten().collect()
     }
 
     /// What is due but waits, and belongs to none of these operations.
@@ -146,6 +149,10 @@ impl Set {
         let is_updated = self.ledger().is_some_and(|ledger| ledger.state.updates(&pod.uid));
         let reason = if is_updated { Stop::Update } else { classify(leaving, Some(&self.object.owner(self.is_shut_down()))) };
         Some(format!("stopping since {}: {reason}", time(*since)))
+    }
+
+    pub(super) fn is_in_exchange(&self) -> bool {
+        self.ledger().is_some_and(|ledger| ledger.state.open_exchange().is_some())
     }
 
     fn is_shut_down(&self) -> bool {

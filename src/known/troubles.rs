@@ -102,7 +102,7 @@ impl Set {
 
     /// Why it has fewer pods than it should.
     fn not_created(&self) -> Option<String> {
-        if !self.lacks_pods() {
+        if !self.lacks_pods() || self.is_in_exchange() {
             return None;
         }
         let waits_for = self.pods.iter().find(|pod| self.object.ordered && !pod.ready && !pod.stopping);

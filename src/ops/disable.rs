@@ -45,6 +45,16 @@ pub(crate) async fn left_behind(cluster: &Cluster, namespace: &str) -> Result<Ve
     Ok(all)
 }
 
+/// Fails while an exchange of the data has not ended, because only the controller releases the pods of one that is abandoned.
+pub(crate) async fn refuse_during_exchange(cluster: &Cluster, namespace: &str) -> Result<(), Failure> {
+    // A user who may not read the ledgers can still disable the namespace.
+    let maps = cluster.ledgers(namespace).await.unwrap_or_default();
+    let open = maps.iter().find_map(|map| crate::cluster::ledger::read(map).ok()?.state.open_exchange().cloned());
+    open.map_or(Ok(()), |open| {
+        Err(format!("the namespace stays enabled while {}: {}", open.progress(), open.advice(namespace)).into())
+    })
+}
+
 /// Whether the pods of a StatefulSet wait for the controller when they start, however long that takes.
 fn waits_forever(set: &Value) -> bool {
     let mut inits = list(set, "/spec/template/spec/initContainers").iter();

@@ -1,5 +1,5 @@
 //! Rehearses a migration: starts the new image or chart as an isolated copy, loads a dump of the running database, and compares the
-//! two. The original is only read, and need not be guarded.
+//! two. The original is only read, and need not be guarded. The real migration is an [exchange](super::exchange) that follows a rehearsal.
 //!
 //! | module | what |
 //! |---|---|
@@ -7,17 +7,23 @@
 //! | `plan` | the old database, the new one, and the objects of the copy |
 //! | `start` | the wait for the copy's server |
 //! | `rehearsal` | the dump, the load and the comparison |
+//! | `prepare` | what is checked before the real migration |
+//! | `fill` | its hidden servers, which dump and load |
 
 mod database;
+mod fill;
 mod plan;
+mod prepare;
 mod rehearsal;
 mod start;
 
 use std::time::Duration;
 
 use guardian_core::guard_status;
+use guardian_core::ledger::{ExchangeStage, Toward};
 use guardian_core::migration::Report;
 
+use super::exchange::Driver;
 use super::failure::Failure;
 use super::isolation;
 use super::manifests::Document;
@@ -26,6 +32,7 @@ use super::set::Set;
 use super::signals::Signals;
 use database::Database;
 use plan::Plan;
+pub(crate) use prepare::Prepared;
 
 /// Where the data is to go.
 pub(crate) enum Change<'a> {
@@ -43,12 +50,13 @@ pub(crate) struct Migration<'a> {
     pub(crate) tests_isolation: bool,
     pub(crate) timeout: Duration,
     pub(crate) keeps_namespace: bool,
+    pub(crate) executes: bool,
 }
 
 /// How a rehearsal has ended.
 pub(crate) enum Ended {
-    /// With the name of the new StatefulSet.
-    Reported(String, Box<Report>),
+    /// With the name of the new StatefulSet, and the real migration if it is to follow.
+    Reported(String, Box<Report>, Option<Box<Prepared>>),
     /// With the number of the signal.
     Interrupted(u8),
 }
@@ -57,13 +65,18 @@ impl Migration<'_> {
     pub(crate) async fn rehearse(&self, set: Set) -> Result<Ended, Failure> {
         let (cluster, namespace) = (set.cluster.clone(), Usage::REHEARSAL.new_namespace());
         let plan = Plan::of(set, self, &namespace).await?;
+        let prepared = if self.executes {
+            Some(Box::new(Box::pin(Prepared::of(&plan, &self.change, self.without_volumes)).await?))
+        } else {
+            None
+        };
         // A signal during the creation of the namespace is noticed after it, so that the namespace is deleted.
         let mut signals = Signals::new()?;
         let sandbox = Sandbox::create(cluster, &namespace, Usage::REHEARSAL, plan.policy.prepares_data()).await?;
         let rehearse = async {
             let new = self.install(&sandbox, &plan).await?;
             let report = rehearsal::run(&plan.old, &new, self.timeout).await?;
-            Ok(Ended::Reported(plan.set.clone(), Box::new(report)))
+            Ok(Ended::Reported(plan.set.clone(), Box::new(report), prepared))
         };
         let ended = tokio::select! {
             ended = Box::pin(rehearse) => ended,
@@ -93,6 +106,24 @@ impl Migration<'_> {
         if plan.policy.prepares_data() && guard_status::record(&set.object).is_none() {
             return Err(format!("the webhook has not guarded the copy in {namespace}: `guardian check` says why").into());
         }
-        Ok(Database { set, policy: plan.policy.clone() })
+        Ok(Database { set, policy: plan.policy.clone(), is_hidden: false })
     }
+}
+
+/// Carries a prepared migration out, continues it, or undoes it. Returns a sentence about the result.
+pub(crate) async fn resume(driver: &mut Driver) -> Result<String, Failure> {
+    let exchange = &driver.exchange;
+    let is_awaited = exchange.misfit(exchange.toward, &driver.cluster.sets(&driver.namespace).await?).is_some();
+    if is_awaited && exchange.stage < ExchangeStage::Opening {
+        let action = if exchange.toward == Toward::New {
+            "upgrade the release, or merge the change"
+        } else {
+            "roll the release back, or revert the change"
+        };
+        say!(
+            "Now {action} in Git. The webhook admits it until {:.0}, and this command goes on as soon as it arrives.",
+            exchange.until
+        );
+    }
+    driver.run(&fill::Dumping).await
 }

@@ -11,6 +11,7 @@
 //! | `wait` | how to wait for something |
 //! | `runner`, `exec` | a command in a pod, with the runner and without it |
 //! | `copy`, `sandbox`, `isolation` | the facts from which the core plans a copy of a StatefulSet, its temporary namespace, and the test that it is isolated |
+//! | `exchange` | the steps with which a restore and a migration replace the data of a running database |
 //! | `namespace`, `scale` | enabling a namespace, and `shutdown` and `start` |
 //! | `manifests` | objects in files |
 //! | `process` | the webhook, the controller and `certs` as processes |
@@ -31,6 +32,7 @@ pub(crate) mod dashboard;
 pub(crate) mod disable;
 pub(crate) mod drill;
 pub(crate) mod emptied;
+pub(crate) mod exchange;
 pub(crate) mod exec;
 pub(crate) mod explain;
 pub(crate) mod failure;

@@ -14,6 +14,8 @@ mod command;
 mod connection;
 mod docs;
 mod drill;
+#[cfg(test)]
+mod exchange;
 mod explain;
 mod http;
 mod imports;

@@ -2,17 +2,20 @@
 //!
 //! A guarded update could not hold such a change back, because a drain would give a pod the new template.
 
+use jiff::Timestamp;
 use serde_json::Value;
 
 use super::facts::{ClusterFacts, Revision};
 use super::json::Json;
 use super::review::{Review, Verb};
 use super::stateful_set::StatefulSet;
+use crate::backup::LOAD;
 use crate::gitops::Advice;
-use crate::kubernetes::image_tag;
-use crate::names;
+use crate::kubernetes::{self, image_tag};
+use crate::ledger::{State, Toward};
 use crate::policy::{Labels, Policy};
 use crate::recognition::{Objection, StoredData, Transition};
+use crate::{exchange, names};
 
 /// What a request does to the data.
 pub(super) enum DataChange {
@@ -25,7 +28,7 @@ pub(super) enum DataChange {
 }
 
 /// `None` if nothing speaks against the request.
-pub(super) fn of(review: &Review<'_>, facts: &ClusterFacts, policy: &Policy) -> Option<DataChange> {
+pub(super) fn of(review: &Review<'_>, facts: &ClusterFacts, policy: &Policy, now: Timestamp) -> Option<DataChange> {
     let is_update = review.verb == Verb::Update && review.subresource.is_none();
     let (old, new) = (review.old_set().ok().filter(|_| is_update)??, review.set().ok()??);
     let part = |set: StatefulSet<'_>, field| set.at(&["spec", "template", "spec", field]).map(|json| json.text().to_owned());
@@ -38,13 +41,50 @@ pub(super) fn of(review: &Review<'_>, facts: &ClusterFacts, policy: &Policy) -> 
         return None;
     }
     let change = judge(review, facts, policy, (old, new), (&before, &after));
+    let change = of_exchange(review, facts, now, (&before, &after), change);
     // Most changes, such as those of the resources, cost no further request.
     let may_matter = ["image", "command", "args", "env", "envFrom", "workingDir", "volumeMounts"];
     let is_affected = may_matter.into_iter().any(|field| before.container.get(field) != after.container.get(field));
-    if facts.ledger.is_none() && policy.inspect.is_some() && is_affected {
+    if facts.ledger.is_none() && (policy.inspect.is_some() || policy.tasks.contains_key(LOAD)) && is_affected {
         return Some(DataChange::NeedsLedger(change.map(Box::new)));
     }
     change
+}
+
+/// Admits the release for which a migration waits, and refuses the one whose files it has set aside.
+fn of_exchange(
+    review: &Review<'_>,
+    facts: &ClusterFacts,
+    now: Timestamp,
+    (before, after): (&StoredData<'_>, &StoredData<'_>),
+    change: Option<DataChange>,
+) -> Option<DataChange> {
+    let exchange = facts.ledger.as_deref().and_then(State::exchange).filter(|exchange| exchange.replay.is_none());
+    let Some((exchange, Ok(Some(set)))) = exchange.map(|exchange| (exchange, review.parsed::<Value>("object"))) else {
+        return change;
+    };
+    if exchange.admits(&set, now) {
+        return None;
+    }
+    let (namespace, name) = (&review.namespace, kubernetes::name(&set));
+    let is_set_aside = exchange.opened.is_some() && exchange.side_of(&set) == Some(exchange.present().other());
+    if is_set_aside && exchange.toward == Toward::New && Transition::of(before, after, None).objection().is_some() {
+        return Some(DataChange::Harms(format!(
+            "a migration has set the files of this release of StatefulSet {name} aside, so its pods stay as they are. To return to those \
+             files, first run {}",
+            exchange.command("undo", namespace)
+        )));
+    }
+    match (change, exchange.side(exchange.toward).part(name).filter(|_| exchange.is_open())) {
+        (Some(DataChange::Harms(_)), Some(awaited)) => Some(DataChange::Harms(format!(
+            "{}, and admits only a StatefulSet {name} with {}. This one has {}: {}",
+            exchange.progress(),
+            awaited.layout,
+            exchange::layout(&set, &awaited.container),
+            exchange.advice(namespace)
+        ))),
+        (change, _) => change,
+    }
 }
 
 fn judge(

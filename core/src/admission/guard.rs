@@ -5,6 +5,7 @@
 
 use std::collections::BTreeMap;
 
+use jiff::Timestamp;
 use serde_json::Value;
 
 use super::data_change::{self, DataChange};
@@ -37,7 +38,7 @@ const SWITCHES: [(&str, &str); 5] = [
 ];
 
 /// Decides whether a StatefulSet may be scaled or deleted.
-pub(super) fn judge(review: &Review<'_>, facts: &ClusterFacts) -> Verdict {
+pub(super) fn judge(review: &Review<'_>, facts: &ClusterFacts, now: Timestamp) -> Verdict {
     let request = match Request::read(review) {
         Ok(request) => request,
         // The webhook fails open: the API server validates what cannot be read here.
@@ -50,7 +51,7 @@ pub(super) fn judge(review: &Review<'_>, facts: &ClusterFacts) -> Verdict {
         Some(Verdict { question: question @ Some(_), .. }) => Verdict { question, ..verdict },
         _ => verdict,
     };
-    let for_data = (verdict.decision == Decision::Allowed).then(|| request.judge_template(review, facts)).flatten();
+    let for_data = (verdict.decision == Decision::Allowed).then(|| request.judge_template(review, facts, now)).flatten();
     let mut verdict = for_data.unwrap_or(verdict);
     // Switching a guard on or off is always recorded, whatever the decision.
     verdict.changes = request.switches();
@@ -178,10 +179,10 @@ impl Request {
     }
 
     /// The verdict about a template that may not fit the data, or that would stop all pods at once.
-    fn judge_template(&self, review: &Review<'_>, facts: &ClusterFacts) -> Option<Verdict> {
+    fn judge_template(&self, review: &Review<'_>, facts: &ClusterFacts, now: Timestamp) -> Option<Verdict> {
         let stored = self.stored.as_ref().filter(|stored| !stored.terminating)?;
         let (policy, _others) = facts.choose(&review.namespace, &self.name, &stored.labels, &stored.annotations)?;
-        let for_data = data_change::of(review, facts, policy).map(|change| self.about_data(change, stored, review, facts));
+        let for_data = data_change::of(review, facts, policy, now).map(|change| self.about_data(change, stored, review, facts));
         let is_denied = for_data.as_ref().is_some_and(|verdict| verdict.decision != Decision::Allowed);
         let for_pods = recreation::denial(review, policy).filter(|_| !is_denied).map(|message| {
             let denied = self.deny((Reason::StopsAllPods, message), stored, facts.namespaces.get(review.namespace.as_ref()));

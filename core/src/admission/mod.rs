@@ -120,7 +120,7 @@ pub fn validate(review: &Review<'_>, facts: &ClusterFacts, now: Timestamp) -> Ve
         ("apps/v1/StatefulSet", "", Verb::Update | Verb::Delete) | ("autoscaling/v1/Scale", "scale", Verb::Update)
             if of_a_set =>
         {
-            delay::warn_of_delay(review, facts, now, guard::judge(review, facts))
+            delay::warn_of_delay(review, facts, now, guard::judge(review, facts, now))
         }
         ("apps/v1/StatefulSet", "", Verb::Create) if of_a_set => successor::judge(review, facts),
         // Requests in older API versions arrive converted.

@@ -42,8 +42,8 @@ pub(super) fn judge(review: &Review<'_>, facts: &ClusterFacts) -> Verdict {
     let all: Vec<&str> = gone.iter().copied().chain(&overridden).map(|old| old.name).collect();
     let message = format!(
         "StatefulSet {} would start empty, while the data of the deleted StatefulSet {} is still on {}. To keep that data, go back to the \
-         previous names of the StatefulSet and its volumeClaimTemplates, or mount the old PVC, as many charts do with `existingClaim`. To start \
-         empty, for example before a restore, give the new StatefulSet or its pod template the annotation {}={}. docs/data.md explains these ways",
+         previous names of the StatefulSet and its volumeClaimTemplates, or mount the old PVC, as many charts do with `existingClaim`. `guardian migrate` moves the data \
+         while the old StatefulSet runs. To start empty, for example before a restore, give the new StatefulSet or its pod template the annotation {}={}. docs/data.md explains these ways",
         set.name,
         old.name,
         old.claims(),

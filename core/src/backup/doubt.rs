@@ -55,7 +55,7 @@ impl State {
     fn advice_for_loss(&self, target: &str) -> Option<String> {
         let (DataLoss { since, why }, dump) = (self.data.loss.as_ref()?, self.backup_before_loss());
         let of_archive = self.archived_before_loss().map(|to| {
-            format!("The archive has the data up to {to}, and `guardian restore {target} --to-time {to}` restores it. ")
+            format!("The archive has the data up to {to}, and `guardian restore {target} --to-time {to} --replace` restores it. ")
         });
         let restore = |id: &str| format!("`guardian restore {target} --backup {id} --replace`");
         let of_dump = match (dump, &of_archive) {
@@ -88,7 +88,7 @@ impl State {
         let of_archive = self.windows_after(self.content.last_good.as_ref()).next().map(|Window { to, .. }| {
             format!(
                 ". The archive has newer data than that backup, up to {to}: find the moment with `guardian backup transactions {target}`, \
-                 and restore it with --to-time"
+                 and restore it with --to-time and --replace"
             )
         });
         Some(format!(

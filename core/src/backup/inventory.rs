@@ -6,6 +6,8 @@
 //! | `database` | its name, and estimates of its bytes and rows |
 //! | `object` | its database, kind and name |
 //! | `property` | a name, such as `setting work_mem`, and its value. Only a migration [asks](PROPERTIES_VARIABLE) for these lines. |
+//! | `digests` | none. It says that the task has printed the digests for which a migration [asks](DIGESTS_VARIABLE). |
+//! | `digest` | the name of a table or a sequence, and a text that changes with its content |
 //! | `warning` | a sentence of the dump. The guardian adds these lines. |
 //!
 //! Other lines are ignored, so that later versions can add some.
@@ -18,6 +20,8 @@ use crate::quantity::counted;
 
 /// The variable that asks the task for properties, too. They are not stored.
 pub const PROPERTIES_VARIABLE: &str = "GUARDIAN_PROPERTIES";
+/// The variable that asks the task to read all data, and to print digests of it. They are not stored.
+pub const DIGESTS_VARIABLE: &str = "GUARDIAN_DIGESTS";
 /// How many objects a message names.
 const NAMED: usize = 10;
 
@@ -34,6 +38,8 @@ pub struct Inventory {
     objects: BTreeMap<Object, usize>,
     /// The values that another version or chart may change, such as settings and the attributes of accounts.
     pub properties: BTreeMap<String, String>,
+    /// The digest of each table and sequence, if the task has computed them.
+    pub digests: Option<BTreeMap<String, String>>,
     /// What the dump could not carry.
     pub warnings: Vec<String>,
 }
@@ -65,6 +71,10 @@ impl Inventory {
                 ["version", version] => inventory.version = Some((*version).to_owned()),
                 ["warning", warning] => inventory.warnings.push((*warning).to_owned()),
                 ["property", name, value] => drop(inventory.properties.insert((*name).to_owned(), (*value).to_owned())),
+                ["digests"] => drop(inventory.digests.get_or_insert_default()),
+                ["digest", name, digest] => {
+                    inventory.digests.get_or_insert_default().insert((*name).to_owned(), (*digest).to_owned());
+                }
                 ["database", name, numbers @ ..] => {
                     let number = |at: usize| numbers.get(at)?.parse().ok();
                     inventory.databases.insert((*name).to_owned(), Estimate { bytes: number(0), rows: number(1) });
@@ -77,6 +87,12 @@ impl Inventory {
             }
         }
         inventory
+    }
+
+    /// The digest of a table or a sequence.
+    #[must_use]
+    pub fn digest(&self, name: &str) -> Option<&String> {
+        self.digests.as_ref()?.get(name)
     }
 
     /// Whether it lists anything that a copy can be compared with.

@@ -103,6 +103,20 @@ impl Rights {
         rights
     }
 
+    /// What a restore takes that replaces the data of a running StatefulSet. The names of its pods are random, and StatefulSets with
+    /// replicas take part.
+    #[must_use]
+    pub fn of_replacement(original: Original<'_>) -> Self {
+        let (mut rights, namespace) = (Self::of_backup(original), original.namespace);
+        rights.allow(namespace, "get create patch delete", "pods", &[]);
+        rights.allow(namespace, "get", "pods/log", &[]);
+        rights.allow(namespace, "get list patch", "statefulsets.apps", &[]);
+        rights.allow(namespace, "list", "services", &[]);
+        rights.allow(namespace, "create patch", "persistentvolumeclaims", &[]);
+        rights.allow(namespace, "create update", "configmaps", &[]);
+        rights
+    }
+
     fn run_tasks(&mut self, namespace: &str, set: &str) {
         // A Role can allow its own namespace to be read, so no ClusterRole is needed.
         self.allow(namespace, "get", "namespaces", &[namespace]);

@@ -45,6 +45,12 @@ struct Summary {
 }
 
 impl Snapshot {
+    /// The size of its files.
+    #[must_use]
+    pub const fn bytes(&self) -> u64 {
+        self.summary.total_bytes_processed
+    }
+
     pub(super) fn tag(&self, key: &str) -> Option<&str> {
         self.tags.iter().find_map(|tag| tag.strip_prefix(key)?.strip_prefix('='))
     }

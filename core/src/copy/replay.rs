@@ -1,14 +1,16 @@
 //! The pod in which a restore to a moment replays the log. It has no label that a Service selects, and its server listens on no port.
 
+use std::path::Path;
+
 use serde_json::{Map, Value, json};
 
 use super::Request;
 use super::source::{Object, Source, is_given, items};
 use crate::kubernetes::{self, StatefulSet, list, name, name_of, text};
-use crate::names;
 use crate::policy::Logic;
 use crate::quantity::{self, parse_bytes};
 use crate::recognition::{self, Arrangement};
+use crate::{exchange, names};
 
 /// The value of the label [`names::RESTORE`] for this pod.
 pub const REPLAY: &str = "replay";
@@ -100,14 +102,7 @@ impl<'s> FirstPod<'s> {
     /// Its PVCs, as Kubernetes would create them.
     #[must_use]
     pub fn claims(&self) -> Vec<Value> {
-        let claim = |template: &Value| {
-            let mut labels = kubernetes::texts(template, "/metadata/labels");
-            labels.extend(kubernetes::texts(self.set, "/spec/selector/matchLabels"));
-            let annotations = kubernetes::texts(template, "/metadata/annotations");
-            let metadata = json!({"name": self.claim_name(template), "labels": labels, "annotations": annotations});
-            json!({"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": metadata, "spec": template.get("spec")})
-        };
-        self.claim_templates().iter().map(claim).collect()
+        exchange::new_claims(self.set)
     }
 
     /// The largest of its PVCs among these, with the bytes that it requests.
@@ -143,6 +138,41 @@ impl<'s> FirstPod<'s> {
                 name(self.set)
             ))
         })
+    }
+
+    /// Checks that a base backup with this data directory and major version can take the place of the present files. Returns the volumes
+    /// that have none of them.
+    ///
+    /// # Errors
+    /// With the other way to restore.
+    pub fn require_replaceable(&self, folder: &str, version: u32) -> Result<Vec<String>, String> {
+        let (set, mounts) = (name(self.set), list(self.container, "/volumeMounts"));
+        let folder = recognition::named_folder(self.container).unwrap_or_else(|| folder.to_owned());
+        let is_claim = |mount: &&Value| {
+            self.volumes().iter().any(|one| name_of(one) == name_of(mount) && one.get("persistentVolumeClaim").is_some())
+        };
+        let tag = kubernetes::image_tag(self.container)
+            .split(|c: char| !c.is_ascii_digit())
+            .next()
+            .and_then(|major| major.parse::<u32>().ok());
+        if let Some(tag) =
+            tag.filter(|tag| ["postgres", "postgresql"].contains(&kubernetes::image_name(self.container)) && *tag != version)
+        {
+            return Err(format!("that moment is from PostgreSQL {version}, and StatefulSet {set} runs version {tag}"));
+        }
+        if let Some(mount) =
+            mounts.iter().filter(is_claim).find(|mount| Path::new(text(mount, "/mountPath")).starts_with(&folder))
+        {
+            return Err(format!(
+                "the data directory of StatefulSet {set} includes the top of the volume {}, so the present files cannot be kept beside the \
+                 restored ones. Restore beside it with --to NAME, or into another namespace with --of",
+                name_of(mount)
+            ));
+        }
+        let has_data = |volume: &str| {
+            mounts.iter().any(|mount| name_of(mount) == volume && Path::new(&folder).starts_with(text(mount, "/mountPath")))
+        };
+        Ok(mounts.iter().filter(is_claim).map(name_of).filter(|volume| !has_data(volume)).map(str::to_owned).collect())
     }
 
     /// A pod with the same volumes and variables, so that it finds the data directory and the passwords.

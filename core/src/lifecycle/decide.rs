@@ -15,7 +15,8 @@ use super::scenarios::{
     snapshot, start, traffic, update,
 };
 use super::upkeep::{
-    self, backups, budget, expansion, inspection, lost_data, pinned, protection, readiness, roles, stuck, switching, writes,
+    self, backups, budget, exchange, expansion, inspection, lost_data, pinned, protection, readiness, roles, stuck, switching,
+    writes,
 };
 use crate::ledger::State;
 use crate::policy::Policy;
@@ -71,7 +72,9 @@ pub fn decide(observed: &Observed, policy: Option<&Policy>, ledger: &State, now:
         update::group::correct(&view, &mut decision);
         inspection::store(&view, &mut decision);
     }
-    for scenario in SCENARIOS.iter().filter(|_| owner != LedgerOwner::Lost) {
+    // During an exchange, the template may not fit the files, and the pods are the command's to replace.
+    let is_suspended = |scenario: &Scenario| ledger.open_exchange().is_some() && scenario.name == update::SCENARIO.name;
+    for scenario in SCENARIOS.iter().filter(|scenario| owner != LedgerOwner::Lost && !is_suspended(scenario)) {
         for next in scenario.next(&view) {
             match next {
                 Next::Wait { until } => decision.look_again(until),
@@ -104,6 +107,7 @@ pub fn decide(observed: &Observed, policy: Option<&Policy>, ledger: &State, now:
         }
     }
     stuck::report(&view, &mut decision);
+    exchange::correct(&view, &mut decision);
     decision
 }
 

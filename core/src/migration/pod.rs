@@ -1,6 +1,4 @@
-//! Whether a pod of the copy has started, and how much room its volumes have.
-
-use std::collections::BTreeMap;
+//! Whether a pod of the copy has started, and where it has its volumes.
 
 use serde_json::{Value, json};
 
@@ -74,24 +72,6 @@ pub fn volume_paths(pod: &Value, container: &str) -> Vec<String> {
     persistent_mounts(&alone).into_iter().map(str::to_owned).collect()
 }
 
-/// The sum of what `du -sk` has printed.
-#[must_use]
-pub fn used_bytes(du: &str) -> Option<u64> {
-    let sizes = du.lines().filter_map(|line| line.split_whitespace().next()?.parse::<u64>().ok());
-    sizes.reduce(u64::saturating_add).map(|kib| kib.saturating_mul(1024))
-}
-
-/// The sum of the available room that `df -Pk` has printed. A file system that is mounted several times counts once.
-#[must_use]
-pub fn free_bytes(df: &str) -> Option<u64> {
-    let available = |line: &'_ str| {
-        let [device, _, _, available, ..] = line.split_whitespace().collect::<Vec<_>>()[..] else { return None };
-        Some((device.to_owned(), available.parse::<u64>().ok()?))
-    };
-    let by_device: BTreeMap<String, u64> = df.lines().filter_map(available).collect();
-    by_device.into_values().reduce(u64::saturating_add).map(|kib| kib.saturating_mul(1024))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -131,13 +111,5 @@ mod tests {
             let pod = json!({"status": {"containerStatuses": [{"name": "db", "state": state, "restartCount": restarts}]}});
             assert_eq!(start_failure(&pod).map(|failure| matches!(failure, StartFailure::Crashes(..))), expected, "{pod}");
         }
-    }
-
-    #[test]
-    fn a_volume_that_is_mounted_twice_has_its_room_once() {
-        let df = "Filesystem 1024-blocks Used Available Capacity Mounted on\n/dev/sdb 90 60 30 67% /data\n/dev/sdb 90 60 30 67% /logs\n\
-                  /dev/sdc 9 4 5 45% /wal\n";
-        assert_eq!((free_bytes(df), free_bytes("")), (Some(35 * 1024), None));
-        assert_eq!((used_bytes("60\t/data\n4\t/wal\n"), used_bytes("")), (Some(64 * 1024), None));
     }
 }

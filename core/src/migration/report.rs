@@ -3,13 +3,19 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use super::comparison::difference;
 use crate::backup::inventory::Inventory;
+
+/// What the pods other than the new hidden server take to start and to stop, as `make bench-migration` shows it.
+const OTHER_STARTS: Duration = Duration::from_secs(25);
 
 /// The result of a rehearsal. The migration would work only if there is no obstacle.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Report {
     /// The version of the original's server.
     pub old_version: Option<String>,
+    /// The identity of the original's data, if it has one.
+    pub old_identity: Option<String>,
     /// The version of the new server.
     pub new_version: Option<String>,
     /// What the task `verify` has read in the new database.
@@ -20,6 +26,10 @@ pub struct Report {
     pub room: Room,
     /// Sentences about why the migration would fail, or lose something.
     pub obstacles: Vec<String>,
+    /// How many tables and sequences have the same digest as in the original. `None` if the policy computes no digests.
+    pub equal: Option<usize>,
+    /// Sentences about what the dump cannot carry. The real migration needs the user's consent to them.
+    pub omissions: Vec<String>,
     /// Sentences about what would be different afterwards.
     pub differences: Vec<String>,
     /// Sentences about what the rehearsal has not looked at.
@@ -33,8 +43,8 @@ pub struct Times {
     pub start: Duration,
     /// The dump and the load, which run at the same time.
     pub transfer: Duration,
-    /// The task `verify`.
-    pub verify: Duration,
+    /// The inventory of the new database, with its digests.
+    pub compare: Duration,
 }
 
 /// Sizes in bytes, as far as they are known.
@@ -46,13 +56,21 @@ pub struct Room {
     pub new_data: Option<u64>,
     /// What is still free on the volumes of the old primary.
     pub free: Option<u64>,
+    /// Whether the new server keeps its files at the top of a volume, where no other files can be kept.
+    pub is_data_directory: bool,
 }
 
 impl Times {
-    /// How long applications must not write, if the new server is started beforehand.
+    /// How long the pods of the real migration take to stop and to start: the old ones, two hidden servers, and the new ones.
+    #[must_use]
+    pub fn restarts(&self) -> Duration {
+        self.start + OTHER_STARTS
+    }
+
+    /// How long the database does not serve in the real migration, which computes the digests of both sides.
     #[must_use]
     pub fn pause(&self) -> Duration {
-        self.transfer + self.verify
+        self.transfer + 2 * self.compare + self.restarts()
     }
 }
 
@@ -95,8 +113,44 @@ impl Report {
             let new = copy.properties.get(name).filter(|new| *new != old)?;
             Some(format!("The {name} changes from {} to {}.", or_empty(old), or_empty(new)))
         }));
-        self.unchecked.push("Rows were not compared, because the original stayed in use.".to_owned());
+        self.compare_digests([before, after], copy);
         self.unchecked.push("No login was tried with a password that the new pod does not have.".to_owned());
+    }
+
+    /// Only a table that was the same before and after the dump is known to be in the dump like that.
+    fn compare_digests(&mut self, [before, after]: [&Inventory; 2], copy: &Inventory) {
+        let Some(digests) = after.digests.as_ref().filter(|_| copy.digests.is_some()) else {
+            self.unchecked.push("Rows were not compared, because the policy's inventory computes no digests.".to_owned());
+            return;
+        };
+        let (still, in_use): (Vec<_>, Vec<_>) = digests.iter().partition(|(name, digest)| before.digest(name) == Some(digest));
+        let (equal, changed): (Vec<_>, Vec<_>) = still.into_iter().partition(|(name, digest)| copy.digest(name) == Some(digest));
+        self.equal = Some(equal.len());
+        self.omissions.extend(changed.into_iter().map(|(name, _)| difference(name)));
+        if !in_use.is_empty() {
+            let count = in_use.len();
+            self.unchecked
+                .push(format!("Of the tables and sequences, {count} changed meanwhile. Only the real migration compares those."));
+        }
+    }
+
+    /// Fails unless the real migration may begin.
+    ///
+    /// # Errors
+    /// With the reason and the remedy.
+    pub fn require_fit_to_execute(&self, accepts_omissions: bool) -> Result<(), &'static str> {
+        if self.equal.is_none() {
+            Err("the policy's inventory computes no digests, so the migration could not show that all data has arrived")
+        } else if self.room.is_data_directory {
+            Err(
+                "the new server would keep its files at the top of its volume, where the old files cannot be kept beside them. Give it a folder \
+                 within the volume, for example with PGDATA",
+            )
+        } else if !self.omissions.is_empty() && !accepts_omissions {
+            Err("the dump cannot carry everything. Remove what the report names, or accept its loss with --accept-omissions")
+        } else {
+            Ok(())
+        }
     }
 }
 
@@ -118,6 +172,15 @@ mod tests {
         let report = compared([old, old, "object|shop|table|orders; object||account|postgres"]);
         assert_eq!(report.obstacles, ["The new database lacks the grant SELECT on orders to reports in shop."]);
         assert_eq!(report.differences, ["Only the new database has the account postgres."]);
+    }
+
+    #[test]
+    fn a_digest_counts_only_if_the_original_has_not_changed_meanwhile() {
+        let digests = |busy, lossy| format!("digest|table busy|{busy}; digest|table lossy|{lossy}; digest|table still|1");
+        let report = compared([&digests(1, 1), &digests(3, 1), &digests(2, 2)]);
+        assert_eq!((report.equal, &report.omissions), (Some(1), &vec![difference("table lossy")]));
+        assert_eq!([false, true].map(|accepts| report.require_fit_to_execute(accepts).is_ok()), [false, true]);
+        assert!(compared([""; 3]).require_fit_to_execute(true).is_err());
     }
 
     #[test]

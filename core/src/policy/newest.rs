@@ -70,7 +70,7 @@ mod tests {
                 let (short, long) = (policy(&body(version)), parse("db", &written_out(&data(&body(version))).unwrap()).unwrap());
                 for task in [DUMP, LOAD, VERIFY, INVENTORY] {
                     let hook = short.newest_task(task).unwrap();
-                    assert_eq!(hook.program, expected.hook.program, "{}@{version} {task}", engine.name);
+                    assert_eq!(hook.program, newest.tasks[task].hook.program, "{}@{version} {task}", engine.name);
                     assert!(expected.hook.env.iter().all(|(name, value)| hook.env.get(name) == Some(value)), "{}", engine.name);
                 }
                 assert_eq!(long.newest_task(LOAD).unwrap().program, expected.hook.program, "{}@{version}", engine.name);

@@ -2,10 +2,10 @@
 
 mod application;
 mod backups;
+mod exchanges;
 mod first_commit;
 mod protection;
 mod updates;
-mod writer;
 
 /// Defines the tests that run a story with client-side and with server-side apply.
 macro_rules! with_both_kinds_of_apply {

@@ -53,3 +53,4 @@ mod updates;
 mod violations;
 mod volumes;
 mod words;
+mod writer;

@@ -1,5 +1,6 @@
 //! PostgreSQL is restored to a moment, from base backups and a write-ahead log in restic.
 
+mod replace;
 mod whole;
 
 use guardian_e2e::page::{read, root, typed};
@@ -12,7 +13,7 @@ use crate::backups::bucket::{Bucket, with_bucket};
 use crate::backups::jobs::{Jobs, WITHIN, patiently};
 use crate::backups::postgres::{CREATE, DIGEST, FIRST, INSERT, SET, sql};
 
-const NOW: &str = r#"select to_char(clock_timestamp() at time zone 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS.US"Z"')"#;
+pub(crate) const NOW: &str = r#"select to_char(clock_timestamp() at time zone 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS.US"Z"')"#;
 
 /// Applies an example, with one text replaced in the manifests of its StatefulSet.
 async fn apply(ns: &Namespace, example: &str, [old, new]: [&str; 2]) -> Outcome {
@@ -74,8 +75,8 @@ impl Shown {
             // The test applies the CronJobs itself, and its cluster does not enforce NetworkPolicies.
             .replace("| kubectl apply -f -", "--skip-isolation-test")
             .replace("-d shop", "-d postgres");
-        // The test creates and enables its namespaces itself.
-        let [schedule, first_base, status, transactions, restore_beside, copy_table, delete_pod, _, restore_whole] =
+        // The test creates and enables its namespaces itself, and `--replace` has a test of its own.
+        let [schedule, first_base, status, transactions, restore_beside, copy_table, delete_pod, _, _, restore_whole] =
             typed(&page).try_into().map_err(|all| Failure::Unexpected(format!("the page has other commands: {all:?}")))?;
         Ok(Self { schedule, first_base, status, transactions, restore_beside, copy_table, delete_pod, restore_whole })
     }
@@ -133,7 +134,7 @@ async fn a_wrong_delete_is_undone_beside_the_database_and_after_its_namespace_is
             until_gone(&ns.api::<v1::Pod>(), FIRST).await?;
             assert_fails(&run(bucket, ns, &format!("{restore} {moment}")).await?, "already has files");
 
-            // The manual's way for a StatefulSet that exists: at 0 replicas, and without its PVC.
+            // A StatefulSet that exists is restored at 0 replicas, if its PVC is gone.
             ns.delete_volume("data-postgres-0").await?;
             until_gone(&ns.api::<v1::PersistentVolumeClaim>(), "data-postgres-0").await?;
             assert!(run(bucket, ns, &format!("{restore} {moment}")).await?.ok()?.stdout.contains("not checked yet"));

@@ -87,19 +87,13 @@ async fn a_renewed_certificate_is_served_without_a_restart() -> Outcome {
 
 #[tokio::test]
 async fn after_a_major_upgrade_the_service_leads_to_all_rows_in_the_new_version() -> Outcome {
-    let old = postgres()?;
-    let set = old.split("---\n").find(|document| document.contains("kind: StatefulSet")).unwrap_or_default();
-    let new = set
-        .replacen("name: postgres\n", "name: postgres-17\n", 1)
-        .replace("app: postgres", "app: postgres-17")
-        .replace("postgres:15", "postgres:17");
     namespace::enabled_within("task-upgrade", PAGE_TIME, async |ns| {
         let reader = Reader::new(ns)?;
-        reader.guard_postgres(&old).await?;
-        reader.save("postgres-17.yaml", &new)?;
+        reader.guard_postgres(&postgres()?).await?;
+        ns.settled("postgres").await?;
         reader.follow("upgrade-a-major-version.md").await?;
-        reader.has_all_rows("postgres-17-0", "").await?;
-        let version = reader.sql("postgres-17-0", "host=postgres", "show server_version").await?;
+        reader.has_all_rows("postgres-0", "").await?;
+        let version = reader.sql("postgres-0", "host=postgres", "show server_version").await?;
         assert!(version.starts_with("17."), "{version}");
         Ok(())
     })
@@ -190,6 +184,8 @@ impl<'a> Reader<'a> {
     async fn take(&self, step: &Step) -> Outcome {
         let name = &self.ns.name;
         let command = step.command.replace("-n shop", &format!("-n {name}")).replace("enable shop", &format!("enable {name}"));
+        // The test cluster does not enforce NetworkPolicies.
+        let command = command.replace("guardian migrate", "guardian migrate --skip-isolation-test");
         let done = shell_within(self.directory.path(), &format!("set -eo pipefail\n{command}"), COMMAND_TIME).await?;
         let printed = format!("{}\n{}", done.stdout, done.stderr).replace(name, "shop");
         let should_succeed = !step.output.iter().any(|line| line.starts_with("Error"));

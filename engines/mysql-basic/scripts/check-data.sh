@@ -2,6 +2,8 @@
 # Keeps MySQL or MariaDB from starting on data that it cannot open, or empty beside its old data. It changes nothing.
 . ../../shared/old-data.sh
 
+. ../../shared/half-swapped.sh
+
 is_database() { [ -e "$1/ibdata1" ] && [ -d "$1/mysql" ]; }
 
 # Reads a version such as 10.11.6-MariaDB, and prints its series as a number that can be compared: 1011.
@@ -43,6 +45,7 @@ for volume in /bitnami/mysql /bitnami/mariadb; do
 done
 [ -n "$folder" ] || folder=$("$server" --print-defaults 2> /dev/null | tr ' ' '\n' | sed -n 's/^--datadir=//p' | tail -n 1)
 folder=${folder:-/var/lib/mysql} folder=${folder%/}
+refuse_half_swapped "$folder"
 
 if is_database "$folder"; then
   check_version

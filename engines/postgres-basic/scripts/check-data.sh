@@ -2,6 +2,8 @@
 # Keeps PostgreSQL from starting on the data of another major version, or empty beside its old data. It changes nothing.
 . ../../shared/old-data.sh
 
+. ../../shared/half-swapped.sh
+
 is_database() { [ -s "$1/PG_VERSION" ] && [ -e "$1/global/pg_control" ]; }
 
 # Some images have several versions, and choose or upgrade by themselves.
@@ -25,6 +27,7 @@ lacks_configuration() {
 
 folder=${GUARDIAN_FOLDER:-${PGDATA:-}}
 [ -n "$folder" ] || exit 0
+refuse_half_swapped "$folder"
 server=$(postgres --version 2> /dev/null | sed -n 's/^postgres (PostgreSQL) \([0-9][0-9]\).*/\1/p')
 
 if is_database "$folder"; then

@@ -10,6 +10,7 @@ set -eu
 . ./replication-rule.sh
 . ./create.sh
 . ./copy.sh
+. ../../shared/half-swapped.sh
 
 # Takes back what an interrupted switchover or a fence has set, and has the data follow the Service. A restored copy would
 # otherwise follow the primary of the original.
@@ -155,6 +156,7 @@ reuse_data() {
 }
 
 require_volume
+refuse_half_swapped "$PGDATA"
 if [ "$(id -u)" = 0 ]; then run_as_postgres; fi
 if [ -n "$STANDBY_LOGIN" ]; then write_password_file; fi
 recover_data_directory

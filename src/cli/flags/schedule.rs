@@ -1,5 +1,7 @@
 //! The flags from which the CronJobs of backups and proofs are written.
 
+pub(in crate::cli) mod moved;
+
 use std::time::Duration;
 
 use guardian_core::backup::jobs::daily_within;
@@ -144,8 +146,45 @@ impl ScheduleFlags {
 #[cfg(test)]
 mod tests {
     use clap::{Args as _, FromArgMatches as _};
+    use guardian_core::backup::jobs::{Limits, Restic, Worker};
+    use guardian_core::backup::rescheduling;
 
     use super::*;
+
+    #[test]
+    fn the_flags_that_are_read_from_cron_jobs_are_accepted() {
+        let cron_job = |cron: &str, words: &str| {
+            let restic = Some(Restic { image: "restic:1".to_owned(), secret: "restic".to_owned() });
+            let arguments =
+                words.replace("SET", "db --namespace=shop --installation=own").split(' ').map(str::to_owned).collect();
+            let worker = Worker {
+                namespace: "backups".into(),
+                name: "n".into(),
+                image: "i".into(),
+                restic,
+                limits: Limits::SMALL,
+                arguments,
+            };
+            serde_json::json!(worker.cron_job(cron, "Asia/Tokyo", 0, LOG_TIMEOUT))
+        };
+        let all = [
+            cron_job("1 2 * * *", "backup create SET --timeout=99s --expect-backups=x --cluster-name=east"),
+            cron_job("3 4 * * *", "backup prove SET --timeout=99s --keep-days=9 --point-in-time=30 --name=own --image=i"),
+            cron_job("*/7 * * * *", "backup log SET --timeout=600s"),
+            cron_job(LOOK_FOR_BASE, "backup base SET --timeout=99s --if-due=x"),
+        ];
+        assert!(all.iter().all(|one| rescheduling::is_for(one, "shop", "db") && !rescheduling::is_for(one, "other", "db")));
+        let words = [String::new()].into_iter().chain(rescheduling::flags(&all));
+        let read = ScheduleFlags::from_arg_matches(&ScheduleFlags::augment_args(clap::Command::new("")).get_matches_from(words))
+            .unwrap();
+        assert_eq!(read.times("").map(Option::unwrap), ["1 2 * * *", "3 4 * * *"]);
+        assert_eq!(
+            (read.log_interval, read.log_timeout, read.bounds.timeout.as_secs()),
+            (Some(7), Some(Duration::from_mins(10)), 99)
+        );
+        assert_eq!((read.proof.point_in_time, read.proof.name, read.pod.limits()), (Some(30), None, Limits::SMALL));
+        assert_eq!((read.secret, read.time_zone.as_str()), (job::secret("backups/restic").ok(), "Asia/Tokyo"));
+    }
 
     #[test]
     fn the_daily_schedule_is_that_of_the_flags_defaults() {

@@ -9,7 +9,7 @@
 //! | `store` | the commands that run these, and record them in the ledger |
 //! | `replay`, `pod` | the steps of `replay.sh`, and the pod in which they run |
 //! | `source` | which archive and which moment a user means |
-//! | `restore`, `in_place` | the restore beside a StatefulSet, and that of the whole StatefulSet |
+//! | `restore`, `in_place`, `replace` | the restore beside a StatefulSet, onto its empty volume, and in the place of its data |
 //! | `prove` | the nightly proof, and the retention after it |
 //! | `transactions` | the search for the moment of an accident |
 //!
@@ -22,6 +22,7 @@ mod histories;
 mod in_place;
 pub(crate) mod pod;
 pub(super) mod prove;
+pub(crate) mod replace;
 pub(crate) mod replay;
 pub(crate) mod repository;
 pub(crate) mod restore;

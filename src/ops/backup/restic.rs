@@ -74,6 +74,11 @@ impl Restic {
         Ok(Archive::of(&self.snapshots(&[&postgres::host(set)]).await?))
     }
 
+    /// The bytes of a snapshot in the archive of `NAMESPACE/SET`, or 0 if restic has not recorded them.
+    pub(super) async fn size(&self, set: &str, id: &str) -> Result<u64, Failure> {
+        Ok(self.snapshots(&[&postgres::host(set)]).await?.iter().find(|snapshot| snapshot.id == id).map_or(0, Snapshot::bytes))
+    }
+
     async fn snapshots(&self, hosts: &[&str]) -> Result<Vec<Snapshot>, Failure> {
         let mut output = Vec::new();
         let mut arguments = vec!["snapshots", "--no-lock", "--json"];

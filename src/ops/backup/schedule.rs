@@ -1,24 +1,28 @@
 //! The manifests of the CronJobs that make and prove backups.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
-use guardian_core::backup::DUMP;
 use guardian_core::backup::announcement::{self, Announcement};
 use guardian_core::backup::jobs::{Limits, Restic, Worker};
 use guardian_core::backup::rights::{ProofCopy, Rights};
 use guardian_core::backup::steps::{self, BACKUP, LOG, PROOF};
+use guardian_core::backup::{DUMP, rescheduling};
 use guardian_core::copy::{Snapshot, secrets};
 use guardian_core::kubernetes::{entries, metadata};
 use guardian_core::names;
 use guardian_core::policy::Policy;
+use k8s_openapi::api::batch::v1::CronJob;
 use k8s_openapi::api::core::v1::{ConfigMap, Namespace};
+use k8s_openapi::api::rbac::v1::RoleBinding;
+use kube::api::ListParams;
 use kube::{Api, ResourceExt as _};
 use serde_json::{Value, json};
 
 use super::prove::Proof;
 use super::site::{PROOF_OF, ProofSite};
 use super::{postgres, remote, task};
-use crate::ops::cluster::call;
+use crate::ops::cluster::{Cluster, call};
 use crate::ops::copy::cluster_info;
 use crate::ops::failure::Failure;
 use crate::ops::namespace::controller_binding;
@@ -67,7 +71,30 @@ pub(crate) async fn announcements(set: &Set) -> Result<Vec<String>, Failure> {
     Ok(found)
 }
 
+/// The CronJobs for the backups of a StatefulSet, which need not exist. Their RoleBindings tell in which namespaces they are.
+pub(crate) async fn cron_jobs(cluster: &Cluster, namespace: &str, set: &str) -> Result<Vec<Value>, Failure> {
+    let (all, mut found) = (ListParams::default(), Vec::new());
+    let bindings: Vec<RoleBinding> = cluster.list("RoleBindings", namespace, &all).await?;
+    let home = |binding: &RoleBinding| Some(binding.name_any().strip_prefix("guardian:")?.split_once(':')?.0.to_owned());
+    for home in BTreeSet::from_iter(bindings.iter().filter_map(home)) {
+        let there: Vec<CronJob> = cluster.list("CronJobs", &home, &all).await?;
+        found.extend(there.iter().map(|job| json!(job)).filter(|job| rescheduling::is_for(job, namespace, set)));
+    }
+    Ok(found)
+}
+
 impl Schedule {
+    /// Applies the manifests, and then deletes the CronJobs whose place they take.
+    pub(crate) async fn replace(&self, set: &Set, earlier: &[Value]) -> Result<(), Failure> {
+        for object in self.manifests(set, &*set.policy(&set.observe().await?).await?).await? {
+            set.cluster.apply(&object).await?;
+        }
+        for cron_job in earlier {
+            set.cluster.delete(cron_job).await?;
+        }
+        Ok(())
+    }
+
     /// What would fail every backup or proof is refused here already.
     pub(crate) async fn manifests(&self, set: &Set, policy: &Policy) -> Result<Vec<Value>, Failure> {
         let (mut all, mut announcement) =

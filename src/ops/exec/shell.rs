@@ -113,9 +113,12 @@ mod tests {
         let (mut of_shell, mut stdout) = (shell.stdin.take().unwrap(), shell.stdout.take().unwrap());
         // Only dropping closes the input of a child, and `pipe` shuts it down.
         let (mut stdin, mut sent) = io::duplex(1024);
-        tokio::spawn(async move { io::copy(&mut sent, &mut of_shell).await });
+        let relay = async move { io::copy(&mut sent, &mut of_shell).await }.then(|_| pending());
         let data: Option<&mut (dyn AsyncRead + Unpin)> = if input == Input::Data { Some(&mut data) } else { None };
-        pipe(&mut stdin, &mut stdout, &script, data, &mut output).await.unwrap();
+        tokio::select! {
+            piped = pipe(&mut stdin, &mut stdout, &script, data, &mut output) => piped.unwrap(),
+            never = relay => never,
+        }
         (String::from_utf8(output).unwrap(), shell.wait().await.unwrap().code())
     }
 

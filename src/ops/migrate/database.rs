@@ -3,28 +3,39 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use guardian_core::backup::inventory::{Inventory, PROPERTIES_VARIABLE};
+use guardian_core::backup::inventory::{DIGESTS_VARIABLE, Inventory, PROPERTIES_VARIABLE};
 use guardian_core::backup::loading::{DATABASE_VARIABLE, REPLACE_VARIABLE};
 use guardian_core::backup::{INVENTORY, LOAD};
-use guardian_core::kubernetes::{list, name_of};
+use guardian_core::exchange::{Hidden, Look};
+use guardian_core::ledger::Toward;
 use guardian_core::migration;
 use guardian_core::policy::{Hook, Policy, Program};
 use k8s_openapi::api::core::v1::Pod;
 use serde_json::{Value, json};
 use tokio::io::{AsyncRead, AsyncWrite};
 
+use crate::ops::exchange::begin::container;
+use crate::ops::exchange::worker;
 use crate::ops::exec::{Direct, ExecError};
 use crate::ops::failure::Failure;
 use crate::ops::set::Set;
 
 /// How long a short question to a pod may take, including the connection.
 const QUESTION: Duration = Duration::from_mins(1);
-/// How long `du` may take.
-const MEASUREMENT: Duration = Duration::from_mins(10);
+/// How long the digests of all data may take.
+const READING: Duration = Duration::from_hours(24);
+/// The variable that tells a task that its server is hidden.
+const HIDDEN_VARIABLE: &str = "GUARDIAN_HIDDEN";
+/// The variable that tells a task that it runs for a migration, or its rehearsal.
+const MIGRATION_VARIABLE: &str = "GUARDIAN_MIGRATION";
+/// The variable with the file of a dump.
+const FILE_VARIABLE: &str = "GUARDIAN_DUMP_FILE";
 
 pub(super) struct Database {
     pub(super) set: Set,
     pub(super) policy: Policy,
+    /// Whether its server runs alone in a hidden pod.
+    pub(super) is_hidden: bool,
 }
 
 /// A task of the policy, ready to run in one pod.
@@ -33,12 +44,6 @@ pub(super) struct Task<'d> {
     name: &'static str,
     hook: Hook,
     pod: &'d str,
-}
-
-/// The container of the server.
-pub(super) fn container<'a>(set: &'a Value, policy: &'a Policy) -> &'a str {
-    let first = list(set, "/spec/template/spec/containers").first().map(name_of).unwrap_or_default();
-    policy.container.as_deref().unwrap_or(first)
 }
 
 /// The newest version of a task, or an error if the policy has none.
@@ -56,16 +61,24 @@ impl Database {
     pub(super) async fn primary(&self) -> Result<String, String> {
         let mut answers = Vec::new();
         for pod in self.set.pod_names() {
-            let Some(role) = &self.policy.role else { return Ok(pod) };
-            let container = role.probe.container.as_deref().unwrap_or_else(|| self.container());
-            let command = Direct { name: "role", program: &role.probe.program, container, env: &role.env, timeout: QUESTION };
-            match command.run(&self.set, &pod, None).await.as_deref().map(|output| output.split_whitespace().next()) {
-                Ok(Some(role)) if self.policy.is_primary(role) => return Ok(pod),
-                Ok(role) => answers.push(format!("{pod} has the role {}", role.unwrap_or("none"))),
-                Err(error) => answers.push(format!("{pod} does not tell its role ({error})")),
+            match self.is_primary(&pod).await {
+                Ok(()) => return Ok(pod),
+                Err(answer) => answers.push(answer),
             }
         }
         Err(if answers.is_empty() { "it has no pods".to_owned() } else { answers.join("; ") })
+    }
+
+    /// The error is a clause with the answer of the pod.
+    pub(super) async fn is_primary(&self, pod: &str) -> Result<(), String> {
+        let Some(role) = &self.policy.role else { return Ok(()) };
+        let container = role.probe.container.as_deref().unwrap_or_else(|| self.container());
+        let command = Direct { name: "role", program: &role.probe.program, container, env: &role.env, timeout: QUESTION };
+        match command.run(&self.set, pod, None).await.as_deref().map(|output| output.split_whitespace().next()) {
+            Ok(Some(role)) if self.policy.is_primary(role) => Ok(()),
+            Ok(role) => Err(format!("{pod} has the role {}", role.unwrap_or("none"))),
+            Err(error) => Err(format!("{pod} does not tell its role ({error})")),
+        }
     }
 
     /// The primary of the original. A standby would have to change a setting for the dump, and may lack some data.
@@ -78,17 +91,27 @@ impl Database {
 
     pub(super) fn task<'d>(&'d self, name: &'static str, pod: &'d str) -> Result<Task<'d>, Failure> {
         let mut hook = require_task(&self.policy, name)?;
-        // A load runs only in the copy, where it replaces the rows of the chart's init scripts. The empty values override variables
+        // A load runs only in a new database, where it replaces the rows of the chart's init scripts. The empty values override variables
         // of the container that happen to have these names.
         let replaces = if name == LOAD { "true" } else { "" };
-        let variables = [(DATABASE_VARIABLE, ""), (REPLACE_VARIABLE, replaces), (PROPERTIES_VARIABLE, "true")];
+        let variables = [
+            (DATABASE_VARIABLE, ""),
+            (REPLACE_VARIABLE, replaces),
+            (PROPERTIES_VARIABLE, "true"),
+            (MIGRATION_VARIABLE, "true"),
+            (HIDDEN_VARIABLE, if self.is_hidden { "true" } else { "" }),
+        ];
         hook.env.extend(variables.map(|(name, value)| (name.to_owned(), value.to_owned())));
         Ok(Task { database: self, name, hook, pod })
     }
 
     /// It is empty if the policy has no such task.
-    pub(super) async fn inventory(&self, pod: &str) -> Result<Inventory, Failure> {
-        let Ok(task) = self.task(INVENTORY, pod) else { return Ok(Inventory::default()) };
+    pub(super) async fn inventory(&self, pod: &str, has_digests: bool) -> Result<Inventory, Failure> {
+        let Ok(mut task) = self.task(INVENTORY, pod) else { return Ok(Inventory::default()) };
+        if has_digests {
+            task.hook.env.insert(DIGESTS_VARIABLE.to_owned(), "true".to_owned());
+            task.hook.timeout = task.hook.timeout.max(READING);
+        }
         Ok(Inventory::parse(&task.read().await.map_err(|error| task.failure(&error))?.0))
     }
 
@@ -98,20 +121,17 @@ impl Database {
         Ok(migration::is_listening(&self.pod(pod).await?, self.container(), &sockets))
     }
 
-    pub(super) async fn used_bytes(&self, pod: &str) -> Option<u64> {
-        // `du` fails at `lost+found`, and still prints the sum of the rest.
-        migration::used_bytes(&self.on_volumes(pod, r#"du -skx "$@"; true"#).await?)
+    /// What the persistent volumes of a pod have, as far as that can be found out.
+    pub(super) async fn look(&self, pod: &str) -> Vec<Look> {
+        let paths = migration::volume_paths(&self.pod(pod).await.unwrap_or_default(), self.container());
+        let words = Hidden::step("look", "", Toward::Old, Toward::Old);
+        Look::parse(&worker::on_volumes(&self.set, (pod, self.container()), words, paths.into_iter()).await.unwrap_or_default())
     }
 
-    pub(super) async fn free_bytes(&self, pod: &str) -> Option<u64> {
-        migration::free_bytes(&self.on_volumes(pod, r#"df -Pk "$@""#).await?)
-    }
-
-    /// Runs a script whose arguments are the paths of the persistent volumes, if there are any.
-    async fn on_volumes(&self, pod: &str, script: &str) -> Option<String> {
-        let paths =
-            Some(migration::volume_paths(&self.pod(pod).await.ok()?, self.container())).filter(|paths| !paths.is_empty())?;
-        self.shell(pod, script, paths, MEASUREMENT).await.ok()
+    /// The bytes of a file or a folder.
+    pub(super) async fn size(&self, pod: &str, path: &str) -> Option<u64> {
+        let output = self.shell(pod, r#"du -sk "$1" 2> /dev/null; true"#, vec![path.to_owned()], QUESTION).await.ok()?;
+        output.split_whitespace().next()?.parse::<u64>().ok().map(|kib| kib.saturating_mul(1024))
     }
 
     async fn pod(&self, name: &str) -> Result<Value, Failure> {
@@ -126,6 +146,19 @@ impl Database {
 }
 
 impl Task<'_> {
+    /// Has `load` read from a file in the pod, or another task write to it.
+    pub(super) fn with_file(mut self, file: &str) -> Self {
+        let redirect = format!(r#"exec {} "${FILE_VARIABLE}""#, if self.name == LOAD { '<' } else { '>' });
+        self.hook.env.insert(FILE_VARIABLE.to_owned(), file.to_owned());
+        match &mut self.hook.program {
+            Program::Script { text, .. } => *text = text.replacen('\n', &format!("\n{redirect}\n"), 1),
+            Program::Command(words) => {
+                words.splice(..0, ["sh", "-c", &format!(r#"{redirect}; exec "$@""#), "sh"].map(str::to_owned));
+            }
+        }
+        self
+    }
+
     /// Runs the task with this input and output, and returns its warnings.
     pub(super) async fn stream(
         &self,

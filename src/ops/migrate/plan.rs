@@ -9,8 +9,9 @@ use guardian_core::policy::{self, Policy};
 use k8s_openapi::api::core::v1::ConfigMap;
 use serde_json::Value;
 
-use super::database::{self, Database, require_task};
+use super::database::{Database, require_task};
 use super::{Change, Migration};
+use crate::ops::exchange::begin::container;
 use crate::ops::failure::Failure;
 use crate::ops::manifests::{self, Document};
 use crate::ops::new::stored;
@@ -26,6 +27,10 @@ pub(super) struct Plan {
     pub(super) set: String,
     /// The policy whose tasks run in the new StatefulSet.
     pub(super) policy: Policy,
+    /// The objects of the new release. There are none if only the image changes.
+    pub(super) release: Vec<Value>,
+    /// The policies of the namespace after the upgrade.
+    pub(super) policies: Vec<Policy>,
     pub(super) network_policy: Value,
     /// The other objects of the copy, in the order in which they are created.
     pub(super) objects: Vec<Value>,
@@ -36,11 +41,12 @@ impl Plan {
     pub(super) async fn of(set: Set, options: &Migration<'_>, namespace: &str) -> Result<Self, Failure> {
         let live = stored::objects(&set.cluster, &set.namespace).await?;
         let approved = check::approved_policies(&set.cluster, &set.namespace).await.unwrap_or_default();
-        let old = Database { policy: policy_for(&set.object, &Vec::from_iter(&live), &[&approved])?, set };
+        let old = Database { policy: policy_for(&set.object, &Vec::from_iter(&live), &[&approved])?, set, is_hidden: false };
         require_task(&old.policy, DUMP)?;
         // If the tasks cannot run in the original, that shows before a copy is started.
-        old.inventory(&old.require_primary().await?).await?;
+        old.inventory(&old.require_primary().await?, false).await?;
 
+        let mut policies = approved.clone();
         let (object, policy, release) = match &options.change {
             Change::Image(image) => {
                 (migration::with_image(&old.set.object, old.container(), image), old.policy.clone(), Vec::new())
@@ -56,7 +62,10 @@ impl Plan {
                 };
                 let kept = live.iter().filter(|object| text(object, "/kind") == "ConfigMap" && !is_replaced(object));
                 let around: Vec<&Value> = release.iter().chain(kept).collect();
-                let policy = policy_for(&object, &around, &[&manifests::policies(documents)?, &approved])?;
+                let newer = manifests::policies(documents)?;
+                let policy = policy_for(&object, &around, &[&newer, &approved])?;
+                policies.retain(|old| newer.iter().all(|new| new.name != old.name));
+                policies.extend(newer);
                 (object, policy, release)
             }
         };
@@ -78,8 +87,8 @@ impl Plan {
         };
         let source = Source::of_running(&new.namespace, running);
         let planned = copy::planned(&source, &request, &copy::cluster_info(&new.cluster).await).inspect(copy::tell)?;
-        let objects = migration::for_rehearsal(planned.objects, &policy, database::container(&new.object, &policy));
-        Ok(Self { old, set: new.name().to_owned(), policy, network_policy: planned.network_policy, objects })
+        let objects = migration::for_rehearsal(planned.objects, &policy, container(&new.object, &policy));
+        Ok(Self { old, set: new.name().to_owned(), policy, release, policies, network_policy: planned.network_policy, objects })
     }
 }
 
@@ -99,11 +108,10 @@ fn new_set(old: &Set, documents: &[Document], named: Option<&str>) -> Result<Val
 }
 
 /// The policy that selects a StatefulSet in the first of the `sources` that has one, or else the one that `guardian new` would write.
-fn policy_for(set: &Value, around: &[&Value], sources: &[&[Policy]]) -> Result<Policy, Failure> {
+pub(super) fn policy_for(set: &Value, around: &[&Value], sources: &[&[Policy]]) -> Result<Policy, Failure> {
     migration::require_unmanaged(set, around)?;
-    let has_its_container = |policy: &&Policy| {
-        list(set, "/spec/template/spec/containers").iter().any(|one| name_of(one) == database::container(set, policy))
-    };
+    let has_its_container =
+        |policy: &&Policy| list(set, "/spec/template/spec/containers").iter().any(|one| name_of(one) == container(set, policy));
     let mut selecting = sources.iter().filter_map(|policies| Some(Policy::choose_for(*policies, set)?.0));
     if let Some(policy) = selecting.find(has_its_container) {
         return Ok(policy.clone());

@@ -48,33 +48,40 @@ async fn fill_and_compare(old: &Database, new: &Database, timeout: Duration, rep
     let start = began.elapsed();
 
     let from = old.require_primary().await?;
-    let before = old.inventory(&from).await?;
+    say!("Computing the digests of {}/{from}.", old.set.namespace);
+    let before = old.inventory(&from, true).await?;
+    report.old_identity.clone_from(&before.identity);
     report.old_version.clone_from(&before.version);
-    report.compare_first_start(&before, &new.inventory(&to).await?);
-    report.room.free = old.free_bytes(&from).await;
+    report.compare_first_start(&before, &new.inventory(&to, false).await?);
+    report.room.free = old.look(&from).await.iter().map(|look| look.free).min();
+    report.room.is_data_directory = new.look(&to).await.iter().any(|look| look.is_data_directory);
     say!("Copying the data of {}/{from} into {}/{to}.", old.set.namespace, new.set.namespace);
     let began = Instant::now();
     let (bytes, warnings) = transfer(&old.task(DUMP, &from)?, &new.task(LOAD, &to)?).await?;
     let transfer = began.elapsed();
     report.room.dump = Some(bytes);
-    report.differences.extend(warnings);
-    let after = old.inventory(&from).await?;
+    let [of_dump, of_load] = warnings;
+    report.omissions.extend(of_dump);
+    report.differences.extend(of_load);
+    let after = old.inventory(&from, true).await?;
 
     say!("Reading all data of the new database.");
-    let (began, verify) = (Instant::now(), new.task(VERIFY, &to)?);
+    let verify = new.task(VERIFY, &to)?;
     match verify.read().await {
         Ok((verified, warnings)) => {
             report.verified = verified.lines().last().map(printable);
             report.unchecked.extend(warnings);
         }
         Err(error) if error.has_exited => {
-            report.add_failed_verification(&after, format!("The new database cannot be verified: {error}"))
+            report.add_failed_verification(&after, format!("The new database cannot be verified: {error}"));
         }
         Err(error) => return Err(verify.failure(&error).into()),
     }
-    report.times = Some(Times { start, transfer, verify: began.elapsed() });
-    report.room.new_data = new.used_bytes(&to).await;
-    report.compare([&before, &after], &new.inventory(&to).await?);
+    let began = Instant::now();
+    let copy = new.inventory(&to, true).await?;
+    report.times = Some(Times { start, transfer, compare: began.elapsed() });
+    report.room.new_data = new.look(&to).await.iter().map(|look| look.used).reduce(u64::saturating_add);
+    report.compare([&before, &after], &copy);
     for Check { state, message, remedy, .. } in check::against(&new.set, &new.policy).await? {
         let finding = format!("In the new database: {message} {remedy}").trim_end().to_owned();
         match state {
@@ -87,7 +94,7 @@ async fn fill_and_compare(old: &Database, new: &Database, timeout: Duration, rep
 }
 
 /// Passes the output of `dump` to `load` through a small buffer. Returns its size, and the warnings of both.
-async fn transfer(dump: &Task<'_>, load: &Task<'_>) -> Result<(u64, Vec<String>), Stop> {
+async fn transfer(dump: &Task<'_>, load: &Task<'_>) -> Result<(u64, [Vec<String>; 2]), Stop> {
     let ((mut written, read), mut progress, mut bytes) = (duplex(Usage::BACKUP.buffer), Progress::start(), 0);
     let mut read = InspectReader::new(read, |piece| {
         bytes += piece.len() as u64;
@@ -107,7 +114,7 @@ async fn transfer(dump: &Task<'_>, load: &Task<'_>) -> Result<(u64, Vec<String>)
     };
     let warnings: [Vec<String>; 2] = tokio::try_join!(dumped, loaded)?.into();
     drop(read);
-    Ok((bytes, warnings.concat()))
+    Ok((bytes, warnings))
 }
 
 /// A load that has failed by itself shows a fault of the migration. One that could not run or was cut off does not.

@@ -3,12 +3,13 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use jiff::SignedDuration;
 use serde_json::{Value, json};
 
 use super::{NOW, facts, policy};
 use crate::admission::{ClusterFacts, Decision, Question, Reason, Review, Revision, StoredObject, Verdict, validate};
-use crate::ledger::{Server, State};
-use crate::names;
+use crate::ledger::{Exchange, ExchangeStage, Server, State};
+use crate::{exchange, names};
 
 /// `17/a` is PostgreSQL 17 with its data in the folder `a`.
 fn template(words: &str) -> Value {
@@ -57,6 +58,44 @@ fn the_denial_names_the_way_on_and_makes_no_tool_recreate_the_set() {
     let in_git = json!({"metadata": {"labels": {"kustomize.toolkit.fluxcd.io/name": "shop"}}});
     let Decision::Denied { message, .. } = verdict("17/a!*", "18.1/a", &in_git, |_| ()).decision else { panic!("allowed") };
     assert!(message.contains("Revert the change in Git") && !message.contains("kubectl"), "{message}");
+}
+
+#[test]
+fn a_migration_admits_its_release_for_a_time_and_then_refuses_the_old_one() {
+    let claims = json!([{"metadata": {"name": "data"}}]);
+    let side = |words| {
+        exchange::side(
+            &[(
+                &json!({"metadata": {"name": "db"}, "spec": {"template": template(words), "volumeClaimTemplates": claims}}),
+                "db",
+            )],
+            &[],
+        )
+        .unwrap()
+    };
+    let waiting =
+        Exchange { old: side("15/a"), new: side("17/b"), until: NOW + SignedDuration::from_mins(1), ..Exchange::default() };
+    let (expired, done) =
+        (Exchange { until: NOW, ..waiting.clone() }, Exchange { opened: Some(NOW), ..waiting.at(ExchangeStage::Done, NOW) });
+    for (exchange, history, new, refusal) in [
+        (&waiting, "15/a!*", "17/b", ""),
+        (&waiting, "15/a!*", "18/b", "admits only a StatefulSet db with image postgres:17"),
+        (&expired, "15/a!*", "17/b", "guardian exchange continue"),
+        (&waiting.at(ExchangeStage::Swapped, NOW), "15/a! 17/b*", "15/a", ""),
+        (&done, "15/a 17/b!*", "15/a", "guardian exchange undo -n redis db"),
+        (&done, "15/a 17/b!*", "17.6/b", ""),
+    ] {
+        let ledger = Arc::new(State { exchanges: vec![exchange.clone()], ..State::new("own") });
+        let said = match verdict(history, new, &json!({"spec": {"volumeClaimTemplates": claims}}), |facts| {
+            facts.ledger = Some(ledger.clone());
+        })
+        .decision
+        {
+            Decision::Denied { message, .. } => message,
+            _ => String::new(),
+        };
+        assert!(said.contains(refusal) && said.is_empty() == refusal.is_empty(), "{history} to {new}: {said}");
+    }
 }
 
 #[test]

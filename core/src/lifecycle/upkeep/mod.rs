@@ -7,6 +7,7 @@
 //! | `switching` | moves the Services of the primary with one change of their endpoints |
 //! | `pinned` | makes a Service that selects the first pod lead to the primary |
 //! | `budget` | derives the PodDisruptionBudget from the quorum |
+//! | `exchange` | suspends all of this while a restore or a migration keeps the pods stopped |
 //! | `expansion` | expands PVCs |
 //! | `backups` | records when backups are due |
 //! | `protection` | records whether the namespace is protected from deletion |
@@ -18,6 +19,7 @@
 
 pub(super) mod backups;
 pub(super) mod budget;
+pub(super) mod exchange;
 pub(super) mod expansion;
 pub(super) mod inspection;
 pub(super) mod lost_data;

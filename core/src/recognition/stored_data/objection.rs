@@ -3,9 +3,7 @@
 /// Why a template cannot go on with the data of another one. Each message ends with the remedy.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum Objection {
-    #[error(
-        "{to} cannot open the data of {from}. Copy the data into a new StatefulSet with a dump, as docs/tasks/upgrade-a-major-version.md shows"
-    )]
+    #[error("{to} cannot open the data of {from}. `guardian migrate` rehearses the upgrade, and carries it out")]
     Upgrade { from: String, to: String },
     #[error("{to} cannot open the data that {from} has written. Keep that version, or restore a backup into a new StatefulSet")]
     Downgrade { from: String, to: String },
@@ -23,11 +21,11 @@ pub(crate) enum Objection {
     Unready { to: String, why: String },
     #[error(
         "the new image sorts text with {to} instead of {from}, so the indexes on text would miss rows, and admit duplicates. Keep an image \
-         with {from}, or stop the application, make the change, and run REINDEX in every database"
+         with {from}, or move the data with `guardian migrate`, which builds the indexes anew"
     )]
     Libc { from: String, to: &'static str },
     #[error(
-        "the data is in {from}, but the server would look in {to}, and start empty. Keep the data folder and the volume's mount as they are"
+        "the data is in {from}, but the server would look in {to}, and start empty. Keep the data folder and the volume's mount as they are, or move the data with `guardian migrate`"
     )]
     Moves { from: String, to: String },
     #[error("{why}. The guardian notices that within a minute")]

@@ -6,11 +6,11 @@ use guardian_e2e::{Failure, Kubectl, Outcome, eventually, guardian, namespace};
 use serde_json::json;
 
 use super::application::{Application, Apply};
-use super::writer;
 use crate::backups::bucket::with_bucket;
 use crate::backups::jobs::{Jobs, WITHIN, patiently, suspended};
 use crate::backups::postgres::{FIRST, SET};
 use crate::data::until_status;
+use crate::writer;
 
 #[tokio::test]
 async fn backups_are_scheduled_in_git_and_bring_back_a_namespace_that_was_recreated() -> Outcome {

@@ -8,10 +8,11 @@ use k8s_openapi::api::core::v1::ConfigMap;
 use serde_json::json;
 
 use super::application::{Application, Apply};
-use super::{with_both_kinds_of_apply, writer};
+use super::with_both_kinds_of_apply;
 use crate::backups::jobs::WITHIN;
 use crate::backups::postgres::{FIRST, SET};
 use crate::data::until_status;
+use crate::writer;
 
 const DATABASE: &str = "database.yaml";
 const GUARDIAN: &str = "guardian.yaml";

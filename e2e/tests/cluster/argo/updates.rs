@@ -7,9 +7,10 @@ use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt as _;
 
 use super::application::{Application, Apply};
-use super::{with_both_kinds_of_apply, writer};
+use super::with_both_kinds_of_apply;
 use crate::backups::jobs::{WITHIN, patiently};
 use crate::backups::postgres::SET;
+use crate::writer;
 
 const DATABASE: &str = "database.yaml";
 const POLICY: &str = "policy.yaml";

@@ -77,39 +77,9 @@ DATABASE_INVENTORY="select not $IS_ONLY_FOR_REPMGR as is_wanted, getdatabaseenco
   select concat_ws(E'\\t', 'object', :'database', kind, $(field name)) from ($OBJECTS) objects (kind, name);
   \\endif"
 
-# What another version or chart may change. Commands, connection strings and the texts of extensions can have passwords.
-SERVER_PROPERTIES="select concat_ws(E'\\t', 'property', $(field name), $(field value)) from (
-    select 'setting ' || name, case when vartype <> 'string' or name !~ '(command|conninfo)\$|[.]' then current_setting(name)
-        when setting in ('', '(disabled)') then '' else '(hidden)' end
-      from pg_settings where context <> 'internal' and source <> 'override'
-    union all select 'list of attributes of the role ' || rolname, concat_ws(' ', case when rolsuper then 'SUPERUSER' end,
-      case when rolcreaterole then 'CREATEROLE' end, case when rolcreatedb then 'CREATEDB' end, case when rolcanlogin then 'LOGIN' end,
-      case when rolreplication then 'REPLICATION' end, case when rolbypassrls then 'BYPASSRLS' end) from pg_roles where rolname !~ '^pg_'
-    union all select what || ' of the database ' || datname, value from pg_database,
-      lateral (values ('owner', pg_get_userbyid(datdba)::text), ('collation', datcollate::text)) facts (what, value)
-      where not datistemplate
-    union all select 'list of roles whose MD5 password a SCRAM rule of pg_hba.conf refuses', coalesce(string_agg(rolname, ', ' order by rolname), '')
-      from pg_authid where rolcanlogin and rolpassword like 'md5%' and exists (select from pg_hba_file_rules where auth_method = 'scram-sha-256')
-  ) properties (name, value)"
-
-DATABASE_PROPERTIES="select concat_ws(E'\\t', 'property', $(field "name || ' in ' || current_database()"), value) from (
-    select 'version of the extension ' || extname, extversion from pg_extension
-    union all select 'right of every role to create objects in the schema public', has_schema_privilege('public', oid, 'CREATE')::text
-      from pg_namespace where nspname = 'public') properties (name, value)"
-
-list_comparable_properties() {
-  for id in $ids; do query_in "$id" "$DATABASE_PROPERTIES"; done
-  # The options of the other sessions would hide the settings of the server.
-  PGOPTIONS=''
-  override search_path=pg_catalog role=none
-  [ "$version" -lt 170000 ] || override event_triggers=off
-  query "$SERVER_PROPERTIES"
-}
-
 inventory() {
   require_open_databases
   ids=$(database_ids)
   query "$SERVER_INVENTORY"
   for id in $ids; do query_in "$id" "$DATABASE_INVENTORY" || fail "The catalog of the database $(name_of "$id") cannot be read."; done
-  [ "${GUARDIAN_PROPERTIES:-}" != true ] || list_comparable_properties
 }

@@ -27,15 +27,26 @@ plan_load() {
 # Succeeds for a database that has to be loaded under its own name: pg_dumpall connects by name, and pg_cron checks the name.
 is_loaded_in_place() { [ -z "$key" ] || has_extension "$1" pg_cron; }
 
+# Prints the encoding and the locale of a database. In a migration, one that had the default locale of the old server gets that of this
+# server, if it suits the encoding.
+options_of() {
+  own=$(listed "database $1")
+  if [ "${GUARDIAN_MIGRATION:-}" = true ] && [ "$own" = "$(listed "database $TEMPLATE1")" ]; then
+    default=$(query "select $CREATE_OPTIONS from pg_database d where datname = 'template0'") encoding=${own%% lc_collate *}
+    case $default in "$encoding "* | *" lc_collate 'C' lc_ctype 'C'"*) own="$encoding lc_collate ${default#* lc_collate }";; esac
+  fi
+  printf '%s\n' "$own"
+}
+
 # Creates the database that takes the name of this one until the load ends, and prints its ID. It prints nothing if none is needed.
 prepare_database() {
   if [ -n "$key" ]; then
-    create_database "$(staging_of "$1")" "$(listed "database $1")" || return
+    create_database "$(staging_of "$1")" "$(options_of "$1")" || return
     if is_loaded_in_place "$1"; then
       staging_of "$1"
     elif [ "$1" = "$TEMPLATE1" ]; then
       # A new database would inherit the trigger of a placeholder.
-      create_database "$(placeholder_of "$1")" "$(listed "database $1") is_template true" && placeholder_of "$1"
+      create_database "$(placeholder_of "$1")" "$(options_of "$1") is_template true" && placeholder_of "$1"
     elif is_among "$1" "$leaving" && ! is_among "$1" "$with_repmgr"; then
       create_placeholder "$(placeholder_of "$1")" && placeholder_of "$1"
     fi

@@ -49,6 +49,8 @@ connect() {
   override statement_timeout=0 lock_timeout=0 idle_in_transaction_session_timeout=0 default_transaction_read_only=off role=none \
     'default_transaction_isolation=read\ committed' search_path=pg_catalog standard_conforming_strings=on client_min_messages=error \
     quote_all_identifiers=off exit_on_error=off jit=off
+  # The hidden server of a migration has no standby that could acknowledge a commit.
+  [ "${GUARDIAN_HIDDEN:-}" != true ] || override synchronous_commit=local
   [ "$version" -lt 140000 ] || override idle_session_timeout=0
   [ "$version" -lt 170000 ] || override transaction_timeout=0
   answer=$(query "select current_setting('is_superuser'), pg_is_in_recovery()")

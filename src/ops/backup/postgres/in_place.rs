@@ -28,7 +28,7 @@ use super::replay::{Replayer, Target};
 use super::source::{LONGEST, Source};
 use crate::ops::backup::step::{interruptible, unless_stopped};
 use crate::ops::backup::upload::Upload;
-use crate::ops::cluster::call;
+use crate::ops::cluster::{Cluster, call};
 use crate::ops::failure::Failure;
 use crate::ops::ledger;
 use crate::ops::messages::printable;
@@ -85,9 +85,8 @@ impl InPlace<'_> {
                 return format!("{why}. To go on, {stop} and repeat this command. It overwrites no data").into();
             }
             format!(
-                "the archive has this moment, but the pod {name} exists, and a restore never overwrites data. Restore beside it with --to \
-                 NAME, or into another namespace with --of. If you no longer need the present data, run `guardian backup log` to store its \
-                 last writes, then {stop} and delete the PVCs"
+                "the archive has this moment, but the pod {name} exists, and a restore never overwrites data. With --replace, it sets the \
+                 present files aside first. You can also restore beside it with --to NAME, or into another namespace with --of"
             )
             .into()
         })
@@ -226,10 +225,7 @@ impl InPlace<'_> {
             )
             .into());
         }
-        let facts = timeout(Duration::from_mins(1), self.ask(name, container)).await.ok().flatten();
-        let Some((folder, restore)) =
-            facts.and_then(|facts| facts.get::<String>("folder").ok().zip(facts.get::<String>("restore").ok()))
-        else {
+        let Some((folder, restore)) = started(cluster, (namespace, name, container)).await else {
             return Ok(Found::Pending("its server does not run yet".to_owned()));
         };
         if restore != self.target.recovery.name() {
@@ -244,18 +240,22 @@ impl InPlace<'_> {
         Ok(if is_ready { Found::Done(()) } else { Found::Pending("it has the restored data, and is not ready yet".to_owned()) })
     }
 
-    async fn ask(&self, pod: &str, container: &str) -> Option<Facts> {
-        let (command, mut output) = (["sh", "-c", STARTED].map(str::to_owned).into(), String::new());
-        let started = Upload::start(self.source.cluster, (self.source.namespace, pod, container), command, false);
-        let Upload { mut stdout, has_succeeded, .. } = started.await.ok()?;
-        let (read, has_succeeded) = tokio::join!(stdout.read_to_string(&mut output), has_succeeded);
-        (read.is_ok() && has_succeeded?).then_some(Facts(output))
-    }
-
     async fn annotate(&self, annotations: Value) -> Result<(), Failure> {
         let (Source { cluster, namespace, set, .. }, params) = (self.source, PatchParams::default());
         let (sets, change) =
             (cluster.api::<StatefulSet>(namespace), Patch::Merge(json!({"metadata": {"annotations": annotations}})));
         call(format!("annotate StatefulSet {set}"), sets.patch(set, &params, &change)).await.map(drop)
     }
+}
+
+/// The data directory of the server in a container, and the mark of the restore that has written it. `None` if no server runs there.
+pub(super) async fn started(cluster: &Cluster, place: (&str, &str, &str)) -> Option<(String, String)> {
+    let ask = async {
+        let (command, mut output) = (["sh", "-c", STARTED].map(str::to_owned).into(), String::new());
+        let Upload { mut stdout, has_succeeded, .. } = Upload::start(cluster, place, command, false).await.ok()?;
+        let (read, has_succeeded) = tokio::join!(stdout.read_to_string(&mut output), has_succeeded);
+        (read.is_ok() && has_succeeded?).then_some(Facts(output))
+    };
+    let facts = timeout(Duration::from_mins(1), ask).await.ok()??;
+    facts.get("folder").ok().zip(facts.get("restore").ok())
 }

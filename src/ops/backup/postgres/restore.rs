@@ -76,7 +76,7 @@ impl Request<'_> {
     }
 
     /// Refuses a moment that the archive lacks, before anything is created.
-    async fn target(&self) -> Result<Target, Failure> {
+    pub(super) async fn target(&self) -> Result<Target, Failure> {
         let found = interruptible("restore", LONGEST, async |stop| {
             let (source, repository) = (&self.source, &self.source.repository(stop));
             let (archive, moment) = match self.until {

@@ -1,4 +1,4 @@
-//! A client that inserts numbers into PostgreSQL. It is not in Git, so it continues whatever Argo CD does.
+//! A client that inserts numbers into PostgreSQL. It is no part of the release, so it continues whatever happens to that.
 
 use std::collections::BTreeSet;
 
@@ -16,7 +16,7 @@ for n in $(seq 5000); do
 done"#;
 
 /// Starts to write through a Service, and waits for the first writes.
-pub(super) async fn start(ns: &Namespace, service: &str, user: &str) -> Outcome {
+pub(crate) async fn start(ns: &Namespace, service: &str, user: &str) -> Outcome {
     let variables = [("PGHOST", service), ("PGUSER", user), ("PGPASSWORD", "change-me"), ("PGDATABASE", "postgres")];
     let env = variables.map(|(name, value)| json!({"name": name, "value": value}));
     // Without a CPU request, it can starve beside other tests.
@@ -29,16 +29,16 @@ pub(super) async fn start(ns: &Namespace, service: &str, user: &str) -> Outcome 
 }
 
 /// Waits for further writes, and fails unless this pod has every write that was acknowledged.
-pub(super) async fn lost_nothing(ns: &Namespace, pod: &str) -> Outcome {
+pub(crate) async fn lost_nothing(ns: &Namespace, pod: &str) -> Outcome {
     ns.writes_go_on(POD, 1).await?;
     has_all(ns, pod, &acknowledged(ns).await?).await
 }
 
-pub(super) async fn acknowledged(ns: &Namespace) -> Outcome<BTreeSet<u64>> {
+pub(crate) async fn acknowledged(ns: &Namespace) -> Outcome<BTreeSet<u64>> {
     ns.acknowledged(POD).await
 }
 
-pub(super) async fn has_all(ns: &Namespace, pod: &str, acknowledged: &BTreeSet<u64>) -> Outcome {
+pub(crate) async fn has_all(ns: &Namespace, pod: &str, acknowledged: &BTreeSet<u64>) -> Outcome {
     let rows = eventually("the numbers can be read", async || sql(ns, pod, "select n from numbers").await).await?;
     let lost = Vec::from_iter(acknowledged.difference(&rows.lines().flat_map(str::parse).collect()).copied());
     if lost.is_empty() { Ok(()) } else { Err(Violation::LostWrite { member: pod.to_owned(), lost }.into()) }

@@ -1,0 +1,69 @@
+//! Reads from the CronJobs of a StatefulSet how they were scheduled, so that its backups can go on under another name.
+
+use serde_json::Value;
+
+use crate::gitops::GitOps;
+use crate::kubernetes::{list, text, texts};
+
+const CONTAINER: &str = "/spec/jobTemplate/spec/template/spec/containers/0";
+/// The flags of a CronJob that `backup schedule` derives from the StatefulSet or from its own flags.
+const DERIVED: [&str; 5] = ["--namespace=", "--installation=", "--expect-", "--name=", "--if-due="];
+
+fn arguments(cron_job: &Value) -> Vec<String> {
+    list(cron_job, &format!("{CONTAINER}/args")).iter().filter_map(Value::as_str).map(|word| word.replace("$$", "$")).collect()
+}
+
+/// Whether a CronJob makes or proves backups of this StatefulSet.
+#[must_use]
+pub fn is_for(cron_job: &Value, namespace: &str, set: &str) -> bool {
+    matches!(&arguments(cron_job)[..], [command, _, name, of, ..] if command == "backup" && name == set && *of == format!("--namespace={namespace}"))
+}
+
+/// Whether Helm or a GitOps tool would bring a deleted CronJob back.
+#[must_use]
+pub fn is_managed(cron_job: &Value) -> bool {
+    GitOps::of(cron_job).is_some() || texts(cron_job, "/metadata/annotations").contains_key("meta.helm.sh/release-name")
+}
+
+/// The flags with which `guardian backup schedule` writes the same CronJobs.
+#[must_use]
+pub fn flags(cron_jobs: &[Value]) -> Vec<String> {
+    let mut flags: Vec<String> = Vec::new();
+    for cron_job in cron_jobs {
+        let (words, cron) = (arguments(cron_job), text(cron_job, "/spec/schedule"));
+        let own = words.iter().skip(3).filter(|word| !DERIVED.iter().any(|derived| word.starts_with(derived))).cloned();
+        let of_container = |flag: &str, pointer: &str| format!("--{flag}={}", text(cron_job, &format!("{CONTAINER}/{pointer}")));
+        let secret = text(cron_job, &format!("{CONTAINER}/envFrom/0/secretRef/name"));
+        let found: Vec<String> = match words.get(1).map(String::as_str) {
+            Some("create") => own
+                .chain([format!("--backup-at={cron}"), format!("--secret={}/{secret}", text(cron_job, "/metadata/namespace"))])
+                .chain(
+                    [("restic-image", "image"), ("memory", "resources/limits/memory"), ("cpu", "resources/limits/cpu")]
+                        .map(|(flag, at)| of_container(flag, at)),
+                )
+                .collect(),
+            // The image is that of the present installation.
+            Some("prove") => own.filter(|word| !word.starts_with("--image=")).chain([format!("--prove-at={cron}")]).collect(),
+            Some("log") => {
+                let interval =
+                    cron.strip_prefix("*/").and_then(|rest| Some(format!("--log-interval={}m", rest.split_once(' ')?.0)));
+                own.filter_map(|word| Some(format!("--log-timeout={}", word.strip_prefix("--timeout=")?)))
+                    .chain(interval)
+                    .collect()
+            }
+            _ => Vec::new(),
+        };
+        let zone =
+            Some(text(cron_job, "/spec/timeZone")).filter(|zone| !zone.is_empty()).map(|zone| format!("--time-zone={zone}"));
+        for flag in found.into_iter().chain(zone) {
+            let is_given =
+                |other: &String| !flag.starts_with("--without-volume") && other.split('=').next() == flag.split('=').next();
+            if !flags.iter().any(is_given) {
+                flags.push(flag);
+            }
+        }
+    }
+    let has_proof = flags.iter().any(|flag| flag.starts_with("--prove-at="));
+    flags.extend((!has_proof).then(|| "--no-proof".to_owned()));
+    flags
+}

@@ -1,0 +1,154 @@
+//! What the StatefulSets and the pods of a namespace show of an exchange.
+
+use std::collections::BTreeSet;
+
+use jiff::Timestamp;
+use serde_json::Value;
+
+use crate::kubernetes::{self, StatefulSet, list, text, texts};
+use crate::ledger::{Exchange, Side, Toward};
+use crate::names;
+
+/// The usual roles of the pod that accepts writes.
+const PRIMARY: [&str; 3] = ["primary", "master", "leader"];
+
+/// What the next step depends on.
+#[derive(Clone, Debug, Default)]
+pub struct Facts {
+    /// Why the StatefulSets are not those of the old side.
+    pub not_old: Option<String>,
+    /// Why they are not those of the new side.
+    pub not_new: Option<String>,
+    /// The pods of both sides, and the names that their StatefulSets would give to further ones.
+    pub members: Vec<Member>,
+    /// Whether the controller is in the middle of a failover.
+    pub has_failover: bool,
+    /// A PVC with old files that is being deleted, and that only its pod keeps.
+    pub doomed_claim: Option<String>,
+    /// Whether this command has just created the new data, and compared it.
+    pub is_filled: bool,
+    /// The present time.
+    pub now: Timestamp,
+}
+
+/// The name of a pod, and what has it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Member {
+    /// The name.
+    pub name: String,
+    /// What has it.
+    pub state: PodState,
+    /// Whether the pod has the role label of a primary.
+    pub is_primary: bool,
+    /// Whether the database that serves until the pause needs this pod.
+    pub is_needed: bool,
+}
+
+/// What has the name of a pod.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum PodState {
+    /// Nothing.
+    Missing,
+    /// A pod that never runs.
+    Placeholder,
+    /// A pod without the finalizer.
+    Free,
+    /// A pod without the finalizer that is being deleted, so it cannot get one any more.
+    Leaving,
+    /// A pod with the finalizer, which the controller may still release.
+    Held,
+    /// A pod that the command has marked and deleted.
+    Stopping,
+    /// Such a pod, whose end the kubelet has confirmed.
+    Parked,
+}
+
+impl PodState {
+    /// The state of an existing pod.
+    #[must_use]
+    pub fn of(pod: &Value) -> Self {
+        let is_held = list(pod, "/metadata/finalizers").iter().any(|finalizer| finalizer == names::PARKED);
+        let is_deleted = !text(pod, "/metadata/deletionTimestamp").is_empty();
+        let is_marked = texts(pod, "/metadata/annotations").contains_key(names::PARKED);
+        let has_stopped = text(pod, "/spec/nodeName").is_empty() || ["Succeeded", "Failed"].contains(&text(pod, "/status/phase"));
+        match (is_held, is_deleted) {
+            (false, true) => Self::Leaving,
+            (false, false) if texts(pod, "/metadata/labels").contains_key(names::EXCHANGE) => Self::Placeholder,
+            (false, false) => Self::Free,
+            (true, true) if is_marked && has_stopped => Self::Parked,
+            (true, true) if is_marked => Self::Stopping,
+            (true, _) => Self::Held,
+        }
+    }
+
+    /// Whether no server runs under this name, and none can start.
+    #[must_use]
+    pub const fn is_parked(self) -> bool {
+        matches!(self, Self::Parked | Self::Placeholder)
+    }
+
+    /// Whether the exchange has to release it.
+    #[must_use]
+    pub const fn is_ours(self) -> bool {
+        !matches!(self, Self::Missing | Self::Free | Self::Leaving)
+    }
+}
+
+impl Facts {
+    /// Reads the StatefulSets and the pods of the namespace.
+    #[must_use]
+    pub fn of(exchange: &Exchange, sets: &[Value], pods: &[Value], now: Timestamp) -> Self {
+        let takes_part = exchange.sets();
+        let live = sets.iter().map(StatefulSet::of).filter(|set| takes_part.contains(set.name.as_str()));
+        let wanted: BTreeSet<String> =
+            live.flat_map(|set| set.ordinals.clone().map(move |ordinal| names::pod(&set.name, ordinal))).collect();
+        let is_of_a_set = |name: &&str| names::set_and_ordinal(name).is_some_and(|(set, _)| takes_part.contains(set));
+        let existing = pods.iter().map(kubernetes::name).filter(is_of_a_set).map(str::to_owned);
+        let all: BTreeSet<String> =
+            pod_names(&exchange.old).chain(pod_names(&exchange.new)).chain(wanted.clone()).chain(existing).collect();
+        let present = exchange.side(exchange.present());
+        let member = |name: String| {
+            let pod = pods.iter().find(|pod| kubernetes::name(pod) == name);
+            let role = pod.and_then(|pod| texts(pod, "/metadata/labels").remove(names::ROLE));
+            let is_of_present = names::set_and_ordinal(&name).is_some_and(|(set, _)| present.part(set).is_some());
+            Member {
+                state: pod.map_or(PodState::Missing, PodState::of),
+                is_primary: role.is_some_and(|role| PRIMARY.contains(&role.as_str())),
+                is_needed: is_of_present && (wanted.contains(&name) || pod_names(present).any(|own| own == name)),
+                name,
+            }
+        };
+        Self {
+            not_old: exchange.misfit(Toward::Old, sets),
+            not_new: exchange.misfit(Toward::New, sets),
+            members: all.into_iter().map(member).collect(),
+            now,
+            ..Self::default()
+        }
+    }
+
+    /// Also looks at the PVCs of the namespace.
+    #[must_use]
+    pub fn with_claims(self, exchange: &Exchange, claims: &[Value]) -> Self {
+        let deleted = claims.iter().filter(|claim| !text(claim, "/metadata/deletionTimestamp").is_empty()).map(kubernetes::name);
+        Self { doomed_claim: deleted.into_iter().find(|name| exchange.old.claims.contains(*name)).map(str::to_owned), ..self }
+    }
+
+    pub(super) const fn misfit(&self, side: Toward) -> Option<&String> {
+        match side {
+            Toward::New => self.not_new.as_ref(),
+            Toward::Old => self.not_old.as_ref(),
+        }
+    }
+
+    /// The names of the members that meet a condition, unless there is none.
+    pub(super) fn names(&self, is_meant: impl Fn(&Member) -> bool) -> Option<Vec<String>> {
+        let names: Vec<String> =
+            self.members.iter().filter(|member| is_meant(member)).map(|member| member.name.clone()).collect();
+        (!names.is_empty()).then_some(names)
+    }
+}
+
+fn pod_names(side: &Side) -> impl Iterator<Item = String> {
+    side.sets.iter().flat_map(|part| part.ordinals.clone().map(|ordinal| names::pod(&part.name, ordinal)))
+}

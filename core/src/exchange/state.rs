@@ -1,0 +1,126 @@
+//! What the ledger of each StatefulSet learns from an exchange.
+
+use std::collections::BTreeMap;
+
+use serde_json::Value;
+
+use crate::kubernetes::{self, list, text};
+use crate::ledger::{Adopted, Exchange, ExchangeStage, Fingerprint, KnownData, Part, State, Toward};
+
+impl State {
+    /// The newest exchange, whether it has ended or not.
+    #[must_use]
+    pub fn exchange(&self) -> Option<&Exchange> {
+        self.exchanges.last()
+    }
+
+    /// The exchange that has not ended.
+    #[must_use]
+    pub fn open_exchange(&self) -> Option<&Exchange> {
+        self.exchange().filter(|exchange| exchange.is_open())
+    }
+
+    /// Stores the next version of an exchange. When that opens the database, the ledger forgets what it knew about the former data.
+    /// `set` is the StatefulSet of this ledger, if it exists.
+    ///
+    /// # Errors
+    /// If another command has written the exchange meanwhile, or has begun another one.
+    pub fn store_exchange(&mut self, next: &Exchange, set: Option<&Value>, claims: &[Value]) -> Result<(), String> {
+        let stored = self.exchanges.iter().position(|stored| stored.id == next.id);
+        let before = stored.and_then(|at| self.exchanges.get(at));
+        // A command whose write has failed without an answer repeats it.
+        if before
+            .is_some_and(|before| before.version > next.version || before.version == next.version && before.driver != next.driver)
+        {
+            return Err("another command has taken the exchange over".to_owned());
+        }
+        if before.is_none() && self.open_exchange().is_some() {
+            return Err("another exchange has not ended: `guardian status` shows it".to_owned());
+        }
+        let opens = next.stage == ExchangeStage::Opening && before.is_none_or(|before| before.stage != next.stage);
+        match stored.and_then(|at| self.exchanges.get_mut(at)) {
+            Some(stored) => stored.clone_from(next),
+            None => self.exchanges.push(next.clone()),
+        }
+        if let Some((set, part)) =
+            set.and_then(|set| Some((set, next.side(next.toward).part(kubernetes::name(set))?))).filter(|_| opens)
+        {
+            self.begin_on_other_data(next, text(set, "/metadata/uid"), histories(next, set, part, claims));
+        }
+        Ok(())
+    }
+
+    /// Keeps what is about the StatefulSet and its backups, and forgets what is about its members.
+    fn begin_on_other_data(&mut self, exchange: &Exchange, set_uid: &str, volumes: BTreeMap<String, Adopted>) {
+        let Self {
+            exchanges,
+            backups,
+            announced,
+            ticks,
+            restorable,
+            mut content,
+            protects_namespace,
+            expansions,
+            snapshot,
+            data,
+            rest,
+            ..
+        } = std::mem::take(self);
+        let identity = exchange.side(exchange.toward).identity.clone();
+        let accepted = Fingerprint {
+            time: exchange.since,
+            installation: set_uid.to_owned(),
+            identity: identity.clone(),
+            ..Fingerprint::default()
+        };
+        // If the new data was never opened, the old data is as doubtful as it was before.
+        if exchange.opened.is_some() {
+            (content.accepted, content.suspicion, content.incomplete) = (Some(accepted), None, None);
+        }
+        let data = KnownData {
+            identity,
+            home: data.home,
+            has_only_replicas: data.has_only_replicas,
+            rest: data.rest,
+            ..KnownData::default()
+        };
+        let new = Self { bootstrapped: true, volumes, data, ..Self::new(set_uid) };
+        *self = Self {
+            exchanges,
+            backups,
+            announced,
+            ticks,
+            restorable,
+            content,
+            protects_namespace,
+            expansions,
+            snapshot,
+            rest,
+            ..new
+        };
+    }
+
+    /// Whether an exchange explains why the StatefulSet `successor` does not use the PVCs of this ledger, which is that of `own`.
+    pub(crate) fn is_exchanged_for(&self, own: &str, successor: &str) -> bool {
+        self.exchanges.iter().any(|exchange| {
+            let present = exchange.side(exchange.present());
+            let has_moved = present.part(successor).is_some() && present.part(own).is_none();
+            has_moved || exchange.is_open() && exchange.sets().contains(successor)
+        })
+    }
+}
+
+/// Which PVCs of a StatefulSet have data after the swap, by UID. Of the new side, only the primary's first pod has any.
+fn histories(exchange: &Exchange, set: &Value, part: &Part, claims: &[Value]) -> BTreeMap<String, Adopted> {
+    let has_data = |ordinal: u32| match exchange.toward {
+        Toward::New => part.name == exchange.new.primary() && ordinal == part.ordinals.start,
+        Toward::Old => part.ordinals.contains(&ordinal),
+    };
+    let history = |claim: &Value| {
+        let of_template =
+            |template| kubernetes::ordinal(&format!("{}-{}", kubernetes::name(template), part.name), kubernetes::name(claim));
+        let ordinal = list(set, "/spec/volumeClaimTemplates").iter().find_map(of_template)?;
+        Some((text(claim, "/metadata/uid").to_owned(), if has_data(ordinal) { Adopted::Member } else { Adopted::New }))
+    };
+    claims.iter().filter_map(history).collect()
+}

@@ -1,0 +1,175 @@
+//! What the command does next, and when the controller lets a parked pod go. Each step can be repeated, and depends only on the
+//! ledger and the cluster, so any command can continue after any kill.
+
+use jiff::Timestamp;
+use serde_json::Value;
+
+use super::facts::{Facts, Member, PodState};
+use crate::ledger::{Exchange, ExchangeStage as Stage, Toward};
+use crate::names;
+
+/// One step of the command.
+#[derive(Clone, Debug, PartialEq)]
+pub enum Next {
+    /// Write this into the ledgers.
+    Record(Box<Exchange>),
+    /// Give these pods the finalizer. Where there is no pod, create a placeholder.
+    Hold(Vec<String>),
+    /// Mark and delete these pods.
+    Stop(Vec<String>),
+    /// Create the new data, and compare it.
+    Fill,
+    /// Rename the files, and then record [`Stage::Swapped`].
+    Swap,
+    /// Remove the finalizer from these pods, or delete their placeholders.
+    Release(Vec<String>),
+    /// See that the pods run on the right data, and then record [`Stage::Done`].
+    Confirm,
+    /// Remove the exchange from the ledgers. It has left no files.
+    Forget,
+    /// Wait, for the reason in this clause.
+    Wait(String),
+    /// The user has not applied a release in time, and the clause says what is missing. The exchange stays as it is.
+    GiveUp(String),
+    /// It has ended.
+    End,
+}
+
+impl Exchange {
+    /// Decides the next step.
+    #[must_use]
+    pub fn next(&self, facts: &Facts) -> Next {
+        let is_rolled_back = self.toward == Toward::New && facts.not_new.is_some() && facts.not_old.is_none();
+        let ours = facts.names(|member| member.state.is_ours());
+        // Stopping or releasing its pod would let Kubernetes delete the only copy of the data.
+        if let Some(claim) = facts.doomed_claim.as_ref().filter(|_| self.is_open() && self.present() == Toward::Old) {
+            return Next::GiveUp(format!(
+                "the PVC {claim} with the old data is being deleted, and only its pod keeps it. Do not roll back, and delete no pod. Set \
+                 `persistentVolumeReclaimPolicy: Retain` in its PersistentVolume now, and bind that to a new PVC with the same name"
+            ));
+        }
+        match self.stage {
+            Stage::Awaiting => self.await_release(facts),
+            Stage::Done => ours.map_or(if self.opened.is_some() { Next::End } else { Next::Forget }, Next::Release),
+            // The webhook may have admitted a rollback at the last moment.
+            Stage::Opening if is_rolled_back && facts.members.iter().all(|member| member.state.is_parked()) => {
+                Self { opened: None, ..self.turned(Stage::Swapping, facts.now) }.record()
+            }
+            Stage::Opening => ours.map_or(Next::Confirm, Next::Release),
+            // A pod has run since the dump began, or may still do so.
+            Stage::Filling if park(facts).is_some() => self.at(Stage::Parking, facts.now).record(),
+            _ if is_rolled_back => self.turned(self.stage_of_return(), facts.now).record(),
+            _ => park(facts).unwrap_or_else(|| self.while_parked(facts)),
+        }
+    }
+
+    fn await_release(&self, facts: &Facts) -> Next {
+        let is_unchanged = facts.misfit(self.present()).is_none();
+        // Nothing has stopped, so the exchange only has to let go of the pods.
+        if self.toward == self.present() && is_unchanged {
+            return Self { since: self.opened.unwrap_or(facts.now), ..self.at(Stage::Done, facts.now) }.record();
+        }
+        let lacks_hold =
+            |member: &Member| member.state == PodState::Free || member.state == PodState::Missing && !member.is_needed;
+        if let Some(names) = facts.names(lacks_hold) {
+            return Next::Hold(names);
+        }
+        match facts.misfit(self.toward).cloned().or_else(|| self.wrong_primary(facts)) {
+            None => self.at(Stage::Parking, facts.now).record(),
+            Some(_) if facts.now >= self.until && is_unchanged => Self { toward: self.present(), ..self.clone() }.record(),
+            Some(why) => self.wait(facts, why),
+        }
+    }
+
+    /// The dump is read from the volume of the first pod, which also gets the new data.
+    fn wrong_primary(&self, facts: &Facts) -> Option<String> {
+        let part = self.old.sets.first().filter(|_| self.replay.is_none() && self.toward == Toward::New)?;
+        let first = names::pod(&part.name, part.ordinals.start);
+        let other = facts.members.iter().find(|member| member.is_primary && member.is_needed && member.name != first);
+        let other = other.map(|other| format!("{} is the primary instead of {first}, and needs a switchover", other.name));
+        other.or_else(|| facts.has_failover.then(|| "a failover is in progress".to_owned()))
+    }
+
+    fn while_parked(&self, facts: &Facts) -> Next {
+        let (now, misfit) = (facts.now, facts.misfit(self.toward).cloned());
+        match (self.stage, misfit) {
+            (Stage::Parking, _) if self.toward == Toward::Old => self.at(Stage::Swapping, now).record(),
+            (Stage::Parking, _) => self.at(Stage::Filling, now).record(),
+            (Stage::Swapping, _) => Next::Swap,
+            (Stage::Filling, _) if self.failure.is_some() && self.replay.is_some() => self.turned(Stage::Swapping, now).record(),
+            (Stage::Filling, _) if self.failure.is_some() => self.wait(facts, "the release is not rolled back".to_owned()),
+            (_, Some(why)) => self.wait(facts, why),
+            (Stage::Filling, None) if facts.is_filled => self.at(Stage::Swapping, now).record(),
+            (Stage::Filling, None) => Next::Fill,
+            (_, None) => {
+                let opened = self.opened.or((self.toward == Toward::New).then_some(now));
+                Self { opened, ..self.at(Stage::Opening, now) }.record()
+            }
+        }
+    }
+
+    fn wait(&self, facts: &Facts, why: String) -> Next {
+        if facts.now < self.until { Next::Wait(why) } else { Next::GiveUp(why) }
+    }
+
+    /// The exchange after a person has asked for the old data.
+    ///
+    /// # Errors
+    /// If the database has that already.
+    pub fn undone(&self, now: Timestamp) -> Result<Self, String> {
+        match (self.toward, self.stage) {
+            _ if self.is_discarded => Err(format!("the files that the {} has set aside are being deleted", self.noun())),
+            (Toward::Old, Stage::Done) => Err(format!("the {} is undone already", self.noun())),
+            (Toward::Old, _) => Ok(self.clone()),
+            (Toward::New, _) => Ok(self.turned(self.stage_of_return(), now)),
+        }
+    }
+
+    /// The stage from which the old files get back into place.
+    const fn stage_of_return(&self) -> Stage {
+        match self.stage {
+            Stage::Awaiting | Stage::Opening | Stage::Done => Stage::Awaiting,
+            // A pod on a lost node would never be confirmed as stopped, and no file has been touched.
+            Stage::Parking if self.fills == 0 => Stage::Awaiting,
+            Stage::Parking => Stage::Parking,
+            Stage::Filling | Stage::Swapping | Stage::Swapped => Stage::Swapping,
+        }
+    }
+
+    /// The same exchange in another stage.
+    #[must_use]
+    pub fn at(&self, stage: Stage, now: Timestamp) -> Self {
+        Self { stage, since: now, ..self.clone() }
+    }
+
+    fn turned(&self, stage: Stage, now: Timestamp) -> Self {
+        Self { toward: Toward::Old, ..self.at(stage, now) }
+    }
+
+    fn record(self) -> Next {
+        Next::Record(Box::new(self))
+    }
+}
+
+/// The next step that keeps all pods from running. The primary stops last, so that no replica takes over.
+fn park(facts: &Facts) -> Option<Next> {
+    let running = facts.names(|member| !member.state.is_parked())?;
+    let has_replicas = facts.members.iter().any(|member| !member.is_primary && !member.state.is_parked());
+    let hold = facts.names(|member| matches!(member.state, PodState::Missing | PodState::Free)).map(Next::Hold);
+    let stop = || facts.names(|member| member.state == PodState::Held && !(member.is_primary && has_replicas)).map(Next::Stop);
+    Some(
+        hold.or_else(stop)
+            .unwrap_or_else(|| Next::Wait(format!("the kubelet has not confirmed the end of {}. A node that is down needs the taint `node.kubernetes.io/out-of-service`", running.join(", ")))),
+    )
+}
+
+/// Whether the controller removes the finalizer from a deleted pod, so that Kubernetes can create the next one. `exchange` is the
+/// newest one in the pod's ledger, and `set` its StatefulSet.
+#[must_use]
+pub fn releases(exchange: Option<&Exchange>, set: Option<&Value>) -> bool {
+    exchange.is_none_or(|exchange| match exchange.stage {
+        Stage::Done => true,
+        Stage::Awaiting => set.is_some_and(|set| exchange.side_of(set) == Some(exchange.present())),
+        _ => false,
+    })
+}

@@ -1,0 +1,216 @@
+//! An exchange of the data: a restore that replaces it, or a migration. The ledger of each StatefulSet that takes part has a copy.
+
+use std::collections::BTreeSet;
+use std::ops::Range;
+
+use jiff::Timestamp;
+use serde::{Deserialize, Serialize};
+
+use super::Rest;
+
+/// One exchange, from its preparation until a person has discarded the files that it has set aside.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+pub struct Exchange {
+    /// A random word. It names its folder on the volumes, and its objects.
+    pub id: String,
+    /// It grows with each write, so the newest copy can be told.
+    pub version: u64,
+    /// A random word for the command that carries it out. A command that finds another word here ends.
+    pub driver: String,
+    /// What is restored. A migration has none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub replay: Option<Replay>,
+    /// The database before the exchange.
+    pub old: Side,
+    /// The database after the exchange.
+    pub new: Side,
+    /// The data that the pods get.
+    pub toward: Toward,
+    /// How far it has come.
+    pub stage: ExchangeStage,
+    /// When that stage began.
+    pub since: Timestamp,
+    /// Until when the command waits for the user's release.
+    pub until: Timestamp,
+    /// How often the creation of the new data has begun.
+    pub fills: u32,
+    /// Why the last one has failed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub failure: Option<String>,
+    /// Whether a swap has begun, so that the old files may have left their place.
+    pub has_renamed: bool,
+    /// Whether the deletion of the files that are set aside has begun.
+    pub is_discarded: bool,
+    /// When the new data was opened to clients.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub opened: Option<Timestamp>,
+    /// The volumes of the pod template that have no data of the database, and stay as they are.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub without: Vec<String>,
+    /// The omissions and differences of the rehearsal that the user has accepted.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub accepted: BTreeSet<String>,
+    /// What a newer guardian added.
+    #[serde(flatten)]
+    pub rest: Rest,
+}
+
+/// The arguments of a restore to a moment.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+pub struct Replay {
+    /// The moment.
+    pub moment: Timestamp,
+    /// The mark that the restore leaves in the data directory.
+    pub mark: String,
+    /// `NAMESPACE/SET` of the archive, if that is another StatefulSet.
+    pub of: Option<String>,
+    /// The beginning of the UID of the StatefulSet that has stored it, or empty.
+    pub installation: String,
+    /// Whether subscriptions stay enabled.
+    pub keeps_subscriptions: bool,
+}
+
+/// The database before or after an exchange.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+pub struct Side {
+    /// Its StatefulSets. The first one has the primary.
+    pub sets: Vec<Part>,
+    /// The identity of its data, if it has one.
+    pub identity: Option<String>,
+    /// The PVCs with its files.
+    pub claims: BTreeSet<String>,
+    /// The size of those files, when it served last.
+    pub bytes: Option<u64>,
+}
+
+/// One StatefulSet of a [`Side`].
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+pub struct Part {
+    /// Its name.
+    pub name: String,
+    /// The name of the server's container.
+    pub container: String,
+    /// The ordinals of its pods.
+    pub ordinals: Range<u32>,
+    /// The image, user, data folder and mounts of the server, in words.
+    pub layout: String,
+    /// A digest of the server's command and variables.
+    pub settings: String,
+}
+
+/// One of the two sides.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub enum Toward {
+    /// The restored or migrated data.
+    #[default]
+    New,
+    /// The data from before.
+    Old,
+}
+
+/// The stages of an exchange, in their order.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub enum ExchangeStage {
+    /// The database serves, until the user applies the other release.
+    #[default]
+    Awaiting,
+    /// The pods stop, and a finalizer keeps their names taken.
+    Parking,
+    /// Hidden pods create the new data in a folder of its own.
+    Filling,
+    /// Renames set the present files aside, and put the others in their place.
+    Swapping,
+    /// The files are in place. The pods wait until their templates fit them.
+    Swapped,
+    /// The pods start.
+    Opening,
+    /// The database serves, and the files of the other side are kept.
+    Done,
+}
+
+impl Toward {
+    /// The other side.
+    #[must_use]
+    pub const fn other(self) -> Self {
+        match self {
+            Self::New => Self::Old,
+            Self::Old => Self::New,
+        }
+    }
+
+    /// The name of the folder in which the files of this side wait.
+    #[must_use]
+    pub const fn as_str(self) -> &'static str {
+        match self {
+            Self::New => "new",
+            Self::Old => "old",
+        }
+    }
+}
+
+impl Side {
+    /// Its StatefulSet with this name.
+    #[must_use]
+    pub fn part(&self, set: &str) -> Option<&Part> {
+        self.sets.iter().find(|part| part.name == set)
+    }
+
+    /// The name of the StatefulSet with the primary.
+    #[must_use]
+    pub fn primary(&self) -> &str {
+        self.sets.first().map_or("", |part| &part.name)
+    }
+}
+
+impl Exchange {
+    /// One of its sides.
+    #[must_use]
+    pub const fn side(&self, side: Toward) -> &Side {
+        match side {
+            Toward::New => &self.new,
+            Toward::Old => &self.old,
+        }
+    }
+
+    /// The same, to change it.
+    pub const fn side_mut(&mut self, side: Toward) -> &mut Side {
+        match side {
+            Toward::New => &mut self.new,
+            Toward::Old => &mut self.old,
+        }
+    }
+
+    /// The side whose files are in place before the swap, and after it.
+    #[must_use]
+    pub fn present(&self) -> Toward {
+        match self.opened {
+            _ if self.stage > ExchangeStage::Swapping => self.toward,
+            Some(_) => Toward::New,
+            None => Toward::Old,
+        }
+    }
+
+    /// The names of all StatefulSets that take part. Their ledgers are written in this order.
+    #[must_use]
+    pub fn sets(&self) -> BTreeSet<&str> {
+        self.old.sets.iter().chain(&self.new.sets).map(|part| part.name.as_str()).collect()
+    }
+
+    /// Whether it has not ended.
+    #[must_use]
+    pub fn is_open(&self) -> bool {
+        self.stage != ExchangeStage::Done
+    }
+
+    /// Whether the pods have to stay stopped.
+    #[must_use]
+    pub fn parks(&self) -> bool {
+        (ExchangeStage::Parking..=ExchangeStage::Swapped).contains(&self.stage)
+    }
+}

@@ -1,0 +1,68 @@
+//! A restore to a moment and a major upgrade, while Argo CD heals and prunes.
+
+use guardian_core::ledger::{ExchangeStage as Stage, Toward};
+use guardian_e2e::page::read;
+use guardian_e2e::{Outcome, namespace};
+
+use super::application::{Application, Apply};
+use crate::backups::bucket::{Bucket, with_bucket};
+use crate::backups::jobs::WITHIN;
+use crate::backups::postgres::{CREATE, DIGEST, FIRST, INSERT, SET, sql};
+use crate::migrations::execution::until_exchange;
+use crate::point_in_time::NOW;
+use crate::writer;
+
+#[tokio::test]
+async fn the_data_is_restored_and_upgraded_without_a_fight_and_both_are_undone() -> Outcome {
+    with_bucket(async |bucket| {
+        namespace::enabled_within("argo-exchange", WITHIN, async |ns| {
+            Application::run(ns, Apply::ServerSide, async |app| {
+                app.write("policy.yaml", &read("examples/postgres-basic/policy.yaml")?)?;
+                app.write("database.yaml", &read("examples/postgres-basic/statefulset.yaml")?)?;
+                app.sync().await?;
+                ns.settled(SET).await?;
+                sql(ns, FIRST, &format!("{CREATE}; {INSERT}")).await?;
+                writer::start(ns, SET, "shop").await?;
+                Box::pin(upgrade(app)).await?;
+                Box::pin(restore(app, bucket)).await
+            })
+            .await
+        })
+        .await
+    })
+    .await
+}
+
+async fn upgrade(app: &Application<'_>) -> Outcome {
+    let (ns, digest) = (app.ns, sql(app.ns, FIRST, DIGEST).await?);
+    for (toward, command, [from, to]) in [
+        (Toward::New, "migrate --image postgres:17 --skip-isolation-test --execute", ["postgres:15", "postgres:17"]),
+        (Toward::Old, "exchange undo --yes", ["postgres:17", "postgres:15"]),
+    ] {
+        let merge = async {
+            until_exchange(ns, SET, toward, Stage::Awaiting).await?;
+            app.edit("database.yaml", from, to)?;
+            app.push().await
+        };
+        tokio::try_join!(async { app.guardian(command, SET).await?.ok() }, merge)?;
+        if toward == Toward::New {
+            writer::lost_nothing(ns, FIRST).await?;
+        }
+        assert_eq!(sql(ns, FIRST, DIGEST).await?, digest);
+        app.sync().await?;
+    }
+    Ok(())
+}
+
+async fn restore(app: &Application<'_>, bucket: &Bucket<'_>) -> Outcome {
+    let ns = app.ns;
+    bucket.shell(&format!("guardian backup base -n {} {SET}", ns.name)).await?.ok()?;
+    let (digest, moment) = (sql(ns, FIRST, DIGEST).await?, sql(ns, FIRST, NOW).await?.trim().to_owned());
+    sql(ns, FIRST, "delete from orders").await?;
+    app.guardian(&format!("restore --to-time {moment} --replace --yes --secret={}/restic", bucket.ns.name), SET).await?.ok()?;
+    assert_eq!(sql(ns, FIRST, DIGEST).await?, digest);
+    app.sync().await?;
+    app.guardian("exchange undo --yes", SET).await?.ok()?;
+    assert_eq!(sql(ns, FIRST, "select count(*) from orders").await?.trim(), "0");
+    app.until_health("Healthy").await.map(drop)
+}

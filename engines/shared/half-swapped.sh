@@ -1,0 +1,8 @@
+# shellcheck shell=sh disable=SC2154 # find_mount sets `mount_point`.
+# refuse_half_swapped FOLDER keeps a server from starting while a restore or a migration has moved only some files of its volume.
+refuse_half_swapped() {
+  find_mount "$1"
+  [ -e "$mount_point/.guardian-exchange/half-swapped" ] || return 0
+  echo "A restore or a migration has moved only some of the files in $mount_point. Nothing was changed. Run guardian exchange continue." >&2
+  exit 1
+}

@@ -1,0 +1,31 @@
+//! A restore or a migration that replaces the data, until a person has deleted the files that it has set aside.
+
+use std::collections::BTreeMap;
+
+use guardian_core::ledger::{Exchange, ExchangeStage};
+use guardian_core::reason;
+
+use super::{Operation, Phase};
+use crate::known::set::Set;
+
+impl Set {
+    pub(super) fn exchange(&self) -> Option<Operation> {
+        let all = &self.ledger()?.state.exchanges;
+        let last = all.last()?;
+        let phase = match last.stage {
+            ExchangeStage::Done => Phase::Done,
+            ExchangeStage::Awaiting | ExchangeStage::Swapped => Phase::Held,
+            ExchangeStage::Filling if last.failure.is_some() => Phase::Stopped,
+            _ => Phase::Going,
+        };
+        Some(Operation {
+            name: "exchange",
+            reason: reason::Hold::Exchange.as_str(),
+            phase,
+            since: Some(last.since),
+            says: Vec::from_iter(all.iter().map(Exchange::progress)).join("; "),
+            then: last.advice(&self.namespace.name),
+            pods: BTreeMap::new(),
+        })
+    }
+}

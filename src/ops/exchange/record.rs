@@ -1,0 +1,120 @@
+//! Keeps an exchange in the ledgers of all StatefulSets that take part. Only the command that has written it last may act.
+
+use std::time::Duration;
+
+use guardian_core::kubernetes;
+use guardian_core::ledger::{Exchange, ExchangeStage as Stage, Ledger, State, Verdict};
+use guardian_core::reason;
+
+use super::Driver;
+use crate::ops::cluster::Cluster;
+use crate::ops::failure::Failure;
+use crate::ops::ledger;
+use crate::ops::wait::{self, Found};
+
+/// For how long a write is repeated while the API server does not answer.
+const WRITING: Duration = Duration::from_mins(10);
+
+/// A random word of lowercase letters.
+pub(super) fn word(letters: usize) -> String {
+    (0..letters).map(|_| fastrand::lowercase()).collect()
+}
+
+/// The exchanges in which a StatefulSet has taken part, oldest first. The StatefulSet need not exist any more.
+pub(crate) async fn find(cluster: &Cluster, namespace: &str, set: &str) -> Result<Vec<Exchange>, Failure> {
+    let mut all = ledger::read(cluster, (namespace, set, "")).await?.state.exchanges;
+    for exchange in &mut all {
+        for other in exchange.clone().sets() {
+            let copies = ledger::read(cluster, (namespace, other, "")).await?.state.exchanges;
+            if let Some(newer) = copies.into_iter().find(|copy| copy.id == exchange.id && copy.version > exchange.version) {
+                *exchange = newer;
+            }
+        }
+    }
+    Ok(all)
+}
+
+impl Driver {
+    /// Makes this command the one that carries an exchange out, and ends the work of any earlier one.
+    pub(crate) async fn take_over(cluster: &Cluster, namespace: &str, exchange: Exchange) -> Result<Self, Failure> {
+        let next = Exchange { driver: word(4), ..exchange.clone() };
+        let mut driver = Self { cluster: cluster.clone(), namespace: namespace.to_owned(), exchange };
+        driver.record(next).await?;
+        driver.remove_workers().await?;
+        Ok(driver)
+    }
+
+    /// Writes the next version into every ledger.
+    pub(super) async fn record(&mut self, mut next: Exchange) -> Result<(), Failure> {
+        next.version = self.exchange.version + 1;
+        let is_news = self.exchange.version == 0 || next.progress() != self.exchange.progress();
+        let is_told = is_news
+            && !matches!(next.stage, Stage::Awaiting | Stage::Swapped | Stage::Done)
+            && next.failure == self.exchange.failure;
+        wait::until("the API server", WRITING, async || self.write(&next, is_news).await.map(Found::Done)).await?;
+        if is_told {
+            say!("Now {}.", next.progress());
+        }
+        self.exchange = next;
+        Ok(())
+    }
+
+    async fn write(&self, next: &Exchange, is_news: bool) -> Result<(), Failure> {
+        let Self { cluster, namespace, .. } = self;
+        let sets = cluster.sets(namespace).await?;
+        let claims = if next.stage == Stage::Opening { cluster.claims(namespace).await? } else { Vec::new() };
+        let message = match (next.stage, next.opened) {
+            (Stage::Done, None) => format!("the {} has ended with the old data in place", next.noun()),
+            _ => next.progress(),
+        };
+        let record = ledger::decision("exchange", &reason::Start::Requested, Verdict::Noted, message);
+        for name in next.sets() {
+            let set = sets.iter().find(|set| kubernetes::name(set) == name);
+            let store = |ledger: &mut Ledger| {
+                ledger.state.store_exchange(next, set, &claims)?;
+                if is_news {
+                    ledger.record(&record);
+                }
+                Ok(())
+            };
+            ledger::change(
+                cluster,
+                (namespace, name, set.map_or("", |set| kubernetes::text(set, "/metadata/uid"))),
+                false,
+                store,
+            )
+            .await?;
+        }
+        Ok(())
+    }
+
+    pub(super) async fn ledger_of(&self, set: &str) -> Result<State, Failure> {
+        Ok(ledger::read(&self.cluster, (&self.namespace, set, "")).await?.state)
+    }
+
+    /// Fails if another command has taken over.
+    pub(super) async fn require_own(&self) -> Result<(), Failure> {
+        let Exchange { id, driver, .. } = &self.exchange;
+        let first = self.ledger_of(self.exchange.sets().first().copied().unwrap_or_default()).await?;
+        let is_own = first.exchanges.iter().any(|stored| (&stored.id, &stored.driver) == (id, driver));
+        if is_own { Ok(()) } else { Err(Replaced.into()) }
+    }
+
+    /// Removes the exchange from the ledgers, together with its objects.
+    pub(super) async fn forget(&self) -> Result<(), Failure> {
+        self.remove_templates().await?;
+        for name in self.exchange.sets().into_iter().rev() {
+            let remove = |ledger: &mut Ledger| {
+                ledger.state.exchanges.retain(|stored| stored.id != self.exchange.id);
+                Ok(())
+            };
+            ledger::change(&self.cluster, (&self.namespace, name, ""), false, remove).await?;
+        }
+        Ok(())
+    }
+}
+
+/// Another command carries the exchange out, so this one knows nothing about its present state.
+#[derive(Debug, thiserror::Error)]
+#[error("another command has taken the exchange over")]
+pub(super) struct Replaced;
