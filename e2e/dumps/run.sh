@@ -64,6 +64,9 @@ for policy in "${policies[@]}"; do
   [ "$(script_of "$policy")" = "$script" ] || die "$policy has another backup.sh than ${policies[0]}"
 done
 
+# digests POD prints what a migration compares.
+digests() { hook "$1" "${policies[0]}" compare.sh inventory GUARDIAN_DIGESTS=true | grep -a '^digest' | LC_ALL=C sort; }
+
 install original old-secret
 fails_with 'is empty' task original verify
 fill original
@@ -86,6 +89,11 @@ fails_with 'Nothing was changed' task restored load < /dev/null
 fails_with 'Nothing was changed' task restored load <<< 'something else'
 task restored load < <(cat saved)
 content restored | diff - expected
+if [ -n "$(script_of "${policies[0]}" compare.sh)" ]; then
+  digests original > digests
+  grep -q '^digest.table ' digests || die 'the inventory has no digest of a table'
+  digests restored | diff digests -
+fi
 summary=$(task restored verify)
 more_checks
 check_secrecy

@@ -281,6 +281,13 @@ fn check_data(version: &str, folder: &str) -> Script {
 }
 
 #[test]
+fn the_server_does_not_start_on_a_volume_whose_files_are_half_swapped() {
+    let with = |file| check_data("18", "/data/old").file(file, "").run();
+    with("/data/.guardian-exchange/half-swapped").fails().says("guardian exchange continue").keeps("/data");
+    with("/data/.guardian-exchange/id/state").succeeds();
+}
+
+#[test]
 fn the_server_does_not_start_on_the_data_of_another_version_unless_its_image_can_open_that() {
     check_data("17", "/data/old").run().fails().says("PostgreSQL 18 cannot open the data of PostgreSQL 17").keeps("/data");
     check_data("18", "/data/old").run().succeeds();
