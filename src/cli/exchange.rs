@@ -93,16 +93,16 @@ impl Args {
 
     async fn discard(&self, cluster: &Cluster, namespace: &str, all: &[Exchange]) -> Result<(), Failure> {
         if let Some(open) = all.iter().find(|exchange| exchange.is_open()) {
-            return Err(format!("{}: {}", open.progress(), open.advice(namespace)).into());
+            return Err(format!("nothing was deleted, because {}: {}", open.progress(), open.advice(namespace)).into());
         }
         for exchange in all {
             let claims = files::unused_claims(cluster, namespace, exchange).await?;
             let mut lines = vec![format!("Note that {}.", exchange.progress())];
             let places = exchange.new.claims.iter().filter(|claim| !claims.contains(claim));
             lines.extend(
-                places.map(|claim| format!("The folder .guardian-exchange/{} on the PVC {claim} is deleted.", exchange.id)),
+                places.map(|claim| format!("The folder .guardian-exchange/{} on the PVC {claim} will be deleted.", exchange.id)),
             );
-            lines.extend(claims.iter().map(|claim| format!("The PVC {claim} is deleted.")));
+            lines.extend(claims.iter().map(|claim| format!("The PVC {claim} will be deleted.")));
             if exchange.toward == Toward::Old || exchange.replay.is_some() {
                 lines.push("Those files have writes that the running database lacks.".to_owned());
             }
@@ -112,7 +112,7 @@ impl Args {
                 confirm(cluster, "`discard` deletes data", &lines, "These files are deleted for good.")?;
             }
             Driver::take_over(cluster, namespace, exchange.clone()).await?.discard(&claims).await?;
-            anstream::println!("The files that the {} had set aside are deleted.", exchange.noun());
+            anstream::println!("The {} files of the {} are deleted.", exchange.toward.other().as_str(), exchange.noun());
         }
         Ok(())
     }

@@ -91,12 +91,13 @@ impl Driver {
         }
         let (exchange, namespace) = (&self.exchange, &self.namespace);
         let stands = format!("{}: {}", exchange.progress(), exchange.advice(namespace));
-        ended.map_err(|error| format!("{error}\nAt present, {stands}"))?;
+        let state = if exchange.parks() { "The database is DOWN until another command goes on. " } else { "" };
+        ended.map_err(|error| format!("{error}\n{state}The ledger says that {stands}"))?;
         let result = match (exchange.toward, exchange.opened) {
             (Toward::Old, None) => format!("The {} was not carried out, and the database runs on its old data", exchange.noun()),
             (side, _) => format!("The database runs on its {} data. Note that {stands}", side.as_str()),
         };
-        let why = exchange.failure.as_deref().unwrap_or("the awaited release was not applied in time, or was rolled back");
+        let why = exchange.failure.as_deref().unwrap_or("the awaited release was not applied in time");
         if exchange.toward == wanted { Ok(format!("{result}.")) } else { Err(format!("{why}\n{result}").into()) }
     }
 

@@ -18,7 +18,7 @@ use super::messages::{Excerpt, printable};
 use super::set::Set;
 use crate::cluster::exec::{Process, Usage};
 use crate::errors;
-use shell::{Input, pipe};
+use shell::{EndMark, Input, pipe};
 
 /// The most bytes that a command may print. The numbers of a drill of 24 hours take less than a tenth of that.
 const MOST_OUTPUT: u64 = 256 << 20;
@@ -80,12 +80,13 @@ impl Direct<'_> {
         input: Option<&mut (dyn AsyncRead + Unpin)>,
         output: &mut (impl AsyncWrite + Unpin),
     ) -> Result<Vec<String>, ExecError> {
-        let (command, script) = self.command(set, pod, None, if input.is_some() { Input::Data } else { Input::Watched })?;
+        let kind = if input.is_some() { Input::Data } else { Input::Watched(EndMark::new()) };
+        let (command, script) = self.command(set, pod, None, kind)?;
         self.in_time(async {
             let started =
                 Process::start(&set.cluster.client, (&set.namespace, pod, self.container), command, true, Usage::BACKUP);
             let mut process = started.await.map_err(|error| not_started(&error))?;
-            let pipes = pipe(&mut process.stdin, &mut process.stdout, script, input, output);
+            let pipes = pipe(&mut process.stdin, &mut process.stdout, (script, kind), input, output);
             let (piped, stderr) = tokio::join!(pipes, read_text(&mut process.stderr));
             let status = process.status.await.map_err(|_| cut_off())?;
             let warnings = warnings_or_error(&status, &stderr)?;

@@ -121,7 +121,7 @@ pub(crate) async fn resume(driver: &mut Driver) -> Result<String, Failure> {
             "roll the release back, or revert the change"
         };
         say!(
-            "Now {action} in Git. The webhook admits it until {:.0}, and this command goes on as soon as it arrives.",
+            "Now {action} in Git. The webhook admits it until {:.0}, and this command goes on as soon as it arrives. With --wait or --atomic, Helm needs a --timeout that is longer than the pause.",
             exchange.until
         );
     }

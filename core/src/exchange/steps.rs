@@ -1,12 +1,15 @@
 //! What the command does next, and when the controller lets a parked pod go. Each step can be repeated, and depends only on the
 //! ledger and the cluster, so any command can continue after any kill.
 
-use jiff::Timestamp;
+use jiff::{SignedDuration, Timestamp};
 use serde_json::Value;
 
 use super::facts::{Facts, Member, PodState};
 use crate::ledger::{Exchange, ExchangeStage as Stage, Toward};
 use crate::names;
+
+/// A pod that takes longer to stop may be on a lost node.
+const USUAL_STOP: SignedDuration = SignedDuration::from_mins(5);
 
 /// One step of the command.
 #[derive(Clone, Debug, PartialEq)]
@@ -53,13 +56,13 @@ impl Exchange {
             Stage::Done => ours.map_or(if self.opened.is_some() { Next::End } else { Next::Forget }, Next::Release),
             // The webhook may have admitted a rollback at the last moment.
             Stage::Opening if is_rolled_back && facts.members.iter().all(|member| member.state.is_parked()) => {
-                Self { opened: None, ..self.turned(Stage::Swapping, facts.now) }.record()
+                Self { opened: None, ..self.rolled_back(Stage::Swapping, facts.now) }.record()
             }
             Stage::Opening => ours.map_or(Next::Confirm, Next::Release),
             // A pod has run since the dump began, or may still do so.
-            Stage::Filling if park(facts).is_some() => self.at(Stage::Parking, facts.now).record(),
-            _ if is_rolled_back => self.turned(self.stage_of_return(), facts.now).record(),
-            _ => park(facts).unwrap_or_else(|| self.while_parked(facts)),
+            Stage::Filling if park(facts, self.since).is_some() => self.at(Stage::Parking, facts.now).record(),
+            _ if is_rolled_back => self.rolled_back(self.stage_of_return(), facts.now).record(),
+            _ => park(facts, self.since).unwrap_or_else(|| self.while_parked(facts)),
         }
     }
 
@@ -146,20 +149,27 @@ impl Exchange {
         Self { toward: Toward::Old, ..self.at(stage, now) }
     }
 
+    fn rolled_back(&self, stage: Stage, now: Timestamp) -> Self {
+        let failure = self.failure.clone().or_else(|| Some("the release was rolled back during the pause".to_owned()));
+        Self { failure, ..self.turned(stage, now) }
+    }
+
     fn record(self) -> Next {
         Next::Record(Box::new(self))
     }
 }
 
 /// The next step that keeps all pods from running. The primary stops last, so that no replica takes over.
-fn park(facts: &Facts) -> Option<Next> {
+fn park(facts: &Facts, since: Timestamp) -> Option<Next> {
     let running = facts.names(|member| !member.state.is_parked())?;
     let has_replicas = facts.members.iter().any(|member| !member.is_primary && !member.state.is_parked());
     let hold = facts.names(|member| matches!(member.state, PodState::Missing | PodState::Free)).map(Next::Hold);
     let stop = || facts.names(|member| member.state == PodState::Held && !(member.is_primary && has_replicas)).map(Next::Stop);
+    let is_late = facts.now.duration_since(since) > USUAL_STOP;
+    let advice = if is_late { ". If a node is down for good, give it the taint `node.kubernetes.io/out-of-service`" } else { "" };
     Some(
         hold.or_else(stop)
-            .unwrap_or_else(|| Next::Wait(format!("the kubelet has not confirmed the end of {}. A node that is down needs the taint `node.kubernetes.io/out-of-service`", running.join(", ")))),
+            .unwrap_or_else(|| Next::Wait(format!("the kubelet has not confirmed the end of {}{advice}", running.join(", ")))),
     )
 }
 

@@ -77,7 +77,7 @@ pub(crate) async fn members(primary: &Set) -> Result<Vec<Member>, Failure> {
             return Err(format!("StatefulSet {name} is not guarded: run `guardian guard -n {namespace} {name}` first").into());
         }
         if let Some(open) = view.ledger.as_ref().and_then(|ledger| ledger.state.open_exchange()) {
-            return Err(format!("{}: {}", open.progress(), open.advice(namespace)).into());
+            return Err(format!("nothing was changed, because {}: {}", open.progress(), open.advice(namespace)).into());
         }
         if name == primary.name() && view.ledger.is_some_and(|ledger| ledger.state.data.has_only_replicas) {
             return Err(format!("StatefulSet {name} has only replicas. Name the one with the primary").into());

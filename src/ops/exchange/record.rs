@@ -50,8 +50,13 @@ impl Driver {
         let is_news = self.exchange.version == 0 || next.progress() != self.exchange.progress();
         let is_told = is_news
             && !matches!(next.stage, Stage::Awaiting | Stage::Swapped | Stage::Done)
-            && next.failure == self.exchange.failure;
+            && !(next.stage == Stage::Filling && next.failure.is_some());
         wait::until("the API server", WRITING, async || self.write(&next, is_news).await.map(Found::Done)).await?;
+        if let Some(why) =
+            next.failure.as_ref().filter(|_| next.toward != self.exchange.toward && self.exchange.failure.is_none())
+        {
+            say!("Returning to the old data, because {why}.");
+        }
         if is_told {
             say!("Now {}.", next.progress());
         }

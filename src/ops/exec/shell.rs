@@ -3,7 +3,7 @@
 use std::future::pending;
 
 use futures::FutureExt as _;
-use tokio::io::{self, AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
+use tokio::io::{self, AsyncBufRead, AsyncBufReadExt as _, AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
 
 use crate::cluster::exec::Usage;
 
@@ -15,14 +15,18 @@ const SHELLS: [&str; 4] = ["sh", "bash", "dash", "ash"];
 /// A container runtime neither ends a command nor closes its output when the client goes away, so a dump would keep its locks for ever.
 /// It does close the input. A signal to all processes is no way out: process 1 would inherit some of them, and if that is PostgreSQL,
 /// it takes their death for a crash of the server. With a closed output, each process is collected by its own parent.
+///
+/// The connection closes as soon as the command has ended, and what a slow client has not read by then can be lost. So the output ends
+/// with a mark, and the command waits until the client has seen that, and has closed the input.
 const WATCHED: &str = r#"exec 3<&0 4>&1
-exit "$({ { (guardian_run "$@") < /dev/null 3<&- 4>&- 5>&-; echo $? >&5; } | {
+code=$({ { (guardian_run "$@") < /dev/null 3<&- 4>&- 5>&-; echo $? >&5; } | {
   exec 6<&0 < /dev/null 2> /dev/null 5>&-
   cat <&6 >&4 & relay=$!
   exec 6<&- 4>&-
   { read -r _ <&3; kill $relay; } & watcher=$!
   wait $relay; kill $watcher; wait
-} > /dev/null; } 5>&1)""#;
+} > /dev/null; } 5>&1)
+printf %s "$guardian_end" & read -r _; kill $! 2> /dev/null; wait; exit "$code""#;
 
 /// Calls the function `guardian_run` without its output, and prints an empty line before and after.
 ///
@@ -30,13 +34,48 @@ exit "$({ { (guardian_run "$@") < /dev/null 3<&- 4>&- 5>&-; echo $? >&5; } | {
 /// under way by then has to be read, or the exit code never arrives.
 const FED: &str = r#"echo; (guardian_run "$@") > /dev/null; code=$?; echo; cat > /dev/null; exit $code"#;
 
+/// A random number that follows the output of a command.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct EndMark(u128);
+
+impl EndMark {
+    pub(super) fn new() -> Self {
+        Self(fastrand::u128(..))
+    }
+
+    fn text(self) -> String {
+        format!("{:032x}", self.0)
+    }
+
+    fn wrapper(self) -> String {
+        format!("guardian_end={}; {WATCHED}", self.text())
+    }
+
+    /// Passes on what comes before the mark, and fails if the output ends without it.
+    async fn copy(self, from: &mut (impl AsyncBufRead + Unpin), to: &mut (impl AsyncWrite + Unpin)) -> io::Result<()> {
+        let (mark, mut held) = (self.text(), Vec::new());
+        while held != mark.as_bytes() {
+            let piece = from.fill_buf().await?;
+            let length = piece.len();
+            if length == 0 {
+                return Err(io::ErrorKind::UnexpectedEof.into());
+            }
+            held.extend_from_slice(piece);
+            from.consume(length);
+            let last = held.split_off(held.len().saturating_sub(mark.len()));
+            to.write_all(&std::mem::replace(&mut held, last)).await?;
+        }
+        to.flush().await
+    }
+}
+
 /// What standard input carries after the script.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Input {
     /// Nothing.
     None,
     /// Nothing, but its end means that nobody reads the output any more.
-    Watched,
+    Watched(EndMark),
     /// The input of the command, whose output is then dropped.
     Data,
 }
@@ -53,7 +92,9 @@ pub(super) fn of_script(script: &str, tools: &str, input: Input) -> Option<Vec<S
     let read = format!(r#""$(head -c {})""#, script.len());
     let run = match input {
         Input::None => format!("eval {read} < /dev/null"),
-        Input::Watched => format!(r#"guardian_script={read}; guardian_run() {{ eval "$guardian_script"; }}; {WATCHED}"#),
+        Input::Watched(mark) => {
+            format!(r#"guardian_script={read}; guardian_run() {{ eval "$guardian_script"; }}; {}"#, mark.wrapper())
+        }
         Input::Data => format!(r#"guardian_script={read}; guardian_run() {{ eval "$guardian_script"; }}; {FED}"#),
     };
     Some(vec![shell, "-c".to_owned(), format!("{path}{run}")])
@@ -63,8 +104,8 @@ pub(super) fn of_script(script: &str, tools: &str, input: Input) -> Option<Vec<S
 pub(super) fn of_command(words: &[String], input: Input) -> Vec<String> {
     let wrapper = match input {
         Input::None => return words.to_vec(),
-        Input::Watched => WATCHED,
-        Input::Data => FED,
+        Input::Watched(mark) => mark.wrapper(),
+        Input::Data => FED.to_owned(),
     };
     [&["sh", "-c", &format!(r#"guardian_run() {{ "$@"; }}; {wrapper}"#), "sh"].map(str::to_owned), words].concat()
 }
@@ -73,7 +114,7 @@ pub(super) fn of_command(words: &[String], input: Input) -> Vec<String> {
 pub(super) async fn pipe(
     stdin: &mut (impl AsyncWrite + Unpin),
     stdout: &mut (impl AsyncRead + Unpin),
-    script: &str,
+    (script, kind): (&str, Input),
     input: Option<&mut (dyn AsyncRead + Unpin)>,
     output: &mut (impl AsyncWrite + Unpin),
 ) -> io::Result<()> {
@@ -90,6 +131,10 @@ pub(super) async fn pipe(
             never = send.then(|_| pending()) => never,
         }
         stdin.shutdown().await?;
+    }
+    if let Input::Watched(mark) = kind {
+        let copied = mark.copy(&mut stdout, output).await;
+        copied.and(stdin.shutdown().await)?;
     }
     io::copy_buf(&mut stdout, output).await.map(drop)
 }
@@ -116,7 +161,7 @@ mod tests {
         let relay = async move { io::copy(&mut sent, &mut of_shell).await }.then(|_| pending());
         let data: Option<&mut (dyn AsyncRead + Unpin)> = if input == Input::Data { Some(&mut data) } else { None };
         tokio::select! {
-            piped = pipe(&mut stdin, &mut stdout, &script, data, &mut output) => piped.unwrap(),
+            piped = pipe(&mut stdin, &mut stdout, (&script, input), data, &mut output) => piped.unwrap(),
             never = relay => never,
         }
         (String::from_utf8(output).unwrap(), shell.wait().await.unwrap().code())
@@ -124,7 +169,7 @@ mod tests {
 
     #[tokio::test]
     async fn a_script_runs_although_its_input_stays_open_and_cannot_read_itself() {
-        for input in [Input::None, Input::Watched] {
+        for input in [Input::None, Input::Watched(EndMark::new())] {
             assert_eq!(
                 ran("cat\necho \"it's größer: $#\"; exit 75", input).await,
                 ("it's größer: 0\n".to_owned(), Some(75)),
@@ -141,11 +186,23 @@ mod tests {
 
     #[tokio::test]
     async fn a_command_whose_output_is_open_but_not_read_ends_with_its_input() {
-        let mut shell = start(&of_command(&["yes".to_owned()], Input::Watched));
+        let mut shell = start(&of_command(&["yes".to_owned()], Input::Watched(EndMark::new())));
         let mut stdout = shell.stdout.take().unwrap();
         stdout.read_u8().await.unwrap();
         // This closes the input.
         assert!(!shell.wait().await.unwrap().success());
+    }
+
+    #[tokio::test]
+    async fn an_output_is_complete_only_with_its_mark_however_it_is_split() {
+        let mark = EndMark::new();
+        for size in [1, 7, 4096] {
+            for (sent, is_complete) in [(format!("rows{}", mark.text()), true), ("rows".repeat(20), false)] {
+                let mut output = Vec::new();
+                let copied = mark.copy(&mut io::BufReader::with_capacity(size, sent.as_bytes()), &mut output).await;
+                assert_eq!((copied.is_ok(), output == b"rows"), (is_complete, is_complete), "{size}");
+            }
+        }
     }
 
     #[test]

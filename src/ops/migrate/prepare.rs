@@ -140,7 +140,7 @@ fn new_sets(plan: &Plan, change: &Change<'_>, members: &[Member], old: &[Value])
 fn policy_of<'p>(set: &Value, policies: &'p [Policy], namespace: &str) -> Result<&'p Policy, Failure> {
     let (policy, _) = Policy::choose_for(policies, set).ok_or_else(|| {
         format!(
-            "no policy would guard the new StatefulSet {}. `guardian new -f RELEASE` writes one: apply it in {namespace}, or add it to the release",
+            "no policy would guard the new StatefulSet {}. Run `guardian new -f RELEASE | kubectl apply -n {namespace} -f -`, or add that policy to the release",
             kubernetes::name(set)
         )
     })?;

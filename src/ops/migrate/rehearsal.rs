@@ -34,6 +34,12 @@ impl From<Failure> for Stop {
 /// `timeout` limits the start of the new database.
 pub(super) async fn run(old: &Database, new: &Database, timeout: Duration) -> Result<Report, Failure> {
     let mut report = Report::default();
+    if old.set.name() != new.set.name() {
+        let name = new.set.name();
+        report.differences.push(format!(
+            "The StatefulSet gets the name {name}. Check the Services that the application uses, also for reading."
+        ));
+    }
     match fill_and_compare(old, new, timeout, &mut report).await {
         Ok(()) => {}
         Err(Stop::Obstacle(why)) => report.obstacles.push(why),
