@@ -75,7 +75,7 @@ stage backups        900 -      'e2e/suite.sh backups' "$backups" "$postgres" 's
   e2e/tests/cluster/metrics.rs
 stage point-in-time  540 -      'e2e/suite.sh point-in-time' "$backups" "$archive" "$postgres" 'e2e/tests/cluster/point_in_time*' \
   e2e/tests/cluster/data.rs src/ops/drill/point_in_time.rs docs/point-in-time.md "$exchange"
-stage migrations     780 -      'e2e/suite.sh migrations' "$harness" "$postgres" 'e2e/tests/cluster/migrations*' docs/migrate.md "$exchange" \
+stage migrations     840 -      'e2e/suite.sh migrations' "$harness" "$postgres" 'e2e/tests/cluster/migrations*' docs/migrate.md "$exchange" \
   'core/src/migration*' 'core/src/copy*' core/src/backup/inventory.rs 'src/*/migrate*' 'src/ops/exec*' src/ops/{copy,isolation,sandbox}.rs
 stage argo           840 -      'e2e/suite.sh argo' e2e/argo 'e2e/tests/cluster/argo*' docs/gitops.md core/src/gitops.rs "$postgres" \
   core/src/admission 'core/src/request*' 'src/*/guard.rs' src/cli/backup/schedule.rs

@@ -128,11 +128,11 @@ fn text(out: &mut impl Write, [old, new]: [&str; 2], report: &Report) -> io::Res
         writeln!(out, "Equal:  {} of tables, sequences and large objects", counted(equal, "digest"))?;
     }
     if let Some(times) = &report.times {
-        let [pause, transfer, compare, restarts] =
-            [times.pause(), times.transfer, 2 * times.compare, times.restarts()].map(|time| time.as_secs());
+        let [pause, load, compare, restarts] =
+            [times.pause(), times.load, 2 * times.compare, times.restarts()].map(|time| time.as_secs());
         writeln!(
             out,
-            "Pause:  about {pause} s: {transfer} s to copy the data, {compare} s to compare it, and {restarts} s to stop and start pods"
+            "Pause:  about {pause} s: {load} s to load the data, {compare} s to dump and compare it, and {restarts} s to stop and start pods"
         )?;
         let Room { dump, new_data, free, .. } = report.room;
         let [dump, new_data, free] = [dump, new_data, free].map(|bytes| bytes.map_or_else(|| "unknown".to_owned(), in_units));
@@ -158,8 +158,8 @@ fn text(out: &mut impl Write, [old, new]: [&str; 2], report: &Report) -> io::Res
 
 fn document(namespace: &str, [old, new]: [&str; 2], report: &Report) -> Value {
     let durations = |times: &Times| {
-        let [start, copy, compare, pause] = [times.start, times.transfer, times.compare, times.pause()].map(seconds);
-        json!({"start": start, "copy": copy, "compare": compare, "pause": pause})
+        let [start, load, compare, pause] = [times.start, times.load, times.compare, times.pause()].map(seconds);
+        json!({"start": start, "load": load, "compare": compare, "pause": pause})
     };
     json!({
         "namespace": namespace,

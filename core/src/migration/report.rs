@@ -7,7 +7,7 @@ use super::comparison::difference;
 use crate::backup::inventory::Inventory;
 
 /// What the pods other than the new hidden server take to start and to stop, as `make bench-migration` shows it.
-const OTHER_STARTS: Duration = Duration::from_secs(25);
+const OTHER_STARTS: Duration = Duration::from_secs(12);
 
 /// The result of a rehearsal. The migration would work only if there is no obstacle.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -41,8 +41,8 @@ pub struct Report {
 pub struct Times {
     /// From the creation of the copy until its server was ready, including the download of its image.
     pub start: Duration,
-    /// The dump and the load, which run at the same time.
-    pub transfer: Duration,
+    /// The load from a file.
+    pub load: Duration,
     /// The inventory of the new database, with its digests.
     pub compare: Duration,
 }
@@ -67,10 +67,10 @@ impl Times {
         self.start + OTHER_STARTS
     }
 
-    /// How long the database does not serve in the real migration, which computes the digests of both sides.
+    /// How long the database does not serve in the real migration, which computes the digests of both sides. It dumps during the first.
     #[must_use]
     pub fn pause(&self) -> Duration {
-        self.transfer + 2 * self.compare + self.restarts()
+        self.load + 2 * self.compare + self.restarts()
     }
 }
 

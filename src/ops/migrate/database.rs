@@ -8,8 +8,8 @@ use guardian_core::backup::loading::{DATABASE_VARIABLE, REPLACE_VARIABLE};
 use guardian_core::backup::{INVENTORY, LOAD};
 use guardian_core::exchange::{Hidden, Look};
 use guardian_core::ledger::Toward;
-use guardian_core::migration;
 use guardian_core::policy::{Hook, Policy, Program};
+use guardian_core::{migration, names};
 use k8s_openapi::api::core::v1::Pod;
 use serde_json::{Value, json};
 use tokio::io::{AsyncRead, AsyncWrite};
@@ -128,6 +128,19 @@ impl Database {
         Look::parse(&worker::on_volumes(&self.set, (pod, self.container()), words, paths.into_iter()).await.unwrap_or_default())
     }
 
+    /// A path for a dump: on the first persistent volume that can be written to, or else among the guardian's files.
+    pub(super) async fn file_for_dump(&self, pod: &str) -> Result<String, Failure> {
+        let folders =
+            [migration::volume_paths(&self.pod(pod).await?, self.container()), vec![names::MOUNT_PATH.to_owned()]].concat();
+        let script =
+            r#"for folder; do if [ -d "$folder" ] && [ -w "$folder" ]; then break; fi; done; printf %s "$folder/.guardian-dump""#;
+        Ok(self.shell(pod, script, folders, QUESTION).await?)
+    }
+
+    pub(super) async fn remove(&self, pod: &str, file: String) -> Result<(), Failure> {
+        Ok(self.shell(pod, r#"rm -f "$1""#, vec![file], QUESTION).await.map(drop)?)
+    }
+
     /// The bytes of a file or a folder.
     pub(super) async fn size(&self, pod: &str, path: &str) -> Option<u64> {
         let output = self.shell(pod, r#"du -sk "$1" 2> /dev/null; true"#, vec![path.to_owned()], QUESTION).await.ok()?;
@@ -146,6 +159,12 @@ impl Database {
 }
 
 impl Task<'_> {
+    /// Only writes the input of the task to a file in its container.
+    pub(super) fn storing_input(mut self, file: &str) -> Self {
+        self.hook.program = Program::Command(["sh", "-c", r#"cat > "$0""#, file].map(str::to_owned).into());
+        self
+    }
+
     /// Has `load` read from a file in the pod, or another task write to it.
     pub(super) fn with_file(mut self, file: &str) -> Self {
         let redirect = format!(r#"exec {} "${FILE_VARIABLE}""#, if self.name == LOAD { '<' } else { '>' });

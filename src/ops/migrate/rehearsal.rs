@@ -62,14 +62,18 @@ async fn fill_and_compare(old: &Database, new: &Database, timeout: Duration, rep
     report.room.free = old.look(&from).await.iter().map(|look| look.free).min();
     report.room.is_data_directory = new.look(&to).await.iter().any(|look| look.is_data_directory);
     say!("Copying the data of {}/{from} into {}/{to}.", old.set.namespace, new.set.namespace);
-    let began = Instant::now();
-    let (bytes, warnings) = transfer(&old.task(DUMP, &from)?, &new.task(LOAD, &to)?).await?;
-    let transfer = began.elapsed();
+    // The real migration loads from a file, too. A load from the stream would be timed with the way through the API server.
+    let file = new.file_for_dump(&to).await?;
+    let (bytes, omissions) = transfer(&old.task(DUMP, &from)?, &new.task(LOAD, &to)?.storing_input(&file)).await?;
     report.room.dump = Some(bytes);
-    let [of_dump, of_load] = warnings;
-    report.omissions.extend(of_dump);
-    report.differences.extend(of_load);
+    report.omissions.extend(omissions);
     let after = old.inventory(&from, true).await?;
+
+    say!("Loading the dump.");
+    let (began, task) = (Instant::now(), new.task(LOAD, &to)?.with_file(&file));
+    report.differences.extend(task.read().await.map_err(|error| of_load(&task, &error))?.1);
+    let load = began.elapsed();
+    new.remove(&to, file).await?;
 
     say!("Reading all data of the new database.");
     let verify = new.task(VERIFY, &to)?;
@@ -85,7 +89,7 @@ async fn fill_and_compare(old: &Database, new: &Database, timeout: Duration, rep
     }
     let began = Instant::now();
     let copy = new.inventory(&to, true).await?;
-    report.times = Some(Times { start, transfer, compare: began.elapsed() });
+    report.times = Some(Times { start, load, compare: began.elapsed() });
     report.room.new_data = new.look(&to).await.iter().map(|look| look.used).reduce(u64::saturating_add);
     report.compare([&before, &after], &copy);
     for Check { state, message, remedy, .. } in check::against(&new.set, &new.policy).await? {
@@ -99,8 +103,8 @@ async fn fill_and_compare(old: &Database, new: &Database, timeout: Duration, rep
     Ok(())
 }
 
-/// Passes the output of `dump` to `load` through a small buffer. Returns its size, and the warnings of both.
-async fn transfer(dump: &Task<'_>, load: &Task<'_>) -> Result<(u64, [Vec<String>; 2]), Stop> {
+/// Passes the output of `dump` to the copy through a small buffer. Returns its size, and its warnings.
+async fn transfer(dump: &Task<'_>, load: &Task<'_>) -> Result<(u64, Vec<String>), Stop> {
     let ((mut written, read), mut progress, mut bytes) = (duplex(Usage::BACKUP.buffer), Progress::start(), 0);
     let mut read = InspectReader::new(read, |piece| {
         bytes += piece.len() as u64;
@@ -113,12 +117,10 @@ async fn transfer(dump: &Task<'_>, load: &Task<'_>) -> Result<(u64, [Vec<String>
         Ok(warnings)
     };
     let loaded = async {
-        let warnings = load.stream(Some(&mut read), &mut io::sink()).await;
-        let warnings = warnings.map_err(|error| of_load(load, &error))?;
-        io::copy(&mut read, &mut io::sink()).await.map_err(Failure::from)?;
-        Ok::<_, Stop>(warnings)
+        load.stream(Some(&mut read), &mut io::sink()).await.map_err(|error| of_load(load, &error))?;
+        Ok::<_, Stop>(io::copy(&mut read, &mut io::sink()).await.map_err(Failure::from)?)
     };
-    let warnings: [Vec<String>; 2] = tokio::try_join!(dumped, loaded)?.into();
+    let (warnings, _) = tokio::try_join!(dumped, loaded)?;
     drop(read);
     Ok((bytes, warnings))
 }
