@@ -90,9 +90,9 @@ fails_with 'Nothing was changed' task restored load <<< 'something else'
 task restored load < <(cat saved)
 content restored | diff - expected
 if [ -n "$(script_of "${policies[0]}" compare.sh)" ]; then
-  digests original > digests
-  grep -q '^digest.table ' digests || die 'the inventory has no digest of a table'
-  digests restored | diff digests -
+  digests original > expected-digests
+  grep -q '^digest.table ' expected-digests || die 'the inventory has no digest of a table'
+  digests restored | diff expected-digests -
 fi
 summary=$(task restored verify)
 more_checks

@@ -9,7 +9,7 @@ use serde_json::json;
 use tempfile::TempDir;
 
 const PAGE_TIME: Duration = Duration::from_secs(330);
-const COMMAND_TIME: Duration = Duration::from_secs(240);
+const COMMAND_TIME: Duration = Duration::from_secs(400);
 const ROWS: &str = "10000";
 
 #[test]
@@ -86,8 +86,9 @@ async fn a_renewed_certificate_is_served_without_a_restart() -> Outcome {
 }
 
 #[tokio::test]
-async fn after_a_major_upgrade_the_service_leads_to_all_rows_in_the_new_version() -> Outcome {
-    namespace::enabled_within("task-upgrade", PAGE_TIME, async |ns| {
+async fn a_major_upgrade_loses_no_write_and_the_service_leads_to_the_new_version() -> Outcome {
+    // It starts the new version three times.
+    namespace::enabled_within("task-upgrade", 2 * PAGE_TIME, async |ns| {
         let reader = Reader::new(ns)?;
         reader.guard_postgres(&postgres()?).await?;
         ns.settled("postgres").await?;

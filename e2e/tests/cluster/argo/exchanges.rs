@@ -6,7 +6,7 @@ use guardian_e2e::{Outcome, namespace};
 
 use super::application::{Application, Apply};
 use crate::backups::bucket::{Bucket, with_bucket};
-use crate::backups::jobs::WITHIN;
+use crate::backups::jobs::{WITHIN, patiently};
 use crate::backups::postgres::{CREATE, DIGEST, FIRST, INSERT, SET, sql};
 use crate::migrations::execution::until_exchange;
 use crate::point_in_time::NOW;
@@ -18,9 +18,12 @@ async fn the_data_is_restored_and_upgraded_without_a_fight_and_both_are_undone()
         namespace::enabled_within("argo-exchange", WITHIN, async |ns| {
             Application::run(ns, Apply::ServerSide, async |app| {
                 app.write("policy.yaml", &read("examples/postgres-basic/policy.yaml")?)?;
-                app.write("database.yaml", &read("examples/postgres-basic/statefulset.yaml")?)?;
+                // Without a CPU request, the server can starve beside Argo CD.
+                let manifests = read("examples/postgres-basic/statefulset.yaml")?
+                    .replace("memory: 64Mi", "memory: 64Mi\n            cpu: 200m");
+                app.write("database.yaml", &manifests)?;
                 app.sync().await?;
-                ns.settled(SET).await?;
+                patiently(async || ns.settled(SET).await).await?;
                 sql(ns, FIRST, &format!("{CREATE}; {INSERT}")).await?;
                 writer::start(ns, SET, "shop").await?;
                 Box::pin(upgrade(app)).await?;
