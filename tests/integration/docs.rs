@@ -161,7 +161,7 @@ fn commands(page: &str, begin: &str) -> BTreeSet<String> {
     let shown = blocks.flat_map(str::lines).filter_map(|line| line.trim_start().strip_prefix("$ "));
     let text = prose(page);
     let found = shown.chain(text.split('`').skip(1).step_by(2)).filter_map(|command| command.strip_prefix(begin));
-    found.map(|command| command.split(['|', '#', '>']).next().unwrap_or_default().trim().to_owned()).collect()
+    found.map(|command| command.split(['|', '#', '>', '&']).next().unwrap_or_default().trim().to_owned()).collect()
 }
 
 #[test]

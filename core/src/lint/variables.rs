@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use guardian_hook::protocol::FACTS;
 
+use crate::backup::inventory::{DIGESTS_VARIABLE, PROPERTIES_VARIABLE};
 use crate::backup::loading::{DATABASE_VARIABLE, REPLACE_VARIABLE};
 use crate::checks::objects::{Finding, Objects, Subject};
 use crate::checks::rule::MISSING_VARIABLE;
@@ -30,6 +31,8 @@ const RUN: [&str; 9] = [
 
 /// Only the commands of a drill and the task `load` get these variables. They can share a script with hooks.
 const OF_COMMANDS: [&str; 3] = ["GUARDIAN_HOST", DATABASE_VARIABLE, REPLACE_VARIABLE];
+/// Variables that only `guardian migrate` gives to a task.
+const OF_MIGRATIONS: [&str; 4] = [DIGESTS_VARIABLE, PROPERTIES_VARIABLE, "GUARDIAN_MIGRATION", "GUARDIAN_HIDDEN"];
 
 /// Reports each variable that a shell would find empty, once for each command.
 pub(super) fn check(policy: &Policy, subject: Subject, objects: &Objects<'_>) -> Vec<Finding> {
@@ -37,7 +40,8 @@ pub(super) fn check(policy: &Policy, subject: Subject, objects: &Objects<'_>) ->
     for (path, program) in policy.programs() {
         let given = given(&path);
         for (name, has_default) in used(program) {
-            let exists = OF_COMMANDS.contains(&name) || given_by_controller().any(|other| other == name);
+            let exists =
+                OF_COMMANDS.contains(&name) || OF_MIGRATIONS.contains(&name) || given_by_controller().any(|other| other == name);
             // A script that several hooks share may ask which one it is.
             let is_meant = exists && (has_default || mentions(program, "GUARDIAN_HOOK"));
             if is_meant || given.contains(&name) || is_set_elsewhere(program, name, objects) {
