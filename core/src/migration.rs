@@ -1,4 +1,5 @@
 //! The rehearsal of a migration: a dump of a running database is loaded into an isolated copy with another image or chart.
+//! The real migration is an [exchange](crate::exchange), which compares its data here.
 //!
 //! | module | what |
 //! |---|---|

@@ -205,7 +205,7 @@ impl Hidden {
 pub struct Toolbox<'a> {
     /// The StatefulSet of the old side, with the name of its server's container.
     pub old: (&'a Value, &'a str),
-    /// The same for the new side.
+    /// The StatefulSet of the new side, with the name of its server's container.
     pub new: (&'a Value, &'a str),
     /// The side whose image and scheduling it has, and to whose group the volumes are given.
     pub like: Toward,

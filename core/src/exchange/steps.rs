@@ -139,7 +139,7 @@ impl Exchange {
         }
     }
 
-    /// The same exchange in another stage.
+    /// Returns a copy of this exchange that enters a stage now.
     #[must_use]
     pub fn at(&self, stage: Stage, now: Timestamp) -> Self {
         Self { stage, since: now, ..self.clone() }

@@ -178,7 +178,7 @@ impl Exchange {
         }
     }
 
-    /// The same, to change it.
+    /// The old or the new side, to change it.
     pub const fn side_mut(&mut self, side: Toward) -> &mut Side {
         match side {
             Toward::New => &mut self.new,

@@ -6,7 +6,7 @@ use std::time::Duration;
 use super::comparison::difference;
 use crate::backup::inventory::Inventory;
 
-/// What the pods other than the new hidden server take to start and to stop, as `make bench-migration` shows it.
+/// What the pods other than the new hidden server are assumed to take to start and to stop.
 const OTHER_STARTS: Duration = Duration::from_secs(12);
 
 /// The result of a rehearsal. The migration would work only if there is no obstacle.

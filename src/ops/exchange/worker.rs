@@ -147,7 +147,7 @@ impl Worker<'_> {
         self.look().await.err().unwrap_or(error)
     }
 
-    /// The same for a command that may also have lost its connection.
+    /// Turns the error of a command in this pod into a failure. One without an exit code counts as [`Disturbed`].
     pub(crate) async fn explain_exec(&self, what: &str, error: &ExecError) -> Failure {
         let why = format!("{what} in {} has failed: {error}", self.name());
         self.explain(if error.has_exited { why.into() } else { Disturbed(why).into() }).await
