@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use super::volumes::{claim_of, places, server};
 use crate::kubernetes::{self, StatefulSet, image_name, image_tag, list, name_of, text};
 use crate::ledger::{Exchange, ExchangeStage, Part, Side, Toward};
-use crate::{recognition, sha256};
+use crate::{names, recognition, sha256};
 
 /// The image, user, data folder and mounts of a server, in words. It leaves out the registry, which another webhook may rewrite.
 pub(crate) fn layout(set: &Value, container: &str) -> String {
@@ -21,8 +21,12 @@ pub(crate) fn layout(set: &Value, container: &str) -> String {
     };
     let mut mounts: Vec<String> = list(server, "/volumeMounts").iter().filter_map(mount).collect();
     mounts.sort();
-    let image = format!("image {}:{}", image_name(server), image_tag(server));
-    [image].into_iter().chain(user).chain(folder).chain(mounts).collect::<Vec<_>>().join(", ")
+    [image(server)].into_iter().chain(user).chain(folder).chain(mounts).collect::<Vec<_>>().join(", ")
+}
+
+/// The first words of a layout.
+fn image(container: &Value) -> String {
+    format!("image {}:{}", image_name(container), image_tag(container))
 }
 
 /// Describes a StatefulSet, whether it is rendered or stored.
@@ -67,7 +71,13 @@ impl Exchange {
             // If only the settings tell the sides apart, as with another locale, they count too.
             let needs_settings = self.replay.is_none()
                 && other.part(name).is_some_and(|other| other.layout == wanted.layout && other.settings != wanted.settings);
-            if name == own.primary() && (found.ordinals.is_empty() || found.ordinals.start != wanted.ordinals.start) {
+            if let Some(former) = self.former_image_of_hook(set, &wanted.container) {
+                Some(format!(
+                    "the init container {} of StatefulSet {name} still has the {former}, because the webhook has missed the change. Any \
+                     further change of the pod template corrects that, such as `kubectl rollout restart statefulset {name}`",
+                    names::INIT_HOOK
+                ))
+            } else if name == own.primary() && (found.ordinals.is_empty() || found.ordinals.start != wanted.ordinals.start) {
                 Some(format!("StatefulSet {name} has no pod with the ordinal {}", wanted.ordinals.start))
             } else if self.replay.is_none() && found.layout != wanted.layout {
                 Some(format!("StatefulSet {name} does not have {}", wanted.layout))
@@ -81,6 +91,14 @@ impl Exchange {
         of_own.or_else(|| {
             other.sets.iter().find(stays).map(|part| format!("StatefulSet {} is not deleted or scaled to 0", part.name))
         })
+    }
+
+    /// The image of the `init` hook, if that is of one side and the server's is not. The hook would then refuse the server's files.
+    fn former_image_of_hook(&self, set: &Value, container: &str) -> Option<String> {
+        let hook = list(set, "/spec/template/spec/initContainers").iter().find(|one| name_of(one) == names::INIT_HOOK).map(image)?;
+        let mut parts = [&self.old, &self.new].into_iter().filter_map(|side| side.part(kubernetes::name(set)));
+        let is_of_a_side = parts.any(|part| part.layout.split(", ").next() == Some(&hook));
+        (is_of_a_side && hook != image(server(set, container))).then_some(hook)
     }
 
     /// The side that has this StatefulSet with its present template. If both have it, that is the one in place.

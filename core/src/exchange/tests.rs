@@ -44,6 +44,22 @@ fn a_release_has_arrived_when_its_sets_fit_and_the_others_are_gone() {
 }
 
 #[test]
+fn a_release_that_the_webhook_has_missed_is_of_neither_side() {
+    for (server, hook, fitting) in [
+        ("17", "postgres:15", [false, false]),
+        ("15", "postgres:17", [false, false]),
+        ("17", "mirror.example/postgres:17", [false, true]),
+        ("15", "sidecar:1", [true, false]),
+    ] {
+        let mut set = set("db", server);
+        set["spec"]["template"]["spec"]["initContainers"] = json!([{"name": crate::names::INIT_HOOK, "image": hook}]);
+        let misfits = [Toward::Old, Toward::New].map(|side| migration("db").misfit(side, std::slice::from_ref(&set)));
+        assert_eq!(misfits.each_ref().map(Option::is_none), fitting, "{server} {hook}");
+        assert_eq!(misfits.iter().flatten().any(|why| why.contains("rollout restart")), fitting == [false; 2]);
+    }
+}
+
+#[test]
 fn another_locale_arrives_with_its_variable() {
     let (old, locale) = (set("db", "15"), json!({"name": "LANG", "value": "C"}));
     let new = changed(old.clone(), "/spec/template/spec/containers/0/env/1", locale);
