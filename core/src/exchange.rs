@@ -31,6 +31,6 @@ pub use facts::{Facts, Member, PodState};
 pub(crate) use layout::layout;
 pub use layout::{part, side};
 pub use obstacles::{refuse_migration, refuse_shared};
-pub use pods::{Hidden, Toolbox, network_policy, rename_references};
+pub use pods::{Hidden, Toolbox, network_policy};
 pub use steps::{Next, releases};
 pub use volumes::{Look, Place, all_places, mounts_claim, new_claims, places, unused_claims};

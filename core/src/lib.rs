@@ -23,7 +23,7 @@
 //! | `succession` | whether a new StatefulSet takes the place of another one without its data |
 //! | `gitops` | whether Argo CD or Flux manages an object, and the advice that then holds |
 //! | `scan` | the risks of databases, whether they are guarded or not |
-//! | `kubernetes`, `names`, `quantity`, `retention`, `sha256`, `yaml` | objects, names and quantities of Kubernetes, data that it deletes, digests, and YAML for `kubectl` |
+//! | `kubernetes`, `pod_template`, `names`, `quantity`, `retention`, `sha256`, `yaml` | objects, pod templates, names and quantities of Kubernetes, data that it deletes, digests, and YAML for `kubectl` |
 
 pub mod admission;
 pub mod backup;
@@ -44,6 +44,7 @@ pub mod migration;
 pub mod names;
 pub mod pending;
 pub mod pinned;
+pub mod pod_template;
 pub mod policy;
 pub mod probe;
 pub mod quantity;

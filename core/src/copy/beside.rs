@@ -4,13 +4,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use k8s_openapi::api::core::v1::{ConfigMap, Service, ServiceSpec};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
 
 use super::detach::edit_policy;
 use super::names::Names;
 use super::running::{internal_spec, without_data};
-use super::source::{Object, Source, is_policy, items, plain};
+use super::source::{Object, Source, is_policy, plain};
 use crate::kubernetes::{self, StatefulSet, entries, list, text, texts};
+use crate::pod_template::{items, rename_references};
 use crate::policy::Selector;
 use crate::{guard_status, names, quantity};
 
@@ -212,8 +213,8 @@ impl<'a> Beside<'a> {
         if let Some(template) = spec.pointer_mut("/template/spec") {
             self.rename(template);
             self.select_own(template, &labels);
-            each_config_map(template, &mut |name| {
-                if config.contains_key(name) {
+            rename_references(template, &mut |kind, name| {
+                if kind == "ConfigMap" && config.contains_key(name) {
                     *name = self.names.own(name);
                 }
             });
@@ -275,23 +276,8 @@ impl<'a> Beside<'a> {
 #[must_use]
 pub fn config_maps(set: &Value) -> BTreeSet<String> {
     let mut wanted: BTreeSet<String> = guard_status::record(set).map(|record| record.policy.into_owned()).into_iter().collect();
-    each_config_map(&mut set.pointer("/spec/template/spec").cloned().unwrap_or_default(), &mut |name| {
-        wanted.insert(name.clone());
+    rename_references(&mut set.pointer("/spec/template/spec").cloned().unwrap_or_default(), &mut |kind, name| {
+        wanted.extend((kind == "ConfigMap").then(|| name.clone()));
     });
     wanted
-}
-
-/// Calls `body` with each name by which a pod template refers to a ConfigMap.
-fn each_config_map(template: &mut Value, body: &mut dyn FnMut(&mut String)) {
-    let fields: &mut Map<String, Value> = match template {
-        Value::Array(values) => return values.iter_mut().for_each(|value| each_config_map(value, body)),
-        Value::Object(fields) => fields,
-        _ => return,
-    };
-    for (key, value) in fields {
-        match (key.as_str(), value.get_mut("name")) {
-            ("configMap" | "configMapRef" | "configMapKeyRef", Some(Value::String(name))) => body(name),
-            _ => each_config_map(value, body),
-        }
-    }
 }

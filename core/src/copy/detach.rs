@@ -5,9 +5,10 @@ use std::fmt::Display;
 
 use serde_json::{Value, json};
 
-use super::source::{ClusterInfo, Object, Source, is_given, is_policy, items, pod_spec};
+use super::source::{ClusterInfo, Object, Source, is_given, is_policy, pod_spec};
 use super::{Destination, Request};
 use crate::kubernetes::{self, name_of, text, texts};
+use crate::pod_template::items;
 use crate::{guard_status, names, yaml};
 
 /// Prefixes of annotations with which other controllers publish an object outside of its namespace.

@@ -2,11 +2,12 @@
 
 use std::path::Path;
 
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
 
 use super::Request;
-use super::source::{Object, Source, is_given, items};
+use super::source::{Object, Source, is_given};
 use crate::kubernetes::{self, StatefulSet, list, name, name_of, text};
+use crate::pod_template::{self, fix_variables, items, members};
 use crate::policy::Logic;
 use crate::quantity::{self, parse_bytes};
 use crate::recognition::{self, Arrangement};
@@ -178,26 +179,12 @@ impl<'s> FirstPod<'s> {
     /// A pod with the same volumes and variables, so that it finds the data directory and the passwords.
     fn on_its_volumes(&self) -> Result<Value, String> {
         self.require_unmanaged()?;
-        let mut settings = members(Some(self.container), &["env", "envFrom"]);
+        let mut settings = members(self.container, &["env", "envFrom"]);
         // `subPathExpr` and PGDATA may have the name of the pod, which has to be that of the first one here.
-        for variable in items(&mut settings, "/env") {
-            if let Some(value) = self.own_field(text(variable, "/valueFrom/fieldRef/fieldPath")) {
-                *variable = json!({"name": name_of(variable), "value": value});
-            }
-        }
+        fix_variables(&mut settings, self.set, self.ordinal());
         let mut spec = self.spec(self.volumes(), list(self.container, "/volumeMounts").to_vec(), &settings);
         json_patch::merge(&mut spec, &members(self.set.pointer(POD), &["serviceAccountName"]));
         Ok(spec)
-    }
-
-    /// The value of a field of the downward API in which the pod of a replay differs from the first one.
-    fn own_field(&self, path: &str) -> Option<String> {
-        match path.strip_prefix("metadata.labels['").and_then(|rest| rest.strip_suffix("']")) {
-            Some("apps.kubernetes.io/pod-index") => Some(self.ordinal().to_string()),
-            Some("statefulset.kubernetes.io/pod-name") => Some(self.name()),
-            Some(label) => kubernetes::texts(self.set, "/spec/template/metadata/labels").remove(label),
-            None => (path == "metadata.name").then(|| self.name()),
-        }
     }
 
     /// A pod that shares nothing with the StatefulSet. Its volume is like the largest one among `claims`, and ends with it.
@@ -224,7 +211,7 @@ impl<'s> FirstPod<'s> {
     fn spec(&self, mut volumes: Vec<Value>, mut mounts: Vec<Value>, more: &Value) -> Value {
         volumes.push(json!({"name": "guardian-restore", "emptyDir": {}}));
         mounts.push(json!({"name": "guardian-restore", "mountPath": SCRATCH}));
-        let mut container = members(Some(self.container), &["image", "imagePullPolicy", "resources", "securityContext"]);
+        let mut container = members(self.container, &["image", "imagePullPolicy", "resources", "securityContext"]);
         let wait = ["sh", "-c", "trap 'exit 0' TERM; while :; do sleep 3600 & wait; done"];
         json_patch::merge(&mut container, &json!({"name": REPLAY_CONTAINER, "command": wait, "volumeMounts": mounts}));
         json_patch::merge(&mut container, more);
@@ -258,7 +245,7 @@ impl<'s> FirstPod<'s> {
         let find = step("find-owner", format!("echo `id -u`:`id -g` > {SCRATCH}/owner"), Vec::new());
         let mut change = step("change-owner", format!(r#"read -r owner < {SCRATCH}/owner; chown "$owner" "$@""#), paths);
         json_patch::merge(&mut change, &json!({"securityContext": null}));
-        json_patch::merge(&mut change, &members(Some(chart), &["securityContext"]));
+        json_patch::merge(&mut change, &members(chart, &["securityContext"]));
         json_patch::merge(&mut change, &json!({"securityContext": {"runAsUser": 0}}));
         json_patch::merge(spec, &json!({"initContainers": [find, change]}));
     }
@@ -280,19 +267,11 @@ impl<'s> FirstPod<'s> {
     }
 
     fn volumes(&self) -> Vec<Value> {
-        let claimed =
-            |template| json!({"name": name(template), "persistentVolumeClaim": {"claimName": self.claim_name(template)}});
-        let is_replaced = |volume: &Value| self.claim_templates().iter().any(|template| name(template) == name_of(volume));
-        let own = list(self.set, "/spec/template/spec/volumes").iter().filter(|volume| !is_replaced(volume)).cloned();
-        own.chain(self.claim_templates().iter().map(claimed)).collect()
+        pod_template::volumes(self.set, self.ordinal())
     }
 
     fn claim_templates(&self) -> &'s [Value] {
         list(self.set, "/spec/volumeClaimTemplates")
-    }
-
-    fn claim_name(&self, template: &Value) -> String {
-        format!("{}-{}", name(template), self.name())
     }
 
     fn ordinal(&self) -> u32 {
@@ -302,12 +281,6 @@ impl<'s> FirstPod<'s> {
 
 fn requested(claim: &Value) -> u64 {
     parse_bytes(text(claim, "/spec/resources/requests/storage")).unwrap_or_default()
-}
-
-/// An object with only these members of another.
-fn members(object: Option<&Value>, keys: &[&str]) -> Value {
-    let member = |key: &&str| Some(((*key).to_owned(), object?.get(key)?.clone()));
-    Value::Object(keys.iter().filter_map(member).collect::<Map<_, _>>())
 }
 
 #[cfg(test)]

@@ -5,9 +5,10 @@ use std::collections::BTreeSet;
 use k8s_openapi::api::core::v1::{Service, ServiceAccount, ServicePort, ServiceSpec};
 use serde_json::{Value, json};
 
-use super::source::{Object, Source, items, plain, references};
+use super::source::{Object, Source, plain, references};
 use super::{Destination, Request};
 use crate::kubernetes::{self, list, name_of, ordinal, text, texts};
+use crate::pod_template::items;
 use crate::switching::Switch;
 use crate::{guard_status, names, pinned, quantity};
 

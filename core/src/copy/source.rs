@@ -181,11 +181,6 @@ pub(super) fn references<'v>(value: &'v Value, found: &mut BTreeSet<(&'static st
     }
 }
 
-/// The items of the list at this path, to change them.
-pub(super) fn items<'v>(object: &'v mut Value, pointer: &str) -> impl Iterator<Item = &'v mut Value> + use<'v> {
-    object.pointer_mut(pointer).and_then(Value::as_array_mut).into_iter().flatten()
-}
-
 /// The object without its fields that are null.
 pub(super) fn plain(object: &Value) -> Value {
     match object {

@@ -95,7 +95,8 @@ impl Exchange {
 
     /// The image of the `init` hook, if that is of one side and the server's is not. The hook would then refuse the server's files.
     fn former_image_of_hook(&self, set: &Value, container: &str) -> Option<String> {
-        let hook = list(set, "/spec/template/spec/initContainers").iter().find(|one| name_of(one) == names::INIT_HOOK).map(image)?;
+        let hook =
+            list(set, "/spec/template/spec/initContainers").iter().find(|one| name_of(one) == names::INIT_HOOK).map(image)?;
         let mut parts = [&self.old, &self.new].into_iter().filter_map(|side| side.part(kubernetes::name(set)));
         let is_of_a_side = parts.any(|part| part.layout.split(", ").next() == Some(&hook));
         (is_of_a_side && hook != image(server(set, container))).then_some(hook)

@@ -1,14 +1,14 @@
 //! The pods of an exchange: servers that no Service selects, and the pod that renames the files.
 
-use std::collections::BTreeMap;
 use std::path::Path;
 
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
 
-use super::volumes::{FOLDER, POD, Place, SCRIPT, claim_of, server};
-use crate::kubernetes::{self, StatefulSet, list, name_of, text, texts};
+use super::volumes::{FOLDER, POD, Place, SCRIPT, server};
+use crate::kubernetes::{self, StatefulSet, list, name_of, text};
 use crate::ledger::Toward;
 use crate::names;
+use crate::pod_template::{fix_variables, items, members, volumes};
 use crate::policy::{Hook, Program};
 
 /// Where the pods mount the places, each under its number.
@@ -55,9 +55,7 @@ impl Hidden {
         });
         json_patch::merge(&mut spec, &own);
         let mut hidden = Self::of_pod(json!({"spec": spec}), id, name);
-        let mut labels = texts(set, "/spec/template/metadata/labels");
-        labels.extend([(names::POD_NAME.to_owned(), first.clone()), (names::POD_INDEX.to_owned(), ordinal.to_string())]);
-        hidden.each_container(|container| items(container, "/env").for_each(|variable| as_in_pod(variable, &first, &labels)));
+        hidden.each_container(|container| fix_variables(container, set, ordinal));
         hidden.add_mount(json!({"name": names::VOLUME, "emptyDir": {}}), names::MOUNT_PATH, "");
         hidden
     }
@@ -271,47 +269,6 @@ pub fn network_policy(id: &str, name: &str) -> Value {
     json!({"apiVersion": "networking.k8s.io/v1", "kind": "NetworkPolicy", "metadata": {"name": name}, "spec": spec})
 }
 
-/// Calls `rename` with the kind and the name of each Secret and ConfigMap to which a pod template refers.
-pub fn rename_references(value: &mut Value, rename: &mut dyn FnMut(&'static str, &mut String)) {
-    value.as_array_mut().into_iter().flatten().for_each(|item| rename_references(item, rename));
-    for (key, value) in value.as_object_mut().into_iter().flatten() {
-        let kind = match key.as_str() {
-            "secret" | "secretRef" | "secretKeyRef" | "imagePullSecrets" => "Secret",
-            "configMap" | "configMapRef" | "configMapKeyRef" => "ConfigMap",
-            _ => {
-                rename_references(value, rename);
-                continue;
-            }
-        };
-        let references = match value {
-            Value::Array(all) => all.as_mut_slice(),
-            one => std::slice::from_mut(one),
-        };
-        for (field, name) in references.iter_mut().filter_map(Value::as_object_mut).flatten() {
-            if let ("name" | "secretName", Value::String(name)) = (field.as_str(), name) {
-                rename(kind, name);
-            }
-        }
-    }
-}
-
-/// The volumes of the pod with this ordinal.
-fn volumes(set: &Value, ordinal: u32) -> Vec<Value> {
-    let templates: Vec<&str> = list(set, "/spec/volumeClaimTemplates").iter().map(kubernetes::name).collect();
-    let claimed = |name: &&str| json!({"name": name, "persistentVolumeClaim": {"claimName": claim_of(set, name, ordinal)}});
-    let own = list(set, "/spec/template/spec/volumes").iter().filter(|volume| !templates.contains(&name_of(volume)));
-    own.cloned().chain(templates.iter().map(claimed)).collect()
-}
-
-/// Gives a variable of the downward API the value that it has in the pod with this name and these labels.
-fn as_in_pod(variable: &mut Value, pod: &str, labels: &BTreeMap<String, String>) {
-    let path = text(variable, "/valueFrom/fieldRef/fieldPath");
-    let label = path.strip_prefix("metadata.labels['").and_then(|rest| labels.get(rest.strip_suffix("']")?));
-    if let Some(value) = label.map(String::as_str).or((path == "metadata.name").then_some(pod)) {
-        *variable = json!({"name": name_of(variable), "value": value});
-    }
-}
-
 fn is_of_place(mount: &Value) -> bool {
     text(mount, "/mountPath").starts_with(MOUNTS)
 }
@@ -319,15 +276,6 @@ fn is_of_place(mount: &Value) -> bool {
 /// The kubelet would expand `$(NAME)` in a command.
 fn literal(words: impl Iterator<Item = String>) -> Vec<String> {
     words.map(|word| word.replace('$', "$$")).collect()
-}
-
-/// An object with only these members of another.
-fn members(object: &Value, keys: &[&str]) -> Value {
-    Value::Object(keys.iter().filter_map(|key| Some(((*key).to_owned(), object.get(key)?.clone()))).collect::<Map<_, _>>())
-}
-
-fn items<'v>(object: &'v mut Value, pointer: &str) -> impl Iterator<Item = &'v mut Value> + use<'v> {
-    object.pointer_mut(pointer).and_then(Value::as_array_mut).into_iter().flatten()
 }
 
 fn push(object: &mut Value, pointer: &str, key: &str, item: Value) {

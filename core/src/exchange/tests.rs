@@ -4,6 +4,7 @@ use serde_json::{Value, json};
 use super::*;
 use crate::kubernetes::{list, text};
 use crate::ledger::{Adopted, Exchange, ExchangeStage as Stage, State, Toward};
+use crate::pod_template::rename_references;
 
 const NOW: Timestamp = Timestamp::UNIX_EPOCH;
 

@@ -3,9 +3,10 @@
 
 use std::collections::BTreeMap;
 
-use guardian_core::exchange::{self, rename_references};
+use guardian_core::exchange;
 use guardian_core::kubernetes::{self, text};
 use guardian_core::ledger::{Exchange, Toward};
+use guardian_core::pod_template::rename_references;
 use guardian_core::{guard_status, names};
 use k8s_openapi::api::core::v1::{ConfigMap, Secret};
 use k8s_openapi::api::networking::v1::NetworkPolicy;
