@@ -24,7 +24,7 @@ pub use agent::{AGENDA, AGENT_PORT, Agenda, COLLECT_PATH, Family, METRICS_PATH, 
 pub use collect::{
     Collect, Collected, Facts, MAX_ANSWER, MAX_COMPLAINT, MAX_PROBE_MEMORY, MAX_PROBES, Probe, Sample, Usage, Working,
 };
-pub use stream::Streamed;
+pub use stream::{OPEN_RECEIPTS, RECEIPT_BYTES, Streamed};
 
 /// The protocol version that this build supports.
 pub const PROTOCOL: u32 = 1;
@@ -138,6 +138,10 @@ pub struct Request {
     /// With `raw`: the program is ended when the client is gone, because nobody else needs its output. Older runners ignore this field.
     #[serde(default, skip_serializing_if = "is_false")]
     pub ends_with_client: bool,
+    /// With `raw`: the client answers each [`Streamed::Receipt`], so the runner never sends more than the client can buffer. Older runners
+    /// ignore this field.
+    #[serde(default, skip_serializing_if = "is_false")]
+    pub receipts: bool,
     /// For `guardian-hook hold`: what undoes the program. Without it, the program lasts as long as what it holds.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub undo: Option<Program>,

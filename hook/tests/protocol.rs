@@ -23,6 +23,7 @@ fn request() -> Request {
         stream: false,
         raw: false,
         ends_with_client: false,
+        receipts: false,
         undo: None,
         undo_timeout_ms: None,
     }

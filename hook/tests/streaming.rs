@@ -8,7 +8,9 @@ use std::fs;
 use std::io::{BufRead, BufReader, Read, Write};
 use std::process::{Child, Stdio};
 
-use guardian_hook::protocol::{EMPTY_COMMAND, MAX_TAIL, Outcome, Request, RunResult, Streamed, frame};
+use guardian_hook::protocol::{
+    EMPTY_COMMAND, MAX_TAIL, OPEN_RECEIPTS, Outcome, RECEIPT_BYTES, Request, RunResult, Streamed, frame,
+};
 
 use pod::{Pod, command, exited, outcome, script, until, watches};
 
@@ -133,6 +135,40 @@ fn raw_output_arrives_byte_for_byte_and_the_runner_stays_until_the_client_has_it
     // Another run gives a runner that does not wait the time to end.
     pod.sh("other", "sleep 0.2");
     assert!(runner.try_wait().unwrap().is_none());
+    drop(connection);
+    assert!(runner.wait().unwrap().success());
+}
+
+#[test]
+fn a_runner_sends_only_so_much_ahead_of_the_receipts_and_stays_after_the_last_one() {
+    let (pod, size) = (Pod::new(), 3 * OPEN_RECEIPTS * RECEIPT_BYTES);
+    let request = Request { raw: true, receipts: true, ..streamed("r", &format!("head -c {size} /dev/zero")) };
+    let mut runner = pod.command("run").stdin(Stdio::piped()).spawn().unwrap();
+    let mut connection = runner.stdin.take().unwrap();
+    connection.write_all(&frame(&request).unwrap()).unwrap();
+    let (mut output, mut received, mut asked) = (BufReader::new(runner.stdout.take().unwrap()), Vec::new(), 0);
+    loop {
+        let mut line = String::new();
+        output.read_line(&mut line).unwrap();
+        match serde_json::from_str(&line) {
+            Ok(Streamed::Raw { length }) => drop(output.by_ref().take(length).read_to_end(&mut received).unwrap()),
+            Ok(Streamed::Receipt) => {
+                asked += 1;
+                if asked % OPEN_RECEIPTS == 0 && received.len() < size {
+                    // Another run gives a runner that does not wait the time to send more.
+                    pod.sh(&format!("other-{asked}"), "sleep 0.2");
+                    assert!(output.buffer().is_empty() && rustix::io::ioctl_fionread(output.get_ref()) == Ok(0));
+                    connection.write_all(&[b'\n'; OPEN_RECEIPTS]).unwrap();
+                }
+            }
+            _ => break,
+        }
+        if received.len() == size && asked == 3 * OPEN_RECEIPTS {
+            connection.write_all(&[b'\n'; OPEN_RECEIPTS + 1]).unwrap();
+        }
+    }
+    pod.sh("other", "sleep 0.2");
+    assert!(received.len() == size && runner.try_wait().unwrap().is_none());
     drop(connection);
     assert!(runner.wait().unwrap().success());
 }

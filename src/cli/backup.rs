@@ -8,11 +8,12 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::{env, fs};
 
+use guardian_core::backup::postgres::BaseSchedule;
 use guardian_core::backup::steps;
 
-use crate::cli::flags::backup::{ClusterName, ProofFlags, StepFlags};
+use crate::cli::flags::backup::{ClusterName, ProofFlags, RateLimit, StepFlags};
 use crate::cli::flags::target::Target;
-use crate::ops::backup::postgres::store;
+use crate::ops::backup::postgres::{direct, store};
 use crate::ops::backup::{self, create, restic};
 use crate::ops::connection::{Connection, runtime};
 use crate::ops::failure::Failure;
@@ -40,6 +41,8 @@ pub(super) enum Command {
         #[command(flatten)]
         cluster_name: ClusterName,
         #[command(flatten)]
+        rate_limit: RateLimit,
+        #[command(flatten)]
         step: StepFlags,
     },
     /// Store PostgreSQL's write-ahead log now, for point-in-time recovery
@@ -61,6 +64,11 @@ pub(super) enum Command {
         /// Only if the log has a gap, or this schedule has been due since the last base backup
         #[arg(long, value_name = "SCHEDULE", value_parser = steps::schedule)]
         if_due: Option<String>,
+        /// With --if-due: only if the last base backup is a week old, or the records in the log since then are larger than it
+        #[arg(long, requires = "if_due")]
+        weekly: bool,
+        #[command(flatten)]
+        rate_limit: RateLimit,
         #[command(flatten)]
         step: StepFlags,
     },
@@ -97,6 +105,14 @@ pub(super) enum Command {
     Relay {
         directory: PathBuf,
     },
+    /// Run a step of a restore with the input that another process of the guardian sends from this address
+    #[command(hide = true)]
+    Receive {
+        address: SocketAddr,
+        certificate: String,
+        #[arg(last = true, required = true)]
+        step: Vec<String>,
+    },
     /// Fail if one of these addresses accepts connections
     #[command(hide = true)]
     Unreachable {
@@ -107,15 +123,16 @@ pub(super) enum Command {
 pub(super) fn run(command: &Command, connection: &Connection) -> Result<(), Failure> {
     match command {
         Command::Schedule(args) => schedule::run(args, connection),
-        Command::Create { target, cluster_name, step } => target.open(connection, async |set| {
-            print(&create::create(&set, &step.settings(), cluster_name.of(&set.cluster).as_deref()).await?);
+        Command::Create { target, cluster_name, rate_limit, step } => target.open(connection, async |set| {
+            print(&create::create(&set, &rate_limit.of(step), cluster_name.of(&set.cluster).as_deref()).await?);
             Ok(())
         }),
         Command::Log { target, step } => {
             target.open(connection, async |set| store::log(&set, &step.settings()).await.map(|summary| print(&summary)))
         }
-        Command::Base { target, if_due, step } => target.open(connection, async |set| {
-            store::base(&set, &step.settings(), if_due.as_deref()).await.map(|summary| print(&summary))
+        Command::Base { target, if_due, weekly, rate_limit, step } => target.open(connection, async |set| {
+            let schedule = if_due.as_deref().map(|times| BaseSchedule { times, is_weekly: *weekly });
+            store::base(&set, &rate_limit.of(step), schedule).await.map(|summary| print(&summary))
         }),
         Command::Prove { target, proof, step } => {
             target.open(connection, async |set| proof.proof().run(&set, &step.settings(), print).await)
@@ -136,6 +153,7 @@ pub(super) fn run(command: &Command, connection: &Connection) -> Result<(), Fail
         }),
         Command::Install { path } => Ok(fs::copy(env::current_exe()?, path).map(drop)?),
         Command::Relay { directory } => restic::relay::run(directory),
+        Command::Receive { address, certificate, step } => runtime()?.block_on(direct::receive(*address, certificate, step)),
         Command::Unreachable { addresses } => runtime()?.block_on(isolation::check(addresses)),
     }
 }

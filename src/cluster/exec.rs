@@ -8,6 +8,7 @@ use std::pin::pin;
 use std::time::Duration;
 
 use futures::{FutureExt as _, Sink, SinkExt as _, Stream, StreamExt as _};
+use guardian_hook::protocol::{OPEN_RECEIPTS, RECEIPT_BYTES};
 use k8s_openapi::api::core::v1::Pod;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Status;
 use kube::api::AttachParams;
@@ -29,19 +30,23 @@ const CLOSE: u8 = 255;
 /// What a connection is used for.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Usage {
-    /// The size of each pipe, and of the largest message that is sent.
+    /// The size of the pipes for input and errors, and of the largest message that is sent.
     pub(crate) buffer: usize,
+    /// The most output that is received before the caller has read it.
+    pub(crate) unread: usize,
     /// The longest time without a message to the API server.
     pub(crate) ping: Duration,
 }
 
 impl Usage {
     /// One command, with as many pings as `kubectl exec` sends.
-    pub(crate) const COMMAND: Self = Self { buffer: 64 << 10, ping: Duration::from_secs(5) };
+    pub(crate) const COMMAND: Self = Self { buffer: 64 << 10, unread: 64 << 10, ping: Duration::from_secs(5) };
     /// A command whose input or output is a whole backup.
-    pub(crate) const BACKUP: Self = Self { buffer: 256 << 10, ..Self::COMMAND };
+    pub(crate) const BACKUP: Self = Self { buffer: 256 << 10, unread: 256 << 10, ..Self::COMMAND };
+    /// A runner that waits for receipts. All that it sends ahead of them fits, and the rest of its pipes too, so its connection never blocks.
+    pub(crate) const RECEIPTS: Self = Self { unread: 2 * OPEN_RECEIPTS * RECEIPT_BYTES, ..Self::COMMAND };
     /// The controller's queries. It keeps one such connection to each pod, and opens it again if it is closed.
-    pub(crate) const QUERIES: Self = Self { buffer: 4 << 10, ping: Duration::from_secs(25) };
+    pub(crate) const QUERIES: Self = Self { buffer: 4 << 10, unread: 4 << 10, ping: Duration::from_secs(25) };
 }
 
 /// A running command. Output that is not wanted has to be dropped. Dropping `stdin` ends the command's input.
@@ -69,7 +74,7 @@ impl Process {
         let socket = client.connect(request.map_err(kube::Error::BuildRequest)?).await?;
         let can_close = socket.supports_stream_close();
         let (to, from) = socket.into_stream().split();
-        let [(stdin, input), (stdout, output), (stderr, errors)] = [(); 3].map(|()| duplex(usage.buffer));
+        let [(stdin, input), (stdout, output), (stderr, errors)] = [usage.buffer, usage.unread, usage.buffer].map(duplex);
         let ((ended, status), mut connection) = (oneshot::channel(), JoinSet::new());
         connection.spawn(async move {
             let received = tokio::select! {

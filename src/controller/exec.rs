@@ -108,7 +108,8 @@ impl PodExec {
         let request = &order.request;
         let limit = CONNECT + Duration::from_millis(request.timeout_ms) + SLACK;
         let message = frame(request)?;
-        let mut session = open(&self.client, order.container(), RUN).await?;
+        let usage = if request.receipts { Usage::RECEIPTS } else { Usage::COMMAND };
+        let mut session = open_for(usage, &self.client, order.container(), RUN).await?;
         let ended = Notify::new();
         let mut outcome: Option<Outcome> = None;
         let mut listener = |line: &[u8]| {
@@ -336,7 +337,10 @@ async fn ask(
 
 /// Starts a subcommand of the runner.
 async fn open(client: &Client, container: Container<'_>, command: &str) -> Result<Session, ExecError> {
-    let usage = if command == COLLECT { Usage::QUERIES } else { Usage::COMMAND };
+    open_for(if command == COLLECT { Usage::QUERIES } else { Usage::COMMAND }, client, container, command).await
+}
+
+async fn open_for(usage: Usage, client: &Client, container: Container<'_>, command: &str) -> Result<Session, ExecError> {
     let connecting = Process::start(client, container, vec![names::RUNNER.to_owned(), command.to_owned()], true, usage);
     match timeout(CONNECT, connecting).await {
         Ok(Ok(process)) => Ok(Session::new(process)),

@@ -11,7 +11,7 @@
 //! | `prove`, `maintain` | one proof, and the check and retention that follow it |
 //! | `postgres` | point-in-time recovery for PostgreSQL |
 //! | `site` | the creation and deletion of a proof's copy |
-//! | `upload` | an exec with a large input |
+//! | `upload`, `pipe` | an exec with a large input, and the pipes between programs |
 //! | `task`, `restic` | the output of the policy's tasks, and the calls of restic |
 
 pub(crate) mod create;
@@ -19,6 +19,7 @@ mod dump;
 mod input;
 mod load;
 mod maintain;
+mod pipe;
 pub(crate) mod postgres;
 pub(crate) mod prove;
 pub(crate) mod remote;

@@ -4,6 +4,7 @@
 //! controller takes it.
 
 use std::convert::Infallible;
+use std::num::NonZeroU64;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -60,6 +61,8 @@ pub(crate) struct Runner {
     pub(crate) who: String,
     /// How far the API server's clock is ahead of this machine's.
     ahead: SignedDuration,
+    /// The most bytes per second that a backup reads.
+    pub(crate) rate_limit: Option<NonZeroU64>,
 }
 
 /// Keeps the exit code of a usage error.
@@ -72,7 +75,7 @@ impl Runner {
     pub(crate) async fn of(set: Set) -> Result<Self, Failure> {
         let policy = set.policy(&set.observe().await?).await?;
         let (who, ahead) = (set.cluster.whoami().await, set.cluster.ahead().await);
-        Ok(Self { set, policy, who, ahead })
+        Ok(Self { set, policy, who, ahead, rate_limit: None })
     }
 
     /// The time by the API server's clock.

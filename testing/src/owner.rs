@@ -58,6 +58,7 @@ impl Stage {
             stream: true,
             raw: false,
             ends_with_client: false,
+            receipts: false,
             undo: None,
             undo_timeout_ms: None,
         };

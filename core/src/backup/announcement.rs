@@ -9,7 +9,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use super::steps::{self, BACKUP, BASE, LOG, PROOF, REPLAY};
+use super::steps::{self, BACKUP, BASE, LOG, MERGE, PROOF, REPLAY};
 use crate::kubernetes::{entries, metadata};
 use crate::ledger::State;
 
@@ -82,7 +82,7 @@ impl Announcement {
     pub fn apply(&self, state: &mut State, now: Timestamp) {
         state.backups.values_mut().for_each(|run| run.generation = self.generation);
         if state.announced.is_some() && !self.schedules.contains_key(LOG) {
-            state.backups.retain(|step, _| ![LOG, BASE, REPLAY].contains(&step.as_str()));
+            state.backups.retain(|step, _| ![LOG, BASE, MERGE, REPLAY].contains(&step.as_str()));
         }
         for (step, _) in STEPS {
             match (self.schedules.get(step), state.backups.get_mut(step)) {

@@ -39,7 +39,7 @@ pub use entry::{BASE_FILE, Base, Entry, History, LOG_FILE, Log, Mark, Needs, hos
 pub use facts::Facts;
 pub use recovery::{Piece, Recovery, Stretch};
 pub use timeline::{Lineage, Segment};
-pub use upkeep::Merge;
+pub use upkeep::{BaseSchedule, Merge};
 
 use crate::policy::{Logic, Policy};
 use crate::recognition::Database;

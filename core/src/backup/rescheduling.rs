@@ -51,6 +51,7 @@ pub fn flags(cron_jobs: &[Value]) -> Vec<String> {
                     .chain(interval)
                     .collect()
             }
+            Some("base") if !words.iter().any(|word| word == "--weekly") => vec!["--daily-base-backups".to_owned()],
             _ => Vec::new(),
         };
         let zone =

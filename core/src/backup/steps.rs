@@ -15,7 +15,9 @@ pub const PROOF: &str = "proof";
 pub const LOG: &str = "log backup";
 /// The step that stores a copy of PostgreSQL's files.
 pub const BASE: &str = "base backup";
-/// The step that restores both to a moment.
+/// The step that merges the log of each finished day into one snapshot.
+pub const MERGE: &str = "log merge";
+/// The step that restores a base backup and the log to a moment.
 pub const REPLAY: &str = "point-in-time proof";
 /// The step that deletes expired backups.
 pub const RETENTION: &str = "retention";
@@ -98,7 +100,7 @@ impl State {
             ("DataLoss", self.content.suspicion.is_some()),
             ("IncompleteRestore", self.failed_load().is_some()),
             ("RetentionFailed", has_failed(RETENTION)),
-            ("BaseBackupFailed", has_failed(BASE)),
+            ("BaseBackupFailed", has_failed(BASE) || has_failed(MERGE)),
             ("CheckFailed", has_failed(CHECK)),
         ];
         problems.into_iter().filter_map(|(problem, is_there)| is_there.then_some(problem))

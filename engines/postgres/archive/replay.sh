@@ -118,15 +118,16 @@ recovery_target_timeline = $GUARDIAN_TIMELINE
 recovery_target_action = promote
 CONF
   [ "$GUARDIAN_VERSION" -lt 18 ] || printf 'max_active_replication_origins = 2048\nio_method = sync\n' >> $scratch/postgresql.conf
-  # Descriptor 3 has the segments in their order, each after a line with its name. They are read only when recovery asks for them,
-  # so the volume needs no room for the whole log. Recovery keeps what it may need again.
+  # Descriptor 3 has the segments in their order, without their blocks of zeros. Each piece follows a line with its place in blocks of
+  # 64 KiB, and an empty piece ends a segment. They are read only when recovery asks for them, so the volume needs no room for the whole
+  # log. Recovery keeps what it may need again.
   cat > $scratch/fetch.sh <<'FETCH'
 case $1 in *.history) exec cp "../log/$1" "$2" 2> /dev/null;; esac
 while [ ! -e "../received/$1" ]; do
-  read -r name megabytes <&3 || exit 1
-  dd of="../log/$name" bs=1048576 count="$megabytes" iflag=fullblock <&3 2> /dev/null ||
+  read -r name first count <&3 || exit 1
+  dd of="../log/$name" bs=65536 seek="$first" count="$count" iflag=fullblock <&3 2> /dev/null ||
     { echo "53100 FATAL: the volume has no room for the segment $name" >&2; exit 1; }
-  : > "../received/$name"
+  [ "$count" != 0 ] || : > "../received/$name"
 done
 mv "../log/$1" "$2" 2> /dev/null
 FETCH

@@ -19,14 +19,16 @@ NOW="to_char(clock_timestamp() at time zone 'UTC', 'YYYY-MM-DD\"T\"HH24:MI:SS.US
 
 # The query that copies a file, as an argument of format(). Each row has the path, the size, and the length and data of one piece.
 # A small file is read in one call, because the log cannot repair it if it is rewritten meanwhile. A large one is measured just before
-# it is read. The last piece may be empty, so a file that is renamed while it is read is always noticed.
+# it is read. The last piece may be empty, so a file that is renamed while it is read is always noticed. The fourth argument says
+# which of its `bytes` are sent, and the guardian fills up a short piece with zeros.
 # shellcheck disable=SC2016 # These are the placeholders of format().
 COPY='copy (with head as materialized (select pg_read_binary_file(%2$L, 0, 1048576, %3$L) as data),
   file as materialized (select data, case when length(data) < 1048576 then length(data)
     else greatest((pg_stat_file(%2$L, %3$L)).size, 1048576) end as size from head where data is not null)
-  select %1$L, size::text, least(1048576, size - at)::text,
-    case when at = 0 then data else pg_read_binary_file(%2$L, at, least(1048576, size - at), %3$L) end
-  from file, generate_series(0, size, 1048576) at) to stdout (format binary)'
+  select %1$L, size::text, length::text, %4$s
+  from (select size, least(1048576, size - at) as length,
+      case when at = 0 then data else pg_read_binary_file(%2$L, at, least(1048576, size - at), %3$L) end as bytes
+    from file, generate_series(0, size, 1048576) at) pieces) to stdout (format binary)'
 
 # Prints a line for each reason why the log that the server writes now could not be replayed.
 obstacles() {
@@ -98,10 +100,12 @@ SQL
 }
 
 # Copies the segments in GUARDIAN_RANGES, which are pairs of names. It fails in a standby, whose files pg_rewind may have replaced.
+# Each run closes a segment, so most of a quiet server's log is zeros, which are not sent. Version 13 has no rtrim() for bytes.
 copy_log() {
   session -v copy="$COPY" -v ranges="$GUARDIAN_RANGES" <<'SQL'
 select pg_current_wal_lsn() \gset
-select format(:'copy', name, 'pg_wal/' || name, false)
+select format(:'copy', name, 'pg_wal/' || name, false, $$case when bytes = (select decode(repeat('00', 1048576), 'hex')) then ''
+    else substr(btrim(decode('01', 'hex') || bytes, decode('00', 'hex')), 2) end$$)
   from unnest(string_to_array(:'ranges', ' ')) with ordinality ranges(range, place), pg_ls_dir('pg_wal') name
   where length(name) = 24 and name collate "C" between left(range, 24) and right(range, 24)
   order by place, name collate "C" \gexec
@@ -129,7 +133,7 @@ with recursive entries(path, size) as (
       and name !~ '^(pgsql_tmp|pg_internal\.init|\.s\.PGSQL\.)'
       and child !~ '^(postmaster\.(pid|opts)|backup_(label|manifest)|tablespace_map|(standby|recovery)\.signal|lost\+found|guardian-restored)$'
 )
-select case when size > 0 then format(:'copy', path, path, true)
+select case when size > 0 then format(:'copy', path, path, true, 'bytes')
     else format($$copy (select %L, %L, '0', ''::bytea) to stdout (format binary)$$, path, size) end
   from entries where path <> '' order by path collate "C" \gexec
 select lsn - '0/0' as last, ('x' || left(pg_walfile_name(lsn), 8))::bit(32)::int as timeline, labelfile as label from :stop \gset

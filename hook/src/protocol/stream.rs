@@ -7,6 +7,11 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use serde::{Deserialize, Serialize};
 
+/// After so many bytes of output, the runner asks for a [`Streamed::Receipt`].
+pub const RECEIPT_BYTES: usize = 256 * 1024;
+/// The runner stops reading from the program while so many receipts are missing.
+pub const OPEN_RECEIPTS: usize = 16;
+
 /// A line of `guardian-hook run` before the outcome, if the request has `stream`. Older runners print none.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "kind", rename_all = "camelCase", rename_all_fields = "camelCase")]
@@ -21,6 +26,8 @@ pub enum Streamed {
         /// The number of bytes that follow.
         length: u64,
     },
+    /// The client writes one byte to standard input when it reads this line. It is only sent if the request has `receipts`.
+    Receipt,
     /// Part of standard error.
     Stderr {
         /// In base64.
@@ -54,7 +61,7 @@ impl Streamed {
         let (is_stderr, data) = match self {
             Self::Stdout { data } => (false, data),
             Self::Stderr { data } => (true, data),
-            Self::Raw { .. } | Self::Dropped { .. } | Self::Unknown => return None,
+            Self::Raw { .. } | Self::Receipt | Self::Dropped { .. } | Self::Unknown => return None,
         };
         Some((is_stderr, STANDARD.decode(data).ok()?))
     }

@@ -18,7 +18,7 @@
 //! | files | what |
 //! |---|---|
 //! | `install`, `init`, `stop`, `joined`, `run`, `collect`, `put`, `agent` | the commands; `run` is also `hold` |
-//! | `request`, `stdio`, `stream`, `tail` | reading requests, writing answers, output that is sent while a hook runs, and what is kept of it |
+//! | `request`, `stdio`, `stream`, `receipts`, `tail` | reading requests, writing answers, output that is sent while a hook runs, how much of it may be in transit, and what is kept of it |
 //! | `home`, `files`, `claim`, `facts` | the files in `/guardian`, how they are written, the marks of runs, and what only the controller knows |
 //! | `spawn`, `supervise`, `free_memory`, `daemons` | starting a program, waiting for its end, ending it before it takes all memory, and what it leaves behind |
 //! | `shell` | the shell that is copied into pods whose image has none |
@@ -47,6 +47,7 @@ mod joined;
 mod proc;
 mod process;
 mod put;
+mod receipts;
 mod request;
 mod run;
 mod shell;

@@ -15,6 +15,7 @@ use super::environment::{self, Environment};
 use super::files::{Durability, EXECUTABLE, READABLE, put};
 use super::free_memory::FreeMemory;
 use super::home::Home;
+use super::receipts::read_input;
 use super::request::receive;
 use super::signals::catch_signals;
 use super::spawn;
@@ -87,8 +88,9 @@ fn start(home: &Home, env: &Environment, request: &Request, holds: bool, held: O
     if stdio::print_until(&unsent, deadline).is_ok() {
         drop(unsent);
         if stdio::print_until(&answer, deadline).is_ok() && request.raw {
-            // The client closes the connection when everything has arrived.
-            another_comes(deadline.saturating_sub(monotonic_ms()) + ANSWER_AFTER_MS);
+            // The client closes the connection when everything has arrived. Until then, it may send receipts.
+            let end = deadline.max(monotonic_ms()) + ANSWER_AFTER_MS;
+            while another_comes(end.saturating_sub(monotonic_ms())) && request.receipts && read_input().is_some() {}
         }
     }
     0
@@ -109,7 +111,9 @@ fn carry_out(home: &Home, env: &Environment, request: &Request, holds: bool) -> 
     };
     let output = match &undo {
         None if holds => Output::Held,
-        None if request.stream && request.raw => Output::Raw { ends_with_client: request.ends_with_client },
+        None if request.stream && request.raw => {
+            Output::Raw { ends_with_client: request.ends_with_client, receipts: request.receipts }
+        }
         None if request.stream => Output::Streamed,
         _ => Output::Kept,
     };

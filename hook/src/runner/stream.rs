@@ -12,6 +12,7 @@ use rustix::io::{Errno, write};
 use rustix::pipe::fcntl_setpipe_size;
 
 use super::clock::{monotonic_ms, timespec};
+use super::receipts::Receipts;
 use super::stdio::{self, PIECE, line};
 use crate::protocol::Streamed;
 
@@ -48,6 +49,7 @@ pub(super) struct Stream {
     /// Whether the reader is gone.
     gone: bool,
     dropped: [u64; 2],
+    receipts: Option<Receipts>,
 }
 
 impl Stream {
@@ -63,14 +65,15 @@ impl Stream {
             piece: PIECE,
             gone: false,
             dropped: [0; 2],
+            receipts: None,
         }
     }
 
     /// A lossless stream for large output such as a dump. It makes the runner's standard output non-blocking, to write more at once.
-    pub(super) fn raw() -> Self {
+    pub(super) fn raw(has_receipts: bool) -> Self {
         let _ = fcntl_setpipe_size(stdio::stdout(), RAW_PIPE);
         let piece = if fcntl_setfl(stdio::stdout(), OFlags::NONBLOCK).is_ok() { RAW_PIPE } else { PIECE };
-        Self { is_raw: true, piece, ..Self::lossless() }
+        Self { is_raw: true, piece, receipts: has_receipts.then(Receipts::default), ..Self::lossless() }
     }
 
     /// The stream of a process that holds the data. It begins with [`BEGUN`].
@@ -90,7 +93,12 @@ impl Stream {
 
     /// Whether to read more from the process. Also if the reader is stuck or gone: then the output is dropped.
     pub(super) fn has_room(&self) -> bool {
-        self.waiting() < self.limit || self.gone || self.is_stuck()
+        self.waiting() < self.limit && !self.awaits_receipts() || self.gone || self.is_stuck()
+    }
+
+    /// Whether the reader has to confirm some output before it gets more.
+    pub(super) fn awaits_receipts(&self) -> bool {
+        !self.gone && self.receipts.as_ref().is_some_and(Receipts::are_awaited)
     }
 
     /// Whether there is something to write.
@@ -115,10 +123,14 @@ impl Stream {
         } else {
             self.lines.extend_from_slice(&line(&Streamed::of(is_stderr, bytes)));
         }
+        if self.receipts.as_mut().is_some_and(|receipts| receipts.count(bytes.len())) {
+            self.lines.extend_from_slice(&line(&Streamed::Receipt));
+        }
     }
 
-    /// Writes as much as the reader accepts now.
+    /// Takes the receipts that are awaited, and writes as much as the reader accepts now.
     pub(super) fn flush(&mut self) {
+        self.receipts.iter_mut().filter(|receipts| receipts.are_awaited()).for_each(Receipts::collect);
         let stdout = stdio::stdout();
         while self.is_waiting() {
             match poll(&mut [PollFd::from_borrowed_fd(stdout, PollFlags::OUT)], Some(&timespec(0))) {

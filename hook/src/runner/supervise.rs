@@ -64,6 +64,8 @@ pub(super) enum Output {
     Raw {
         /// Whether the process ends as soon as the client is gone.
         ends_with_client: bool,
+        /// Whether the client confirms what it has read.
+        receipts: bool,
     },
     /// Like `Streamed`, but the process ends as soon as the client lets it go or is gone.
     Held,
@@ -112,7 +114,7 @@ pub(super) fn supervise(program: Result<Program, RunResult>, room: Option<FreeMe
             if output == Output::Held && !matches!(result, RunResult::Exited { .. } | RunResult::Signaled { .. }) {
                 child.ask_to_end();
             }
-            if result == RunResult::Interrupted && output == (Output::Raw { ends_with_client: true }) {
+            if result == RunResult::Interrupted && matches!(output, Output::Raw { ends_with_client: true, .. }) {
                 // A shell runs its trap only after its present command has ended.
                 let _ = kill_process_group(child.pid, Signal::TERM);
                 child.await_undoing();
@@ -147,7 +149,7 @@ fn start(program: &Program, output: Output) -> Result<Child, RunResult> {
     let child = Child { passes: output == Output::Passed, ..Child::new(pid, [out, err], keeps) };
     Ok(match output {
         Output::Streamed => child.streamed(Stream::lossless()),
-        Output::Raw { .. } => Child { stream: Some(Stream::raw()), ..child },
+        Output::Raw { receipts, .. } => Child { stream: Some(Stream::raw(receipts)), ..child },
         Output::Held => child.streamed(Stream::of_hold()),
         _ => child,
     })
@@ -213,7 +215,7 @@ impl Child {
     /// Waits until the process ends, its deadline has passed, or the client lets it go or is gone.
     fn attend(&mut self, deadline: u64, output: Output) -> RunResult {
         let asked = match output {
-            Output::Asked { .. } | Output::Raw { ends_with_client: true } => Some(PollFlags::empty()),
+            Output::Asked { .. } | Output::Raw { ends_with_client: true, .. } => Some(PollFlags::empty()),
             Output::Held => Some(PollFlags::IN),
             _ => None,
         };
@@ -277,6 +279,9 @@ impl Child {
         let mut fds: Vec<_> = open.chain(&self.pidfd).map(|fd| PollFd::new(fd, PollFlags::IN)).collect();
         if self.stream.as_ref().is_some_and(Stream::is_waiting) {
             fds.push(PollFd::from_borrowed_fd(stdio::stdout(), PollFlags::OUT));
+        }
+        if self.stream.as_ref().is_some_and(Stream::awaits_receipts) {
+            fds.push(PollFd::from_borrowed_fd(stdio::stdin(), PollFlags::IN));
         }
         if let Some(flags) = asked {
             fds.extend(caller(flags));

@@ -168,6 +168,7 @@ pub fn request(run_id: &str, program: Program) -> Request {
         stream: false,
         raw: false,
         ends_with_client: false,
+        receipts: false,
         undo: None,
         undo_timeout_ms: None,
     }

@@ -1,10 +1,12 @@
 //! The flags of backups and proofs, which `schedule` passes on to its CronJobs.
 
+use std::num::NonZeroU64;
 use std::time::Duration;
 
 use guardian_core::backup::loss::SHRINK_LIMIT;
 use guardian_core::backup::retention::Keep;
 use guardian_core::backup::steps::{self, BACKUP, LOG, PROOF};
+use guardian_core::quantity;
 
 use crate::cli::flags::duration;
 use crate::cli::flags::target::{WithoutVolumes, new_name};
@@ -62,7 +64,29 @@ impl StepFlags {
     pub(in crate::cli) fn settings(&self) -> Settings {
         let schedules = [(BACKUP, &self.expect_backups), (PROOF, &self.expect_proofs), (LOG, &self.expect_log)];
         let schedules = schedules.into_iter().filter_map(|(step, schedule)| Some((step, schedule.clone()?))).collect();
-        Settings { timeout: self.bounds.timeout, schedules, shrink_limit: self.bounds.shrink_limit }
+        Settings { timeout: self.bounds.timeout, schedules, shrink_limit: self.bounds.shrink_limit, rate_limit: None }
+    }
+}
+
+#[derive(Debug, Default, clap::Args)]
+pub(in crate::cli) struct RateLimit {
+    /// The most bytes per second that a dump or a base backup reads from the database, such as 20Mi (default: no limit)
+    #[arg(long, value_name = "QUANTITY", value_parser = rate)]
+    rate_limit: Option<NonZeroU64>,
+}
+
+fn rate(text: &str) -> Result<NonZeroU64, String> {
+    let bytes = quantity::parse_bytes(text).filter(|bytes| *bytes >= 1_000_000).and_then(NonZeroU64::new);
+    bytes.ok_or_else(|| "write the bytes per second with their unit, such as 20Mi, and at least 1M".to_owned())
+}
+
+impl RateLimit {
+    pub(in crate::cli) fn of(&self, step: &StepFlags) -> Settings {
+        Settings { rate_limit: self.rate_limit, ..step.settings() }
+    }
+
+    pub(in crate::cli) fn flags(&self) -> Vec<String> {
+        Vec::from_iter(flag("rate-limit", self.rate_limit))
     }
 }
 

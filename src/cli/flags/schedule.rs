@@ -8,7 +8,7 @@ use guardian_core::backup::jobs::daily_within;
 use guardian_core::backup::steps::{self, BACKUP};
 use guardian_core::policy;
 
-use super::backup::{Bounds, ClusterName, ProofFlags};
+use super::backup::{Bounds, ClusterName, ProofFlags, RateLimit};
 use super::job::{self, Pod, Secret};
 use super::target::{self, new_name};
 use crate::ops::backup::schedule::{self, Entry, Schedule};
@@ -46,6 +46,11 @@ pub(in crate::cli) struct ScheduleFlags {
     /// With --point-in-time: how long one such run may take (default: 15m). Raise it if the log that a server keeps needs longer to be stored
     #[arg(long, value_name = "DURATION", value_parser = super::duration(24), requires = "point_in_time")]
     log_timeout: Option<Duration>,
+    /// With --point-in-time: make a base backup at each time of the dumps, but at most every 12 hours (default: weekly, and when the log has outgrown the last one)
+    #[arg(long, requires = "point_in_time")]
+    daily_base_backups: bool,
+    #[command(flatten)]
+    rate_limit: RateLimit,
     /// Time zone of both schedules
     #[arg(long, value_name = "ZONE", default_value = UTC)]
     time_zone: String,
@@ -71,6 +76,8 @@ impl ScheduleFlags {
             prove_at: None,
             log_interval: None,
             log_timeout: None,
+            daily_base_backups: false,
+            rate_limit: RateLimit::default(),
             time_zone: UTC.to_owned(),
             no_proof: false,
             bounds: Bounds::default(),
@@ -106,7 +113,8 @@ impl ScheduleFlags {
             let expected = vec![format!("--expect-log={cron} {zone}")];
             [vec!["backup".to_owned(), verb.to_owned()], target::arguments(set), expected, own].concat()
         };
-        let base = [self.bounds.flags(), vec![format!("--if-due={backups} {zone}")]].concat();
+        let weekly = Vec::from_iter((!self.daily_base_backups).then(|| "--weekly".to_owned()));
+        let base = [self.bounds.flags(), vec![format!("--if-due={backups} {zone}")], weekly, self.rate_limit.flags()].concat();
         let timeout = self.log_timeout.unwrap_or(LOG_TIMEOUT);
         let log = arguments("log", vec![format!("--timeout={}s", timeout.as_secs())]);
         [
@@ -135,7 +143,7 @@ impl ScheduleFlags {
             restic: self.secret.as_ref().map(|secret| self.pod.restic(secret)),
             limits: self.pod.limits(),
             time_zone: self.time_zone.clone(),
-            backups: backups.map(|cron| entry(cron, "create", cluster_name)),
+            backups: backups.map(|cron| entry(cron, "create", [cluster_name, self.rate_limit.flags()].concat())),
             proofs: proofs.map(|cron| (entry(cron, "prove", self.proof.flags(&image)), self.proof.proof())),
             archive,
             image,
@@ -168,7 +176,7 @@ mod tests {
             serde_json::json!(worker.cron_job(cron, "Asia/Tokyo", 0, LOG_TIMEOUT))
         };
         let all = [
-            cron_job("1 2 * * *", "backup create SET --timeout=99s --expect-backups=x --cluster-name=east"),
+            cron_job("1 2 * * *", "backup create SET --timeout=99s --expect-backups=x --cluster-name=east --rate-limit=2000000"),
             cron_job("3 4 * * *", "backup prove SET --timeout=99s --keep-days=9 --point-in-time=30 --name=own --image=i"),
             cron_job("*/7 * * * *", "backup log SET --timeout=600s"),
             cron_job(LOOK_FOR_BASE, "backup base SET --timeout=99s --if-due=x"),
@@ -183,6 +191,9 @@ mod tests {
             (Some(7), Some(Duration::from_mins(10)), 99)
         );
         assert_eq!((read.proof.point_in_time, read.proof.name, read.pod.limits()), (Some(30), None, Limits::SMALL));
+        assert_eq!((read.daily_base_backups, read.rate_limit.flags().concat().as_str()), (true, "--rate-limit=2000000"));
+        let weekly = cron_job(LOOK_FOR_BASE, "backup base SET --if-due=x --weekly");
+        assert!(!rescheduling::flags(&[weekly]).concat().contains("base"));
         assert_eq!((read.secret, read.time_zone.as_str()), (job::secret("backups/restic").ok(), "Asia/Tokyo"));
     }
 

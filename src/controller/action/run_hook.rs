@@ -102,6 +102,7 @@ fn addressed(observed: &Observed, run: &Run, run_id: &str, program: Program, env
             stream: false,
             raw: false,
             ends_with_client: false,
+            receipts: false,
             undo: None,
             undo_timeout_ms: None,
         },

@@ -9,6 +9,7 @@ use guardian_core::{lifecycle, metric, names};
 use guardian_hook::protocol::{Collected, MAX_COMPLAINT, MAX_OUTCOME, MAX_PROBES, NO_SUCH_COMMAND, Outcome, RunResult, Streamed};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Status;
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWriteExt as _, DuplexStream};
+use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
@@ -101,10 +102,12 @@ impl Session {
         let mut all = |_: &[u8]| true;
         let mut stderr = Captured::new(MAX_STDERR, &mut all);
         let status = {
-            let talk = async {
-                // The pipe stays open until the end, because closing it ends the connection. If writing fails, the status shows it.
-                tokio::join!(stdin.write_all(message), drain(out, &mut stdout), drain(err, &mut stderr))
+            let receipts = Semaphore::new(0);
+            let receive = async {
+                drain(out, &mut stdout, &receipts).await;
+                receipts.close();
             };
+            let talk = async { tokio::join!(send(stdin, message, &receipts), receive, drain(err, &mut stderr, &receipts)) };
             let mut talk = std::pin::pin!(talk);
             tokio::select! {
                 () = enough => return Ok(None),
@@ -120,11 +123,23 @@ impl Session {
     }
 }
 
-/// Reads until the end of the stream.
-async fn drain(mut reader: impl AsyncRead + Unpin, connections: &mut Captured<'_>) {
+/// Sends a message, and then a receipt for each permit. The pipe stays open until the end, because closing it ends the connection. If writing
+/// fails, the status shows it.
+async fn send(stdin: &mut DuplexStream, mut message: &[u8], receipts: &Semaphore) {
+    while stdin.write_all(message).await.is_ok()
+        && let Ok(permit) = receipts.acquire().await
+    {
+        permit.forget();
+        message = b"\n";
+    }
+}
+
+/// Reads until the end of the stream, and adds a permit for each receipt that it asks for.
+async fn drain(mut reader: impl AsyncRead + Unpin, connections: &mut Captured<'_>, receipts: &Semaphore) {
     let mut buffer = vec![0; if connections.raw.is_some() { 64 * 1024 } else { 16 * 1024 }];
     while let Ok(n @ 1..) = reader.read(&mut buffer).await {
         connections.take(buffer.get(..n).unwrap_or_default());
+        receipts.add_permits(std::mem::take(&mut connections.receipts));
     }
 }
 
@@ -138,11 +153,13 @@ struct Captured<'h> {
     raw: Option<RawListener<'h>>,
     /// How many raw bytes come before the next line.
     raw_left: usize,
+    /// How many receipts the runner has newly asked for.
+    receipts: usize,
 }
 
 impl<'h> Captured<'h> {
     const fn new(most: usize, listener: Listener<'h>) -> Self {
-        Self { bytes: Vec::new(), most, line: Vec::new(), listener, raw: None, raw_left: 0 }
+        Self { bytes: Vec::new(), most, line: Vec::new(), listener, raw: None, raw_left: 0, receipts: 0 }
     }
 
     fn take(&mut self, mut read: &[u8]) {
@@ -167,12 +184,11 @@ impl<'h> Captured<'h> {
         keep(&mut self.line, self.most, piece);
         if piece.ends_with(b"\n") {
             let line = std::mem::take(&mut self.line);
-            if self.raw.is_some()
-                && let Ok(Streamed::Raw { length }) = serde_json::from_slice::<Streamed>(&line)
-            {
-                self.raw_left = usize::try_from(length).unwrap_or(usize::MAX);
-            } else if (self.listener)(&line) {
-                keep(&mut self.bytes, self.most, &line);
+            match self.raw.as_ref().and_then(|_| serde_json::from_slice(&line).ok()) {
+                Some(Streamed::Raw { length }) => self.raw_left = usize::try_from(length).unwrap_or(usize::MAX),
+                Some(Streamed::Receipt) => self.receipts += 1,
+                _ if (self.listener)(&line) => keep(&mut self.bytes, self.most, &line),
+                _ => {}
             }
         }
         rest

@@ -200,6 +200,7 @@ async fn a_command_starts_over_an_open_connection_and_its_outcome_comes_over_it(
         stream: false,
         raw: false,
         ends_with_client: false,
+        receipts: false,
         undo: None,
         undo_timeout_ms: None,
     };

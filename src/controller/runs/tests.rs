@@ -26,6 +26,7 @@ fn order(n: usize, (hook, minutes, attempt): (&str, u64, u32)) -> Order {
             stream: false,
             raw: false,
             ends_with_client: false,
+            receipts: false,
             undo: None,
             undo_timeout_ms: None,
         },

@@ -28,7 +28,7 @@ const BUSY: Duration = Duration::from_hours(24);
 /// Stores a backup and records the result. Returns a sentence about it. `cluster` is the name by which people know the cluster.
 pub(crate) async fn create(set: &Set, settings: &Settings, cluster: Option<&str>) -> Result<String, Failure> {
     let summary = settings.run(set, BACKUP, async |stop| {
-        let (runner, restic, hosts) = (Runner::of(set.clone()).await?, Restic::new(stop), Hosts::of(&set.full_name()));
+        let (runner, restic, hosts) = (settings.runner(set).await?, Restic::new(stop), Hosts::of(&set.full_name()));
         let (dump, inventory) = (task::own(&runner.policy, DUMP)?, task::own(&runner.policy, INVENTORY).ok());
         let maker = Maker { runner: &runner, restic: &restic, dump, inventory, host: &hosts.backups, cluster };
         let (id, inventory) = maker.first_that_succeeds(&unless_stopped(stop, maker.sources()).await?).await?;

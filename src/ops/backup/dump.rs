@@ -1,6 +1,7 @@
 //! One run of the task `dump`, whose output is passed on as it arrives.
 
 use std::future::poll_fn;
+use std::num::NonZeroU64;
 use std::pin::pin;
 use std::task::Poll;
 use std::time::Duration;
@@ -10,6 +11,7 @@ use guardian_core::ledger::State;
 use guardian_core::lifecycle::command::{Command, DECLINED, Refused};
 use guardian_hook::protocol::{Outcome, RunResult};
 use tokio::io::{AsyncWrite, AsyncWriteExt as _};
+use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
 use super::step::unless_stopped;
@@ -65,7 +67,7 @@ pub(super) async fn run(
     let of_this_pod =
         |error: Failure| if error.cause::<Refused>().is_some() { NoDump::Failed(error) } else { NoDump::Final(error) };
     let (view, mut order) = claim.await.map_err(of_this_pod)?;
-    order.request.ends_with_client = true;
+    (order.request.ends_with_client, order.request.receipts) = (true, true);
 
     let transcript = Mutex::new(Transcript::default());
     let streamed = stop.run_until_cancelled(stream(runner, &order, &transcript, sink)).await.flatten();
@@ -102,7 +104,7 @@ pub(super) async fn unrecorded(
     stop: &CancellationToken,
 ) -> Result<bool, Failure> {
     let (mut order, transcript) = (runner.unrecorded(ordinal, command).await?, Mutex::new(Transcript::default()));
-    order.request.ends_with_client = true;
+    (order.request.ends_with_client, order.request.receipts) = (true, true);
     let Some((ended, _)) = stop.run_until_cancelled(stream(runner, &order, &transcript, sink)).await.flatten() else {
         return Ok(false);
     };
@@ -116,7 +118,7 @@ pub(super) async fn unrecorded(
 
 /// Writes the standard output of a run to `sink`. Returns how the run has ended and the number of bytes, or `None` if `sink` has failed.
 ///
-/// The run is not read while `sink` is blocked, so a slow bucket slows the dump down, and memory stays constant.
+/// The runner gets no receipts while `sink` is blocked, so a slow bucket or the rate limit slows the dump down, and memory stays constant.
 async fn stream(
     runner: &Runner,
     order: &Order,
@@ -133,10 +135,17 @@ async fn stream(
         let ended = ended.await;
         piece.clear();
         std::mem::swap(&mut piece, &mut transcript.lock().output);
-        sink.write_all(&piece).await.ok()?;
+        tokio::join!(sink.write_all(&piece), pace(piece.len(), runner.rate_limit)).0.ok()?;
         bytes += piece.len();
         if let Some(ended) = ended {
             return Some((ended, bytes));
         }
+    }
+}
+
+/// Takes the time that the rate limit allows for so many bytes. Time that a slow bucket has cost is not made up for later.
+async fn pace(bytes: usize, rate_limit: Option<NonZeroU64>) {
+    if let Some(rate) = rate_limit {
+        sleep(Duration::from_micros((bytes as u64).saturating_mul(1_000_000) / rate)).await;
     }
 }

@@ -3,11 +3,12 @@
 //! | module | what |
 //! |---|---|
 //! | `server` | the steps of `server.sh` in a running server |
-//! | `files` | the formats in which files leave the server, rest in the repository, and enter a restore |
+//! | `files`, `sparse` | the formats in which files leave the server, rest in the repository, and enter a restore |
 //! | `repository` | the archive in restic, and how its log is read |
 //! | `archiver` | one run of the log, one base backup, and the merging of finished days |
 //! | `store` | the commands that run these, and record them in the ledger |
 //! | `replay`, `pod` | the steps of `replay.sh`, and the pod in which they run |
+//! | `direct` | the connection by which the files of a restore bypass the API server |
 //! | `source` | which archive and which moment a user means |
 //! | `restore`, `in_place`, `replace` | the restore beside a StatefulSet, onto its empty volume, and in the place of its data |
 //! | `prove` | the nightly proof, and the retention after it |
@@ -16,6 +17,7 @@
 //! `archiver` and `replay` know no cluster, so the `histories` test them with a real server alone.
 
 pub(crate) mod archiver;
+pub(crate) mod direct;
 mod files;
 #[cfg(test)]
 mod histories;
@@ -28,6 +30,7 @@ pub(crate) mod repository;
 pub(crate) mod restore;
 pub(crate) mod server;
 pub(crate) mod source;
+mod sparse;
 pub(crate) mod store;
 pub(crate) mod transactions;
 

@@ -1,8 +1,10 @@
 //! Runs a backup, a proof or a restore within its time limit, and records the result in the ledger.
 
+use std::num::NonZeroU64;
 use std::pin::pin;
 use std::time::Duration;
 
+use guardian_core::backup::loss::SHRINK_LIMIT;
 use guardian_core::backup::steps;
 use guardian_core::ledger::{Record, Verdict};
 use guardian_core::reason;
@@ -10,6 +12,7 @@ use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
 use crate::ops::failure::Failure;
+use crate::ops::runner::Runner;
 use crate::ops::set::Set;
 use crate::ops::signals::Signals;
 use crate::ops::{ledger, now};
@@ -25,9 +28,23 @@ pub(crate) struct Settings {
     pub(crate) schedules: Vec<(&'static str, String)>,
     /// The percentage of an earlier backup's size below which a backup is suspect.
     pub(crate) shrink_limit: u8,
+    /// The most bytes per second that a backup reads from the database.
+    pub(crate) rate_limit: Option<NonZeroU64>,
 }
 
 impl Settings {
+    /// The settings of a step that is part of a user's command, and has only a time limit.
+    pub(super) const fn within(timeout: Duration) -> Self {
+        Self { timeout, schedules: Vec::new(), shrink_limit: SHRINK_LIMIT, rate_limit: None }
+    }
+
+    /// What runs the commands of a backup.
+    pub(super) async fn runner(&self, set: &Set) -> Result<Runner, Failure> {
+        let mut runner = Runner::of(set.clone()).await?;
+        runner.rate_limit = self.rate_limit;
+        Ok(runner)
+    }
+
     pub(super) const fn reason(&self) -> reason::Start {
         if self.schedules.is_empty() { reason::Start::Requested } else { reason::Start::Scheduled }
     }

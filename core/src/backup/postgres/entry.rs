@@ -165,6 +165,9 @@ pub struct Log {
     /// Why these segments do not follow the earlier ones, if the run has found a reason.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub gap: Option<String>,
+    /// The bytes of the records in a merged log. Its segments are larger, because each run has closed one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub records: Option<u64>,
 }
 
 impl Log {
@@ -176,7 +179,15 @@ impl Log {
                 _ => ranges.push((timeline, number, number)),
             }
         }
-        Self { history, ranges, mark, needs: Needs::default(), gap: None }
+        Self { history, ranges, mark, needs: Needs::default(), gap: None, records: None }
+    }
+
+    /// The most bytes of records that it can have. A segment counts as full unless a mark says where its records end.
+    pub(super) fn record_bytes(&self) -> u64 {
+        let size = self.history.segment_size;
+        let unused = self.mark.tail.as_ref().map_or(0, |tail| size.saturating_sub(tail.end));
+        let segments: u64 = self.ranges.iter().map(|(_, first, last)| (last + 1).saturating_sub(*first)).sum();
+        self.records.unwrap_or_else(|| segments.saturating_mul(size).saturating_sub(unused))
     }
 
     pub(super) fn segments(&self) -> impl Iterator<Item = Segment> {

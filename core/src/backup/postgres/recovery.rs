@@ -131,15 +131,19 @@ impl Archive {
         self.growing_window(installation).is_ok_and(|window| window.to < moment)
     }
 
-    /// Plans a restore to the last mark of an installation. It takes the base backup before the newest one, if there is one, so that the
-    /// proofs of consecutive days leave no segment untried.
+    /// Plans a restore to the last mark of an installation. `last_proof` is when the last successful one has begun. If a base backup
+    /// has been made since, it takes the one before that, so that consecutive proofs leave no segment untried.
     ///
     /// # Errors
     /// If that mark cannot be restored.
-    pub fn proof(&self, installation: &str) -> Result<Recovery, String> {
+    pub fn proof(&self, installation: &str, last_proof: Option<Timestamp>) -> Result<Recovery, String> {
         self.growing_window(installation)?;
-        let plan =
-            |(chain, log): (&Chain, &Log)| self.plan(chain, chain.bases_for(log).rev().take(2).last()?, log, log.mark.time);
+        let plan = |(chain, log): (&Chain, &Log)| {
+            let mut bases = chain.bases_for(log).rev();
+            let newest = bases.next()?;
+            let earlier = bases.next().filter(|_| last_proof.is_none_or(|proof| proof <= newest.time));
+            self.plan(chain, earlier.unwrap_or(newest), log, log.mark.time)
+        };
         self.present(installation).and_then(plan).ok_or_else(|| "the archive is incomplete".to_owned())
     }
 

@@ -9,6 +9,9 @@ use crate::backup::stored::Snapshot;
 use crate::ledger::State;
 
 const SIZE: u64 = 16 << 20;
+/// The bytes of each base backup.
+const FILES: u64 = 10 * SIZE;
+const WEEKLY: BaseSchedule<'_> = BaseSchedule { times: "0 3 * * * UTC", is_weekly: true };
 
 #[derive(Clone)]
 struct World {
@@ -43,7 +46,9 @@ impl World {
         self.stored += 1;
         let (id, tag) = (format!("s{}.", self.stored), entry.tag());
         assert!(!tag.contains(','));
-        self.snapshots.push(serde_json::from_value(json!({"id": id, "tree": id, "time": self.now, "tags": [tag]})).unwrap());
+        let snapshot =
+            json!({"id": id, "tree": id, "time": self.now, "tags": [tag], "summary": {"total_bytes_processed": FILES}});
+        self.snapshots.push(serde_json::from_value(snapshot).unwrap());
         id
     }
 
@@ -195,9 +200,9 @@ fn a_gap_and_a_failover_during_a_base_backup_are_reported_until_the_next_one() {
         fault(&mut world);
         world.log();
         assert!(world.archive().growing_window("one").unwrap_err().contains(words));
-        assert!(world.archive().proof("one").is_err() && world.archive().is_base_due("one", "0 3 * * * UTC", world.now));
+        assert!(world.archive().proof("one", None).is_err() && world.archive().is_base_due("one", WEEKLY, world.now));
         world.base();
-        assert!(world.archive().proof("one").is_ok() && !world.archive().is_base_due("one", "0 3 * * * UTC", world.now));
+        assert!(world.archive().proof("one", None).is_ok() && !world.archive().is_base_due("one", WEEKLY, world.now));
     }
 }
 
@@ -214,9 +219,9 @@ fn a_failed_proof_shrinks_the_window_but_its_moments_can_be_tried_and_do_not_exp
     world.base();
     let moment = world.wait(600);
     world.log();
-    world.store(&world.archive().proof("one").unwrap().failed());
+    world.store(&world.archive().proof("one", None).unwrap().failed());
     assert!(world.archive().growing_window("one").unwrap_err().contains("a proof could not replay"));
-    assert!(world.archive().windows().is_empty() && world.archive().is_base_due("one", "0 3 * * * UTC", world.now));
+    assert!(world.archive().windows().is_empty() && world.archive().is_base_due("one", WEEKLY, world.now));
     world.base();
     assert!(world.archive().growing_window("one").unwrap().from > moment);
     world.delete(&world.archive().expired("one", 1, &state));
@@ -246,7 +251,7 @@ fn a_restore_finds_its_segments_again_after_a_merge_and_searches_only_the_end_of
     for _ in 0..20 {
         world.log();
     }
-    let Recovery { log, last_part, .. } = world.archive().proof("one").unwrap();
+    let Recovery { log, last_part, .. } = world.archive().proof("one", None).unwrap();
     assert_eq!((log.pieces.len(), last_part.pieces.len()), (21, 6));
     world.wait(24 * 60);
     world.merge();
@@ -258,9 +263,56 @@ fn a_restore_finds_its_segments_again_after_a_merge_and_searches_only_the_end_of
 fn a_base_backup_is_due_with_the_dumps_but_at_most_daily() {
     let mut world = World::new();
     world.base();
-    let is_due = |schedule, hours| world.archive().is_base_due("one", schedule, world.now + SignedDuration::from_hours(hours));
+    let is_due = |times, hours| {
+        world.archive().is_base_due(
+            "one",
+            BaseSchedule { times, is_weekly: false },
+            world.now + SignedDuration::from_hours(hours),
+        )
+    };
     assert_eq!([4, 26, 28].map(|hours| is_due("0 3 * * * UTC", hours)), [false, false, true]);
     assert_eq!([2, 14].map(|hours| is_due("0 * * * * UTC", hours)), [false, true]);
+}
+
+/// Runs the CronJobs for 22 days, with so many full segments in each of them. Returns the days and hours of the base backups.
+fn weekly_base_backups(segments: u64) -> Vec<String> {
+    let (mut world, mut state, mut made) = (World::new(), State::new("one"), Vec::new());
+    for hour in 0..22 * 24 {
+        world.now = Timestamp::from_second(1_767_225_600 + hour * 3600 + 60).unwrap();
+        world.current += if hour % 24 == 12 { segments } else { 0 };
+        world.log();
+        if world.archive().is_base_due("one", WEEKLY, world.now) {
+            made.push(world.now.strftime("%d %H").to_string());
+            world.base();
+        }
+        if WEEKLY.is_merge_due(&state, world.now) {
+            state.end_step(crate::backup::steps::MERGE, world.now, true);
+            world.merge();
+            world.delete(&world.archive().expired("one", 7, &state));
+        }
+        let window = world.archive().growing_window("one").unwrap();
+        assert!(hour < 8 * 24 || window.to.duration_since(window.from) >= SignedDuration::from_hours(7 * 24), "{window}");
+        assert!(world.snapshots.len() < 80, "{hour}");
+    }
+    made
+}
+
+#[test]
+fn base_backups_are_weekly_unless_the_records_outgrow_them_and_the_window_keeps_its_length() {
+    assert_eq!(weekly_base_backups(0), ["01 00", "08 03", "15 03", "22 03"]);
+    assert_eq!(weekly_base_backups(3)[..3], ["01 00", "04 03", "07 03"]);
+    let busy = weekly_base_backups(11);
+    assert!(busy.len() == 22 && busy[1..].iter().all(|time| time.ends_with(" 03")), "{busy:?}");
+}
+
+#[test]
+fn a_proof_replays_from_the_newest_base_backup_once_the_log_before_that_is_proven() {
+    let mut world = World::new();
+    world.base();
+    let between = world.wait(60);
+    world.base();
+    let is_newest = |last_proof| world.archive().proof("one", last_proof).unwrap().base.time > between;
+    assert_eq!([None, Some(between), Some(world.now)].map(is_newest), [false, false, true]);
 }
 
 #[test]

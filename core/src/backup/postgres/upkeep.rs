@@ -9,10 +9,13 @@ use jiff::{SignedDuration, Timestamp};
 use super::chain::{Archive, Chain};
 use super::entry::{Base, Log, Needs};
 use super::recovery::{Piece, pieces};
+use crate::backup::steps::MERGE;
 use crate::ledger::{State, TaskRun};
 
 /// Dumps may be made every hour, but base backups are made at most daily.
 const SHORTEST_PAUSE: SignedDuration = SignedDuration::from_hours(12);
+/// A weekly base backup is made at the first scheduled time after this, so that it keeps its day although it ends later than it begins.
+const NEARLY_A_WEEK: SignedDuration = SignedDuration::from_hours(7 * 24 - 12);
 /// After this time, the files of a base backup get no description any more.
 const ABANDONED: SignedDuration = SignedDuration::from_hours(7 * 24);
 
@@ -27,15 +30,54 @@ pub struct Merge {
     pub replaced: Vec<String>,
 }
 
-impl Archive {
-    /// Whether the last log of an installation has no base backup, or `schedule` has been due since that was made.
+/// When a CronJob makes base backups. After a gap in the log, it makes one at once.
+#[derive(Clone, Copy, Debug)]
+pub struct BaseSchedule<'a> {
+    /// The cron expression of the dumps, with its time zone.
+    pub times: &'a str,
+    /// Whether these times are skipped until the last base backup is a week old, or the log since then has outgrown it.
+    pub is_weekly: bool,
+}
+
+impl BaseSchedule<'_> {
+    /// Whether the log is merged although no base backup is due. Like daily base backups, that is tried at most every 12 hours.
     #[must_use]
-    pub fn is_base_due(&self, installation: &str, schedule: &str, now: Timestamp) -> bool {
-        let newest = self.present(installation).and_then(|(chain, log)| chain.bases_for(log).next_back());
-        newest.is_none_or(|base| {
-            let from = base.time.saturating_add(SHORTEST_PAUSE).unwrap_or(now);
-            let run = TaskRun { schedule: schedule.to_owned(), at: from, ..TaskRun::default() };
-            from <= now && run.next(from).is_none_or(|due| due <= now)
+    pub fn is_merge_due(&self, state: &State, now: Timestamp) -> bool {
+        self.is_weekly && state.backups.get(MERGE).is_none_or(|last| self.has_come(after(last.at, SHORTEST_PAUSE), now))
+    }
+
+    /// Whether one of the times lies between these two.
+    fn has_come(&self, from: Timestamp, now: Timestamp) -> bool {
+        let run = TaskRun { schedule: self.times.to_owned(), at: from, ..TaskRun::default() };
+        from <= now && run.next(from).is_none_or(|due| due <= now)
+    }
+}
+
+fn after(time: Timestamp, pause: SignedDuration) -> Timestamp {
+    time.saturating_add(pause).unwrap_or(Timestamp::MAX)
+}
+
+impl Archive {
+    /// Whether the last log of an installation has no base backup, or the schedule asks for another one.
+    #[must_use]
+    pub fn is_base_due(&self, installation: &str, schedule: BaseSchedule<'_>, now: Timestamp) -> bool {
+        let newest = self.present(installation).and_then(|(chain, log)| Some((chain, chain.bases_for(log).next_back()?)));
+        newest.is_none_or(|(chain, base)| {
+            let earliest = after(base.time, SHORTEST_PAUSE);
+            let pays_off = self.outgrown(chain, base).unwrap_or(Timestamp::MAX).min(after(base.time, NEARLY_A_WEEK));
+            schedule.has_come(if schedule.is_weekly { pays_off.max(earliest) } else { earliest }, now)
+        })
+    }
+
+    /// The mark from which on the records after a base backup are larger than its files.
+    fn outgrown(&self, chain: &Chain, base: &Base) -> Option<Timestamp> {
+        let size = self.files.iter().find(|(files, _)| files.tree == base.tree).map_or(0, |(files, _)| files.bytes());
+        let mut records = 0_u64;
+        chain.logs.iter().map(|(_, log)| log).filter(|log| log.mark.time > base.time).find_map(|log| {
+            // A merged log also has the records of that day before the base backup.
+            let after_base = ((log.mark.segment + 1) * log.history.segment_size).saturating_sub(base.start);
+            records = records.saturating_add(log.record_bytes()).min(after_base);
+            (records > size).then_some(log.mark.time)
         })
     }
 
@@ -130,9 +172,10 @@ fn merge(logs: &[(String, Log)]) -> Option<Merge> {
     let [(_, first), .., (_, last)] = logs else { return None };
     let segments: BTreeSet<_> = logs.iter().flat_map(|(_, log)| log.segments()).collect();
     let needs = logs.iter().map(|(_, log)| log.needs).fold(Needs::default(), Needs::and);
+    let records = Some(logs.iter().map(|(_, log)| log.record_bytes()).fold(0, u64::saturating_add));
     Some(Merge {
         pieces: pieces(logs, segments.iter().copied())?,
-        log: Log { needs, gap: first.gap.clone(), ..Log::of(last.history.clone(), segments, last.mark.clone()) },
+        log: Log { needs, records, gap: first.gap.clone(), ..Log::of(last.history.clone(), segments, last.mark.clone()) },
         replaced: logs.iter().map(|(id, _)| id.clone()).collect(),
     })
 }

@@ -53,18 +53,6 @@ impl<R: Repository, S: Server> Archiver<'_, R, S> {
         Ok(archive)
     }
 
-    /// Each snapshot is deleted only after the one that replaces it is stored.
-    pub(super) async fn merge(&self, merges: &[Merge]) -> Result<(), Failure> {
-        for Merge { log, pieces, .. } in merges {
-            let write = async |sink: &mut UnixStream, stop: &CancellationToken| {
-                send_log(self.repository, (&log.history, pieces), Framing::Tar, sink, stop).await?;
-                Ok(files::finish(sink).await?)
-            };
-            self.repository.store(&Entry::Log(log.clone()), write).await?;
-        }
-        self.repository.delete(&Vec::from_iter(merges.iter().flat_map(|merge| merge.replaced.clone()))).await
-    }
-
     /// Commits two transactions, closes the segment, and says where the server is.
     async fn mark(&self, archive: &Archive) -> Result<Position, Failure> {
         let step = Step::new("mark").with("GUARDIAN_TAILS", archive.tails_to_ask_for(self.installation));
@@ -112,4 +100,16 @@ impl<R: Repository, S: Server> Archiver<'_, R, S> {
         files::finish(to).await?;
         Ok((count, Facts(facts)))
     }
+}
+
+/// Merges logs. Each snapshot is deleted only after the one that replaces it is stored.
+pub(super) async fn merge(repository: &impl Repository, merges: &[Merge]) -> Result<(), Failure> {
+    for Merge { log, pieces, .. } in merges {
+        let write = async |sink: &mut UnixStream, stop: &CancellationToken| {
+            send_log(repository, (&log.history, pieces), Framing::Tar, sink, stop).await?;
+            Ok(files::finish(sink).await?)
+        };
+        repository.store(&Entry::Log(log.clone()), write).await?;
+    }
+    repository.delete(&Vec::from_iter(merges.iter().flat_map(|merge| merge.replaced.clone()))).await
 }

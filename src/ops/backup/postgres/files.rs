@@ -4,6 +4,8 @@
 use tar::{EntryType, Header};
 use tokio::io::{self, AsyncBufRead, AsyncBufReadExt as _, AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
 
+use super::sparse;
+
 const BLOCK: u64 = 512;
 /// The length of what each `COPY` prints before its rows.
 const COPY_HEADER: usize = 19;
@@ -22,7 +24,7 @@ struct Row {
     /// The size that the file had when it was opened, or `None` for a directory.
     size: Option<u64>,
     length: u64,
-    /// It is shorter than `length` if the file has shrunk, and `None` if it is gone.
+    /// It is shorter than `length` if the file has shrunk or the rest is zeros, and `None` if it is gone.
     data: Option<Vec<u8>>,
 }
 
@@ -74,10 +76,10 @@ pub(super) async fn to_tar(
                 (files, left) = (files + 1, size.unwrap_or_default());
             }
             let mut data = data.unwrap_or_default();
-            inspect(&data)?;
             left = left.checked_sub(length).ok_or_else(|| invalid("a file is longer than its size"))?;
             let padding = if left == 0 { padding(size.unwrap_or_default()) } else { 0 };
             data.resize(usize::try_from(length + padding).map_err(io::Error::other)?, 0);
+            inspect(data.get(..data.len() - padding as usize).unwrap_or_default())?;
             to.write_all(&data).await?;
         }
         if left > 0 {
@@ -107,14 +109,14 @@ pub(super) async fn finish(to: &mut (impl AsyncWrite + Unpin)) -> io::Result<()>
     to.flush().await
 }
 
-/// What precedes a segment that is passed on.
+/// The form in which a segment is passed on.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Framing {
-    /// Its header in a tar archive.
+    /// With its header in a tar archive.
     Tar,
-    /// A line with its name and its mebibytes, which a shell can read.
-    Line,
-    /// Nothing, so that the segments form one stream.
+    /// Without its empty parts, in pieces that a shell can read.
+    Sparse,
+    /// As it is, so that the segments form one stream.
     Nothing,
 }
 
@@ -135,12 +137,14 @@ pub(super) async fn select(
                 io::copy_buf(&mut data, &mut io::sink()).await?;
                 continue;
             }
-            match framing {
-                Framing::Tar => to.write_all(header.as_bytes()).await?,
-                Framing::Line => to.write_all(format!("{name} {}\n", size >> 20).as_bytes()).await?,
-                Framing::Nothing => {}
+            if matches!(framing, Framing::Tar) {
+                to.write_all(header.as_bytes()).await?;
             }
-            if io::copy_buf(&mut data, to).await? < size {
+            let copied = match framing {
+                Framing::Sparse => sparse::send(name, size, &mut data, to).await?,
+                Framing::Tar | Framing::Nothing => io::copy_buf(&mut data, to).await?,
+            };
+            if copied < size {
                 return Err(invalid(&format!("segment {name} is incomplete")));
             }
             break;
@@ -199,8 +203,8 @@ mod tests {
         assert!(tar_of(&[segment("A")[..100].to_vec()]).await.is_err());
         assert!(tar_of(&[copy("A", 9, &[(2, Some("ab"))])]).await.is_err());
         let ((tar, _), mut out) = (tar_of(&[segment("A"), segment("B")]).await.unwrap(), Vec::new());
-        select(&mut tar.as_slice(), &["B".to_owned()], Framing::Line, &mut out).await.unwrap();
-        assert_eq!(out, format!("B 0\n{}", "x".repeat(512)).into_bytes());
+        select(&mut tar.as_slice(), &["B".to_owned()], Framing::Nothing, &mut out).await.unwrap();
+        assert_eq!(out, "x".repeat(512).into_bytes());
         let error = select(&mut tar.as_slice(), &["C".to_owned()], Framing::Tar, &mut out).await.unwrap_err();
         assert_eq!(error.to_string(), "segment C is missing");
     }

@@ -23,6 +23,7 @@ use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
 use super::Unrestorable;
+use super::direct::DirectPath;
 use super::pod::{self, ReplayPod, START};
 use super::replay::{Replayer, Target};
 use super::source::{LONGEST, Source};
@@ -122,7 +123,8 @@ impl InPlace<'_> {
             say!("Warning: the volume is smaller than that of the original, and may be too small: {error}");
         }
         let (repository, keeps_subscriptions) = (&self.source.repository(stop), self.keeps_subscriptions);
-        let installed = match (Replayer { repository, shell: &pod, target: self.target, keeps_subscriptions }).install().await {
+        let shell = &DirectPath::to(&pod, self.source.cluster, namespace);
+        let installed = match (Replayer { repository, shell, target: self.target, keeps_subscriptions }).install().await {
             Err(error) => Err(pod.explain(error).await),
             installed => installed,
         };

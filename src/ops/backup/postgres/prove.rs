@@ -27,7 +27,8 @@ pub(in crate::ops::backup) async fn run(
     settings.schedules.extend(with_proofs);
     let proven = settings.run(set, REPLAY, async |stop| {
         let repository = InRestic::new(set.full_name(), stop);
-        let recovery = repository.archive().await?.proof(set.uid())?;
+        let last_proof = set.ledger().await?.state.backups.get(REPLAY).and_then(|run| run.succeeded);
+        let recovery = repository.archive().await?.proof(set.uid(), last_proof)?;
         let pod = ReplayPod::plan(set, Purpose::Proof, (&site.namespace, &site.name()), &recovery, class).await?;
         pod.remove().await?;
         let checked = match check(&repository, &pod, recovery.clone()).await {

@@ -1,12 +1,12 @@
 //! A restore to a moment that replaces the data of a running StatefulSet. The old files stay on the volumes.
 
-use guardian_core::backup::loss::SHRINK_LIMIT;
 use guardian_core::copy::{self, FirstPod, Purpose, REPLAY_CONTAINER};
 use guardian_core::exchange::{self, Hidden, Place, Toolbox};
 use guardian_core::ledger::{Exchange, Replay, Toward};
 use guardian_core::names;
 use jiff::Timestamp;
 
+use super::direct::DirectPath;
 use super::in_place;
 use super::pod::ReplayPod;
 use super::replay::{Replayer, Shell, Target};
@@ -158,7 +158,7 @@ async fn finish(mut driver: Driver, replaying: &Replaying) -> Result<String, Fai
 }
 
 async fn make_base(cluster: &Cluster, namespace: &str, set: &str) -> Result<String, Failure> {
-    let settings = Settings { timeout: LONGEST, schedules: Vec::new(), shrink_limit: SHRINK_LIMIT };
+    let settings = Settings::within(LONGEST);
     Box::pin(store::base(&Set::open(cluster, namespace, set).await?, &settings, None)).await
 }
 
@@ -179,13 +179,14 @@ impl Filling for Replaying {
             None => &request.target().await?,
         };
         let set = Set::open(cluster, namespace, source.set).await?;
-        let shell = &driver.start(pod(&set, exchange, target, &driver.pod_name("replay")).await?.manifest).await?;
+        let worker = &driver.start(pod(&set, exchange, target, &driver.pod_name("replay")).await?.manifest).await?;
         let installed = interruptible("restore", LONGEST, async |stop| {
+            let shell = &DirectPath::to(worker, cluster, namespace);
             Replayer { repository: &source.repository(stop), shell, target, keeps_subscriptions }.install().await
         });
         match installed.await {
             Ok(()) => Ok(Some(target.recovery.base.history.identity.clone())),
-            Err(error) => Err(shell.explain(error).await),
+            Err(error) => Err(worker.explain(error).await),
         }
     }
 

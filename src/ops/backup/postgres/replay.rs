@@ -193,7 +193,7 @@ impl<R: Repository, S: Shell> Replayer<'_, R, S> {
     async fn step_until(&self, step: &str, query: &str, input: Input, stop: &CancellationToken) -> Result<String, Failure> {
         let place = self.shell.name();
         let started = self.shell.start(self.command(step, query, input), input != Input::Nothing);
-        let Upload { mut stdin, stdout, mut stderr, has_succeeded } = started.await?;
+        let Upload { mut stdin, stdout, mut stderr, has_succeeded } = unless_stopped(stop, started).await?;
         let (has_ended, mut errors) = (stop.child_token(), Vec::new());
         let send = async {
             let sent = self.send(input, &mut stdin, &has_ended).await;
@@ -231,7 +231,7 @@ impl<R: Repository, S: Shell> Replayer<'_, R, S> {
         match input {
             Input::Nothing => Ok(()),
             Input::Files => self.repository.read(files, BASE_FILE, to, stop).await,
-            Input::Log => send_log(self.repository, (&log.history, &log.pieces), Framing::Line, to, stop).await,
+            Input::Log => send_log(self.repository, (&log.history, &log.pieces), Framing::Sparse, to, stop).await,
         }
     }
 }

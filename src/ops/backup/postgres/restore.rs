@@ -5,6 +5,7 @@ use jiff::Timestamp;
 use k8s_openapi::api::core::v1::{Namespace, Pod};
 use kube::Api;
 
+use super::direct::DirectPath;
 use super::in_place::InPlace;
 use super::pod::ReplayPod;
 use super::replay::{Replayer, Target};
@@ -56,7 +57,8 @@ impl Request<'_> {
         let restored = interruptible("restore", LONGEST, async |stop| {
             unless_stopped(stop, pod.create()).await?;
             let (repository, keeps_subscriptions) = (&self.source.repository(stop), self.keeps_subscriptions);
-            match (Replayer { repository, shell: &pod, target: &target, keeps_subscriptions }).restore().await {
+            let shell = &DirectPath::to(&pod, cluster, namespace);
+            match (Replayer { repository, shell, target: &target, keeps_subscriptions }).restore().await {
                 Err(error) => Err(pod.explain(error).await),
                 restored => restored,
             }

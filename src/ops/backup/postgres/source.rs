@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use guardian_core::backup::loss::SHRINK_LIMIT;
 use guardian_core::backup::postgres::Archive;
 use guardian_core::backup::postgres::transactions::whole_id;
 use guardian_core::backup::postgres::wal::{Event, Record};
@@ -62,7 +61,7 @@ impl Source<'_> {
             return Ok(archive);
         };
         say!("Storing the newest log of {} first.", set.full_name());
-        let settings = Settings { timeout: LONGEST, schedules: Vec::new(), shrink_limit: SHRINK_LIMIT };
+        let settings = Settings::within(LONGEST);
         if let Err(error) = Box::pin(store::log(&set, &settings)).await {
             let again = format!("guardian backup log -n {} {}", set.namespace, set.name());
             say!(

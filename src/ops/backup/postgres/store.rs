@@ -1,12 +1,12 @@
 //! `guardian backup log` and `guardian backup base`: they archive the primary of a StatefulSet, and record the window in its ledger.
 
-use guardian_core::backup::postgres::Archive;
-use guardian_core::backup::steps::{self, BASE, LOG};
+use guardian_core::backup::postgres::{Archive, BaseSchedule};
+use guardian_core::backup::steps::{self, BASE, LOG, MERGE};
 use guardian_core::backup::stored::Hosts;
 use guardian_core::copy::FirstPod;
 use guardian_core::quantity::counted;
 
-use super::archiver::Archiver;
+use super::archiver::{self, Archiver};
 use super::repository::{InRestic, Repository as _};
 use super::server::{self, InPod};
 use crate::ops::backup::restic::Restic;
@@ -37,23 +37,41 @@ pub(crate) async fn log(set: &Set, settings: &Settings) -> Result<String, Failur
 }
 
 /// Makes a base backup, unless `schedule` says that none is due. Then it merges the log of finished days.
-pub(crate) async fn base(set: &Set, settings: &Settings, schedule: Option<&str>) -> Result<String, Failure> {
-    if let Some(schedule) = schedule
-        && !Restic::default().archive(&set.full_name()).await?.is_base_due(set.uid(), schedule, now())
-    {
-        return Ok("no base backup is due".to_owned());
+pub(crate) async fn base(set: &Set, settings: &Settings, schedule: Option<BaseSchedule<'_>>) -> Result<String, Failure> {
+    let mut archive = Archive::default();
+    if let Some(schedule) = schedule {
+        archive = Restic::default().archive(&set.full_name()).await?;
+        if !archive.is_base_due(set.uid(), schedule, now()) {
+            if schedule.is_merge_due(&set.ledger().await?.state, now()) {
+                merge(set, settings, &archive).await?;
+            }
+            return Ok("no base backup is due".to_owned());
+        }
     }
     let made = settings.run(set, BASE, async |stop| {
-        let (runner, repository) = (Runner::of(set.clone()).await?, InRestic::new(set.full_name(), stop));
-        let (archiver, archive) = begin(&runner, &repository).await?;
-        let archive = archiver.base(archive).await?;
+        let (runner, repository) = (settings.runner(set).await?, InRestic::new(set.full_name(), stop));
+        let (archiver, before) = begin(&runner, &repository).await?;
+        archive = archiver.base(before).await?;
         let window = archive.growing_window(set.uid()).map_err(|why| format!("the base backup is useless, because {why}"))?;
         set.note(|ledger| ledger.state.restorable = Some(window.clone())).await?;
-        let merged = archiver.merge(&archive.merges(set.uid(), now())).await;
-        merged.map_err(|error| format!("the base backup is stored, but the log of earlier days was not merged: {error}"))?;
         Ok(format!("stored a base backup: the database can be restored {window}"))
     });
-    made.await
+    let (summary, merged) = (made.await?, merge(set, settings, &archive).await);
+    merged.map_err(|error| format!("the base backup is stored, but the log of earlier days was not merged: {error}"))?;
+    Ok(summary)
+}
+
+/// Merges the log of each finished day, and records the result if there was any such log.
+async fn merge(set: &Set, settings: &Settings, archive: &Archive) -> Result<(), Failure> {
+    let merges = archive.merges(set.uid(), now());
+    if merges.is_empty() {
+        return Ok(());
+    }
+    let merged = settings.run(set, MERGE, async |stop| {
+        archiver::merge(&InRestic::new(set.full_name(), stop), &merges).await?;
+        Ok(format!("merged {} of the log", counted(merges.iter().map(|merge| merge.replaced.len()).sum::<usize>(), "snapshot")))
+    });
+    merged.await.map(drop)
 }
 
 /// Finds the primary, has the servers keep their log, and lists the archive.

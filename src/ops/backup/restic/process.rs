@@ -15,6 +15,7 @@ use tokio::process::{Child, ChildStderr, Command};
 use tokio::time::{Instant, sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
+use crate::ops::backup::pipe;
 use crate::ops::messages::{Excerpt, printable};
 
 /// How long restic may take to remove its lock.
@@ -103,6 +104,7 @@ async fn supervise(
     let mut child = command.spawn().map_err(missing)?;
     let streams = child.stdout.take().zip(child.stderr.take());
     let (stdout, stderr) = streams.ok_or_else(|| Problem::Other("it has no output streams".to_owned()))?;
+    pipe::enlarge(&stdout);
     let (mut stdout, mut lines) = (BufReader::with_capacity(BUFFER, stdout), BufReader::new(stderr).split(b'\n'));
     let (began, has_output) = (Instant::now(), Cell::new(false));
     let pass_on = async {

@@ -7,7 +7,7 @@ use jiff::{SignedDuration, Timestamp};
 
 use super::super::replay::{Replayer, Target};
 use super::super::source::moment_before;
-use super::super::{Unrestorable, transactions};
+use super::super::{Unrestorable, archiver, transactions};
 use super::local::{LIVE, Postgres, RESTORED, clear, shell};
 use super::{INSTALLATION, World};
 
@@ -61,7 +61,7 @@ async fn installed_data_has_the_settings_that_changed_during_the_base_backup_and
     world.base().await;
     let (data, moment) = (world.data(), world.now());
     world.log().await.unwrap();
-    let proof = Target::find(&world.repository, world.archive().await.proof(INSTALLATION).unwrap()).await.unwrap();
+    let proof = Target::find(&world.repository, world.archive().await.proof(INSTALLATION, None).unwrap()).await.unwrap();
     world.replayer(&proof).prove().await.unwrap();
     clear(RESTORED);
     let target = world.target(moment).await;
@@ -103,7 +103,8 @@ async fn what_no_replay_can_pass_fails_each_run_and_ends_the_window_also_if_it_i
         world.log().await.unwrap();
         let archive = world.archive().await;
         assert!(archive.growing_window(INSTALLATION).unwrap_err().contains(words));
-        assert!(archive.last_window(INSTALLATION) == before && archive.is_base_due(INSTALLATION, "0 3 * * * UTC", world.now()));
+        let weekly = guardian_core::backup::postgres::BaseSchedule { times: "0 3 * * * UTC", is_weekly: true };
+        assert!(archive.last_window(INSTALLATION) == before && archive.is_base_due(INSTALLATION, weekly, world.now()));
         world.base().await;
     }
 }
@@ -169,7 +170,7 @@ async fn the_accidents_of_a_period_are_listed_by_name_and_a_restore_stops_before
     let target = world.target(moment_before(&world.repository, &archive, "", found[0].id).await.unwrap()).await;
     let merges = archive.merges(INSTALLATION, since + SignedDuration::from_hours(48));
     assert!(!merges.is_empty());
-    world.archiver().merge(&merges).await.unwrap();
+    archiver::merge(&world.repository, &merges).await.unwrap();
     world.replayer(&target).restore().await.unwrap();
     assert_eq!(super::data_at("/guardian-restore"), data);
 }

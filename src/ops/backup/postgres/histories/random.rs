@@ -6,6 +6,7 @@ use std::env;
 use fastrand::Rng;
 use jiff::{SignedDuration, Timestamp};
 
+use super::super::archiver;
 use super::local::{LIVE, shell};
 use super::{INSTALLATION, World};
 
@@ -162,7 +163,7 @@ impl Administrator {
     async fn base_backup(&mut self) -> &'static str {
         self.world.base().await;
         let tomorrow = self.world.now() + SignedDuration::from_hours(24);
-        self.world.archiver().merge(&self.world.archive().await.merges(INSTALLATION, tomorrow)).await.unwrap();
+        archiver::merge(&self.world.repository, &self.world.archive().await.merges(INSTALLATION, tomorrow)).await.unwrap();
         "base backup and merge"
     }
 }
