@@ -84,7 +84,7 @@ oldest() {
 portable() {
   e2e/monitoring/install.sh
   e2e/helm/install.sh
-  e2e/nextest.sh "binary(cluster) - $(modules argo backups connections migrations stand_ins strategies volumes 'engines::(kafka|mongodb|mysql|rabbitmq)' 'charts::.*_basic')"
+  e2e/nextest.sh "binary(cluster) - $(modules argo backups connections migrations point_in_time stand_ins strategies volumes 'engines::(kafka|mongodb|mysql|rabbitmq)' 'charts::.*_basic')"
   one_at_a_time "binary(alone) - $upgrades - test(alone_client_certificates) - test(alone_node) - $volumes"
 }
 

@@ -1,5 +1,6 @@
 //! PostgreSQL is restored to a moment, from base backups and a write-ahead log in restic.
 
+mod direct;
 mod replace;
 mod whole;
 
@@ -175,7 +176,8 @@ async fn archive(bucket: &Bucket<'_>, jobs: &Jobs<'_>) -> Outcome<[String; 3]> {
     assert_eq!(to, time(listed["restorable"][0]["to"].as_str())?);
 
     assert!(!types(&shown.status).await?.contains("NOT CHECKED"));
-    types(&shown.restore_beside.replace("48213", accident)).await?;
+    let restored = types(&shown.restore_beside.replace("48213", accident)).await?;
+    assert!(restored.contains("go directly") && !restored.contains("API server"), "{restored}");
     types(&shown.copy_table).await?;
     assert_eq!(sql(ns, FIRST, &DIGEST.replace("from orders", "from orders_earlier")).await?, digest);
     ns.expect_deletion("earlier-data").await;
@@ -250,7 +252,7 @@ async fn faults(bucket: &Bucket<'_>, ns: &Namespace) -> Outcome<[String; 3]> {
     }
     assert_fails(&run(bucket, ns, "backup log").await?, "the log has a gap");
     ns.until_status_says(SET, "the last log backup has failed").await?;
-    let closed = run(bucket, ns, "backup base --if-due '0 3 * * * UTC'").await?.ok()?;
+    let closed = run(bucket, ns, "backup base --if-due '0 3 * * * UTC' --weekly").await?.ok()?;
     assert!(closed.stdout.contains("stored a base backup"), "{closed:?}");
     assert_eq!(run(bucket, ns, "backup list -o json").await?.json()?["restorable"].as_array().map(Vec::len), Some(2));
     Ok([ns.name.clone(), moment, digest])

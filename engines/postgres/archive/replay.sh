@@ -119,12 +119,13 @@ recovery_target_action = promote
 CONF
   [ "$GUARDIAN_VERSION" -lt 18 ] || printf 'max_active_replication_origins = 2048\nio_method = sync\n' >> $scratch/postgresql.conf
   # Descriptor 3 has the segments in their order, without their blocks of zeros. Each piece follows a line with its place in blocks of
-  # 64 KiB, and an empty piece ends a segment. They are read only when recovery asks for them, so the volume needs no room for the whole
-  # log. Recovery keeps what it may need again.
+  # 64 KiB, and an empty piece ends a segment. The last one is named `end`. They are read only when recovery asks for them, so the
+  # volume needs no room for the whole log. Recovery keeps what it may need again.
   cat > $scratch/fetch.sh <<'FETCH'
 case $1 in *.history) exec cp "../log/$1" "$2" 2> /dev/null;; esac
 while [ ! -e "../received/$1" ]; do
-  read -r name first count <&3 || exit 1
+  [ ! -e ../received/end ] || exit 1
+  read -r name first count <&3 || { echo "53100 FATAL: the connection has ended before the log" >&2; exit 1; }
   dd of="../log/$name" bs=65536 seek="$first" count="$count" iflag=fullblock <&3 2> /dev/null ||
     { echo "53100 FATAL: the volume has no room for the segment $name" >&2; exit 1; }
   [ "$count" != 0 ] || : > "../received/$name"
@@ -136,7 +137,7 @@ FETCH
   as_server touch "$stage/data/recovery.signal"
 }
 
-# Each line of the log begins with its SQLSTATE. The class 53 is a lack of disk space or memory.
+# Each line of the log begins with its SQLSTATE. The class 53 is a lack of disk space, memory or input.
 fail_with_log() {
   message="PostgreSQL has ended: $(grep -E 'FATAL|PANIC|invalid|incorrect|terminated' $scratch/server.log | head -n 3 | cut -c 7-)"
   if grep -qE '^53|signal 9' $scratch/server.log || ! grep -qE 'FATAL|PANIC' $scratch/server.log; then fail "$message"; fi

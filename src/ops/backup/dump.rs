@@ -149,3 +149,21 @@ async fn pace(bytes: usize, rate_limit: Option<NonZeroU64>) {
         sleep(Duration::from_micros((bytes as u64).saturating_mul(1_000_000) / rate)).await;
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use tokio::time::Instant;
+
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn pieces_take_the_time_of_their_bytes_at_the_rate_limit_and_none_without_one() {
+        for (limit, seconds) in [(NonZeroU64::new(2_000_000), 5), (None, 0)] {
+            let began = Instant::now();
+            for bytes in [4_000_000, 0, 6_000_000] {
+                pace(bytes, limit).await;
+            }
+            assert_eq!(began.elapsed().as_secs(), seconds);
+        }
+    }
+}

@@ -11,9 +11,9 @@ use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWrite, AsyncWriteE
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
-use super::Unrestorable;
 use super::files::Framing;
 use super::repository::{Repository, find_in_log, send_log};
+use super::{Unrestorable, sparse};
 use crate::ops::backup::step::unless_stopped;
 use crate::ops::backup::upload::Upload;
 use crate::ops::failure::Failure;
@@ -231,7 +231,12 @@ impl<R: Repository, S: Shell> Replayer<'_, R, S> {
         match input {
             Input::Nothing => Ok(()),
             Input::Files => self.repository.read(files, BASE_FILE, to, stop).await,
-            Input::Log => send_log(self.repository, (&log.history, &log.pieces), Framing::Sparse, to, stop).await,
+            Input::Log => {
+                send_log(self.repository, (&log.history, &log.pieces), Framing::Sparse, to, stop).await?;
+                // If the step no longer reads, its own result says why.
+                drop(to.write_all(sparse::END).await);
+                Ok(())
+            }
         }
     }
 }

@@ -7,6 +7,8 @@ use tokio::io::{self, AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as
 const BLOCK: usize = 64 << 10;
 /// The most bytes in one piece, for each of which the script starts a process.
 const LONGEST: usize = 16 << 20;
+/// What follows the last segment. Without it, the script blames the connection for a replay that ends early, and not the archive.
+pub(super) const END: &[u8] = b"end 0 0\n";
 static ZEROS: [u8; BLOCK] = [0; BLOCK];
 
 /// Writes each piece after a line with the segment's name, its first block and its number of blocks. An empty piece follows at the end,

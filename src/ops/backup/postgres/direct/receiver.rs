@@ -24,20 +24,14 @@ async fn run(step: &[String], input: &mut (impl AsyncBufRead + Unpin)) -> Result
     let mut child = started.map_err(|error| format!("cannot start {program}: {error}"))?;
     let stdin = child.stdin.take().ok_or("the step has no standard input")?;
     pipe::enlarge(&stdin);
-    let mut stdin = BufWriter::with_capacity(BUFFER, stdin);
-    let passed = pass_on(input, &mut stdin).await;
-    if passed.is_err() {
-        // The step must not see the end of its input, because it would blame the archive for what is missing.
-        drop(child.kill().await);
-    }
-    drop(stdin);
-    passed.map_err(|error| format!("the direct connection has broken: {error}"))?;
+    let passed = pass_on(input, BufWriter::with_capacity(BUFFER, stdin)).await;
     let status = child.wait().await.map_err(|error| format!("cannot wait for the step: {error}"))?;
+    passed.map_err(|error| format!("the direct connection has broken: {error}"))?;
     if status.success() { Ok(()) } else { Err(status.to_string().into()) }
 }
 
 /// Fails only if the input does. If the step stops reading, its own result says why.
-async fn pass_on(from: &mut (impl AsyncBufRead + Unpin), to: &mut (impl AsyncWrite + Unpin)) -> io::Result<()> {
+async fn pass_on(from: &mut (impl AsyncBufRead + Unpin), mut to: impl AsyncWrite + Unpin) -> io::Result<()> {
     while let bytes @ [_, ..] = from.fill_buf().await?
         && to.write_all(bytes).await.is_ok()
     {
@@ -56,16 +50,15 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_step_succeeds_only_with_all_of_its_input_and_never_sees_the_end_of_a_broken_one() {
-        for (is_broken, code, expected) in [(false, 0, ""), (false, 3, "exit status: 3"), (true, 0, "has broken")] {
-            let directory = tempfile::tempdir().unwrap();
-            let file = directory.path().join("input");
-            let script = format!(r#"input=$(cat); echo "$input" > "$0"; exit {code}"#);
+    async fn a_step_fails_with_a_broken_input_even_if_it_is_content_with_what_has_arrived() {
+        for (is_broken, script, expected) in [
+            (false, r#"[ "$(cat)" = "rows and more" ]"#, None),
+            (false, "exit 3", Some("exit status: 3")),
+            (true, "cat > /dev/null", Some("the direct connection has broken: cut")),
+        ] {
             let pieces = [Ok(&b"rows"[..]), if is_broken { Err(io::Error::other("cut")) } else { Ok(&b" and more"[..]) }];
-            let step = ["sh", "-c", &script, file.to_str().unwrap()].map(str::to_owned);
-            let error = run(&step, &mut StreamReader::new(stream::iter(pieces))).await.err().map(|error| error.to_string());
-            assert!(error.as_deref().map_or(expected.is_empty(), |error| !expected.is_empty() && error.contains(expected)));
-            assert_eq!(std::fs::read_to_string(file).ok().as_deref(), (!is_broken).then_some("rows and more\n"));
+            let ended = run(&["sh", "-c", script].map(str::to_owned), &mut StreamReader::new(stream::iter(pieces))).await;
+            assert_eq!(ended.err().map(|error| error.to_string()).as_deref(), expected);
         }
     }
 }
