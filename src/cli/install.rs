@@ -13,24 +13,26 @@ use crate::ops::install;
 /// your image and namespace. For cert-manager, monitoring or a private registry, use the Helm chart or an overlay.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
-  guardian install --image registry.example.com/stateful-guardian:0.1.0 | kubectl apply -f -
-  guardian install --image registry.example.com/stateful-guardian:0.1.0 -n guardian > guardian.yaml")]
+  guardian install | kubectl apply -f -
+  guardian install --image registry.example.com/stateful-guardian:0.2.0 -n guardian > guardian.yaml")]
 pub(super) struct Args {
-    /// The guardian's image, as the nodes can pull it
+    /// The guardian's image, as the nodes can pull it (default: the one that was published with this command)
     #[arg(long, value_parser = image)]
-    image: String,
+    image: Option<String>,
     /// The guardian's own namespace (default: that of --installation)
     #[arg(short, long, value_parser = new_name)]
     namespace: Option<String>,
 }
 
-pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
+pub(super) fn run(args: &Args, published: Option<&str>, connection: &Connection) -> Result<(), Failure> {
+    let unknown = || Failure::usage("this command was built from source, and knows no published image: name yours with --image");
+    let image = args.image.as_deref().or(published).ok_or_else(unknown)?;
     let namespace = args.namespace.as_ref().unwrap_or(&connection.installation);
     if namespace == "default" || namespace.starts_with("kube-") {
         let why = "these manifests restrict the pods of their namespace, and deleting them deletes it";
         return Err(Failure::usage(format!("the guardian needs a namespace of its own, not {namespace}: {why}")));
     }
-    print_manifests(&install::manifests(&args.image, namespace)?)?;
+    print_manifests(&install::manifests(image, namespace)?)?;
     if *namespace != connection.installation {
         say!("Note: other commands find this installation with --installation {namespace}, or GUARDIAN_INSTALLATION={namespace}");
     }

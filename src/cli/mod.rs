@@ -140,13 +140,13 @@ impl Cli {
         Self::from_arg_matches(&matches).unwrap_or_else(|error| error.exit())
     }
 
-    /// Runs the subcommand.
+    /// Runs the subcommand. `published` is the image with which this command was published.
     #[must_use]
-    pub fn run(self) -> ExitCode {
+    pub fn run(self, published: Option<&str>) -> ExitCode {
         let connection = &Connection::from(self.cluster);
         match self.command {
             Command::Scan(args) => finish(scan::run(&args, connection).map(ExitCode::from)),
-            Command::Install(args) => finish(install::run(&args, connection)),
+            Command::Install(args) => finish(install::run(&args, published, connection)),
             Command::Guard(args) => finish(guard::run(&args, connection)),
             Command::New(args) => finish(new::run(&args, connection)),
             Command::Inject(args) => finish(inject::run(&args)),

@@ -268,4 +268,5 @@ fn install_prints_the_base_with_the_image_and_the_namespace_everywhere() {
     );
     assert_eq!(printed.stdout.matches("- stateful-guardian\n").count(), 2, "the resourceNames of two roles");
     assert_eq!(super::command::guardian(&["install", "--image", "a", "-n", "kube-system"], "").code, Some(2));
+    assert_eq!(super::command::guardian(&["install"], "").code, Some(2), "only a published command knows an image");
 }
