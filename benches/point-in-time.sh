@@ -9,24 +9,19 @@
 #   ROUNDS    runs for each size and tool (default: 5)
 #
 # It needs root, restic, GNU time, and Debian's pgbackrest and postgresql-15. It prints a Markdown table with the median and the range.
-# Memory is the peak resident set size of the largest process on this machine.
+# Memory is the peak resident set size of the largest process on this machine. A second table has the median CPU time of each part, and
+# the bytes that the API server has read meanwhile, including those of its other clients and of etcd.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-guardian=${GUARDIAN:-guardian} sizes=${SIZES:-500 5000} rounds=${ROUNDS:-5} ns=guardian-bench-archive-$$
-e2e/cluster/install.sh time pgbackrest postgresql-15 >&2
+sizes=${SIZES:-500 5000} rounds=${ROUNDS:-5}
+e2e/cluster/install.sh time procps pgbackrest postgresql-15 >&2
 PATH=/usr/lib/postgresql/15/bin:$PATH
-work=$(mktemp -d)
+# shellcheck source=archived.sh
+. benches/archived.sh
 chown postgres "$work"
 as_postgres=(setpriv --reuid=postgres --regid=postgres --clear-groups env -C "$work" "PGHOST=$work" "PGBACKREST_CONFIG=$work/pgbackrest.conf")
 stop() { [ ! -e "$1/postmaster.pid" ] || "${as_postgres[@]}" pg_ctl -D "$1" -m immediate stop > /dev/null; }
-trap 'stop "$work/data"; stop "$work/restored"; rm -r "$work"; kubectl delete namespace "$ns" --wait=false > /dev/null' EXIT
-export RESTIC_REPOSITORY=$work/restic RESTIC_PASSWORD=bench RESTIC_CACHE_DIR=$work/cache
-
-kubectl create namespace "$ns" > /dev/null
-"$guardian" enable "$ns" > /dev/null
-kubectl -n "$ns" apply -f examples/postgres-basic/policy.yaml > /dev/null
-sed 's/memory: 192Mi/memory: 1Gi/; s/storage: 2Gi/storage: 20Gi/' examples/postgres-basic/statefulset.yaml | kubectl -n "$ns" apply -f - > /dev/null
-kubectl -n "$ns" rollout status statefulset postgres --timeout=180s > /dev/null
+trap 'stop "$work/data"; stop "$work/restored"; remove_database' EXIT
 
 cat > "$work/pgbackrest.conf" <<CONF
 [global]
@@ -48,23 +43,38 @@ archiver="-c archive_mode=on -c archive_command='test ! -e ../on || pgbackrest -
 "${as_postgres[@]}" pg_ctl -D "$work/data" -o "$server $archiver" -l "$work/log" start > /dev/null
 
 both() {
-  kubectl -n "$ns" exec postgres-0 -c postgres -- psql -U shop -d postgres -qc "$1" &
+  sql -c "$1" &
   "${as_postgres[@]}" psql -qc "$1"
   wait $!
 }
 
-# measure NAME COMMAND... adds a line with the seconds and the MiB to the file of that name.
+# Prints the CPU seconds of the programs that carry an exec and those of the whole machine, and the MB that the API server has read.
+counters() {
+  local pid
+  for pid in $(pgrep '^(kube-apiserver|kubelet|containerd)'); do cat "/proc/$pid/stat" 2> /dev/null || true; done |
+    awk '{ ticks += $14 + $15 } END { printf "%f ", ticks / 100 }'
+  awk '$1 == "cpu" { printf "%f ", ($2 + $3 + $4 + $7 + $8) / 100 }' /proc/stat
+  for pid in $(pgrep -x kube-apiserver); do cat "/proc/$pid/io"; done | awk '$1 == "rchar:" { bytes += $2 } END { printf "%f\n", bytes / 1e6 }'
+}
+
+# measure NAME COMMAND... adds a line to the file of that name: the seconds, the MiB, the CPU seconds of the command with its children, of
+# the cluster's programs and of everything else, and the MB of the API server.
 measure() {
-  /usr/bin/time -f '%e %M' -o "$work/time" "${@:2}" > "$work/output" 2>&1 || { cat "$work/output" >&2; exit 1; }
-  awk '{ print $1, $2 / 1024 }' "$work/time" >> "$work/results-$size-$1"
+  local before
+  # Otherwise the files of the last round would be written to the disk during this one.
+  sync
+  before=$(counters)
+  /usr/bin/time -f '%e %M %U %S' -o "$work/time" "${@:2}" > "$work/output" 2>&1 || { cat "$work/output" >&2; exit 1; }
+  grep 'through the API server' "$work/output" >&2 || true
+  echo "$(cat "$work/time") $before $(counters)" |
+    awk '{ print $1, $2 / 1024, $3 + $4, $8 - $5, $9 - $6 - ($8 - $5) - $3 - $4, $10 - $7 }' >> "$work/results-$size-$1"
 }
 
 guardian_round() {
   rm -rf "$RESTIC_REPOSITORY"
   restic init --quiet > /dev/null
   measure guardian-backup "$guardian" backup base -n "$ns" postgres
-  moment=$("$guardian" backup list -n "$ns" postgres -o json | sed -n 's/.*"to": "\([^"]*\)".*/\1/p')
-  measure guardian-restore "$guardian" restore -n "$ns" postgres --to-time "$moment" --to restored
+  measure guardian-restore "$guardian" restore -n "$ns" postgres --to-time "$(last_moment)" --to restored
   kubectl -n "$ns" delete pod restored > /dev/null
 }
 
@@ -88,10 +98,9 @@ summary() {
 printf '| MB | tool | backup, s | its memory, MiB | restore, s | its memory, MiB |\n|---|---|---|---|---|---|\n'
 written=0
 for size in $sizes; do
-  # Eight rows fill a page, and zstd shrinks them to about a third. The tables are copied from a first one, which is faster than md5.
-  # restic finds no duplicates in them, because each row has the number of its transaction.
-  both "create table if not exists seed as select n, (select string_agg(md5(n || '.' || part) || ' and some other words ', '')
-    from generate_series(1, 17) part) from generate_series(1, 97000) n"
+  # The tables are copied from a first one, which is faster than md5. restic finds no duplicates in them, because each row has the number of
+  # its transaction.
+  both "$seed"
   for ((table = written + 100; table < size; table += 100)); do both "create table t$table as table seed"; done
   # Otherwise autovacuum would write the tables again during the first round.
   both 'vacuum (freeze, analyze)'
@@ -100,5 +109,11 @@ for size in $sizes; do
   for _ in $(seq "$rounds"); do guardian_round; pgbackrest_round; done
   for tool in guardian pgBackRest; do
     echo "| $size | $tool | $(summary $tool-backup 1) | $(summary $tool-backup 2) | $(summary $tool-restore 1) | $(summary $tool-restore 2) |"
+    for step in backup restore; do
+      echo "| $size | $tool | $step |$(for column in 3 4 5 6; do summary $tool-$step $column | awk '{ printf " %s |", $1 }'; done)" >> "$work/parts"
+    done
   done
 done
+printf '\n| MB | tool | step | CPU of the command, s | of API server, kubelets and runtimes | of pods and the rest | MB through the API server |\n'
+printf '|---|---|---|---|---|---|---|\n'
+cat "$work/parts"
