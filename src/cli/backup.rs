@@ -8,6 +8,7 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::{env, fs};
 
+use guardian_core::backup::jobs::WEEKLY;
 use guardian_core::backup::postgres::BaseSchedule;
 use guardian_core::backup::steps;
 
@@ -65,7 +66,7 @@ pub(super) enum Command {
         #[arg(long, value_name = "SCHEDULE", value_parser = steps::schedule)]
         if_due: Option<String>,
         /// With --if-due: only if the last base backup is a week old, or the records in the log since then are larger than it
-        #[arg(long, requires = "if_due")]
+        #[arg(long, env = WEEKLY)]
         weekly: bool,
         #[command(flatten)]
         rate_limit: RateLimit,

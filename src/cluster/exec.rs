@@ -27,6 +27,9 @@ const STDERR: u8 = 2;
 const STATUS: u8 = 3;
 const CLOSE: u8 = 255;
 
+/// After so many pings, an empty message takes the place of one. The API server closes a connection after four hours with nothing but pings.
+const PINGS_PER_MESSAGE: u32 = 100;
+
 /// What a connection is used for.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Usage {
@@ -95,6 +98,7 @@ async fn send<S>(mut input: Option<DuplexStream>, mut to: S, can_close: bool, us
 where
     S: Sink<Message> + Unpin,
 {
+    let mut pings = 0;
     loop {
         let mut message = Vec::with_capacity(1 + usage.buffer);
         message.push(STDIN);
@@ -105,7 +109,10 @@ where
             }
         };
         match timeout(usage.ping, read).await {
-            Err(_) => to.send(Message::Ping(Bytes::new())).await?,
+            Err(_) => {
+                pings = (pings + 1) % PINGS_PER_MESSAGE;
+                to.send(if pings == 0 { Message::Binary(Bytes::new()) } else { Message::Ping(Bytes::new()) }).await?;
+            }
             // An API server before Kubernetes 1.30 knows no other end of the input.
             Ok(0) if !can_close => return to.close().await,
             Ok(0) => {
@@ -152,6 +159,13 @@ mod tests {
         assert!(timeout(Duration::from_secs(7), send(Some(input), to, true, Usage::BACKUP)).await.is_err());
         let data = Message::binary([&[STDIN][..], &[7; 100_000]].concat());
         assert_eq!(sent.collect::<Vec<_>>().await, [data, Message::binary(vec![CLOSE, STDIN]), Message::Ping(Bytes::new())]);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_command_that_is_silent_for_an_hour_gets_messages_besides_the_pings() {
+        let (to, sent) = mpsc::unbounded();
+        assert!(timeout(Duration::from_hours(1), send(None, to, true, Usage::BACKUP)).await.is_err());
+        assert!(sent.any(async |message| message == Message::Binary(Bytes::new())).await);
     }
 
     #[tokio::test]

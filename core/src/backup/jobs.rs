@@ -19,6 +19,8 @@ const USER: i64 = 65532;
 const PROGRAM: &str = "/tmp/guardian";
 /// The name of the container that runs restic.
 pub const RESTIC: &str = "restic";
+/// The switch with which `backup base --if-due` makes weekly base backups.
+pub const WEEKLY: &str = "GUARDIAN_WEEKLY_BASE_BACKUPS";
 
 /// The limits of a container. A namespace with a quota accepts no pod without them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -98,6 +100,8 @@ pub struct Worker {
     pub limits: Limits,
     /// The arguments of `guardian`.
     pub arguments: Vec<String>,
+    /// Variables that turn something on beside restic. An earlier guardian ignores them, while it would refuse an unknown flag.
+    pub switches: &'static [&'static str],
 }
 
 /// Where a pod gets restic and its settings.
@@ -170,11 +174,12 @@ impl Worker {
             ("GOMAXPROCS", self.limits.cpu.div_ceil(1000).to_string()),
             ("GOMEMLIMIT", (self.limits.memory / 4 * 3).to_string()),
         ];
+        let variables = variables.into_iter().chain(self.switches.iter().map(|name| (*name, "true".to_owned())));
         let secret = SecretEnvSource { name: restic.secret.clone(), optional: None };
         let main = Container {
             command: Some(vec![PROGRAM.to_owned()]),
             env: Some(
-                variables.map(|(name, value)| EnvVar { name: name.to_owned(), value: Some(value), value_from: None }).into(),
+                variables.map(|(name, value)| EnvVar { name: name.to_owned(), value: Some(value), value_from: None }).collect(),
             ),
             env_from: Some(vec![EnvFromSource { secret_ref: Some(secret), ..EnvFromSource::default() }]),
             volume_mounts: mounts,
@@ -207,6 +212,7 @@ mod tests {
             restic,
             limits: Limits { cpu: 20, memory: 1 << 30 },
             arguments: vec!["--database=$(RESTIC_PASSWORD)".to_owned()],
+            switches: &[],
         };
         for pod in [None, Some(Restic { image: "restic".to_owned(), secret: "bucket".to_owned() })]
             .map(|restic| json!(worker(restic).pod()))

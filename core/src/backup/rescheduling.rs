@@ -2,8 +2,9 @@
 
 use serde_json::Value;
 
+use super::jobs::WEEKLY;
 use crate::gitops::GitOps;
-use crate::kubernetes::{list, text, texts};
+use crate::kubernetes::{list, name_of, text, texts};
 
 const CONTAINER: &str = "/spec/jobTemplate/spec/template/spec/containers/0";
 /// The flags of a CronJob that `backup schedule` derives from the StatefulSet or from its own flags.
@@ -51,7 +52,9 @@ pub fn flags(cron_jobs: &[Value]) -> Vec<String> {
                     .chain(interval)
                     .collect()
             }
-            Some("base") if !words.iter().any(|word| word == "--weekly") => vec!["--daily-base-backups".to_owned()],
+            Some("base") if !list(cron_job, &format!("{CONTAINER}/env")).iter().any(|one| name_of(one) == WEEKLY) => {
+                vec!["--daily-base-backups".to_owned()]
+            }
             _ => Vec::new(),
         };
         let zone =

@@ -74,8 +74,9 @@ impl Exchange {
             if let Some(former) = self.former_image_of_hook(set, &wanted.container) {
                 Some(format!(
                     "the init container {} of StatefulSet {name} still has the {former}, because the webhook has missed the change. Any \
-                     further change of the pod template corrects that, such as `kubectl rollout restart statefulset {name}`",
-                    names::INIT_HOOK
+                     further change of the pod template corrects that, such as `kubectl rollout restart -n {} statefulset {name}`",
+                    names::INIT_HOOK,
+                    text(set, "/metadata/namespace")
                 ))
             } else if name == own.primary() && (found.ordinals.is_empty() || found.ordinals.start != wanted.ordinals.start) {
                 Some(format!("StatefulSet {name} has no pod with the ordinal {}", wanted.ordinals.start))

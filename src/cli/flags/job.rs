@@ -78,6 +78,7 @@ impl AsJob {
             restic: Some(self.pod.restic(secret)),
             limits: self.pod.limits(),
             arguments,
+            switches: &[],
         }))
     }
 }

@@ -4,7 +4,7 @@ pub(in crate::cli) mod moved;
 
 use std::time::Duration;
 
-use guardian_core::backup::jobs::daily_within;
+use guardian_core::backup::jobs::{WEEKLY, daily_within};
 use guardian_core::backup::steps::{self, BACKUP};
 use guardian_core::policy;
 
@@ -113,13 +113,18 @@ impl ScheduleFlags {
             let expected = vec![format!("--expect-log={cron} {zone}")];
             [vec!["backup".to_owned(), verb.to_owned()], target::arguments(set), expected, own].concat()
         };
-        let weekly = Vec::from_iter((!self.daily_base_backups).then(|| "--weekly".to_owned()));
-        let base = [self.bounds.flags(), vec![format!("--if-due={backups} {zone}")], weekly, self.rate_limit.flags()].concat();
+        let switches: &[&str] = if self.daily_base_backups { &[] } else { &[WEEKLY] };
+        let base = [self.bounds.flags(), vec![format!("--if-due={backups} {zone}")], self.rate_limit.flags()].concat();
         let timeout = self.log_timeout.unwrap_or(LOG_TIMEOUT);
         let log = arguments("log", vec![format!("--timeout={}s", timeout.as_secs())]);
         [
-            Entry { cron: cron.clone(), arguments: log, deadline: timeout + Duration::from_mins(1) },
-            Entry { cron: LOOK_FOR_BASE.to_owned(), arguments: arguments("base", base), deadline: 2 * self.bounds.timeout },
+            Entry { cron: cron.clone(), arguments: log, switches: &[], deadline: timeout + Duration::from_mins(1) },
+            Entry {
+                cron: LOOK_FOR_BASE.to_owned(),
+                arguments: arguments("base", base),
+                switches,
+                deadline: 2 * self.bounds.timeout,
+            },
         ]
     }
 
@@ -132,6 +137,7 @@ impl ScheduleFlags {
         let entry = |cron, verb: &str, own: Vec<String>| Entry {
             cron,
             arguments: [vec!["backup".to_owned(), verb.to_owned()], shared.clone(), own].concat(),
+            switches: &[],
             deadline: 2 * self.bounds.timeout,
         };
         let cluster_name = Vec::from_iter(self.cluster_name.of(&set.cluster).map(|name| format!("--cluster-name={name}")));
@@ -172,6 +178,7 @@ mod tests {
                 restic,
                 limits: Limits::SMALL,
                 arguments,
+                switches: if cron == "weekly" { &[WEEKLY] } else { &[] },
             };
             serde_json::json!(worker.cron_job(cron, "Asia/Tokyo", 0, LOG_TIMEOUT))
         };
@@ -192,7 +199,7 @@ mod tests {
         );
         assert_eq!((read.proof.point_in_time, read.proof.name, read.pod.limits()), (Some(30), None, Limits::SMALL));
         assert_eq!((read.daily_base_backups, read.rate_limit.flags().concat().as_str()), (true, "--rate-limit=2000000"));
-        let weekly = cron_job(LOOK_FOR_BASE, "backup base SET --if-due=x --weekly");
+        let weekly = cron_job("weekly", "backup base SET --if-due=x");
         assert!(!rescheduling::flags(&[weekly]).concat().contains("base"));
         assert_eq!((read.secret, read.time_zone.as_str()), (job::secret("backups/restic").ok(), "Asia/Tokyo"));
     }

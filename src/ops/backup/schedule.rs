@@ -37,6 +37,7 @@ const RETRIES: i32 = 3;
 pub(crate) struct Entry {
     pub(crate) cron: String,
     pub(crate) arguments: Vec<String>,
+    pub(crate) switches: &'static [&'static str],
     /// After this time, Kubernetes ends a Job, also one whose pod has never started.
     pub(crate) deadline: Duration,
 }
@@ -100,7 +101,7 @@ impl Schedule {
         let (mut all, mut announcement) =
             (Vec::new(), Announcement { generation: steps::generation(), ..Announcement::default() });
         let mut add = |name: &str, step: Option<&str>, entry: &Entry, rights: Rights, retries| {
-            let worker = self.worker(name, entry.arguments.clone());
+            let worker = Worker { switches: entry.switches, ..self.worker(name, entry.arguments.clone()) };
             announcement.schedules.extend(step.map(|step| (step.to_owned(), format!("{} {}", entry.cron, self.time_zone))));
             [
                 rights.manifests(&self.home, &worker.name),
@@ -155,6 +156,7 @@ impl Schedule {
             restic: restic.clone(),
             limits: *limits,
             arguments,
+            switches: &[],
         }
     }
 }

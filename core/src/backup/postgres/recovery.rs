@@ -14,6 +14,8 @@ use crate::ledger::{Fingerprint, Window};
 
 /// How long before a moment the reading of the log begins, so that it sees what the transactions of that moment have done.
 const LEAD: SignedDuration = SignedDuration::from_mins(10);
+/// A proof that begins within this time after a base backup may not have seen that yet, or may have a clock that is ahead.
+const LISTED_AFTER: SignedDuration = SignedDuration::from_hours(1);
 
 /// What a restore to one moment reads.
 #[derive(Clone, Debug)]
@@ -141,7 +143,8 @@ impl Archive {
         let plan = |(chain, log): (&Chain, &Log)| {
             let mut bases = chain.bases_for(log).rev();
             let newest = bases.next()?;
-            let earlier = bases.next().filter(|_| last_proof.is_none_or(|proof| proof <= newest.time));
+            let earlier =
+                bases.next().filter(|_| last_proof.is_none_or(|proof| proof.duration_since(newest.time) <= LISTED_AFTER));
             self.plan(chain, earlier.unwrap_or(newest), log, log.mark.time)
         };
         self.present(installation).and_then(plan).ok_or_else(|| "the archive is incomplete".to_owned())

@@ -311,8 +311,9 @@ fn a_proof_replays_from_the_newest_base_backup_once_the_log_before_that_is_prove
     world.base();
     let between = world.wait(60);
     world.base();
+    let (at_once, later) = (world.now, world.wait(120));
     let is_newest = |last_proof| world.archive().proof("one", last_proof).unwrap().base.time > between;
-    assert_eq!([None, Some(between), Some(world.now)].map(is_newest), [false, false, true]);
+    assert_eq!([None, Some(between), Some(at_once), Some(later)].map(is_newest), [false, false, false, true]);
 }
 
 #[test]
