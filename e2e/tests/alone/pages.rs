@@ -24,13 +24,13 @@ const ELSEWHERE: [&str; 10] = [
     "kubectl get prometheus ",
     // alone::upgrade: the whole installation
     "kubectl delete -k ",
-    // release/test.sh: the files of a release
-    "sha256sum ",
-    "docker ",
+    // release/test.sh and release/test-publication.sh: the files of a release
+    "cosign ",
+    "guardian install ",
     "helm ",
-    "sed 's|stateful-guardian:",
-    "tar ",
+    "sha256sum ",
     "sudo ",
+    "tar ",
 ];
 const SET: &str = "redis";
 /// What some pages assume that the policy has.

@@ -25,7 +25,13 @@ async fn an_adopted_database_keeps_its_rows_also_when_that_is_undone() -> Outcom
     namespace::not_enabled_within("task-adopt", PAGE_TIME, async |ns| {
         let reader = Reader::new(ns)?;
         reader.start_postgres(&postgres()?).await?;
-        reader.follow("adopt.md").await?;
+        reader.run("guardian guard -n shop postgres --yes").await?;
+        for (command, state) in
+            [("delete configmap postgres-policy", "Leaving"), ("rollout restart statefulset postgres", "NoPolicy")]
+        {
+            reader.run(&format!("kubectl -n shop {command}")).await?;
+            eventually(state, async || reader.run(&format!("guardian status -n shop | grep {state}")).await).await?;
+        }
         ns.settled("postgres").await?;
         reader.has_all_rows("postgres-0", "").await
     })
