@@ -6,7 +6,7 @@ export PATH := $(cache)/tools/bin:$(PATH)
 
 include e2e/cluster.mk
 
-.PHONY: help build examples fetch fmt lint check stages due scripts dumps histories unit kubectl-tables browser monitoring properties model mutants fuzz fuzz-short rotation upgrade test test-inside test-outside test-all test-vm test-long engines e2e release release-test demo demo-down tools bench bench-build bench-create bench-stop bench-policies bench-update bench-failover bench-switchover bench-collect bench-dump bench-point-in-time bench-migration bench-fleet bench-instructions bench-instructions-update
+.PHONY: help build examples fetch fmt lint check stages due scripts dumps histories unit kubectl-tables browser monitoring properties model mutants fuzz fuzz-short rotation upgrade test test-inside test-outside test-all test-vm test-long engines e2e release release-test release-arm64-test publish publish-test demo demo-down tools bench bench-build bench-create bench-stop bench-policies bench-update bench-failover bench-switchover bench-collect bench-dump bench-point-in-time bench-quiet-week bench-backup-load bench-migration bench-fleet bench-instructions bench-instructions-update
 
 help: ## This list
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  make %-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -27,9 +27,10 @@ check: ## What to run before a change lands, in 15 minutes: lints, tests, and on
 stages: ## The named stages of .ci/stages.sh: make stages STAGES="lint kafka"
 	@.ci/run-stages.sh -- $(STAGES)
 
-lint: tools ## Format, clippy, ShellCheck, dependencies, lock files, one crypto provider
+lint: tools ## Format, clippy, ShellCheck, actionlint, dependencies, lock files, one crypto provider
 	cargo fmt --all --check
 	.ci/shellcheck.sh
+	release/tools.sh actionlint && actionlint .github/workflows/*
 	cargo clippy --workspace --all-targets --locked -- -D warnings
 	cargo deny --locked check --hide-inclusion-graph bans licenses sources
 	cargo metadata --locked --format-version 1 --manifest-path fuzz/Cargo.toml > /dev/null # a workspace of its own
@@ -122,7 +123,7 @@ test-vm: ## What only a machine of its own can show, in virtual ones: cgroup v2,
 engines: ## Each database in everything that happens to its members: make engines ENGINES=mysql, NEWEST=1 for the newest versions
 	@.ci/run-stages.sh $(or $(ENGINES),$(patsubst engines/%/tests/newest.sh,%,$(wildcard engines/*/tests/newest.sh)))
 
-test-long: bench-instructions fuzz properties model rotation release release-test ## What takes long besides, before a release
+test-long: bench-instructions fuzz properties model rotation release release-test release-arm64-test publish-test ## What takes long besides, before a release
 
 # In the background, because it uses the network while the other targets use the processors. The versions of Kubernetes are compiled before a
 # cluster is up, because a compilation takes half of the processors from it, whatever its priority: the nodes are in cgroups of their own.
@@ -151,11 +152,12 @@ bench-failover: build ## A primary is lost, guarded and with Patroni and Sentine
 	@GUARDIAN=$(bin)/debug/guardian benches/failover/run.sh $(SYSTEMS)
 
 bench-point-in-time: ## A base backup and its restore beside pgBackRest, on our own cluster: make bench-point-in-time SIZES=500 ROUNDS=3
+bench-quiet-week: ## A restore across the 2,520 segments of a quiet week, on our own cluster: make bench-quiet-week DAYS=1
+bench-backup-load: ## The latency of other requests and of the webhook during a base backup, on our own cluster
+bench-migration: ## The pause of a major upgrade beside a dump and load by hand, on the cluster of KUBECONFIG: make bench-migration SIZES=100 ROUNDS=1
+bench-point-in-time bench-quiet-week bench-backup-load bench-migration:
 	cargo build --release --locked --package stateful-guardian --bin guardian
-	@GUARDIAN=$(abspath $(bin))/release/guardian benches/point-in-time.sh
-
-bench-migration: build ## The pause of a major upgrade beside a dump and load by hand, on the cluster of KUBECONFIG: make bench-migration SIZES=100 ROUNDS=1
-	@GUARDIAN=$(abspath $(bin))/debug/guardian benches/migration.sh
+	@GUARDIAN=$(abspath $(bin))/release/guardian benches/$(@:bench-%=%).sh
 
 bench-switchover: build ## The pause when a primary is evicted, phase by phase, on the cluster of KUBECONFIG: make bench-switchover EXAMPLES="postgres"
 	@GUARDIAN=$(bin)/debug/guardian benches/switchover.sh $(EXAMPLES)
@@ -180,11 +182,20 @@ bench-instructions: ## Instructions that the core spends on a review; fails at a
 bench-instructions-update: ## Writes the instructions down
 	benches/core/instructions.sh update
 
-release: ## The files of a release for this machine's architecture, in dist/
+release: ## The files of a release in dist/, for this machine's architecture or for ARCH=arm64
 	@release/build.sh $(or $(DIST),dist)
 
 release-test: ## Does the release in dist/ work elsewhere, and does another clone give the same one? QUICK=1 omits the second question
 	@release/test.sh $(if $(QUICK),--quick) $(or $(DIST),dist)
+
+release-arm64-test: ## Do the arm64 programs in dist/ work under QEMU?
+	@release/test-arm64.sh $(or $(DIST),dist)
+
+publish: ## Build, sign and push a release, if every stage has passed: make publish REGISTRY=registry.example.com/team KEY=cosign.key
+	@release/publish.sh $(or $(DIST),dist)
+
+publish-test: ## Publish to a registry on loopback, verify that, install it in a cluster of its own, and guard a database; needs root
+	@release/test-publication.sh
 
 demo: ## Scan a Redis, install the guardian, guard it, and kill a replica. On your cluster: make demo CONTEXT=NAME
 	@e2e/demo.sh

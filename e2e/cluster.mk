@@ -1,7 +1,7 @@
 # Targets for the test cluster and for the image that the tests install in it. Settings are variables:
 # make cluster-up K8S_VERSION=1.34.3 NODES=1
 cluster := $(dir $(lastword $(MAKEFILE_LIST)))cluster
-triple = $(shell rustc -vV | sed -n 's/^host: //p')
+triple = $(or $(CARGO_BUILD_TARGET),$(shell rustc -vV | sed -n 's/^host: //p'))
 built = $(or $(CARGO_TARGET_DIR),target)
 bin = $(built)/$(triple)
 
@@ -21,7 +21,7 @@ cluster-test: ## Test the scripts of the test cluster, on other clusters
 
 # The runner ends at a panic, so it needs no index for unwinding, which would take 15 kB of its 1 MiB.
 # PROFILE=dev builds the guardian faster, but it runs slower. GUARDIAN=FILE uses an existing binary. IMAGE is the name of the image, and FLAGS are
-# further flags for the compiler.
+# further flags for the compiler. For another architecture, release/cross.sh sets the variables.
 image: profile = $(or $(PROFILE),release)
 image: ## Build the image as target/image/stateful-guardian.tar
 	@{ command -v buildah && command -v readelf; } > /dev/null || $(cluster)/install.sh buildah binutils

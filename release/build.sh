@@ -1,11 +1,13 @@
 #!/bin/bash
-# build.sh DIRECTORY: writes the files of a release for this machine's architecture to DIRECTORY. The same programs give the same bytes.
+# build.sh DIRECTORY: writes the files of a release for this machine's architecture, or for ARCH, to DIRECTORY. The same programs give the same bytes.
 # Files of another architecture that are there already get into the krew manifest and the checksums too.
 # URL is the address of the directory in which the files will be published, for the krew manifest.
+# PUBLISHED is the image as REPOSITORY:TAG@DIGEST, which the command, the chart and install.yaml then name.
 set -euo pipefail; cd "$(dirname "$0")/.."
 dist=${1:?build.sh DIRECTORY}; mkdir -p "$dist"; dist=$(realpath "$dist")
-version=$(sed -n 's/^version = "\(.*\)"$/\1/p' Cargo.toml | head -1)
-case $(uname -m) in x86_64) arch=amd64;; aarch64) arch=arm64;; *) arch=$(uname -m);; esac
+# shellcheck source=cross.sh
+. release/cross.sh
+arch=$ARCH
 work=$(mktemp -d); trap 'rm -rf "$work"' EXIT
 # Names, times and owners of the files in an archive depend on nothing but its content.
 pack() {                                             # archive, arguments for tar
@@ -16,18 +18,23 @@ pack() {                                             # archive, arguments for ta
 # Messages of panics name source files, whose directories differ from machine to machine.
 home=${CARGO_HOME:-$HOME/.cargo}
 case $PWD$home in *' '*) echo "build.sh: the compiler's flags cannot name a path with a space: $PWD, $home" >&2; exit 1;; esac
-make --no-print-directory image IMAGE="stateful-guardian:$version" FLAGS="--remap-path-prefix=$PWD=/source --remap-path-prefix=$home=/cargo"
+programs() { make --no-print-directory image IMAGE="stateful-guardian:$version" FLAGS="--remap-path-prefix=$PWD=/source --remap-path-prefix=$home=/cargo"; }
 built=${CARGO_TARGET_DIR:-target}/image
+unset GUARDIAN_PUBLISHED_IMAGE
+programs
 cp "$built/stateful-guardian.tar" "$dist/stateful-guardian-$version-image-$arch.tar"
+[ -z "${PUBLISHED:-}" ] || GUARDIAN_PUBLISHED_IMAGE=$PUBLISHED programs
 
 mkdir "$work/completions"
 cp LICENSE "$built/"{guardian,guardian-hook} "$work"
-for shell in bash zsh fish; do "$work/guardian" completion $shell > "$work/completions/guardian.$shell"; done
+for shell in bash zsh fish; do "${emulator[@]}" "$work/guardian" completion $shell > "$work/completions/guardian.$shell"; done
 pack "$dist/stateful-guardian-$version-linux-$arch.tar.gz" -C "$work" LICENSE completions guardian guardian-hook
 
-pack "$dist/stateful-guardian-$version.tgz" --dereference --exclude-from=manifests/chart/.helmignore -C manifests \
-  --transform=s/^chart/stateful-guardian/ chart
+cp -rL manifests/chart "$work/stateful-guardian"
+[ -z "${PUBLISHED:-}" ] || sed -i "s|^  repository: .*|  repository: ${PUBLISHED%:*@*}|; s|^  digest: \"\"|  digest: ${PUBLISHED#*@}|" "$work/stateful-guardian/values.yaml"
+pack "$dist/stateful-guardian-$version.tgz" --exclude-from=manifests/chart/.helmignore -C "$work" stateful-guardian
 { echo "# stateful-guardian $version: manifests/base of its sources, for kubectl apply -f"; kubectl kustomize manifests/base; } > "$dist/install.yaml"
+[ -z "${PUBLISHED:-}" ] || sed -i "s| stateful-guardian:$version\$| $PUBLISHED|" "$dist/install.yaml"
 
 # The runner in the image is built from crates that the guardian has too.
 cargo tree --locked --package stateful-guardian --edges normal --target x86_64-unknown-linux-gnu --target aarch64-unknown-linux-gnu \
@@ -50,5 +57,5 @@ cd "$dist"
 PLATFORM
   done
 } > guardian.yaml
-find . -type f ! -name SHA256SUMS -printf '%P\n' | LC_ALL=C sort | xargs sha256sum > SHA256SUMS
+find . -type f ! -name 'SHA256SUMS*' -printf '%P\n' | LC_ALL=C sort | xargs sha256sum > SHA256SUMS
 cat SHA256SUMS

@@ -91,6 +91,23 @@ impl Machine {
 }
 
 #[test]
+fn only_a_commit_whose_own_record_is_complete_is_published() {
+    let machine = Machine::new();
+    machine.write("release/publish.sh", &fs::read_to_string(project().join("release/publish.sh")).expect("a script"));
+    machine.write("release/push.sh", "echo pushed");
+    for (change, refusal) in [
+        ("true", "not committed"),
+        ("git add . && git commit -qm scripts", "is not complete"),
+        ("bash .ci/run-stages.sh all && mv .ci/passed.tsv ..", "is not complete"),
+        ("mv ../passed.tsv .ci && git add . && git commit -qm record", ""),
+        ("echo 2 > product/file && git commit -qam change", "is not complete"),
+    ] {
+        let Run(output, has_succeeded) = machine.run(&format!("{{ {change}; }} > /dev/null && bash release/publish.sh dist"));
+        assert!(output.contains(refusal) && [has_succeeded, output.contains("pushed")] == [refusal.is_empty(); 2], "{output}");
+    }
+}
+
+#[test]
 fn a_check_runs_what_has_changed_since_it_passed_and_leaves_the_record_alone() {
     let machine = Machine::up_to_date();
     machine.write("kafka/new", "not yet added");

@@ -346,8 +346,20 @@ mod tests {
         let endless = tokio::io::repeat(b'x').take(5_000_000);
         let mut all = |_: &[u8]| true;
         let mut connections = Captured::new(1000, &mut all);
-        drain(endless, &mut connections).await;
+        drain(endless, &mut connections, &Semaphore::new(0)).await;
         assert_eq!(connections.end().len(), 1000);
+    }
+
+    #[tokio::test]
+    async fn each_request_for_a_receipt_is_answered_and_nothing_else_is_sent() {
+        let text = format!("{{\"kind\":\"receipt\"}}\n{{\"kind\":\"raw\",\"length\":19}}\n{0}{0}", "{\"kind\":\"receipt\"}\n");
+        let (mut all, mut raw, receipts) = (|_: &[u8]| true, |_: &[u8]| (), Semaphore::new(0));
+        let mut captured = Captured { raw: Some(&mut raw), ..Captured::new(MAX_STDOUT, &mut all) };
+        drain(text.as_bytes(), &mut captured, &receipts).await;
+        let ((mut stdin, mut runner), mut sent) = (tokio::io::duplex(64), Vec::new());
+        assert!(send(&mut stdin, b"request", &receipts).now_or_never().is_none());
+        runner.read_buf(&mut sent).await.unwrap();
+        assert_eq!((sent.as_slice(), captured.end().len()), (&b"request\n\n"[..], 0));
     }
 
     #[test]

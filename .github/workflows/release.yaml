@@ -1,0 +1,48 @@
+# Publishes a tag. It needs the variable REGISTRY, and the secrets REGISTRY_USER and REGISTRY_PASSWORD.
+name: release
+on:
+  push:
+    tags: ['v*']
+permissions:
+  contents: read
+
+jobs:
+  publish:
+    runs-on: ubuntu-24.04
+    permissions:
+      contents: write
+      id-token: write # for the keyless signatures
+    outputs:
+      image: ${{ steps.image.outputs.image }}
+    env:
+      REGISTRY: ${{ vars.REGISTRY }}
+      GH_TOKEN: ${{ github.token }}
+    steps:
+    - uses: actions/checkout@v4
+    - uses: actions/setup-go@v5
+      with:
+        go-version: stable
+        cache: false
+    - run: sudo e2e/cluster/install.sh buildah skopeo gcc-aarch64-linux-gnu libc6-dev-arm64-cross qemu-user
+    - run: docker login --username "$USER_NAME" --password-stdin "${REGISTRY%%/*}" <<< "$PASSWORD"
+      env:
+        USER_NAME: ${{ secrets.REGISTRY_USER }}
+        PASSWORD: ${{ secrets.REGISTRY_PASSWORD }}
+    - run: make publish KEY=keyless URL="$GITHUB_SERVER_URL/$GITHUB_REPOSITORY/releases/download/$GITHUB_REF_NAME"
+    - run: gh release create "$GITHUB_REF_NAME" --verify-tag --generate-notes dist/*
+    - id: image
+      run: |
+        echo "image=$(sed -n 's/^ *image: //p' dist/install.yaml | sort -u)" >> "$GITHUB_OUTPUT"
+
+  macos:
+    needs: publish
+    runs-on: macos-15
+    permissions:
+      contents: write
+    env:
+      PUBLISHED: ${{ needs.publish.outputs.image }}
+      GH_TOKEN: ${{ github.token }}
+    steps:
+    - uses: actions/checkout@v4
+    - run: release/macos.sh dist
+    - run: gh release upload "$GITHUB_REF_NAME" dist/*

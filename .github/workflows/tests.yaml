@@ -1,0 +1,59 @@
+# The jobs only call the project's scripts, which docs/contributing.md describes.
+name: tests
+on:
+  pull_request:
+  push:
+    branches: [main]
+  schedule:
+  - cron: '17 2 * * 0'
+  workflow_dispatch:
+permissions:
+  contents: read
+
+jobs:
+  list:
+    runs-on: ubuntu-24.04
+    outputs:
+      stages: ${{ steps.list.outputs.stages }}
+    steps:
+    - uses: actions/checkout@v4
+    - id: list
+      run: echo "stages=$(.ci/list-stages.sh)" >> "$GITHUB_OUTPUT"
+
+  stage:
+    needs: list
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
+    strategy:
+      fail-fast: false
+      matrix:
+        # A change gets the quick stages. All of them run each week, and on request.
+        stage: ${{ fromJSON(contains(fromJSON('["schedule", "workflow_dispatch"]'), github.event_name) && needs.list.outputs.stages || '["test", "lint", "scripts", "smoke", "lifecycle"]') }}
+    steps:
+    - uses: actions/checkout@v4
+      with:
+        fetch-depth: 0 # The upgrade tests build the earlier releases.
+    - uses: actions/setup-go@v5
+      with:
+        go-version: stable
+        cache: false
+    - run: .ci/in-debian.sh make stages STAGES="$STAGE"
+      env:
+        STAGE: ${{ matrix.stage }}
+
+  kind:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 180
+    steps:
+    - uses: actions/checkout@v4
+    - uses: actions/setup-go@v5
+      with:
+        go-version: stable
+        cache: false
+    - run: e2e/kind.sh
+
+  macos:
+    runs-on: macos-15
+    steps:
+    - uses: actions/checkout@v4
+    - run: release/macos.sh dist

@@ -1,0 +1,72 @@
+#!/bin/bash
+# Publishes this tree to a registry on loopback with a throwaway key, verifies it, installs it from there in a cluster of its own, and guards a
+# database. It needs root. ARCHS is as for push.sh.
+set -Eeuo pipefail
+cd "$(dirname "$0")/.."
+# shellcheck source=cross.sh
+. release/cross.sh
+release/tools.sh
+e2e/cluster/install.sh docker-registry
+work=$(mktemp -d) registries=() port=$((20000 + $$ % 10000))
+export STATE=$work/cluster CLUSTER=release NET=10.97.0 POD_NET=10.242 SVC_NET=10.94 NODES=1
+trap 'kill "${registries[@]}"; [ ! -d "$STATE" ] || e2e/cluster/down.sh; rm -rf "$work"' EXIT
+trap 'echo "test-publication.sh: line $LINENO failed: $BASH_COMMAND" >&2' ERR
+say() { printf '\n%5d s  %s\n' $SECONDS "$*"; }
+
+printf 'version: 0.1\nlog: {level: error, accesslog: {disabled: true}}\nhttp: {addr: "127.0.0.1:%s"}\nstorage: {filesystem: {rootdirectory: %s}}\n' \
+  $port "$work/storage" > "$work/registry.yaml"
+# serve [COMMAND...] starts a registry on that storage, in the network that the command enters.
+serve() {
+  "$@" docker-registry serve "$work/registry.yaml" > "$work/registry.log" 2>&1 &
+  registries+=($!)
+  "$@" curl -fsS --retry 20 --retry-connrefused --retry-delay 1 "http://127.0.0.1:$port/v2/" > /dev/null 2>&1
+}
+serve
+export REGISTRY=localhost:$port/team KEY=$work/own.key COSIGN_PASSWORD=throwaway
+image=$REGISTRY/stateful-guardian chart=$REGISTRY/charts/stateful-guardian
+for key in own other; do cosign generate-key-pair --output-key-prefix "$work/$key" 2> /dev/null; done
+
+say "publish"
+release/push.sh "$work/dist"
+
+say "the signatures are valid, and only for the key"
+verify() { cosign "$1" --key "$work/dist/cosign.pub" --insecure-ignore-tlog "${@:2}" 2> "$work/error" || { cat "$work/error" >&2; return 1; }; }
+verify verify "$image:$version" > /dev/null
+verify verify "$chart:$version" > /dev/null
+verify verify-attestation --type cyclonedx "$image:$version" | jq -r .payload | base64 -d | jq -e '.predicate.components | any(.name == "rustls")' > /dev/null
+verify verify-blob --bundle "$work/dist/SHA256SUMS.sigstore.json" "$work/dist/SHA256SUMS"
+(cd "$work/dist" && sha256sum --quiet --check SHA256SUMS)
+if cosign verify --key "$work/other.pub" --insecure-ignore-tlog "$image:$version" > /dev/null 2>&1; then false; fi
+
+say "the image has each architecture, and the command, the chart and install.yaml name it by its digest"
+skopeo inspect --raw --tls-verify=false "docker://$image:$version" > "$work/index"
+[ "$(jq -r '[.manifests[].platform.architecture] | join(" ")' "$work/index")" = "${ARCHS:-amd64 arm64}" ]
+pinned=$image:$version@sha256:$(sha256sum < "$work/index" | cut -d ' ' -f 1)
+tar -xzf "$work/dist/stateful-guardian-$version-linux-$host.tar.gz" -C "$work" guardian
+PATH=$work:$PATH
+names_only_it() { [ "$(sed -n 's/^[ -]*image: "\?\([^"]*\).*/\1/p' | sort -u)" = "$pinned" ]; }
+guardian install | names_only_it
+names_only_it < "$work/dist/install.yaml"
+helm template guardian "oci://$chart" --version "$version" --plain-http --namespace stateful-guardian | names_only_it
+
+say "a repetition gives the same image, and another image is refused"
+release/push.sh "$work/dist" > /dev/null 2>&1
+skopeo copy --quiet --dest-tls-verify=false "docker-archive:$work/dist/stateful-guardian-$version-image-$host.tar" \
+  "docker://localhost:$port/taken/stateful-guardian:$version"
+{ REGISTRY=localhost:$port/taken release/push.sh "$work/dist" 2>&1 || true; } | grep 'exists with another digest'
+
+say "a cluster pulls it, and a database is guarded"
+e2e/cluster/up.sh > /dev/null
+# shellcheck source=../e2e/our-cluster.sh
+. e2e/our-cluster.sh
+serve nsenter --net --target "$(cat "$STATE/node-1/pid")"
+e2e/cluster/databases.sh postgres > /dev/null
+guardian install | kubectl apply -f - > /dev/null
+e2e/await-guardian.sh
+kubectl create namespace shop
+kubectl -n shop apply -f examples/postgres-basic/statefulset.yaml
+kubectl -n shop rollout status statefulset postgres --timeout=300s
+guardian guard -n shop postgres --yes
+[ "$(kubectl -n shop get pod postgres-0 -o jsonpath='{.status.initContainerStatuses[0].imageID}')" = "$image@${pinned#*@}" ]
+guardian status -n shop postgres | grep Guarded
+say "passed"
