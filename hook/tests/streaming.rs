@@ -174,6 +174,18 @@ fn a_runner_sends_only_so_much_ahead_of_the_receipts_and_stays_after_the_last_on
 }
 
 #[test]
+fn a_runner_whose_client_is_gone_does_not_wait_for_its_output_to_be_read() {
+    let pod = Pod::new();
+    let request = Request { raw: true, ends_with_client: true, timeout_ms: 3_600_000, ..streamed("r", "cat /dev/zero") };
+    let mut runner = pod.command("run").stdin(Stdio::piped()).spawn().unwrap();
+    runner.stdin.as_mut().unwrap().write_all(&frame(&request).unwrap()).unwrap();
+    let mut output = runner.stdout.take().unwrap();
+    output.read_exact(&mut vec![0; 1_000_000]).unwrap();
+    drop(runner.stdin.take());
+    until("the runner has ended", || runner.try_wait().unwrap().is_some());
+}
+
+#[test]
 fn a_run_that_ends_with_its_client_is_asked_to_clean_up_when_that_is_gone() {
     let pod = Pod::new();
     let text = format!("cd '{}'; trap 'echo > cleaned; exit' TERM; sleep 600 & echo > started; wait", pod.path("").display());

@@ -62,11 +62,11 @@ pub(super) enum Command {
     Base {
         #[command(flatten)]
         target: Target,
-        /// Only if the log has a gap, or this schedule has been due since the last base backup
+        /// Only if the log has a gap, or this schedule has been due at least 12 hours after the last base backup
         #[arg(long, value_name = "SCHEDULE", value_parser = steps::schedule)]
         if_due: Option<String>,
         /// With --if-due: only if the last base backup is a week old, or the records in the log since then are larger than it
-        #[arg(long, env = WEEKLY)]
+        #[arg(long, env = WEEKLY, requires = "if_due")]
         weekly: bool,
         #[command(flatten)]
         rate_limit: RateLimit,

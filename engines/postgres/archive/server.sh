@@ -8,6 +8,8 @@ set -eu
 
 session() { psql -XAtqw -v ON_ERROR_STOP=1 "$@"; }
 
+# The user's statement_timeout must not end the first queries either.
+export PGOPTIONS='-c statement_timeout=0'
 version=$(($(sql 'show server_version_num') / 10000))
 find_server || true
 session -c 'select 1' > /dev/null 2>&1 || export PGHOST=127.0.0.1

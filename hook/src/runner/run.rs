@@ -77,6 +77,8 @@ fn start(home: &Home, env: &Environment, request: &Request, holds: bool, held: O
     // A slow reader has as much time for the end of the output as the command had.
     let deadline = if request.stream { monotonic_ms() + request.timeout_ms } else { 0 };
     let (unsent, outcome) = carry_out(home, env, request, holds);
+    // A container runtime neither reads nor closes the output of a client that is gone.
+    let deadline = if request.ends_with_client && outcome.result == RunResult::Interrupted { 0 } else { deadline };
     let answer = line(&outcome);
     drop(outcome);
     // The process has run, so the client gets the outcome even if it cannot be recorded.

@@ -70,7 +70,7 @@ impl StepFlags {
 
 #[derive(Debug, Default, clap::Args)]
 pub(in crate::cli) struct RateLimit {
-    /// The most bytes per second that a dump or a base backup reads from the database, such as 20Mi (default: no limit)
+    /// The most bytes per second that a dump or a base backup reads from the database, such as 20Mi, and at least 1M (default: no limit)
     #[arg(long, value_name = "QUANTITY", value_parser = rate)]
     rate_limit: Option<NonZeroU64>,
 }

@@ -59,7 +59,7 @@ async fn a_killed_end_fails_the_restore_and_dropped_packets_make_it_use_exec() -
 
             let kill = format!("kubectl exec -n {} receiver -- sh -c 'kill -9 $({RECEIVER})'", ns.name);
             let killed = interrupted(bucket, &restore("receiver"), "log.tar", &kill).await?;
-            assert_fails(&killed, "the connection has ended before the log");
+            assert_fails(&killed, "the connection to receiver has ended during the step `replay`");
             delete(ns, "receiver").await?;
 
             let killed = interrupted(bucket, &restore("sender"), "base.tar", "kill -9 $!").await?;

@@ -20,7 +20,7 @@ use std::time::Duration;
 
 use futures::FutureExt as _;
 use k8s_openapi::api::core::v1::Pod;
-use tokio::io::{self, AsyncReadExt as _, AsyncWriteExt as _, BufReader, DuplexStream};
+use tokio::io::{self, AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _, BufReader, DuplexStream};
 use tokio::net::TcpListener;
 use tokio::time::timeout;
 
@@ -119,7 +119,7 @@ impl<'a, S: Shell> DirectPath<'a, S> {
                 certificate => identity.accept(certificate, &listener).await,
             }
         };
-        let mut connection = tokio::select! {
+        let connection = tokio::select! {
             accepted = timeout(SILENCE, accept) => accepted.map_err(|_| format!("the pod has not connected to {address}"))??,
             _ = &mut has_succeeded => {
                 return Err(match first_line(&mut stderr).await.trim_start_matches("guardian: ") {
@@ -131,14 +131,11 @@ impl<'a, S: Shell> DirectPath<'a, S> {
         let (stdin, input) = io::duplex(BUFFER);
         let has_succeeded = async move {
             let mut input = BufReader::with_capacity(BUFFER, input);
-            // If this fails, the receiver notices that too, and its result has the reason.
-            let send = async {
-                io::copy_buf(&mut input, &mut connection).await?;
-                connection.shutdown().await
-            };
             tokio::select! {
-                has_succeeded = has_succeeded => has_succeeded,
-                never = send.then(|_| pending()) => never,
+                biased;
+                // After a broken connection, the step complains about the files that it lacks, which would mislead the user.
+                sent = send(&mut input, connection) => has_succeeded.await.filter(|_| sent.is_ok()),
+                has_succeeded = &mut has_succeeded => has_succeeded,
             }
         };
         Ok(Upload { stdin, stdout, stderr, has_succeeded: has_succeeded.boxed() })
@@ -163,6 +160,16 @@ impl<S: Shell> Shell for DirectPath<'_, S> {
             self.route.set(Route::Exec);
         }
         self.pod.start(command, has_input).await
+    }
+}
+
+/// Sends all of the input. It also fails if the receiver goes away while there is nothing to send.
+async fn send(input: &mut BufReader<DuplexStream>, connection: impl AsyncRead + AsyncWrite) -> io::Result<()> {
+    let (mut from, mut to) = io::split(connection);
+    tokio::select! {
+        biased;
+        sent = async { io::copy_buf(input, &mut to).await.and(to.shutdown().await) } => sent,
+        _ = from.read_u8() => Err(io::ErrorKind::ConnectionAborted.into()),
     }
 }
 

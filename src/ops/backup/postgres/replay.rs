@@ -222,7 +222,7 @@ impl<R: Repository, S: Shell> Replayer<'_, R, S> {
                 let message = format!("the step `{step}` in {place} has failed: {excerpt}");
                 Err(if output.lines().any(|line| line == UNRESTORABLE) { Unrestorable(message).into() } else { message.into() })
             }
-            None => Err(format!("the connection to {place} has ended during the step `{step}`").into()),
+            None => Err(format!("the connection to {place} has ended during the step `{step}`. Try again").into()),
         }
     }
 
