@@ -4,6 +4,7 @@
 
 mod pod;
 
+use std::cell::RefCell;
 use std::fs;
 use std::io::{BufRead, BufReader, Read, Write};
 use std::process::{Child, Stdio};
@@ -182,7 +183,8 @@ fn a_runner_whose_client_is_gone_does_not_wait_for_its_output_to_be_read() {
     let mut output = runner.stdout.take().unwrap();
     output.read_exact(&mut vec![0; 1_000_000]).unwrap();
     drop(runner.stdin.take());
-    until("the runner has ended", || runner.try_wait().unwrap().is_some());
+    let runner = RefCell::new(runner);
+    until("the runner has ended", || runner.borrow_mut().try_wait().unwrap().is_some());
 }
 
 #[test]

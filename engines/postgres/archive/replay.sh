@@ -76,7 +76,8 @@ prepare() {
   chmod g-s,go-rwx "$stage/data"
 }
 
-unpack() { as_server tar -x -m -f - -C "$stage/data"; }
+# GNU tar would read and write in pieces of 10 KiB, which takes half as much time again. BusyBox ignores the variable.
+unpack() { as_server env TAR_OPTIONS='--blocking-factor=512 --read-full-records' tar -x -m -f - -C "$stage/data"; }
 
 control_value() { LC_ALL=C pg_controldata "$stage/data" | sed -n "s/^$1 setting: *//p"; }
 

@@ -1,5 +1,6 @@
 //! A restore to a moment: what both kinds begin with, and the one into a pod beside the StatefulSet.
 
+use guardian_core::backup::postgres::Recovery;
 use guardian_core::copy::Purpose;
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::{Namespace, Pod};
@@ -52,24 +53,24 @@ impl Request<'_> {
         if cluster.find::<Pod>(namespace, name).await?.is_some() {
             return Err(format!("there is already a pod {name} in {namespace}: choose another name with --to").into());
         }
-        let (target, set) = (self.target().await?, Set::open(cluster, namespace, set).await?);
-        let pod = ReplayPod::plan(&set, Purpose::Restore, (namespace, name), &target.recovery, None).await?;
+        let (recovery, set) = (self.recovery().await?, Set::open(cluster, namespace, set).await?);
+        let pod = ReplayPod::plan(&set, Purpose::Restore, (namespace, name), &recovery, None).await?;
         let restored = interruptible("restore", LONGEST, async |stop| {
-            unless_stopped(stop, pod.create()).await?;
             let (repository, keeps_subscriptions) = (&self.source.repository(stop), self.keeps_subscriptions);
-            let shell = &DirectPath::to(&pod, cluster, namespace);
-            match (Replayer { repository, shell, target: &target, keeps_subscriptions }).restore().await {
+            let (target, created) = tokio::join!(Target::find(repository, recovery), unless_stopped(stop, pod.create()));
+            let (target, shell) = (&created.and(target)?, &DirectPath::to(&pod, cluster, namespace));
+            match (Replayer { repository, shell, target, keeps_subscriptions }).restore().await {
                 Err(error) => Err(pod.explain(error).await),
-                restored => restored,
+                Ok(()) => Ok(target.data()),
             }
         });
         let delete =
             format!("To delete the pod and its volume, run: kubectl delete pod -n {namespace} {name} --ignore-not-found");
-        restored.await.map_err(|error| format!("{error}\n{delete}"))?;
+        let data = restored.await.map_err(|error| format!("{error}\n{delete}"))?;
         let fetch = format!(
             "To fetch a table, run: kubectl exec -n {namespace} {name} -- psql -d DATABASE -c 'copy (table TABLE) to stdout'"
         );
-        Ok(format!("The pod {name} has {}.\n{fetch}\n{delete}", target.data()))
+        Ok(format!("The pod {name} has {data}.\n{fetch}\n{delete}"))
     }
 
     /// Restores onto the volume of the first pod. Returns a sentence about the result.
@@ -77,8 +78,13 @@ impl Request<'_> {
         InPlace { source: self.source, target: &self.target().await?, keeps_subscriptions: self.keeps_subscriptions }.run().await
     }
 
-    /// Refuses a moment that the archive lacks, before anything is created.
     pub(super) async fn target(&self) -> Result<Target, Failure> {
+        let recovery = self.recovery().await?;
+        interruptible("restore", LONGEST, async |stop| Target::find(&self.source.repository(stop), recovery).await).await
+    }
+
+    /// Refuses a moment that the archive lacks, before anything is created.
+    async fn recovery(&self) -> Result<Recovery, Failure> {
         let found = interruptible("restore", LONGEST, async |stop| {
             let (source, repository) = (&self.source, &self.source.repository(stop));
             let (archive, moment) = match self.until {
@@ -93,7 +99,7 @@ impl Request<'_> {
                 }
             };
             let archive = if self.ignores_failed_proofs { archive.without_failed_replays() } else { archive };
-            Target::find(repository, archive.recovery(moment, source.installation)?).await
+            Ok(archive.recovery(moment, source.installation)?)
         });
         found.await
     }
