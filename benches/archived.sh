@@ -1,6 +1,9 @@
 # shellcheck shell=bash
 # Starts a guarded PostgreSQL in the namespace $ns on the cluster of KUBECONFIG, with an empty repository in the folder $work. Benchmarks source it.
-guardian=${GUARDIAN:-guardian} ns=guardian-bench-archive-$$ work=$(mktemp -d)
+ns=guardian-bench-archive-$$ work=$(mktemp -d)
+# A restore copies the program into its pod, so it has to be as small as that of a release.
+guardian=$work/guardian
+strip -o "$guardian" "$(command -v "${GUARDIAN:-guardian}")"
 remove_database() { rm -r "$work"; kubectl delete namespace "$ns" --wait=false > /dev/null; }
 trap remove_database EXIT
 export RESTIC_REPOSITORY=$work/restic RESTIC_PASSWORD=bench RESTIC_CACHE_DIR=$work/cache

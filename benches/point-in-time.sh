@@ -6,7 +6,8 @@
 #
 #   GUARDIAN  the command line tool, a release build
 #   SIZES     sizes of the databases in MB (default: 500 5000)
-#   ROUNDS    runs for each size and tool (default: 5)
+#   ROUNDS    backups for each size and tool (default: 5)
+#   RESTORES  restores of each backup (default: 1)
 #
 # It needs root, restic, GNU time, and Debian's pgbackrest and postgresql-15. It prints a Markdown table with the median and the range.
 # Memory is the peak resident set size of the largest process on this machine. A second table has the median CPU time of each part, and
@@ -70,23 +71,25 @@ measure() {
     awk '{ print $1, $2 / 1024, $3 + $4, $8 - $5, $9 - $6 - ($8 - $5) - $3 - $4, $10 - $7 }' >> "$work/results-$size-$1"
 }
 
-guardian_round() {
-  rm -rf "$RESTIC_REPOSITORY"
+back_up() {
+  rm -rf "$RESTIC_REPOSITORY" "$work/pgbackrest"
   restic init --quiet > /dev/null
   measure guardian-backup "$guardian" backup base -n "$ns" postgres
-  measure guardian-restore "$guardian" restore -n "$ns" postgres --to-time "$(last_moment)" --to restored
-  kubectl -n "$ns" delete pod restored > /dev/null
-}
-
-pgbackrest_round() {
   "${as_postgres[@]}" pgbackrest --stanza=bench stanza-create
   touch "$work/on"
   measure pgBackRest-backup "${as_postgres[@]}" pgbackrest --stanza=bench --type=full backup
   rm "$work/on"
+}
+
+restore() {
+  measure guardian-restore "$guardian" restore -n "$ns" postgres --to-time "$(last_moment)" --to restored
+  kubectl -n "$ns" delete pod restored > /dev/null
+  # Its files are deleted with its volume, which must not slow the other tool down.
+  while kubectl get persistentvolumes -o jsonpath='{.items[*].spec.claimRef.name}' | grep -q restored-data; do sleep 1; done
   measure pgBackRest-restore "${as_postgres[@]}" sh -ec "pgbackrest --stanza=bench --pg1-path=$work/restored --type=immediate \
     --target-action=promote restore; pg_ctl -D $work/restored -o '$server -p 5433' -l $work/log -t 3600 start"
   stop "$work/restored"
-  rm -r "$work/restored" "$work/pgbackrest"
+  rm -r "$work/restored"
 }
 
 # summary NAME COLUMN: the median and the range.
@@ -106,7 +109,10 @@ for size in $sizes; do
   both 'vacuum (freeze, analyze)'
   both checkpoint
   written=$((size - 100))
-  for _ in $(seq "$rounds"); do guardian_round; pgbackrest_round; done
+  for _ in $(seq "$rounds"); do
+    back_up
+    for _ in $(seq "${RESTORES:-1}"); do restore; done
+  done
   for tool in guardian pgBackRest; do
     echo "| $size | $tool | $(summary $tool-backup 1) | $(summary $tool-backup 2) | $(summary $tool-restore 1) | $(summary $tool-restore 2) |"
     for step in backup restore; do
