@@ -59,7 +59,7 @@ say "a cluster pulls it, and a database is guarded"
 e2e/cluster/up.sh > /dev/null
 # shellcheck source=../e2e/our-cluster.sh
 . e2e/our-cluster.sh
-serve nsenter --net --target "$(cat "$STATE/node-1/pid")"
+serve nsenter --net --target "$(cat "$STATE/node-0/pid")"
 e2e/cluster/databases.sh postgres > /dev/null
 guardian install | kubectl apply -f - > /dev/null
 e2e/await-guardian.sh
