@@ -44,7 +44,7 @@ skopeo inspect --raw --tls-verify=false "docker://$image:$version" > "$work/inde
 pinned=$image:$version@sha256:$(sha256sum < "$work/index" | cut -d ' ' -f 1)
 tar -xzf "$work/dist/stateful-guardian-$version-linux-$host.tar.gz" -C "$work" guardian
 PATH=$work:$PATH
-names_only_it() { [ "$(sed -n 's/^[ -]*image: "\?\([^"]*\).*/\1/p' | sort -u)" = "$pinned" ]; }
+names_only_it() { [ "$(grep -o '[^ "]*stateful-guardian:[0-9][^ "]*' | sort -u)" = "$pinned" ]; }
 guardian install | names_only_it
 names_only_it < "$work/dist/install.yaml"
 helm template guardian "oci://$chart" --version "$version" --plain-http --namespace stateful-guardian | names_only_it
