@@ -36,5 +36,19 @@ pub(super) fn set_name(text: &str) -> Result<String, String> {
 /// The name of a container image.
 pub(super) fn image(text: &str) -> Result<String, &'static str> {
     let is_name = !text.is_empty() && text.chars().all(|c| c.is_ascii_alphanumeric() || "/:@._-".contains(c));
-    is_name.then(|| text.to_owned()).ok_or("expected the name of an image, such as busybox:1.37-musl")
+    if !is_name {
+        return Err("expected the name of an image, such as busybox:1.37-musl");
+    }
+    // The API server accepts any digest. Only the kubelet refuses it, and then the pods never start.
+    if text.split_once('@').is_some_and(|(_, digest)| !is_digest(digest)) {
+        return Err("the digest after @ is incomplete or damaged: expected sha256: and 64 hexadecimal digits in lower case");
+    }
+    Ok(text.to_owned())
+}
+
+fn is_digest(text: &str) -> bool {
+    text.split_once(':').is_some_and(|(algorithm, digits)| {
+        matches!((algorithm, digits.len()), ("sha256", 64) | ("sha384", 96) | ("sha512", 128))
+            && digits.chars().all(|digit| matches!(digit, '0'..='9' | 'a'..='f'))
+    })
 }

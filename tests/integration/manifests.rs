@@ -270,3 +270,18 @@ fn install_prints_the_base_with_the_image_and_the_namespace_everywhere() {
     assert_eq!(super::command::guardian(&["install", "--image", "a", "-n", "kube-system"], "").code, Some(2));
     assert_eq!(super::command::guardian(&["install"], "").code, Some(2), "only a published command knows an image");
 }
+
+#[test]
+fn install_refuses_a_digest_that_no_node_can_pull() {
+    let install = |digest: &str| super::command::guardian(&["install", "--image", &format!("example.com/guard:7@{digest}")], "");
+    let digits = "0123456789abcdef".repeat(4);
+    for whole in [format!("sha256:{digits}"), format!("sha512:{digits}{digits}")] {
+        assert_eq!(install(&whole).stdout.matches(&whole).count(), 4, "{whole}");
+    }
+    let damaged = [&digits[..12], &digits[1..], &format!("{digits}0"), &digits.to_uppercase(), &digits.replace('f', "g"), ""];
+    for digest in damaged.map(|digits| format!("sha256:{digits}")).into_iter().chain([digits.clone(), String::new()]) {
+        let refused = install(&digest);
+        assert_eq!((refused.code, refused.stdout.as_str()), (Some(2), ""), "{digest}");
+        assert!(refused.stderr.contains("64 hexadecimal digits"), "{}", refused.stderr);
+    }
+}
