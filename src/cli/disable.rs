@@ -92,8 +92,8 @@ impl Args {
         if sets.is_empty() {
             anstream::println!("no StatefulSet in {namespace} contains anything from the guardian");
         } else if !self.dry_run {
-            let how = format!("`kubectl -n {namespace} delete pod POD` does");
-            say!("Kubernetes does not replace a pod that cannot start, unless podManagementPolicy is Parallel: {how}");
+            let why = "Kubernetes replaces such a pod only if podManagementPolicy is Parallel";
+            say!("Note: if a pod is stuck in its start, delete it with `kubectl -n {namespace} delete pod POD`. {why}.");
         }
         for set in sets {
             if !self.dry_run

@@ -7,7 +7,7 @@ use kube::Api;
 use kube::api::ListParams;
 
 use super::configurations::Configurations;
-use super::result::unread;
+use super::result::{APPLY, unread};
 use crate::ops::cluster::{Cluster, call};
 
 /// This Deployment does not exist if cert-manager creates the certificates, because only one of them may write the caBundle.
@@ -65,7 +65,7 @@ fn without_certs(injected: Option<bool>, subject: String) -> Finding {
 
 fn replicas(deployment: Option<&Deployment>, subject: &str, (installation, name): (&str, &str), without: &str) -> Finding {
     let Some(deployment) = deployment else {
-        let remedy = "install it with `guardian install | kubectl apply -f -`, or name its namespace with --installation";
+        let remedy = format!("if the guardian is in another namespace, name that with --installation. Otherwise, {APPLY}");
         return Finding::error("deployment", subject, format!("it does not exist: {without}"), remedy);
     };
     let wanted = deployment.spec.as_ref().and_then(|spec| spec.replicas).unwrap_or(1);

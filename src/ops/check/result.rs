@@ -6,8 +6,8 @@ use serde::Serialize;
 use crate::ops::failure::Failure;
 
 /// The remedy if the installation lacks a part, as it also does when it is older than this command.
-pub(super) const APPLY: &str =
-    "apply the manifests of this version, with `guardian install | kubectl apply -f -`, Helm or your overlay";
+pub(super) const APPLY: &str = "apply the manifests of this version with Helm, your overlay, or \
+    `guardian install | kubectl apply -f -` (add --image if you build or mirror the image, and --namespace for another namespace)";
 
 /// Result of one check.
 #[derive(Debug, Serialize)]
