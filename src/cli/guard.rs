@@ -104,6 +104,7 @@ pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
                 confirm(&set.cluster, "this restarts the pods", &[], "The pods restart.")?;
             }
             guard::carry_out(&set, &members, report).await?;
+            check_after_restart(&mut members, report).await?;
         }
         if let Some(backups) = &backups {
             backups.carry_out(report).await?;
@@ -151,11 +152,22 @@ async fn check(set: &Set, members: &mut [Member], accepts_loss: bool) -> Result<
         .filter(|check| check.state != State::Ok || check.name == "role")
         .try_for_each(|check| checks::write(&mut out, check))?;
     emptied::refuse(members.iter().map(|member| &member.outlook), accepts_loss)?;
-    let failed: usize = members.iter().map(Member::failures).sum();
+    let failed = members.iter().flat_map(Member::failures).count();
     if failed > 0 && !members.iter().any(|member| guard::has_begun(&member.set)) {
         let instead = "To adapt the policy, write it with `guardian new`, apply it, and run this command again";
         return Err(format!("{} failed, so nothing was changed. {instead}", counted(failed, "check")).into());
     }
+    Ok(())
+}
+
+/// A failed check is only a warning here, because the pods are guarded, and a replica may need longer to copy its data.
+async fn check_after_restart(members: &mut [Member], report: impl FnMut(&str)) -> Result<(), Failure> {
+    let Err(why) = guard::check_after_restart(members, report).await else { return Ok(()) };
+    let mut out = anstream::AutoStream::auto(io::stdout());
+    members.iter().flat_map(Member::failures).try_for_each(|check| checks::write(&mut out, check))?;
+    let commands: Vec<String> =
+        members.iter().map(|Member { set, .. }| format!("guardian check -n {} {}", set.namespace, set.name())).collect();
+    say!("Warning: the checks have not passed since the restart ({why}). Repeat them with: {}", commands.join("; "));
     Ok(())
 }
 

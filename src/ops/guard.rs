@@ -3,6 +3,8 @@
 mod backups;
 mod restart;
 
+use std::time::Duration;
+
 use guardian_core::draft::{self, Objects, Wishes};
 use guardian_core::kubernetes::{self, texts};
 use guardian_core::policy::{self, Policy};
@@ -17,10 +19,14 @@ use super::failure::Failure;
 use super::manifests::is_set;
 use super::new::stored;
 use super::set::Set;
+use super::wait::{Found, Wait};
 use super::{approve, namespace};
 pub(crate) use backups::Backups;
 pub(super) use restart::end as end_restart;
 pub(crate) use restart::{has_begun, is_needed, last_start};
+
+/// How long replicas may take to find their restarted primary. By default, Redis tries the former address for a minute.
+const RECONNECTED: Wait = Wait::within(Duration::from_secs(90)).every(Duration::from_secs(2));
 
 /// One StatefulSet of the database.
 pub(crate) struct Member {
@@ -34,6 +40,8 @@ pub(crate) struct Member {
     pub(crate) left: Vec<String>,
     /// What their restart does to the data.
     pub(crate) outlook: Outlook,
+    /// The messages of the failed checks that say only that a restart loses data. `outlook` decides about those.
+    explained: Vec<String>,
 }
 
 /// The StatefulSets of the database to which this one belongs, with their policies. It changes nothing, and runs nothing in the pods.
@@ -59,7 +67,15 @@ pub(crate) async fn plan(named: &Set) -> Result<Vec<Member>, Failure> {
             )
             .into());
         }
-        members.push(Member { set, policy, manifest, checks: Vec::new(), left: Vec::new(), outlook: Outlook::default() });
+        members.push(Member {
+            set,
+            policy,
+            manifest,
+            checks: Vec::new(),
+            left: Vec::new(),
+            outlook: Outlook::default(),
+            explained: Vec::new(),
+        });
     }
     Ok(members)
 }
@@ -95,16 +111,19 @@ pub(crate) async fn check(named: &Set, members: &mut [Member]) -> Result<(), Fai
         member.left = pods.keys().filter(|ordinal| is_left(**ordinal)).map(|ordinal| names::pod(set.name(), ordinal)).collect();
         member.checks = check::against(set, &member.policy).await?;
         member.outlook = emptied::outlook(set, Some(&member.policy), &around, is_left).await?;
+        if member.outlook.explains_errors {
+            member.explained =
+                member.failures().filter(|check| check.name == "preflight").map(|check| check.message.clone()).collect();
+        }
     }
     members.sort_by_key(|member| (member.policy.group.as_ref().map(|group| group.order), !member.primaries().is_empty()));
     Ok(())
 }
 
 impl Member {
-    /// How many checks have failed, apart from those that say only that a restart loses data.
-    pub(crate) fn failures(&self) -> usize {
-        let is_explained = |check: &Check| check.name == "preflight" && self.outlook.explains_errors;
-        self.checks.iter().filter(|check| check.state == State::Failed && !is_explained(check)).count()
+    /// The checks that have failed, apart from those that say only that a restart loses data.
+    pub(crate) fn failures(&self) -> impl Iterator<Item = &Check> {
+        self.checks.iter().filter(|check| check.state == State::Failed && !self.explained.contains(&check.message))
     }
 
     /// The pods that have said that they are primaries.
@@ -144,6 +163,19 @@ pub(crate) async fn carry_out(named: &Set, members: &[Member], mut report: impl 
         restart::pods(member, &mut report).await?;
     }
     Ok(())
+}
+
+/// Repeats the checks until they pass, because the primary has restarted last, and no hook waits for its replicas to reconnect.
+pub(crate) async fn check_after_restart(members: &mut [Member], mut report: impl FnMut(&str)) -> Result<(), Failure> {
+    let look = async || {
+        for member in members.iter_mut() {
+            member.checks = check::against(&member.set, &member.policy).await?;
+        }
+        let failed = members.iter().flat_map(Member::failures).next();
+        Ok(failed.map_or(Found::Done(()), |check| Found::Pending(format!("{} {}", check.name, check.subject))))
+    };
+    let found = RECONNECTED.poll(|check| report(&format!("waiting for this check to pass again: {check}")), look).await?;
+    found.or_fail(|why| why)
 }
 
 /// The Namespace for a GitOps repository. Without its present labels, applying it could remove them.

@@ -136,3 +136,36 @@ async fn guard_says_which_answer_the_controller_waits_for() -> Outcome {
     })
     .await
 }
+
+/// Guards an application whose preflight fails this many times after the restart, as that of a replica does until it has reconnected.
+async fn guard_with_failing_checks(ns: &Namespace, failures: u32) -> Outcome<Done> {
+    ns.kubectl.apply_objects(&[application("app", 1)]).await?;
+    ns.settled("app").await?;
+    let script = format!(
+        "#!/bin/sh\nif [ -d /guardian ] && echo >> /guardian/checks && [ $(wc -l < /guardian/checks) -le {failures} ]\n\
+         then echo 'error: No primary.'; else echo 'ok: Connected.'; fi\n"
+    );
+    let text = policy_text("app", "hooks: {preStop: {command: ['true']}}\ntasks: {preflight: {script: check.sh}}");
+    ns.kubectl.apply_objects(&[policy("app", &text, &[("check.sh", &script)])]).await?;
+    run(ns, "guard -n NS app --yes").await?.ok()
+}
+
+#[tokio::test]
+async fn guard_waits_until_the_checks_pass_again() -> Outcome {
+    namespace::enabled("guard-waits", async |ns| {
+        let Done { stdout, stderr, .. } = guard_with_failing_checks(ns, 3).await?;
+        assert!(stdout.contains("pass again: preflight app-0") && !stderr.contains("have not passed"), "{stdout}{stderr}");
+        run(ns, "check -n NS app").await?.ok().map(drop)
+    })
+    .await
+}
+
+#[tokio::test]
+async fn guard_warns_of_a_check_that_fails_since_the_restart() -> Outcome {
+    namespace::enabled_within("guard-warns", WITHIN, async |ns| {
+        let Done { stdout, stderr, .. } = guard_with_failing_checks(ns, 1000).await?;
+        assert!(stdout.contains("No primary.") && stderr.contains("have not passed"), "{stdout}{stderr}");
+        Ok(())
+    })
+    .await
+}
