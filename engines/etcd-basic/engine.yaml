@@ -41,6 +41,7 @@ versions:
   corrects: backups work in images without a shell, and name the users, roles and leased keys that they lack
   worksBeside: [1]
 - revision: "0872fba4abaefd30"
+  released: 27141f47d15c4f674d3499a4cc062cc109dac135215051ba4d2b5fb9e07e624e
   corrects: each warning and error of the preflight task names its rule, so that a scan tells risks from what was not checked
   worksBeside: [1, 2]
 with:

@@ -32,6 +32,7 @@ versions:
   corrects: a check of the data before each start; dumps keep row history and the status of events, and loads restore whole accounts and large values
   worksBeside: [1]
 - revision: "958dc7ed39678128"
+  released: ad1b42afd962dfde50376b54dbcb584434e3e318050c458423f01939ccb0555d
   corrects: each warning and error of the preflight task names its rule, so that a scan tells risks from what was not checked
   worksBeside: [1, 2]
 stages:

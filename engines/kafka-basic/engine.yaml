@@ -34,6 +34,7 @@ versions:
 - revision: "72cdac87d95ae92b"
   released: 84078854240d7b82cea58add2e46571129bb3c8128556df5852b9a2103e8c714
 - revision: "69781e0f4401f517"
+  released: 96ca856cff8f4c665e0cd36de0dd70363d87a4eae0ec1087524707115faeabec
   corrects: each warning and error of the preflight task names its rule, so that a scan tells risks from what was not checked
   worksBeside: [1]
 with:

@@ -55,6 +55,7 @@ versions:
   corrects: a check of the data before each start; dumps fail if the login cannot see all databases, and restores cope with validators and init scripts
   worksBeside: [1]
 - revision: "c7a7810e7035fcc1"
+  released: 3bc2748384f4728eacb12d35f540f842615d88dece8794fe1248e75641da40e5
   corrects: reports a database that was created anew, rejected passwords, and the releases that the compatibility version rules out; has the task store-password, and a metric for the expiry of the certificate
   worksBeside: [1, 2]
 with:

@@ -90,6 +90,7 @@ versions:
   corrects: a check of the data before each start; dumps keep row history and the status of events, and loads restore whole accounts and large values
   worksBeside: [1]
 - revision: "4014d3c2626c47df"
+  released: eb5155bf72f4c61ee6b2064526a5617615231b881802ef91c406a3df7e00a19e
   corrects: reports a database that was created anew, rejected passwords, accounts that an upgrade would lock out and a skipped mariadb-upgrade; reloads a renewed certificate; has the task store-password
   worksBeside: [1, 2]
 stages:

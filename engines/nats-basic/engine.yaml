@@ -29,6 +29,7 @@ versions:
 - revision: "0399908a3ae7f806"
   released: a43268ed843d6280a211afa4a590b6c940f4a75828d08e41263470710b5a8970
 - revision: "95c901f640857dc3"
+  released: 3d8ad5a0f4a464b80cd62a9984f703b69ac41aa9397d34d5eb1e830e31532b06
   corrects: each warning and error of the preflight task names its rule, so that a scan tells risks from what was not checked
   worksBeside: [1]
 with:

@@ -32,6 +32,7 @@ versions:
 - revision: "55e2a35d2076ffee"
   released: 1ec50254a6745b0c976d8388848624454bf3bcf091a8da841fbe41de69397cd2
 - revision: "0ec8a66331e982f5"
+  released: c118aebf64d21ace47a92d150b0c9340355100769c7c1b189cdb8a6d52be25a8
   corrects: each warning and error of the preflight task names its rule, so that a scan tells risks from what was not checked
   worksBeside: [1]
 with:

@@ -46,6 +46,7 @@ versions:
 - revision: "1aed2b0f78adefed"
   released: 11885657c27302464e70038bbb3e1a223e2ccf80ca8be7a2a890db947adec493
 - revision: "8b1aef3d1f5ed794"
+  released: 96e7c9cfac2a52ac859c92c82861a9e6a0bd799095f6dd40a370267a6948600c
   corrects: each warning and error of the preflight task names its rule, so that a scan tells risks from what was not checked
   worksBeside: [1]
 with:

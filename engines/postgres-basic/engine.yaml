@@ -77,6 +77,7 @@ versions:
   corrects: a check of the data before each start; dumps that are complete or fail, and loads that never replace data
   worksBeside: [1]
 - revision: "6aa36a58996c1196"
+  released: e7f1783cb06ca47093094e4d73b746c31bd27570c00b0bf7f3aa804825d82af6
   corrects: rejected passwords and changed collations are reported and can be repaired, and a renewed certificate is served without a restart
   worksBeside: [1, 2]
 stages:

@@ -45,6 +45,7 @@ versions:
   corrects: dumps that are complete or fail, loads that never replace data, and faster failovers
   worksBeside: [1, 2]
 - revision: "12950e41b9f0db81"
+  released: 6325e1393ff012cb05428d902fbda38c14df2c93b7d9c2d1cd6fa4f7b09b7e09
   corrects: rejected passwords and changed collations are reported and can be repaired, and a renewed certificate is served without a restart
   worksBeside: [1, 2, 3]
 with:

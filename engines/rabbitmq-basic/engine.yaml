@@ -34,6 +34,7 @@ versions:
   corrects: a drill no longer fails because one attempt to list the messages has kept them
   worksBeside: [1]
 - revision: "2e087628c8c1a095"
+  released: 9edcd0b73140e41ea0f0b3152ccdd1b3c359898c17a14fc17f6deeb11e462f94
   corrects: each warning and error of the preflight task names its rule, so that a scan tells risks from what was not checked
   worksBeside: [1, 2]
 unusable:

@@ -75,6 +75,7 @@ versions:
   corrects: a restore brings back module types and search indexes, Valkey dumps hash fields that expire, and expired keys fail no proof
   worksBeside: [1]
 - revision: "79d4575688751c82"
+  released: 2610523bf67914e052b52ce88febb315f2fa38c3a3dddbfb7575ff7aa8a1b54a
   corrects: a start without the data and a rejected password are reported, an update with a new password finishes, and a renewed certificate is served without a restart
   worksBeside: [1, 2]
 with:

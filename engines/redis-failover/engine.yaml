@@ -35,6 +35,7 @@ versions:
   corrects: a restore brings back module types and search indexes, Valkey dumps hash fields that expire, expired keys fail no proof, and a deleted primary hands over
   worksBeside: [1, 2]
 - revision: "32b4d19912b7efae"
+  released: 734fe2d223735d9f5ac13bccd441672a460c3b530d0f064a8e24dc604c192c80
   corrects: a start without the data and a rejected password are reported, a renewed certificate is served without a restart, and bootstrap and preStop wait for a background save
   worksBeside: [1, 2, 3]
 findsUnreadyPodsSince: 2

@@ -25,6 +25,7 @@ versions:
   corrects: a switchover loses no write with Sentinels behind a Service, a restore brings back module types and search indexes, Valkey dumps hash fields that expire, and expired keys fail no proof
   worksBeside: [1]
 - revision: "cd11e8e4d9628f1c"
+  released: 8db56269b73bf4ab702e5c76fcc137ac2611e3216963c8f5dd2b41605ead15d0
   corrects: a start without the data and a rejected password are reported, and a renewed certificate is served without a restart
   worksBeside: [1, 2]
 with:

@@ -29,6 +29,7 @@ versions:
 - revision: "8aa4f8b89cc98ba3"
   released: 94293f902d3a672e6c54bfd952aa13bff4bf3e25f81efe25029741b7f4f87f3f
 - revision: "5dcb2ae211184912"
+  released: ff951f04e82055c484fc4841482695fbc8c3717a023aa93a5e05aac5295a78b1
   corrects: each warning and error of the preflight task names its rule, so that a scan tells risks from what was not checked
   worksBeside: [1]
 with:
