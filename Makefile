@@ -6,7 +6,7 @@ export PATH := $(cache)/tools/bin:$(PATH)
 
 include e2e/cluster.mk
 
-.PHONY: help build examples fetch fmt lint check stages due scripts dumps histories unit kubectl-tables browser monitoring properties model mutants fuzz fuzz-short rotation upgrade test test-inside test-outside test-all test-vm test-long engines e2e release release-test release-arm64-test publish publish-test demo demo-down tools bench bench-build bench-create bench-stop bench-policies bench-update bench-failover bench-switchover bench-collect bench-dump bench-point-in-time bench-quiet-week bench-backup-load bench-migration bench-fleet bench-instructions bench-instructions-update
+.PHONY: help build listings unpack pack fetch fmt lint check stages due scripts dumps histories unit kubectl-tables browser monitoring properties model mutants fuzz fuzz-short rotation upgrade test test-inside test-outside test-all test-vm test-long engines e2e release release-test release-arm64-test publish publish-test demo demo-down tools bench bench-build bench-create bench-stop bench-policies bench-update bench-failover bench-switchover bench-collect bench-dump bench-point-in-time bench-quiet-week bench-backup-load bench-migration bench-fleet bench-instructions bench-instructions-update
 
 help: ## This list
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  make %-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -18,8 +18,16 @@ build: ## All binaries, for development; the command is target/guardian
 fmt: ## Format the code
 	cargo fmt --all
 
-examples: ## Write examples/*/policy.yaml from the sources in engines/
-	cargo run --quiet --locked --package guardian-generator
+generator = cargo run --quiet --locked --package guardian-generator --
+listings: ## Write the test stages, test modules and the manual's table of the built-in policies in engines/
+	$(generator) listings
+
+unpack: ## Write every version of the built-in policies, and its scripts as a pod gets them, to target/policies
+	rm -rf $(built)/policies
+	$(generator) unpack $(built)/policies
+
+pack: ## At a release: keep the newest version of each built-in policy in engines/*/released
+	$(generator) pack
 
 check: ## What to run before a change lands, in 15 minutes: lints, tests, and on a cluster what the change touches. Debian 12, as root
 	@.ci/run-stages.sh check

@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# `make examples` writes this file from the folders in engines/.
+# `make listings` writes this file from the folders in engines/.
 incidents etcd 300 -
 incidents galera 420 -
 incidents kafka 900 -

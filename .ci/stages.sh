@@ -97,7 +97,7 @@ stage rotation        60 -      'e2e/suite.sh rotation' webhook-certs src/cli/ce
 stage old-upgrades  1500 -      'e2e/suite.sh old-upgrades' e2e/released.sh e2e/tests/alone/upgrade{,_of_backups}.rs \
   "$backups" "$stored"
 
-# The stages of the built-in policies. Each engine.yaml lists its own under `stages`, and `make examples` writes them into engine-stages.sh.
+# The stages of the built-in policies. Each engine.yaml lists its own under `stages`, and `make listings` writes them into engine-stages.sh.
 
 # A basic policy is tested with the images of its full policy, if there is one.
 images_of() { compgen -G "engines/${1%-basic}/tests/image*" | xargs; }

@@ -12,7 +12,8 @@ for incident in ${INCIDENTS:-update evict:primary crash:primary}; do
 done
 
 policy() { # example, strategy
-  if [ "$2" = own ]; then sed '/^    update:/d' "examples/$1/policy.yaml"; else cat "examples/$1/policy.yaml"; fi
+  cat "examples/$1/policy.yaml"
+  [ "$2" != own ] || ! grep -q '^update:' "engines/$1/policy.yaml" || echo '    without: [update]'
 }
 
 row() { printf '%-16s%-10s%-16s%24s%14s\n' "$@"; }

@@ -64,11 +64,12 @@ client() {                                           # name, node, first number,
 would_be_guarded() { k apply --dry-run=server -f "$1" -o yaml | grep guardian-init; }
 first_pod() {
   kubectl create namespace "$prefix-$system" > /dev/null
-  local example=examples/${system/redis/redis-failover} manifest=benches/failover/$system.yaml policy=policy.yaml
-  [ "$system" = "${system%-v1}" ] || example=${example%-v1} policy=../../engines/${example#examples/}/released/1.yaml
+  local example=examples/${system/redis/redis-failover} manifest=benches/failover/$system.yaml version_edit=''
+  [ "$system" = "${system%-v1}" ] || example=${example%-v1} version_edit='/^    from: /s/@.*/@1/'
   if [ -d "$example" ]; then
     "$guardian" enable "$prefix-$system" > /dev/null
-    within 60 sh -c "sed 's/after: 30s/after: 20s/; s/^\( *\)loss: none/&\n\1recovery: 0s/' $example/$policy | kubectl --namespace $prefix-$system apply -f -"
+    within 60 sh -c "sed '$version_edit' $example/policy.yaml | '$guardian' explain --full -f - |
+      sed 's/after: 30s/after: 20s/; s/^\( *\)loss: none/&\n\1recovery: 0s/' | kubectl --namespace $prefix-$system apply -f -"
     manifest=$example/statefulset.yaml
     within 60 would_be_guarded "$manifest"
   fi

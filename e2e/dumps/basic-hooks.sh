@@ -5,7 +5,7 @@ pod_ip=10.99.0.1
 # run_basic POD SCRIPT HOOK [VARIABLE=VALUE...] runs a script of the basic policy, in a pod that has an address besides loopback.
 run_basic() {
   local text interpreter
-  text=$(awk -v name="$2:" '/^  [^ ]/ { is_wanted = $1 == name; next } is_wanted { print substr($0, 5) }' "$here/../../examples/${policies[0]}/policy.yaml")
+  text=$(script_of "${policies[0]}" "$2")
   interpreter=${text%%$'\n'*}
   ip address replace $pod_ip/32 dev lo
   printf '%s\n' '127.0.0.1 localhost' "$pod_ip $1.service.test.svc $1" > image/etc/hosts

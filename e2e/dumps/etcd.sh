@@ -15,10 +15,10 @@ add_busybox() {
   ln -s /shell/busybox image/bin/env
 }
 
-# etcd_task POD TASK takes its options from the variables `replace` and `database`. With `policy_file`, it runs the script of that manifest.
+# etcd_task POD TASK takes its options from the variables `replace` and `database`.
 etcd_task() {
   local text status=0
-  text=$(awk '/^  [^ ]/ { is_wanted = $1 == "backup.sh:"; next } is_wanted { print substr($0, 5) }' "$here/../../${policy_file:-examples/etcd-basic/policy.yaml}")
+  text=$(script_for "$2")
   in_pod "$1" "GUARDIAN_HOOK=tasks.$2" "GUARDIAN_REPLACE=${replace:-}" "GUARDIAN_DATABASE=${database:-}" sh -c "$text" 2> task.stderr || status=$?
   cat task.stderr >> tasks.log
   [ $status = 0 ] || cat task.stderr >&2
@@ -106,7 +106,7 @@ check_inventory() {
 # The released script writes the same bytes, so each version loads the dumps of the other.
 check_released_version() {
   ln -s /shell/busybox image/bin/sh
-  policy_file=engines/etcd-basic/released/1.yaml etcd_task original dump | cmp - saved
+  released original dump | cmp - saved
   rm image/bin/sh
 }
 

@@ -26,13 +26,6 @@ with() {
   return $status
 }
 
-# released POD TASK runs a task of the first released version.
-released() {
-  local script
-  script=$(awk '/^  [^ ]/ { is_wanted = $1 == "backup.sh:"; next } is_wanted { print substr($0, 5) }' "$here/../../engines/mongodb-basic/released/1.yaml")
-  task "$@"
-}
-
 has_warned() { grep -qE "^Warning: .*$1" task.stderr || die "there is no warning '$1' in: $(cat task.stderr)"; }
 
 # pausing BYTES COMMAND... passes its input on, and runs the command after that many bytes.

@@ -67,17 +67,30 @@ in_pod() {
 # serve POD COMMAND... starts a server.
 serve() { in_pod "$@" < /dev/null >> "$1.log" 2>&1 & }
 
-# script_of POLICY [SCRIPT] prints a script of the generated policy, by default backup.sh.
-script_of() { awk -v name="${2:-backup.sh}:" '/^  [^ ]/ { is_wanted = $1 == name; next } is_wanted { print substr($0, 5) }' "$here/../../examples/$1/policy.yaml"; }
+# script_of POLICY SCRIPT prints a script as a pod gets it. POLICY is NAME for the newest version, or NAME@N.
+script_of() { cat "$UNPACKED_POLICIES/$1/$2"; }
 
-# task POD TASK shows the task's standard error only if it fails.
+# script_for TASK prints the script that the first of `policies` runs for a task. `policy_version` selects an earlier version.
+script_for() {
+  local policy=${policies[0]}${policy_version:+@$policy_version}
+  script_of "$policy" "$(script_of "$policy" policy.yaml | sed -n "s/^  $1: {script: \([^,}]*\).*/\1/p")"
+}
+
+task_variables=()
+
+# task POD TASK shows the task's standard error only if it fails. The array `task_variables` adds to its environment.
 task() {
+  local script
+  script=$(script_for "$2")
   local interpreter=${script%%$'\n'*} status=0
-  in_pod "$1" "GUARDIAN_HOOK=tasks.$2" "${interpreter#??}" -c "$script" 2> task.stderr || status=$?
+  in_pod "$1" "GUARDIAN_HOOK=tasks.$2" "${task_variables[@]}" "${interpreter#??}" -c "$script" 2> task.stderr || status=$?
   cat task.stderr >> tasks.log
   [ $status = 0 ] || cat task.stderr >&2
   return $status
 }
+
+# released POD TASK runs a task of the first version of the policy.
+released() { policy_version=1 task "$@"; }
 
 # declines POD succeeds if the pod leaves the dump to another one.
 declines() {

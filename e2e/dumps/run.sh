@@ -33,6 +33,8 @@ if [ -z "${DUMP_TEST_DIRECTORY:-}" ]; then
   [ $# -gt 0 ] || set -- postgres{,-13,-18,-extensions} mariadb mysql mongodb redis redis-6 redis-8 valkey etcd
   work=$(mktemp -d)
   trap 'rm -rf "$work"' EXIT
+  export UNPACKED_POLICIES=$work/policies
+  (cd "$here" && cargo run --quiet --locked --package guardian-generator -- unpack "$UNPACKED_POLICIES")
   for database; do
     unpack_image "$database" "$work/$database/image"
     DUMP_TEST_DIRECTORY=$work/$database timeout -s KILL 900 unshare --net --pid --fork --kill-child --mount-proc "$here/run.sh" "$database"
@@ -59,9 +61,10 @@ if [ "${ONLY:-}" != dumps ] && declare -F hook_checks > /dev/null; then
 fi
 [ "${ONLY:-}" != hooks ] || exit 0
 
-script=$(script_of "${policies[0]}")
-for policy in "${policies[@]}"; do
-  [ "$(script_of "$policy")" = "$script" ] || die "$policy has another backup.sh than ${policies[0]}"
+for file in "$UNPACKED_POLICIES/${policies[0]}"/backup*.sh; do
+  for policy in "${policies[@]}"; do
+    script_of "$policy" "${file##*/}" | cmp - "$file" || die "$policy has another ${file##*/} than ${policies[0]}"
+  done
 done
 
 # digests POD prints what a migration compares.
@@ -89,7 +92,7 @@ fails_with 'Nothing was changed' task restored load < /dev/null
 fails_with 'Nothing was changed' task restored load <<< 'something else'
 task restored load < <(cat saved)
 content restored | diff - expected
-if [ -n "$(script_of "${policies[0]}" compare.sh)" ]; then
+if [ -e "$UNPACKED_POLICIES/${policies[0]}/compare.sh" ]; then
   digests original > expected-digests
   grep -q '^digest.table ' expected-digests || die 'the inventory has no digest of a table'
   digests restored | diff expected-digests -

@@ -5,6 +5,7 @@ use std::fs;
 use std::path::PathBuf;
 
 use guardian_core::names;
+use guardian_core::policy::Engine;
 use serde_json::{Value, json};
 
 use crate::page::root;
@@ -78,4 +79,10 @@ pub fn application(name: &str, replicas: u32) -> Value {
             }],
         },
     })
+}
+
+/// The policy of an example with all its hooks and scripts, as `guardian new --full` writes it. A test can edit this text.
+#[must_use]
+pub fn whole_policy(example: &str) -> &'static str {
+    Engine::find(example).map_or("", Engine::example)
 }

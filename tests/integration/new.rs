@@ -29,7 +29,7 @@ fn the_policy_for_the_set_of_an_example_is_that_of_the_example() {
     for example in examples() {
         let written = guardian(&["new", "--full", "--for", example, "-f", &format!("examples/{example}/statefulset.yaml")], "");
         assert_eq!(written.code, Some(0), "{}", written.stderr);
-        let policy = fs::read_to_string(format!("examples/{example}/policy.yaml")).expect("a policy");
+        let policy = guardian(&["new", "--full", "--for", example], "").stdout;
         let decisions = "#\n# Decide before you apply it:\n\
             # - the cluster needs a PriorityClass stateful-critical, or `priorityClassName` has to go\n";
         let written = written.stdout.replace("redis-sts-policy", "redis-policy").replace(decisions, "");

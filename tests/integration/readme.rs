@@ -21,7 +21,8 @@ fn within(part: &Value, whole: &Value) -> bool {
 
 #[test]
 fn the_policies_on_the_first_pages_are_the_examples() {
-    let map: Value = serde_saphyr::from_str(&read("examples/redis/policy.yaml")).expect("a ConfigMap");
+    let whole = super::command::guardian(&["explain", "--full", "-f", "examples/redis"], "").stdout;
+    let map: Value = serde_saphyr::from_str(&whole).expect("a ConfigMap");
     let example: Value = serde_saphyr::from_str(map["data"]["policy.yaml"].as_str().expect("a text")).expect("a policy");
     for page in ["README.md", "docs/getting-started.md"] {
         let text = read(page);

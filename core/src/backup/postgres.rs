@@ -24,6 +24,7 @@ pub mod keep;
 pub mod placeholder;
 mod recovery;
 pub mod replayable;
+pub mod scripts;
 #[cfg(test)]
 mod tests;
 mod timeline;

@@ -3,15 +3,18 @@
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
-use super::functions::{self, Part};
+use guardian_generator::functions::{self, Part};
+use guardian_generator::shared;
+
 use crate::names::POLICY_KEY;
 
 /// The keys of a policy's ConfigMap as one text. A script has a comment in the place of the functions that it shares.
 #[must_use]
 pub fn condensed(data: &BTreeMap<String, String>) -> String {
+    let data = shared::pasted_into_all(data);
     let scripts = data.iter().filter(|(key, _)| *key != POLICY_KEY).map(|(key, text)| (key, functions::split(text)));
     let scripts: Vec<(&String, Vec<Part<'_>>)> = scripts.collect();
-    let shared = shared(scripts.iter().flat_map(|(_, parts)| parts));
+    let shared = functions::repeated(scripts.iter().flat_map(|(_, parts)| parts));
     let mut out = format!("=== {POLICY_KEY}\n{}", data.get(POLICY_KEY).map_or("", String::as_str));
     if !shared.is_empty() {
         let texts: Vec<&str> = shared.iter().map(|part| part.text.as_str()).collect();
@@ -21,22 +24,6 @@ pub fn condensed(data: &BTreeMap<String, String>) -> String {
         let _ = write!(out, "\n=== {key}\n{}", without(parts, &shared));
     }
     out
-}
-
-/// The functions that occur more than once with the same text. Of those with one name, it is only the first, so that a name is enough to find it.
-fn shared<'p>(parts: impl Iterator<Item = &'p Part<'p>>) -> Vec<&'p Part<'p>> {
-    let functions: Vec<&Part<'_>> = parts.filter(|part| part.function.is_some()).collect();
-    let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
-    for function in &functions {
-        *counts.entry(&function.text).or_default() += 1;
-    }
-    let mut shared: Vec<&Part<'_>> = Vec::new();
-    for function in functions.into_iter().filter(|function| counts.get(function.text.as_str()) > Some(&1)) {
-        if shared.iter().all(|other| other.function != function.function) {
-            shared.push(function);
-        }
-    }
-    shared
 }
 
 /// A script in which one comment names each row of shared functions.
@@ -84,6 +71,7 @@ mod tests {
             let data = engine.data(engine.card.versions.len()).unwrap();
             let text = condensed(data);
             let shown: std::collections::BTreeSet<&str> = text.lines().collect();
+            let data = shared::pasted_into_all(data);
             assert_eq!(data.values().flat_map(|text| text.lines()).find(|line| !shown.contains(line)), None, "{}", engine.name);
         }
     }

@@ -3,8 +3,8 @@
 //! | file | what |
 //! |---|---|
 //! | `engines/NAME/engine.yaml` | its [`Card`] |
-//! | `examples/NAME/policy.yaml` | the newest version of its policy, which is generated from the sources in `engines/NAME` |
-//! | `engines/NAME/released/N.yaml` | each earlier version. A released one never changes: approvals and pod templates depend on its text |
+//! | `engines/NAME/policy.yaml` and `scripts/` | the sources from which it generates the newest version of the policy |
+//! | `engines/NAME/released/N.yaml.gz` | each released version. It never changes: approvals and pod templates depend on its text |
 //! | `examples/NAME/statefulset.yaml` | a StatefulSet for it |
 
 mod card;
@@ -16,7 +16,8 @@ use std::sync::LazyLock;
 
 pub use card::{Card, Kind, Level, Need, Setting, Version};
 pub use description::{DefaultFolder, Description, Durability, Logic, Releases, Signs, WithoutShell};
-use manifest::{Manifest, Outline};
+use guardian_generator::shared::SharedFunctions;
+use manifest::{Manifest, Packed};
 
 use crate::names::POLICY_KEY;
 
@@ -25,10 +26,10 @@ struct Folder {
     name: &'static str,
     card: &'static str,
     set: &'static str,
-    policies: &'static [&'static str],
+    policies: &'static [Packed],
 }
 
-const FOLDERS: &[Folder] = include!(concat!(env!("OUT_DIR"), "/engines.rs"));
+static FOLDERS: &[Folder] = include!(concat!(env!("OUT_DIR"), "/engines.rs"));
 
 /// A database for which the guardian has a policy.
 #[derive(Debug)]
@@ -61,28 +62,29 @@ impl Engine {
     /// The name and version of the policy of which `data` has more than half of the scripts unchanged. Of several, it is the one with
     /// the most, and then the newest.
     pub(super) fn with_scripts_of(data: &BTreeMap<String, String>) -> Option<(&'static str, usize)> {
-        let outline = Outline::of(data);
         let versions =
             Self::all().iter().flat_map(|engine| (1..).zip(&engine.policies).map(|(n, policy)| (engine.name, n, policy)));
-        let matches =
-            versions.filter(|(_, _, policy)| policy.may_be_mostly_in(&outline)).filter_map(|(name, version, policy)| {
-                let scripts = || policy.data().iter().filter(|(key, _)| *key != POLICY_KEY);
-                let same = scripts().filter(|(key, text)| data.get(*key) == Some(text)).count();
-                (same * 2 > scripts().count()).then_some((same, version, name))
-            });
+        let matches = versions.filter(|(_, _, policy)| policy.may_be_mostly_in(data)).filter_map(|(name, version, policy)| {
+            let scripts = || policy.data().iter().filter(|(key, _)| *key != POLICY_KEY);
+            let same = scripts().filter(|(key, text)| data.get(*key) == Some(text)).count();
+            (same * 2 > scripts().count()).then_some((same, version, name))
+        });
         matches.max().map(|(_, version, name)| (name, version))
     }
 
     /// The newest version that has all these scripts, by name and text.
     #[must_use]
     pub fn version_with(&self, scripts: &[(&str, &str)]) -> Option<usize> {
-        let has =
-            |data: &BTreeMap<String, String>| scripts.iter().all(|(name, text)| data.get(*name).is_some_and(|own| own == text));
+        let has = |data: &BTreeMap<String, String>| {
+            let shared = SharedFunctions::of(data).unwrap_or_default();
+            let whole = |name: &str| data.get(name).map(|stored| shared.pieces(stored).collect::<String>());
+            scripts.iter().all(|(name, text)| whole(name).as_deref() == Some(*text))
+        };
         (1..=self.policies.len()).rfind(|version| self.data(*version).is_some_and(has))
     }
 
     fn read(folder: &Folder) -> Option<Self> {
-        let policies = folder.policies.iter().map(|text| Manifest::new(text)).collect();
+        let policies = folder.policies.iter().map(Manifest::new).collect();
         Some(Self { name: folder.name, card: serde_saphyr::from_str(folder.card).ok()?, set: folder.set, policies })
     }
 
@@ -98,10 +100,20 @@ impl Engine {
         format!("{}@{}", self.name, self.policies.len())
     }
 
-    /// The manifest of that.
+    /// The manifest of its newest version with all scripts, for the StatefulSet of its example.
     #[must_use]
-    pub fn example(&self) -> &'static str {
-        self.policies.last().map_or("", |policy| policy.text)
+    pub fn example(&self) -> &str {
+        self.policies.last().map_or("", Manifest::text)
+    }
+
+    /// Whether a version has a script with this name.
+    pub(super) fn has_script(&self, version: usize, name: &str) -> bool {
+        version.checked_sub(1).and_then(|index| self.policies.get(index)).is_some_and(|policy| policy.has_script(name))
+    }
+
+    /// Whether a version has the task `dump`.
+    pub(crate) fn has_dumps(&self, version: usize) -> bool {
+        self.data(version).and_then(|data| data.get(POLICY_KEY)).is_some_and(|policy| policy.contains("\n  dump:"))
     }
 
     /// The `data` of the ConfigMap of a version.

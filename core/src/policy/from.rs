@@ -4,6 +4,8 @@ mod tree;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use guardian_generator::shared::{self, SharedFunctions};
+
 use super::engine::{Engine, Kind, Setting, Version};
 use super::problem::{PolicyError, Problem};
 use super::yaml::nearest;
@@ -36,7 +38,7 @@ impl Origin {
         let engine = Engine::find(self.engine);
         let versions = engine.map(|engine| engine.card.versions.as_slice()).unwrap_or_default();
         // A CronJob keeps its image, and that guardian does not know a newer version.
-        let has_backups = engine.and_then(|engine| engine.data(self.version)).is_some_and(|data| data.contains_key("backup.sh"));
+        let has_backups = engine.is_some_and(|engine| engine.has_dumps(self.version));
         let first =
             if has_backups { ". If it has backups, repeat `guardian backup schedule` before you change `from`" } else { "" };
         let lacks =
@@ -69,16 +71,24 @@ impl WrittenOut {
         let (with, before) = (own.remove("with"), named_scripts(&policy));
         merge(&mut policy, own, true);
         let after = named_scripts(&policy);
+        if has_backup_script_without_use(engine, version, data, &after) {
+            return Err(error(from.place, "from", Problem::SplitBackupScript(format!("{}@{version}", engine.name))));
+        }
         let mut all: Data =
             scripts.iter().filter(|(name, _)| after.contains(*name)).map(|(a, b)| (a.clone(), b.clone())).collect();
         let replaced = before.into_iter().filter(|name| !after.contains(name) || data.contains_key(name)).collect();
         all.extend(data.clone());
         let with = values(engine, with.as_ref())?;
-        for (key, setting) in &engine.card.with {
+        // The parser reports what is wrong with these functions.
+        let shared = SharedFunctions::of(&all).unwrap_or_default();
+        for (key, setting) in engine.card.with.iter().filter(|(key, setting)| setting.is_required() || with.contains_key(*key)) {
             // The first versions of the full policies were released without that, and their digests must not change.
             let for_probes = with.get(key).filter(|_| version > 1 || setting.found);
-            for_probes.into_iter().for_each(|value| give_to_probes(&mut policy, scripts, &setting.variable, value));
-            if give(&mut policy, &all, &setting.variable, with.get(key)) && setting.is_required() && !with.contains_key(key) {
+            for_probes.into_iter().for_each(|value| give_to_probes(&mut policy, scripts, &shared, &setting.variable, value));
+            if give(&mut policy, &all, &shared, &setting.variable, with.get(key))
+                && setting.is_required()
+                && !with.contains_key(key)
+            {
                 let problem = Problem::NoSetting { key: key.clone(), wanted: setting.wanted() };
                 return Err(error(from.place, "with", problem));
             }
@@ -162,6 +172,11 @@ fn engine(from: &Node) -> Result<(&'static Engine, usize, &'static Data), Policy
     })
 }
 
+/// Whether the user's script replaced the built-in backup tasks of earlier versions, and would be ignored in this one.
+fn has_backup_script_without_use(engine: &Engine, version: usize, own: &Data, named: &BTreeSet<String>) -> bool {
+    own.contains_key("backup.sh") && !named.contains("backup.sh") && engine.has_script(version, "backup-dump.sh")
+}
+
 /// Removes the part at a path such as `rules.NAME.until`.
 fn take(node: &mut Node, path: &str) -> Option<Node> {
     match path.split_once('.') {
@@ -230,6 +245,7 @@ fn merge_by_name(list: &mut Node, own: &[Node]) {
 fn named_scripts(node: &Node) -> BTreeSet<String> {
     let of = |(name, part): (&str, &Node)| match part.text() {
         Some(script) if name == "script" => BTreeSet::from([script.to_owned()]),
+        Some(_) if name == "sharedFunctions" => BTreeSet::from([shared::KEY.to_owned()]),
         _ => named_scripts(part),
     };
     node.parts().into_iter().flat_map(of).collect()
@@ -265,12 +281,13 @@ fn values(engine: &Engine, with: Option<&Node>) -> Result<BTreeMap<String, Strin
 }
 
 /// Adds a variable to the `env` of each hook, task, write check and drill that names it, and returns whether there is one. Values never become text of a script.
-fn give(policy: &mut Node, scripts: &Data, variable: &str, value: Option<&String>) -> bool {
+fn give(policy: &mut Node, scripts: &Data, shared: &SharedFunctions<'_>, variable: &str, value: Option<&String>) -> bool {
     fn names(node: &Node, naming: &BTreeSet<&str>, variable: &str) -> bool {
         node.text().is_some_and(|text| text.contains(variable) || naming.contains(text))
             || node.parts().into_iter().any(|(_, part)| names(part, naming, variable))
     }
-    let naming = scripts.iter().filter(|(_, text)| text.contains(variable)).map(|(name, _)| name.as_str()).collect();
+    let names_variable = shared.search(variable);
+    let naming = scripts.iter().filter(|(_, text)| names_variable(text)).map(|(name, _)| name.as_str()).collect();
     let mut is_used = false;
     for section in ["hooks", "tasks", "writes", "identity", "inspect", "drill"] {
         let Some(node) = policy.get_mut(section) else { continue };
@@ -286,12 +303,13 @@ fn give(policy: &mut Node, scripts: &Data, variable: &str, value: Option<&String
 
 /// Adds a variable to `role` and to each metric whose built-in script names it. The user's own commands there do not count: the
 /// digest of a policy that an earlier release has approved must not change.
-fn give_to_probes(policy: &mut Node, built_in: &Data, variable: &str, value: &str) {
+fn give_to_probes(policy: &mut Node, built_in: &Data, shared: &SharedFunctions<'_>, variable: &str, value: &str) {
+    let names_variable = shared.search(variable);
     for section in ["role", "metrics"] {
         let Some(node) = policy.get_mut(section) else { continue };
         for probe in if section == "role" { vec![node] } else { node.parts_mut() } {
             let script = probe.get("script").and_then(Node::text).and_then(|name| built_in.get(name));
-            if script.is_some_and(|text| text.contains(variable)) && !sets(probe, variable) {
+            if script.is_some_and(|text| names_variable(text)) && !sets(probe, variable) {
                 set(probe, variable, value);
             }
         }

@@ -10,7 +10,7 @@
 //! | `limits`, `problem` | limits and defaults, and everything that can be wrong, with the messages |
 //! | `yaml`, `schema`, `written`, `parse` | text to typed document, the types of that document with their JSON Schema, document to [`Policy`] |
 //! | `engine`, `from` | the policies that come with the guardian, and how one that names them is written out |
-//! | `condensed`, `functions` | a policy as a text to read, and the functions of a script |
+//! | `condensed` | a policy as a text to read |
 //! | `newest` | the newest built-in tasks, which a restore runs for every version |
 //! | `approval`, `in_force` | which contents are approved, and which revision of each policy is in force |
 //! | `opt_out` | how a StatefulSet is excluded |
@@ -21,7 +21,6 @@ mod condensed;
 mod drill;
 mod engine;
 mod from;
-mod functions;
 mod hook;
 mod hooks;
 mod in_force;
@@ -100,7 +99,7 @@ pub struct Policy {
     pub digest: String,
     /// The first 16 digits of the digest: enough to distinguish revisions of a policy, and short enough to read.
     pub revision: String,
-    /// Bytes of all keys and values, written out.
+    /// Bytes of all keys and values, written out, and of the shared functions that were pasted into its scripts.
     pub size: usize,
     /// What it is made from, if it says `from`.
     pub origin: Option<Origin>,

@@ -15,6 +15,7 @@ mod volumes;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use guardian_generator::shared::SharedFunctions;
 pub use scalars::duration;
 use serde_saphyr::Location;
 
@@ -69,6 +70,8 @@ fn parse_long(name: &str, data: &BTreeMap<String, String>) -> Result<Policy, Inv
     let document = yaml::read(text)?;
     let mut check = Check {
         data,
+        shared: shared_functions(&document, data)?,
+        pasted_bytes: 0,
         declared: Declared::of(&document),
         errors: Vec::new(),
         doubts: Vec::new(),
@@ -80,6 +83,18 @@ fn parse_long(name: &str, data: &BTreeMap<String, String>) -> Result<Policy, Inv
     if check.errors.is_empty() { Ok(policy) } else { Err(Invalid(check.errors)) }
 }
 
+/// The functions that scripts may include, if the policy has `sharedFunctions`. A release that cannot paste them refuses that key,
+/// and so it never runs a script that lacks its functions.
+fn shared_functions<'d>(
+    document: &Document,
+    data: &'d BTreeMap<String, String>,
+) -> Result<Option<SharedFunctions<'d>>, PolicyError> {
+    let Some(key) = document.shared_functions.as_ref().filter(|key| key.value) else { return Ok(None) };
+    let place = yaml::place(key.referenced);
+    let error = |invalid| PolicyError { place, path: "sharedFunctions".to_owned(), problem: Problem::SharedFunctions(invalid) };
+    SharedFunctions::of(data).map(Some).map_err(error)
+}
+
 /// Bytes of all keys and values.
 fn size(data: &BTreeMap<String, String>) -> usize {
     data.iter().map(|(key, value)| key.len() + value.len()).sum()
@@ -88,6 +103,9 @@ fn size(data: &BTreeMap<String, String>) -> usize {
 /// Checks what the types cannot express. Errors are collected, so that the author sees all of them at once.
 struct Check<'d> {
     data: &'d BTreeMap<String, String>,
+    shared: Option<SharedFunctions<'d>>,
+    /// How much the shared functions have added to the scripts.
+    pasted_bytes: usize,
     declared: Declared,
     errors: Vec<PolicyError>,
     /// See [`Policy::doubts`].
@@ -182,6 +200,7 @@ impl Check<'_> {
             drill: document.drill.map(|drill| Arc::new(self.drill(drill))),
             doubts: Vec::new(),
         };
+        policy.size += self.pasted_bytes;
         self.pod_hooks(&policy.hooks);
         self.around_failover(&policy);
         ready_after.into_iter().for_each(|at| self.ready_after(at, &policy.hooks));

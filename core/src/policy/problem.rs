@@ -3,6 +3,8 @@
 use std::fmt;
 use std::time::Duration;
 
+use guardian_generator::shared;
+
 use super::limits::{MAX_FAILURES, MAX_METRICS, MAX_POLICY_BYTES, MAX_RETRIES, MAX_RULES, MAX_SCRIPT_BYTES, MAX_WAITING_BYTES};
 use crate::names::POLICY_KEY;
 use crate::reason::Start;
@@ -140,6 +142,22 @@ pub enum Problem {
     CarriageReturn(String),
     #[error("the script {} holds {size} bytes, at most {MAX_SCRIPT_BYTES} are allowed: move it into the image", quote(name))]
     ScriptTooLarge { name: String, size: usize },
+    #[error("the script {} includes a shared function: add `sharedFunctions: true` to the policy", quote(.0))]
+    IncludeWithoutSharing(String),
+    #[error(
+        "the script {} includes the function {}: define it in the key {} of this ConfigMap",
+        quote(script),
+        quote(function),
+        shared::KEY
+    )]
+    NoSuchFunction { script: String, function: String },
+    #[error(transparent)]
+    SharedFunctions(shared::Invalid),
+    #[error(
+        "{0} has a script for each backup task, so the key `backup.sh` of this ConfigMap would not run: name it in each task, as in \
+         `tasks: {{dump: {{script: backup.sh}}}}`, or remove it"
+    )]
+    SplitBackupScript(String),
     #[error("write either `script` (a key of this ConfigMap) or `command` (an argument list), not both")]
     TwoPrograms,
     #[error("nothing to run: write `script` (a key of this ConfigMap) or `command` (an argument list)")]

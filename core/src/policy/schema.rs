@@ -49,6 +49,8 @@ pub(super) struct Document {
     pub(super) group: Option<Spanned<Group>>,
     /// Container in which commands run. Default: the first container of the pod template
     pub(super) container: Option<Spanned<String>>,
+    /// If `true`, scripts can [include functions](#shared-functions) from the key `shared-functions.sh`
+    pub(super) shared_functions: Option<Spanned<bool>>,
     /// Safeguards that need no hook, such as a quorum and deletion protection
     pub(super) protect: Option<Protect>,
     /// How the webhook adds the guardian's containers and handlers to the pod template

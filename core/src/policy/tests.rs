@@ -1,8 +1,10 @@
 //! Which policies are valid, and the messages for the others.
 
 mod bad;
+mod built_in;
 mod doubts;
 mod reference;
+mod shared_functions;
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};

@@ -76,10 +76,7 @@ pub(super) fn missing(subject: &Subject<'_>) -> Option<Risk> {
 
 fn has_dumps(subject: &Subject<'_>) -> bool {
     let engine = subject.found.database.engine;
-    engine
-        .data(engine.card.versions.len())
-        .and_then(|data| data.get(names::POLICY_KEY))
-        .is_some_and(|policy| policy.contains("\n  dump:"))
+    engine.has_dumps(engine.card.versions.len())
 }
 
 /// What was found for one database.

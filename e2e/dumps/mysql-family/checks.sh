@@ -12,13 +12,6 @@ with() {
   return $status
 }
 
-# released_task POD TASK runs the script of the first version of the policy.
-released_task() {
-  local script
-  script=$(awk '/^  [^ ]/ { is_wanted = $1 == "backup.sh:"; next } is_wanted { print substr($0, 5) }' "$here/../../engines/mysql-basic/released/1.yaml")
-  in_pod "$1" "GUARDIAN_HOOK=tasks.$2" sh -c "$script" 2> task.stderr || { cat task.stderr >&2; return 1; }
-}
-
 # answers POD QUERY ANSWER
 answers() { [ "$(sql "$1" -e "$2")" = "$3" ]; }
 expect() { answers "$@" || die "$1 should have answered '$3' to: $2, but said: $(sql "$1" -e "$2")"; }
@@ -140,7 +133,7 @@ check_one_database() {
 
 # A released dump has its events between the databases, and lacks row history and the database SYS.
 check_released_dump() {
-  released_task original dump > released
+  released original dump > released
   reset_copy
   fails_with 'truncated' task copy load < <(head -c -45 released)
   expect copy 'select count(*) from information_schema.events' 0
@@ -153,7 +146,7 @@ check_released_dump() {
 
   reset_copy
   sql copy -e 'set global log_bin_trust_function_creators = on'
-  released_task copy load < saved
+  released copy load < saved
   sql copy -e 'set global log_bin_trust_function_creators = off'
   diff <(content copy | grep -E '^(shop|orders|prices)') <(grep -E '^(shop|orders|prices)' expected)
 }
@@ -259,7 +252,7 @@ SQL
   take_inventory copy
   mv copy.objects partial.objects
   sql copy -e "drop view shop.invalid, shop.orphan; drop user root@'10.%'; drop table mysql.own; drop server elsewhere"
-  released_task copy dump > released
+  released copy dump > released
   reset_copy
   task copy load < partial
   take_inventory copy
@@ -290,7 +283,7 @@ check_replica() {
   # The replica asks its source which events are enabled.
   task replica dump > from-replica
   was_silent
-  released_task replica dump > released
+  released replica dump > released
   sql primary -e "set sql_log_bin = 0; alter user root@'%' account lock"
   with GUARDIAN_PRIMARY=127.0.0.1 GUARDIAN_READY_PEERS=127.0.0.1 -- declines replica
   task replica dump > /dev/null

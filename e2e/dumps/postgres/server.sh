@@ -45,17 +45,11 @@ content() {
 
 # task_with VARIABLES POD TASK has a VARIABLE=VALUE on each line of its first argument.
 task_with() (
-  script=${script%%$'\n'*}$'\n'$(sed "s/'/'\\\\''/g; s/.*/export '&'/" <<< "$1")$'\n'$script
+  mapfile -t -O ${#task_variables[@]} task_variables <<< "$1"
   task "${@:2}"
 )
 
 replacing() { task_with GUARDIAN_REPLACE=true "$@"; }
-
-# released POD TASK runs the script of the first policy version.
-released() (
-  script=$(awk '/^  [^ ]/ { is_wanted = $1 == "backup.sh:"; next } is_wanted { print substr($0, 5) }' "$here/../../engines/postgres-basic/released/1.yaml")
-  task "$@"
-)
 
 objects_of() { task "$1" inventory | awk -F '\t' '$1 == "database" { print $1, $2 } $1 == "object"' | sort; }
 expect_silence() { [ ! -s task.stderr ] || die "$1 has printed: $(cat task.stderr)"; }

@@ -13,9 +13,9 @@ with() {
 
 replacing() { with GUARDIAN_REPLACE=true task "$@"; }
 
-# run_script FILE NAME POD HOOK runs a script of a generated policy.
+# run_script POLICY NAME POD HOOK runs a script of a generated policy.
 run_script() {
-  in_pod "$3" "GUARDIAN_HOOK=$4" sh -c "$(awk -v name="$2:" '/^  [^ ]/ { is_wanted = $1 == name; next } is_wanted { print substr($0, 5) }' "$here/../../$1")"
+  in_pod "$3" "GUARDIAN_HOOK=$4" sh -c "$(script_of "$1" "$2")"
 }
 
 equals() { [ "$1" = "$2" ] || die "${FUNCNAME[1]} has expected '$2', but found '$1'"; }
@@ -56,12 +56,12 @@ check_inventory() {
 check_released_versions() {
   install old old-secret
   commands old <<< $'set a 1\nfunction load "#!lua name=old\\nredis.register_function(\'one\', function() return 1 end)"\nselect 2\nrpush b 1 2'
-  run_script engines/redis-basic/released/1.yaml backup.sh old tasks.dump > by-released 2> /dev/null
+  run_script redis-basic@1 backup.sh old tasks.dump > by-released 2> /dev/null
   task old dump > by-newest
   install newest new-secret
   task newest load < by-released
   install released new-secret
-  run_script engines/redis-basic/released/1.yaml backup.sh released tasks.load < by-newest
+  run_script redis-basic@1 backup.sh released tasks.load < by-newest
   for pod in newest released; do
     equals "$(cli $pod <<< $'get a\nfcall one 0\nselect 2\nllen b' | xargs)" '1 1 OK 2'
     stop_pod $pod
@@ -76,7 +76,7 @@ check_replicas_and_hooks() {
   eventually cli primary hset guardian beat 1 replid a offset 2
   fails_with 'is a replica' task follower load < saved
   task primary load < saved &
-  while kill -0 $! 2> /dev/null; do equals "$(run_script examples/redis-failover/policy.yaml role.sh primary role)" 'primary 1'; done
+  while kill -0 $! 2> /dev/null; do equals "$(run_script redis-failover role.sh primary role)" 'primary 1'; done
   wait $!
   is_restored follower
   equals "$(cli follower hgetall guardian | xargs)" 'primary primary epoch 1 beat 1 replid a offset 2'

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use guardian_core::names;
 use guardian_e2e::page::{WITH_REDIS, read, root, typed};
-use guardian_e2e::{Failure, Namespace, Outcome, guardian, guardian_started, namespace, node, shell};
+use guardian_e2e::{Failure, Namespace, Outcome, guardian, guardian_started, namespace, node, shell, whole_policy};
 use k8s_openapi::api::core::v1::Pod;
 use kube::api::ListParams;
 use tokio::io::{AsyncBufReadExt as _, BufReader};
@@ -84,7 +84,7 @@ impl Reader<'_> {
         symlink(root().join("examples"), self.folder.join("examples")).map_err(cannot)?;
         let own = self.folder.join(&self.ns.name);
         fs::create_dir(&own).map_err(cannot)?;
-        let policy = read("examples/redis-failover/policy.yaml")?.replace("redis-policy", SET).replace("    tasks:\n", MORE);
+        let policy = whole_policy("redis-failover").replace("redis-policy", SET).replace("    tasks:\n", MORE);
         let policy = format!("{policy}  nightly.sh: |\n    #!/bin/sh\n    redis-cli save\n");
         let set = read("examples/redis-failover/statefulset.yaml")?.replace("redis-sts", SET);
         fs::write(own.join("redis.yaml"), format!("{policy}---\n{CLIENTS}---\n{set}")).map_err(cannot)?;

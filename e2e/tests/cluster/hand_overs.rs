@@ -1,6 +1,6 @@
 //! A primary hands its role over before its pod is evicted, and once.
 
-use guardian_e2e::{Failure, Outcome, eventually, example, guardian, manifest, namespace, until};
+use guardian_e2e::{Failure, Outcome, eventually, example, guardian, manifest, namespace, until, whole_policy};
 use k8s_openapi::api::core::v1::Pod;
 use serde_json::json;
 
@@ -36,7 +36,7 @@ async fn one_replica_takes_over_although_the_service_of_the_primary_has_not_noti
 #[tokio::test]
 async fn a_replica_whose_pod_is_being_deleted_does_not_take_over() -> Outcome {
     namespace::enabled("hand-over-stops", async |ns| {
-        let policy = manifest("../redis-failover/policy.yaml")?.replace("script: stop.sh", "command: [sleep, '25']");
+        let policy = whole_policy("redis-failover").replace("script: stop.sh", "command: [sleep, '25']");
         assert!(policy.contains("sleep, '25'"), "it stops late");
         ns.kubectl.with_input(&["apply", "-f", "-"], &policy).await?.ok()?;
         ns.kubectl.apply(&example("../redis-failover/statefulset.yaml")).await?;

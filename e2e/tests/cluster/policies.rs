@@ -1,6 +1,6 @@
 //! Policies: which ones are accepted, and what an edit does.
 
-use guardian_e2e::{Outcome, application, example, manifest, namespace, policy, record, uid};
+use guardian_e2e::{Outcome, application, example, manifest, namespace, policy, record, uid, whole_policy};
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{ConfigMap, Pod};
 use serde_json::{Value, json};
@@ -13,7 +13,7 @@ async fn a_bad_policy_is_denied_with_its_place_and_the_earlier_one_stays() -> Ou
         ns.kubectl.apply(&example("policy.yaml")).await?;
         let maps = ns.api::<ConfigMap>();
         let good = maps.get("redis-policy").await?.metadata.resource_version;
-        let text = manifest("policy.yaml")?;
+        let text = whole_policy("redis");
         // Only in `rejoin`, because `join` is alike.
         let rejoin = "      rejoin:\n        script: follow.sh\n        timeout: 10m\n        retries: 3\n";
         let cases = [

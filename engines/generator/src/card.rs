@@ -71,7 +71,7 @@ pub(crate) struct Stages {
     pub(crate) incidents: Option<Stage>,
     /// The drills of the fixtures that behave like charts.
     pub(crate) charts: Option<Stage>,
-    /// The round trips of `backup.sh`, by the name of the server in `e2e/dumps`.
+    /// The round trips of the backup tasks, by the name of the server in `e2e/dumps`.
     pub(crate) dumps: BTreeMap<String, Stage>,
 }
 

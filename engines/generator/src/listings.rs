@@ -2,16 +2,37 @@
 
 use std::fmt::Write as _;
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use crate::card::{Level, Stage};
-use crate::engine::{Engine, Output};
-use crate::error::{Error, read};
+use crate::engine::Engine;
+use crate::error::{Error, read, write};
 
-const GENERATED: &str = "`make examples` writes this file from the folders in engines/.";
+const GENERATED: &str = "`make listings` writes this file from the folders in engines/.";
 
-pub(crate) fn outputs(repository: &Path, engines: &[Engine]) -> Result<Vec<Output>, Error> {
-    let file = |path: &str, text| Output { path: repository.join(path), text };
+/// A generated file, and the text that it must have.
+pub struct Listing {
+    /// The file.
+    pub path: PathBuf,
+    text: String,
+}
+
+impl Listing {
+    /// Writes the file.
+    pub fn write(&self) -> Result<(), Error> {
+        write(&self.path, &self.text)
+    }
+}
+
+/// The files that are missing or differ from the cards.
+pub fn outdated(repository: &Path) -> Result<Vec<Listing>, Error> {
+    let mut listings = all(repository, &Engine::all(repository)?)?;
+    listings.retain(|listing| !fs::read_to_string(&listing.path).is_ok_and(|text| text == listing.text));
+    Ok(listings)
+}
+
+fn all(repository: &Path, engines: &[Engine]) -> Result<Vec<Listing>, Error> {
+    let file = |path: &str, text| Listing { path: repository.join(path), text };
     Ok(vec![
         file(".ci/engine-stages.sh", stages(engines)),
         file("testing/scripts/tests/scripts/engines.rs", script_tests(engines)),
@@ -76,10 +97,10 @@ fn table(engines: &[Engine]) -> String {
 }
 
 /// The page with this text between its two marks.
-fn between_marks(path: &Path, text: &str) -> Result<Output, Error> {
+fn between_marks(path: &Path, text: &str) -> Result<Listing, Error> {
     let (begin, end) = ("<!-- generated: databases -->\n", "<!-- generated: end -->\n");
     let page = read(path)?;
     let parts = page.split_once(begin).and_then(|(before, rest)| Some((before, rest.split_once(end)?.1)));
     let (before, after) = parts.ok_or_else(|| Error::NoMarks(path.to_owned()))?;
-    Ok(Output { path: path.to_owned(), text: format!("{before}{begin}\n{text}\n{end}{after}") })
+    Ok(Listing { path: path.to_owned(), text: format!("{before}{begin}\n{text}\n{end}{after}") })
 }

@@ -40,15 +40,14 @@ fn included_file(line: &str) -> Option<&str> {
 /// The script without the functions that it never names, except in comments and in other such functions.
 pub(crate) fn without_unused_functions(script: &str) -> String {
     let parts = functions::split(script);
+    let (mut unused, mut to_search): (Vec<&Part<'_>>, Vec<&Part<'_>>) = parts.iter().partition(|part| part.function.is_some());
     let mut named = BTreeSet::new();
     let is_kept = |part: &Part<'_>, named: &BTreeSet<&str>| part.function.is_none_or(|name| named.contains(name));
-    loop {
-        let now: BTreeSet<&str> = parts.iter().filter(|part| is_kept(part, &named)).flat_map(|part| words(&part.text)).collect();
-        if now == named {
-            return functions::join(parts.iter().filter(|part| is_kept(part, &named)).map(|part| part.text.as_str()));
-        }
-        named = now;
+    while !to_search.is_empty() {
+        named.extend(to_search.into_iter().flat_map(|part| words(&part.text)));
+        (to_search, unused) = unused.into_iter().partition(|part| is_kept(part, &named));
     }
+    functions::join(parts.iter().filter(|part| is_kept(part, &named)).map(|part| part.text.as_str()))
 }
 
 /// The words of a text that can be calls. The name of a variable is none, where it is read or set.

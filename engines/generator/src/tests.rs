@@ -4,14 +4,45 @@ use std::process::Command;
 
 use tempfile::TempDir;
 
-use crate::engine::{Engine, checksum};
-use crate::{functions, generate, outdated, repository, script};
+use crate::{Engine, functions, listings, manifest, repository, script, shared};
 
 #[test]
-fn the_committed_manifests_are_what_their_sources_give() {
-    let outdated = outdated(&repository()).unwrap_or_else(|error| panic!("{error}"));
-    let paths: Vec<_> = outdated.iter().map(|output| &output.path).collect();
-    assert!(paths.is_empty(), "edit the sources in engines/, and run `make examples`: {paths:?}");
+fn the_committed_listings_are_what_the_cards_give() {
+    let outdated = listings::outdated(&repository()).unwrap_or_else(|error| panic!("{error}"));
+    let paths: Vec<_> = outdated.iter().map(|listing| &listing.path).collect();
+    assert!(paths.is_empty(), "run `make listings`: {paths:?}");
+}
+
+#[test]
+fn each_version_has_its_checksum_and_the_data_that_a_yaml_parser_reads() {
+    #[derive(serde::Deserialize)]
+    struct ConfigMap {
+        data: BTreeMap<String, String>,
+    }
+    for engine in Engine::all(&repository()).unwrap() {
+        for version in 1..=engine.newest() {
+            let text = engine.manifest(version).unwrap_or_else(|error| panic!("{error}"));
+            let parsed: ConfigMap = serde_saphyr::from_str(&text).unwrap();
+            assert!(manifest::data(&text) == parsed.data, "{}@{version}", engine.name);
+        }
+    }
+}
+
+#[test]
+fn a_shared_function_is_stored_once_and_pasting_gives_the_whole_scripts_back() {
+    for engine in Engine::all(&repository()).unwrap() {
+        let data = manifest::data(&engine.manifest(engine.newest()).unwrap());
+        if !data.contains_key(shared::KEY) {
+            continue;
+        }
+        let parts: Vec<_> = data.values().flat_map(|text| functions::split(text)).collect();
+        let repeated: Vec<_> = functions::repeated(parts.iter()).iter().filter_map(|part| part.function).collect();
+        assert_eq!(repeated, [""; 0], "{} shares another function with this name: rename one of them", engine.name);
+        let pasted = shared::pasted_into_all(&data);
+        for (key, whole) in engine.whole_scripts().unwrap() {
+            assert!(pasted[&key] == whole, "{key} of {}", engine.name);
+        }
+    }
 }
 
 /// A repository with one engine, `db`, which has the scripts `start.sh` and `stop.sh`.
@@ -25,18 +56,18 @@ impl Repository {
         }
         repository.set_versions("[{}]");
         repository.write("docs/databases.md", "<!-- generated: databases -->\n<!-- generated: end -->\n");
-        repository.write("engines/db/policy.yaml", "hooks: {}\n");
+        repository.write("engines/db/policy.yaml", "sharedFunctions: true\n");
         repository.write("engines/db/scripts/start.sh", "#!/bin/sh\necho start\n");
         repository.write("engines/db/scripts/stop.sh", "#!/bin/sh\necho stop\n");
         repository
     }
 
-    /// A repository in which version 1 is released. Also returns the released manifest.
-    fn released() -> (Self, String) {
+    /// A repository in which version 1 is released, with these further entries of `versions`. Also returns the released manifest.
+    fn released(further_versions: &str) -> (Self, String) {
         let repository = Self::new();
-        repository.generate().unwrap();
-        let manifest = repository.read("examples/db/policy.yaml");
-        repository.set_versions(&format!("[{{released: '{}'}}]", checksum(&manifest)));
+        let manifest = repository.manifest(1).unwrap();
+        let checksum = repository.engine().pack_newest().unwrap().unwrap();
+        repository.set_versions(&format!("[{{released: '{checksum}'}}, {further_versions}]"));
         (repository, manifest)
     }
 
@@ -56,18 +87,18 @@ impl Repository {
         fs::read_to_string(self.0.path().join(path)).unwrap()
     }
 
-    /// The number of files that were written, or the error's message.
-    fn generate(&self) -> Result<usize, String> {
-        generate(self.0.path()).map(|written| written.len()).map_err(|error| error.to_string())
+    fn engine(&self) -> Engine {
+        Engine::read(self.0.path(), "db").unwrap()
     }
 
-    /// A script as a YAML reader finds it in the newest manifest.
+    fn manifest(&self, version: usize) -> Result<String, String> {
+        self.engine().manifest(version).map_err(|error| error.to_string())
+    }
+
+    /// A script of the newest version, as `make unpack` writes it.
     fn script(&self, key: &str) -> String {
-        #[derive(serde::Deserialize)]
-        struct ConfigMap {
-            data: BTreeMap<String, String>,
-        }
-        serde_saphyr::from_str::<ConfigMap>(&self.read("examples/db/policy.yaml")).unwrap().data[key].clone()
+        self.engine().unpack_into(&self.0.path().join("unpacked")).unwrap();
+        self.read(&format!("unpacked/db/{key}"))
     }
 }
 
@@ -78,7 +109,6 @@ fn scripts_that_include_one_client_file_run_without_it() {
     repository.write("engines/db/scripts/port.sh", "# shellcheck shell=sh\nport=5432");
     repository.write("engines/db/scripts/start.sh", "#!/bin/sh\n. ./client.sh\nsql start\n");
     repository.write("engines/db/scripts/stop.sh", "#!/bin/sh\n. ../scripts/client.sh\nsql stop\n");
-    repository.generate().unwrap();
     assert_eq!(repository.script("start.sh"), "#!/bin/sh\nport=5432\nsql() { echo \"$1 on $port\"; }\nsql start\n");
     let output = Command::new("sh").args(["-c", &repository.script("stop.sh")]).output().unwrap();
     assert_eq!(String::from_utf8_lossy(&output.stdout), "stop on 5432\n");
@@ -89,7 +119,6 @@ fn a_script_keeps_its_text_except_for_the_directives_of_shellcheck() {
     let repository = Repository::new();
     let kept = "#!/bin/sh\n. /etc/profile\n\ncat <<EOF\n\tkey: 'value' # shellcheck \nEOF\n";
     repository.write("engines/db/scripts/start.sh", &format!("{kept}  # shellcheck disable=SC2086\n").replace('\n', "\r\n"));
-    repository.generate().unwrap();
     assert_eq!(repository.script("start.sh"), kept);
 }
 
@@ -97,32 +126,38 @@ fn a_script_keeps_its_text_except_for_the_directives_of_shellcheck() {
 fn an_included_file_that_is_missing_or_includes_itself_is_named() {
     let repository = Repository::new();
     repository.write("engines/db/scripts/start.sh", "#!/bin/sh\n. ./client.sh\n");
-    assert!(repository.generate().unwrap_err().contains("client.sh: No such file"));
+    assert!(repository.manifest(1).unwrap_err().contains("client.sh: No such file"));
     repository.write("engines/db/scripts/client.sh", ". ./start.sh\n");
-    assert!(repository.generate().unwrap_err().contains("start.sh includes itself"));
+    assert!(repository.manifest(1).unwrap_err().contains("start.sh includes itself"));
 }
 
 #[test]
 fn a_change_to_a_released_version_is_refused() {
-    let (repository, released) = Repository::released();
-    assert_eq!(repository.generate(), Ok(0));
+    let (repository, released) = Repository::released("");
+    assert_eq!(repository.manifest(1), Ok(released));
     repository.write("engines/db/scripts/stop.sh", "#!/bin/sh\necho corrected\n");
-    assert!(repository.generate().unwrap_err().starts_with("db@1 is released"));
-    assert_eq!(repository.read("examples/db/policy.yaml"), released);
+    assert!(repository.manifest(1).unwrap_err().starts_with("db@1 is released"));
+    assert_eq!(repository.engine().pack_newest().unwrap(), None);
 }
 
 #[test]
-fn a_new_version_freezes_the_one_before_it() {
-    let (repository, released) = Repository::released();
-    repository.set_versions(&format!("[{{released: '{}'}}, {{}}]", checksum(&released)));
-    for word in ["corrected", "corrected again"] {
-        repository.write("engines/db/scripts/stop.sh", &format!("#!/bin/sh\necho {word}\n"));
-        repository.generate().unwrap();
-        assert_eq!(repository.script("stop.sh"), format!("#!/bin/sh\necho {word}\n"));
-        assert_eq!(repository.read("engines/db/released/1.yaml"), released);
+fn a_new_version_leaves_the_one_before_it_alone() {
+    let (repository, released) = Repository::released("{}");
+    repository.write("engines/db/scripts/stop.sh", "#!/bin/sh\necho corrected\n");
+    assert_eq!(repository.script("stop.sh"), "#!/bin/sh\necho corrected\n");
+    assert_eq!(repository.manifest(1), Ok(released));
+}
+
+#[test]
+fn a_packed_version_that_was_changed_or_cut_is_refused() {
+    for further_versions in ["", "{}"] {
+        let (repository, released) = Repository::released(further_versions);
+        let changed = manifest::pack(&released.replace("stop\n", "halt\n")).unwrap();
+        for packed in [&changed[..], &changed[..40]] {
+            fs::write(repository.0.path().join("engines/db/released/1.yaml.gz"), packed).unwrap();
+            assert!(repository.manifest(1).unwrap_err().contains("1.yaml.gz does not have the text that was released"));
+        }
     }
-    repository.write("engines/db/released/1.yaml", &released.replace("stop\n", "halt\n"));
-    assert!(repository.generate().unwrap_err().contains("1.yaml does not have the text that was released"));
 }
 
 #[test]
@@ -133,7 +168,7 @@ fn a_folder_brings_its_stages_its_tests_and_its_row_in_the_manual() {
     fs::create_dir_all(repository.0.path().join("engines/db/tests/charts")).unwrap();
     repository.write("engines/db/tests/charts/two-sets.yaml", "");
     repository.write("engines/db/tests/scripts.rs", "");
-    repository.generate().unwrap();
+    listings::outdated(repository.0.path()).unwrap().iter().for_each(|listing| listing.write().unwrap());
     for (file, lines) in [
         (".ci/engine-stages.sh", "\ndumps db 5 request db-2\ncharts db 90 -\n"),
         ("testing/scripts/tests/scripts/engines.rs", "engines/db/tests/scripts.rs\"]\nmod db;\n"),

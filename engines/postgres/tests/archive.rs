@@ -5,7 +5,7 @@ use guardian_script_tests::Script;
 const STAGE: &str = "/data/pg/guardian-restore-in-progress";
 
 fn step(name: &str) -> Script {
-    Script::from_text(include_str!("../generated/replay"))
+    Script::from_text(&guardian_script_tests::command("postgres", "replay.sh"))
         .folder("/data/lost+found")
         .stub("postgres", "echo 'postgres (PostgreSQL) 17.2'")
         .stub("pg_ctl", "")

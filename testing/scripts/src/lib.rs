@@ -26,6 +26,6 @@ mod stage;
 
 pub use outcome::Outcome;
 pub use paths::redirect;
-pub use policy::{policies, scripts};
+pub use policy::{command, policies, scripts};
 pub use script::Script;
 pub use shell::syntax_errors;

@@ -1,36 +1,29 @@
-//! Reads the scripts from the policies in `examples/`, and from their earlier versions in `engines/`.
+//! Generates the scripts of the built-in policies from `engines/`, and unpacks those of their earlier versions.
 
 use std::collections::BTreeMap;
-use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
-use std::{env, fs};
 
-#[derive(serde::Deserialize)]
-struct ConfigMap {
-    data: BTreeMap<String, String>,
-}
+use guardian_generator::{Engine, Error, manifest, repository, shared};
 
-/// Cargo sets the variable for each run, so a test program reads the policies of the checkout from which it is started.
-fn repository() -> PathBuf {
-    let package = env::var_os("CARGO_MANIFEST_DIR").unwrap_or_else(|| env!("CARGO_MANIFEST_DIR").into());
-    Path::new(&package).join("../..")
-}
-
-fn released(name: &str, version: &str) -> PathBuf {
-    repository().join(format!("engines/{name}/released/{version}.yaml"))
+fn or_panic<T>(result: Result<T, Error>) -> T {
+    result.unwrap_or_else(|error| panic!("{error}"))
 }
 
 /// Lists every policy: `NAME` for the newest version, and `NAME@N` for each older one.
 pub fn policies() -> Vec<String> {
     let mut found = Vec::new();
-    for folder in fs::read_dir(repository().join("examples")).expect("the folder examples/") {
-        let name = folder.expect("an entry of examples/").file_name().display().to_string();
-        let earlier = (1..).take_while(|version: &u32| released(&name, &version.to_string()).exists());
-        found.extend(earlier.map(|version| format!("{name}@{version}")));
-        found.push(name);
+    for engine in or_panic(Engine::all(&repository())) {
+        found.extend((1..engine.newest()).map(|version| format!("{}@{version}", engine.name)));
+        found.push(engine.name);
     }
     found.sort();
     found
+}
+
+/// Returns one of the scripts that an engine lists under `commands`.
+pub fn command(engine: &str, file: &str) -> String {
+    let engine = or_panic(Engine::read(&repository(), engine));
+    or_panic(engine.commands()).remove(file).expect("a file in `commands`")
 }
 
 /// Returns the scripts of a policy by their names. `NAME` is the newest version, and `NAME@N` pins a version.
@@ -41,10 +34,9 @@ pub fn scripts(policy: &str) -> BTreeMap<String, String> {
 
 fn parse(policy: &str) -> BTreeMap<String, String> {
     let (name, version) = policy.split_once('@').unwrap_or((policy, ""));
-    let pinned = released(name, version);
-    let file = if pinned.exists() { pinned } else { repository().join(format!("examples/{name}/policy.yaml")) };
-    let text = fs::read_to_string(&file).unwrap_or_else(|error| panic!("{}: {error}", file.display()));
-    let mut map: ConfigMap = serde_saphyr::from_str(&text).unwrap_or_else(|error| panic!("{}: {error}", file.display()));
-    map.data.retain(|key, _| key.ends_with(".sh"));
-    map.data
+    let engine = or_panic(Engine::read(&repository(), name));
+    let text = or_panic(engine.manifest(version.parse().unwrap_or(engine.newest())));
+    let mut scripts = shared::pasted_into_all(&manifest::data(&text));
+    scripts.retain(|key, _| key.ends_with(".sh"));
+    scripts
 }

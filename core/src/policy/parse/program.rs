@@ -1,5 +1,6 @@
 //! Programs: what can never run is an error; what can run, but hardly as it is meant, is a doubt.
 
+use guardian_generator::shared::{self, SharedFunctions};
 use guardian_hook::protocol::Program;
 use serde_saphyr::Location;
 
@@ -54,27 +55,48 @@ impl Check<'_> {
     }
 
     fn script(&mut self, path: &str, script: Spanned<String>) -> Program {
-        let (name, at) = (script.value, script.referenced);
-        let text = self.data.get(&name);
-        let problem = match text {
-            Some(_) if name == POLICY_KEY => Some(Problem::PolicyAsScript),
+        let Spanned { value: name, referenced: at } = script;
+        let text = self.whole_script(&name).unwrap_or_else(|problem| {
+            self.error(path, at, problem);
+            String::new()
+        });
+        if let Some(doubt) = doubt_about_script(&name, &text) {
+            self.doubt(path, at, doubt);
+        }
+        Program::Script { text, name }
+    }
+
+    /// The script with this key, as it is sent to a pod.
+    fn whole_script(&mut self, name: &str) -> Result<String, Problem> {
+        let stored = match self.data.get(name) {
+            Some(_) if name == POLICY_KEY => return Err(Problem::PolicyAsScript),
+            Some(stored) => stored,
             // Not a possible key. It may contain a password, so the message does not quote it.
-            None if name.contains(char::is_whitespace) => Some(Problem::InlineScript),
+            None if name.contains(char::is_whitespace) => return Err(Problem::InlineScript),
             None => {
                 let others = self.data.keys().map(String::as_str).filter(|k| *k != POLICY_KEY);
-                Some(Problem::NoSuchScript { script: name.clone(), nearest: yaml::nearest(&name, others) })
+                return Err(Problem::NoSuchScript { script: name.to_owned(), nearest: yaml::nearest(name, others) });
             }
-            Some(text) if text.len() > MAX_SCRIPT_BYTES => Some(Problem::ScriptTooLarge { name: name.clone(), size: text.len() }),
-            Some(text) => shebang(&name, text),
         };
-        match problem {
-            Some(problem) => self.error(path, at, problem),
-            None => {
-                let doubt = text.and_then(|text| doubt_about_script(&name, text));
-                doubt.into_iter().for_each(|doubt| self.doubt(path, at, doubt));
-            }
+        let pieces = pieces(name, stored, self.shared.as_ref())?;
+        let size: usize = pieces.iter().map(|piece| piece.len()).sum();
+        if size > MAX_SCRIPT_BYTES {
+            return Err(Problem::ScriptTooLarge { name: name.to_owned(), size });
         }
-        Program::Script { text: text.cloned().unwrap_or_default(), name }
+        self.pasted_bytes += size.saturating_sub(stored.len());
+        shebang(name, stored).map_or_else(|| Ok(pieces.concat()), Err)
+    }
+}
+
+/// The parts of a stored script, with the shared functions that it includes.
+fn pieces<'s>(name: &str, stored: &'s str, functions: Option<&'s SharedFunctions<'_>>) -> Result<Vec<&'s str>, Problem> {
+    if !stored.contains(shared::INCLUDE) {
+        return Ok(vec![stored]);
+    }
+    let functions = functions.ok_or_else(|| Problem::IncludeWithoutSharing(name.to_owned()))?;
+    match functions.missing_for(stored) {
+        Some(function) => Err(Problem::NoSuchFunction { script: name.to_owned(), function: function.to_owned() }),
+        None => Ok(functions.pieces(stored).collect()),
     }
 }
 

@@ -16,11 +16,11 @@ const END: &str = "<!-- generated: end -->\n";
 
 /// The hooks in the order of the page, each with an example.
 const EXAMPLES: [(&str, &str); HOOKS.len()] = [
-    ("position", "[Galera](../examples/galera/policy.yaml): the recovered sequence number"),
+    ("position", "[Galera](../engines/galera/scripts/position.sh): the recovered sequence number"),
     ("restart", "Galera: `safe_to_bootstrap: 1`"),
-    ("init", "[PostgreSQL](../examples/postgres/policy.yaml): `pg_basebackup`"),
-    ("bootstrap", "[Redis](../examples/redis/policy.yaml): record which pod is the primary"),
-    ("join", "[etcd](../examples/etcd/policy.yaml): `etcdctl member promote`"),
+    ("init", "[PostgreSQL](../engines/postgres/scripts/follow.sh): `pg_basebackup`"),
+    ("bootstrap", "[Redis](../engines/redis/scripts/bootstrap.sh): record which pod is the primary"),
+    ("join", "[etcd](../engines/etcd/scripts/promote.sh): `etcdctl member promote`"),
     ("postMortem", "PostgreSQL: keep the end of the log"),
     ("rejoin", "Redis: `replicaof`"),
     ("reinit", "MySQL: `clone instance`"),
@@ -29,7 +29,7 @@ const EXAMPLES: [(&str, &str); HOOKS.len()] = [
     ("fence", "Galera: check that the cluster has evicted the member"),
     ("failover", "PostgreSQL: `pg_promote()`"),
     ("beforeUpdate", "MariaDB: `innodb_fast_shutdown = 0`"),
-    ("switchover", "[Redis](../examples/redis-failover/policy.yaml): become a replica of another pod"),
+    ("switchover", "[Redis](../engines/redis-failover/scripts/switchover.sh): become a replica of another pod"),
     ("leave", "etcd: `etcdctl member remove`"),
     ("afterLeave", "Kafka: `kafka-cluster.sh unregister`"),
     ("shutdown", "PostgreSQL: `checkpoint`"),

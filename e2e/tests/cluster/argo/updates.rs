@@ -2,7 +2,7 @@
 
 use guardian_core::ledger::Verdict;
 use guardian_e2e::page::read;
-use guardian_e2e::{Failure, Namespace, Outcome, Signal, eventually, namespace, uid};
+use guardian_e2e::{Failure, Namespace, Outcome, Signal, eventually, namespace, uid, whole_policy};
 use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt as _;
 
@@ -22,7 +22,7 @@ with_both_kinds_of_apply!(updates_failovers_and_scale_ins_lose_no_write);
 async fn updates_failovers_and_scale_ins_lose_no_write(apply: Apply) -> Outcome {
     namespace::enabled_within("argo-updates", WITHIN, async |ns| {
         Application::run(ns, apply, async |app| {
-            app.write(POLICY, &read("examples/postgres/policy.yaml")?)?;
+            app.write(POLICY, whole_policy("postgres"))?;
             app.edit(POLICY, GUARDED, WITH_APPROVAL)?;
             app.write(DATABASE, &read("examples/postgres/statefulset.yaml")?)?;
             // Without a CPU request, the primary can starve beside other tests until it is failed over.

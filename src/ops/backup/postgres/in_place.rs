@@ -37,7 +37,7 @@ use crate::ops::runner::Runner;
 use crate::ops::set::Set;
 use crate::ops::wait::{self, Found};
 
-const STARTED: &str = include_str!("../../../../engines/postgres/generated/started");
+const STARTED: &str = guardian_core::backup::postgres::scripts::STARTED;
 /// The annotation of a StatefulSet with the moment to which it was restored.
 const RESTORED_TO: &str = "stateful-guardian.io/restored-to";
 /// How long a volume may take to grow, before the restore is tried on what there is.

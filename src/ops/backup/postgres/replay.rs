@@ -19,7 +19,7 @@ use crate::ops::backup::upload::Upload;
 use crate::ops::failure::Failure;
 use crate::ops::messages::{Excerpt, printable};
 
-const SCRIPT: &str = include_str!("../../../../engines/postgres/generated/replay");
+const SCRIPT: &str = guardian_core::backup::postgres::scripts::REPLAY;
 /// The line with which a step says that it needs no more input.
 const ENDED: &str = "ended";
 /// The line with which a step that fails blames the archive.

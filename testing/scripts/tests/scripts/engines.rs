@@ -1,4 +1,4 @@
-//! `make examples` writes this file from the folders in engines/.
+//! `make listings` writes this file from the folders in engines/.
 
 #[path = "../../../../engines/etcd/tests/scripts.rs"]
 mod etcd;
