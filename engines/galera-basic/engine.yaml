@@ -21,7 +21,10 @@ manifest:
   - scripts/writes.sh
   - scripts/metric.sh
   - scripts/preflight.sh
-  - ../mysql-basic/scripts/backup.sh
+  - ../mysql-basic/scripts/backup-dump.sh
+  - ../mysql-basic/scripts/backup-load.sh
+  - ../mysql-basic/scripts/backup-verify.sh
+  - ../mysql-basic/scripts/backup-inventory.sh
   - scripts/drill.sh
 versions:
 - revision: "df33dd8d81b75073"
@@ -35,5 +38,8 @@ versions:
   released: ad1b42afd962dfde50376b54dbcb584434e3e318050c458423f01939ccb0555d
   corrects: each warning and error of the preflight task names its rule, so that a scan tells risks from what was not checked
   worksBeside: [1, 2]
+- revision: ""
+  corrects: its scripts leave more of the size limits to your own
+  worksBeside: [1, 2, 3]
 stages:
   charts: {seconds: 180}

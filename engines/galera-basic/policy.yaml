@@ -15,10 +15,10 @@ hooks:
   # A state transfer copies all data.
   rejoin: {script: synced.sh, timeout: 12h, firstStart: true}
 tasks:
-  dump: {script: backup.sh, timeout: 12h}
-  load: {script: backup.sh, target: any, timeout: 24h}
-  verify: {script: backup.sh, target: any, timeout: 12h}
-  inventory: {script: backup.sh, target: any, timeout: 10m}
+  dump: {script: backup-dump.sh, timeout: 12h}
+  load: {script: backup-load.sh, target: any, timeout: 24h}
+  verify: {script: backup-verify.sh, target: any, timeout: 12h}
+  inventory: {script: backup-inventory.sh, target: any, timeout: 10m}
   preflight: {script: preflight.sh}
 metrics:
 - name: galera_cluster_size
@@ -35,3 +35,4 @@ drill:
   list: {script: drill.sh}
   members: {script: drill.sh}
   fill: {script: drill.sh}
+sharedFunctions: true

@@ -18,7 +18,10 @@ manifest:
   - scripts/fence.sh
   - scripts/synced.sh
   - scripts/writes.sh
-  - ../mysql-basic/scripts/backup.sh
+  - ../mysql-basic/scripts/backup-dump.sh
+  - ../mysql-basic/scripts/backup-load.sh
+  - ../mysql-basic/scripts/backup-verify.sh
+  - ../mysql-basic/scripts/backup-inventory.sh
   - scripts/drill.sh
 versions:
 - revision: "8bf5c51c099e2143"
@@ -33,6 +36,9 @@ versions:
   released: 236646618731a2b62bc292cd8fa19e9847ddcd5c87e36bc6c908088215bf6bfd
   corrects: dumps keep row history and the status of events, and loads restore whole accounts and large values
   worksBeside: [1, 2]
+- revision: ""
+  corrects: its scripts leave more of the size limits to your own
+  worksBeside: [1, 2, 3]
 with:
   clientService: {variable: CLIENT_SERVICE, is: Service, example: galera-client}
   dataFolder: {variable: DATA_FOLDER, is: Folder, example: /var/lib/mysql/data}

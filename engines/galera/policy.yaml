@@ -33,13 +33,14 @@ hooks:
   preStop:
     command: [sh, -c, "sleep $((GUARDIAN_ORDINAL % 9 * 3))"]
 tasks:
-  dump: {script: backup.sh, timeout: 12h}
-  load: {script: backup.sh, target: any, timeout: 24h}
-  verify: {script: backup.sh, target: any, timeout: 12h}
-  inventory: {script: backup.sh, target: any, timeout: 10m}
+  dump: {script: backup-dump.sh, timeout: 12h}
+  load: {script: backup-load.sh, target: any, timeout: 24h}
+  verify: {script: backup-verify.sh, target: any, timeout: 12h}
+  inventory: {script: backup-inventory.sh, target: any, timeout: 10m}
 drill:
   write: {script: drill.sh}
   session: {script: drill.sh}
   list: {script: drill.sh}
   members: {script: drill.sh}
   fill: {script: drill.sh}
+sharedFunctions: true

@@ -45,7 +45,10 @@ manifest:
   - scripts/inspect.sh
   - scripts/store-password.sh
   - scripts/preflight.sh
-  - scripts/backup.sh
+  - scripts/backup-dump.sh
+  - scripts/backup-load.sh
+  - scripts/backup-verify.sh
+  - scripts/backup-inventory.sh
   - scripts/drill.sh
 versions:
 - revision: "4d932f7e37d7cb00"
@@ -58,6 +61,9 @@ versions:
   released: 3bc2748384f4728eacb12d35f540f842615d88dece8794fe1248e75641da40e5
   corrects: reports a database that was created anew, rejected passwords, and the releases that the compatibility version rules out; has the task store-password, and a metric for the expiry of the certificate
   worksBeside: [1, 2]
+- revision: ""
+  corrects: its scripts leave more of the size limits to your own
+  worksBeside: [1, 2, 3]
 with:
   clientCertificate: {variable: CLIENT_CERTIFICATE_FILE, is: File, found: true, example: /etc/tls/client.pem}
   drillPort: {variable: DRILL_PORT, is: Port, found: true, example: "27017"}

@@ -14,7 +14,10 @@ manifest:
   - scripts/forget.sh
   - scripts/member.sh
   - scripts/writes.sh
-  - ../mongodb-basic/scripts/backup.sh
+  - ../mongodb-basic/scripts/backup-dump.sh
+  - ../mongodb-basic/scripts/backup-load.sh
+  - ../mongodb-basic/scripts/backup-verify.sh
+  - ../mongodb-basic/scripts/backup-inventory.sh
   - scripts/drill.sh
 versions:
 - revision: "73ae29aa15edf1ed"
@@ -28,6 +31,9 @@ versions:
   released: 805ea0989c0660b99122b9dbf72ae9658fbf97e02be331d57167f5f5eb0a8324
   corrects: dumps fail if the login cannot see all databases, and restores cope with validators and init scripts
   worksBeside: [1, 2]
+- revision: ""
+  corrects: its scripts leave more of the size limits to your own
+  worksBeside: [1, 2, 3]
 with:
   dataFolder: {variable: DATA_FOLDER, is: Folder, example: /data/db}
 needs:

@@ -23,13 +23,14 @@ metrics:
   help: "Time of the last write that the member has; the lag is the difference from the primary's"
   script: hello.sh
 tasks:
-  dump: {script: backup.sh, timeout: 12h}
-  load: {script: backup.sh, target: "role:primary", timeout: 24h}
-  verify: {script: backup.sh, target: "role:primary", timeout: 12h}
-  inventory: {script: backup.sh, target: "role:primary", timeout: 10m}
+  dump: {script: backup-dump.sh, timeout: 12h}
+  load: {script: backup-load.sh, target: "role:primary", timeout: 24h}
+  verify: {script: backup-verify.sh, target: "role:primary", timeout: 12h}
+  inventory: {script: backup-inventory.sh, target: "role:primary", timeout: 10m}
 drill:
   # mongosh needs seconds to start, so there is no client that connects for each write.
   session: {script: drill.sh, timeout: 30s}
   list: {script: drill.sh}
   members: {script: drill.sh}
   fill: {script: drill.sh}
+sharedFunctions: true

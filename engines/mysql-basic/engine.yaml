@@ -78,7 +78,9 @@ manifest:
   - scripts/store-password.sh
   - scripts/certificate.sh
   - scripts/preflight.sh
-  - scripts/backup.sh
+  - scripts/backup-dump.sh
+  - scripts/backup-load.sh
+  - scripts/backup-verify.sh
   - scripts/compare.sh
   - scripts/drill.sh
 versions:
@@ -93,6 +95,9 @@ versions:
   released: eb5155bf72f4c61ee6b2064526a5617615231b881802ef91c406a3df7e00a19e
   corrects: reports a database that was created anew, rejected passwords, accounts that an upgrade would lock out and a skipped mariadb-upgrade; reloads a renewed certificate; has the task store-password
   worksBeside: [1, 2]
+- revision: ""
+  corrects: its scripts leave more of the size limits to your own
+  worksBeside: [1, 2, 3]
 stages:
   charts: {seconds: 240}
   dumps:

@@ -17,7 +17,10 @@ manifest:
   - scripts/writes.sh
   - scripts/behind.sh
   - scripts/preflight.sh
-  - ../mysql-basic/scripts/backup.sh
+  - ../mysql-basic/scripts/backup-dump.sh
+  - ../mysql-basic/scripts/backup-load.sh
+  - ../mysql-basic/scripts/backup-verify.sh
+  - ../mysql-basic/scripts/backup-inventory.sh
   - scripts/drill.sh
 versions:
 - revision: "35cac08c24417520"
@@ -32,6 +35,9 @@ versions:
   released: e18e6199677cc4c8cff578ce025b2b7a93c378266f37d22810955ec987e56545
   corrects: dumps keep the status of events and name what they lack, and loads restore whole accounts and large values
   worksBeside: [1, 2]
+- revision: ""
+  corrects: its scripts leave more of the size limits to your own
+  worksBeside: [1, 2, 3]
 with:
   dataFolder: {variable: DATA_FOLDER, is: Folder, example: /var/lib/mysql/data}
 needs:

@@ -20,10 +20,10 @@ hooks:
   leave: {script: group.sh, timeout: 2m, retries: 5}
   preStop: {script: close.sh}
 tasks:
-  dump: {script: backup.sh, timeout: 12h}
-  load: {script: backup.sh, target: "role:primary", timeout: 24h}
-  verify: {script: backup.sh, target: "role:primary", timeout: 12h}
-  inventory: {script: backup.sh, target: "role:primary", timeout: 10m}
+  dump: {script: backup-dump.sh, timeout: 12h}
+  load: {script: backup-load.sh, target: "role:primary", timeout: 24h}
+  verify: {script: backup-verify.sh, target: "role:primary", timeout: 12h}
+  inventory: {script: backup-inventory.sh, target: "role:primary", timeout: 10m}
   preflight: {script: preflight.sh}
 metrics:
 - name: mysql_group_transactions_behind
@@ -36,3 +36,4 @@ drill:
   list: {script: drill.sh}
   members: {script: drill.sh}
   fill: {script: drill.sh}
+sharedFunctions: true

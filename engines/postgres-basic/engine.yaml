@@ -65,7 +65,9 @@ manifest:
   - scripts/store-password.sh
   - scripts/reindex-collations.sh
   - scripts/certificate.sh
-  - scripts/backup.sh
+  - scripts/backup-dump.sh
+  - scripts/backup-load.sh
+  - scripts/backup-verify.sh
   - scripts/compare.sh
   - scripts/drill.sh
 versions:
@@ -80,6 +82,9 @@ versions:
   released: e7f1783cb06ca47093094e4d73b746c31bd27570c00b0bf7f3aa804825d82af6
   corrects: rejected passwords and changed collations are reported and can be repaired, and a renewed certificate is served without a restart
   worksBeside: [1, 2]
+- revision: ""
+  corrects: its scripts leave more of the size limits to your own
+  worksBeside: [1, 2, 3]
 stages:
   charts: {seconds: 180}
   dumps:

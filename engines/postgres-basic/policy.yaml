@@ -19,9 +19,9 @@ hooks:
   # A crash recovery, or a copy of all data by the chart, can take hours.
   rejoin: {script: caught-up.sh, timeout: 12h, firstStart: true}
 tasks:
-  dump: {script: backup.sh, timeout: 12h}
-  load: {script: backup.sh, target: "role:primary", timeout: 24h}
-  verify: {script: backup.sh, target: "role:primary", timeout: 12h}
+  dump: {script: backup-dump.sh, timeout: 12h}
+  load: {script: backup-load.sh, target: "role:primary", timeout: 24h}
+  verify: {script: backup-verify.sh, target: "role:primary", timeout: 12h}
   inventory: {script: compare.sh, target: "role:primary", timeout: 10m}
   preflight: {script: preflight.sh}
   store-password: {script: store-password.sh, target: "role:primary", timeout: 2m}
@@ -62,3 +62,4 @@ drill:
   session: {script: drill.sh}
   list: {script: drill.sh}
   fill: {script: drill.sh}
+sharedFunctions: true

@@ -27,7 +27,9 @@ manifest:
   - ../postgres-basic/scripts/store-password.sh
   - ../postgres-basic/scripts/reindex-collations.sh
   - ../postgres-basic/scripts/certificate.sh
-  - ../postgres-basic/scripts/backup.sh
+  - ../postgres-basic/scripts/backup-dump.sh
+  - ../postgres-basic/scripts/backup-load.sh
+  - ../postgres-basic/scripts/backup-verify.sh
   - ../postgres-basic/scripts/compare.sh
   - scripts/drill.sh
 commands: [archive/server.sh, archive/replay.sh, archive/started.sh]
@@ -48,6 +50,9 @@ versions:
   released: 6325e1393ff012cb05428d902fbda38c14df2c93b7d9c2d1cd6fa4f7b09b7e09
   corrects: rejected passwords and changed collations are reported and can be repaired, and a renewed certificate is served without a restart
   worksBeside: [1, 2, 3]
+- revision: ""
+  corrects: its scripts leave more of the size limits to your own
+  worksBeside: [1, 2, 3, 4]
 with:
   primaryService: {variable: PRIMARY_SERVICE, is: Service, role: primary, example: postgres-primary}
 needs:

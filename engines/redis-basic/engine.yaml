@@ -65,7 +65,10 @@ manifest:
   - scripts/metrics.sh
   - scripts/preflight.sh
   - scripts/inspect.sh
-  - scripts/backup.sh
+  - scripts/backup-dump.sh
+  - scripts/backup-load.sh
+  - scripts/backup-verify.sh
+  - scripts/backup-inventory.sh
   - scripts/drill.sh
 versions:
 - revision: "5cee1e7c431937a6"
@@ -78,6 +81,9 @@ versions:
   released: 2610523bf67914e052b52ce88febb315f2fa38c3a3dddbfb7575ff7aa8a1b54a
   corrects: a start without the data and a rejected password are reported, an update with a new password finishes, and a renewed certificate is served without a restart
   worksBeside: [1, 2]
+- revision: ""
+  corrects: its scripts leave more of the size limits to your own
+  worksBeside: [1, 2, 3]
 with:
   port: {variable: HOOK_PORT, is: Port, example: "6379", found: true}
   user: {variable: HOOK_USER, is: Name, example: default, found: true}

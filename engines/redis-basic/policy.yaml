@@ -30,10 +30,10 @@ hooks:
     script: cluster-failover.sh
     timeout: 10s
 tasks:
-  dump: {script: backup.sh, timeout: 12h}
-  load: {script: backup.sh, target: "role:primary", timeout: 24h}
-  verify: {script: backup.sh, target: "role:primary", timeout: 12h}
-  inventory: {script: backup.sh, target: "role:primary", timeout: 10m}
+  dump: {script: backup-dump.sh, timeout: 12h}
+  load: {script: backup-load.sh, target: "role:primary", timeout: 24h}
+  verify: {script: backup-verify.sh, target: "role:primary", timeout: 12h}
+  inventory: {script: backup-inventory.sh, target: "role:primary", timeout: 10m}
   preflight: {script: preflight.sh}
   reload-certificate: {script: inspect.sh, timeout: 1m, retries: 2}
 metrics:
@@ -76,3 +76,4 @@ drill:
   fill: {script: drill.sh}
   # Redis acknowledges a write before a replica or the disk has it.
   loss: unreplicated
+sharedFunctions: true

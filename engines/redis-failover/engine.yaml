@@ -20,7 +20,10 @@ manifest:
   - scripts/take-over.sh
   - scripts/stop.sh
   - scripts/inspect.sh
-  - ../redis-basic/scripts/backup.sh
+  - ../redis-basic/scripts/backup-dump.sh
+  - ../redis-basic/scripts/backup-load.sh
+  - ../redis-basic/scripts/backup-verify.sh
+  - ../redis-basic/scripts/backup-inventory.sh
   - ../redis/scripts/drill.sh
 versions:
 - revision: "1bd8914867274c83"
@@ -38,6 +41,9 @@ versions:
   released: 734fe2d223735d9f5ac13bccd441672a460c3b530d0f064a8e24dc604c192c80
   corrects: a start without the data and a rejected password are reported, a renewed certificate is served without a restart, and bootstrap and preStop wait for a background save
   worksBeside: [1, 2, 3]
+- revision: ""
+  corrects: its scripts leave more of the size limits to your own
+  worksBeside: [1, 2, 3, 4]
 findsUnreadyPodsSince: 2
 with:
   dataFolder: {variable: DATA_FOLDER, is: Folder, example: /data}

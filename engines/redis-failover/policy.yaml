@@ -70,10 +70,10 @@ hooks:
     after: 30s
     loss: unreplicated
 tasks:
-  dump: {script: backup.sh, timeout: 12h}
-  load: {script: backup.sh, target: "role:primary", timeout: 24h}
-  verify: {script: backup.sh, target: "role:primary", timeout: 12h}
-  inventory: {script: backup.sh, target: "role:primary", timeout: 10m}
+  dump: {script: backup-dump.sh, timeout: 12h}
+  load: {script: backup-load.sh, target: "role:primary", timeout: 24h}
+  verify: {script: backup-verify.sh, target: "role:primary", timeout: 12h}
+  inventory: {script: backup-inventory.sh, target: "role:primary", timeout: 10m}
   preflight: {script: inspect.sh}
   reload-certificate: {script: inspect.sh, timeout: 1m, retries: 2}
 metrics:
@@ -99,3 +99,4 @@ drill:
   session: {script: drill.sh}
   list: {script: drill.sh}
   fill: {script: drill.sh}
+sharedFunctions: true

@@ -15,7 +15,10 @@ manifest:
   - ../redis-basic/scripts/metrics.sh
   - scripts/preflight.sh
   - ../redis-basic/scripts/inspect.sh
-  - ../redis-basic/scripts/backup.sh
+  - ../redis-basic/scripts/backup-dump.sh
+  - ../redis-basic/scripts/backup-load.sh
+  - ../redis-basic/scripts/backup-verify.sh
+  - ../redis-basic/scripts/backup-inventory.sh
   - scripts/drill.sh
 versions:
 - revision: "1ce81198527ac21a"
@@ -28,6 +31,9 @@ versions:
   released: 8db56269b73bf4ab702e5c76fcc137ac2611e3216963c8f5dd2b41605ead15d0
   corrects: a start without the data and a rejected password are reported, and a renewed certificate is served without a restart
   worksBeside: [1, 2]
+- revision: ""
+  corrects: its scripts leave more of the size limits to your own
+  worksBeside: [1, 2, 3]
 with:
   port: {variable: HOOK_PORT, is: Port, example: "6379", found: true}
   user: {variable: HOOK_USER, is: Name, example: default, found: true}

@@ -18,7 +18,10 @@ manifest:
   - scripts/keys.sh
   - scripts/save.sh
   - scripts/preflight.sh
-  - ../redis-basic/scripts/backup.sh
+  - ../redis-basic/scripts/backup-dump.sh
+  - ../redis-basic/scripts/backup-load.sh
+  - ../redis-basic/scripts/backup-verify.sh
+  - ../redis-basic/scripts/backup-inventory.sh
   - scripts/drill.sh
 versions:
 - revision: "5e3cbb2145ee70ca"
@@ -32,6 +35,9 @@ versions:
   released: 459ecfbd29cc29a2f8416e01851aea20b16a969082e1a7e9c8ef8d38d09f5062
   corrects: a restore brings back module types and search indexes, Valkey dumps hash fields that expire, and expired keys fail no proof
   worksBeside: [1, 2]
+- revision: ""
+  corrects: its scripts leave more of the size limits to your own
+  worksBeside: [1, 2, 3]
 findsUnreadyPodsSince: 2
 with:
   dataFolder: {variable: DATA_FOLDER, is: Folder, example: /data}

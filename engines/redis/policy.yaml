@@ -49,10 +49,10 @@ metrics:
   script: keys.sh
   labels: [db]
 tasks:
-  dump: {script: backup.sh, timeout: 12h}
-  load: {script: backup.sh, target: "role:primary", timeout: 24h}
-  verify: {script: backup.sh, target: "role:primary", timeout: 12h}
-  inventory: {script: backup.sh, target: "role:primary", timeout: 10m}
+  dump: {script: backup-dump.sh, timeout: 12h}
+  load: {script: backup-load.sh, target: "role:primary", timeout: 24h}
+  verify: {script: backup-verify.sh, target: "role:primary", timeout: 12h}
+  inventory: {script: backup-inventory.sh, target: "role:primary", timeout: 10m}
   preflight: {script: preflight.sh}
 drill:
   write: {script: drill.sh}
@@ -61,3 +61,4 @@ drill:
   fill: {script: drill.sh}
   # Redis acknowledges a write before a replica has it.
   loss: unreplicated
+sharedFunctions: true

@@ -70,3 +70,18 @@ run_task() {
     *) fail "This script is for the tasks dump, load, verify and inventory, and not for $GUARDIAN_HOOK.";;
   esac
 }
+
+run_dump() {
+  may_replace || require_complete
+  dump
+}
+
+run_load() {
+  load
+  rm "$INCOMPLETE"
+}
+
+run_verify() {
+  require_complete
+  verify
+}

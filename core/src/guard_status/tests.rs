@@ -224,5 +224,5 @@ fn between_two_versions_of_a_built_in_policy_it_is_said_which_hooks_run() {
         "the controller runs the hooks of postgres@3, but the pods still have init and preStop of postgres@1: they change with";
     assert!(moving.state == State::Pending && moving.because().starts_with(said), "{}", moving.because());
     assert_eq!(stored(&moving.after, &from(3)).state, State::Guarded);
-    assert!(stored(&written(4), &from(1)).because().contains("still have init and preStop of postgres@4"));
+    assert!(stored(&written(5), &from(1)).because().contains("still have init and preStop of postgres@5"));
 }

@@ -1,4 +1,4 @@
-# shellcheck shell=bash disable=SC2154 # backup.sh and the files that it includes share variables.
+# shellcheck shell=bash disable=SC2154 # The files of a backup task share variables.
 # The task load. mongosh reads the archive's list of collections, prepares the server, and passes the archive on to mongorestore.
 
 # These files are modules for Node.js. mongosh rewrites the code that it evaluates itself, which would make them too slow.

@@ -1,4 +1,4 @@
-# shellcheck shell=bash disable=SC2154 # backup.sh and the files that it includes share variables.
+# shellcheck shell=bash disable=SC2154 # The files of a backup task share variables.
 # Starts mongosh and the Database Tools. The JavaScript files are pasted between single quotes, so they have none.
 
 CATALOG='

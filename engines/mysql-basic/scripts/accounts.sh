@@ -1,4 +1,4 @@
-# shellcheck shell=sh disable=SC2016,SC2034,SC2154 # The files of backup.sh share their variables, and awk has its own.
+# shellcheck shell=sh disable=SC2016,SC2034,SC2154 # The files of a backup task share their variables, and awk has its own.
 # Prints the accounts and their privileges as SQL. An account that exists where the SQL is loaded keeps its password.
 
 # The installation creates the accounts that are left out here. A further account of root could take precedence over the new one.

@@ -1,4 +1,4 @@
-# shellcheck shell=sh disable=SC2016,SC2034,SC2119,SC2120,SC2154 # The files of backup.sh share their variables.
+# shellcheck shell=sh disable=SC2016,SC2034,SC2119,SC2120,SC2154 # The files of a backup task share their variables.
 # Connects the backup tasks to the server, and tells which of its objects are the user's and whether the login can see them all.
 
 # The server's defaults must not change the result of a query. Each product skips the comments that are meant for the other one.

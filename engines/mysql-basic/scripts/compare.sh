@@ -1,5 +1,5 @@
 #!/bin/sh
-# The task inventory of backup.sh. For a migration, it also prints digests of the data.
+# The task inventory. For a migration, it also prints digests of the data.
 set -eu
 export LC_ALL=C
 . ./client.sh

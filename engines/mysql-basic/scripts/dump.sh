@@ -1,4 +1,4 @@
-# shellcheck shell=sh disable=SC2016,SC2153,SC2154 # The files of backup.sh share their variables.
+# shellcheck shell=sh disable=SC2016,SC2153,SC2154 # The files of a backup task share their variables.
 # The task dump.
 
 require_current_data() {

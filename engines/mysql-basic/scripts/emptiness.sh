@@ -1,4 +1,4 @@
-# shellcheck shell=sh disable=SC2153,SC2154 # The files of backup.sh share their variables.
+# shellcheck shell=sh disable=SC2153,SC2154 # The files of a backup task share their variables.
 # Decides whether `load` may take the place of what the server has, and removes that.
 
 # is_loaded COLUMN prints the condition for a database that this load concerns.

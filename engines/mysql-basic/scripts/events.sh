@@ -1,4 +1,4 @@
-# shellcheck shell=sh disable=SC2016,SC2154 # The files of backup.sh share their variables, and awk has its own.
+# shellcheck shell=sh disable=SC2016,SC2154 # The files of a backup task share their variables, and awk has its own.
 # Dumps scheduled events with their true status. Only the member on which an event was created or altered knows that. On all others, it is
 # "replica side disabled", whether it is enabled or not.
 

@@ -1,4 +1,4 @@
-# shellcheck shell=sh disable=SC2154 # The files of backup.sh share their variables.
+# shellcheck shell=sh disable=SC2154 # The files of a backup task share their variables.
 # The task inventory. It prints no identity, because server_uuid differs between the members and the name of a group comes from the configuration.
 
 # objects DATABASE KIND NAME REST_OF_QUERY prints a query for lines of the inventory.

@@ -1,4 +1,4 @@
-# shellcheck shell=sh disable=SC2153,SC2154 # The files of backup.sh share their variables.
+# shellcheck shell=sh disable=SC2153,SC2154 # The files of a backup task share their variables.
 # The task load. It runs the dump as rewrite.sh passes it on, and then the grants, the views and the events.
 
 LOAD_SESSION="set lock_wait_timeout = 600, foreign_key_checks = 0, time_zone = '+00:00', net_read_timeout = 86400;"

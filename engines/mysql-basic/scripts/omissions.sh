@@ -1,4 +1,4 @@
-# shellcheck shell=sh disable=SC2154 # The files of backup.sh share their variables.
+# shellcheck shell=sh disable=SC2154 # The files of a backup task share their variables.
 # Names what a server has and its dump does not carry.
 
 # warn_each QUERY warns with each sentence that the query returns.

@@ -1,4 +1,4 @@
-# shellcheck shell=sh disable=SC2016,SC2154 # The files of backup.sh share their variables, and awk has its own.
+# shellcheck shell=sh disable=SC2016,SC2154 # The files of a backup task share their variables, and awk has its own.
 # Rewrites a dump for the server that loads it, while it streams. It also reads the dumps of all earlier versions of this script.
 #
 # It prints a first line once it has found something to load, and then the SQL for accounts, tables, rows and stored programs. It holds back

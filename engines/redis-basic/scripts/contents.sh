@@ -1,4 +1,4 @@
-# shellcheck shell=sh disable=SC2034,SC2154 # The files of backup.sh share their variables.
+# shellcheck shell=sh disable=SC2034,SC2154 # The files of a backup task share their variables.
 # Functions that tell what a server contains. They change nothing. CLIENT is `cli` for the real server, or `converter`.
 
 # This set exists while a load is incomplete, and has `all` or the number of the database. Unlike the file $INCOMPLETE, it reaches the
@@ -68,4 +68,29 @@ count_expirations() { echo "$info" | awk -F : '/^expired_(keys|subkeys|fields):/
 have_loaded_keys_expired() {
   [ -e "$LOAD_RECORD" ] && read -r _run keys_in_dump _expirations < "$LOAD_RECORD" &&
     [ "$_run" = "$(field run_id "$info")" ] && [ "$keys_in_dump" -gt 0 ] && [ "$(count_expirations)" -ge "$_expirations" ]
+}
+
+free_kilobytes() { df -Pk "$DATA_FOLDER" | awk 'END { print $4 }'; }
+
+# save_in_background sets `obstacle` if it fails. SAVE would block the server, which could then lose the role of the primary.
+save_in_background() {
+  until began=$(date +%s) && obstacle=$(cli bgsave 2>&1); do
+    case $obstacle in *"in progress"* | *"child process"*) sleep 0.5;; *) return 1;; esac
+  done
+  while state=$(cli info persistence) && [ "$(field rdb_bgsave_in_progress "$state")" = 1 ]; do sleep 0.2; done
+  obstacle='see the log of the server'
+  [ "$(field rdb_last_bgsave_status "$state")" = ok ] && [ "$(field rdb_last_save_time "$state")" -ge "$began" ]
+}
+
+# Waits for the server, and sets `info`, `product` and `version`. It refuses a server that the backup tasks do not support.
+require_supported_server() {
+  wait_for_server < /dev/null
+  if ! info=$(cli info 2>&1); then
+    [ "$GUARDIAN_HOOK" != tasks.load ] || refuse_unknown "INFO has failed ($info)"
+    fail "Redis does not answer INFO: $info"
+  fi
+  product=Valkey version=$(field valkey_version "$info")
+  [ -n "$version" ] || product=Redis version=$(field redis_version "$info")
+  [ "$(field cluster_enabled "$info")" != 1 ] || fail "$GUARDIAN_POD has only one shard of a Redis Cluster. Back that up with guardian snapshot."
+  case $version in [1-6].*) fail "This task needs Redis 7 or newer. Back older versions up with guardian snapshot.";; esac
 }

@@ -1,4 +1,4 @@
-# shellcheck shell=sh disable=SC2016,SC2034,SC2154 # The files of backup.sh share their variables, and the quoted texts are Lua.
+# shellcheck shell=sh disable=SC2016,SC2034,SC2154 # The files of a backup task share their variables, and the quoted texts are Lua.
 # A running server cannot load an RDB file. So a second server without a network, the converter, loads it and writes it to files of
 # commands. It ends before the real server gets them, so the data of the dump is never in memory twice.
 #

@@ -1,4 +1,4 @@
-# shellcheck shell=sh disable=SC2154 # The files of backup.sh share their variables.
+# shellcheck shell=sh disable=SC2154 # The files of a backup task share their variables.
 # The task dump. The server sends an RDB file as it does to a new replica.
 
 # The user of the hooks belongs to the installation, and so does the default user.
@@ -66,18 +66,6 @@ dump_as_replica() {
   tee "$pipes/copy" <&4
   wait $!
   [ "$(tr -d '\0' < "$pipes/end")" = "$expected" ] || fail "$product has ended the transfer of the dump early. Its log has the cause."
-}
-
-free_kilobytes() { df -Pk "$DATA_FOLDER" | awk 'END { print $4 }'; }
-
-# save_in_background sets `obstacle` if it fails. SAVE would block the server, which could then lose the role of the primary.
-save_in_background() {
-  until began=$(date +%s) && obstacle=$(cli bgsave 2>&1); do
-    case $obstacle in *"in progress"* | *"child process"*) sleep 0.5;; *) return 1;; esac
-  done
-  while state=$(cli info persistence) && [ "$(field rdb_bgsave_in_progress "$state")" = 1 ]; do sleep 0.2; done
-  obstacle='see the log of the server'
-  [ "$(field rdb_last_bgsave_status "$state")" = ok ] && [ "$(field rdb_last_save_time "$state")" -ge "$began" ]
 }
 
 # The last resort, because it needs room on the volume. A server whose volume is full refuses writes.

@@ -1,4 +1,4 @@
-# shellcheck shell=sh disable=SC2154 # The files of backup.sh share their variables.
+# shellcheck shell=sh disable=SC2154 # The files of a backup task share their variables.
 # The task load. It sends ordinary commands, so the server stays the primary, and its replicas and its append-only file get the data.
 # It uses neither FLUSHALL nor FLUSHDB, which charts disable, and which would delete the key `guardian`.
 . ./converter.sh

@@ -1,4 +1,4 @@
-# shellcheck shell=sh disable=SC2154 # The files of backup.sh share their variables.
+# shellcheck shell=sh disable=SC2154 # The files of a backup task share their variables.
 # Checks that a dump fits into memory. Beyond the container's limit, the kernel ends the server, and beyond maxmemory, the server evicts keys.
 
 # Prints the bytes that are left below the memory limit of the container, with cgroup v2 or v1. The page cache counts as free.

@@ -1,4 +1,4 @@
-# shellcheck shell=sh disable=SC2016,SC2154 # The files of backup.sh share their variables, and the quoted texts are Lua.
+# shellcheck shell=sh disable=SC2016,SC2154 # The files of a backup task share their variables, and the quoted texts are Lua.
 # Search indexes are not keys, and no command copies them. So `load` creates them again from what the converter tells about them.
 
 # The search module writes its indexes before the first key of an RDB file, and its dictionaries after the last one. This many bytes

@@ -1,4 +1,4 @@
-# shellcheck shell=sh disable=SC2034 # The other parts of backup.sh read the variables.
+# shellcheck shell=sh disable=SC2034 # The other parts of a backup task read the variables.
 # The parts of queries that several tasks have to agree on.
 
 # `load` works in databases whose names begin with WORK. The one with exactly this name exists until a load has succeeded.

@@ -1,4 +1,4 @@
-# shellcheck shell=sh disable=SC2154 # The other parts of backup.sh set the variables.
+# shellcheck shell=sh disable=SC2154 # The other parts of a backup task set the variables.
 # The task dump. The lines that only `load` reads are comments that begin with a random key, so no data can be taken for them:
 #
 #   HEADER postgresql KEY
@@ -109,11 +109,6 @@ amend_extensions() {
     case $line in 'CREATE TABLE '* | 'COPY '* | 'BEGIN;') break;; esac
   done
   cat
-}
-
-# Prints the SQL that ends the restore mode, which also starts the background jobs.
-end_timescaledb_mode() {
-  printf '%s\n' "SELECT format('SELECT %s.timescaledb_post_restore()', extnamespace::regnamespace) FROM pg_extension WHERE extname = 'timescaledb' \\gexec"
 }
 
 # A new pod lacks the directories of tablespaces. The tables of repmgr have the addresses of the original's pods.

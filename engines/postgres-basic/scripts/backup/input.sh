@@ -1,12 +1,5 @@
-# shellcheck shell=sh disable=SC2034,SC2154 # The parts of backup.sh share their variables.
+# shellcheck shell=sh disable=SC2034,SC2154 # The parts of a backup task share their variables.
 # Reads a dump. One without a key is from an earlier policy version: it has the names of the databases, and then the output of pg_dumpall.
-
-# psql prints this word and the ID when it reaches a database.
-LOADING=loading
-
-# listed KIND prints the rest of these lines in the table of contents.
-listed() { printf '%s\n' "$contents" | sed -n "s/^-- $key $1 //p"; }
-has_extension() { listed "extension $1" | grep -q " $2\$"; }
 
 # Unlike other programs, `read` takes no more from a pipe than it needs.
 read_until() {

@@ -1,4 +1,4 @@
-# shellcheck shell=sh disable=SC2154 # The other parts of backup.sh set the variables.
+# shellcheck shell=sh disable=SC2154 # The other parts of a backup task set the variables.
 # The task inventory. It leaves out what a correct restore may name differently: the members of extensions, the constraints and triggers
 # that a partition inherits, and the chunks of TimescaleDB, which its jobs compress and drop.
 

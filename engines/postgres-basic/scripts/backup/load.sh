@@ -1,4 +1,4 @@
-# shellcheck shell=sh disable=SC2034,SC2154 # The parts of backup.sh share their variables.
+# shellcheck shell=sh disable=SC2034,SC2154 # The parts of a backup task share their variables.
 # The task load. Each database is loaded under another name, and gets its own when the whole dump has arrived. So an application can
 # neither see a part of the data nor disturb the load. Until the former databases are dropped, a failure undoes all changes.
 

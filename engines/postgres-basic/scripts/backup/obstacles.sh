@@ -1,4 +1,4 @@
-# shellcheck shell=sh disable=SC2154 # The other parts of backup.sh set the variables.
+# shellcheck shell=sh disable=SC2154 # The other parts of a backup task set the variables.
 # The checks that precede a load. They change nothing.
 
 FIND_DATA="set lock_timeout = '30s';

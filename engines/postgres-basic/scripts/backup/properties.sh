@@ -1,4 +1,4 @@
-# shellcheck shell=sh disable=SC2034 # The other parts of backup.sh read the variables.
+# shellcheck shell=sh disable=SC2034 # The other parts of a backup task read the variables.
 # Queries that print the SQL for a database itself. What pg_dump --create writes would tie the content to the name of the database.
 
 # The options of CREATE DATABASE, for a row d of pg_database. The columns for the locale differ between the versions.

@@ -1,4 +1,4 @@
-# shellcheck shell=sh disable=SC2154 # The other parts of backup.sh set the variables.
+# shellcheck shell=sh disable=SC2154 # The other parts of a backup task set the variables.
 # Restores the roles in one transaction. Roles that exist keep their passwords, and the role of the hooks also its attributes. A load of
 # one database only adds the missing roles that it needs.
 

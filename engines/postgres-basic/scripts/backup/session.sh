@@ -1,4 +1,4 @@
-# shellcheck shell=sh disable=SC2034 # The other parts of backup.sh read the variables.
+# shellcheck shell=sh disable=SC2034 # The other parts of a backup task read the variables.
 # The sessions of the backup tasks. The name of a database can have any characters, so these scripts pass it around as an ID: its bytes
 # in hexadecimal digits.
 export LC_ALL=C PGCLIENTENCODING=SQL_ASCII PGAPPNAME=stateful-guardian

@@ -1,4 +1,4 @@
-# shellcheck shell=sh disable=SC2154 # The other parts of backup.sh set the variables.
+# shellcheck shell=sh disable=SC2154 # The other parts of a backup task set the variables.
 # The task verify.
 
 # The cast makes the server read each value, also those that are stored outside their row.

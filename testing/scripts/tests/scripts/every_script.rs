@@ -1,5 +1,7 @@
 //! Checks that apply to each script of each version of each policy.
 
+use std::collections::BTreeSet;
+
 use guardian_script_tests::{policies, redirect, scripts, syntax_errors};
 
 fn every_script() -> Vec<(String, String)> {
@@ -16,11 +18,11 @@ fn has_valid_syntax_under_its_shells() {
     }
 }
 
-/// This harness never runs `backup.sh` or `compare.sh`. The tests in `e2e/dumps` run them with real servers, in a root file system of their own.
+/// This harness never runs the scripts of the backup tasks. The tests in `e2e/dumps` run them with real servers, in a root file system of their own.
 #[test]
 fn names_only_absolute_paths_that_the_harness_redirects() {
     for (name, text) in
-        every_script().into_iter().filter(|(name, _)| !name.ends_with("backup.sh") && !name.ends_with("compare.sh"))
+        every_script().into_iter().filter(|(name, _)| !name.contains(": backup") && !name.ends_with("compare.sh"))
     {
         let redirected = redirect(&text, "/pod");
         assert!(!redirected.lines().any(|line| line.contains("/dev/tcp/") && !line.trim_start().starts_with('#')), "{name}");
@@ -38,4 +40,29 @@ fn no_program_for_mongosh_returns_a_call_from_a_try_block() {
             assert_eq!(returned.find(|value| value.ends_with(')') && *value != "transfer()"), None, "{name}");
         }
     }
+}
+
+/// Each backup task includes only the files that it needs. A file that it lacks would show only when a rare branch runs.
+#[test]
+fn a_backup_task_defines_each_function_and_constant_of_the_other_tasks_that_it_uses() {
+    let is_in_name = |c: char| c.is_ascii_alphanumeric() || c == '_';
+    let mut lacking = BTreeSet::new();
+    for policy in policies().into_iter().filter(|policy| !policy.contains('@')) {
+        let mut tasks = scripts(&policy);
+        tasks.retain(|name, _| name.starts_with("backup-") || name == "compare.sh");
+        let lines = || tasks.values().flat_map(|text| text.lines());
+        // A name without an underscore is also a word of messages and queries.
+        let functions: BTreeSet<&str> = lines().filter_map(|line| line.split_once("() ")).map(|it| it.0).collect();
+        let constants: BTreeSet<&str> = lines().filter_map(|line| line.split_once('=')).map(|it| it.0).collect();
+        for (name, text) in &tasks {
+            let code = text.lines().filter(|line| !line.trim_start().starts_with('#'));
+            let words: BTreeSet<&str> = code.flat_map(|line| line.split(|c| !is_in_name(c) && c != '$')).collect();
+            let is_undefined = |word: &&str| match word.strip_prefix('$') {
+                Some(constant) => constants.contains(constant) && !text.contains(&format!("{constant}=")),
+                None => word.contains('_') && functions.contains(word) && !text.contains(&format!("\n{word}() ")),
+            };
+            lacking.extend(words.into_iter().filter(is_undefined).map(|word| format!("{policy}: {name} lacks {word}")));
+        }
+    }
+    assert_eq!(lacking, BTreeSet::new());
 }

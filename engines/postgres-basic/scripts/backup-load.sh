@@ -1,5 +1,5 @@
 #!/bin/sh
-# The tasks dump, load, verify and inventory. A dump is an SQL script with all roles and databases, so psql can load it, too.
+# The task load.
 set -eu
 . ./client.sh
 
@@ -11,7 +11,7 @@ set -eu
 
 . ./backup/properties.sh
 
-. ./backup/dump.sh
+. ./backup/contents.sh
 
 . ./backup/input.sh
 
@@ -19,13 +19,9 @@ set -eu
 
 . ./backup/roles.sh
 
-. ./backup/exchange.sh
+. ./backup/renaming.sh
 
 . ./backup/load.sh
 
-. ./backup/verify.sh
-
-. ./backup/inventory.sh
-
 connect
-run_task
+run_load

@@ -1,4 +1,4 @@
-# shellcheck shell=sh disable=SC2154 # The other parts of backup.sh set the variables.
+# shellcheck shell=sh disable=SC2154 # The other parts of a backup task set the variables.
 # Creates, renames and drops databases. A database is renamed before it is dropped: no client can then reach it, not even a superuser,
 # so it can be checked for the last time. Its successor takes its name in the same transaction, because probes and hooks keep connecting.
 

@@ -1,6 +1,5 @@
 #!/bin/sh
-# The tasks dump, load, verify and inventory, for MySQL and MariaDB, also with group replication or Galera. A dump is the SQL of mysqldump
-# for the user's databases, together with the accounts, so the usual client can load it, too.
+# The task verify.
 set -eu
 export LC_ALL=C
 . ./client.sh
@@ -10,22 +9,6 @@ export LC_ALL=C
 . ../../shared/backup.sh
 
 . ./catalogue.sh
-
-. ./accounts.sh
-
-. ./events.sh
-
-. ./omissions.sh
-
-. ./dump.sh
-
-. ./rewrite.sh
-
-. ./emptiness.sh
-
-. ./load.sh
-
-. ./inventory.sh
 
 verify() {
   require_finished_load
@@ -38,4 +21,4 @@ verify() {
 }
 
 connect
-run_task
+run_verify

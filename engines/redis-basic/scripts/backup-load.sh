@@ -1,0 +1,13 @@
+#!/bin/sh
+# The task load.
+set -eu
+. ../../redis/scripts/client.sh
+
+. ../../shared/backup.sh
+
+. ./contents.sh
+
+. ./load.sh
+
+require_supported_server
+run_load
