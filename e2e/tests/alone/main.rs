@@ -20,6 +20,7 @@ mod pinning;
 mod priority;
 mod rotation;
 mod switchover;
+mod tight;
 mod upgrade;
 mod upgrade_of_archives;
 mod upgrade_of_backups;

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -33,6 +34,9 @@ func mountSized(dir string) error {
 	if !isSized(dir) || (unix.Stat(dir, &own) == nil && unix.Stat(filepath.Dir(dir), &parent) == nil && own.Dev != parent.Dev) {
 		return nil
 	}
+	if isExt4(dir) {
+		return mountExt4(dir)
+	}
 	size, err := os.ReadFile(sizeFile(dir))
 	if err != nil {
 		return err
@@ -51,7 +55,7 @@ func remove(dir string) error {
 	if err := os.RemoveAll(dir); err != nil {
 		return err
 	}
-	return os.RemoveAll(sizeFile(dir))
+	return errors.Join(os.RemoveAll(imageFile(dir)), os.RemoveAll(sizeFile(dir)))
 }
 
 func (n nodeServer) NodeExpandVolume(_ context.Context, r *csi.NodeExpandVolumeRequest) (*csi.NodeExpandVolumeResponse, error) {
