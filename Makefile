@@ -111,17 +111,17 @@ fuzz-short: ## Each fuzz target for a number of inputs
 e2e: tools ## The cluster tests without the databases, on our own cluster. With KUBECONFIG, those that work on any cluster
 	@$(if $(KUBECONFIG),e2e/suite.sh portable,.ci/run-stages.sh smoke runner-size admission commands metrics drills lifecycle lost-node disruptions installation manual)
 
-test-all: ## Every stage that has not passed on this code, on real clusters; MINUTES=90 limits its time. Debian 12, as root
+test-all: ## Every stage that is due, on real clusters; MINUTES=90 limits its time, and RELEASE=1 adds the sampled ones. Debian 12, as root
 	@.ci/run-stages.sh all
 
-due: ## List the stages that have not passed on this code
+due: ## List the stages that are due, and count the passes
 	@.ci/run-stages.sh due
 
 rotation: ## CA and leaf replaced as fast as the rules allow, for two minutes under load (`make test-all`: 20 s)
 	@GUARDIAN_ROTATION_SECONDS=120 .ci/run-stages.sh rotation
 
 upgrade: ## The upgrades from all released versions to this one and back, under running databases
-	@.ci/run-stages.sh upgrade old-upgrades
+	@.ci/run-stages.sh upgrade old-upgrades every-upgrade
 
 test-vm: ## What only a machine of its own can show, in virtual ones: cgroup v2, a node that is rebooted or shut down
 	@$(MAKE) --no-print-directory image PROFILE=dev

@@ -22,7 +22,7 @@ git_on() { # patterns, arguments of git...
 
 digest() { sha256sum | cut -c1-16; }
 own_digest_of() { { echo "${command[$1]}" && git_on "${files[$1]}" ls-files --stage; } | digest; }
-code_digest_of() { { own_digest_of "$1" && git_on "$common" ls-files --stage; } | digest; }
+code_digest_of() { { own_digest_of "$1"; [ "${scope[$1]}" = standalone ] || git_on "$common" ls-files --stage; } | digest; }
 
 # Without digests, no pass counts, and none is recorded. That is so without git, and if a variable makes the stages test something else.
 compute_digests() { # stages...
@@ -38,15 +38,19 @@ last_pass_time() { results_of "$1" | awk '$5 != "FAILED" { time = $2 } END { pri
 has_failed_last() { [[ $(results_of "$1" | tail -n 1) = *FAILED ]]; }
 
 # Prints `passed` if the stage has passed on this code, and `due` if it has at least passed with its own files as they are.
-# Otherwise, or if it has failed since, it prints `changed`.
+# Otherwise, or if it has failed since, it prints `changed`. A sampled stage is `covered` instead of `due`, except for a release.
 state_of() { # stage
   local last_on_this_code
   last_on_this_code=$(results_with "$1" 4 "${code_digest[$1]:-}" | tail -n 1)
   if [[ -n $last_on_this_code && $last_on_this_code != *FAILED ]]; then echo passed
-  elif [[ -z $last_on_this_code && -n $(results_with "$1" 5 "${own_digest[$1]:-}") ]] && ! has_failed_last "$1"; then echo due
+  elif [[ -z $last_on_this_code && -n $(results_with "$1" 5 "${own_digest[$1]:-}") ]] && ! has_failed_last "$1"; then
+    if [[ ${scope[$1]} = sampled && -z ${RELEASE:-} ]]; then echo covered; else echo due; fi
   else echo changed
   fi
 }
+
+is_due() { case $(state_of "$1") in due | changed) true ;; *) false ;; esac; }
+is_kept() { [[ $(results_with "$1" 4 "${code_digest[$1]}" | tail -n 1) = *+kept* ]]; }
 
 oldest_first() { # stages...
   local name
@@ -82,12 +86,14 @@ log_result() { # stage, its own digest or FAILED
 }
 
 # Lets a pass on the code of an earlier commit count for the present code, if the stage's own files are the same and it has not failed since.
+# A pass is kept only once. Its time identifies it, also when the cache still has its line from before it was kept.
 keep_pass() { # stage, commit
-  local index=$work/earlier-index
+  local index=$work/earlier-index time commit own
   [ "$(state_of "$1")" = due ] || return 0
   GIT_INDEX_FILE=$index git read-tree "$2"
-  results_with "$1" 4 "$(code_digest_of "$1")" | tail -n 1 |
-    awk -v OFS='\t' -v code="${code_digest[$1]}" -v own="${own_digest[$1]}" '$5 == own "" { sub(/([+]kept)?$/, "+kept", $3); $4 = code; print }' | append_to_log
+  read -r _ time commit _ own <<< "$(results_with "$1" 4 "$(code_digest_of "$1")" | tail -n 1)"
+  [[ $own = "${own_digest[$1]}" && $(results_with "$1" 2 "$time") != *+kept* ]] || return 0
+  printf '%s\t%s\t%s\t%s\t%s\n' "$1" "$time" "$commit+kept" "${code_digest[$1]}" "$own" | append_to_log
 }
 
 # Writes each stage's last result on this code into the record. A stage without one keeps its line, so that the record gets no result of

@@ -3,19 +3,20 @@
 #
 #   check      for `make check`: the stages that always run, and those whose files have changed
 #   ci         for CI: those, and in the spare time the stages whose last pass is the oldest
-#   all        every stage that has not passed on this code. MINUTES limits its time. After a late fix, TESTED names the commit before it,
+#   all        every stage that is due. MINUTES limits its time. After a late fix, TESTED names the commit before it,
 #              whose passes are kept for the stages that the fix cannot break
 #   STAGE...   these stages, also if they have passed. After `--`, every word is the name of a stage
-#   due        runs nothing, and lists the stages that have not passed on this code
+#   due        runs nothing, and lists the stages that are due
 #
+# With RELEASE=1, a sampled stage is due like any other.
 # `check` and `ci` stop at the first failure. The others continue, and write their results into the record.
 # It exits with 1 after a failure. `all` and `due` exit with 3 if a stage is still due for another reason.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
 stages=()
-declare -A seconds when command files has_run left_out
-stage() { stages+=("$1") && seconds[$1]=$2 when[$1]=$3 command[$1]=$4 files[$1]=${*:5}; }
+declare -A seconds when command files scope has_run left_out
+stage() { stages+=("$1") && seconds[$1]=$2 when[$1]=$3 command[$1]=$4 files[$1]=${*:5} scope[$1]=${next_scope:-}; }
 . .ci/stages.sh
 . .ci/record.sh
 
@@ -101,7 +102,7 @@ run_mandatory() {
 
 run_oldest() { # minutes
   local name due
-  mapfile -t due < <(in_state due)
+  mapfile -t due < <(in_state due && in_state covered)
   for name in $(oldest_first "${due[@]}"); do run_if_it_fits "$name" "$1"; done
 }
 
@@ -111,7 +112,7 @@ run_all() {
   [ -z "${TESTED:-}" ] || for name in "${stages[@]}"; do
     [[ ${when[$name]} = always || ${when[$name]} = ci ]] || alone keep_pass "$name" "$TESTED"
   done
-  for name in "${stages[@]}"; do [ "$(state_of "$name")" = passed ] || run_if_it_fits "$name" $((10#${MINUTES:-100000})); done
+  for name in "${stages[@]}"; do ! is_due "$name" || run_if_it_fits "$name" $((10#${MINUTES:-100000})); done
   alone update_record
   # The code may have been edited during the run.
   compute_digests "${stages[@]}"
@@ -119,19 +120,31 @@ run_all() {
 
 # Fails if it has listed a stage.
 list_due() { # stages...
-  local name state last why changed=() count=0
+  local name state last why changed=() count=0 total=0
   for name; do
     state=$(state_of "$name") last=$(last_pass_time "$name")
-    [[ $state != passed && ( -z ${has_run[$name]:-} || $mode = all ) ]] || continue
+    [[ $state != passed && $state != covered && ( -z ${has_run[$name]:-} || $mode = all ) ]] || continue
     why="it last passed at ${last%:*}"
     [ "$last" != - ] || why="it has no pass"
     if has_failed_last "$name"; then why="its last run has FAILED"; elif [ "$state" = changed ]; then why+=", and its files have CHANGED"; fi
     [ "$state" != changed ] || changed+=("$name")
     printf 'Due: %-26s %s\n' "$name" "$why${left_out[$name]:+; ${left_out[$name]}}"
-    count=$((count + 1))
+    count=$((count + 1)) total=$((total + seconds[$name]))
   done
   [ ${#changed[@]} = 0 ] || echo "Run the changed stages with: make stages STAGES='${changed[*]}'"
-  [ $count = 0 ] || { echo "$count of $# stages have not passed on this code. \`make test-all\` runs them." && return 1; }
+  [ $count = 0 ] || { echo "$count of $# stages are due. \`make test-all\` runs them in about $(((total + 59) / 60)) minutes." && return 1; }
+}
+
+count_passes() {
+  local name ran=0 kept=0 covered=0
+  for name in "${stages[@]}"; do
+    case $(state_of "$name") in
+      passed) if is_kept "$name"; then kept=$((kept + 1)); else ran=$((ran + 1)); fi ;;
+      covered) covered=$((covered + 1)) ;;
+    esac
+  done
+  echo "Of ${#stages[@]} stages, $ran ran and passed on this code, and $kept were kept from earlier commits."
+  [ $covered = 0 ] || echo "$covered sampled stages passed only on earlier code. A release needs them too: make test-all RELEASE=1"
 }
 
 finish() {
@@ -142,11 +155,8 @@ finish() {
     printf '%s\n' "${times[@]}" "$(printf '%-26s %6s' total "$(clock $SECONDS)")"
     if [ -s "$RETRIED" ]; then echo "Retried after a timeout:" && sed 's/^/  /' "$RETRIED"; else echo "No test was retried."; fi
   fi
-  if list_due "${wanted[@]}"; then
-    [[ $mode != all && $mode != due ]] || echo "Every stage has passed on this code."
-  elif [[ $status = 0 && ( $mode = all || $mode = due ) ]]; then
-    status=3
-  fi
+  if ! list_due "${wanted[@]}" && [[ $status = 0 && ( $mode = all || $mode = due ) ]]; then status=3; fi
+  [ ${#wanted[@]} != ${#stages[@]} ] || count_passes
   [ ${#failed[@]} = 0 ] || { echo "FAILED: ${failed[*]}" && status=1; }
   rm -rf "$work"
   exit $status

@@ -7,6 +7,16 @@
 #             oldest. `ci`: CI also runs it whenever it has not passed on this code. `always`: both always run it. `request`: neither does
 #   command   e2e/suite.sh gets a cluster with this tree's guardian
 #   files     patterns for git: the stage's own tests, the code that they are about, and the code that carries their data
+#
+# A change of the product makes a stage due, unless one of these words precedes it:
+#
+#   standalone   The stage runs none of the product's Rust, so only its own files count.
+#   sampled      Other stages cover the same Rust. It is due when its own files change, and for a release. CI runs it in its spare time.
+
+# shellcheck disable=SC2034 # `stage` reads it.
+with_scope() { local next_scope=$1 && "${@:2}"; }
+standalone() { with_scope standalone "$@"; }
+sampled() { with_scope sampled "$@"; }
 
 # Downloads and compiles the programs of the test cluster in the background, with the processor time that the first stages leave.
 prefetch() { make --no-print-directory fetch; }
@@ -25,14 +35,26 @@ tasks='src/ops/run* src/ops/exec* src/cluster/exec.rs src/ops/set.rs src/control
 backups="$tasks core/src/backup* core/src/copy* src/ops/backup* src/ops/copy.rs src/ops/isolation.rs src/cli/backup* src/cli/restore* \
   src/cli/flags/backup.rs src/cli/flags/schedule.rs e2e/restic e2e/tests/cluster/backups*"
 # The scripts of point-in-time recovery.
-archive='engines/postgres/generated'
+archive='engines/postgres/archive engines/postgres*/scripts engines/shared engines/generator'
 # The code that causes an incident, and the code that decides and acts in it.
 incidents='core/src/lifecycle core/src/ledger* core/src/role* src/controller hook/src core/src/drill* src/ops/drill* e2e/src/drill*'
 # The code that reads what earlier releases have stored, or that runs beside theirs.
 stored='core/src/ledger* core/src/admission core/src/guard_status core/src/policy hook/src webhook-certs manifests/base'
-# The images of PostgreSQL, and the StatefulSets and policies that most cluster tests with a database use.
-exchange='core/src/exchange* src/*/exchange* src/controller/parked.rs e2e/tests/cluster/writer.rs'
-postgres='engines/postgres*/tests/image* examples/postgres examples/postgres-basic'
+# The code that replaces the data of a StatefulSet, in a migration or a restore.
+exchange="core/src/exchange* core/src/ledger/exchange* core/src/lifecycle/upkeep/exchange.rs core/src/lifecycle/decide.rs \
+  core/src/admission/data_change.rs core/src/succession.rs src/*/exchange* src/known/operation* src/cli/flags/schedule \
+  src/controller/parked.rs src/controller/prune.rs src/controller/action/service.rs e2e/tests/cluster/writer.rs"
+
+# A basic policy is tested with the images of its full policy, if there is one.
+images_of() { { compgen -G "engines/${1%-basic}/tests/image*" || true; } | xargs; }
+# Built-in policies, with their examples and images. engine.yaml has the revision of the newest version, which a test keeps current. So it
+# also changes with each script that the policy takes from another folder.
+policies() {
+  local name
+  for name; do echo "examples/$name" "engines/$name/"{engine.yaml,policy.yaml,scripts} "$(images_of "$name")"; done | xargs
+}
+postgres="$(policies postgres postgres-basic) engines/postgres-basic/tests/image* engines/postgres-basic/tests/charts"
+redis=$(policies redis redis-basic redis-failover)
 
 stage test           240 always 'make test' .
 stage lint           120 always 'make lint' .
@@ -42,20 +64,21 @@ stage tool-tests      20 always "make unit ONLY='test(in_lua) or test(with_jq) o
 stage model          130 -      "make unit ONLY='test(/^lifecycle::tests::/)'" core/src/lifecycle 'core/src/ledger*'
 stage sweeps         400 -      "make unit ONLY='package(guardian-testing)'" core/src/lifecycle 'core/src/ledger*' \
   src/controller testing/src testing/tests
-stage properties     180 -      "make unit ONLY='package(guardian-core) - test(/^lifecycle::tests::/)'" core ':!core/src/lifecycle'
-stage monitoring      80 -      'make monitoring' manifests/monitoring e2e/monitoring
-stage kubectl-tables  10 -      'make kubectl-tables' tests/kubectl
+stage properties     180 -      "make unit ONLY='package(guardian-core) - test(/^lifecycle::tests::/)'" core engines/generator ':!core/src/lifecycle'
+standalone stage monitoring 80 - 'make monitoring' manifests/monitoring e2e/monitoring
+standalone stage kubectl-tables 10 - 'make kubectl-tables' tests/kubectl
 stage browser         60 -      'make browser' src/dashboard src/known 'tests/browser*' e2e/browser
-stage histories      400 -      'make histories' e2e/histories 'core/src/backup/postgres*' 'src/ops/backup/postgres*' "$archive"
-stage cluster-scripts 300 -     'make cluster-test' e2e/cluster 'e2e/demo*' Containerfile
+stage histories      400 -      'make histories' e2e/histories e2e/dumps/pods.sh \
+  'core/src/backup/postgres*' 'src/ops/backup/postgres*' "$archive"
+standalone stage cluster-scripts 300 - 'make cluster-test' e2e/cluster e2e/cluster.mk 'e2e/demo*' Containerfile
 
 stage smoke           90 always 'e2e/suite.sh smoke' e2e/tests/cluster
 stage runner-size     10 ci     'e2e/suite.sh runner-size' hook Cargo.lock
-stage stand-ins       40 -      'e2e/suite.sh stand-ins' e2e/tests/cluster/stand_ins.rs e2e/cluster "$postgres"
+sampled stage stand-ins 40 - 'e2e/suite.sh stand-ins' e2e/tests/cluster/stand_ins.rs e2e/cluster "$postgres"
 stage admission      120 -      'e2e/suite.sh admission' "$harness" e2e/tests/cluster docs/metrics.md \
   core/src/admission core/src/checks core/src/policy 'src/webhook*' src/server src/cluster webhook-certs manifests
 stage commands       120 -      'e2e/suite.sh commands' "$harness" e2e/tests/cluster "$tasks" \
-  src/cli src/ops src/known 'core/src/request*' docs
+  src/cli src/ops src/known 'core/src/request*' docs "$redis"
 stage connections    100 -      'e2e/suite.sh connections' "$harness" 'e2e/tests/cluster/connections*' 'src/ops/connection*' \
   src/cluster/exec.rs src/ops/history.rs src/ops/audit
 stage strategies      90 -      'e2e/suite.sh strategies' "$harness" e2e/tests/cluster/strategies.rs e2e/cluster/kubernetes \
@@ -63,59 +86,70 @@ stage strategies      90 -      'e2e/suite.sh strategies' "$harness" e2e/tests/c
 stage metrics        120 -      'e2e/suite.sh metrics' "$harness" e2e/tests/cluster e2e/monitoring \
   'core/src/metric*' 'core/src/lifecycle/scenarios/rules*' 'src/controller/collect*' 'src/controller/metrics*' hook manifests/monitoring
 stage drills         230 -      'e2e/suite.sh drills' "$harness" e2e/tests/cluster/drills.rs \
-  'src/cli/drill*' 'src/ops/drill*' 'src/ops/exec*' src/ops/{copy,isolation,sandbox}.rs 'core/src/drill*' 'core/src/copy*'
-stage lifecycle      300 ci     'e2e/suite.sh lifecycle' "$harness" e2e/tests/cluster "$product" examples/redis
+  'src/cli/drill*' 'src/ops/drill*' 'src/ops/exec*' src/ops/{copy,isolation,sandbox}.rs 'core/src/drill*' 'core/src/copy*' "$redis"
+stage lifecycle      300 ci     'e2e/suite.sh lifecycle' "$harness" e2e/tests/cluster "$product" "$redis" "$postgres" "$(policies galera)"
 stage data           400 -      'e2e/suite.sh data' "$harness" e2e/tests/cluster/{data,inspection,groups,first_steps,lost_data}.rs "$postgres" \
-  core/src/scan core/src/request/first_restart.rs 'src/*/scan*' 'src/*/guard.rs' src/ops/guard engines/postgres-basic/tests/charts \
+  core/src/scan core/src/request/first_restart.rs 'src/*/scan*' 'src/*/guard.rs' src/ops/guard "$redis" \
   core/src/admission/data_change.rs core/src/admission/delay 'core/src/recognition/stored_data*' \
   'core/src/*/*/inspect*' core/src/request/password.rs core/src/lifecycle/upkeep/lost_data.rs \
   core/src/lifecycle/upkeep/lost_data 'core/src/succession*' core/src/admission/successor.rs src/controller/successors.rs \
   core/src/lifecycle/scenarios/update src/controller/group.rs src/controller/action/grant.rs
-stage backups        900 -      'e2e/suite.sh backups' "$backups" "$postgres" 'src/cli/run*' src/ops/guard/backups.rs \
-  e2e/tests/cluster/metrics.rs
+stage backups        900 -      'e2e/suite.sh backups' "$backups" "$postgres" 'src/cli/run*' src/ops/guard \
+  'src/*/guard.rs' 'core/src/ledger*' "$harness" "$redis" e2e/tests/cluster/metrics.rs
 stage point-in-time  540 -      'e2e/suite.sh point-in-time' "$backups" "$archive" "$postgres" 'e2e/tests/cluster/point_in_time*' \
-  e2e/tests/cluster/data.rs src/ops/drill/point_in_time.rs docs/point-in-time.md "$exchange"
+  e2e/tests/cluster/data.rs src/ops/drill/point_in_time.rs docs/point-in-time.md "$exchange" "$harness"
 stage migrations     840 -      'e2e/suite.sh migrations' "$harness" "$postgres" 'e2e/tests/cluster/migrations*' docs/migrate.md "$exchange" \
-  'core/src/migration*' 'core/src/copy*' core/src/backup/inventory.rs 'src/*/migrate*' 'src/ops/exec*' src/ops/{copy,isolation,sandbox}.rs
-stage argo           840 -      'e2e/suite.sh argo' e2e/argo 'e2e/tests/cluster/argo*' docs/gitops.md core/src/gitops.rs "$postgres" \
-  core/src/admission 'core/src/request*' 'src/*/guard.rs' src/cli/backup/schedule.rs
+  'core/src/migration*' 'core/src/copy*' core/src/backup/inventory.rs 'src/*/migrate*' "$tasks" src/ops/{copy,isolation,sandbox}.rs \
+  src/cli/flags/target.rs e2e/tests/cluster/data.rs "$(policies mysql-basic)" "$(images_of galera)" engines/mysql-basic/tests/charts
+stage argo           600 -      'e2e/suite.sh argo' e2e/argo 'e2e/tests/cluster/argo*' docs/gitops.md core/src/gitops.rs "$postgres" \
+  core/src/admission 'core/src/request*' 'src/*/guard.rs' src/ops/guard core/src/lifecycle/scenarios/update \
+  "$harness" "$backups" "$exchange" 'src/*/migrate*'
+sampled stage argo-client-side 300 - 'e2e/suite.sh argo-client-side' e2e/argo 'e2e/tests/cluster/argo*' docs/gitops.md
 stage volumes        150 -      'e2e/suite.sh volumes' "$harness" 'e2e/tests/*/volumes.rs' docs/volumes.md "$postgres" \
   e2e/tests/cluster/admission.rs src/cli/replace.rs src/ops/replace.rs core/src/request/replace.rs \
   'core/src/lifecycle/upkeep/expansion*' 'core/src/lifecycle/scenarios/replace*' core/src/admission/volumes.rs e2e/cluster/addons
 stage lost-node      130 ci     'e2e/suite.sh lost-node' e2e/tests/alone/{lost_primary,nodes}.rs "$incidents" "$postgres"
 stage disruptions    300 -      'e2e/suite.sh disruptions' "$harness" e2e/tests/alone "$incidents"
+stage tight          480 -      'e2e/suite.sh tight' "$harness" 'e2e/tests/alone/tight*' e2e/cluster/addons "$postgres" "$backups" \
+  'src/*/guard.rs' src/ops/guard core/src/admission 'src/webhook*' src/controller src/cluster manifests/base
 stage installation   420 -      'e2e/suite.sh installation' "$harness" e2e/tests/alone core/src/admission src/server manifests
-stage manual         180 -      'e2e/suite.sh manual' "$harness" e2e/tests/alone/pages.rs docs src/cli src/ops
+stage manual         180 -      'e2e/suite.sh manual' "$harness" e2e/tests/alone/pages.rs docs src/cli src/ops src/known "$redis"
 stage task-pages     180 -      'e2e/suite.sh task-pages' e2e/src/page.rs e2e/tests/cluster/task_pages.rs docs/tasks src/cli src/ops "$postgres"
 stage upgrade        600 -      'e2e/suite.sh upgrade' e2e/released.sh 'e2e/tests/alone/upgrade*' "$backups" "$archive" "$postgres" \
   "$stored"
 stage oldest         120 -      'e2e/suite.sh oldest' e2e/tests/cluster/tutorial.rs manifests core/src/admission src/cluster Cargo.lock
-stage demo            60 -      'e2e/suite.sh demo' 'e2e/demo*' examples/redis manifests
+stage demo            60 -      'e2e/suite.sh demo' 'e2e/demo*' "$redis" manifests 'src/*/scan*' 'src/*/guard.rs' src/ops/guard
 stage rotation        60 -      'e2e/suite.sh rotation' webhook-certs src/cli/certs.rs src/ops/process/certs.rs src/server/tls.rs \
   manifests/base/certs.yaml e2e/tests/alone/rotation.rs
-# Its time includes compiling the earlier releases, which the cache of a machine often lacks.
-stage old-upgrades  1500 -      'e2e/suite.sh old-upgrades' e2e/released.sh e2e/tests/alone/upgrade{,_of_backups}.rs \
-  "$backups" "$stored"
+# The times of these two include compiling the earlier releases, which the cache of a machine often lacks.
+stage old-upgrades   900 -      'e2e/suite.sh old-upgrades' e2e/released.sh 'e2e/tests/alone/upgrade*' "$backups" "$archive" "$stored"
+sampled stage every-upgrade 1500 - 'e2e/suite.sh every-upgrade' e2e/released.sh e2e/tests/alone/upgrade.rs
+# One incident for each full policy whose own stage is sampled.
+stage full-policies  600 -      'e2e/suite.sh full-policies' 'e2e/tests/cluster/engines*' "$incidents"
 
 # The stages of the built-in policies. Each engine.yaml lists its own under `stages`, and `make listings` writes them into engine-stages.sh.
 
-# A basic policy is tested with the images of its full policy, if there is one.
-images_of() { compgen -G "engines/${1%-basic}/tests/image*" | xargs; }
+# Prints patterns of the product's code, unless the stage is sampled.
+unless_sampled() { [ "${next_scope:-}" = sampled ] || echo "$*"; }
 
 # A full policy, in every kind of incident.
 incidents() { # policy, seconds, when
-  stage "$1" "$2" "$3" "e2e/suite.sh engine $1" "examples/$1" "engines/$1" ":!engines/$1/*.rs" 'e2e/tests/cluster/engines*' "$incidents"
+  stage "$1" "$2" "$3" "e2e/suite.sh engine $1" "examples/$1" "engines/$1" ":!engines/$1/*.rs" 'e2e/tests/cluster/engines*' \
+    "$(unless_sampled "$incidents")"
 }
 
-# The tasks dump, load, verify and inventory with a real server.
+# The tasks dump, load, verify and inventory with a real server, and the hooks of the policies for that database.
 dumps() { # policy, seconds, when, server
-  stage "dumps-$4" "$2" "$3" "make dumps DATABASES=$4" "examples/$1/policy.yaml" e2e/dumps "$(images_of "$1")"
+  local further=''
+  [ "$1" != mysql-basic ] || further=$(policies galera galera-basic)
+  standalone stage "dumps-$4" "$2" "$3" "make dumps DATABASES=$4" "engines/${1%-basic}*" ":!engines/*/tests/*.rs" "$further" \
+    engines/shared engines/generator e2e/dumps e2e/cluster/{archive,env,install}.sh
 }
 
-# The fixtures that behave like charts, with the policy that `guardian new` chooses. The generated policy has the scripts that it shares with others.
+# The fixtures that behave like charts, with the policy that `guardian new` chooses. `make test` checks that choice for each of them.
 charts() { # policy, seconds, when
   stage "charts-$1" "$2" "$3" "e2e/suite.sh charts $1" "examples/$1" "engines/$1" ":!engines/$1/*.rs" 'e2e/tests/cluster/charts*' \
-    "$(images_of "$1")" 'core/src/recognition*' 'core/src/draft*' 'src/cli/new*' 'src/ops/new*'
+    "$(images_of "$1")" "$(unless_sampled 'core/src/recognition* core/src/draft* src/cli/new* src/ops/new*')"
 }
 
 # shellcheck source=engine-stages.sh

@@ -16,15 +16,20 @@ commands="($(modules cli pages run snapshots) or test(charts::a_))"
 metrics=$(modules agents clients metrics prometheus rules)
 # A new module of tests belongs to this suite.
 lifecycle="(binary(cluster) - $(modules argo backups charts connections data drills engines first_steps groups inspection lost_data migrations point_in_time stand_ins strategies task_pages volumes) - $admission - $commands - $metrics)"
+# The same stories run with server-side apply. Only that of the first commit, which is about drift, always runs with both kinds.
+argo_twins='test(/^argo::(protection|updates)::.*::client_side/)'
 volumes='test(/^volumes::/)'
 lost_node='test(lost_primary::)'
 rotation='test(alone_certificates_are_rotated)'
-upgrade='test(/^upgrade_(with_from|of_archives)::/)'
+upgrade='(test(alone_an_upgrade) and test(the_last_release))'
+chain='test(/^upgrade::/)'
+tight='test(/^tight::/)'
+one_incident='test(/^engines::one_incident::/)'
 upgrades='test(alone_an_upgrade)'
 installation="(binary(alone) and test(/^(chart|clients|large|pinning|priority)::/) - $upgrades)"
 manual='(binary(alone) and test(/^pages::/))'
 # A new test that needs the cluster for itself belongs to this suite.
-disruptions="(binary(alone) - $lost_node - $rotation - $upgrades - $installation - $manual - $volumes)"
+disruptions="(binary(alone) - $lost_node - $rotation - $upgrades - $installation - $manual - $volumes - $tight)"
 
 one_at_a_time() { e2e/nextest.sh "$1" --test-threads 1; }
 
@@ -45,6 +50,12 @@ charts() { # name of a policy, whose fixtures name the databases that they need
   mapfile -t images < <(sed -n 's/^# images: //p' "${fixtures[@]}" | tr ' ' '\n' | sort -u)
   [ ${#images[@]} = 0 ] || e2e/cluster/databases.sh "${images[@]}"
   e2e/nextest.sh "test(charts::${1//-/_}::)" --success-output final
+}
+
+argo() { # filter
+  e2e/cluster/databases.sh postgres postgres-basic
+  e2e/restic/install.sh
+  e2e/argo/run.sh e2e/nextest.sh "$1"
 }
 
 upgrade_from() { # filter, arguments of released.sh...
@@ -84,11 +95,11 @@ oldest() {
 # It may have no volume snapshots, and the images of some databases exist only on our own cluster.
 portable() {
   local own_images snapshots="test(snapshots::) - test(when_volumes_are_lost) - test(leaves_the_original_alone)"
-  own_images=$(modules 'engines::(etcd|kafka|mongodb|mysql|rabbitmq)' 'charts::.*_basic')
+  own_images=$(modules 'engines::(one_incident|etcd|kafka|mongodb|mysql|rabbitmq)' 'charts::.*_basic')
   e2e/monitoring/install.sh
   e2e/helm/install.sh
   e2e/nextest.sh "binary(cluster) - $(modules argo backups connections migrations point_in_time stand_ins strategies volumes) - $own_images - $snapshots"
-  one_at_a_time "binary(alone) - $upgrades - test(alone_client_certificates) - test(alone_node) - $volumes"
+  one_at_a_time "binary(alone) - $upgrades - test(alone_client_certificates) - test(alone_node) - $volumes - $tight"
 }
 
 [ "${1:-}" = portable ] || . e2e/our-cluster.sh
@@ -101,7 +112,8 @@ case ${1:-} in
   commands) e2e/nextest.sh "$commands" ;;
   connections) e2e/nextest.sh "$(modules connections)" ;;
   strategies) e2e/nextest.sh "$(modules strategies)" ;;
-  argo) e2e/cluster/databases.sh postgres postgres-basic && e2e/restic/install.sh && e2e/argo/run.sh e2e/nextest.sh "$(modules argo)" ;;
+  argo) argo "$(modules argo) - $argo_twins" ;;
+  argo-client-side) argo "$argo_twins" ;;
   metrics) e2e/nextest.sh "$metrics" ;;
   drills) e2e/nextest.sh "$(modules drills)" ;;
   data) e2e/cluster/databases.sh postgres postgres-basic && e2e/nextest.sh "$(modules data first_steps groups inspection lost_data)" ;;
@@ -117,7 +129,11 @@ case ${1:-} in
   task-pages) e2e/cluster/databases.sh postgres postgres-basic && e2e/nextest.sh "$(modules task_pages)" ;;
   rotation) one_at_a_time "$rotation" ;;
   upgrade) upgrade_from "$upgrade" --last ;;
-  old-upgrades) upgrade_from "$upgrades - $upgrade" ;;
+  # The first release beside the last one, and then the first releases with backups and with an archive.
+  old-upgrades) upgrade_from "$chain" 3e0d602 --last; upgrade_from "$upgrades - $upgrade - $chain" 53dbf33 5a9bc43 ;;
+  every-upgrade) upgrade_from "$chain" ;;
+  tight) e2e/cluster/databases.sh postgres && e2e/restic/install.sh && one_at_a_time "$tight" ;;
+  full-policies) e2e/cluster/databases.sh etcd galera kafka mongodb mysql rabbitmq zookeeper && e2e/nextest.sh "$one_incident" ;;
   engine) engine "${2:?the name of a folder in engines/}" ;;
   charts) charts "${2:?the name of a folder in engines/}" ;;
   demo | oldest | portable) "$1" ;;

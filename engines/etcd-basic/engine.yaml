@@ -49,6 +49,6 @@ with:
   clientKey: {variable: ETCDCTL_KEY, is: File, found: true, example: /etc/tls/client.key}
   drillPort: {variable: DRILL_PORT, is: Port, found: true, example: "2379"}
 stages:
-  charts: {seconds: 120}
+  charts: {seconds: 120, sampled: true}
   dumps:
     etcd: {seconds: 40}

@@ -54,4 +54,4 @@ needs:
 - {variable: ETCDCTL_USER, if: [ETCD_ROOT_PASSWORD], write: "set it to root:$(ETCD_ROOT_PASSWORD), below that variable, so that etcdctl can log in"}
 - {mount: /tmp, if: ['"readOnlyRootFilesystem":true'], versions: [1], write: mount an emptyDir there}
 stages:
-  incidents: {seconds: 300}
+  incidents: {seconds: 300, sampled: true}

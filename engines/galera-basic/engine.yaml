@@ -42,4 +42,4 @@ versions:
   corrects: its scripts leave more of the size limits to your own
   worksBeside: [1, 2, 3]
 stages:
-  charts: {seconds: 180}
+  charts: {seconds: 180, sampled: true}

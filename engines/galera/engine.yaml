@@ -51,4 +51,4 @@ needs:
 - {not: MARIADB_GALERA_CLUSTER_ADDRESS, write: "remove it, and use the official image as in examples/galera: Bitnami's start script would start the cluster, too"}
 - {mount: /tmp, if: ['"readOnlyRootFilesystem":true'], write: "mount an emptyDir there, for the temporary files of the server"}
 stages:
-  incidents: {seconds: 420}
+  incidents: {seconds: 420, sampled: true}

@@ -42,4 +42,4 @@ with:
   clientKey: {variable: CLIENT_KEY_FILE, is: File, found: true, example: /etc/tls/client.key}
   drillPort: {variable: DRILL_PORT, is: Port, found: true, example: "9092"}
 stages:
-  charts: {seconds: 150}
+  charts: {seconds: 150, sampled: true}

@@ -34,4 +34,4 @@ needs:
 - {not: StandardAuthorizer, uncertain: true, write: "allow User:ANONYMOUS to describe all topics and the cluster, for the hooks; if it may, ignore this"}
 - {mount: /tmp, if: ['"readOnlyRootFilesystem":true'], write: mount an emptyDir there, versions: [1]}
 stages:
-  incidents: {seconds: 900}
+  incidents: {seconds: 900, sampled: true}

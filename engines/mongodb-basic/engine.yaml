@@ -68,6 +68,6 @@ with:
   clientCertificate: {variable: CLIENT_CERTIFICATE_FILE, is: File, found: true, example: /etc/tls/client.pem}
   drillPort: {variable: DRILL_PORT, is: Port, found: true, example: "27017"}
 stages:
-  charts: {seconds: 240}
+  charts: {seconds: 240, sampled: true}
   dumps:
     mongodb: {seconds: 450}

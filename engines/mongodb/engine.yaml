@@ -45,4 +45,4 @@ needs:
 - {not: MONGODB_INITIAL_PRIMARY_HOST, write: "remove it, and use the official image as in examples/mongodb: Bitnami's start script would add members, too"}
 - {mount: /tmp, if: ['"readOnlyRootFilesystem":true'], write: mount an emptyDir there, versions: [1]}
 stages:
-  incidents: {seconds: 900}
+  incidents: {seconds: 900, sampled: true}

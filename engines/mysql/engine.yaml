@@ -50,4 +50,4 @@ needs:
 - {word: Parallel, write: "set `podManagementPolicy: Parallel`"}
 - {mount: /tmp, if: ['"readOnlyRootFilesystem":true'], write: "mount an emptyDir there, for the temporary files of the server"}
 stages:
-  incidents: {seconds: 900}
+  incidents: {seconds: 900, sampled: true}

@@ -35,4 +35,4 @@ versions:
 with:
   monitorPort: {variable: HOOK_MONITOR_PORT, is: Port, example: "8222", found: true}
 stages:
-  charts: {seconds: 120}
+  charts: {seconds: 120, sampled: true}

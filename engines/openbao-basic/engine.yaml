@@ -39,4 +39,4 @@ with:
   port: {variable: HOOK_PORT, is: Port, example: "8200", found: true}
   tokenFile: {variable: HOOK_TOKEN_FILE, is: File, example: /etc/vault-token/token, found: true}
 stages:
-  charts: {seconds: 150}
+  charts: {seconds: 150, sampled: true}

@@ -56,4 +56,4 @@ with:
   clientCertificate: {variable: CLIENT_CERTIFICATE_FILE, is: File, example: /usr/share/opensearch/config/admin.pem, found: true}
   clientKey: {variable: CLIENT_KEY_FILE, is: File, example: /usr/share/opensearch/config/admin-key.pem, found: true}
 stages:
-  charts: {seconds: 420}
+  charts: {seconds: 420, sampled: true}

@@ -41,4 +41,4 @@ unusable:
 # These commands speak Erlang's distribution protocol, but only over IPv4 and without TLS.
 - {parts: [writes, metrics], if: [proto_dist inet_tls, proto_dist inet6]}
 stages:
-  charts: {seconds: 240}
+  charts: {seconds: 240, sampled: true}

@@ -48,4 +48,4 @@ needs:
   write: "Bitnami's start script forms the cluster, too. Use this policy only for a StatefulSet with the official image, as in examples/rabbitmq"
 - {mount: /tmp, if: ['"readOnlyRootFilesystem":true'], versions: [1], write: mount an emptyDir there}
 stages:
-  incidents: {seconds: 900}
+  incidents: {seconds: 900, sampled: true}

@@ -60,4 +60,4 @@ needs:
 - {not: --tls-port, versions: [1], write: "serve the clients without TLS, as the hooks expect"}
 stages:
   incidents: {seconds: 540}
-  charts: {seconds: 180}
+  charts: {seconds: 180, sampled: true}

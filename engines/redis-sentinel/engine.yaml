@@ -44,4 +44,4 @@ with:
   sentinelPort: {variable: HOOK_SENTINEL_PORT, is: Port, example: "26379", found: true}
   sentinelPasswordFile: {variable: HOOK_SENTINEL_PASSWORD_FILE, is: File, example: /etc/redis-secret/password, found: true}
 stages:
-  charts: {seconds: 150}
+  charts: {seconds: 150, sampled: true}

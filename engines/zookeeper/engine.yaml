@@ -39,4 +39,4 @@ needs:
 - not: ZOO_SERVERS
   write: "for a new ensemble, remove it, because the hooks write the list of members. A running one needs it, and this policy cannot take it over"
 stages:
-  incidents: {seconds: 420}
+  incidents: {seconds: 420, sampled: true}

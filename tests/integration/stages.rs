@@ -178,18 +178,50 @@ fn after_a_late_fix_only_the_stages_that_it_can_break_run_again_and_the_record_m
     let fix = |files: &str| format!("echo 2 | tee -a {files} && git commit -qam fix && TESTED=HEAD~ bash .ci/run-stages.sh all");
     let run = machine.run(&fix("product/file mysql/file"));
     assert_eq!((run.stages(), run.1, kept().as_str()), (vec!["first", "core", "mysql"], true, "docs large kafka rare "));
-    assert!(machine.run("rm -r ../cache && bash .ci/run-stages.sh due").1);
+    let due = machine.run("rm -r ../cache && bash .ci/run-stages.sh due");
+    assert!(due.1 && due.0.contains("Of 7 stages, 3 ran and passed on this code, and 4 were kept"), "{}", due.0);
+
+    assert_eq!(machine.run(&fix("product/file")).stages(), ["first", "core", "docs", "large", "kafka", "rare"]);
+    assert_eq!(kept(), "mysql ");
 
     machine.write("../script", "false");
     assert!(!machine.stages("kafka").1);
     machine.write("../script", "true");
-    assert_eq!(machine.run(&fix("product/file")).stages(), ["first", "core", "kafka"]);
-    assert_eq!(kept(), "docs large mysql rare ");
+    assert_eq!(machine.run(&fix("product/file")).stages(), ["first", "core", "kafka", "mysql"]);
+
+    // The cache still has the passes on that commit, but they have been kept once.
+    assert_eq!(machine.run(&fix("product/file").replace("HEAD~", "HEAD~2")).stages(), ALL);
 
     // No stage has passed on the commit before this fix.
     assert!(machine.run("echo 2 >> product/file && git commit -qam untested").1);
     assert_eq!(machine.run(&fix("product/file")).stages(), ALL);
     assert_eq!(kept(), "");
+}
+
+#[test]
+fn a_change_of_the_product_leaves_out_a_standalone_stage_and_until_a_release_a_sampled_one() {
+    let machine = Machine::new();
+    let table =
+        TABLE.replace("stage docs", "next_scope=standalone stage docs").replace("stage mysql", "next_scope=sampled stage mysql");
+    machine.write(".ci/stages.sh", &table);
+    assert_eq!(machine.stages("all").stages(), ALL);
+    machine.write("product/file", "2");
+    let run = machine.stages("all");
+    assert_eq!((run.stages(), run.1), (vec!["first", "core", "large", "kafka", "rare"], true));
+    assert!(run.0.contains("1 sampled stages passed only on earlier code"), "{}", run.0);
+    assert!(machine.run("RELEASE=1 bash .ci/run-stages.sh due").why_due("mysql").starts_with("it last passed"));
+    assert_eq!(machine.stages("ci").stages(), ["first", "mysql"]);
+    machine.write("docs/file", "2");
+    machine.write("mysql/file", "2");
+    assert_eq!(machine.stages("all").stages(), ["first", "docs", "mysql"]);
+}
+
+#[test]
+fn the_usual_times_of_the_stages_that_a_change_of_rust_makes_due_add_up_to_at_most_200_minutes() {
+    let script = r#"stage() { [[ -n ${next_scope:-} && ! " ${*:5}" =~ \ (core|src|hook|webhook-certs) ]] || echo "$2"; }; . .ci/stages.sh"#;
+    let output = Command::new("bash").args(["-ec", script]).current_dir(project()).output().expect("bash");
+    let seconds: u32 = String::from_utf8_lossy(&output.stdout).lines().map(|line| line.parse::<u32>().expect("seconds")).sum();
+    assert!(output.status.success() && (1..=200 * 60).contains(&seconds), "{seconds} s");
 }
 
 #[test]
@@ -289,7 +321,16 @@ fn a_change_selects_the_stages_that_it_can_break() {
         ("point-in-time", "src/ops/backup/dump.rs"),
         ("point-in-time", "src/ops/backup/task.rs"),
         ("postgres", "src/controller/reconcile.rs"),
-        ("kafka", "core/src/lifecycle/mod.rs"),
+        ("full-policies", "core/src/lifecycle/mod.rs"),
+        ("migrations", "core/src/ledger/exchange.rs"),
+        ("migrations", "core/src/lifecycle/upkeep/exchange.rs"),
+        ("migrations", "core/src/admission/data_change.rs"),
+        ("migrations", "engines/mysql-basic/scripts/load.sh"),
+        ("argo", "src/ops/exchange/park.rs"),
+        ("backups", "src/ops/guard.rs"),
+        ("dumps-mariadb", "engines/galera/tests/image.sh"),
+        ("dumps-postgres", "engines/postgres/scripts/server.sh"),
+        ("histories", "engines/postgres/archive/replay.sh"),
     ] {
         assert!(selects(stage, file), "{file} does not select {stage}");
     }

@@ -28,7 +28,7 @@ const PODS: u32 = 4;
 /// After the third crash of a pod, the kubelet waits 20 s before it starts the container again, and after the sixth 160 s.
 const MOST_CRASHES: i32 = 3;
 const PARTS: [&str; 3] = ["guardian-certs", "guardian-webhook", "guardian-controller"];
-/// Twelve installations, with all hooks in up to six sets after most of them. A busy machine takes several times as long as an idle one.
+/// Fourteen installations, with all hooks in up to seven sets after most of them. A busy machine takes several times as long as an idle one.
 const ALL: Duration = Duration::from_mins(30);
 
 /// Each hook tells its name and reason, except `init`, which has none. The role is a file, so that the test decides when it moves.

@@ -1,4 +1,4 @@
-//! The last release makes a dump and begins an archive, and this version continues that archive and restores both.
+//! A release makes a dump and begins an archive, and this version continues that archive and restores both.
 
 use guardian_e2e::{Outcome, guardian};
 
@@ -14,7 +14,19 @@ const DIGEST: &str = "select count(*), sum(id) from orders";
 #[tokio::test]
 async fn alone_an_upgrade_continues_the_archive_of_the_last_release_and_restores_moments_of_both_versions() -> Outcome {
     let _alone = ALONE.lock().await;
-    with_cron_jobs_of(&Version::last_released()?, "upgrade-archive", &[FLAG], upgrade).await
+    with_cron_jobs_of(&Version::last_released()?, "upgrade-archive", &[FLAG], async |bucket, jobs| {
+        upgrade(bucket, jobs, true).await
+    })
+    .await
+}
+
+#[tokio::test]
+async fn alone_an_upgrade_continues_the_archive_of_the_first_release_that_had_one() -> Outcome {
+    let _alone = ALONE.lock().await;
+    with_cron_jobs_of(&Version::of_commit("5a9bc43")?, "upgrade-archive", &[FLAG], async |bucket, jobs| {
+        upgrade(bucket, jobs, false).await
+    })
+    .await
 }
 
 /// Adds rows, notes the time and the digest, and then deletes some rows by mistake.
@@ -25,7 +37,7 @@ async fn moment_before_a_mistake(jobs: &Jobs<'_>) -> Outcome<[String; 2]> {
     Ok([moment.trim().to_owned(), digest])
 }
 
-async fn upgrade(bucket: &Bucket<'_>, jobs: &Jobs<'_>) -> Outcome {
+async fn upgrade(bucket: &Bucket<'_>, jobs: &Jobs<'_>, release_checks_the_log: bool) -> Outcome {
     let (ns, present) = (jobs.ns, Version::present());
     jobs.succeeds("base", "stored a base backup").await?;
     jobs.succeeds("backup", "stored").await?;
@@ -41,7 +53,8 @@ async fn upgrade(bucket: &Bucket<'_>, jobs: &Jobs<'_>) -> Outcome {
     jobs.scheduled(&[FLAG], async || {
         let of_this_version = moment_before_a_mistake(jobs).await?;
         jobs.succeeds("log", "can be restored from").await?;
-        assert!(guardian(&["status", "-n", &ns.name, SET]).await?.stdout.contains("NOT CHECKED"));
+        let status = guardian(&["status", "-n", &ns.name, SET]).await?.stdout;
+        assert_eq!(status.contains("NOT CHECKED"), !release_checks_the_log, "{status}");
         let bases = bucket.shell("restic snapshots --no-lock --json --path /base.tar").await?.json()?;
         assert_eq!(bases.as_array().map(Vec::len), Some(1), "each restore must begin with the base backup of the release");
         let secret = format!("--secret={}/restic", bucket.ns.name);

@@ -152,6 +152,50 @@ async fn takes_over(engine: &Engine) -> Outcome {
         .await
 }
 
+/// These policies have all their incidents only when they change. Together, these tests have the kinds of hook that they use.
+mod one_incident {
+    use super::{ETCD, Engine, GALERA, KAFKA, MONGODB, MYSQL, Outcome, RABBITMQ, ZOOKEEPER};
+
+    async fn survives(engine: &Engine, incident: &str) -> Outcome {
+        engine.drill(incident).await?.passes(&format!("{}-incident", engine.name)).await
+    }
+
+    #[tokio::test]
+    async fn etcd_loses_no_write_when_a_volume_is_lost() -> Outcome {
+        survives(&ETCD, "lose-volume:2").await
+    }
+
+    #[tokio::test]
+    async fn galera_loses_no_write_in_a_shutdown() -> Outcome {
+        survives(&GALERA, "shutdown").await
+    }
+
+    #[tokio::test]
+    async fn kafka_loses_no_write_in_a_crash() -> Outcome {
+        survives(&KAFKA, "crash:primary").await
+    }
+
+    #[tokio::test]
+    async fn mongodb_loses_no_write_in_an_eviction() -> Outcome {
+        survives(&MONGODB, "evict:primary").await
+    }
+
+    #[tokio::test]
+    async fn mysql_loses_no_write_when_all_pods_are_deleted() -> Outcome {
+        survives(&MYSQL, "delete:all").await
+    }
+
+    #[tokio::test]
+    async fn rabbitmq_loses_no_write_in_a_crash() -> Outcome {
+        survives(&RABBITMQ, "crash:primary").await
+    }
+
+    #[tokio::test]
+    async fn zookeeper_loses_no_write_in_a_scale_in() -> Outcome {
+        survives(&ZOOKEEPER, "scale-in:2").await
+    }
+}
+
 mod hand_overs {
     use super::{Outcome, POSTGRES, REDIS_FAILOVER};
 

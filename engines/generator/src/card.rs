@@ -83,4 +83,7 @@ pub(crate) struct Stage {
     /// Whether `make check` and CI leave it out, so that only `make test-all` and `make stages` run it.
     #[serde(default)]
     pub(crate) on_request: bool,
+    /// Whether other stages cover the same Rust, so that a change of only that does not make it due.
+    #[serde(default)]
+    pub(crate) sampled: bool,
 }

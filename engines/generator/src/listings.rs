@@ -44,7 +44,8 @@ fn all(repository: &Path, engines: &[Engine]) -> Result<Vec<Listing>, Error> {
 fn stages(engines: &[Engine]) -> String {
     let line = |kind: &str, engine: &Engine, stage: &Stage| {
         let when = if stage.on_request { "request" } else { "-" };
-        format!("{kind} {} {} {when}", engine.name, stage.seconds)
+        let scope = if stage.sampled { "sampled " } else { "" };
+        format!("{scope}{kind} {} {} {when}", engine.name, stage.seconds)
     };
     let incidents = engines.iter().filter_map(|engine| Some(line("incidents", engine, engine.card.stages.incidents.as_ref()?)));
     let dumps = engines.iter().flat_map(|engine| {
