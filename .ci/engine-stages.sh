@@ -1,14 +1,14 @@
 # shellcheck shell=bash
 # `make listings` writes this file from the folders in engines/.
-incidents etcd 300 -
-incidents galera 420 -
-incidents kafka 900 -
-incidents mongodb 900 -
-incidents mysql 900 -
+sampled incidents etcd 300 -
+sampled incidents galera 420 -
+sampled incidents kafka 900 -
+sampled incidents mongodb 900 -
+sampled incidents mysql 900 -
 incidents postgres 540 -
-incidents rabbitmq 900 -
+sampled incidents rabbitmq 900 -
 incidents redis-failover 540 -
-incidents zookeeper 420 -
+sampled incidents zookeeper 420 -
 dumps etcd-basic 40 - etcd
 dumps mongodb-basic 450 - mongodb
 dumps mysql-basic 150 - mariadb
@@ -22,17 +22,17 @@ dumps redis-basic 60 - redis-6
 dumps redis-basic 160 - redis-8
 dumps redis-basic 150 request redis-stack
 dumps redis-basic 160 - valkey
-charts etcd-basic 120 -
-charts galera-basic 180 -
-charts kafka-basic 150 -
-charts mongodb-basic 240 -
+sampled charts etcd-basic 120 -
+sampled charts galera-basic 180 -
+sampled charts kafka-basic 150 -
+sampled charts mongodb-basic 240 -
 charts mysql-basic 240 -
-charts nats-basic 120 -
-charts openbao-basic 150 -
-charts opensearch-basic 420 -
+sampled charts nats-basic 120 -
+sampled charts openbao-basic 150 -
+sampled charts opensearch-basic 420 -
 charts postgres-basic 180 -
-charts rabbitmq-basic 240 -
+sampled charts rabbitmq-basic 240 -
 charts redis-basic 180 -
-charts redis-failover 180 -
-charts redis-sentinel 150 -
-charts zookeeper-basic 150 -
+sampled charts redis-failover 180 -
+sampled charts redis-sentinel 150 -
+sampled charts zookeeper-basic 150 -

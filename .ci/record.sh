@@ -21,8 +21,17 @@ git_on() { # patterns, arguments of git...
 }
 
 digest() { sha256sum | cut -c1-16; }
-own_digest_of() { { echo "${command[$1]}" && git_on "${files[$1]}" ls-files --stage; } | digest; }
-code_digest_of() { { own_digest_of "$1"; [ "${scope[$1]}" = standalone ] || git_on "$common" ls-files --stage; } | digest; }
+own_digest_of() { # stage
+  local own=${files[$1]}
+  [ "${scope[$1]}" != sampled ] || own+=" $without_rust"
+  { echo "${command[$1]}" && git_on "$own" ls-files --stage; } | digest
+}
+
+code_digest_of() { # stage
+  local further=$common
+  [ "${scope[$1]}" != standalone ] || further=Makefile
+  { own_digest_of "$1" && git_on "$further" ls-files --stage; } | digest
+}
 
 # Without digests, no pass counts, and none is recorded. That is so without git, and if a variable makes the stages test something else.
 compute_digests() { # stages...
@@ -90,6 +99,8 @@ log_result() { # stage, its own digest or FAILED
 keep_pass() { # stage, commit
   local index=$work/earlier-index time commit own
   [ "$(state_of "$1")" = due ] || return 0
+  # The digest of a sampled stage leaves out the Rust that it is about.
+  index='' git_on "${files[$1]}" diff --cached --quiet "$2" || return 0
   GIT_INDEX_FILE=$index git read-tree "$2"
   read -r _ time commit _ own <<< "$(results_with "$1" 4 "$(code_digest_of "$1")" | tail -n 1)"
   [[ $own = "${own_digest[$1]}" && $(results_with "$1" 2 "$time") != *+kept* ]] || return 0

@@ -10,8 +10,8 @@
 #
 # A change of the product makes a stage due, unless one of these words precedes it:
 #
-#   standalone   The stage runs none of the product's Rust, so only its own files count.
-#   sampled      Other stages cover the same Rust. It is due when its own files change, and for a release. CI runs it in its spare time.
+#   standalone   The stage runs none of the product's Rust, so only its own files and the Makefile count.
+#   sampled      Other stages cover the same Rust. It is due when its other files change, and for a release. CI runs it in its spare time.
 
 # shellcheck disable=SC2034 # `stage` reads it.
 with_scope() { local next_scope=$1 && "${@:2}"; }
@@ -22,6 +22,8 @@ sampled() { with_scope sampled "$@"; }
 prefetch() { make --no-print-directory fetch; }
 
 product='core src hook webhook-certs manifests Cargo.lock'
+# shellcheck disable=SC2034 # record.sh reads it.
+without_rust=':!core :!src :!hook :!webhook-certs'
 # A pass counts for the present code only if these files are unchanged too, besides those of the stage. The manual is not among them.
 # shellcheck disable=SC2034 # record.sh reads it.
 common="$product engines examples Cargo.toml rust-toolchain.toml .cargo .config Containerfile Makefile testing/src testing/Cargo.toml \
@@ -35,7 +37,7 @@ tasks='src/ops/run* src/ops/exec* src/cluster/exec.rs src/ops/set.rs src/control
 backups="$tasks core/src/backup* core/src/copy* src/ops/backup* src/ops/copy.rs src/ops/isolation.rs src/cli/backup* src/cli/restore* \
   src/cli/flags/backup.rs src/cli/flags/schedule.rs e2e/restic e2e/tests/cluster/backups*"
 # The scripts of point-in-time recovery.
-archive='engines/postgres/archive engines/postgres*/scripts engines/shared engines/generator'
+archive='engines/postgres/archive engines/postgres*/scripts/* engines/shared engines/generator'
 # The code that causes an incident, and the code that decides and acts in it.
 incidents='core/src/lifecycle core/src/ledger* core/src/role* src/controller hook/src core/src/drill* src/ops/drill* e2e/src/drill*'
 # The code that reads what earlier releases have stored, or that runs beside theirs.
@@ -43,7 +45,8 @@ stored='core/src/ledger* core/src/admission core/src/guard_status core/src/polic
 # The code that replaces the data of a StatefulSet, in a migration or a restore.
 exchange="core/src/exchange* core/src/ledger/exchange* core/src/lifecycle/upkeep/exchange.rs core/src/lifecycle/decide.rs \
   core/src/admission/data_change.rs core/src/succession.rs src/*/exchange* src/known/operation* src/cli/flags/schedule \
-  src/controller/parked.rs src/controller/prune.rs src/controller/action/service.rs e2e/tests/cluster/writer.rs"
+  src/controller/parked.rs src/controller/prune.rs src/controller/watch.rs core/src/ledger.rs src/ops/ledger.rs src/ops/wait.rs \
+  src/ops/settled.rs e2e/tests/cluster/writer.rs e2e/tests/cluster/backups/jobs.rs e2e/tests/cluster/backups/postgres.rs"
 
 # A basic policy is tested with the images of its full policy, if there is one.
 images_of() { { compgen -G "engines/${1%-basic}/tests/image*" || true; } | xargs; }
@@ -68,7 +71,7 @@ stage properties     180 -      "make unit ONLY='package(guardian-core) - test(/
 standalone stage monitoring 80 - 'make monitoring' manifests/monitoring e2e/monitoring
 standalone stage kubectl-tables 10 - 'make kubectl-tables' tests/kubectl
 stage browser         60 -      'make browser' src/dashboard src/known 'tests/browser*' e2e/browser
-stage histories      400 -      'make histories' e2e/histories e2e/dumps/pods.sh \
+stage histories      400 -      'make histories' e2e/histories e2e/dumps/{image,pods,postgres/root}.sh \
   'core/src/backup/postgres*' 'src/ops/backup/postgres*' "$archive"
 standalone stage cluster-scripts 300 - 'make cluster-test' e2e/cluster e2e/cluster.mk 'e2e/demo*' Containerfile
 
@@ -104,7 +107,8 @@ stage migrations     840 -      'e2e/suite.sh migrations' "$harness" "$postgres"
 stage argo           600 -      'e2e/suite.sh argo' e2e/argo 'e2e/tests/cluster/argo*' docs/gitops.md core/src/gitops.rs "$postgres" \
   core/src/admission 'core/src/request*' 'src/*/guard.rs' src/ops/guard core/src/lifecycle/scenarios/update \
   "$harness" "$backups" "$exchange" 'src/*/migrate*'
-sampled stage argo-client-side 300 - 'e2e/suite.sh argo-client-side' e2e/argo 'e2e/tests/cluster/argo*' docs/gitops.md
+sampled stage argo-client-side 300 - 'e2e/suite.sh argo-client-side' e2e/argo 'e2e/tests/cluster/argo*' docs/gitops.md \
+  core/src/gitops.rs core/src/admission core/src/lifecycle/scenarios/update
 stage volumes        150 -      'e2e/suite.sh volumes' "$harness" 'e2e/tests/*/volumes.rs' docs/volumes.md "$postgres" \
   e2e/tests/cluster/admission.rs src/cli/replace.rs src/ops/replace.rs core/src/request/replace.rs \
   'core/src/lifecycle/upkeep/expansion*' 'core/src/lifecycle/scenarios/replace*' core/src/admission/volumes.rs e2e/cluster/addons
@@ -123,19 +127,16 @@ stage rotation        60 -      'e2e/suite.sh rotation' webhook-certs src/cli/ce
   manifests/base/certs.yaml e2e/tests/alone/rotation.rs
 # The times of these two include compiling the earlier releases, which the cache of a machine often lacks.
 stage old-upgrades   900 -      'e2e/suite.sh old-upgrades' e2e/released.sh 'e2e/tests/alone/upgrade*' "$backups" "$archive" "$stored"
-sampled stage every-upgrade 1500 - 'e2e/suite.sh every-upgrade' e2e/released.sh e2e/tests/alone/upgrade.rs
+sampled stage every-upgrade 1500 - 'e2e/suite.sh every-upgrade' e2e/released.sh e2e/tests/alone/upgrade.rs "$stored"
 # One incident for each full policy whose own stage is sampled.
-stage full-policies  600 -      'e2e/suite.sh full-policies' 'e2e/tests/cluster/engines*' "$incidents"
+stage full-policies  600 -      'e2e/suite.sh full-policies' 'e2e/tests/cluster/engines*' "$incidents" \
+  "$(policies etcd galera kafka mongodb mysql rabbitmq zookeeper)"
 
 # The stages of the built-in policies. Each engine.yaml lists its own under `stages`, and `make listings` writes them into engine-stages.sh.
 
-# Prints patterns of the product's code, unless the stage is sampled.
-unless_sampled() { [ "${next_scope:-}" = sampled ] || echo "$*"; }
-
 # A full policy, in every kind of incident.
 incidents() { # policy, seconds, when
-  stage "$1" "$2" "$3" "e2e/suite.sh engine $1" "examples/$1" "engines/$1" ":!engines/$1/*.rs" 'e2e/tests/cluster/engines*' \
-    "$(unless_sampled "$incidents")"
+  stage "$1" "$2" "$3" "e2e/suite.sh engine $1" "examples/$1" "engines/$1" ":!engines/$1/*.rs" 'e2e/tests/cluster/engines*' "$incidents"
 }
 
 # The tasks dump, load, verify and inventory with a real server, and the hooks of the policies for that database.
@@ -143,13 +144,13 @@ dumps() { # policy, seconds, when, server
   local further=''
   [ "$1" != mysql-basic ] || further=$(policies galera galera-basic)
   standalone stage "dumps-$4" "$2" "$3" "make dumps DATABASES=$4" "engines/${1%-basic}*" ":!engines/*/tests/*.rs" "$further" \
-    engines/shared engines/generator e2e/dumps e2e/cluster/{archive,env,install}.sh
+    engines/shared engines/generator e2e/dumps e2e/cluster/{archive,databases,env,install}.sh
 }
 
 # The fixtures that behave like charts, with the policy that `guardian new` chooses. `make test` checks that choice for each of them.
 charts() { # policy, seconds, when
   stage "charts-$1" "$2" "$3" "e2e/suite.sh charts $1" "examples/$1" "engines/$1" ":!engines/$1/*.rs" 'e2e/tests/cluster/charts*' \
-    "$(images_of "$1")" "$(unless_sampled 'core/src/recognition* core/src/draft* src/cli/new* src/ops/new*')"
+    "$(images_of "$1")" 'core/src/recognition*' 'core/src/draft*' 'src/cli/new*' 'src/ops/new*'
 }
 
 # shellcheck source=engine-stages.sh

@@ -9,7 +9,7 @@ use serde_json::json;
 use tempfile::TempDir;
 
 const TABLE: &str = "prefetch() { :; }
-common='product :!*.md'
+common='product :!*.md' without_rust=':!product'
 stage first   1    always  'test ! -e broken' .
 stage core    1    ci      true core
 stage docs    1    -       true docs
@@ -203,7 +203,7 @@ fn a_change_of_the_product_leaves_out_a_standalone_stage_and_until_a_release_a_s
     let machine = Machine::new();
     let table =
         TABLE.replace("stage docs", "next_scope=standalone stage docs").replace("stage mysql", "next_scope=sampled stage mysql");
-    machine.write(".ci/stages.sh", &table);
+    machine.write(".ci/stages.sh", &table.replace("true mysql", "true mysql product"));
     assert_eq!(machine.stages("all").stages(), ALL);
     machine.write("product/file", "2");
     let run = machine.stages("all");
@@ -214,11 +214,13 @@ fn a_change_of_the_product_leaves_out_a_standalone_stage_and_until_a_release_a_s
     machine.write("docs/file", "2");
     machine.write("mysql/file", "2");
     assert_eq!(machine.stages("all").stages(), ["first", "docs", "mysql"]);
+    let fix = "git add . && git commit -qm tested && echo 3 > product/file && RELEASE=1 TESTED=HEAD bash .ci/run-stages.sh all";
+    assert_eq!(machine.run(fix).stages(), ["first", "core", "mysql"]);
 }
 
 #[test]
 fn the_usual_times_of_the_stages_that_a_change_of_rust_makes_due_add_up_to_at_most_200_minutes() {
-    let script = r#"stage() { [[ -n ${next_scope:-} && ! " ${*:5}" =~ \ (core|src|hook|webhook-certs) ]] || echo "$2"; }; . .ci/stages.sh"#;
+    let script = r#"stage() { [ -n "${next_scope:-}" ] || echo "$2"; }; . .ci/stages.sh"#;
     let output = Command::new("bash").args(["-ec", script]).current_dir(project()).output().expect("bash");
     let seconds: u32 = String::from_utf8_lossy(&output.stdout).lines().map(|line| line.parse::<u32>().expect("seconds")).sum();
     assert!(output.status.success() && (1..=200 * 60).contains(&seconds), "{seconds} s");
@@ -321,6 +323,7 @@ fn a_change_selects_the_stages_that_it_can_break() {
         ("point-in-time", "src/ops/backup/dump.rs"),
         ("point-in-time", "src/ops/backup/task.rs"),
         ("postgres", "src/controller/reconcile.rs"),
+        ("kafka", "core/src/lifecycle/mod.rs"),
         ("full-policies", "core/src/lifecycle/mod.rs"),
         ("migrations", "core/src/ledger/exchange.rs"),
         ("migrations", "core/src/lifecycle/upkeep/exchange.rs"),
@@ -352,8 +355,11 @@ fn an_unknown_stage_base_or_limit_is_refused_before_anything_runs() {
 
 #[test]
 fn each_database_has_a_stage_and_each_pattern_of_a_stage_matches_a_file() {
-    let list = "stage() { echo \"$1\"; for pattern in ${*:5}; do [[ $pattern = :!* ]] || ls -d $pattern > /dev/null; done; }; . .ci/stages.sh";
-    let output = Command::new("bash").args(["-ec", list]).current_dir(project()).output().expect("bash");
+    let list = "stage() { echo \"$1\"; for pattern in ${*:5}; do [[ $pattern = :!* ]] || git ls-files --error-unmatch -- $pattern > /dev/null; done; }; set -f; . .ci/stages.sh";
+    // An unpacked archive is no repository, so git gets an empty one.
+    let empty = tempfile::tempdir().expect("a folder");
+    let list = format!("export GIT_DIR=$0 GIT_WORK_TREE=.; git init -q; git add --all --intent-to-add; {list}");
+    let output = Command::new("bash").args(["-ec", &list]).arg(empty.path()).current_dir(project()).output().expect("bash");
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     let stages = String::from_utf8_lossy(&output.stdout);
     for engine in guardian_core::policy::Engine::all() {
