@@ -154,8 +154,8 @@ pub enum Problem {
     #[error(transparent)]
     SharedFunctions(shared::Invalid),
     #[error(
-        "{0} has a script for each backup task, so the key `backup.sh` of this ConfigMap would not run: name it in each task, as in \
-         `tasks: {{dump: {{script: backup.sh}}}}`, or remove it"
+        "{0} has a script for each backup task, so the key `backup.sh` of this ConfigMap would not run: remove it, or \
+         write `script: backup.sh` in each of the tasks dump, load, verify and inventory that it has"
     )]
     SplitBackupScript(String),
     #[error("write either `script` (a key of this ConfigMap) or `command` (an argument list), not both")]

@@ -25,7 +25,6 @@ use super::subject::{Subject, command_words};
 use crate::backup::steps::BACKUP;
 use crate::kubernetes::{image_name, list, name, name_of, text, texts};
 use crate::ledger::{self, Ledger};
-use crate::names;
 use jobs::Jobs;
 
 /// Words by which a container beside the server is recognised as one that makes backups.

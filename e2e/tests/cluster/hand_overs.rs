@@ -1,6 +1,6 @@
 //! A primary hands its role over before its pod is evicted, and once.
 
-use guardian_e2e::{Failure, Outcome, eventually, example, guardian, manifest, namespace, until, whole_policy};
+use guardian_e2e::{Failure, Outcome, eventually, example, guardian, namespace, until, whole_policy};
 use k8s_openapi::api::core::v1::Pod;
 use serde_json::json;
 

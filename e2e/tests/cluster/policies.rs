@@ -1,6 +1,6 @@
 //! Policies: which ones are accepted, and what an edit does.
 
-use guardian_e2e::{Outcome, application, example, manifest, namespace, policy, record, uid, whole_policy};
+use guardian_e2e::{Outcome, application, example, namespace, policy, record, uid, whole_policy};
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{ConfigMap, Pod};
 use serde_json::{Value, json};

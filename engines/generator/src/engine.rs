@@ -10,6 +10,7 @@ use sha2::{Digest as _, Sha256};
 use crate::card::{Card, Manifest};
 use crate::error::{Error, read, write};
 use crate::manifest::{self, POLICY_KEY};
+use crate::script::IncludedComments;
 use crate::{script, shared};
 
 /// The line of `policy.yaml` that lets a policy store its shared functions once.
@@ -108,7 +109,7 @@ impl Engine {
     /// The scripts that are in no policy, by their file names. They have no comments, because they are sent with each call.
     pub fn commands(&self) -> Result<BTreeMap<String, String>, Error> {
         let command = |file: &PathBuf| {
-            let script = script::without_unused_functions(&script::assemble(&self.sources.join(file))?);
+            let script = script::without_unused_functions(&script::assemble(&self.sources.join(file), IncludedComments::Omit)?);
             let is_code = |line: &&str| !line.is_empty() && !line.trim_start().starts_with('#');
             let code: String = script.lines().filter(is_code).flat_map(|line| [line, "\n"]).collect();
             Ok((file_name(file), format!("#!/bin/sh\n{code}")))
@@ -134,11 +135,16 @@ impl Engine {
     /// The scripts of the newest version as a pod gets them, with their keys, in the order of the card.
     pub(crate) fn whole_scripts(&self) -> Result<Vec<(String, String)>, Error> {
         let Manifest { scripts, keeps_unused_functions, .. } = &self.card.manifest;
+        let comments = if self.shares_functions()? { IncludedComments::Omit } else { IncludedComments::Keep };
         let whole = |file: &PathBuf| {
-            let text = script::assemble(&self.sources.join(file))?;
+            let text = script::assemble(&self.sources.join(file), comments)?;
             Ok((file_name(file), if *keeps_unused_functions { text } else { script::without_unused_functions(&text) }))
         };
         scripts.iter().map(whole).collect()
+    }
+
+    fn shares_functions(&self) -> Result<bool, Error> {
+        Ok(read(&self.sources.join(POLICY_KEY))?.lines().any(|line| line == SHARES_FUNCTIONS))
     }
 
     fn generate(&self) -> Result<String, Error> {
@@ -146,7 +152,7 @@ impl Engine {
         let policy_file = self.sources.join(POLICY_KEY);
         let policy = read(&policy_file)?;
         let mut scripts = self.whole_scripts()?;
-        if policy.lines().any(|line| line == SHARES_FUNCTIONS) {
+        if self.shares_functions()? {
             scripts = shared::extract(&scripts);
         } else if self.checksum_of(self.newest()).is_none() {
             return Err(Error::Card(policy_file, format!("add the line `{SHARES_FUNCTIONS}` for a new version")));

@@ -6,14 +6,21 @@ use std::path::{Path, PathBuf};
 use crate::error::{Error, read};
 use crate::functions::{self, Part, is_in_name};
 
+/// Whether a script gets the unindented comments of the files that it includes. They would be a fifth of the larger policies.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum IncludedComments {
+    Keep,
+    Omit,
+}
+
 /// The script with its included files pasted in, and without its directives for ShellCheck.
 ///
 /// A line `. ./FILE` or `. ../FILE`, without indentation, includes a file. It is ordinary shell syntax, so ShellCheck follows it.
-pub(crate) fn assemble(path: &Path) -> Result<String, Error> {
-    expand(path, &[])
+pub(crate) fn assemble(path: &Path, comments: IncludedComments) -> Result<String, Error> {
+    expand(path, &[], comments)
 }
 
-fn expand(path: &Path, included_by: &[PathBuf]) -> Result<String, Error> {
+fn expand(path: &Path, included_by: &[PathBuf], comments: IncludedComments) -> Result<String, Error> {
     let text = read(path)?;
     let path = path.canonicalize().map_err(|error| Error::File(path.to_owned(), error))?;
     if included_by.contains(&path) {
@@ -21,11 +28,14 @@ fn expand(path: &Path, included_by: &[PathBuf]) -> Result<String, Error> {
     }
     let chain = [included_by, std::slice::from_ref(&path)].concat();
     let has_unwanted_shebang = !included_by.is_empty() && text.starts_with("#!");
+    let omits_comments = comments == IncludedComments::Omit && !included_by.is_empty();
+    let is_omitted =
+        |line: &str| line.trim_start().starts_with("# shellcheck ") || omits_comments && (line == "#" || line.starts_with("# "));
     let mut script = String::new();
     for line in text.lines().skip(usize::from(has_unwanted_shebang)) {
         if let Some(file) = included_file(line) {
-            script.push_str(&expand(&path.with_file_name("").join(file), &chain)?);
-        } else if !line.trim_start().starts_with("# shellcheck ") {
+            script.push_str(&expand(&path.with_file_name("").join(file), &chain, comments)?);
+        } else if !is_omitted(line) {
             script.push_str(line);
             script.push('\n');
         }

@@ -192,7 +192,7 @@ fn a_script_loses_the_functions_that_it_never_calls() {
 fn bash_finds_the_same_functions_in_each_built_in_script() {
     for engine in Engine::all(&repository()).unwrap() {
         for file in &engine.card.manifest.scripts {
-            let text = script::assemble(&engine.sources.join(file)).unwrap();
+            let text = script::assemble(&engine.sources.join(file), script::IncludedComments::Keep).unwrap();
             let parts = functions::split(&text);
             let found = parts.iter().filter_map(|part| Some((part.function?, part.text.as_str())));
             let (mut names, texts): (Vec<&str>, Vec<&str>) = found.unzip();

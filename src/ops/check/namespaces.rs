@@ -83,7 +83,8 @@ async fn approved(cluster: &Cluster, namespaces: &[Namespace]) -> Vec<Finding> {
                     let short: Vec<&str> = in_force.filter(|(_, it)| it.origin.is_some()).map(|(name, _)| name.as_str()).collect();
                     let older = (!short.is_empty()).then(|| {
                         format!(
-                            ". A guardian without `from` cannot read {}: before a downgrade, apply what `guardian explain --full` prints",
+                            ". Before a downgrade, set `from` in {} to a version that the older guardian has. For a guardian without `from`, \
+                             then apply what `guardian explain --full` prints",
                             short.join(", ")
                         )
                     });

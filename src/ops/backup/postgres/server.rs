@@ -15,7 +15,7 @@ use crate::ops::backup::{dump, task};
 use crate::ops::failure::Failure;
 use crate::ops::runner::{Runner, refused};
 
-pub(super) const SCRIPT: &str = guardian_core::backup::postgres::scripts::SERVER;
+pub(super) const SCRIPT: &str = postgres::scripts::SERVER;
 /// How long a step may take that copies nothing.
 const QUESTION: Duration = Duration::from_mins(1);
 
