@@ -43,7 +43,7 @@ incidents='core/src/lifecycle core/src/ledger* core/src/role* src/controller hoo
 # The code that reads what earlier releases have stored, or that runs beside theirs.
 stored='core/src/ledger* core/src/admission core/src/guard_status core/src/policy hook/src webhook-certs manifests/base'
 # The code that replaces the data of a StatefulSet, in a migration or a restore.
-exchange="core/src/exchange* core/src/ledger/exchange* core/src/lifecycle/upkeep/exchange.rs core/src/lifecycle/decide.rs \
+exchange="core/src/exchange* core/src/kubernetes* core/src/ledger/exchange* core/src/lifecycle/upkeep/exchange.rs core/src/lifecycle/decide.rs \
   core/src/admission/data_change.rs core/src/succession.rs src/*/exchange* src/known/operation* src/cli/flags/schedule \
   src/controller/parked.rs src/controller/prune.rs src/controller/watch.rs core/src/ledger.rs src/ops/ledger.rs src/ops/wait.rs \
   src/ops/settled.rs e2e/tests/cluster/writer.rs e2e/tests/cluster/backups/jobs.rs e2e/tests/cluster/backups/postgres.rs"
@@ -102,11 +102,11 @@ stage backups        900 -      'e2e/suite.sh backups' "$backups" "$postgres" 's
 stage point-in-time  540 -      'e2e/suite.sh point-in-time' "$backups" "$archive" "$postgres" 'e2e/tests/cluster/point_in_time*' \
   e2e/tests/cluster/data.rs src/ops/drill/point_in_time.rs docs/point-in-time.md "$exchange" "$harness"
 stage migrations     840 -      'e2e/suite.sh migrations' "$harness" "$postgres" 'e2e/tests/cluster/migrations*' docs/migrate.md "$exchange" \
-  'core/src/migration*' 'core/src/copy*' core/src/backup/inventory.rs 'src/*/migrate*' "$tasks" src/ops/{copy,isolation,sandbox}.rs \
+  'core/src/copy*' 'core/src/backup/inventory*' src/cli/migrate.rs "$tasks" src/ops/{copy,isolation,sandbox}.rs \
   src/cli/flags/target.rs e2e/tests/cluster/data.rs "$(policies mysql-basic)" "$(images_of galera)" engines/mysql-basic/tests/charts
 stage argo           600 -      'e2e/suite.sh argo' e2e/argo 'e2e/tests/cluster/argo*' docs/gitops.md core/src/gitops.rs "$postgres" \
   core/src/admission 'core/src/request*' 'src/*/guard.rs' src/ops/guard core/src/lifecycle/scenarios/update \
-  "$harness" "$backups" "$exchange" 'src/*/migrate*'
+  "$harness" "$backups" "$exchange" src/cli/migrate.rs
 sampled stage argo-client-side 300 - 'e2e/suite.sh argo-client-side' e2e/argo 'e2e/tests/cluster/argo*' docs/gitops.md \
   core/src/gitops.rs core/src/admission core/src/lifecycle/scenarios/update
 stage volumes        150 -      'e2e/suite.sh volumes' "$harness" 'e2e/tests/*/volumes.rs' docs/volumes.md "$postgres" \
@@ -115,7 +115,7 @@ stage volumes        150 -      'e2e/suite.sh volumes' "$harness" 'e2e/tests/*/v
 stage lost-node      130 ci     'e2e/suite.sh lost-node' e2e/tests/alone/{lost_primary,nodes}.rs "$incidents" "$postgres"
 stage disruptions    300 -      'e2e/suite.sh disruptions' "$harness" e2e/tests/alone "$incidents"
 stage tight          480 -      'e2e/suite.sh tight' "$harness" 'e2e/tests/alone/tight*' e2e/cluster/addons "$postgres" "$backups" \
-  'src/*/guard.rs' src/ops/guard core/src/admission 'src/webhook*' src/controller src/cluster manifests/base
+  'src/*/guard.rs' src/ops/guard core/src/admission 'src/webhook*' src/controller src/cluster manifests/base "$exchange" src/cli/migrate.rs
 stage installation   420 -      'e2e/suite.sh installation' "$harness" e2e/tests/alone core/src/admission src/server manifests
 stage manual         180 -      'e2e/suite.sh manual' "$harness" e2e/tests/alone/pages.rs docs src/cli src/ops src/known "$redis"
 stage task-pages     180 -      'e2e/suite.sh task-pages' e2e/src/page.rs e2e/tests/cluster/task_pages.rs docs/tasks src/cli src/ops "$postgres"

@@ -54,9 +54,9 @@ by_guardian() {
   jq .seconds.pause "$work/report" >> "$work/$size-estimate"
   jq -c .seconds "$work/report" >&2
   awk '{ print $1 / 1024 }' "$work/memory" >> "$work/$size-memory"
-  "$guardian" exchange undo -n "$ns" postgres --yes >&2 &
+  "$guardian" migrate undo -n "$ns" postgres --yes >&2 &
   when_asked 15
-  "$guardian" exchange discard -n "$ns" postgres --yes >&2
+  "$guardian" migrate discard -n "$ns" postgres --yes >&2
 }
 
 summary() {

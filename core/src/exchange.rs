@@ -5,32 +5,52 @@
 //!
 //! | module | what |
 //! |---|---|
-//! | `steps` | what the command does next, and when the controller lets a parked pod go |
-//! | `facts` | what the StatefulSets and pods show |
+//! | `kind` | how a migration and a restore differ |
+//! | `steps`, `facts` | what the command does next, and what the StatefulSets and pods show of that |
+//! | `swap`, `undo` | which files are moved or deleted, and when the way back is open |
 //! | `layout` | what a pod template says about the data, and which templates the webhook admits |
-//! | `volumes` | the folders on the PVCs whose files are exchanged, and the room that they need |
-//! | `pods` | the hidden servers, and the pod that renames the files |
-//! | `obstacles` | what is refused before anything stops |
+//! | `volumes`, `disk` | which files are the database's, and what `volumes.sh` finds on a volume |
+//! | `pods`, `swap_pod`, `resources` | the hidden servers, the pod that renames the files, and what they ask for |
+//! | `obstacles`, `room`, `placement` | what is refused before anything stops: for the release, for disks and quotas, and for nodes |
 //! | `state` | what the ledger learns |
-//! | `words` | what people are told |
+//! | `messages` | what people are told |
+//! | `migration` | the rehearsal of a migration, and the comparison of its data |
 
+mod disk;
 mod facts;
+mod kind;
 mod layout;
+mod messages;
+pub mod migration;
 #[cfg(test)]
 mod model;
 mod obstacles;
+mod placement;
 mod pods;
+mod resources;
+mod room;
 mod state;
 mod steps;
+mod swap;
+mod swap_pod;
 #[cfg(test)]
 pub(crate) mod tests;
+mod undo;
 mod volumes;
-mod words;
 
+pub use disk::{Account, DiskUsage, Entry, VolumeStep};
 pub use facts::{Facts, Member, PodState};
-pub(crate) use layout::layout;
-pub use layout::{part, side};
-pub use obstacles::{refuse_migration, refuse_shared};
-pub use pods::{Hidden, Toolbox, network_policy};
+pub use kind::{Kind, RestoreRequest};
+pub(crate) use layout::layout_text;
+pub use layout::set_layout;
+pub use messages::{recreation_steps, volume_plan};
+pub use obstacles::{refuse_closed_volumes, refuse_doubted, refuse_foreign_files, refuse_migration, refuse_shared};
+pub use placement::{Placement, Surroundings};
+pub use pods::{HiddenPod, network_policy, placeholder, pulling_pod};
+pub use resources::Allowance;
+pub use room::{Demand, Spill};
 pub use steps::{Next, releases};
-pub use volumes::{Look, Place, all_places, mounts_claim, new_claims, places, unused_claims};
+pub use swap::{Swap, VolumeFiles, removal};
+pub use swap_pod::SwapPod;
+pub use undo::{to_discard, unused_claims};
+pub use volumes::{DataMount, Server, VolumeChoices, data_folders, with_files_of};

@@ -2,13 +2,28 @@
 //!
 //! The objects that the guardian creates are built from the types of `k8s_openapi`. A user's object is read and edited as JSON, because those
 //! types would drop the fields of a newer Kubernetes.
+//!
+//! [`SetView`], [`PodView`] and [`ClaimView`] borrow such JSON, and name its fields.
+
+mod claim;
+mod nodes;
+mod pod;
+mod quota;
+mod refusal;
+mod set;
 
 use std::collections::BTreeMap;
 use std::ops::Range;
 
+pub use claim::ClaimView;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
+pub use nodes::NodeView;
+pub use pod::{ContainerStatus, ContainerView, Mount, PodSpecView, PodView};
+pub use quota::{Amounts, NamespaceLimits};
+pub use refusal::Refusal;
 use serde::de::DeserializeOwned;
 use serde_json::{Error, Value};
+pub use set::SetView;
 
 use crate::gitops::GitOps;
 use crate::names;

@@ -55,7 +55,7 @@ use names::{JOIN, LEAVE, REINIT};
 pub use content::{Content, Fingerprint, GoodBackup, Load, Suspicion};
 pub use data::{DataLoss, EarlierData, KnownData, MemberData};
 pub use episode::{Episode, Run, Scope};
-pub use exchange::{Exchange, ExchangeStage, Part, Replay, Side, Toward};
+pub use exchange::{DataFolders, Exchange, ExchangeStage, Rehearsed, Replay, SetLayout, Side, SideName};
 pub use failover::{Candidate, Failover, Outage, Setback, Stage};
 pub use former::DepartedMember;
 pub use history::{MAX_RECORD, MAX_RECORDS, Record, Verdict, failures};

@@ -12,7 +12,7 @@
 //! | `request` | what commands such as `shutdown` and `update` write into the ledger, and when they have ended |
 //! | `backup` | which backup is restored, trusted or deleted, and the manifests of their schedule |
 //! | `copy`, `drill` | the copies of a StatefulSet for drills, proofs and restores; the incidents of a drill, and what they have lost |
-//! | `migration`, `exchange` | the rehearsal of a move to another major version or chart, and the steps that replace the data of a running database |
+//! | `exchange` | migrations and restores that replace the data of a running database |
 //! | `stop`, `role`, `metric`, `probe` | why pods stop, which role each has, and what commands in them measure |
 //! | `pinned` | selectors of Services that choose one pod, and how they are moved to a role |
 //! | `switching` | the selector of a Service during a switchover |
@@ -40,7 +40,6 @@ pub mod ledger;
 pub mod lifecycle;
 pub mod lint;
 pub mod metric;
-pub mod migration;
 pub mod names;
 pub mod pending;
 pub mod pinned;

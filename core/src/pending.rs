@@ -91,7 +91,10 @@ pub fn is_stranded(what: &str) -> bool {
 
 /// What to do about such a pod. The scheduler says the same if the volume's node is only cordoned or full, so a person has to check.
 #[must_use]
-pub fn stranded_advice(namespace: &str, set: &str, pod: &str) -> String {
+pub fn stranded_advice(namespace: &str, set: &str, pod: &str, has_other_copy: bool) -> String {
+    if !has_other_copy {
+        return "the pod can only run where its volume is, which may have the only copy of the data. Make room there, or bring that node back".to_owned();
+    }
     let command = replace_command(namespace, set, pod);
     format!("the pod can only run where its volume is. If that node or zone is gone for good, replace its PVCs: `{command}`")
 }

@@ -96,7 +96,7 @@ versions:
   corrects: reports a database that was created anew, rejected passwords, accounts that an upgrade would lock out and a skipped mariadb-upgrade; reloads a renewed certificate; has the task store-password
   worksBeside: [1, 2]
 - revision: ""
-  corrects: its scripts leave more of the size limits to your own
+  corrects: a migration also compares large rows, and works with MySQL 9.6
   worksBeside: [1, 2, 3]
 stages:
   charts: {seconds: 240}

@@ -83,7 +83,7 @@ versions:
   corrects: rejected passwords and changed collations are reported and can be repaired, and a renewed certificate is served without a restart
   worksBeside: [1, 2]
 - revision: ""
-  corrects: its scripts leave more of the size limits to your own
+  corrects: dumps load into newer versions whatever their names are, and name a table that only an extension would restore
   worksBeside: [1, 2, 3]
 stages:
   charts: {seconds: 180}

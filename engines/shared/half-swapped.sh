@@ -3,6 +3,6 @@
 refuse_half_swapped() {
   find_mount "$1"
   [ -e "$mount_point/.guardian-exchange/half-swapped" ] || return 0
-  echo "A restore or a migration has moved only some of the files in $mount_point. Nothing was changed. Run guardian exchange continue." >&2
+  echo "A restore or a migration has moved only some of the files in $mount_point. Nothing was changed. guardian status names the command that goes on." >&2
   exit 1
 }

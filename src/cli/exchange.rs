@@ -1,34 +1,45 @@
-//! `guardian exchange`: continues or undoes a migration or a restore that replaces the data, and deletes the files that it has set aside.
+//! The actions `continue`, `undo` and `discard` of `guardian migrate` and `guardian restore`. The hidden command `guardian exchange` has
+//! them for both.
 
 use std::time::Duration;
 
-use guardian_core::ledger::{Exchange, ExchangeStage, Toward};
+use clap::{ArgMatches, Args as _, FromArgMatches as _, ValueEnum};
+use guardian_core::exchange::{self, Kind};
+use guardian_core::ledger::{Exchange, ExchangeStage, SideName};
 
 use super::flags::duration;
 use super::flags::schedule::moved;
 use super::flags::target::Target;
 use super::output::confirm::confirm;
-use crate::ops::backup::postgres::replace;
 use crate::ops::cluster::Cluster;
 use crate::ops::connection::Connection;
-use crate::ops::exchange::{Driver, begin, deadline, files, record};
+use crate::ops::exchange::{Driver, deadline, migration, record, restore};
 use crate::ops::failure::Failure;
-use crate::ops::migrate;
+use crate::ops::now;
+
+const KINDS: [Kind; 2] = [Kind::Migration, Kind::Restore];
 
 /// Continue or undo a migration or a restore with --replace, or delete the old files
 ///
-/// `migrate --execute` and `restore --to-time --replace` exchange the data of a running database, and keep its old files on the volumes.
-/// `guardian status` shows how far they have come, and which of these actions applies. A command that still runs ends when another
-/// one takes over.
+/// `guardian migrate` and `guardian restore` have the same actions.
 #[derive(Debug, clap::Args)]
-#[command(after_help = "Examples:
-  guardian exchange continue -n shop postgres
-  guardian exchange undo -n shop postgres
-  guardian exchange discard -n shop postgres")]
+#[command(
+    hide = true,
+    after_help = "Examples:
+  guardian exchange undo -n shop postgres"
+)]
 pub(super) struct Args {
     /// What to do
     #[arg(value_enum)]
     action: Action,
+    #[command(flatten)]
+    flags: Flags,
+    #[arg(skip)]
+    kind: Option<Kind>,
+}
+
+#[derive(Debug, clap::Args)]
+struct Flags {
     #[command(flatten)]
     target: Target,
     /// How long to wait until you have applied the release of a migration, or rolled it back
@@ -39,9 +50,9 @@ pub(super) struct Args {
     yes: bool,
 }
 
-#[derive(Clone, Copy, Debug, clap::ValueEnum)]
+#[derive(Clone, Copy, Debug, ValueEnum)]
 enum Action {
-    /// Go on after the command was killed, or has failed
+    /// Go on after the command was killed, or has failed. A command that still runs ends
     Continue,
     /// Return to the old files. After a migration, roll the release back when the command asks you to
     Undo,
@@ -49,36 +60,74 @@ enum Action {
     Discard,
 }
 
+/// Gives `migrate` and `restore` a subcommand for each action.
+pub(super) fn with_actions(guardian: clap::Command) -> clap::Command {
+    let add = |command: clap::Command| {
+        let actions = ["continue", "undo", "discard"].map(|name| {
+            let help = Action::from_str(name, false).ok().and_then(|action| action.to_possible_value()?.get_help().cloned());
+            let example = format!("Examples:\n  guardian {} {name} -n shop postgres", command.get_name());
+            Flags::augment_args(clap::Command::new(name)).about(help.unwrap_or_default()).after_help(example)
+        });
+        command.subcommands(actions).args_conflicts_with_subcommands(true).disable_help_subcommand(true)
+    };
+    KINDS.into_iter().fold(guardian, |guardian, kind| guardian.mut_subcommand(kind.command(), add))
+}
+
+impl Args {
+    /// Reads a command line that has one of those subcommands.
+    pub(super) fn of_action(guardian: &ArgMatches) -> Option<Self> {
+        let (command, matches) = guardian.subcommand()?;
+        let kind = KINDS.into_iter().find(|kind| kind.command() == command)?;
+        let (action, flags) = matches.subcommand()?;
+        Some(Self {
+            action: Action::from_str(action, false).ok()?,
+            flags: Flags::from_arg_matches(flags).ok()?,
+            kind: Some(kind),
+        })
+    }
+}
+
 pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
+    let Args { action, flags, kind } = args;
     connection.run(async |cluster| {
-        let (namespace, set) = (&cluster.namespace_or_default(args.target.namespace.as_deref()), &args.target.set);
+        let namespace = &cluster.namespace_or_default(flags.target.namespace.as_deref());
+        let set = &flags.target.set;
         let all = record::find(&cluster, namespace, set).await?;
         let last = all
             .last()
             .ok_or_else(|| format!("StatefulSet {set} in {namespace} has no migration or restore that has set files aside"))?;
-        let next = match args.action {
-            Action::Discard => return Box::pin(args.discard(&cluster, namespace, &all)).await,
-            Action::Continue => Exchange { until: deadline(args.wait), failure: None, ..last.clone() },
-            Action::Undo => args.undoing(&cluster, namespace, last).await?,
+        let mut driver = match action {
+            Action::Discard => {
+                return Box::pin(flags.discard(&cluster, namespace, exchange::to_discard(&all, *kind, namespace)?)).await;
+            }
+            _ if kind.is_some_and(|kind| kind != last.kind()) => {
+                return Err(format!("nothing was changed, because {}: {}", last.progress(), last.advice(namespace)).into());
+            }
+            Action::Continue => Box::pin(flags.take_over(&cluster, namespace, last)).await?,
+            Action::Undo => Box::pin(flags.turn_back(&cluster, namespace, last)).await?,
         };
-        if next.replay.is_some() && next.toward == Toward::New && next.stage < ExchangeStage::Swapping {
-            Box::pin(replace::require_archive(&cluster, namespace, &next)).await?;
-        }
-        let mut driver = Driver::take_over(&cluster, namespace, next).await?;
-        if driver.exchange.replay.is_some() {
-            anstream::println!("{}", Box::pin(replace::resume(driver)).await?);
-        } else {
-            anstream::println!("{}", Box::pin(migrate::resume(&mut driver)).await?);
-            moved::follow(&cluster, namespace, &driver.exchange).await;
-        }
+        let result = match last.kind() {
+            Kind::Migration => Box::pin(migration::resume(&mut driver)).await?,
+            Kind::Restore => Box::pin(restore::resume(&mut driver)).await?,
+        };
+        anstream::println!("{result}");
+        Box::pin(moved::follow(&driver)).await;
         Ok(())
     })
 }
 
-impl Args {
-    async fn undoing(&self, cluster: &Cluster, namespace: &str, exchange: &Exchange) -> Result<Exchange, Failure> {
-        let undoing = begin::undoing(cluster, namespace, exchange, self.wait).await?;
-        if let Some(opened) = exchange.opened.filter(|_| exchange.toward == Toward::New) {
+impl Flags {
+    async fn take_over(&self, cluster: &Cluster, namespace: &str, exchange: &Exchange) -> Result<Driver, Failure> {
+        if exchange.kind() == Kind::Restore && exchange.target == SideName::New && exchange.stage < ExchangeStage::Swapping {
+            restore::require_archive(cluster, namespace, exchange).await?;
+        }
+        Driver::take_over(cluster, namespace, Exchange { until: deadline(self.wait), failure: None, ..exchange.clone() }).await
+    }
+
+    async fn turn_back(&self, cluster: &Cluster, namespace: &str, exchange: &Exchange) -> Result<Driver, Failure> {
+        // What cannot be undone is refused before the question.
+        exchange.undone(now())?;
+        if let Some(opened) = exchange.opened.filter(|_| exchange.target == SideName::New) {
             let what = format!(
                 "The old files lack every write since {opened:.0}. The present files are set aside in their turn, and no command returns to them."
             );
@@ -88,31 +137,19 @@ impl Args {
                 confirm(cluster, &format!("the database would lose every write since {opened:.0}"), &[], &what)?;
             }
         }
-        Ok(undoing)
+        let mut driver = Driver::take_over(cluster, namespace, exchange.clone()).await?;
+        driver.turn_back(self.wait).await?;
+        Ok(driver)
     }
 
-    async fn discard(&self, cluster: &Cluster, namespace: &str, all: &[Exchange]) -> Result<(), Failure> {
-        if let Some(open) = all.iter().find(|exchange| exchange.is_open()) {
-            return Err(format!("nothing was deleted, because {}: {}", open.progress(), open.advice(namespace)).into());
-        }
-        for exchange in all {
-            let claims = files::unused_claims(cluster, namespace, exchange).await?;
-            let mut lines = vec![format!("Note that {}.", exchange.progress())];
-            let places = exchange.new.claims.iter().filter(|claim| !claims.contains(claim));
-            lines.extend(
-                places.map(|claim| format!("The folder .guardian-exchange/{} on the PVC {claim} will be deleted.", exchange.id)),
-            );
-            lines.extend(claims.iter().map(|claim| format!("The PVC {claim} will be deleted.")));
-            if exchange.toward == Toward::Old || exchange.replay.is_some() {
-                lines.push("Those files have writes that the running database lacks.".to_owned());
-            }
-            if self.yes {
-                lines.iter().for_each(|line| say!("{line}"));
-            } else {
-                confirm(cluster, "`discard` deletes data", &lines, "These files are deleted for good.")?;
-            }
-            Driver::take_over(cluster, namespace, exchange.clone()).await?.discard(&claims).await?;
-            anstream::println!("The {} files of the {} are deleted.", exchange.toward.other().as_str(), exchange.noun());
+    async fn discard(&self, cluster: &Cluster, namespace: &str, exchanges: Vec<&Exchange>) -> Result<(), Failure> {
+        let ask = |lines: &[String]| {
+            lines.iter().for_each(|line| say!("{line}"));
+            if self.yes { Ok(()) } else { confirm(cluster, "`discard` deletes data", &[], "These files are deleted for good.") }
+        };
+        for exchange in exchanges {
+            Driver::take_over(cluster, namespace, exchange.clone()).await?.discard(ask).await?;
+            anstream::println!("The {} files of the {} are deleted.", exchange.target.other().as_str(), exchange.noun());
         }
         Ok(())
     }

@@ -9,7 +9,7 @@ const GROUPS: [(&str, &[&str]); 6] = [
     ("Begin", &["scan", "install", "guard"]),
     ("Write and test a policy", &["new", "lint", "check", "explain", "inject", "rehearse", "drill"]),
     ("See what happens", &["status", "history", "dashboard", "audit"]),
-    ("Operate a database", &["update", "run", "shed", "shutdown", "start", "replace", "adopt", "migrate", "exchange"]),
+    ("Operate a database", &["update", "run", "shed", "shutdown", "start", "replace", "adopt", "migrate"]),
     ("Back up and restore", &["backup", "restore", "snapshot"]),
     ("Run the guardian", &["enable", "disable", "approve", "webhook", "controller", "certs", "completion"]),
 ];

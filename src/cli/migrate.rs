@@ -5,19 +5,20 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use guardian_core::backup::inventory::in_units;
-use guardian_core::migration::{Report, Room, Times};
+use guardian_core::exchange::VolumeChoices;
+use guardian_core::exchange::migration::{Report, Room, Times};
 use guardian_core::quantity::counted;
 use serde_json::{Value, json};
 
 use super::flags::schedule::moved;
-use super::flags::target::{Target, WithoutVolumes};
+use super::flags::target::Target;
 use super::flags::{duration, set_name};
 use super::output::Output;
 use crate::ops::connection::Connection;
+use crate::ops::exchange::migration::{self, Change, Ended, Migration};
 use crate::ops::failure::Failure;
 use crate::ops::manifests;
 use crate::ops::messages::printable;
-use crate::ops::migrate::{self, Change, Ended, Migration};
 
 /// Rehearse a major upgrade or a move to another chart with your real data, or carry it out
 ///
@@ -29,7 +30,7 @@ use crate::ops::migrate::{self, Change, Ended, Migration};
 /// Secrets, and to create and manage a namespace.
 ///
 /// With --execute, the real migration follows the rehearsal. It waits until you have upgraded the release, stops the pods, moves and compares
-/// the data, and starts the new pods. The old files are kept: see `guardian exchange`. The database has to be guarded.
+/// the data, and starts the new pods. The old files are kept until `discard`. The database has to be guarded.
 #[derive(Debug, clap::Args)]
 #[command(group = clap::ArgGroup::new("new").required(true), after_help = "\
 Exit codes: 0 the migration would work, or is done; 1 the rehearsal cannot run, or the migration has not ended; 2 usage error; 3 the migration would fail or lose something; 130 or 143 the rehearsal was interrupted.
@@ -37,7 +38,8 @@ Exit codes: 0 the migration would work, or is done; 1 the rehearsal cannot run, 
 Examples:
   guardian migrate -n shop postgres --image postgres:17
   guardian migrate -n shop postgres --image postgres:17 --execute
-  helm template db ./new-chart --namespace shop | guardian migrate -n shop db-postgresql -f -")]
+  helm template db ./new-chart --namespace shop | guardian migrate -n shop db-postgresql -f -
+  guardian migrate undo -n shop postgres")]
 pub(super) struct Args {
     #[command(flatten)]
     target: Target,
@@ -53,8 +55,15 @@ pub(super) struct Args {
     /// StorageClass of the copy's volumes (default: the one that the StatefulSet names)
     #[arg(long, value_name = "NAME")]
     storage_class: Option<String>,
-    #[command(flatten)]
-    without: WithoutVolumes,
+    /// A volume without files of the database. It is left alone, and the copy gets an empty directory in its place; repeatable
+    #[arg(long, value_name = "NAME")]
+    without_volume: Vec<String>,
+    /// With --execute: a volume whose files are all the database's, and are all set aside (default: only the server's folders); repeatable
+    #[arg(long, value_name = "NAME", requires = "execute")]
+    data_volume: Vec<String>,
+    /// Go on although the load changes the content of this table, as the report names it; repeatable
+    #[arg(long, value_name = "TABLE")]
+    accept_changed: Vec<String>,
     /// Rehearse even if the copy can reach other pods, as in a cluster that does not enforce NetworkPolicies
     #[arg(long)]
     skip_isolation_test: bool,
@@ -92,7 +101,8 @@ pub(super) fn run(args: &Args, connection: &Connection) -> Result<u8, Failure> {
     let migration = Migration {
         change,
         storage_class: args.storage_class.as_deref(),
-        without_volumes: &args.without.volumes,
+        volumes: VolumeChoices { data: &args.data_volume, without: &args.without_volume },
+        accepted_changes: &args.accept_changed,
         tests_isolation: !args.skip_isolation_test,
         timeout: args.timeout,
         keeps_namespace: args.keep,
@@ -105,9 +115,10 @@ pub(super) fn run(args: &Args, connection: &Connection) -> Result<u8, Failure> {
             Ended::Reported(new, report, prepared) => {
                 args.output.print(|out| text(out, [old, &new], &report), || document(&namespace, [old, &new], &report))?;
                 if let Some(prepared) = prepared.filter(|_| report.obstacles.is_empty()) {
-                    let mut driver = Box::pin(prepared.begin(&report, args.accept_omissions, args.wait)).await?;
-                    say!("{}", Box::pin(migrate::resume(&mut driver)).await?);
-                    moved::follow(&driver.cluster, &namespace, &driver.exchange).await;
+                    report.require_fit_to_execute(args.accept_omissions)?;
+                    let mut driver = Box::pin(prepared.begin(&report, migration.volumes, args.wait)).await?;
+                    say!("{}", Box::pin(migration::resume(&mut driver)).await?);
+                    moved::follow(&driver).await;
                 }
                 Ok(if report.obstacles.is_empty() { 0 } else { WOULD_FAIL })
             }

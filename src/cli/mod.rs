@@ -42,10 +42,11 @@ mod status;
 mod update;
 mod webhook;
 
-use std::ffi::OsStr;
+use std::ffi::{OsStr, OsString};
 use std::path::{Path, PathBuf};
 use std::process::{ExitCode, Termination};
 
+use clap::error::ErrorKind;
 use clap::{CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
 
 use crate::ops::connection::Connection;
@@ -114,7 +115,7 @@ fn called() -> String {
 
 /// The command line with the name that the user typed, for help and errors.
 fn command(called: &str) -> clap::Command {
-    let command = help::grouped(Cli::command());
+    let command = help::grouped(exchange::with_actions(Cli::command()));
     if called == PLUGIN { as_plugin(command.bin_name("kubectl guardian")) } else { command }
 }
 
@@ -136,8 +137,19 @@ impl Cli {
             let words: Vec<_> = std::env::args_os().skip(1).collect();
             std::process::exit(i32::from(completion::answer(&words).is_err()));
         }
-        let matches = command(&called).get_matches();
-        Self::from_arg_matches(&matches).unwrap_or_else(|error| error.exit())
+        Self::from_words(&called, &Vec::from_iter(std::env::args_os())).unwrap_or_else(|error| error.exit())
+    }
+
+    fn from_words(called: &str, words: &[OsString]) -> Result<Self, clap::Error> {
+        let matches = match command(called).try_get_matches_from(words) {
+            // A StatefulSet may have the name of an action, as in `guardian migrate undo --image IMAGE`.
+            Err(error) if error.kind() == ErrorKind::UnknownArgument => return Self::try_parse_from(words).map_err(|_| error),
+            matches => matches?,
+        };
+        match exchange::Args::of_action(&matches) {
+            Some(args) => Ok(Self { command: Command::Exchange(args), cluster: ClusterFlags::from_arg_matches(&matches)? }),
+            None => Self::from_arg_matches(&matches),
+        }
     }
 
     /// Runs the subcommand. `published` is the image with which this command was published.
@@ -194,8 +206,27 @@ mod tests {
     #[test]
     fn the_help_lists_each_command_once() {
         let help = command("guardian").render_help().to_string();
-        for command in Cli::command().get_subcommands() {
+        for command in Cli::command().get_subcommands().filter(|command| !command.is_hide_set()) {
             assert_eq!(help.matches(&format!("\n  {} ", command.get_name())).count(), 1, "{}: {help}", command.get_name());
+        }
+    }
+
+    #[test]
+    fn a_stateful_set_may_have_the_name_of_an_action() {
+        for (line, command) in [
+            ("migrate undo --image postgres:17", "Migrate"),
+            ("migrate undo -n shop --wait 5m --execute -f -", "Migrate"),
+            ("migrate -n shop undo --image postgres:17", "Migrate"),
+            ("restore undo --yes --replace --backup latest", "Restore"),
+            ("migrate undo -n shop undo --context other", "Exchange"),
+            ("restore discard undo --yes", "Exchange"),
+            ("exchange -n shop continue undo", "Exchange"),
+        ] {
+            let words: Vec<OsString> = ["guardian"].into_iter().chain(line.split(' ')).map(OsString::from).collect();
+            let parsed = Cli::from_words("guardian", &words).unwrap();
+            let shown = format!("{:?}", parsed.command);
+            assert!(shown.starts_with(command) && shown.contains(r#"set: "undo""#), "{line}: {shown}");
+            assert_eq!(format!("{:?}", parsed.cluster).contains("other"), line.contains("other"));
         }
     }
 

@@ -82,6 +82,9 @@ impl Args {
                 None => "unknown: the data may be destroyed".to_owned(),
             };
             anstream::println!("  {}, {}, reclaim policy {fate}", volume.claim, size(volume.bytes));
+            for noun in &volume.set_aside_by {
+                anstream::println!("    It also has the files that the {noun} has set aside, which `undo` may need.");
+            }
         }
         anstream::println!("Members in sync: {}", plan.in_sync.iter().copied().map(with_role).collect::<Vec<_>>().join(", "));
         if !member.policy.prepares_data() && member.policy.hooks.join.is_none() {

@@ -9,7 +9,6 @@ use super::flags::job::AsJob;
 use super::flags::target::{self, Target, WithoutVolumes, new_name};
 use super::output::confirm::confirm;
 use super::output::print_manifests;
-use crate::ops::backup::postgres::replace::{self, Replacement};
 use crate::ops::backup::postgres::restore::{self as to_time, Until};
 use crate::ops::backup::postgres::source::Source;
 use crate::ops::backup::remote;
@@ -17,6 +16,7 @@ use crate::ops::backup::restore::{Request, Scope};
 use crate::ops::cluster::Cluster;
 use crate::ops::connection::Connection;
 use crate::ops::copy;
+use crate::ops::exchange::restore::{self as replace, Replacement};
 use crate::ops::failure::Failure;
 use crate::ops::messages::printable;
 use crate::ops::runner::Runner;
@@ -29,7 +29,7 @@ use crate::ops::set::Set;
 /// add --replace. You need the permissions of `guardian run`, and either restic with its usual variables, such as RESTIC_REPOSITORY, or --secret.
 ///
 /// With --to-time and --replace: stops the pods of the running StatefulSet, restores beside its files, swaps both, and starts the pods again. The old files
-/// are kept: see `guardian exchange`.
+/// are kept until `discard`.
 ///
 /// With --to-time alone: run the command first, and install the StatefulSet when it asks you to. A placeholder keeps the first pod from starting until the command
 /// has filled its volume from a base backup and the write-ahead log. It then checks that the pod runs on that data. If the moment is not archived yet, the

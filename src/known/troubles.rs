@@ -95,8 +95,9 @@ impl Set {
     /// Why a pod does not start.
     fn stuck(&self, pod: &Pod) -> Option<String> {
         let what = pod.stuck.as_ref()?;
-        let advice =
-            is_stranded(what).then(|| format!("; {}", stranded_advice(&self.namespace.name, &self.object.name, &pod.name)));
+        let has_other_copy = self.pods.iter().any(|other| other.ready);
+        let advice = is_stranded(what)
+            .then(|| format!("; {}", stranded_advice(&self.namespace.name, &self.object.name, &pod.name, has_other_copy)));
         Some(format!("{}: {what}{}", pod.name, advice.unwrap_or_default()))
     }
 

@@ -29,7 +29,7 @@ pub(crate) mod schedule;
 mod site;
 pub(crate) mod step;
 mod task;
-mod upload;
+pub(crate) mod upload;
 
 use guardian_core::backup::steps::LOG;
 use guardian_core::ledger::{Fingerprint, Ledger, Verdict};

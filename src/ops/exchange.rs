@@ -3,24 +3,32 @@
 //!
 //! | module | what |
 //! |---|---|
-//! | `begin` | what is checked and stored while the database still serves |
+//! | `migration`, `restore` | the two ways to create the new data |
+//! | `begin`, `preflight` | the running database, and what is checked while it still serves |
 //! | `record` | the exchange in the ledgers, and which command carries it out |
 //! | `park` | the finalizers and the placeholders |
 //! | `worker` | the pods that the command creates |
 //! | `templates` | the pod templates of both sides, with copies of what the old one reads |
-//! | `files` | the swap, and the removal of the files that are set aside |
+//! | `volumes`, `files` | the pods in which the steps on the volumes run, and the swap, the undo and the deletion |
+//! | `archive` | the log and the base backup around a change of the data |
 
-pub(crate) mod begin;
-pub(crate) mod files;
+pub(crate) mod archive;
+mod begin;
+mod files;
+pub(crate) mod migration;
 mod park;
+mod preflight;
 pub(crate) mod record;
-pub(crate) mod templates;
-pub(crate) mod worker;
+pub(crate) mod restore;
+mod templates;
+mod volumes;
+mod worker;
 
 use std::time::Duration;
 
-use guardian_core::exchange::{Facts, Next};
-use guardian_core::ledger::{Exchange, ExchangeStage as Stage, Toward};
+use guardian_core::exchange::{self, Facts, Next};
+use guardian_core::kubernetes::{NamespaceLimits, Refusal, SetView};
+use guardian_core::ledger::{Exchange, ExchangeStage as Stage, SideName};
 use guardian_core::scan::Kind;
 use jiff::Timestamp;
 use serde_json::Value;
@@ -44,11 +52,13 @@ const OPENING: Duration = Duration::from_hours(12);
 /// The pause between two looks while clients wait.
 const QUICKLY: Duration = Duration::from_millis(300);
 const SLOWLY: Duration = Duration::from_secs(1);
+/// What each message begins with while no client is served.
+const DOWN: &str = "[database down] ";
 
 /// One way to create the new data.
 pub(crate) trait Filling {
-    /// Creates the new data in its folder, checks it, and returns its identity.
-    async fn fill(&self, driver: &Driver) -> Result<Option<String>, Failure>;
+    /// Creates the new data in its folder, checks it, and returns the record with its identity.
+    async fn fill(&self, driver: &Driver) -> Result<Exchange, Failure>;
 
     /// Looks whether the primary of this StatefulSet runs on the data toward which the exchange goes.
     async fn confirm(&self, exchange: &Exchange, set: &Set) -> Result<Found<()>, Failure>;
@@ -59,6 +69,7 @@ pub(crate) struct Driver {
     pub(crate) cluster: Cluster,
     pub(crate) namespace: String,
     pub(crate) exchange: Exchange,
+    limits: NamespaceLimits,
 }
 
 /// What one command knows beyond the ledger.
@@ -66,6 +77,8 @@ pub(crate) struct Driver {
 struct Attempts {
     count: u32,
     is_filled: bool,
+    /// The side whose release it has asked for.
+    asked_for: Option<SideName>,
 }
 
 /// The end of a time that begins now.
@@ -74,9 +87,15 @@ pub(crate) fn deadline(within: Duration) -> Timestamp {
 }
 
 impl Driver {
+    /// Prints a sentence. While the pods are stopped, it says so.
+    fn tell(&self, sentence: &str) {
+        say!("{}{sentence}", if self.exchange.parks() { DOWN } else { "" });
+    }
+
     /// Goes on until the exchange has ended, and returns a sentence about the result. It fails if the database has other data than was asked for.
     pub(crate) async fn run(&mut self, filling: &impl Filling) -> Result<String, Failure> {
-        let (wanted, mut signals) = (self.exchange.toward, Signals::new()?);
+        let wanted = self.exchange.target;
+        let mut signals = Signals::new()?;
         let ended = tokio::select! {
             ended = Box::pin(self.drive(filling)) => ended,
             _ = signals.recv() => Err("the command was interrupted".into()),
@@ -89,25 +108,27 @@ impl Driver {
             Box::pin(self.drive(filling)).await?;
             return ended.map(|()| String::new()).map_err(|error| format!("{error}. The database has not been changed").into());
         }
-        let (exchange, namespace) = (&self.exchange, &self.namespace);
+        let Self { exchange, namespace, .. } = &*self;
         let stands = format!("{}: {}", exchange.progress(), exchange.advice(namespace));
         let state = if exchange.parks() { "The database is DOWN until another command goes on. " } else { "" };
         ended.map_err(|error| format!("{error}\n{state}The ledger says that {stands}"))?;
-        let result = match (exchange.toward, exchange.opened) {
-            (Toward::Old, None) => format!("The {} was not carried out, and the database runs on its old data", exchange.noun()),
+        let result = match (exchange.target, exchange.opened) {
+            (SideName::Old, None) => {
+                format!("The {} was not carried out, and the database runs on its old data", exchange.noun())
+            }
             (side, _) => format!("The database runs on its {} data. Note that {stands}", side.as_str()),
         };
         let why = exchange.failure.as_deref().unwrap_or("the awaited release was not applied in time");
-        if exchange.toward == wanted { Ok(format!("{result}.")) } else { Err(format!("{why}\n{result}").into()) }
+        if exchange.target == wanted { Ok(format!("{result}.")) } else { Err(format!("{why}\n{result}").into()) }
     }
 
     /// Turns an exchange back that has not stopped anything, if the templates allow that.
     async fn call_off(&mut self) -> Result<bool, Failure> {
-        let present = self.exchange.present();
-        if self.exchange.misfit(present, &self.cluster.sets(&self.namespace).await?).is_some() {
+        let present = self.exchange.side_on_volumes();
+        if self.exchange.mismatch(present, &self.cluster.sets(&self.namespace).await?).is_some() {
             return Ok(false);
         }
-        self.record(Exchange { toward: present, ..self.exchange.clone() }).await.map(|()| true)
+        self.record(Exchange { target: present, ..self.exchange.clone() }).await.map(|()| true)
     }
 
     async fn drive(&mut self, filling: &impl Filling) -> Result<(), Failure> {
@@ -115,7 +136,7 @@ impl Driver {
         loop {
             let pause = if self.exchange.stage == Stage::Awaiting { SLOWLY } else { QUICKLY };
             let step = async || self.step(filling, &mut attempts).await;
-            if Wait::within(Duration::MAX).every(pause).poll(|why| say!("Waiting: {why}."), step).await? == Found::Done(true) {
+            if Wait::within(Duration::MAX).every(pause).poll(|why| say!("{why}"), step).await? == Found::Done(true) {
                 return Ok(());
             }
         }
@@ -123,9 +144,16 @@ impl Driver {
 
     /// Takes one step, and returns whether the exchange has ended.
     async fn step(&mut self, filling: &impl Filling, attempts: &mut Attempts) -> Result<Found<bool>, Failure> {
-        let (next, pods) = self.decide(attempts.is_filled).await?;
-        match next {
-            Next::Wait(why) => return Ok(Found::Pending(why)),
+        let (facts, pods) = self.observe(attempts.is_filled).await?;
+        let waiting = |why: &str| Found::Pending(format!("{}Waiting: {why}.", if facts.is_down { DOWN } else { "" }));
+        match self.exchange.next(&facts) {
+            Next::Wait(why) => {
+                if self.exchange.awaits_release(&facts) && attempts.asked_for != Some(self.exchange.target) {
+                    self.ask_for_release().await?;
+                    attempts.asked_for = Some(self.exchange.target);
+                }
+                return Ok(waiting(&why));
+            }
             Next::GiveUp(why) => return Err(format!("the {} cannot go on: {why}", self.exchange.noun()).into()),
             Next::End => return self.remove_copies().await.map(|()| Found::Done(true)),
             Next::Forget => return self.forget().await.map(|()| Found::Done(true)),
@@ -138,7 +166,7 @@ impl Driver {
             Next::Release(names) => self.release(&names, &pods).await?,
             Next::Fill => self.fill(filling, attempts).await?,
             Next::Swap => match self.swap().await {
-                Err(error) if error.cause::<Disturbed>().is_some() => return Ok(Found::Pending(error.to_string())),
+                Err(error) if error.cause::<Disturbed>().is_some() => return Ok(waiting(&error.to_string())),
                 swapped => {
                     swapped?;
                     self.record(self.exchange.at(Stage::Swapped, now())).await?;
@@ -152,16 +180,39 @@ impl Driver {
         Ok(Found::Done(false))
     }
 
-    /// The next step, and the pods on which it is based. The ledger is read last, so a command that was suspended and has been
-    /// replaced never acts on pods that it has seen afterwards.
-    async fn decide(&self, is_filled: bool) -> Result<(Next, Vec<Value>), Failure> {
-        let (sets, pods) = tokio::try_join!(self.cluster.sets(&self.namespace), pods(&self.cluster, &self.namespace))?;
-        let has_failover = self.ledger_of(self.exchange.old.primary()).await?.outage.failover.is_some();
-        let claims = self.cluster.claims(&self.namespace).await?;
-        self.require_own().await?;
-        let facts = Facts::of(&self.exchange, &sets, &pods, now()).with_claims(&self.exchange, &claims);
-        let facts = Facts { is_filled, has_failover, ..facts };
-        Ok((self.exchange.next(&facts), pods))
+    /// The pods are held by now, so no change of the release can start one too early.
+    async fn ask_for_release(&self) -> Result<(), Failure> {
+        let Exchange { target, until, .. } = self.exchange;
+        let (templates, sets) = tokio::try_join!(self.templates(), self.cluster.sets(&self.namespace))?;
+        for wanted in templates.servers(&self.exchange, target) {
+            let stored = SetView::find(&sets, wanted.set.name());
+            if target == SideName::New && self.exchange.stage == Stage::Awaiting {
+                self.require_accepted(stored, wanted.set).await?;
+            }
+            if let Some(steps) = stored.and_then(|stored| exchange::recreation_steps(stored, wanted.set)) {
+                self.tell(&steps);
+            }
+        }
+        let action = match target {
+            SideName::New => "upgrade the release, or merge the change",
+            SideName::Old => "roll the release back, or revert the change",
+        };
+        self.tell(&format!(
+            "Now {action} in Git. The webhook admits it until {until:.0}, and this command goes on as soon as it arrives. With --wait or \
+             --atomic, Helm needs a --timeout that is longer than the pause."
+        ));
+        Ok(())
+    }
+
+    /// What the next step depends on, and the pods on which that is based. The ledger is read last, so a command that was suspended and
+    /// has been replaced never acts on pods that it has seen afterwards.
+    async fn observe(&self, is_filled: bool) -> Result<(Facts, Vec<Value>), Failure> {
+        let Self { cluster, namespace, exchange, .. } = self;
+        let (sets, pods, claims) =
+            tokio::try_join!(cluster.sets(namespace), pods(cluster, namespace), cluster.claims(namespace))?;
+        let (old, ()) = tokio::try_join!(self.ledger_of(exchange.old.primary()), self.require_own())?;
+        let facts = Facts::of(exchange, &sets, &pods, now()).with_claims(exchange, &claims);
+        Ok((Facts { is_filled, has_failover: old.outage.failover.is_some(), doubts_data: old.doubts_data(), ..facts }, pods))
     }
 
     async fn fill(&mut self, filling: &impl Filling, attempts: &mut Attempts) -> Result<(), Failure> {
@@ -172,8 +223,7 @@ impl Driver {
             if is_repeated {
                 self.remove_new_files().await?;
             }
-            let identity = filling.fill(self).await?;
-            self.remove_workers().await.map(|()| identity)
+            filling.fill(self).await
         };
         let filled = tokio::select! {
             filled = Box::pin(work) => filled,
@@ -181,18 +231,19 @@ impl Driver {
         };
         let mut next = self.exchange.clone();
         match filled {
-            Ok(identity) => (next.new.identity, attempts.is_filled) = (identity, true),
+            Ok(filled) => {
+                next = filled;
+                attempts.is_filled = true;
+            }
             Err(error) if attempts.count < MOST_FILLS && (error.is_passing() || error.cause::<Disturbed>().is_some()) => {
-                say!("Warning: {error}. The new data is created again.");
+                self.tell(&format!("Warning: {error}. The new data is created again."));
             }
             Err(error) => {
                 self.require_own().await?;
-                say!("The new data could not be created: {error}");
-                if next.replay.is_none() {
+                self.tell(&format!("The new data could not be created: {error}"));
+                if next.kind().changes_release() {
                     let again = next.command("continue", &self.namespace);
-                    say!(
-                        "The old files are unchanged. Roll the release back, and the database starts on them. To try again instead, run {again}."
-                    );
+                    self.tell(&format!("The old files are unchanged. Roll the release back, and the database starts on them. To try again instead, run {again}."));
                 }
                 (next.failure, next.until) =
                     (Some(printable(&error.to_string()).chars().take(600).collect()), deadline(PATIENCE));
@@ -206,9 +257,9 @@ impl Driver {
     async fn until_fill_is_needless(&self) -> Result<(), Failure> {
         loop {
             sleep(2 * SLOWLY).await;
-            match self.decide(false).await {
+            match self.observe(false).await.map(|(facts, _)| self.exchange.next(&facts)) {
                 Err(error) if !error.is_passing() => return Err(error),
-                Ok((Next::Record(_), _)) => return Ok(()),
+                Ok(Next::Record(_)) => return Ok(()),
                 _ => {}
             }
         }
@@ -216,22 +267,29 @@ impl Driver {
 
     /// Waits until the primary runs on the right data, and until all replicas follow it.
     async fn confirm(&self, filling: &impl Filling) -> Result<(), Failure> {
-        let side = self.exchange.side(self.exchange.toward);
+        let side = self.exchange.side(self.exchange.target);
         self.wake_sets().await?;
-        for (number, part) in side.sets.iter().enumerate() {
-            let mut is_confirmed = number > 0;
-            wait::until(&format!("StatefulSet {}", part.name), OPENING, async || {
+        let primary = Wait::within(OPENING).poll(
+            |why| say!("Waiting for the primary: {why}"),
+            async || {
                 self.require_own().await?;
-                let set = Set::open(&self.cluster, &self.namespace, &part.name).await?;
+                let set = Set::open(&self.cluster, &self.namespace, side.primary()).await?;
+                worker::require_starting(&set.view().await?, &self.namespace)?;
+                filling.confirm(&self.exchange, &set).await
+            },
+        );
+        primary.await?.or_fail(|why| format!("gave up waiting for the primary: {why}"))?;
+        say!("The primary runs on the {} data.", self.exchange.target.as_str());
+        let (replicas, ()) = tokio::join!(self.until_settled(), Box::pin(archive::resume(self)));
+        replicas
+    }
+
+    async fn until_settled(&self) -> Result<(), Failure> {
+        for layout in &self.exchange.side(self.exchange.target).sets {
+            wait::until(&format!("StatefulSet {}", layout.name), OPENING, async || {
+                self.require_own().await?;
+                let set = Set::open(&self.cluster, &self.namespace, &layout.name).await?;
                 let view = set.view().await?;
-                worker::require_starting(&view, &self.namespace, is_confirmed)?;
-                if !is_confirmed {
-                    let Found::Done(()) = filling.confirm(&self.exchange, &set).await? else {
-                        return Ok(Found::Pending("its primary does not run yet".to_owned()));
-                    };
-                    say!("The primary runs on the {} data.", self.exchange.toward.as_str());
-                    is_confirmed = true;
-                }
                 let policy = set.policy(&set.observe().await?).await?;
                 Ok(view.unsettled(&policy).map_or(Found::Done(()), Found::Pending))
             })
@@ -244,4 +302,13 @@ impl Driver {
 /// All pods of a namespace.
 pub(crate) async fn pods(cluster: &Cluster, namespace: &str) -> Result<Vec<Value>, Failure> {
     cluster.objects(Kind { api_version: "v1", kind: "Pod", resource: "pods", title: "pods" }, Some(namespace)).await
+}
+
+/// A random ID of lowercase letters.
+fn random_id(letters: usize) -> String {
+    (0..letters).map(|_| fastrand::lowercase()).collect()
+}
+
+fn refusal(error: &Failure) -> Option<Refusal> {
+    Refusal::of(error.code(), &error.to_string())
 }

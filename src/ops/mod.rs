@@ -44,7 +44,6 @@ pub(crate) mod isolation;
 pub(crate) mod ledger;
 pub(crate) mod lint;
 pub(crate) mod manifests;
-pub(crate) mod migrate;
 pub(crate) mod namespace;
 pub(crate) mod new;
 pub(crate) mod process;

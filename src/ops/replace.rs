@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use guardian_core::ledger::{Hold, Ledger, Record, Replacement, State, Verdict};
+use guardian_core::ledger::{Exchange, Hold, Ledger, Record, Replacement, State, Verdict};
 use guardian_core::lifecycle::{Observed, Pod, replace};
 use guardian_core::policy::Policy;
 use guardian_core::request::replace as request;
@@ -45,6 +45,8 @@ pub(crate) struct Volume {
     pub(crate) bytes: u64,
     /// Many users may not read PersistentVolumes.
     pub(crate) reclaim_policy: Option<String>,
+    /// The migrations and restores that have set files aside on it.
+    pub(crate) set_aside_by: Vec<String>,
 }
 
 impl Member {
@@ -80,7 +82,14 @@ impl Member {
         let mut volumes = Vec::new();
         for disk in replace::remaining(&self.observed, &replacement) {
             let reclaim_policy = self.reclaim_policy(&disk.claim).await;
-            volumes.push(Volume { claim: disk.claim.clone(), bytes: disk.capacity.unwrap_or(disk.request), reclaim_policy });
+            let exchanges = state.exchanges.iter().filter(|exchange| exchange.new.claims.contains(&disk.claim));
+            let set_aside_by = exchanges.map(Exchange::noun).collect();
+            volumes.push(Volume {
+                set_aside_by,
+                claim: disk.claim.clone(),
+                bytes: disk.capacity.unwrap_or(disk.request),
+                reclaim_policy,
+            });
         }
         Ok(Some(Plan { replacement, volumes, in_sync }))
     }

@@ -12,7 +12,7 @@ use super::stateful_set::StatefulSet;
 use crate::backup::LOAD;
 use crate::gitops::Advice;
 use crate::kubernetes::{self, image_tag};
-use crate::ledger::{State, Toward};
+use crate::ledger::{SideName, State};
 use crate::policy::{Labels, Policy};
 use crate::recognition::{Objection, StoredData, Transition};
 use crate::{exchange, names};
@@ -59,7 +59,7 @@ fn of_exchange(
     (before, after): (&StoredData<'_>, &StoredData<'_>),
     change: Option<DataChange>,
 ) -> Option<DataChange> {
-    let exchange = facts.ledger.as_deref().and_then(State::exchange).filter(|exchange| exchange.replay.is_none());
+    let exchange = facts.ledger.as_deref().and_then(State::exchange).filter(|exchange| exchange.kind().changes_release());
     let Some((exchange, Ok(Some(set)))) = exchange.map(|exchange| (exchange, review.parsed::<Value>("object"))) else {
         return change;
     };
@@ -67,20 +67,20 @@ fn of_exchange(
         return None;
     }
     let (namespace, name) = (&review.namespace, kubernetes::name(&set));
-    let is_set_aside = exchange.opened.is_some() && exchange.side_of(&set) == Some(exchange.present().other());
-    if is_set_aside && exchange.toward == Toward::New && Transition::of(before, after, None).objection().is_some() {
+    let is_set_aside = exchange.opened.is_some() && exchange.side_of(&set) == Some(exchange.side_on_volumes().other());
+    if is_set_aside && exchange.target == SideName::New && Transition::of(before, after, None).objection().is_some() {
         return Some(DataChange::Harms(format!(
             "a migration has set the files of this release of StatefulSet {name} aside, so its pods stay as they are. To return to those \
              files, first run {}",
             exchange.command("undo", namespace)
         )));
     }
-    match (change, exchange.side(exchange.toward).part(name).filter(|_| exchange.is_open())) {
+    match (change, exchange.side(exchange.target).layout_of(name).filter(|_| exchange.is_open())) {
         (Some(DataChange::Harms(_)), Some(awaited)) => Some(DataChange::Harms(format!(
             "{}, and admits only a StatefulSet {name} with {}. This one has {}: {}",
             exchange.progress(),
             awaited.layout,
-            exchange::layout(&set, &awaited.container),
+            exchange::layout_text(&set, &awaited.container),
             exchange.advice(namespace)
         ))),
         (change, _) => change,

@@ -10,10 +10,14 @@
 //! | `digest` | the name of a table or a sequence, and a text that changes with its content |
 //! | `warning` | a sentence of the dump. The guardian adds these lines. |
 //!
-//! Other lines are ignored, so that later versions can add some.
+//! A [`Survey`] has the further lines that only a migration reads. Other lines are ignored, so that later versions can add some.
+
+mod survey;
 
 use std::collections::BTreeMap;
 use std::fmt::{self, Display, Formatter};
+
+pub use survey::Survey;
 
 use super::stored::tag_value;
 use crate::quantity::counted;
@@ -42,6 +46,8 @@ pub struct Inventory {
     pub digests: Option<BTreeMap<String, String>>,
     /// What the dump could not carry.
     pub warnings: Vec<String>,
+    /// What a migration has to know of the server. It is not stored.
+    pub survey: Survey,
 }
 
 /// The size of a database according to its catalogue.
@@ -83,7 +89,7 @@ impl Inventory {
                     let object = Object { database: (*database).to_owned(), kind: (*kind).to_owned(), name: name.join(" ") };
                     *inventory.objects.entry(object).or_default() += 1;
                 }
-                _ => {}
+                fields => inventory.survey.read(fields),
             }
         }
         inventory
@@ -152,11 +158,22 @@ impl Inventory {
     /// Describes each database and object that the other inventory lacks.
     pub(crate) fn missing_in(&self, other: &Self) -> Vec<String> {
         let databases = self.names().filter(|name| !other.databases.contains_key(*name)).map(|name| format!("database {name}"));
-        let objects = self.objects.iter().filter(|(object, count)| other.count(object) < **count).map(|(object, _)| {
-            let database = if object.database.is_empty() { String::new() } else { format!(" in {}", object.database) };
-            format!("{} {}{database}", object.kind, object.name)
-        });
+        let present = other.unquoted_objects();
+        let objects =
+            self.unquoted_objects().into_iter().filter(|(object, count)| present.get(object) < Some(count)).map(|(object, _)| {
+                let database = if object.database.is_empty() { String::new() } else { format!(" in {}", object.database) };
+                format!("{} {}{database}", object.kind, object.name)
+            });
         databases.chain(objects).collect()
+    }
+
+    /// Each version of a server quotes the names that are its keywords, so such quotes do not count.
+    fn unquoted_objects(&self) -> BTreeMap<Object, usize> {
+        let mut counts = BTreeMap::new();
+        for (object, count) in &self.objects {
+            *counts.entry(Object { name: without_quotes_of_keywords(&object.name), ..object.clone() }).or_default() += count;
+        }
+        counts
     }
 
     /// One line about each database, for a person who is about to replace them.
@@ -201,6 +218,20 @@ impl Display for Inventory {
         }
         Ok(())
     }
+}
+
+/// Removes the double quotes around each word that has only small letters and underscores.
+fn without_quotes_of_keywords(name: &str) -> String {
+    let is_keyword = |word: &str| !word.is_empty() && word.chars().all(|c| c.is_ascii_lowercase() || c == '_');
+    let pieces: Vec<&str> = name.split('"').collect();
+    // Two quotes in a row are a part of a name.
+    if name.contains("\"\"") || pieces.len().is_multiple_of(2) {
+        return name.to_owned();
+    }
+    let written = |(index, piece): (usize, &str)| {
+        if index % 2 == 0 || is_keyword(piece) { piece.to_owned() } else { format!("\"{piece}\"") }
+    };
+    pieces.into_iter().enumerate().map(written).collect()
 }
 
 fn some_of(mut all: Vec<String>) -> String {

@@ -20,6 +20,15 @@ pub fn is_for(cron_job: &Value, namespace: &str, set: &str) -> bool {
     matches!(&arguments(cron_job)[..], [command, _, name, of, ..] if command == "backup" && name == set && *of == format!("--namespace={namespace}"))
 }
 
+/// The CronJob without its condition, if it runs this subcommand of `guardian backup`.
+#[must_use]
+pub fn unconditional(cron_job: &Value, subcommand: &str) -> Option<Value> {
+    let mut changed = arguments(cron_job).get(1).is_some_and(|own| own == subcommand).then(|| cron_job.clone())?;
+    let words = changed.pointer_mut(&format!("{CONTAINER}/args"))?.as_array_mut()?;
+    words.retain(|word| !word.as_str().is_some_and(|word| word.starts_with("--if-due=")));
+    Some(changed)
+}
+
 /// Whether Helm or a GitOps tool would bring a deleted CronJob back.
 #[must_use]
 pub fn is_managed(cron_job: &Value) -> bool {

@@ -112,6 +112,8 @@ impl Rights {
         rights.allow(namespace, "get", "pods/log", &[]);
         rights.allow(namespace, "get list patch", "statefulsets.apps", &[]);
         rights.allow(namespace, "list", "services", &[]);
+        rights.allow(namespace, "list", "resourcequotas", &[]);
+        rights.allow(namespace, "list", "limitranges", &[]);
         rights.allow(namespace, "create patch", "persistentvolumeclaims", &[]);
         rights.allow(namespace, "create update", "configmaps", &[]);
         rights

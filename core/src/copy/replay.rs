@@ -6,12 +6,12 @@ use serde_json::{Value, json};
 
 use super::Request;
 use super::source::{Object, Source, is_given};
-use crate::kubernetes::{self, StatefulSet, list, name, name_of, text};
+use crate::kubernetes::{self, SetView, StatefulSet, list, name, name_of, text};
+use crate::names;
 use crate::pod_template::{self, fix_variables, items, members};
 use crate::policy::Logic;
 use crate::quantity::{self, parse_bytes};
 use crate::recognition::{self, Arrangement};
-use crate::{exchange, names};
 
 /// The value of the label [`names::RESTORE`] for this pod.
 pub const REPLAY: &str = "replay";
@@ -103,7 +103,7 @@ impl<'s> FirstPod<'s> {
     /// Its PVCs, as Kubernetes would create them.
     #[must_use]
     pub fn claims(&self) -> Vec<Value> {
-        exchange::new_claims(self.set)
+        SetView(self.set).new_claims(self.ordinal())
     }
 
     /// The largest of its PVCs among these, with the bytes that it requests.
@@ -141,12 +141,12 @@ impl<'s> FirstPod<'s> {
         })
     }
 
-    /// Checks that a base backup with this data directory and major version can take the place of the present files. Returns the volumes
-    /// that have none of them.
+    /// Checks that a base backup with this data directory and major version can take the place of the present files. Returns the data
+    /// directory that the server uses.
     ///
     /// # Errors
     /// With the other way to restore.
-    pub fn require_replaceable(&self, folder: &str, version: u32) -> Result<Vec<String>, String> {
+    pub fn require_replaceable(&self, folder: &str, version: u32) -> Result<String, String> {
         let (set, mounts) = (name(self.set), list(self.container, "/volumeMounts"));
         let folder = recognition::named_folder(self.container).unwrap_or_else(|| folder.to_owned());
         let is_claim = |mount: &&Value| {
@@ -170,10 +170,7 @@ impl<'s> FirstPod<'s> {
                 name_of(mount)
             ));
         }
-        let has_data = |volume: &str| {
-            mounts.iter().any(|mount| name_of(mount) == volume && Path::new(&folder).starts_with(text(mount, "/mountPath")))
-        };
-        Ok(mounts.iter().filter(is_claim).map(name_of).filter(|volume| !has_data(volume)).map(str::to_owned).collect())
+        Ok(folder)
     }
 
     /// A pod with the same volumes and variables, so that it finds the data directory and the passwords.

@@ -5,12 +5,10 @@ use std::collections::BTreeSet;
 use jiff::Timestamp;
 use serde_json::Value;
 
-use crate::kubernetes::{self, StatefulSet, list, text, texts};
-use crate::ledger::{Exchange, Side, Toward};
+use crate::kubernetes::{self, ClaimView, PodView, StatefulSet};
+use crate::ledger::{Exchange, Side, SideName};
 use crate::names;
-
-/// The usual roles of the pod that accepts writes.
-const PRIMARY: [&str; 3] = ["primary", "master", "leader"];
+use crate::policy::USUAL_PRIMARY_ROLES;
 
 /// What the next step depends on.
 #[derive(Clone, Debug, Default)]
@@ -23,6 +21,10 @@ pub struct Facts {
     pub members: Vec<Member>,
     /// Whether the controller is in the middle of a failover.
     pub has_failover: bool,
+    /// Whether the ledger doubts the old data.
+    pub doubts_data: bool,
+    /// Whether the server runs in no pod of the StatefulSet with the primary.
+    pub is_down: bool,
     /// A PVC with old files that is being deleted, and that only its pod keeps.
     pub doomed_claim: Option<String>,
     /// Whether this command has just created the new data, and compared it.
@@ -67,13 +69,13 @@ impl PodState {
     /// The state of an existing pod.
     #[must_use]
     pub fn of(pod: &Value) -> Self {
-        let is_held = list(pod, "/metadata/finalizers").iter().any(|finalizer| finalizer == names::PARKED);
-        let is_deleted = !text(pod, "/metadata/deletionTimestamp").is_empty();
-        let is_marked = texts(pod, "/metadata/annotations").contains_key(names::PARKED);
-        let has_stopped = text(pod, "/spec/nodeName").is_empty() || ["Succeeded", "Failed"].contains(&text(pod, "/status/phase"));
-        match (is_held, is_deleted) {
+        let pod = PodView(pod);
+        let is_held = pod.finalizers().any(|finalizer| finalizer == names::PARKED);
+        let is_marked = pod.annotation(names::PARKED).is_some();
+        let has_stopped = pod.node().is_none() || pod.has_ended();
+        match (is_held, pod.is_deleted()) {
             (false, true) => Self::Leaving,
-            (false, false) if texts(pod, "/metadata/labels").contains_key(names::EXCHANGE) => Self::Placeholder,
+            (false, false) if pod.label(names::EXCHANGE).is_some() => Self::Placeholder,
             (false, false) => Self::Free,
             (true, true) if is_marked && has_stopped => Self::Parked,
             (true, true) if is_marked => Self::Stopping,
@@ -106,22 +108,30 @@ impl Facts {
         let existing = pods.iter().map(kubernetes::name).filter(is_of_a_set).map(str::to_owned);
         let all: BTreeSet<String> =
             pod_names(&exchange.old).chain(pod_names(&exchange.new)).chain(wanted.clone()).chain(existing).collect();
-        let present = exchange.side(exchange.present());
+        let present = exchange.side(exchange.side_on_volumes());
+        let is_primary = |role: &str| {
+            exchange.primary_role.as_ref().map_or_else(|| USUAL_PRIMARY_ROLES.contains(&role), |named| named == role)
+        };
+        let serves = |pod: PodView<'_>| {
+            let primary = present.sets.first().filter(|layout| kubernetes::ordinal(&layout.name, pod.name()).is_some());
+            primary.is_some_and(|layout| pod.runs(&layout.container)) && !pod.is_deleted()
+        };
         let member = |name: String| {
             let pod = pods.iter().find(|pod| kubernetes::name(pod) == name);
-            let role = pod.and_then(|pod| texts(pod, "/metadata/labels").remove(names::ROLE));
-            let is_of_present = names::set_and_ordinal(&name).is_some_and(|(set, _)| present.part(set).is_some());
+            let role = pod.and_then(|pod| PodView(pod).label(names::ROLE));
+            let is_of_present = names::set_and_ordinal(&name).is_some_and(|(set, _)| present.layout_of(set).is_some());
             Member {
                 state: pod.map_or(PodState::Missing, PodState::of),
-                is_primary: role.is_some_and(|role| PRIMARY.contains(&role.as_str())),
+                is_primary: role.is_some_and(is_primary),
                 is_needed: is_of_present && (wanted.contains(&name) || pod_names(present).any(|own| own == name)),
                 name,
             }
         };
         Self {
-            not_old: exchange.misfit(Toward::Old, sets),
-            not_new: exchange.misfit(Toward::New, sets),
+            not_old: exchange.mismatch(SideName::Old, sets),
+            not_new: exchange.mismatch(SideName::New, sets),
             members: all.into_iter().map(member).collect(),
+            is_down: !pods.iter().map(PodView).any(serves),
             now,
             ..Self::default()
         }
@@ -130,15 +140,20 @@ impl Facts {
     /// Also looks at the PVCs of the namespace.
     #[must_use]
     pub fn with_claims(self, exchange: &Exchange, claims: &[Value]) -> Self {
-        let deleted = claims.iter().filter(|claim| !text(claim, "/metadata/deletionTimestamp").is_empty()).map(kubernetes::name);
+        let deleted = claims.iter().map(ClaimView).filter(|claim| claim.is_deleted()).map(ClaimView::name);
         Self { doomed_claim: deleted.into_iter().find(|name| exchange.old.claims.contains(*name)).map(str::to_owned), ..self }
     }
 
-    pub(super) const fn misfit(&self, side: Toward) -> Option<&String> {
+    pub(super) const fn mismatch(&self, side: SideName) -> Option<&String> {
         match side {
-            Toward::New => self.not_new.as_ref(),
-            Toward::Old => self.not_old.as_ref(),
+            SideName::New => self.not_new.as_ref(),
+            SideName::Old => self.not_old.as_ref(),
         }
+    }
+
+    /// The primary, if exactly one pod has that role and no failover is about to change that.
+    pub(super) fn only_primary(&self) -> Option<String> {
+        self.names(|member| member.is_primary).filter(|names| names.len() == 1 && !self.has_failover)?.pop()
     }
 
     /// The names of the members that meet a condition, unless there is none.
@@ -150,5 +165,5 @@ impl Facts {
 }
 
 fn pod_names(side: &Side) -> impl Iterator<Item = String> {
-    side.sets.iter().flat_map(|part| part.ordinals.clone().map(|ordinal| names::pod(&part.name, ordinal)))
+    side.sets.iter().flat_map(|layout| layout.ordinals.clone().map(|ordinal| names::pod(&layout.name, ordinal)))
 }

@@ -1,4 +1,7 @@
 //! Explores every order of the command's requests, kills of the command, drains, upgrades and rollbacks, for a primary with one replica.
+//! A swap is one step here, and `volumes` explores it on the volume of each pod.
+
+mod volumes;
 
 use std::collections::BTreeSet;
 
@@ -7,14 +10,14 @@ use serde_json::Value;
 
 use super::tests::{migration, set};
 use super::{Facts, Member, Next, PodState, releases};
-use crate::ledger::{Exchange, ExchangeStage as Stage, Replay, Toward};
+use crate::ledger::{Exchange, ExchangeStage as Stage, Replay, SideName};
 
 const NOW: Timestamp = Timestamp::UNIX_EPOCH;
 const NAMES: [&str; 2] = ["db-0", "db-1"];
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct Pod {
-    template: Toward,
+    template: SideName,
     runs: bool,
     is_held: bool,
     is_marked: bool,
@@ -23,16 +26,16 @@ struct Pod {
 }
 
 /// What tells two worlds apart.
-type Key = (Option<(Stage, Toward, bool, bool, bool, u32)>, Toward, [Option<Pod>; 2], Option<Toward>, bool, bool);
+type Key = (Option<(Stage, SideName, bool, bool, bool, u32)>, SideName, [Option<Pod>; 2], Option<SideName>, bool, bool);
 
 #[derive(Clone, Debug)]
 struct World {
     /// `None` once it is forgotten.
     exchange: Option<Exchange>,
-    template: Toward,
+    template: SideName,
     pods: [Option<Pod>; 2],
     /// `None` while they are half swapped.
-    files: Option<Toward>,
+    files: Option<SideName>,
     /// Whether the new files have every write of the old ones.
     is_complete: bool,
     /// What only the running command knows.
@@ -40,7 +43,7 @@ struct World {
 }
 
 impl Pod {
-    const fn new(template: Toward) -> Self {
+    const fn new(template: SideName) -> Self {
         Self { template, runs: false, is_held: false, is_marked: false, is_deleted: false, is_placeholder: false }
     }
 
@@ -65,7 +68,7 @@ struct Model {
 
 impl World {
     fn key(&self) -> Key {
-        let brief = |it: &Exchange| (it.stage, it.toward, it.opened.is_some(), it.failure.is_some(), it.until > NOW, it.fills);
+        let brief = |it: &Exchange| (it.stage, it.target, it.opened.is_some(), it.failure.is_some(), it.until > NOW, it.fills);
         (self.exchange.as_ref().map(brief), self.template, self.pods, self.files, self.is_complete, self.is_filled)
     }
 
@@ -86,11 +89,11 @@ impl World {
 }
 
 impl Model {
-    fn set(&self, side: Toward) -> &Value {
-        if side == Toward::New { &self.new } else { &self.old }
+    fn set(&self, side: SideName) -> &Value {
+        if side == SideName::New { &self.new } else { &self.old }
     }
 
-    fn fits(&self, template: Toward, files: Toward) -> bool {
+    fn fits(&self, template: SideName, files: SideName) -> bool {
         self.is_restore || template == files
     }
 
@@ -102,15 +105,14 @@ impl Model {
             is_primary: at == 0,
             is_needed: true,
         };
-        let misfit = |side| (!self.fits(world.template, side)).then(String::new);
+        let mismatch = |side| (!self.fits(world.template, side)).then(String::new);
         exchange.next(&Facts {
-            not_old: misfit(Toward::Old),
-            not_new: misfit(Toward::New),
+            not_old: mismatch(SideName::Old),
+            not_new: mismatch(SideName::New),
             members: NAMES.into_iter().enumerate().map(member).collect(),
-            has_failover: false,
-            doomed_claim: None,
             is_filled: world.is_filled,
             now: NOW,
+            ..Facts::default()
         })
     }
 
@@ -121,7 +123,7 @@ impl Model {
             let numbers = (0..2).filter(|at| names.iter().any(|name| name == NAMES[*at]));
             numbers.map(|at| world.with_pod(at, change(world.pods[at]))).collect()
         };
-        let placeholder = Pod { is_placeholder: true, ..Pod::new(Toward::Old) };
+        let placeholder = Pod { is_placeholder: true, ..Pod::new(SideName::Old) };
         match self.next(world) {
             Next::Record(next) => vec![world.recorded(*next)],
             Next::Hold(names) => each(names, &|pod| Some(pod.map_or(placeholder, |pod| Pod { is_held: true, ..pod }))),
@@ -138,8 +140,8 @@ impl Model {
                     .recorded(Exchange { failure: Some(String::new()), ..exchange.clone() })
                     .with(|world| world.is_complete = false),
             ],
-            Next::Swap if world.files == Some(exchange.toward) => vec![world.recorded(exchange.at(Stage::Swapped, NOW))],
-            Next::Swap => vec![world.with(|world| world.files = world.files.is_none().then_some(exchange.toward))],
+            Next::Swap if world.files == Some(exchange.target) => vec![world.recorded(exchange.at(Stage::Swapped, NOW))],
+            Next::Swap => vec![world.with(|world| world.files = world.files.is_none().then_some(exchange.target))],
             Next::Confirm if self.serves(world) => vec![world.recorded(exchange.at(Stage::Done, NOW))],
             Next::Forget => vec![world.with(|world| world.exchange = None)],
             Next::Confirm | Next::Wait(_) | Next::GiveUp(_) | Next::End => Vec::new(),
@@ -168,7 +170,7 @@ impl Model {
             }
         };
         let written = |next: World| {
-            let has_write = next.files == Some(Toward::Old) && next.pods[0].is_some_and(|pod| pod.runs);
+            let has_write = next.files == Some(SideName::Old) && next.pods[0].is_some_and(|pod| pod.runs);
             World { is_complete: next.is_complete && !has_write, ..next }
         };
         (0..2).filter_map(of_pod).map(written).collect()
@@ -205,7 +207,7 @@ impl Model {
             && world.pods.iter().all(|pod| pod.is_some_and(|pod| pod.runs))
     }
 
-    /// Whether `guardian exchange continue` ends with a database that serves, if the user applies the release that it waits for. `known` has
+    /// Whether `continue` ends with a database that serves, if the user applies the release that it waits for. `known` has
     /// the worlds from which it does.
     fn recovers(&self, world: &World, known: &mut BTreeSet<Key>) -> bool {
         let mut world = world.exchange.as_ref().map_or_else(|| world.clone(), |exchange| Self::resumed(world, exchange));
@@ -216,7 +218,7 @@ impl Model {
                 known.extend(path);
                 return true;
             }
-            let is_awaited = world.exchange.as_ref().is_some_and(|exchange| exchange.toward != world.template);
+            let is_awaited = world.exchange.as_ref().is_some_and(|exchange| exchange.target != world.template);
             let mut steps =
                 self.cluster(&world).into_iter().chain(self.command(&world)).chain(self.apply(&world).filter(|_| is_awaited));
             match steps.next() {
@@ -234,13 +236,13 @@ impl Model {
     }
 
     fn explore(&self, exchange: Exchange) {
-        let running = Some(Pod { runs: true, ..Pod::new(Toward::Old) });
+        let running = Some(Pod { runs: true, ..Pod::new(SideName::Old) });
         let exchange = Some(Exchange { until: NOW + SignedDuration::from_hours(1), ..exchange });
         let first = World {
             exchange,
-            template: Toward::Old,
+            template: SideName::Old,
             pods: [running; 2],
-            files: Some(Toward::Old),
+            files: Some(SideName::Old),
             is_complete: false,
             is_filled: false,
         };
@@ -249,7 +251,7 @@ impl Model {
         while let Some(world) = open.pop() {
             let runs = |pod: &Option<Pod>| pod.is_some_and(|pod| pod.runs);
             assert!(world.files.is_some() || !world.pods.iter().any(runs), "a pod runs on half of the files: {world:#?}");
-            assert!(world.files != Some(Toward::New) || world.is_complete, "the new data lacks a write: {world:#?}");
+            assert!(world.files != Some(SideName::New) || world.is_complete, "the new data lacks a write: {world:#?}");
             assert!(self.recovers(&world, &mut recovering), "no command gets the database back: {world:#?}");
             if self.next(&world) == Next::End {
                 ends.insert((world.files, world.exchange.is_some()));

@@ -2,9 +2,11 @@
 
 use serde_json::Value;
 
-use super::volumes::{claim_of, mounts_claim};
-use crate::kubernetes::{self, list, name_of, text, texts};
-use crate::ledger::Exchange;
+use super::disk::DiskUsage;
+use super::swap::VolumeFiles;
+use super::volumes::Server;
+use crate::kubernetes::{self, PodView, SetView, text, texts};
+use crate::ledger::{Exchange, SetLayout, State};
 use crate::names;
 use crate::policy::Policy;
 use crate::retention::{WHEN_DELETED, WHEN_SCALED, deletes_claims};
@@ -21,16 +23,17 @@ pub fn refuse_migration(
     claims: &[Value],
     release: Option<&[Value]>,
 ) -> Result<(), String> {
-    let (from, to) = (exchange.old.primary(), exchange.new.primary());
-    let is_same = |part: &crate::ledger::Part| {
-        exchange.old.part(&part.name).is_some_and(|old| (&old.layout, &old.settings) == (&part.layout, &part.settings))
+    let from = exchange.old.primary();
+    let to = exchange.new.primary();
+    let is_same = |layout: &SetLayout| {
+        exchange.old.layout_of(&layout.name).is_some_and(|old| (&old.layout, &old.settings) == (&layout.layout, &layout.settings))
     };
     if exchange.new.sets.first().is_some_and(is_same) {
         return Err(format!(
             "the server of StatefulSet {to} would keep its image, user, mounts, arguments and variables, so there is nothing to migrate"
         ));
     }
-    if exchange.new.sets.first().is_none_or(|part| part.ordinals.is_empty()) {
+    if exchange.new.sets.first().is_none_or(|layout| layout.ordinals.is_empty()) {
         return Err(format!("the new StatefulSet {to} has 0 replicas"));
     }
     let [of_old, of_new] = policies;
@@ -47,7 +50,7 @@ pub fn refuse_migration(
         ));
     }
     let is_lost = |set: &&Value| {
-        exchange.new.part(kubernetes::name(set)).is_none()
+        exchange.new.layout_of(kubernetes::name(set)).is_none()
             && [WHEN_DELETED, WHEN_SCALED].iter().any(|when| deletes_claims(set, when))
     };
     if let Some(set) = old.iter().find(is_lost) {
@@ -55,22 +58,6 @@ pub fn refuse_migration(
             "Kubernetes would delete the PVCs of StatefulSet {} together with it. First set \
              `whenDeleted` and `whenScaled` in `persistentVolumeClaimRetentionPolicy` to Retain in the present release",
             kubernetes::name(set)
-        ));
-    }
-    let is_foreign = |claim: &&Value| {
-        let name = kubernetes::name(claim);
-        let is_of_template =
-            names::set_and_ordinal(name).is_some_and(|(rest, _)| exchange.sets().iter().any(|set| rest.ends_with(set)));
-        exchange.new.claims.len() > 1
-            && exchange.new.claims.contains(name)
-            && !exchange.old.claims.contains(name)
-            && !is_of_template
-    };
-    if let Some(claim) = claims.iter().find(is_foreign) {
-        return Err(format!(
-            "the new server mounts the existing PVC {}, whose files would be set aside. If it is not for the database's files, name its \
-             volume in --without-volume",
-            kubernetes::name(claim)
         ));
     }
     let Some(release) = release else { return Ok(()) };
@@ -90,7 +77,7 @@ pub fn refuse_migration(
 
 /// The PVCs of a StatefulSet that Kubernetes has not created for it.
 fn ordinary_claims(set: &Value) -> impl Iterator<Item = String> {
-    list(set, "/spec/template/spec/volumes").iter().filter_map(|volume| claim_of(set, name_of(volume), 0))
+    SetView(set).pod().claims().map(|(_, claim)| claim.to_owned())
 }
 
 /// The annotation that a PVC needs to outlast its release.
@@ -116,17 +103,82 @@ fn keeps_it(claim: &Value) -> Option<&'static str> {
 /// # Errors
 /// With that pod.
 pub fn refuse_shared(exchange: &Exchange, pods: &[Value]) -> Result<(), String> {
-    let sets = exchange.sets();
-    let is_foreign = |pod: &&Value| {
-        !texts(pod, "/metadata/labels").contains_key(names::EXCHANGE)
-            && names::set_and_ordinal(kubernetes::name(pod)).is_none_or(|(set, _)| !sets.contains(set))
-    };
+    let is_foreign = |pod: &&Value| PodView(pod).label(names::EXCHANGE).is_none() && !exchange.has_pod(kubernetes::name(pod));
     let claims = || exchange.old.claims.iter().chain(&exchange.new.claims);
-    let shared = pods.iter().filter(is_foreign).find_map(|pod| Some((pod, claims().find(|claim| mounts_claim(pod, claim))?)));
+    let shared =
+        pods.iter().filter(is_foreign).find_map(|pod| Some((pod, claims().find(|claim| PodView(pod).uses_claim(claim))?)));
     shared.map_or(Ok(()), |(pod, claim)| {
         Err(format!(
             "the pod {} uses the PVC {claim} too, whose files would be moved. Stop that pod first",
             kubernetes::name(pod)
         ))
     })
+}
+
+/// Refuses to migrate data that may not be the right one.
+///
+/// # Errors
+/// With what ends the doubt.
+pub fn refuse_doubted(state: &State, namespace: &str, set: &str) -> Result<(), String> {
+    if !state.doubts_data() {
+        return Ok(());
+    }
+    let unfinished = || format!("a restore has not succeeded. Repeat it, or run `guardian backup accept -n {namespace} {set}`");
+    let advice = state.advice_for_lost_data(namespace, set).unwrap_or_else(unfinished);
+    Err(format!("StatefulSet {set} is not migrated while its data is in doubt: {advice}"))
+}
+
+/// Refuses a migration whose new data folder is taken, or in which a pod has its data elsewhere than the primary. `of_old` has what the
+/// volumes show with only the old server's folders, and `of_both` with those of the new one too.
+///
+/// # Errors
+/// With the remedy.
+pub fn refuse_foreign_files(of_old: &[VolumeFiles], of_both: &[VolumeFiles]) -> Result<(), String> {
+    for old @ VolumeFiles { pod, mount, .. } in of_old {
+        if old.usage.data.is_empty() {
+            return Err(format!(
+                "{pod} keeps its data in another folder of the PVC {} than the primary does. If all files on that volume are the \
+                 database's, name it in --data-volume",
+                mount.claim
+            ));
+        }
+        let same = of_both.iter().filter(|both| (&both.pod, &both.mount.mount_path) == (pod, &mount.mount_path));
+        let mut exchanged = same.flat_map(|both| &both.usage.data);
+        if let Some(entry) = exchanged.find(|entry| old.usage.others.iter().any(|other| other.name == entry.name)) {
+            return Err(format!(
+                "the new server needs the folder {}/{} in {pod}, which has other files. Rename it first",
+                mount.mount_path, entry.name
+            ));
+        }
+    }
+    Ok(())
+}
+
+/// Refuses a migration in which one server's user could not write to a volume of the other. `fresh` is what the new server has seen in
+/// the rehearsal.
+///
+/// # Errors
+/// With the remedy.
+pub fn refuse_closed_volumes(
+    exchange: &Exchange,
+    [old, new]: [Server<'_>; 2],
+    volumes: &[VolumeFiles],
+    fresh: &DiskUsage,
+) -> Result<(), String> {
+    let [old_group, new_group] = [old, new].map(|server| server.set.pod().fs_group());
+    let mut kept = volumes.iter().filter(|volume| exchange.new.claims.contains(&volume.mount.claim));
+    if let Some(closed) = kept.find(|volume| !volume.usage.admits(&fresh.account, old_group, new_group)) {
+        return Err(format!(
+            "the new server's user {} could not write to the top of the PVC {}. Set fsGroup in the new release, or keep the user",
+            fresh.account.user, closed.mount.claim
+        ));
+    }
+    let writes_to_new_claim = exchange.dump_claim.is_some() || exchange.new.claims.is_disjoint(&exchange.old.claims);
+    match volumes.first().map(|volume| &volume.usage.account) {
+        Some(account) if writes_to_new_claim && !fresh.admits(account, new_group, old_group) => Err(format!(
+            "the old server's user {} could not write its dump to a new PVC. First set fsGroup in the present release",
+            account.user
+        )),
+        _ => Ok(()),
+    }
 }

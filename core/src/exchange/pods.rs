@@ -1,32 +1,38 @@
-//! The pods of an exchange: servers that no Service selects, and the pod that renames the files.
-
-use std::path::Path;
+//! The pods of an exchange that no Service selects: its servers, and the placeholders.
 
 use serde_json::{Value, json};
 
-use super::volumes::{FOLDER, POD, Place, SCRIPT, server};
-use crate::kubernetes::{self, StatefulSet, list, name_of, text};
-use crate::ledger::Toward;
+use super::disk::{FOLDER, VolumeStep};
+use super::resources::Allowance;
+use super::volumes::{DataMount, Server};
+use crate::backup::jobs::Limits;
+use crate::backup::postgres::placeholder::{self, PLACEHOLDER};
+use crate::kubernetes::{
+    Amounts, ContainerView, Mount, NamespaceLimits, PodSpecView, PodView, SetView, StatefulSet, list, name_of,
+};
+use crate::ledger::{Exchange, SideName};
 use crate::names;
 use crate::pod_template::{fix_variables, items, members, volumes};
 use crate::policy::{Hook, Program};
 
-/// Where the pods mount the places, each under its number.
+/// Where the pods have the data mounts, each under its number.
 const MOUNTS: &str = "/guardian-exchange";
+/// Where the hidden servers mount the temporary PVC for the dump.
+const DUMP_MOUNT: &str = "/guardian-dump";
 /// The least time for a hidden server to shut down, which includes a checkpoint of all that was loaded.
 const LEAST_GRACE: u64 = 120;
-/// The kinds of volumes to which a hidden new server may write, besides its places.
+/// The kinds of volumes to which a hidden new server may write, besides its data mounts.
 const PRIVATE: [&str; 7] = ["emptyDir", "ephemeral", "configMap", "secret", "projected", "downwardAPI", "image"];
 
 /// A pod with the server of a StatefulSet's first pod, which no Service selects.
 #[derive(Clone, Debug)]
-pub struct Hidden {
+pub struct HiddenPod {
     /// Its manifest. The first container is the server's.
     pub manifest: Value,
     id: String,
 }
 
-impl Hidden {
+impl HiddenPod {
     /// Takes a pod that is planned already.
     #[must_use]
     pub fn of_pod(mut manifest: Value, id: &str, name: &str) -> Self {
@@ -41,12 +47,18 @@ impl Hidden {
 
     /// Plans the first pod of a StatefulSet that has none of the guardian's additions. It has no sidecars and no probes, and is not restarted.
     #[must_use]
-    pub fn of_set(set: &Value, container: &str, id: &str, name: &str) -> Self {
-        let (ordinal, mut server) = (StatefulSet::of(set).ordinals.start, server(set, container).clone());
-        let first = names::pod(kubernetes::name(set), ordinal);
-        json_patch::merge(&mut server, &json!({"livenessProbe": null, "readinessProbe": null, "startupProbe": null}));
+    pub fn of_server(template: Server<'_>, id: &str, name: &str) -> Self {
+        let set = template.set.0;
+        let ordinal = template.set.ordinals().start;
+        let first = names::pod(template.set.name(), ordinal);
+        let mut server = template.view().0.clone();
+        // Kubernetes refuses a `resizePolicy` that restarts a container in a pod that is never restarted.
+        json_patch::merge(
+            &mut server,
+            &json!({"livenessProbe": null, "readinessProbe": null, "startupProbe": null, "resizePolicy": null}),
+        );
         items(&mut server, "/ports").for_each(|port| json_patch::merge(port, &json!({"hostPort": null})));
-        let mut spec = set.pointer(POD).cloned().unwrap_or_default();
+        let mut spec = template.set.pod().0.clone();
         let grace = spec.get("terminationGracePeriodSeconds").and_then(Value::as_u64).unwrap_or_default().max(LEAST_GRACE);
         let own = json!({
             "containers": [server], "volumes": volumes(set, ordinal), "restartPolicy": "Never", "hostname": first, "subdomain": null,
@@ -60,89 +72,131 @@ impl Hidden {
         hidden
     }
 
-    /// Where the pod mounts the place with this number.
-    #[must_use]
-    pub fn mount_path(number: usize) -> String {
-        format!("{MOUNTS}/{number}")
+    /// The data mounts with the paths that they have in a pod of an exchange.
+    pub fn own_mounts(mounts: &[DataMount]) -> Vec<DataMount> {
+        mounts
+            .iter()
+            .enumerate()
+            .map(|(number, mount)| DataMount { mount_path: format!("{MOUNTS}/{number}"), ..mount.clone() })
+            .collect()
     }
 
-    /// The folder of an exchange in the first place.
-    #[must_use]
+    /// The folder of an exchange in the first data mount.
     pub fn folder(id: &str) -> String {
-        format!("{}/{FOLDER}/{id}", Self::mount_path(0))
+        format!("{MOUNTS}/0/{FOLDER}/{id}")
     }
 
-    /// The words of a step of `volumes.sh`, without the paths of the volumes.
-    #[must_use]
-    pub fn step(step: &str, id: &str, side: Toward, assumed: Toward) -> Vec<String> {
-        ["sh", "-c", SCRIPT, "sh", step, id, side.as_str(), assumed.as_str()].map(str::to_owned).into()
+    /// The path of a migration's dump.
+    pub fn dump_file(exchange: &Exchange) -> String {
+        let folder = if exchange.dump_claim.is_some() { DUMP_MOUNT.to_owned() } else { Self::folder(&exchange.id) };
+        format!("{folder}/dump")
     }
 
-    /// Also mounts these places themselves in the server's container.
+    /// Also gives the server's container these data mounts themselves.
     #[must_use]
-    pub fn with_places(mut self, places: &[Place]) -> Self {
-        for (number, place) in places.iter().enumerate() {
-            // The kubelet cannot mount one PVC as two volumes.
-            let has_it = |volume: &&Value| text(volume, "/persistentVolumeClaim/claimName") == place.claim;
-            let volume = list(&self.manifest, "/spec/volumes").iter().find(has_it).cloned();
-            let new =
-                || json!({"name": format!("guardian-exchange-{number}"), "persistentVolumeClaim": {"claimName": place.claim}});
-            self.add_mount(volume.unwrap_or_else(new), &Self::mount_path(number), &place.sub_path);
+    pub fn with_mounts(mut self, mounts: &[DataMount]) -> Self {
+        for mount in Self::own_mounts(mounts) {
+            self.mount_claim(&mount.claim, &mount.mount_path, &mount.sub_path);
         }
+        self
+    }
+
+    /// Also mounts the temporary PVC for the dump, if there is one.
+    #[must_use]
+    pub fn with_dump_claim(mut self, exchange: &Exchange) -> Self {
+        if let Some(claim) = &exchange.dump_claim {
+            self.mount_claim(claim, DUMP_MOUNT, "");
+        }
+        self
+    }
+
+    /// Lets the pod fit into the room of the stopped one, with its priority.
+    #[must_use]
+    pub fn within(mut self, allowance: &Allowance<'_>) -> Self {
+        self.each_container(|container| allowance.fit(container));
+        json_patch::merge(
+            &mut self.manifest,
+            &json!({"spec": {"priorityClassName": allowance.priority_class, "priority": null}}),
+        );
+        self
+    }
+
+    /// Schedules the pod like those of another template. A new volume is created where its first pod runs.
+    #[must_use]
+    pub fn scheduled_like(mut self, other: PodSpecView<'_>) -> Self {
+        json_patch::merge(&mut self.manifest, &json!({"spec": {"nodeSelector": null, "affinity": null}}));
+        let placement = json!({"nodeSelector": other.0.get("nodeSelector"), "affinity": {"nodeAffinity": other.node_affinity()}});
+        json_patch::merge(&mut self.manifest, &json!({"spec": placement}));
+        other.tolerations().iter().for_each(|toleration| push(&mut self.manifest, "/spec", "tolerations", toleration.clone()));
         self
     }
 
     /// Creates the folders for the new data before the server starts. The kubelet would create them for root.
     #[must_use]
-    pub fn preparing(mut self) -> Self {
+    pub fn preparing(mut self, exchange: &Exchange, mounts: &[DataMount]) -> Self {
         let server = self.server();
-        let mounts: Vec<&Value> = list(&server, "/volumeMounts").iter().filter(|mount| is_of_place(mount)).collect();
-        let paths = mounts.iter().map(|mount| text(mount, "/mountPath").to_owned());
-        let command = Self::step("prepare", &self.id, Toward::New, Toward::Old).into_iter().chain(paths);
+        let own: Vec<&Value> =
+            list(&server, "/volumeMounts").iter().filter(|mount| Mount::of(mount).path.starts_with(MOUNTS)).collect();
+        let command = literal(VolumeStep::Prepare.command(exchange, SideName::New, &Self::own_mounts(mounts)).into_iter());
         let mut container = members(&server, &["image", "imagePullPolicy", "resources", "securityContext"]);
-        json_patch::merge(
-            &mut container,
-            &json!({"name": "guardian-prepare", "command": literal(command), "volumeMounts": mounts}),
-        );
-        let all: Vec<&Value> = [&container].into_iter().chain(list(&self.manifest, "/spec/initContainers")).collect();
+        json_patch::merge(&mut container, &json!({"name": "guardian-prepare", "command": command, "volumeMounts": own}));
+        let all: Vec<&Value> = [&container].into_iter().chain(self.spec().init_containers().map(|init| init.0)).collect();
         let patch = json!({"spec": {"initContainers": all}});
         json_patch::merge(&mut self.manifest, &patch);
         self
     }
 
+    /// Replaces each PVC without data by an empty directory, as in the rehearsal. So a first start can write there, and changes nothing.
+    #[must_use]
+    pub fn without_further_claims(mut self, mounts: &[DataMount]) -> Self {
+        let spec = self.spec();
+        let all_mounts = || spec.containers().chain(spec.init_containers()).flat_map(ContainerView::mounts);
+        let is_only_read =
+            |volume| all_mounts().filter(|mount| mount.volume == volume).map(|mount| mount.is_read_only).min() == Some(true);
+        let further =
+            spec.claims().filter(|(volume, claim)| mounts.iter().all(|mount| mount.claim != *claim) && !is_only_read(*volume));
+        let further: Vec<String> = further.map(|(volume, _)| volume.to_owned()).collect();
+        for volume in
+            items(&mut self.manifest, "/spec/volumes").filter(|volume| further.iter().any(|name| name == name_of(volume)))
+        {
+            *volume = json!({"name": name_of(volume), "emptyDir": {}});
+        }
+        self
+    }
+
     /// Gives each container the folder for the new data in the place of the real one. It cannot write to any other lasting volume.
     #[must_use]
-    pub fn on_new_data(mut self, places: &[Place]) -> Self {
-        let is_place =
-            |volume: &Value| places.iter().any(|place| place.claim == text(volume, "/persistentVolumeClaim/claimName"));
-        let is_lasting = |volume: &Value| !is_place(volume) && PRIVATE.iter().all(|kind| volume.get(kind).is_none());
-        let (volumes, id) = (list(&self.manifest, "/spec/volumes").to_vec(), self.id.clone());
+    pub fn on_new_data(mut self, data: &[DataMount]) -> Self {
+        let planned = self.clone();
         self.each_container(|container| {
             for mount in items(container, "/volumeMounts") {
-                let Some(volume) = volumes.iter().find(|volume| name_of(volume) == name_of(mount)) else { continue };
-                let (claim, sub_path) =
-                    (text(volume, "/persistentVolumeClaim/claimName"), text(mount, "/subPath").trim_matches('/'));
-                let change = match places.iter().find(|place| place.contains(claim, sub_path)) {
-                    Some(place) => {
-                        let rest =
-                            Path::new(sub_path).strip_prefix(&place.sub_path).ok().and_then(Path::to_str).unwrap_or_default();
-                        let parts = [&place.sub_path, FOLDER, &id, Toward::New.as_str(), rest];
-                        json!({"subPath": Vec::from_iter(parts.into_iter().filter(|part| !part.is_empty())).join("/")})
-                    }
-                    None if is_lasting(volume) => json!({"readOnly": true}),
-                    None => continue,
-                };
+                let change = planned.change_for_new_data(Mount::of(mount), data);
                 json_patch::merge(mount, &change);
             }
         });
         self
     }
 
+    fn change_for_new_data(&self, mount: Mount<'_>, data: &[DataMount]) -> Value {
+        let claim = self.spec().claims().find(|(volume, _)| *volume == mount.volume).map_or("", |(_, claim)| claim);
+        if let Some((outer, rest)) =
+            data.iter().find_map(|outer| Some((outer, outer.contains(claim, mount.sub_path.trim_matches('/'))?)))
+        {
+            let parts = [&outer.sub_path, FOLDER, &self.id, SideName::New.as_str(), rest];
+            return json!({"subPath": parts.join("/").trim_matches('/')});
+        }
+        let volume = self.spec().volumes().iter().find(|volume| name_of(volume) == mount.volume);
+        let is_private = volume.is_none_or(|volume| PRIVATE.iter().any(|kind| volume.get(kind).is_some()));
+        if is_private || data.iter().any(|other| other.claim == claim) { json!({}) } else { json!({"readOnly": true}) }
+    }
+
     /// Runs the `init` hook of a policy that creates the database, as for the first pod of a new cluster.
     #[must_use]
     pub fn creating(mut self, set: &Value, hook: &Hook) -> Self {
-        let (facts, mut container) = (StatefulSet::of(set), self.server());
-        let (pod, ordinal) = (names::pod(&facts.name, facts.ordinals.start), facts.ordinals.start.to_string());
+        let facts = StatefulSet::of(set);
+        let mut container = self.server();
+        let pod = names::pod(&facts.name, facts.ordinals.start);
+        let ordinal = facts.ordinals.start.to_string();
         let known = [
             ("HOOK", "init"),
             ("DATA", "new"),
@@ -151,8 +205,8 @@ impl Hidden {
             ("POD", &pod),
             ("ORDINAL", &ordinal),
             ("FIRST_ORDINAL", &ordinal),
-            ("NAMESPACE", text(set, "/metadata/namespace")),
-            ("SERVICE", text(set, "/spec/serviceName")),
+            ("NAMESPACE", SetView(set).namespace()),
+            ("SERVICE", SetView(set).service()),
             ("REPLICAS", &facts.replicas().to_string()),
             ("PEERS", ""),
             ("READY_PEERS", ""),
@@ -169,13 +223,24 @@ impl Hidden {
             }
         };
         let command = literal(["env".to_owned()].into_iter().chain(variables).chain(program));
-        let change = json!({"name": names::INIT_HOOK, "command": command, "args": null, "ports": null, "lifecycle": null, "resizePolicy": null});
+        let change = json!({"name": names::INIT_HOOK, "command": command, "args": null, "ports": null, "lifecycle": null});
         json_patch::merge(&mut container, &change);
         push(&mut self.manifest, "/spec", "initContainers", container);
         self
     }
 
-    fn server(&self) -> Value {
+    fn spec(&self) -> PodSpecView<'_> {
+        PodView(&self.manifest).spec()
+    }
+
+    fn mount_claim(&mut self, claim: &str, path: &str, sub_path: &str) {
+        // The kubelet cannot mount one PVC as two volumes.
+        let existing = self.spec().claims().find(|(_, own)| *own == claim).map(|(volume, _)| volume.to_owned());
+        let name = existing.unwrap_or_else(|| format!("guardian-exchange-{}", self.spec().volumes().len()));
+        self.add_mount(json!({"name": name, "persistentVolumeClaim": {"claimName": claim}}), path, sub_path);
+    }
+
+    pub(super) fn server(&self) -> Value {
         self.manifest.pointer("/spec/containers/0").cloned().unwrap_or_default()
     }
 
@@ -192,72 +257,39 @@ impl Hidden {
             "volumeMounts",
             json!({"name": name_of(&volume), "mountPath": path, "subPath": sub_path}),
         );
-        if !list(&self.manifest, "/spec/volumes").contains(&volume) {
+        if self.spec().volumes().iter().all(|own| name_of(own) != name_of(&volume)) {
             push(&mut self.manifest, "/spec", "volumes", volume);
         }
     }
 }
 
-/// The pod that renames or removes files. It has a container for each side, because only its owner may move a data directory.
-#[derive(Clone, Copy, Debug)]
-pub struct Toolbox<'a> {
-    /// The StatefulSet of the old side, with the name of its server's container.
-    pub old: (&'a Value, &'a str),
-    /// The StatefulSet of the new side, with the name of its server's container.
-    pub new: (&'a Value, &'a str),
-    /// The side whose image and scheduling it has, and to whose group the volumes are given.
-    pub like: Toward,
-    /// The node of a running pod that has the same volumes. Their group is then left alone.
-    pub beside: Option<&'a str>,
+/// A pod that never runs, and keeps Kubernetes from creating one with this name. It takes as little of a quota as it may.
+pub fn placeholder(id: &str, name: &str, limits: &NamespaceLimits) -> Value {
+    let mut pod = placeholder::placeholder(name, PLACEHOLDER, Limits::NOTHING);
+    json_patch::merge(&mut pod, &json!({"metadata": {"labels": {(names::RESTORE): null, (names::EXCHANGE): id}}}));
+    // A LimitRange with a ratio refuses a request of 0.
+    let least = u64::from(!limits.allows_lower_requests());
+    let names = ["requests", "limits"]
+        .into_iter()
+        .flat_map(|kind| ["cpu", "memory", "ephemeral-storage"].map(|it| format!("{kind}.{it}")));
+    let resources = limits.at_least_minimum(Amounts(names.map(|name| (name, least)).collect())).as_resources();
+    items(&mut pod, "/spec/containers").for_each(|container| json_patch::merge(container, &json!({"resources": resources})));
+    pod
 }
 
-impl Toolbox<'_> {
-    /// Plans it for these places.
-    #[must_use]
-    pub fn pod(&self, places: &[Place], id: &str, name: &str) -> Value {
-        let (set, container) = if self.like == Toward::New { self.new } else { self.old };
-        let pod = set.pointer(POD).unwrap_or(&Value::Null);
-        let mut spec = members(
-            pod,
-            &["imagePullSecrets", "nodeSelector", "tolerations", "runtimeClassName", "priorityClassName", "serviceAccountName"],
-        );
-        let groups =
-            [self.old, self.new].into_iter().filter_map(|(set, _)| set.pointer("/spec/template/spec/securityContext/fsGroup"));
-        let mut context = match self.beside {
-            None => members(pod.get("securityContext").unwrap_or(&Value::Null), &["fsGroup", "fsGroupChangePolicy"]),
-            Some(_) => json!({}),
-        };
-        json_patch::merge(&mut context, &json!({"supplementalGroups": Vec::from_iter(groups)}));
-        let on_node = |node| json!([{"matchFields": [{"key": "metadata.name", "operator": "In", "values": [node]}]}]);
-        let on_node = |node| json!({"requiredDuringSchedulingIgnoredDuringExecution": {"nodeSelectorTerms": on_node(node)}});
-        let affinity = self.beside.map(on_node).or_else(|| pod.pointer("/affinity/nodeAffinity").cloned());
-        let own = json!({
-            "securityContext": context, "affinity": {"nodeAffinity": affinity}, "automountServiceAccountToken": false,
-            "enableServiceLinks": false, "restartPolicy": "Never", "terminationGracePeriodSeconds": 5, "containers": [{}],
-        });
-        json_patch::merge(&mut spec, &own);
-        let mut planned = Hidden::of_pod(json!({"spec": spec}), id, name).with_places(places);
-        let tool = |side: Toward, (of, its_container): (&Value, &str)| {
-            let of_pod = of.pointer("/spec/template/spec/securityContext").unwrap_or(&Value::Null);
-            let mut context = members(of_pod, &["runAsUser", "runAsGroup", "runAsNonRoot", "seccompProfile", "seLinuxOptions"]);
-            json_patch::merge(
-                &mut context,
-                server(of, its_container).get("securityContext").filter(|own| own.is_object()).unwrap_or(&json!({})),
-            );
-            let (mut tool, size) = (planned.server(), json!({"cpu": "100m", "memory": "64Mi"}));
-            json_patch::merge(&mut tool, &members(server(set, container), &["image", "imagePullPolicy"]));
-            let wait = ["sh", "-c", "trap 'exit 0' TERM; while :; do sleep 3600 & wait; done"];
-            let resources = json!({"limits": size, "requests": size});
-            json_patch::merge(
-                &mut tool,
-                &json!({"name": side.as_str(), "command": wait, "securityContext": context, "resources": resources}),
-            );
-            tool
-        };
-        let containers = json!({"spec": {"containers": [tool(Toward::Old, self.old), tool(Toward::New, self.new)]}});
-        json_patch::merge(&mut planned.manifest, &containers);
-        planned.manifest
-    }
+/// A pod that only has a node download the images of a template, so that the pause does not include that. It requests nothing.
+pub fn pulling_pod(template: PodSpecView<'_>, node: &str) -> Value {
+    let pull = |container: ContainerView<'_>| {
+        let mut pull = members(container.0, &["name", "image", "imagePullPolicy", "securityContext"]);
+        json_patch::merge(&mut pull, &json!({"command": ["true"]}));
+        pull
+    };
+    let containers: Vec<Value> = template.init_containers().chain(template.containers()).map(pull).collect();
+    let mut spec = members(template.0, &["imagePullSecrets", "securityContext", "tolerations"]);
+    let own =
+        json!({"nodeName": node, "containers": containers, "restartPolicy": "Never", "automountServiceAccountToken": false});
+    json_patch::merge(&mut spec, &own);
+    HiddenPod::of_pod(json!({"spec": spec}), "rehearsal", "guardian-pull").manifest
 }
 
 /// Lets the pods of an exchange reach only DNS, so that their jobs and subscriptions touch no other system.
@@ -267,10 +299,6 @@ pub fn network_policy(id: &str, name: &str) -> Value {
     let spec =
         json!({"podSelector": {"matchLabels": {(names::EXCHANGE): id}}, "policyTypes": ["Ingress", "Egress"], "egress": dns});
     json!({"apiVersion": "networking.k8s.io/v1", "kind": "NetworkPolicy", "metadata": {"name": name}, "spec": spec})
-}
-
-fn is_of_place(mount: &Value) -> bool {
-    text(mount, "/mountPath").starts_with(MOUNTS)
 }
 
 /// The kubelet would expand `$(NAME)` in a command.

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 
-use crate::kubernetes::{self, list, text};
-use crate::ledger::{Adopted, Exchange, ExchangeStage, Fingerprint, KnownData, Part, State, Toward};
+use crate::kubernetes::{self, ClaimView, SetView};
+use crate::ledger::{Adopted, Exchange, ExchangeStage, Fingerprint, KnownData, SetLayout, SideName, State};
 
 impl State {
     /// The newest exchange, whether it has ended or not.
@@ -32,26 +32,29 @@ impl State {
         if before
             .is_some_and(|before| before.version > next.version || before.version == next.version && before.driver != next.driver)
         {
-            return Err("another command has taken the exchange over".to_owned());
+            return Err("another command has taken over".to_owned());
         }
         if before.is_none() && self.open_exchange().is_some() {
-            return Err("another exchange has not ended: `guardian status` shows it".to_owned());
+            return Err("another migration or restore has not ended: `guardian status` shows it".to_owned());
         }
         let opens = next.stage == ExchangeStage::Opening && before.is_none_or(|before| before.stage != next.stage);
         match stored.and_then(|at| self.exchanges.get_mut(at)) {
             Some(stored) => stored.clone_from(next),
             None => self.exchanges.push(next.clone()),
         }
-        if let Some((set, part)) =
-            set.and_then(|set| Some((set, next.side(next.toward).part(kubernetes::name(set))?))).filter(|_| opens)
+        if let Some((set, layout)) =
+            set.and_then(|set| Some((set, next.side(next.target).layout_of(kubernetes::name(set))?))).filter(|_| opens)
         {
-            self.begin_on_other_data(next, text(set, "/metadata/uid"), histories(next, set, part, claims));
+            self.begin_on_other_data(next, SetView(set).uid(), histories(next, set, layout, claims));
         }
         Ok(())
     }
 
     /// Keeps what is about the StatefulSet and its backups, and forgets what is about its members.
     fn begin_on_other_data(&mut self, exchange: &Exchange, set_uid: &str, volumes: BTreeMap<String, Adopted>) {
+        // Only restored data ends a doubt. A copy of doubtful data is doubtful too, and so are the old files after an undo.
+        let is_restored = !exchange.kind().copies_old_data() && exchange.target == SideName::New;
+        let keeps_doubt = self.doubts_data() && !is_restored;
         let Self {
             exchanges,
             backups,
@@ -66,23 +69,28 @@ impl State {
             rest,
             ..
         } = std::mem::take(self);
-        let identity = exchange.side(exchange.toward).identity.clone();
+        let identity = exchange.side(exchange.target).identity.clone();
         let accepted = Fingerprint {
             time: exchange.since,
             installation: set_uid.to_owned(),
             identity: identity.clone(),
             ..Fingerprint::default()
         };
-        // If the new data was never opened, the old data is as doubtful as it was before.
-        if exchange.opened.is_some() {
-            (content.accepted, content.suspicion, content.incomplete) = (Some(accepted), None, None);
+        if exchange.opened.is_some() && !keeps_doubt {
+            content.accepted = Some(accepted);
+            content.suspicion = None;
+            content.incomplete = None;
         }
-        let data = KnownData {
-            identity,
-            home: data.home,
-            has_only_replicas: data.has_only_replicas,
-            rest: data.rest,
-            ..KnownData::default()
+        let data = if keeps_doubt && data.loss.is_some() {
+            data
+        } else {
+            KnownData {
+                identity,
+                home: data.home,
+                has_only_replicas: data.has_only_replicas,
+                rest: data.rest,
+                ..KnownData::default()
+            }
         };
         let new = Self { bootstrapped: true, volumes, data, ..Self::new(set_uid) };
         *self = Self {
@@ -103,24 +111,25 @@ impl State {
     /// Whether an exchange explains why the StatefulSet `successor` does not use the PVCs of this ledger, which is that of `own`.
     pub(crate) fn is_exchanged_for(&self, own: &str, successor: &str) -> bool {
         self.exchanges.iter().any(|exchange| {
-            let present = exchange.side(exchange.present());
-            let has_moved = present.part(successor).is_some() && present.part(own).is_none();
+            let present = exchange.side(exchange.side_on_volumes());
+            let has_moved = present.layout_of(successor).is_some() && present.layout_of(own).is_none();
             has_moved || exchange.is_open() && exchange.sets().contains(successor)
         })
     }
 }
 
 /// Which PVCs of a StatefulSet have data after the swap, by UID. Of the new side, only the primary's first pod has any.
-fn histories(exchange: &Exchange, set: &Value, part: &Part, claims: &[Value]) -> BTreeMap<String, Adopted> {
-    let has_data = |ordinal: u32| match exchange.toward {
-        Toward::New => part.name == exchange.new.primary() && ordinal == part.ordinals.start,
-        Toward::Old => part.ordinals.contains(&ordinal),
+fn histories(exchange: &Exchange, set: &Value, layout: &SetLayout, claims: &[Value]) -> BTreeMap<String, Adopted> {
+    let has_data = |ordinal: u32| match exchange.target {
+        SideName::New => layout.name == exchange.new.primary() && ordinal == layout.ordinals.start,
+        SideName::Old => layout.ordinals.contains(&ordinal),
     };
-    let history = |claim: &Value| {
+    let history = |claim: ClaimView<'_>| {
         let of_template =
-            |template| kubernetes::ordinal(&format!("{}-{}", kubernetes::name(template), part.name), kubernetes::name(claim));
-        let ordinal = list(set, "/spec/volumeClaimTemplates").iter().find_map(of_template)?;
-        Some((text(claim, "/metadata/uid").to_owned(), if has_data(ordinal) { Adopted::Member } else { Adopted::New }))
+            |template: ClaimView<'_>| kubernetes::ordinal(&format!("{}-{}", template.name(), layout.name), claim.name());
+        let ordinal = SetView(set).claim_templates().find_map(of_template)?;
+        let is_member = has_data(ordinal) && !exchange.emptied_claims.contains(claim.name());
+        Some((claim.uid().to_owned(), if is_member { Adopted::Member } else { Adopted::New }))
     };
-    claims.iter().filter_map(history).collect()
+    claims.iter().map(ClaimView).filter_map(history).collect()
 }

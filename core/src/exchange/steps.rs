@@ -5,8 +5,7 @@ use jiff::{SignedDuration, Timestamp};
 use serde_json::Value;
 
 use super::facts::{Facts, Member, PodState};
-use crate::ledger::{Exchange, ExchangeStage as Stage, Toward};
-use crate::names;
+use crate::ledger::{Exchange, ExchangeStage as Stage, SideName};
 
 /// A pod that takes longer to stop may be on a lost node.
 const USUAL_STOP: SignedDuration = SignedDuration::from_mins(5);
@@ -42,10 +41,10 @@ impl Exchange {
     /// Decides the next step.
     #[must_use]
     pub fn next(&self, facts: &Facts) -> Next {
-        let is_rolled_back = self.toward == Toward::New && facts.not_new.is_some() && facts.not_old.is_none();
+        let is_rolled_back = self.target == SideName::New && facts.not_new.is_some() && facts.not_old.is_none();
         let ours = facts.names(|member| member.state.is_ours());
         // Stopping or releasing its pod would let Kubernetes delete the only copy of the data.
-        if let Some(claim) = facts.doomed_claim.as_ref().filter(|_| self.is_open() && self.present() == Toward::Old) {
+        if let Some(claim) = facts.doomed_claim.as_ref().filter(|_| self.is_open() && self.side_on_volumes() == SideName::Old) {
             return Next::GiveUp(format!(
                 "the PVC {claim} with the old data is being deleted, and only its pod keeps it. Do not roll back, and delete no pod. Set \
                  `persistentVolumeReclaimPolicy: Retain` in its PersistentVolume now, and bind that to a new PVC with the same name"
@@ -66,10 +65,15 @@ impl Exchange {
         }
     }
 
+    /// Whether the user has yet to apply the release of the target.
+    pub fn awaits_release(&self, facts: &Facts) -> bool {
+        self.kind().changes_release() && facts.mismatch(self.target).is_some()
+    }
+
     fn await_release(&self, facts: &Facts) -> Next {
-        let is_unchanged = facts.misfit(self.present()).is_none();
+        let is_unchanged = facts.mismatch(self.side_on_volumes()).is_none();
         // Nothing has stopped, so the exchange only has to let go of the pods.
-        if self.toward == self.present() && is_unchanged {
+        if self.target == self.side_on_volumes() && is_unchanged {
             return Self { since: self.opened.unwrap_or(facts.now), ..self.at(Stage::Done, facts.now) }.record();
         }
         let lacks_hold =
@@ -77,35 +81,48 @@ impl Exchange {
         if let Some(names) = facts.names(lacks_hold) {
             return Next::Hold(names);
         }
-        match facts.misfit(self.toward).cloned().or_else(|| self.wrong_primary(facts)) {
+        match facts.mismatch(self.target).cloned().or_else(|| self.unfit_for_dump(facts)) {
+            None if self.target == SideName::New => {
+                Self { old_primary: facts.only_primary(), ..self.at(Stage::Parking, facts.now) }.record()
+            }
             None => self.at(Stage::Parking, facts.now).record(),
-            Some(_) if facts.now >= self.until && is_unchanged => Self { toward: self.present(), ..self.clone() }.record(),
+            Some(_) if facts.now >= self.until && is_unchanged => {
+                Self { target: self.side_on_volumes(), ..self.clone() }.record()
+            }
             Some(why) => self.wait(facts, why),
         }
     }
 
     /// The dump is read from the volume of the first pod, which also gets the new data.
-    fn wrong_primary(&self, facts: &Facts) -> Option<String> {
-        let part = self.old.sets.first().filter(|_| self.replay.is_none() && self.toward == Toward::New)?;
-        let first = names::pod(&part.name, part.ordinals.start);
+    fn unfit_for_dump(&self, facts: &Facts) -> Option<String> {
+        if !self.kind().copies_old_data() || self.target == SideName::Old {
+            return None;
+        }
+        if facts.doubts_data {
+            return Some("the data may have been lost since the rehearsal, as `guardian status` shows".to_owned());
+        }
+        let first = self.old.first_pod();
         let other = facts.members.iter().find(|member| member.is_primary && member.is_needed && member.name != first);
         let other = other.map(|other| format!("{} is the primary instead of {first}, and needs a switchover", other.name));
         other.or_else(|| facts.has_failover.then(|| "a failover is in progress".to_owned()))
     }
 
     fn while_parked(&self, facts: &Facts) -> Next {
-        let (now, misfit) = (facts.now, facts.misfit(self.toward).cloned());
-        match (self.stage, misfit) {
-            (Stage::Parking, _) if self.toward == Toward::Old => self.at(Stage::Swapping, now).record(),
+        let now = facts.now;
+        let mismatch = facts.mismatch(self.target).cloned();
+        match (self.stage, mismatch) {
+            (Stage::Parking, _) if self.target == SideName::Old => self.at(Stage::Swapping, now).record(),
             (Stage::Parking, _) => self.at(Stage::Filling, now).record(),
             (Stage::Swapping, _) => Next::Swap,
-            (Stage::Filling, _) if self.failure.is_some() && self.replay.is_some() => self.turned(Stage::Swapping, now).record(),
+            (Stage::Filling, _) if self.failure.is_some() && !self.kind().changes_release() => {
+                self.turned(Stage::Swapping, now).record()
+            }
             (Stage::Filling, _) if self.failure.is_some() => self.wait(facts, "the release is not rolled back".to_owned()),
             (_, Some(why)) => self.wait(facts, why),
             (Stage::Filling, None) if facts.is_filled => self.at(Stage::Swapping, now).record(),
             (Stage::Filling, None) => Next::Fill,
             (_, None) => {
-                let opened = self.opened.or((self.toward == Toward::New).then_some(now));
+                let opened = self.opened.or((self.target == SideName::New).then_some(now));
                 Self { opened, ..self.at(Stage::Opening, now) }.record()
             }
         }
@@ -115,21 +132,8 @@ impl Exchange {
         if facts.now < self.until { Next::Wait(why) } else { Next::GiveUp(why) }
     }
 
-    /// The exchange after a person has asked for the old data.
-    ///
-    /// # Errors
-    /// If the database has that already.
-    pub fn undone(&self, now: Timestamp) -> Result<Self, String> {
-        match (self.toward, self.stage) {
-            _ if self.is_discarded => Err(format!("the files that the {} has set aside are being deleted", self.noun())),
-            (Toward::Old, Stage::Done) => Err(format!("the {} is undone already", self.noun())),
-            (Toward::Old, _) => Ok(self.clone()),
-            (Toward::New, _) => Ok(self.turned(self.stage_of_return(), now)),
-        }
-    }
-
     /// The stage from which the old files get back into place.
-    const fn stage_of_return(&self) -> Stage {
+    pub(super) const fn stage_of_return(&self) -> Stage {
         match self.stage {
             Stage::Awaiting | Stage::Opening | Stage::Done => Stage::Awaiting,
             // A pod on a lost node would never be confirmed as stopped, and no file has been touched.
@@ -145,8 +149,8 @@ impl Exchange {
         Self { stage, since: now, ..self.clone() }
     }
 
-    fn turned(&self, stage: Stage, now: Timestamp) -> Self {
-        Self { toward: Toward::Old, ..self.at(stage, now) }
+    pub(super) fn turned(&self, stage: Stage, now: Timestamp) -> Self {
+        Self { target: SideName::Old, ..self.at(stage, now) }
     }
 
     fn rolled_back(&self, stage: Stage, now: Timestamp) -> Self {
@@ -179,7 +183,7 @@ fn park(facts: &Facts, since: Timestamp) -> Option<Next> {
 pub fn releases(exchange: Option<&Exchange>, set: Option<&Value>) -> bool {
     exchange.is_none_or(|exchange| match exchange.stage {
         Stage::Done => true,
-        Stage::Awaiting => set.is_some_and(|set| exchange.side_of(set) == Some(exchange.present())),
+        Stage::Awaiting => set.is_some_and(|set| exchange.side_of(set) == Some(exchange.side_on_volumes())),
         _ => false,
     })
 }

@@ -1,9 +1,12 @@
+mod preflight;
+mod volumes;
+
 use jiff::{SignedDuration, Timestamp};
 use serde_json::{Value, json};
 
 use super::*;
-use crate::kubernetes::{list, text};
-use crate::ledger::{Adopted, Exchange, ExchangeStage as Stage, State, Toward};
+use crate::kubernetes::{SetView, list, text};
+use crate::ledger::{Adopted, DataLoss, Exchange, ExchangeStage as Stage, Replay, SideName, State};
 use crate::pod_template::rename_references;
 
 const NOW: Timestamp = Timestamp::UNIX_EPOCH;
@@ -18,8 +21,17 @@ pub(crate) fn set(name: &str, tag: &str) -> Value {
 
 /// From `db` with PostgreSQL 15 to a StatefulSet with this name and PostgreSQL 17.
 pub(crate) fn migration(to: &str) -> Exchange {
-    let [old, new] = [set("db", "15"), set(to, "17")].map(|set| side(&[(&set, "db")], &[]).unwrap());
-    Exchange { id: "id".to_owned(), old, new, until: NOW + SignedDuration::from_mins(30), ..Exchange::default() }
+    between(&set("db", "15"), &set(to, "17"))
+}
+
+/// A migration between two StatefulSets whose server is in the container `db`.
+pub(crate) fn between(old: &Value, new: &Value) -> Exchange {
+    let mut exchange = Exchange { id: "id".to_owned(), until: NOW + SignedDuration::from_mins(30), ..Exchange::default() };
+    for (side, set) in [(SideName::Old, old), (SideName::New, new)] {
+        let server = Server::of(set, "db");
+        exchange.add_server(side, server, data_folders(server, &[], VolumeChoices::default()).unwrap());
+    }
+    exchange
 }
 
 fn changed(mut set: Value, pointer: &str, value: Value) -> Value {
@@ -32,15 +44,15 @@ fn a_release_has_arrived_when_its_sets_fit_and_the_others_are_gone() {
     let (moved, old, new) = (migration("pg"), set("db", "15"), set("pg", "17"));
     let stopped = changed(old.clone(), "/spec/replicas", json!(0));
     let mirrored = changed(new.clone(), "/spec/template/spec/containers/0/image", json!("mirror.example/library/postgres:17"));
-    for (sets, misfit) in [
+    for (sets, mismatch) in [
         (vec![old.clone()], "pg does not exist"),
         (vec![old, new.clone()], "db is not deleted"),
-        (vec![set("pg", "18")], "does not have image postgres:17, data in /srv/data, PVC data-pg-N at /srv"),
+        (vec![set("pg", "18")], "has yet to get image postgres:17, data in /srv/data, PVC data-pg-N at /srv"),
         (vec![stopped, new], ""),
         (vec![mirrored], ""),
     ] {
-        let found = moved.misfit(Toward::New, &sets).unwrap_or_default();
-        assert!(found.contains(misfit) && found.is_empty() == misfit.is_empty(), "{found}");
+        let found = moved.mismatch(SideName::New, &sets).unwrap_or_default();
+        assert!(found.contains(mismatch) && found.is_empty() == mismatch.is_empty(), "{found}");
     }
 }
 
@@ -54,9 +66,9 @@ fn a_release_that_the_webhook_has_missed_is_of_neither_side() {
     ] {
         let mut set = set("db", server);
         set["spec"]["template"]["spec"]["initContainers"] = json!([{"name": crate::names::INIT_HOOK, "image": hook}]);
-        let misfits = [Toward::Old, Toward::New].map(|side| migration("db").misfit(side, std::slice::from_ref(&set)));
-        assert_eq!(misfits.each_ref().map(Option::is_none), fitting, "{server} {hook}");
-        assert_eq!(misfits.iter().flatten().any(|why| why.contains("rollout restart")), fitting == [false; 2]);
+        let mismatches = [SideName::Old, SideName::New].map(|side| migration("db").mismatch(side, std::slice::from_ref(&set)));
+        assert_eq!(mismatches.each_ref().map(Option::is_none), fitting, "{server} {hook}");
+        assert_eq!(mismatches.iter().flatten().any(|why| why.contains("rollout restart")), fitting == [false; 2]);
     }
 }
 
@@ -64,8 +76,9 @@ fn a_release_that_the_webhook_has_missed_is_of_neither_side() {
 fn another_locale_arrives_with_its_variable() {
     let (old, locale) = (set("db", "15"), json!({"name": "LANG", "value": "C"}));
     let new = changed(old.clone(), "/spec/template/spec/containers/0/env/1", locale);
-    let exchange = Exchange { new: side(&[(&new, "db")], &[]).unwrap(), ..migration("db") };
-    let fits = |set: &Value| [Toward::Old, Toward::New].map(|side| exchange.misfit(side, std::slice::from_ref(set)).is_none());
+    let exchange = between(&old, &new);
+    let fits =
+        |set: &Value| [SideName::Old, SideName::New].map(|side| exchange.mismatch(side, std::slice::from_ref(set)).is_none());
     assert_eq!([fits(&old), fits(&new)], [[true, false], [false, true]]);
     assert_eq!([&old, &new].map(|set| releases(Some(&exchange), Some(set))), [true, false]);
 }
@@ -98,9 +111,18 @@ fn a_hidden_new_server_can_write_only_to_the_folder_for_the_new_data() {
     set["spec"]["template"]["spec"]["volumes"] = json!([
         {"name": "host", "hostPath": {}}, {"name": "backups", "persistentVolumeClaim": {"claimName": "b"}}, {"name": "tmp", "emptyDir": {}},
     ]);
-    let places = places(&set, "db", 0, &["backups".to_owned()]).unwrap();
-    assert_eq!(places, [Place { claim: "data-db-0".into(), sub_path: "pg".into(), mount_path: "/srv".into() }]);
-    let pod = Hidden::of_set(&set, "db", "id", "hidden").on_new_data(&places).with_places(&places).manifest;
+    let server = Server::of(&set, "db");
+    let data = between(&set, &set).first_data_mounts(server);
+    assert_eq!(
+        data,
+        [DataMount {
+            claim: "data-db-0".into(),
+            sub_path: "pg".into(),
+            mount_path: "/srv".into(),
+            folders: ["data".into()].into()
+        }]
+    );
+    let pod = HiddenPod::of_server(server, "id", "hidden").on_new_data(&data).with_mounts(&data).manifest;
     let brief = |mount: &Value| format!("{} {}", text(mount, "/subPath"), mount["readOnly"]);
     let mounts = Vec::from_iter(list(&pod, "/spec/containers/0/volumeMounts").iter().map(brief));
     let expected = [
@@ -121,7 +143,7 @@ fn the_pvc_of_a_pod_that_was_scaled_away_is_swapped_too() {
     let claim = |name: &str, phase: &str| json!({"metadata": {"name": name}, "status": {"phase": phase}});
     let claims =
         [claim("data-db-0", "Bound"), claim("data-db-1", "Pending"), claim("data-db-7", "Bound"), claim("data-other-3", "Bound")];
-    let all = all_places(&set("db", "17"), &migration("db").new.sets[0], &claims, &[]).unwrap();
+    let all = migration("db").data_mounts_by_pod(Server::of(&set("db", "17"), "db"), &claims);
     assert_eq!(Vec::from_iter(all.iter().map(|(ordinal, _)| *ordinal)), [0, 7]);
 }
 
@@ -170,7 +192,7 @@ fn a_ledger_refuses_a_command_that_was_replaced_and_forgets_the_former_data_once
 fn a_release_that_would_delete_the_old_files_is_refused() {
     let policy = crate::policy::parse("p", &[("policy.yaml".to_owned(), POLICY.to_owned())].into()).unwrap();
     let refusal = |old: Value, claim: Value| {
-        let exchange = Exchange { old: side(&[(&old, "db")], &[]).unwrap(), ..migration("pg") };
+        let exchange = between(&old, &set("pg", "17"));
         refuse_migration(&exchange, [&policy, &policy], &[old], &[claim], Some(&[])).err().unwrap_or_default()
     };
     for when in ["whenDeleted", "whenScaled"] {
@@ -183,6 +205,64 @@ fn a_release_that_would_delete_the_old_files_is_refused() {
     let claim = |keep| json!({"metadata": {"name": "own", "annotations": {"meta.helm.sh/release-name": "db", "helm.sh/resource-policy": keep}}});
     assert!(refusal(ordinary.clone(), claim("")).contains("helm.sh/resource-policy=keep"));
     assert_eq!(refusal(ordinary, claim("keep")), "");
+}
+
+#[test]
+fn only_restored_data_ends_a_doubt() {
+    for (replay, target, opened) in [
+        (None, SideName::New, Some(NOW)),
+        (None, SideName::Old, None),
+        (Some(Replay::default()), SideName::Old, None),
+        (Some(Replay::default()), SideName::Old, Some(NOW)),
+        (Some(Replay::default()), SideName::New, Some(NOW)),
+    ] {
+        let mut state = State::new("db");
+        state.data.loss = Some(DataLoss { since: NOW, why: "it has started empty".to_owned() });
+        assert!(refuse_doubted(&state, "shop", "db").unwrap_err().contains("guardian backup accept"));
+        let is_restored = replay.is_some() && target == SideName::New;
+        let exchange = Exchange { replay, target, opened, stage: Stage::Opening, ..migration("db") };
+        state.store_exchange(&exchange, Some(&set("db", "17")), &[]).unwrap();
+        assert_eq!((state.doubts_data(), state.content.accepted.is_some()), (!is_restored, is_restored), "{exchange:?}");
+    }
+}
+
+#[test]
+fn a_restore_goes_on_only_for_the_request_that_has_begun_it() {
+    let restore = Exchange { replay: Some(Replay::default()), before_transaction: Some(7), ..migration("db") };
+    let by_time = RestoreRequest { moment: Some(NOW), ..RestoreRequest::default() };
+    let by_transaction = |id| RestoreRequest { before_transaction: Some(id), ..RestoreRequest::default() };
+    assert!(restore.is_repeated_by(&by_time) && restore.is_repeated_by(&by_transaction(7)));
+    for other in [
+        by_transaction(8),
+        RestoreRequest { moment: Some(Timestamp::MAX), ..by_time },
+        RestoreRequest { of: Some("shop/other"), ..by_time },
+        RestoreRequest { installation: "4f1c", ..by_time },
+        RestoreRequest { keeps_subscriptions: true, ..by_time },
+    ] {
+        assert!(!restore.is_repeated_by(&other), "{other:?}");
+    }
+}
+
+#[test]
+fn a_discard_deletes_only_its_kind_and_leaves_no_way_back_to_files_of_another_release() {
+    let migration = migration("db").at(Stage::Done, NOW);
+    let restore = Exchange { replay: Some(Replay::default()), ..migration.clone() };
+    let count = |all: [&Exchange; 2], kind| to_discard(&all.map(Clone::clone), kind, "shop").map(|meant| meant.len());
+    for kind in [Kind::Migration, Kind::Restore] {
+        assert_eq!(count([&migration, &restore], Some(kind)), Ok(1));
+    }
+    assert_eq!(count([&restore, &migration], None), Ok(2));
+    assert!(count([&restore, &migration], Some(Kind::Migration)).unwrap_err().contains("guardian restore discard"));
+}
+
+#[test]
+fn a_rehearsal_keeps_a_generated_password_and_takes_the_other_keys_from_the_release() {
+    let stored = json!({"metadata": {"name": "db"}, "data": {"k": "b2xk", "user": "b2xk"}});
+    let mut rendered = json!({"metadata": {"name": "db"}, "stringData": {"k": "random", "user": "new"}});
+    let set = set("db", "17");
+    let keep = |rendered: &mut Value| migration::keep_present_passwords(rendered, &stored, SetView(&set));
+    assert!(keep(&mut rendered).unwrap().contains("Secret db has another value in k."));
+    assert_eq!((keep(&mut rendered), &rendered["data"]), (None, &json!({"k": "b2xk", "user": "bmV3"})));
 }
 
 const POLICY: &str = "apiVersion: stateful-guardian.io/v1alpha1\nkind: GuardianPolicy\nselector: {matchLabels: {app: db}}\n";

@@ -1,185 +1,206 @@
-//! The folders on the PVCs whose files are exchanged, and the room that they need.
+//! Which files are the database's. One rule holds for migrations and restores: only the folders in which a server keeps its data are
+//! exchanged. Further volumes stay as they are, and so do other files beside such a folder.
 
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use serde_json::{Value, json};
+use serde_json::Value;
 
-use crate::backup::inventory::in_units;
-use crate::kubernetes::{self, StatefulSet, list, name_of, text, texts};
-use crate::ledger::{Exchange, Part};
-use crate::recognition::Footprint;
+use crate::kubernetes::{ClaimView, ContainerView, Mount, PodView, SetView};
+use crate::ledger::{DataFolders, Exchange};
+use crate::policy::Policy;
+use crate::recognition;
 
-/// The steps on the volumes. Its first lines describe them.
-pub(super) const SCRIPT: &str = include_str!("volumes.sh");
-/// The folder in which the files wait that are not in place.
-pub(super) const FOLDER: &str = ".guardian-exchange";
-pub(super) const POD: &str = "/spec/template/spec";
-/// With so many files at its top, a volume is the data directory itself.
-const FILES_OF_A_SERVER: u64 = 3;
+/// What stands for the ordinal in the name of a PVC.
+pub(super) const ANY_ORDINAL: &str = "N";
 
-/// A PVC, or the folder on it that the server mounts. All files in it are exchanged.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Place {
+/// The container of a StatefulSet in which the database runs.
+#[derive(Clone, Copy, Debug)]
+pub struct Server<'s> {
+    /// The StatefulSet.
+    pub set: SetView<'s>,
+    /// The name of the container.
+    pub container: &'s str,
+}
+
+/// A PVC with files of the database, or the folder on it that the server mounts.
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub struct DataMount {
     /// The name of the PVC.
     pub claim: String,
-    /// The folder on it, or empty.
+    /// The folder on it that is mounted, or empty.
     pub sub_path: String,
     /// Where the server mounts it.
     pub mount_path: String,
+    /// The folders within the mount that are exchanged. An empty path stands for all its files.
+    pub folders: BTreeSet<String>,
 }
 
-/// What the step `look` says about a [`Place`].
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Look {
-    /// The free bytes.
-    pub free: u64,
-    /// The bytes of the files in place.
-    pub used: u64,
-    /// Whether the server keeps its files at the top, and not in a folder.
-    pub is_data_directory: bool,
-    /// Whether the server's user can create a folder there.
-    pub is_writable: bool,
+/// What the user has said about the volumes of the pod template.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct VolumeChoices<'c> {
+    /// All files on these volumes are the database's.
+    pub data: &'c [String],
+    /// No file on these volumes is the database's.
+    pub without: &'c [String],
 }
 
-impl Look {
-    /// Reads the output of the step, which has a line for each place.
-    #[must_use]
-    pub fn parse(output: &str) -> Vec<Self> {
-        let look = |line: &str| {
-            let numbers: Vec<u64> = line.split_whitespace().map_while(|word| word.parse().ok()).collect();
-            let [free, used, files, is_writable] = numbers[..] else { return None };
-            let [free, used] = [free, used].map(|kib| kib.saturating_mul(1024));
-            Some(Self { free, used, is_data_directory: files >= FILES_OF_A_SERVER, is_writable: is_writable == 1 })
-        };
-        output.lines().filter_map(look).collect()
+impl<'s> Server<'s> {
+    /// The container with this name in a StatefulSet.
+    pub const fn of(set: &'s Value, container: &'s str) -> Self {
+        Self { set: SetView(set), container }
     }
 
-    /// Fails unless the PVC can take these bytes in a new folder, and a tenth more.
-    ///
-    /// # Errors
-    /// With the sizes and the remedy.
-    pub fn require_room(&self, claim: &str, needed: u64) -> Result<(), String> {
-        let needed = needed.saturating_add(needed / 10);
-        if !self.is_writable {
-            Err(format!(
-                "the server's user cannot create a folder at the top of the PVC {claim}. Set fsGroup in the pod's securityContext"
-            ))
-        } else if self.free < needed {
-            let [free, needed] = [self.free, needed].map(in_units);
-            Err(format!(
-                "the PVC {claim} has {free} free, and needs {needed}, because no old file is deleted. Enlarge it first: see docs/volumes.md"
-            ))
-        } else {
-            Ok(())
+    pub(super) fn view(self) -> ContainerView<'s> {
+        self.set.pod().container(self.container)
+    }
+
+    /// Its folders, if it is a replica of a server with these: the same ones, unless its template names another data directory.
+    pub fn folders_as_replica(self, of_primary: &[String]) -> Vec<String> {
+        match recognition::named_folder(self.view().0) {
+            Some(own) if !of_primary.contains(&own) => vec![own],
+            _ => of_primary.to_vec(),
         }
     }
-}
 
-impl Place {
-    /// Whether both are the same folder.
-    #[must_use]
-    pub fn is(&self, other: &Self) -> bool {
-        (&self.claim, &self.sub_path) == (&other.claim, &other.sub_path)
-    }
-
-    /// Whether a folder on a PVC is this one, or lies within it.
-    pub(super) fn contains(&self, claim: &str, sub_path: &str) -> bool {
-        self.claim == claim && Path::new(sub_path).starts_with(&self.sub_path)
+    /// The mounts through which it can write to PVCs, each with the name of that PVC in the pod with this ordinal.
+    pub fn claim_mounts(self, ordinal: impl std::fmt::Display) -> Vec<(Mount<'s>, String)> {
+        let writable = self.view().mounts().filter(|mount| !mount.is_read_only);
+        writable.filter_map(|mount| Some((mount, self.set.claim_of(mount.volume, &ordinal)?))).collect()
     }
 }
 
-/// A container of a StatefulSet, or null.
-pub(super) fn server<'s>(set: &'s Value, container: &str) -> &'s Value {
-    list(set, "/spec/template/spec/containers").iter().find(|other| name_of(other) == container).unwrap_or(&Value::Null)
-}
-
-/// The PVC behind a volume of the pod with this ordinal.
-pub(super) fn claim_of(set: &Value, volume: &str, ordinal: impl std::fmt::Display) -> Option<String> {
-    if list(set, "/spec/volumeClaimTemplates").iter().any(|template| kubernetes::name(template) == volume) {
-        return Some(format!("{volume}-{}-{ordinal}", kubernetes::name(set)));
-    }
-    let listed = list(set, &format!("{POD}/volumes")).iter().find(|listed| name_of(listed) == volume)?;
-    listed.pointer("/persistentVolumeClaim/claimName")?.as_str().map(str::to_owned)
-}
-
-/// The places of one pod: what its server may write to on PVCs, except for the volumes in `without`.
+/// Finds the database's folders on the PVCs of a server. `reported` has the paths that the running server has named, its data directory first.
 ///
 /// # Errors
-/// If there is none, or one depends on a variable.
-pub fn places(set: &Value, container: &str, ordinal: u32, without: &[String]) -> Result<Vec<Place>, String> {
-    let (name, mut all) = (kubernetes::name(set), Vec::new());
-    for mount in list(server(set, container), "/volumeMounts") {
-        let is_left_out = mount.get("readOnly") == Some(&json!(true)) || without.iter().any(|volume| volume == name_of(mount));
-        let Some(claim) = claim_of(set, name_of(mount), ordinal).filter(|_| !is_left_out) else { continue };
-        if !text(mount, "/subPathExpr").is_empty() {
+/// If the data is on no PVC, or if only the user can tell whose files a volume has.
+pub fn data_folders(server: Server<'_>, reported: &[String], choices: VolumeChoices<'_>) -> Result<DataFolders, String> {
+    let set = server.set.name();
+    let is_among = |volumes: &[String], mount: &Mount<'_>| volumes.iter().any(|volume| volume == mount.volume);
+    let ask_about = |volume: &str| {
+        format!(
+            "it is not known whether all files on the volume {volume} of StatefulSet {set} are the database's. If they are, add \
+         --data-volume {volume}. If none is, add --without-volume {volume}"
+        )
+    };
+    let mounts = server.claim_mounts(ANY_ORDINAL);
+    let offered: Vec<_> = mounts.iter().filter(|(mount, _)| !is_among(choices.without, mount)).collect();
+    let paths = if reported.is_empty() { Vec::from_iter(recognition::named_folder(server.view().0)) } else { reported.to_vec() };
+    let mut found: Vec<_> = offered.iter().filter(|(mount, _)| is_among(choices.data, mount)).map(|it| (*it, "")).collect();
+    for (index, path) in paths.iter().enumerate() {
+        let around = mounts.iter().filter_map(|it| Some((it, path_within(path, it.0.path)?)));
+        let Some((innermost @ (mount, _), rest)) = around.min_by_key(|(_, rest)| rest.len()) else { continue };
+        if is_among(choices.without, mount) {
             return Err(format!(
-                "StatefulSet {name} mounts the volume {} with `subPathExpr`, which is not supported",
-                name_of(mount)
+                "the server of StatefulSet {set} keeps files in {path}, so remove --without-volume {}",
+                mount.volume
             ));
         }
-        let sub_path = text(mount, "/subPath").trim_matches('/').to_owned();
-        all.push(Place { claim, sub_path, mount_path: text(mount, "/mountPath").to_owned() });
+        // A folder for logs may be the top of a volume that also has backups.
+        if index > 0 && rest.is_empty() && paths.first() != Some(path) && !is_among(choices.data, mount) {
+            return Err(ask_about(mount.volume));
+        }
+        found.push((innermost, rest));
     }
-    let is_inner = |place: &Place| all.iter().any(|outer| !outer.is(place) && outer.contains(&place.claim, &place.sub_path));
-    let mut outermost: Vec<Place> = Vec::new();
-    for place in all.iter().filter(|place| !is_inner(place)) {
-        if !outermost.iter().any(|other| other.is(place)) {
-            outermost.push(place.clone());
+    if paths.is_empty() && found.is_empty() {
+        match offered.as_slice() {
+            [.., _, (last, _)] => return Err(ask_about(last.volume)),
+            at_most_one => found.extend(at_most_one.iter().map(|it| (*it, ""))),
         }
     }
-    if outermost.is_empty() { Err(format!("the server of StatefulSet {name} keeps its data on no PVC")) } else { Ok(outermost) }
-}
-
-/// The places of each pod that the StatefulSet has or had, as far as their PVCs are bound. The first pod comes first.
-///
-/// # Errors
-/// Like [`places`].
-pub fn all_places(set: &Value, part: &Part, claims: &[Value], without: &[String]) -> Result<Vec<(u32, Vec<Place>)>, String> {
-    let is_usable =
-        |claim: &&Value| text(claim, "/status/phase") == "Bound" && text(claim, "/metadata/deletionTimestamp").is_empty();
-    let bound: BTreeSet<&str> = claims.iter().filter(is_usable).map(kubernetes::name).collect();
-    let mut ordinals: BTreeSet<u32> = bound.iter().filter_map(|claim| claim.rsplit_once('-')?.1.parse().ok()).collect();
-    ordinals.remove(&part.ordinals.start);
-    let mut all: Vec<(u32, Vec<Place>)> = Vec::new();
-    for ordinal in [part.ordinals.start].into_iter().chain(ordinals) {
-        let mut own = places(set, &part.container, ordinal, without)?;
-        // An ordinary PVC is the same in each pod.
-        own.retain(|place| bound.contains(place.claim.as_str()) && all.iter().all(|(_, others)| !others.contains(place)));
-        all.extend((!own.is_empty()).then_some((ordinal, own)));
+    let mut folders = DataFolders::new();
+    for ((mount, claim), rest) in found {
+        if !mount.sub_path_expression.is_empty() {
+            return Err(format!(
+                "StatefulSet {set} mounts the volume {} with `subPathExpr`, which is not supported",
+                mount.volume
+            ));
+        }
+        let path = format!("{}/{rest}", mount.sub_path.trim_matches('/'));
+        folders.entry(claim.clone()).or_default().insert(path.trim_matches('/').to_owned());
     }
-    Ok(all)
+    if folders.is_empty() { Err(format!("the server of StatefulSet {set} keeps its data on no PVC")) } else { Ok(folders) }
 }
 
-/// The PVCs that Kubernetes would create for the first pod.
-#[must_use]
-pub fn new_claims(set: &Value) -> Vec<Value> {
-    let claim = |template: &Value| {
-        let mut labels = texts(template, "/metadata/labels");
-        labels.extend(texts(set, "/spec/selector/matchLabels"));
-        let name = claim_of(set, kubernetes::name(template), StatefulSet::of(set).ordinals.start);
-        let metadata = json!({"name": name, "labels": labels, "annotations": texts(template, "/metadata/annotations")});
-        json!({"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": metadata, "spec": template.get("spec")})
-    };
-    list(set, "/spec/volumeClaimTemplates").iter().map(claim).collect()
+/// Adds what a policy that creates the data keeps beside its data directory: unfinished copies and marks.
+pub fn with_files_of(policy: &Policy, mut folders: DataFolders) -> DataFolders {
+    for paths in folders.values_mut().filter(|_| policy.prepares_data()) {
+        let beside = paths.iter().flat_map(|path| [".new", ".old", ".half", ".first"].map(|ending| format!("{path}{ending}")));
+        paths.extend(beside.collect::<Vec<_>>());
+    }
+    folders
 }
 
-/// The existing PVCs that only the other side of a finished exchange has used, and that nothing uses now.
-#[must_use]
-pub fn unused_claims<'c>(exchange: &Exchange, claims: &'c [Value], sets: &[Value], pods: &[Value]) -> Vec<&'c Value> {
-    let (present, other) = (exchange.side(exchange.present()), exchange.side(exchange.present().other()));
-    let footprints: Vec<Footprint> = sets.iter().map(Footprint::of).collect();
-    let is_unused = |claim: &&Value| {
-        let name = kubernetes::name(claim);
-        let is_used = footprints.iter().any(|set| set.uses(name)) || pods.iter().any(|pod| mounts_claim(pod, name));
-        other.claims.contains(name) && !present.claims.contains(name) && !is_used
-    };
-    claims.iter().filter(is_unused).collect()
+/// The rest of a path, if it is this folder or lies within it.
+pub(super) fn path_within<'p>(path: &'p str, folder: &str) -> Option<&'p str> {
+    Path::new(path).strip_prefix(folder).ok()?.to_str()
 }
 
-/// Whether a pod that has not ended has this PVC.
-#[must_use]
-pub fn mounts_claim(pod: &Value, claim: &str) -> bool {
-    !["Succeeded", "Failed"].contains(&text(pod, "/status/phase"))
-        && list(pod, "/spec/volumes").iter().any(|volume| text(volume, "/persistentVolumeClaim/claimName") == claim)
+impl DataMount {
+    /// The rest of a path on a PVC, if it lies within this mount.
+    pub(super) fn contains<'p>(&self, claim: &str, path: &'p str) -> Option<&'p str> {
+        path_within(path, &self.sub_path).filter(|_| self.claim == claim)
+    }
+
+    /// The same folder with the path at which a running container can write to it, if it can.
+    pub fn as_seen_by(&self, pod: PodView<'_>, container: &str) -> Option<Self> {
+        let (volume, _) = pod.spec().claims().find(|(_, claim)| *claim == self.claim).filter(|_| pod.runs(container))?;
+        let mut mounts = pod.spec().container(container).mounts().filter(|mount| mount.volume == volume && !mount.is_read_only);
+        let path = mounts.find_map(|mount| Some(format!("{}/{}", mount.path, path_within(&self.sub_path, mount.sub_path)?)))?;
+        Some(Self { mount_path: path.trim_end_matches('/').to_owned(), ..self.clone() })
+    }
+
+    /// Whether all its files are exchanged.
+    pub fn is_whole(&self) -> bool {
+        self.folders.contains("")
+    }
+}
+
+impl Exchange {
+    /// The mounts of one pod whose files are exchanged.
+    pub fn data_mounts(&self, server: Server<'_>, ordinal: u32) -> Vec<DataMount> {
+        let mut outermost: Vec<DataMount> = Vec::new();
+        for ((mount, claim), (_, pattern)) in server.claim_mounts(ordinal).into_iter().zip(server.claim_mounts(ANY_ORDINAL)) {
+            let sub_path = mount.sub_path.trim_matches('/');
+            let folders = self.folders_within(mount, &pattern);
+            if !folders.is_empty() && outermost.iter().all(|outer| outer.contains(&claim, sub_path).is_none()) {
+                let next = DataMount { claim, sub_path: sub_path.to_owned(), mount_path: mount.path.to_owned(), folders };
+                outermost.retain(|inner| next.contains(&inner.claim, &inner.sub_path).is_none());
+                outermost.push(next);
+            }
+        }
+        outermost
+    }
+
+    /// The mounts in which the first pod has its data.
+    pub fn first_data_mounts(&self, server: Server<'_>) -> Vec<DataMount> {
+        self.data_mounts(server, server.set.ordinals().start)
+    }
+
+    fn folders_within(&self, mount: Mount<'_>, claim: &str) -> BTreeSet<String> {
+        match &self.data_folders {
+            Some(all) => {
+                let on_claim = all.get(claim).into_iter().flatten();
+                on_claim.filter_map(|path| path_within(path, mount.sub_path.trim_matches('/'))).map(str::to_owned).collect()
+            }
+            None if self.without.iter().any(|volume| volume == mount.volume) => BTreeSet::new(),
+            None => BTreeSet::from([String::new()]),
+        }
+    }
+
+    /// The data mounts of each pod that a StatefulSet has or had, as far as their PVCs are bound. The first pod comes first.
+    pub fn data_mounts_by_pod(&self, server: Server<'_>, claims: &[Value]) -> Vec<(u32, Vec<DataMount>)> {
+        let bound: BTreeSet<&str> = claims.iter().map(ClaimView).filter(|claim| claim.is_usable()).map(ClaimView::name).collect();
+        let first = server.set.ordinals().start;
+        let mut ordinals: BTreeSet<u32> = bound.iter().filter_map(|claim| claim.rsplit_once('-')?.1.parse().ok()).collect();
+        ordinals.remove(&first);
+        let mut all: Vec<(u32, Vec<DataMount>)> = Vec::new();
+        for ordinal in [first].into_iter().chain(ordinals) {
+            let mut own = self.data_mounts(server, ordinal);
+            // An ordinary PVC is the same in each pod.
+            own.retain(|mount| bound.contains(mount.claim.as_str()) && all.iter().all(|(_, others)| !others.contains(mount)));
+            all.extend((!own.is_empty()).then_some((ordinal, own)));
+        }
+        all
+    }
 }

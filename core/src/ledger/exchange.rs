@@ -1,6 +1,6 @@
 //! An exchange of the data: a restore that replaces it, or a migration. The ledger of each StatefulSet that takes part has a copy.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use jiff::Timestamp;
@@ -9,14 +9,16 @@ use serde::{Deserialize, Serialize};
 use super::Rest;
 
 /// One exchange, from its preparation until a person has discarded the files that it has set aside.
+///
+/// An earlier controller keeps unknown fields only at this level, so new fields belong here, and not into the types below.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct Exchange {
-    /// A random word. It names its folder on the volumes, and its objects.
+    /// A random ID. It names its folder on the volumes, and its objects.
     pub id: String,
     /// It grows with each write, so the newest copy can be told.
     pub version: u64,
-    /// A random word for the command that carries it out. A command that finds another word here ends.
+    /// A random ID of the command that carries it out. A command that finds another ID here ends.
     pub driver: String,
     /// What is restored. A migration has none.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -26,7 +28,8 @@ pub struct Exchange {
     /// The database after the exchange.
     pub new: Side,
     /// The data that the pods get.
-    pub toward: Toward,
+    #[serde(rename = "toward")]
+    pub target: SideName,
     /// How far it has come.
     pub stage: ExchangeStage,
     /// When that stage began.
@@ -48,12 +51,60 @@ pub struct Exchange {
     /// The volumes of the pod template that have no data of the database, and stay as they are.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub without: Vec<String>,
-    /// The omissions and differences of the rehearsal that the user has accepted.
+    /// The warnings of the task `dump` that the user has accepted. Version 0.2.0 also has its sentences about changed tables here.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub accepted: BTreeSet<String>,
+    /// The tables whose content the load may change, with the number of rows that each may lose.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub accepted_changes: BTreeMap<String, u64>,
+    /// The folders with the database's files, on either side. Version 0.2.0 has exchanged all files of each volume that is not in `without`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub data_folders: Option<DataFolders>,
+    /// The PVCs that also have other files than the database's. No command deletes them.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub shared_claims: BTreeSet<String>,
+    /// The PVCs of replicas that had lost their old files when the exchange was undone.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub emptied_claims: BTreeSet<String>,
+    /// The PVCs that the command has created for the new release.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub created_claims: BTreeSet<String>,
+    /// The temporary PVC for the dump, if the database's volume has no room for that.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub dump_claim: Option<String>,
+    /// The role of the primary, if the policy names one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub primary_role: Option<String>,
+    /// The pod that was the primary when the old database stopped.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub old_primary: Option<String>,
+    /// The transaction by which the user has named the moment of a restore.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub before_transaction: Option<u64>,
+    /// What the rehearsal of a migration has seen.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub rehearsed: Option<Rehearsed>,
+    /// For a database without an identity: a token that names the creation of each side's data.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub creations: BTreeMap<SideName, String>,
     /// What a newer guardian added.
     #[serde(flatten)]
     pub rest: Rest,
+}
+
+/// Paths from the top of a PVC, by the name of that PVC with `N` in the place of an ordinal. An empty path stands for the whole PVC.
+pub type DataFolders = BTreeMap<String, BTreeSet<String>>;
+
+/// What the real migration compares with its rehearsal.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+pub struct Rehearsed {
+    /// A short hash of each difference that the rehearsal has shown.
+    pub differences: BTreeSet<String>,
+    /// Whether the old database had any table or sequence.
+    pub has_digests: bool,
+    /// The name of the first process of the new server's container, after the chart's first start had ended.
+    pub first_process: Option<String>,
 }
 
 /// The arguments of a restore to a moment.
@@ -77,7 +128,7 @@ pub struct Replay {
 #[serde(rename_all = "camelCase", default)]
 pub struct Side {
     /// Its StatefulSets. The first one has the primary.
-    pub sets: Vec<Part>,
+    pub sets: Vec<SetLayout>,
     /// The identity of its data, if it has one.
     pub identity: Option<String>,
     /// The PVCs with its files.
@@ -89,7 +140,7 @@ pub struct Side {
 /// One StatefulSet of a [`Side`].
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
-pub struct Part {
+pub struct SetLayout {
     /// Its name.
     pub name: String,
     /// The name of the server's container.
@@ -105,7 +156,7 @@ pub struct Part {
 /// One of the two sides.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub enum Toward {
+pub enum SideName {
     /// The restored or migrated data.
     #[default]
     New,
@@ -134,7 +185,7 @@ pub enum ExchangeStage {
     Done,
 }
 
-impl Toward {
+impl SideName {
     /// The other side.
     #[must_use]
     pub const fn other(self) -> Self {
@@ -157,49 +208,49 @@ impl Toward {
 impl Side {
     /// Its StatefulSet with this name.
     #[must_use]
-    pub fn part(&self, set: &str) -> Option<&Part> {
-        self.sets.iter().find(|part| part.name == set)
+    pub fn layout_of(&self, set: &str) -> Option<&SetLayout> {
+        self.sets.iter().find(|layout| layout.name == set)
     }
 
     /// The name of the StatefulSet with the primary.
     #[must_use]
     pub fn primary(&self) -> &str {
-        self.sets.first().map_or("", |part| &part.name)
+        self.sets.first().map_or("", |layout| &layout.name)
     }
 }
 
 impl Exchange {
     /// One of its sides.
     #[must_use]
-    pub const fn side(&self, side: Toward) -> &Side {
+    pub const fn side(&self, side: SideName) -> &Side {
         match side {
-            Toward::New => &self.new,
-            Toward::Old => &self.old,
+            SideName::New => &self.new,
+            SideName::Old => &self.old,
         }
     }
 
     /// The old or the new side, to change it.
-    pub const fn side_mut(&mut self, side: Toward) -> &mut Side {
+    pub const fn side_mut(&mut self, side: SideName) -> &mut Side {
         match side {
-            Toward::New => &mut self.new,
-            Toward::Old => &mut self.old,
+            SideName::New => &mut self.new,
+            SideName::Old => &mut self.old,
         }
     }
 
-    /// The side whose files are in place before the swap, and after it.
+    /// Whose files the server would find if it started now.
     #[must_use]
-    pub fn present(&self) -> Toward {
-        match self.opened {
-            _ if self.stage > ExchangeStage::Swapping => self.toward,
-            Some(_) => Toward::New,
-            None => Toward::Old,
+    pub fn side_on_volumes(&self) -> SideName {
+        if self.stage > ExchangeStage::Swapping {
+            return self.target;
         }
+        // Before the swap, an undo starts from the new files, and a first run from the old ones.
+        if self.opened.is_some() { SideName::New } else { SideName::Old }
     }
 
     /// The names of all StatefulSets that take part. Their ledgers are written in this order.
     #[must_use]
     pub fn sets(&self) -> BTreeSet<&str> {
-        self.old.sets.iter().chain(&self.new.sets).map(|part| part.name.as_str()).collect()
+        self.old.sets.iter().chain(&self.new.sets).map(|layout| layout.name.as_str()).collect()
     }
 
     /// Whether it has not ended.

@@ -46,5 +46,8 @@ pub const EVICTIONS_WAIT: Duration = Duration::from_secs(600);
 /// Default pause before the second attempt of a hook; it doubles with each further attempt.
 pub const DEFAULT_BACKOFF: Duration = Duration::from_secs(5);
 
+/// The roles that stand for the primary, unless a policy names another one.
+pub const USUAL_PRIMARY_ROLES: [&str; 3] = ["primary", "master", "leader"];
+
 /// Labels that a metric may not have: those of every series of an application, and those that Prometheus adds when it scrapes.
 pub(super) const RESERVED_LABELS: [&str; 5] = ["namespace", "set", "pod", "job", "instance"];

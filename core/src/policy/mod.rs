@@ -254,9 +254,14 @@ impl Policy {
     /// Whether a role is that of the pod which accepts writes: the one that `switchover` moves or that is updated last, or else a usual name.
     #[must_use]
     pub fn is_primary(&self, role: &str) -> bool {
+        self.primary_role().map_or_else(|| USUAL_PRIMARY_ROLES.contains(&role), |named| named == role)
+    }
+
+    /// The role that a switchover moves, or else the one that is updated last.
+    #[must_use]
+    pub fn primary_role(&self) -> Option<&str> {
         let moved = self.hooks.switchover.as_ref().and_then(Hook::role);
-        let named = moved.or_else(|| self.update.as_ref()?.last.as_ref()?.role());
-        named.map_or_else(|| ["primary", "master", "leader"].contains(&role), |named| named == role)
+        moved.or_else(|| self.update.as_ref()?.last.as_ref()?.role())
     }
 
     /// The hook or task that the controller runs in a pod under this name.

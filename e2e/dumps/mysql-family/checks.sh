@@ -300,3 +300,16 @@ check_replica() {
   task copy load < released
   has_said 'event `shop`.`nightly` is switched off'
 }
+
+# The row is larger than max_allowed_packet.
+check_digests() {
+  install large new-secret
+  sql large -e "create table shop.large (a longblob, b longblob); insert into shop.large values (repeat('a', 3e6), repeat('b', 3e6))"
+  digests large > with-usual-limit
+  sql large -e 'set global max_allowed_packet = 4194304'
+  digests large | diff with-usual-limit -
+  sql large -e "update shop.large set b = repeat('c', 3e6)"
+  if digests large | cmp -s with-usual-limit -; then die 'the digest does not show a change of a large row'; fi
+  prints $'folder\t/data/db\nprocess\tTERM\t/.*creation\t[0-9a-f]{8}' hook large mysql-basic compare.sh inventory GUARDIAN_PROPERTIES=true
+  stop_pod large
+}

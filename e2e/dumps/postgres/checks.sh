@@ -114,8 +114,8 @@ restores_one_database() {
 }
 
 leaves_a_usable_server_after_a_failure() {
-  fails_with 'not loaded completely: psql has stopped in the database "shop" \(relation "public.absent" does not exist' \
-    replacing target load < <(sed 's/^COPY public.orders /COPY public.absent /' saved)
+  fails_with 'not loaded completely: psql has stopped in the database "shop" at COPY public.absent \(relation "public.absent" does not exist' \
+    replacing target load < <(sed 's/^COPY "public"."orders" /COPY public.absent /' saved)
   # A new pod lacks this file.
   in_pod target rm /guardian/load-is-incomplete
   fails_with 'is incomplete' task target dump
@@ -133,7 +133,7 @@ kill_load() {
 recovers_from_a_killed_load() {
   {
     sed '/^5000\t/q' saved
-    eventually answers_true target "select count(*) > 0 from pg_stat_activity where query like 'COPY public.orders%'"
+    eventually answers_true target "select count(*) > 0 from pg_stat_activity where query like 'COPY %orders%'"
     fails_with 'has not finished restoring' sql target -d shop -c 'create table migrations ()'
     kill_load
     touch killed
@@ -196,10 +196,11 @@ begin; insert into inherited values (2); prepare transaction 'order 2';
 SQL
   eventually answers_true restored "select prepared < now() - interval '1 s' from pg_prepared_xacts"
   task restored dump > incomplete
-  for omission in 'tablespace "fast"' 'subscription "feed"' 'slot "reader"' 'setting work_mem' 'transaction "order 2"' 'rows .* "public.own"' 'index public.own_n_idx'; do
+  for omission in 'tablespace "fast"' 'subscription "feed"' 'slot "reader"' 'setting work_mem' 'transaction "order 2"' 'rows .* "public.own"' 'index public.own_n_idx' \
+    'table "public.own" .* has added it to hstore'; do
     expect_message "^Warning: The dump lacks .*$omission"
   done
-  [ "$(wc -l < task.stderr)" = 7 ] || die "the dump has said more: $(cat task.stderr)"
+  [ "$(wc -l < task.stderr)" = 8 ] || die "the dump has said more: $(cat task.stderr)"
   objects_of restored > named
   initialize plain new-secret
   task plain load < incomplete
@@ -209,7 +210,7 @@ SQL
 
 # The primary removes rows while the standby's dump waits for its reader.
 vacuum_while_reading() {
-  sed '/^COPY public.orders/q' > /dev/null
+  sed '/^COPY "public"."orders"/q' > /dev/null
   eventually answers_true original 'select backend_xmin is not null from pg_stat_replication'
   sql original -d shop -c 'delete from orders where id between 2 and 10000' -c 'vacuum (truncate off) orders' -c 'create table later ()'
   eventually sql standby -d shop -c 'table later'
@@ -218,7 +219,7 @@ vacuum_while_reading() {
 
 # PostgreSQL cannot cancel a query that is blocked while it writes to its client. The replay then waits for the lock until the reader continues.
 truncate_while_reading() {
-  sed '/^COPY public.orders/q' > /dev/null
+  sed '/^COPY "public"."orders"/q' > /dev/null
   sql original -d shop -c 'truncate later' -c 'create table latest ()'
   eventually answers_true standby "select to_regclass('latest') is not null or exists (select from pg_locks where not granted)" -d shop
   cat > /dev/null
@@ -258,8 +259,12 @@ finds_damage() {
   fails_with '"shop" cannot be dumped.*invalid page' task restored dump
 }
 
+# shellcheck source=migration.sh
+. "$here/postgres/migration.sh"
+
 more_checks() {
   run_checks keeps_new_passwords describes_itself replaces_while_in_use refuses_what_is_not_empty keeps_a_late_write restores_one_database \
     leaves_a_usable_server_after_a_failure recovers_from_a_killed_load loads_with_another_superuser works_with_the_released_script \
-    names_what_it_leaves_out dumps_in_a_standby finds_damage
+    names_what_it_leaves_out dumps_in_a_standby finds_damage \
+    tells_each_change_by_its_digest describes_its_server quotes_every_name loads_with_an_older_psql keeps_the_data_if_another_version_fails
 }

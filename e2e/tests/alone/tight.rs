@@ -8,6 +8,7 @@
 //! | its node | No CPU is left to request. The other nodes have room for copies. |
 //! | the guardian | Its pods get no more CPU than they request. The API server answers them and the commands slowly. |
 
+mod exchanges;
 mod scarcity;
 mod slow_api;
 
@@ -78,6 +79,7 @@ impl Tight<'_> {
     }
 
     /// Runs a command for the database through the slow API server.
+    #[expect(clippy::print_stdout, reason = "a failed test shows what each command has said")]
     async fn guardian(&self, command: &str, flags: &str) -> Outcome<Done> {
         let slow = format!("kubectl config view --flatten | sed 's|server: .*|server: https://{}|'", self.api.address);
         let command = format!("guardian {command} -n {} {SET} {flags}", self.ns.name);

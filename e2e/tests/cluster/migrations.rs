@@ -1,6 +1,7 @@
 //! `guardian migrate` rehearses a migration of PostgreSQL, and changes nothing.
 
 pub(crate) mod execution;
+mod own_files;
 
 use std::path::Path;
 use std::time::Duration;

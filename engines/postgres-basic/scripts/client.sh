@@ -78,7 +78,7 @@ find_superuser_login() {
 # shellcheck disable=SC2034 # Not every script uses it.
 TIMELINE="select case when pg_is_in_recovery() then 0 else ('x' || left(pg_walfile_name(pg_current_wal_lsn()), 8))::bit(32)::int end"
 
-fail() { echo "$1" >&2; exit 1; }
+fail() { printf '%s\n' "$1" >&2; exit 1; }
 
 # It has the time at which the server refused all logins of the hooks, until it accepts one again.
 REFUSAL_FILE=/guardian/login-refused

@@ -33,7 +33,35 @@ DATABASE_PROPERTIES="select concat_ws(E'\\t', 'property', $(field "name || ' in 
     union all select 'right of every role to create objects in the schema public', has_schema_privilege('public', oid, 'CREATE')::text
       from pg_namespace where nspname = 'public') properties (name, value)"
 
+# The options of a rule are left out, because they can have a password. Since version 16, CREATEROLE also needs the ADMIN option on a role.
+CAPABILITIES="select E'capability\\t' || $(field what) from (
+    select format('the rule \"%s\" of pg_hba.conf', concat_ws(' ', type, array_to_string(database, ','), array_to_string(user_name, ','),
+      address, netmask, auth_method)) from pg_hba_file_rules where error is null
+    union all select format('the power of CREATEROLE with which %s alters, grants and drops other roles. Grant it those roles WITH ADMIN OPTION', rolname)
+      from pg_roles where rolcreaterole and not rolsuper and current_setting('server_version_num')::int < 160000) capabilities (what)"
+
+# Prints where the server keeps its files, how it is shut down, and which files in its directory are somebody else's.
+describe_files() {
+  folder=$(query 'show data_directory')
+  folder=$(cd "$folder" && pwd -P)
+  printf 'folder\t%s\n' "$folder"
+  log_folder=$(cd "$folder/pg_wal" && pwd -P)
+  if [ "$log_folder" != "$folder/pg_wal" ] || grep -qsF " $log_folder " /proc/self/mountinfo; then printf 'folder\t%s\n' "$log_folder"; fi
+  printf 'process\tINT\t%s\n' "$folder/postmaster.pid"
+  for entry in "$folder"/*; do
+    case ${entry##*/} in
+      pg_dump* | pg_back* | pg_basebackup*) ;;
+      base | global | log | pg_* | pgsql_tmp* | PG_VERSION | postmaster.* | *.conf | *.conf.* | conf.d | *.signal | backup_label* | backup_manifest) continue;;
+      tablespace_map* | current_logfiles | autoprewarm.blocks | lost+found | guardian* | *.crt | *.key) continue;;
+    esac
+    [ ! -s "$entry" ] || printf 'stray\t%s\n' "$(printf %s "$entry" | tr '\t\n' '  ')"
+  done
+}
+
 list_comparable_properties() {
+  describe_files
+  printf 'minor\tsetting \n'
+  query "$CAPABILITIES"
   for id in $ids; do query_in "$id" "$DATABASE_PROPERTIES"; done
   # The options of the other sessions would hide the settings of the server.
   PGOPTIONS=''

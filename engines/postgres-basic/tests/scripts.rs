@@ -283,7 +283,7 @@ fn check_data(version: &str, folder: &str) -> Script {
 #[test]
 fn the_server_does_not_start_on_a_volume_whose_files_are_half_swapped() {
     let with = |file| check_data("18", "/data/old").file(file, "").run();
-    with("/data/.guardian-exchange/half-swapped").fails().says("guardian exchange continue").keeps("/data");
+    with("/data/.guardian-exchange/half-swapped").fails().says("guardian status").keeps("/data");
     with("/data/.guardian-exchange/id/state").succeeds();
 }
 

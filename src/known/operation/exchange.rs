@@ -18,13 +18,16 @@ impl Set {
             ExchangeStage::Filling if last.failure.is_some() => Phase::Stopped,
             _ => Phase::Going,
         };
+        let is_down = last.is_open() && self.pods.iter().all(|pod| !pod.ready);
+        let down = is_down.then(|| "the database is down".to_owned());
+        let which = if all.len() > 1 { "as for the last of these, " } else { "" };
         Some(Operation {
             name: "exchange",
             reason: reason::Hold::Exchange.as_str(),
             phase,
             since: Some(last.since),
-            says: Vec::from_iter(all.iter().map(Exchange::progress)).join("; "),
-            then: last.advice(&self.namespace.name),
+            says: Vec::from_iter(down.into_iter().chain(all.iter().map(Exchange::progress))).join("; "),
+            then: format!("{which}{}", last.advice(&self.namespace.name)),
             pods: BTreeMap::new(),
         })
     }

@@ -10,7 +10,7 @@
 //! | `replay`, `pod` | the steps of `replay.sh`, and the pod in which they run |
 //! | `direct` | the connection by which the files of a restore bypass the API server |
 //! | `source` | which archive and which moment a user means |
-//! | `restore`, `in_place`, `replace` | the restore beside a StatefulSet, onto its empty volume, and in the place of its data |
+//! | `restore`, `in_place` | the restore beside a StatefulSet, and onto its empty volume |
 //! | `prove` | the nightly proof, and the retention after it |
 //! | `transactions` | the search for the moment of an accident |
 //!
@@ -21,10 +21,9 @@ pub(crate) mod direct;
 mod files;
 #[cfg(test)]
 mod histories;
-mod in_place;
+pub(crate) mod in_place;
 pub(crate) mod pod;
 pub(super) mod prove;
-pub(crate) mod replace;
 pub(crate) mod replay;
 pub(crate) mod repository;
 pub(crate) mod restore;

@@ -75,7 +75,7 @@ impl Restic {
     }
 
     /// The bytes of a snapshot in the archive of `NAMESPACE/SET`, or 0 if restic has not recorded them.
-    pub(super) async fn size(&self, set: &str, id: &str) -> Result<u64, Failure> {
+    pub(crate) async fn size(&self, set: &str, id: &str) -> Result<u64, Failure> {
         Ok(self.snapshots(&[&postgres::host(set)]).await?.iter().find(|snapshot| snapshot.id == id).map_or(0, Snapshot::bytes))
     }
 

@@ -34,7 +34,7 @@ pub(crate) struct Settings {
 
 impl Settings {
     /// The settings of a step that is part of a user's command, and has only a time limit.
-    pub(super) const fn within(timeout: Duration) -> Self {
+    pub(crate) const fn within(timeout: Duration) -> Self {
         Self { timeout, schedules: Vec::new(), shrink_limit: SHRINK_LIMIT, rate_limit: None }
     }
 
@@ -75,7 +75,7 @@ impl Settings {
 }
 
 /// Runs work until it ends, a signal arrives, or the time is over. In the last two cases, the token asks the work to clean up.
-pub(super) async fn interruptible<T>(
+pub(crate) async fn interruptible<T>(
     what: &str,
     within: Duration,
     work: impl AsyncFnOnce(&CancellationToken) -> Result<T, Failure>,

@@ -19,7 +19,7 @@ pub(crate) struct Upload {
 
 impl Upload {
     /// Without `has_input`, the command gets no standard input.
-    pub(super) async fn start(
+    pub(crate) async fn start(
         cluster: &Cluster,
         container: (&str, &str, &str),
         command: Vec<String>,

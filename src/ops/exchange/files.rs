@@ -1,153 +1,183 @@
-//! Swaps the files on the volumes, and removes those that are set aside.
+//! Swaps the files on the volumes, checks the way back, and deletes the files that are set aside.
 
-use futures::future::try_join_all;
-use guardian_core::exchange::{self, Hidden, Place, Toolbox};
-use guardian_core::kubernetes::{self, text};
-use guardian_core::ledger::{Exchange, Toward};
+use std::slice;
+use std::time::Duration;
+
+use guardian_core::exchange::{self, Swap, VolumeFiles, VolumeStep, removal};
+use guardian_core::ledger::{Exchange, SideName};
 use guardian_core::names;
 use k8s_openapi::api::core::v1::PersistentVolumeClaim;
-use kube::api::{Patch, PatchParams};
-use serde_json::{Value, json};
+use kube::api::{DeleteParams, Patch, PatchParams};
+use serde_json::json;
+use tokio::time::timeout;
 
-use super::templates::named;
-use super::worker::Worker;
-use super::{Driver, pods};
-use crate::ops::cluster::{Cluster, call};
+use super::volumes::PodVolumes;
+use super::{Driver, archive, deadline, pods};
+use crate::ops::cluster::call;
 use crate::ops::failure::Failure;
+use crate::ops::now;
 
-/// A step of the script for the volumes, and the side whose user runs it.
-type Step = (&'static str, Toward);
-
-/// The steps that delete the files of a side, and then the folder of the exchange.
-const fn removal(side: Toward) -> [Step; 2] {
-    [("remove", side), ("remove-folder", side.other())]
-}
-
-/// The volumes of one pod, and the pod that works on them.
-struct Site {
-    manifest: Value,
-    places: Vec<Place>,
-    /// Whether they get the new data, or have had the old primary's.
-    is_first: bool,
-}
+/// How long a pod may take to start beside the running database.
+const START_BESIDE: Duration = Duration::from_mins(2);
 
 impl Driver {
-    /// Puts the files of the side in place toward which the exchange goes.
+    /// Puts the files of the target in place.
     pub(super) async fn swap(&mut self) -> Result<(), Failure> {
-        let Exchange { toward, has_renamed, opened, fills, .. } = self.exchange;
-        if has_renamed || toward == Toward::New {
-            let mut steps = vec![("set-aside", toward.other()), ("put-in-place", toward)];
-            // No client has seen the new data, so it is only a copy.
-            steps.extend(removal(Toward::New).into_iter().filter(|_| toward == Toward::Old && opened.is_none()));
-            let sites = self.sites(toward).await?;
-            if toward == Toward::New && !sites.iter().any(|site| site.is_first) {
-                return Err("the PVC with the new data is gone".into());
+        match self.exchange.swap() {
+            Swap::Rename(steps) => self.rename(&steps).await?,
+            Swap::RemoveCopy => {
+                // The old database can start all the same.
+                if let Err(error) = self.remove_new_files().await {
+                    self.tell(&format!(
+                        "Warning: the folder .guardian-exchange on the volume keeps an incomplete copy of the data: {error}"
+                    ));
+                }
             }
-            self.start_sites(&sites).await?;
-            try_join_all(sites.iter().filter(|site| site.is_first).map(|site| self.on_site(site, "require", toward))).await?;
-            // Up to here, the way back needs none of these pods.
-            self.record(Exchange { has_renamed: true, ..self.exchange.clone() }).await?;
-            self.unmark_replicas(&sites).await?;
-            self.on_sites(&sites, &steps).await
-        } else if fills > 0 {
-            // The old database can start all the same.
-            self.remove_new_files().await.or_else(|error| {
-                say!("Warning: the folder .guardian-exchange on the volume keeps an incomplete copy of the data: {error}");
-                Ok(())
-            })
-        } else {
-            Ok(())
-        }
-    }
-
-    /// Removes what an unfinished attempt has created.
-    pub(super) async fn remove_new_files(&self) -> Result<(), Failure> {
-        let mut sites = self.sites(Toward::Old).await?;
-        sites.retain(|site| site.is_first);
-        self.start_sites(&sites).await?;
-        self.on_sites(&sites, &removal(Toward::New)).await
-    }
-
-    /// Deletes the files that a finished exchange has set aside, and these PVCs. It can be repeated.
-    pub(crate) async fn discard(&mut self, claims: &[String]) -> Result<(), Failure> {
-        self.record(Exchange { is_discarded: true, ..self.exchange.clone() }).await?;
-        let (present, mut sites) = (self.exchange.present(), self.sites(self.exchange.present()).await?);
-        sites.retain(|site| site.places.iter().any(|place| !claims.contains(&place.claim)));
-        self.start_sites(&sites).await?;
-        self.on_sites(&sites, &removal(present.other())).await?;
-        for name in claims {
-            let metadata = json!({"namespace": self.namespace, "name": name});
-            self.cluster.delete(&json!({"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": metadata})).await?;
-        }
-        self.forget().await
-    }
-
-    /// Plans a pod for the volumes of each pod of the new side. It has the image of the side `like`.
-    async fn sites(&self, like: Toward) -> Result<Vec<Site>, Failure> {
-        let Self { cluster, namespace, exchange } = self;
-        let (templates, claims, sets, pods) =
-            tokio::try_join!(self.templates(), cluster.claims(namespace), cluster.sets(namespace), pods(cluster, namespace))?;
-        let fits = !exchange.is_open() || exchange.misfit(like, &sets).is_none();
-        let mut sites = Vec::new();
-        for (at, part) in exchange.new.sets.iter().enumerate() {
-            // The present image and pull secrets may be the only ones that still exist.
-            let live = exchange.side(like).sets.get(at).filter(|_| fits);
-            let live = live.and_then(|part| Some((named(&sets, &part.name)?, part.container.as_str())));
-            let of = |side| match &live {
-                Some(live) if side == like => Ok(*live),
-                _ => templates.of(exchange, side, at),
-            };
-            for (ordinal, places) in
-                exchange::all_places(templates.of(exchange, Toward::New, at)?.0, part, &claims, &exchange.without)?
-            {
-                let user = pods
-                    .iter()
-                    .find(|pod| !exchange.is_open() && places.iter().any(|place| exchange::mounts_claim(pod, &place.claim)));
-                let beside = user.map(|pod| text(pod, "/spec/nodeName")).filter(|node| !node.is_empty());
-                let toolbox = Toolbox { old: of(Toward::Old)?, new: of(Toward::New)?, like, beside };
-                let manifest = toolbox.pod(&places, &exchange.id, &self.pod_name(&format!("files{}", sites.len())));
-                sites.push(Site { manifest, places, is_first: at == 0 && ordinal == part.ordinals.start });
-            }
-        }
-        Ok(sites)
-    }
-
-    async fn start_sites(&self, sites: &[Site]) -> Result<(), Failure> {
-        self.remove_workers().await?;
-        try_join_all(sites.iter().map(|site| self.start(site.manifest.clone()))).await.map(drop)
-    }
-
-    /// Runs each step on all sites at once, and then removes their pods.
-    async fn on_sites(&self, sites: &[Site], steps: &[Step]) -> Result<(), Failure> {
-        for (step, side) in steps {
-            try_join_all(sites.iter().map(|site| self.on_site(site, step, *side))).await?;
+            Swap::Nothing => {}
         }
         self.remove_workers().await
     }
 
-    async fn on_site(&self, site: &Site, step: &str, side: Toward) -> Result<(), Failure> {
-        let assumed = if self.exchange.opened.is_some() { Toward::New } else { Toward::Old };
-        let (worker, words) =
-            (Worker { driver: self, manifest: site.manifest.clone() }, Hidden::step(step, &self.exchange.id, side, assumed));
-        worker.on_volumes(side.as_str(), step, words, site.places.len()).await
+    async fn rename(&mut self, steps: &[(VolumeStep, SideName)]) -> Result<(), Failure> {
+        let target = self.exchange.target;
+        let all = self.swap_pods(&self.templates().await?, target, false).await?;
+        self.remove_workers().await?;
+        self.start_swap_pods(&all).await?;
+        let found = self.run_step(&all, VolumeStep::Find, target).await?;
+        // Up to here, the way back needs none of these pods.
+        self.record(self.exchange.renaming(&found)?).await?;
+        self.unmark_replicas(&all).await?;
+        self.run_steps(&all, steps).await
     }
 
-    /// The volume of a replica is empty after the swap, so it must not claim to have a member's data.
-    async fn unmark_replicas(&self, sites: &[Site]) -> Result<(), Failure> {
-        let change = Patch::Merge(json!({"metadata": {"annotations": {(names::MEMBER): null, (names::MEMBER_CLAIM): null}}}));
-        let api = self.cluster.api::<PersistentVolumeClaim>(&self.namespace);
-        for Place { claim, .. } in sites.iter().filter(|site| !site.is_first).flat_map(|site| &site.places) {
-            call(format!("change the PVC {claim}"), api.patch_metadata(claim, &PatchParams::default(), &change)).await?;
+    /// Removes what an unfinished attempt has created.
+    pub(super) async fn remove_new_files(&self) -> Result<(), Failure> {
+        let mut all = self.swap_pods(&self.templates().await?, SideName::Old, false).await?;
+        all.retain(|volumes| volumes.pod == self.exchange.new.first_pod());
+        self.remove_workers().await?;
+        self.start_swap_pods(&all).await?;
+        self.run_steps(&all, &removal(SideName::New)).await?;
+        self.remove_workers().await
+    }
+
+    async fn run_steps(&self, all: &[PodVolumes], steps: &[(VolumeStep, SideName)]) -> Result<(), Failure> {
+        for (step, side) in steps {
+            self.run_step(all, *step, *side).await?;
         }
         Ok(())
     }
-}
 
-/// The PVCs that only the other side of a finished exchange has used.
-pub(crate) async fn unused_claims(cluster: &Cluster, namespace: &str, exchange: &Exchange) -> Result<Vec<String>, Failure> {
-    let (claims, sets, pods) = tokio::try_join!(cluster.claims(namespace), cluster.sets(namespace), pods(cluster, namespace))?;
-    Ok(exchange::unused_claims(exchange, &claims, &sets, &pods)
-        .into_iter()
-        .map(|claim| kubernetes::name(claim).to_owned())
-        .collect())
+    /// The volume of a replica is empty after the swap, so it must not claim to have a member's data.
+    async fn unmark_replicas(&self, all: &[PodVolumes]) -> Result<(), Failure> {
+        let change = Patch::Merge(json!({"metadata": {"annotations": {(names::MEMBER): null, (names::MEMBER_CLAIM): null}}}));
+        let api = self.cluster.api::<PersistentVolumeClaim>(&self.namespace);
+        for mount in all.iter().filter(|volumes| volumes.pod != self.exchange.new.first_pod()).flat_map(|volumes| &volumes.mounts)
+        {
+            call(format!("change the PVC {}", mount.claim), api.patch_metadata(&mount.claim, &PatchParams::default(), &change))
+                .await?;
+        }
+        Ok(())
+    }
+
+    /// Turns the exchange toward the old files, unless the database could not run on them. It then waits `within` for a rollback.
+    pub(crate) async fn turn_back(&mut self, within: Duration) -> Result<(), Failure> {
+        let mut undone = self.exchange.undone(now())?;
+        if undone.is_about_to_leave_new_data() && self.exchange.target == SideName::New {
+            let before = std::mem::replace(&mut self.exchange, undone);
+            let checked = Box::pin(self.check_way_back()).await;
+            undone = std::mem::replace(&mut self.exchange, before);
+            checked.and(self.remove_workers().await).map_err(|error| format!("{error}. Nothing was changed"))?;
+            archive::store_newest_log(self).await;
+        }
+        self.record(Exchange { until: deadline(within), ..undone }).await
+    }
+
+    async fn check_way_back(&mut self) -> Result<(), Failure> {
+        let (sets, claims, templates) =
+            tokio::try_join!(self.cluster.sets(&self.namespace), self.cluster.claims(&self.namespace), self.templates())?;
+        self.exchange.require_old_claims(&claims)?;
+        self.exchange.follow_release(&sets);
+        self.check_namespace(&templates, Vec::new(), Vec::new()).await?;
+        let mounted = self.exchange.first_data_mounts(templates.server(&self.exchange, SideName::Old, 0)?);
+        self.check_nodes(&templates, &Vec::from_iter(mounted.into_iter().map(|mount| mount.claim)), &[]).await?;
+        let mut found = Vec::new();
+        for volumes in self.swap_pods(&templates, SideName::New, true).await? {
+            match self.look_beside(&volumes, SideName::Old).await {
+                Ok(own) => found.extend(own),
+                Err(error) if volumes.server.is_some() => return Err(error),
+                // Its server does not run, which may be the reason for the undo.
+                Err(error) => {
+                    say!("Warning: the old files of {} are checked only after its stop: {error}", volumes.pod);
+                    self.exchange.shared_claims.extend(volumes.mounts.into_iter().map(|mount| mount.claim));
+                }
+            }
+        }
+        self.exchange.note_files_in_place(&found);
+        self.exchange.require_old_files(&found)?;
+        let servers = [templates.server(&self.exchange, SideName::Old, 0)?, templates.server(&self.exchange, SideName::New, 0)?];
+        Ok(self.exchange.require_open_to_old_user(servers, &found)?)
+    }
+
+    async fn look_beside(&self, volumes: &PodVolumes, side: SideName) -> Result<Vec<VolumeFiles>, Failure> {
+        let late = |_| {
+            format!(
+                "no further pod can mount the volumes of {}. It needs room in the quota, and no `ReadWriteOncePod`",
+                volumes.pod
+            )
+        };
+        timeout(START_BESIDE, self.start_swap_pods(slice::from_ref(volumes))).await.map_err(late)??;
+        self.run_step_on(volumes, VolumeStep::Look, side).await
+    }
+
+    /// Deletes the files that a finished exchange has set aside, if `confirm` accepts their list. It can be repeated.
+    pub(crate) async fn discard(&mut self, confirm: impl Fn(&[String]) -> Result<(), Failure>) -> Result<(), Failure> {
+        let deleted = Box::pin(self.delete_files(confirm)).await;
+        deleted.and(self.remove_workers().await)?;
+        self.forget().await
+    }
+
+    async fn delete_files(&mut self, confirm: impl Fn(&[String]) -> Result<(), Failure>) -> Result<(), Failure> {
+        let Self { cluster, namespace, .. } = &*self;
+        let (templates, claims, sets, pods) =
+            tokio::try_join!(self.templates(), cluster.claims(namespace), cluster.sets(namespace), pods(cluster, namespace))?;
+        let stored = self.exchange.clone();
+        for server in [SideName::Old, SideName::New].into_iter().flat_map(|side| templates.servers(&stored, side)) {
+            for volume in self.exchange.spare_further_volumes(server) {
+                say!(
+                    "Note: the files of the volume {volume} may be yours, and are kept. If they were set aside, they are in .guardian-exchange/{} there.",
+                    stored.id
+                );
+            }
+        }
+        let aside = stored.side_on_volumes().other();
+        let unused = exchange::unused_claims(&stored, &claims, &sets, &pods);
+        let doomed: Vec<&String> = unused.iter().filter(|claim| !self.exchange.shared_claims.contains(*claim)).collect();
+        let mut all = self.swap_pods(&templates, aside.other(), true).await?;
+        all.retain(|volumes| volumes.mounts.iter().any(|mount| !doomed.contains(&&mount.claim)));
+        let mut found = Vec::new();
+        for volumes in &mut all {
+            let mut own = self.look_beside(volumes, aside).await?;
+            // The files may belong to another user than the running server's.
+            if self.exchange.discarding(&own).is_err() && volumes.server.take().is_some() {
+                own = self.look_beside(volumes, aside).await?;
+            }
+            found.extend(own);
+        }
+        let discarding = self.exchange.discarding(&found)?;
+        confirm(&self.exchange.deletions(&found, &unused))?;
+        for claim in &doomed {
+            self.require_deletable(claim).await?;
+        }
+        self.record(discarding).await?;
+        self.run_steps(&all, &removal(aside)).await?;
+        for claim in doomed {
+            self.delete_claim(claim).await?;
+        }
+        Ok(())
+    }
+
+    async fn require_deletable(&self, claim: &str) -> Result<(), Failure> {
+        let api = self.cluster.api::<PersistentVolumeClaim>(&self.namespace);
+        call(format!("delete the PVC {claim}"), api.delete(claim, &DeleteParams::default().dry_run())).await.map(drop)
+    }
 }

@@ -1,10 +1,8 @@
 //! Keeps the pods of a StatefulSet from running without a change of the StatefulSet: a stopped pod with a finalizer keeps its name taken,
 //! and a placeholder takes a name that is free.
 
-use guardian_core::backup::jobs::Limits;
-use guardian_core::backup::postgres::placeholder::{PLACEHOLDER, placeholder};
-use guardian_core::exchange::PodState;
-use guardian_core::kubernetes::{self, list, text};
+use guardian_core::exchange::{PodState, placeholder};
+use guardian_core::kubernetes::{self, PodView};
 use guardian_core::names;
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::Pod;
@@ -31,7 +29,7 @@ impl Driver {
         for (name, pod) in named(names, pods) {
             unless_outdated(match pod {
                 Some(pod) => {
-                    let finalizers = [list(pod, "/metadata/finalizers"), &[json!(names::PARKED)]].concat();
+                    let finalizers = Vec::from_iter(PodView(pod).finalizers().chain([names::PARKED]));
                     self.change(pod, json!({"finalizers": finalizers})).await
                 }
                 None => self.create_placeholder(name).await,
@@ -41,26 +39,14 @@ impl Driver {
     }
 
     pub(super) async fn create_placeholder(&self, name: &str) -> Result<(), Failure> {
-        let create = async |limits| {
-            let mut pod = placeholder(name, PLACEHOLDER, limits);
-            json_patch::merge(
-                &mut pod,
-                &json!({"metadata": {"labels": {(names::RESTORE): null, (names::EXCHANGE): self.exchange.id}}}),
-            );
-            self.cluster.create(&self.namespace, &pod).await
-        };
-        // A LimitRange may refuse a pod that takes nothing.
-        match create(Limits::NOTHING).await {
-            Err(error) if error.code() == Some(403) => create(Limits::SMALL).await,
-            created => created,
-        }
+        self.cluster.create(&self.namespace, &placeholder(&self.exchange.id, name, &self.limits)).await
     }
 
     /// The mark changes the pod, so a release that the controller has decided on before fails.
     pub(super) async fn stop(&self, names: &[String], pods: &[Value]) -> Result<(), Failure> {
         for pod in named(names, pods).filter_map(|(_, pod)| pod) {
             // Argo CD deletes a StatefulSet in the foreground. That would wait for this pod, so no rollback could create it again.
-            let mut owners = list(pod, "/metadata/ownerReferences").to_vec();
+            let mut owners = PodView(pod).owners().to_vec();
             owners.iter_mut().for_each(|owner| json_patch::merge(owner, &json!({"blockOwnerDeletion": false})));
             let mark = json!({"annotations": {(names::PARKED): self.exchange.id}, "ownerReferences": owners});
             match self.change(pod, mark).await {
@@ -73,7 +59,7 @@ impl Driver {
 
     pub(super) async fn release(&self, names: &[String], pods: &[Value]) -> Result<(), Failure> {
         for pod in named(names, pods).filter_map(|(_, pod)| pod) {
-            let others = Vec::from_iter(list(pod, "/metadata/finalizers").iter().filter(|finalizer| *finalizer != names::PARKED));
+            let others = Vec::from_iter(PodView(pod).finalizers().filter(|finalizer| *finalizer != names::PARKED));
             unless_outdated(match PodState::of(pod) {
                 PodState::Placeholder => self.delete(pod, None).await,
                 _ => self.change(pod, json!({"finalizers": others, "annotations": {(names::PARKED): null}})).await,
@@ -85,7 +71,7 @@ impl Driver {
     /// Kubernetes tries ever more rarely to create a pod whose name is taken. A change of the StatefulSet makes it try at once.
     pub(super) async fn wake_sets(&self) -> Result<(), Failure> {
         let (sets, params) = (self.cluster.api::<StatefulSet>(&self.namespace), PatchParams::default());
-        for name in self.exchange.side(self.exchange.toward).sets.iter().map(|part| &part.name) {
+        for name in self.exchange.side(self.exchange.target).sets.iter().map(|layout| &layout.name) {
             for value in [json!(now()), Value::Null] {
                 let change = Patch::Merge(json!({"metadata": {"annotations": {(names::EXCHANGE): value}}}));
                 call(format!("annotate StatefulSet {name}"), sets.patch(name, &params, &change)).await?;
@@ -96,17 +82,19 @@ impl Driver {
 
     /// Changes the metadata of a pod, unless it has changed since it was read.
     async fn change(&self, pod: &Value, mut metadata: Value) -> Result<(), Failure> {
-        json_patch::merge(&mut metadata, &json!({"resourceVersion": text(pod, "/metadata/resourceVersion")}));
+        json_patch::merge(&mut metadata, &json!({"resourceVersion": PodView(pod).resource_version()}));
         let change = json!({"metadata": metadata});
-        let (api, name) = (self.cluster.api::<Pod>(&self.namespace), kubernetes::name(pod));
+        let api = self.cluster.api::<Pod>(&self.namespace);
+        let name = kubernetes::name(pod);
         call(format!("change the pod {name}"), api.patch_metadata(name, &PatchParams::default(), &Patch::Merge(change)))
             .await
             .map(drop)
     }
 
     pub(super) async fn delete(&self, pod: &Value, grace_period_seconds: Option<u32>) -> Result<(), Failure> {
-        let (api, name) = (self.cluster.api::<Pod>(&self.namespace), kubernetes::name(pod));
-        let only_this = DeleteParams { grace_period_seconds, ..if_unchanged(Some(text(pod, "/metadata/uid").to_owned()), None) };
+        let api = self.cluster.api::<Pod>(&self.namespace);
+        let name = kubernetes::name(pod);
+        let only_this = DeleteParams { grace_period_seconds, ..if_unchanged(Some(PodView(pod).uid().to_owned()), None) };
         unless_outdated(call(format!("delete the pod {name}"), api.delete(name, &only_this)).await.map(drop))
     }
 }

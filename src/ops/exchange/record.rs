@@ -6,7 +6,7 @@ use guardian_core::kubernetes;
 use guardian_core::ledger::{Exchange, ExchangeStage as Stage, Ledger, State, Verdict};
 use guardian_core::reason;
 
-use super::Driver;
+use super::{Driver, preflight, random_id};
 use crate::ops::cluster::Cluster;
 use crate::ops::failure::Failure;
 use crate::ops::ledger;
@@ -14,11 +14,6 @@ use crate::ops::wait::{self, Found};
 
 /// For how long a write is repeated while the API server does not answer.
 const WRITING: Duration = Duration::from_mins(10);
-
-/// A random word of lowercase letters.
-pub(super) fn word(letters: usize) -> String {
-    (0..letters).map(|_| fastrand::lowercase()).collect()
-}
 
 /// The exchanges in which a StatefulSet has taken part, oldest first. The StatefulSet need not exist any more.
 pub(crate) async fn find(cluster: &Cluster, namespace: &str, set: &str) -> Result<Vec<Exchange>, Failure> {
@@ -35,11 +30,17 @@ pub(crate) async fn find(cluster: &Cluster, namespace: &str, set: &str) -> Resul
 }
 
 impl Driver {
+    /// A command that has not recorded anything yet, and so may only look.
+    pub(super) async fn new(cluster: &Cluster, namespace: &str, exchange: Exchange) -> Result<Self, Failure> {
+        let limits = preflight::limits(cluster, namespace).await?;
+        let exchange = Exchange { driver: random_id(4), ..exchange };
+        Ok(Self { cluster: cluster.clone(), namespace: namespace.to_owned(), exchange, limits })
+    }
+
     /// Makes this command the one that carries an exchange out, and ends the work of any earlier one.
     pub(crate) async fn take_over(cluster: &Cluster, namespace: &str, exchange: Exchange) -> Result<Self, Failure> {
-        let next = Exchange { driver: word(4), ..exchange.clone() };
-        let mut driver = Self { cluster: cluster.clone(), namespace: namespace.to_owned(), exchange };
-        driver.record(next).await?;
+        let mut driver = Self::new(cluster, namespace, exchange).await?;
+        driver.record(driver.exchange.clone()).await?;
         driver.remove_workers().await?;
         Ok(driver)
     }
@@ -53,12 +54,12 @@ impl Driver {
             && !(next.stage == Stage::Filling && next.failure.is_some());
         wait::until("the API server", WRITING, async || self.write(&next, is_news).await.map(Found::Done)).await?;
         if let Some(why) =
-            next.failure.as_ref().filter(|_| next.toward != self.exchange.toward && self.exchange.failure.is_none())
+            next.failure.as_ref().filter(|_| next.target != self.exchange.target && self.exchange.failure.is_none())
         {
-            say!("Returning to the old data, because {why}.");
+            self.tell(&format!("Returning to the old data, because {why}."));
         }
         if is_told {
-            say!("Now {}.", next.progress());
+            self.tell(&format!("Now {}.", next.progress()));
         }
         self.exchange = next;
         Ok(())
@@ -82,13 +83,8 @@ impl Driver {
                 }
                 Ok(())
             };
-            ledger::change(
-                cluster,
-                (namespace, name, set.map_or("", |set| kubernetes::text(set, "/metadata/uid"))),
-                false,
-                store,
-            )
-            .await?;
+            ledger::change(cluster, (namespace, name, set.map_or("", |set| kubernetes::SetView(set).uid())), false, store)
+                .await?;
         }
         Ok(())
     }
@@ -121,5 +117,5 @@ impl Driver {
 
 /// Another command carries the exchange out, so this one knows nothing about its present state.
 #[derive(Debug, thiserror::Error)]
-#[error("another command has taken the exchange over")]
+#[error("another command has taken over")]
 pub(super) struct Replaced;

@@ -3,9 +3,9 @@
 
 use std::collections::BTreeMap;
 
-use guardian_core::exchange;
-use guardian_core::kubernetes::{self, text};
-use guardian_core::ledger::{Exchange, Toward};
+use guardian_core::exchange::{self, Allowance, Server};
+use guardian_core::kubernetes::{SetView, text};
+use guardian_core::ledger::{Exchange, SideName};
 use guardian_core::pod_template::rename_references;
 use guardian_core::{guard_status, names};
 use k8s_openapi::api::core::v1::{ConfigMap, Secret};
@@ -22,18 +22,23 @@ use crate::ops::failure::Failure;
 const KEY: &str = "templates";
 
 /// The StatefulSets of both sides without the guardian's additions, in the order of the exchange.
-#[derive(Debug, Default, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Templates {
     pub(crate) old: Vec<Value>,
     pub(crate) new: Vec<Value>,
 }
 
 impl Templates {
-    /// The StatefulSet of a side at this position, or else its first one, with the name of its server's container.
-    pub(crate) fn of<'t>(&'t self, exchange: &'t Exchange, side: Toward, at: usize) -> Result<(&'t Value, &'t str), Failure> {
-        let mut all = if side == Toward::New { &self.new } else { &self.old }.iter().zip(&exchange.side(side).sets);
-        let (set, part) = all.clone().nth(at).or_else(|| all.next()).ok_or("the templates of the exchange are incomplete")?;
-        Ok((set, &part.container))
+    /// The servers of a side. That of the primary is the first.
+    pub(crate) fn servers<'t>(&'t self, exchange: &'t Exchange, side: SideName) -> Vec<Server<'t>> {
+        let sets = if side == SideName::New { &self.new } else { &self.old };
+        sets.iter().zip(&exchange.side(side).sets).map(|(set, layout)| Server::of(set, &layout.container)).collect()
+    }
+
+    /// The server of a side at this position, or else its first one.
+    pub(crate) fn server<'t>(&'t self, exchange: &'t Exchange, side: SideName, index: usize) -> Result<Server<'t>, Failure> {
+        let servers = self.servers(exchange, side);
+        Ok(*servers.get(index).or(servers.first()).ok_or("the stored pod templates are incomplete")?)
     }
 }
 
@@ -48,11 +53,11 @@ pub(crate) fn plain(set: &Value) -> Result<Value, Failure> {
 impl Driver {
     /// A restore has the same templates on both sides, and stores none.
     pub(crate) async fn templates(&self) -> Result<Templates, Failure> {
-        let Self { cluster, namespace, exchange } = self;
-        if exchange.replay.is_some() {
+        let Self { cluster, namespace, exchange, .. } = self;
+        if !exchange.kind().changes_release() {
             let mut sets = Vec::new();
-            for part in &exchange.new.sets {
-                sets.push(plain(&cluster.set(namespace, &part.name).await?)?);
+            for layout in &exchange.new.sets {
+                sets.push(plain(&cluster.set(namespace, &layout.name).await?)?);
             }
             return Ok(Templates { old: sets.clone(), new: sets });
         }
@@ -61,9 +66,16 @@ impl Driver {
         Ok(stored.ok_or_else(|| format!("the Secret {name} with the pod templates of the migration is missing or damaged"))?)
     }
 
-    /// Stores the templates. That of the old primary then refers to copies of its Secrets and ConfigMaps.
-    pub(crate) async fn store_templates(&self, mut templates: Templates) -> Result<(), Failure> {
-        let Self { cluster, namespace, exchange } = self;
+    /// What the pods may ask for that stand in for a stopped one. They get the PriorityClass that the database has among `sets`.
+    pub(super) fn allowance<'a>(&'a self, stopped: Server<'a>, sets: &'a [Value]) -> Allowance<'a> {
+        let sides = [self.exchange.target, self.exchange.target.other()];
+        let live = sides.into_iter().find_map(|side| SetView::find(sets, self.exchange.side(side).primary()));
+        Allowance { limits: &self.limits, stopped, priority_class: live.and_then(|set| set.pod().priority_class()) }
+    }
+
+    /// The objects that keep the templates. That of the old primary then refers to copies of its Secrets and ConfigMaps.
+    pub(crate) async fn template_objects(&self, mut templates: Templates) -> Result<Vec<Value>, Failure> {
+        let Self { cluster, namespace, exchange, .. } = self;
         let mut copies = BTreeMap::new();
         let mut rename = |kind: &'static str, name: &mut String| {
             let next = format!("{}-{}", self.object_name(), copies.len());
@@ -75,6 +87,7 @@ impl Driver {
             .take(1)
             .filter_map(|set| set.pointer_mut("/spec/template/spec"))
             .for_each(|pod| rename_references(pod, &mut rename));
+        let mut objects = Vec::new();
         let labels = json!({(names::EXCHANGE): exchange.id});
         for ((kind, name), copy) in copies {
             let found = match kind {
@@ -86,24 +99,28 @@ impl Driver {
             let of_pulls = Some(text(&object, "/type").to_owned()).filter(|kind| kind.contains("docker"));
             json_patch::merge(&mut object, &json!({"metadata": null, "type": of_pulls}));
             json_patch::merge(&mut object, &json!({"metadata": {"name": copy, "labels": labels}}));
-            cluster.create(namespace, &object).await?;
+            objects.push(object);
         }
         let mut isolation = exchange::network_policy(&exchange.id, &self.object_name());
         json_patch::merge(&mut isolation, &json!({"metadata": {"labels": labels}}));
-        cluster.create(namespace, &isolation).await?;
+        objects.push(isolation);
         let data = json!({KEY: json!(templates).to_string()});
-        cluster
-            .create(
-                namespace,
-                &json!({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": self.object_name()}, "stringData": data}),
-            )
-            .await
+        objects.push(json!({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": self.object_name()}, "stringData": data}));
+        Ok(objects)
+    }
+
+    pub(super) async fn delete_claim(&self, name: &str) -> Result<(), Failure> {
+        let metadata = json!({"namespace": self.namespace, "name": name});
+        self.cluster.delete(&json!({"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": metadata})).await
     }
 
     /// Deletes what only the hidden servers have needed.
     pub(super) async fn remove_copies(&self) -> Result<(), Failure> {
-        if self.exchange.replay.is_some() {
+        if !self.exchange.kind().changes_release() {
             return Ok(());
+        }
+        if let Some(claim) = &self.exchange.dump_claim {
+            self.delete_claim(claim).await?;
         }
         tokio::try_join!(self.remove_all::<Secret>(), self.remove_all::<ConfigMap>(), self.remove_all::<NetworkPolicy>())
             .map(drop)
@@ -111,8 +128,13 @@ impl Driver {
 
     pub(crate) async fn remove_templates(&self) -> Result<(), Failure> {
         self.remove_copies().await?;
-        if self.exchange.replay.is_some() {
+        if !self.exchange.kind().changes_release() {
             return Ok(());
+        }
+        for claim in self.exchange.never_used_claims(&self.cluster.sets(&self.namespace).await?) {
+            if let Err(error) = self.delete_claim(claim).await {
+                say!("Warning: the empty PVC {claim} is left: {error}");
+            }
         }
         let metadata = json!({"namespace": self.namespace, "name": self.object_name()});
         self.cluster.delete(&json!({"apiVersion": "v1", "kind": "Secret", "metadata": metadata})).await
@@ -127,9 +149,4 @@ impl Driver {
             .await
             .map(drop)
     }
-}
-
-/// The StatefulSet with this name among others.
-pub(crate) fn named<'s>(sets: &'s [Value], name: &str) -> Option<&'s Value> {
-    sets.iter().find(|set| kubernetes::name(set) == name)
 }

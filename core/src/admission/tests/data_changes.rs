@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use super::{NOW, facts, policy};
 use crate::admission::{ClusterFacts, Decision, Question, Reason, Review, Revision, StoredObject, Verdict, validate};
-use crate::ledger::{Exchange, ExchangeStage, Server, State};
+use crate::ledger::{Exchange, ExchangeStage, Server, Side, State};
 use crate::{exchange, names};
 
 /// `17/a` is PostgreSQL 17 with its data in the folder `a`.
@@ -64,14 +64,8 @@ fn the_denial_names_the_way_on_and_makes_no_tool_recreate_the_set() {
 fn a_migration_admits_its_release_for_a_time_and_then_refuses_the_old_one() {
     let claims = json!([{"metadata": {"name": "data"}}]);
     let side = |words| {
-        exchange::side(
-            &[(
-                &json!({"metadata": {"name": "db"}, "spec": {"template": template(words), "volumeClaimTemplates": claims}}),
-                "db",
-            )],
-            &[],
-        )
-        .unwrap()
+        let set = json!({"metadata": {"name": "db"}, "spec": {"template": template(words), "volumeClaimTemplates": claims}});
+        Side { sets: vec![exchange::set_layout(&set, "db")], ..Side::default() }
     };
     let waiting =
         Exchange { old: side("15/a"), new: side("17/b"), until: NOW + SignedDuration::from_mins(1), ..Exchange::default() };
@@ -80,9 +74,9 @@ fn a_migration_admits_its_release_for_a_time_and_then_refuses_the_old_one() {
     for (exchange, history, new, refusal) in [
         (&waiting, "15/a!*", "17/b", ""),
         (&waiting, "15/a!*", "18/b", "admits only a StatefulSet db with image postgres:17"),
-        (&expired, "15/a!*", "17/b", "guardian exchange continue"),
+        (&expired, "15/a!*", "17/b", "guardian migrate continue"),
         (&waiting.at(ExchangeStage::Swapped, NOW), "15/a! 17/b*", "15/a", ""),
-        (&done, "15/a 17/b!*", "15/a", "guardian exchange undo -n redis db"),
+        (&done, "15/a 17/b!*", "15/a", "guardian migrate undo -n redis db"),
         (&done, "15/a 17/b!*", "17.6/b", ""),
     ] {
         let ledger = Arc::new(State { exchanges: vec![exchange.clone()], ..State::new("own") });

@@ -43,8 +43,9 @@ fn starting(view: &View<'_>, pod: &Pod) -> Option<(Timestamp, Hold, String)> {
         return None;
     }
     let (since, obstacle) = (pending.since, &pending.obstacle);
-    let advice =
-        is_stranded(&obstacle.what).then(|| stranded_advice(&view.observed.namespace, &view.observed.set.name, &pod.name));
+    let has_other_copy = view.observed.pods.values().any(|other| other.ready);
+    let advice = is_stranded(&obstacle.what)
+        .then(|| stranded_advice(&view.observed.namespace, &view.observed.set.name, &pod.name, has_other_copy));
     let why = format!(
         "pod {} has not started since {}: {}; {}",
         pod.name,

@@ -67,8 +67,7 @@ fn a_version_that_is_not_released_uses_at_most_three_quarters_of_each_limit() {
         // The hooks in the pod template have limits of their own, which the parser checks.
         let mut grown = guardian_generator::shared::pasted_into_all(&data);
         let policy = parse("db", &data).unwrap();
-        let hook_scripts: Vec<&String> =
-            policy.hooks.all().into_iter().filter_map(|(_, hook)| script_name(&hook.program)).collect();
+        let hook_scripts: Vec<&String> = policy.hooks.all().into_values().filter_map(|hook| script_name(&hook.program)).collect();
         for (name, text) in grown.iter_mut().filter(|(name, _)| *name != POLICY_KEY) {
             let bytes = if hook_scripts.contains(&name) { text.len() * 4 / 3 } else { text.find('\n').unwrap() };
             *text = text.chars().cycle().take(bytes).collect();

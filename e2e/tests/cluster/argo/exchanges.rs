@@ -1,6 +1,6 @@
 //! A restore to a moment and a major upgrade, while Argo CD heals and prunes.
 
-use guardian_core::ledger::{ExchangeStage as Stage, Toward};
+use guardian_core::ledger::{ExchangeStage as Stage, SideName};
 use guardian_e2e::page::read;
 use guardian_e2e::{Outcome, namespace};
 
@@ -38,17 +38,17 @@ async fn the_data_is_restored_and_upgraded_without_a_fight_and_both_are_undone()
 
 async fn upgrade(app: &Application<'_>) -> Outcome {
     let (ns, digest) = (app.ns, sql(app.ns, FIRST, DIGEST).await?);
-    for (toward, command, [from, to]) in [
-        (Toward::New, "migrate --image postgres:17 --skip-isolation-test --execute", ["postgres:15", "postgres:17"]),
-        (Toward::Old, "exchange undo --yes", ["postgres:17", "postgres:15"]),
+    for (target, command, [from, to]) in [
+        (SideName::New, "migrate --image postgres:17 --skip-isolation-test --execute", ["postgres:15", "postgres:17"]),
+        (SideName::Old, "exchange undo --yes", ["postgres:17", "postgres:15"]),
     ] {
         let merge = async {
-            until_exchange(ns, SET, toward, Stage::Awaiting).await?;
+            until_exchange(ns, SET, target, Stage::Awaiting).await?;
             app.edit("database.yaml", from, to)?;
             app.push().await
         };
         tokio::try_join!(async { app.guardian(command, SET).await?.ok() }, merge)?;
-        if toward == Toward::New {
+        if target == SideName::New {
             writer::lost_nothing(ns, FIRST).await?;
         }
         assert_eq!(sql(ns, FIRST, DIGEST).await?, digest);

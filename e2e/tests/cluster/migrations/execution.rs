@@ -1,8 +1,8 @@
-//! `guardian migrate --execute` moves the data under a writing client, and `guardian exchange` continues it, undoes it, and cleans up.
+//! `guardian migrate --execute` moves the data under a writing client, and its actions continue it, undo it, and clean up.
 
 use std::time::Duration;
 
-use guardian_core::ledger::{Exchange, ExchangeStage as Stage, Toward};
+use guardian_core::ledger::{Exchange, ExchangeStage as Stage, SideName};
 use guardian_e2e::page::root;
 use guardian_e2e::{Done, Failure, Kubectl, Namespace, Outcome, eventually, namespace, shell_within, until_gone};
 use k8s_openapi::api::core::v1;
@@ -14,7 +14,7 @@ use crate::backups::postgres::{FIRST, SET, install as install_example, sql};
 use crate::data::{install, until_status};
 use crate::writer;
 
-const WITHIN: Duration = Duration::from_mins(12);
+pub(super) const WITHIN: Duration = Duration::from_mins(12);
 const MARIADB: &str = "engines/mysql-basic/tests/charts/mariadb-replicas.yaml";
 /// Values whose text depends on settings, columns whose order a dump changes, and a large object with a hole.
 const AWKWARD: &str = "create table orders (id serial primary key, note text, at timestamptz default now(), price float8 default random(), doc jsonb);
@@ -25,12 +25,12 @@ const DIGEST: &str =
     "select md5(string_agg(concat_ws(' ', id, note, at, price, doc, span), '' order by id)), md5(lo_get(7)) from orders";
 
 /// Runs a line of the shell, in which `-n shop` means the test's namespace.
-async fn run(ns: &Namespace, line: &str) -> Outcome<Done> {
+pub(super) async fn run(ns: &Namespace, line: &str) -> Outcome<Done> {
     shell_within(&root(), &format!("set -o pipefail\n{}", line.replace("-n shop", &format!("-n {}", ns.name))), WITHIN).await
 }
 
-pub(crate) async fn until_exchange(ns: &Namespace, set: &str, toward: Toward, stage: Stage) -> Outcome {
-    let is_there = |exchange: &Exchange| exchange.toward == toward && exchange.stage == stage;
+pub(crate) async fn until_exchange(ns: &Namespace, set: &str, target: SideName, stage: Stage) -> Outcome {
+    let is_there = |exchange: &Exchange| exchange.target == target && exchange.stage == stage;
     let look = |ledger: &guardian_core::ledger::Ledger| {
         ledger
             .state
@@ -43,9 +43,9 @@ pub(crate) async fn until_exchange(ns: &Namespace, set: &str, toward: Toward, st
 }
 
 /// Runs a command of the guardian, and the line `release` once that waits for it.
-async fn with_release(ns: &Namespace, set: &str, toward: Toward, command: &str, release: &str) -> Outcome<Done> {
+pub(super) async fn with_release(ns: &Namespace, set: &str, target: SideName, command: &str, release: &str) -> Outcome<Done> {
     let apply = async {
-        until_exchange(ns, set, toward, Stage::Awaiting).await?;
+        until_exchange(ns, set, target, Stage::Awaiting).await?;
         run(ns, release).await?.ok()
     };
     Ok(tokio::try_join!(async { run(ns, command).await?.ok() }, apply)?.0)
@@ -62,7 +62,7 @@ async fn killed_at(ns: &Namespace, command: &str, stages: &str) -> Outcome {
         .map(drop)
 }
 
-fn migrate(set: &str, change: &str) -> String {
+pub(super) fn migrate(set: &str, change: &str) -> String {
     format!("guardian migrate -n shop {set} {change} {UNISOLATED} --execute")
 }
 
@@ -70,7 +70,7 @@ fn set_image(tag: u32) -> String {
     format!("kubectl -n shop set image statefulset/{SET} postgres=postgres:{tag}")
 }
 
-async fn major_version(ns: &Namespace, pod: &str) -> Outcome<String> {
+pub(super) async fn major_version(ns: &Namespace, pod: &str) -> Outcome<String> {
     Ok(eventually("the server answers", async || sql(ns, pod, "show server_version").await).await?.chars().take(2).collect())
 }
 
@@ -100,21 +100,21 @@ async fn a_new_version_with_another_locale_and_password_gets_every_write_and_can
         let apply = format!("kubectl -n shop apply -f {release}");
         assert!(run(ns, &apply).await?.stderr.contains("guardian migrate"));
 
-        with_release(ns, SET, Toward::New, &migrate(SET, &format!("-f {release}")), &apply).await?;
+        with_release(ns, SET, SideName::New, &migrate(SET, &format!("-f {release}")), &apply).await?;
         writer::lost_nothing(ns, FIRST).await?;
         assert_eq!((major_version(ns, FIRST).await?, sql(ns, FIRST, DIGEST).await?), ("17".to_owned(), digest.clone()));
         let facts = "select datcollate, (select count(*) > 0 from pg_stats where tablename = 'orders') from pg_database where datname = 'postgres'";
         assert_eq!(sql(ns, FIRST, facts).await?.trim(), "C|t");
         until_status(ns, SET, "").await?;
-        ns.until_status_says(SET, "guardian exchange discard").await?;
+        ns.until_status_says(SET, "guardian migrate discard").await?;
 
         let roll_back = format!("kubectl -n shop apply -f {OFFICIAL}");
-        assert!(run(ns, &roll_back).await?.stderr.contains("guardian exchange undo"));
-        let unasked = run(ns, "guardian exchange undo -n shop postgres").await?;
+        assert!(run(ns, &roll_back).await?.stderr.contains("guardian migrate undo"));
+        let unasked = run(ns, "guardian migrate undo -n shop postgres").await?;
         assert!(unasked.code == Some(2) && unasked.stderr.contains("lose every write since"), "{unasked:?}");
-        with_release(ns, SET, Toward::Old, "guardian exchange undo -n shop postgres --yes", &roll_back).await?;
+        with_release(ns, SET, SideName::Old, "guardian migrate undo -n shop postgres --yes", &roll_back).await?;
         assert_eq!((major_version(ns, FIRST).await?, sql(ns, FIRST, DIGEST).await?), ("15".to_owned(), digest));
-        run(ns, "guardian exchange discard -n shop postgres --yes").await?.ok()?;
+        run(ns, "guardian migrate discard -n shop postgres --yes").await?.ok()?;
         until_status(ns, SET, "").await?;
         require_nothing_left(ns, FIRST, "/var/lib/postgresql/data").await
     })
@@ -136,7 +136,7 @@ async fn a_primary_with_read_replicas_moves_to_another_chart_with_another_name_a
         let flags = format!("--secret {}/restic --backup-at '1 2 29 2 *' --time-zone Europe/Berlin --memory 300Mi --no-proof", ns.name);
         run(ns, &format!("guardian backup schedule -n shop db-primary {flags} | kubectl apply -f -")).await?.ok()?;
         let upgrade = format!("kubectl -n shop apply -f {release} && kubectl -n shop delete --wait=false -f {TWO_SETS}");
-        with_release(ns, "db-primary", Toward::New, &command, &upgrade).await?;
+        with_release(ns, "db-primary", SideName::New, &command, &upgrade).await?;
         ns.writes_go_on("writer", 1).await?;
         let acknowledged = writer::acknowledged(ns).await?;
         for pod in ["pg-primary-0", "pg-read-1"] {
@@ -158,7 +158,7 @@ async fn a_primary_with_read_replicas_moves_to_another_chart_with_another_name_a
         for claim in old_claims {
             ns.expect_deletion(claim).await;
         }
-        run(ns, "guardian exchange discard -n shop pg-primary --yes").await?.ok()?;
+        run(ns, "guardian migrate discard -n shop pg-primary --yes").await?.ok()?;
         until_gone(&ns.api::<v1::PersistentVolumeClaim>(), old_claims[0]).await?;
         require_nothing_left(ns, "pg-primary-0", "/volume").await
     })
@@ -169,12 +169,12 @@ async fn a_primary_with_read_replicas_moves_to_another_chart_with_another_name_a
 async fn the_replicas_of_the_full_policy_follow_the_new_version_and_the_old_one_again() -> Outcome {
     namespace::enabled_within("execute-full", WITHIN, async |ns| {
         let digest = with_data(ns, "postgres", "postgres-primary", "postgres").await?;
-        for (toward, command, tag) in [
-            (Toward::New, migrate(SET, "--image postgres:17"), 17),
-            (Toward::Old, "guardian exchange undo -n shop postgres --yes".to_owned(), 15),
+        for (target, command, tag) in [
+            (SideName::New, migrate(SET, "--image postgres:17"), 17),
+            (SideName::Old, "guardian migrate undo -n shop postgres --yes".to_owned(), 15),
         ] {
-            with_release(ns, SET, toward, &command, &set_image(tag)).await?;
-            if toward == Toward::New {
+            with_release(ns, SET, target, &command, &set_image(tag)).await?;
+            if target == SideName::New {
                 writer::lost_nothing(ns, &ns.primary().await?.name_any()).await?;
             }
             for pod in [FIRST, "postgres-1", "postgres-2"] {
@@ -207,7 +207,7 @@ async fn mariadb_moves_to_another_name_and_its_replica_follows() -> Outcome {
         let release = format!("<(sed '{renamed}' {MARIADB})");
         run(ns, &format!("guardian new -f {release} | kubectl -n shop apply -f -")).await?.ok()?;
         let upgrade = format!("kubectl -n shop apply -f {release} && kubectl -n shop delete --wait=false -f {MARIADB}");
-        let done = with_release(ns, "mariadb", Toward::New, &migrate("mariadb", &format!("-f {release}")), &upgrade).await?;
+        let done = with_release(ns, "mariadb", SideName::New, &migrate("mariadb", &format!("-f {release}")), &upgrade).await?;
         assert!(done.stderr.contains("2 digests are equal"), "{done:?}");
         assert_eq!([ask("maria-0", digest).await?, ask("maria-1", digest).await?], [before.clone(), before]);
         Ok(())
@@ -228,10 +228,11 @@ async fn a_migration_goes_on_after_kills_of_the_command_its_pods_and_the_control
         ns.kubectl.run(&["delete", "pod", FIRST, "--wait=false"]).await?.ok()?;
         ns.replaced(&pod).await?;
         run(ns, &set_image(17)).await?.ok()?;
-        ns.until_status_says(SET, "guardian exchange continue").await?;
+        ns.until_status_says(SET, "guardian migrate continue").await?;
         assert!(run(ns, &format!("guardian disable {} --yes", ns.name)).await?.stderr.contains("stays enabled"));
         ns.writes_go_on("writer", 3).await?;
 
+        // This is the spelling of version 0.2.0.
         let go_on = "guardian exchange continue -n shop postgres";
         for stages in ["parking|filling", "filling"] {
             killed_at(ns, go_on, stages).await?;
@@ -255,7 +256,7 @@ async fn a_rollback_in_the_middle_brings_the_old_data_back_and_no_finalizer_keep
         with_data(ns, "postgres-basic", SET, "shop").await?;
         let command = migrate(SET, "--image postgres:17");
         let upgrade =
-            async || until_exchange(ns, SET, Toward::New, Stage::Awaiting).await.and(run(ns, &set_image(17)).await?.ok());
+            async || until_exchange(ns, SET, SideName::New, Stage::Awaiting).await.and(run(ns, &set_image(17)).await?.ok());
         let roll_back = async {
             upgrade().await?;
             run(ns, "until kubectl -n shop get pods | grep -e '-new-0.*Running'; do sleep 0.3; done").await?;

@@ -43,12 +43,13 @@ async fn the_running_database_returns_to_a_moment_and_back_and_its_archive_goes_
             assert!(run(bucket, ns, "backup log").await?.ok()?.stdout.contains("can be restored"));
             until_status(ns, SET, "").await?;
 
-            run(bucket, ns, "exchange undo --yes").await?.ok()?;
+            run(bucket, ns, "restore undo --yes").await?.ok()?;
             for pod in PODS {
                 until_sql(ns, pod, DIGEST, &damaged).await?;
             }
             writer::has_all(ns, FIRST, &acknowledged).await?;
-            run(bucket, ns, "backup base").await?.ok().map(drop)
+            // Without a base backup of the undo, the log would have a gap.
+            run(bucket, ns, "backup log").await?.ok().map(drop)
         })
         .await
     })

@@ -52,6 +52,16 @@ DATABASE_OMISSIONS="select to_json(current_database()) as database \\gset
   $(rows_beyond_dumps "format('The dump lacks the rows that were added or changed in the table %s in the database %s, because the extension %s excludes them from dumps.',
     to_json(name), :'database', extname)")"
 
+# The tables with rows that ALTER EXTENSION ADD has given to an extension, which does not create them. pg_upgrade adds all members in that
+# way, each in a transaction of its own, and then nothing can be told.
+ADOPTED_TABLES="select format('select %L from only %s limit 1',
+    format('The dump lacks the table %s in the database %s, because ALTER EXTENSION has added it to %s.',
+      to_json(objid::regclass), to_json(current_database()), extname), objid::regclass)
+  from pg_extension e join pg_depend d on refclassid = 'pg_extension'::regclass and refobjid = e.oid and deptype = 'e' and classid = 'pg_class'::regclass
+  join pg_class c on c.oid = objid and relkind = 'r' and relpersistence = 'p' join pg_attribute a on attrelid = objid and attnum = -1
+  where not (d.xmin = a.xmin or d.xmin = e.xmin) and exists (select from pg_depend own where refobjid = e.oid and deptype = 'e'
+    group by own.xmin::text having count(*) > 3 or own.xmin::text = e.xmin::text) \\gexec"
+
 warn_each() { printf '%s\n' "$1" | while IFS='' read -r sentence; do [ -z "$sentence" ] || warn "$sentence"; done; }
 
 # fail_dump ID ERROR
@@ -89,7 +99,8 @@ describe_database() {
 
 # Has a line with a statement of pg_dump, a tab, and its replacement. pg_dump loses the owner of an extension, who can be a superuser or,
 # for a trusted one, the database's owner. TimescaleDB can load its catalog only into the same version, and only in its restore mode.
-EXTENSION_AMENDMENTS="select statement || E';\\t' || concat(
+EXTENSION_AMENDMENTS="set quote_all_identifiers = on;
+  select statement || E';\\t' || concat(
     format('DO %L; ', format('BEGIN EXECUTE format(%L, current_database(), %L); END', 'ALTER DATABASE %I OWNER TO %I', rolname)),
     format('SELECT set_config(''role'', rolname, false) FROM pg_roles WHERE rolname = %L AND (rolsuper OR %L); ', rolname,
       exists (select from pg_available_extension_versions v where name = extname and version = extversion and trusted)),
@@ -111,11 +122,12 @@ amend_extensions() {
   cat
 }
 
-# A new pod lacks the directories of tablespaces. The tables of repmgr have the addresses of the original's pods.
+# A new pod lacks the directories of tablespaces. The tables of repmgr have the addresses of the original's pods. Any name may
+# be a keyword of the version that loads the dump.
 run_pg_dump() {
   target=$(uri_of "$1") encoding=$(listed "database $1" | cut -d "'" -f 2)
   if has_extension "$1" repmgr; then set -- --exclude-table-data='repmgr.(nodes|events|monitoring_history|voting_term)'; else set --; fi
-  pg_dump --no-password --no-tablespaces --no-subscriptions --encoding="$encoding" --dbname="$target" "$@"
+  pg_dump --no-password --quote-all-identifiers --no-tablespaces --no-subscriptions --encoding="$encoding" --dbname="$target" "$@"
 }
 
 # dump_content ID passes the output of pg_dump on, and turns its messages into a failure or into warnings.
@@ -170,12 +182,17 @@ dump() {
   query "select '-- database ' || translate(quote_ident(datname), E'\\n\\r', '  ') $DATABASES and datname not in ('postgres', 'template1')
     and $ID = any (regexp_split_to_array('$ids', '\\s'))"
   printf '%s\n' "-- $key version $version" "$contents"
-  pg_dumpall --no-password --roles-only --database=postgres --encoding="$(query 'show server_encoding')"
+  pg_dumpall --no-password --quote-all-identifiers --roles-only --database=postgres --encoding="$(query 'show server_encoding')"
   query "$(settings_of 0 '')"
   printf '%s\n' '-- Databases' "-- $key content"
   for id in $ids; do
     omissions=$(query_in "$id" "$DATABASE_OMISSIONS" 2>&1) || fail_dump "$id" "$(cause_of "$(last_line "$omissions")")."
     warn_each "$omissions"
+    # A migration counts the rows of these tables, and so it asks for each by its name.
+    if [ "${GUARDIAN_MIGRATION:-}" != true ]; then
+      omissions=$(query_in "$id" "$ADOPTED_TABLES")
+      warn_each "$omissions"
+    fi
     dump_database "$id"
   done
   printf '%s\n' "-- $key complete" "select '$END_MARK';"

@@ -55,3 +55,16 @@ select_from_pg_dumpall() {
     }
     passes || $0 == end { print }'
 }
+
+# Since August 2025, pg_dump puts \restrict and \unrestrict with a random word around its output. An earlier psql stops at them.
+knows_restrict() { query '\restrict word' > /dev/null 2>&1; }
+
+# Removes those lines. The word stands before the first statement of a database, so no data can be taken for it.
+without_restrict() {
+  awk -v key="$key" -v loading="$LOADING" '
+    key != "" && index($0, "-- " key " begin ") == 1 { is_head = 1 }
+    key == "" && $1 == "\\echo" && $2 == loading { is_head = 1 }
+    is_head && /^SET statement_timeout/ { is_head = 0 }
+    is_head && /^\\restrict [0-9A-Za-z]+$/ { opening = $0; closing = "\\unrestrict " $2; is_head = 0 }
+    opening == "" || ($0 != opening && $0 != closing) { print }'
+}

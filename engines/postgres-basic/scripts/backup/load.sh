@@ -103,7 +103,8 @@ make_way() {
   done
 }
 
-# Runs the SQL of the databases, and ends the load unless psql reaches the end mark.
+# Runs the SQL of the databases, and sets `load_error` unless psql reaches the end mark. Of a failed statement, only the kind and
+# the name of its object are shown, because the rest may have a password.
 load_databases() {
   # The installation script of PostGIS's geocoder looks for functions in the session's initial search path.
   outcome=$(override search_path=public; {
@@ -111,18 +112,34 @@ load_databases() {
       if is_loaded_in_place "$id"; then target=$id; else target=$(staging_of "$id"); fi
       printf '%s\n' "\\set target_$id $(uri_of "$target")"
     done
-    select_databases
+    printf '%s\n' '\set ECHO errors'
+    if knows_restrict; then select_databases; else select_databases | without_restrict; fi
   } 2> /dev/null | { run_in "$home" 2>&1 || echo failed; } | awk -v loading="$LOADING" -v end="$END_MARK" '
     $1 == loading && NF == 2 { id = $2 }
     /^(ERROR|FATAL|PANIC): / && error == "" { error = $0 }
+    error != "" && object == "" && match($0, /^STATEMENT:  [A-Z][A-Z ]+(("[^"]*")+|[a-z0-9_]+)([.](("[^"]*")+|[a-z0-9_]+))?/) {
+      object = " at" substr($0, 12, RLENGTH - 11)
+    }
     $0 == "failed" && error == "" { error = last }
     { last = $0 }
-    END { if (last != end) print id ":" error }')
+    END { if (last != end) print id ":" error "\n:" object }')
+  load_error=""
   [ -n "$outcome" ] || return 0
-  place=${outcome%%:*} cause=$(cause_of "${outcome#*:}")
+  object=$(last_line "$outcome") place=${outcome%%:*} cause=$(cause_of "${outcome#*:}")
   place=${place:+" in the database $(name_of "$place")"}
-  [ -n "$cause" ] || fail_load "it is truncated$place"
-  fail_load "psql has stopped$place ($cause)"
+  if [ -n "$cause" ]; then load_error="psql has stopped$place${object#:} ($cause)"; else load_error="it is truncated$place"; fi
+}
+
+# A dump of another major version may have a statement that this one refuses. The former databases are then dropped only after the
+# load, although that needs room for both.
+keeps_former_databases() {
+  [ -n "$key" ] && may_replace && [ "${GUARDIAN_MIGRATION:-}" != true ] && [ $(($(listed version) / 10000)) != $((version / 10000)) ]
+}
+
+drop_former_databases() {
+  trap 'clean_up > /dev/null 2>&1' EXIT
+  trap 'exit 143' HUP INT TERM
+  for id in $moved; do drop_database "$(aside_of "$id")" || fail_load "the former database $(name_of "$id") cannot be dropped"; done
 }
 
 # The parents of foreign tables are left out, because ANALYZE would read from the foreign server.
@@ -176,10 +193,18 @@ load() {
   make_way
   message=$(restore_roles 2>&1) || give_up "the roles cannot be restored" "$message"
 
-  trap 'clean_up > /dev/null 2>&1' EXIT
-  trap 'exit 143' HUP INT TERM
-  for id in $moved; do drop_database "$(aside_of "$id")" || fail_load "the former database $(name_of "$id") cannot be dropped"; done
-  load_databases
+  if keeps_former_databases; then
+    load_databases
+    if [ -n "$load_error" ]; then
+      undo || fail_load "$load_error, and the former databases could not be put back"
+      fail "The dump was not loaded: $load_error. The former databases are back, and only the roles are those of the dump."
+    fi
+    drop_former_databases
+  else
+    drop_former_databases
+    load_databases
+    [ -z "$load_error" ] || fail_load "$load_error"
+  fi
   for id in $kept; do
     if is_among "$id" "$dumped"; then warn "The database repmgr was not loaded, so that the nodes of this installation stay registered."; fi
   done

@@ -23,7 +23,8 @@ settings_of() {
 }
 
 # Prints the statements that give the database in the psql variable `database` the owner, privileges and settings of the current one.
-PROPERTIES="select oid as oid from pg_database where datname = current_database() \\gset
+PROPERTIES="set quote_all_identifiers = on;
+  select oid as oid from pg_database where datname = current_database() \\gset
   select format('ALTER DATABASE :\"database\" OWNER TO %s;
 ALTER DATABASE :\"database\" RESET ALL;
 ALTER DATABASE :\"database\" IS_TEMPLATE %s CONNECTION LIMIT %s;

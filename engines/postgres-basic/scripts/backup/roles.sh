@@ -37,7 +37,7 @@ declare
 begin
   for command in select statement from statements order by position loop
     subject := (parse_ident(substring(command from $$^(?:CREATE ROLE|ALTER ROLE|COMMENT ON ROLE|SECURITY LABEL FOR \S+ ON ROLE|GRANT) $$ || role_pattern || $$(?:;| WITH | SET | IS | TO )$$)))[1];
-    grantee := (parse_ident(substring(command from $$^(?:GRANT|REVOKE) (?:"(?:[^"]|"")+"|[^"]+) (?:TO|FROM) $$ || role_pattern)))[1];
+    grantee := (parse_ident(substring(command from $$^(?:GRANT|REVOKE) (?:"[^"]*"|[^"])+ (?:TO|FROM) $$ || role_pattern)))[1];
     continue when ignored in (subject, grantee);
     if command like $$CREATE ROLE %$$ then
       continue when subject = any (existing);

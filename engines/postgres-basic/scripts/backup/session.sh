@@ -45,6 +45,7 @@ connect() {
   # A busy server may take longer to accept a connection than the hooks can wait.
   export PGCONNECT_TIMEOUT=30 PGOPTIONS=''
   version=$(query '\echo :SERVER_VERSION_NUM')
+  [ "$version" -ge 130000 ] || fail "The backup tasks need PostgreSQL 13 or newer, and this server has version $((version / 10000)). Use pg_dumpall for it."
   # These options take precedence over the defaults of the server, its databases and its roles.
   override statement_timeout=0 lock_timeout=0 idle_in_transaction_session_timeout=0 default_transaction_read_only=off role=none \
     'default_transaction_isolation=read\ committed' search_path=pg_catalog standard_conforming_strings=on client_min_messages=error \

@@ -3,23 +3,26 @@
 use clap::{Args as _, FromArgMatches as _};
 use guardian_core::backup::rescheduling;
 use guardian_core::kubernetes::{name, text};
-use guardian_core::ledger::Exchange;
 
 use super::ScheduleFlags;
 use crate::ops::backup::schedule;
 use crate::ops::cluster::Cluster;
+use crate::ops::exchange::{Driver, archive};
 use crate::ops::failure::Failure;
 use crate::ops::set::Set;
 
 /// Replaces the CronJobs after an exchange has ended, or says how to. The data is in place, so a failure is only a warning.
-pub(in crate::cli) async fn follow(cluster: &Cluster, namespace: &str, exchange: &Exchange) {
-    let (from, to) = (exchange.side(exchange.toward.other()).primary(), exchange.side(exchange.toward).primary());
+pub(in crate::cli) async fn follow(driver: &Driver) {
+    let Driver { cluster, namespace, exchange, .. } = driver;
+    let (from, to) = (exchange.side(exchange.target.other()).primary(), exchange.side(exchange.target).primary());
     if from == to || exchange.opened.is_none() {
         return;
     }
     if let Err(error) = Box::pin(reschedule(cluster, namespace, from, to)).await {
         say!("Warning: StatefulSet {to} may have no backups, because those of {from} were not moved to it: {error}");
+        return;
     }
+    archive::make_base(driver).await;
 }
 
 async fn reschedule(cluster: &Cluster, namespace: &str, from: &str, to: &str) -> Result<(), Failure> {

@@ -44,7 +44,7 @@ const SILENCE: Duration = Duration::from_secs(30);
 const LONGEST_LINE: usize = 4096;
 
 /// The pod of a restore, whose steps get their input over a direct connection if that is possible.
-pub(super) struct DirectPath<'a, S> {
+pub(crate) struct DirectPath<'a, S> {
     pod: &'a S,
     cluster: &'a Cluster,
     namespace: &'a str,
@@ -60,7 +60,7 @@ enum Route {
 }
 
 impl<'a, S: Shell> DirectPath<'a, S> {
-    pub(super) const fn to(pod: &'a S, cluster: &'a Cluster, namespace: &'a str) -> Self {
+    pub(crate) const fn to(pod: &'a S, cluster: &'a Cluster, namespace: &'a str) -> Self {
         Self { pod, cluster, namespace, route: Cell::new(Route::Untried) }
     }
 

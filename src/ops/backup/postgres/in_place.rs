@@ -251,7 +251,7 @@ impl InPlace<'_> {
 }
 
 /// The data directory of the server in a container, and the mark of the restore that has written it. `None` if no server runs there.
-pub(super) async fn started(cluster: &Cluster, place: (&str, &str, &str)) -> Option<(String, String)> {
+pub(crate) async fn started(cluster: &Cluster, place: (&str, &str, &str)) -> Option<(String, String)> {
     let ask = async {
         let (command, mut output) = (["sh", "-c", STARTED].map(str::to_owned).into(), String::new());
         let Upload { mut stdout, has_succeeded, .. } = Upload::start(cluster, place, command, false).await.ok()?;

@@ -35,7 +35,7 @@ pub(crate) struct ReplayPod<'a> {
     cluster: &'a Cluster,
     namespace: &'a str,
     purpose: Purpose,
-    pub(super) manifest: Value,
+    pub(crate) manifest: Value,
 }
 
 impl<'a> ReplayPod<'a> {

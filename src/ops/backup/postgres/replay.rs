@@ -61,7 +61,7 @@ impl Target {
     }
 
     /// What the restored data is, as the end of a sentence.
-    pub(super) fn data(&self) -> String {
+    pub(crate) fn data(&self) -> String {
         let except = self.stop.left_out_from.map(|time| {
             format!(", except for the commits from {time} on, because a DROP DATABASE had removed its files by then")
         });
@@ -115,7 +115,7 @@ impl<R: Repository, S: Shell> Replayer<'_, R, S> {
 
     /// Restores, sets the pod's passwords, stops the private server, and moves the data to where the chart expects it. After a failure,
     /// it removes what it has unpacked.
-    pub(super) async fn install(&self) -> Result<(), Failure> {
+    pub(crate) async fn install(&self) -> Result<(), Failure> {
         if let Some(notes) = self.step("prepare", "", Input::Nothing).await?.strip_prefix(INSTALLED) {
             say!("An earlier run of this command has restored the data already.");
             notes.lines().for_each(|line| say!("{}", printable(line)));

@@ -78,7 +78,7 @@ impl Request<'_> {
         InPlace { source: self.source, target: &self.target().await?, keeps_subscriptions: self.keeps_subscriptions }.run().await
     }
 
-    pub(super) async fn target(&self) -> Result<Target, Failure> {
+    pub(crate) async fn target(&self) -> Result<Target, Failure> {
         let recovery = self.recovery().await?;
         interruptible("restore", LONGEST, async |stop| Target::find(&self.source.repository(stop), recovery).await).await
     }

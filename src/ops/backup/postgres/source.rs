@@ -18,7 +18,7 @@ use crate::ops::failure::Failure;
 use crate::ops::set::Set;
 
 /// A restore has no time limit of its own.
-pub(super) const LONGEST: Duration = Duration::from_hours(30 * 24);
+pub(crate) const LONGEST: Duration = Duration::from_hours(30 * 24);
 
 /// A StatefulSet, which need not exist, and the archive that a user has named for it.
 #[derive(Clone, Copy)]
@@ -33,7 +33,7 @@ pub(crate) struct Source<'a> {
 }
 
 impl Source<'_> {
-    pub(super) fn repository(&self, stop: &CancellationToken) -> InRestic {
+    pub(crate) fn repository(&self, stop: &CancellationToken) -> InRestic {
         InRestic::new(self.of.map_or_else(|| format!("{}/{}", self.namespace, self.set), str::to_owned), stop)
     }
 
@@ -51,7 +51,7 @@ impl Source<'_> {
     }
 
     /// Lists the archive. If that ends before this moment and its database still exists, the newest log is stored first.
-    pub(super) async fn archive_until(&self, repository: &InRestic, moment: Timestamp) -> Result<Archive, Failure> {
+    pub(crate) async fn archive_until(&self, repository: &InRestic, moment: Timestamp) -> Result<Archive, Failure> {
         let archive = repository.archive().await?;
         let original = self.original(repository).await.unwrap_or_else(|error| {
             say!("Note: only the log that is stored already can be used, because {} cannot be read: {error}", repository.of);

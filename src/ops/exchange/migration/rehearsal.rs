@@ -4,18 +4,22 @@ use std::time::Duration;
 
 use guardian_core::backup::inventory::in_units;
 use guardian_core::backup::{DUMP, LOAD, VERIFY};
-use guardian_core::migration::{Report, Times};
+use guardian_core::exchange::DiskUsage;
+use guardian_core::exchange::migration::{Report, Times};
 use tokio::io::{self, duplex};
 use tokio::time::Instant;
 use tokio_util::io::InspectReader;
 
 use super::database::{Database, Task};
-use super::start;
+use super::{Migration, start};
 use crate::cluster::exec::Usage;
 use crate::ops::check::{self, Check, State};
 use crate::ops::exec::ExecError;
 use crate::ops::failure::Failure;
 use crate::ops::messages::{Progress, printable};
+
+/// The least time that a check gets. The copy is still busy with what it has loaded.
+const CHECKING: Duration = Duration::from_mins(5);
 
 /// Why a rehearsal has ended early.
 enum Stop {
@@ -31,8 +35,7 @@ impl From<Failure> for Stop {
     }
 }
 
-/// `timeout` limits the start of the new database.
-pub(super) async fn run(old: &Database, new: &Database, timeout: Duration) -> Result<Report, Failure> {
+pub(super) async fn run(old: &Database, new: &Database, options: &Migration<'_>) -> Result<Report, Failure> {
     let mut report = Report::default();
     if old.set.name() != new.set.name() {
         let name = new.set.name();
@@ -40,7 +43,7 @@ pub(super) async fn run(old: &Database, new: &Database, timeout: Duration) -> Re
             "The StatefulSet gets the name {name}. Check the Services that the application uses, also for reading."
         ));
     }
-    match fill_and_compare(old, new, timeout, &mut report).await {
+    match fill_and_compare(old, new, options, &mut report).await {
         Ok(()) => {}
         Err(Stop::Obstacle(why)) => report.obstacles.push(why),
         Err(Stop::Failed(failure)) => return Err(failure),
@@ -48,22 +51,25 @@ pub(super) async fn run(old: &Database, new: &Database, timeout: Duration) -> Re
     Ok(report)
 }
 
-async fn fill_and_compare(old: &Database, new: &Database, timeout: Duration, report: &mut Report) -> Result<(), Stop> {
+async fn fill_and_compare(old: &Database, new: &Database, options: &Migration<'_>, report: &mut Report) -> Result<(), Stop> {
     let began = Instant::now();
-    let to = start::primary(new, timeout).await?.map_err(Stop::Obstacle)?;
+    let to = start::primary(new, options.timeout).await?.map_err(Stop::Obstacle)?;
     let start = began.elapsed();
 
     let from = old.require_primary().await?;
     say!("Computing the digests of {}/{from}.", old.set.namespace);
     let before = old.inventory(&from, true).await?;
-    report.old_identity.clone_from(&before.identity);
     report.old_version.clone_from(&before.version);
-    report.compare_first_start(&before, &new.inventory(&to, false).await?);
-    report.room.free = old.look(&from).await.iter().map(|look| look.free).min();
-    report.room.is_data_directory = new.look(&to).await.iter().any(|look| look.is_data_directory);
+    let fresh = new.inventory(&to, false).await?;
+    report.compare_first_start(&before, &fresh);
+    report.room.free = old.look(&from, &before.survey.folders).await.iter().map(|usage| usage.free).min();
+    report.new_folders = fresh.survey.folders;
+    let volumes = new.look(&to, &report.new_folders).await;
+    report.room.is_data_directory = volumes.iter().any(DiskUsage::is_data_directory);
+    report.new_volume = volumes.into_iter().next();
     say!("Copying the data of {}/{from} into {}/{to}.", old.set.namespace, new.set.namespace);
     // The real migration loads from a file, too. A load from the stream would be timed with the way through the API server.
-    let file = new.file_for_dump(&to).await?;
+    let file = new.file_for_dump(&to, &report.new_folders).await?;
     let (bytes, omissions) = transfer(&old.task(DUMP, &from)?, &new.task(LOAD, &to)?.storing_input(&file)).await?;
     report.room.dump = Some(bytes);
     report.omissions.extend(omissions);
@@ -90,10 +96,22 @@ async fn fill_and_compare(old: &Database, new: &Database, timeout: Duration, rep
     let began = Instant::now();
     let copy = new.inventory(&to, true).await?;
     report.times = Some(Times { start, load, compare: began.elapsed() });
-    report.room.new_data = new.look(&to).await.iter().map(|look| look.used).reduce(u64::saturating_add);
-    report.compare([&before, &after], &copy);
-    for Check { state, message, remedy, .. } in check::against(&new.set, &new.policy).await? {
-        let finding = format!("In the new database: {message} {remedy}").trim_end().to_owned();
+    report.room.new_data = new.look(&to, &report.new_folders).await.iter().map(DiskUsage::used).reduce(u64::saturating_add);
+    report.compare([&before, &after], &copy, options.accepted_changes);
+    report.rehearsed.first_process = new.first_process(&to).await;
+    Ok(check_new_database(new, report).await?)
+}
+
+/// Runs the checks of `guardian check`.
+async fn check_new_database(new: &Database, report: &mut Report) -> Result<(), Failure> {
+    let mut policy = new.policy.clone();
+    policy.tasks.values_mut().for_each(|task| task.hook.timeout = task.hook.timeout.max(CHECKING));
+    for Check { name, state, message, remedy, .. } in check::against(&new.set, &policy).await? {
+        // A command for the copy is of no use, because that is about to be deleted.
+        let text = format!("{message} {remedy}");
+        let text: String =
+            text.split_inclusive(". ").filter(|sentence| !sentence.contains(&format!("-n {}", new.set.namespace))).collect();
+        let finding = format!("The check `{name}` in the new database says: {}", text.trim_end());
         match state {
             State::Failed => report.obstacles.push(finding),
             State::Warning => say!("Warning: {}", printable(&finding)),

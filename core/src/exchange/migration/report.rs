@@ -1,10 +1,13 @@
 //! What the rehearsal of a migration has found.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use super::comparison::difference;
+use super::comparison::{changes, full_name};
+use super::difference::{Difference, differences};
 use crate::backup::inventory::Inventory;
+use crate::exchange::disk::DiskUsage;
+use crate::ledger::Rehearsed;
 
 /// What the pods other than the new hidden server are assumed to take to start and to stop.
 const OTHER_STARTS: Duration = Duration::from_secs(12);
@@ -14,8 +17,14 @@ const OTHER_STARTS: Duration = Duration::from_secs(12);
 pub struct Report {
     /// The version of the original's server.
     pub old_version: Option<String>,
-    /// The identity of the original's data, if it has one.
-    pub old_identity: Option<String>,
+    /// The folders in which the new server keeps its files.
+    pub new_folders: Vec<String>,
+    /// What the new server has seen of the fresh volume with its data.
+    pub new_volume: Option<DiskUsage>,
+    /// What the real migration compares with this rehearsal.
+    pub rehearsed: Rehearsed,
+    /// The tables whose change the user has accepted, with the rows that each has lost.
+    pub accepted_changes: BTreeMap<String, u64>,
     /// The version of the new server.
     pub new_version: Option<String>,
     /// What the task `verify` has read in the new database.
@@ -93,7 +102,11 @@ impl Report {
 
     /// Compares the copy with the inventories of the original from before and after the dump. The original is in use, so an object
     /// that only one of those two has may or may not be in the dump.
-    pub fn compare(&mut self, [before, after]: [&Inventory; 2], copy: &Inventory) {
+    /// `accepted` has the tables that the user has named.
+    pub fn compare(&mut self, [before, after]: [&Inventory; 2], copy: &Inventory, accepted: &[String]) {
+        self.omissions.extend(after.survey.strays.iter().map(|path| {
+            format!("The dump lacks {path}, which is no file of the server. It is set aside with the old files, and deleted with them.")
+        }));
         self.new_version.clone_from(&copy.version);
         if !before.is_comparable() {
             self.unchecked.push("No object was compared, because the policy has no inventory that lists objects.".to_owned());
@@ -108,11 +121,17 @@ impl Report {
         if after.properties.is_empty() || copy.properties.is_empty() {
             self.unchecked.push("Settings were not compared, because the policy's inventory does not list them.".to_owned());
         }
-        let or_empty = |value: &String| if value.is_empty() { "(empty)".to_owned() } else { value.clone() };
-        self.differences.extend(after.properties.iter().filter_map(|(name, old)| {
-            let new = copy.properties.get(name).filter(|new| *new != old)?;
-            Some(format!("The {name} changes from {} to {}.", or_empty(old), or_empty(new)))
-        }));
+        let found = differences(after, copy);
+        self.rehearsed.differences = found.iter().map(Difference::hash).collect();
+        let (minor, major): (Vec<_>, Vec<_>) = found.iter().partition(|difference| matches!(difference, Difference::Minor(..)));
+        self.differences.splice(..0, major.iter().map(ToString::to_string));
+        self.differences.extend(minor.iter().map(ToString::to_string));
+        for given in accepted {
+            match full_name(after, given) {
+                Ok(name) => drop(self.accepted_changes.insert(name.to_owned(), 0)),
+                Err(why) => self.obstacles.push(why),
+            }
+        }
         self.compare_digests([before, after], copy);
         self.unchecked.push("No login was tried with a password that the new pod does not have.".to_owned());
     }
@@ -124,9 +143,19 @@ impl Report {
             return;
         };
         let (still, in_use): (Vec<_>, Vec<_>) = digests.iter().partition(|(name, digest)| before.digest(name) == Some(digest));
-        let (equal, changed): (Vec<_>, Vec<_>) = still.into_iter().partition(|(name, digest)| copy.digest(name) == Some(digest));
-        self.equal = Some(equal.len());
-        self.omissions.extend(changed.into_iter().map(|(name, _)| difference(name)));
+        self.equal = Some(still.iter().filter(|(name, digest)| copy.digest(name) == Some(digest)).count());
+        self.rehearsed.has_digests = !digests.is_empty();
+        let changed_since_before: BTreeSet<&str> = changes(before, copy).iter().map(|change| change.name).collect();
+        let is_certain = |name: &str| before.digest(name) == after.digest(name) && changed_since_before.contains(name);
+        for change in changes(after, copy).into_iter().filter(|change| is_certain(change.name)) {
+            if let Some(lost_rows) = self.accepted_changes.get_mut(change.name) {
+                *lost_rows = change.lost_rows;
+                self.differences.insert(0, change.sentence());
+            } else {
+                let name = change.name.replace('\'', r"'\''");
+                self.obstacles.push(format!("{} To accept that, add --accept-changed '{name}'.", change.sentence()));
+            }
+        }
         if !in_use.is_empty() {
             let count = in_use.len();
             self.unchecked
@@ -158,11 +187,15 @@ impl Report {
 mod tests {
     use super::*;
 
-    fn compared([before, after, copy]: [&str; 3]) -> Report {
+    fn compared(inventories: [&str; 3]) -> Report {
+        accepting(&[], inventories)
+    }
+
+    fn accepting(tables: &[String], [before, after, copy]: [&str; 3]) -> Report {
         let [before, after, copy] = [before, after, copy]
             .map(|lines| Inventory::parse(&format!("database\tshop\n{}", lines.replace("; ", "\n").replace('|', "\t"))));
         let mut report = Report::default();
-        report.compare([&before, &after], &copy);
+        report.compare([&before, &after], &copy, tables);
         report
     }
 
@@ -178,9 +211,32 @@ mod tests {
     fn a_digest_counts_only_if_the_original_has_not_changed_meanwhile() {
         let digests = |busy, lossy| format!("digest|table busy|{busy}; digest|table lossy|{lossy}; digest|table still|1");
         let report = compared([&digests(1, 1), &digests(3, 1), &digests(2, 2)]);
-        assert_eq!((report.equal, &report.omissions), (Some(1), &vec![difference("table lossy")]));
-        assert_eq!([false, true].map(|accepts| report.require_fit_to_execute(accepts).is_ok()), [false, true]);
+        assert_eq!((report.equal, report.omissions.len()), (Some(1), 0));
+        assert!(matches!(&report.obstacles[..], [only] if only.ends_with("--accept-changed 'table lossy'.")), "{report:?}");
         assert!(compared([""; 3]).require_fit_to_execute(true).is_err());
+    }
+
+    #[test]
+    fn only_its_own_name_accepts_a_changed_table() {
+        let old = "digest|table a.t in shop|3 1; digest|table a.t in blog|3 1; digest|table a.u in shop|3 1";
+        let new = old.replace("t in shop|3 1", "t in shop|2 5");
+        for (given, obstacles) in [("table a.t in shop", 0), ("a.t in shop", 0), ("a.u", 1), ("a.t", 2), ("typo", 2)] {
+            let report = accepting(&[given.to_owned()], [old, old, &new]);
+            assert_eq!(report.obstacles.len(), obstacles, "{given}");
+            assert_eq!(report.accepted_changes.get("table a.t in shop"), (obstacles == 0).then_some(&1));
+        }
+    }
+
+    #[test]
+    fn the_differences_that_matter_come_first_and_a_users_file_needs_consent() {
+        let old =
+            "minor|a setting; property|a setting|1; capability|the rule; property|role|LOGIN; stray|/data/dump.sql; digests";
+        let report = compared([old, old, "property|a setting|2; property|role|SUPERUSER; object||account|x; digests"]);
+        assert_eq!(
+            Vec::from_iter(report.differences.iter().map(|sentence| &sentence[..8])),
+            ["The role", "The new ", "Only the", "The a se"]
+        );
+        assert_eq!([false, true].map(|accepts| report.require_fit_to_execute(accepts).is_ok()), [false, true]);
     }
 
     #[test]

@@ -7,13 +7,19 @@
 //! | `pod` | whether a pod of the copy has started, and where it has its volumes |
 //! | `report` | what the rehearsal has found |
 //! | `comparison` | whether the real migration has loaded all data |
+//! | `difference` | what else differs between the old server and the new one |
+//! | `passwords` | the passwords that a chart generates anew each time that it is rendered |
 
 mod comparison;
+mod difference;
+mod passwords;
 mod pod;
 mod report;
 mod target;
 
-pub use comparison::{require_accepted, require_equal};
-pub use pod::{StartFailure, is_listening, start_failure, volume_paths};
+pub use comparison::require_accepted;
+pub use difference::{Difference, differences};
+pub use passwords::keep_present_passwords;
+pub use pod::{StartFailure, is_listening, mounts_with, start_failure};
 pub use report::{Report, Room, Times};
 pub use target::{for_rehearsal, new_set, require_unmanaged, with_image};

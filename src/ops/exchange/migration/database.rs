@@ -6,10 +6,10 @@ use std::time::Duration;
 use guardian_core::backup::inventory::{DIGESTS_VARIABLE, Inventory, PROPERTIES_VARIABLE};
 use guardian_core::backup::loading::{DATABASE_VARIABLE, REPLACE_VARIABLE};
 use guardian_core::backup::{INVENTORY, LOAD};
-use guardian_core::exchange::{Hidden, Look};
-use guardian_core::ledger::Toward;
+use guardian_core::exchange::{DiskUsage, VolumeStep, migration};
+use guardian_core::ledger::{Exchange, SideName};
+use guardian_core::names;
 use guardian_core::policy::{Hook, Policy, Program};
-use guardian_core::{migration, names};
 use k8s_openapi::api::core::v1::Pod;
 use serde_json::{Value, json};
 use tokio::io::{AsyncRead, AsyncWrite};
@@ -22,6 +22,8 @@ use crate::ops::set::Set;
 
 /// How long a short question to a pod may take, including the connection.
 const QUESTION: Duration = Duration::from_mins(1);
+/// How long a hidden server may take to shut down, which includes a checkpoint of all that was loaded.
+const SHUTDOWN: Duration = Duration::from_mins(10);
 /// How long the digests of all data may take.
 const READING: Duration = Duration::from_hours(24);
 /// The variable that tells a task that its server is hidden.
@@ -121,17 +123,28 @@ impl Database {
         Ok(migration::is_listening(&self.pod(pod).await?, self.container(), &sockets))
     }
 
-    /// What the persistent volumes of a pod have, as far as that can be found out.
-    pub(super) async fn look(&self, pod: &str) -> Vec<Look> {
-        let paths = migration::volume_paths(&self.pod(pod).await.unwrap_or_default(), self.container());
-        let words = Hidden::step("look", "", Toward::Old, Toward::Old);
-        Look::parse(&worker::on_volumes(&self.set, (pod, self.container()), words, paths.into_iter()).await.unwrap_or_default())
+    /// What the volumes with these folders of the server have, as far as that can be found out.
+    pub(super) async fn look(&self, pod: &str, folders: &[String]) -> Vec<DiskUsage> {
+        let mounts = migration::mounts_with(&self.pod(pod).await.unwrap_or_default(), self.container(), folders);
+        let words = VolumeStep::Look.command(&Exchange::default(), SideName::Old, &mounts);
+        worker::on_volumes(&self.set.cluster, (&self.set.namespace, pod, self.container()), words).await.unwrap_or_default()
     }
 
-    /// A path for a dump: on the first persistent volume that can be written to, or else among the guardian's files.
-    pub(super) async fn file_for_dump(&self, pod: &str) -> Result<String, Failure> {
-        let folders =
-            [migration::volume_paths(&self.pod(pod).await?, self.container()), vec![names::MOUNT_PATH.to_owned()]].concat();
+    /// The name of the container's first process. A start script has replaced itself by the server only after its temporary one has stopped.
+    pub(super) async fn first_process(&self, pod: &str) -> Option<String> {
+        self.shell(pod, "cat /proc/1/comm", Vec::new(), QUESTION).await.ok().map(|name| name.trim().to_owned())
+    }
+
+    /// Asks the server to shut down, and succeeds once it has. The command is cut off if the container ends with the server.
+    pub(super) async fn shut_down(&self, pod: &str, inventory: &Inventory) -> Result<(), ExecError> {
+        let arguments = inventory.survey.process.clone().map(|(signal, file)| vec![signal, file]).unwrap_or_default();
+        self.shell(pod, include_str!("shut-down.sh"), arguments, SHUTDOWN).await.map(drop)
+    }
+
+    /// A path for a dump: on a volume with these folders of the server, or else among the guardian's files.
+    pub(super) async fn file_for_dump(&self, pod: &str, folders: &[String]) -> Result<String, Failure> {
+        let mounts = migration::mounts_with(&self.pod(pod).await?, self.container(), folders);
+        let folders = mounts.into_iter().map(|mount| mount.mount_path).chain([names::MOUNT_PATH.to_owned()]).collect();
         let script =
             r#"for folder; do if [ -d "$folder" ] && [ -w "$folder" ]; then break; fi; done; printf %s "$folder/.guardian-dump""#;
         Ok(self.shell(pod, script, folders, QUESTION).await?)
@@ -147,7 +160,7 @@ impl Database {
         output.split_whitespace().next()?.parse::<u64>().ok().map(|kib| kib.saturating_mul(1024))
     }
 
-    async fn pod(&self, name: &str) -> Result<Value, Failure> {
+    pub(super) async fn pod(&self, name: &str) -> Result<Value, Failure> {
         Ok(json!(self.set.cluster.find::<Pod>(&self.set.namespace, name).await?))
     }
 

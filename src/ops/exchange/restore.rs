@@ -1,24 +1,24 @@
 //! A restore to a moment that replaces the data of a running StatefulSet. The old files stay on the volumes.
 
 use guardian_core::copy::{self, FirstPod, Purpose, REPLAY_CONTAINER};
-use guardian_core::exchange::{self, Hidden, Place, Toolbox};
-use guardian_core::ledger::{Exchange, Replay, Toward};
+use guardian_core::exchange::{self, HiddenPod, RestoreRequest, Server, VolumeChoices, VolumeFiles};
+use guardian_core::kubernetes::ClaimView;
+use guardian_core::ledger::{Exchange, Replay, SideName};
 use guardian_core::names;
 use jiff::Timestamp;
 
-use super::direct::DirectPath;
-use super::in_place;
-use super::pod::ReplayPod;
-use super::replay::{Replayer, Shell, Target};
-use super::repository::Repository as _;
-use super::restore::{Request, Until};
-use super::source::{LONGEST, Source};
-use super::store;
-use crate::ops::backup::step::{Settings, interruptible};
+use super::worker::Worker;
+use super::{Driver, Filling, PATIENCE, begin, deadline, record};
+use crate::ops::backup::postgres::direct::DirectPath;
+use crate::ops::backup::postgres::in_place;
+use crate::ops::backup::postgres::pod::ReplayPod;
+use crate::ops::backup::postgres::replay::{Replayer, Shell, Target};
+use crate::ops::backup::postgres::repository::Repository as _;
+use crate::ops::backup::postgres::restore::{Request, Until};
+use crate::ops::backup::postgres::source::{LONGEST, Source};
+use crate::ops::backup::step::interruptible;
 use crate::ops::backup::upload::Upload;
 use crate::ops::cluster::Cluster;
-use crate::ops::exchange::worker::Worker;
-use crate::ops::exchange::{Driver, Filling, PATIENCE, begin, deadline, record};
 use crate::ops::failure::Failure;
 use crate::ops::set::Set;
 use crate::ops::wait::Found;
@@ -31,6 +31,8 @@ pub(crate) struct Replacement {
     set: Set,
     exchange: Exchange,
     target: Target,
+    /// What happens to each volume, in sentences.
+    volumes: Vec<String>,
 }
 
 /// Creates the new data from the archive. Without a target, it is looked up when it is needed.
@@ -57,9 +59,11 @@ impl Replacement {
             .await?;
         let target = request.target().await?;
         let base = &target.recovery.base;
-        let without = first.require_replaceable(&base.folder, base.version)?;
-        let mut side = begin::side(&members, &without)?;
-        side.identity = set.ledger().await?.state.data.identity;
+        let folders = [first.require_replaceable(&base.folder, base.version)?];
+        let mut exchange = begin::planned(&members, &folders, VolumeChoices::default())?;
+        let sets = members.iter().map(|member| (&member.set.object, &*member.policy));
+        begin::add_side(&mut exchange, SideName::New, sets, &folders, VolumeChoices::default())?;
+        exchange.old.identity = set.ledger().await?.state.data.identity;
         let replay = Replay {
             moment: target.recovery.moment,
             mark: target.recovery.name(),
@@ -67,45 +71,66 @@ impl Replacement {
             installation: source.installation.to_owned(),
             keeps_subscriptions: request.keeps_subscriptions,
         };
-        let mut exchange = Exchange { replay: Some(replay), ..begin::planned([side.clone(), side], without, PATIENCE) };
+        let exchange = Exchange { replay: Some(replay), before_transaction: asked_for(request).before_transaction, ..exchange };
         let bytes = interruptible("restore", LONGEST, async |stop| {
             let repository = source.repository(stop);
             repository.restic.size(&repository.of, &target.recovery.files).await
         });
         let bytes = bytes.await?;
-        for (place, look) in begin::measure(cluster, namespace, &mut exchange).await? {
-            look.require_room(&place.claim, bytes.saturating_add(ROOM_FOR_LOG))?;
-        }
-        begin::check(cluster, namespace, &exchange).await?;
-        begin::require_admitted(cluster, namespace, &pod(&set, &exchange, &target, "guardian-restore").await?.manifest).await?;
-        let (own, places) =
-            ((&set.object, first.container()), exchange::places(&set.object, first.container(), 0, &exchange.without)?);
-        let toolbox =
-            Toolbox { old: own, new: own, like: Toward::New, beside: None }.pod(&places, &exchange.id, "guardian-restore");
-        begin::require_admitted(cluster, namespace, &toolbox).await?;
-        Ok(Self { set, exchange, target })
+        let mut driver = Driver::new(cluster, namespace, exchange).await?;
+        let volumes = Box::pin(check(&mut driver, &set, &target, bytes.saturating_add(ROOM_FOR_LOG))).await?;
+        Ok(Self { set, exchange: driver.exchange, target, volumes })
     }
 
     /// What it will do, in sentences.
     pub(crate) fn description(&self) -> Vec<String> {
-        let Self { set, exchange, target } = self;
-        let (sets, claims) = (Vec::from_iter(exchange.sets()), Vec::from_iter(exchange.old.claims.iter().map(String::as_str)));
-        vec![
-            format!("All pods of {} stop, until {} has {}.", sets.join(" and "), set.full_name(), target.data()),
-            "Every later write is missing there, in all databases of the server. Replicas copy the data again.".to_owned(),
+        let Self { set, exchange, target, volumes } = self;
+        let mut lines = vec![
             format!(
-                "All present files on {} are set aside, and {} returns to them.",
-                claims.join(", "),
-                exchange.command("undo", &set.namespace)
+                "All pods of {} stop, until {} has {}.",
+                Vec::from_iter(exchange.sets()).join(" and "),
+                set.full_name(),
+                target.data()
             ),
-        ]
+            "Every later write is missing there, in all databases of the server. Replicas copy the data again.".to_owned(),
+        ];
+        lines.extend_from_slice(volumes);
+        lines.push(format!("{} returns to the files that are set aside.", exchange.command("undo", &set.namespace)));
+        lines
     }
 
     /// Returns a sentence about the result.
     pub(crate) async fn run(self) -> Result<String, Failure> {
         let exchange = Exchange { until: deadline(PATIENCE), ..self.exchange };
-        let driver = Driver::take_over(&self.set.cluster, &self.set.namespace, exchange).await?;
-        finish(driver, &Replaying(Some(self.target))).await
+        let mut driver = Driver::take_over(&self.set.cluster, &self.set.namespace, exchange).await?;
+        driver.run(&Replaying(Some(self.target))).await
+    }
+}
+
+/// Refuses what would fail after the pods have stopped. Returns what happens to each volume.
+async fn check(driver: &mut Driver, set: &Set, target: &Target, needed: u64) -> Result<Vec<String>, Failure> {
+    let (templates, claims, found) =
+        tokio::try_join!(driver.templates(), set.cluster.claims(&set.namespace), driver.look_at_running_pods())?;
+    for VolumeFiles { mount, usage, .. } in &found {
+        usage.require_movable(mount)?;
+        ClaimView::find(&claims, &mount.claim).map_or(Ok(()), |claim| claim.require_room(usage.free, needed, &set.namespace))?;
+    }
+    driver.exchange.note_files_in_place(&found);
+    driver.check_namespace(&templates, vec![pod(driver, set, target).await?.manifest], Vec::new()).await?;
+    let exchange = &driver.exchange;
+    let mounted = exchange.first_data_mounts(templates.server(exchange, SideName::Old, 0)?);
+    driver.check_nodes(&templates, &Vec::from_iter(mounted.into_iter().map(|mount| mount.claim)), &[]).await?;
+    let servers = templates.servers(exchange, SideName::Old);
+    Ok(exchange::volume_plan(exchange, &servers, &servers, &found))
+}
+
+fn asked_for<'r>(request: &Request<'r>) -> RestoreRequest<'r> {
+    let Source { of, installation, .. } = request.source;
+    let asked =
+        RestoreRequest { of, installation, keeps_subscriptions: request.keeps_subscriptions, ..RestoreRequest::default() };
+    match request.until {
+        Until::Moment(moment) => RestoreRequest { moment: Some(moment), ..asked },
+        Until::Transaction(id) => RestoreRequest { before_transaction: Some(id), ..asked },
     }
 }
 
@@ -128,64 +153,50 @@ pub(crate) async fn require_archive(cluster: &Cluster, namespace: &str, exchange
 /// Goes on with the restore to this moment, if one has not ended.
 pub(crate) async fn repeat(request: &Request<'_>) -> Result<Option<String>, Failure> {
     let Source { cluster, namespace, set, .. } = request.source;
-    let is_same = |open: &Exchange| {
-        let is_meant = |replay: &Replay| !matches!(request.until, Until::Moment(moment) if moment != replay.moment);
-        open.is_open() && open.toward == Toward::New && open.replay.as_ref().is_some_and(is_meant)
-    };
+    let is_same = |open: &Exchange| open.is_repeated_by(&asked_for(request));
     let Some(open) = record::find(cluster, namespace, set).await?.pop().filter(is_same) else { return Ok(None) };
     say!("Going on with the {}.", open.noun());
-    let driver = Driver::take_over(cluster, namespace, Exchange { until: deadline(PATIENCE), failure: None, ..open }).await?;
-    resume(driver).await.map(Some)
+    let mut driver = Driver::take_over(cluster, namespace, Exchange { until: deadline(PATIENCE), failure: None, ..open }).await?;
+    resume(&mut driver).await.map(Some)
 }
 
 /// Continues or undoes a restore.
-pub(crate) async fn resume(driver: Driver) -> Result<String, Failure> {
-    finish(driver, &Replaying(None)).await
-}
-
-async fn finish(mut driver: Driver, replaying: &Replaying) -> Result<String, Failure> {
-    let result = driver.run(replaying).await?;
-    let Driver { cluster, namespace, exchange } = &driver;
-    if exchange.toward == Toward::New && exchange.replay.as_ref().is_some_and(|replay| replay.of.is_none()) {
-        say!("Making a base backup, so that new writes can be restored.");
-        if let Err(error) = make_base(cluster, namespace, exchange.new.primary()).await {
-            say!(
-                "Warning: {error}\nThe CronJob for base backups makes one at its next run. Until then, new writes cannot be restored."
-            );
-        }
-    }
-    Ok(result)
-}
-
-async fn make_base(cluster: &Cluster, namespace: &str, set: &str) -> Result<String, Failure> {
-    let settings = Settings::within(LONGEST);
-    Box::pin(store::base(&Set::open(cluster, namespace, set).await?, &settings, None)).await
+pub(crate) async fn resume(driver: &mut Driver) -> Result<String, Failure> {
+    driver.run(&Replaying(None)).await
 }
 
 /// The pod of the replay, which sees the folder for the new data in the place of the volume.
-async fn pod(set: &Set, exchange: &Exchange, target: &Target, name: &str) -> Result<Hidden, Failure> {
-    let container = FirstPod::of(&set.object)?.container().to_owned();
-    let places: Vec<Place> = exchange::places(&set.object, &container, set.facts().ordinals.start, &exchange.without)?;
-    let planned = ReplayPod::plan(set, Purpose::Recovery, (&set.namespace, name), &target.recovery, None).await?;
-    Ok(Hidden::of_pod(planned.manifest, &exchange.id, name).on_new_data(&places).with_places(&places).preparing())
+async fn pod(driver: &Driver, set: &Set, target: &Target) -> Result<HiddenPod, Failure> {
+    let exchange = &driver.exchange;
+    let name = driver.pod_name("replay");
+    let first = FirstPod::of(&set.object)?;
+    let server = Server::of(&set.object, first.container());
+    let mounts = exchange.first_data_mounts(server);
+    let planned = ReplayPod::plan(set, Purpose::Recovery, (&set.namespace, &name), &target.recovery, None).await?;
+    let hidden = HiddenPod::of_pod(planned.manifest, &exchange.id, &name).on_new_data(&mounts).with_mounts(&mounts);
+    Ok(hidden.preparing(exchange, &mounts).within(&driver.allowance(server, std::slice::from_ref(&set.object))))
 }
 
 impl Filling for Replaying {
-    async fn fill(&self, driver: &Driver) -> Result<Option<String>, Failure> {
-        let Driver { cluster, namespace, exchange } = driver;
+    async fn fill(&self, driver: &Driver) -> Result<Exchange, Failure> {
+        let Driver { cluster, namespace, exchange, .. } = driver;
         let request @ Request { source, keeps_subscriptions, .. } = request(cluster, namespace, exchange)?;
         let target = match &self.0 {
             Some(target) => target,
             None => &request.target().await?,
         };
         let set = Set::open(cluster, namespace, source.set).await?;
-        let worker = &driver.start(pod(&set, exchange, target, &driver.pod_name("replay")).await?.manifest).await?;
+        let worker = &driver.start(pod(driver, &set, target).await?.manifest).await?;
         let installed = interruptible("restore", LONGEST, async |stop| {
             let shell = &DirectPath::to(worker, cluster, namespace);
             Replayer { repository: &source.repository(stop), shell, target, keeps_subscriptions }.install().await
         });
         match installed.await {
-            Ok(()) => Ok(Some(target.recovery.base.history.identity.clone())),
+            Ok(()) => {
+                let mut filled = exchange.clone();
+                filled.new.identity = Some(target.recovery.base.history.identity.clone());
+                Ok(filled)
+            }
             Err(error) => Err(worker.explain(error).await),
         }
     }
@@ -194,10 +205,10 @@ impl Filling for Replaying {
         let (first, container) =
             (names::pod(set.name(), set.facts().ordinals.start), FirstPod::of(&set.object)?.container().to_owned());
         let Some((folder, mark)) = in_place::started(&set.cluster, (&set.namespace, &first, &container)).await else {
-            return Ok(Found::when(false));
+            return Ok(Found::Pending(format!("the database is down until {first} has started")));
         };
         let is_restored = exchange.replay.as_ref().is_some_and(|replay| replay.mark == mark);
-        if exchange.toward == Toward::New && !is_restored {
+        if exchange.target == SideName::New && !is_restored {
             return Err(format!("{first} runs on other data than the restored one, in {folder}").into());
         }
         Ok(Found::Done(()))

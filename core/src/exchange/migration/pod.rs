@@ -1,9 +1,9 @@
 //! Whether a pod of the copy has started, and where it has its volumes.
 
-use serde_json::{Value, json};
+use serde_json::Value;
 
-use crate::copy::persistent_mounts;
-use crate::kubernetes::{self, list, name_of, text};
+use crate::exchange::volumes::{DataMount, path_within};
+use crate::kubernetes::{ContainerView, PodView};
 
 /// A replica may fail a few times while its primary is created.
 const MOST_RESTARTS: u64 = 3;
@@ -26,18 +26,16 @@ pub enum StartFailure {
 /// Finds a failure that further waiting would not end.
 #[must_use]
 pub fn start_failure(pod: &Value) -> Option<StartFailure> {
-    let mut statuses = list(pod, "/status/initContainerStatuses").iter().chain(list(pod, "/status/containerStatuses"));
-    statuses.find_map(|status| {
-        let subject = format!("container {} of {}", name_of(status), kubernetes::name(pod));
-        let reason = text(status, "/state/waiting/reason");
+    let pod = PodView(pod);
+    pod.init_statuses().chain(pod.statuses()).find_map(|status| {
+        let subject = format!("container {} of {}", status.name(), pod.name());
+        let reason = status.waiting_reason();
         if LASTING.contains(&reason) {
-            let why = format!("{subject} cannot start ({reason}): {}", text(status, "/state/waiting/message"));
-            return Some(StartFailure::NotCreated(why));
+            return Some(StartFailure::NotCreated(format!("{subject} cannot start ({reason}): {}", status.waiting_message())));
         }
-        let has_ended = status.pointer("/state/running").is_none() && status.get("ready") != Some(&json!(true));
-        let restarts = status.get("restartCount")?.as_u64().filter(|restarts| has_ended && *restarts >= MOST_RESTARTS)?;
-        let why = format!("{subject} has been restarted {restarts} times ({})", text(status, "/lastState/terminated/reason"));
-        Some(StartFailure::Crashes(why, name_of(status).to_owned()))
+        let keeps_crashing = !status.is_running() && !status.is_ready() && status.restarts() >= MOST_RESTARTS;
+        let why = format!("{subject} has been restarted {} times ({})", status.restarts(), status.end_reason());
+        keeps_crashing.then(|| StartFailure::Crashes(why, status.name().to_owned()))
     })
 }
 
@@ -48,10 +46,11 @@ pub fn start_failure(pod: &Value) -> Option<StartFailure> {
 #[must_use]
 pub fn is_listening(pod: &Value, container: &str, sockets: &str) -> bool {
     let declared = |is_own: bool| -> Vec<u64> {
-        let containers = list(pod, "/spec/containers").iter().filter(|other| (name_of(other) == container) == is_own);
-        containers.flat_map(|one| list(one, "/ports")).filter_map(|port| port.get("containerPort")?.as_u64()).collect()
+        let containers = PodView(pod).spec().containers().filter(|other| (other.name() == container) == is_own);
+        containers.flat_map(ContainerView::ports).collect()
     };
-    let (own, of_sidecars) = (declared(true), declared(false));
+    let own = declared(true);
+    let of_sidecars = declared(false);
     let open_port = |line: &str| {
         let [_, local, _, LISTEN, ..] = line.split_whitespace().collect::<Vec<_>>()[..] else { return None };
         // The first byte of an address comes last, so these are the addresses 127.x.x.x.
@@ -64,16 +63,22 @@ pub fn is_listening(pod: &Value, container: &str, sockets: &str) -> bool {
         .any(|port| if own.is_empty() { !of_sidecars.contains(&port) } else { own.contains(&port) })
 }
 
-/// The paths at which a container mounts persistent volumes.
+/// The mounts of PVCs in which a container has these folders, or all of them if no folder is known.
 #[must_use]
-pub fn volume_paths(pod: &Value, container: &str) -> Vec<String> {
-    let server = list(pod, "/spec/containers").iter().find(|other| name_of(other) == container);
-    let alone = json!({"spec": {"containers": [server], "volumes": list(pod, "/spec/volumes")}});
-    persistent_mounts(&alone).into_iter().map(str::to_owned).collect()
+pub fn mounts_with(pod: &Value, container: &str, folders: &[String]) -> Vec<DataMount> {
+    let spec = PodView(pod).spec();
+    let on_claims = spec.container(container).mounts().filter(|mount| spec.claims().any(|(volume, _)| volume == mount.volume));
+    let with_data =
+        on_claims.filter(|mount| folders.is_empty() || folders.iter().any(|folder| path_within(folder, mount.path).is_some()));
+    with_data
+        .map(|mount| DataMount { mount_path: mount.path.to_owned(), folders: [String::new()].into(), ..DataMount::default() })
+        .collect()
 }
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
 
     #[test]

@@ -1,17 +1,19 @@
 //! Finds the old database and the new one, and plans the copy. Nothing is created yet.
 
+use guardian_core::backup::inventory::Inventory;
 use guardian_core::backup::{DUMP, LOAD, VERIFY};
 use guardian_core::copy::{Destination, Purpose, Request, Source};
 use guardian_core::draft::{self, Objects, Wishes};
-use guardian_core::kubernetes::{self, list, name_of, text, texts};
-use guardian_core::migration;
+use guardian_core::exchange::{migration, recreation_steps};
+use guardian_core::kubernetes::{self, SetView, text, texts};
 use guardian_core::policy::{self, Policy};
-use k8s_openapi::api::core::v1::ConfigMap;
+use k8s_openapi::api::core::v1::{ConfigMap, Secret};
 use serde_json::Value;
 
 use super::database::{Database, require_task};
 use super::{Change, Migration};
 use crate::ops::exchange::begin::container;
+use crate::ops::exchange::preflight;
 use crate::ops::failure::Failure;
 use crate::ops::manifests::{self, Document};
 use crate::ops::new::stored;
@@ -23,6 +25,10 @@ const NETWORK_POLICY: &str = "guardian-rehearsal";
 
 pub(super) struct Plan {
     pub(super) old: Database,
+    /// What the old primary has said about itself.
+    pub(super) inventory: Inventory,
+    /// Sentences about the release that the report begins with.
+    pub(super) remarks: Vec<String>,
     /// The name of the new StatefulSet.
     pub(super) set: String,
     /// The policy whose tasks run in the new StatefulSet.
@@ -44,10 +50,10 @@ impl Plan {
         let old = Database { policy: policy_for(&set.object, &Vec::from_iter(&live), &[&approved])?, set, is_hidden: false };
         require_task(&old.policy, DUMP)?;
         // If the tasks cannot run in the original, that shows before a copy is started.
-        old.inventory(&old.require_primary().await?, false).await?;
+        let inventory = old.inventory(&old.require_primary().await?, false).await?;
 
         let mut policies = approved.clone();
-        let (object, policy, release) = match &options.change {
+        let (object, policy, mut release) = match &options.change {
             Change::Image(image) => {
                 (migration::with_image(&old.set.object, old.container(), image), old.policy.clone(), Vec::new())
             }
@@ -72,6 +78,15 @@ impl Plan {
         require_task(&policy, LOAD).and(require_task(&policy, VERIFY))?;
 
         let new = Set { object, ..old.set.clone() };
+        let mut remarks = Vec::new();
+        if new.name() == old.set.name() {
+            let steps = recreation_steps(SetView(&old.set.object), SetView(&new.object));
+            remarks.extend(steps.map(|steps| format!("{steps} Wait with that until --execute asks for the upgrade.")));
+        }
+        for secret in release.iter_mut().filter(|object| text(object, "/kind") == "Secret") {
+            let stored = copy::find::<Secret>(&new, &[], kubernetes::name(secret)).await?;
+            remarks.extend(stored.and_then(|stored| migration::keep_present_passwords(secret, &stored, SetView(&new.object))));
+        }
         let mut running = copy::running(&new, false, &release).await?;
         if policy.prepares_data() && !running.config_maps.iter().any(|map| kubernetes::name(map) == policy.name) {
             running.config_maps.extend(copy::find::<ConfigMap>(&new, &release, &policy.name).await?);
@@ -81,14 +96,25 @@ impl Plan {
             destination: Destination::Namespace(namespace),
             network_policy: NETWORK_POLICY,
             installation: &new.cluster.installation,
-            without_volumes: options.without_volumes,
+            without_volumes: options.volumes.without,
             storage_class: options.storage_class,
             isolation_test: None,
         };
         let source = Source::of_running(&new.namespace, running);
         let planned = copy::planned(&source, &request, &copy::cluster_info(&new.cluster).await).inspect(copy::tell)?;
-        let objects = migration::for_rehearsal(planned.objects, &policy, container(&new.object, &policy));
-        Ok(Self { old, set: new.name().to_owned(), policy, release, policies, network_policy: planned.network_policy, objects })
+        let limits = preflight::limits(&new.cluster, &new.namespace).await?;
+        let objects = migration::for_rehearsal(planned.objects, &policy, container(&new.object, &policy), &limits);
+        Ok(Self {
+            old,
+            inventory,
+            remarks,
+            set: new.name().to_owned(),
+            policy,
+            release,
+            policies,
+            network_policy: planned.network_policy,
+            objects,
+        })
     }
 }
 
@@ -110,8 +136,7 @@ fn new_set(old: &Set, documents: &[Document], named: Option<&str>) -> Result<Val
 /// The policy that selects a StatefulSet in the first of the `sources` that has one, or else the one that `guardian new` would write.
 pub(super) fn policy_for(set: &Value, around: &[&Value], sources: &[&[Policy]]) -> Result<Policy, Failure> {
     migration::require_unmanaged(set, around)?;
-    let has_its_container =
-        |policy: &&Policy| list(set, "/spec/template/spec/containers").iter().any(|one| name_of(one) == container(set, policy));
+    let has_its_container = |policy: &&Policy| SetView(set).pod().containers().any(|one| one.name() == container(set, policy));
     let mut selecting = sources.iter().filter_map(|policies| Some(Policy::choose_for(*policies, set)?.0));
     if let Some(policy) = selecting.find(has_its_container) {
         return Ok(policy.clone());

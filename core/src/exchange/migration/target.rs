@@ -2,8 +2,10 @@
 
 use serde_json::{Value, json};
 
-use crate::kubernetes::{self, list, name_of, text, texts};
+use crate::exchange::resources::without_cpu_limit;
+use crate::kubernetes::{self, NamespaceLimits, list, name_of, text, texts};
 use crate::names;
+use crate::pod_template::items;
 use crate::policy::Policy;
 use crate::recognition::{Arrangement, Recognised, recognise};
 
@@ -56,11 +58,15 @@ pub fn require_unmanaged(set: &Value, around: &[&Value]) -> Result<(), String> {
 /// A policy that creates the database has to guard the copy. With any other, the copy runs without the guardian, and only gets the
 /// directory in which the tasks keep their files.
 #[must_use]
-pub fn for_rehearsal(mut objects: Vec<Value>, policy: &Policy, container: &str) -> Vec<Value> {
+pub fn for_rehearsal(mut objects: Vec<Value>, policy: &Policy, container: &str, limits: &NamespaceLimits) -> Vec<Value> {
     let is_guarded = policy.prepares_data();
     objects.retain(|object| is_guarded || !texts(object, "/metadata/labels").contains_key(names::POLICY));
     for set in objects.iter_mut().filter(|object| text(object, "/kind") == "StatefulSet") {
         json_patch::merge(set, &json!({"metadata": {"annotations": {(names::POLICY): is_guarded.then_some(&policy.name)}}}));
+        // The copy is as fast as the hidden server will be, so that the estimate of the pause holds.
+        items(set, &format!("{POD}/containers"))
+            .filter(|other| name_of(other) == container)
+            .for_each(|server| without_cpu_limit(server, limits));
         if let Some(pod) = set.pointer_mut(POD).filter(|_| !is_guarded) {
             append(pod, "volumes", &json!({"name": names::VOLUME, "emptyDir": {}}));
             let containers = pod.get_mut("containers").and_then(Value::as_array_mut).into_iter().flatten();
@@ -106,7 +112,7 @@ mod tests {
 
     #[test]
     fn the_data_does_not_go_to_a_set_of_replicas() {
-        let release = include_str!("../../../engines/postgres-basic/tests/charts/primary-and-read-set.yaml");
+        let release = include_str!("../../../../engines/postgres-basic/tests/charts/primary-and-read-set.yaml");
         let release: Vec<Value> = serde_saphyr::from_multiple(release).unwrap();
         assert_eq!(new_set(&set("db-read", "postgres:13"), &Vec::from_iter(&release)), Some("db-primary"));
     }

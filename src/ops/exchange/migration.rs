@@ -1,5 +1,5 @@
 //! Rehearses a migration: starts the new image or chart as an isolated copy, loads a dump of the running database, and compares the
-//! two. The original is only read, and need not be guarded. The real migration is an [exchange](super::exchange) that follows a rehearsal.
+//! two. The original is only read, and need not be guarded. The real migration is an [exchange](super) that follows a rehearsal.
 //!
 //! | module | what |
 //! |---|---|
@@ -19,17 +19,17 @@ mod start;
 
 use std::time::Duration;
 
+use guardian_core::exchange::VolumeChoices;
+use guardian_core::exchange::migration::Report;
 use guardian_core::guard_status;
-use guardian_core::ledger::{ExchangeStage, Toward};
-use guardian_core::migration::Report;
 
-use super::exchange::Driver;
-use super::failure::Failure;
-use super::isolation;
-use super::manifests::Document;
-use super::sandbox::{Sandbox, Usage};
-use super::set::Set;
-use super::signals::Signals;
+use super::Driver;
+use crate::ops::failure::Failure;
+use crate::ops::isolation;
+use crate::ops::manifests::Document;
+use crate::ops::sandbox::{Sandbox, Usage};
+use crate::ops::set::Set;
+use crate::ops::signals::Signals;
 use database::Database;
 use plan::Plan;
 pub(crate) use prepare::Prepared;
@@ -46,7 +46,8 @@ pub(crate) enum Change<'a> {
 pub(crate) struct Migration<'a> {
     pub(crate) change: Change<'a>,
     pub(crate) storage_class: Option<&'a str>,
-    pub(crate) without_volumes: &'a [String],
+    pub(crate) volumes: VolumeChoices<'a>,
+    pub(crate) accepted_changes: &'a [String],
     pub(crate) tests_isolation: bool,
     pub(crate) timeout: Duration,
     pub(crate) keeps_namespace: bool,
@@ -65,17 +66,17 @@ impl Migration<'_> {
     pub(crate) async fn rehearse(&self, set: Set) -> Result<Ended, Failure> {
         let (cluster, namespace) = (set.cluster.clone(), Usage::REHEARSAL.new_namespace());
         let plan = Plan::of(set, self, &namespace).await?;
-        let prepared = if self.executes {
-            Some(Box::new(Box::pin(Prepared::of(&plan, &self.change, self.without_volumes)).await?))
-        } else {
-            None
-        };
+        let prepared = if self.executes { Some(Box::new(Box::pin(Prepared::of(&plan, self)).await?)) } else { None };
         // A signal during the creation of the namespace is noticed after it, so that the namespace is deleted.
         let mut signals = Signals::new()?;
         let sandbox = Sandbox::create(cluster, &namespace, Usage::REHEARSAL, plan.policy.prepares_data()).await?;
         let rehearse = async {
             let new = self.install(&sandbox, &plan).await?;
-            let report = rehearsal::run(&plan.old, &new, self.timeout).await?;
+            let mut report = rehearsal::run(&plan.old, &new, self).await?;
+            report.differences.splice(..0, plan.remarks.clone());
+            if self.executes && report.obstacles.is_empty() {
+                start::pull_images(&plan.old, &new, self.timeout).await;
+            }
             Ok(Ended::Reported(plan.set.clone(), Box::new(report), prepared))
         };
         let ended = tokio::select! {
@@ -112,18 +113,5 @@ impl Migration<'_> {
 
 /// Carries a prepared migration out, continues it, or undoes it. Returns a sentence about the result.
 pub(crate) async fn resume(driver: &mut Driver) -> Result<String, Failure> {
-    let exchange = &driver.exchange;
-    let is_awaited = exchange.misfit(exchange.toward, &driver.cluster.sets(&driver.namespace).await?).is_some();
-    if is_awaited && exchange.stage < ExchangeStage::Opening {
-        let action = if exchange.toward == Toward::New {
-            "upgrade the release, or merge the change"
-        } else {
-            "roll the release back, or revert the change"
-        };
-        say!(
-            "Now {action} in Git. The webhook admits it until {:.0}, and this command goes on as soon as it arrives. With --wait or --atomic, Helm needs a --timeout that is longer than the pause.",
-            exchange.until
-        );
-    }
     driver.run(&fill::Dumping).await
 }

@@ -2,7 +2,9 @@
 
 use std::time::Duration;
 
-use guardian_core::migration::{self, StartFailure};
+use guardian_core::exchange::migration::{self, StartFailure};
+use guardian_core::exchange::pulling_pod;
+use guardian_core::kubernetes::{self, PodView, SetView};
 use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt as _;
 use kube::api::LogParams;
@@ -51,4 +53,24 @@ async fn explain(new: &Database, pod: &Pod, container: String, why: &str) -> Str
     let mut excerpt = Excerpt::default();
     log.lines().for_each(|line| excerpt.push(&printable(line.trim())));
     format!("{why} Its log ends with: {excerpt}")
+}
+
+/// Has the node of the old primary download the new images, so that the pause does not wait for that.
+pub(super) async fn pull_images(old: &Database, new: &Database, within: Duration) {
+    let pull = async {
+        let primary = old.pod(&old.set.pod_names().next().unwrap_or_default()).await?;
+        let pod = pulling_pod(SetView(&new.set.object).pod(), PodView(&primary).node().unwrap_or_default());
+        new.set.cluster.create(&new.set.namespace, &pod).await?;
+        wait::until("the download of the new images", within, async || {
+            let pod = new.pod(kubernetes::name(&pod)).await?;
+            match migration::start_failure(&pod) {
+                Some(StartFailure::NotCreated(why)) => Err(why.into()),
+                _ => Ok(Found::when(PodView(&pod).has_ended())),
+            }
+        })
+        .await
+    };
+    if let Err(error) = pull.await {
+        say!("Warning: the pause may include the download of the new images: {error}");
+    }
 }

@@ -1,0 +1,26 @@
+//! Why the API server has refused to create an object.
+
+/// The admission plugins all answer with 403 and the reason `Forbidden`, so only their messages tell them apart.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Refusal {
+    /// An object with that name exists.
+    Exists,
+    /// A ResourceQuota is used up. It answers before the API server looks whether the object exists.
+    Quota,
+    /// The pod's ServiceAccount does not exist.
+    ServiceAccount,
+}
+
+impl Refusal {
+    /// Reads the HTTP status and the message of an error.
+    pub fn of(code: Option<u16>, message: &str) -> Option<Self> {
+        match code? {
+            // A quota whose status is written at the same time answers with a conflict, too.
+            409 if message.contains("resourcequotas") => Some(Self::Quota),
+            409 => Some(Self::Exists),
+            403 if message.contains("exceeded quota") => Some(Self::Quota),
+            403 if message.contains("serviceaccount \"") => Some(Self::ServiceAccount),
+            _ => None,
+        }
+    }
+}

@@ -1,0 +1,246 @@
+//! Creates the new data of a migration. The old server runs once more, hidden from its clients, and writes a dump to the new volume.
+//! Then the new server creates its own files, and loads that dump. No data leaves the pods.
+
+use std::time::Duration;
+
+use guardian_core::backup::inventory::{Inventory, in_units};
+use guardian_core::backup::{DUMP, LOAD};
+use guardian_core::exchange::migration;
+use guardian_core::exchange::{HiddenPod, Server, VolumeStep};
+use guardian_core::kubernetes::{self, ClaimView};
+use guardian_core::ledger::{Exchange, SideName};
+use guardian_core::policy::Policy;
+use guardian_core::quantity::counted;
+use k8s_openapi::api::core::v1::Pod;
+use serde_json::{Value, json};
+use tokio::time::{Instant, sleep};
+
+use super::database::Database;
+use super::plan::policy_for;
+use crate::ops::check;
+use crate::ops::exchange::templates::plain;
+use crate::ops::exchange::worker::{self, Worker};
+use crate::ops::exchange::{DOWN, Driver, Filling};
+use crate::ops::failure::Failure;
+use crate::ops::messages::{Progress, printable};
+use crate::ops::new::stored;
+use crate::ops::set::Set;
+use crate::ops::wait::{Found, Wait};
+
+/// How often the size of the dump or of the new data is shown.
+const PROGRESS: Duration = Duration::from_secs(10);
+/// How long a server that answers may still be the temporary one of a first start.
+const FIRST_START: Duration = Duration::from_mins(3);
+/// How long the kubelet may take to report the end of a container.
+const REPORTING: Wait = Wait::within(Duration::from_mins(1)).every(Duration::from_millis(200));
+
+/// Creates the new data from a dump.
+pub(crate) struct Dumping;
+
+/// A hidden server that accepts connections.
+struct HiddenServer<'d> {
+    worker: Worker<'d>,
+    database: Database,
+}
+
+/// A StatefulSet with the policy that has its tasks. It has no replicas, so no script looks for peers.
+async fn database(set: &Set, mut object: Value) -> Result<Database, Failure> {
+    let live = stored::objects(&set.cluster, &set.namespace).await?;
+    let approved = check::approved_policies(&set.cluster, &set.namespace).await.unwrap_or_default();
+    let policy = policy_for(&object, &Vec::from_iter(&live), &[&approved])?;
+    json_patch::merge(&mut object, &json!({"spec": {"replicas": 0}}));
+    Ok(Database { set: Set { object, ..set.clone() }, policy, is_hidden: true })
+}
+
+/// The pods of the old and of the new hidden server. `sets` has the stored StatefulSets.
+pub(super) fn hidden_pods(driver: &Driver, [old, new]: [Server<'_>; 2], new_policy: &Policy, sets: &[Value]) -> [HiddenPod; 2] {
+    let exchange = &driver.exchange;
+    let mounts = exchange.first_data_mounts(new);
+    let dumping = HiddenPod::of_server(old, &exchange.id, &driver.pod_name("old")).scheduled_like(new.set.pod());
+    let mut loading = HiddenPod::of_server(new, &exchange.id, &driver.pod_name(worker::NEW_SERVER));
+    if let Some(hook) = new_policy.hooks.init.as_ref().filter(|_| new_policy.prepares_data()) {
+        loading = loading.creating(new.set.0, hook);
+    }
+    let loading = loading.without_further_claims(&mounts).on_new_data(&mounts);
+    [dumping, loading].map(|pod| pod.with_mounts(&mounts).with_dump_claim(exchange).within(&driver.allowance(old, sets)))
+}
+
+/// The PVCs of a server's pod that Kubernetes has yet to create. A quota would refuse even one that exists.
+pub(super) fn missing_claims(server: Server<'_>, ordinal: u32, existing: &[Value]) -> Vec<Value> {
+    let mut claims = server.set.new_claims(ordinal);
+    claims.retain(|claim| ClaimView::find(existing, kubernetes::name(claim)).is_none());
+    claims
+}
+
+impl Filling for Dumping {
+    async fn fill(&self, driver: &Driver) -> Result<Exchange, Failure> {
+        let Driver { cluster, namespace, exchange, .. } = driver;
+        let (live, templates, claims) = tokio::try_join!(
+            Set::open(cluster, namespace, exchange.new.primary()),
+            driver.templates(),
+            cluster.claims(namespace)
+        )?;
+        let new_set = plain(&live.object)?;
+        let old_server = templates.server(exchange, SideName::Old, 0)?;
+        let new_server = Server::of(&new_set, templates.server(exchange, SideName::New, 0)?.container);
+        let (old, new) = tokio::try_join!(database(&live, old_server.set.0.clone()), database(&live, new_set.clone()))?;
+        for claim in missing_claims(new_server, new_server.set.ordinals().start, &claims) {
+            cluster
+                .create(namespace, &claim)
+                .await
+                .or_else(|error| if error.code() == Some(409) { Ok(()) } else { Err(error) })?;
+        }
+        let [old_pod, new_pod] = hidden_pods(driver, [old_server, new_server], &new.policy, std::slice::from_ref(&live.object));
+        let original = HiddenServer::start(driver, old_pod, old, None).await?.dump(new_server).await?;
+        let first_process = exchange.rehearsed.as_ref().and_then(|rehearsed| rehearsed.first_process.as_ref());
+        let copy = HiddenServer::start(driver, new_pod, new, first_process).await?.load(&original).await?;
+        let mut filled = exchange.clone();
+        filled.note_identity(SideName::Old, &original);
+        filled.note_identity(SideName::New, &copy);
+        Ok(filled)
+    }
+
+    async fn confirm(&self, exchange: &Exchange, set: &Set) -> Result<Found<()>, Failure> {
+        let first = json!(set.cluster.find::<Pod>(&set.namespace, &exchange.side(exchange.target).first_pod()).await?);
+        let first = kubernetes::PodView(&first);
+        if !first.statuses().any(kubernetes::ContainerStatus::is_running) {
+            let why = first.why_unschedulable().map(|why| format!(". {why}")).unwrap_or_default();
+            return Ok(Found::Pending(format!("the database is down until its pod has started{why}")));
+        }
+        let live = Database { set: set.clone(), is_hidden: false, ..database(set, set.object.clone()).await? };
+        let asked = async { live.inventory(&live.primary().await?, false).await };
+        let inventory = match asked.await {
+            Ok(inventory) => inventory,
+            Err(error) => return Ok(Found::Pending(format!("the database may be down: {error}"))),
+        };
+        match exchange.is_data_of(exchange.target, &inventory) {
+            Some(true) => {}
+            Some(false) => {
+                return Err(
+                    format!("StatefulSet {} runs on other data than the {} one", set.name(), exchange.target.as_str()).into()
+                );
+            }
+            None => say!(
+                "Warning: the policy's inventory prints no identity, so only the place of the files shows which data the primary has."
+            ),
+        }
+        Ok(Found::Done(()))
+    }
+}
+
+impl<'d> HiddenServer<'d> {
+    /// `first_process` is what the container runs once its first start has ended, if that is known.
+    async fn start(
+        driver: &'d Driver,
+        pod: HiddenPod,
+        database: Database,
+        first_process: Option<&String>,
+    ) -> Result<Self, Failure> {
+        let worker = driver.start(pod.manifest).await?;
+        let pod = worker.name();
+        let mut listens_since = None;
+        driver
+            .until(&format!("the server in {pod}"), async || {
+                worker.look().await?;
+                // Most temporary servers of a first start do not listen, so the role is asked afterwards.
+                if !database.is_listening(pod).await.unwrap_or(false) {
+                    return Ok(Found::when(false));
+                }
+                let may_be_temporary =
+                    first_process.is_some() && listens_since.get_or_insert_with(Instant::now).elapsed() < FIRST_START;
+                if may_be_temporary && database.first_process(pod).await.as_ref() != first_process {
+                    return Ok(Found::Pending("the chart's first start has not ended".to_owned()));
+                }
+                Ok(database.is_primary(pod).await.map_or_else(Found::Pending, Found::Done))
+            })
+            .await?;
+        Ok(Self { worker, database })
+    }
+
+    /// Writes the dump of the old server, and stops it. Returns its inventory.
+    async fn dump(self, new: Server<'_>) -> Result<Inventory, Failure> {
+        let driver @ Driver { cluster, namespace, exchange, .. } = self.worker.driver;
+        let prepare =
+            VolumeStep::Prepare.command(exchange, SideName::New, &HiddenPod::own_mounts(&exchange.first_data_mounts(new)));
+        if let Err(error) = worker::on_volumes(cluster, (namespace, self.worker.name(), self.database.container()), prepare).await
+        {
+            return Err(self.worker.explain_exec("the step `prepare`", &error).await);
+        }
+        driver.tell("Dumping the old data, and computing its digests.");
+        let file = HiddenPod::dump_file(exchange);
+        let (omissions, original) = tokio::try_join!(self.run(DUMP, &file, &file), self.inventory())?;
+        migration::require_accepted(&omissions, &exchange.accepted)?;
+        if exchange.is_data_of(SideName::Old, &original) == Some(false) {
+            return Err("the hidden old server has other data than the one that was rehearsed".into());
+        }
+        // The next pod needs its room, and an undo its unlogged tables.
+        self.shut_down(&original).await?;
+        Ok(original)
+    }
+
+    /// Loads the dump into the new server, compares the data, and stops the server. Returns its inventory.
+    async fn load(self, original: &Inventory) -> Result<Inventory, Failure> {
+        let driver @ Driver { exchange, .. } = self.worker.driver;
+        driver.tell("Loading the dump into the new server.");
+        let file = HiddenPod::dump_file(exchange);
+        for warning in self.run(LOAD, &file, &format!("{}/new", HiddenPod::folder(&exchange.id))).await? {
+            driver.tell(&format!("Warning: {}", printable(&warning)));
+        }
+        driver.tell("Comparing the new data with the old.");
+        let remove_dump =
+            async { if exchange.dump_claim.is_some() { Ok(()) } else { self.database.remove(self.worker.name(), file).await } };
+        let (copy, removed) = tokio::join!(self.inventory(), remove_dump);
+        let copy = copy?;
+        removed?;
+        driver.tell(&format!("{} are equal.", counted(exchange.require_equal(original, &copy)?, "digest")));
+        let rehearsed = exchange.rehearsed.clone().unwrap_or_default().differences;
+        for difference in
+            migration::differences(original, &copy).iter().filter(|difference| !rehearsed.contains(&difference.hash()))
+        {
+            driver.tell(&format!("Warning: this was not rehearsed. {}", printable(&difference.to_string())));
+        }
+        self.shut_down(&copy).await?;
+        Ok(copy)
+    }
+
+    /// Fails unless the server has shut down cleanly. A server that is killed loses its unlogged tables, although they were compared.
+    async fn shut_down(&self, inventory: &Inventory) -> Result<(), Failure> {
+        let pod = self.worker.name();
+        if let Err(error) = self.database.shut_down(pod, inventory).await
+            && !REPORTING.is_met(async || self.worker.has_succeeded(self.database.container()).await).await?
+        {
+            return Err(format!("the server in {pod} has not shut down cleanly: {error}").into());
+        }
+        self.worker.stop().await?;
+        self.worker.driver.remove_workers().await
+    }
+
+    /// Runs `dump` into a file, or `load` from it, and shows how the path `watched` grows. Returns the warnings of the task.
+    async fn run(&self, name: &'static str, file: &str, watched: &str) -> Result<Vec<String>, Failure> {
+        let (pod, mut progress) = (self.worker.name(), Progress::start());
+        let task = self.database.task(name, pod)?.with_file(file);
+        let watch = async {
+            loop {
+                sleep(PROGRESS).await;
+                if let Some(bytes) = self.database.size(pod, watched).await {
+                    progress.say(&format!("{DOWN}`{name}` has written {}.", in_units(bytes)));
+                }
+            }
+        };
+        let ended = tokio::select! {
+            ended = task.read() => ended,
+            never = watch => never,
+        };
+        match ended {
+            Ok((_, warnings)) => Ok(warnings),
+            Err(error) => Err(self.worker.explain_exec(&format!("`{name}`"), &error).await),
+        }
+    }
+
+    async fn inventory(&self) -> Result<Inventory, Failure> {
+        match self.database.inventory(self.worker.name(), true).await {
+            Err(error) => Err(self.worker.explain(error).await),
+            read => read,
+        }
+    }
+}

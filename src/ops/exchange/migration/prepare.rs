@@ -1,0 +1,216 @@
+//! Prepares the real migration while the database still serves, and refuses what would fail after its pods have stopped.
+
+use std::time::Duration;
+
+use guardian_core::exchange::migration::{self, Report};
+use guardian_core::exchange::{self, Server, VolumeChoices, VolumeFiles};
+use guardian_core::kubernetes::{self, ClaimView, text};
+use guardian_core::ledger::{Exchange, SideName};
+use guardian_core::policy::Policy;
+use guardian_core::recognition;
+use serde_json::Value;
+
+use super::fill::{hidden_pods, missing_claims};
+use super::plan::Plan;
+use super::{Change, Migration};
+use crate::ops::exchange::begin::{self, Member, container};
+use crate::ops::exchange::templates::{Templates, plain};
+use crate::ops::exchange::{Driver, deadline};
+use crate::ops::failure::Failure;
+use crate::ops::set::Set;
+
+/// A migration that nothing speaks against so far.
+pub(crate) struct Prepared {
+    set: Set,
+    /// The record with only its old side. The rehearsal shows where the new server keeps its files.
+    old_side: Exchange,
+    templates: Templates,
+    old_policy: Policy,
+    /// The policy of each new StatefulSet.
+    new_policies: Vec<Policy>,
+    /// The rendered objects, unless only the image changes.
+    release: Option<Vec<Value>>,
+}
+
+impl Prepared {
+    /// Checks everything that needs no rehearsal.
+    pub(super) async fn of(plan: &Plan, options: &Migration<'_>) -> Result<Self, Failure> {
+        let set @ Set { cluster, namespace, .. } = &plan.old.set;
+        let members = begin::members(set).await?;
+        require_at_rest(plan, &members).await?;
+        let old: Vec<Value> = members.iter().map(|member| plain(&member.set.object)).collect::<Result<_, _>>()?;
+        let new = new_sets(plan, &options.change, &members, &old)?;
+        let new_policies = new.iter().map(|set| policy_of(set, &plan.policies, namespace).cloned()).collect::<Result<_, _>>()?;
+        let mut old_side = begin::planned(&members, &plan.inventory.survey.folders, options.volumes)?;
+        old_side.note_identity(SideName::Old, &plan.inventory);
+        let release = matches!(options.change, Change::Release(..)).then(|| plan.release.clone());
+        let prepared = Self {
+            set: set.clone(),
+            old_side,
+            templates: Templates { old, new },
+            old_policy: plan.old.policy.clone(),
+            new_policies,
+            release,
+        };
+        // Most templates name their data folder, and then a refusal need not wait for the rehearsal.
+        if let Ok(guessed) = prepared.with_new_side(&[], options.volumes) {
+            prepared.check(&Driver::new(cluster, namespace, guessed).await?, None).await?;
+        }
+        Ok(prepared)
+    }
+
+    fn with_new_side(&self, folders: &[String], choices: VolumeChoices<'_>) -> Result<Exchange, Failure> {
+        let mut exchange = self.old_side.clone();
+        begin::add_side(&mut exchange, SideName::New, self.templates.new.iter().zip(&self.new_policies), folders, choices)?;
+        Ok(exchange)
+    }
+
+    /// The servers of the old and of the new primary.
+    fn primaries<'p>(&'p self, exchange: &'p Exchange) -> Result<[Server<'p>; 2], Failure> {
+        Ok([self.templates.server(exchange, SideName::Old, 0)?, self.templates.server(exchange, SideName::New, 0)?])
+    }
+
+    /// The PVCs that the new release adds: its own, and those that Kubernetes creates for its pods.
+    fn added_claims(&self, exchange: &Exchange, existing: &[Value]) -> Vec<Value> {
+        let is_new_claim = |object: &&Value| {
+            text(object, "/kind") == "PersistentVolumeClaim" && ClaimView::find(existing, kubernetes::name(object)).is_none()
+        };
+        let servers = self.templates.servers(exchange, SideName::New).into_iter();
+        let of_pods =
+            servers.flat_map(|server| server.set.ordinals().flat_map(move |ordinal| missing_claims(server, ordinal, existing)));
+        self.release.iter().flatten().filter(is_new_claim).cloned().chain(of_pods).collect()
+    }
+
+    /// Checks the release and the namespace.
+    async fn check(&self, driver: &Driver, dump_claim: Option<Value>) -> Result<(), Failure> {
+        let Driver { cluster, namespace, exchange, .. } = driver;
+        let (claims, mut objects) = tokio::try_join!(cluster.claims(namespace), driver.template_objects(self.templates.clone()))?;
+        let new_policy = self.new_policies.first().unwrap_or(&self.old_policy);
+        exchange::refuse_migration(
+            exchange,
+            [&self.old_policy, new_policy],
+            &self.templates.old,
+            &claims,
+            self.release.as_deref(),
+        )?;
+        objects.extend(self.added_claims(exchange, &claims).into_iter().chain(dump_claim));
+        let servers = hidden_pods(driver, self.primaries(exchange)?, new_policy, std::slice::from_ref(&self.set.object));
+        Box::pin(driver.check_namespace(&self.templates, servers.map(|pod| pod.manifest).into(), objects)).await
+    }
+
+    /// Checks the real place with what the rehearsal has found, and has the webhook admit the new release for the time `within`.
+    pub(crate) async fn begin(self, report: &Report, choices: VolumeChoices<'_>, within: Duration) -> Result<Driver, Failure> {
+        let Set { cluster, namespace, .. } = &self.set;
+        exchange::refuse_doubted(&self.set.ledger().await?.state, namespace, self.set.name())?;
+        let mut driver = Driver::new(cluster, namespace, self.old_side.clone()).await?;
+        let of_old = driver.look_at_running_pods().await?;
+        driver.exchange = Exchange {
+            driver: driver.exchange.driver,
+            accepted: report.omissions.iter().cloned().collect(),
+            accepted_changes: report.accepted_changes.clone(),
+            rehearsed: Some(report.rehearsed.clone()),
+            ..self.with_new_side(&report.new_folders, choices)?
+        };
+        let found = driver.look_at_running_pods().await?;
+        exchange::refuse_foreign_files(&of_old, &found)?;
+        driver.exchange.note_files_in_place(&found);
+        let dump_claim = self.check_volumes(&mut driver, report, &found).await?;
+        let begun = async {
+            self.create_claims(&mut driver, dump_claim).await?;
+            for object in driver.template_objects(self.templates.clone()).await? {
+                cluster.create(namespace, &object).await?;
+            }
+            let [old, new] = [SideName::Old, SideName::New].map(|side| self.templates.servers(&driver.exchange, side));
+            exchange::volume_plan(&driver.exchange, &old, &new, &found).iter().for_each(|line| say!("{line}"));
+            Driver::take_over(cluster, namespace, Exchange { until: deadline(within), ..driver.exchange.clone() }).await
+        };
+        let begun = Box::pin(begun).await;
+        if begun.is_err() {
+            drop(driver.remove_templates().await);
+        }
+        begun
+    }
+
+    /// Checks the room, the owners and the modes, and then the namespace. Returns a PVC for the dump, if that needs one of its own.
+    async fn check_volumes(&self, driver: &mut Driver, report: &Report, found: &[VolumeFiles]) -> Result<Option<Value>, Failure> {
+        let Set { cluster, namespace, .. } = &self.set;
+        let mut claims = cluster.claims(namespace).await?;
+        driver.exchange.note_existing_claims(&claims);
+        claims.extend(self.added_claims(&driver.exchange, &claims));
+        let [_, new] = self.primaries(&driver.exchange)?;
+        let spill = driver.exchange.plan_room(new, report.room, found, &claims, namespace)?;
+        self.check(driver, None).await?;
+        if let Some(spill) = &spill {
+            driver.exchange.dump_claim = Some(kubernetes::name(&spill.claim).to_owned());
+            let instead = |error| format!("{}. A temporary PVC for the dump would also do, but {error}", spill.lack);
+            self.check(driver, Some(spill.claim.clone())).await.map_err(instead)?;
+        }
+        if let Some(fresh) = &report.new_volume {
+            exchange::refuse_closed_volumes(&driver.exchange, self.primaries(&driver.exchange)?, found, fresh)?;
+        }
+        Ok(spill.map(|spill| spill.claim))
+    }
+
+    /// Creates the PVCs that the hidden servers need, and checks that a node can mount them beside the old ones.
+    async fn create_claims(&self, driver: &mut Driver, dump_claim: Option<Value>) -> Result<(), Failure> {
+        let Set { cluster, namespace, .. } = &self.set;
+        let exchange = driver.exchange.clone();
+        let servers @ [_, new] = self.primaries(&exchange)?;
+        let existing = cluster.claims(namespace).await?;
+        for claim in missing_claims(new, new.set.ordinals().start, &existing).into_iter().chain(dump_claim) {
+            cluster.create(namespace, &claim).await?;
+            driver.exchange.created_claims.insert(kubernetes::name(&claim).to_owned());
+        }
+        let mounts = servers.into_iter().flat_map(|server| exchange.first_data_mounts(server));
+        let mut mounted: Vec<String> = mounts.map(|mount| mount.claim).chain(exchange.dump_claim.clone()).collect();
+        mounted.dedup();
+        driver.check_nodes(&self.templates, &mounted, &self.added_claims(&exchange, &existing)).await
+    }
+}
+
+async fn require_at_rest(plan: &Plan, members: &[Member]) -> Result<(), Failure> {
+    for Member { set, policy } in members {
+        exchange::refuse_doubted(&set.ledger().await?.state, &set.namespace, set.name())?;
+        if let Some(why) = set.view().await?.unsettled(policy) {
+            return Err(format!("StatefulSet {} is not at rest: {why}", set.name()).into());
+        }
+    }
+    let primary = plan.old.require_primary().await?;
+    let first = plan.old.set.pod_names().next().unwrap_or_default();
+    if primary != first {
+        return Err(format!(
+            "{primary} is the primary, and a migration reads the volume of {first}. Switch over to that pod first"
+        )
+        .into());
+    }
+    Ok(())
+}
+
+/// The StatefulSets of the new side. That of the primary comes first.
+fn new_sets(plan: &Plan, change: &Change<'_>, members: &[Member], old: &[Value]) -> Result<Vec<Value>, Failure> {
+    if let Change::Image(image) = change {
+        return Ok(old
+            .iter()
+            .zip(members)
+            .map(|(set, member)| migration::with_image(set, container(set, &member.policy), image))
+            .collect());
+    }
+    let release = Vec::from_iter(&plan.release);
+    let find = |name: &str| {
+        release.iter().copied().find(|object| text(object, "/kind") == "StatefulSet" && kubernetes::name(object) == name)
+    };
+    let primary = find(&plan.set).ok_or("the release lacks the new StatefulSet")?;
+    let replicas = recognition::group(primary, &release).into_iter().filter(|name| *name != plan.set).filter_map(find);
+    Ok([primary].into_iter().chain(replicas).cloned().collect())
+}
+
+/// The policy that will guard a new StatefulSet.
+fn policy_of<'p>(set: &Value, policies: &'p [Policy], namespace: &str) -> Result<&'p Policy, Failure> {
+    let (policy, _) = Policy::choose_for(policies, set).ok_or_else(|| {
+        format!(
+            "no policy would guard the new StatefulSet {}. Run `guardian new -f RELEASE | kubectl apply -n {namespace} -f -`, or add that policy to the release",
+            kubernetes::name(set)
+        )
+    })?;
+    Ok(policy)
+}

@@ -1,0 +1,227 @@
+//! Checks the real place while the database still serves: permissions, admission, quotas and nodes. `guardian_core::exchange` judges them.
+
+use std::time::Duration;
+
+use guardian_core::exchange::{self, Demand, Placement, Surroundings};
+use guardian_core::kubernetes::{self, ClaimView, NamespaceLimits, PodView, Refusal, SetView};
+use guardian_core::names;
+use guardian_core::scan::Kind;
+use k8s_openapi::api::authorization::v1::SelfSubjectAccessReview;
+use k8s_openapi::api::core::v1::{PersistentVolume, Pod};
+use kube::Api;
+use kube::api::{ListParams, PostParams};
+use serde_json::{Value, json};
+
+use super::templates::Templates;
+use super::{Driver, pods, refusal};
+use crate::ops::cluster::{Cluster, call};
+use crate::ops::failure::Failure;
+use crate::ops::wait::{self, Found};
+
+/// How long a StorageClass may take to create a volume.
+const PROVISIONING: Duration = Duration::from_mins(3);
+
+/// What the command does after the pods have stopped. It must not find out only then that it may not.
+const RIGHTS: [(&str, &str, &str); 7] = [
+    ("", "pods", "create"),
+    ("", "pods", "patch"),
+    ("", "pods", "delete"),
+    ("", "persistentvolumeclaims", "create"),
+    ("", "persistentvolumeclaims", "patch"),
+    ("", "configmaps", "update"),
+    ("apps", "statefulsets", "patch"),
+];
+
+/// What a migration does besides, when it has ended.
+const RIGHTS_OF_MIGRATION: [(&str, &str, &str); 3] = [
+    ("", "secrets", "deletecollection"),
+    ("", "configmaps", "deletecollection"),
+    ("networking.k8s.io", "networkpolicies", "deletecollection"),
+];
+
+const fn kind(api_version: &'static str, kind: &'static str, resource: &'static str) -> Kind {
+    Kind { api_version, kind, resource, title: resource }
+}
+
+fn dry_run() -> PostParams {
+    PostParams { dry_run: true, ..PostParams::default() }
+}
+
+/// Reads the ResourceQuotas and LimitRanges of a namespace, if the caller may.
+pub(super) async fn limits(cluster: &Cluster, namespace: &str) -> Result<NamespaceLimits, Failure> {
+    let quotas = cluster.objects(kind("v1", "ResourceQuota", "resourcequotas"), Some(namespace));
+    let ranges = cluster.objects(kind("v1", "LimitRange", "limitranges"), Some(namespace));
+    match tokio::try_join!(quotas, ranges) {
+        Ok((quotas, ranges)) => {
+            let limits = NamespaceLimits { quotas, ranges, ..NamespaceLimits::default() };
+            Ok(NamespaceLimits {
+                admission_demands_cpu_limit: refuses_unlimited_pod(cluster, namespace, &limits).await?,
+                ..limits
+            })
+        }
+        Err(error) if error.code() == Some(403) => Ok(NamespaceLimits { is_unknown: true, ..NamespaceLimits::default() }),
+        Err(error) => Err(error),
+    }
+}
+
+/// Whether an admission policy refuses a pod without a CPU limit, as a dry run shows.
+async fn refuses_unlimited_pod(cluster: &Cluster, namespace: &str, limits: &NamespaceLimits) -> Result<bool, Failure> {
+    let mut pod = exchange::placeholder("probe", "guardian-probe", limits);
+    if let Some(container) = pod.pointer_mut("/spec/containers/0") {
+        json_patch::merge(container, &json!({"resources": {"limits": {"cpu": null}}}));
+    }
+    let api = cluster.api_of(namespace, &pod);
+    let answer = call("try a pod without a CPU limit", api.create(&dry_run(), &serde_json::from_value(pod)?)).await;
+    Ok(answer.is_err_and(|error| refusal(&error).is_none()))
+}
+
+impl Driver {
+    /// Refuses what the namespace would not allow after the pods have stopped. `servers` are the hidden pods, which run one after the
+    /// other, and `objects` is what else the exchange adds.
+    pub(super) async fn check_namespace(
+        &self,
+        templates: &Templates,
+        servers: Vec<Value>,
+        objects: Vec<Value>,
+    ) -> Result<(), Failure> {
+        let Self { cluster, namespace, exchange, limits } = self;
+        let (mut stopped, swaps, ()) =
+            tokio::try_join!(pods(cluster, namespace), self.swap_pods(templates, exchange.target, false), self.require_rights())?;
+        exchange::refuse_shared(exchange, &stopped)?;
+        stopped.retain(|pod| exchange.has_pod(kubernetes::name(pod)) && !PodView(pod).has_ended());
+        let mut demand =
+            Demand { objects, stopped, workers: servers.into_iter().map(|pod| vec![pod]).collect(), ..Demand::default() };
+        demand.workers.push(swaps.into_iter().map(|swap| swap.manifest).collect());
+        for server in templates.servers(exchange, exchange.target) {
+            for name in server.set.ordinals().map(|ordinal| names::pod(server.set.name(), ordinal)) {
+                demand.started.push(json!({"kind": "Pod", "spec": server.set.pod().0}));
+                if demand.stopped.iter().all(|pod| kubernetes::name(pod) != name) {
+                    demand.placeholders.push(exchange::placeholder(&exchange.id, &name, limits));
+                }
+            }
+        }
+        if limits.is_unknown {
+            say!(
+                "Warning: the quotas of {namespace} are not checked, because you may not list its ResourceQuotas and LimitRanges."
+            );
+        }
+        demand.require_quota(limits)?;
+        for pod in demand.workers.iter().flatten().chain(&demand.placeholders) {
+            self.require_admitted(pod).await?;
+        }
+        Ok(())
+    }
+
+    async fn require_rights(&self) -> Result<(), Failure> {
+        let Self { namespace, exchange, .. } = self;
+        let further = RIGHTS_OF_MIGRATION.into_iter().filter(|_| exchange.kind().changes_release());
+        for (group, resource, verb) in RIGHTS.into_iter().chain(further) {
+            if !self.is_allowed(group, resource, verb).await? {
+                return Err(format!("you may not {verb} {resource} in {namespace}, which the {} needs", exchange.noun()).into());
+            }
+        }
+        Ok(())
+    }
+
+    async fn is_allowed(&self, group: &str, resource: &str, verb: &str) -> Result<bool, Failure> {
+        let reviews: Api<SelfSubjectAccessReview> = Api::all(self.cluster.client.clone());
+        let attributes = json!({"namespace": self.namespace, "group": group, "resource": resource, "verb": verb});
+        let review = serde_json::from_value(json!({"metadata": {}, "spec": {"resourceAttributes": attributes}}))?;
+        let answer = call("check your permissions", reviews.create(&PostParams::default(), &review)).await?;
+        Ok(answer.status.is_some_and(|status| status.allowed))
+    }
+
+    /// Fails if the API server would refuse a pod, as for a Pod Security Standard. The present pods may use up the quota, so that does not count.
+    async fn require_admitted(&self, pod: &Value) -> Result<(), Failure> {
+        // The new release may bring its ServiceAccount, and the API server would check nothing else without it.
+        let mut pod = pod.clone();
+        let api = self.cluster.api_of(&self.namespace, &pod);
+        let what = format!("create the pods of the {}", self.exchange.noun());
+        let mut answer = call(what.clone(), api.create(&dry_run(), &serde_json::from_value(pod.clone())?)).await;
+        if answer.as_ref().is_err_and(|error| refusal(error) == Some(Refusal::ServiceAccount)) {
+            json_patch::merge(&mut pod, &json!({"spec": {"serviceAccountName": null, "serviceAccount": null}}));
+            answer = call(what, api.create(&dry_run(), &serde_json::from_value(pod)?)).await;
+        }
+        match answer {
+            Err(error) if refusal(&error).is_none() => Err(error),
+            _ => Ok(()),
+        }
+    }
+
+    /// Fails if Kubernetes or a webhook would refuse a StatefulSet of the new release, even after the stored one was deleted.
+    pub(super) async fn require_accepted(&self, stored: Option<SetView<'_>>, wanted: SetView<'_>) -> Result<(), Failure> {
+        let mut set = wanted.0.clone();
+        let anew = json!({"apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": {"resourceVersion": null, "uid": null}});
+        json_patch::merge(&mut set, &anew);
+        let api = self.cluster.api_of(&self.namespace, &set);
+        let what = format!("apply the new StatefulSet {}, as a dry run shows", wanted.name());
+        let object = serde_json::from_value(set)?;
+        let is_update = stored.is_some_and(|stored| stored.fixed_fields_changed_in(wanted).is_empty());
+        let verb = if is_update { "update" } else { "create" };
+        if !self.is_allowed("apps", "statefulsets", verb).await? {
+            say!("Warning: you may not {verb} StatefulSets, so it is not checked whether Kubernetes accepts {}.", wanted.name());
+            return Ok(());
+        }
+        let answer = if is_update {
+            call(what, api.replace(wanted.name(), &dry_run(), &object)).await
+        } else {
+            call(what, api.create(&dry_run(), &object)).await
+        };
+        match answer {
+            // The API server looks at the quota and for the name only after it has found the object valid.
+            Err(error) if refusal(&error).is_none() || stored.is_none() && refusal(&error) == Some(Refusal::Quota) => Err(error),
+            _ => Ok(()),
+        }
+    }
+
+    /// Fails if no node could take the pod that mounts these PVCs, or the first pod afterwards. `rendered` has those that a release brings.
+    pub(super) async fn check_nodes(&self, templates: &Templates, mounted: &[String], rendered: &[Value]) -> Result<(), Failure> {
+        let Self { cluster, namespace, exchange, limits } = self;
+        let old = json!(cluster.find::<Pod>(namespace, &exchange.side(exchange.side_on_volumes()).first_pod()).await?);
+        let (around, mut claims) = match self.surroundings(PodView(&old), mounted).await {
+            Err(error) if error.code() == Some(403) => {
+                say!("Note: the zones of the volumes and the room on the node are not checked: {error}");
+                return Ok(());
+            }
+            found => found?,
+        };
+        claims.extend_from_slice(rendered);
+        let claims: Vec<_> = mounted.iter().filter_map(|name| ClaimView::find(&claims, name)).collect();
+        let placement = Placement { old: PodView(&old), new: templates.server(exchange, exchange.target, 0)?.set.pod(), claims };
+        placement.check(&around, limits)?.iter().for_each(|warning| say!("Warning: {warning}"));
+        // The minimum of a LimitRange can make this pod larger than the server's.
+        if let Some(swap) = self.swap_pods(templates, exchange.target, false).await?.first() {
+            Placement { new: PodView(&swap.manifest).spec(), ..placement }.check(&around, limits)?;
+        }
+        Ok(())
+    }
+
+    /// Also returns the PVCs of the namespace, once those have their volumes that get them without a pod.
+    async fn surroundings(&self, old: PodView<'_>, mounted: &[String]) -> Result<(Surroundings, Vec<Value>), Failure> {
+        let Self { cluster, namespace, .. } = self;
+        let (nodes, classes) = tokio::try_join!(
+            cluster.objects(kind("v1", "Node", "nodes"), None),
+            cluster.objects(kind("storage.k8s.io/v1", "StorageClass", "storageclasses"), None)
+        )?;
+        let mut around = Surroundings { nodes, classes, ..Surroundings::default() };
+        let claims = wait::until("the new PVCs", PROVISIONING, async || {
+            let claims = cluster.claims(namespace).await?;
+            let mut own = mounted.iter().filter_map(|name| ClaimView::find(&claims, name));
+            let pending = own
+                .find(|claim| !claim.is_usable() && around.binds_at_once(*claim))
+                .map(|claim| format!("{} has no volume", claim.name()));
+            Ok(pending.map_or(Found::Done(claims), Found::Pending))
+        })
+        .await?;
+        let volumes: Api<PersistentVolume> = Api::all(cluster.client.clone());
+        for claim in mounted.iter().filter_map(|name| ClaimView::find(&claims, name)).filter(|claim| claim.is_usable()) {
+            around.volumes.push(json!(call("read a PersistentVolume", volumes.get(claim.volume())).await?));
+        }
+        let pods: Api<Pod> = Api::all(cluster.client.clone());
+        for node in old.node().into_iter().chain([""]) {
+            let on_node = ListParams::default().fields(&format!("spec.nodeName={node}"));
+            around.pods.extend(call("list the pods of the cluster", pods.list(&on_node)).await?.iter().map(|pod| json!(pod)));
+        }
+        Ok((around, claims))
+    }
+}
