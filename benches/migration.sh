@@ -7,6 +7,7 @@
 #   GUARDIAN  the command line tool
 #   SIZES     sizes of the databases in MB (default: 100 1000)
 #   ROUNDS    runs for each size (default: 3)
+#   LIMIT     a CPU limit for the database, such as 150m (default: none)
 #
 # It needs GNU time and jq. It prints a Markdown table with the median and the range. Memory is the peak resident set size of the command.
 set -euo pipefail
@@ -16,7 +17,7 @@ e2e/cluster/install.sh time jq >&2
 work=$(mktemp -d)
 trap 'rm -r "$work"; kubectl delete namespace "$ns" --wait=false > /dev/null' EXIT
 k() { kubectl -n "$ns" "$@"; }
-manifests() { sed 's/memory: 192Mi/memory: 1Gi/; s/storage: 2Gi/storage: 20Gi/' examples/postgres-basic/statefulset.yaml; }
+manifests() { sed "s/memory: 192Mi/memory: 1Gi${LIMIT:+\\n            cpu: $LIMIT}/; s/storage: 2Gi/storage: 20Gi/" examples/postgres-basic/statefulset.yaml; }
 sql() { k exec postgres-0 -c postgres -- psql -U shop -d postgres -qc "$1"; }
 
 kubectl create namespace "$ns" > /dev/null

@@ -133,15 +133,15 @@ check_one_database() {
 
 # A released dump has its events between the databases, and lacks row history and the database SYS.
 check_released_dump() {
-  released original dump > released
+  released original dump > released.dump
   reset_copy
-  fails_with 'truncated' task copy load < <(head -c -45 released)
+  fails_with 'truncated' task copy load < <(head -c -45 released.dump)
   expect copy 'select count(*) from information_schema.events' 0
   reset_copy
-  task copy load < released
+  task copy load < released.dump
   diff <(content copy | grep -vE '^(prices|rates|SYS|def.SYS|größe)') <(grep -vE '^(prices|rates|SYS|def.SYS|größe)' expected)
   reset_copy
-  with GUARDIAN_DATABASE=shop -- task copy load < released
+  with GUARDIAN_DATABASE=shop -- task copy load < released.dump
   diff <(content copy | grep ^shop) <(grep ^shop expected)
 
   reset_copy
@@ -252,13 +252,13 @@ SQL
   take_inventory copy
   mv copy.objects partial.objects
   sql copy -e "drop view shop.invalid, shop.orphan; drop user root@'10.%'; drop table mysql.own; drop server elsewhere"
-  released copy dump > released
+  released copy dump > released.dump
   reset_copy
   task copy load < partial
   take_inventory copy
   diff partial.objects copy.objects
   reset_copy
-  task copy load < released
+  task copy load < released.dump
   has_said 'left out GRANT SELECT \(`gone`\)'
   expect copy 'select column_name, table_priv from mysql.columns_priv join mysql.tables_priv using (user, table_name)' $'kept\tInsert'
 }
@@ -283,7 +283,7 @@ check_replica() {
   # The replica asks its source which events are enabled.
   task replica dump > from-replica
   was_silent
-  released replica dump > released
+  released replica dump > released.dump
   sql primary -e "set sql_log_bin = 0; alter user root@'%' account lock"
   with GUARDIAN_PRIMARY=127.0.0.1 GUARDIAN_READY_PEERS=127.0.0.1 -- declines replica
   task replica dump > /dev/null
@@ -297,7 +297,7 @@ check_replica() {
   task copy load < from-replica
   content copy | diff - expected
   reset_copy
-  task copy load < released
+  task copy load < released.dump
   has_said 'event `shop`.`nightly` is switched off'
 }
 

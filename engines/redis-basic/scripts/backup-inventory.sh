@@ -9,6 +9,7 @@ set -eu
 
 # Any numbered database may be empty by the time of a restore, because keys expire. So there is only one line with the totals.
 inventory() {
+  # shellcheck disable=SC2119 # Its argument is optional.
   count_keys
   bytes=$(field used_memory_dataset "$info")
   [ "$keys" != 0 ] || bytes=0
