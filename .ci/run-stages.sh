@@ -23,12 +23,14 @@ stage() { stages+=("$1") && seconds[$1]=$2 when[$1]=$3 command[$1]=$4 files[$1]=
 # A stage that is not mandatory starts only if its usual time fits into these minutes. In CI, a stage whose files have changed may use
 # more of the 90 minutes that a run is allowed.
 minutes_of_check=15 minutes_of_ci=45 minutes_of_ci_for_changes=75
+# With cold caches, such a stage can take several times as long. CI stops it after these seconds of the run, and it stays due.
+seconds_until_stop=${STOP_AFTER_SECONDS:-5040}
 
 work=$(mktemp -d)
 export RETRIED=$work/retried PATH=${XDG_CACHE_HOME:-$HOME/.cache}/stateful-guardian/tools/bin:$PATH
 # Some stages cut off nodes and remove the guardian, so they never run on a cluster that the shell happens to point to.
 unset KUBECONFIG MAKEFLAGS MAKELEVEL
-mode=$* times=() failed=() cluster=unprepared owns_cluster=
+mode=$* times=() failed=() cluster=unprepared owns_cluster='' stop_at=
 [ "${1:-}" != -- ] || shift
 
 refuse() { echo "$1" >&2 && exit 2; }
@@ -36,11 +38,15 @@ clock() { printf '%d:%02d' $(($1 / 60)) $(($1 % 60)); }
 continues_after_failure() { [[ $mode != check && $mode != ci ]]; }
 needs_cluster() { [[ ${command[$1]} = e2e/suite.sh* ]]; }
 
+# It fails with 124 if the command was stopped at `stop_at`.
 timed() { # name, command
-  local began=$SECONDS result=passed
+  local began=$SECONDS result=passed limit=()
   printf '\n=== %s: %s\n' "$1" "$2"
-  bash -c "$2" || result=FAILED
+  [ -z "$stop_at" ] || limit=(timeout --kill-after 30 $((stop_at > SECONDS ? stop_at - SECONDS : 1)))
+  "${limit[@]}" bash -c "$2" || result=FAILED
+  if [[ $result = FAILED && -n $stop_at ]] && ((SECONDS >= stop_at)); then result=stopped; fi
   times+=("$(printf '%-26s %6s  %s' "$1" "$(clock $((SECONDS - began)))" $result)")
+  [ $result != stopped ] || return 124
   [ $result = passed ] || { failed+=("$1") && return 1; }
 }
 
@@ -61,6 +67,8 @@ run() { # stage
     left_out[$1]="the cluster has not started"
   elif has_run[$1]=yes && timed "$1" "${command[$1]}"; then
     alone log_result "$1" "${own_digest[$1]:-}"
+  elif [ $? = 124 ]; then
+    has_run[$1]='' left_out[$1]="it was stopped at the end of the run"
   else
     alone log_result "$1" FAILED
     # The failed test may have left a node cut off, or another version of the guardian installed.
@@ -178,7 +186,7 @@ trap finish EXIT
 trap 'exit 130' INT TERM
 case $mode in
   check) prefetch; run_mandatory; run_changed $minutes_of_check ;;
-  ci) prefetch; run_mandatory; run_changed $minutes_of_ci_for_changes; run_oldest $minutes_of_ci ;;
+  ci) prefetch; run_mandatory; stop_at=$seconds_until_stop; run_changed $minutes_of_ci_for_changes; run_oldest $minutes_of_ci ;;
   all) prefetch; run_all ;;
   due) ;;
   *) for name in "${wanted[@]}"; do run "$name"; done ;;

@@ -398,3 +398,11 @@ fn with_jq_no_other_failure_is_retried() {
         assert_eq!((run.1, runs), (false, 1), "{}", run.0);
     }
 }
+
+#[test]
+fn ci_stops_a_stage_that_outlasts_the_run_and_keeps_it_due() {
+    let machine = Machine::up_to_date();
+    machine.write("kafka/file", "2");
+    let run = machine.run("echo 'sleep 600' > ../script && STOP_AFTER_SECONDS=0 .ci/run-stages.sh ci");
+    assert!(run.1 && run.why_due("kafka").ends_with("it was stopped at the end of the run"), "{}", run.0);
+}
