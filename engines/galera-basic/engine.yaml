@@ -38,7 +38,7 @@ versions:
   released: ad1b42afd962dfde50376b54dbcb584434e3e318050c458423f01939ccb0555d
   corrects: each warning and error of the preflight task names its rule, so that a scan tells risks from what was not checked
   worksBeside: [1, 2]
-- revision: 142d9f32778873f7
+- revision: ea49b0e6e3343ca3
   corrects: its scripts leave more of the size limits to your own
   worksBeside: [1, 2, 3]
 stages:

@@ -61,7 +61,9 @@ fn a_policy_that_cannot_be_applied_is_told_and_so_are_files_without_a_set() {
 
 #[test]
 fn a_condensed_policy_has_each_shared_function_once() {
-    let explain = |more: &[&str]| guardian(&[&["explain", "--full", "-f", "examples/redis-failover"], more].concat(), "").stdout;
+    let policy = "{apiVersion: v1, kind: ConfigMap, metadata: {name: db, labels: {stateful-guardian.io/policy: 'true'}},
+        data: {policy.yaml: '{apiVersion: stateful-guardian.io/v1alpha1, kind: GuardianPolicy, from: redis-failover@4}'}}";
+    let explain = |more: &[&str]| guardian(&[&["explain", "--full", "-f", "-"], more].concat(), policy).stdout;
     let (full, condensed) = (explain(&[]), explain(&["--condensed"]));
     assert!(full.matches("use_connection() {").count() > 10);
     assert_eq!(condensed.matches("\nuse_connection() {").count(), 1, "{condensed}");

@@ -14,7 +14,10 @@ pub fn condensed(data: &BTreeMap<String, String>) -> String {
     let data = shared::pasted_into_all(data);
     let scripts = data.iter().filter(|(key, _)| *key != POLICY_KEY).map(|(key, text)| (key, functions::split(text)));
     let scripts: Vec<(&String, Vec<Part<'_>>)> = scripts.collect();
-    let shared = functions::repeated(scripts.iter().flat_map(|(_, parts)| parts));
+    let mut shared = functions::repeated(scripts.iter().flat_map(|(_, parts)| parts));
+    // A name has to be enough to find a function.
+    let mut seen = std::collections::BTreeSet::new();
+    shared.retain(|part| seen.insert(part.function));
     let mut out = format!("=== {POLICY_KEY}\n{}", data.get(POLICY_KEY).map_or("", String::as_str));
     if !shared.is_empty() {
         let texts: Vec<&str> = shared.iter().map(|part| part.text.as_str()).collect();

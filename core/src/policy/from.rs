@@ -281,7 +281,7 @@ fn values(engine: &Engine, with: Option<&Node>) -> Result<BTreeMap<String, Strin
 }
 
 /// Adds a variable to the `env` of each hook, task, write check and drill that names it, and returns whether there is one. Values never become text of a script.
-fn give(policy: &mut Node, scripts: &Data, shared: &SharedFunctions<'_>, variable: &str, value: Option<&String>) -> bool {
+fn give(policy: &mut Node, scripts: &Data, shared: &SharedFunctions, variable: &str, value: Option<&String>) -> bool {
     fn names(node: &Node, naming: &BTreeSet<&str>, variable: &str) -> bool {
         node.text().is_some_and(|text| text.contains(variable) || naming.contains(text))
             || node.parts().into_iter().any(|(_, part)| names(part, naming, variable))
@@ -303,7 +303,7 @@ fn give(policy: &mut Node, scripts: &Data, shared: &SharedFunctions<'_>, variabl
 
 /// Adds a variable to `role` and to each metric whose built-in script names it. The user's own commands there do not count: the
 /// digest of a policy that an earlier release has approved must not change.
-fn give_to_probes(policy: &mut Node, built_in: &Data, shared: &SharedFunctions<'_>, variable: &str, value: &str) {
+fn give_to_probes(policy: &mut Node, built_in: &Data, shared: &SharedFunctions, variable: &str, value: &str) {
     let names_variable = shared.search(variable);
     for section in ["role", "metrics"] {
         let Some(node) = policy.get_mut(section) else { continue };

@@ -85,10 +85,7 @@ fn parse_long(name: &str, data: &BTreeMap<String, String>) -> Result<Policy, Inv
 
 /// The functions that scripts may include, if the policy has `sharedFunctions`. A release that cannot paste them refuses that key,
 /// and so it never runs a script that lacks its functions.
-fn shared_functions<'d>(
-    document: &Document,
-    data: &'d BTreeMap<String, String>,
-) -> Result<Option<SharedFunctions<'d>>, PolicyError> {
+fn shared_functions(document: &Document, data: &BTreeMap<String, String>) -> Result<Option<SharedFunctions>, PolicyError> {
     let Some(key) = document.shared_functions.as_ref().filter(|key| key.value) else { return Ok(None) };
     let place = yaml::place(key.referenced);
     let error = |invalid| PolicyError { place, path: "sharedFunctions".to_owned(), problem: Problem::SharedFunctions(invalid) };
@@ -103,7 +100,7 @@ fn size(data: &BTreeMap<String, String>) -> usize {
 /// Checks what the types cannot express. Errors are collected, so that the author sees all of them at once.
 struct Check<'d> {
     data: &'d BTreeMap<String, String>,
-    shared: Option<SharedFunctions<'d>>,
+    shared: Option<SharedFunctions>,
     /// How much the shared functions have added to the scripts.
     pasted_bytes: usize,
     declared: Declared,

@@ -59,7 +59,7 @@ pub fn join<'p>(parts: impl IntoIterator<Item = &'p str>) -> String {
     script + "\n"
 }
 
-/// The functions that occur more than once with the same text. Of those with one name, it is only the first, so that a name is enough to find it.
+/// The functions that occur more than once with the same text.
 pub fn repeated<'p>(parts: impl Iterator<Item = &'p Part<'p>>) -> Vec<&'p Part<'p>> {
     let functions: Vec<&Part<'_>> = parts.filter(|part| part.function.is_some()).collect();
     let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
@@ -68,7 +68,7 @@ pub fn repeated<'p>(parts: impl Iterator<Item = &'p Part<'p>>) -> Vec<&'p Part<'
     }
     let mut shared: Vec<&Part<'_>> = Vec::new();
     for function in functions.into_iter().filter(|function| counts.get(function.text.as_str()) > Some(&1)) {
-        if shared.iter().all(|other| other.function != function.function) {
+        if shared.iter().all(|other| other.text != function.text) {
             shared.push(function);
         }
     }

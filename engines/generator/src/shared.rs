@@ -12,9 +12,9 @@ pub const KEY: &str = "shared-functions.sh";
 /// The beginning of a line that stands for a function.
 pub const INCLUDE: &str = "#guardian:include ";
 
-/// The functions in the key [`KEY`], by their names.
+/// The functions in the key [`KEY`], by what an include calls them: `NAME`, or `NAME 2` for the second one with that name.
 #[derive(Debug, Default)]
-pub struct SharedFunctions<'t>(BTreeMap<&'t str, String>);
+pub struct SharedFunctions(BTreeMap<String, String>);
 
 /// What is wrong with the text of [`KEY`].
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -27,29 +27,26 @@ pub enum Invalid {
     /// The line with this number is an include.
     #[error("line {0} of {KEY} includes a function: include it in each script instead")]
     NestedInclude(usize),
-    /// The function that begins in this line has the name of an earlier one.
-    #[error("the function in line {0} of {KEY} has the name of an earlier one: remove one of them")]
-    Twice(usize),
 }
 
-impl<'t> SharedFunctions<'t> {
+impl SharedFunctions {
     /// Reads the functions of a policy's ConfigMap. It need not have any.
     ///
     /// # Errors
-    /// If the key has anything but functions with different names, comments and empty lines.
-    pub fn of(data: &'t BTreeMap<String, String>) -> Result<Self, Invalid> {
+    /// If the key has anything but functions, comments and empty lines.
+    pub fn of(data: &BTreeMap<String, String>) -> Result<Self, Invalid> {
         let text = data.get(KEY).map_or("", |text| text.trim_start_matches('\u{feff}'));
         if let Some(index) = text.lines().position(|line| included_by(line).is_some()) {
             return Err(Invalid::NestedInclude(index + 1));
         }
         let mut by_name = BTreeMap::new();
+        let mut labels = Labels::default();
         let mut next_line = 1;
         for Part { function, text } in functions::split(text) {
             let line = next_line;
             next_line += text.lines().count();
             match function {
-                Some(name) if by_name.contains_key(name) => return Err(Invalid::Twice(line)),
-                Some(name) => drop(by_name.insert(name, if text.ends_with('\n') { text } else { text + "\n" })),
+                Some(name) => drop(by_name.insert(labels.next_for(name), if text.ends_with('\n') { text } else { text + "\n" })),
                 None if text.trim().is_empty() || text.trim_start().starts_with('#') => {}
                 None => return Err(Invalid::OutsideOfFunctions(line)),
             }
@@ -59,7 +56,7 @@ impl<'t> SharedFunctions<'t> {
 
     /// The first function that a script includes, but that is not among these.
     pub fn missing_for<'s>(&self, script: &'s str) -> Option<&'s str> {
-        script.lines().filter_map(included_by).find(|name| !self.0.contains_key(name))
+        script.lines().filter_map(included_by).find(|name| !self.0.contains_key(*name))
     }
 
     /// The lines and functions that make up a script in a pod. So the caller can check its size before it exists.
@@ -70,11 +67,24 @@ impl<'t> SharedFunctions<'t> {
 
     /// Returns a test of whether a script, or a function that it includes, contains this word.
     pub fn search<'s>(&'s self, word: &'s str) -> impl Fn(&str) -> bool + 's {
-        let with_word: BTreeSet<&str> = self.0.iter().filter(|(_, text)| text.contains(word)).map(|(name, _)| *name).collect();
+        let with_word: BTreeSet<&str> =
+            self.0.iter().filter(|(_, text)| text.contains(word)).map(|(name, _)| name.as_str()).collect();
         move |script| {
             let mut included = script.lines().filter_map(included_by);
             script.contains(word) || !with_word.is_empty() && included.any(|name| with_word.contains(name))
         }
+    }
+}
+
+/// Counts the functions with each name.
+#[derive(Default)]
+struct Labels<'n>(BTreeMap<&'n str, usize>);
+
+impl<'n> Labels<'n> {
+    fn next_for(&mut self, name: &'n str) -> String {
+        let count = self.0.entry(name).or_default();
+        *count += 1;
+        if *count == 1 { name.to_owned() } else { format!("{name} {count}") }
     }
 }
 
@@ -98,10 +108,12 @@ pub(crate) fn extract(scripts: &[(String, String)]) -> Vec<(String, String)> {
     let parts: Vec<Vec<Part<'_>>> = scripts.iter().map(|(_, text)| functions::split(text)).collect();
     let repeated = functions::repeated(parts.iter().flatten());
     let texts: Vec<&str> = repeated.iter().map(|part| part.text.as_str()).collect();
-    let stored = |part: &Part<'_>| match part.function {
-        Some(name) if texts.contains(&part.text.as_str()) => format!("{INCLUDE}{name}\n"),
-        _ => part.text.clone(),
-    };
+    let mut labels = Labels::default();
+    let includes: BTreeMap<&String, String> = repeated
+        .iter()
+        .filter_map(|part| Some((&part.text, format!("{INCLUDE}{}\n", labels.next_for(part.function?)))))
+        .collect();
+    let stored = |part: &Part<'_>| includes.get(&part.text).unwrap_or(&part.text).clone();
     let heading = "# The guardian pastes each of these functions into the scripts that include it.\n\n";
     let mut keys = vec![(KEY.to_owned(), heading.to_owned() + &texts.join("\n"))];
     keys.extend(scripts.iter().zip(&parts).map(|((key, _), parts)| (key.clone(), parts.iter().map(stored).collect())));

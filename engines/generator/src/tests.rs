@@ -37,7 +37,7 @@ fn a_shared_function_is_stored_once_and_pasting_gives_the_whole_scripts_back() {
         }
         let parts: Vec<_> = data.values().flat_map(|text| functions::split(text)).collect();
         let repeated: Vec<_> = functions::repeated(parts.iter()).iter().filter_map(|part| part.function).collect();
-        assert_eq!(repeated, [""; 0], "{} shares another function with this name: rename one of them", engine.name);
+        assert_eq!(repeated, [""; 0], "{}", engine.name);
         let pasted = shared::pasted_into_all(&data);
         for (key, whole) in engine.whole_scripts().unwrap() {
             assert!(pasted[&key] == whole, "{key} of {}", engine.name);

@@ -300,7 +300,8 @@
 - {case: a failover with one replica, policy: *failover, set: {spec.podManagementPolicy: Parallel, spec.replicas: 2}, finds: [failover-weak Set(0) spec]}
 - {case: a failover beside Patroni, policy: *failover, set: {container.image: 'zalando/spilo-16:3.2'}, finds: [second-failover Set(0)]}
 - {case: a failover of Galera, policy: *failover, set: {container.image: mariadb, container.args: [--wsrep-on]}, finds: [second-failover Set(0)]}
-- {case: a version that can lose data, policy: {from: redis@1}, finds: [engine-changed Policy(0), engine-changed Policy(0), engine-unsafe Policy(0)]}
+- {case: a version that can lose data, policy: {from: redis@1},
+   finds: [engine-changed Policy(0), engine-changed Policy(0), engine-changed Policy(0), engine-unsafe Policy(0)]}
 - {case: a guarded update with the strategy Recreate, policy: {update: {strategy: guarded}}, set: {spec.updateStrategy: {type: Recreate}},
    finds: [update-by-recreate Set(0) spec.updateStrategy]}
 - {case: all at once with the strategy Recreate, policy: {update: {strategy: recreate}}, set: {spec.updateStrategy: {type: Recreate}}}

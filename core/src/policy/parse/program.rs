@@ -89,7 +89,7 @@ impl Check<'_> {
 }
 
 /// The parts of a stored script, with the shared functions that it includes.
-fn pieces<'s>(name: &str, stored: &'s str, functions: Option<&'s SharedFunctions<'_>>) -> Result<Vec<&'s str>, Problem> {
+fn pieces<'s>(name: &str, stored: &'s str, functions: Option<&'s SharedFunctions>) -> Result<Vec<&'s str>, Problem> {
     if !stored.contains(shared::INCLUDE) {
         return Ok(vec![stored]);
     }

@@ -36,7 +36,6 @@ fn a_script_that_would_lack_something_or_be_too_large_is_refused() {
         ("hooks: {init: {script: a.sh}}", ASK, "add `sharedFunctions: true`"),
         (SHARING, "other() { :; }\n", "includes the function `ask`: define it"),
         (SHARING, &format!("{ASK}port=1\n"), "line 5 of shared-functions.sh belongs to no function"),
-        (SHARING, &ASK.repeat(2), "in line 5 of shared-functions.sh has the name of an earlier one"),
         (SHARING, "ask() {\n  #guardian:include ask\n}\n", "line 2 of shared-functions.sh includes a function"),
         (SHARING, &large, "the script `a.sh` holds 70024 bytes"),
     ] {
