@@ -23,9 +23,6 @@ use crate::ops::failure::Failure;
 use crate::ops::set::Set;
 use crate::ops::wait::Found;
 
-/// The most that the private server of a replay keeps of the log.
-const ROOM_FOR_LOG: u64 = 320 << 20;
-
 /// A restore that is checked, and has not changed anything yet.
 pub(crate) struct Replacement {
     set: Set,
@@ -78,7 +75,7 @@ impl Replacement {
         });
         let bytes = bytes.await?;
         let mut driver = Driver::new(cluster, namespace, exchange).await?;
-        let volumes = Box::pin(check(&mut driver, &set, &target, bytes.saturating_add(ROOM_FOR_LOG))).await?;
+        let volumes = Box::pin(check(&mut driver, &set, &target, bytes.saturating_add(target.recovery.room_for_log()))).await?;
         Ok(Self { set, exchange: driver.exchange, target, volumes })
     }
 

@@ -67,6 +67,15 @@ impl Stretch {
 }
 
 impl Recovery {
+    /// The most bytes that the log takes on the volume during the replay. A segment can be there twice, and the server begins two more.
+    /// Of a long log, it keeps only the end.
+    #[must_use]
+    pub fn room_for_log(&self) -> u64 {
+        const KEPT: u64 = 320 << 20;
+        let segments = self.mark.segment.saturating_sub(self.log.first) + 1;
+        (2 * segments + 2).saturating_mul(self.log.history.segment_size).min(KEPT)
+    }
+
     /// The search for the place to stop, which takes the records of [`Self::last_part`].
     #[must_use]
     pub const fn search(&self) -> Search {

@@ -130,6 +130,13 @@ run_pg_dump() {
   pg_dump --no-password --quote-all-identifiers --no-tablespaces --no-subscriptions --encoding="$encoding" --dbname="$target" "$@"
 }
 
+# Earlier policies cannot load a backup whose roles are all quoted. From version 13 to 18, only one name has become illegal for a role.
+dump_roles() {
+  has_keyword=$(query "select exists (select from pg_roles where rolname = 'system_user')")
+  if [ "${GUARDIAN_MIGRATION:-}" = true ] || [ "$has_keyword" = t ]; then set -- --quote-all-identifiers; else set --; fi
+  pg_dumpall --no-password --roles-only --database=postgres --encoding="$(query 'show server_encoding')" "$@"
+}
+
 # dump_content ID passes the output of pg_dump on, and turns its messages into a failure or into warnings.
 dump_content() {
   amendments=$(query_in "$1" "$EXTENSION_AMENDMENTS")
@@ -182,7 +189,7 @@ dump() {
   query "select '-- database ' || translate(quote_ident(datname), E'\\n\\r', '  ') $DATABASES and datname not in ('postgres', 'template1')
     and $ID = any (regexp_split_to_array('$ids', '\\s'))"
   printf '%s\n' "-- $key version $version" "$contents"
-  pg_dumpall --no-password --quote-all-identifiers --roles-only --database=postgres --encoding="$(query 'show server_encoding')"
+  dump_roles
   query "$(settings_of 0 '')"
   printf '%s\n' '-- Databases' "-- $key content"
   for id in $ids; do
