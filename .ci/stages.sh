@@ -115,7 +115,9 @@ stage volumes        150 -      'e2e/suite.sh volumes' "$harness" 'e2e/tests/*/v
 stage lost-node      130 ci     'e2e/suite.sh lost-node' e2e/tests/alone/{lost_primary,nodes}.rs "$incidents" "$postgres"
 stage disruptions    300 -      'e2e/suite.sh disruptions' "$harness" e2e/tests/alone "$incidents"
 stage tight          480 -      'e2e/suite.sh tight' "$harness" 'e2e/tests/alone/tight*' e2e/cluster/addons "$postgres" "$backups" \
-  'src/*/guard.rs' src/ops/guard core/src/admission 'src/webhook*' src/controller src/cluster manifests/base "$exchange" src/cli/migrate.rs
+  'src/*/guard.rs' src/ops/guard core/src/admission 'src/webhook*' src/controller src/cluster manifests/base
+sampled stage tight-exchanges 1080 - 'e2e/suite.sh tight-exchanges' 'e2e/tests/alone/tight*' e2e/cluster/addons "$postgres" "$exchange" \
+  src/cli/migrate.rs
 stage installation   420 -      'e2e/suite.sh installation' "$harness" e2e/tests/alone core/src/admission src/server manifests
 stage manual         180 -      'e2e/suite.sh manual' "$harness" e2e/tests/alone/pages.rs docs src/cli src/ops src/known "$redis"
 stage task-pages     180 -      'e2e/suite.sh task-pages' e2e/src/page.rs e2e/tests/cluster/task_pages.rs docs/tasks src/cli src/ops "$postgres"

@@ -24,6 +24,7 @@ rotation='test(alone_certificates_are_rotated)'
 upgrade='(test(alone_an_upgrade) and test(the_last_release))'
 chain='test(/^upgrade::/)'
 tight='test(/^tight::/)'
+tight_exchanges='test(/^tight::exchanges::/)'
 one_incident='test(/^engines::one_incident::/)'
 upgrades='test(alone_an_upgrade)'
 installation="(binary(alone) and test(/^(chart|clients|large|pinning|priority)::/) - $upgrades)"
@@ -132,7 +133,8 @@ case ${1:-} in
   # The first release beside the last one, and then the first releases with backups and with an archive.
   old-upgrades) upgrade_from "$chain" 3e0d602 --last; upgrade_from "$upgrades - $upgrade - $chain" 53dbf33 5a9bc43 ;;
   every-upgrade) upgrade_from "$chain" ;;
-  tight) e2e/cluster/databases.sh postgres postgres-basic && e2e/restic/install.sh && one_at_a_time "$tight" ;;
+  tight) e2e/cluster/databases.sh postgres && e2e/restic/install.sh && one_at_a_time "$tight - $tight_exchanges" ;;
+  tight-exchanges) e2e/cluster/databases.sh postgres postgres-basic && e2e/restic/install.sh && one_at_a_time "$tight_exchanges" ;;
   full-policies) e2e/cluster/databases.sh etcd galera kafka mongodb mysql rabbitmq zookeeper && e2e/nextest.sh "$one_incident" ;;
   engine) engine "${2:?the name of a folder in engines/}" ;;
   charts) charts "${2:?the name of a folder in engines/}" ;;

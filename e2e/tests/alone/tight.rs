@@ -21,11 +21,12 @@ use guardian_e2e::{Done, Kubectl, Namespace, Outcome, eventually, guardian, name
 use serde_json::json;
 use slow_api::SlowApi;
 
-use crate::bucket::{Bucket, with_bucket};
-use crate::jobs::{Jobs, WITHIN, patiently};
+use crate::bucket::Bucket;
+use crate::jobs::{Jobs, patiently};
 use crate::upgrade_of_backups::{SET, sql};
 use crate::{ALONE, expect};
 
+const WITHIN: Duration = Duration::from_mins(25);
 const API_DELAY: Duration = Duration::from_millis(250);
 const POD: &str = "postgres-0";
 /// Writes about 30 MB.
@@ -43,7 +44,8 @@ struct Tight<'t> {
 async fn on_a_tight_cluster(story: impl AsyncFnOnce(&Tight<'_>) -> Outcome) -> Outcome {
     let _alone = ALONE.lock().await;
     let api = SlowApi::start(API_DELAY).await?;
-    let run = with_bucket(async |bucket| {
+    let run = namespace::not_enabled_within("bucket", WITHIN, async |home| {
+        let bucket = &Bucket::start(home).await?;
         namespace::not_enabled_within("neighbour", WITHIN, async |neighbour| {
             namespace::not_enabled_within("tight", WITHIN, async |ns| {
                 let tight = Tight { ns, bucket, api: &api };

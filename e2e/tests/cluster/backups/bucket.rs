@@ -18,7 +18,7 @@ pub(crate) async fn with_bucket(body: impl AsyncFnOnce(&Bucket<'_>) -> Outcome) 
 }
 
 impl<'n> Bucket<'n> {
-    async fn start(ns: &'n Namespace) -> Outcome<Self> {
+    pub(crate) async fn start(ns: &'n Namespace) -> Outcome<Self> {
         // With a cache time of 0, rclone would use a whole processor while it is idle.
         let serve =
             format!("rclone serve s3 /tmp/s3 --addr :9000 --auth-key test,{KEY} --dir-cache-time 100ms $(cat /tmp/flags)");
