@@ -38,7 +38,28 @@ impl Driver {
         Ok(())
     }
 
-    pub(super) async fn create_placeholder(&self, name: &str) -> Result<(), Failure> {
+    /// Each attempt of Kubernetes to create a pod whose name is taken is charged to the quota. That is counted anew when a pod is
+    /// deleted, or gets a deadline. The second needs no room, but works only once for each pod.
+    pub(super) async fn recount_quota(&self) -> Result<(), Failure> {
+        let api = self.cluster.api::<Pod>(&self.namespace);
+        let name = self.pod_name("recount");
+        if self.create_placeholder(&name).await.is_ok() {
+            return unless_outdated(call("delete a placeholder", api.delete(&name, &DeleteParams::default())).await.map(drop));
+        }
+        let pods = super::pods(&self.cluster, &self.namespace).await?;
+        let is_placeholder =
+            |pod: &&Value| self.exchange.has_pod(kubernetes::name(pod)) && PodState::of(pod) == PodState::Placeholder;
+        let has_stopped = |pod: &&Value| self.exchange.has_pod(kubernetes::name(pod)) && PodView(pod).has_ended();
+        let mut idle = pods.iter().filter(|pod| is_placeholder(pod) || has_stopped(pod));
+        if let Some(pod) = idle.find(|pod| pod.pointer("/spec/activeDeadlineSeconds").is_none()) {
+            let never = Patch::Merge(json!({"spec": {"activeDeadlineSeconds": i32::MAX}}));
+            drop(call("change a stopped pod", api.patch(kubernetes::name(pod), &PatchParams::default(), &never)).await);
+            tokio::time::sleep(super::SLOWLY).await;
+        }
+        Ok(())
+    }
+
+    async fn create_placeholder(&self, name: &str) -> Result<(), Failure> {
         self.cluster.create(&self.namespace, &placeholder(&self.exchange.id, name, &self.limits)).await
     }
 

@@ -79,13 +79,10 @@ impl Driver {
             return Ok(Found::when(false));
         }
         if refusal == Some(Refusal::Quota) {
-            // Each attempt of Kubernetes to create a parked pod is charged to the quota, until the deletion of any pod has it counted again.
-            let name = self.pod_name("recount");
-            drop(self.create_placeholder(&name).await);
-            self.cluster
-                .delete(&json!({"apiVersion": "v1", "kind": "Pod", "metadata": {"namespace": self.namespace, "name": name}}))
-                .await?;
-            return Ok(Found::Pending(error.to_string()));
+            self.recount_quota().await?;
+            return Ok(Found::Pending(format!(
+                "{error}. If no pod uses that room, Kubernetes notices it within five minutes. Raising the quota ends the wait at once"
+            )));
         }
         if refusal == Some(Refusal::Exists) { Ok(Found::Done(())) } else { Err(error) }
     }
