@@ -310,7 +310,7 @@
 - {case: the oldest server that the policy supports, policy: {from: redis@4}, set: {container.image: 'redis:7.0.1'}}
 - {case: what an engine needs, policy: {from: redis@4}}
 - {case: what a first version needs is only a warning, policy: {from: redis@1}, set: {container.ports: [{containerPort: 6380}]},
-   finds: [engine-changed Policy(0), engine-changed Policy(0), engine-unsafe Policy(0), engine-needs Set(0) spec]}
+   finds: [engine-changed Policy(0), engine-changed Policy(0), engine-changed Policy(0), engine-unsafe Policy(0), engine-needs Set(0) spec]}
 - {case: data outside of the volume, policy: {from: kafka@2, with: {dataFolder: /database}}, set: {spec.podManagementPolicy: Parallel},
    finds: [engine-cannot-work Set(0) spec]}
 - {case: the folder that the configuration names, policy: &kafka {from: kafka@2, with: {dataFolder: /data/logs}},
