@@ -1,6 +1,7 @@
 //! What the `fence` hook of an example proves: that a lost member cannot write. The tests of lost nodes show what follows from that.
 
-use guardian_e2e::{Outcome, example, namespace};
+use guardian_core::policy::{self, Program};
+use guardian_e2e::{Failure, Outcome, example, namespace};
 use k8s_openapi::api::core::v1::{ConfigMap, Pod};
 
 #[tokio::test]
@@ -11,23 +12,15 @@ async fn galera_says_that_a_member_can_write_and_that_nobody_else_can() -> Outco
         }
         ns.kubectl.run(&["scale", "statefulset", "galera", "--replicas=2"]).await?.ok()?;
         ns.settled("galera").await?;
-        let policy = ns.api::<ConfigMap>().get("galera-policy").await?.data.unwrap_or_default();
+        let data = ns.api::<ConfigMap>().get("galera-policy").await?.data.unwrap_or_default();
+        let hook = policy::parse("galera-policy", &data).ok().and_then(|policy| policy.hooks.fence);
+        let Some(Program::Script { text: script, .. }) = hook.map(|hook| hook.program) else {
+            return Err(Failure::Unexpected("the policy has no script for `fence`".to_owned()));
+        };
         let member = ns.api::<Pod>().get("galera-1").await?.status.and_then(|status| status.pod_ip).unwrap_or_default();
         let fence = async |ip: &str| {
             let address = format!("GUARDIAN_NEW_IP={ip}");
-            let all = [
-                "exec",
-                "galera-0",
-                "-c",
-                "galera",
-                "--",
-                "env",
-                &address,
-                "GUARDIAN_ABOUT=galera-1",
-                "sh",
-                "-c",
-                &policy["fence.sh"],
-            ];
+            let all = ["exec", "galera-0", "-c", "galera", "--", "env", &address, "GUARDIAN_ABOUT=galera-1", "sh", "-c", &script];
             ns.kubectl.run(&all).await
         };
         let refused = fence(&member).await?;
