@@ -16,7 +16,7 @@ commands="($(modules cli pages run snapshots) or test(charts::a_))"
 metrics=$(modules agents clients metrics prometheus rules)
 # A new module of tests belongs to this suite.
 lifecycle="(binary(cluster) - $(modules argo backups charts connections data drills engines first_steps groups inspection lost_data migrations point_in_time stand_ins strategies task_pages volumes) - $admission - $commands - $metrics)"
-# The same stories run with server-side apply. Only that of the first commit, which is about drift, always runs with both kinds.
+# The suite argo runs these tests with server-side apply. Only the test of the first commit, which is about drift, always runs with both kinds.
 argo_twins='test(/^argo::(protection|updates)::.*::client_side/)'
 volumes='test(/^volumes::/)'
 lost_node='test(lost_primary::)'

@@ -142,7 +142,7 @@ impl DataMount {
         path_within(path, &self.sub_path).filter(|_| self.claim == claim)
     }
 
-    /// The same folder with the path at which a running container can write to it, if it can.
+    /// Returns this mount with the path at which a running container can write to it, if that container can.
     pub fn as_seen_by(&self, pod: PodView<'_>, container: &str) -> Option<Self> {
         let (volume, _) = pod.spec().claims().find(|(_, claim)| *claim == self.claim).filter(|_| pod.runs(container))?;
         let mut mounts = pod.spec().container(container).mounts().filter(|mount| mount.volume == volume && !mount.is_read_only);
