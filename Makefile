@@ -6,7 +6,7 @@ export PATH := $(cache)/tools/bin:$(PATH)
 
 include e2e/cluster.mk
 
-.PHONY: help build listings unpack pack fetch fmt lint check stages due scripts dumps histories unit kubectl-tables browser monitoring properties model mutants fuzz fuzz-short rotation upgrade test test-inside test-outside test-all test-vm test-long engines e2e release release-test release-arm64-test publish publish-test demo demo-down tools bench bench-build bench-create bench-stop bench-policies bench-update bench-failover bench-switchover bench-collect bench-dump bench-point-in-time bench-quiet-week bench-backup-load bench-migration bench-fleet bench-instructions bench-instructions-update
+.PHONY: help build listings unpack pack fetch fmt lint check stages due scripts dumps histories unit kubectl-tables browser monitoring properties model mutants fuzz fuzz-short rotation upgrade test test-inside test-outside test-all test-vm test-long engines e2e release release-test release-arm64-test publish publish-test demo demo-down tools bench bench-build bench-create bench-stop bench-policies bench-update bench-failover bench-switchover bench-idle-cost bench-collect bench-dump bench-point-in-time bench-quiet-week bench-backup-load bench-migration bench-fleet bench-instructions bench-instructions-update
 
 help: ## This list
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  make %-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -172,6 +172,9 @@ bench-switchover: build ## The pause when a primary is evicted, phase by phase, 
 
 bench-policies: build ## Drill each built-in policy with and without the guardian, on the cluster of KUBECONFIG: make bench-policies EXAMPLES="postgres etcd"
 	@GUARDIAN=$(bin)/debug/guardian benches/policies.sh $(EXAMPLES)
+
+bench-idle-cost: build ## The CPU that the checks add to idle databases, beside exporters and Patroni, on our own cluster with make databases-load
+	@GUARDIAN=$(bin)/debug/guardian benches/idle-cost.sh $(EXAMPLES)
 
 bench-collect: build ## What it costs to ask pods for their role, on our own cluster
 	@benches/collect.sh $(COLLECT)

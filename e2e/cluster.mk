@@ -22,7 +22,7 @@ cluster-test: ## Test the scripts of the test cluster, on other clusters
 # On arm64, the C library calls functions of libgcc, which a program without Rust's `std` does not link by itself.
 libgcc.aarch64-unknown-linux-gnu := -C link-arg=-Wl,--start-group,-l:libgcc.a,-l:libc.a,--end-group
 
-# The runner ends at a panic, so it needs no index for unwinding, which would take 15 kB of its 1 MiB.
+# The runner ends at a panic, so it needs no index for unwinding, which would take 15 kB of its 1.1 MB.
 # PROFILE=dev builds the guardian faster, but it runs slower. GUARDIAN=FILE uses an existing binary. IMAGE is the name of the image, and FLAGS are
 # further flags for the compiler. For another architecture, release/cross.sh sets the variables.
 image: profile = $(or $(PROFILE),release)

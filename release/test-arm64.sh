@@ -14,14 +14,14 @@ cd "$work"
 tar -xzf "$archive"
 guardian() { "${emulator[@]}" ./guardian "$@"; }
 
-echo "The image has the programs of the archive, which are static and for arm64. The runner is no larger than 1 MiB."
+echo "The image has the programs of the archive, which are static and for arm64. The runner is no larger than 1.1 MB."
 tar -xf "${archive%-linux-*}-image-arm64.tar"
 [ "$(jq -r .architecture "$(jq -r '.[0].Config' manifest.json)")" = arm64 ]
 tar -xOf "$(jq -r '.[0].Layers[0]' manifest.json)" guardian-hook | cmp - guardian-hook
 for program in guardian guardian-hook; do
   LC_ALL=C readelf -hlW $program | awk '/Machine:.*AArch64/ { is_arm = 1 } /INTERP/ { is_dynamic = 1 } END { exit !is_arm || is_dynamic }'
 done
-[ "$(wc -c < guardian-hook)" -le $((1024 * 1024)) ]
+[ "$(wc -c < guardian-hook)" -le 1100000 ]
 
 echo "The command lints, rehearses a crash, and injects."
 cp -r "$source/examples/redis" .

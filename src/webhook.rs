@@ -16,7 +16,7 @@ pub mod paths;
 pub mod store;
 
 use std::sync::Arc;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use guardian_core::admission::{self, ClusterFacts, Reason, Review, Settings, Verdict};
 use guardian_core::policy::Approval;
@@ -37,6 +37,9 @@ use store::{POLICY_REVIEW_LIMIT, REVIEW_LIMIT, Store};
 /// Larger reviews are handled one at a time, because the parsed tree of a template and its copy can take up to 48 MiB each: 120 MiB with 16 bytes for each
 /// value of the JSON. Three other threads take 5 MiB each, and the server 56 MiB, so 191 MiB of the 256 MiB of the pod. The rest is for policies.
 const LARGE: usize = 64 << 10;
+
+/// The time between the limit of a review and the timeout of the API server.
+const MARGIN: Duration = Duration::from_millis(500);
 
 /// The handler for admission reviews.
 pub struct Webhook {
@@ -144,12 +147,28 @@ impl Webhook {
         Verdict { policy: verdict.policy, ..denied }
     }
 
-    fn record(&self, review: &Review<'_>, verdict: &Verdict, now: Timestamp, started: Instant) {
+    fn record(&self, review: &Review<'_>, verdict: &Verdict, now: Timestamp, started: Instant, is_late: bool) {
         let took = started.elapsed();
         let decision = audit::decision(&verdict.decision);
         self.requests.with_label_values(&[decision, &format!("{:?}", verdict.reason)]).inc();
         self.seconds.with_label_values(&[decision]).observe(took.as_secs_f64());
-        self.audit.record(review, verdict, now, took);
+        self.audit.record(review, verdict, now, took, is_late);
+    }
+}
+
+/// Records a review that is dropped without an answer, because the API server has given up and closed the connection.
+struct Pending<'a> {
+    webhook: &'a Webhook,
+    call: &'a Call<'a>,
+    started: Instant,
+    is_answered: bool,
+}
+
+impl Drop for Pending<'_> {
+    fn drop(&mut self) {
+        if !self.is_answered {
+            self.webhook.record(self.call.review, &Verdict::untouched(Reason::TooLate), self.call.now, self.started, true);
+        }
     }
 }
 
@@ -185,9 +204,15 @@ impl Handler for Webhook {
             now: (self.clock)(),
             deadline: time::Instant::now() + limit,
         };
+        let mut pending = Pending { webhook: self, call: &call, started, is_answered: false };
         let verdict = self.decide(&call).await;
         let verdict = self.denials.or_last(&review, self.keep(&call, verdict).await);
-        self.record(&review, &verdict, call.now, started);
+        if matches!(verdict.decision, admission::Decision::Denied { .. }) {
+            // The request may have waited in the socket for too long. The server then sees the closed connection, and drops this review.
+            tokio::task::yield_now().await;
+        }
+        pending.is_answered = true;
+        self.record(&review, &verdict, call.now, started, started.elapsed() >= limit + MARGIN);
         Answer::ok(verdict.to_response(&review.uid))
     }
 }

@@ -8,8 +8,10 @@
 //     exec at the kubelet, seen_to_exec that from when the controller saw it to when it sent the exec.
 //   - fleet/storm: containers of all namespaces but one end together. How many hooks ran at the same time, and how many failures are in the ledgers.
 //   - fleet/aside: meanwhile, restarts one after the other in the remaining namespace.
+//   - fleet/busy, with -api-delay, in place of the others: the guardian has only the CPU that it requests. A drill of a real Redis, the time until
+//     a controller leads after the API server was away, and the restarts of the guardian's pods.
 //
-// Exactly one controller may run, on this machine: kubectl -n stateful-guardian scale deployment guardian-controller --replicas 1
+// Without -api-delay, exactly one controller may run, on this machine: kubectl -n stateful-guardian scale deployment guardian-controller --replicas 1
 package main
 
 import (
@@ -40,6 +42,8 @@ type options struct {
 	storm       int
 	stormWithin time.Duration
 	hook        time.Duration
+	apiDelay    time.Duration
+	apiAway     time.Duration
 }
 
 func main() {
@@ -57,6 +61,8 @@ func main() {
 	flag.IntVar(&o.storm, "storm", 2000, "containers of the other namespaces than the last that end together")
 	flag.DurationVar(&o.stormWithin, "storm-within", 5*time.Second, "within which time they end")
 	flag.DurationVar(&o.hook, "hook", 100*time.Millisecond, "how long a hook takes")
+	flag.DurationVar(&o.apiDelay, "api-delay", 0, "delay of each answer of the API server to the guardian; the pods then also report a role")
+	flag.DurationVar(&o.apiAway, "api-away", 10*time.Minute, "with -api-delay, how long the API server is silent")
 	flag.Parse()
 	if o.address == "" || o.namespaces < 2 || o.sets < o.namespaces {
 		log.Fatal("fleet: -address is needed, two namespaces at least, and a set for each: see -help")
@@ -90,6 +96,9 @@ func (f *fleet) run(ctx context.Context) error {
 	}
 	if err := f.settled(ctx); err != nil {
 		return err
+	}
+	if f.apiDelay > 0 {
+		return f.measureBusy(ctx)
 	}
 	controller, err := findController()
 	if err != nil {

@@ -42,6 +42,9 @@ func (f *fleet) policy() string {
 	var text strings.Builder
 	text.WriteString("apiVersion: stateful-guardian.io/v1alpha1\nkind: GuardianPolicy\nselector: {matchLabels: {app: db}}\n")
 	text.WriteString("hooks:\n  rejoin: {command: [rejoin], timeout: 30s}\n")
+	if f.apiDelay > 0 {
+		text.WriteString("role: {command: [role]}\n")
+	}
 	for n := range f.metrics {
 		if n == 0 {
 			text.WriteString("metrics:\n")

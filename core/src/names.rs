@@ -23,6 +23,8 @@ pub const GUARDED: &str = "stateful-guardian.io/guarded";
 pub const ROLE: &str = "stateful-guardian.io/role";
 /// Pod label, part of the template if the policy has `traffic`: `"true"` if its Services may send traffic to the pod.
 pub const SERVING: &str = "stateful-guardian.io/serving";
+/// Pod label: a guarded update replaces this pod, so the API server denies the StatefulSet controller its deletion while it is ready.
+pub const AWAITS_UPDATE: &str = "stateful-guardian.io/awaits-update";
 /// Service annotation: the entries of its selector that chose one pod, before [`ROLE`] took their place.
 pub const PINNED: &str = "stateful-guardian.io/pinned";
 /// Service annotation: the role that it usually selects, while it selects the new primary by name after a switchover.

@@ -5,6 +5,7 @@
 pub mod adopt;
 pub mod emptied;
 pub mod first_restart;
+pub mod outage;
 pub mod password;
 pub mod replace;
 pub mod shutdown;

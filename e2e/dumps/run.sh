@@ -44,6 +44,7 @@ if [ -z "${DUMP_TEST_DIRECTORY:-}" ]; then
 fi
 
 . "$here/pods.sh"
+. "$here/monitors.sh"
 # shellcheck source=/dev/null
 . "$here/$1.sh"
 cd "$DUMP_TEST_DIRECTORY"

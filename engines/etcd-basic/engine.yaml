@@ -29,6 +29,7 @@ manifest:
   - scripts/caught-up.sh
   - scripts/move-leader.sh
   - scripts/writes.sh
+  - scripts/monitor.sh
   - scripts/quota.sh
   - scripts/preflight.sh
   - scripts/backup.sh
@@ -44,6 +45,9 @@ versions:
   released: 27141f47d15c4f674d3499a4cc062cc109dac135215051ba4d2b5fb9e07e624e
   corrects: each warning and error of the preflight task names its rule, so that a scan tells risks from what was not checked
   worksBeside: [1, 2]
+- revision: "0000000000000000"
+  corrects: its checks take less CPU
+  worksBeside: [1, 2, 3]
 with:
   clientCertificate: {variable: ETCDCTL_CERT, is: File, found: true, example: /etc/tls/client.crt}
   clientKey: {variable: ETCDCTL_KEY, is: File, found: true, example: /etc/tls/client.key}

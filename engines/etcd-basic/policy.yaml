@@ -12,6 +12,7 @@ hooks:
   rejoin: {script: caught-up.sh, timeout: 10m, retries: 5, firstStart: true}
   switchover: {script: move-leader.sh, target: "role:leader", timeout: 30s, retries: 3, backoff: 2s}
 writes: {script: writes.sh, every: 10s, timeout: 8s}
+monitor: {script: monitor.sh}
 metrics:
 - name: etcd_quota_used_ratio
   type: gauge
@@ -29,3 +30,4 @@ drill:
   list: {script: drill.sh}
   members: {script: drill.sh}
   fill: {script: drill.sh}
+sharedFunctions: true

@@ -19,6 +19,7 @@ manifest:
   - ../mysql-basic/scripts/check-data.sh
   - scripts/synced.sh
   - scripts/writes.sh
+  - scripts/monitor.sh
   - scripts/metric.sh
   - scripts/preflight.sh
   - ../mysql-basic/scripts/backup-dump.sh
@@ -39,7 +40,7 @@ versions:
   corrects: each warning and error of the preflight task names its rule, so that a scan tells risks from what was not checked
   worksBeside: [1, 2]
 - revision: ea49b0e6e3343ca3
-  corrects: its scripts leave more of the size limits to your own
+  corrects: its checks take little CPU, and its scripts leave more of the size limits to your own
   worksBeside: [1, 2, 3]
 stages:
   charts: {seconds: 180, sampled: true}

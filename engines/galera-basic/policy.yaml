@@ -20,6 +20,7 @@ tasks:
   verify: {script: backup-verify.sh, target: any, timeout: 12h}
   inventory: {script: backup-inventory.sh, target: any, timeout: 10m}
   preflight: {script: preflight.sh}
+monitor: {script: monitor.sh}
 metrics:
 - name: galera_cluster_size
   type: gauge

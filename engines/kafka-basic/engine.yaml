@@ -27,6 +27,7 @@ manifest:
   - scripts/role.sh
   - scripts/in-sync.sh
   - scripts/writes.sh
+  - scripts/monitor.sh
   - scripts/under-replicated.sh
   - scripts/preflight.sh
   - scripts/drill.sh
@@ -37,6 +38,9 @@ versions:
   released: 96ca856cff8f4c665e0cd36de0dd70363d87a4eae0ec1087524707115faeabec
   corrects: each warning and error of the preflight task names its rule, so that a scan tells risks from what was not checked
   worksBeside: [1]
+- revision: "0000000000000000"
+  corrects: its checks take less CPU
+  worksBeside: [1, 2]
 with:
   clientCertificate: {variable: CLIENT_CERTIFICATE_FILE, is: File, found: true, example: /etc/tls/client.crt}
   clientKey: {variable: CLIENT_KEY_FILE, is: File, found: true, example: /etc/tls/client.key}

@@ -13,6 +13,7 @@ hooks:
   # Brokers of another StatefulSet may be restarting, too.
   beforeUpdate: {script: in-sync.sh, timeout: 1h}
 writes: {script: writes.sh, every: 15s, timeout: 12s}
+monitor: {script: monitor.sh}
 metrics:
 - name: kafka_under_replicated_partitions
   type: gauge
@@ -25,3 +26,4 @@ drill:
   write: {script: drill.sh}
   list: {script: drill.sh}
   members: {script: drill.sh}
+sharedFunctions: true

@@ -41,6 +41,7 @@ manifest:
   - scripts/caught-up.sh
   - scripts/step-down.sh
   - scripts/writes.sh
+  - scripts/monitor.sh
   - scripts/lag.sh
   - scripts/inspect.sh
   - scripts/store-password.sh
@@ -62,7 +63,7 @@ versions:
   corrects: reports a database that was created anew, rejected passwords, and the releases that the compatibility version rules out; has the task store-password, and a metric for the expiry of the certificate
   worksBeside: [1, 2]
 - revision: 65c1b8108c06d08e
-  corrects: its scripts leave more of the size limits to your own
+  corrects: its checks take little CPU, and its scripts leave more of the size limits to your own
   worksBeside: [1, 2, 3]
 with:
   clientCertificate: {variable: CLIENT_CERTIFICATE_FILE, is: File, found: true, example: /etc/tls/client.pem}

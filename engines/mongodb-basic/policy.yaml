@@ -18,6 +18,7 @@ hooks:
   rejoin: {script: caught-up.sh, timeout: 1h, retries: 12, firstStart: true}
   switchover: {script: step-down.sh, target: "role:primary", timeout: 60s, retries: 2}
 writes: {script: writes.sh, every: 5s, timeout: 4s}
+monitor: {script: monitor.sh}
 metrics:
 - name: mongodb_replication_lag_seconds
   type: gauge

@@ -71,6 +71,7 @@ manifest:
   - scripts/check-data.sh
   - scripts/role.sh
   - scripts/writes.sh
+  - scripts/monitor.sh
   - scripts/caught-up.sh
   - scripts/metric.sh
   - scripts/identity.sh
@@ -96,7 +97,7 @@ versions:
   corrects: reports a database that was created anew, rejected passwords, accounts that an upgrade would lock out and a skipped mariadb-upgrade; reloads a renewed certificate; has the task store-password
   worksBeside: [1, 2]
 - revision: 54f6d2983011ce1a
-  corrects: a migration also compares large rows, and works with MySQL 9.6
+  corrects: its checks take little CPU, a migration also compares large rows, and works with MySQL 9.6
   worksBeside: [1, 2, 3]
 stages:
   charts: {seconds: 240}

@@ -26,6 +26,7 @@ tasks:
   preflight: {script: preflight.sh}
   store-password: {script: store-password.sh, target: "role:primary", timeout: 2m}
   reload-certificate: {script: certificate.sh, timeout: 1m, retries: 2}
+monitor: {script: monitor.sh}
 metrics:
 - name: mysql_follows
   type: gauge

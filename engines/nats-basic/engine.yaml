@@ -21,6 +21,7 @@ manifest:
   scripts:
   - scripts/role.sh
   - scripts/writes.sh
+  - scripts/monitor.sh
   - scripts/rejoin.sh
   - scripts/metrics.sh
   - scripts/preflight.sh
@@ -32,6 +33,9 @@ versions:
   released: 3d8ad5a0f4a464b80cd62a9984f703b69ac41aa9397d34d5eb1e830e31532b06
   corrects: each warning and error of the preflight task names its rule, so that a scan tells risks from what was not checked
   worksBeside: [1]
+- revision: "0000000000000000"
+  corrects: its checks take less CPU
+  worksBeside: [1, 2]
 with:
   monitorPort: {variable: HOOK_MONITOR_PORT, is: Port, example: "8222", found: true}
 stages:

@@ -24,6 +24,7 @@ hooks:
     backoff: 2s
 tasks:
   preflight: {script: preflight.sh}
+monitor: {script: monitor.sh}
 metrics:
 - name: nats_connections
   type: gauge
@@ -43,3 +44,4 @@ metrics:
 drill:
   write: {script: drill.sh}
   list: {script: drill.sh}
+sharedFunctions: true

@@ -35,6 +35,9 @@ versions:
   released: c118aebf64d21ace47a92d150b0c9340355100769c7c1b189cdb8a6d52be25a8
   corrects: each warning and error of the preflight task names its rule, so that a scan tells risks from what was not checked
   worksBeside: [1]
+- revision: "0000000000000000"
+  corrects: its checks take less CPU
+  worksBeside: [1, 2]
 with:
   port: {variable: HOOK_PORT, is: Port, example: "8200", found: true}
   tokenFile: {variable: HOOK_TOKEN_FILE, is: File, example: /etc/vault-token/token, found: true}

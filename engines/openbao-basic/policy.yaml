@@ -42,3 +42,4 @@ metrics:
 drill:
   write: {script: drill.sh}
   list: {script: drill.sh}
+sharedFunctions: true

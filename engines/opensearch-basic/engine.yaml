@@ -38,6 +38,7 @@ manifest:
   - scripts/leave.sh
   - scripts/after-leave.sh
   - scripts/writes.sh
+  - scripts/monitor.sh
   - scripts/identity.sh
   - scripts/metrics.sh
   - scripts/preflight.sh
@@ -49,6 +50,9 @@ versions:
   released: 96e7c9cfac2a52ac859c92c82861a9e6a0bd799095f6dd40a370267a6948600c
   corrects: each warning and error of the preflight task names its rule, so that a scan tells risks from what was not checked
   worksBeside: [1]
+- revision: "0000000000000000"
+  corrects: its checks take less CPU
+  worksBeside: [1, 2]
 with:
   port: {variable: HOOK_PORT, is: Port, example: "9200", found: true}
   user: {variable: HOOK_USER, is: Name, example: admin, found: true}

@@ -19,6 +19,7 @@ hooks:
   afterLeave: {script: after-leave.sh, idempotent: true, timeout: 2m}
 tasks:
   preflight: {script: preflight.sh}
+monitor: {script: monitor.sh}
 metrics:
 - name: opensearch_unassigned_shards
   type: gauge
@@ -34,3 +35,4 @@ drill:
   write: {script: drill.sh}
   list: {script: drill.sh}
   members: {script: drill.sh}
+sharedFunctions: true

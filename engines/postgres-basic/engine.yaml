@@ -57,6 +57,7 @@ manifest:
   - scripts/check-data.sh
   - scripts/role.sh
   - scripts/writes.sh
+  - scripts/monitor.sh
   - scripts/identity.sh
   - scripts/caught-up.sh
   - scripts/metric.sh
@@ -83,7 +84,7 @@ versions:
   corrects: rejected passwords and changed collations are reported and can be repaired, and a renewed certificate is served without a restart
   worksBeside: [1, 2]
 - revision: 9d60c20feded9ba2
-  corrects: dumps load into newer versions whatever their names are, and name a table that only an extension would restore
+  corrects: its checks take little CPU, dumps load into newer versions whatever their names are, and name a table that only an extension would restore
   worksBeside: [1, 2, 3]
 stages:
   charts: {seconds: 180}

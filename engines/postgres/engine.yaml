@@ -12,6 +12,7 @@ manifest:
   scripts:
   - scripts/role.sh
   - scripts/writes.sh
+  - scripts/monitor.sh
   - ../postgres-basic/scripts/identity.sh
   - scripts/follow.sh
   - scripts/position.sh
@@ -51,7 +52,7 @@ versions:
   corrects: rejected passwords and changed collations are reported and can be repaired, and a renewed certificate is served without a restart
   worksBeside: [1, 2, 3]
 - revision: 6c08ece10a961652
-  corrects: dumps load into newer versions whatever their names are, and name a table that only an extension would restore
+  corrects: its checks take little CPU, dumps load into newer versions whatever their names are, and name a table that only an extension would restore
   worksBeside: [1, 2, 3, 4]
 with:
   primaryService: {variable: PRIMARY_SERVICE, is: Service, role: primary, example: postgres-primary}

@@ -67,6 +67,7 @@ tasks:
   store-password: {script: store-password.sh, target: "role:primary", timeout: 2m}
   reindex-collations: {script: reindex-collations.sh, target: "role:primary", timeout: 24h}
   reload-certificate: {script: certificate.sh, timeout: 1m, retries: 2}
+monitor: {script: monitor.sh}
 metrics:
 - name: postgres_follows
   type: gauge

@@ -60,6 +60,7 @@ manifest:
   scripts:
   - scripts/role.sh
   - scripts/writes.sh
+  - scripts/monitor.sh
   - scripts/rejoin.sh
   - scripts/cluster-failover.sh
   - scripts/metrics.sh
@@ -82,7 +83,7 @@ versions:
   corrects: a start without the data and a rejected password are reported, an update with a new password finishes, and a renewed certificate is served without a restart
   worksBeside: [1, 2]
 - revision: 31e8d8f3c702e063
-  corrects: its scripts leave more of the size limits to your own
+  corrects: its checks take little CPU, and its scripts leave more of the size limits to your own
   worksBeside: [1, 2, 3]
 with:
   port: {variable: HOOK_PORT, is: Port, example: "6379", found: true}

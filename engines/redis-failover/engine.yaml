@@ -12,6 +12,7 @@ manifest:
   scripts:
   - ../redis/scripts/role.sh
   - ../redis/scripts/writes.sh
+  - scripts/monitor.sh
   - scripts/bootstrap.sh
   - ../redis/scripts/follow.sh
   - scripts/new-volume.sh
@@ -42,7 +43,7 @@ versions:
   corrects: a start without the data and a rejected password are reported, a renewed certificate is served without a restart, and bootstrap and preStop wait for a background save
   worksBeside: [1, 2, 3]
 - revision: 7c4eb4547a6dfff4
-  corrects: its scripts leave more of the size limits to your own
+  corrects: its checks take little CPU, and its scripts leave more of the size limits to your own
   worksBeside: [1, 2, 3, 4]
 findsUnreadyPodsSince: 2
 with:

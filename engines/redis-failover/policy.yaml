@@ -76,6 +76,7 @@ tasks:
   inventory: {script: backup-inventory.sh, target: "role:primary", timeout: 10m}
   preflight: {script: inspect.sh}
   reload-certificate: {script: inspect.sh, timeout: 1m, retries: 2}
+monitor: {script: monitor.sh}
 metrics:
 - name: tls_certificate_expiry_timestamp_seconds
   type: gauge

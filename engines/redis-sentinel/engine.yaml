@@ -10,6 +10,7 @@ manifest:
   scripts:
   - scripts/role.sh
   - ../redis-basic/scripts/writes.sh
+  - scripts/monitor.sh
   - scripts/rejoin.sh
   - scripts/switchover.sh
   - ../redis-basic/scripts/metrics.sh
@@ -32,7 +33,7 @@ versions:
   corrects: a start without the data and a rejected password are reported, and a renewed certificate is served without a restart
   worksBeside: [1, 2]
 - revision: 3825af0732f2a5a4
-  corrects: its scripts leave more of the size limits to your own
+  corrects: its checks take little CPU, and its scripts leave more of the size limits to your own
   worksBeside: [1, 2, 3]
 with:
   port: {variable: HOOK_PORT, is: Port, example: "6379", found: true}

@@ -41,6 +41,7 @@ tasks:
   inventory: {script: backup-inventory.sh, target: "role:primary", timeout: 10m}
   preflight: {script: preflight.sh}
   reload-certificate: {script: inspect.sh, timeout: 1m, retries: 2}
+monitor: {script: monitor.sh}
 metrics:
 - name: redis_connected_clients
   type: gauge

@@ -22,6 +22,7 @@ manifest:
   - scripts/role.sh
   - scripts/caught-up.sh
   - scripts/writes.sh
+  - scripts/monitor.sh
   - scripts/metrics.sh
   - scripts/preflight.sh
   - scripts/drill.sh
@@ -32,6 +33,9 @@ versions:
   released: ff951f04e82055c484fc4841482695fbc8c3717a023aa93a5e05aac5295a78b1
   corrects: each warning and error of the preflight task names its rule, so that a scan tells risks from what was not checked
   worksBeside: [1]
+- revision: "0000000000000000"
+  corrects: its checks take less CPU
+  worksBeside: [1, 2]
 with:
   clientCertificate: {variable: CLIENT_CERTIFICATE_FILE, is: File, found: true, example: /etc/tls/client.crt}
   clientKey: {variable: CLIENT_KEY_FILE, is: File, found: true, example: /etc/tls/client.key}

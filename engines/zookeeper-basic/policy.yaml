@@ -12,6 +12,7 @@ update: {strategy: guarded, last: "role:leader"}
 hooks:
   rejoin: {script: caught-up.sh, timeout: 10m, retries: 5, firstStart: true}
 writes: {script: writes.sh, every: 10s, timeout: 8s}
+monitor: {script: monitor.sh}
 metrics:
 - name: zookeeper_serves
   type: gauge
@@ -29,3 +30,4 @@ drill:
   list: {script: drill.sh}
   members: {script: drill.sh}
   fill: {script: drill.sh}
+sharedFunctions: true

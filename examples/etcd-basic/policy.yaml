@@ -10,7 +10,9 @@ data:
   policy.yaml: |
     apiVersion: stateful-guardian.io/v1alpha1
     kind: GuardianPolicy
-    from: etcd-basic@3
+    from: etcd-basic@4
     selector:
       matchLabels:
         app: etcd
+    # The image of etcd has no shell.
+    inject: {shell: "busybox:1.35"}

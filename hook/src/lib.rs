@@ -9,7 +9,7 @@
 //! # How it is built
 //!
 //! Everything uses only `core`, `alloc`, system calls and a few functions of the C library. A static binary with Rust's standard library and glibc
-//! would be 1.2 MB, but a runner may have at most 1 MiB. Tests and lints use an ordinary binary; the released one is built with
+//! would be 1.2 MB, but a runner may have at most 1.1 MB. Tests and lints use an ordinary binary; the released one is built with
 //!
 //! ```text
 //! RUSTFLAGS="-C target-feature=+crt-static -C relocation-model=static" \

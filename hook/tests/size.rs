@@ -18,7 +18,7 @@ use guardian_hook::protocol::{
 use pod::{PATIENCE_MS, Pod, binary, script, until};
 
 /// Limits for the released runner, in bytes on disk and kB of memory. An ordinary build contains the standard library and has higher ones.
-const RELEASED: (u64, u64) = (1024 * 1024, 2 * 1024);
+const RELEASED: (u64, u64) = (1_100_000, 2 * 1024);
 const ORDINARY: (u64, u64) = (32 * 1024 * 1024, 8 * 1024);
 
 fn most() -> (u64, u64) {

@@ -72,15 +72,19 @@ spec:
         ports:
         - name: probe
           containerPort: 8080
+        # On a busy node, an answer can take seconds, and a restart would only make that worse.
         livenessProbe:
           httpGet:
             path: /healthz
             port: probe
+          timeoutSeconds: 10
+          failureThreshold: 6
         readinessProbe:
           httpGet:
             path: /readyz
             port: probe
           periodSeconds: 1
+          timeoutSeconds: 10
         resources:
           requests:
             cpu: 100m

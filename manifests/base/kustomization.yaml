@@ -14,6 +14,7 @@ resources:
 - controller.yaml
 - controller-rights.yaml
 - ledgers.yaml
+- updates.yaml
 transformers:
 # kustomize takes this kind for one that belongs to a namespace, unless it is very new. What may be missing is added before it is removed.
 - |-

@@ -63,6 +63,7 @@ webhooks:
       values: [kube-system, kube-node-lease, stateful-guardian]
 # Keeps the guardian's labels in the selector of a Service. The webhook is called only for writes that would remove the label of serving pods,
 # or that change a selector which was moved from a pod to a role. If it is down, the controller restores the label a moment later.
+# It is also called when the controller changes a selector, which then keeps its field managers.
 - name: services.stateful-guardian.io
   admissionReviewVersions: [v1]
   clientConfig:
@@ -81,7 +82,8 @@ webhooks:
       has(oldObject.spec.selector) && has(object.spec.selector) && (
       'stateful-guardian.io/serving' in oldObject.spec.selector && !('stateful-guardian.io/serving' in object.spec.selector)
       || has(oldObject.metadata.annotations) && 'stateful-guardian.io/pinned' in oldObject.metadata.annotations
-      && object.spec.selector != oldObject.spec.selector)
+      && object.spec.selector != oldObject.spec.selector
+      || request.userInfo.username.endsWith(':guardian-controller') && object.spec.selector != oldObject.spec.selector)
   failurePolicy: Ignore
   timeoutSeconds: 2
   matchPolicy: Equivalent
@@ -230,7 +232,7 @@ webhooks:
       operator: NotIn
       values: [kube-system, kube-node-lease, stateful-guardian]
 # Updates pods in the order of their roles instead of their ordinals, if the policy says so. The webhook is called only when the StatefulSet controller
-# deletes a guarded pod; if it is down, the StatefulSet is updated as usual.
+# deletes a guarded pod; once the controller has labelled the pod, the admission policy guardian-updates denies that before.
 - name: updates.stateful-guardian.io
   admissionReviewVersions: [v1]
   clientConfig:

@@ -67,7 +67,7 @@ const REASONS: &str = "\
     PolicyUnreadable, NotAPolicy, NothingToGuard, BelowMinReplicas, FirstOrdinalChanged, ScaleInByMany, MembersLeave, ShutsDown, DeletionDenied, \
     DataCannotFollow, EmptySuccessor, StopsAllPods, \
     Held, Exempt, UnknownSet, SwitchChanged, NotGuarded, NotReady, WithoutRole, OnlyReplica, UnknownPod, MembersRejoin, HandingOver, \
-    HandOverExpired, HandOverUnknown, GuardedUpdate, ControllerAway, VolumeSized";
+    HandOverExpired, HandOverUnknown, GuardedUpdate, ControllerAway, VolumeSized, TooLate";
 
 /// Start of the period.
 #[derive(Clone, Copy, Debug)]
@@ -184,6 +184,9 @@ fn row(entry: &Entry) -> String {
     let namespace = if f.namespace.is_empty() { String::new() } else { format!("{}/", f.namespace) };
     let object = format!("{kind}{subresource} {namespace}{}", f.name);
     let mut said: Vec<String> = f.message.iter().chain(&f.warnings).cloned().collect();
+    if f.late {
+        said.insert(0, "TOO LATE: the API server has gone on without this answer".to_owned());
+    }
     if !f.changes.is_empty() {
         said.push(format!("changed {}", f.changes.join(", ")));
     }

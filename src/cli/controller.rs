@@ -7,7 +7,7 @@ use crate::ops::process::controller;
 
 /// Run the controller: watch guarded pods, run hooks, record what was done
 ///
-/// With several replicas, only the leader acts, which is the one that holds the Lease. A controller that loses the Lease exits.
+/// With several replicas, only the leader acts, which is the one that holds the Lease. A controller that loses the Lease stands by again.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Example, outside a pod:\n  guardian controller --identity \"$HOSTNAME\"")]
 pub(super) struct Args {

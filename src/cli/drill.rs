@@ -118,7 +118,7 @@ pub(super) fn run(args: &Args, connection: &Connection) -> Result<u8, Failure> {
     let original = Original::read(&args.manifests.files, &args.manifests.policy, args.set.as_deref(), args.namespace.as_deref())?;
     let drill = args.drill();
     drill.check(&original)?;
-    connection.run(async |cluster| {
+    connection.run_with_controller(async |cluster| {
         let Ended { report, interrupted } = drill.run(cluster, original, report::progress).await?;
         if !report.rows.is_empty() {
             args.output.print(|out| report::text(out, &report), || report::document(&report))?;

@@ -89,7 +89,7 @@ impl Args {
 
 pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
     let Args { action, flags, kind } = args;
-    connection.run(async |cluster| {
+    connection.run_with_controller(async |cluster| {
         let namespace = &cluster.namespace_or_default(flags.target.namespace.as_deref());
         let set = &flags.target.set;
         let all = record::find(&cluster, namespace, set).await?;

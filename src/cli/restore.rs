@@ -107,7 +107,7 @@ fn print_job(manifests: &[serde_json::Value]) -> Result<(), Failure> {
 
 pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
     if let Some(until) = args.to_time.map(Until::Moment).or(args.before_transaction.map(Until::Transaction)) {
-        return connection.run(async |cluster| Box::pin(args.restore_to(&cluster, until)).await);
+        return connection.run_with_controller(async |cluster| Box::pin(args.restore_to(&cluster, until)).await);
     }
     match (&args.backup, args.from.clone().zip(args.to.clone())) {
         (Some(id), _) => args.target.open(connection, async |set| args.restore(set, id).await),

@@ -9,7 +9,7 @@
 //! | module | what |
 //! |---|---|
 //! | `query` | what is asked in the pods |
-//! | `queue` | when each query is due, and in which exec it runs |
+//! | `schedule`, `queue` | when each query of a container is due, and which container is next |
 //! | `kills` | runners that are killed between two queries |
 //! | `inspections` | the problems and facts that the databases have reported |
 //! | `agent` | pods whose own agent runs the queries |
@@ -24,6 +24,7 @@ mod query;
 mod queue;
 mod roles;
 mod samples;
+mod schedule;
 mod writes;
 
 use std::collections::BTreeMap;
@@ -272,11 +273,14 @@ impl Collector {
     }
 
     /// Stores an answer. Returns whether it changes what is known about a role, writes or the data, or whether the pod has the list of members.
-    fn hear(&self, (set, container): &Key, ended: &queue::Ended, answer: Result<&Sample, Failure>) -> bool {
+    fn hear(&self, (set, container): &Key, ended: &schedule::Ended, answer: Result<&Sample, Failure>) -> bool {
         match &ended.query {
             Query::Role(_) => self.roles.hear(set, &container.pod_uid, answer, ended.follows_kill),
             Query::Writes(_) => self.writes.hear(set, &container.pod_uid, answer),
-            Query::Identity(_) => self.identities.hear(set, &container.pod_uid, answer),
+            Query::Identity(_) => {
+                let is_news = self.inspections.hear_identity(set, &container.pod_uid, &answer);
+                self.identities.hear(set, &container.pod_uid, answer) || is_news
+            }
             Query::Inspect(_) => self.inspections.hear(set, &container.pod_uid, answer),
             Query::Metric(metric) => {
                 self.samples.hear(set, (&container.pod_uid, &ended.pod), metric, answer);
@@ -287,7 +291,7 @@ impl Collector {
         }
     }
 
-    fn count_skipped(&self, ended: &queue::Ended) {
+    fn count_skipped(&self, ended: &schedule::Ended) {
         let kind = match ended.query {
             Query::Role(_) => "role",
             Query::Writes(_) => "writes",

@@ -197,7 +197,8 @@ impl Exec for PodExec {
                 answered.store(true, Ordering::Relaxed);
                 heard(line);
             };
-            let mut kept = self.connections.take(&place);
+            // Slow queries end their connection, and must leave the open one, with its monitor, to the quick ones.
+            let mut kept = if may_use_open(queries) { self.connections.take(&place) } else { None };
             loop {
                 let is_kept = kept.is_some();
                 let mut session = match kept.take() {
@@ -235,12 +236,16 @@ impl Exec for PodExec {
     }
 
     fn is_open(&self, queries: &Queries) -> bool {
-        self.connections.has(&Place::of(queries))
+        may_use_open(queries) && self.connections.has(&Place::of(queries))
     }
 
     fn is_killed(&self, namespace: &str, pod_uid: &str, container: &str) -> Option<BoxFuture<'static, bool>> {
         self.connections.is_killed(&Place::new(namespace, pod_uid, container))
     }
+}
+
+const fn may_use_open(queries: &Queries) -> bool {
+    queries.request.wait_ms > 0 || queries.request.probes.is_empty()
 }
 
 /// What has become of a command that was sent over an open connection.

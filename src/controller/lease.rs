@@ -5,13 +5,18 @@
 //! can still act for a short time, until the old one's last requests have been answered; the ledger's compare-and-swap and the runner's claim
 //! make that safe.
 
+use std::pin::pin;
+use std::task::Poll;
 use std::time::Duration;
 
 use k8s_openapi::api::coordination::v1::{Lease, LeaseSpec};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{MicroTime, ObjectMeta};
 use kube::api::PostParams;
 use kube::{Api, Client};
+use tokio::sync::watch;
+use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
+use tokio_util::sync::CancellationToken;
 
 use super::clock::Clock;
 use crate::cluster::{ApiError, call};
@@ -22,8 +27,8 @@ pub const LEASE: &str = "guardian-controller";
 
 /// A Lease that has not been renewed for this long can be taken over.
 const DURATION: Duration = Duration::from_secs(15);
-/// Interval of renewals: three within the duration.
-const RENEW: Duration = Duration::from_secs(5);
+/// Interval of renewals: it leaves a slow API server 7 s for each.
+const RENEW: Duration = Duration::from_secs(3);
 /// A holder that could not renew for this long gives up, 5 s before a candidate can take over.
 const GIVE_UP: Duration = Duration::from_secs(10);
 /// Interval between attempts to acquire or renew it.
@@ -72,7 +77,7 @@ struct Seen {
 
 impl Candidate {
     async fn attempt(&self, seen: &mut Option<Seen>) -> Result<Option<Lease>, ApiError> {
-        let lease = match call("read the Lease", self.api.get(LEASE)).await {
+        let mut lease = match call("read the Lease", self.api.get(LEASE)).await {
             Ok(lease) => lease,
             Err(error) if error.code() == Some(404) => {
                 let first = self.renewed(Lease { metadata: named(), spec: None });
@@ -83,6 +88,8 @@ impl Candidate {
         if !self.may_take(&lease, seen) {
             return Ok(None);
         }
+        // Commands read from this time that no controller has acted for a while, also if the same one leads again.
+        lease.spec.get_or_insert_default().acquire_time = Some(MicroTime(self.clock.now()));
         call("acquire the Lease", self.api.replace(LEASE, &PostParams::default(), &self.renewed(lease))).await.map(Some)
     }
 
@@ -117,9 +124,47 @@ impl Candidate {
 }
 
 impl Leadership {
-    /// Keeps renewing the Lease. Returns when it is lost, with the reason.
-    pub(super) async fn keep(&mut self) -> String {
+    /// Does the work while this process leads, and then releases the Lease. The renewals have a task of their own, so that the work cannot
+    /// delay them.
+    ///
+    /// # Errors
+    /// Why the Lease was lost. The work has been dropped by then.
+    pub(super) async fn during<T>(mut self, work: impl Future<Output = T>) -> Result<T, String> {
+        let (renewals, renewed) = watch::channel(self.renewed);
+        let done = CancellationToken::new();
+        let is_done = done.clone();
+        let mut renewer = JoinSet::new();
+        renewer.spawn(async move {
+            let lost = is_done.run_until_cancelled(self.keep(renewals)).await;
+            if lost.is_none() {
+                self.release().await;
+            }
+            lost
+        });
+        let while_leading = async {
+            let mut work = pin!(work);
+            // After the process was frozen, the work must not take a step before the renewer has noticed that.
+            std::future::poll_fn(|context| {
+                let has_expired = renewed.borrow().elapsed() > GIVE_UP;
+                if has_expired { Poll::Ready(None) } else { work.as_mut().poll(context).map(Some) }
+            })
+            .await
+        };
+        let expired = || format!("the Lease was not renewed for {} s", GIVE_UP.as_secs());
+        let result = tokio::select! {
+            biased;
+            lost = renewer.join_next() => return Err(lost.and_then(|lost| lost.ok()?).unwrap_or_else(expired)),
+            result = while_leading => result.ok_or_else(expired)?,
+        };
+        done.cancel();
+        renewer.join_next().await;
+        Ok(result)
+    }
+
+    /// Keeps renewing the Lease, and tells when it did so last. Returns when it is lost, with the reason.
+    async fn keep(&mut self, renewals: watch::Sender<Instant>) -> String {
         loop {
+            renewals.send_replace(self.renewed);
             sleep(RENEW.saturating_sub(self.renewed.elapsed())).await;
             while let Err(why) = self.renew().await {
                 let left = GIVE_UP.saturating_sub(self.renewed.elapsed());
@@ -138,7 +183,7 @@ impl Leadership {
     }
 
     /// Releases the Lease, so that the next candidate does not have to wait.
-    pub(super) async fn release(mut self) {
+    async fn release(mut self) {
         if let Some(spec) = self.lease.spec.as_mut() {
             spec.holder_identity = None;
         }

@@ -25,6 +25,7 @@
 //! | `starts`, `stops` | tell pods that start or stop what only the controller knows |
 //! | **in the cluster** | |
 //! | `action` | turns decisions into requests |
+//! | `update_labels` | labels the pods that Kubernetes must leave to a guarded update |
 //! | `parked` | releases the pods that an exchange of the data no longer needs to keep stopped |
 //! | `record`, `events`, `metrics` | Events, logs and metrics |
 //! | `lease` | leader election |
@@ -67,6 +68,7 @@ mod stops;
 mod successors;
 mod suspects;
 mod toggles;
+mod update_labels;
 mod watch;
 
 use std::sync::Arc;
@@ -128,7 +130,7 @@ pub struct Config {
 /// Why the controller stopped.
 #[derive(Debug, thiserror::Error)]
 pub enum ControllerError {
-    /// Another process leads or may soon do so, so this one must end.
+    /// Another process leads or may soon do so, so this one must not act.
     #[error("leadership lost: {0}")]
     LeadershipLost(String),
     /// The registry already contains metrics with these names.
@@ -142,7 +144,7 @@ pub enum ControllerError {
 /// Waits for leadership, then runs until `shutdown`.
 ///
 /// # Errors
-/// If leadership is lost: the process has to end, because its state may be out of date.
+/// If leadership is lost: the caller may stand by again with a new registry and new samples, because the old ones are out of date.
 pub async fn run(
     client: Client,
     config: Config,
@@ -152,20 +154,15 @@ pub async fn run(
     let (policies, metrics) = (WatchedPolicies::new(registry)?, Metrics::new(registry)?);
     let client = bounded(client);
     let acquiring = lease::acquire(client.clone(), &config.namespace, &config.identity, config.clock.clone());
-    let mut leadership = tokio::select! {
+    let leadership = tokio::select! {
         leadership = acquiring => leadership,
         () = shutdown.cancelled() => return Ok(()),
     };
-    let ended = tokio::select! {
-        biased;
-        () = shutdown.cancelled() => Ok(()),
-        why = leadership.keep() => Err(ControllerError::LeadershipLost(why)),
-        () = lead(client, config, policies, metrics) => Err(ControllerError::WatchesEnded),
-    };
-    if ended.is_ok() {
-        leadership.release().await;
+    let work = shutdown.run_until_cancelled(Box::pin(lead(client, config, policies, metrics)));
+    match leadership.during(work).await.map_err(ControllerError::LeadershipLost)? {
+        Some(()) => Err(ControllerError::WatchesEnded),
+        None => Ok(()),
     }
-    ended
 }
 
 /// Watches the cluster, decides and acts.

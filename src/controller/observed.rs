@@ -139,7 +139,7 @@ impl Pod {
             .chain(&mut self.status.container_statuses)
             .for_each(|c| c.state.waiting = None);
         let finalizers = self.metadata.finalizers.take().filter(|finalizers| !finalizers.is_empty());
-        keep(&mut self.metadata, &[REVISION, names::ROLE, names::SERVING], &[names::SHED]);
+        keep(&mut self.metadata, &[REVISION, names::ROLE, names::SERVING, names::AWAITS_UPDATE], &[names::SHED]);
         self.metadata.finalizers = finalizers;
         self.status.conditions.iter_mut().for_each(Condition::slim);
         let has_failed = |status: &ContainerStatus| status.failures().next().is_some();
@@ -264,6 +264,7 @@ impl Pod {
             finalizers: metadata.finalizers.clone().unwrap_or_default(),
             node: None,
             role: self.label(names::ROLE),
+            awaits_update: self.label(names::AWAITS_UPDATE).is_some(),
             serving: self.label(names::SERVING).map(|serving| serving == "true"),
             shed: metadata.annotations.as_ref().and_then(|all| shed_request(all.get(names::SHED)?)),
             first_container: self.spec.containers.first()?.name.clone(),

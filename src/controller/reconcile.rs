@@ -26,7 +26,7 @@ use super::ledger::StoreError;
 use super::observed::StatefulSet;
 use super::pass::Pass;
 use super::stops::AT_ONCE;
-use super::{Context, SetKey, action, group, successors};
+use super::{Context, SetKey, action, group, successors, update_labels};
 use crate::cluster::ledger::StoredLedger;
 use crate::errors;
 
@@ -60,6 +60,8 @@ async fn pass(key: &SetKey, set: &StatefulSet, since: Instant, context: &Context
         return Ok(Some(Duration::try_from(until.duration_since(now)).unwrap_or_default()));
     }
 
+    let relabel = update_labels::correct(&context.actions.client, &mut observed, guard.policy()).await;
+
     if observed.set.hold.is_some() || guard.policy().is_none() {
         context.runs.withdraw(key);
         (observed.running, observed.ends) = context.runs.of(key);
@@ -74,7 +76,7 @@ async fn pass(key: &SetKey, set: &StatefulSet, since: Instant, context: &Context
         Guard::NoPolicy => (None, None),
         Guard::Held(reason, why) => {
             context.recorder.held(key, &observed, &[held((reason, why))]);
-            return Ok(None);
+            return Ok(relabel);
         }
     };
 
@@ -90,7 +92,7 @@ async fn pass(key: &SetKey, set: &StatefulSet, since: Instant, context: &Context
         pass.explain(error);
     }
     context.recorder.metrics.open_runs.set(i64::try_from(context.runs.open()).unwrap_or(i64::MAX));
-    done
+    done.map(|again| again.into_iter().chain(relabel).min())
 }
 
 /// There are no guarded pods, or the namespace is not enabled.

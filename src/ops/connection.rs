@@ -97,6 +97,11 @@ impl Connection {
         })
     }
 
+    /// Like [`Self::run`], for a command that depends on the controller, and has to say when that is down.
+    pub(crate) fn run_with_controller<T>(&self, body: impl AsyncFnOnce(Cluster) -> Result<T, Failure>) -> Result<T, Failure> {
+        self.run(async |cluster| super::outage::warn_during(&cluster, Box::pin(body(cluster.clone()))).await)
+    }
+
     /// A client that repeats no request, and a name of the cluster for people.
     pub(super) async fn open(&self, patience: Patience) -> Result<(Client, String), ConnectionError> {
         let login = self.login(patience).await?;

@@ -9,7 +9,7 @@ use guardian_core::kubernetes::{self, list, name_of};
 use guardian_core::names;
 use guardian_core::request::first_restart;
 use guardian_hook::protocol::FOREVER;
-use k8s_openapi::api::core::v1::Service;
+use k8s_openapi::api::core::v1::{Pod, Service};
 use k8s_openapi::api::policy::v1::PodDisruptionBudget;
 use k8s_openapi::api::rbac::v1::RoleBinding;
 use kube::ResourceExt as _;
@@ -79,11 +79,28 @@ pub(crate) async fn disable(cluster: &Cluster, namespace: &str, dry_run: bool) -
             kept.push(service.name_any());
         }
     }
+    free_update(cluster, namespace, dry_run).await?;
     if kept.is_empty() {
         return Ok(());
     }
     let problem = "the webhook keeps restoring the guardian's labels in the selectors of these Services";
     Err(format!("{problem}: {}. Run `guardian disable {namespace}` again", kept.join(", ")).into())
+}
+
+/// Removes the labels of a guarded update. They have no effect any more, but this change makes Kubernetes go on at once.
+async fn free_update(cluster: &Cluster, namespace: &str, dry_run: bool) -> Result<(), Failure> {
+    let pods = cluster.api::<Pod>(namespace);
+    let params = PatchParams { dry_run, ..PatchParams::default() };
+    let patch = Patch::Merge(json!({"metadata": {"labels": {(names::AWAITS_UPDATE): null}}}));
+    // A user who may not read or change pods can still disable the namespace.
+    let labelled = cluster.list::<Pod>("pods", namespace, &ListParams::default().labels(names::AWAITS_UPDATE)).await;
+    for name in labelled.unwrap_or_default().iter().map(Pod::name_any) {
+        match call(format!("remove a label of pod {name}"), pods.patch_metadata(&name, &params, &patch)).await {
+            Err(error) if matches!(error.code(), Some(403 | 404)) => {}
+            other => drop(other?),
+        }
+    }
+    Ok(())
 }
 
 /// Whether a Service selects pods by a label that only the controller sets.

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use super::failure::Failure;
 
 /// The `resources` of `manifests/base/kustomization.yaml`, in their order.
-const FILES: [&str; 7] = [
+const FILES: [&str; 8] = [
     include_str!("../../manifests/base/namespace.yaml"),
     include_str!("../../manifests/base/certs.yaml"),
     include_str!("../../manifests/base/webhook.yaml"),
@@ -14,6 +14,7 @@ const FILES: [&str; 7] = [
     include_str!("../../manifests/base/controller.yaml"),
     include_str!("../../manifests/base/controller-rights.yaml"),
     include_str!("../../manifests/base/ledgers.yaml"),
+    include_str!("../../manifests/base/updates.yaml"),
 ];
 /// The namespace and the image in these files.
 const NAMESPACE: &str = "stateful-guardian";

@@ -46,6 +46,7 @@ pub(crate) mod lint;
 pub(crate) mod manifests;
 pub(crate) mod namespace;
 pub(crate) mod new;
+pub(crate) mod outage;
 pub(crate) mod process;
 pub(crate) mod rehearse;
 pub(crate) mod replace;

@@ -6,6 +6,7 @@ use guardian_core::kubernetes::{StatefulSet, ordinal};
 use guardian_core::ledger::{self, Ledger};
 use guardian_core::names;
 use guardian_core::policy::Policy;
+use guardian_core::request::outage::present_bypass;
 use k8s_openapi::api::core::v1::{ConfigMap, ContainerStatus, Pod};
 use kube::ResourceExt as _;
 use kube::api::ListParams;
@@ -52,6 +53,24 @@ impl View {
 
     /// What Kubernetes or the guardian still has to do.
     pub(crate) fn unsettled(&self, policy: &Policy) -> Option<String> {
+        let work = self.open_work(policy)?;
+        Some(match self.bypass().filter(|_| policy.update.is_some() && self.is_guarded()) {
+            Some(bypass) => format!("{work}; {bypass}"),
+            None => work,
+        })
+    }
+
+    /// Says which pod is away because it was deleted out of turn.
+    fn bypass(&self) -> Option<String> {
+        let revision = self.set.present_revision()?;
+        let remaining = self.pods.range(self.set.ordinals.clone()).map(|(_, pod)| pod);
+        let outdated =
+            remaining.filter(|pod| pod.labels().contains_key(names::GUARDED) && pod.labels().get(REVISION) != Some(revision));
+        let stopping = outdated.map(|pod| &pod.metadata).filter(|pod| pod.deletion_timestamp.is_some());
+        present_bypass(&self.ledger.as_ref()?.state, stopping.filter_map(|pod| pod.name.as_deref().zip(pod.uid.as_deref())))
+    }
+
+    fn open_work(&self, policy: &Policy) -> Option<String> {
         let Some(revision) = self.set.present_revision() else {
             return Some("Kubernetes has not seen the change of the StatefulSet".to_owned());
         };

@@ -67,6 +67,9 @@ pub struct Line<'a> {
     pub message: Option<&'a str>,
     /// Time from the last byte of the request to the decision, in microseconds.
     pub latency_micros: u64,
+    /// Whether the API server had stopped waiting, so that the decision had no effect.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub late: bool,
     /// Number of lines that were dropped before this one.
     #[serde(skip_serializing_if = "is_zero")]
     pub dropped: u64,
@@ -115,7 +118,7 @@ impl Audit {
     }
 
     /// Records the decision about a request, from within a task.
-    pub fn record(&self, review: &Review<'_>, verdict: &Verdict, now: Timestamp, took: Duration) {
+    pub fn record(&self, review: &Review<'_>, verdict: &Verdict, now: Timestamp, took: Duration, late: bool) {
         let mut waiting = self.trail.lock();
         let line = Line {
             log: "audit",
@@ -139,6 +142,7 @@ impl Audit {
                 Decision::Allowed | Decision::Patched => None,
             },
             latency_micros: u64::try_from(took.as_micros()).unwrap_or(u64::MAX),
+            late,
             dropped: waiting.dropped,
         };
         let before = waiting.lines.len();
@@ -247,7 +251,7 @@ mod tests {
         let audit = Audit::start(Gate { open: gate, lines: sender }, &registry).expect("a new registry");
         let review = Review::parse(REVIEW).expect("a review");
         let verdict = Verdict::untouched(Reason::NotAPolicy);
-        let record = || audit.record(&review, &verdict, Timestamp::UNIX_EPOCH, Duration::ZERO);
+        let record = || audit.record(&review, &verdict, Timestamp::UNIX_EPOCH, Duration::ZERO, false);
         let mut recorded = 0;
         while audit.dropped_total.get() < 100 {
             record();
@@ -271,7 +275,7 @@ mod tests {
         let (sender, lines) = mpsc::channel();
         let audit = Audit::start(Gate { open: gate, lines: sender }, &Registry::new()).expect("a new registry");
         let review = Review::parse(REVIEW).expect("a review");
-        audit.record(&review, &Verdict::untouched(Reason::NotAPolicy), Timestamp::UNIX_EPOCH, Duration::from_micros(7));
+        audit.record(&review, &Verdict::untouched(Reason::NotAPolicy), Timestamp::UNIX_EPOCH, Duration::from_micros(7), false);
         open.send(()).expect("the writer waits");
         let line = lines.recv().expect("a line");
         assert_eq!(line["name"], "evil\n{\"log\":\"audit\"}");

@@ -36,6 +36,7 @@ mod fixed_fields;
 mod guard;
 mod json;
 mod limits;
+mod managers;
 mod object;
 mod patch;
 mod pin;

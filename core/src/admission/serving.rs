@@ -9,6 +9,7 @@ use serde_json::json;
 
 use super::facts::ClusterFacts;
 use super::json::Json;
+use super::managers::keeps_managers;
 use super::object::Object;
 use super::patch::Patch;
 use super::review::Review;
@@ -80,8 +81,10 @@ pub(super) fn judge(review: &Review<'_>, facts: &ClusterFacts) -> Verdict {
         return Verdict::untouched(Reason::Unreadable);
     };
     // Only the controller removes the labels.
-    let rewrite =
-        Rewrite::of(old, new).filter(|it| !names::is_controller(&review.user) && (it.drops_serving || it.pins.is_some()));
+    if names::is_controller(&review.user) {
+        return if old.managed_fields().next().is_some() { keeps_managers(review) } else { Verdict::untouched(Reason::NotOurs) };
+    }
+    let rewrite = Rewrite::of(old, new).filter(|it| it.drops_serving || it.pins.is_some());
     let Some(rewrite) = rewrite else { return Verdict::untouched(Reason::NotOurs) };
     let (namespace, name) = (review.namespace.as_ref(), review.name.as_ref());
     let policies = || facts.policies.get(namespace).into_iter().flat_map(BTreeMap::values);

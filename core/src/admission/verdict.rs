@@ -226,6 +226,8 @@ pub enum Reason {
     ControllerAway,
     /// A new PVC was given a larger size than its template has.
     VolumeSized,
+    /// The API server has stopped waiting before there was a verdict.
+    TooLate,
 }
 
 impl Verdict {

@@ -67,7 +67,7 @@ impl Exchange {
     }
 
     /// What `discard` deletes, in sentences. `unused` has the PVCs that only those files have used.
-    pub fn deletions(&self, volumes: &[VolumeFiles], unused: &[String]) -> Vec<String> {
+    pub fn deletions(&self, volumes: &[VolumeFiles], unused: &[String], on_unused: &[VolumeFiles]) -> Vec<String> {
         let mut lines = vec![format!("Note that {}.", self.progress())];
         lines.extend(volumes.iter().map(|VolumeFiles { mount, usage, .. }| {
             format!(
@@ -80,7 +80,8 @@ impl Exchange {
         lines.extend(unused.iter().map(|claim| if self.shared_claims.contains(claim) {
             format!("The PVC {claim} is kept, because it may have other files than the database's. Delete it when you need none of them.")
         } else {
-            format!("The PVC {claim} will be deleted.")
+            let volume = on_unused.iter().find(|volume| volume.mount.claim == *claim);
+            format!("The PVC {claim} will be deleted. It has {}.", listed(volume.map_or(&[], |volume| &volume.usage.data)))
         }));
         if self.target == SideName::Old || !self.kind().copies_old_data() {
             lines.push("Those files have writes that the running database lacks.".to_owned());

@@ -75,16 +75,20 @@ impl Exchange {
         )))
     }
 
-    /// Notes the size of the files in place, and the PVCs that have other files too. Shells and charts leave small hidden files, which do not count.
+    /// Notes the size of the files in place, and the PVCs that have other files too.
     pub fn note_files_in_place(&mut self, volumes: &[VolumeFiles]) {
-        let is_shared = |volume: &&VolumeFiles| {
-            let has_others = volume.usage.others.iter().any(|entry| !entry.name.starts_with('.') || entry.bytes > 1 << 20);
-            // The rest of that PVC cannot be seen.
-            has_others || !volume.mount.sub_path.is_empty()
-        };
-        self.shared_claims.extend(volumes.iter().filter(is_shared).map(|volume| volume.mount.claim.clone()));
+        self.shared_claims
+            .extend(volumes.iter().filter(|volume| has_other_files(volume)).map(|volume| volume.mount.claim.clone()));
         self.side_mut(self.side_on_volumes()).bytes =
             volumes.iter().map(|volume| volume.usage.used()).reduce(u64::saturating_add);
+    }
+
+    /// Keeps each of these PVCs, unless it has no volume, or `seen` shows that it has only the database's files.
+    pub fn spare_claims_with_other_files(&mut self, unused: &[String], seen: &[VolumeFiles], claims: &[Value]) {
+        let has_volume = |claim: &&String| ClaimView::find(claims, claim).is_some_and(ClaimView::is_usable);
+        let may_have_others =
+            |claim: &&String| seen.iter().find(|volume| volume.mount.claim == **claim).is_none_or(has_other_files);
+        self.shared_claims.extend(unused.iter().filter(has_volume).filter(may_have_others).cloned());
     }
 
     /// Notes the existing PVCs that only the new release uses. No pod has shown their files, so they are never deleted.
@@ -133,6 +137,12 @@ impl Exchange {
         }
         Ok(Self { is_discarded: true, ..self.clone() })
     }
+}
+
+/// Shells and charts leave small hidden files, which do not count. Of a PVC that is mounted with `subPath`, the rest cannot be seen.
+fn has_other_files(volume: &VolumeFiles) -> bool {
+    let has_others = volume.usage.others.iter().any(|entry| !entry.name.starts_with('.') || entry.bytes > 1 << 20);
+    has_others || !volume.mount.sub_path.is_empty()
 }
 
 /// The exchanges whose files a command deletes, oldest first: those of one kind, or all.

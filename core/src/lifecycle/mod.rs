@@ -64,6 +64,7 @@ pub use scenarios::fence::OUT_OF_SERVICE;
 pub use scenarios::hand_over::setback;
 pub(crate) use scenarios::resize::obstacles;
 pub use scenarios::rules::thaws;
+pub(crate) use scenarios::start::OUT_OF_TURN;
 pub use scenarios::update::group::group_member;
 pub use scenarios::{command, replace, snapshot};
 pub use start_gate::{MayStart, entry};
@@ -72,5 +73,6 @@ pub(crate) use upkeep::budget::quorum;
 pub use upkeep::members::members;
 pub use upkeep::roles::{joins, last_primary, primary};
 pub use upkeep::stuck::READ_AGAIN;
+pub use upkeep::update_labels::wrong_update_labels;
 
 pub use crate::reason::Held;

@@ -1,5 +1,6 @@
 //! Writes out a policy that says `from`. That text is the policy: its digest, its limits and its errors are those of that text.
 
+mod monitor;
 mod tree;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -69,6 +70,7 @@ impl WrittenOut {
         OF_THE_EXAMPLE.iter().for_each(|path| drop(take(&mut policy, path)));
         own.remove("without").map_or(Ok(()), |without| leave_out(&mut policy, &without))?;
         let (with, before) = (own.remove("with"), named_scripts(&policy));
+        monitor::limit_to_built_in_checks(&mut policy, &own, data);
         merge(&mut policy, own, true);
         let after = named_scripts(&policy);
         if has_backup_script_without_use(engine, version, data, &after) {
@@ -289,9 +291,9 @@ fn give(policy: &mut Node, scripts: &Data, shared: &SharedFunctions, variable: &
     let names_variable = shared.search(variable);
     let naming = scripts.iter().filter(|(_, text)| names_variable(text)).map(|(name, _)| name.as_str()).collect();
     let mut is_used = false;
-    for section in ["hooks", "tasks", "writes", "identity", "inspect", "drill"] {
+    for section in ["hooks", "tasks", "writes", "identity", "inspect", "monitor", "drill"] {
         let Some(node) = policy.get_mut(section) else { continue };
-        for hook in if matches!(section, "writes" | "identity" | "inspect" | "drill") { vec![node] } else { node.parts_mut() } {
+        for hook in if matches!(section, "hooks" | "tasks") { node.parts_mut() } else { vec![node] } {
             if !sets(hook, variable) && names(hook, &naming, variable) {
                 is_used = true;
                 value.into_iter().for_each(|value| set(hook, variable, value));

@@ -56,7 +56,7 @@ pub use engine::{
 };
 pub use from::Origin;
 pub use guardian_hook::metric::MetricKind;
-pub use guardian_hook::protocol::Program;
+pub use guardian_hook::protocol::{Monitor, Program};
 pub use hook::{FailoverTerms, FreezeHold, Hook, Loss, OnFailure, Probe, Schedule, Target, Task, When};
 pub use hooks::{HookKind, Hooks, StartedBy};
 pub use in_force::{ByNamespace, Policies, Revisions};
@@ -133,6 +133,8 @@ pub struct Policy {
     pub inspect: Option<Arc<Poll>>,
     /// The metrics of the application.
     pub metrics: Vec<Arc<Metric>>,
+    /// The process that answers these checks without starting their commands.
+    pub monitor: Option<Arc<Monitor>>,
     /// Who polls the role and the metrics.
     pub collect: Collect,
     /// The rules.

@@ -185,6 +185,7 @@ impl Check<'_> {
             identity: document.identity.map(|identity| Arc::new(self.poll("identity", identity))),
             inspect: document.inspect.map(|inspect| Arc::new(self.poll("inspect", inspect))),
             metrics: self.metrics.clone(),
+            monitor: None,
             collect: document.collect.unwrap_or_default(),
             rules: self.rules(document.rules),
             tasks: self.tasks(document.tasks),
@@ -197,6 +198,7 @@ impl Check<'_> {
             drill: document.drill.map(|drill| Arc::new(self.drill(drill))),
             doubts: Vec::new(),
         };
+        policy.monitor = document.monitor.map(|monitor| Arc::new(self.monitor(monitor, &policy)));
         policy.size += self.pasted_bytes;
         self.pod_hooks(&policy.hooks);
         self.around_failover(&policy);

@@ -7,25 +7,20 @@ impl Policy {
     /// Every program of the policy with its path, such as `hooks.rejoin` or `tasks.nightly`.
     #[must_use]
     pub fn programs(&self) -> Vec<(String, &Program)> {
-        let role = self.role.iter().map(|role| ("role".to_owned(), &role.probe.program));
-        let writes = self.writes.iter().map(|check| ("writes".to_owned(), &check.probe.program));
-        let identity = self.identity.iter().map(|identity| ("identity".to_owned(), &identity.probe.program));
-        let inspect = self.inspect.iter().map(|inspect| ("inspect".to_owned(), &inspect.probe.program));
-        let metrics = self.metrics.iter().map(|metric| (format!("metrics.{}", metric.name), &metric.probe.program));
+        let monitor = self.monitor.iter().map(|monitor| ("monitor".to_owned(), &monitor.program));
         let tasks = self.tasks.iter().map(|(name, task)| (format!("tasks.{name}"), &task.hook.program));
         let drain = self.traffic.iter().filter_map(|traffic| traffic.drain.as_ref());
         let drain = drain.map(|hook| ("traffic.drain".to_owned(), &hook.program));
-        self.hooks
-            .programs()
-            .into_iter()
-            .chain(role)
-            .chain(writes)
-            .chain(identity)
-            .chain(inspect)
-            .chain(metrics)
-            .chain(tasks)
-            .chain(drain)
-            .collect()
+        self.hooks.programs().into_iter().chain(self.checks()).chain(monitor).chain(tasks).chain(drain).collect()
+    }
+
+    /// The programs that run at intervals, with their paths.
+    pub(super) fn checks(&self) -> impl Iterator<Item = (String, &Program)> {
+        let role = self.role.iter().map(|role| ("role".to_owned(), &role.probe.program));
+        let polls = [("writes", &self.writes), ("identity", &self.identity), ("inspect", &self.inspect)];
+        let polls = polls.into_iter().filter_map(|(name, poll)| Some((name.to_owned(), &poll.as_ref()?.probe.program)));
+        let metrics = self.metrics.iter().map(|metric| (format!("metrics.{}", metric.name), &metric.probe.program));
+        role.chain(polls).chain(metrics)
     }
 }
 
@@ -79,6 +74,7 @@ role: {command: [role], every: 5s}
 writes: {command: [writes]}
 identity: {command: [identity]}
 inspect: {command: [inspect]}
+monitor: {command: [monitor]}
 metrics: [{name: a_b, type: gauge, help: x, every: 15s, command: [metrics.a_b]}]
 tasks: {nightly: {command: [tasks.nightly]}}
 traffic: {services: [redis], drain: {command: [traffic.drain]}}

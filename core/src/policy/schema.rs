@@ -71,6 +71,8 @@ pub(super) struct Document {
     pub(super) inspect: Option<Spanned<Poll>>,
     /// Commands that print [metrics](metrics.md) of the database. At most 50
     pub(super) metrics: Option<Vec<Spanned<Metric>>>,
+    /// Process that keeps a session with the database, and [answers these checks](metrics.md#a-monitor) without starting their commands
+    pub(super) monitor: Option<Spanned<Monitor>>,
     /// What runs the commands of `role`, `writes` and `metrics`: the controller (`exec`, the default) or a [sidecar](metrics.md#agents) (`agent`)
     pub(super) collect: Option<Collect>,
     /// [Actions](rules.md) to take when a value crosses a threshold or a pod fails. At most 200 rules
@@ -224,6 +226,19 @@ pub(super) struct Poll {
     /// With `role:NAME`, the command runs only in pods with that role. `identity` also waits until the pod is ready. Default: all pods
     #[schemars(regex(pattern = "^role:.+$"))]
     pub(super) on: Option<Spanned<String>>,
+    /// Additional environment variables
+    pub(super) env: Option<BTreeMap<String, Spanned<String>>>,
+}
+
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, rename_all = "camelCase")]
+pub(super) struct Monitor {
+    /// Key of this ConfigMap that holds the script
+    pub(super) script: Option<Spanned<String>>,
+    /// Program and arguments, as a list
+    pub(super) command: Option<Spanned<Vec<String>>>,
+    /// The checks about which it is asked, such as `role` or `metrics.NAME`. Default: all that run in the policy's `container`
+    pub(super) checks: Option<Vec<Spanned<String>>>,
     /// Additional environment variables
     pub(super) env: Option<BTreeMap<String, Spanned<String>>>,
 }

@@ -209,3 +209,25 @@ check_mariadb_upgrade() {
   never_shows upgrade-skipped preflight_in watched
   stop_pod watched
 }
+
+check_monitor() {
+  install agreed new-secret
+  start_monitor agreed mysql-basic
+  agrees role.sh role
+  agrees writes.sh writes
+  agrees metric.sh metrics.mysql_{follows,replica_lag_seconds}
+  prints '^0\.0(07|13)' ask_monitor metrics.mysql_connections_used_ratio
+  prints 'monitor: (ok|state .*server-cert)' ask_monitor metrics.tls_certificate_files_changed
+  prints '^monitor: state' ask_monitor identity
+  state_follows inspect sql agreed -e "alter user app identified by 'other'"
+  never_hides writes sql agreed -e 'set global read_only = on'
+  agrees role.sh role
+  sql agreed -e "set global read_only = off; change replication source to source_host = 'absent'" 2> /dev/null ||
+    sql agreed -e "change master to master_host = 'absent'"
+  agrees role.sh role
+  agrees metric.sh metrics.mysql_replica_lag_seconds
+  is_left_to_script metrics.mysql_follows
+  is_left_to_script writes
+  never_hides role sql agreed -e "alter user root@localhost identified by 'other'"
+  stop_pod agreed
+}

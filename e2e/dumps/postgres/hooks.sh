@@ -129,11 +129,51 @@ serves_a_renewed_certificate() {
   check_renewal secure postgres-basic certificate.sh
   check_with_openssl "${port_of[secure]}" postgres
   never_prints 'warning|error' inspect secure
+  start_monitor secure postgres-basic
+  state_follows metrics.tls_certificate_files_changed issue 90
   stop_pod secure
   rm -r image/tls
 }
 
+monitor_agrees_with_the_scripts() {
+  like_the_official_image agreed
+  inspect agreed > /dev/null
+  start_monitor agreed postgres "PGPORT=${port_of[agreed]}" PGHOST=/tmp PRIMARY_SERVICE=localhost
+  agrees role.sh role
+  agrees writes.sh writes
+  agrees follows.sh metrics.postgres_follows
+  start_monitor agreed postgres-basic
+  agrees role.sh role
+  agrees writes.sh writes
+  agrees metric.sh metrics.postgres_{follows,replay_lag_bytes}
+  agrees certificate.sh metrics.tls_certificate_{expiry_timestamp_seconds,files_changed}
+  prints '^0\.0[1-3]0' ask_monitor metrics.postgres_connections_used_ratio
+  expect_true agreed "select bool_and(state = 'idle' and backend_xmin is null) from pg_stat_activity where application_name = 'stateful-guardian'"
+  state_follows inspect sql agreed -c "alter role \"the shop's\" password 'other'"
+  stop_pod agreed
+}
+
+monitor_hides_nothing_and_blocks_nothing() {
+  like_the_official_image hidden -c max_connections=6
+  in_pod hidden sh -c 'echo old-secret > /tmp/secret'
+  start_monitor hidden postgres-basic POSTGRES_PASSWORD= POSTGRES_PASSWORD_FILE=/tmp/secret
+  never_hides writes sql hidden -c 'alter database postgres set default_transaction_read_only = on'
+  never_hides role sql hidden -c "alter role postgres password 'other'"
+  never_hides role set_rules hidden 'local all all trust'
+  never_hides role in_pod hidden sh -c 'echo other > /tmp/secret'
+  never_hides role in_pod hidden sh -c 'kill -STOP $(head -n 1 /data/pg/postmaster.pid)'
+  in_pod hidden sh -c 'kill -CONT $(head -n 1 /data/pg/postmaster.pid)'
+  never_hides role eval 'for _ in 1 2; do sql hidden -d shop -c "select pg_sleep(600)" 2> /dev/null & done'
+  sql hidden -c 'drop database shop (force)'
+  never_hides role eval 'sql hidden -d template1 -c "drop database postgres" -c "create database postgres" &'
+  wait $! || die 'the monitor has blocked DROP DATABASE'
+  never_hides role in_pod hidden pg_ctl stop --mode=smart --no-wait
+  eventually test ! -e hidden.volume/pg/postmaster.pid
+  stop_pod hidden
+}
+
 hook_checks() {
-  run_checks tells_facts_and_nothing_else notices_and_stores_a_new_password does_not_judge_what_it_cannot_try \
+  run_checks monitor_agrees_with_the_scripts monitor_hides_nothing_and_blocks_nothing \
+    tells_facts_and_nothing_else notices_and_stores_a_new_password does_not_judge_what_it_cannot_try \
     stores_a_password_without_a_trusted_socket repairs_changed_collations serves_a_renewed_certificate
 }

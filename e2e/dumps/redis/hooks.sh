@@ -254,8 +254,45 @@ serves_a_renewed_certificate() {
   rm -r image/tls
 }
 
+monitor_agrees_and_hides_nothing() {
+  begin agreed
+  start_monitor agreed redis-basic
+  agrees inspect.sh identity metrics.tls_certificate_{expiry_timestamp_seconds,files_changed}
+  run agreed -n 3 set order 1
+  run agreed hset guardian primary agreed epoch 7
+  agrees inspect.sh identity
+  run agreed config set save ''
+  agrees inspect.sh identity
+  agrees role.sh role
+  agrees writes.sh writes
+  agrees metrics.sh metrics.redis_connected_replicas
+  prints $'^[0-9]{6,}\nmonitor: ok' ask_monitor metrics.redis_memory_used_bytes
+  state_follows inspect run agreed config set appendonly yes
+  start_monitor agreed redis-failover KEEPS_DATA=true
+  agrees role.sh role
+  agrees inspect.sh identity
+  run agreed hset guardian beat 4000000000
+  agrees writes.sh writes
+  prints "^4000000002.$(info_field agreed master_replid).0\$" cli agreed hmget guardian beat replid offset
+  never_hides writes run agreed config set min-replicas-to-write 1
+  never_hides role run agreed replicaof 127.0.0.1 1
+  start_monitor agreed redis-basic
+  never_hides role run agreed config set requirepass other
+  stop_pod agreed
+}
+
+monitor_works_without_config_and_ends_with_its_server() {
+  begin plain --rename-command CONFIG '' --rename-command ACL ''
+  start_monitor plain redis-basic
+  agrees inspect.sh identity metrics.tls_certificate_files_changed
+  is_left_to_script inspect
+  never_hides role run plain shutdown nosave
+  stop_pod plain
+}
+
 hook_checks() {
-  run_checks knows_a_start_from_a_snapshot knows_it_without_config knows_a_start_from_an_append_only_file knows_it_without_snapshots \
+  run_checks monitor_agrees_and_hides_nothing monitor_works_without_config_and_ends_with_its_server \
+    knows_a_start_from_a_snapshot knows_it_without_config knows_a_start_from_an_append_only_file knows_it_without_snapshots \
     notices_appendonly_without_its_file knows_a_cache ignores_the_key_of_the_policy knows_a_promoted_replica knows_a_new_shard \
     says_nothing_of_sentinel notices_a_rejected_password names_a_primary_with_another_password serves_a_renewed_certificate
 }

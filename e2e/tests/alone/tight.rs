@@ -11,6 +11,7 @@
 mod exchanges;
 mod scarcity;
 mod slow_api;
+mod updates;
 
 use std::panic::{AssertUnwindSafe, resume_unwind};
 use std::path::Path;

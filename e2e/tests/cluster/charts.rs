@@ -120,9 +120,8 @@ async fn a_service_for_the_first_pod_follows_the_primary_until_the_guardian_is_d
         guardian(&["run", "-n", &ns.name, "cache", "switchover"]).await?.ok()?;
         write("1").await?;
 
-        // An upgrade or a rollback of a Helm release applies the original selector again. It conflicts for a moment after the
-        // switchover, because the controller needs a second request to give the selector back to its manager.
-        eventually("the manifests apply without a conflict", async || apply().await).await?;
+        // An upgrade or a rollback of a Helm release applies the original selector again.
+        apply().await?;
         assert_eq!(selector().await?, json!({"app": "cache", names::ROLE: "primary"}));
 
         let disable = ["disable", &ns.name, "--installation", &installation()];

@@ -8,3 +8,7 @@ read_status() { status=$(sql "show global status like 'wsrep\_%'" 2>&1); }
 field() { printf '%s\n' "$status" | sed -n "s/^$1[[:space:]]//p"; }
 
 has_quorum() { [ "$(field wsrep_cluster_status)" = Primary ]; }
+
+# shellcheck disable=SC2034 # Not every script uses it.
+BLOCKED_WRITES="from information_schema.processlist where command in ('Query', 'Execute') and time >= 15
+  and (state in ('Commit', 'Waiting for backup lock', 'Waiting for certification') or info like 'commit%')"

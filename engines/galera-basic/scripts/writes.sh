@@ -11,8 +11,7 @@ has_quorum || fail "the member has no quorum, because it is not in a primary com
 [ "$(field wsrep_ready)" = ON ] || fail "the member has not caught up with the cluster yet. Its log shows the progress"
 
 status=$(sql "show global variables where variable_name in ('datadir', 'read_only', 'wsrep_reject_queries');
-  select 'blocked', count(*) from information_schema.processlist where command in ('Query', 'Execute') and time >= 15
-    and (state in ('Commit', 'Waiting for backup lock', 'Waiting for certification') or info like 'commit%')" 2>&1) ||
+  select 'blocked', count(*) $BLOCKED_WRITES" 2>&1) ||
   fail "the server rejects queries: $(last_line "$status")"
 check_free_space "$(field datadir)"
 [ "$(field read_only)" = OFF ] || fail "the member is read-only. Unless that is intended, run SET GLOBAL read_only = OFF in it"

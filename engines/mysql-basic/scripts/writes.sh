@@ -8,12 +8,7 @@ set -eu
 
 . ../../mysql/scripts/free-space.sh
 
-OBSTACLE="select case
-  when concat(@@read_only) not in ('0', 'OFF') then 'the server is read-only. Unless that is intended, run SET GLOBAL read_only = OFF in the primary'
-  when exists (select 1 from information_schema.processlist where command in ('Query', 'Execute') and time >= 15 and (state like '%semi-sync ACK%'
-    or state in ('Commit', 'waiting for handler commit', 'Waiting for commit lock', 'Waiting for global read lock', 'Waiting for backup lock')))
-    then 'writes have waited 15 s for a commit or a global lock. Run SHOW PROCESSLIST in the primary to see what blocks them'
-  else 'none' end"
+. ./obstacle.sh
 
 directory=$(sql 'select @@datadir' 2>&1) || fail "the server cannot be asked: $(last_line "$directory")"
 check_free_space "$(last_line "$directory")"

@@ -56,7 +56,10 @@ monitor() {
 }
 
 # value KEY JSON prints the first text or number with this key.
-value() { echo "$2" | tr ',' '\n' | sed -n "s/^\(.*[{ ]\)\{0,1\}\"$1\": *\"\{0,1\}\([^\"}]*\).*/\2/p" | head -n 1; }
+value() {
+  printf '%s\n' "$2" | awk -v key="\"$1\":" '!found && (found = index($0, key)) {
+    text = substr($0, found + length(key)); sub(/^ *"?/, "", text); sub(/[",}].*/, "", text); print text }'
+}
 
 # Sets `varz`, and `leader` to the server that leads JetStream's metadata. Without a JetStream cluster, each server leads itself.
 read_state() {

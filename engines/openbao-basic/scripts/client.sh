@@ -30,23 +30,33 @@ get() {
 }
 
 # value KEY JSON prints the first text, number or truth value with this key.
-value() { echo "$2" | tr ',' '\n' | sed -n "s/^\(.*[{ ]\)\{0,1\}\"$1\": *\"\{0,1\}\([^\"}]*\).*/\2/p" | head -n 1; }
+value() {
+  printf '%s\n' "$2" | awk -v key="\"$1\":" '!found && (found = index($0, key)) {
+    text = substr($0, found + length(key)); sub(/^ *"?/, "", text); sub(/[",}].*/, "", text); print text }'
+}
+
+# has KEY VALUE looks for a truth value in `state`, without starting a process.
+has() { case $state in *"\"$1\":$2"* | *"\"$1\": $2"*) ;; *) return 1;; esac; }
 
 # Sets `state` to what `status` prints. The client is large and starts slowly, so it runs only where a plain request fails, as with
 # client certificates.
 read_state() {
   if state=$(get "$own_url/v1/sys/seal-status"); then
-    [ "$(value sealed "$state")" = true ] || state=$state,$(get "$own_url/v1/sys/leader") || state=''
+    has sealed true || state=$state,$(get "$own_url/v1/sys/leader") || state=''
   else
     state=$(BAO_CLIENT_TIMEOUT=3 VAULT_CLIENT_TIMEOUT=3 cli "$own_url" status -format=json 2> /dev/null) || true
   fi
   # shellcheck disable=SC2034 # The including scripts read it.
-  case $(value sealed "$state"):$(value ha_enabled "$state"):$(value is_self "$state") in
-  true:*) role=sealed;;
-  false:false:* | false:true:true) role=active;;
-  false:true:*) role=standby;;
-  *) role=''; return 1;;
-  esac
+  if has sealed true; then
+    role=sealed
+  elif has sealed false && { has ha_enabled false || has is_self true; }; then
+    role=active
+  elif has sealed false && has ha_enabled true; then
+    role=standby
+  else
+    role=''
+    return 1
+  fi
 }
 
 why_sealed() {

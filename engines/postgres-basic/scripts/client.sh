@@ -4,6 +4,8 @@
 
 . ../../postgres/scripts/server.sh
 
+. ../../postgres/scripts/psql.sh
+
 # Sets `user` and `password` to the superuser of Patroni or the image. Some images name it apart from the application's user.
 find_superuser() {
   user=postgres

@@ -4,21 +4,11 @@
 set -eu
 . ./client.sh
 
-# The number in front of the list of names says how many standbys have to confirm a commit.
-OBSTACLE="select case
-  when pg_is_in_recovery() then 'standby'
-  when current_setting('transaction_read_only') = 'on' then 'the primary is read-only. Unless that is intended, turn off default_transaction_read_only'
-  when current_setting('synchronous_standby_names') <> '' and current_setting('synchronous_commit') not in ('off', 'local')
-    and coalesce(substring(current_setting('synchronous_standby_names') from '(\d+)\s*\(')::int, 1) >
-      (select count(*) from pg_stat_replication where coalesce(sync_state, 'sync') in ('sync', 'quorum'))
-    then 'commits wait, because the primary has too few synchronous standbys. Bring the standbys back'
-  when exists (select from pg_stat_activity where wait_event = 'SyncRep' and now() - query_start > '15 s')
-    then 'a commit has waited 15 s for a synchronous standby. Check pg_stat_replication in the primary'
-  when txid_current() > 0 then 'none' end"
+. ./queries.sh
 
 # Sets `obstacle` to the answer of the upstream server. It ends the script if that server runs and cannot be asked.
 ask_upstream() {
-  upstream=$(sql "select coalesce(sender_host || ' ' || sender_port, 'hidden') from pg_stat_wal_receiver")
+  upstream=$(sql "$UPSTREAM")
   [ -n "$upstream" ] || fail "the server is a standby, and streams from no primary. Check that the primary runs"
   [ "$upstream" != hidden ] || exit 0
   if ! obstacle=$(export PGPORT="${upstream#* }"; sql_on "${upstream% *}" "$OBSTACLE" 2>&1); then

@@ -46,7 +46,8 @@ SQL
 disk_space() { df -Pk "$1" | { read -r _ && read -r line && echo "$2 $(($(echo "$line" | tr -s ' ' | cut -d ' ' -f "$3") / 1024))"; }; }
 
 describe() {
-  [ "$(sql 'show is_superuser')" = on ] || fail "The user $PGUSER is no superuser. Set the superuser's password in the pod."
+  is_superuser=$(sql 'show is_superuser') || exit 1
+  [ "$is_superuser" = on ] || fail "The user $PGUSER is no superuser. Set the superuser's password in the pod."
   [ $version -ge 13 ] || fail "Point-in-time recovery needs PostgreSQL 13 or newer."
   for program in tar dd postgres pg_ctl pg_controldata; do
     command -v $program > /dev/null || echo "obstacle a restore needs the program $program, which is not in the PATH of the image"

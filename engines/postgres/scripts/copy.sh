@@ -45,8 +45,10 @@ copy_everything() {
   version=$(sql_on "$primary" "select current_setting('server_version_num')::int / 10000")
   [ "$version" = "$(major_version)" ] ||
     fail "The primary runs PostgreSQL $version, whose data is incompatible with version $(major_version) of the image, so nothing is copied"
-  timeout 20 psql -d "host=$primary replication=true" -XAtqc IDENTIFY_SYSTEM > /dev/null ||
-    fail "The primary refuses replication connections, so nothing is copied. Allow them for the user $PGUSER in its pg_hba.conf"
+  refusal=$(timeout 20 psql -d "host=$primary replication=true" -XAtqc IDENTIFY_SYSTEM 2>&1) || case $?/$refusal in
+  124/* | 143/* | *"timeout expired"*) fail "A replication connection to the primary has timed out, so nothing is copied";;
+  *) echo "$refusal" >&2; fail "The primary refuses replication connections, so nothing is copied. Allow them for the user $PGUSER in its pg_hba.conf";;
+  esac
   needed=$(sql_on "$primary" 'select (1.2 * sum(pg_database_size(oid)) / 1024 + 262144)::bigint from pg_database')
   if has_entries "$PGDATA" && [ "$(df -Pk "$PGDATA" | awk 'NR == 2 { print $4 }')" -lt "$needed" ]; then
     echo "There is no room for two copies, so the old data is deleted first."

@@ -2,6 +2,8 @@
 # Without PGUSER and PGPASSWORD, the hooks log in as the superuser that the image's variables name.
 . ./setting.sh
 
+. ./psql.sh
+
 # The WAL receiver takes its login from the server's environment. If that lacks one, primary_conninfo ends with STANDBY_LOGIN.
 if [ -z "${PGUSER:-}" ] || [ -z "${PGPASSWORD:-}" ]; then
   find_setting POSTGRES_USER || value=postgres

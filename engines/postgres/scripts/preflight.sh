@@ -26,11 +26,14 @@ report_login() {
     [ -z "${PGDATA:-}" ] || report_storage "${PGDATA%/}"
     echo "error: The hooks cannot log in as $PGUSER. If the server runs, the Secret may have changed since the database was created. Otherwise set PGUSER and PGPASSWORD, and for another port or socket PGPORT or PGHOST. $(first_line "$message") [not-checked]"
     exit 0
-  elif [ "$(sql 'show is_superuser')" != on ]; then
+  elif [ "$(sql 'show is_superuser')" = off ]; then
     echo "error: The hooks log in as $PGUSER, who is no superuser. Set PGUSER and PGPASSWORD to the superuser. [not-checked]"
     exit 0
   elif ! message=$(timeout 10 psql -h "$GUARDIAN_POD" -XAtqwc 'select 1' 2>&1); then
-    echo "error: Other pods cannot log in as $PGUSER. Check whether the Secret has changed, and listen_addresses and pg_hba.conf. $(first_line "$message") [peers-cannot-log-in]"
+    case $message in
+    "" | *"timeout expired"*) echo "warning: A login over the network has timed out. Check the container's CPU and the NetworkPolicies, and try again. [not-checked]";;
+    *) echo "error: Other pods cannot log in as $PGUSER. Check whether the Secret has changed, and listen_addresses and pg_hba.conf. $(first_line "$message") [peers-cannot-log-in]";;
+    esac
   else
     echo "ok: The hooks can query the server as $PGUSER, also over the network."
   fi

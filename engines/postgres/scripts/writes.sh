@@ -4,21 +4,20 @@
 set -eu
 : "${PRIMARY_SERVICE:=postgres-primary}"
 . ./client.sh
-export PGOPTIONS='-c synchronous_commit=local'
+
+. ./queries.sh
+export PGOPTIONS="${PGOPTIONS:-} -c synchronous_commit=local"
 namespace=$GUARDIAN_NAMESPACE
 
 [ "$(df -Pk "$PGDATA" | awk 'NR == 2 { print $4 }')" -ge 1024 ] || fail "there is no space left on the volume of $PGDATA. Enlarge its PVC"
 [ ! -e /guardian/successor ] || fail "the server has handed over to $(cat /guardian/successor). If that pod does not become the primary, run: kubectl delete pod -n $namespace $GUARDIAN_POD"
-if ! before=$(sql "select case when current_setting('transaction_read_only') = 'off' then pg_current_wal_flush_lsn() end" 2>&1); then
+if ! before=$(sql "$FLUSHED_IF_WRITABLE" 2>&1); then
   fail "PostgreSQL refuses connections: $(echo "$before" | head -n 1)"
 fi
 [ -n "$before" ] || fail "the server is read-only. After an interrupted switchover, run: guardian run -n $namespace $GUARDIAN_SET rejoin --pod $GUARDIAN_POD"
 sql 'select pg_current_xact_id()' > /dev/null
 
-# The number in front of the list of names says how many standbys have to confirm a commit.
-is_confirmed="select setting = '' or coalesce(substring(setting from '(\d+)\s*\(')::int, 1) <=
-  (select count(*) from pg_stat_replication where sync_state in ('sync', 'quorum') and flush_lsn > '$before')
-  from pg_settings where name = 'synchronous_standby_names'"
+is_confirmed=$(confirmed_beyond "'$before'")
 for pause in 0.3 0.7 2 none; do
   if [ $pause = none ]; then
     fail "commits wait, because no synchronous standby confirms them (connected: $(sql "select coalesce(string_agg(application_name, ', ' order by 1), 'none') from pg_stat_replication")). To reconnect a standby, run: guardian run -n $namespace $GUARDIAN_SET rejoin --pod POD"
@@ -27,7 +26,6 @@ for pause in 0.3 0.7 2 none; do
   if [ "$(sql "$is_confirmed")" = t ]; then break; fi
 done
 
-# Some networks do not let a pod reach itself through a Service, so only an answer counts.
-if [ "$(timeout 1 psql -h "$PRIMARY_SERVICE" -XAtqc 'select pg_is_in_recovery()' 2> /dev/null)" = t ]; then
+if service_leads_to_standby; then
   fail "the server is the primary, but the Service $PRIMARY_SERVICE leads to a standby. Select the label stateful-guardian.io/role: primary in that Service"
 fi

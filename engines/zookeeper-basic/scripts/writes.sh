@@ -4,10 +4,6 @@
 set -eu
 . ./client.sh
 . ./session.sh
+. ./checks.sh
 
-patience=3
-require_status
-serves || fail "ZooKeeper has no quorum: $GUARDIAN_POD has no leader. Bring back the members that are down: kubectl get pods -n $GUARDIAN_NAMESPACE"
-(open_session && close_session) ||
-  fail "ZooKeeper has not committed a new session of $GUARDIAN_POD: a majority does not answer, or its disks are slow or full." \
-    "Read the log: kubectl logs -n $GUARDIAN_NAMESPACE $GUARDIAN_POD"
+check_writes

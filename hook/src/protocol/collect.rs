@@ -38,6 +38,20 @@ pub struct Collect {
     /// A hook to start instead, as by `guardian-hook run`, of which this becomes the runner.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub run: Option<Box<Request>>,
+    /// A process that stays between the requests and is asked before a probe is started. Earlier runners ignore it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub monitor: Option<Monitor>,
+}
+
+/// A program that answers probes more cheaply than their own programs, because it keeps its session with the database.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Monitor {
+    /// The program to start.
+    pub program: Program,
+    /// Additional environment variables.
+    pub env: BTreeMap<String, String>,
+    /// The names of the probes about which it is asked.
+    pub checks: Vec<String>,
 }
 
 /// What only the controller knows, for a hook that the pod runs by itself.
@@ -185,7 +199,7 @@ impl Collect {
     /// These probes for the pod with this UID, and nothing else.
     #[must_use]
     pub fn new(pod_uid: String, probes: Vec<Probe>) -> Self {
-        Self { version: PROTOCOL, pod_uid, probes, wait_ms: 0, disk: None, stop: None, start: None, run: None }
+        Self { version: PROTOCOL, pod_uid, probes, wait_ms: 0, disk: None, stop: None, start: None, run: None, monitor: None }
     }
 
     /// The first invalid value in the request, if there is one.

@@ -12,11 +12,12 @@ use super::environment::{self, Environment};
 use super::files::nanos;
 use super::free_memory::FreeMemory;
 use super::home::{CLOSED, Home, START, STOP};
+use super::monitor::Monitoring;
 use super::request::receive;
 use super::run::{execute, start_or_attach};
 use super::signals::catch_signals;
 use super::stdio::{self, line};
-use super::supervise::{Ended, Output, another_comes, caller_is_gone};
+use super::supervise::{Ended, Output, caller_is_gone};
 use super::{cgroup, disk, facts};
 use crate::protocol::{Collect, Collected, MAX_COMPLAINT, MAX_PROBE_MEMORY, Probe, Refusal, RunResult, Sample};
 
@@ -28,14 +29,18 @@ pub(super) fn collect(home: &Home, env: &Environment) -> u8 {
 }
 
 fn answer_all(home: &Home, env: &Environment) -> u8 {
+    let mut monitoring = Monitoring::default();
     loop {
         match requested(home, env) {
             Err(why) => {
                 stdio::print(&line(&Collected::Refused { why }));
                 return 0;
             }
-            Ok(Collect { run: Some(run), .. }) => return start_or_attach(home, env, &run, false),
-            Ok(request) if answer(home, env, &request) && another_comes(request.wait_ms) => {}
+            Ok(Collect { run: Some(run), .. }) => {
+                drop(monitoring);
+                return start_or_attach(home, env, &run, false);
+            }
+            Ok(request) if answer(home, env, &request, &mut monitoring) && monitoring.await_request(request.wait_ms) => {}
             Ok(_) => return 0,
         }
     }
@@ -62,9 +67,10 @@ fn requested(home: &Home, env: &Environment) -> Result<Collect, Refusal> {
 }
 
 /// Answers a request, and returns whether the client is still there.
-fn answer(home: &Home, env: &Environment, request: &Collect) -> bool {
+fn answer(home: &Home, env: &Environment, request: &Collect, monitoring: &mut Monitoring) -> bool {
+    monitoring.before(env, request);
     for probe in &request.probes {
-        let sample = ask(home, env, probe, MAX_PROBE_MEMORY);
+        let sample = monitoring.answer(probe, |probe, tick| ask(home, env, probe, MAX_PROBE_MEMORY, tick));
         if caller_is_gone() {
             return false;
         }
@@ -72,11 +78,12 @@ fn answer(home: &Home, env: &Environment, request: &Collect) -> bool {
     }
     let usage = disk::usage(request.disk.as_deref(), cgroup::usage(env));
     stdio::print(&line(&Collected::Usage(usage)));
+    monitoring.after(home, env, request);
     true
 }
 
 /// Runs a probe. Each of its processes may allocate at most `memory` bytes.
-pub(super) fn ask(home: &Home, env: &Environment, probe: &Probe, memory: u64) -> Sample {
+pub(super) fn ask(home: &Home, env: &Environment, probe: &Probe, memory: u64, meanwhile: &dyn Fn()) -> Sample {
     if let Some(message) = FreeMemory::of(env).as_ref().and_then(FreeMemory::is_missing) {
         return sample(probe, Ended::unstarted(RunResult::NotStarted { message }));
     }
@@ -84,7 +91,7 @@ pub(super) fn ask(home: &Home, env: &Environment, probe: &Probe, memory: u64) ->
     environment::set(&mut env, &probe.env);
     let script = home.run_script(&format!("probe-{}-{}", getpid().as_raw_pid(), nanos()));
     let output = Output::Asked { stdout: probe.max_output, stderr: MAX_COMPLAINT };
-    let ended = execute(&script, &env, &probe.program, Some(memory), probe.timeout_ms, output);
+    let ended = execute(&script, &env, &probe.program, Some(memory), probe.timeout_ms, output, meanwhile);
     sample(probe, ended)
 }
 

@@ -89,5 +89,5 @@ fn wait_to_start(home: &Home, env: &Environment, (pod, installed): (&Pod, &Insta
 }
 
 fn run(home: &Home, hook: &InPodHook, env: &Environment) -> Ended {
-    supervise(Program::new(&home.argv(hook), env), None, hook.timeout_ms, Output::Passed)
+    supervise(Program::new(&home.argv(hook), env), None, hook.timeout_ms, Output::Passed, &|| ())
 }

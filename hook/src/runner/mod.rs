@@ -21,6 +21,7 @@
 //! | `request`, `stdio`, `stream`, `receipts`, `tail` | reading requests, writing answers, output that is sent while a hook runs, how much of it may be in transit, and what is kept of it |
 //! | `home`, `files`, `claim`, `facts` | the files in `/guardian`, how they are written, the marks of runs, and what only the controller knows |
 //! | `spawn`, `supervise`, `free_memory`, `daemons` | starting a program, waiting for its end, ending it before it takes all memory, and what it leaves behind |
+//! | `monitor` | the process that stays between the requests of `collect`, and answers probes in place of their programs |
 //! | `shell` | the shell that is copied into pods whose image has none |
 //! | `process`, `proc`, `fork`, `signals`, `exit` | parent and children, any process, child processes of the runner itself, signals, and its exit status |
 //! | `cgroup`, `disk`, `container_start` | what the container uses, and when it was started |
@@ -44,6 +45,7 @@ mod home;
 mod init;
 mod install;
 mod joined;
+mod monitor;
 mod proc;
 mod process;
 mod put;

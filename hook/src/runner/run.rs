@@ -120,7 +120,7 @@ fn carry_out(home: &Home, env: &Environment, request: &Request, holds: bool) -> 
         _ => Output::Kept,
     };
     let script = home.run_script(&request.run_id);
-    let execute = |program, timeout_ms, output| execute(&script, &env, program, None, timeout_ms, output);
+    let execute = |program, timeout_ms, output| execute(&script, &env, program, None, timeout_ms, output, &|| ());
     let mut ended = execute(&request.program, request.timeout_ms, output);
     if let Some(undo) = &undo {
         let timeout_ms = request.undo_timeout_ms.unwrap_or(request.timeout_ms);
@@ -162,22 +162,27 @@ pub(super) fn execute(
     memory: Option<u64>,
     timeout_ms: u64,
     output: Output,
+    meanwhile: &dyn Fn(),
 ) -> Ended {
-    let argv: Vec<&[u8]> = match program {
-        Program::Command(argv) => argv.iter().map(String::as_bytes).collect(),
-        Program::Script { text, .. } => {
-            if let Err(e) = put(script, text.as_bytes(), EXECUTABLE, Durability::Cached) {
-                return Ended::unstarted(RunResult::NotStarted { message: e.to_string() });
-            }
-            [script.as_bytes()].into()
-        }
-    };
-    let limited = spawn::Program::new(&argv, env).map(|program| program.limited_to(memory));
-    let ended = supervise(limited, FreeMemory::of(env), timeout_ms, output);
+    let limited = prepare(script, env, program).map(|program| program.limited_to(memory));
+    let ended = supervise(limited, FreeMemory::of(env), timeout_ms, output, meanwhile);
     if matches!(program, Program::Script { .. }) {
         let _ = unlink(script);
     }
     ended
+}
+
+/// Makes a program ready to start. A script is written to the file `script`, which the caller removes.
+pub(super) fn prepare(script: &str, env: &Environment, program: &Program) -> Result<spawn::Program, RunResult> {
+    let argv: Vec<&[u8]> = match program {
+        Program::Command(argv) => argv.iter().map(String::as_bytes).collect(),
+        Program::Script { text, .. } => {
+            let written = put(script, text.as_bytes(), EXECUTABLE, Durability::Cached);
+            written.map_err(|error| RunResult::NotStarted { message: error.to_string() })?;
+            [script.as_bytes()].into()
+        }
+    };
+    spawn::Program::new(&argv, env)
 }
 
 /// The outcome of a process that has ended.

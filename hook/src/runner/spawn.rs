@@ -78,19 +78,20 @@ impl Program {
         Self { memory, ..self }
     }
 
-    /// Starts it in a session of its own, with empty standard input and these pipes for its output. The kernel kills it if the runner dies.
+    /// Starts it in a session of its own, with these standard streams, and `/dev/null` for the missing ones. The kernel kills it if the runner dies.
     ///
     /// # Errors
     /// The result to report, if no process could be started or the program cannot be executed.
-    pub(super) fn spawn(&self, stdout: BorrowedFd<'_>, stderr: BorrowedFd<'_>) -> Result<Pid, RunResult> {
+    pub(super) fn spawn(&self, streams: [Option<BorrowedFd<'_>>; 3]) -> Result<Pid, RunResult> {
         let failed = |what: &str, e| RunResult::NotStarted { message: format!("{what}: {}", errno_in_words(e)) };
         let null = open("/dev/null", OFlags::RDWR | OFlags::CLOEXEC, Mode::empty()).map_err(|e| failed("/dev/null", e))?;
         let (reader, writer) = pipe_with(PipeFlags::CLOEXEC).map_err(|e| failed("pipe", e))?;
         let (argv, env) = (pointers(&self.argv), pointers(&self.env));
+        let streams = streams.map(|stream| stream.unwrap_or(null.as_fd()));
         let runner = getpid();
         match split().map_err(|e| failed("fork", e))? {
             Forked::Child(child) => {
-                report(writer.as_fd(), self.become_child(runner, [null.as_fd(), stdout, stderr], &argv, &env));
+                report(writer.as_fd(), self.become_child(runner, streams, &argv, &env));
                 child.leave(127)
             }
             Forked::Parent(pid) => {

@@ -79,7 +79,9 @@ fn run_first(own: &Chained, env: &Environment) -> u8 {
             pause(seconds.saturating_mul(1000));
             0
         }
-        Chained::Exec(argv) => exit_status(&supervise(Program::new(argv, env), None, MAX_TIMEOUT_MS, Output::Passed).result),
+        Chained::Exec(argv) => {
+            exit_status(&supervise(Program::new(argv, env), None, MAX_TIMEOUT_MS, Output::Passed, &|| ()).result)
+        }
     }
 }
 
@@ -135,7 +137,7 @@ fn carry_out(home: &Home, env: &Environment, pod: &Pod, hook: &InPodHook, run_id
     let mut env = pod.environment(env, "preStop", hook);
     known.set_variables(&mut env);
     let program = Program::new(&home.argv(hook), &env);
-    outcome(run_id, supervise(program, FreeMemory::of(&env), hook.timeout_ms, Output::Kept))
+    outcome(run_id, supervise(program, FreeMemory::of(&env), hook.timeout_ms, Output::Kept, &|| ()))
 }
 
 /// Waits for the end of the call that runs the hook, and returns its exit status.

@@ -33,7 +33,7 @@ const BLIND_TICK_MS: u64 = 10;
 
 /// How long to keep killing remaining processes, in milliseconds. A killed process ends within microseconds, unless it is blocked in the kernel (a
 /// dead disk), belongs to another user, or is one of thousands.
-const KILL_MS: u64 = 5_000;
+pub(super) const KILL_MS: u64 = 5_000;
 
 /// How many reads the remaining output of a pipe may take. A pipe holds at most 1 MiB, and only a surviving process could write more. A limit
 /// in time would lose the end of the output when the runner is throttled.
@@ -98,19 +98,25 @@ impl Ended {
     }
 }
 
-/// Runs a program until it ends, but for at most `timeout_ms`, and as long as there is room for it.
-pub(super) fn supervise(program: Result<Program, RunResult>, room: Option<FreeMemory>, timeout_ms: u64, output: Output) -> Ended {
+/// Runs a program until it ends, but for at most `timeout_ms`, and as long as there is room for it. It calls `meanwhile` several times a second.
+pub(super) fn supervise(
+    program: Result<Program, RunResult>,
+    room: Option<FreeMemory>,
+    timeout_ms: u64,
+    output: Output,
+    meanwhile: &dyn Fn(),
+) -> Ended {
     catch_signals();
     let started = monotonic_ms();
     // Every kernel since 3.4 supports this. If it fails, orphans go to process 1, which cannot be prevented.
     let _ = set_child_subreaper(Some(getpid()));
-    // Daemons that earlier commands of this runner have left.
+    // The monitor, and the daemons that earlier commands of this runner have left.
     let earlier = if has_children() { children() } else { Vec::new() };
     match program.and_then(|program| start(&program, output)) {
         Err(result) => Ended::unstarted(result),
         Ok(mut child) => {
             child.room = room;
-            let result = child.attend(started.saturating_add(timeout_ms), output);
+            let result = child.attend(started.saturating_add(timeout_ms), output, meanwhile);
             if output == Output::Held && !matches!(result, RunResult::Exited { .. } | RunResult::Signaled { .. }) {
                 child.ask_to_end();
             }
@@ -145,7 +151,7 @@ fn start(program: &Program, output: Output) -> Result<Child, RunResult> {
     let failed = |e| RunResult::NotStarted { message: errno_in_words(e) };
     let (out, out_writer) = pipe().map_err(failed)?;
     let (err, err_writer) = pipe().map_err(failed)?;
-    let pid = program.spawn(out_writer.as_fd(), err_writer.as_fd())?;
+    let pid = program.spawn([None, Some(out_writer.as_fd()), Some(err_writer.as_fd())])?;
     let child = Child { passes: output == Output::Passed, ..Child::new(pid, [out, err], keeps) };
     Ok(match output {
         Output::Streamed => child.streamed(Stream::lossless()),
@@ -213,7 +219,7 @@ impl Child {
     }
 
     /// Waits until the process ends, its deadline has passed, or the client lets it go or is gone.
-    fn attend(&mut self, deadline: u64, output: Output) -> RunResult {
+    fn attend(&mut self, deadline: u64, output: Output, meanwhile: &dyn Fn()) -> RunResult {
         let asked = match output {
             Output::Asked { .. } | Output::Raw { ends_with_client: true, .. } => Some(PollFlags::empty()),
             Output::Held => Some(PollFlags::IN),
@@ -243,6 +249,7 @@ impl Child {
             }
             let tick = if self.pidfd.is_some() { TICK_MS } else { BLIND_TICK_MS };
             let tick = self.room.as_ref().map_or(tick, |room| room.lasts_ms().min(tick));
+            meanwhile();
             self.wait(left.min(tick), asked);
             for which in 0..self.pipes.len() {
                 if self.stream.as_ref().is_none_or(Stream::has_room) {
@@ -424,7 +431,7 @@ fn kill_descendants(daemons: Option<&Daemons>, earlier: &[Pid]) -> u32 {
 }
 
 /// Waits briefly, or until the process has ended.
-fn await_end(pid: Option<Pid>) {
+pub(super) fn await_end(pid: Option<Pid>) {
     match pid.and_then(|pid| pidfd_open(pid, PidfdFlags::empty()).ok()) {
         Some(fd) => {
             let _ = poll(&mut [PollFd::new(&fd, PollFlags::IN)], Some(&timespec(BLIND_TICK_MS)));

@@ -22,7 +22,7 @@ impl Target {
         connection: &Connection,
         body: impl AsyncFnOnce(Set) -> Result<T, Failure>,
     ) -> Result<T, Failure> {
-        connection.run(async |cluster| {
+        connection.run_with_controller(async |cluster| {
             let namespace = cluster.namespace_or_default(self.namespace.as_deref());
             Box::pin(body(Set::open(&cluster, &namespace, &self.set).await?)).await
         })

@@ -24,6 +24,7 @@ pub(crate) fn queries(observed: &Observed, policy: Option<&Policy>) -> BTreeMap<
         for (query, volume) in of_pod(policy, pod, members.as_ref()).into_iter().map(|query| (query, None)).chain(of_volumes) {
             let (name, runs, agent) = place(policy, pod, &query);
             let disk = observed.set.mounts.find(&name, volume).map(|mount| mount.path.clone());
+            let is_main = name == *policy.container.as_ref().unwrap_or(&pod.first_container);
             let container = Container { pod_uid: pod.uid.clone(), name, volume: volume.map(str::to_owned) };
             let wanted = all.entry(container).or_insert_with(|| ContainerQueries {
                 pod: pod.name.clone(),
@@ -32,11 +33,18 @@ pub(crate) fn queries(observed: &Observed, policy: Option<&Policy>) -> BTreeMap<
                 disk,
                 queries: Vec::new(),
                 agent,
+                monitor: policy.monitor.clone().filter(|_| is_main),
+                steady: policy.rules.iter().filter_map(absent_metric).collect(),
             });
             wanted.queries.push(query);
         }
     }
     all
+}
+
+/// The query whose missing value triggers this rule.
+fn absent_metric(rule: &Rule) -> Option<String> {
+    if let Condition::Absent { name, .. } = &rule.when { Some(format!("metrics.{name}")) } else { None }
 }
 
 /// The container for a query, whether it is running, and the address of the agent if that runs the query. If the pod has an agent that is

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use guardian_core::metric;
-use guardian_core::policy::{Metric, Poll, Probe, Role};
+use guardian_core::policy::{Metric, Monitor, Poll, Probe, Role};
 use guardian_hook::protocol;
 
 /// A container of a pod.
@@ -32,6 +32,26 @@ pub(crate) struct ContainerQueries {
     pub(crate) queries: Vec<Query>,
     /// Address of the pod's agent, if it runs these commands by itself.
     pub(crate) agent: Option<SocketAddr>,
+    /// The policy's monitor, if this is the policy's container.
+    pub(crate) monitor: Option<Arc<Monitor>>,
+    /// The queries that keep their interval after a timeout, because a rule with `absent` waits for their failures.
+    pub(crate) steady: Vec<String>,
+}
+
+impl ContainerQueries {
+    /// Whether the monitor is asked about the query with this name.
+    pub(super) fn is_monitored(&self, name: &str) -> bool {
+        self.monitor.as_ref().is_some_and(|monitor| monitor.checks.iter().any(|check| check == name))
+    }
+
+    /// The monitor as the runner gets it, unless none of its checks runs here.
+    pub(super) fn monitor_request(&self) -> Option<Monitor> {
+        let monitor = self.monitor.as_deref().filter(|_| self.queries.iter().any(|query| self.is_monitored(&query.name())))?;
+        let mut env = self.env.clone();
+        env.extend(monitor.env.clone());
+        env.insert("GUARDIAN_HOOK".to_owned(), "monitor".to_owned());
+        Some(Monitor { env, ..monitor.clone() })
+    }
 }
 
 /// A single query.
@@ -90,6 +110,11 @@ impl Query {
 
     pub(super) const fn is_role(&self) -> bool {
         matches!(self, Self::Role(_))
+    }
+
+    /// Whether it runs less often after a timeout. Outages are measured with the role and the write check, so those never do.
+    pub(super) const fn backs_off(&self) -> bool {
+        matches!(self, Self::Identity(_) | Self::Inspect(_) | Self::Metric(_))
     }
 
     pub(super) const fn is_members(&self) -> bool {

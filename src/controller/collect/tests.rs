@@ -3,7 +3,7 @@ use std::net::SocketAddr;
 
 use futures::FutureExt as _;
 use futures::future::BoxFuture;
-use guardian_core::policy::{Metric, MetricKind, Probe, Role};
+use guardian_core::policy::{Metric, MetricKind, Monitor, Poll, Probe, Role};
 use guardian_core::role::{Fault, RoleReport};
 use guardian_hook::protocol::{Outcome, Program, RunResult, Tail};
 use prometheus::Registry;
@@ -72,7 +72,8 @@ impl Pods {
                 tokio::time::sleep(takes).await;
                 (takes, "1")
             };
-            let (stdout, result) = (Tail { text: text.to_owned(), dropped: 0 }, RunResult::Exited { code: 0 });
+            let stdout = Tail { text: text.to_owned(), dropped: 0 };
+            let result = if takes == HANGS { RunResult::TimedOut } else { RunResult::Exited { code: 0 } };
             let duration_ms = u64::try_from(takes.as_millis()).unwrap();
             heard(Collected::Probe(Sample {
                 name: probe.name.clone(),
@@ -139,7 +140,16 @@ fn asking(pod: &str, metrics: &[(&str, u64)]) -> ContainerQueries {
         }))
     };
     let queries = [role].into_iter().chain(metrics.iter().map(metric)).collect();
-    ContainerQueries { pod: pod.to_owned(), runs: true, env: BTreeMap::new(), disk: None, queries, agent: None }
+    ContainerQueries {
+        pod: pod.to_owned(),
+        runs: true,
+        env: BTreeMap::new(),
+        disk: None,
+        queries,
+        agent: None,
+        monitor: None,
+        steady: Vec::new(),
+    }
 }
 
 fn container(pod: &str) -> Container {
@@ -211,6 +221,67 @@ impl Stage {
 }
 
 const SOON: Duration = Duration::from_millis(55);
+/// A command that takes this long is killed at its timeout.
+const HANGS: Duration = Duration::from_secs(9);
+
+#[tokio::test(start_paused = true)]
+async fn a_starved_or_hanging_database_gets_the_role_and_one_other_check_at_a_time() {
+    for takes in [Duration::from_secs(7), HANGS] {
+        let stage = Stage::new();
+        let begun = Instant::now();
+        let metrics = [("a", 5), ("b", 7), ("c", 15), ("d", 15), ("e", 30)];
+        stage.says("a", [(takes, Ok("primary"))]);
+        stage.pods.takes.lock().extend(metrics.map(|(name, _)| (format!("metrics.{name}"), takes)));
+        stage.measure(&metrics);
+        stage.go_on(Duration::from_secs(299)).await;
+        assert_eq!(stage.pods.at_once.lock()["shop"].1, 2);
+        assert_eq!(stage.asked(begun, "a"), Vec::from_iter((0..300).step_by(10)), "the role never backs off");
+        assert!(stage.rounds(begun).iter().skip(1).any(|round| round.ends_with(" e")), "each check gets its turn");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_database_that_hangs_is_asked_only_what_reports_its_outage() {
+    let stage = Stage::new();
+    let begun = Instant::now();
+    stage.says("a", [(HANGS, Ok(""))]);
+    stage.pods.takes.lock().extend(["writes", "metrics.x"].map(|name| (name.to_owned(), HANGS)));
+    let mut asked = asking("a", &[("x", 5)]);
+    asked.queries.push(Query::Writes(Arc::new(Poll {
+        probe: probe(),
+        every: Duration::from_secs(10),
+        on: None,
+        env: [].into(),
+    })));
+    stage.collector.keep(&set("shop"), None, [(container("a"), asked)].into());
+    stage.go_on(Duration::from_secs(41)).await;
+    let expected = ["0 role writes x", "10 role", "20 role", "20 writes", "30 role", "30 writes", "40 role", "40 writes"];
+    assert_eq!(stage.rounds(begun), expected);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_metric_that_times_out_runs_less_often_until_the_database_is_back() {
+    let stage = Stage::new();
+    let begun = Instant::now();
+    stage.says("a", [(HANGS, Ok("")); 25].into_iter().chain([(SOON, Ok("primary"))]));
+    stage.pods.takes.lock().insert("metrics.x".to_owned(), HANGS);
+    stage.measure(&[("x", 10)]);
+    stage.go_on(Duration::from_secs(251)).await;
+    let runs: Vec<String> = stage.rounds(begun).into_iter().filter(|round| round.ends_with('x')).collect();
+    assert_eq!(runs, ["0 role x", "30 x", "70 x", "150 x", "230 x", "250 x"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_check_that_was_slow_stays_with_its_monitor() {
+    let stage = Stage::new();
+    let begun = Instant::now();
+    stage.pods.takes.lock().extend(["metrics.own", "metrics.x"].map(|name| (name.to_owned(), Duration::from_secs(2))));
+    let monitor = Monitor { program: probe().program, env: [].into(), checks: vec!["metrics.x".to_owned()] };
+    let asked = ContainerQueries { monitor: Some(Arc::new(monitor)), ..asking("a", &[("own", 5), ("x", 5)]) };
+    stage.collector.keep(&set("shop"), None, [(container("a"), asked)].into());
+    stage.go_on(Duration::from_secs(9)).await;
+    assert_eq!(stage.rounds(begun), ["0 role own x", "5 role x", "5 own"]);
+}
 
 #[tokio::test(start_paused = true)]
 async fn a_pod_is_asked_at_each_interval_and_only_what_is_new_is_told() {

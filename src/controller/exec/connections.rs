@@ -3,8 +3,10 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use futures::future::BoxFuture;
-use tokio::time::Instant;
+use futures::future::{BoxFuture, pending};
+use guardian_hook::protocol::{Collect, frame};
+use tokio::task::JoinSet;
+use tokio::time::{Instant, timeout};
 
 use super::order::Queries;
 use super::session::Session;
@@ -13,6 +15,8 @@ use crate::mutex::Mutex;
 /// Maximum number of open connections. Each takes about 3.5 MB of resident memory in total (runner, container runtime, kubelet, API server;
 /// `make bench-collect`), so together at most 0.9 GB over all nodes.
 pub(super) const MOST: usize = 256;
+/// How long a runner may take to end before its connection is closed.
+const ENDING: Duration = Duration::from_secs(5);
 
 /// A container of one particular pod, identified by its UID.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -25,7 +29,16 @@ pub(super) struct Place {
 /// The open connections, each for as long as its runner waits.
 #[derive(Default)]
 pub(super) struct OpenConnections {
-    sessions: Mutex<BTreeMap<Place, (Session, Instant)>>,
+    sessions: Mutex<BTreeMap<Place, Kept>>,
+    /// The connections whose runners have been asked to end.
+    closing: Mutex<JoinSet<()>>,
+}
+
+struct Kept {
+    session: Session,
+    /// How long its runner waits for a request, and until when.
+    waits: Duration,
+    until: Instant,
 }
 
 impl Place {
@@ -46,7 +59,7 @@ impl OpenConnections {
 
     /// See [`Session::is_killed`]. It is `None` without a connection to this container.
     pub(super) fn is_killed(&self, place: &Place) -> Option<BoxFuture<'static, bool>> {
-        self.sessions.lock().get(place).map(|(session, _)| session.is_killed())
+        self.sessions.lock().get(place).map(|kept| kept.session.is_killed())
     }
 
     /// Whether a connection to this container would be kept.
@@ -57,17 +70,42 @@ impl OpenConnections {
 
     /// Takes the connection to this container, if its runner is still running.
     pub(super) fn take(&self, place: &Place) -> Option<Session> {
-        let (session, _) = self.sessions.lock().remove(place)?;
+        let Kept { session, .. } = self.sessions.lock().remove(place)?;
         (!session.has_ended()).then_some(session)
     }
 
-    /// Keeps a connection whose runner waits for so long for a request, unless there are too many, or already one to this container.
+    /// Keeps a connection whose runner waits for so long for a request. Of two connections to a container, the older one stays, because its
+    /// monitor has logged in already. If there are too many, the newest of those that are used least often is closed.
     pub(super) fn put(&self, place: Place, session: Session, waits: Duration) {
         let now = Instant::now();
         let mut sessions = self.sessions.lock();
-        sessions.retain(|_, (session, until)| *until > now && !session.has_ended());
-        if !waits.is_zero() && sessions.len() < MOST {
-            sessions.entry(place).or_insert((session, now + waits));
+        let expired = sessions.extract_if(.., |_, kept| kept.until <= now || kept.session.has_ended());
+        let mut surplus: Vec<Kept> = expired.map(|(_, kept)| kept).collect();
+        let new = Kept { session, waits, until: now + waits };
+        if waits.is_zero() || sessions.get(&place).is_some_and(|kept| kept.session.opened <= new.session.opened) {
+            surplus.push(new);
+        } else {
+            surplus.extend(sessions.insert(place, new));
         }
+        if sessions.len() > MOST {
+            let least_useful = sessions.iter().max_by_key(|(_, kept)| (kept.waits, kept.session.opened));
+            let place = least_useful.map(|(place, _)| place.clone());
+            surplus.extend(place.and_then(|place| sessions.remove(&place)));
+        }
+        surplus.into_iter().for_each(|kept| self.close(kept));
+    }
+
+    /// Lets the runner end by itself. If the container runtime killed it, its worker would remain as a zombie of the database's first process.
+    fn close(&self, Kept { mut session, waits, .. }: Kept) {
+        let mut closing = self.closing.lock();
+        while closing.try_join_next().is_some() {}
+        if session.has_ended() || closing.len() >= MOST {
+            return;
+        }
+        // Every runner refuses a request for no pod, and then ends.
+        let last = if waits.is_zero() { Vec::new() } else { frame(&Collect::new(String::new(), Vec::new())).unwrap_or_default() };
+        closing.spawn(async move {
+            let _ = timeout(ENDING, session.converse(&last, &mut |_| false, pending())).await;
+        });
     }
 }

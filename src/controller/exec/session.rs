@@ -30,6 +30,7 @@ const KILLED: &str = "137";
 
 /// A running exec of the runner.
 pub(super) struct Session {
+    pub(super) opened: tokio::time::Instant,
     stdin: DuplexStream,
     stdout: DuplexStream,
     stderr: DuplexStream,
@@ -53,7 +54,14 @@ pub(super) type RawListener<'h> = &'h mut (dyn FnMut(&[u8]) + Send);
 
 impl Session {
     pub(super) fn new(Process { stdin, stdout, stderr, status, connection }: Process) -> Self {
-        Self { stdin, stdout, stderr, status: status.map(Result::ok).boxed().shared(), _connection: connection }
+        Self {
+            opened: tokio::time::Instant::now(),
+            stdin,
+            stdout,
+            stderr,
+            status: status.map(Result::ok).boxed().shared(),
+            _connection: connection,
+        }
     }
 
     /// Whether the runner has ended.

@@ -48,6 +48,8 @@ pub(crate) struct Fields {
     pub(crate) changes: Vec<String>,
     #[serde(default)]
     pub(crate) dropped: u64,
+    #[serde(default)]
+    pub(crate) late: bool,
 }
 
 /// The kind of a log line.

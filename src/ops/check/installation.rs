@@ -9,6 +9,7 @@ use kube::api::ListParams;
 use super::configurations::Configurations;
 use super::result::{APPLY, unread};
 use crate::ops::cluster::{Cluster, call};
+use crate::ops::outage;
 
 /// This Deployment does not exist if cert-manager creates the certificates, because only one of them may write the caBundle.
 const CERTS: (&str, &str) = ("guardian-certs", "certificates are not renewed");
@@ -34,7 +35,13 @@ pub(super) async fn running(cluster: &Cluster, installation: &str, configuration
         part(cluster, installation, ("guardian-webhook", &without), Some(false)),
         part(cluster, installation, ("guardian-controller", "no hooks run"), Some(false))
     );
-    vec![webhook, controller]
+    let mut checks = vec![webhook, controller];
+    // A controller that cannot get the Lease stands by, and counts as available.
+    if let Some(outage) = outage::present(cluster).await {
+        let remedy = format!("find out why: kubectl -n {installation} logs deployment/guardian-controller");
+        checks.push(Finding::error("deployment", format!("{installation}/guardian-controller"), outage, remedy));
+    }
+    checks
 }
 
 /// Checks a Deployment, given the consequence if it is missing. `injected`: whether cert-manager writes the caBundle; `None` if that is not known.

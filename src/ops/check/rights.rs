@@ -22,8 +22,29 @@ const CONTROLLER: &str = include_str!("../../../manifests/base/controller-rights
 const WEBHOOK: &str = include_str!("../../../manifests/base/webhook.yaml");
 /// The name of the webhook configurations in them.
 const CONFIGURATIONS: &str = "stateful-guardian";
-/// The name of the ValidatingAdmissionPolicy for ledgers, and of its binding.
-const LEDGERS: &str = "guardian-ledgers";
+
+/// A ValidatingAdmissionPolicy, whose binding has the same name.
+struct AdmissionPolicy {
+    name: &'static str,
+    subject: &'static str,
+    effect: &'static str,
+    without: &'static str,
+}
+
+const ADMISSION_POLICIES: [AdmissionPolicy; 2] = [
+    AdmissionPolicy {
+        name: "guardian-ledgers",
+        subject: "to change ledgers",
+        effect: "only with the permission to create pods/exec",
+        without: "hooks can be run by anybody who may write ConfigMaps",
+    },
+    AdmissionPolicy {
+        name: "guardian-updates",
+        subject: "to delete pods",
+        effect: "not for Kubernetes during a guarded update",
+        without: "a slow webhook lets Kubernetes update a pod out of turn",
+    },
+];
 
 pub(super) async fn check(cluster: &Cluster, installation: &str, webhooks: &str, namespaces: &[Namespace]) -> Vec<Finding> {
     let mut checks = own(cluster, installation).await;
@@ -41,24 +62,23 @@ pub(super) async fn check(cluster: &Cluster, installation: &str, webhooks: &str,
         let rights = granted(CONTROLLER, "ClusterRole", "guardian-namespace", Some(&namespace.name));
         checks.push(service_account(cluster, installation, "guardian-controller", Some(&namespace.name), rights).await);
     }
-    checks.push(ledgers(cluster).await);
+    for policy in &ADMISSION_POLICIES {
+        checks.push(admission_policy(cluster, policy).await);
+    }
     checks
 }
 
-/// Whether the API server refuses changes of ledgers by users who may not run commands in pods.
-async fn ledgers(cluster: &Cluster) -> Finding {
+async fn admission_policy(cluster: &Cluster, policy: &AdmissionPolicy) -> Finding {
     let policies: Api<ValidatingAdmissionPolicy> = Api::all(cluster.client.clone());
     let bindings: Api<ValidatingAdmissionPolicyBinding> = Api::all(cluster.client.clone());
-    let (name, subject) = ("permissions", "to change ledgers");
-    let both = async { tokio::try_join!(policies.get_metadata_opt(LEDGERS), bindings.get_metadata_opt(LEDGERS)) };
-    match call(format!("read the ValidatingAdmissionPolicy {LEDGERS}"), both).await {
-        Err(error) => unread(name, subject, &error),
-        Ok((Some(_), Some(_))) => Finding::ok(name, subject, "only with the permission to create pods/exec"),
+    let AdmissionPolicy { name, subject, effect, without } = *policy;
+    let both = async { tokio::try_join!(policies.get_metadata_opt(name), bindings.get_metadata_opt(name)) };
+    match call(format!("read the ValidatingAdmissionPolicy {name}"), both).await {
+        Err(error) => unread("permissions", subject, &error),
+        Ok((Some(_), Some(_))) => Finding::ok("permissions", subject, effect),
         Ok(_) => {
-            let message = format!(
-                "the ValidatingAdmissionPolicy {LEDGERS} or its binding is missing, so hooks can be run by anybody who may write ConfigMaps"
-            );
-            Finding::error(name, subject, message, APPLY)
+            let message = format!("the ValidatingAdmissionPolicy {name} or its binding is missing, so {without}");
+            Finding::error("permissions", subject, message, APPLY)
         }
     }
 }

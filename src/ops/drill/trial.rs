@@ -10,6 +10,7 @@ use guardian_core::drill::report::{Losses, Outcome, Row};
 use guardian_core::drill::writes::{Client, Mark, Writes};
 use guardian_core::ledger::{Ledger, Record};
 use guardian_core::names;
+use guardian_core::request::outage::bypass;
 use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt as _;
 use kube::api::LogParams;
@@ -26,8 +27,8 @@ use crate::ops::failure::Failure;
 use crate::ops::messages::printable;
 use crate::ops::sandbox::Sandbox;
 use crate::ops::settled::{View, container_id, container_status, has_condition};
-use crate::ops::status;
 use crate::ops::wait::{self, Found, Wait};
+use crate::ops::{outage, status};
 
 /// The first start gets at least this time, because it may have to pull images and to provision volumes.
 const FIRST_START: Duration = Duration::from_mins(5);
@@ -397,14 +398,18 @@ impl<'a> Trials<'a> {
                 trial.row.unchecked = numbers.into_iter().filter_map(|(pod, numbers)| numbers.is_err().then_some(pod)).collect();
             }
         }
-        let Trial { mut row, before, replicated, lost, .. } = trial;
+        let Trial { mut row, before, replicated, lost, began, .. } = trial;
         row.clients = self.writes.since(&before, now).collect();
         self.reported.extend(lost.values().flatten());
         row.judge(Losses::of(lost, &replicated, !is_planned && self.copy.may_lose()));
         let history: Vec<Record> = view.ledger.iter().flat_map(Ledger::records).collect();
         row.history = history.iter().filter(|record| !self.history.contains(record)).cloned().collect();
         self.history = history;
-        if matches!(row.outcome, Outcome::Failed(_)) {
+        if let Outcome::Failed(why) = &mut row.outcome {
+            let own_fault = outage::within(&self.sandbox.cluster, began.elapsed()).await.or_else(|| bypass(&row.history));
+            if let Some(cause) = own_fault.filter(|cause| view.is_guarded() && !why.contains(cause)) {
+                *why = format!("{cause}. The policy may not be at fault: {why}");
+            }
             row.details = self.details(&view).await;
         }
         Ok(row)

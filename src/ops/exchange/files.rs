@@ -11,6 +11,7 @@ use kube::api::{DeleteParams, Patch, PatchParams};
 use serde_json::json;
 use tokio::time::timeout;
 
+use super::templates::Templates;
 use super::volumes::PodVolumes;
 use super::{Driver, archive, deadline, pods};
 use crate::ops::cluster::call;
@@ -151,6 +152,8 @@ impl Driver {
         }
         let aside = stored.side_on_volumes().other();
         let unused = exchange::unused_claims(&stored, &claims, &sets, &pods);
+        let on_unused = self.look_at_unused(&templates, &unused).await?;
+        self.exchange.spare_claims_with_other_files(&unused, &on_unused, &claims);
         let doomed: Vec<&String> = unused.iter().filter(|claim| !self.exchange.shared_claims.contains(*claim)).collect();
         let mut all = self.swap_pods(&templates, aside.other(), true).await?;
         all.retain(|volumes| volumes.mounts.iter().any(|mount| !doomed.contains(&&mount.claim)));
@@ -164,7 +167,7 @@ impl Driver {
             found.extend(own);
         }
         let discarding = self.exchange.discarding(&found)?;
-        confirm(&self.exchange.deletions(&found, &unused))?;
+        confirm(&self.exchange.deletions(&found, &unused, &on_unused))?;
         for claim in &doomed {
             self.require_deletable(claim).await?;
         }
@@ -174,6 +177,22 @@ impl Driver {
             self.delete_claim(claim).await?;
         }
         Ok(())
+    }
+
+    /// Looks at the PVCs that would be deleted as a whole. Somebody may have stored files on them since the database has left.
+    async fn look_at_unused(&self, templates: &Templates, unused: &[String]) -> Result<Vec<VolumeFiles>, Failure> {
+        let present = self.exchange.side_on_volumes();
+        let is_doomed = |claim: &String| unused.contains(claim) && !self.exchange.shared_claims.contains(claim);
+        let all = self.pods_for_volumes_of(present.other(), templates, present, true).await?;
+        let mut found = Vec::new();
+        for volumes in all.iter().filter(|volumes| volumes.mounts.iter().any(|mount| is_doomed(&mount.claim))) {
+            match self.look_beside(volumes, present.other()).await {
+                Ok(own) => found.extend(own),
+                Err(error) => say!("Warning: {error}."),
+            }
+            self.remove_workers().await?;
+        }
+        Ok(found)
     }
 
     async fn require_deletable(&self, claim: &str) -> Result<(), Failure> {

@@ -213,6 +213,10 @@ impl Filling for Replaying {
 }
 
 impl Shell for Worker<'_> {
+    fn tell(&self, sentence: &str) {
+        self.driver.tell(sentence);
+    }
+
     fn name(&self) -> &str {
         Worker::name(self)
     }

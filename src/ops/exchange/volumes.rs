@@ -39,12 +39,23 @@ impl Driver {
         image_side: SideName,
         is_beside: bool,
     ) -> Result<Vec<PodVolumes>, Failure> {
+        self.pods_for_volumes_of(SideName::New, templates, image_side, is_beside).await
+    }
+
+    /// The same for the volumes of either side.
+    pub(super) async fn pods_for_volumes_of(
+        &self,
+        owner: SideName,
+        templates: &Templates,
+        image_side: SideName,
+        is_beside: bool,
+    ) -> Result<Vec<PodVolumes>, Failure> {
         let Self { cluster, namespace, exchange, .. } = self;
         let (claims, sets, pods) =
             tokio::try_join!(cluster.claims(namespace), cluster.sets(namespace), pods(cluster, namespace))?;
         let release_matches = is_beside || exchange.mismatch(image_side, &sets).is_none();
         let mut all = Vec::new();
-        for (set_index, stored) in templates.servers(exchange, SideName::New).into_iter().enumerate() {
+        for (set_index, stored) in templates.servers(exchange, owner).into_iter().enumerate() {
             // The present image and pull secrets may be the only ones that still exist.
             let layout = exchange.side(image_side).sets.get(set_index).filter(|_| release_matches);
             let live =

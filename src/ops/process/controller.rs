@@ -1,14 +1,17 @@
 //! The controller's process.
 
-use prometheus::Registry;
+use std::sync::Arc;
+
+use arc_swap::ArcSwap;
+use prometheus::{Registry, TextEncoder};
 use tokio_util::sync::CancellationToken;
 
 use super::{Probes, Process, Retries};
-use crate::controller::{self, Bounds, Clock, Config, Samples};
+use crate::controller::{self, Bounds, Clock, Config, ControllerError, Samples};
 use crate::ops::failure::Failure;
 use crate::server::probe::Probe;
 
-/// Runs the controller until it is stopped or loses its Lease. `identity` is its name in the Lease and in Events.
+/// Runs the controller until it is stopped. `identity` is its name in the Lease and in Events.
 pub(crate) fn run(process: &Process<'_>, identity: &str) -> Result<(), Failure> {
     super::run(process, Retries::Caller, |client, shutdown| control(client, process, identity, shutdown))
 }
@@ -20,25 +23,60 @@ async fn control(
     shutdown: CancellationToken,
 ) -> Result<(), Failure> {
     let registry = Registry::new();
-    let samples = Samples::new(Clock::system());
-    let config = Config {
-        identity: identity.to_owned(),
-        namespace: process.connection.installation.clone(),
-        bounds: Bounds::default(),
-        clock: Clock::system(),
-        samples: samples.clone(),
-        exec: None,
-    };
-    let probe = Probe::new(registry.clone()).also(move || samples.text());
+    let term = Arc::new(ArcSwap::from_pointee(Term::new()));
+    let served = Arc::clone(&term);
+    let probe = Probe::new(registry.clone()).also(move || served.load().text());
     let probes = Probes::bind(process, &registry)?;
     // When the controller ends, the probes end too. At a shutdown, each finishes by itself: the controller releases its Lease, and running
     // requests are answered.
     let stop = shutdown.child_token();
     let control = async {
-        let ended = controller::run(client, config, &registry, stop.clone()).await;
+        let ended = take_turns(client, process, identity, &term, &stop).await;
         stop.cancel();
         ended.map_err(Failure::from)
     };
     let (ended, ()) = tokio::join!(control, probes.serve(probe, stop.clone()));
     ended
+}
+
+/// Leads whenever it gets the Lease. If the process ended at each loss, the kubelet would wait ever longer before it starts it again.
+async fn take_turns(
+    client: kube::Client,
+    process: &Process<'_>,
+    identity: &str,
+    current: &ArcSwap<Term>,
+    stop: &CancellationToken,
+) -> Result<(), ControllerError> {
+    loop {
+        let term = current.load_full();
+        let config = Config {
+            identity: identity.to_owned(),
+            namespace: process.connection.installation.clone(),
+            bounds: Bounds::default(),
+            clock: Clock::system(),
+            samples: term.samples.clone(),
+            exec: None,
+        };
+        match controller::run(client.clone(), config, &term.registry, stop.clone()).await {
+            Err(ControllerError::LeadershipLost(why)) => tracing::warn!(why, "leadership lost: standing by"),
+            ended => return ended,
+        }
+        current.store(Arc::new(Term::new()));
+    }
+}
+
+/// The metrics of one period of standing by and leading. A former leader must not go on serving what it knew.
+struct Term {
+    registry: Registry,
+    samples: Samples,
+}
+
+impl Term {
+    fn new() -> Self {
+        Self { registry: Registry::new(), samples: Samples::new(Clock::system()) }
+    }
+
+    fn text(&self) -> String {
+        TextEncoder::new().encode_to_string(&self.registry.gather()).unwrap_or_default() + &self.samples.text()
+    }
 }

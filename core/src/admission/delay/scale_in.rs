@@ -9,6 +9,7 @@ use serde_json::Value;
 
 use crate::admission::facts::{ClusterFacts, StoredObject};
 use crate::admission::guard;
+use crate::admission::managers::keeps_managers;
 use crate::admission::patch::Patch;
 use crate::admission::review::Review;
 use crate::admission::stateful_set::StatefulSet;
@@ -19,7 +20,6 @@ use crate::policy::Policy;
 use crate::retention;
 
 const REPLICAS: &str = "/spec/replicas";
-const MANAGERS: &str = "/metadata/managedFields";
 /// The user of HorizontalPodAutoscalers, with and without the controller manager's flag `--use-service-account-credentials`.
 const AUTOSCALERS: [&str; 2] = ["system:serviceaccount:kube-system:horizontal-pod-autoscaler", "system:kube-controller-manager"];
 
@@ -81,18 +81,6 @@ pub(in crate::admission) fn of_set(
 /// Whether a policy has a hook that runs before the number is lowered.
 const fn delays(policy: &Policy) -> bool {
     policy.hooks.leave.is_some() || policy.hooks.shutdown.is_some()
-}
-
-/// The controller lowers the number, but `replicas` keeps its field managers: otherwise the next server-side apply of its user would conflict.
-fn keeps_managers(review: &Review<'_>) -> Verdict {
-    let managers = |object: &str| review.request(object)?.get("metadata")?.get("managedFields");
-    let mut patch = Patch::default();
-    match (managers("oldObject"), managers("object")) {
-        (Some(old), _) => patch.add((MANAGERS, &[]), View::Original(old)),
-        (None, Some(_)) => patch.remove((MANAGERS, &[])),
-        (None, None) => {}
-    }
-    Verdict::patched(Reason::Exempt, patch, Vec::new())
 }
 
 /// A requested number of replicas.

@@ -1,7 +1,7 @@
 //! Keeps the StatefulSet controller from replacing pods for an update that the guardian carries out in its own order.
 //!
-//! The StatefulSet stays as its owner wrote it, so `kubectl rollout` and GitOps tools see an ordinary rolling update. Without the webhook or the guardian's
-//! controller, it is one.
+//! The StatefulSet stays as its owner wrote it, so `kubectl rollout` and GitOps tools see an ordinary rolling update. Once the controller
+//! has labelled a ready pod, an admission policy denies its deletion without the webhook.
 
 use jiff::Timestamp;
 

@@ -59,7 +59,23 @@ fn the_plan_names_each_volume_and_a_pvc_with_other_files_is_kept() {
     moved.note_files_in_place(&volume("other 4 1 .psql_history"));
     assert!(moved.shared_claims.is_empty());
     moved.note_files_in_place(&found);
-    assert!(moved.deletions(&[], &["data-db-0".to_owned()])[1].contains("is kept"));
+    assert!(moved.deletions(&[], &["data-db-0".to_owned()], &[])[1].contains("is kept"));
+}
+
+#[test]
+fn a_pvc_is_deleted_only_after_a_look_at_its_files() {
+    let unused = ["data-db-0".to_owned()];
+    let claims = [json!({"metadata": {"name": "data-db-0"}, "spec": {"volumeName": "a"}, "status": {"phase": "Bound"}})];
+    let rows = [
+        (volume("data 1 1 data").to_vec(), "will be deleted. It has data (1.0 kB)"),
+        (volume("data 1 1 data; other 2 1 dump.sql").to_vec(), "is kept"),
+        (Vec::new(), "is kept"),
+    ];
+    for (seen, expected) in rows {
+        let mut moved = migration("pg");
+        moved.spare_claims_with_other_files(&unused, &seen, &claims);
+        assert!(moved.deletions(&[], &unused, &seen)[1].contains(expected), "{expected}");
+    }
 }
 
 #[test]

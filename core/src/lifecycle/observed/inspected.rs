@@ -1,6 +1,6 @@
 //! What one pod has printed for the policy's command `inspect`.
 
-use crate::finding::{self, Severity};
+use crate::finding::{self, NOT_CHECKED, Severity};
 use crate::ledger::{Limit, Server};
 
 /// The rule of a finding whose script names none.
@@ -19,6 +19,8 @@ pub struct Inspected {
     pub server: Server,
     /// The rule and the text of each warning and error.
     pub findings: Vec<(String, String)>,
+    /// Whether `inspect` has not answered, so that its earlier findings may still hold.
+    pub is_partial: bool,
 }
 
 impl Inspected {
@@ -28,6 +30,17 @@ impl Inspected {
         let mut answer = Self::default();
         output.lines().for_each(|line| answer.read(line));
         (!output.trim().is_empty()).then_some(answer)
+    }
+
+    /// Adds a note that a check has timed out.
+    #[must_use]
+    pub fn with_timeout(answer: Option<Self>, check: &str) -> Self {
+        let mut answer = answer.unwrap_or(Self { is_partial: true, ..Self::default() });
+        let text = format!(
+            "The check `{check}` was killed at its timeout, and runs less often until it answers. See whether the container has enough CPU, or raise `{check}.timeout`."
+        );
+        answer.findings.push((NOT_CHECKED.to_owned(), text));
+        answer
     }
 
     fn read(&mut self, line: &str) {

@@ -46,6 +46,8 @@ pub struct Pod {
     pub role: Option<String>,
     /// Label `stateful-guardian.io/serving`: whether its value is `true`.
     pub serving: Option<bool>,
+    /// Whether it has the label `stateful-guardian.io/awaits-update`.
+    pub awaits_update: bool,
     /// Annotation `stateful-guardian.io/shed`, if it is valid.
     pub shed: Option<ShedRequest>,
     /// `spec.containers[0].name`.

@@ -36,7 +36,7 @@ pub(crate) const SCENARIO: Scenario = Scenario {
 const POST_MORTEM: &str = "postMortem";
 
 /// Kubernetes does not record who has deleted a pod.
-const OUT_OF_TURN: &str = ", and was deleted outside the guarded update: by a person, by a failover, or by Kubernetes while the \
+pub(crate) const OUT_OF_TURN: &str = ", and was deleted outside the guarded update: by a person, by a failover, or by Kubernetes while the \
     guardian's webhook or controller did not answer";
 
 /// How long a pod on a new volume may run without a policy before it counts as a member that does not have to join.
@@ -174,7 +174,8 @@ pub(crate) fn cause(view: &View<'_>, ordinal: u32, pod: &Pod, origin: Option<&Da
         emptied: view.ledger.emptied,
     };
     let mut cause = cause::classify(&evidence);
-    if cause.reason == reason::Start::Updated && departed.is_some() && !is_update && view.updates().is_some() {
+    let has_turns = view.updates().is_some() && view.ledger.open_exchange().is_none();
+    if cause.reason == reason::Start::Updated && departed.is_some() && !is_update && has_turns {
         cause.why.push_str(OUT_OF_TURN);
     }
     Some(cause)

@@ -65,9 +65,10 @@ fn server(answers: &Answers<'_>, view: &View<'_>, policy: &Policy) -> Option<Ser
 fn findings(answers: &Answers<'_>, view: &View<'_>) -> Vec<Reported> {
     let ordinals = &view.observed.set.ordinals;
     let mut all = view.ledger.inspection.findings.clone();
+    let is_unanswered = |ordinal: &u32| answers.get(ordinal).is_none_or(|answer| answer.is_partial);
     for finding in &mut all {
         // At zero replicas, the data and its problems are still there.
-        finding.pods.retain(|ordinal| !answers.contains_key(ordinal) && (ordinals.contains(ordinal) || ordinals.is_empty()));
+        finding.pods.retain(|ordinal| is_unanswered(ordinal) && (ordinals.contains(ordinal) || ordinals.is_empty()));
     }
     for (ordinal, answer) in answers.iter().filter(|(ordinal, _)| ordinals.contains(ordinal)) {
         for (rule, text) in &answer.findings {
@@ -128,6 +129,19 @@ mod tests {
         assert_eq!(hear(&mut example, &[]), both);
         assert!(hear(&mut example, &[(0, WELL)])[0].starts_with("db-1: "));
         assert_eq!(hear(&mut example, &[(1, WELL)]), [""; 0]);
+    }
+
+    #[test]
+    fn a_timeout_is_named_and_ends_no_problem() {
+        let mut example = cluster();
+        hear(&mut example, &[(1, REJECTED)]);
+        example.observed.inspected = [(1, Inspected::with_timeout(None, "inspect"))].into();
+        example.pass();
+        let inspection = &example.ledger.state.inspection;
+        assert!(inspection.problems().count() == 1 && inspection.server.is_some());
+        assert!(inspection.unchecked().any(|note| note.text.contains("`inspect` was killed at its timeout")));
+        hear(&mut example, &[(1, WELL)]);
+        assert_eq!(example.ledger.state.inspection.findings, []);
     }
 
     #[test]

@@ -14,6 +14,7 @@
 //! | `lost_data` | notices that the database has other data than before |
 //! | `inspection` | stores the problems and facts that the database reports |
 //! | `members` | lists the members for the programs in the pods |
+//! | `update_labels` | marks the pods that Kubernetes must leave to a guarded update |
 //! | `writes` | reports a database that does not accept writes |
 //! | `readiness`, `stuck` | report pods whose readiness flaps, and pods that do not start or stop |
 
@@ -30,6 +31,7 @@ pub(super) mod readiness;
 pub(super) mod roles;
 pub(super) mod stuck;
 pub(super) mod switching;
+pub(super) mod update_labels;
 pub(super) mod writes;
 
 use crate::lifecycle::driver::data_origin;

@@ -363,6 +363,6 @@
      container.volumeMounts: [{name: data, mountPath: /data}, {name: secret, mountPath: /login}]}}
 - {case: hashes and only the Secret for TLS, policy: *redis-basic, finds: [engine-cannot-work Set(0) spec],
    set: {pod.initContainers: *hashes, pod.volumes: *secret, container.volumeMounts: [{name: data, mountPath: /data}, {name: secret, mountPath: /tls}]}}
-- {case: an image without a shell, policy: {from: etcd-basic@3}, set: &no-shell {container.image: 'quay.io/coreos/etcd:v3.6.0'},
+- {case: an image without a shell, policy: {from: etcd-basic@4}, set: &no-shell {container.image: 'quay.io/coreos/etcd:v3.6.0'},
    finds: [engine-cannot-work Set(0) spec]}
-- {case: a shell for that image, policy: {from: etcd-basic@3, inject: {shell: 'busybox:1.37-musl'}}, set: *no-shell}
+- {case: a shell for that image, policy: {from: etcd-basic@4, inject: {shell: 'busybox:1.37-musl'}}, set: *no-shell}

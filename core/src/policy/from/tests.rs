@@ -174,3 +174,25 @@ fn a_value_of_with_is_checked_by_its_type() {
         assert_eq!(bad.iter().find(|value| setting.allows(value)), None, "{kind}");
     }
 }
+
+#[test]
+fn a_built_in_monitor_answers_for_no_command_of_the_user() {
+    let rows = [
+        ("role: {every: 9s}", None, "role", true),
+        ("role: {command: [mine]}", None, "role", false),
+        ("role: {command: [mine]}", None, "writes", true),
+        ("writes: {env: {PGUSER: other}}", None, "writes", false),
+        ("", Some("metric.sh"), "metrics.postgres_follows", false),
+        ("metrics: [{name: mine, type: gauge, command: [mine]}]", None, "metrics.mine", false),
+        ("without: [inspect]", None, "inspect", false),
+        ("role: {command: [mine]}\nmonitor: {command: [mine], checks: [role]}", None, "role", true),
+    ];
+    for (own, script, check, is_monitored) in rows {
+        let mut data = data(&format!("from: postgres-basic@4\n{own}"));
+        data.extend(script.map(|name| (name.to_owned(), "#!/bin/sh\n".to_owned())));
+        let monitor = parse("db", &data).unwrap().monitor.unwrap();
+        assert_eq!(monitor.checks.contains(&check.to_owned()), is_monitored, "{own}");
+    }
+    let misspelt = parse("db", &data("from: postgres-basic@4\nmonitor: {checks: [rolle]}")).unwrap_err();
+    assert!(misspelt.to_string().contains("rolle"), "{misspelt}");
+}

@@ -13,8 +13,8 @@ use crate::policy::limits::RESERVED_LABELS;
 use crate::policy::limits::{MAX_METRICS, MAX_TIMEOUT};
 use crate::policy::parts::{Metric, Poll, Role, Traffic, Update};
 use crate::policy::problem::Problem;
-use crate::policy::schema;
 use crate::policy::written::value::Spanned;
+use crate::policy::{Monitor, Policy, schema};
 use crate::role::is_label_value;
 
 /// Default interval of the role and of the write check.
@@ -97,6 +97,21 @@ impl Check<'_> {
             labels: self.metric_labels(path, m.labels.unwrap_or_default()),
             on: m.on.and_then(|on| self.on_role(&format!("{path}.on"), &on)),
             env: m.env.into_iter().flatten().map(|(name, value)| self.variable(path, name, value)).collect(),
+        }
+    }
+
+    pub(super) fn monitor(&mut self, monitor: Spanned<schema::Monitor>, policy: &Policy) -> Monitor {
+        let Spanned { value: monitor, referenced: at } = monitor;
+        let known: Vec<String> = policy.checks().map(|(name, _)| name).collect();
+        self.needs("monitor", at, !known.is_empty(), "monitor", "a check, such as `role` or a metric");
+        for check in monitor.checks.iter().flatten().filter(|check| !known.contains(&check.value)) {
+            let problem = Problem::Variant { found: check.value.clone(), expected: known.join(", ") };
+            self.error("monitor.checks", check.referenced, problem);
+        }
+        Monitor {
+            program: self.program("monitor", at, monitor.script, monitor.command),
+            env: monitor.env.into_iter().flatten().map(|(name, value)| self.variable("monitor", name, value)).collect(),
+            checks: monitor.checks.map_or(known, |checks| checks.into_iter().map(|check| check.value).collect()),
         }
     }
 

@@ -81,3 +81,4 @@ group: {name: redis, order: 1}
 identity: {script: rejoin.sh, container: redis, timeout: 5s, every: 10s, on: "role:primary", env: {KEY: id}}
 inspect: {script: rejoin.sh, container: redis, timeout: 5s, every: 30s, on: "role:primary", env: {KEY: facts}}
 sharedFunctions: true
+monitor: {script: rejoin.sh, checks: [role, inspect], env: {KEY: session}}

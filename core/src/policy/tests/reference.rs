@@ -68,6 +68,7 @@ const TABLES: [(&str, &[Part]); 3] = [
             ("group.", "Group", None),
             ("identity.", "Poll", Some("Probe")),
             ("inspect.", "Poll", Some("Probe")),
+            ("monitor.", "Monitor", Some("Probe")),
             ("volumes.NAME.", "Volume", None),
             ("drill.", "Drill", None),
         ],

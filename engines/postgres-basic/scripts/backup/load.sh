@@ -182,6 +182,8 @@ load() {
   # The statements have the hashes of passwords. Dumps of earlier policy versions do not switch the restore mode of TimescaleDB on.
   override log_statement=none log_error_verbosity=terse log_min_error_statement=panic log_min_duration_statement=-1 default_tablespace=
   [ -n "$key" ] || override timescaledb.restoring=on
+  # A new server has no segments of WAL to recycle, and would write each one twice.
+  [ "${GUARDIAN_MIGRATION:-}" != true ] || override wal_init_zero=off
   key_of_run=$(random_key) moved='' was_incomplete=''
   if [ -e "$INCOMPLETE" ] || database_exists "$WORK_ID"; then was_incomplete=yes; fi
 

@@ -225,7 +225,7 @@ impl Answer {
 
 /// Runs a probe, and returns the answer as a line of JSON, followed by the text for Prometheus.
 fn answer((home, pod): (&Home, &Pod), env: &Environment, asked: &Repeated, memory: u64) -> Vec<u8> {
-    let sample = collect::ask(home, env, &asked.probe, memory);
+    let sample = collect::ask(home, env, &asked.probe, memory, &|| ());
     let whole = sample.result == RunResult::Exited { code: 0 } && sample.stdout.dropped == 0;
     let text = asked.metric.as_ref().filter(|_| whole).and_then(|family| exposed(family, &sample.stdout.text, pod));
     let mut answer = line(&Collected::Probe(sample));

@@ -73,7 +73,7 @@ impl<'a, S: Shell> DirectPath<'a, S> {
         self.install().await?;
         let upload = self.connect(own, command).await?;
         self.route.set(Route::Direct(own));
-        say!("The files go directly to {}.", self.name());
+        self.tell(&format!("The files go directly to {}.", self.name()));
         Ok(upload)
     }
 
@@ -143,6 +143,10 @@ impl<'a, S: Shell> DirectPath<'a, S> {
 }
 
 impl<S: Shell> Shell for DirectPath<'_, S> {
+    fn tell(&self, sentence: &str) {
+        self.pod.tell(sentence);
+    }
+
     fn name(&self) -> &str {
         self.pod.name()
     }
@@ -155,7 +159,7 @@ impl<S: Shell> Shell for DirectPath<'_, S> {
         if has_input && !matches!(self.route.get(), Route::Exec) {
             match Box::pin(self.start_directly(&command)).await {
                 Ok(upload) => return Ok(upload),
-                Err(why) => say!("Note: the files go through the API server, which is slower, because {why}."),
+                Err(why) => self.tell(&format!("Note: the files go through the API server, which is slower, because {why}.")),
             }
             self.route.set(Route::Exec);
         }

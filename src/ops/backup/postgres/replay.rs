@@ -40,6 +40,11 @@ pub(crate) trait Shell {
     fn volumes(&self) -> Vec<&str>;
 
     async fn start(&self, command: Vec<String>, has_input: bool) -> Result<Upload, Failure>;
+
+    /// Tells the user what happens there.
+    fn tell(&self, sentence: &str) {
+        say!("{sentence}");
+    }
 }
 
 /// What a restore reads, and where it stops.
@@ -117,8 +122,8 @@ impl<R: Repository, S: Shell> Replayer<'_, R, S> {
     /// it removes what it has unpacked.
     pub(crate) async fn install(&self) -> Result<(), Failure> {
         if let Some(notes) = self.step("prepare", "", Input::Nothing).await?.strip_prefix(INSTALLED) {
-            say!("An earlier run of this command has restored the data already.");
-            notes.lines().for_each(|line| say!("{}", printable(line)));
+            self.shell.tell("An earlier run of this command has restored the data already.");
+            notes.lines().for_each(|line| self.shell.tell(&printable(line)));
             return Ok(());
         }
         let install = async {
@@ -131,7 +136,9 @@ impl<R: Repository, S: Shell> Replayer<'_, R, S> {
             // This step also runs after the user has interrupted the restore.
             let abandoned = timeout(CLEANING, self.step_until("abandon", "", Input::Nothing, &CancellationToken::new())).await;
             if !matches!(abandoned, Ok(Ok(_))) {
-                say!("Warning: the volume keeps files of this restore. No database starts on it until a restore has succeeded.");
+                self.shell.tell(
+                    "Warning: the volume keeps files of this restore. No database starts on it until a restore has succeeded.",
+                );
             }
         }
         installed
@@ -144,16 +151,16 @@ impl<R: Repository, S: Shell> Replayer<'_, R, S> {
 
     async fn replay(&self) -> Result<(), Failure> {
         let Recovery { base, log, moment, .. } = &self.target.recovery;
-        say!("Unpacking the base backup of {:.0} in {}.", base.time, self.shell.name());
+        self.shell.tell(&format!("Unpacking the base backup of {:.0} in {}.", base.time, self.shell.name()));
         self.step("unpack", "", Input::Files).await?;
         let segments = log.pieces.iter().map(|piece| piece.names.len()).sum::<usize>();
-        say!("Replaying up to {} of the log, until {moment}.", counted(segments, "segment"));
+        self.shell.tell(&format!("Replaying up to {} of the log, until {moment}.", counted(segments, "segment")));
         self.step("replay", "", Input::Log).await.map(drop)
     }
 
     /// Runs a step whose output is meant for the user.
     async fn tell(&self, step: &str) -> Result<(), Failure> {
-        self.step(step, "", Input::Nothing).await?.lines().for_each(|line| say!("{}", printable(line)));
+        self.step(step, "", Input::Nothing).await?.lines().for_each(|line| self.shell.tell(&printable(line)));
         Ok(())
     }
 

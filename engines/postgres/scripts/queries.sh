@@ -1,0 +1,14 @@
+# shellcheck shell=sh disable=SC2034 # No script uses all of them.
+# The queries that the monitor shares with the scripts of the checks.
+FOLLOWS="select (not pg_is_in_recovery() or exists (select from pg_stat_wal_receiver where status = 'streaming'))::int"
+FLUSHED_IF_WRITABLE="select case when current_setting('transaction_read_only') = 'off' then pg_current_wal_flush_lsn() end"
+
+# confirmed_beyond LSN prints a query. The number in front of the list of names says how many standbys have to confirm a commit.
+confirmed_beyond() {
+  printf %s "select setting = '' or coalesce(substring(setting from '(\d+)\s*\(')::int, 1) <=
+    (select count(*) from pg_stat_replication where sync_state in ('sync', 'quorum') and flush_lsn > $1)
+    from current_setting('synchronous_standby_names') setting"
+}
+
+# Some networks do not let a pod reach itself through a Service, so only an answer counts.
+service_leads_to_standby() { [ "$(timeout 1 psql -h "$PRIMARY_SERVICE" -XAtqc 'select pg_is_in_recovery()' 2> /dev/null)" = t ]; }
