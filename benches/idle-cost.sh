@@ -102,7 +102,8 @@ done > /dev/null
 sleep 25
 measure without
 for subject; do start_checks; done > /dev/null
-sleep 65
+# The scripts run twice before a monitor repeats their output.
+sleep 75
 execs=$(count_execs)
 for _ in $(seq "$rounds"); do measure with; done
 

@@ -28,7 +28,7 @@ use tokio::sync::Mutex;
 use tokio::time;
 
 use crate::registered::{counters, histograms};
-use crate::server::{Answer, Handler};
+use crate::server::{Answer, Handler, is_abandoned};
 use audit::Audit;
 use denials::Denials;
 use paths::{Kind, Paths, WebhookPath};
@@ -206,13 +206,10 @@ impl Handler for Webhook {
         };
         let mut pending = Pending { webhook: self, call: &call, started, is_answered: false };
         let verdict = self.decide(&call).await;
-        let verdict = self.denials.or_last(&review, self.keep(&call, verdict).await);
-        if matches!(verdict.decision, admission::Decision::Denied { .. }) {
-            // The request may have waited in the socket for too long. The server then sees the closed connection, and drops this review.
-            tokio::task::yield_now().await;
-        }
+        // The API server has gone on without this verdict, so nothing may be stored for it.
+        let verdict = if is_abandoned() { verdict } else { self.denials.or_last(&review, self.keep(&call, verdict).await) };
         pending.is_answered = true;
-        self.record(&review, &verdict, call.now, started, started.elapsed() >= limit + MARGIN);
+        self.record(&review, &verdict, call.now, started, is_abandoned() || started.elapsed() >= limit + MARGIN);
         Answer::ok(verdict.to_response(&review.uid))
     }
 }

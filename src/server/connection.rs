@@ -1,12 +1,13 @@
 //! Serves one connection, with a deadline for each phase.
 
+use std::cell::Cell;
 use std::convert::Infallible;
 use std::future::poll_fn;
 use std::io;
 use std::pin::{Pin, pin};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::task::{Context, Poll};
+use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
 use hyper::body::Incoming;
@@ -15,7 +16,7 @@ use hyper::service::service_fn;
 use hyper::{Request, Response};
 use hyper_util::rt::TokioIo;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
-use tokio::time::Instant;
+use tokio::time::{Instant, Sleep, sleep};
 use tokio_util::sync::CancellationToken;
 
 use super::connection_limit::ConnectionLimit;
@@ -25,6 +26,18 @@ use super::{Bounds, Metrics};
 /// Maximum bytes that hyper buffers per connection: one TLS record. The header of a request must fit (the API server's has
 /// less than 1 KiB), and bodies arrive in pieces of at most this size.
 const BUFFER: usize = 16 << 10;
+
+/// How long a request lives on after its client has gone. Without that, hyper would drop one that has waited in the socket unseen.
+const LAST_LOOK: Duration = Duration::from_millis(50);
+
+tokio::task_local! {
+    static IS_ABANDONED: Cell<bool>;
+}
+
+/// Whether the client of the request that this task handles has closed its connection.
+pub(crate) fn is_abandoned() -> bool {
+    IS_ABANDONED.try_with(Cell::get).unwrap_or_default()
+}
 
 /// What all connections of a server share.
 #[derive(Clone)]
@@ -83,9 +96,9 @@ impl Connection {
                 Ok::<_, Infallible>(response)
             }
         });
-        let io = TokioIo::new(ObservedStream { stream, progress: Arc::clone(&progress) });
+        let io = TokioIo::new(ObservedStream { stream, progress: Arc::clone(&progress), end: None });
         let served = http1::Builder::new().max_buf_size(BUFFER).serve_connection(io, service);
-        self.bounded(pin!(served), &progress).await;
+        IS_ABANDONED.scope(Cell::new(false), self.bounded(pin!(served), &progress)).await;
     }
 
     /// Polls the connection. Whenever its phase has changed, resets the timer to the deadline of the new phase.
@@ -204,6 +217,8 @@ impl Progress {
 struct ObservedStream<S> {
     stream: S,
     progress: Arc<Progress>,
+    /// When hyper learns that the client has gone during a request.
+    end: Option<Pin<Box<Sleep>>>,
 }
 
 impl<S: AsyncRead + Unpin> AsyncRead for ObservedStream<S> {
@@ -212,6 +227,10 @@ impl<S: AsyncRead + Unpin> AsyncRead for ObservedStream<S> {
         let read = Pin::new(&mut self.stream).poll_read(cx, buf);
         if buf.filled().len() > before && self.progress.get().1 == Phase::Idle {
             self.progress.enter(Phase::Head);
+        }
+        if read.is_ready() && buf.filled().len() == before && self.progress.get().1 == Phase::Request {
+            let _ = IS_ABANDONED.try_with(|is_abandoned| is_abandoned.set(true));
+            ready!(self.end.get_or_insert_with(|| Box::pin(sleep(LAST_LOOK))).as_mut().poll(cx));
         }
         read
     }

@@ -58,6 +58,7 @@ use tokio_rustls::TlsAcceptor;
 use tokio_util::sync::CancellationToken;
 
 pub use bind::{BindError, bind};
+pub(crate) use connection::is_abandoned;
 pub use metrics::Metrics;
 pub use unusable::Unusable;
 

@@ -368,7 +368,7 @@ fn check_names_what_is_missing_and_what_to_do() {
     let checks = document["checks"].as_array().expect("checks");
     let failed: Vec<&str> = checks.iter().filter(|c| c["state"] == "failed").filter_map(|c| c["name"].as_str()).collect();
     // Three Deployments, the endpoints, two webhook configurations, the permissions of two ServiceAccounts (one of them also in the
-    // namespace), the guard of the ledgers, the RoleBinding; and this API server accepts an invalid policy.
+    // namespace), two admission policies, the RoleBinding; and this API server accepts an invalid policy.
     let expected = [
         "deployment",
         "deployment",
@@ -376,6 +376,7 @@ fn check_names_what_is_missing_and_what_to_do() {
         "endpoints",
         "webhooks",
         "webhooks",
+        "permissions",
         "permissions",
         "permissions",
         "permissions",

@@ -31,6 +31,8 @@ answer() {
 }
 
 remember_server
+# With one thread, etcdctl takes less CPU to start.
+export GOMAXPROCS=1
 unset http_proxy HTTP_PROXY
 case $endpoint in http:*) has_gateway=true;; *) has_gateway=false;; esac
 run_monitor

@@ -10,7 +10,18 @@ set -eu
 
 watch() { [ -d "/proc/$server_pid" ]; }
 
+# The other checks use the response that `role` has just got.
+refresh_hello() {
+  if [ "$1" = role ] || ((clock - ${hello_time:-0} > 3)); then
+    patience=3 send_hello "$host" "$port" || exit 0
+    hello_time=$clock
+  fi
+  # shellcheck disable=SC2317,SC2329 # The checks call it.
+  require_hello() { :; }
+}
+
 answer() {
+  refresh_hello "$1"
   case $1 in
     role) reply_from print_role;;
     writes) reply_from check_writes;;

@@ -11,7 +11,7 @@ accepts_writes() {
   has_free_space "$data_directory" || return 1
   query 'execute obstacle'
   if [ "$result" = standby ]; then
-    query "select ($UPSTREAM)"
+    query "select ($WAL_SENDER)"
     case $result in *" "*) ;; *) return 1;; esac
     result=$(export PGPORT="${result#* }"; sql_on "${result% *}" "$OBSTACLE" 2>&1) || if is_refusal "$result"; then return 0; else exit 0; fi
   fi

@@ -13,7 +13,7 @@ OBSTACLE="select case
     then 'a commit has waited 15 s for a synchronous standby. Check pg_stat_replication in the primary'
   when txid_current() > 0 then 'none' end"
 
-UPSTREAM="select coalesce(sender_host || ' ' || sender_port, 'hidden') from pg_stat_wal_receiver"
+WAL_SENDER="select coalesce(sender_host || ' ' || sender_port, 'hidden') from pg_stat_wal_receiver"
 FOLLOWS='select (not pg_is_in_recovery() or exists (select from pg_stat_wal_receiver))::int'
 REPLAY_LAG="select case when pg_is_in_recovery() then greatest(0,
   greatest((select latest_end_lsn from pg_stat_wal_receiver), pg_last_wal_receive_lsn()) - pg_last_wal_replay_lsn()) else 0 end"

@@ -8,7 +8,7 @@ set -eu
 
 # Sets `obstacle` to the answer of the upstream server. It ends the script if that server runs and cannot be asked.
 ask_upstream() {
-  upstream=$(sql "$UPSTREAM")
+  upstream=$(sql "$WAL_SENDER")
   [ -n "$upstream" ] || fail "the server is a standby, and streams from no primary. Check that the primary runs"
   [ "$upstream" != hidden ] || exit 0
   if ! obstacle=$(export PGPORT="${upstream#* }"; sql_on "${upstream% *}" "$OBSTACLE" 2>&1); then

@@ -178,9 +178,14 @@ async fn no_more_connections_are_kept_than_there_is_room_for() {
         connections.put(Place::of(&queries), session, Duration::from_millis(queries.request.wait_ms));
         runner
     });
-    let _runners: Vec<_> = runners.collect();
+    let mut runners: Vec<_> = runners.collect();
     let has = |n: usize| connections.has(&Place::of(&queries(&format!("redis-{n}"), 0)));
     assert!(has(0) && has(MOST - 1) && !has(MOST));
+    assert_eq!(runners[MOST].answer().await.probes, [], "the runner is asked to end, and is not cut off");
+
+    let (session, _runner) = connection();
+    connections.put(Place::of(&queries("often", 0)), session, Duration::from_secs(9));
+    assert!(connections.has(&Place::of(&queries("often", 0))) && has(0) && !has(MOST - 1));
 }
 
 fn ended(code: i32) -> Outcome {

@@ -18,6 +18,8 @@ async fn made(stage: &Stage) {
     stage.apply_set_with_claims(2);
     stage.until_settled().await;
     stage.until("the volumes are marked", |s| s.marks().len() == 2).await;
+    // The same mark may still be on its way from another controller.
+    seconds(1).await;
 }
 
 async fn made_again_on_old_volumes(stage: &Stage) {

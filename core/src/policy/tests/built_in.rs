@@ -38,6 +38,9 @@ fn each_example_gives_the_whole_newest_policy() {
         let comparable = |mut data: Data| {
             let mut policy: Value = serde_saphyr::from_str(&data.remove(POLICY_KEY).unwrap()).unwrap();
             remove_defaults(&mut policy, engine);
+            // `from` lists the checks of the monitor, and only the user knows an image with a shell.
+            policy["monitor"]["checks"] = Value::Null;
+            policy["inject"]["shell"] = Value::Null;
             (policy, data)
         };
         let (policy, scripts) = comparable(written_out(&example).unwrap());
