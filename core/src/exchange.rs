@@ -44,9 +44,11 @@ pub use kind::{Kind, RestoreRequest};
 pub(crate) use layout::layout_text;
 pub use layout::set_layout;
 pub use messages::{recreation_steps, volume_plan};
-pub use obstacles::{refuse_closed_volumes, refuse_doubted, refuse_foreign_files, refuse_migration, refuse_shared};
+pub use obstacles::{
+    refuse_closed_volumes, refuse_doubted, refuse_dropped, refuse_foreign_files, refuse_migration, refuse_shared,
+};
 pub use placement::{Placement, Surroundings};
-pub use pods::{HiddenPod, network_policy, placeholder, pulling_pod};
+pub use pods::{HiddenPod, network_policy, placeholder, pulling_pod, sized_like};
 pub use resources::Allowance;
 pub use room::{Demand, Spill};
 pub use steps::{Next, releases};

@@ -28,6 +28,7 @@
 //! | `agent.json` | the controller, with `put` | the probes that `agent` runs |
 //! | `start.json`, `stop.json` | the controller, with `collect` | what only it knows, for the pod's own hooks |
 //! | `members.json` | the controller, with `put` | the members of the StatefulSet |
+//! | `monitor-errors` | `collect` | what the last monitor that has ended wrote to standard error |
 //! | `run/ID.claim` | `run`, `stop` | marks a run as started, and in which life of the container; the runner holds a lock on it while it is alive |
 //! | `run/ID.script` | `run` | the script, while it runs |
 //! | `run/probe-*.script` | `collect`, `agent` | the script of a probe, while it runs |

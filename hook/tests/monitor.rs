@@ -156,3 +156,11 @@ fn what_a_monitor_leaves_behind_is_reaped() {
     assert!(fs::read(&stat).is_err());
     connection.close();
 }
+
+#[test]
+fn the_errors_of_a_monitor_are_kept() {
+    let mut connection = Connection::with(monitor("no-such-client || exit"));
+    connection.role("echo own");
+    assert!(connection.pod.read("monitor-errors").contains("no-such-client"));
+    connection.close();
+}

@@ -103,7 +103,7 @@ impl Connection {
 
     /// Polls the connection. Whenever its phase has changed, resets the timer to the deadline of the new phase.
     async fn bounded<C: Closable>(&self, mut served: Pin<&mut C>, progress: &Progress) {
-        let mut deadline = pin!(tokio::time::sleep(self.bounds.header));
+        let mut deadline = pin!(sleep(self.bounds.header));
         let mut asked = pin!(Some(self.others.must_close(false)));
         let mut shutdown = pin!(self.shutdown.cancelled());
         let (mut seen, mut is_known, mut closing) = (progress.get(), false, false);

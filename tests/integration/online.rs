@@ -403,7 +403,7 @@ fn check_names_what_is_missing_and_what_to_do() {
         "ok       namespace shop: enabled, and the controller has its permissions",
         "FAILED   webhooks MutatingWebhookConfiguration/stateful-guardian: it does not exist",
         "guardian install | kubectl apply -f -",
-        "guardian: 8 checks failed",
+        "guardian: 9 checks failed",
     ] {
         assert!(text.stdout.contains(words) || text.stderr.contains(words), "{words}: {}{}", text.stdout, text.stderr);
     }

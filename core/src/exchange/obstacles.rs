@@ -80,7 +80,7 @@ fn ordinary_claims(set: &Value) -> impl Iterator<Item = String> {
     SetView(set).pod().claims().map(|(_, claim)| claim.to_owned())
 }
 
-/// The annotation that a PVC needs to outlast its release.
+/// The annotation that an object needs to outlast its release.
 fn keeps_it(claim: &Value) -> Option<&'static str> {
     let (annotations, labels) = (texts(claim, "/metadata/annotations"), texts(claim, "/metadata/labels"));
     let is_of_argo =
@@ -96,6 +96,23 @@ fn keeps_it(claim: &Value) -> Option<&'static str> {
         labels.contains_key("kustomize.toolkit.fluxcd.io/name").then_some("kustomize.toolkit.fluxcd.io/prune=disabled"),
     ];
     needed.into_iter().flatten().find(lacks)
+}
+
+/// Refuses a Helm upgrade that would delete a Secret or a ConfigMap which the new pods need, such as that of a subchart that goes.
+///
+/// # Errors
+/// With the command that keeps it.
+pub fn refuse_dropped(old_set: &Value, release: &[Value], needed: &[Value]) -> Result<(), String> {
+    const RELEASE: &str = "/metadata/annotations/meta.helm.sh~1release-name";
+    let of_old_release =
+        needed.iter().filter(|object| object.pointer(RELEASE).is_some_and(|name| old_set.pointer(RELEASE) == Some(name)));
+    let mut dropped = of_old_release.filter(|object| !release.contains(object));
+    let Some((object, annotation)) = dropped.find_map(|object| Some((object, keeps_it(object)?))) else { return Ok(()) };
+    let [kind, namespace, name] = ["/kind", "/metadata/namespace", "/metadata/name"].map(|path| text(object, path));
+    Err(format!(
+        "the new pods need the {kind} {name}, which the new release lacks, so Helm would delete it. To keep it, run \
+         `kubectl -n {namespace} annotate {kind} {name} {annotation}`"
+    ))
 }
 
 /// Refuses an exchange of PVCs that another pod uses.

@@ -277,6 +277,24 @@ pub fn placeholder(id: &str, name: &str, limits: &NamespaceLimits) -> Value {
     pod
 }
 
+/// A placeholder whose containers have the names and resources of a template's. Its dry run shows what quotas and LimitRanges say about those.
+pub fn sized_like(mut placeholder: Value, template: PodSpecView<'_>) -> Value {
+    let mut idle = placeholder.pointer("/spec/containers/0").cloned().unwrap_or_default();
+    json_patch::merge(&mut idle, &json!({"resources": null}));
+    let sized = |container: ContainerView<'_>| {
+        let mut sized = idle.clone();
+        json_patch::merge(&mut sized, &members(container.0, &["name", "resources"]));
+        sized
+    };
+    let spec = json!({
+        "initContainers": Vec::from_iter(template.init_containers().map(sized)),
+        "containers": Vec::from_iter(template.containers().map(sized)),
+        "resources": template.0.get("resources"),
+    });
+    json_patch::merge(&mut placeholder, &json!({"spec": spec}));
+    placeholder
+}
+
 /// A pod that only has a node download the images of a template, so that the pause does not include that. It requests nothing.
 pub fn pulling_pod(template: PodSpecView<'_>, node: &str) -> Value {
     let pull = |container: ContainerView<'_>| {

@@ -172,8 +172,18 @@ monitor_hides_nothing_and_blocks_nothing() {
   stop_pod hidden
 }
 
+leaves_few_backends_behind_a_lock() {
+  like_the_official_image blocked
+  sql blocked -c 'begin; lock pg_authid; select pg_sleep(600)' 2> /dev/null &
+  eventually eval '! hook blocked postgres-basic role.sh role'
+  fails_with 'timeout expired' hook blocked postgres-basic role.sh role
+  fails_with 'wait for a lock' hook blocked postgres-basic writes.sh writes
+  fails_with 'wait for a lock' hook blocked postgres role.sh role
+  stop_pod blocked
+}
+
 hook_checks() {
-  run_checks monitor_agrees_with_the_scripts monitor_hides_nothing_and_blocks_nothing \
+  run_checks leaves_few_backends_behind_a_lock monitor_agrees_with_the_scripts monitor_hides_nothing_and_blocks_nothing \
     tells_facts_and_nothing_else notices_and_stores_a_new_password does_not_judge_what_it_cannot_try \
     stores_a_password_without_a_trusted_socket repairs_changed_collations serves_a_renewed_certificate
 }

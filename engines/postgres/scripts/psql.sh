@@ -6,5 +6,13 @@ bypass_wrapper() {
 }
 bypass_wrapper
 
-# A backend that waits for a lock does not notice that its client was killed, so each further check would take another connection.
-case ${GUARDIAN_HOOK:-} in role | writes | inspect | monitor | metrics.*) export PGOPTIONS="-c lock_timeout=3s ${PGOPTIONS:-}";; esac
+# A backend that waits for a lock does not notice that its client has gone, so each further check would take another connection.
+# lock_timeout applies only after the login. Before that, the title of the process shows the wait.
+avoid_waiting_backends() {
+  export PGOPTIONS="-c lock_timeout=3s ${PGOPTIONS:-}"
+  case $(grep -lE ' postgres \[local\] (authentication|startup) waiting' /proc/[0-9]*/cmdline 2> /dev/null) in *cmdline*cmdline)
+    echo "logins time out, because they wait for a lock on a system catalog. Look at pg_locks in a session that is open" >&2
+    exit 1;;
+  esac
+}
+case ${GUARDIAN_HOOK:-} in role | writes | inspect | monitor | metrics.*) avoid_waiting_backends;; esac

@@ -73,13 +73,12 @@ impl Monitoring {
         let deadline = begun + probe.timeout_ms;
         let position = self.remembered.iter().position(|known| known.probe.name == probe.name);
         let mut remembered = position.map(|position| self.remembered.swap_remove(position));
+        let failure =
+            |result, text| Sample { stderr: Tail { text, dropped: 0 }, ..sample(probe, result, Tail::default(), begun) };
         let state = match self.ask(probe, deadline) {
             Reply::Output(output) => return sample(probe, SUCCESS, output, begun),
-            Reply::Failure(text) => {
-                let failed = sample(probe, RunResult::Exited { code: 1 }, Tail::default(), begun);
-                return Sample { stderr: Tail { text, dropped: 0 }, ..failed };
-            }
-            Reply::TimedOut => return sample(probe, RunResult::TimedOut, Tail::default(), begun),
+            Reply::Failure(message) => return failure(RunResult::Exited { code: 1 }, message),
+            Reply::TimedOut => return failure(RunResult::TimedOut, "the monitor has not replied".into()),
             Reply::State(state) => Some(state),
             Reply::Run | Reply::Gone => None,
         };

@@ -10,6 +10,8 @@ use tokio::time::Instant;
 use super::agent::Agent;
 use super::query::{ContainerQueries, Query};
 
+/// The shortest timeout of the clients in the built-in policies.
+const CLIENT_TIMEOUT: Duration = Duration::from_secs(2);
 /// Each timeout in a row doubles the interval of a query that [backs off](Query::backs_off), at most this often.
 const MOST_DOUBLINGS: u32 = 3;
 /// A metric command that took this long is slow: it runs separately, and such execs use at most half of all slots, so that hanging commands
@@ -67,7 +69,7 @@ struct ScheduledQuery {
     failed: bool,
     /// Whether it was slow the last time.
     was_slow: bool,
-    /// Whether it was killed at its timeout the last time.
+    /// Whether it timed out the last time.
     timed_out: bool,
     /// How often its interval has been doubled because of timeouts.
     doublings: u32,
@@ -233,7 +235,10 @@ impl ScheduledQuery {
     fn note(&mut self, sample: &Sample, wanted: &ContainerQueries) {
         // Results of an agent take no longer to read if the command was slow.
         let has_run = sample.age_ms.is_none();
-        let timed_out = has_run && sample.result == RunResult::TimedOut;
+        // A client with a timeout of its own fails before the command is killed.
+        let gave_up =
+            sample.result != RunResult::Exited { code: 0 } && Duration::from_millis(sample.duration_ms) >= CLIENT_TIMEOUT;
+        let timed_out = has_run && (sample.result == RunResult::TimedOut || gave_up);
         self.timed_out = timed_out;
         self.was_slow = timed_out || has_run && Duration::from_millis(sample.duration_ms) >= SLOW;
         // The monitor lives on the connection of the quick queries. Away from it, a query would stay slow.

@@ -73,7 +73,11 @@ impl Pods {
                 (takes, "1")
             };
             let stdout = Tail { text: text.to_owned(), dropped: 0 };
-            let result = if takes == HANGS { RunResult::TimedOut } else { RunResult::Exited { code: 0 } };
+            let result = match takes {
+                HANGS if probe.name == "writes" => RunResult::Exited { code: 1 },
+                HANGS => RunResult::TimedOut,
+                _ => RunResult::Exited { code: 0 },
+            };
             let duration_ms = u64::try_from(takes.as_millis()).unwrap();
             heard(Collected::Probe(Sample {
                 name: probe.name.clone(),
@@ -221,7 +225,7 @@ impl Stage {
 }
 
 const SOON: Duration = Duration::from_millis(55);
-/// A command that takes this long is killed at its timeout.
+/// A command that takes this long is killed at its timeout. The write check gives up by itself.
 const HANGS: Duration = Duration::from_secs(9);
 
 #[tokio::test(start_paused = true)]

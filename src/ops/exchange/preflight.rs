@@ -93,6 +93,10 @@ impl Driver {
             Demand { objects, stopped, workers: servers.into_iter().map(|pod| vec![pod]).collect(), ..Demand::default() };
         demand.workers.push(swaps.into_iter().map(|swap| swap.manifest).collect());
         for server in templates.servers(exchange, exchange.target) {
+            let sized = exchange::sized_like(exchange::placeholder(&exchange.id, "guardian-probe", limits), server.set.pod());
+            self.require_admitted(&sized)
+                .await
+                .map_err(|error| format!("StatefulSet {} could not start: {error}", server.set.name()))?;
             for name in server.set.ordinals().map(|ordinal| names::pod(server.set.name(), ordinal)) {
                 demand.started.push(json!({"kind": "Pod", "spec": server.set.pod().0}));
                 if demand.stopped.iter().all(|pod| kubernetes::name(pod) != name) {

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use super::volumes::volume;
 use super::{migration, set};
 use crate::exchange::migration::Room;
-use crate::exchange::{Allowance, Demand, HiddenPod, Placement, Server, Surroundings, SwapPod, recreation_steps};
+use crate::exchange::{Allowance, Demand, HiddenPod, Placement, Server, Surroundings, SwapPod, recreation_steps, refuse_dropped};
 use crate::kubernetes::{ClaimView, NamespaceLimits, PodView, SetView};
 use crate::ledger::SideName;
 
@@ -126,4 +126,17 @@ fn only_a_change_of_a_fixed_field_needs_a_new_stateful_set() {
         assert_eq!(steps.is_some(), field.is_some());
         assert!(steps.unwrap_or_default().contains(field.unwrap_or_default()));
     }
+}
+
+#[test]
+fn a_needed_secret_of_the_old_release_has_to_be_kept() {
+    let of = |release: &str, policy: &str| {
+        let annotations = json!({"meta.helm.sh/release-name": release, "helm.sh/resource-policy": policy});
+        json!({"kind": "Secret", "metadata": {"name": "db", "annotations": annotations}})
+    };
+    let refusal = |release: &[Value], needed| refuse_dropped(&of("git", ""), release, &[needed]).err();
+    assert!(refusal(&[], of("git", "")).unwrap().contains("annotate Secret db helm.sh/resource-policy=keep"));
+    assert_eq!(refusal(&[of("git", "")], of("git", "")), None);
+    assert_eq!(refusal(&[], of("git", "keep")), None);
+    assert_eq!(refusal(&[], of("secrets", "")), None);
 }

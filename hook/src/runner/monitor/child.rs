@@ -14,13 +14,16 @@ use rustix::process::{Pid, Signal, getpid, kill_process, set_child_subreaper};
 use crate::protocol::{MAX_COMPLAINT, MAX_PROBE_MEMORY, Monitor, Probe, Tail};
 use crate::runner::clock::{monotonic_ms, timespec};
 use crate::runner::environment::{self, Environment};
-use crate::runner::files::nanos;
+use crate::runner::files::{Durability, READABLE, nanos, put};
 use crate::runner::home::Home;
 use crate::runner::proc::{self, SESSION};
 use crate::runner::process::{TICK_MS, children, has_children, is_orphaned};
 use crate::runner::run::prepare;
+use crate::runner::stdio::line;
 use crate::runner::supervise::{KILL_MS, await_end, caller_is_gone};
 
+/// The file with the beginning of the standard error of the last monitor.
+const ERROR_FILE: &str = "monitor-errors";
 /// The beginning of the last line of each reply.
 const LAST_LINE: &str = "monitor: ";
 /// The most bytes of that line.
@@ -50,7 +53,9 @@ pub(super) struct Child {
     session: Pid,
     input: Option<OwnedFd>,
     output: OwnedFd,
+    errors: OwnedFd,
     script: String,
+    error_file: String,
     /// Keeps other connections from starting a second monitor in this pod.
     _lock: OwnedFd,
 }
@@ -63,14 +68,27 @@ impl Child {
         environment::set(&mut env, &monitor.env);
         let (its_input, input) = pipe_with(PipeFlags::CLOEXEC).ok()?;
         let (output, its_output) = pipe_with(PipeFlags::CLOEXEC).ok()?;
+        // Nobody reads this pipe before the end, so what does not fit is lost.
+        let (errors, its_errors) = pipe_with(PipeFlags::CLOEXEC | PipeFlags::NONBLOCK).ok()?;
+        let error_file = home.file(ERROR_FILE);
         fcntl_setfl(&input, OFlags::NONBLOCK).ok()?;
         fcntl_setfl(&output, OFlags::NONBLOCK).ok()?;
         set_child_subreaper(Some(getpid())).ok()?;
         let script = home.run_script(&format!("probe-{}-{}", getpid().as_raw_pid(), nanos()));
         let program = prepare(&script, &env, &monitor.program).map(|program| program.limited_to(Some(MAX_PROBE_MEMORY)));
-        match program.and_then(|program| program.spawn([Some(its_input.as_fd()), Some(its_output.as_fd()), None])) {
-            Ok(session) => Some(Self { monitor: monitor.clone(), session, input: Some(input), output, script, _lock: lock }),
-            Err(_) => {
+        match program.and_then(|program| program.spawn([&its_input, &its_output, &its_errors].map(|end| Some(end.as_fd())))) {
+            Ok(session) => Some(Self {
+                monitor: monitor.clone(),
+                session,
+                input: Some(input),
+                output,
+                errors,
+                script,
+                error_file,
+                _lock: lock,
+            }),
+            Err(result) => {
+                let _ = put(&error_file, &line(&result), READABLE, Durability::Cached);
                 let _ = unlink(&*script);
                 None
             }
@@ -131,6 +149,9 @@ impl Drop for Child {
             await_end(Some(pid));
         }
         let _ = unlink(&*self.script);
+        let mut errors = [0; 4096];
+        let length = read(&self.errors, &mut errors).unwrap_or_default();
+        let _ = put(&self.error_file, errors.get(..length).unwrap_or_default(), READABLE, Durability::Cached);
     }
 }
 

@@ -35,6 +35,8 @@ pub(super) struct Plan {
     pub(super) policy: Policy,
     /// The objects of the new release. There are none if only the image changes.
     pub(super) release: Vec<Value>,
+    /// The Secrets and ConfigMaps that the new primary needs, from the release or else from the namespace.
+    pub(super) needed: Vec<Value>,
     /// The policies of the namespace after the upgrade.
     pub(super) policies: Vec<Policy>,
     pub(super) network_policy: Value,
@@ -88,6 +90,7 @@ impl Plan {
             remarks.extend(stored.and_then(|stored| migration::keep_present_passwords(secret, &stored, SetView(&new.object))));
         }
         let mut running = copy::running(&new, false, &release).await?;
+        let needed = running.secrets.iter().chain(&running.config_maps).cloned().collect();
         if policy.prepares_data() && !running.config_maps.iter().any(|map| kubernetes::name(map) == policy.name) {
             running.config_maps.extend(copy::find::<ConfigMap>(&new, &release, &policy.name).await?);
         }
@@ -108,6 +111,7 @@ impl Plan {
             old,
             inventory,
             remarks,
+            needed,
             set: new.name().to_owned(),
             policy,
             release,

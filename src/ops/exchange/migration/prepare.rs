@@ -44,6 +44,9 @@ impl Prepared {
         let mut old_side = begin::planned(&members, &plan.inventory.survey.folders, options.volumes)?;
         old_side.note_identity(SideName::Old, &plan.inventory);
         let release = matches!(options.change, Change::Release(..)).then(|| plan.release.clone());
+        if let Some(release) = &release {
+            exchange::refuse_dropped(&set.object, release, &plan.needed)?;
+        }
         let prepared = Self {
             set: set.clone(),
             old_side,
