@@ -40,7 +40,8 @@ pub fn bypass<'r>(records: impl IntoIterator<Item = &'r Record>) -> Option<Strin
     records.into_iter().find(|record| record.message.contains(OUT_OF_TURN)).map(|record| bypass_of(&record.pod))
 }
 
-/// The same for a pod that has not come back yet. `stopping` has the name and the UID of each outdated pod that is being deleted.
+/// A clause that names a pod which has stopped out of turn and is not back yet.
+/// `stopping` has the name and the UID of each outdated pod that is being deleted.
 pub fn present_bypass<'p>(state: &'p State, mut stopping: impl Iterator<Item = (&'p str, &'p str)>) -> Option<String> {
     let stopping = stopping.find(|(_, uid)| !state.updates(uid)).map(|(name, _)| name);
     let rejoining = state.episodes.values().find(|episode| episode.why.contains(OUT_OF_TURN)).map(|episode| episode.pod.as_str());

@@ -14,7 +14,7 @@ use super::query::{ContainerQueries, Query};
 const CLIENT_TIMEOUT: Duration = Duration::from_secs(2);
 /// Each timeout in a row doubles the interval of a query that [backs off](Query::backs_off), at most this often.
 const MOST_DOUBLINGS: u32 = 3;
-/// A metric command that took this long is slow: it runs separately, and such execs use at most half of all slots, so that hanging commands
+/// A command that took this long is slow. Unless it is the role or has a monitor, it then runs separately, and such execs use at most half of all slots, so that hanging commands
 /// delay neither roles nor other commands.
 const SLOW: Duration = Duration::from_secs(1);
 /// Connections stay open for queries with an interval below this. A query over an open connection costs 1 to 3 ms of CPU and a new exec 42

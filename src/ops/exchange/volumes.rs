@@ -42,7 +42,7 @@ impl Driver {
         self.pods_for_volumes_of(SideName::New, templates, image_side, is_beside).await
     }
 
-    /// The same for the volumes of either side.
+    /// Plans a pod for the volumes of each pod of the side `owner`.
     pub(super) async fn pods_for_volumes_of(
         &self,
         owner: SideName,
