@@ -16,8 +16,8 @@ use kube::{Api, Client};
 use tokio::sync::Mutex;
 use tokio::time::Instant;
 
-/// Longest time for reading the configurations. A call with an unknown path waits for at most two reads, within the 2 s that the API server allows.
-const READ_WITHIN: Duration = Duration::from_millis(500);
+/// Longest time for reading the configurations. A new pod is not ready before its first read, which a slow API server has to fit in too.
+const READ_WITHIN: Duration = Duration::from_secs(10);
 /// Shortest time between two reads, regardless of how many calls have unknown paths.
 const READ_PAUSE: Duration = Duration::from_millis(100);
 

@@ -303,6 +303,15 @@ async fn only_the_paths_that_its_own_configurations_name_lead_to_the_webhook() {
     assert_eq!(api.calls().len() - before, 2, "both configurations are read once, however many guess");
 }
 
+#[tokio::test(start_paused = true)]
+async fn the_paths_are_learned_from_a_slow_api_server() {
+    let api = cluster();
+    api.slow_down(Duration::from_secs(2));
+    let paths = Paths::new(api.process("webhook").client(), CONFIGURATIONS);
+    paths.find("").await;
+    assert_eq!(paths.ready(), Ok(()));
+}
+
 /// The API server shows the path of a webhook that it cannot reach to whoever applies a policy.
 #[tokio::test]
 async fn a_path_is_of_no_use_for_other_resources_than_those_of_its_webhook() {
