@@ -2,14 +2,15 @@
 # Compares the pause of `guardian migrate --execute` from PostgreSQL 15 to 17 with `pg_dumpall | psql` and ANALYZE by hand, on the cluster of KUBECONFIG.
 #
 # By hand, the dump goes directly from the old pod to a second one that is already running, and nothing is compared. The guardian's pause is the longest
-# time between two writes of a client. They take turns, and each migration is undone before the next round.
+# time between two writes of a client. They take turns, and each migration is undone before the next round. `pg_upgrade --copy` with ANALYZE runs
+# outside the cluster, on the same tables.
 #
 #   GUARDIAN  the command line tool
 #   SIZES     sizes of the databases in MB (default: 100 1000)
 #   ROUNDS    runs for each size (default: 3)
-#   LIMIT     a CPU limit for the database, such as 150m (default: none)
+#   LIMIT     a CPU limit, such as 150m, under which the last size is migrated once more (default: none)
 #
-# It needs GNU time and jq. It prints a Markdown table with the median and the range. Memory is the peak resident set size of the command.
+# It needs root, GNU time, jq and micromamba. It prints a Markdown table with the median and the range. Memory is the peak resident set size of the command.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 guardian=${GUARDIAN:-guardian} sizes=${SIZES:-100 1000} rounds=${ROUNDS:-3} ns=guardian-bench-migration-$$
@@ -17,7 +18,7 @@ e2e/cluster/install.sh time jq >&2
 work=$(mktemp -d)
 trap 'rm -r "$work"; kubectl delete namespace "$ns" --wait=false > /dev/null' EXIT
 k() { kubectl -n "$ns" "$@"; }
-manifests() { sed "s/memory: 192Mi/memory: 1Gi${LIMIT:+\\n            cpu: $LIMIT}/; s/storage: 2Gi/storage: 20Gi/" examples/postgres-basic/statefulset.yaml; }
+manifests() { sed "s/memory: 192Mi/memory: 1Gi/; s/storage: 2Gi/storage: 20Gi/" examples/postgres-basic/statefulset.yaml; }
 sql() { k exec postgres-0 -c postgres -- psql -U shop -d postgres -qc "$1"; }
 
 kubectl create namespace "$ns" > /dev/null
@@ -36,6 +37,29 @@ by_hand() {
   /usr/bin/time -f %e -a -o "$work/$size-hand" kubectl -n "$ns" exec new -- bash -eo pipefail -c \
     'PGPASSWORD=change-me pg_dumpall -h postgres -U shop | psql -qU postgres; vacuumdb -qU postgres --all --analyze-only' > /dev/null
   k delete pod new > /dev/null
+}
+
+# locally VERSION PROGRAM ARGUMENT... runs a program of that PostgreSQL outside the cluster.
+locally() {
+  env -C "$work/local" PGHOST="$work/local" PGDATA="$work/local/$1" setpriv --reuid=nobody --regid=nogroup --clear-groups "$work/$1/bin/$2" "${@:3}" > /dev/null
+}
+start_locally() { locally "$1" pg_ctl start --log=log --options="-h '' -k $work/local"; }
+sql_in_both() {
+  locally 15 psql -d postgres -qc "$1" &
+  sql "$1"
+  wait $!
+}
+
+by_pg_upgrade() {
+  local TIMEFORMAT=%R
+  { time {
+    locally 17 initdb --auth=trust
+    locally 17 pg_upgrade --copy --old-bindir="$work/15/bin" --old-datadir=15 --new-datadir=17
+    start_locally 17
+    locally 17 vacuumdb --all --analyze-only
+  } 2>&3; } 3>&2 2>> "$work/$size-upgrade"
+  locally 17 pg_ctl stop
+  rm -r "$work/local/17"
 }
 
 # when_asked TAG changes the image as soon as the command in the background waits for that.
@@ -64,16 +88,33 @@ summary() {
   sort -g "$work/$size-$1" | awk '{ v[NR] = $1 } END { printf "%.0f (%.0f to %.0f)", (v[int((NR + 1) / 2)] + v[int(NR / 2) + 1]) / 2, v[1], v[NR] }'
 }
 
-printf '| MB | by hand, s | pause, s | its estimate, s | memory, MiB |\n|---|---|---|---|---|\n'
+chmod 755 "$work"
+install -d -o nobody "$work/local"
+for version in 15 17; do
+  micromamba create --yes --quiet --prefix "$work/$version" --override-channels --channel conda-forge "postgresql=$version" >&2
+done
+locally 15 initdb --auth=trust
+
+printf '| MB | pg_upgrade, s | by hand, s | pause, s | its estimate, s | memory, MiB |\n|---|---|---|---|---|---|\n'
 written=0
 for size in $sizes; do
+  start_locally 15
   # Each table has 100 MB with its index.
   for ((table = written; table < size; table += 100)); do
-    sql "create table t$table as select n, repeat(md5(n::text), 7) as note, now() as at from generate_series(1, 340000) n; alter table t$table add primary key (n)"
+    sql_in_both "create table t$table as select n, repeat(md5(n::text), 7) as note, now() as at from generate_series(1, 340000) n; alter table t$table add primary key (n)"
   done
-  sql 'vacuum (freeze, analyze)'
+  sql_in_both 'vacuum (freeze, analyze)'
+  locally 15 pg_ctl stop
   sql checkpoint
   written=$size
-  for _ in $(seq "$rounds"); do by_hand; by_guardian; done
-  echo "| $size | $(summary hand) | $(summary pause) | $(summary estimate) | $(summary memory) |"
+  for _ in $(seq "$rounds"); do by_pg_upgrade; by_hand; by_guardian; done
+  echo "| $size | $(summary upgrade) | $(summary hand) | $(summary pause) | $(summary estimate) | $(summary memory) |"
 done
+
+if [ -n "${LIMIT:-}" ]; then
+  size="$size at $LIMIT"
+  k set resources statefulset postgres --containers=postgres --limits="cpu=$LIMIT" > /dev/null
+  k rollout status statefulset postgres --timeout=180s > /dev/null
+  by_guardian
+  echo "| $size | | | $(summary pause) | $(summary estimate) | $(summary memory) |"
+fi
