@@ -9,6 +9,7 @@
 //! | the guardian | Its pods get no more CPU than they request. The API server answers them and the commands slowly. |
 
 mod exchanges;
+mod lease;
 mod scarcity;
 mod slow_api;
 mod updates;

@@ -89,11 +89,15 @@ async fn update_without_guardian(ns: &Namespace) -> Outcome {
     expect(remedy.starts_with("label"), &refusal)?;
     ns.kubectl.run(&Vec::from_iter(remedy.split_whitespace())).await?.ok()?;
     ns.kubectl.run(&["rollout", "status", "statefulset", "app", "--timeout=110s"]).await?.ok()?;
-    eventually("a command that fails names the controller", async || {
-        let failed = guardian(&["backup", "create", "-n", &ns.name, "app", "--installation", &installation()]).await?;
-        expect(failed.stderr.contains("controller is down"), &failed.stderr)
-    })
-    .await
+    for command in ["backup create", "restore --backup latest", "migrate --image busybox", "migrate undo"] {
+        let line = format!("{command} -n {} app --installation {}", ns.name, installation());
+        eventually("a command that fails names the controller", async || {
+            let failed = guardian(&Vec::from_iter(line.split(' '))).await?;
+            expect(failed.stderr.contains("controller is down"), &failed.stderr)
+        })
+        .await?;
+    }
+    Ok(())
 }
 
 #[tokio::test]
