@@ -151,7 +151,7 @@ impl Set {
         Some(format!("stopping since {}: {reason}", time(*since)))
     }
 
-    pub(super) fn is_in_exchange(&self) -> bool {
+    fn is_in_exchange(&self) -> bool {
         self.ledger().is_some_and(|ledger| ledger.state.open_exchange().is_some())
     }
 

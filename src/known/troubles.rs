@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use guardian_core::backup::postgres::placeholder::Restoring;
-use guardian_core::ledger::{Inspection, Record, Reported, Verdict};
+use guardian_core::ledger::{ExchangeStage, Inspection, Record, Reported, Verdict};
 use guardian_core::pending::{is_stranded, stranded_advice};
 use guardian_core::reason::Hold;
 
@@ -103,7 +103,8 @@ impl Set {
 
     /// Why it has fewer pods than it should.
     fn not_created(&self) -> Option<String> {
-        if !self.lacks_pods() || self.is_in_exchange() {
+        let exchange = self.ledger().and_then(|ledger| ledger.state.open_exchange());
+        if !self.lacks_pods() || exchange.is_some_and(|exchange| exchange.stage != ExchangeStage::Opening) {
             return None;
         }
         let waits_for = self.pods.iter().find(|pod| self.object.ordered && !pod.ready && !pod.stopping);

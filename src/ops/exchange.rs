@@ -158,6 +158,10 @@ impl Driver {
             Next::End => return self.remove_copies().await.map(|()| Found::Done(true)),
             Next::Forget => return self.forget().await.map(|()| Found::Done(true)),
             Next::Record(next) => {
+                // Clients have gone on writing while the command has waited for the rollback.
+                if attempts.asked_for.is_some() && self.exchange.stops_serving_new_data(&next, &facts) {
+                    Box::pin(archive::store_newest_log(self)).await;
+                }
                 attempts.is_filled = false;
                 self.record(*next).await?;
             }
@@ -274,7 +278,13 @@ impl Driver {
             async || {
                 self.require_own().await?;
                 let set = Set::open(&self.cluster, &self.namespace, side.primary()).await?;
-                worker::require_starting(&set.view().await?, &self.namespace)?;
+                let view = set.view().await?;
+                worker::require_starting(&view, &self.namespace)?;
+                if view.pods.is_empty()
+                    && let Some(why) = self.cluster.refusals(&self.namespace).await.get(set.name())
+                {
+                    return Ok(Found::Pending(format!("the database is down until its pod is created. {}", printable(why))));
+                }
                 filling.confirm(&self.exchange, &set).await
             },
         );

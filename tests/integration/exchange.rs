@@ -137,6 +137,16 @@ fn a_file_in_the_folder_around_the_data_is_reported() {
 }
 
 #[test]
+fn a_dump_in_the_data_directory_is_found_on_both_sides_of_a_swap() {
+    let volume = Volume(Volume::filled().0, "18/docker");
+    fs::create_dir_all(volume.path("18/docker/backups")).unwrap();
+    fs::write(volume.path("18/docker/backups/all.sql.gz"), "mine").unwrap();
+    assert_eq!(volume.look().dumps[0].name, "18/docker/backups/all.sql.gz");
+    assert!(volume.swap(New, NEVER));
+    assert_eq!((volume.look().dumps.len(), volume.look().dumps_aside.len()), (0, 1));
+}
+
+#[test]
 fn another_user_can_enter_a_former_data_directory_and_a_new_owner_of_the_old_files_is_noticed() {
     let volume = Volume::filled();
     let mode = || fs::metadata(volume.path("")).unwrap().permissions().mode() & 0o777;

@@ -73,6 +73,10 @@ pub struct DiskUsage {
     pub neighbours: Vec<Entry>,
     /// The entries of the side in question that are set aside.
     pub aside: Vec<Entry>,
+    /// The files within `data` that look like dumps.
+    pub dumps: Vec<Entry>,
+    /// The files within `aside` that look like dumps.
+    pub dumps_aside: Vec<Entry>,
     /// Whether the volume has the files of that side.
     pub has_side: bool,
     /// The user to whom the old files belonged, if they have another owner now.
@@ -144,6 +148,8 @@ impl DiskUsage {
             ("data", _) => self.data.extend(Entry::parse(rest)),
             ("other", _) => self.others.extend(Entry::parse(rest)),
             ("neighbour", _) => self.neighbours.extend(Entry::parse(rest)),
+            ("dump", _) => self.dumps.extend(Entry::parse(rest)),
+            ("dump-aside", _) => self.dumps_aside.extend(Entry::parse(rest)),
             ("aside", _) => self.aside.extend(Entry::parse(rest)),
             _ => {}
         }
@@ -182,16 +188,16 @@ impl DiskUsage {
         )))
     }
 
-    /// Whether the user of another pod could create a folder at the top. `own_group` is the `fsGroup` of the pod that has looked, and
+    /// Whether the user of another pod could list the top, and create a folder there. `own_group` is the `fsGroup` of the pod that has looked, and
     /// `other_group` that of the other one.
     pub fn admits(&self, other: &Account, own_group: Option<u64>, other_group: Option<u64>) -> bool {
         // Some volumes ignore `fsGroup`.
         let is_opened_by_kubelet = other_group.is_some() && own_group.is_none_or(|group| group == self.group);
         let needed_bits = match other.user {
             0 => 0,
-            user if user == self.owner => 0o300,
-            _ if other.groups.contains(&self.group) => 0o030,
-            _ => 0o003,
+            user if user == self.owner => 0o700,
+            _ if other.groups.contains(&self.group) => 0o070,
+            _ => 0o007,
         };
         is_opened_by_kubelet || self.mode & needed_bits == needed_bits
     }

@@ -83,6 +83,12 @@ impl Exchange {
             let volume = on_unused.iter().find(|volume| volume.mount.claim == *claim);
             format!("The PVC {claim} will be deleted. It has {}.", listed(volume.map_or(&[], |volume| &volume.usage.data)))
         }));
+        let aside = volumes.iter().map(|volume| (&volume.mount.claim, &volume.usage.dumps_aside));
+        let whole = on_unused.iter().map(|volume| (&volume.mount.claim, &volume.usage.dumps));
+        let deleted = aside.chain(whole.filter(|(claim, _)| !self.shared_claims.contains(*claim)));
+        lines.extend(deleted.filter(|(_, dumps)| !dumps.is_empty()).map(|(claim, dumps)| {
+            format!("Warning: on the PVC {claim}, that includes files that may be yours: {}.", listed(dumps))
+        }));
         if self.target == SideName::Old || !self.kind().copies_old_data() {
             lines.push("Those files have writes that the running database lacks.".to_owned());
         }
@@ -111,7 +117,8 @@ pub fn volume_plan(exchange: &Exchange, old: &[Server<'_>], new: &[Server<'_>], 
             return "gets the new data. The database's old files are set aside".to_owned();
         };
         let others = if usage.others.is_empty() { String::new() } else { format!(". Left alone: {}", listed(&usage.others)) };
-        format!("gets the new data. Set aside: {}{others}", listed(&usage.data))
+        let dumps = if usage.dumps.is_empty() { String::new() } else { format!(", including {}", listed(&usage.dumps)) };
+        format!("gets the new data. Set aside: {}{dumps}{others}", listed(&usage.data))
     };
     let fate = |claim: &String| match (exchange.old.claims.contains(claim), exchange.new.claims.contains(claim)) {
         (true, true) => swapped(claim),

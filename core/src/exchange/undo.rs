@@ -4,6 +4,7 @@ use jiff::Timestamp;
 use serde_json::Value;
 
 use super::disk::Account;
+use super::facts::Facts;
 use super::kind::Kind;
 use super::layout::set_layout;
 use super::swap::VolumeFiles;
@@ -30,6 +31,11 @@ impl Exchange {
     /// Whether this is an undo that has yet to stop the new database.
     pub fn is_about_to_leave_new_data(&self) -> bool {
         self.target == SideName::Old && self.opened.is_some() && self.stage == Stage::Awaiting
+    }
+
+    /// Whether an undo stops the running server with the record `next`. Under another name, the rollback itself stops that server.
+    pub fn stops_serving_new_data(&self, next: &Self, facts: &Facts) -> bool {
+        self.is_about_to_leave_new_data() && next.parks() && !facts.is_down && self.old.primary() == self.new.primary()
     }
 
     /// Takes the new side as it is now, because its release may have been updated since.
@@ -59,6 +65,21 @@ impl Exchange {
         }
     }
 
+    /// Judges a PVC whose files no pod can look at. It fails if the old database needs it, and it was created after the swap.
+    ///
+    /// # Errors
+    /// With the remedy.
+    pub fn require_original_claim(&self, pod: &str, claim: ClaimView<'_>) -> Result<(), String> {
+        let name = claim.name();
+        if self.old.claims.contains(name) && self.needs_old_files_of(pod) && claim.created() > self.opened {
+            return Err(format!(
+                "the PVC {name} was replaced after the {}, and no pod can look for the old files on it. Restore a backup instead",
+                self.noun()
+            ));
+        }
+        Ok(())
+    }
+
     /// Fails if the new chart has closed the top of a volume to the old server's user.
     ///
     /// # Errors
@@ -70,7 +91,7 @@ impl Exchange {
         let account = Account { user, groups: old_group.into_iter().chain(new_group).collect() };
         let mut kept = volumes.iter().filter(|volume| self.old.claims.contains(&volume.mount.claim));
         kept.find(|volume| !volume.usage.admits(&account, new_group, old_group)).map_or(Ok(()), |VolumeFiles { pod, mount, .. }| Err(format!(
-            "the old server's user {user} could not write to the top of the PVC {}. Run `chmod o+wx {}` in {pod}, and repeat this command",
+            "the old server's user {user} could not write to the top of the PVC {}. Run `chmod o+rwx {}` in {pod}, and repeat this command",
             mount.claim, mount.mount_path
         )))
     }

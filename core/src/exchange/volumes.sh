@@ -72,6 +72,7 @@ record_owner_and_mode() {
 
 set_aside() {
   case $state in "$side" | "moving $side") ;; *) return 0;; esac
+  [ -r "$volume" ] || fail "The user $(id -u) cannot list the files in $volume, so none is moved."
   make_folder "$side"
   [ "$state" != old ] || record_owner_and_mode
   [ -e "$top/half-swapped" ] || : > "$top/half-swapped"
@@ -129,17 +130,30 @@ describe_neighbour() {
   if leads_to_data_folder "$path"; then each_entry "$1" describe_neighbour; elif has_content "$1"; then describe neighbour "$1" "$path"; fi
 }
 
+# describe_dumps KIND FOLDER names the files in it that look like dumps. People often write those into the data directory.
+describe_dumps() {
+  for ending in sql dump backup tar tgz gz bz2 xz zst zip; do
+    for path in "$2"/*."$ending" "$2"/*/*."$ending" "$2"/*/*/*."$ending"; do
+      if [ -s "$path" ]; then describe "$1" "$path" "${path#"$volume"/}"; fi
+    done
+  done
+}
+
 describe_in_place() {
   [ ! -f "$1" ] || echo file
   if is_data "${1##*/}"; then
     describe data "$1" "${1##*/}"
     describe_neighbour "$1"
+    describe_dumps dump "$1"
   elif has_content "$1"; then
     describe other "$1" "${1##*/}"
   fi
 }
 
-describe_aside() { describe aside "$1" "${1##*/}"; }
+describe_aside() {
+  describe aside "$1" "${1##*/}"
+  describe_dumps dump-aside "$1"
+}
 
 # Says whether the files of the side are in place or wait in their folder, and whether they still have their owner.
 find_side() {

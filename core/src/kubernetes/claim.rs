@@ -1,5 +1,6 @@
 //! A view of a PersistentVolumeClaim.
 
+use jiff::Timestamp;
 use serde_json::Value;
 
 use super::{name, text};
@@ -18,6 +19,11 @@ impl<'v> ClaimView<'v> {
     /// Its name.
     pub fn name(self) -> &'v str {
         name(self.0)
+    }
+
+    /// When it was created.
+    pub fn created(self) -> Option<Timestamp> {
+        text(self.0, "/metadata/creationTimestamp").parse().ok()
     }
 
     /// Its UID.

@@ -18,7 +18,8 @@ impl Set {
             ExchangeStage::Filling if last.failure.is_some() => Phase::Stopped,
             _ => Phase::Going,
         };
-        let is_down = last.is_open() && self.pods.iter().all(|pod| !pod.ready);
+        let has_primary = last.side(last.side_on_volumes()).primary() == self.object.name;
+        let is_down = last.is_open() && (has_primary || last.parks()) && self.pods.iter().all(|pod| !pod.ready);
         let down = is_down.then(|| "the database is down".to_owned());
         let which = if all.len() > 1 { "as for the last of these, " } else { "" };
         Some(Operation {

@@ -4,6 +4,7 @@ use std::slice;
 use std::time::Duration;
 
 use guardian_core::exchange::{self, Swap, VolumeFiles, VolumeStep, removal};
+use guardian_core::kubernetes::ClaimView;
 use guardian_core::ledger::{Exchange, SideName};
 use guardian_core::names;
 use k8s_openapi::api::core::v1::PersistentVolumeClaim;
@@ -108,6 +109,9 @@ impl Driver {
                 Err(error) if volumes.server.is_some() => return Err(error),
                 // Its server does not run, which may be the reason for the undo.
                 Err(error) => {
+                    for claim in volumes.mounts.iter().filter_map(|mount| ClaimView::find(&claims, &mount.claim)) {
+                        self.exchange.require_original_claim(&volumes.pod, claim)?;
+                    }
                     say!("Warning: the old files of {} are checked only after its stop: {error}", volumes.pod);
                     self.exchange.shared_claims.extend(volumes.mounts.into_iter().map(|mount| mount.claim));
                 }

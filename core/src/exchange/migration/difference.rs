@@ -41,7 +41,7 @@ impl Display for Difference {
 /// The differences that matter most come first. A property that only one server has is none.
 pub fn differences(old: &Inventory, new: &Inventory) -> Vec<Difference> {
     let changed = old.properties.iter().filter_map(|(name, before)| {
-        let after = new.properties.get(name).filter(|after| *after != before)?;
+        let after = new.properties.get(name).filter(|after| !is_same(before, after))?;
         let is_minor = old.survey.minor_properties.iter().any(|prefix| name.starts_with(prefix));
         let variant = if is_minor { Difference::Minor } else { Difference::Changed };
         Some(variant(name.clone(), before.clone(), after.clone()))
@@ -50,4 +50,9 @@ pub fn differences(old: &Inventory, new: &Inventory) -> Vec<Difference> {
     let mut all: Vec<Difference> = changed.chain(lost).collect();
     all.sort();
     all
+}
+
+/// A locale has two spellings, such as `en_US.UTF-8` and `en_US.utf8`.
+fn is_same(before: &str, after: &str) -> bool {
+    before.replace(".UTF-8", ".utf8") == after.replace(".UTF-8", ".utf8")
 }

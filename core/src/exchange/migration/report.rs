@@ -266,8 +266,8 @@ mod tests {
 
     #[test]
     fn settings_are_compared_if_both_versions_have_them_and_named_as_unchecked_if_none_is_listed() {
-        let old = "property|setting work_mem|64MB; property|setting jit|on; property|setting removed|1; property|setting libraries|pgaudit";
-        let new = "property|setting work_mem|4MB; property|setting jit|on; property|setting added|1; property|setting libraries|";
+        let old = "property|setting work_mem|64MB; property|setting lc_time|C.UTF-8; property|setting removed|1; property|setting libraries|pgaudit";
+        let new = "property|setting work_mem|4MB; property|setting lc_time|C.utf8; property|setting added|1; property|setting libraries|";
         let report = compared([old, old, new]);
         let expected =
             ["The setting libraries changes from pgaudit to (empty).", "The setting work_mem changes from 64MB to 4MB."];

@@ -7,6 +7,7 @@ use crate::exchange::{
     DataMount, DiskUsage, Server, VolumeChoices, VolumeFiles, data_folders, refuse_closed_volumes, refuse_foreign_files,
     volume_plan,
 };
+use crate::kubernetes::ClaimView;
 use crate::ledger::{Exchange, SideName};
 
 fn with_further_volume() -> Value {
@@ -117,6 +118,7 @@ fn another_user_needs_a_way_to_write_to_the_top_of_the_volume() {
         ("999 999 700", [None, Some(70)], 70, true),
         ("0 999 2775", [Some(999), Some(70)], 70, true),
         ("999 0 755", [Some(999), Some(70)], 70, false),
+        ("0 0 733", [None, None], 70, false),
         ("0 0 777", [None, None], 70, true),
     ] {
         let sets = groups.map(|group| json!({"spec": {"template": {"spec": {"securityContext": {"fsGroup": group}}}}}));
@@ -128,5 +130,27 @@ fn another_user_needs_a_way_to_write_to_the_top_of_the_volume() {
             &fresh.usage,
         );
         assert_eq!(verdict.is_ok(), is_open, "{top} {groups:?} {user}");
+    }
+}
+
+#[test]
+fn a_dump_in_the_data_directory_is_named_before_it_is_moved_or_deleted() {
+    let set = set("db", "15");
+    let servers = [Server::of(&set, "db")];
+    let exchange = migration("db");
+    let in_place = volume("data 9 1 data; dump 2 1 data/all.sql");
+    let names_it = |lines: Vec<String>| lines.concat().contains("data/all.sql");
+    assert!(names_it(volume_plan(&exchange, &servers, &servers, &in_place)));
+    assert!(names_it(exchange.deletions(&volume("dump-aside 2 1 data/all.sql"), &[], &[])));
+    assert!(names_it(exchange.deletions(&[], &["data-db-0".to_owned()], &in_place)));
+    assert!(!names_it(exchange.deletions(&in_place, &[], &[])));
+}
+
+#[test]
+fn an_unseen_pvc_closes_the_way_back_if_it_is_the_primarys_and_was_replaced() {
+    let exchange = Exchange { opened: "2021-01-01T00:00:00Z".parse().ok(), ..migration("db") };
+    for (pod, year, is_open) in [("db-0", 2020, true), ("db-0", 2022, false), ("db-1", 2022, true)] {
+        let claim = json!({"metadata": {"name": format!("data-{pod}"), "creationTimestamp": format!("{year}-01-01T00:00:00Z")}});
+        assert_eq!(exchange.require_original_claim(pod, ClaimView(&claim)).is_ok(), is_open, "{pod} {year}");
     }
 }

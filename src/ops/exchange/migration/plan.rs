@@ -1,5 +1,7 @@
 //! Finds the old database and the new one, and plans the copy. Nothing is created yet.
 
+use std::collections::BTreeMap;
+
 use guardian_core::backup::inventory::Inventory;
 use guardian_core::backup::{DUMP, LOAD, VERIFY};
 use guardian_core::copy::{Destination, Purpose, Request, Source};
@@ -85,11 +87,14 @@ impl Plan {
             let steps = recreation_steps(SetView(&old.set.object), SetView(&new.object));
             remarks.extend(steps.map(|steps| format!("{steps} Wait with that until --execute asks for the upgrade.")));
         }
+        let mut kept_passwords = BTreeMap::new();
         for secret in release.iter_mut().filter(|object| text(object, "/kind") == "Secret") {
             let stored = copy::find::<Secret>(&new, &[], kubernetes::name(secret)).await?;
-            remarks.extend(stored.and_then(|stored| migration::keep_present_passwords(secret, &stored, SetView(&new.object))));
+            let remark = stored.and_then(|stored| migration::keep_present_passwords(secret, &stored, SetView(&new.object)));
+            kept_passwords.extend(remark.map(|remark| (kubernetes::name(secret).to_owned(), remark)));
         }
         let mut running = copy::running(&new, false, &release).await?;
+        remarks.extend(running.secrets.iter().filter_map(|secret| kept_passwords.remove(kubernetes::name(secret))));
         let needed = running.secrets.iter().chain(&running.config_maps).cloned().collect();
         if policy.prepares_data() && !running.config_maps.iter().any(|map| kubernetes::name(map) == policy.name) {
             running.config_maps.extend(copy::find::<ConfigMap>(&new, &release, &policy.name).await?);
