@@ -69,6 +69,9 @@ notices_and_stores_a_new_password() {
 does_not_judge_what_it_cannot_try() {
   local before
   like_the_official_image ruled
+  in_pod ruled sh -c 'echo image > /guardian/login'
+  prints 'the database dropped, which the pod names for it, does not exist' inspect ruled CUSTOM_DB=dropped
+  in_pod ruled test ! -e /guardian/login || die 'the hooks have not returned to their usual login'
   set_rules ruled 'local all all trust' 'host all postgres all trust' 'host all all all reject'
   prints 'asks for no password[^[]*\[not-checked\].*do not admit[^[]*\[not-checked\]$' inspect ruled POSTGRES_PASSWORD=new-secret CUSTOM_PASSWORD=new-secret
   before=$(failed_logins ruled)

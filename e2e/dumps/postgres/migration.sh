@@ -31,6 +31,10 @@ describes_its_server() {
   prints $'rows\ttable public.own in postgres\t300\n.*folder\t/data/pg\nprocess[^\n]*\nstray\t/data/pg/dump.sql\nminor.*nobody 10.0.0.0 255.0.0.0 reject' survey
   if answers_true moving "select current_setting('server_version_num')::int < 160000"; then
     prints 'CREATEROLE with which system_user' survey
+    sql moving -c "create function bare() returns text language sql as 'select system_user from json'"
+    prints 'which the function public.bare' survey
+    sql moving -c "create or replace function bare() returns text language sql as 'select \"system_user\" from json'"
+    never_prints 'which the function' survey
   else
     never_prints 'power of CREATEROLE' survey
   fi

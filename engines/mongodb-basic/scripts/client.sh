@@ -82,8 +82,8 @@ send_hello() {
     # shellcheck disable=SC2016 # $db is the name of a field.
     printf '\x34\0\0\0\x01\0\0\0\0\0\0\0\xdd\x07\0\0\0\0\0\0\0\x1f\0\0\0\x10hello\0\x01\0\0\0\x02$db\0\x06\0\0\0admin\0\0' >&3
     receive_bytes 4 && ((bytes[2] + bytes[3] == 0)) || exit 1
-    head -c $((bytes[0] + (bytes[1] << 8) - 4)) <&4 | od -An -v -tx1 | tr -d '\n'
-  ) && find_field 08 isWritablePrimary
+    od -An -v -tx1 -N $((bytes[0] + (bytes[1] << 8) - 4)) <&4
+  ) && response=${response//$'\n'/} && find_field 08 isWritablePrimary
 }
 
 require_hello() {

@@ -8,8 +8,16 @@ set -eu
 . ./certificate.sh
 . ../../shared/findings.sh
 
-# buildInfo needs a login from 8.1 on, but the program knows its version.
-server_version() { mongod --version 2> /dev/null | sed -n 's/^db version v\([0-9.]*\).*/\1/p'; }
+# buildInfo needs a login from 8.1 on, but the program knows its version. It is slow to start, so its answer is noted.
+server_version() {
+  local note=/guardian/mongod-version run noted_run found
+  run=$(name_server_run)
+  if ! { read -r noted_run found < $note; } 2> /dev/null || [[ $noted_run != "$run" || -z $found ]]; then
+    found=$(mongod --version 2> /dev/null | sed -n 's/^db version v\([0-9.]*\).*/\1/p')
+    { echo "$run $found" > $note; } 2> /dev/null || true
+  fi
+  echo "$found"
+}
 
 # first_unreachable VERSION prints the first release that cannot open data with this compatibility version. A release opens that of
 # the release before it, and that of the last major release. From 5.0 on, three rapid releases lie between two major ones.

@@ -23,14 +23,15 @@ refresh_hello() {
 answer() {
   refresh_hello "$1"
   case $1 in
-    role) reply_from print_role;;
+    role) print_role; reply;;
     writes) reply_from check_writes;;
     identity) reply_state 'the same server';;
     metrics.mongodb_replication_lag_seconds) reply_from print_lag;;
-    metrics.tls_certificate_*) reply_from print_expiry;;
+    metrics.tls_certificate_*) if [ -z "$certificate" ]; then reply; else reply_from print_expiry; fi;;
     *) leave_to_script;;
   esac
 }
 
 remember_server
+certificate=$(certificate_setting)
 run_monitor

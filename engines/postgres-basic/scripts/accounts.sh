@@ -51,7 +51,7 @@ connect_as_client() (
   LC_ALL=C PGUSER=$account PGPASSWORD=$1 PGDATABASE=$account_database PGPASSFILE=/guardian/no-such-file PGCONNECT_TIMEOUT=3 psql -h "$address" -XAtqwc '' 2>&1
 )
 
-# Prints `accepted`, `rejected`, `trusted`, `forbidden` or `unknown`. The server logs nothing about a client that has no password to give.
+# Prints `accepted`, `rejected`, `trusted`, `forbidden`, `no-database` or `unknown`. The server logs nothing about a client that has no password to give.
 try_account() {
   address=$(own_address)
   if [ -z "$address" ] || has_line_break; then echo unknown; return; fi
@@ -65,6 +65,7 @@ try_account() {
   if _answer=$(connect_as_client "$account_password"); then echo accepted; return; fi
   case $_answer in
   *"password authentication failed"*) echo rejected;;
+  *'database "'*'does not exist'*) echo no-database;;
   *"authentication failed"* | *"not permitted to log in"* | *'database "'*) echo forbidden;;
   *) echo unknown;;
   esac

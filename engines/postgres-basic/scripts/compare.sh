@@ -15,7 +15,8 @@ set -eu
 
 # What another version or chart may change. Commands, connection strings and the texts of extensions can have passwords.
 SERVER_PROPERTIES="select concat_ws(E'\\t', 'property', $(field name), $(field value)) from (
-    select 'setting ' || name, case when vartype <> 'string' or name !~ '(command|conninfo)\$|[.]' then current_setting(name)
+    select case when name like '%preload_libraries' then 'list ' else 'setting ' end || name,
+      case when vartype <> 'string' or name !~ '(command|conninfo)\$|[.]' then current_setting(name)
         when setting in ('', '(disabled)') then '' else '(hidden)' end
       from pg_settings where context <> 'internal' and source <> 'override'
     union all select 'list of attributes of the role ' || rolname, concat_ws(' ', case when rolsuper then 'SUPERUSER' end,
@@ -40,6 +41,10 @@ CAPABILITIES="select E'capability\\t' || $(field what) from (
     union all select format('the power of CREATEROLE with which %s alters, grants and drops other roles. Grant it those roles WITH ADMIN OPTION', rolname)
       from pg_roles where rolcreaterole and not rolsuper and current_setting('server_version_num')::int < 160000) capabilities (what)"
 
+# A dump cannot quote the names within the body of a function, and a load does not check it.
+KEYWORDS_IN_FUNCTIONS="select E'capability\\t' || $(field "format('the unquoted name system_user, which the function %s in %s uses. It is a keyword since version 16, so quote it there',
+  oid::regprocedure, current_database())") from pg_proc where oid >= 16384 and prosrc ~* '[^.\"[:alnum:]_]system_user[[:>:]]'"
+
 # Prints where the server keeps its files, how it is shut down, and which files in its directory are somebody else's.
 describe_files() {
   folder=$(query 'show data_directory')
@@ -62,7 +67,10 @@ list_comparable_properties() {
   describe_files
   printf 'minor\tsetting \n'
   query "$CAPABILITIES"
-  for id in $ids; do query_in "$id" "$DATABASE_PROPERTIES"; done
+  for id in $ids; do
+    query_in "$id" "$DATABASE_PROPERTIES"
+    [ "$version" -ge 160000 ] || query_in "$id" "$KEYWORDS_IN_FUNCTIONS"
+  done
   # The options of the other sessions would hide the settings of the server.
   PGOPTIONS=''
   override search_path=pg_catalog role=none

@@ -26,7 +26,7 @@ find_outcome() {
   if { read -r noted_key noted_until outcome < "$note"; } 2> /dev/null && [ "$noted_key" = "$key" ] && [ "$now" -lt "$noted_until" ]; then return; fi
   outcome=$(try_account)
   case $state in "" | hidden) pause=600;; *) pause=3600;; esac
-  case $GUARDIAN_HOOK/$outcome in inspect/rejected | inspect/forbidden) { echo "$key $((now + pause)) $outcome" > "$note"; } 2> /dev/null || true;; esac
+  case $GUARDIAN_HOOK/$outcome in inspect/rejected | inspect/forbidden | inspect/no-database) { echo "$key $((now + pause)) $outcome" > "$note"; } 2> /dev/null || true;; esac
 }
 
 # The server gives the same answer for an account that does not exist.
@@ -40,12 +40,15 @@ likely_cause() {
 
 report_account() {
   find_outcome
+  # The hooks may have fallen back on the application's login while the server refused their usual one.
+  if [ "$GUARDIAN_HOOK/$outcome/$account/$account_password" = "inspect/accepted/${likely_user:-}/${likely_password:-}" ]; then rm -f "$LOGIN_FILE"; fi
   unchecked="warning: The password of $account in $account_source was not checked, because"
   case $outcome in
   accepted) echo "ok: Clients can log in as $account with the password in $account_source.";;
   rejected) echo "error: PostgreSQL rejects the password of $account in $account_source. $(likely_cause) $(password_remedies) [password-rejected]";;
   trusted) echo "$unchecked the server asks for no password at the pod's own address. [not-checked]";;
   forbidden) echo "$unchecked the server's rules do not admit that login from the pod's own address. [not-checked]";;
+  no-database) echo "$unchecked the database $account_database, which the pod names for it, does not exist. [not-checked]";;
   unknown) echo "$unchecked it could not be tried at the pod's own address. [not-checked]";;
   esac
 }
