@@ -85,7 +85,7 @@ check_exact_copy() {
   sql original -e 'create database django'
   PORT=${port_of[original]} PASSWORD=old-secret PYTHONPATH=$applications/python:$fixtures /usr/bin/python3 -B -m django migrate --settings=django_settings > django.log
   sql original -e "create database large; create table large.files (content longblob);
-    insert into large.files values (repeat(unhex(sha1(1)), @@max_allowed_packet div 32))"
+    insert into large.files values (repeat(unhex(left(sha2(1, 256), 40)), @@max_allowed_packet div 32))"
   sql original --binary-mode <<< $'create procedure large.carriage_return() select \'a\r\nb\''
   content original > everything.expected
   task original dump > everything

@@ -10,9 +10,9 @@ use shop;
 create table digits (n int primary key);
 insert into digits values (0), (1), (2), (3), (4), (5), (6), (7), (8), (9);
 insert into orders (item) select n from digits;
-insert into orders (item, picture) select concat('größer 🐘 \\ \' ', md5(id + n)), unhex(sha1(id * n)) from orders, digits;
-insert into orders (item, picture) select concat('größer 🐘 \\ \' ', md5(id + n)), unhex(sha1(id * n)) from orders, digits;
-insert into orders (item, picture) select concat('größer 🐘 \\ \' ', md5(id + n)), unhex(sha1(id * n)) from orders, digits;
+insert into orders (item, picture) select concat('größer 🐘 \\ \' ', left(sha2(id + n, 256), 32)), unhex(left(sha2(id * n, 256), 40)) from orders, digits;
+insert into orders (item, picture) select concat('größer 🐘 \\ \' ', left(sha2(id + n, 256), 32)), unhex(left(sha2(id * n, 256), 40)) from orders, digits;
+insert into orders (item, picture) select concat('größer 🐘 \\ \' ', left(sha2(id + n, 256), 32)), unhex(left(sha2(id * n, 256), 40)) from orders, digits;
 
 create table types (
   id int auto_increment primary key, flags bit(9), amount decimal(30, 10), ratio double, moment timestamp(6) null, day date, span time(3),
