@@ -93,12 +93,14 @@ require_hello() {
 
 # find_field TYPE NAME leaves the bytes from a BSON element's value on in `value`, three characters for each. It fails if there is no such element.
 find_field() {
-  local pattern=" $1" byte i
+  local pattern=" $1" before byte i
   for ((i = 0; i < ${#2}; i++)); do
     printf -v byte ' %02x' "'${2:i:1}"
     pattern+=$byte
   done
-  [[ $response =~ $pattern\ 00\ (.*) ]] && value=${BASH_REMATCH[1]}
+  pattern+=' 00 '
+  before=${response%%"$pattern"*}
+  ((${#before} < ${#response})) && value=${response:${#before}+${#pattern}}
 }
 
 is_true() { find_field 08 "$1" && [ "${value:0:2}" = 01 ]; }

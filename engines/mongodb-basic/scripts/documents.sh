@@ -50,7 +50,7 @@ try_login() {
   local account="$1 $2.$3" state
   state="$(name_server_run) $4"
   if recall_failure "$account" "$state"; then return 1; fi
-  dump_as "$@" && return
+  if dump_as "$@"; then accepted_login="$2.$3 $4"; return; fi
   if [ "$code" = rejected ]; then note_failure "$account" "$state" 300 "$code"; fi
   return 1
 }

@@ -49,6 +49,8 @@ may_be_restricted() {
 # judge_password DATABASE USER PASSWORD sets `code` as dump_as does, or to restricted.
 judge_password() {
   local state
+  # A login takes most of the CPU of `inspect`, so that of the hooks is not repeated.
+  if [ "${accepted_login:-}" = "$1.$2 $3" ]; then code=ok; return; fi
   state="$(name_server_run) $3"
   if recall_failure "$1.$2" "$state"; then return; fi
   dump_as "$address" "$1" "$2" "$3" --db="$1" --collection=stateful_guardian_login --out=- || true
