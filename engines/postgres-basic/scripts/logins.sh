@@ -41,7 +41,7 @@ likely_cause() {
 report_account() {
   find_outcome
   # The hooks may have fallen back on the application's login while the server refused their usual one.
-  if [ "$GUARDIAN_HOOK/$outcome/$account/$account_password" = "inspect/accepted/${likely_user:-}/${likely_password:-}" ]; then rm -f "$LOGIN_FILE"; fi
+  case "$GUARDIAN_HOOK $outcome $account $account_password" in "inspect accepted ${likely_user:-} ${likely_password:-}") rm -f "$LOGIN_FILE";; esac
   unchecked="warning: The password of $account in $account_source was not checked, because"
   case $outcome in
   accepted) echo "ok: Clients can log in as $account with the password in $account_source.";;
