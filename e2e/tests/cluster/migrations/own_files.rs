@@ -30,7 +30,10 @@ async fn the_users_files_outlast_a_migration_that_recreates_the_statefulset() ->
             "until grep -q 'Now upgrade' \"$log\" || ! kill -0 $!; do sleep 0.5; done; {delete} && kubectl -n shop apply -f {new}"
         );
         let command = migrate(SET, &format!("-f {new}"));
-        let line = format!("log=$(mktemp); trap 'cat \"$log\"; rm \"$log\"' EXIT; {command} &> \"$log\" & {upgrade} && wait $!");
+        // The process substitution in the upgrade changes `$!`.
+        let line = format!(
+            "log=$(mktemp); trap 'cat \"$log\"; rm \"$log\"' EXIT; {command} &> \"$log\" & job=$!; {upgrade} && wait $job"
+        );
         let printed = run(ns, &line).await?.ok()?.stdout;
         for words in [&delete, "The PVC dumps-postgres-0 has no data of the database", "Left alone: notes.txt"] {
             assert!(printed.contains(words), "{words}: {printed}");
