@@ -62,9 +62,13 @@ if [ "${ONLY:-}" != dumps ] && declare -F hook_checks > /dev/null; then
 fi
 [ "${ONLY:-}" != hooks ] || exit 0
 
+# A released version may still have the comments of included files, which newer ones leave out.
+without_comments() { grep -vE '^ *(# |#$|$)'; }
+
 for file in "$UNPACKED_POLICIES/${policies[0]}"/backup*.sh; do
   for policy in "${policies[@]}"; do
-    script_of "$policy" "${file##*/}" | cmp - "$file" || die "$policy has another ${file##*/} than ${policies[0]}"
+    script_of "$policy" "${file##*/}" | without_comments | cmp - <(without_comments < "$file") ||
+      die "$policy has another ${file##*/} than ${policies[0]}"
   done
 done
 
