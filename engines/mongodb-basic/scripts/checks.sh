@@ -19,6 +19,14 @@ print_role() {
   fi
 }
 
+lacks_majority() {
+  local now
+  # With an arbiter, writes do not wait for a majority by default.
+  ! find_field 04 arbiters && find_number 09 localTime || return 1
+  now=$value
+  find_number 09 majorityWriteDate && ((now - value > 25000))
+}
+
 check_writes() {
   patience=3
   require_hello
@@ -29,8 +37,7 @@ check_writes() {
   # A StatefulSet of arbiters has no primary of its own.
   if is_true arbiterOnly; then exit 0; fi
   is_true isWritablePrimary || fail "$GUARDIAN_POD is not the primary. rs.status() shows which member is, and its state."
-  # With an arbiter, writes do not wait for a majority by default.
-  if ! find_field 04 arbiters && now=$(number_field 09 localTime) && acknowledged=$(number_field 09 majorityWriteDate) && ((now - acknowledged > 25000)); then
+  if lacks_majority; then
     fail "No write has reached a majority for more than 25 seconds. Look for secondaries that lag with rs.status(), and for an fsyncLock with db.currentOp()."
   fi
 }

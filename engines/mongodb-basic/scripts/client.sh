@@ -2,7 +2,7 @@
 # Finds the port and TLS of the mongod in this container, and sends `hello` in the wire protocol. That needs no login, and no mongosh.
 . ../../shared/pod.sh
 . ../../shared/connection.sh
-declare -A settings=()
+declare -A settings=() field_patterns=()
 
 # Prints each flag of the server as `NAME VALUE`. A flag without a value is `true`.
 print_flags() {
@@ -40,6 +40,16 @@ setting() {
   done
 }
 
+# setting_matches PATTERN NAME... tests the value that `setting` would print, without starting a process.
+setting_matches() {
+  local name
+  for name in "${@:2}"; do
+    # shellcheck disable=SC2053 # It is a pattern.
+    if [ -n "${settings[$name]:-}" ]; then [[ ${settings[$name]} = $1 ]]; return; fi
+  done
+  return 1
+}
+
 # If the server demands a client certificate, the hooks use the one with which it connects to other members.
 set_up_tls() {
   uses_tls=true
@@ -57,11 +67,11 @@ set_up_tls() {
 choose_port() {
   local addresses
   port=$(setting port net.port) addresses=$(setting bind_ip net.bindIp) host=127.0.0.1
-  if [ "$(setting shardsvr)" = true ] || [ "$(setting sharding.clusterRole)" = shardsvr ]; then port=${port:-27018}; fi
-  if [ "$(setting configsvr)" = true ] || [ "$(setting sharding.clusterRole)" = configsvr ]; then port=${port:-27019}; fi
+  if setting_matches true shardsvr || setting_matches shardsvr sharding.clusterRole; then port=${port:-27018}; fi
+  if setting_matches true configsvr || setting_matches configsvr sharding.clusterRole; then port=${port:-27019}; fi
   port=${port:-27017}
-  if [[ $(setting bind_ip_all net.bindIpAll) != true && ! $addresses =~ 127.0.0.1|localhost|0.0.0.0 ]]; then host=$(local_address "${addresses%%,*}"); fi
-  if [[ $(setting tlsMode sslMode net.tls.mode net.ssl.mode) = require* ]]; then set_up_tls; fi
+  if ! setting_matches true bind_ip_all net.bindIpAll && [[ ! $addresses =~ 127.0.0.1|localhost|0.0.0.0 ]]; then host=$(local_address "${addresses%%,*}"); fi
+  if setting_matches 'require*' tlsMode sslMode net.tls.mode net.ssl.mode; then set_up_tls; fi
 }
 
 find_server() {
@@ -82,8 +92,11 @@ send_hello() {
     # shellcheck disable=SC2016 # $db is the name of a field.
     printf '\x34\0\0\0\x01\0\0\0\0\0\0\0\xdd\x07\0\0\0\0\0\0\0\x1f\0\0\0\x10hello\0\x01\0\0\0\x02$db\0\x06\0\0\0admin\0\0' >&3
     receive_bytes 4 && ((bytes[2] + bytes[3] == 0)) || exit 1
-    od -An -v -tx1 -N $((bytes[0] + (bytes[1] << 8) - 4)) <&4
-  ) && response=${response//$'\n'/} && find_field 08 isWritablePrimary
+    length=$((bytes[0] + (bytes[1] << 8) - 4))
+    reader=(od -An -v -tx1 "-w$length" -N "$length")
+    # With TLS, this subshell has to stay until it has ended the tunnel.
+    if $uses_tls; then "${reader[@]}"; else exec "${reader[@]}"; fi <&4
+  ) && find_field 08 isWritablePrimary
 }
 
 require_hello() {
@@ -93,22 +106,28 @@ require_hello() {
 
 # find_field TYPE NAME leaves the bytes from a BSON element's value on in `value`, three characters for each. It fails if there is no such element.
 find_field() {
-  local pattern=" $1" before byte i
-  for ((i = 0; i < ${#2}; i++)); do
-    printf -v byte ' %02x' "'${2:i:1}"
-    pattern+=$byte
-  done
-  pattern+=' 00 '
-  before=${response%%"$pattern"*}
-  ((${#before} < ${#response})) && value=${response:${#before}+${#pattern}}
+  local pattern=${field_patterns[$2]:-} byte i
+  if [ -z "$pattern" ]; then
+    for ((i = 0; i < ${#2}; i++)); do
+      printf -v byte ' %02x' "'${2:i:1}"
+      pattern+=$byte
+    done
+    field_patterns[$2]=$pattern
+  fi
+  pattern=" $1$pattern 00 "
+  [[ $response =~ $pattern.* ]] && value=${BASH_REMATCH[0]:${#pattern}}
 }
 
 is_true() { find_field 08 "$1" && [ "${value:0:2}" = 01 ]; }
 
-# number_field TYPE NAME prints a 64-bit number, such as a date in milliseconds or a timestamp of the oplog.
-number_field() {
-  find_field "$1" "$2" && echo $((16#${value:21:2}${value:18:2}${value:15:2}${value:12:2}${value:9:2}${value:6:2}${value:3:2}${value:0:2}))
+# find_number TYPE NAME leaves a 64-bit number in `value`, such as a date in milliseconds or a timestamp of the oplog.
+find_number() {
+  find_field "$1" "$2" || return 1
+  value=${value:0:24}
+  value=$((16#${value:21:2}${value:18:2}${value:15:2}${value:12:2}${value:9:2}${value:6:2}${value:3:2}${value:0:2}))
 }
+
+number_field() { find_number "$@" && echo "$value"; }
 
 text_field() {
   find_field 02 "$1" || return 1
@@ -121,7 +140,7 @@ text_field() {
 is_standalone() { ! find_field 02 setName && ! is_true isreplicaset; }
 
 # On an empty volume, the images first run a standalone server in the background, to create the users.
-is_temporary_server() { is_standalone && [ "$(setting fork)" = true ]; }
+is_temporary_server() { is_standalone && setting_matches true fork; }
 
 # Prints the timestamp of the last entry in the oplog. Its upper half is the time in seconds.
 last_write() { number_field 11 ts; }

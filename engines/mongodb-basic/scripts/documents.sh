@@ -17,7 +17,7 @@ dump_as() {
   output=$(
     exec 5>&1
     set -o pipefail
-    log=$({ GOMAXPROCS=1 timeout 8 mongodump "${options[@]}" --config=<(yaml_line password "$password"; yaml_line sslPEMKeyPassword "$key_password") "${@:5}" < /dev/null |
+    log=$({ GOMAXPROCS=1 GOGC=400 timeout 8 mongodump "${options[@]}" --config=<(yaml_line password "$password"; yaml_line sslPEMKeyPassword "$key_password") "${@:5}" < /dev/null |
       od -An -v -tx1 | tr -d '\n' >&5; } 2>&1) && { echo '=ok'; exit; }
     case $log in *AuthenticationFailed*) echo '=rejected';; *'(Unauthorized)'*) echo '=unauthorized';; *) echo '=failed';; esac
   )
@@ -27,8 +27,9 @@ dump_as() {
 
 # Succeeds if the server demands a login.
 has_access_control() {
-  [[ $(setting transitionToAuth security.transitionToAuth) != true &&
-    ($(setting auth) = true || $(setting security.authorization) = enabled || -n $(setting keyFile security.keyFile clusterAuthMode security.clusterAuthMode)) ]]
+  ! setting_matches true transitionToAuth security.transitionToAuth || return 1
+  setting_matches true auth || setting_matches enabled security.authorization ||
+    setting_matches '*' keyFile security.keyFile clusterAuthMode security.clusterAuthMode
 }
 
 ROOT_PASSWORDS=(MONGO_INITDB_ROOT_PASSWORD MONGODB_INITDB_ROOT_PASSWORD MONGODB_ROOT_PASSWORD)
@@ -59,9 +60,9 @@ try_login() {
 read_as_hooks() {
   local key password
   has_access_control || { dump_as "$host" '' '' '' --db=admin "$@"; return; }
-  key=$(member_key) password=$(first_secret "${ROOT_PASSWORDS[@]}")
+  password=$(first_secret "${ROOT_PASSWORDS[@]}")
   { [ -n "$password" ] && try_login "$host" admin "$(root_user)" "$password" --db=admin "$@"; } ||
-    { [ -n "$key" ] && try_login "$host" local __system "$key" --db=admin "$@"; }
+    { key=$(member_key); [ -n "$key" ] && try_login "$host" local __system "$key" --db=admin "$@"; }
 }
 
 # Succeeds after `hello` if the server has its data. An arbiter has none, and a member that waits for its replica set or copies it has other data.

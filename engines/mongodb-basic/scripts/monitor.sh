@@ -24,9 +24,9 @@ answer() {
   refresh_hello "$1"
   case $1 in
     role) print_role; reply;;
-    writes) reply_from check_writes;;
+    writes) if is_true isWritablePrimary && ! lacks_majority; then reply; else reply_from check_writes; fi;;
     identity) reply_state 'the same server';;
-    metrics.mongodb_replication_lag_seconds) reply_from print_lag;;
+    metrics.mongodb_replication_lag_seconds) if is_true isWritablePrimary; then reply 0; else reply_from print_lag; fi;;
     metrics.tls_certificate_*) if [ -z "$certificate" ]; then reply; else reply_from print_expiry; fi;;
     *) leave_to_script;;
   esac

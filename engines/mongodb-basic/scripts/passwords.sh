@@ -25,8 +25,10 @@ for_each_password() {
   for name in "${ROOT_PASSWORDS[@]}"; do
     if [ -n "$(first_secret "$name")" ]; then offer "$1" admin "$(root_user)" "$name"; break; fi
   done
-  offer "$1" "$(first_secret MONGODB_DATABASE | grep . || echo test)" "$(first_secret MONGODB_USERNAME)" MONGODB_PASSWORD
-  offer_extra_users "$1"
+  if [ -n "${!MONGODB_USERNAME*}" ]; then
+    offer "$1" "$(first_secret MONGODB_DATABASE | grep . || echo test)" "$(first_secret MONGODB_USERNAME)" MONGODB_PASSWORD
+  fi
+  if [ -n "${!MONGODB_EXTRA_USERNAMES*}" ]; then offer_extra_users "$1"; fi
   # CloudPirates' chart numbers its users.
   for name in "${!MONGO_CUSTOM_USER_@}"; do
     if [[ $name = *_NAME ]]; then offer "$1" "$(first_secret "${name%NAME}DATABASE")" "${!name}" "${name%NAME}PASSWORD"; fi
@@ -49,7 +51,7 @@ may_be_restricted() {
 # judge_password DATABASE USER PASSWORD sets `code` as dump_as does, or to restricted.
 judge_password() {
   local state
-  # A login takes most of the CPU of `inspect`, so that of the hooks is not repeated.
+  # The login of the hooks has just been accepted.
   if [ "${accepted_login:-}" = "$1.$2 $3" ]; then code=ok; return; fi
   state="$(name_server_run) $3"
   if recall_failure "$1.$2" "$state"; then return; fi
