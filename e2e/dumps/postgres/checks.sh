@@ -266,5 +266,6 @@ more_checks() {
   run_checks keeps_new_passwords describes_itself replaces_while_in_use refuses_what_is_not_empty keeps_a_late_write restores_one_database \
     leaves_a_usable_server_after_a_failure recovers_from_a_killed_load loads_with_another_superuser works_with_the_released_script \
     names_what_it_leaves_out dumps_in_a_standby finds_damage \
-    tells_each_change_by_its_digest describes_its_server quotes_every_name loads_with_an_older_psql keeps_the_data_if_another_version_fails
+    tells_each_change_by_its_digest describes_its_server quotes_every_name loads_with_an_older_psql keeps_the_data_if_another_version_fails \
+    shares_tables_among_sessions
 }

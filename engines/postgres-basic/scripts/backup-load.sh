@@ -21,6 +21,8 @@ set -eu
 
 . ./backup/renaming.sh
 
+. ./backup/parallel.sh
+
 . ./backup/load.sh
 
 connect

@@ -33,7 +33,7 @@ select_databases() {
   elif [ -n "$only" ]; then
     sed -n "/^-- $key begin $only\$/,/^-- $key end\$/p; /^-- $key complete\$/,\$p"
   else
-    cat
+    share_databases
   fi
 }
 

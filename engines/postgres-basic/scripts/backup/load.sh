@@ -27,6 +27,9 @@ plan_load() {
 # Succeeds for a database that has to be loaded under its own name: pg_dumpall connects by name, and pg_cron checks the name.
 is_loaded_in_place() { [ -z "$key" ] || has_extension "$1" pg_cron; }
 
+# Prints the ID of the database into which this one is loaded.
+target_of() { if is_loaded_in_place "$1"; then echo "$1"; else staging_of "$1"; fi; }
+
 # Prints the encoding and the locale of a database. In a migration, one that had the default locale of the old server gets that of this
 # server, if it suits the encoding.
 options_of() {
@@ -103,18 +106,23 @@ make_way() {
   done
 }
 
+# Runs the rest of the dump, and prints the output and the errors of psql.
+run_dumped_sql() (
+  # The installation script of PostGIS's geocoder looks for functions in the session's initial search path.
+  override search_path=public
+  [ "$session_count" = 1 ] || { override track_activities=on; PGAPPNAME=stateful-guardian-load; }
+  exec 4>&1
+  {
+    for id in $wanted; do printf '%s\n' "\\set target_$id $(uri_of "$(target_of "$id")")"; done
+    printf '%s\n' '\set ECHO errors'
+    if knows_restrict; then select_databases; else select_databases | without_restrict; fi
+  } 2> /dev/null | { run_in "$home" 2>&1 || echo failed; }
+)
+
 # Runs the SQL of the databases, and sets `load_error` unless psql reaches the end mark. Of a failed statement, only the kind and
 # the name of its object are shown, because the rest may have a password.
 load_databases() {
-  # The installation script of PostGIS's geocoder looks for functions in the session's initial search path.
-  outcome=$(override search_path=public; {
-    for id in $wanted; do
-      if is_loaded_in_place "$id"; then target=$id; else target=$(staging_of "$id"); fi
-      printf '%s\n' "\\set target_$id $(uri_of "$target")"
-    done
-    printf '%s\n' '\set ECHO errors'
-    if knows_restrict; then select_databases; else select_databases | without_restrict; fi
-  } 2> /dev/null | { run_in "$home" 2>&1 || echo failed; } | awk -v loading="$LOADING" -v end="$END_MARK" '
+  outcome=$(run_dumped_sql | awk -v loading="$LOADING" -v end="$END_MARK" '
     $1 == loading && NF == 2 { id = $2 }
     /^(ERROR|FATAL|PANIC): / && error == "" { error = $0 }
     error != "" && object == "" && match($0, /^STATEMENT:  [A-Z][A-Z ]+(("[^"]*")+|[a-z0-9_]+)([.](("[^"]*")+|[a-z0-9_]+))?/) {
@@ -143,15 +151,25 @@ drop_former_databases() {
 }
 
 # The parents of foreign tables are left out, because ANALYZE would read from the foreign server.
-ANALYZE="select format('analyze %s', oid::regclass) from pg_class c where relkind in ('r', 'm', 'p') and relispopulated and not relispartition and oid >= 16384
+ANALYZED_TABLES="select oid from pg_class c where relkind in ('r', 'm', 'p') and relispopulated and not relispartition and oid >= 16384
     and not (relhassubclass and exists (select from pg_inherits join pg_foreign_table on ftrelid = inhrelid))
-  union all select format('analyze %s', oid::regclass) from pg_class where relkind = 'r' and relispartition
-    and exists (select from pg_inherits join pg_foreign_table on ftrelid = inhrelid) \\gexec"
+  union all select oid from pg_class where relkind = 'r' and relispartition
+    and exists (select from pg_inherits join pg_foreign_table on ftrelid = inhrelid)"
+
+analyze() {
+  analyzers='' share=0
+  while [ $share -lt "$session_count" ]; do
+    query_in "$1" "select format('analyze %s', oid::regclass) from (select oid, rank() over (order by oid) from ($ANALYZED_TABLES) tables) ranked
+      where rank % $session_count = $share \\gexec" &
+    analyzers="$analyzers $!" share=$((share + 1))
+  done
+  for analyzer in $analyzers; do wait "$analyzer" || return; done
+}
 
 # finish_database ID gives a loaded database its name.
 finish_database() {
-  if is_loaded_in_place "$1"; then loaded=$1; else loaded=$(staging_of "$1"); fi
-  message=$(query_in "$loaded" "$ANALYZE" 2>&1) || warn "The database $(name_of "$1") lacks statistics, because ANALYZE has failed: $(cause_of "$message")."
+  loaded=$(target_of "$1")
+  message=$(analyze "$loaded" 2>&1) || warn "The database $(name_of "$1") lacks statistics, because ANALYZE has failed: $(cause_of "$message")."
   if is_among "$1" "$with_repmgr"; then
     query_in "$loaded" "$(printf '%s\n' "$nodes" | sed -n "s/^$1 //p")" || return
   fi
@@ -184,6 +202,7 @@ load() {
   [ -n "$key" ] || override timescaledb.restoring=on
   # A new server has no segments of WAL to recycle, and would write each one twice.
   [ "${GUARDIAN_MIGRATION:-}" != true ] || override wal_init_zero=off
+  session_count=$(count_sessions)
   key_of_run=$(random_key) moved='' was_incomplete=''
   if [ -e "$INCOMPLETE" ] || database_exists "$WORK_ID"; then was_incomplete=yes; fi
 

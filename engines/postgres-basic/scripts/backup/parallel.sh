@@ -1,0 +1,92 @@
+# shellcheck shell=sh disable=SC2154 # The other parts of a backup task set the variables.
+# A migration has its dump in a file, so several sessions can each copy some of the tables. The main session still runs all other SQL in
+# its order. Whenever something is unusual, it also copies all tables.
+
+# Prints how many sessions may work at once: at most four, and one for each processor and for each 256 MiB of the memory limit.
+count_sessions() {
+  [ -f "${GUARDIAN_DUMP_FILE:-}" ] || { echo 1; return; }
+  cat /sys/fs/cgroup/memory.max /sys/fs/cgroup/memory/memory.limit_in_bytes 2> /dev/null | awk -v count="$(nproc 2> /dev/null)" '
+    /^[0-9]+$/ && $1 / 268435456 < count { count = int($1 / 268435456) }
+    END { print (count > 4 ? 4 : count > 1 ? count : 1) }'
+}
+
+# print_bytes FROM TO prints a part of the dump.
+print_bytes() { dd if="$GUARDIAN_DUMP_FILE" bs=64K iflag=skip_bytes,count_bytes skip="$1" count=$(($2 - $1)) status=none; }
+
+# offset_of LINE prints where the dump first has this line. It fails with the grep of BusyBox.
+offset_of() { match=$(grep -abxF -m 1 -e "$1" "$GUARDIAN_DUMP_FILE") && echo "${match%%:*}"; }
+
+# Prints a line for each database with more than 16 MB: its ID, the end of its first table, and the end of each session's share.
+# It follows the tables only as long as nothing but comments stands between them, so it cannot take a string for a table.
+plan_shares() {
+  # A search for a backslash is the fastest. \encoding follows the line that begins a database.
+  grep -abE -B 1 -A 7 '^\\(\.$|encoding )' "$GUARDIAN_DUMP_FILE" | awk -v begin="-- $key begin " -v sessions="$session_count" '
+    function print_shares(   size, share, table, cuts) {
+      size = ends[tables] - start
+      if (tables < 2 || size < 16000000) return
+      for (share = table = 1; share <= sessions; share++) {
+        while (table < tables && (ends[table] + ends[table + 1]) / 2 < start + size * share / sessions) table++
+        cuts = cuts sprintf(" %.0f", ends[table])
+      }
+      printf "%s %.0f%s\n", id, ends[1], cuts
+    }
+    $0 == "--" { if (state == "between") state = "ended"; next }
+    { match($0, /^[0-9]+/); offset = substr($0, 1, RLENGTH) + 0; line = substr($0, RLENGTH + 2) }
+    index(line, begin) == 1 { print_shares(); id = $NF; start = offset; tables = 0; state = "rows"; next }
+    state == "rows" { if (line == "\\.") { ends[++tables] = offset + 3; state = "between" }; next }
+    state == "between" && line !~ /^(--|$)/ { state = line ~ /^COPY ("[^"]*"|[.(), ])+ FROM stdin;$/ ? "rows" : "ended" }
+    END { print_shares() }'
+}
+
+# Waits until the main session has reached the first table of a database. It fails if that session has ended, or waits for further SQL.
+await_first_copy() {
+  while :; do
+    activity=$(query "select case when bool_or($ID = '$1' and query like 'COPY %') then 'copying'
+        when bool_or(state <> 'idle' or state_change > now() - interval '5 s') then 'busy' end
+      from pg_stat_activity where application_name = '$PGAPPNAME' and pid <> pg_backend_pid()") || return
+    [ "$activity" = busy ] || break
+    sleep 0.2
+  done
+  [ "$activity" = copying ]
+}
+
+# The foreign keys of an extension exist before the rows, and a function in a constraint or a column may read another table.
+DEPENDS_ON_ORDER="select exists (select from pg_trigger) or exists (
+  select from pg_depend join pg_proc p on refclassid = 'pg_proc'::regclass and refobjid = p.oid join pg_language l on l.oid = prolang
+  where classid = any ('{pg_constraint,pg_attrdef,pg_class}'::regclass[]) and p.oid >= 16384 and lanname not in ('c', 'internal'))"
+
+# copy_share TARGET FROM TO has the settings with which pg_dump begins.
+copy_share() {
+  {
+    printf '%s\n' '\set ECHO errors' "set xmloption = content; set row_security = off; set search_path = '';" \
+      "select set_config('client_encoding', current_setting('server_encoding'), false) \\gset"
+    print_bytes "$2" "$3"
+  } | run_in "$1"
+}
+
+# share_tables ID END_OF_FIRST_TABLE END_OF_SHARE... prints the dump from `position` on, and advances that past the tables.
+share_tables() {
+  target=$(target_of "$1")
+  print_bytes "$position" "$2" &
+  printer=$! position=$2 main_end=$3 copiers=''
+  shift 2
+  if ! await_first_copy "$target" || [ "$(query_in "$target" "$DEPENDS_ON_ORDER")" != f ]; then wait "$printer"; return; fi
+  while [ $# -gt 1 ]; do
+    copy_share "$target" "$1" "$2" >&4 2>&4 &
+    copiers="$copiers $!"
+    shift
+  done
+  wait "$printer" && print_bytes "$position" "$main_end" || return
+  for copier in $copiers; do wait "$copier" || return; done
+  position=$1
+}
+
+# Passes on the rest of the dump without the tables that it copies itself, whose errors it writes to descriptor 4.
+share_databases() {
+  if [ "$session_count" = 1 ] || ! print_bytes 0 0 || ! position=$(offset_of "-- $key content"); then cat; return; fi
+  plan_shares | {
+    # shellcheck disable=SC2086 # It is a list.
+    while read -r shares; do share_tables $shares || exit; done
+    print_bytes "$position" "$(wc -c < "$GUARDIAN_DUMP_FILE")"
+  }
+}
