@@ -3,6 +3,8 @@
 root_builder=("$here/postgres/root.sh" extensions) programs=/usr/lib/postgresql/17/bin
 # shellcheck source=postgres/server.sh
 . "$here/postgres/server.sh"
+# shellcheck source=postgres/parallel.sh
+. "$here/postgres/parallel.sh"
 settings=(-c 'shared_preload_libraries=timescaledb,pg_cron,repmgr,pg_stat_statements' -c timescaledb.telemetry_level=off -c max_worker_processes=24
   -c cron.use_background_workers=on)
 
@@ -84,4 +86,6 @@ loads_a_released_dump() {
   expect_working upgraded
 }
 
-more_checks() { run_checks works_after_the_restore counts_only_added_rows_of_extensions replaces_beside_repmgr loads_a_released_dump; }
+more_checks() {
+  run_checks works_after_the_restore counts_only_added_rows_of_extensions replaces_beside_repmgr loads_a_released_dump shares_tables_among_sessions
+}

@@ -261,6 +261,8 @@ finds_damage() {
 
 # shellcheck source=migration.sh
 . "$here/postgres/migration.sh"
+# shellcheck source=parallel.sh
+. "$here/postgres/parallel.sh"
 
 more_checks() {
   run_checks keeps_new_passwords describes_itself replaces_while_in_use refuses_what_is_not_empty keeps_a_late_write restores_one_database \

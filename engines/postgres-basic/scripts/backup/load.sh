@@ -106,8 +106,24 @@ make_way() {
   done
 }
 
+# In a migration, the new files have to fit beside the old ones. On a small volume, the usual 1 GB of WAL can decide that.
+needs_short_wal() {
+  [ -f "${GUARDIAN_DUMP_FILE:-}" ] || return 1
+  gibibytes=$(($(stat -c %s "$GUARDIAN_DUMP_FILE") >> 30))
+  [ "$gibibytes" -ge 1 ] && [ "$gibibytes" -lt 10 ]
+}
+
+keep_wal_short() {
+  while query "select 'checkpoint' from pg_control_checkpoint() where pg_current_wal_lsn() - redo_lsn > 1e8 \\gexec"; do sleep 1; done
+}
+
 # Runs the rest of the dump, and prints the output and the errors of psql.
 run_dumped_sql() (
+  if needs_short_wal; then
+    keep_wal_short > /dev/null 2>&1 &
+    checkpointer=$!
+    trap 'kill "$checkpointer" 2> /dev/null' EXIT
+  fi
   # The installation script of PostGIS's geocoder looks for functions in the session's initial search path.
   override search_path=public
   [ "$session_count" = 1 ] || { override track_activities=on; PGAPPNAME=stateful-guardian-load; }
