@@ -192,7 +192,7 @@ impl<'a> Reader<'a> {
         let name = &self.ns.name;
         let command = step.command.replace("-n shop", &format!("-n {name}")).replace("enable shop", &format!("enable {name}"));
         // The test cluster does not enforce NetworkPolicies.
-        let command = command.replace("guardian migrate", "guardian migrate --skip-isolation-test");
+        let command = command.replace("guardian migrate -n", "guardian migrate --skip-isolation-test -n");
         let done = shell_within(self.directory.path(), &format!("set -eo pipefail\n{command}"), COMMAND_TIME).await?;
         let printed = format!("{}\n{}", done.stdout, done.stderr).replace(name, "shop");
         let should_succeed = !step.output.iter().any(|line| line.starts_with("Error"));

@@ -1,6 +1,7 @@
 //! Keeps point-in-time recovery going when a database gets other data. The data is safe either way, so a failure is only a warning.
 
 use std::env;
+use std::time::Duration;
 
 use guardian_core::backup::rescheduling;
 use guardian_core::ledger::SideName;
@@ -12,6 +13,10 @@ use crate::ops::backup::step::Settings;
 use crate::ops::backup::{remote, schedule};
 use crate::ops::failure::Failure;
 use crate::ops::set::Set;
+use crate::ops::wait::Wait;
+
+/// How long the controller may take to label a primary that has started.
+const LABELLING: Wait = Wait::within(Duration::from_mins(10));
 
 /// A subcommand of `guardian backup`.
 #[derive(Clone, Copy)]
@@ -46,12 +51,22 @@ pub(crate) async fn make_base(driver: &Driver) {
     let former = exchange.side(exchange.target.other()).primary();
     if exchange.opened.is_some() && (is_from_own_archive || is_archived(driver, former).await) {
         say!("Making a base backup, so that new writes can be restored.");
-        if let Err(error) = Box::pin(run(driver, exchange.side(exchange.target).primary(), Step::Base)).await {
+        if let Err(error) = Box::pin(base_of_new_primary(driver, exchange.side(exchange.target).primary())).await {
             say!(
                 "Warning: {error}\nThe CronJob for base backups makes one at its next run. Until then, new writes cannot be restored."
             );
         }
     }
+}
+
+/// A backup finds the primary by its label, which a pod gets only after its server has started. If that never comes, the backup says so.
+async fn base_of_new_primary(driver: &Driver, name: &str) -> Result<(), Failure> {
+    let set = Set::open(&driver.cluster, &driver.namespace, name).await?;
+    let policy = set.policy(&set.observe().await?).await?;
+    if policy.role.is_some() {
+        LABELLING.is_met(async || Ok(!set.view().await?.labelled_primaries(&policy).is_empty())).await?;
+    }
+    run(driver, name, Step::Base).await
 }
 
 async fn is_archived(driver: &Driver, set: &str) -> bool {

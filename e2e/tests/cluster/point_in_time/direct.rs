@@ -13,7 +13,7 @@ const RECEIVER: &str = r#"for process in /proc/[0-9]*; do
 
 /// Has the nodes drop what pods send to open a connection to a random port of this machine, until the shell ends.
 const DROP: &str = r#"rule() { for node in 0 1 2; do
-    "$GUARDIAN_NODES/node-exec.sh" $node iptables $1 FORWARD -p tcp --syn -d 10.99.0.1 --dport 32768:65535 -j DROP; done; }
+    "$GUARDIAN_NODES/node-exec.sh" $node iptables $1 FORWARD -p tcp --syn -d ${NET:-10.99.0}.1 --dport 32768:65535 -j DROP; done; }
   (trap 'rule -D' EXIT; rule -I"#;
 
 /// Starts a restore whose restic pauses in the middle of this file, and then runs a command that knows the restore's process as `$!`.
