@@ -1,16 +1,16 @@
 # shellcheck shell=bash
 # The load of a migration, which copies tables in several sessions. With the grep of BusyBox, it has to use only one.
 
-# load_from_file [SED_SCRIPT] dumps the pod `sharing`, and loads that as a migration does.
+# load_from_file SED_SCRIPT dumps the pod `sharing`, and loads that as a migration does.
 load_from_file() {
-  task sharing dump | LC_ALL=C sed "${1:-}" > image/dump
+  task sharing dump | LC_ALL=C sed "$1" > image/dump
   task_with $'GUARDIAN_DUMP_FILE=/dump\nGUARDIAN_MIGRATION=true\nGUARDIAN_REPLACE=true' sharing load < image/dump
 }
 
 # reloads_in COMPARISON expects equal data after a load, and compares the number of sessions that have copied rows.
 reloads_in() {
   digests sharing > before
-  load_from_file
+  load_from_file ''
   digests sharing | diff before -
   expect_true sharing "select count(distinct session) $1 from (table t1 union all table t4) copied"
   expect_true sharing "select count(distinct tablename) = 4 from pg_stats where tablename ~ '^t[1-4]$'"
@@ -23,7 +23,7 @@ notices_an_unread_share() {
   printf '%s\n' '#!/bin/sh' '! /bin/dd "$@" | grep -aq "^COPY .public...t4" && exec /bin/dd "$@"' > image/faulty/dd
   chmod 755 image/faulty/dd
   local task_variables=("PATH=/faulty:$programs:/bin")
-  fails_with 'a session has ended before its last table' load_from_file
+  fails_with 'a session has ended before its last table' load_from_file ''
   # shellcheck disable=SC2034 # `task` reads it.
   task_variables=()
   replacing sharing load < image/dump

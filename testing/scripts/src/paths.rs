@@ -13,6 +13,7 @@ const REDIRECTED: &[&str] = &[
     "/opt",
     "/proc",
     "/run",
+    "/sys",
     "/tmp",
     "/usr",
     "/var",
