@@ -29,6 +29,18 @@ notices_an_unread_share() {
   replacing sharing load < image/dump
 }
 
+# The stand-in for stat reports a dump of 2 GB. That for sleep notes each pause between two checkpoints, and whether it was adopted.
+# shellcheck disable=SC2016,SC2034 # The stand-in expands its variables, and `task` reads the array.
+leaves_no_process_behind() {
+  mkdir -p image/large
+  printf '%s\n' '#!/bin/sh' 'echo 2000000000' > image/large/stat
+  printf '%s\n' '#!/bin/sh' '/bin/sleep "$1"' '[ "$1" != 1 ] || grep ^PPid /proc/$$/status >> /tmp/parents' > image/large/sleep
+  chmod 755 image/large/*
+  local task_variables=("PATH=/large:$programs:/bin")
+  load_from_file ''
+  in_pod sharing awk '$2 == 1 { exit 1 }' /tmp/parents || die 'the load has made no checkpoints, or has left a process behind'
+}
+
 shares_tables_among_sessions() {
   initialize sharing new-secret
   sql sharing -c "create database latin template template0 encoding 'LATIN1' locale 'C'"
@@ -57,7 +69,7 @@ SQL
   reloads_in '= 1'
 
   sql sharing -c 'drop function is_filled cascade'
-  if [ "$several" != '= 1' ]; then notices_an_unread_share; fi
+  if [ "$several" != '= 1' ]; then notices_an_unread_share; leaves_no_process_behind; fi
   fails_with 'at COPY "public"."t4" \(invalid input' load_from_file '/^COPY "public"."t4"/{n;s/^/x/}'
   rm image/dump
   stop_pod sharing

@@ -66,7 +66,7 @@ async fn base_of_new_primary(driver: &Driver, name: &str) -> Result<(), Failure>
     if policy.role.is_some() {
         LABELLING.is_met(async || Ok(!set.view().await?.labelled_primaries(&policy).is_empty())).await?;
     }
-    run(driver, name, Step::Base).await
+    Box::pin(run(driver, name, Step::Base)).await
 }
 
 async fn is_archived(driver: &Driver, set: &str) -> bool {

@@ -113,16 +113,22 @@ needs_short_wal() {
   [ "$gibibytes" -ge 1 ] && [ "$gibibytes" -lt 10 ]
 }
 
+# The loop is not killed, because its children would outlive it. It runs while this file exists.
+SHORT_WAL=/guardian/load-keeps-wal-short
+
 keep_wal_short() {
-  while query "select 'checkpoint' from pg_control_checkpoint() where pg_current_wal_lsn() - redo_lsn > 1e8 \\gexec"; do sleep 1; done
+  while [ -e $SHORT_WAL ]; do
+    query "select 'checkpoint' from pg_control_checkpoint() where pg_current_wal_lsn() - redo_lsn > 1e8 \\gexec" || return 0
+    sleep 1
+  done
 }
 
 # Runs the rest of the dump, and prints the output and the errors of psql.
 run_dumped_sql() (
   if needs_short_wal; then
+    : > $SHORT_WAL
     keep_wal_short > /dev/null 2>&1 &
-    checkpointer=$!
-    trap 'kill "$checkpointer" 2> /dev/null' EXIT
+    trap 'rm $SHORT_WAL; wait' EXIT
   fi
   # The installation script of PostGIS's geocoder looks for functions in the session's initial search path.
   override search_path=public
@@ -179,7 +185,7 @@ analyze() {
       where rank % $session_count = $share \\gexec" &
     analyzers="$analyzers $!" share=$((share + 1))
   done
-  for analyzer in $analyzers; do wait "$analyzer" || return; done
+  wait_for_all "$analyzers"
 }
 
 # finish_database ID gives a loaded database its name.

@@ -17,6 +17,14 @@ count_sessions() {
     END { print (count > 4 ? 4 : count > 1 ? count : 1) }'
 }
 
+# wait_for_all PROCESSES fails if one of them does. A server that is the container's first process adopts any that is left behind,
+# and takes its failure for a crash of a backend.
+wait_for_all() {
+  have_succeeded=true
+  for child in $1; do wait "$child" || have_succeeded=false; done
+  $have_succeeded
+}
+
 # print_bytes FROM TO prints a part of the dump.
 print_bytes() { dd if="$GUARDIAN_DUMP_FILE" bs=64K iflag=skip_bytes,count_bytes skip="$1" count=$(($2 - $1)) status=none; }
 
@@ -89,9 +97,9 @@ share_tables() {
     copiers="$copiers $!"
     shift
   done
-  wait "$printer" && print_bytes "$position" "$main_end" || return
-  for copier in $copiers; do wait "$copier" || return; done
+  if ! wait "$printer" || ! print_bytes "$position" "$main_end"; then wait; return 1; fi
   position=$1
+  wait_for_all "$copiers"
 }
 
 # Passes on the rest of the dump without the tables that it copies itself, whose errors it writes to descriptor 4.
