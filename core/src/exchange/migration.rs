@@ -23,3 +23,10 @@ pub use passwords::keep_present_passwords;
 pub use pod::{StartFailure, is_listening, mounts_with, start_failure};
 pub use report::{Report, Room, Times};
 pub use target::{for_rehearsal, new_set, require_unmanaged, with_image};
+
+/// The variable that tells a task that its server is hidden.
+pub const HIDDEN_VARIABLE: &str = "GUARDIAN_HIDDEN";
+/// The variable that tells a task that it runs for a migration, or its rehearsal.
+pub const MIGRATION_VARIABLE: &str = "GUARDIAN_MIGRATION";
+/// The variable with the file of a dump.
+pub const FILE_VARIABLE: &str = "GUARDIAN_DUMP_FILE";

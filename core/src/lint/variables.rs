@@ -8,6 +8,7 @@ use crate::backup::inventory::{DIGESTS_VARIABLE, PROPERTIES_VARIABLE};
 use crate::backup::loading::{DATABASE_VARIABLE, REPLACE_VARIABLE};
 use crate::checks::objects::{Finding, Objects, Subject};
 use crate::checks::rule::MISSING_VARIABLE;
+use crate::exchange::migration::{FILE_VARIABLE, HIDDEN_VARIABLE, MIGRATION_VARIABLE};
 use crate::kubernetes::{list, name_of};
 use crate::names::{ALLOW_DATA_CHANGE_VARIABLE, DATA_FOLDER_VARIABLE};
 use crate::policy::{HookKind, Policy, Program, StartedBy, nearest};
@@ -32,7 +33,7 @@ const RUN: [&str; 9] = [
 /// Only the commands of a drill and the task `load` get these variables. They can share a script with hooks.
 const OF_COMMANDS: [&str; 3] = ["GUARDIAN_HOST", DATABASE_VARIABLE, REPLACE_VARIABLE];
 /// Variables that only `guardian migrate` gives to a task.
-const OF_MIGRATIONS: [&str; 4] = [DIGESTS_VARIABLE, PROPERTIES_VARIABLE, "GUARDIAN_MIGRATION", "GUARDIAN_HIDDEN"];
+const OF_MIGRATIONS: [&str; 5] = [DIGESTS_VARIABLE, PROPERTIES_VARIABLE, MIGRATION_VARIABLE, HIDDEN_VARIABLE, FILE_VARIABLE];
 
 /// Reports each variable that a shell would find empty, once for each command.
 pub(super) fn check(policy: &Policy, subject: Subject, objects: &Objects<'_>) -> Vec<Finding> {

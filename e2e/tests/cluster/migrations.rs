@@ -134,3 +134,40 @@ async fn a_guarded_database_is_rehearsed_with_its_own_policy() -> Outcome {
     })
     .await
 }
+
+#[tokio::test]
+async fn a_primary_that_was_deleted_out_of_turn_is_named_as_the_cause() -> Outcome {
+    namespace::enabled_within("migrate-bypass", WITHIN, async |ns| {
+        install(ns, OFFICIAL).await?;
+        ns.settled("postgres").await?;
+        // The finalizer keeps the stopped pod until the commands have seen it.
+        let set_finalizers =
+            |list| format!("kubectl -n shop patch pod postgres-0 -p '{{\"metadata\": {{\"finalizers\": {list}}}}}'");
+        run(ns, &set_finalizers(r#"["example.com/test"]"#)).await?.ok()?;
+        let named = async {
+            ns.kubectl.run(&["delete", "pod", "postgres-0", "--wait=false"]).await?.ok()?;
+            ns.kubectl.run(&["rollout", "restart", "statefulset", "postgres"]).await?.ok()?;
+            ns.kubectl
+                .run(&["wait", "pod/postgres-0", "--for=jsonpath={.status.phase}=Succeeded", "--timeout=100s"])
+                .await?
+                .ok()?;
+            for command in ["migrate --image postgres:17", "backup create"] {
+                let line =
+                    format!("RESTIC_REPOSITORY=/dev/null RESTIC_PASSWORD=unused timeout 10 guardian {command} -n shop postgres");
+                eventually("the command names the deletion", async || {
+                    let said = run(ns, &line).await?.stderr;
+                    if said.contains("postgres-0 was deleted outside the guarded update") {
+                        Ok(())
+                    } else {
+                        Err(Failure::Unexpected(said))
+                    }
+                })
+                .await?;
+            }
+            Ok(())
+        }
+        .await;
+        run(ns, &set_finalizers("null")).await?.ok().and(named)
+    })
+    .await
+}

@@ -6,6 +6,7 @@ use std::time::Duration;
 use guardian_core::backup::inventory::{DIGESTS_VARIABLE, Inventory, PROPERTIES_VARIABLE};
 use guardian_core::backup::loading::{DATABASE_VARIABLE, REPLACE_VARIABLE};
 use guardian_core::backup::{INVENTORY, LOAD};
+use guardian_core::exchange::migration::{FILE_VARIABLE, HIDDEN_VARIABLE, MIGRATION_VARIABLE};
 use guardian_core::exchange::{DiskUsage, VolumeStep, migration};
 use guardian_core::ledger::{Exchange, SideName};
 use guardian_core::names;
@@ -19,6 +20,7 @@ use crate::ops::exchange::worker;
 use crate::ops::exec::{Direct, ExecError};
 use crate::ops::failure::Failure;
 use crate::ops::set::Set;
+use crate::ops::settled;
 
 /// How long a short question to a pod may take, including the connection.
 const QUESTION: Duration = Duration::from_mins(1);
@@ -26,12 +28,6 @@ const QUESTION: Duration = Duration::from_mins(1);
 const SHUTDOWN: Duration = Duration::from_mins(10);
 /// How long the digests of all data may take.
 const READING: Duration = Duration::from_hours(24);
-/// The variable that tells a task that its server is hidden.
-const HIDDEN_VARIABLE: &str = "GUARDIAN_HIDDEN";
-/// The variable that tells a task that it runs for a migration, or its rehearsal.
-const MIGRATION_VARIABLE: &str = "GUARDIAN_MIGRATION";
-/// The variable with the file of a dump.
-const FILE_VARIABLE: &str = "GUARDIAN_DUMP_FILE";
 
 pub(super) struct Database {
     pub(super) set: Set,
@@ -85,10 +81,13 @@ impl Database {
 
     /// The primary of the original. A standby would have to change a setting for the dump, and may lack some data.
     pub(super) async fn require_primary(&self) -> Result<String, Failure> {
-        let name = self.set.name();
-        self.primary()
-            .await
-            .map_err(|why| format!("StatefulSet {name} has no primary from which the data can be read: {why}").into())
+        match self.primary().await {
+            Ok(pod) => Ok(pod),
+            Err(answers) => {
+                let why = settled::with_bypass(&self.set, &self.policy, answers).await;
+                Err(format!("StatefulSet {} has no primary from which the data can be read: {why}", self.set.name()).into())
+            }
+        }
     }
 
     pub(super) fn task<'d>(&'d self, name: &'static str, pod: &'d str) -> Result<Task<'d>, Failure> {
