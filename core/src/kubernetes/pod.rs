@@ -99,6 +99,12 @@ impl<'v> PodView<'v> {
         ["Succeeded", "Failed"].contains(&text(self.0, "/status/phase"))
     }
 
+    /// Whether each container has an exit code, including the sidecars. The phase shows that a second or two later.
+    pub fn has_only_ended_containers(self) -> bool {
+        let mut all = self.init_statuses().chain(self.statuses());
+        self.statuses().next().is_some() && all.all(|status| status.exit_code().is_some())
+    }
+
     /// Whether the kubelet has evicted or rejected it.
     pub fn is_evicted(self) -> bool {
         !text(self.0, "/status/reason").is_empty()

@@ -14,6 +14,7 @@ use tokio::time::timeout;
 
 use super::templates::Templates;
 use super::volumes::PodVolumes;
+use super::worker::Worker;
 use super::{Driver, archive, deadline, pods};
 use crate::ops::cluster::call;
 use crate::ops::failure::Failure;
@@ -49,7 +50,11 @@ impl Driver {
         // Up to here, the way back needs none of these pods.
         self.record(self.exchange.renaming(&found)?).await?;
         self.unmark_replicas(&all).await?;
-        self.run_steps(&all, steps).await
+        self.run_steps(&all, steps).await?;
+        for volumes in all {
+            Worker { driver: self, manifest: volumes.manifest }.dismiss().await?;
+        }
+        Ok(())
     }
 
     /// Removes what an unfinished attempt has created.

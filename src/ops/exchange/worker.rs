@@ -167,11 +167,21 @@ impl Worker<'_> {
 
     /// Deletes a pod in which no server runs, and does not wait for its end.
     pub(crate) async fn stop(&self) -> Result<(), Failure> {
+        self.delete(|pod| PodView(pod).has_only_ended_containers()).await
+    }
+
+    /// Deletes a pod whose containers only sleep, after the last command in it has ended.
+    pub(super) async fn dismiss(&self) -> Result<(), Failure> {
+        self.delete(|_| true).await
+    }
+
+    /// An idle pod gets no grace period. Otherwise the next pod would wait for its room until the kubelet has removed its sandbox.
+    async fn delete(&self, is_idle: impl Fn(&Value) -> bool) -> Result<(), Failure> {
         let Driver { cluster, namespace, .. } = self.driver;
-        match cluster.find::<Pod>(namespace, self.name()).await? {
-            Some(pod) => self.driver.delete(&json!(pod), Some(1)).await,
-            None => Ok(()),
-        }
+        let Some(pod) = cluster.find::<Pod>(namespace, self.name()).await? else { return Ok(()) };
+        let pod = json!(pod);
+        let grace_seconds = u32::from(!is_idle(&pod));
+        self.driver.delete(&pod, Some(grace_seconds)).await
     }
 }
 
