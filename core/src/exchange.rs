@@ -48,7 +48,7 @@ pub use obstacles::{
     refuse_closed_volumes, refuse_doubted, refuse_dropped, refuse_foreign_files, refuse_migration, refuse_shared,
 };
 pub use placement::{Placement, Surroundings};
-pub use pods::{HiddenPod, network_policy, placeholder, pulling_pod, sized_like};
+pub use pods::{HiddenPod, idle_grace_seconds, network_policy, placeholder, pulling_pod, sized_like};
 pub use resources::Allowance;
 pub use room::{Demand, Spill};
 pub use steps::{Next, releases};

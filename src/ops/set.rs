@@ -89,6 +89,14 @@ impl Set {
         View::read(&self.cluster, &self.namespace, self.name()).await
     }
 
+    /// As [`View::with_bypass`]. The reason stays as it is if the StatefulSet cannot be read.
+    pub(crate) async fn with_bypass(&self, policy: &Policy, why: String) -> String {
+        match self.view().await {
+            Ok(view) => view.with_bypass(policy, why),
+            Err(_) => why,
+        }
+    }
+
     /// The StatefulSet as the controller would see it now. Fails if the namespace is not enabled.
     pub(crate) async fn observe(&self) -> Result<SetView, Failure> {
         let (Self { cluster, namespace, .. }, name) = (self, self.name());

@@ -15,7 +15,6 @@ use serde_json::Value;
 use super::cluster::Cluster;
 use super::failure::Failure;
 use super::ledger::parse;
-use super::set::Set;
 use crate::cluster::revision::REVISION;
 
 /// A StatefulSet at one moment.
@@ -57,7 +56,8 @@ impl View {
         self.open_work(policy).map(|work| self.with_bypass(policy, work))
     }
 
-    fn with_bypass(&self, policy: &Policy, why: String) -> String {
+    /// Adds to the reason why a command waits or fails that a pod was deleted out of turn, if that is so.
+    pub(crate) fn with_bypass(&self, policy: &Policy, why: String) -> String {
         match self.bypass().filter(|_| policy.update.is_some() && self.is_guarded()) {
             Some(bypass) => format!("{why}; {bypass}"),
             None => why,
@@ -141,14 +141,6 @@ impl View {
         let role = policy.hooks.switchover.as_ref().and_then(|hook| hook.role());
         let primaries = self.labelled_primaries(policy).len();
         of_starts.or_else(|| role.filter(|_| primaries != 1).map(|role| format!("{primaries} pods have the role {role}")))
-    }
-}
-
-/// Adds to the reason why a command waits or fails that a pod was deleted out of turn, if that is so.
-pub(crate) async fn with_bypass(set: &Set, policy: &Policy, why: String) -> String {
-    match set.view().await {
-        Ok(view) => view.with_bypass(policy, why),
-        Err(_) => why,
     }
 }
 

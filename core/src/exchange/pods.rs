@@ -1,5 +1,7 @@
 //! The pods of an exchange that no Service selects: its servers, and the placeholders.
 
+use std::collections::BTreeSet;
+
 use serde_json::{Value, json};
 
 use super::disk::{FOLDER, VolumeStep};
@@ -317,6 +319,15 @@ pub fn network_policy(id: &str, name: &str) -> Value {
     let spec =
         json!({"podSelector": {"matchLabels": {(names::EXCHANGE): id}}, "policyTypes": ["Ingress", "Egress"], "egress": dns});
     json!({"apiVersion": "networking.k8s.io/v1", "kind": "NetworkPolicy", "metadata": {"name": name}, "spec": spec})
+}
+
+/// The grace period for a pod that has done its work. `sets` has the StatefulSets of both sides.
+///
+/// Without a grace period, the next pod starts while the kubelet still cleans up. That suits only pods with the same `fsGroup`, because
+/// the kubelet does not change the group of a `local` volume that another pod has mounted.
+pub fn idle_grace_seconds(sets: &[Value]) -> u32 {
+    let groups: BTreeSet<_> = sets.iter().map(|set| SetView(set).pod().fs_group()).collect();
+    u32::from(groups.len() > 1)
 }
 
 /// The kubelet would expand `$(NAME)` in a command.

@@ -18,7 +18,6 @@ use super::{fingerprint, maintain, task};
 use crate::ops::failure::Failure;
 use crate::ops::runner::{Runner, refused};
 use crate::ops::set::Set;
-use crate::ops::settled;
 use crate::ops::wait::{self, Found};
 
 /// After this many failed dumps, the other replicas are skipped, so that time is left for the primary.
@@ -128,11 +127,9 @@ impl Maker<'_> {
                 command::pods(view.observed(), policy, &self.dump, None).map(|ordinals| vec![ordinals])
             };
             match sources {
-                Err(why) if dump::is_passing(&why) => {
-                    Ok(Found::Pending(settled::with_bypass(set, policy, why.to_string()).await))
-                }
+                Err(why) if dump::is_passing(&why) => Ok(Found::Pending(set.with_bypass(policy, why.to_string()).await)),
                 Err(why) if why.is_usage() => Err(refused(why)),
-                Err(why) => Err(settled::with_bypass(set, policy, why.to_string()).await.into()),
+                Err(why) => Err(set.with_bypass(policy, why.to_string()).await.into()),
                 Ok(sources) => Ok(Found::Done(sources)),
             }
         })

@@ -3,14 +3,15 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use guardian_core::exchange::DiskUsage;
 use guardian_core::exchange::migration::{self, StartFailure};
+use guardian_core::exchange::{DiskUsage, idle_grace_seconds};
 use guardian_core::kubernetes::{self, ContainerStatus, PodView, Refusal};
 use guardian_core::policy::Program;
 use k8s_openapi::api::core::v1::Pod;
 use kube::api::LogParams;
 use serde_json::{Value, json};
 
+use super::templates::Templates;
 use super::{Driver, QUICKLY, pods, refusal};
 use crate::ops::cluster::{Cluster, call};
 use crate::ops::exec::{Direct, ExecError};
@@ -175,12 +176,16 @@ impl Worker<'_> {
         self.delete(|_| true).await
     }
 
-    /// An idle pod gets no grace period. Otherwise the next pod would wait for its room until the kubelet has removed its sandbox.
     async fn delete(&self, is_idle: impl Fn(&Value) -> bool) -> Result<(), Failure> {
         let Driver { cluster, namespace, .. } = self.driver;
         let Some(pod) = cluster.find::<Pod>(namespace, self.name()).await? else { return Ok(()) };
         let pod = json!(pod);
-        let grace_seconds = u32::from(!is_idle(&pod));
+        let grace_seconds = if is_idle(&pod) {
+            let Templates { old, new } = self.driver.templates().await?;
+            idle_grace_seconds(&[old, new].concat())
+        } else {
+            1
+        };
         self.driver.delete(&pod, Some(grace_seconds)).await
     }
 }

@@ -154,3 +154,17 @@ fn an_unseen_pvc_closes_the_way_back_if_it_is_the_primarys_and_was_replaced() {
         assert_eq!(exchange.require_original_claim(pod, ClaimView(&claim)).is_ok(), is_open, "{pod} {year}");
     }
 }
+
+#[test]
+fn a_pod_with_another_group_waits_for_the_end_of_the_one_before_it() {
+    let set = |group: Option<u64>| json!({"spec": {"template": {"spec": {"securityContext": {"fsGroup": group}}}}});
+    for (groups, seconds) in [
+        ([None, None], 0),
+        ([Some(999), Some(999)], 0),
+        ([None, Some(1001)], 1),
+        ([Some(1001), None], 1),
+        ([Some(999), Some(1001)], 1),
+    ] {
+        assert_eq!(crate::exchange::idle_grace_seconds(&groups.map(set)), seconds, "{groups:?}");
+    }
+}

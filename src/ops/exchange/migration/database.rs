@@ -20,7 +20,6 @@ use crate::ops::exchange::worker;
 use crate::ops::exec::{Direct, ExecError};
 use crate::ops::failure::Failure;
 use crate::ops::set::Set;
-use crate::ops::settled;
 
 /// How long a short question to a pod may take, including the connection.
 const QUESTION: Duration = Duration::from_mins(1);
@@ -84,7 +83,7 @@ impl Database {
         match self.primary().await {
             Ok(pod) => Ok(pod),
             Err(answers) => {
-                let why = settled::with_bypass(&self.set, &self.policy, answers).await;
+                let why = self.set.with_bypass(&self.policy, answers).await;
                 Err(format!("StatefulSet {} has no primary from which the data can be read: {why}", self.set.name()).into())
             }
         }
