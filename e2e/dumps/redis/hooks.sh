@@ -273,7 +273,11 @@ monitor_agrees_and_hides_nothing() {
   agrees inspect.sh identity
   run agreed hset guardian beat 4000000000
   agrees writes.sh writes
-  prints "^4000000002.$(info_field agreed master_replid).0\$" cli agreed hmget guardian beat replid offset
+  # With an append-only file, Redis 8 counts every write in its offset, also without replicas.
+  local offset
+  offset=$(info_field agreed master_repl_offset)
+  prints 'monitor: ok' ask_monitor writes
+  prints "^4000000003.$(info_field agreed master_replid).$offset\$" cli agreed hmget guardian beat replid offset
   never_hides writes run agreed config set min-replicas-to-write 1
   never_hides role run agreed replicaof 127.0.0.1 1
   start_monitor agreed redis-basic
