@@ -15,10 +15,11 @@ admission=$(modules admission approval chart guards namespaces offline policies 
 commands="($(modules cli pages run snapshots) or test(charts::a_))"
 metrics=$(modules agents clients metrics prometheus rules)
 # A new module of tests belongs to this suite.
-lifecycle="(binary(cluster) - $(modules argo backups charts connections data drills engines first_steps groups inspection lost_data migrations point_in_time stand_ins strategies task_pages volumes) - $admission - $commands - $metrics)"
+lifecycle="(binary(cluster) - $(modules argo backups charts connections data drills engines first_steps groups inspection lost_data migrations point_in_time running_out stand_ins strategies task_pages volumes) - $admission - $commands - $metrics)"
 # The suite argo runs these tests with server-side apply. Only the test of the first commit, which is about drift, always runs with both kinds.
 argo_twins='test(/^argo::(protection|updates)::.*::client_side/)'
 volumes='test(/^volumes::/)'
+notifications='test(/^notifications::/)'
 lost_node='test(lost_primary::)'
 rotation='test(alone_certificates_are_rotated)'
 upgrade='(test(alone_an_upgrade) and test(the_last_release))'
@@ -30,7 +31,7 @@ upgrades='test(alone_an_upgrade)'
 installation="(binary(alone) and test(/^(chart|clients|large|pinning|priority)::/) - $upgrades)"
 manual='(binary(alone) and test(/^pages::/))'
 # A new test that needs the cluster for itself belongs to this suite.
-disruptions="(binary(alone) - $lost_node - $rotation - $upgrades - $installation - $manual - $volumes - $tight)"
+disruptions="(binary(alone) - $lost_node - $rotation - $upgrades - $installation - $manual - $volumes - $tight - $notifications)"
 
 one_at_a_time() { e2e/nextest.sh "$1" --test-threads 1; }
 
@@ -99,8 +100,8 @@ portable() {
   own_images=$(modules 'engines::(one_incident|etcd|kafka|mongodb|mysql|rabbitmq)' 'charts::.*_basic')
   e2e/monitoring/install.sh
   e2e/helm/install.sh
-  e2e/nextest.sh "binary(cluster) - $(modules argo backups connections migrations point_in_time stand_ins strategies volumes) - $own_images - $snapshots"
-  one_at_a_time "binary(alone) - $upgrades - test(alone_client_certificates) - test(alone_node) - $volumes - $tight"
+  e2e/nextest.sh "binary(cluster) - $(modules argo backups connections migrations point_in_time running_out stand_ins strategies volumes) - $own_images - $snapshots"
+  one_at_a_time "binary(alone) - $upgrades - test(alone_client_certificates) - test(alone_node) - $volumes - $tight - $notifications"
 }
 
 [ "${1:-}" = portable ] || . e2e/our-cluster.sh
@@ -133,6 +134,7 @@ case ${1:-} in
   # The first release beside the last one, and then the first releases with backups and with an archive.
   old-upgrades) upgrade_from "$chain" 3e0d602 --last; upgrade_from "$upgrades - $upgrade - $chain" 53dbf33 5a9bc43 ;;
   every-upgrade) upgrade_from "$chain" ;;
+  running-out) e2e/cluster/databases.sh postgres && e2e/nextest.sh "$(modules running_out)" && one_at_a_time "$notifications" ;;
   tight) e2e/cluster/databases.sh postgres && e2e/restic/install.sh && one_at_a_time "$tight - $tight_exchanges" ;;
   tight-exchanges) e2e/cluster/databases.sh postgres postgres-basic && e2e/restic/install.sh && one_at_a_time "$tight_exchanges" ;;
   full-policies) e2e/cluster/databases.sh etcd galera kafka mongodb mysql rabbitmq zookeeper && e2e/nextest.sh "$one_incident" ;;

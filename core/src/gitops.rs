@@ -55,7 +55,9 @@ impl Display for GitOps {
 /// Changes a manifest so that no data is deleted when it leaves Git.
 pub fn keep_data(manifest: &mut Value) {
     let change = match manifest.get("kind").and_then(Value::as_str) {
-        Some("Namespace" | "PersistentVolumeClaim") => json!({"metadata": {"annotations": BTreeMap::from(KEEP)}}),
+        Some("Namespace" | "PersistentVolumeClaim" | "PriorityClass") => {
+            json!({"metadata": {"annotations": BTreeMap::from(KEEP)}})
+        }
         // Kubernetes itself would delete its PVCs, whatever their annotations.
         Some("StatefulSet") if manifest.pointer("/spec/persistentVolumeClaimRetentionPolicy").is_some() => {
             json!({"spec": {"persistentVolumeClaimRetentionPolicy": {"whenDeleted": "Retain"}}})

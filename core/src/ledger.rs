@@ -20,6 +20,7 @@
 //! | `turn` | the turn of the StatefulSet in its group |
 //! | `history` | the records for people |
 
+mod capacity;
 mod content;
 mod data;
 mod episode;
@@ -52,6 +53,7 @@ use serde_json::Value;
 
 use names::{JOIN, LEAVE, REINIT};
 
+pub use capacity::{Capacity, MemoryUse, PodUse, Reserve, ReserveState, VolumeUse};
 pub use content::{Content, Fingerprint, GoodBackup, Load, Suspicion};
 pub use data::{DataLoss, EarlierData, KnownData, MemberData};
 pub use episode::{Episode, Run, Scope};
@@ -214,6 +216,9 @@ pub struct State {
     /// What the policy's command `inspect` has found.
     #[serde(default, skip_serializing_if = "Inspection::is_empty")]
     pub inspection: Inspection,
+    /// How much disk space and memory the pods use.
+    #[serde(default, skip_serializing_if = "Capacity::is_empty")]
+    pub capacity: Capacity,
     /// Whether its last policy had `protect.namespace`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub protects_namespace: bool,

@@ -14,6 +14,8 @@
 //! | `copy`, `drill` | the copies of a StatefulSet for drills, proofs and restores; the incidents of a drill, and what they have lost |
 //! | `exchange` | migrations and restores that replace the data of a running database |
 //! | `stop`, `role`, `metric`, `probe` | why pods stop, which role each has, and what commands in them measure |
+//! | `capacity`, `priority` | whether disk space or memory is running out, and the PriorityClass of guarded databases |
+//! | `notification` | which problems the controller posts, and when |
 //! | `pinned` | selectors of Services that choose one pod, and how they are moved to a role |
 //! | `switching` | the selector of a Service during a switchover |
 //! | `guard_status`, `pending`, `reason` | what people are told: how a StatefulSet is guarded, what waits, and why |
@@ -27,6 +29,7 @@
 
 pub mod admission;
 pub mod backup;
+pub mod capacity;
 mod checks;
 pub mod copy;
 pub mod draft;
@@ -41,10 +44,12 @@ pub mod lifecycle;
 pub mod lint;
 pub mod metric;
 pub mod names;
+pub mod notification;
 pub mod pending;
 pub mod pinned;
 pub mod pod_template;
 pub mod policy;
+pub mod priority;
 pub mod probe;
 pub mod quantity;
 pub mod reason;

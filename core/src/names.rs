@@ -60,6 +60,10 @@ pub const ALLOW_EMPTY_START: &str = "stateful-guardian.io/allow-empty-start";
 pub const ALLOW_DATA_CHANGE_VARIABLE: &str = "GUARDIAN_ALLOW_DATA_CHANGE";
 /// Variable of the `init` hook: the folder of the data, if the command or the variables of the database's container name it.
 pub const DATA_FOLDER_VARIABLE: &str = "GUARDIAN_FOLDER";
+/// Tells the command `reserve` to remove the reserve and everything that belongs to it.
+pub const REMOVE_RESERVE_VARIABLE: &str = "GUARDIAN_REMOVE_RESERVE";
+/// The PriorityClass that the built-in policies name, and that `guardian enable` creates.
+pub const PRIORITY_CLASS: &str = "stateful-guardian-database";
 /// PVC annotation with the name of a StatefulSet: the volume holds the data of a member of that StatefulSet's cluster.
 pub const MEMBER: &str = "stateful-guardian.io/member";
 /// The UID of the PVC for which [`MEMBER`] was written. On another one, which a backup tool or a file has written with all annotations, it does not count.

@@ -85,6 +85,22 @@ pub fn size(bytes: u64) -> String {
     text(bytes, Resource::Memory)
 }
 
+/// Formats a measured number of bytes for people, such as `64 MiB` or `7.8 GiB`.
+#[must_use]
+pub fn rounded(bytes: u64) -> String {
+    match bytes >> 20 {
+        mebibytes @ ..1024 => format!("{mebibytes} MiB"),
+        mebibytes => format!("{}.{} GiB", mebibytes / 1024, mebibytes % 1024 * 10 / 1024),
+    }
+}
+
+/// The percentage of a whole, rounded down. It is 0 if the whole is.
+#[must_use]
+pub fn percent(part: u64, whole: u64) -> u64 {
+    let percent = (u128::from(part.min(whole)) * 100).checked_div(whole.into());
+    percent.and_then(|percent| percent.try_into().ok()).unwrap_or_default()
+}
+
 /// A number with its noun.
 #[must_use]
 pub fn counted<N: Copy + Display + PartialEq + From<bool>>(number: N, noun: &str) -> String {

@@ -55,7 +55,7 @@ more_checks() {
   local check
   install copy new-secret
   for check in ${CHECKS:-accounts_work group_member exact_copy digests one_database released_dump replacement late_writer refusals limited_login omissions replica $product \
-    monitor identity passwords stored_passwords certificate ${product}_upgrade}; do
+    monitor shortages identity passwords stored_passwords certificate ${product}_upgrade}; do
     "check_$check"
     echo "ok: ${check//_/ }, after $SECONDS s"
   done

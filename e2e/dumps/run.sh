@@ -45,6 +45,7 @@ fi
 
 . "$here/pods.sh"
 . "$here/monitors.sh"
+. "$here/scarcity.sh"
 # shellcheck source=/dev/null
 . "$here/$1.sh"
 cd "$DUMP_TEST_DIRECTORY"

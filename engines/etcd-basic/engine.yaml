@@ -46,7 +46,7 @@ versions:
   corrects: each warning and error of the preflight task names its rule, so that a scan tells risks from what was not checked
   worksBeside: [1, 2]
 - revision: 23c712df6190c1cc
-  corrects: its checks take less CPU
+  corrects: its pods get a PriorityClass; its checks take less CPU
   worksBeside: [1, 2, 3]
 with:
   clientCertificate: {variable: ETCDCTL_CERT, is: File, found: true, example: /etc/tls/client.crt}

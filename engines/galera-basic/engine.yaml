@@ -19,6 +19,7 @@ manifest:
   - ../mysql-basic/scripts/check-data.sh
   - scripts/synced.sh
   - scripts/writes.sh
+  - scripts/inspect.sh
   - scripts/monitor.sh
   - scripts/metric.sh
   - scripts/preflight.sh
@@ -40,7 +41,7 @@ versions:
   corrects: each warning and error of the preflight task names its rule, so that a scan tells risks from what was not checked
   worksBeside: [1, 2]
 - revision: 3a668a3e7c64e54d
-  corrects: its checks take little CPU, and its scripts leave more of the size limits to your own
+  corrects: it reports what is running out; its pods get a PriorityClass; its checks take little CPU, and its scripts leave more of the size limits to your own
   worksBeside: [1, 2, 3]
 stages:
   charts: {seconds: 180, sampled: true}

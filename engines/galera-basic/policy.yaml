@@ -4,9 +4,11 @@ selector:
   matchLabels:
     app: galera
 protect:
+  priorityClassName: stateful-guardian-database
   quorum: majority
   disruptionBudget: true
 update: {strategy: guarded}
+inspect: {script: inspect.sh, every: 30s, timeout: 20s}
 writes: {script: writes.sh, every: 10s, timeout: 8s}
 # The chart's own init containers may move or upgrade the data, so the check runs after them.
 inject: {initOrder: last}

@@ -39,7 +39,7 @@ versions:
   corrects: each warning and error of the preflight task names its rule, so that a scan tells risks from what was not checked
   worksBeside: [1]
 - revision: 372a8786adbd30cc
-  corrects: its checks take less CPU
+  corrects: its pods get a PriorityClass; its checks take less CPU
   worksBeside: [1, 2]
 with:
   clientCertificate: {variable: CLIENT_CERTIFICATE_FILE, is: File, found: true, example: /etc/tls/client.crt}

@@ -4,6 +4,7 @@ selector:
   matchLabels:
     app: kafka
 protect:
+  priorityClassName: stateful-guardian-database
   quorum: all-but-one
   disruptionBudget: true
 role: {script: role.sh, every: 5s}

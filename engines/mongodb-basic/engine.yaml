@@ -63,7 +63,7 @@ versions:
   corrects: reports a database that was created anew, rejected passwords, and the releases that the compatibility version rules out; has the task store-password, and a metric for the expiry of the certificate
   worksBeside: [1, 2]
 - revision: 4d4005976f2c682f
-  corrects: its checks take little CPU, and its scripts leave more of the size limits to your own
+  corrects: it reports what is running out; its pods get a PriorityClass; its checks take little CPU, and its scripts leave more of the size limits to your own
   worksBeside: [1, 2, 3]
 with:
   clientCertificate: {variable: CLIENT_CERTIFICATE_FILE, is: File, found: true, example: /etc/tls/client.pem}

@@ -97,7 +97,7 @@ versions:
   corrects: reports a database that was created anew, rejected passwords, accounts that an upgrade would lock out and a skipped mariadb-upgrade; reloads a renewed certificate; has the task store-password
   worksBeside: [1, 2]
 - revision: 35a87ccff6df92d6
-  corrects: its checks take little CPU, a migration also compares large rows, and works with MySQL 9.6
+  corrects: it reports what is running out; its pods get a PriorityClass; its checks take little CPU, a migration also compares large rows, and works with MySQL 9.6
   worksBeside: [1, 2, 3]
 stages:
   charts: {seconds: 240}

@@ -4,6 +4,7 @@ selector:
   matchLabels:
     app: mysql
 protect:
+  priorityClassName: stateful-guardian-database
   quorum: all-but-one
   disruptionBudget: true
 update: {strategy: guarded}

@@ -34,7 +34,7 @@ versions:
   corrects: each warning and error of the preflight task names its rule, so that a scan tells risks from what was not checked
   worksBeside: [1]
 - revision: 6a721f411aee2ea8
-  corrects: its checks take less CPU
+  corrects: its pods get a PriorityClass; its checks take less CPU
   worksBeside: [1, 2]
 with:
   monitorPort: {variable: HOOK_MONITOR_PORT, is: Port, example: "8222", found: true}

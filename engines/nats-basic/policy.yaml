@@ -5,6 +5,7 @@ selector:
     app: nats
 container: nats
 protect:
+  priorityClassName: stateful-guardian-database
   # A stream with three replicas can miss only one of them, however many servers there are.
   quorum: all-but-one
   disruptionBudget: true

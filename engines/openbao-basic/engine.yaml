@@ -36,7 +36,7 @@ versions:
   corrects: each warning and error of the preflight task names its rule, so that a scan tells risks from what was not checked
   worksBeside: [1]
 - revision: 60f5cc7367c75d1e
-  corrects: its checks take less CPU
+  corrects: its pods get a PriorityClass; its checks take less CPU
   worksBeside: [1, 2]
 with:
   port: {variable: HOOK_PORT, is: Port, example: "8200", found: true}

@@ -5,6 +5,7 @@ selector:
     app: vault
 container: vault
 protect:
+  priorityClassName: stateful-guardian-database
   quorum: majority
   disruptionBudget: true
 role:

@@ -4,6 +4,7 @@ selector:
   matchLabels:
     app: opensearch
 protect:
+  priorityClassName: stateful-guardian-database
   # A shard with one replica can miss only one node, however many nodes there are.
   quorum: all-but-one
   disruptionBudget: true

@@ -63,6 +63,7 @@ manifest:
   - scripts/metric.sh
   - scripts/preflight.sh
   - scripts/inspect.sh
+  - scripts/reserve.sh
   - scripts/store-password.sh
   - scripts/reindex-collations.sh
   - scripts/certificate.sh
@@ -84,7 +85,7 @@ versions:
   corrects: rejected passwords and changed collations are reported and can be repaired, and a renewed certificate is served without a restart
   worksBeside: [1, 2]
 - revision: 577f7d96cb03f8f4
-  corrects: its checks take little CPU, dumps load into newer versions whatever their names are, and name a table that only an extension would restore
+  corrects: a full disk leaves it readable; it reports what is running out; its pods get a PriorityClass; its checks take little CPU, dumps load into newer versions whatever their names are, and name a table that only an extension would restore
   worksBeside: [1, 2, 3]
 stages:
   charts: {seconds: 180}

@@ -4,12 +4,14 @@ selector:
   matchLabels:
     app: postgres
 protect:
+  priorityClassName: stateful-guardian-database
   quorum: all-but-one
   disruptionBudget: true
 update: {strategy: guarded}
 role: {script: role.sh}
 identity: {script: identity.sh, on: "role:primary"}
 inspect: {script: inspect.sh, every: 30s, timeout: 20s}
+reserve: {script: reserve.sh, every: 10s, timeout: 20s}
 # It also runs in standbys, because their primary may belong to another StatefulSet.
 writes: {script: writes.sh, every: 10s, timeout: 8s}
 # The chart's own init containers may move or upgrade the data, so the check runs after them.

@@ -25,6 +25,7 @@ manifest:
   - scripts/take-over.sh
   - scripts/preflight.sh
   - ../postgres-basic/scripts/inspect.sh
+  - ../postgres-basic/scripts/reserve.sh
   - ../postgres-basic/scripts/store-password.sh
   - ../postgres-basic/scripts/reindex-collations.sh
   - ../postgres-basic/scripts/certificate.sh
@@ -52,7 +53,7 @@ versions:
   corrects: rejected passwords and changed collations are reported and can be repaired, and a renewed certificate is served without a restart
   worksBeside: [1, 2, 3]
 - revision: 0ef39f20d7696c0e
-  corrects: its checks take little CPU, dumps load into newer versions whatever their names are, and name a table that only an extension would restore
+  corrects: a full disk leaves it readable; it reports what is running out; its pods get a PriorityClass; its checks take little CPU, dumps load into newer versions whatever their names are, and name a table that only an extension would restore
   worksBeside: [1, 2, 3, 4]
 with:
   primaryService: {variable: PRIMARY_SERVICE, is: Service, role: primary, example: postgres-primary}

@@ -4,6 +4,7 @@ selector:
   matchLabels:
     app: postgres
 protect:
+  priorityClassName: stateful-guardian-database
   quorum: majority
   disruptionBudget: true
   # A primary alone acknowledges no write.
@@ -19,6 +20,7 @@ writes:
   timeout: 10s
 identity: {script: identity.sh, on: "role:primary"}
 inspect: {script: inspect.sh, every: 30s, timeout: 20s}
+reserve: {script: reserve.sh, every: 10s, timeout: 20s}
 update: {strategy: guarded}
 hooks:
   init:

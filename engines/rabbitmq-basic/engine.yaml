@@ -37,6 +37,9 @@ versions:
   released: 9edcd0b73140e41ea0f0b3152ccdd1b3c359898c17a14fc17f6deeb11e462f94
   corrects: each warning and error of the preflight task names its rule, so that a scan tells risks from what was not checked
   worksBeside: [1, 2]
+- revision: 0a
+  corrects: its pods get a PriorityClass
+  worksBeside: [1, 2, 3]
 unusable:
 # These commands speak Erlang's distribution protocol, but only over IPv4 and without TLS.
 - {parts: [writes, metrics], if: [proto_dist inet_tls, proto_dist inet6]}

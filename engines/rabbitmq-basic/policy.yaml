@@ -4,6 +4,7 @@ selector:
   matchLabels:
     app: rabbitmq
 protect:
+  priorityClassName: stateful-guardian-database
   quorum: majority
   disruptionBudget: true
 update: {strategy: guarded}
@@ -28,3 +29,4 @@ drill:
   list: {script: drill.sh}
   members: {script: drill.sh}
   fill: {script: drill.sh}
+sharedFunctions: true

@@ -5,6 +5,7 @@ selector:
     app: redis
 container: redis
 protect:
+  priorityClassName: stateful-guardian-database
   quorum: all-but-one
   disruptionBudget: true
 role:

@@ -43,7 +43,7 @@ versions:
   corrects: a start without the data and a rejected password are reported, a renewed certificate is served without a restart, and bootstrap and preStop wait for a background save
   worksBeside: [1, 2, 3]
 - revision: 0a44d145516ef7c4
-  corrects: its checks take little CPU, and its scripts leave more of the size limits to your own
+  corrects: it reports what is running out; its pods get a PriorityClass; its checks take little CPU, and its scripts leave more of the size limits to your own
   worksBeside: [1, 2, 3, 4]
 findsUnreadyPodsSince: 2
 with:

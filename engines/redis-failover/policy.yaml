@@ -5,6 +5,7 @@ selector:
     app: redis
 container: redis
 protect:
+  priorityClassName: stateful-guardian-database
   quorum: majority
   disruptionBudget: true
   # A primary alone accepts no write.

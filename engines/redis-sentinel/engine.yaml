@@ -33,7 +33,7 @@ versions:
   corrects: a start without the data and a rejected password are reported, and a renewed certificate is served without a restart
   worksBeside: [1, 2]
 - revision: af386585a2d99792
-  corrects: its checks take little CPU, and its scripts leave more of the size limits to your own
+  corrects: it reports what is running out; its pods get a PriorityClass; its checks take little CPU, and its scripts leave more of the size limits to your own
   worksBeside: [1, 2, 3]
 with:
   port: {variable: HOOK_PORT, is: Port, example: "6379", found: true}

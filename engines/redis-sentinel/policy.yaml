@@ -5,6 +5,7 @@ selector:
     app: redis
 container: redis
 protect:
+  priorityClassName: stateful-guardian-database
   # The Sentinels need a majority for a failover.
   quorum: majority
   disruptionBudget: true

@@ -34,7 +34,7 @@ versions:
   corrects: each warning and error of the preflight task names its rule, so that a scan tells risks from what was not checked
   worksBeside: [1]
 - revision: fe9b7d530cc97e41
-  corrects: its checks take less CPU
+  corrects: its pods get a PriorityClass; its checks take less CPU
   worksBeside: [1, 2]
 with:
   clientCertificate: {variable: CLIENT_CERTIFICATE_FILE, is: File, found: true, example: /etc/tls/client.crt}

@@ -4,6 +4,7 @@ selector:
   matchLabels:
     app: zookeeper
 protect:
+  priorityClassName: stateful-guardian-database
   quorum: majority
   disruptionBudget: true
 role: {script: role.sh, every: 5s}

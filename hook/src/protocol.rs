@@ -22,7 +22,8 @@ use serde::{Deserialize, Serialize};
 
 pub use agent::{AGENDA, AGENT_PORT, Agenda, COLLECT_PATH, Family, METRICS_PATH, MetricKind, Repeated};
 pub use collect::{
-    Collect, Collected, Facts, MAX_ANSWER, MAX_COMPLAINT, MAX_PROBE_MEMORY, MAX_PROBES, Monitor, Probe, Sample, Usage, Working,
+    Collect, Collected, Facts, FileSystem, MAX_ANSWER, MAX_COMPLAINT, MAX_PROBE_MEMORY, MAX_PROBES, Monitor, Probe, Sample,
+    Usage, Working,
 };
 pub use stream::{OPEN_RECEIPTS, RECEIPT_BYTES, Streamed};
 

@@ -263,6 +263,7 @@ const FULL: Usage = Usage {
     memory_bytes: Some(50_000_000),
     reclaimable_bytes: Some(4096),
     memory_limit_bytes: Some(64_000_000),
+    memory_free_bytes: Some(14_004_098),
     cpu_usage_us: Some(123_456),
     cpu_limit_millis: Some(250),
     throttled_us: Some(789),
@@ -292,6 +293,16 @@ fn the_usage_tells_how_full_the_disk_is_where_it_is_told_which() {
 }
 
 #[test]
+fn each_volume_that_exists_is_measured_before_the_usage() {
+    let volumes = vec!["/no/such/place".to_owned(), "/".to_owned()];
+    let asked = Collect { volumes, disk: Some("/".to_owned()), ..request(vec![probe("a", "true")]) };
+    let lines = collect(&Pod::new(), &asked);
+    let [Collected::Probe(_), Collected::Volume(root), Collected::Usage(usage)] = &lines[..] else { panic!("{lines:?}") };
+    assert_eq!(root.path, "/");
+    assert!(root.limit_bytes.abs_diff(usage.disk_limit_bytes.unwrap()) < 1 << 30, "{lines:?}");
+}
+
+#[test]
 fn usage_is_read_from_the_cgroup_of_version_2() {
     let files = [
         ("cgroup.controllers", "cpu memory\n"),
@@ -315,7 +326,7 @@ fn usage_is_read_from_the_cgroups_of_version_1() {
     let files = [
         ("memory/memory.usage_in_bytes", "50000000\n"),
         ("memory/memory.limit_in_bytes", "64000000\n"),
-        ("memory/memory.stat", "inactive_file 1\ntotal_inactive_file 4096\n"),
+        ("memory/memory.stat", "inactive_file 1\ntotal_active_file 2\ntotal_inactive_file 4096\n"),
         ("cpuacct/cpuacct.usage", "123456000\n"),
         ("cpu/cpu.cfs_quota_us", "25000\n"),
         ("cpu/cpu.cfs_period_us", "100000\n"),

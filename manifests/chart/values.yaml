@@ -42,6 +42,10 @@ monitoring:
   labels: {}                    # kube-prometheus-stack selects only objects with {release: NAME}, the name of its Helm release
   runbook: ""                   # address at which you read docs/runbook.md: the annotation runbook_url of the alerts links to its sections
 
+# Posts problems to a chat, and calls a heartbeat address. docs/notifications.md has the keys of the Secret.
+notifications:
+  secret: ""                    # the name of a Secret in the guardian's namespace
+
 # For all pods of the guardian.
 priorityClassName: system-cluster-critical
 nodeSelector: {kubernetes.io/os: linux}

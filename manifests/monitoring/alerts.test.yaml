@@ -493,3 +493,25 @@ tests:
     eval_time: 30m
     exp_samples:
     - {labels: 'ALERTS{alertname="GuardianDatabaseCertificateExpires",alertstate="firing",namespace="shop",set="db",severity="warning"}', value: 1}
+- name: 'GuardianRunningOut: volume-full has an alert of its own'
+  interval: 1m
+  input_series:
+  - {series: 'guardian_running_out{namespace="shop",set="db",rule="volume-filling"}', values: '_x10 1+0x30'}
+  - {series: 'guardian_running_out{namespace="shop",set="other",rule="volume-full"}', values: '1+0x40'}
+  promql_expr_test:
+  - {expr: 'ALERTS{alertname="GuardianRunningOut",alertstate="firing"}', eval_time: 10m, exp_samples: []}
+  - expr: 'ALERTS{alertname="GuardianRunningOut",alertstate="firing"}'
+    eval_time: 15m
+    exp_samples:
+    - {labels: 'ALERTS{alertname="GuardianRunningOut",alertstate="firing",namespace="shop",set="db",rule="volume-filling",severity="warning"}', value: 1}
+- name: 'GuardianVolumeFull: volume-filling has an alert of its own'
+  interval: 1m
+  input_series:
+  - {series: 'guardian_running_out{namespace="shop",set="db",rule="volume-full"}', values: '_x10 1+0x30'}
+  - {series: 'guardian_running_out{namespace="shop",set="other",rule="volume-filling"}', values: '1+0x40'}
+  promql_expr_test:
+  - {expr: 'ALERTS{alertname="GuardianVolumeFull",alertstate="firing"}', eval_time: 10m, exp_samples: []}
+  - expr: 'ALERTS{alertname="GuardianVolumeFull",alertstate="firing"}'
+    eval_time: 15m
+    exp_samples:
+    - {labels: 'ALERTS{alertname="GuardianVolumeFull",alertstate="firing",namespace="shop",set="db",rule="volume-full",severity="critical"}', value: 1}

@@ -260,6 +260,28 @@ spec:
         command: guardian status -n {{ $labels.namespace }} {{ $labels.set }}
         runbook: docs/runbook.md#guardiandatabaseproblem
         runbook_url: '{{ with "" }}{{ . }}#guardiandatabaseproblem{{ end }}'
+    - alert: GuardianRunningOut
+      expr: max by (namespace, set, rule) (guardian_running_out{rule!="volume-full"}) > 0
+      for: 2m
+      labels:
+        severity: warning
+      annotations:
+        summary: StatefulSet {{ $labels.namespace }}/{{ $labels.set }} is running out of disk space or memory ({{ $labels.rule }}).
+        description: The status names the pod, what it uses, and the remedy.
+        command: guardian status -n {{ $labels.namespace }} {{ $labels.set }}
+        runbook: docs/runbook.md#guardianrunningout
+        runbook_url: '{{ with "" }}{{ . }}#guardianrunningout{{ end }}'
+    - alert: GuardianVolumeFull
+      expr: max by (namespace, set, rule) (guardian_running_out{rule="volume-full"}) > 0
+      for: 1m
+      labels:
+        severity: critical
+      annotations:
+        summary: A volume of {{ $labels.namespace }}/{{ $labels.set }} is full.
+        description: The status names the pod, what it uses, and the remedy.
+        command: guardian status -n {{ $labels.namespace }} {{ $labels.set }}
+        runbook: docs/runbook.md#guardianvolumefull
+        runbook_url: '{{ with "" }}{{ . }}#guardianvolumefull{{ end }}'
     - alert: GuardianDatabaseCertificateExpires
       expr: min by (namespace, set) (tls_certificate_expiry_timestamp_seconds{set!=""} and on (namespace, set) guardian_set_guarded) - time() < 7 * 86400
       for: 15m

@@ -10,6 +10,7 @@ use super::output::{self, Output};
 use crate::ops::check::{self, State};
 use crate::ops::connection::Connection;
 use crate::ops::failure::Failure;
+use crate::ops::notify;
 
 /// Check the installation, or whether a policy fits a running StatefulSet
 ///
@@ -37,6 +38,9 @@ pub(super) struct Args {
     /// File with a policy for the StatefulSet, or `-` for standard input (default: its policy in the cluster)
     #[arg(short = 'f', long = "filename", value_name = "PATH")]
     files: Vec<PathBuf>,
+    /// Instead of the checks, have the controller send a test notification and a heartbeat
+    #[arg(long, conflicts_with_all = ["set", "namespace", "files", "output"])]
+    notify: bool,
     /// Output format
     #[arg(short = 'o', long, value_enum, default_value_t = Output::Table)]
     output: Output,
@@ -46,6 +50,11 @@ pub(super) struct Args {
 }
 
 pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
+    if args.notify {
+        connection.run(async |cluster| notify::request_test(&cluster).await)?;
+        anstream::println!("Each address in the Secret has accepted the controller's test.");
+        return Ok(());
+    }
     let checks = connection.run(async |cluster| {
         if args.set.is_none() && args.files.is_empty() {
             return Ok(check::of_installation(&cluster, &args.webhooks, args.namespace.as_deref()).await);

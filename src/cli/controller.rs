@@ -1,5 +1,7 @@
 //! `guardian controller`.
 
+use std::path::PathBuf;
+
 use super::flags::process::ProcessFlags;
 use crate::ops::connection::Connection;
 use crate::ops::failure::Failure;
@@ -16,8 +18,11 @@ pub(super) struct Args {
     /// Name of this process in the Lease and in Events
     #[arg(long, env = "GUARDIAN_IDENTITY", value_name = "NAME")]
     identity: String,
+    /// Folder with the files `url`, `heartbeat-url`, `ca.crt` and `proxy`, for notifications about problems
+    #[arg(long, value_name = "PATH")]
+    notifications: Option<PathBuf>,
 }
 
 pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
-    controller::run(&args.flags.process(connection), &args.identity)
+    controller::run(&args.flags.process(connection), &args.identity, args.notifications.as_deref())
 }

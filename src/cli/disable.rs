@@ -6,6 +6,7 @@ use serde_json::Value;
 use super::output::confirm::confirm;
 use crate::ops::cluster::Cluster;
 use crate::ops::connection::Connection;
+use crate::ops::disable::reserves::Reserves;
 use crate::ops::disable::{self, eject, unpin};
 use crate::ops::emptied;
 use crate::ops::failure::Failure;
@@ -19,7 +20,8 @@ use crate::ops::messages::dry;
 /// refuses if a restart would empty a database.
 ///
 /// If the guardian has pointed a Service from the first pod to the primary, the original selector is restored. If another pod is
-/// the primary, `switchover` runs first.
+/// the primary, `switchover` runs first. Reserves of disk space are removed, and a database that a full volume has made
+/// read-only accepts writes again.
 #[derive(Debug, clap::Args)]
 #[command(
     after_help = "Examples:\n  guardian disable shop\n  guardian disable shop --eject --dry-run\n  guardian disable shop --eject --yes"
@@ -56,7 +58,11 @@ pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
             args.confirm_harms(&cluster, &disable::left_behind(&cluster, &args.namespace).await?)?;
         }
         unpin::hand_back(&cluster, &args.namespace, args.dry_run, args.yes).await?;
+        let reserves = Reserves::find(&cluster, &args.namespace).await;
         disable::disable(&cluster, &args.namespace, args.dry_run).await?;
+        if !args.dry_run {
+            reserves.remove().await;
+        }
         anstream::println!("namespace {} disabled{}", args.namespace, dry(args.dry_run));
         if args.eject { args.eject_all(&cluster, &guarded).await } else { Ok(()) }
     })

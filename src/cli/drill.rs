@@ -29,6 +29,7 @@ use crate::ops::sandbox::Usage;
   crash, hang    the server is killed, or stopped for a while
   delete, evict  the pod is deleted, or evicted as by a drain
   lose-volume    the pod is deleted together with its volumes
+  full-disk      the volume is full for a minute. It is skipped if the volume shares its file system
   lag            the server is stopped while fresh data is written
 These six take a target: crash:primary, crash:replica, crash:all, or an ordinal as in crash:2.
   switchover     the policy's switchover runs, and the former primary keeps running

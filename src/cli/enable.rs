@@ -11,7 +11,8 @@ use crate::ops::{approve, namespace};
 /// Enable a namespace, so that policies can guard its StatefulSets
 ///
 /// Creates a RoleBinding with the controller's permissions (you need `bind` on the ClusterRole guardian-namespace), labels the namespace for the
-/// webhooks, and waits until the API server has noticed the label. Running pods are not touched.
+/// webhooks, and waits until the API server has noticed the label. It also creates the PriorityClass of the built-in policies, or prints
+/// it if you may not. Running pods are not touched.
 ///
 /// A running StatefulSet becomes guarded at the next change of its pod template. Policies that already exist do nothing until a
 /// user who may run commands in the namespace's pods approves them. The command lists them, and on a terminal asks you to approve

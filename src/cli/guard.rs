@@ -2,8 +2,9 @@
 
 use std::io::{self, Write as _};
 
+use guardian_core::kubernetes::{ClaimView, SetView};
 use guardian_core::names;
-use guardian_core::quantity::counted;
+use guardian_core::quantity::{self, counted};
 
 use super::flags::job::{self, Pod, Secret};
 use super::flags::schedule::ScheduleFlags;
@@ -40,6 +41,9 @@ pub(super) struct Args {
     /// Restart the pods even if that empties the database, as for a cache
     #[arg(long)]
     accept_data_loss: bool,
+    /// Let each volume grow by a quarter whenever it is 80 % full, up to this size, such as 100Gi. A volume cannot shrink again
+    #[arg(long, value_name = "SIZE", value_parser = volume_size)]
+    grow_to: Option<u64>,
     /// Check the policy and show the plan, but change nothing
     #[arg(long)]
     dry_run: bool,
@@ -76,10 +80,14 @@ impl BackupFlags {
     }
 }
 
+fn volume_size(text: &str) -> Result<u64, &'static str> {
+    quantity::parse_bytes(text).ok_or("write a size as in a PVC, such as 100Gi")
+}
+
 pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
     args.target.open(connection, async |set| {
         namespace::require_allowed(&set.namespace, &set.cluster.installation)?;
-        let mut members = guard::plan(&set).await?;
+        let mut members = guard::plan(&set, args.grow_to).await?;
         let backups = args.backups.plan(&set, &members).await?;
         if args.output.is_some() {
             return print_files(&set, &members, backups.as_ref(), args.without_namespace).await;
@@ -182,6 +190,7 @@ async fn show_plan(set: &Set, members: &[Member]) {
         anstream::println!("  - Store the policy {}, {from}.", policy.name);
     }
     for member in members.iter().filter(|member| guard::is_needed(&member.set)) {
+        show_protection(member);
         let waits_for = if member.policy.hooks.rejoin.is_some() { "has caught up" } else { "is ready" };
         let (name, replicas) = (member.set.name(), member.set.facts().replicas());
         match member.left.as_slice() {
@@ -200,6 +209,30 @@ async fn show_plan(set: &Set, members: &[Member]) {
                 guard::last_start(&member.set, primary).await.map(|took| format!(" Its last start took {} s.", took.as_secs()));
             anstream::println!("    Writes pause while the primary {primary} restarts{or_elected}.{}", took.unwrap_or_default());
         }
+    }
+}
+
+/// What the database gets against a full volume and a full node.
+fn show_protection(Member { set, policy, .. }: &Member) {
+    anstream::println!("  - Warn before the volumes or the memory of {} run out.", set.name());
+    let view = SetView(&set.object);
+    if let Some(most) = guard::largest_volume(policy) {
+        anstream::println!(
+            "    Its volumes grow up to {}, if their StorageClass has allowVolumeExpansion.",
+            quantity::size(most)
+        );
+    }
+    if policy.reserve.is_some() && policy.origin.is_some() {
+        // The script of the built-in policies has the same formula.
+        let reserve =
+            view.claim_templates().map(ClaimView::requested_bytes).max().map(|bytes| (bytes / 100).clamp(64 << 20, 1 << 30));
+        let size = reserve.map_or("1 % of its volume".to_owned(), |bytes| format!("about {}", quantity::rounded(bytes)));
+        anstream::println!(
+            "    Unless it shares its disk, each pod holds a reserve of {size}, and becomes read-only when the rest is full."
+        );
+    }
+    if let Some(class) = policy.protect.priority_class_name.as_ref().filter(|_| view.pod().priority_class().is_none()) {
+        anstream::println!("    Its pods get the PriorityClass {class}, if the cluster and its quotas allow that.");
     }
 }
 

@@ -22,6 +22,9 @@ pub(super) struct Args {
     /// The guardian's own namespace (default: that of --installation)
     #[arg(short, long, value_parser = new_name)]
     namespace: Option<String>,
+    /// Post problems to the `url` in this Secret of the guardian's namespace, and call its `heartbeat-url`
+    #[arg(long, value_name = "NAME", value_parser = new_name)]
+    notify_secret: Option<String>,
 }
 
 pub(super) fn run(args: &Args, published: Option<&str>, connection: &Connection) -> Result<(), Failure> {
@@ -32,7 +35,11 @@ pub(super) fn run(args: &Args, published: Option<&str>, connection: &Connection)
         let why = "these manifests restrict the pods of their namespace, and deleting them deletes it";
         return Err(Failure::usage(format!("the guardian needs a namespace of its own, not {namespace}: {why}")));
     }
-    print_manifests(&install::manifests(image, namespace)?)?;
+    let mut manifests = install::manifests(image, namespace)?;
+    if let Some(secret) = &args.notify_secret {
+        install::add_notifications(&mut manifests, secret)?;
+    }
+    print_manifests(&manifests)?;
     if *namespace != connection.installation {
         say!("Note: other commands find this installation with --installation {namespace}, or GUARDIAN_INSTALLATION={namespace}");
     }

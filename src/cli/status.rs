@@ -83,7 +83,7 @@ fn write_problems(out: &mut impl Write, set: &Set, operations: &[Operation]) -> 
     let on_hold = set.hold().map(|reason| format!("on hold{whose}: {reason}"));
     let holds = set.other_holds(operations).into_iter().filter(|hold| hold.reason != "OnHold" || on_hold.is_none());
     let holds: Vec<String> = holds.map(hold_text).collect();
-    let troubles = set.troubles().into_iter().filter(|trouble| set.holds().iter().all(|hold| hold.why != *trouble));
+    let troubles = set.troubles(now()).into_iter().filter(|trouble| set.holds().iter().all(|hold| hold.why != *trouble));
     let because = Some(set.because()).filter(|because| !because.is_empty());
     let all = on_hold.into_iter().chain(troubles).chain(holds).chain(set.overdue_backups(now())).chain(because);
     paragraphs(out, &format!("{}/{}", set.namespace.name, set.object.name), all)
@@ -101,6 +101,7 @@ fn details(out: &mut impl Write, set: &Set) -> io::Result<()> {
     }
     let members = set.members(&operations);
     section(out, ["POD", "READY", "ROLE", "RESTARTS", "IN PROGRESS"], members.iter().map(pod_cells))?;
+    section(out, ["USAGE", "OF", "USED", "SIZE", "FULL AT"], set.capacity_rows())?;
     section(out, ["TASK", "SCHEDULE", "LAST SUCCESS", "NEXT RUN", "LAST RUN"], set.tasks(now()).iter().map(task_cells))?;
     section(out, ["BACKUPS", "SCHEDULE", "LAST SUCCESS", "AGE", "LAST RUN"], set.backups(now()).iter().map(backup_cells))?;
     section(out, ["POINT-IN-TIME RECOVERY"], set.restorable().map(|window| [window.to_string()]))?;
@@ -108,7 +109,7 @@ fn details(out: &mut impl Write, set: &Set) -> io::Result<()> {
     section(out, ["LAST SNAPSHOT", "REQUESTED", "VOLUMES", "FROZEN", "PROBLEMS"], set.snapshot().map(snapshot_cells))?;
     let restart = set.last_restart().map(|(at, pod, data)| [known::time(at), pod.to_owned(), data.to_owned()]);
     section(out, ["LAST CLUSTER RESTART", "FIRST POD", "ITS DATA"], restart)?;
-    paragraphs(out, "NOTES", set.notes().iter().cloned())
+    paragraphs(out, "NOTES", set.notes())
 }
 
 /// A heading and a paragraph for each text, unless there is none.

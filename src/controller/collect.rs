@@ -12,6 +12,7 @@
 //! | `schedule`, `queue` | when each query of a container is due, and which container is next |
 //! | `kills` | runners that are killed between two queries |
 //! | `inspections` | the problems and facts that the databases have reported |
+//! | `meters` | how much disk space and memory the pods use |
 //! | `agent` | pods whose own agent runs the queries |
 //! | `roles`, `writes`, `identities`, `samples`, `members_files` | what the pods have answered: their roles, whether they accept writes, which data they have, their metrics, and whether they have the list of members |
 
@@ -20,6 +21,7 @@ mod identities;
 mod inspections;
 mod kills;
 mod members_files;
+mod meters;
 mod query;
 mod queue;
 mod roles;
@@ -52,6 +54,7 @@ use identities::Identities;
 use inspections::Inspections;
 use kills::Kills;
 use members_files::MembersFiles;
+use meters::Meters;
 pub(super) use query::{Container, ContainerQueries, Query};
 use queue::{Key, PACE, Queue};
 use roles::Roles;
@@ -74,6 +77,7 @@ pub(super) struct Collector {
     writes: Writes,
     identities: Identities,
     inspections: Inspections,
+    meters: Meters,
     samples: Samples,
     members_files: MembersFiles,
     metrics: Metrics,
@@ -87,6 +91,7 @@ impl Collector {
     pub(super) fn new(exec: Arc<dyn Exec>, clock: Clock, samples: Samples, metrics: Metrics) -> Self {
         let identities = Identities::new(clock.clone());
         let writes = Writes::new(clock.clone());
+        let meters = Meters::new(clock.clone());
         let roles = Roles::new(clock, metrics.role_answers.clone());
         Self {
             exec,
@@ -94,6 +99,7 @@ impl Collector {
             writes,
             identities,
             inspections: Inspections::default(),
+            meters,
             samples,
             members_files: MembersFiles::default(),
             metrics,
@@ -122,6 +128,11 @@ impl Collector {
         &self.inspections
     }
 
+    /// Their use of disk space and memory.
+    pub(super) const fn meters(&self) -> &Meters {
+        &self.meters
+    }
+
     /// Everything else that they have reported.
     pub(super) const fn samples(&self) -> &Samples {
         &self.samples
@@ -138,6 +149,7 @@ impl Collector {
         self.writes.keep(set, policy, &asked);
         self.identities.keep(set, &asked);
         self.inspections.keep(set, &asked);
+        self.meters.keep(set, &asked);
         self.samples.keep(set, policy, &asked);
         self.members_files.keep(set, &asked);
         self.queue.lock().keep(set, asked);
@@ -213,11 +225,16 @@ impl Collector {
             *free = now + if is_open { OPEN_PACE } else { PACE };
             self.metrics.collect_lateness.observe(now.duration_since(due).as_secs_f64());
             let (exec, answered) = (Arc::clone(&self.exec), answered.clone());
-            // One answer per query and one line of resource usage. Anything beyond that is dropped.
-            let mut left = queries.request.probes.len() + 1;
+            // One answer per query and volume, and one line of resource usage. Anything beyond that is dropped.
+            let mut left = queries.request.probes.len() + queries.request.volumes.len() + 1;
             let task = tasks.spawn(async move {
                 let mut hear = |line| {
-                    if left > 0 && matches!(line, Collected::Probe(_) | Collected::Usage(_) | Collected::Waits { .. }) {
+                    if left > 0
+                        && matches!(
+                            line,
+                            Collected::Probe(_) | Collected::Volume(_) | Collected::Usage(_) | Collected::Waits { .. }
+                        )
+                    {
                         left -= 1;
                         // `drive` owns the receiver and this task.
                         let _ = answered.unbounded_send((number, line));
@@ -254,8 +271,9 @@ impl Collector {
             Collected::Usage(usage) => {
                 let every = self.queue.lock().shortest(&key)?;
                 self.samples.uses(&key.0, &key.1, usage, every);
-                None
+                self.meters.hear_usage(&key, &usage).then_some(key.0)
             }
+            Collected::Volume(reading) => self.meters.hear_volume(&key, &reading).then_some(key.0),
             _ => None,
         }
     }
@@ -273,7 +291,7 @@ impl Collector {
     }
 
     /// Stores an answer. Returns whether it changes what is known about a role, writes or the data, or whether the pod has the list of members.
-    fn hear(&self, (set, container): &Key, ended: &schedule::Ended, answer: Result<&Sample, Failure>) -> bool {
+    fn hear(&self, key @ (set, container): &Key, ended: &schedule::Ended, answer: Result<&Sample, Failure>) -> bool {
         match &ended.query {
             Query::Role(_) => self.roles.hear(set, &container.pod_uid, answer, ended.follows_kill),
             Query::Writes(_) => self.writes.hear(set, &container.pod_uid, answer),
@@ -286,7 +304,8 @@ impl Collector {
                 self.samples.hear(set, (&container.pod_uid, &ended.pod), metric, answer);
                 false
             }
-            Query::Usage(_) => false,
+            Query::Reserve(_) => self.meters.hear_reserve(key, answer),
+            Query::Usage(_) | Query::Capacity(_) => false,
             Query::Members(..) => self.members_files.hear(set, (&container.pod_uid, &ended.pod), answer),
         }
     }
@@ -297,6 +316,8 @@ impl Collector {
             Query::Writes(_) => "writes",
             Query::Identity(_) => "identity",
             Query::Inspect(_) => "inspect",
+            Query::Reserve(_) => "reserve",
+            Query::Capacity(_) => "capacity",
             Query::Members(..) => "members",
             Query::Metric(_) | Query::Usage(_) => "metric",
         };

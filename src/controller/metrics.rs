@@ -49,6 +49,11 @@ pub(super) struct Metrics {
     data_lost: OfSets,
     /// By the rule of `inspect`.
     database_problems: OfSets,
+    /// By the kind of shortage.
+    running_out: OfSets,
+    /// By pod and volume.
+    volume_used: OfSets,
+    volume_full_at: OfSets,
     /// By hook.
     failures: OfSets,
     guarded: OfSets,
@@ -184,6 +189,24 @@ impl Metrics {
                 GAUGE,
                 &["backup", "archived_until"],
             )?,
+            running_out: of_sets(
+                "guardian_running_out",
+                "1 while a pod is short of disk space, inodes or memory",
+                GAUGE,
+                &["rule"],
+            )?,
+            volume_used: of_sets(
+                "guardian_volume_used_percent",
+                "How full the file system of a PVC is",
+                GAUGE,
+                &["pod", "volume"],
+            )?,
+            volume_full_at: of_sets(
+                "guardian_volume_full_timestamp_seconds",
+                "When a PVC will be full at its present growth",
+                GAUGE,
+                &["pod", "volume"],
+            )?,
             database_problems: of_sets(
                 "guardian_database_problem",
                 "1 while the policy's command `inspect` reports a problem with this rule",
@@ -253,7 +276,19 @@ impl Metrics {
         self.backup_overdue.show(set, state.backups.iter().filter_map(overdue));
         self.backup_problems.show(set, state.backup_problems().map(|problem| ([problem], 1)));
         self.database_problems.show(set, state.inspection.problems().map(|problem| ([problem.rule.as_str()], 1)));
+        self.capacity(set, state);
         self.loss(set, state);
+    }
+
+    fn capacity(&self, set: &SetKey, state: &State) {
+        self.running_out.show(set, state.capacity.problems.iter().map(|problem| ([problem.rule.as_str()], 1)));
+        let pods: Vec<_> =
+            state.capacity.pods.iter().map(|(ordinal, used)| (guardian_core::names::pod(&set.name, *ordinal), used)).collect();
+        let volumes = pods
+            .iter()
+            .flat_map(|(pod, used)| used.volumes.iter().map(move |(name, volume)| ([pod.as_str(), name.as_str()], volume)));
+        self.volume_used.show(set, volumes.clone().map(|(labels, volume)| (labels, volume.percent().cast_signed())));
+        self.volume_full_at.show(set, volumes.filter_map(|(labels, volume)| Some((labels, volume.full_at?.as_second()))));
     }
 
     /// Sets whether the data of a StatefulSet is gone.
@@ -292,6 +327,9 @@ impl Metrics {
             &self.backup_problems,
             &self.data_lost,
             &self.database_problems,
+            &self.running_out,
+            &self.volume_used,
+            &self.volume_full_at,
             &self.guarded,
         ] {
             gauges.forget(set);

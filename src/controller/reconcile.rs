@@ -67,7 +67,8 @@ async fn pass(key: &SetKey, set: &StatefulSet, since: Instant, context: &Context
         (observed.running, observed.ends) = context.runs.of(key);
     }
 
-    context.collector.keep(key, guard.policy(), action::queries(&observed, guard.policy()));
+    let has_reserve = context.ledgers.remembered(key).is_some_and(|state| state.capacity.has_reserve());
+    context.collector.keep(key, guard.policy(), action::queries(&observed, guard.policy(), has_reserve));
     context.complete(key, guard.policy(), &mut observed);
 
     let held = |(reason, why)| Held { scenario: "", reason, why };

@@ -7,9 +7,11 @@
 //! | `set` | a StatefulSet, with everything that is known about it |
 //! | `namespace`, `pod`, `policies`, `ledger` | its namespace, its pods, the policies, and the content of its ledger |
 //! | `operation` | what is done with it as a whole: a restart, a shutdown or an update |
-//! | `task`, `backup`, `troubles` | its tasks, snapshots and backups, and what is wrong with it |
+//! | `capacity` | its use of disk space and memory |
+//! | `task`, `backup`, `trouble`, `troubles` | its tasks, snapshots and backups, and what is wrong with it |
 
 mod backup;
+mod capacity;
 mod ledger;
 mod namespace;
 mod operation;
@@ -17,6 +19,7 @@ mod pod;
 mod policies;
 mod set;
 mod task;
+mod trouble;
 mod troubles;
 
 use std::sync::Arc;

@@ -31,6 +31,35 @@ pub(crate) struct Pod {
     pub(crate) stuck: Option<String>,
     /// The run of the guardian's init container in which it waits until it may start.
     pub(crate) waits: Option<Waits>,
+    /// The latest end of one of its containers with an error.
+    pub(crate) crash: Option<Crash>,
+}
+
+/// The end of a container with an error.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Crash {
+    pub(crate) container: String,
+    /// Whether the container runs again or waits for that, so that the log of the crash is its previous one.
+    pub(crate) is_previous: bool,
+    pub(super) at: Timestamp,
+    pub(super) is_oom_kill: bool,
+}
+
+impl Crash {
+    fn of(status: &core::ContainerStatus) -> Option<Self> {
+        let ended = last_end(status).filter(|ended| ended.exit_code != 0)?;
+        Some(Self {
+            container: status.name.clone(),
+            is_previous: status.state.as_ref().is_none_or(|state| state.terminated.is_none()),
+            at: ended.finished_at.as_ref()?.0,
+            is_oom_kill: ended.reason.as_deref() == Some("OOMKilled"),
+        })
+    }
+
+    /// Whether it can be the reason why the pod is not ready. The kubelet waits up to five minutes before the next start.
+    pub(super) fn lasts(&self, now: Timestamp) -> bool {
+        now.duration_since(self.at) < SignedDuration::from_mins(10)
+    }
 }
 
 /// A run of an init container.
@@ -89,6 +118,7 @@ impl Pod {
             stopping: pod.metadata.deletion_timestamp.is_some(),
             leaving: leaving(pod),
             role: pod.labels().get(names::ROLE).cloned(),
+            crash: containers.clone().filter_map(Crash::of).max_by_key(|crash| crash.at),
             restarts: containers.map(|container| container.restart_count).sum(),
             node: pod.spec.as_ref().and_then(|spec| spec.node_name.clone()),
             revision: pod.labels().get(REVISION).cloned(),

@@ -95,6 +95,12 @@ impl Policies {
         self.facts.policies.get(namespace).and_then(|all| all.get(policy)).is_some_and(|policy| !policy.prepares_data())
     }
 
+    /// Whether the policy in force names the PriorityClass of the built-in policies.
+    pub(super) fn has_default_priority(&self, namespace: &str, policy: &str) -> bool {
+        let policy = self.facts.policies.get(namespace).and_then(|all| all.get(policy));
+        policy.and_then(|policy| policy.protect.priority_class_name.as_deref()) == Some(names::PRIORITY_CLASS)
+    }
+
     /// The role that the policy in force moves before an eviction, so that one pod always has it.
     pub(super) fn moved_role(&self, namespace: &str, policy: &str) -> Option<&str> {
         self.facts.policies.get(namespace)?.get(policy)?.hooks.switchover.as_ref()?.role()

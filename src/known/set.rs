@@ -6,7 +6,7 @@ use std::sync::Arc;
 use guardian_core::backup::postgres::placeholder::Restoring;
 use guardian_core::gitops::Advice;
 use guardian_core::guard_status::{GuardStatus, State};
-use guardian_core::kubernetes::{StatefulSet, image_tag, list, texts};
+use guardian_core::kubernetes::{SetView, StatefulSet, image_tag, list, texts};
 use guardian_core::ledger::{Hold, Record, Snapshot};
 use guardian_core::names;
 use guardian_core::policy::Target;
@@ -28,6 +28,10 @@ pub(crate) struct Set {
     pub(crate) guard: Arc<GuardStatus>,
     /// Why its last missing pod could not be created, according to Kubernetes.
     pub(crate) refused: Option<String>,
+    /// The end of the log of each pod that has crashed, if it has been read.
+    pub(crate) last_logs: BTreeMap<String, String>,
+    /// Whether it is guarded, but has not got the PriorityClass of the built-in policies.
+    pub(super) lacks_priority: bool,
     /// Whether `guardian guard` has begun to restart its pods, and has not ended.
     pub(super) is_in_first_restart: bool,
     /// Whether `guardian guard` takes its policy.
@@ -83,7 +87,10 @@ impl Set {
     ) -> Self {
         let object = StatefulSet::of(set);
         let policy = guard.policy.as_ref().map(|(policy, _)| policy);
+        let wants_priority = policy.is_some_and(|policy| policies.has_default_priority(&namespace.name, policy));
         Self {
+            lacks_priority: wants_priority && guard.state == State::Guarded && SetView(set).pod().priority_class().is_none(),
+            last_logs: BTreeMap::new(),
             role: policy.and_then(|policy| policies.moved_role(&namespace.name, policy)).map(str::to_owned),
             updated: policy.and_then(|policy| policies.updated(&namespace.name, policy)),
             suits_guard: policy.is_some_and(|policy| policies.suits_guard(&namespace.name, policy)),
@@ -167,8 +174,9 @@ impl Set {
     }
 
     /// What is worth knowing, and needs no action.
-    pub(crate) fn notes(&self) -> &[String] {
-        self.ledger().map(|ledger| ledger.notes.as_slice()).unwrap_or_default()
+    pub(crate) fn notes(&self) -> Vec<String> {
+        let of_ledger = self.ledger().into_iter().flat_map(|ledger| ledger.notes.clone());
+        of_ledger.chain(self.note_about_priority()).chain(self.notes_about_reserves()).collect()
     }
 
     /// The latest snapshot of its volumes.
@@ -184,7 +192,7 @@ impl Set {
             "name": self.object.name,
             "state": guard.state,
             "because": self.because(),
-            "problems": ([self.troubles(), self.overdue_backups(now)].concat()),
+            "problems": ([self.troubles(now), self.overdue_backups(now)].concat()),
             "notChecked": self.unchecked(),
             "policy": guard.policy.as_ref().map(|(name, _)| name),
             "revision": self.in_force(),
@@ -218,6 +226,7 @@ impl Set {
             "revision": pod.revision,
             "shed": self.shed(pod),
             "stopping": self.stop(pod),
+            "usage": self.used_by(pod),
         })
     }
 }

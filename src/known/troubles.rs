@@ -3,37 +3,25 @@
 use std::collections::BTreeMap;
 
 use guardian_core::backup::postgres::placeholder::Restoring;
-use guardian_core::ledger::{ExchangeStage, Inspection, Record, Reported, Verdict};
+use guardian_core::capacity::Shortage;
+use guardian_core::guard_status::State;
+use guardian_core::ledger::{self, ExchangeStage, Record, Verdict};
+use guardian_core::notification::{self, AFTER_REPAIR, AFTER_RESTART, AFTER_WAIT, Problem};
 use guardian_core::pending::{is_stranded, stranded_advice};
 use guardian_core::reason::Hold;
+use jiff::Timestamp;
 
 use super::pod::Pod;
 use super::set::{Allowance, Set};
+use super::trouble::Trouble;
 
 /// Maximum number of sentences. One cause often affects all pods.
 const MOST: usize = 5;
 
 impl Set {
     /// What is wrong with it, as far as its state, its holds and what is in progress do not tell it.
-    pub(crate) fn troubles(&self) -> Vec<String> {
-        let stuck = self.pods.iter().filter_map(|pod| self.stuck(pod));
-        let mut all: Vec<String> = self
-            .doubts_about_data()
-            .into_iter()
-            .chain(self.no_writes().cloned())
-            .chain(self.hold_for(Hold::LoginFailed).cloned())
-            .chain(self.described(Inspection::problems))
-            .chain(self.first_restart())
-            .chain(self.unfinished_restore().or_else(|| self.not_created()))
-            .chain(self.vacant_role())
-            .chain(self.failed_hooks())
-            .chain(self.interrupted_tasks())
-            .chain(self.failed_backups())
-            .chain(stuck)
-            .chain(self.out_of_services())
-            .chain(self.forgotten_allowance())
-            .chain(self.outdated_cron_jobs())
-            .collect();
+    pub(crate) fn troubles(&self, now: Timestamp) -> Vec<String> {
+        let mut all: Vec<String> = self.all_troubles(now).into_iter().map(|trouble| trouble.text).collect();
         if all.len() > MOST {
             let more = all.split_off(MOST - 1).len();
             all.push(format!("and {more} more"));
@@ -41,13 +29,71 @@ impl Set {
         all
     }
 
-    /// What the policy's command `inspect` could not check.
-    pub(crate) fn unchecked(&self) -> Vec<String> {
-        self.described(Inspection::unchecked)
+    /// The same, its overdue backups and its holds, as the controller posts them.
+    pub(crate) fn notifications(&self, now: Timestamp) -> Vec<Problem> {
+        if self.policy().is_none() && self.doubts_about_data().is_empty() {
+            return Vec::new();
+        }
+        let mut all = self.all_troubles(now);
+        all.extend(of_kind("backup-overdue", self.overdue_backups(now)));
+        all.extend(self.holds().iter().filter_map(of_hold));
+        all.extend(self.ledger_error().map(|_| Trouble::new("ledger-unreadable", "Its ledger cannot be read.".to_owned())));
+        if matches!(self.guard.state, State::AwaitsApproval | State::Unguarded | State::NotApplicable) {
+            all.push(Trouble::new("not-guarded", format!("Its state is {:?}.", self.guard.state)).after(AFTER_WAIT));
+        }
+        let namespace = &self.namespace.name;
+        let set = &self.object.name;
+        let problem = |trouble: Trouble| Problem {
+            id: format!("{namespace}/{set}/{}", trouble.kind),
+            text: format!("{}. See `guardian status -n {namespace} {set}`.", trouble.summary.trim_end_matches('.')),
+            patience: trouble.patience,
+        };
+        all.into_iter().map(problem).collect()
     }
 
-    fn described<'s, I: Iterator<Item = &'s Reported>>(&'s self, select: impl Fn(&'s Inspection) -> I) -> Vec<String> {
-        let findings = self.ledger().into_iter().flat_map(|ledger| select(&ledger.state.inspection));
+    /// The beginning of the IDs of problems that are not listed, and have not ended either: a worse one hides them.
+    pub(crate) fn hidden_problems(&self) -> Option<String> {
+        let all = format!("{}/{}/", self.namespace.name, self.object.name);
+        let is_full = self.shortages().any(|shortage| shortage.kind == Shortage::VolumeFull.rule());
+        if is_full { Some(all + Shortage::VolumeFilling.rule()) } else { self.ledger_error().map(|_| all) }
+    }
+
+    /// The most urgent come first, and a cause comes before its effects.
+    fn all_troubles(&self, now: Timestamp) -> Vec<Trouble> {
+        let unless_repaired = |summary: &'static str| move |trouble: Trouble| trouble.with_summary(summary).after(AFTER_REPAIR);
+        let unless_over = |trouble: Trouble| trouble.after(AFTER_WAIT);
+        let stuck = self.pods.iter().filter_map(|pod| self.stuck(pod));
+        let missing = self.unfinished_restore().or_else(|| self.not_created());
+        let doubts = of_kind("data-in-doubt", self.doubts_about_data());
+        let mut all = Vec::from_iter(doubts.map(|doubt| doubt.with_summary("Its data may be lost or incomplete.")));
+        all.extend(self.shortages());
+        all.extend(self.causes_of_crashes(now));
+        all.extend([Hold::NoWrites, Hold::LoginFailed].into_iter().filter_map(|reason| of_hold(self.hold_for(reason)?)));
+        all.extend(self.findings());
+        all.extend(of_kind("first-restart", self.first_restart()).map(unless_over));
+        all.extend(of_kind("pod-missing", missing).map(unless_repaired("A pod is not created.")));
+        all.extend(of_kind("role-vacant", self.vacant_role()).map(|trouble| trouble.after(AFTER_REPAIR)));
+        all.extend(of_kind("hook-failed", self.failed_hooks()).map(unless_repaired("A hook or a task has failed.")));
+        all.extend(of_kind("task-interrupted", self.interrupted_tasks()));
+        all.extend(of_kind("backup-failed", self.failed_backups()));
+        all.extend(of_kind("pod-stuck", stuck).map(unless_repaired("A pod does not start.")));
+        all.extend(of_kind("pod-shed", self.out_of_services()).map(unless_over));
+        all.extend(of_kind("data-checks-off", self.forgotten_allowance()).map(unless_over));
+        all.extend(of_kind("cron-jobs-outdated", self.outdated_cron_jobs()).map(unless_over));
+        all
+    }
+
+    /// What the policy's command `inspect` has found.
+    fn findings(&self) -> impl Iterator<Item = Trouble> {
+        self.ledger().into_iter().flat_map(|ledger| ledger.state.inspection.problems()).map(|finding| {
+            let summary = format!("The database reports the problem {}.", finding.rule);
+            Trouble::new(&finding.rule, finding.describe(&self.object.name)).with_summary(&summary).after(AFTER_RESTART)
+        })
+    }
+
+    /// What that command could not check.
+    pub(crate) fn unchecked(&self) -> Vec<String> {
+        let findings = self.ledger().into_iter().flat_map(|ledger| ledger.state.inspection.unchecked());
         findings.map(|finding| finding.describe(&self.object.name)).collect()
     }
 
@@ -85,11 +131,11 @@ impl Set {
 
     /// Why the database does not accept writes, if that is so.
     pub(crate) fn no_writes(&self) -> Option<&String> {
-        self.hold_for(Hold::NoWrites)
+        self.hold_for(Hold::NoWrites).map(|hold| &hold.why)
     }
 
-    fn hold_for(&self, reason: Hold) -> Option<&String> {
-        self.holds().iter().find(|hold| hold.reason == reason.as_str()).map(|hold| &hold.why)
+    fn hold_for(&self, reason: Hold) -> Option<&ledger::Hold> {
+        self.holds().iter().find(|hold| hold.reason == reason.as_str())
     }
 
     /// Why a pod does not start.
@@ -162,6 +208,20 @@ impl Set {
         };
         failed.map(told).collect()
     }
+}
+
+fn of_kind(kind: &'static str, texts: impl IntoIterator<Item = String>) -> impl Iterator<Item = Trouble> {
+    texts.into_iter().map(move |text| Trouble::new(kind, text))
+}
+
+/// The text of a hold can quote a script.
+fn of_hold(hold: &ledger::Hold) -> Option<Trouble> {
+    let reason = hold.reason.parse().ok()?;
+    let summary = match reason {
+        Hold::NoWrites => "The database does not accept writes.".to_owned(),
+        other => format!("The guardian waits, with the reason {other}."),
+    };
+    Some(Trouble::new(&hold.reason, hold.why.clone()).with_summary(&summary).after(notification::patience(reason)?))
 }
 
 /// Whether a refusal to create a pod is about this one. If it exists, that is over.

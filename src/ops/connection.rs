@@ -12,8 +12,8 @@ mod kubeconfig;
 mod login;
 mod oidc;
 mod plugin;
-mod proxy;
-mod transport;
+pub(super) mod proxy;
+pub(super) mod transport;
 
 use std::path::PathBuf;
 use std::time::Duration;

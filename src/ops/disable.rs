@@ -1,6 +1,7 @@
 //! Disables a namespace, and removes what would do harm without the controller.
 
 pub(crate) mod eject;
+pub(crate) mod reserves;
 pub(crate) mod unpin;
 
 use std::time::Duration;

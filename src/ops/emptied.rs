@@ -106,7 +106,7 @@ async fn is_primary(set: &Set, policy: &Policy, pod: &Pod) -> Option<bool> {
     Some(policy.is_primary(run(set, pod, &command).await.ok()?.split_whitespace().next()?))
 }
 
-fn container<'a>(set: &'a Set, policy: &'a Policy, own: Option<&'a String>) -> &'a str {
+pub(super) fn container<'a>(set: &'a Set, policy: &'a Policy, own: Option<&'a String>) -> &'a str {
     let first = list(&set.object, "/spec/template/spec/containers").first().map(name_of).unwrap_or_default();
     own.or(policy.container.as_ref()).map_or(first, String::as_str)
 }

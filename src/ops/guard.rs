@@ -45,7 +45,8 @@ pub(crate) struct Member {
 }
 
 /// The StatefulSets of the database to which this one belongs, with their policies. It changes nothing, and runs nothing in the pods.
-pub(crate) async fn plan(named: &Set) -> Result<Vec<Member>, Failure> {
+/// With `grow_to`, the volumes may grow up to that many bytes.
+pub(crate) async fn plan(named: &Set, grow_to: Option<u64>) -> Result<Vec<Member>, Failure> {
     let Set { cluster, namespace, .. } = named;
     let objects = stored::objects(cluster, namespace).await?;
     let around: Vec<&Value> = objects.iter().collect();
@@ -55,9 +56,19 @@ pub(crate) async fn plan(named: &Set) -> Result<Vec<Member>, Failure> {
     let mut members = Vec::new();
     for name in if group.is_empty() { vec![named.name()] } else { group } {
         let set = Set::open(cluster, namespace, name).await?;
+        let objects = Objects::new(find(name).unwrap_or(&set.object), around.clone());
+        // Another member of the group, such as an arbiter, may have no volume.
+        let rules = grow_to.map(|most| draft::growth_rules(&objects, most)).filter(|rules| rules.is_ok() || name == named.name());
+        let rules = rules.transpose()?;
         let (policy, manifest) = match Policy::choose_for(&existing, &set.object) {
+            Some((policy, _)) if rules.is_some() && largest_volume(policy) != grow_to => {
+                let rules = rules.unwrap_or_default();
+                return Err(
+                    format!("--grow-to does not change the existing policy {}. Put this into it:\n{rules}", policy.name).into()
+                );
+            }
             Some((policy, _)) => (policy.clone(), None),
-            None => write(find(name).unwrap_or(&set.object), &around).map(|(policy, manifest)| (policy, Some(manifest)))?,
+            None => write(&objects, &around, rules.as_deref()).map(|(policy, manifest)| (policy, Some(manifest)))?,
         };
         if policy.prepares_data() {
             let page = "follow \"A database that already runs\" in docs/databases.md";
@@ -80,9 +91,14 @@ pub(crate) async fn plan(named: &Set) -> Result<Vec<Member>, Failure> {
     Ok(members)
 }
 
+/// The bytes up to which the rules of a policy let a volume grow.
+pub(crate) fn largest_volume(policy: &Policy) -> Option<u64> {
+    policy.rules.iter().filter_map(|rule| Some(rule.expansion()?.max)).max()
+}
+
 /// Writes the policy for a StatefulSet. It never replaces a ConfigMap with other contents.
-fn write(set: &Value, around: &[&Value]) -> Result<(Policy, String), Failure> {
-    let draft = draft::write(&Objects::new(set, around.to_vec()), Wishes::default())?;
+fn write(objects: &Objects<'_>, around: &[&Value], rules: Option<&str>) -> Result<(Policy, String), Failure> {
+    let draft = draft::write(objects, Wishes { rules, ..Wishes::default() })?;
     if let Some(warning) = draft.warning {
         return Err(format!("{warning}. `guardian new` prints that policy").into());
     }

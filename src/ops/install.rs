@@ -49,6 +49,19 @@ pub(crate) fn manifests(image: &str, namespace: &str) -> Result<Vec<Value>, Fail
     Ok(objects)
 }
 
+/// Mounts the Secret with the addresses for notifications. The controller also starts without it.
+pub(crate) fn add_notifications(objects: &mut [Value], secret: &str) -> Result<(), Failure> {
+    let is_controller =
+        |object: &&mut Value| text(object, "/kind") == "Deployment" && text(object, "/metadata/name") == "guardian-controller";
+    let controller = objects.iter_mut().find(is_controller).ok_or("the manifests have no controller")?;
+    let volume = json!({"name": "notifications", "secret": {"secretName": secret, "optional": true}});
+    json_patch::merge(controller, &json!({"spec": {"template": {"spec": {"volumes": [volume]}}}}));
+    let container = controller.pointer_mut("/spec/template/spec/containers/0").ok_or("the controller has no container")?;
+    let mount = json!({"name": "notifications", "mountPath": "/notifications", "readOnly": true});
+    json_patch::merge(container, &json!({"args": ["controller", "--notifications=/notifications"], "volumeMounts": [mount]}));
+    Ok(())
+}
+
 /// Replaces the image, and the namespace where a key names one. The webhook configurations have the same name as that, which stays.
 fn replace(value: &mut Value, key: &str, image: &str, namespace: &str) {
     match value {

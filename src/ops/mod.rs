@@ -15,6 +15,7 @@
 //! | `namespace`, `scale` | enabling a namespace, and `shutdown` and `start` |
 //! | `manifests` | objects in files |
 //! | `process` | the webhook, the controller and `certs` as processes |
+//! | `notify` | the notifications and the heartbeat of the controller |
 //! | `failure`, `messages`, `signals` | why an operation has failed, what it says meanwhile, and Ctrl-C |
 
 #[macro_use]
@@ -46,6 +47,7 @@ pub(crate) mod lint;
 pub(crate) mod manifests;
 pub(crate) mod namespace;
 pub(crate) mod new;
+pub(crate) mod notify;
 pub(crate) mod outage;
 pub(crate) mod process;
 pub(crate) mod rehearse;

@@ -2,9 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use guardian_core::names;
+use guardian_core::{names, priority};
 use k8s_openapi::api::core::v1::Namespace;
 use k8s_openapi::api::rbac::v1::{RoleBinding, RoleRef, Subject};
+use k8s_openapi::api::scheduling::v1::PriorityClass;
 use kube::Api;
 use kube::api::{ObjectMeta, Patch, PatchParams, PostParams};
 use serde_json::json;
@@ -65,7 +66,26 @@ pub(crate) async fn enable(cluster: &Cluster, namespace: &str, dry_run: bool) ->
         }
         other => drop(other?),
     }
+    if let Err(error) = create_priority_class(cluster, &post).await {
+        let manifest = priority::manifest();
+        say!(
+            "Note: {error}. Unless it exists, guarded pods keep the ordinary priority until an administrator applies this:\n{manifest}"
+        );
+    }
     label(cluster, namespace, true, dry_run).await
+}
+
+/// An existing class stays as it is, so an administrator can choose another value.
+async fn create_priority_class(cluster: &Cluster, post: &PostParams) -> Result<(), Failure> {
+    let classes = Api::<PriorityClass>::all(cluster.client.clone());
+    if call("read the PriorityClass", classes.get_metadata(names::PRIORITY_CLASS)).await.is_ok() {
+        return Ok(());
+    }
+    let class = serde_json::from_value(priority::manifest())?;
+    match call(format!("create the PriorityClass {}", names::PRIORITY_CLASS), classes.create(post, &class)).await {
+        Err(error) if error.code() == Some(409) => Ok(()),
+        other => other.map(drop),
+    }
 }
 
 /// What to commit, if a GitOps tool manages the namespace, and has not enabled it.

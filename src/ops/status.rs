@@ -2,17 +2,25 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::time::Duration;
 
+use futures::future::join_all;
 use guardian_core::policy::Approvals;
 use guardian_core::{kubernetes, ledger};
-use k8s_openapi::api::core::v1::ConfigMap;
+use k8s_openapi::api::core::v1::{ConfigMap, Pod};
 use kube::ResourceExt as _;
+use kube::api::LogParams;
+use tokio::time::timeout;
 
-use super::check;
 use super::cluster::Cluster;
 use super::failure::Failure;
 use super::messages::Progress;
+use super::{check, now};
 use crate::known::{self, Namespace, Set, StoredLedger};
+
+/// The logs of this many pods of a StatefulSet are read. A node that is down does not answer.
+const MOST_LOGS: usize = 3;
+const LOG_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// StatefulSets, and the problems that concern more than one of them.
 pub(crate) struct Status {
@@ -48,7 +56,29 @@ pub(crate) async fn read(
             Err(error) => return Err(error),
         }
     }
+    for set in &mut status.sets {
+        set.last_logs = last_logs(cluster, set).await;
+    }
     Ok(status)
+}
+
+/// The last lines of the containers that have crashed, by pod, as far as the caller may read them.
+async fn last_logs(cluster: &Cluster, set: &Set) -> BTreeMap<String, String> {
+    let pods = &cluster.api::<Pod>(&set.namespace.name);
+    let logs = set.crashes(now()).take(MOST_LOGS).map(async |(pod, crash)| {
+        let container = Some(crash.container.clone());
+        let end = LogParams {
+            container,
+            previous: crash.is_previous,
+            tail_lines: Some(40),
+            limit_bytes: Some(1 << 20),
+            ..LogParams::default()
+        };
+        let log = timeout(LOG_TIMEOUT, pods.logs(&pod.name, &end)).await.ok()?.ok()?;
+        // The kubelet reports a log that it has lost in the place of that log.
+        (!log.starts_with("unable to retrieve container logs")).then(|| (pod.name.clone(), log))
+    });
+    join_all(logs).await.into_iter().flatten().collect()
 }
 
 /// One StatefulSet, assuming that its policy is approved. `None` if it does not exist, or the caller may not read enough.
@@ -58,7 +88,7 @@ pub(crate) async fn of_set(cluster: &Cluster, namespace: &str, set: &str) -> Opt
 }
 
 /// Reads the StatefulSets of a namespace, or one of them, given the approvals and the image of the installation, if they are known.
-async fn of_namespace(
+pub(super) async fn of_namespace(
     cluster: &Cluster,
     namespace: &Namespace,
     set: Option<&str>,

@@ -28,11 +28,12 @@ use arc_swap::ArcSwap;
 use futures::StreamExt as _;
 use guardian_core::admission::{ClusterFacts, Limits, Review};
 use guardian_core::policy::Policies;
+use guardian_core::priority::{self, Class};
 use guardian_core::succession::Surroundings;
 use k8s_openapi::api::scheduling::v1::PriorityClass;
-use kube::api::PartialObjectMeta;
+use kube::runtime::reflector;
 use kube::runtime::watcher::Event;
-use kube::{Api, Client, ResourceExt};
+use kube::{Api, Client, ResourceExt as _};
 use prometheus::Registry;
 use tokio::time::Instant;
 
@@ -150,13 +151,14 @@ impl Store {
     }
 
     async fn watch_classes(&self) {
-        // Only their names are needed.
-        let classes: Api<PartialObjectMeta<PriorityClass>> = Api::all(self.client.clone());
+        let classes: Api<PriorityClass> = Api::all(self.client.clone());
         let mut events = quiet(events(classes, all()), "PriorityClasses").boxed();
-        let mut names = Names::default();
+        let (known, mut writer) = reflector::store();
         while let Some(event) = events.next().await {
-            if !names.see(&event, ResourceExt::name_any).is_empty() || matches!(event, Event::InitDone) {
-                self.facts.rcu(|old| ClusterFacts { priority_classes: Some(names.known().clone()), ..ClusterFacts::clone(old) });
+            writer.apply_watcher_event(&event);
+            if !matches!(event, Event::Init | Event::InitApply(_)) {
+                let usable = usable_classes(&known.state());
+                self.facts.rcu(|old| ClusterFacts { priority_classes: Some(usable.clone()), ..ClusterFacts::clone(old) });
             }
             self.classes_complete.fetch_or(matches!(event, Event::InitDone), Ordering::AcqRel);
         }
@@ -182,4 +184,13 @@ impl Store {
     fn with_watched<T>(&self, look: impl FnOnce(&mut WatchedPolicies) -> T) -> T {
         look(&mut self.watched.lock())
     }
+}
+
+fn usable_classes(classes: &[Arc<PriorityClass>]) -> BTreeSet<String> {
+    let read = |class: &Arc<PriorityClass>| Class {
+        name: class.name_any(),
+        value: class.value,
+        is_default: class.global_default == Some(true),
+    };
+    priority::usable(&Vec::from_iter(classes.iter().map(read)))
 }

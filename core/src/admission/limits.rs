@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use serde::Deserialize;
 use serde_json::Value;
 
+use crate::kubernetes::{list, text};
 use crate::policy::Resource;
 use crate::quantity;
 
@@ -42,6 +43,8 @@ struct Quota {
 struct QuotaSpec {
     #[serde(default)]
     scopes: Vec<String>,
+    #[serde(default, rename = "scopeSelector")]
+    selector: Value,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Deserialize)]
@@ -94,6 +97,16 @@ impl Limits {
     /// Whether it is certain that no LimitRange forbids small requests.
     pub(super) const fn allow_any_request(&self) -> bool {
         self.is_known && self.ranges.is_empty()
+    }
+
+    /// Whether no quota depends on the PriorityClass, if that is known. Otherwise another class could have a pod refused, or let it
+    /// escape its quota.
+    pub(super) fn ignore_priorities(&self) -> Option<bool> {
+        let mut scopes = self.quotas.iter().flat_map(|Quota { spec, .. }| {
+            let selected = list(&spec.selector, "/matchExpressions").iter().map(|rule| text(rule, "/scopeName"));
+            spec.scopes.iter().map(String::as_str).chain(selected)
+        });
+        self.is_known.then(|| scopes.all(|scope| scope != "PriorityClass"))
     }
 
     /// Whether containers without resources get some.

@@ -63,7 +63,9 @@ pub(super) fn rewrite(
         let agent = Agent::of(new, record, policy);
         let init_resources =
             items(new, "initContainers").find(|init| is_named(*init, names::INIT)).and_then(|init| init.get("resources"));
-        Context { template: user.view(), set, policy, limits, agent, init_resources, facts, settings }
+        let class = new.get("spec").and_then(|spec| spec.get("priorityClassName")?.as_str());
+        let has_default_priority = class.is_some_and(|class| class == names::PRIORITY_CLASS);
+        Context { template: user.view(), set, policy, limits, agent, init_resources, has_default_priority, facts, settings }
     };
     let plan = policy.map(|policy| plan::make(&context(policy)));
     if let Some(present) = &new_record

@@ -172,7 +172,13 @@ fn question(
         return Some(Question::Limits);
     }
     let is_known = |class: &&String| facts.priority_classes.as_ref().is_none_or(|known| known.contains(*class));
-    let class = policy.protect.priority_class_name.as_ref().filter(|class| !is_known(class));
+    let class = policy.protect.priority_class_name.as_ref();
+    let is_written = matches!(reason, Reason::Injected | Reason::AlreadyInjected);
+    let may_get_default = is_written && class.filter(is_known).is_some_and(|class| class == names::PRIORITY_CLASS);
+    if may_get_default && !facts.limits.contains_key(review.namespace.as_ref()) {
+        return Some(Question::Limits);
+    }
+    let class = class.filter(|class| !is_known(class) && *class != names::PRIORITY_CLASS);
     // Without this answer the pods only reserve more, so it is asked last.
     let may_request_less = || lacks_limits && items(template, "containers").any(plan::can_request_less);
     class.map(|class| Question::PriorityClass(class.clone())).or_else(|| may_request_less().then_some(Question::Limits))

@@ -39,7 +39,7 @@ struct Text<'a> {
 }
 
 /// `why` says why no built-in policy fits.
-pub(super) fn draft(objects: &Objects<'_>, why: &str) -> Result<Draft, String> {
+pub(super) fn draft(objects: &Objects<'_>, why: &str, rules: Option<&str>) -> Result<Draft, String> {
     let mut protect = json!({"quorum": "all-but-one", "disruptionBudget": true});
     let mut about = vec![format!("No built-in policy fits, because {why}.")];
     about.extend(ABOUT.lines().map(str::to_owned));
@@ -53,7 +53,7 @@ pub(super) fn draft(objects: &Objects<'_>, why: &str) -> Result<Draft, String> {
     let mut text = yaml::of(&Text { api_version: API_VERSION, kind: KIND, selection, update, protect })
         .map_err(|error| error.to_string())?;
     if !list(objects.set, "/spec/volumeClaimTemplates").is_empty() {
-        text.push_str(COSTS_MONEY);
+        text.push_str(rules.unwrap_or(COSTS_MONEY));
     }
     let comments: String = about.iter().map(|line| format!("# {line}\n")).collect();
     let set = kubernetes::name(objects.set);

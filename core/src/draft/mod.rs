@@ -6,6 +6,7 @@
 //! | `short`, `full` | the policy with `from`, and the one with all its scripts |
 //! | `generic` | the policy without scripts, where no built-in one fits |
 //! | `fit`, `server`, `words` | what the StatefulSet has in place of the ports, folders and names of the policy's example |
+//! | `growth` | the rules that let its volumes grow |
 //! | `selection` | how the policy selects the StatefulSet |
 //! | `services`, `failover` | the Services that the scripts call, and what a failover needs |
 
@@ -14,6 +15,7 @@ mod failover;
 mod fit;
 mod full;
 mod generic;
+mod growth;
 mod selection;
 mod server;
 mod services;
@@ -29,6 +31,7 @@ use serde_saphyr::LitString;
 use crate::policy::Engine;
 use crate::recognition::{self, Recognised, Unknown};
 use crate::{kubernetes, names, yaml};
+pub use growth::growth_rules;
 use short::Short;
 
 /// What the user has asked for.
@@ -42,6 +45,8 @@ pub struct Wishes<'a> {
     pub shell: Option<&'a str>,
     /// Whether the StatefulSet is one of several, of which the user has named none. Then it needs no policy unless it is part of a database.
     pub is_one_of_several: bool,
+    /// The key `rules`, from [`growth_rules`]. A policy with all its scripts does not get it.
+    pub rules: Option<&'a str>,
 }
 
 /// A policy for one StatefulSet.
@@ -71,7 +76,9 @@ pub fn write(objects: &Objects<'_>, wishes: Wishes<'_>) -> Result<Draft, String>
             }
             match choice::automatic(objects) {
                 Ok(choice) => choice,
-                Err(why) if !wishes.is_one_of_several || !objects.group().is_empty() => return generic::draft(objects, &why),
+                Err(why) if !wishes.is_one_of_several || !objects.group().is_empty() => {
+                    return generic::draft(objects, &why, wishes.rules);
+                }
                 Err(why) => {
                     return Err(format!(
                         "no built-in policy fits StatefulSet {set}: {why}. Name it to get a policy without scripts"
@@ -86,7 +93,8 @@ pub fn write(objects: &Objects<'_>, wishes: Wishes<'_>) -> Result<Draft, String>
             with_example(engine, |example| full::manifest(&choice, example, objects).map_err(|error| error.to_string()))?;
         return Ok(Draft { engine: Some(engine), manifest, text: None, warning: None });
     }
-    let short = Short::of(engine, objects, wishes.shell)?;
+    let mut short = Short::of(engine, objects, wishes.shell)?;
+    short.text.extend(wishes.rules);
     let warning = (!short.errors.is_empty()).then(|| {
         let set = kubernetes::name(objects.set);
         format!("{} does not work with StatefulSet {set} as it is; the comments in the policy say what to change", engine.name)

@@ -52,6 +52,8 @@ pub enum Fault {
     Evict(Target),
     /// The pod is deleted together with its volumes.
     LoseVolume(Target),
+    /// The volume of the pod is full for a while.
+    FullDisk(Target),
     /// So many megabytes are written.
     Fill(u64),
     /// The policy's hook `switchover` runs.
@@ -109,7 +111,15 @@ impl Incident {
     #[must_use]
     pub fn is_planned(&self) -> bool {
         let is_sudden = |fault: &Fault| {
-            matches!(fault, Fault::Crash(_) | Fault::Hang(_) | Fault::LoseVolume(_) | Fault::Delete(Target::All) | Fault::Manual)
+            matches!(
+                fault,
+                Fault::Crash(_)
+                    | Fault::Hang(_)
+                    | Fault::LoseVolume(_)
+                    | Fault::FullDisk(_)
+                    | Fault::Delete(Target::All)
+                    | Fault::Manual
+            )
         };
         !self.0.iter().any(is_sudden)
     }
@@ -120,7 +130,7 @@ impl Fault {
     #[must_use]
     pub const fn target(self) -> Option<Target> {
         match self {
-            Self::Crash(pods) | Self::Hang(pods) | Self::Lag(pods) => Some(pods),
+            Self::Crash(pods) | Self::Hang(pods) | Self::Lag(pods) | Self::FullDisk(pods) => Some(pods),
             Self::Delete(pods) | Self::Evict(pods) | Self::LoseVolume(pods) => Some(pods),
             _ => None,
         }
@@ -132,6 +142,7 @@ impl Fault {
         const EXEC: Right = ("create", "", "pods/exec");
         match self {
             Self::Crash(_) | Self::Hang(_) | Self::Lag(_) | Self::Fill(_) => &[EXEC],
+            Self::FullDisk(_) => &[EXEC, ("get", "", "persistentvolumeclaims")],
             Self::Switchover => &[EXEC, ("update", "", "configmaps")],
             Self::Delete(_) => &[("delete", "", "pods")],
             Self::Evict(_) => &[("create", "", "pods/eviction")],
@@ -185,6 +196,7 @@ impl FromStr for Fault {
             "delete" => target(Target::Replica).map(Self::Delete),
             "evict" => target(Target::Primary).map(Self::Evict),
             "lose-volume" => target(Target::Replica).map(Self::LoseVolume),
+            "full-disk" => target(Target::Primary).map(Self::FullDisk),
             "scale-out" => count().map(Self::ScaleOut),
             "scale-in" => count().map(Self::ScaleIn),
             "fill" => plain(Self::Fill(FRESH_MEGABYTES)),
@@ -193,7 +205,7 @@ impl FromStr for Fault {
             "shutdown" => plain(Self::Shutdown),
             "manual" => plain(Self::Manual),
             _ => Err("the incidents are crash, hang, delete, evict, lose-volume, lag, switchover, update, scale-out, scale-in, \
-                      shutdown, fill and manual"
+                      shutdown, fill, full-disk and manual"
                 .to_owned()),
         }
     }
@@ -215,6 +227,7 @@ impl Display for Fault {
             Self::Evict(_) => "evict",
             Self::LoseVolume(_) => "lose-volume",
             Self::Fill(_) => "fill",
+            Self::FullDisk(_) => "full-disk",
             Self::Switchover => "switchover",
             Self::Update => "update",
             Self::ScaleOut(_) => "scale-out",

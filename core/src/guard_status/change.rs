@@ -156,7 +156,7 @@ fn because(path: &str, gone: bool, policy: Option<&Policy>) -> (Option<&'static 
     } else if ends("terminationGracePeriodSeconds") {
         (Some("hooks.preStop.timeout"), grace(policy))
     } else if ends("priorityClassName") {
-        (Some("protect.priorityClassName"), "the pods are evicted last, and preempt others if there is no room".to_owned())
+        (Some("protect.priorityClassName"), "the pods are evicted after those with a lower priority".to_owned())
     } else if has("topologySpreadConstraints") {
         (Some("protect.spread"), "spreads the pods where possible".to_owned())
     } else if has("startupProbe") {

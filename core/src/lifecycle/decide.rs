@@ -11,12 +11,12 @@ use super::driver::step::Step;
 use super::driver::view::{Decision, Next, Upkeep, View};
 use super::observed::Observed;
 use super::scenarios::{
-    bootstrap, command, failover, fence, follow, hand_over, leave, replace, restart, rules, scale_in, scheduled, shutdown,
-    snapshot, start, traffic, update,
+    bootstrap, command, failover, fence, follow, hand_over, leave, replace, reserve, restart, rules, scale_in, scheduled,
+    shutdown, snapshot, start, traffic, update,
 };
 use super::upkeep::{
-    self, backups, budget, exchange, expansion, inspection, lost_data, pinned, protection, readiness, roles, stuck, switching,
-    writes,
+    self, backups, budget, capacity, exchange, expansion, inspection, lost_data, pinned, protection, readiness, roles, stuck,
+    switching, writes,
 };
 use crate::ledger::State;
 use crate::policy::Policy;
@@ -34,6 +34,7 @@ const SCENARIOS: &[Scenario] = &[
     shutdown::SCENARIO,
     start::SCENARIO,
     replace::SCENARIO,
+    reserve::SCENARIO,
     update::SCENARIO,
     follow::SCENARIO,
     rules::SCENARIO,
@@ -71,6 +72,7 @@ pub fn decide(observed: &Observed, policy: Option<&Policy>, ledger: &State, now:
     if owner == LedgerOwner::Holds {
         update::group::correct(&view, &mut decision);
         inspection::store(&view, &mut decision);
+        capacity::store(&view, &mut decision);
     }
     // During an exchange, the template may not fit the files, and the pods are the command's to replace.
     let is_suspended = |scenario: &Scenario| ledger.open_exchange().is_some() && scenario.name == update::SCENARIO.name;

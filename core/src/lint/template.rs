@@ -85,7 +85,8 @@ fn reserved_priority_class(set: &Guarded<'_>, policy: &Policy) -> Option<Finding
 
 /// The PriorityClass that the pods will have: the StatefulSet's own one is kept unless the policy has `override`.
 fn priority_class_not_given(set: &Guarded<'_>, policy: &Policy, classes: &[&str]) -> Option<Finding> {
-    let wanted = policy.protect.priority_class_name.as_deref().filter(|class| !class.starts_with("system-"));
+    let wanted = policy.protect.priority_class_name.as_deref();
+    let wanted = wanted.filter(|class| !class.starts_with("system-") && *class != names::PRIORITY_CLASS);
     let own = Some(kubernetes::text(set.set, "/spec/template/spec/priorityClassName")).filter(|class| !class.is_empty());
     let (class, whose) = match (wanted, own) {
         (Some(wanted), None) => (wanted, format!("policy {}", policy.name)),

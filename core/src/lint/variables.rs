@@ -65,7 +65,9 @@ pub(super) fn check(policy: &Policy, subject: Subject, objects: &Objects<'_>) ->
 /// The variables that the command at this path of a policy gets, as the tables in `docs/policy.md` say.
 fn given(path: &str) -> Vec<&'static str> {
     let by = path.strip_prefix("hooks.").and_then(HookKind::find).map(|terms| terms.by);
-    if ["role", "writes", "identity", "inspect", "monitor", "hooks.position.alive"].contains(&path)
+    if path == "reserve" {
+        PLACE.into_iter().chain([crate::names::REMOVE_RESERVE_VARIABLE]).collect()
+    } else if ["role", "writes", "identity", "inspect", "monitor", "hooks.position.alive"].contains(&path)
         || path.starts_with("metrics.")
     {
         PLACE.to_vec()

@@ -11,11 +11,11 @@ use super::engine::{Engine, Kind, Setting, Version};
 use super::problem::{PolicyError, Problem};
 use super::yaml::nearest;
 use crate::kubernetes::is_dns_label;
-use crate::names::POLICY_KEY;
+use crate::names::{POLICY_KEY, PRIORITY_CLASS};
 use tree::{Content, Node, Place};
 
 /// What an example says about its own StatefulSet and cluster, and not about the database.
-const OF_THE_EXAMPLE: [&str; 5] = ["apiVersion", "kind", "selector", "container", "protect.priorityClassName"];
+const OF_THE_EXAMPLE: [&str; 4] = ["apiVersion", "kind", "selector", "container"];
 
 type Data = BTreeMap<String, String>;
 
@@ -68,6 +68,10 @@ impl WrittenOut {
         let text = scripts.get(POLICY_KEY).and_then(|text| Node::read(text, false));
         let mut policy = text.ok_or_else(|| error(from.place, "from", Problem::Empty))?;
         OF_THE_EXAMPLE.iter().for_each(|path| drop(take(&mut policy, path)));
+        // Any other class than the guardian's own belongs to the example, too.
+        if policy.get("protect").and_then(|protect| protect.get("priorityClassName")?.text()) != Some(PRIORITY_CLASS) {
+            take(&mut policy, "protect.priorityClassName");
+        }
         own.remove("without").map_or(Ok(()), |without| leave_out(&mut policy, &without))?;
         let (with, before) = (own.remove("with"), named_scripts(&policy));
         monitor::limit_to_built_in_checks(&mut policy, &own, data);
@@ -291,7 +295,7 @@ fn give(policy: &mut Node, scripts: &Data, shared: &SharedFunctions, variable: &
     let names_variable = shared.search(variable);
     let naming = scripts.iter().filter(|(_, text)| names_variable(text)).map(|(name, _)| name.as_str()).collect();
     let mut is_used = false;
-    for section in ["hooks", "tasks", "writes", "identity", "inspect", "monitor", "drill"] {
+    for section in ["hooks", "tasks", "writes", "identity", "inspect", "reserve", "monitor", "drill"] {
         let Some(node) = policy.get_mut(section) else { continue };
         for hook in if matches!(section, "hooks" | "tasks") { node.parts_mut() } else { vec![node] } {
             if !sets(hook, variable) && names(hook, &naming, variable) {

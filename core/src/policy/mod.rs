@@ -131,6 +131,8 @@ pub struct Policy {
     pub identity: Option<Arc<Poll>>,
     /// The command that prints the problems of the database, and which versions can use its data.
     pub inspect: Option<Arc<Poll>>,
+    /// The command that holds some disk space back, and releases it when the volume is full.
+    pub reserve: Option<Arc<Poll>>,
     /// The metrics of the application.
     pub metrics: Vec<Arc<Metric>>,
     /// The process that answers these checks without starting their commands.

@@ -1,10 +1,11 @@
-//! The newest versions of the built-in tasks that restore a backup.
+//! The newest versions of the built-in tasks that restore a backup, and of the command that removes a reserve.
 //!
 //! A user who keeps a released policy version must not keep a `load` that can destroy data. These tasks run only on request, with the
 //! permissions of whoever asks, so they need no approval.
 
 use super::tasks::LOAD;
-use super::{Engine, Hook, Policy, Program, parse};
+use super::{Engine, Hook, Policy, Poll, Program, parse};
+use crate::names::REMOVE_RESERVE_VARIABLE;
 
 impl Policy {
     /// A task for a restore or a proof. If the policy has the built-in one, or its version has none, this is the newest built-in one,
@@ -13,6 +14,19 @@ impl Policy {
     pub fn newest_task(&self, name: &str) -> Option<Hook> {
         let own = self.tasks.get(name).filter(|task| !task.snapshot).map(|task| &task.hook);
         self.upgraded(name, own).or_else(|| own.cloned())
+    }
+
+    /// The command that removes the reserve. A built-in policy has one also after its owner has left `reserve` out, or has gone back
+    /// to an earlier version. It only takes back what an approved policy has done.
+    #[must_use]
+    pub fn reserve_removal(&self) -> Option<Poll> {
+        let built_in = || {
+            let engine = Engine::find(self.engine()?.0)?;
+            parse(&self.name, engine.data(engine.card.versions.len())?).ok()?.reserve
+        };
+        let mut command = Poll::clone(&*self.reserve.clone().or_else(built_in)?);
+        command.env.insert(REMOVE_RESERVE_VARIABLE.to_owned(), "true".to_owned());
+        Some(command)
     }
 
     fn upgraded(&self, name: &str, own: Option<&Hook>) -> Option<Hook> {

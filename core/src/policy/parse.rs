@@ -184,6 +184,7 @@ impl Check<'_> {
             writes: document.writes.map(|check| Arc::new(self.write_check(check))),
             identity: document.identity.map(|identity| Arc::new(self.poll("identity", identity))),
             inspect: document.inspect.map(|inspect| Arc::new(self.poll("inspect", inspect))),
+            reserve: document.reserve.map(|reserve| Arc::new(self.poll("reserve", reserve))),
             metrics: self.metrics.clone(),
             monitor: None,
             collect: document.collect.unwrap_or_default(),

@@ -165,7 +165,7 @@ pub struct Group {
     pub order: u32,
 }
 
-/// A command that the controller runs regularly: the write check, `identity` or `inspect`.
+/// A command that the controller runs regularly: the write check, `identity`, `inspect` or `reserve`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Poll {
     /// The command.

@@ -17,7 +17,8 @@ impl Policy {
     /// The programs that run at intervals, with their paths.
     pub(super) fn checks(&self) -> impl Iterator<Item = (String, &Program)> {
         let role = self.role.iter().map(|role| ("role".to_owned(), &role.probe.program));
-        let polls = [("writes", &self.writes), ("identity", &self.identity), ("inspect", &self.inspect)];
+        let polls =
+            [("writes", &self.writes), ("identity", &self.identity), ("inspect", &self.inspect), ("reserve", &self.reserve)];
         let polls = polls.into_iter().filter_map(|(name, poll)| Some((name.to_owned(), &poll.as_ref()?.probe.program)));
         let metrics = self.metrics.iter().map(|metric| (format!("metrics.{}", metric.name), &metric.probe.program));
         role.chain(polls).chain(metrics)
@@ -74,6 +75,7 @@ role: {command: [role], every: 5s}
 writes: {command: [writes]}
 identity: {command: [identity]}
 inspect: {command: [inspect]}
+reserve: {command: [reserve]}
 monitor: {command: [monitor]}
 metrics: [{name: a_b, type: gauge, help: x, every: 15s, command: [metrics.a_b]}]
 tasks: {nightly: {command: [tasks.nightly]}}

@@ -69,6 +69,8 @@ pub(super) struct Document {
     pub(super) identity: Option<Spanned<Poll>>,
     /// Command that prints the [problems of the database](data.md#what-the-database-reports), and which versions can use its data
     pub(super) inspect: Option<Spanned<Poll>>,
+    /// Command that [holds disk space back](running-out.md#a-reserve-in-your-own-policy), and releases it when the volume is full
+    pub(super) reserve: Option<Spanned<Poll>>,
     /// Commands that print [metrics](metrics.md) of the database. At most 50
     pub(super) metrics: Option<Vec<Spanned<Metric>>>,
     /// Process that keeps a session with the database, and [answers these checks](metrics.md#a-monitor) without starting their commands

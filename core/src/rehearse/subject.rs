@@ -71,6 +71,7 @@ impl Subject {
         Ok(Self {
             rolls_from: (!on_delete).then_some(ordinals.start.saturating_add(partition)),
             set: Set {
+                other_claims: Mounts::default(),
                 name,
                 uid: "set".to_owned(),
                 created,

@@ -19,7 +19,16 @@ const REPLICATES: [&str; 12] =
     ["replica", "slave", "lag", "master_link", "wsrep", "secondary", "recovery", "ismaster", "hello", "quorum", "sync", "role"];
 
 pub(super) fn risks(subject: &Subject<'_>) -> impl Iterator<Item = Risk> {
-    [on_one_node(subject), budget(subject), update(subject)].into_iter().flatten()
+    [on_one_node(subject), budget(subject), update(subject), priority(subject)].into_iter().flatten()
+}
+
+/// Only a pod shows its priority, because a cluster can have a default class.
+fn priority(subject: &Subject<'_>) -> Option<Risk> {
+    let is_ordinary = |pod: &Value| pod.pointer("/spec/priority").and_then(Value::as_i64).is_some_and(|priority| priority <= 0);
+    subject.pods(subject.set).into_iter().any(is_ordinary).then(|| {
+        let consequence = "A full node can evict it as early as any other pod, because it has no priority.";
+        risk("no-priority", LOW, consequence, "Set priorityClassName, or restart it with the newest built-in policy, which does.")
+    })
 }
 
 fn on_one_node(subject: &Subject<'_>) -> Option<Risk> {

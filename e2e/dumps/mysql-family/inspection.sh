@@ -231,3 +231,31 @@ check_monitor() {
   never_hides role sql agreed -e "alter user root@localhost identified by 'other'"
   stop_pod agreed
 }
+
+inspect_as_galera() { hook "$1" galera-basic inspect.sh inspect; }
+
+check_shortages() {
+  with_small_volume watched 600
+  new_pod watched MYSQL_ROOT_PASSWORD=new-secret
+  create_watched
+  sql watched -e "create database shop; create table shop.uploads (body longtext); insert into shop.uploads values (repeat('x', 8000000))"
+  fill_volume watched 250
+  never_prints warning later inspect_in watched
+  for letter in {a..j}; do sql watched -e "set binlog_format = row; update shop.uploads set body = repeat('$letter', 8000000)"; done
+  fill_volume watched 50
+  prints 'binary-logs-fill-volume.*are shop/uploads.ibd' inspect_in watched
+  prints binary-logs-fill-volume inspect_as_galera watched
+  sql watched -e 'flush binary logs'
+  eventually eval "sql watched -e 'purge binary logs before now()' && ! inspect_in watched | grep binary-logs"
+  rm watched.volume/filler
+
+  sql watched -e 'set global max_connections = 10'
+  for _ in $(seq 9); do sql watched -e 'select sleep(600)' > /dev/null 2>&1 & done
+  eventually eval 'later inspect_in watched | grep connections-running-out'
+  sql watched -e "set global max_connections = 15; change replication source to source_host = 'absent'" 2> /dev/null ||
+    sql watched -e "change master to master_host = 'absent'"
+  never_prints 'connections-|replica-' inspect_in watched
+  prints replica-disconnected later inspect_in watched
+  stop_small watched
+  rmdir watched.volume
+}

@@ -2,6 +2,8 @@
 # The tests of `inspect`, `preflight`, and the tasks for passwords, collations and certificates.
 # shellcheck source=../certificates.sh
 . "$here/certificates.sh"
+# shellcheck source=shortages.sh
+. "$here/postgres/shortages.sh"
 
 inspect() { hook "$1" postgres-basic inspect.sh inspect "${@:2}"; }
 preflight() { hook "$1" postgres-basic preflight.sh tasks.preflight "${@:2}"; }
@@ -186,6 +188,8 @@ leaves_few_backends_behind_a_lock() {
 }
 
 hook_checks() {
+  run_checks brakes_on_a_full_volume starts_again_after_a_panic names_what_holds_the_log warns_of_connections warns_of_a_wraparound \
+    warns_of_a_stale_standby
   run_checks leaves_few_backends_behind_a_lock monitor_agrees_with_the_scripts monitor_hides_nothing_and_blocks_nothing \
     tells_facts_and_nothing_else notices_and_stores_a_new_password does_not_judge_what_it_cannot_try \
     stores_a_password_without_a_trusted_socket repairs_changed_collations serves_a_renewed_certificate

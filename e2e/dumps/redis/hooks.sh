@@ -294,7 +294,42 @@ monitor_works_without_config_and_ends_with_its_server() {
   stop_pod plain
 }
 
+warns_of_what_runs_out() {
+  with_small_volume short 30
+  begin short --rdbcompression no --maxmemory 100mb
+  run short setrange large 8000000 x
+  run short save
+  prints 'memory: 104857600$' later inspect short
+  start_monitor short redis-basic
+  prints '^monitor: state' ask_monitor inspect
+  fill_volume short 3
+  is_left_to_script inspect
+  prints no-room-for-snapshot inspect short
+  run short bgsave
+  eventually eval 'inspect short | grep save-fails'
+  rm short.volume/filler
+  run short bgsave
+  eventually eval '! inspect short | grep -E "save-fails|no-room"'
+
+  run short config set maxmemory $(($(info_field short used_memory) * 11 / 10))
+  prints maxmemory-nearly-reached inspect short
+  run short config set maxmemory-policy allkeys-lru
+  run short replicaof 127.0.0.1 1
+  never_prints "replica-|running-out|maxmemory-" inspect short
+  prints replica-disconnected later inspect short
+  run short replicaof no one
+
+  for _ in $(seq 20); do cli short blpop nothing 600 > /dev/null 2>&1 & done
+  eventually eval '[ "$(info_field short blocked_clients)" = 20 ]'
+  run short config set maxclients 23
+  prints connections-running-out later inspect short
+  run short config set maxclients 30
+  never_prints "replica-|running-out|maxmemory-" later inspect short
+  stop_small short
+}
+
 hook_checks() {
+  run_checks warns_of_what_runs_out
   run_checks monitor_agrees_and_hides_nothing monitor_works_without_config_and_ends_with_its_server \
     knows_a_start_from_a_snapshot knows_it_without_config knows_a_start_from_an_append_only_file knows_it_without_snapshots \
     notices_appendonly_without_its_file knows_a_cache ignores_the_key_of_the_policy knows_a_promoted_replica knows_a_new_shard \

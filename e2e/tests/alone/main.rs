@@ -15,6 +15,7 @@ mod jobs;
 mod large;
 mod lost_primary;
 mod nodes;
+mod notifications;
 mod pages;
 mod pinning;
 mod priority;

@@ -10,6 +10,7 @@
 
 mod exchanges;
 mod lease;
+mod running_out;
 mod scarcity;
 mod slow_api;
 mod updates;

@@ -38,6 +38,7 @@ mod rejoin;
 mod restarts;
 mod rules;
 mod run;
+mod running_out;
 mod scale_ins;
 mod security;
 mod shutdowns;

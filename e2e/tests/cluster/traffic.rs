@@ -69,7 +69,7 @@ async fn asks(ns: &Namespace, wanted: bool) -> Outcome {
 }
 
 /// Waits until the ready endpoints of the Service are these pods, in order of their names.
-async fn sends_to(ns: &Namespace, pods: &[&str]) -> Outcome {
+pub(crate) async fn sends_to(ns: &Namespace, pods: &[&str]) -> Outcome {
     eventually(&format!("the Service sends to {pods:?}"), async || {
         let of_service = ["get", "endpointslices", "-l", "kubernetes.io/service-name=clients", "-o", "json"];
         let slices = ns.kubectl.run(&of_service).await?.ok()?.json()?;

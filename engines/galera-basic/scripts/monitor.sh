@@ -16,6 +16,7 @@ accepts_writes() {
 answer() {
   case $1 in
   writes) reply_if accepts_writes;;
+  inspect) if read_fill; then reply_state "$fill"; else leave_to_script; fi;;
   metrics.galera_cluster_size) read_variable wsrep_cluster_size; reply "$value";;
   metrics.galera_receive_queue) read_variable wsrep_local_recv_queue; reply "$value";;
   *) leave_to_script;;

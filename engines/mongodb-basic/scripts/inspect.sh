@@ -6,7 +6,9 @@ set -eu
 . ./passwords.sh
 . ./identity.sh
 . ./certificate.sh
+. ./checks.sh
 . ../../shared/findings.sh
+. ../../shared/lasting.sh
 
 # buildInfo needs a login from 8.1 on, but the program knows its version. It is slow to start, so its answer is noted.
 server_version() {
@@ -52,6 +54,17 @@ report_compatibility() {
   echo "needs: $stored featureCompatibilityVersion is $stored, with which no earlier release starts. Lower it first where MongoDB supports that, or restore a dump into a new database."
 }
 
+report_replication() {
+  local lag
+  find_field 02 setName && ! is_true isWritablePrimary && ! is_true arbiterOnly || return 0
+  if ! find_field 02 primary; then
+    warning "This member knows no primary, so it serves old data. Bring back the members that rs.status() shows as unreachable. [replica-disconnected]"
+  elif lag=$(print_lag 2> /dev/null) && ((lag > 300)) && ! is_true passive && ! is_true hidden; then
+    # A member that is delayed on purpose is passive or hidden.
+    warning "This member is more than 5 minutes behind. End a lock with db.fsyncUnlock(), or give it more CPU. [replica-behind]"
+  fi
+}
+
 # Prints the server's version and folder, the releases that can open its data, and the passwords of the pod that it rejects.
 inspect() {
   require_hello
@@ -61,6 +74,7 @@ inspect() {
   [ -z "$version" ] || echo "version: MongoDB $version"
   printf '%s\n' "folder: ${folder%/}"
   has_its_data || return 0
+  report_replication | keep_lasting
   report_compatibility
   report_passwords | sed '/^ok/d'
 }

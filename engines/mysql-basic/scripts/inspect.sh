@@ -1,5 +1,6 @@
 #!/bin/sh
-# Prints the server's version and folder, the releases that would lock out its accounts, and the passwords of the pod that it rejects.
+# Prints the server's version and folder, the releases that would lock out its accounts, the passwords of the pod that it rejects, and
+# what it is running out of.
 set -u
 . ./client.sh
 
@@ -8,6 +9,8 @@ set -u
 . ./session.sh
 
 . ./passwords.sh
+
+. ./shortages.sh
 
 # MySQL 8.4 turns the plugin mysql_native_password off unless an option asks for it, and 9.0 lacks it. Both upgrade the files first.
 # While the plugin is off, its accounts cannot log in anyway.
@@ -40,3 +43,4 @@ echo "version: $product $version"
 printf '%s\n' "folder: $folder"
 report_old_plugin
 report_passwords | sed '/^ok/d'
+report_shortages

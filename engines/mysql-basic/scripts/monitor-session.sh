@@ -2,6 +2,8 @@
 # The session of a monitor of MySQL or MariaDB. It is never idle in a transaction, so it holds no metadata lock.
 . ../../shared/monitor.sh
 
+. ../../shared/disk.sh
+
 # query STATEMENTS sets `result` to one line `NAME: VALUE` for each column of each row.
 query() {
   printf '%s; select 1 as end_of_result;\n' "$1" >&7
@@ -34,6 +36,12 @@ connect() {
 has_free_connections() {
   query "show global status like 'Threads_connected'; select @@max_connections as most"
   column Value && connections=$value && column most && most_connections=$value && [ "$connections" -lt "$most_connections" ]
+}
+
+# Sets `fill` to a number that changes with each 2 % of a volume that is more than half full. It fails if connections run out.
+read_fill() {
+  [ $((connections * 10)) -lt $((most_connections * 9)) ] && measure_volume "$folder" || return 1
+  fill=$((free_mib * 2 >= volume_mib ? 25 : free_mib * 50 / volume_mib))
 }
 
 # An open session must not hide that a new one would be refused.

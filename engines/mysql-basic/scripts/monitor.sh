@@ -46,11 +46,17 @@ answer_connections() {
   reply
 }
 
-# answer_by_tables TABLES. The checksum of a table that this product lacks is NULL.
+# answer_by_tables TABLES [STATE]. The checksum of a table that this product lacks is NULL.
 answer_by_tables() {
   $reads_accounts || { leave_to_script; return; }
   query "checksum table $1"
-  reply_state "$result"
+  reply_state "$result${2:-}"
+}
+
+answer_inspect() {
+  has_source || true
+  case $result in *_Running:\ [!Y]* | *Seconds_Behind_??????:\ [0-9][0-9][0-9]*) leave_to_script; return;; esac
+  if read_fill; then answer_by_tables 'mysql.user, mysql.global_priv' "$fill"; else leave_to_script; fi
 }
 
 answer_tls() {
@@ -67,7 +73,7 @@ answer() {
   role) answer_role;;
   writes) reply_if accepts_writes;;
   identity) answer_by_tables mysql.server_cost;;
-  inspect) answer_by_tables 'mysql.user, mysql.global_priv';;
+  inspect) answer_inspect;;
   metrics.mysql_follows) answer_follows;;
   metrics.mysql_replica_lag_seconds) answer_lag;;
   metrics.mysql_connections_used_ratio) answer_connections;;

@@ -1,8 +1,11 @@
 #!/bin/sh
-# Keeps PostgreSQL from starting on the data of another major version, or empty beside its old data. It changes nothing.
+# Keeps PostgreSQL from starting on the data of another major version, or empty beside its old data. It changes nothing,
+# unless it has to release the reserve of a full volume.
 . ../../shared/old-data.sh
 
 . ../../shared/half-swapped.sh
+
+. ./brake.sh
 
 is_database() { [ -s "$1/PG_VERSION" ] && [ -e "$1/global/pg_control" ]; }
 
@@ -43,4 +46,5 @@ elif ! command -v patroni > /dev/null && would_start_beside_old_data "$folder"; 
   if [ -z "${GUARDIAN_FOLDER:-}" ] && [ "$(cat "$other/PG_VERSION")" = "$server" ] && grep -qs '"-D"' "$other/postmaster.opts"; then exit 0; fi
   stop_for_old_data PostgreSQL "$folder"
 fi
+prepare_reserve "$folder"
 exit 0

@@ -7,10 +7,20 @@ set -u
 
 . ./collations.sh
 
+. ./shortages.sh
+
+. ../../shared/lasting.sh
+
+end_without_session() {
+  case $about in *'too many clients'* | *'remaining connection slots'*) ;; *) fail "$about";; esac
+  echo "error: All connections are in use, and even the hooks are refused. Shrink the connection pools of the clients, or raise max_connections. [connections-running-out]" | keep_lasting
+  exit 0
+}
+
 find_server || exit 0
 can_query=false
 if ! was_refused_recently; then
-  if about=$(sql 'select version()' 2>&1); then can_query=true; elif ! is_refusal "$about"; then fail "$about"; fi
+  if about=$(sql 'select version()' 2>&1); then can_query=true; elif ! is_refusal "$about"; then end_without_session; fi
 fi
 
 if $can_query; then
@@ -20,4 +30,7 @@ else
 fi
 echo "folder: $data_directory"
 report_client_logins | sed -n '/^ok:/!p'
-if $can_query; then report_collations; fi
+if $can_query; then
+  report_shortages | keep_lasting
+  report_collations
+fi

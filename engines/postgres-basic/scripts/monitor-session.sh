@@ -2,6 +2,8 @@
 # The session of a monitor, and the checks that all policies for PostgreSQL have. The session is never idle in a transaction.
 . ../../shared/monitor.sh
 
+. ./shortages.sh
+
 # query SQL sets `result` to the one line of the answer.
 query() { printf '%s;\n' "$1" >&7 && IFS='' read -r result <&8 || exit 0; }
 
@@ -15,6 +17,8 @@ connect() {
   start_client psql -XAtqw -v ON_ERROR_STOP=1 "$@"
   query "select has_table_privilege('pg_authid', 'select')"
   if [ "$result" = t ]; then accounts=pg_authid; else accounts=pg_roles; fi
+  measure_volume "$data_directory/pg_wal/" || exit 0
+  prepare shortages "select count(*) from ($(shortages_query)) findings"
   prepare timeline "$TIMELINE"
   prepare tls_file "select case when current_setting('ssl')::bool then current_setting(\$1) else '' end"
   prepare accounts "select (select sum(hashtext(concat(a, rolvaliduntil < now()))) from $accounts a), sum(xmin::text::bigint) from pg_database"
@@ -47,9 +51,21 @@ watch() {
 
 # Without the verifiers, only a login shows that a password has changed. A finding about collations has to be checked again, too.
 answer_inspect() {
-  if [ "$accounts" = pg_authid ] && read -r _ _ _changed < /guardian/collations && [ -z "$_changed" ]; then
+  query 'execute shortages'
+  if [ "$result" = 0 ] && ! has_archive_backlog && [ "$accounts" = pg_authid ] && read -r _ _ _changed < /guardian/collations && [ -z "$_changed" ]; then
     query 'execute accounts'
+    if measure_volume "$data_directory" && is_nearly_full; then result="$result $((free_mib * 50 / volume_mib))"; fi
     reply_state "$result"
+  else
+    leave_to_script
+  fi
+}
+
+# With this much free space, reserve.sh has nothing to do, unless the volume has grown.
+answer_reserve() {
+  if measure_volume "$data_directory/pg_wal/" && [ "$free_mib" -gt $((256 + volume_mib / 50)) ] &&
+    [ ! -e "$data_directory/pg_wal/pgsql_tmp_reserve/brake" ]; then
+    reply_state "$((volume_mib >> 8))"
   else
     leave_to_script
   fi
@@ -69,6 +85,7 @@ answer_common() {
   role) query 'execute timeline'; if [ "$result" = 0 ]; then reply replica; else reply "primary $result"; fi;;
   identity) reply_state 'the same server';;
   inspect) answer_inspect;;
+  reserve) answer_reserve;;
   metrics.tls_certificate_*) answer_tls "$1";;
   *) leave_to_script;;
   esac

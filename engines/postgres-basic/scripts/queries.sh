@@ -4,7 +4,7 @@
 # The number in front of the list of names says how many standbys have to confirm a commit.
 OBSTACLE="select case
   when pg_is_in_recovery() then 'standby'
-  when current_setting('transaction_read_only') = 'on' then 'the primary is read-only. Unless that is intended, turn off default_transaction_read_only'
+  when current_setting('transaction_read_only') = 'on' then 'the primary is read-only. Unless its volume is full or that is intended, turn off default_transaction_read_only'
   when current_setting('synchronous_standby_names') <> '' and current_setting('synchronous_commit') not in ('off', 'local')
     and coalesce(substring(current_setting('synchronous_standby_names') from '(\d+)\s*\(')::int, 1) >
       (select count(*) from pg_stat_replication where coalesce(sync_state, 'sync') in ('sync', 'quorum'))

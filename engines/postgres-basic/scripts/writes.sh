@@ -29,4 +29,7 @@ fi
 obstacle=$(sql "$OBSTACLE" 2>&1) || fail "PostgreSQL cannot be asked: $(first_line "$obstacle")"
 obstacle=$(last_line "$obstacle")
 if [ "$obstacle" = standby ]; then ask_upstream; fi
+case $obstacle in *read-only*)
+  [ ! -e "${data_directory:-.}/pg_wal/pgsql_tmp_reserve/brake" ] || fail "the server is read-only, because its volume was full. Writes return when there is room";;
+esac
 [ "$obstacle" = none ] || fail "$obstacle"

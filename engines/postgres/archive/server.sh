@@ -64,7 +64,10 @@ select 'identity ' || system_identifier from pg_control_system();
 SQL
 }
 
+reserve=${data_directory:-.}/pg_wal/pgsql_tmp_reserve
+
 keep() {
+  [ -z "$GUARDIAN_MEGABYTES" ] || [ ! -e "$reserve/brake" ] || return 0
   if [ -n "$GUARDIAN_MEGABYTES" ]; then change="set wal_keep_size = '${GUARDIAN_MEGABYTES}MB'"; else change='reset wal_keep_size'; fi
   session -c "alter system $change" -c 'select pg_reload_conf()'
 }
@@ -74,6 +77,10 @@ keep() {
 mark() {
   found=$(obstacles)
   if [ -n "$found" ]; then echo "$found"; return; fi
+  if [ -e "$reserve/brake" ]; then
+    [ ! -e "$reserve/archived" ] || fail "The volume is full, and each run would use up another segment of the log. Enlarge the volume."
+    touch "$reserve/archived"
+  fi
   disk_space "$(sql 'show data_directory')" used 3 || true
   session -v now="$NOW" -v tails="$GUARDIAN_TAILS" <<'SQL'
 select 'before ' || pg_current_xact_id();

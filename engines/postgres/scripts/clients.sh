@@ -10,5 +10,8 @@ remove_rejection() {
 
 admit_clients() {
   remove_rejection "$(sql 'show hba_file')"
-  psql -XAtq -v ON_ERROR_STOP=1 -c 'alter system reset default_transaction_read_only' -c 'select pg_reload_conf()' > /dev/null
+  change='reset default_transaction_read_only'
+  # A full volume keeps the server read-only, with the spelling of brake.sh.
+  [ ! -e "${PGDATA:-.}/pg_wal/pgsql_tmp_reserve/brake" ] || change="set default_transaction_read_only = 'yeS'"
+  psql -XAtq -v ON_ERROR_STOP=1 -c "alter system $change" -c 'select pg_reload_conf()' > /dev/null
 }

@@ -3,10 +3,12 @@
 set -eu
 . ./client.sh
 . ./data.sh
+. ../../postgres-basic/scripts/brake.sh
 if ! has_data; then
   if [ "$GUARDIAN_DATA/$GUARDIAN_CLUSTER" = new/new ]; then exit 0; fi
   fail_for_missing_data
 fi
+prepare_reserve "$PGDATA"
 if is_standby; then
   echo "restore_command = 'false'" >> "$PGDATA/postgresql.auto.conf"
   mv "$PGDATA/standby.signal" "$PGDATA/recovery.signal"

@@ -11,6 +11,7 @@ set -eu
 . ./create.sh
 . ./copy.sh
 . ../../shared/half-swapped.sh
+. ../../postgres-basic/scripts/brake.sh
 
 # Takes back what an interrupted switchover or a fence has set, and has the data follow the Service. A restored copy would
 # otherwise follow the primary of the original.
@@ -18,7 +19,7 @@ reset_settings() {
   settings=$1/postgresql.auto.conf
   touch "$settings"
   [ -e "$1/recovery.signal" ] || sed -i "/^restore_command = 'false'/d" "$settings"
-  sed -i -e '/^default_transaction_read_only/d' -e '/^primary_conninfo/d' "$settings"
+  sed -i -e "/^$BRAKE/b" -e '/^default_transaction_read_only/d' -e '/^primary_conninfo/d' "$settings"
   echo "primary_conninfo = 'host=$PRIMARY_SERVICE$STANDBY_LOGIN'" >> "$settings"
   remove_rejection "$1/pg_hba.conf"
   allow_replication "$1/pg_hba.conf"
@@ -159,6 +160,7 @@ require_volume
 refuse_half_swapped "$PGDATA"
 if [ "$(id -u)" = 0 ]; then run_as_postgres; fi
 if [ -n "$STANDBY_LOGIN" ]; then write_password_file; fi
+prepare_reserve "$PGDATA"
 recover_data_directory
 if has_data; then require_same_major_version; fi
 require_usable_folder

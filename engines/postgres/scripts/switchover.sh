@@ -23,10 +23,13 @@ SQL
 # Writes go on meanwhile.
 choose_successor() {
   goal=$(sql 'select pg_current_wal_flush_lsn()') began=$(date +%s)
+  # A standby whose volume is full would make the database read-only.
+  has_room="(pg_stat_file('pg_wal/pgsql_tmp_reserve/brake', true)).size is null"
+  [ ! -e "${PGDATA:-.}/pg_wal/pgsql_tmp_reserve/brake" ] || has_room=true
   while :; do
     successor='' others='' absent=''
     for peer in $GUARDIAN_READY_PEERS; do
-      case $(on_peer "$peer" "select pg_last_wal_replay_lsn() >= '$goal' and $follows_this_pod from pg_stat_wal_receiver where status = 'streaming'") in
+      case $(on_peer "$peer" "select pg_last_wal_replay_lsn() >= '$goal' and $has_room and $follows_this_pod from pg_stat_wal_receiver where status = 'streaming'") in
       t) if [ -z "$successor" ]; then successor=$peer; else others="$others $peer"; fi;;
       f) others="$others $peer";;
       *) absent=$peer;;

@@ -14,6 +14,8 @@ namespace=$GUARDIAN_NAMESPACE
 if ! before=$(sql "$FLUSHED_IF_WRITABLE" 2>&1); then
   fail "PostgreSQL refuses connections: $(echo "$before" | head -n 1)"
 fi
+[ -n "$before" ] || [ ! -e "$PGDATA/pg_wal/pgsql_tmp_reserve/brake" ] ||
+  fail "the server is read-only, because its volume was full. Writes return when there is room"
 [ -n "$before" ] || fail "the server is read-only. After an interrupted switchover, run: guardian run -n $namespace $GUARDIAN_SET rejoin --pod $GUARDIAN_POD"
 sql 'select pg_current_xact_id()' > /dev/null
 

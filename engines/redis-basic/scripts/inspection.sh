@@ -3,6 +3,8 @@
 # the size of the policy. It needs storage.sh and logins.sh.
 . ./identity.sh
 . ./certificate.sh
+. ./shortages.sh
+. ../../shared/lasting.sh
 
 print_facts() {
   _version=$(field valkey_version "$info")
@@ -28,7 +30,10 @@ run_inspection() {
   case $GUARDIAN_HOOK/$info in
   identity/*loading:1* | identity/*_mode:sentinel* | inspect/*_mode:sentinel*) ;;
   identity/*) print_identity;;
-  inspect/*) print_facts; report_client_logins | sed -n '/^ok:/!p';;
+  inspect/*)
+    print_facts
+    report_client_logins | sed -n '/^ok:/!p'
+    printf '%s\n' "$info" | report_shortages "$folder" | keep_lasting;;
   *) find_certificate_files; run_certificate_hook;;
   esac
 }

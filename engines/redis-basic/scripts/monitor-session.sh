@@ -6,6 +6,8 @@
 
 . ./identity.sh
 
+. ./shortages.sh
+
 run_client() { exec $REDIS_CLI 2>&1; }
 
 # query COMMAND... sets `result` to the lines of the replies. Only errors, of the server or of the client, begin with a capital letter.
@@ -78,9 +80,12 @@ answer_identity() {
 
 answer_inspect() {
   $has_acl || { leave_to_script; return; }
+  [ -n "${folder:-}" ] || find_folder || true
+  shortages=$(cli info | report_shortages "$folder")
+  case $shortages in *']') leave_to_script; return;; esac
   read_storage_state
   query 'acl list'
-  reply_state "$state$result"
+  reply_state "$state$result$shortages"
 }
 
 answer_tls() {

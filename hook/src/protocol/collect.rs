@@ -29,6 +29,9 @@ pub struct Collect {
     /// Mount path of the container's data volume, if it has one; [`Usage`] then includes how full it is.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub disk: Option<String>,
+    /// Mount paths, each of which is answered with a [`FileSystem`]. Earlier runners ignore them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub volumes: Vec<String>,
     /// Why the pod is being stopped, and more, for its preStop. Stored before the probes run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stop: Option<Facts>,
@@ -112,6 +115,8 @@ pub const MAX_PROBE_MEMORY: u64 = 256 * 1024 * 1024;
 pub enum Collected {
     /// The answer of a probe.
     Probe(Sample),
+    /// How full one of the requested volumes is.
+    Volume(FileSystem),
     /// What the container uses; the last line.
     Usage(Usage),
     /// Nothing was run.
@@ -165,6 +170,22 @@ pub struct Sample {
     pub age_ms: Option<u64>,
 }
 
+/// The file system of a volume.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct FileSystem {
+    /// Where it is mounted.
+    pub path: String,
+    /// The bytes that are used.
+    pub bytes: u64,
+    /// The bytes that are used, or available to users other than root.
+    pub limit_bytes: u64,
+    /// The inodes that are used.
+    pub inodes: u64,
+    /// All inodes, or 0 if their number has no limit.
+    pub limit_inodes: u64,
+}
+
 /// What a container uses, according to its cgroup. Values that the cgroup lacks are absent.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -178,6 +199,9 @@ pub struct Usage {
     /// The memory limit in bytes; absent if there is none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub memory_limit_bytes: Option<u64>,
+    /// The bytes that the container can still take before the kernel kills it. Earlier runners do not report them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub memory_free_bytes: Option<u64>,
     /// CPU time since the container was created, in microseconds.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cpu_usage_us: Option<u64>,
@@ -199,7 +223,18 @@ impl Collect {
     /// These probes for the pod with this UID, and nothing else.
     #[must_use]
     pub fn new(pod_uid: String, probes: Vec<Probe>) -> Self {
-        Self { version: PROTOCOL, pod_uid, probes, wait_ms: 0, disk: None, stop: None, start: None, run: None, monitor: None }
+        Self {
+            version: PROTOCOL,
+            pod_uid,
+            probes,
+            wait_ms: 0,
+            disk: None,
+            volumes: Vec::new(),
+            stop: None,
+            start: None,
+            run: None,
+            monitor: None,
+        }
     }
 
     /// The first invalid value in the request, if there is one.

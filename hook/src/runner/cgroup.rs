@@ -44,11 +44,12 @@ impl Place {
 /// The usage in the cgroup of this process.
 pub(super) fn usage(env: &Environment) -> Usage {
     let place = Place::of(env);
-    if place.is_second {
+    let usage = if place.is_second {
         second(&place.group(""))
     } else {
         first(&place.group("memory"), &place.group("cpu"), &place.group("cpuacct"))
-    }
+    };
+    Usage { memory_free_bytes: Memory { place, limit: usage.memory_limit_bytes }.free(), ..usage }
 }
 
 /// The memory of this container, to be read often.

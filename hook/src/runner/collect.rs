@@ -76,6 +76,9 @@ fn answer(home: &Home, env: &Environment, request: &Collect, monitoring: &mut Mo
         }
         stdio::print(&line(&Collected::Probe(sample)));
     }
+    for volume in request.volumes.iter().filter_map(|path| disk::measure(path)) {
+        stdio::print(&line(&Collected::Volume(volume)));
+    }
     let usage = disk::usage(request.disk.as_deref(), cgroup::usage(env));
     stdio::print(&line(&Collected::Usage(usage)));
     monitoring.after(home, env, request);

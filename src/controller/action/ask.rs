@@ -14,23 +14,35 @@ use super::run_hook::identity;
 use crate::controller::collect::{Container, ContainerQueries, Query, address};
 
 /// The queries for each container of each pod. None if the StatefulSet is on hold. A pod that is being deleted is queried until it is gone.
-pub(crate) fn queries(observed: &Observed, policy: Option<&Policy>) -> BTreeMap<Container, ContainerQueries> {
+/// `has_reserve` says whether the ledger knows of a reserve, which has to be removed if the policy has none.
+pub(crate) fn queries(observed: &Observed, policy: Option<&Policy>, has_reserve: bool) -> BTreeMap<Container, ContainerQueries> {
     let mut all: BTreeMap<Container, ContainerQueries> = BTreeMap::new();
     let Some(policy) = policy.filter(|_| observed.set.hold.is_none()) else { return all };
     let members = policy.members.then(|| Arc::from(members(observed, policy)));
     let volumes: BTreeSet<&str> = policy.rules.iter().filter_map(Rule::volume).collect();
+    let removal = || has_reserve.then(|| policy.reserve_removal().map(Arc::new)).flatten();
+    let reserve = policy.reserve.clone().or_else(removal).filter(|_| observed.set.claim_mounts().next().is_some());
     for (ordinal, pod) in &observed.pods {
+        let main = policy.container.as_ref().unwrap_or(&pod.first_container);
+        let mut queries = of_pod(policy, pod, members.as_ref());
+        queries.extend(reserve.clone().filter(|poll| poll.on.is_none() || poll.on == pod.role).map(Query::Reserve));
+        let capacity = Query::Capacity(runner(&["version"]));
+        if !queries.iter().any(|query| query.every() <= capacity.every() && place(policy, pod, query).0 == *main) {
+            queries.push(capacity);
+        }
+        let claims = || observed.set.claim_mounts().filter(|mount| mount.container == *main).cloned().collect();
         let of_volumes = volumes.iter().map(|volume| (Query::Usage(runner(&["version"])), Some(*volume)));
-        for (query, volume) in of_pod(policy, pod, members.as_ref()).into_iter().map(|query| (query, None)).chain(of_volumes) {
+        for (query, volume) in queries.into_iter().map(|query| (query, None)).chain(of_volumes) {
             let (name, runs, agent) = place(policy, pod, &query);
             let disk = observed.set.mounts.find(&name, volume).map(|mount| mount.path.clone());
-            let is_main = name == *policy.container.as_ref().unwrap_or(&pod.first_container);
+            let is_main = name == *main;
             let container = Container { pod_uid: pod.uid.clone(), name, volume: volume.map(str::to_owned) };
             let wanted = all.entry(container).or_insert_with(|| ContainerQueries {
                 pod: pod.name.clone(),
                 runs,
                 env: identity(observed, "", &pod.name, Some(*ordinal)),
                 disk,
+                metered: (is_main && volume.is_none()).then(claims),
                 queries: Vec::new(),
                 agent,
                 monitor: policy.monitor.clone().filter(|_| is_main),

@@ -73,7 +73,7 @@ fn repeated(query: &Query) -> Repeated {
             help: metric.help.clone(),
             labels: metric.labels.clone(),
         }),
-        Query::Role(_) | Query::Writes(_) | Query::Identity(_) | Query::Inspect(_) | Query::Usage(_) | Query::Members(..) => None,
+        _ => None,
     };
     let every_ms = u64::try_from(query.every().as_millis()).unwrap_or(u64::MAX).max(1);
     Repeated { probe: query.request(&BTreeMap::new()), every_ms, metric }

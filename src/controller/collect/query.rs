@@ -5,6 +5,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use guardian_core::lifecycle::Mount;
 use guardian_core::metric;
 use guardian_core::policy::{Metric, Monitor, Poll, Probe, Role};
 use guardian_hook::protocol;
@@ -29,6 +30,8 @@ pub(crate) struct ContainerQueries {
     pub(crate) env: BTreeMap<String, String>,
     /// Path of the container's data volume, if it has one.
     pub(crate) disk: Option<String>,
+    /// Its PVCs, if this is the container whose use of disk space and memory is reported.
+    pub(crate) metered: Option<Vec<Mount>>,
     pub(crate) queries: Vec<Query>,
     /// Address of the pod's agent, if it runs these commands by itself.
     pub(crate) agent: Option<SocketAddr>,
@@ -61,16 +64,21 @@ pub(crate) enum Query {
     Writes(Arc<Poll>),
     Identity(Arc<Poll>),
     Inspect(Arc<Poll>),
+    Reserve(Arc<Poll>),
     Metric(Arc<Metric>),
     /// The container's resource usage. It comes with every answer, so this is a command that does nothing, for rules that need it when
     /// nothing else is queried.
     Usage(Probe),
+    /// The same for the warnings about disk space and memory, which are in no hurry.
+    Capacity(Probe),
     /// Not a query: writes the list of members into the pod, with a subcommand of the runner.
     Members(Probe, Arc<str>),
 }
 
 /// Interval for the resource usage that rules need.
 const USAGE_EVERY: Duration = Duration::from_secs(5);
+/// The longest interval at which disk space and memory are measured.
+const CAPACITY_EVERY: Duration = Duration::from_secs(60);
 /// Interval at which an unchanged list of members is written again, because something in the pod may have changed it. Changes are written at once.
 const MEMBERS_EVERY: Duration = Duration::from_secs(5 * 60);
 
@@ -83,6 +91,8 @@ impl Query {
             Self::Identity(_) => "identity".to_owned(),
             Self::Inspect(_) => "inspect".to_owned(),
             Self::Metric(metric) => format!("metrics.{}", metric.name),
+            Self::Reserve(_) => "reserve".to_owned(),
+            Self::Capacity(_) => "capacity".to_owned(),
             Self::Usage(_) => "usage".to_owned(),
             Self::Members(..) => "members".to_owned(),
         }
@@ -91,19 +101,20 @@ impl Query {
     pub(crate) fn probe(&self) -> &Probe {
         match self {
             Self::Role(role) => &role.probe,
-            Self::Writes(check) | Self::Identity(check) | Self::Inspect(check) => &check.probe,
+            Self::Writes(check) | Self::Identity(check) | Self::Inspect(check) | Self::Reserve(check) => &check.probe,
             Self::Metric(metric) => &metric.probe,
-            Self::Usage(probe) | Self::Members(probe, _) => probe,
+            Self::Usage(probe) | Self::Capacity(probe) | Self::Members(probe, _) => probe,
         }
     }
 
     /// Its interval.
-    pub(super) fn every(&self) -> Duration {
+    pub(crate) fn every(&self) -> Duration {
         match self {
             Self::Role(role) => role.every,
-            Self::Writes(check) | Self::Identity(check) | Self::Inspect(check) => check.every,
+            Self::Writes(check) | Self::Identity(check) | Self::Inspect(check) | Self::Reserve(check) => check.every,
             Self::Metric(metric) => metric.every,
             Self::Usage(_) => USAGE_EVERY,
+            Self::Capacity(_) => CAPACITY_EVERY,
             Self::Members(..) => MEMBERS_EVERY,
         }
     }
@@ -127,20 +138,17 @@ impl Query {
         let mut env = env.clone();
         match self {
             Self::Role(role) => env.extend(role.env.clone()),
-            Self::Writes(check) | Self::Identity(check) | Self::Inspect(check) => env.extend(check.env.clone()),
+            Self::Writes(check) | Self::Identity(check) | Self::Inspect(check) | Self::Reserve(check) => {
+                env.extend(check.env.clone());
+            }
             Self::Metric(metric) => env.extend(metric.env.clone()),
-            Self::Usage(_) | Self::Members(..) => {}
+            Self::Usage(_) | Self::Capacity(_) | Self::Members(..) => {}
         }
         env.insert("GUARDIAN_HOOK".to_owned(), name.clone());
         if let Self::Members(_, content) = self {
             env.insert(protocol::PUT_CONTENT.to_owned(), content.to_string());
         }
-        let max_output = match self {
-            Self::Role(_) | Self::Writes(_) | Self::Identity(_) | Self::Inspect(_) | Self::Usage(_) | Self::Members(..) => {
-                protocol::MAX_ANSWER
-            }
-            Self::Metric(_) => metric::MAX_OUTPUT,
-        };
+        let max_output = if matches!(self, Self::Metric(_)) { metric::MAX_OUTPUT } else { protocol::MAX_ANSWER };
         let timeout_ms = u64::try_from(probe.timeout.as_millis()).unwrap_or(u64::MAX);
         protocol::Probe { name, program: probe.program.clone(), env, timeout_ms, max_output }
     }

@@ -16,6 +16,8 @@ use crate::controller::exec::Queries;
 /// Minimum time between the starts of two execs: at most 50 per second. Each costs the API server 8 ms of CPU, which makes 0.4 of one CPU,
 /// and the pod's node 32 ms.
 pub(super) const PACE: Duration = Duration::from_millis(20);
+/// The same for pods that are only measured. Beyond 300 of them, each is measured less often, and no role has to wait for that.
+const BACKGROUND_PACE: Duration = Duration::from_millis(200);
 /// Concurrent execs in total. Each takes about 1.3 MB outside of the controller, usually for 55 ms; 64 that hang take about 80 MB.
 const AT_ONCE: usize = 64;
 /// Concurrent execs in one namespace: a quarter, so that hanging pods of one namespace do not delay the others.
@@ -36,6 +38,8 @@ pub(super) struct Queue {
     /// The running execs, by number.
     execs: BTreeMap<u64, (Key, Kind)>,
     begun: u64,
+    /// The earliest start of the next exec that only measures a pod.
+    next_background: Option<Instant>,
 }
 
 /// The container that is next.
@@ -80,7 +84,7 @@ impl Queue {
     /// The container to query next: among those that are due, from the namespaces with the fewest running execs, the one that has waited
     /// longest; if none is due, the one that is due first. `None` if nothing may start before another exec ends.
     pub(super) fn next(&self, now: Instant) -> Option<Next> {
-        let slow = |(_, (_, kind)): &(&u64, &(Key, Kind))| *kind == Kind::Slow;
+        let slow = |(_, (_, kind)): &(&u64, &(Key, Kind))| *kind != Kind::Quick;
         let slow_in_all = self.execs.iter().filter(slow).count();
         if self.execs.len() >= AT_ONCE {
             return None;
@@ -93,12 +97,15 @@ impl Queue {
             let kinds = kinds.iter().filter(|(kind, _)| load < AT_ONCE_PER_NAMESPACE && (**kind == Kind::Quick || room_for_slow));
             firsts.extend(kinds.filter_map(|(kind, waiting)| Some((load, *kind, waiting.first()?))));
         }
+        let paced =
+            |kind, due: Instant| self.next_background.filter(|_| kind == Kind::Background).map_or(due, |next| next.max(due));
         let by_need = |(load, kind, (due, _)): &(usize, Kind, &(Instant, Key))| {
-            let is_due = *due <= now;
-            (!is_due, if is_due { *load } else { 0 }, *due, *kind)
+            let start = paced(*kind, *due);
+            let is_due = start <= now;
+            (!is_due, if is_due { *load } else { 0 }, start, *kind, *due)
         };
         let (_, kind, (due, key)) = firsts.into_iter().min_by_key(by_need)?;
-        Some(Next { due: *due, key: key.clone(), kind })
+        Some(Next { due: paced(kind, *due), key: key.clone(), kind })
     }
 
     /// Starts what is due in the container. Returns the number of the exec, the queries, and the agent if that runs them.
@@ -110,6 +117,9 @@ impl Queue {
         let queries =
             Queries { namespace: key.0.namespace.clone(), pod: state.wanted.pod.clone(), container: key.1.name.clone(), request };
         self.begun += 1;
+        if kind == Kind::Background {
+            self.next_background = Some(now + BACKGROUND_PACE);
+        }
         self.execs.insert(number, (key.clone(), kind));
         self.list(&key);
         Some((number, queries, agent))
@@ -166,7 +176,7 @@ impl Queue {
         for (kind, due) in std::mem::take(&mut state.waits) {
             waiting.entry(kind).or_default().remove(&(due, key.clone()));
         }
-        for kind in [Kind::Quick, Kind::Slow] {
+        for kind in [Kind::Quick, Kind::Slow, Kind::Background] {
             let under_way = self.execs.values().filter(|(of, other)| of == key && *other == kind).count();
             if let Some(due) = state.due(kind).filter(|_| state.wanted.runs && under_way < PER_CONTAINER) {
                 waiting.entry(kind).or_default().insert((due, key.clone()));

@@ -65,6 +65,8 @@ impl Samples {
                 | Query::Identity(_)
                 | Query::Inspect(_)
                 | Query::Usage(_)
+                | Query::Reserve(_)
+                | Query::Capacity(_)
                 | Query::Members(..) => None,
             }));
         }

@@ -24,6 +24,8 @@ const KEPT_BELOW: Duration = Duration::from_secs(60);
 const KEPT_FOR: Duration = Duration::from_secs(5);
 /// Pause before the list of members is written again after a failure: the same as the default interval of roles.
 const MEMBERS_RETRY: Duration = Duration::from_secs(5);
+/// A pod that is only measured is first asked after this time, so that the hooks of its start and of a new controller come first.
+const FIRST_MEASUREMENT: Duration = Duration::from_secs(20);
 /// Size of a request without its queries: an address of at most 300 bytes, and a path of at most 4 KiB.
 const REQUEST_FRAME: usize = 8 * 1024;
 
@@ -42,6 +44,8 @@ pub(super) struct Ended {
 pub(super) enum Kind {
     Quick,
     Slow,
+    /// A measurement in a pod that is asked nothing else.
+    Background,
 }
 
 pub(super) struct ContainerState {
@@ -109,6 +113,7 @@ impl ContainerState {
     /// that has waited longest. Returns the request, and the agent if that answers it.
     pub(super) fn begin(&mut self, exec: u64, kind: Kind, pod_uid: &str, now: Instant) -> (Collect, Option<Arc<Agent>>) {
         let mut request = Collect { disk: self.wanted.disk.clone(), ..Collect::new(pod_uid.to_owned(), Vec::new()) };
+        request.volumes = self.wanted.metered.iter().flatten().map(|mount| mount.path.clone()).collect();
         if kind == Kind::Quick {
             request.wait_ms = self.wait_ms();
             request.monitor = self.wanted.monitor_request();
@@ -118,12 +123,12 @@ impl ContainerState {
         let mut due: Vec<&mut ScheduledQuery> = due.collect();
         match kind {
             Kind::Quick => due.sort_by_key(|scheduled| (!scheduled.query.is_role(), scheduled.query.backs_off())),
-            Kind::Slow => {
+            Kind::Slow | Kind::Background => {
                 due.sort_by_key(|scheduled| (scheduled.query.backs_off(), scheduled.due));
                 due.truncate(1);
             }
         }
-        let mut size = REQUEST_FRAME + json_size(&request.monitor);
+        let mut size = REQUEST_FRAME + json_size(&request.monitor) + json_size(&request.volumes);
         let mut afresh = false;
         for scheduled in due {
             let probe = scheduled.query.request(&self.wanted.env);
@@ -199,7 +204,7 @@ impl ContainerState {
                 }
                 _ => ScheduledQuery::new(query.clone(), now),
             };
-            if runs_again {
+            if runs_again && scheduled.kind != Kind::Background {
                 scheduled.at_once(now);
             }
             self.queries.insert(name, scheduled);
@@ -212,11 +217,12 @@ impl ContainerState {
 }
 
 impl ScheduledQuery {
-    const fn new(query: Query, now: Instant) -> Self {
+    fn new(query: Query, now: Instant) -> Self {
+        let is_background = matches!(query, Query::Capacity(_));
         Self {
             query,
-            due: now,
-            kind: Kind::Quick,
+            due: if is_background { now + FIRST_MEASUREMENT } else { now },
+            kind: if is_background { Kind::Background } else { Kind::Quick },
             under_way: None,
             hurried: false,
             afresh: false,
@@ -243,7 +249,9 @@ impl ScheduledQuery {
         self.was_slow = timed_out || has_run && Duration::from_millis(sample.duration_ms) >= SLOW;
         // The monitor lives on the connection of the quick queries. Away from it, a query would stay slow.
         let runs_apart = if wanted.is_monitored(&sample.name) { timed_out } else { self.was_slow };
-        self.kind = if runs_apart && !self.query.is_role() { Kind::Slow } else { Kind::Quick };
+        if self.kind != Kind::Background {
+            self.kind = if runs_apart && !self.query.is_role() { Kind::Slow } else { Kind::Quick };
+        }
         let backs_off = self.query.backs_off() && !wanted.steady.contains(&sample.name);
         self.doublings = if timed_out && backs_off { MOST_DOUBLINGS.min(self.doublings + 1) } else { 0 };
         // A runner that does not know the command exits with 2, and will do so as long as the pod exists.

@@ -149,6 +149,7 @@ fn asking(pod: &str, metrics: &[(&str, u64)]) -> ContainerQueries {
         runs: true,
         env: BTreeMap::new(),
         disk: None,
+        metered: None,
         queries,
         agent: None,
         monitor: None,

@@ -102,6 +102,15 @@ struct PodTemplate {
 #[serde(default)]
 struct TemplateSpec {
     containers: Vec<Mounting>,
+    /// The names of its `volumes` that are PVCs.
+    #[serde(rename = "volumes", deserialize_with = "claims")]
+    claims: Vec<String>,
+}
+
+fn claims<'d, D: Deserializer<'d>>(volumes: D) -> Result<Vec<String>, D::Error> {
+    let volumes = Option::<Vec<Value>>::deserialize(volumes)?.unwrap_or_default();
+    let claims = volumes.iter().filter(|volume| volume.get("persistentVolumeClaim").is_some());
+    Ok(claims.map(|volume| guardian_core::kubernetes::name_of(volume).to_owned()).collect())
 }
 
 /// One of its `containers`.
@@ -117,6 +126,7 @@ struct Mounting {
 struct Mount {
     name: String,
     mount_path: String,
+    read_only: bool,
 }
 
 #[derive(Clone, Debug, Default, Deserialize)]
@@ -231,6 +241,21 @@ impl StatefulSet {
         all.filter_map(|(volume, ordinal)| find(&format!("{volume}-{set}-{ordinal}"))?.disk(volume, ordinal)).collect()
     }
 
+    /// A PVC that is only read, such as one with reference data, may well be full.
+    fn other_claims(&self) -> lifecycle::Mounts {
+        let TemplateSpec { containers, claims } = &self.spec.template.spec;
+        let is_overridden =
+            |name: &String| self.spec.volume_claim_templates.iter().any(|template| template.metadata.name == *name);
+        let mut mounts = Vec::new();
+        for name in claims.iter().filter(|name| !is_overridden(name)) {
+            mounts.extend(containers.iter().filter_map(|container| {
+                let mount = container.volume_mounts.iter().find(|mount| mount.name == *name && !mount.read_only)?;
+                Some(lifecycle::Mount { container: container.name.clone(), volume: name.clone(), path: mount.mount_path.clone() })
+            }));
+        }
+        lifecycle::Mounts(mounts)
+    }
+
     fn mounts(&self) -> lifecycle::Mounts {
         let mounts = self.spec.volume_claim_templates.iter().flat_map(|template| {
             self.spec.template.spec.containers.iter().filter_map(move |container| {
@@ -263,6 +288,7 @@ impl StatefulSet {
             has_volumes: !self.spec.volume_claim_templates.is_empty(),
             claims: self.spec.volume_claim_templates.iter().map(|template| template.metadata.name.clone()).collect(),
             mounts: self.mounts(),
+            other_claims: self.other_claims(),
             service: self.spec.service_name.clone(),
             ordinals: self.ordinals(),
             revision: Some(&self.status.update_revision).filter(|latest| self.is_observed() && !latest.is_empty()).cloned(),

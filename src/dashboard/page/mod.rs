@@ -108,7 +108,7 @@ pub(super) fn fragments(view: &View, page: &Page, base: &str, now: Timestamp) ->
             let key = (namespace.clone(), name.clone());
             let told = view.told.get(&key).map(Vec::as_slice).unwrap_or_default();
             let plots = view.metrics.sets.get(&key).map(|plots| plots.as_slice()).unwrap_or_default();
-            let mut parts = vec![Fragment::new("head", set::head(set)), notices];
+            let mut parts = vec![Fragment::new("head", set::head(set, now)), notices];
             let contents = [
                 set::doing(set),
                 set::pods(set),

@@ -21,13 +21,13 @@ const MAX_HISTORY_ROWS: usize = 30;
 const VALUE: usize = 120;
 
 /// Its name, its state, what is done with it as a whole, and what its next template change will write.
-pub(super) fn head(set: &Set) -> Markup {
+pub(super) fn head(set: &Set, now: Timestamp) -> Markup {
     let because = set.because();
     html! {
         div.title { h1 { (set.object.name) } (words::state(set)) @if set.hold().is_some() { (words::badge(Tone::Wait, "on hold")) } }
         @for operation in set.operations() { (whole(&operation)) }
         @if !because.is_empty() { p.because { (words::prose(&because)) } }
-        @for trouble in set.troubles() { p.because { (words::mark(Tone::Bad)) " " (trouble) } }
+        @for trouble in set.troubles(now) { p.because { (words::mark(Tone::Bad)) " " (trouble) } }
         dl.facts {
             div { dt { "Ready" } dd { (words::ready(set)) } }
             div { dt { "Policy" } dd { (start::policy(set)) } }
@@ -132,7 +132,17 @@ pub(super) fn pods(set: &Set) -> Markup {
         @if members.is_empty() { p.empty { "There are no guarded pods, or you may not see them." } }
         @else { (table("pods-h", columns, members.iter().map(pod_row))) }
     };
-    section("pods-h", "Pods", &content)
+    html! { (section("pods-h", "Pods", &content)) (capacity(set)) }
+}
+
+fn capacity(set: &Set) -> Markup {
+    let rows = set.capacity_rows();
+    if rows.is_empty() {
+        return html! {};
+    }
+    let cells =
+        rows.into_iter().map(|[pod, what, used, size, full_at]| [name(&pod), cell(what), cell(used), cell(size), cell(full_at)]);
+    section("usage-h", "Disk and memory", &table("usage-h", ["Pod", "Resource", "Used", "Size", "Full at"], cells))
 }
 
 fn pod_row(member: &Member<'_>) -> [Cell; 7] {

@@ -82,6 +82,7 @@ fn state(set: &Set) -> Markup {
         div.badges {
             (words::state(set))
             @if let Some(why) = set.doubts_about_data().first() { span.badge.bad title=(why) { (words::mark(Tone::Bad)) "data in doubt" } }
+            @if let Some(shortage) = set.shortages().next() { span.badge.bad title=(shortage.text) { (words::mark(Tone::Bad)) "running out" } }
             @if let Some(why) = set.no_writes() { span.badge.bad title=(why) { (words::mark(Tone::Bad)) "no writes" } }
             @if let Some(reason) = set.hold() { span.badge.wait title=(reason) { (words::mark(Tone::Wait)) "on hold" } }
         }

@@ -22,6 +22,7 @@ fn pod(name: &str, ready: bool, role: Option<&str>) -> Arc<Pod> {
     let role = role.map(str::to_owned);
     let (node, revision) = (Some("node-1".to_owned()), Some("db-6d5f7c".to_owned()));
     Arc::new(Pod {
+        crash: None,
         name: name.to_owned(),
         uid: format!("{name}-uid"),
         ready,

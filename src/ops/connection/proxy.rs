@@ -9,13 +9,13 @@ use http::uri::Authority;
 use ipnet::IpNet;
 
 /// The proxy that the variables of this process name for a server.
-pub(super) fn of_environment(server: &Uri) -> Option<String> {
+pub(in crate::ops) fn of_environment(server: &Uri) -> Option<String> {
     choose(server, |name| std::env::var(name).ok())
 }
 
 /// The URL of a proxy, which may lack its scheme, and may have `@` in its credentials. Without a host and a valid port, parts of a password
 /// could be taken for them, and be shown.
-pub(super) fn parse(text: &str) -> Option<Uri> {
+pub(in crate::ops) fn parse(text: &str) -> Option<Uri> {
     let (scheme, rest) = text.trim().split_once("://").unwrap_or(("http", text.trim()));
     let (credentials, address) = rest
         .rsplit_once('@')

@@ -32,7 +32,7 @@ pub(crate) struct Patience {
 
 impl Patience {
     /// That of a command. A pod may take none of an upload for minutes.
-    pub(super) const COMMAND: Self =
+    pub(in crate::ops) const COMMAND: Self =
         Self { connect: Duration::from_secs(30), idle: Duration::from_secs(15), gone: Duration::from_mins(5) };
 }
 
@@ -67,7 +67,7 @@ struct Unreachable {
 type Connector = BoxCloneSyncService<Uri, MaybeHttpsStream<TokioIo<TcpStream>>, BoxError>;
 
 /// Makes a client whose errors name the server and the proxy. `name` says what the server is, for people.
-pub(super) fn client(config: &Config, name: &str, patience: Patience) -> Result<Client, TransportError> {
+pub(in crate::ops) fn client(config: &Config, name: &str, patience: Patience) -> Result<Client, TransportError> {
     // kube would panic.
     if config.auth_info.token.as_ref().is_some_and(|token| HeaderValue::from_str(token.expose_secret()).is_err()) {
         return Err(TransportError::Token);

@@ -1,5 +1,7 @@
 //! Causes the faults of an incident, or says why it does not apply.
 
+mod full_disk;
+
 use std::fs::File;
 use std::io::{self, BufRead as _, BufReader};
 use std::time::Duration;
@@ -139,6 +141,7 @@ impl Cause<'_> {
                 self.delete(&pods).await?;
             }
             Fault::Lag(_) => return self.lag(&pods).await.map(|()| Vec::new()),
+            Fault::FullDisk(_) => return full_disk::cause(self, &ordinals).await.map(|()| Vec::new()),
             Fault::Fill(megabytes) => self.fill(megabytes).await?,
             Fault::Switchover => return self.switch_over().await,
             Fault::Update => self.update().await?,

@@ -85,8 +85,11 @@ pub(super) fn program(name: &str, arguments: &[&str]) -> Program {
 
 /// The ConfigMap with one executable file for each command.
 pub(super) fn files(policy: &Policy, commands: Option<&Drill>) -> Value {
-    let mut data =
-        BTreeMap::from([("client", include_str!("client.sh").to_owned()), ("signal", include_str!("signal.sh").to_owned())]);
+    let mut data = BTreeMap::from([
+        ("client", include_str!("client.sh").to_owned()),
+        ("signal", include_str!("signal.sh").to_owned()),
+        ("disk", include_str!("disk.sh").to_owned()),
+    ]);
     let of_drill = commands.into_iter().flat_map(|drill| {
         let Drill { write, session, list, members, fill, .. } = drill;
         [

@@ -79,6 +79,11 @@ impl<'a> Members<'a> {
         }
     }
 
+    /// Fills or frees the volume of a pod.
+    pub(super) async fn disk(&self, pod: &str, arguments: &[&str], timeout: Duration) -> Result<(), ExecError> {
+        self.run_with(pod, "drill.disk", arguments, &BTreeMap::new(), timeout).await.map(drop)
+    }
+
     /// Writes fresh data.
     pub(super) async fn fill(&self, pod: &str, command: &Probe, megabytes: u64) -> Result<(), ExecError> {
         let mut env = self.copy.variables.of_member("drill.fill");

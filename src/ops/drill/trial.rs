@@ -422,7 +422,7 @@ impl<'a> Trials<'a> {
         if view.is_guarded()
             && let Some(known) = status::of_set(cluster, namespace, self.copy.set()).await
         {
-            details.extend(known.troubles());
+            details.extend(known.troubles(crate::ops::now()));
             let holds: Vec<String> =
                 known.holds().iter().map(|hold| hold.why.clone()).filter(|why| !details.contains(why)).collect();
             details.extend(holds);

@@ -1,19 +1,38 @@
 //! The controller's process.
 
+use std::path::Path;
 use std::sync::Arc;
 
 use arc_swap::ArcSwap;
 use prometheus::{Registry, TextEncoder};
+use tokio::runtime::Handle;
 use tokio_util::sync::CancellationToken;
 
 use super::{Probes, Process, Retries};
 use crate::controller::{self, Bounds, Clock, Config, ControllerError, Samples};
+use crate::ops::cluster::Cluster;
 use crate::ops::failure::Failure;
+use crate::ops::notify;
 use crate::server::probe::Probe;
 
 /// Runs the controller until it is stopped. `identity` is its name in the Lease and in Events.
-pub(crate) fn run(process: &Process<'_>, identity: &str) -> Result<(), Failure> {
-    super::run(process, Retries::Caller, |client, shutdown| control(client, process, identity, shutdown))
+/// `notifications` is the folder of the Secret with the addresses that are told of problems.
+pub(crate) fn run(process: &Process<'_>, identity: &str, notifications: Option<&Path>) -> Result<(), Failure> {
+    super::run(process, Retries::Caller, |client, shutdown| {
+        if let Some(secret) = notifications {
+            let cluster =
+                Cluster { client: client.clone(), name: String::new(), installation: process.connection.installation.clone() };
+            let identity = identity.to_owned();
+            let secret = secret.to_owned();
+            let runtime = Handle::current();
+            let stop = shutdown.clone();
+            // Parsing all policies takes a while, and the runtime may have only one thread.
+            std::thread::spawn(move || {
+                runtime.block_on(stop.run_until_cancelled(Box::pin(notify::run(cluster, identity, secret))))
+            });
+        }
+        control(client, process, identity, shutdown)
+    })
 }
 
 async fn control(

@@ -27,6 +27,7 @@ const UNCHANGED: &[&str] = &[
     "/dev/stdin",
     "/dev/stdout",
     "/dev/urandom",
+    "/dev/zero",
     "/cut-off",
     "/p",
     "/api",

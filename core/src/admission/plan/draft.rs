@@ -24,6 +24,8 @@ pub(in crate::admission) struct Context<'a> {
     pub(in crate::admission) agent: Agent<'a>,
     /// The resources of `guardian-init` in a template that was written before.
     pub(in crate::admission) init_resources: Option<View<'a>>,
+    /// Whether the template already has the PriorityClass of the built-in policies.
+    pub(in crate::admission) has_default_priority: bool,
     pub(in crate::admission) facts: &'a ClusterFacts,
     pub(in crate::admission) settings: &'a Settings,
 }

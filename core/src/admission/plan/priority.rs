@@ -1,8 +1,10 @@
 //! `priorityClassName`: evicts other pods first, and preempts them when there is no room.
 
+use super::super::limits::Limits;
 use super::super::record::ScalarPath;
 use super::super::tree::Tree;
 use super::draft::{Context, Draft};
+use crate::names::PRIORITY_CLASS;
 
 const FIELD: &str = "priorityClassName";
 
@@ -11,6 +13,12 @@ const FIELD: &str = "priorityClassName";
 pub(super) fn change<'a>(cx: &Context<'a>, draft: &mut Draft<'a>) {
     let Some(class) = &cx.policy.protect.priority_class_name else { return };
     let was = cx.was(&["spec", FIELD]);
+    if class == PRIORITY_CLASS {
+        if takes_default(cx) {
+            draft.write(ScalarPath::Spec(FIELD.into()), was, Tree::string(class), FIELD);
+        }
+        return;
+    }
     if let Some(own) = was.view().as_str().filter(|own| !own.is_empty()) {
         if own == *class {
             return;
@@ -29,4 +37,22 @@ pub(super) fn change<'a>(cx: &Context<'a>, draft: &mut Draft<'a>) {
         return;
     }
     draft.write(ScalarPath::Spec(FIELD.into()), was, Tree::string(class), FIELD);
+}
+
+/// Nobody has asked for the class of the built-in policies, so it is written only where it is known to do no harm, and its absence is
+/// no warning. While the quotas are unknown, the template stays as it is.
+fn takes_default(cx: &Context<'_>) -> bool {
+    let is_set = |field| {
+        let own = cx.was(&["spec", field]).view().value();
+        !own.is_null() && own != ""
+    };
+    if [FIELD, "priority", "preemptionPolicy"].into_iter().any(is_set) {
+        return false;
+    }
+    let exists = cx.facts.priority_classes.as_ref().map(|known| known.contains(PRIORITY_CLASS));
+    match (exists, cx.limits.and_then(Limits::ignore_priorities)) {
+        (Some(false), _) => false,
+        (Some(true), Some(is_allowed)) => is_allowed,
+        _ => cx.has_default_priority,
+    }
 }

@@ -12,6 +12,7 @@ mod left_alone;
 mod limits;
 mod mounts;
 mod pinned;
+mod priority;
 mod properties;
 mod protection;
 mod questions;

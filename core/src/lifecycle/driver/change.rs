@@ -6,8 +6,8 @@ use jiff::Timestamp;
 
 use crate::backup::announcement::Announcement;
 use crate::ledger::{
-    Expansion, Failures, Holder, Inspection, KnownData, LetIn, Outage, Replacement, Shed, Shutdown, Snapshot, Start, State,
-    TaskRun, TriggeredRule, Turn,
+    Capacity, Expansion, Failures, Holder, Inspection, KnownData, LetIn, Outage, Replacement, Shed, Shutdown, Snapshot, Start,
+    State, TaskRun, TriggeredRule, Turn,
 };
 
 /// A change of the ledger.
@@ -75,6 +75,8 @@ pub enum Change {
     Turn(Box<Turn>),
     /// Records what the policy's command `inspect` has found.
     Inspection(Box<Inspection>),
+    /// Records how much disk space and memory the pods use.
+    Capacity(Box<Capacity>),
     /// Records whether the policy protects the namespace.
     Protection(bool),
     /// Forgets a failed load, because the volumes that it had changed are gone.
@@ -171,6 +173,7 @@ impl Change {
             Self::Data(data) => state.data = (**data).clone(),
             Self::Turn(turn) => state.turn = Some((**turn).clone()),
             Self::Inspection(inspection) => state.inspection = (**inspection).clone(),
+            Self::Capacity(capacity) => state.capacity = (**capacity).clone(),
             Self::Protection(protects) => state.protects_namespace = *protects,
             Self::LoadForgotten => state.content.incomplete = None,
             Self::SnapshotForUpdate(snapshot) => {

@@ -19,6 +19,8 @@ pub struct Inspected {
     pub server: Server,
     /// The rule and the text of each warning and error.
     pub findings: Vec<(String, String)>,
+    /// The bytes of memory to which the server restricts itself.
+    pub memory_limit: Option<u64>,
     /// Whether `inspect` has not answered, so that its earlier findings may still hold.
     pub is_partial: bool,
 }
@@ -56,6 +58,7 @@ impl Inspected {
         let limit = value.split_once(' ').map(|(release, why)| Limit { release: release.to_owned(), why: why.to_owned() });
         match key {
             "version" => server.version = Some(value),
+            "memory" => self.memory_limit = value.parse().ok(),
             "libc" => server.libc = Some(value),
             "folder" => server.folder = Some(value),
             "limits" => server.has_unknown_limits = value == "unknown",

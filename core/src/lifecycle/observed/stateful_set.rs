@@ -8,7 +8,7 @@ use jiff::{SignedDuration, Timestamp};
 use serde_json::Value;
 
 use super::around::{Budget, Service};
-use super::disk::{Disk, Mounts};
+use super::disk::{Disk, Mount, Mounts};
 use super::gauge::Gauge;
 use super::group::Group;
 use super::identity::IdentityReport;
@@ -16,6 +16,7 @@ use super::inspected::Inspected;
 use super::pod::{Departed, Pod};
 use super::writes::WriteReport;
 use crate::backup::announcement::Announcement;
+use crate::capacity::Metered;
 use crate::gitops::{Advice, GitOps};
 use crate::ledger::VolumeSnapshot;
 use crate::role::RoleReport;
@@ -47,6 +48,8 @@ pub struct Observed {
     pub group: Group,
     /// What the policy's command `inspect` has printed last, by ordinal.
     pub inspected: BTreeMap<u32, Inspected>,
+    /// How much disk space and memory its pods use, by ordinal.
+    pub metered: BTreeMap<u32, Metered>,
     /// The values that the rules of its policy evaluate, by `RULE/POD UID`.
     pub gauges: BTreeMap<String, Gauge>,
     /// Since when this process has measured these values without interruption.
@@ -138,6 +141,8 @@ pub struct Set {
     pub claims: Vec<String>,
     /// Where the containers mount these volumes.
     pub mounts: Mounts,
+    /// Where they mount the PVCs that the pod template names itself.
+    pub other_claims: Mounts,
     /// `spec.serviceName`; empty if it has none.
     pub service: String,
     /// The ordinals of its pods: `spec.replicas` of them, from `spec.ordinals.start` on.
@@ -223,6 +228,13 @@ pub enum Loss {
     NoConnection,
     /// The runner may have received it.
     NoAnswer,
+}
+
+impl Set {
+    /// The mounts of all PVCs.
+    pub fn claim_mounts(&self) -> impl Iterator<Item = &Mount> {
+        self.mounts.0.iter().chain(&self.other_claims.0)
+    }
 }
 
 impl Observed {

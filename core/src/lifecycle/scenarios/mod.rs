@@ -9,6 +9,7 @@
 //! | `follow` | replicas that have to follow a new primary |
 //! | `fence` | pods on lost nodes |
 //! | `replace` | the replacement of a member's volumes |
+//! | `reserve` | a server that does not start, and whose volume may be full |
 //! | `hand_over` | the switchover before a pod with a role is evicted |
 //! | `scale_in`, `leave`, `shutdown` | requests for fewer replicas, or for none |
 //! | `update`, `window` | rolling updates, and the times at which they are allowed |
@@ -26,6 +27,7 @@ pub(super) mod leave;
 mod recreate;
 mod reinit;
 pub mod replace;
+pub(super) mod reserve;
 pub(super) mod resize;
 pub(super) mod restart;
 pub(super) mod rules;

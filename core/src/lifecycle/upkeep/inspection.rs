@@ -29,7 +29,7 @@ pub(crate) fn store(view: &View<'_>, decision: &mut Decision) {
         None => Inspection::default(),
     };
     if now != *before {
-        let record = record(view, before, &now);
+        let record = record(view, NAME, &Vec::from_iter(before.problems()), &Vec::from_iter(now.problems()));
         decision.steps.push(Step::Note { change: Change::Inspection(Box::new(now)), record });
     }
 }
@@ -84,15 +84,14 @@ fn findings(answers: &Answers<'_>, view: &View<'_>) -> Vec<Reported> {
 }
 
 /// The record of the first rule that is newly broken, or else of those that no longer are.
-fn record(view: &View<'_>, before: &Inspection, now: &Inspection) -> Option<Record> {
-    let lacks = |other: &Inspection, finding: &Reported| other.problems().all(|known| known.rule != finding.rule);
-    if let Some(new) = now.problems().find(|finding| lacks(before, finding)) {
-        return Some(Record::new(NAME, &"ProblemFound", Verdict::Noted, new.text.clone(), view.now));
+pub(super) fn record(view: &View<'_>, name: &str, before: &[&Reported], now: &[&Reported]) -> Option<Record> {
+    let lacks = |other: &[&Reported], finding: &Reported| other.iter().all(|known| known.rule != finding.rule);
+    if let Some(new) = now.iter().find(|finding| lacks(before, finding)) {
+        return Some(Record::new(name, &"ProblemFound", Verdict::Noted, new.text.clone(), view.now));
     }
-    let gone: BTreeSet<&str> =
-        before.problems().filter(|finding| lacks(now, finding)).map(|finding| finding.rule.as_str()).collect();
+    let gone: BTreeSet<&str> = before.iter().filter(|finding| lacks(now, finding)).map(|finding| finding.rule.as_str()).collect();
     let message = format!("no pod reports this any more: {}", Vec::from_iter(gone.iter().copied()).join(", "));
-    (!gone.is_empty()).then(|| Record::new(NAME, &"ProblemGone", Verdict::Noted, message, view.now))
+    (!gone.is_empty()).then(|| Record::new(name, &"ProblemGone", Verdict::Noted, message, view.now))
 }
 
 #[cfg(test)]

@@ -13,6 +13,7 @@
 //! | `protection` | records whether the namespace is protected from deletion |
 //! | `lost_data` | notices that the database has other data than before |
 //! | `inspection` | stores the problems and facts that the database reports |
+//! | `capacity` | stores the use of disk space and memory, and reports what is running out |
 //! | `members` | lists the members for the programs in the pods |
 //! | `update_labels` | marks the pods that Kubernetes must leave to a guarded update |
 //! | `writes` | reports a database that does not accept writes |
@@ -20,6 +21,7 @@
 
 pub(super) mod backups;
 pub(super) mod budget;
+pub(super) mod capacity;
 pub(super) mod exchange;
 pub(super) mod expansion;
 pub(super) mod inspection;

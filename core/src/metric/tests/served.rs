@@ -293,6 +293,7 @@ fn what_containers_use_is_served_as_far_as_it_is_told() {
     let mut shop = Shop::default();
     shop.keep("redis", wanted("", &[], &["redis-0"]));
     let usage = Usage {
+        memory_free_bytes: None,
         memory_bytes: Some(300),
         reclaimable_bytes: Some(100),
         memory_limit_bytes: Some(1000),

@@ -24,8 +24,9 @@ pub(super) fn limit_to_built_in_checks(built_in: &mut Node, own: &Node, own_scri
 }
 
 fn checks(policy: &Node) -> Vec<(String, &Node)> {
-    let single =
-        ["role", "writes", "identity", "inspect"].into_iter().filter_map(|name| Some((name.to_owned(), policy.get(name)?)));
+    let single = ["role", "writes", "identity", "inspect", "reserve"]
+        .into_iter()
+        .filter_map(|name| Some((name.to_owned(), policy.get(name)?)));
     let metrics = policy.get("metrics").into_iter().flat_map(Node::parts);
     single.chain(metrics.map(|(name, metric)| (format!("metrics.{name}"), metric))).collect()
 }

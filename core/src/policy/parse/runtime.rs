@@ -51,7 +51,7 @@ impl Check<'_> {
         }
     }
 
-    /// `key` is `identity` or `inspect`.
+    /// `key` is `identity`, `inspect` or `reserve`.
     pub(super) fn poll(&mut self, key: &str, poll: Spanned<schema::Poll>) -> Poll {
         let Spanned { value: own, referenced: at } = poll;
         Poll {

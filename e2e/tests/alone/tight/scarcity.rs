@@ -78,7 +78,7 @@ fn millicores(quantity: &str) -> u32 {
     }
 }
 
-fn idle_pod(name: &str, node: &str, millicores: u32) -> Value {
+pub(super) fn idle_pod(name: &str, node: &str, millicores: u32) -> Value {
     let container = json!({
         "name": "idle", "image": "busybox:1.35", "command": ["sleep", "3600"],
         "resources": {"requests": {"cpu": format!("{millicores}m")}},

@@ -1,0 +1,17 @@
+//! Decides whether the volumes or the memory of a pod are running out.
+//!
+//! | module | what it does |
+//! |---|---|
+//! | `meter` | turns the frequent readings of a pod into a value that seldom changes |
+//! | `growth` | estimates when a volume will be full |
+//! | `shortage` | has the thresholds, and the words of each warning |
+
+mod growth;
+mod meter;
+mod shortage;
+
+pub use meter::{Meter, Metered};
+pub use shortage::Shortage;
+
+#[cfg(test)]
+mod tests;

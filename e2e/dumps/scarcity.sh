@@ -1,0 +1,19 @@
+# shellcheck shell=bash
+# Volumes that fill up, and findings that have to last.
+
+# with_small_volume POD MEBIBYTES gives the next pod of this name a /data with a file system of its own. `stop_small` ends both.
+with_small_volume() { mkdir -p "$1.volume" && mount -t tmpfs -o "size=$2m" tmpfs "$1.volume"; }
+stop_small() { stop_pod "$1" && umount --lazy "$1.volume"; }
+
+# fill_volume POD MEBIBYTES leaves this much free.
+fill_volume() {
+  cat /dev/zero 2> /dev/null >> "$1.volume/filler" || true
+  truncate --size "-$2M" "$1.volume/filler"
+}
+
+# later COMMAND POD runs an inspection as if what it finds had lasted for long.
+later() {
+  "$@" > /dev/null
+  in_pod "$2" sh -c '[ ! -e /guardian/shortages ] || sed -i "s/ [0-9]* / 0 /" /guardian/shortages'
+  "$@"
+}

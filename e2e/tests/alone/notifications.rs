@@ -1,0 +1,95 @@
+//! The controller posts problems to a receiver of this test, with TLS and a private authority.
+
+use std::panic::{AssertUnwindSafe, resume_unwind};
+use std::time::Duration;
+
+use futures::FutureExt as _;
+use guardian_e2e::page::root;
+use guardian_e2e::{Kubectl, Namespace, Outcome, eventually, expandable, guardian, installation, namespace, policy, shell};
+use serde_json::json;
+
+use crate::jobs::patiently;
+use crate::{ALONE, expect, policy_text};
+
+mod receiver;
+use receiver::Receiver;
+
+const DEPLOYMENT: &str = "deployment/guardian-controller";
+
+fn of_guardian() -> Kubectl {
+    Kubectl { namespace: installation() }
+}
+
+async fn until_rolled_out() -> Outcome {
+    eventually("the controllers run", async || of_guardian().run(&["rollout", "status", DEPLOYMENT, "--timeout=20s"]).await?.ok())
+        .await
+        .map(drop)
+}
+
+/// Gives the installed controller what the flag of `install` adds.
+async fn turn_on() -> Outcome {
+    let part = r#"select(.kind == "Deployment" and .metadata.name == "guardian-controller").spec.template.spec
+        | {spec: {template: {spec: {volumes, containers: [.containers[0] | {name, args, volumeMounts}]}}}}"#;
+    let line = format!(
+        "guardian install --image x --notify-secret notify | kubectl create --dry-run=client -o json -f - | jq -c '{part}'"
+    );
+    let patch = shell(&root(), &line).await?.ok()?.stdout;
+    of_guardian().run(&["patch", DEPLOYMENT, "-p", &patch]).await?.ok()?;
+    until_rolled_out().await
+}
+
+async fn turn_off() -> Outcome {
+    let container = json!({"name": "controller", "args": ["controller"], "volumeMounts": null});
+    let patch = json!({"spec": {"template": {"spec": {"volumes": null, "containers": [container]}}}});
+    of_guardian().run(&["patch", DEPLOYMENT, "-p", &patch.to_string()]).await?.ok()?;
+    until_rolled_out().await?;
+    of_guardian().run(&["delete", "--ignore-not-found", "secret/notify", "lease/guardian-notifications"]).await?.ok().map(drop)
+}
+
+async fn change_leader() -> Outcome {
+    of_guardian().run(&["delete", "pods", "-l", "app.kubernetes.io/name=guardian-controller"]).await?.ok()?;
+    until_rolled_out().await
+}
+
+async fn story(ns: &Namespace) -> Outcome {
+    let receiver = Receiver::start().await?;
+    let until_it_has = async |words: &str| {
+        patiently(async || eventually(words, async || expect(receiver.log().contains(words), &receiver.log())).await).await
+    };
+    ns.kubectl.apply_objects(&[policy("app", &policy_text(""), &[]), expandable("app", 1)]).await?;
+    turn_on().await?;
+    ns.settled("app").await?;
+    ns.kubectl.exec("app-0", &["dd", "if=/dev/zero", "of=/data/filler", "bs=1024", "count=9300"]).await?;
+    let without_secret = guardian(&["check", "--notify"]).await?;
+    assert!(without_secret.code == Some(1) && without_secret.stderr.contains("is missing"), "{without_secret:?}");
+
+    let url = format!("https://{}/token", receiver.address);
+    let data = json!({"url": url, "heartbeat-url": format!("{url}/beat"), "ca.crt": receiver.certificate});
+    of_guardian()
+        .apply_objects(&[json!({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "notify"}, "stringData": data})])
+        .await?;
+    change_leader().await?;
+    until_it_has("503 POST /token").await?;
+    receiver.come_up();
+    let id = format!("`{}/app/volume-filling`", ns.name);
+    until_it_has(&format!("Problem {id}")).await?;
+    guardian(&["check", "--notify"]).await?.ok()?;
+    assert!(receiver.log().contains("This is a test message") && receiver.log().contains("200 GET /token/beat"));
+    let logs = of_guardian().run(&["logs", "-l", "app.kubernetes.io/name=guardian-controller", "--tail=-1"]).await?.ok()?.stdout;
+    assert!(logs.contains("503") && !logs.contains("/token") && !logs.contains(&receiver.address.to_string()), "{logs}");
+
+    change_leader().await?;
+    ns.kubectl.exec("app-0", &["rm", "/data/filler"]).await?;
+    until_it_has(&format!("Resolved {id}")).await?;
+    assert_eq!(receiver.log().matches(&format!("Problem {id}")).count(), 1, "{}", receiver.log());
+    Ok(())
+}
+
+#[tokio::test]
+async fn alone_a_problem_and_its_end_arrive_once_although_the_receiver_was_down_and_the_leader_changes() -> Outcome {
+    let _alone = ALONE.lock().await;
+    let run = namespace::enabled_within("notified", Duration::from_mins(12), story);
+    let ended = AssertUnwindSafe(Box::pin(run)).catch_unwind().await;
+    let restored = turn_off().await;
+    ended.unwrap_or_else(|panic| resume_unwind(panic)).and(restored)
+}

@@ -1,0 +1,185 @@
+//! Volumes that fill up, and replicas that fall behind.
+
+use std::time::Duration;
+
+use guardian_core::ledger::ReserveState;
+use guardian_e2e::drill::{Drill, has_passed, rows};
+use guardian_e2e::{Namespace, Outcome, eventually, expandable, guardian, namespace, policy};
+use serde_json::json;
+
+use crate::admission::policy_text;
+use crate::backups::jobs::patiently;
+use crate::backups::postgres::{FIRST, SET, sql};
+use crate::data::until_status;
+use crate::traffic::sends_to;
+use crate::writer;
+
+const WITHIN: Duration = Duration::from_mins(12);
+const SINGLE: &str = include_str!("../../../examples/postgres-basic/statefulset.yaml");
+const REPLICATED: &str = include_str!("../../../examples/postgres/statefulset.yaml");
+const FULL_POLICY: &str = "from: postgres@5\nwith: {primaryService: postgres-primary}";
+const FILLER: &str = "/var/lib/postgresql/data/filler";
+
+/// The files on a volume of this class count as the container's memory.
+fn with_small_volume(manifests: &str) -> String {
+    let manifests = manifests.replace("storage: 2Gi", "storage: 300Mi\n      storageClassName: csi-expandable");
+    manifests.replace("memory: 192Mi", "memory: 768Mi").replace("memory: 512Mi", "memory: 768Mi")
+}
+
+async fn store_policy(ns: &Namespace, keys: &str) -> Outcome {
+    ns.kubectl.apply_objects(&[policy(SET, &policy_text(SET, keys), &[])]).await.map(drop)
+}
+
+async fn install(ns: &Namespace, manifests: &str) -> Outcome {
+    ns.kubectl.with_input(&["apply", "-f", "-"], manifests).await?.ok()?;
+    patiently(async || ns.settled(SET).await).await.map(drop)
+}
+
+async fn until_reserves(ns: &Namespace, expected: &[ReserveState]) -> Outcome {
+    let reported = async || {
+        ns.until_ledger(SET, "the pods report their reserves", |ledger| {
+            let capacity = &ledger.state.capacity;
+            let states = capacity.pods.values().filter_map(|pod| Some(pod.reserve.as_ref()?.state));
+            if states.eq(expected.iter().copied()) { Ok(()) } else { Err(format!("{capacity:?}")) }
+        })
+        .await
+    };
+    patiently(reported).await.map(drop)
+}
+
+async fn until_it_writes(ns: &Namespace) -> Outcome {
+    eventually("it accepts writes", async || sql(ns, FIRST, "create table written (); drop table written").await).await.map(drop)
+}
+
+/// Leaves 8 MiB, which is too little for another segment of the log.
+async fn fill_until_read_only(ns: &Namespace) -> Outcome {
+    until_reserves(ns, &[ReserveState::Held]).await?;
+    let fill = format!("head -c $(($(stat -f -c '%a * %S' $PGDATA) - 8388608)) /dev/zero > {FILLER}");
+    ns.kubectl.exec(FIRST, &["sh", "-c", &fill]).await?;
+    until_reserves(ns, &[ReserveState::Released]).await?;
+    assert_eq!(sql(ns, FIRST, "show transaction_read_only").await?.trim(), "on");
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_policy_without_commands_warns_of_a_volume_that_is_nearly_full() -> Outcome {
+    namespace::enabled_within("no-commands", WITHIN, async |ns| {
+        ns.kubectl.apply_objects(&[policy("app", &policy_text("app", ""), &[]), expandable("app", 2)]).await?;
+        ns.settled("app").await?;
+        for (pod, kibibytes) in [("app-0", 8000), ("app-1", 9300)] {
+            ns.kubectl.exec(pod, &["dd", "if=/dev/zero", "of=/data/filler", "bs=1024", &format!("count={kibibytes}")]).await?;
+        }
+        let problems = patiently(async || until_status(ns, "app", "app-1: The volume data is 90 % full").await).await?;
+        assert!(!problems.contains("app-0"), "{problems}");
+        Ok(())
+    })
+    .await
+}
+
+#[tokio::test]
+async fn three_members_stay_readable_on_full_volumes_and_lose_no_write() -> Outcome {
+    namespace::enabled_within("full-volumes", WITHIN, async |ns| {
+        store_policy(ns, FULL_POLICY).await?;
+        install(ns, &with_small_volume(REPLICATED)).await?;
+        until_reserves(ns, &[ReserveState::Held; 3]).await?;
+        writer::start(ns, "postgres-primary", "postgres").await?;
+        let import = "select pg_logical_emit_message(true, 'import', repeat('x', 1000000)), pg_current_xact_id() from generate_series(1, 400)";
+        assert!(sql(ns, FIRST, import).await.is_err());
+        patiently(async || until_status(ns, SET, "PostgreSQL is read-only").await).await?;
+        let acknowledged = writer::acknowledged(ns).await?;
+        patiently(async || writer::has_all(ns, FIRST, &acknowledged).await).await?;
+
+        store_policy(ns, &format!("{FULL_POLICY}\nvolumes: {{data: {{size: 600Mi}}}}")).await?;
+        until_reserves(ns, &[ReserveState::Held; 3]).await?;
+        patiently(async || ns.writes_go_on("writer", 2).await).await?;
+        let acknowledged = writer::acknowledged(ns).await?;
+        patiently(async || until_status(ns, SET, "").await).await?;
+        ns.writes_go_on("writer", 2).await?;
+        writer::has_all(ns, FIRST, &acknowledged).await
+    })
+    .await
+}
+
+#[tokio::test]
+async fn each_way_out_removes_the_reserve_and_the_brake() -> Outcome {
+    namespace::enabled_within("way-out", WITHIN, async |ns| {
+        store_policy(ns, "from: postgres-basic@4").await?;
+        install(ns, &with_small_volume(SINGLE)).await?;
+        let is_removed = format!("rm {FILLER} && test ! -e $PGDATA/pg_wal/pgsql_tmp_reserve");
+        for way_out in ["from: postgres-basic@4\nwithout: [reserve]", "from: postgres-basic@3"] {
+            fill_until_read_only(ns).await?;
+            store_policy(ns, way_out).await?;
+            until_reserves(ns, &[]).await?;
+            until_it_writes(ns).await?;
+            ns.kubectl.exec(FIRST, &["sh", "-c", &is_removed]).await?;
+            store_policy(ns, "from: postgres-basic@4").await?;
+        }
+        fill_until_read_only(ns).await?;
+        guardian(&["disable", &ns.name, "--yes"]).await?.ok()?;
+        until_it_writes(ns).await?;
+        ns.kubectl.exec(FIRST, &["sh", "-c", &is_removed]).await.map(drop)
+    })
+    .await
+}
+
+#[tokio::test]
+async fn one_flag_of_guard_lets_the_volume_grow() -> Outcome {
+    namespace::not_enabled_within("grow-to", WITHIN, async |ns| {
+        install(ns, &with_small_volume(SINGLE)).await?;
+        let guard =
+            async |size: &str| guardian(&["guard", "-n", &ns.name, SET, "--yes", "--accept-data-loss", "--grow-to", size]).await;
+        assert!(guard("100").await?.stderr.contains("none can grow"));
+        let plan = guard("360Mi").await?.ok()?.stdout;
+        assert!(plan.contains("grow up to 360Mi") && plan.contains("reserve of about 64 MiB"), "{plan}");
+        assert!(guard("1Gi").await?.stderr.contains("does not change the existing policy"));
+        until_reserves(ns, &[ReserveState::Held]).await?;
+        ns.kubectl.exec(FIRST, &["sh", "-c", &format!("head -c 150000000 /dev/zero > {FILLER}")]).await?;
+        patiently(async || ns.until_file_system_has(FIRST, FILLER, 360).await).await
+    })
+    .await
+}
+
+#[tokio::test]
+async fn a_drill_fills_only_a_volume_with_a_file_system_of_its_own() -> Outcome {
+    let policy = include_str!("../../../examples/postgres-basic/policy.yaml");
+    let own = Drill::new(with_small_volume(SINGLE), policy.to_owned(), "full-disk");
+    own.run("full-disk", async |_, _| Ok(()), |report| has_passed(&rows(report)[1])).await?;
+    let shared = Drill::new(SINGLE.to_owned(), policy.to_owned(), "full-disk");
+    shared
+        .run(
+            "shared-disk",
+            async |_, _| Ok(()),
+            |report| {
+                assert!(
+                    rows(report)[1]["result"] == "skipped" && rows(report)[1]["why"].to_string().contains("share"),
+                    "{report:#}"
+                );
+                Ok(())
+            },
+        )
+        .await
+}
+
+#[tokio::test]
+async fn a_stale_replica_leaves_the_service_for_reads_as_the_manual_says() -> Outcome {
+    let page = include_str!("../../../docs/running-out.md");
+    let example = page.split("```").find(|block| block.contains("stale-replica")).and_then(|block| block.strip_prefix("yaml\n"));
+    let keys = example.expect("the example").replace("postgres-read", "clients");
+    namespace::enabled_within("stale-replica", WITHIN, async |ns| {
+        store_policy(ns, &keys).await?;
+        let spec = json!({"selector": {"app": SET, "stateful-guardian.io/role": "replica"}, "ports": [{"port": 5432}]});
+        ns.kubectl
+            .apply_objects(&[json!({"apiVersion": "v1", "kind": "Service", "metadata": {"name": "clients"}, "spec": spec})])
+            .await?;
+        install(ns, REPLICATED).await?;
+        ns.until_members(SET, 3).await?;
+        sends_to(ns, &["postgres-1", "postgres-2"]).await?;
+        for (host, served) in [("/cut-off", &["postgres-1"][..]), ("postgres-primary", &["postgres-1", "postgres-2"])] {
+            sql(ns, "postgres-2", &format!("alter system set primary_conninfo = 'host={host}'")).await?;
+            sql(ns, "postgres-2", "select pg_reload_conf()").await?;
+            patiently(async || sends_to(ns, served).await).await?;
+        }
+        Ok(())
+    })
+    .await
+}

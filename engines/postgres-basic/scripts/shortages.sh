@@ -1,0 +1,68 @@
+# shellcheck shell=sh disable=SC2154 # disk.sh and client.sh set the variables.
+# What the server is running out of, and why. The texts have no numbers that change all the time, because the ledger keeps them.
+. ../../shared/disk.sh
+
+# pg_stat_archiver shows no failure if the command hangs, is empty or is not found.
+has_archive_backlog() { set -- "$data_directory"/pg_wal/archive_status/*.ready; [ $# -ge 4 ]; }
+
+# Prints a query with one row for each finding. It needs the size of the volume of the log.
+shortages_query() {
+  if has_archive_backlog; then _has_backlog=true; else _has_backlog=false; fi
+  printf %s "select format('warning: The %s replication slot %s holds WAL that fills more than a quarter of the volume. Get its client to catch up. '
+      'If that is gone for good, run \`select pg_drop_replication_slot(%L); checkpoint;\`. %s [slot-holds-wal]',
+      case when active then 'active' else 'inactive' end, slot_name, slot_name,
+      case slot_type when 'logical' then 'The client then loses all changes that it has not received, and needs a new snapshot.'
+        else 'A standby then needs a new base backup, and a WAL archive that uses the slot gets a gap.' end)
+    from pg_replication_slots
+    where case when pg_is_in_recovery() then pg_last_wal_replay_lsn() else pg_current_wal_lsn() end - restart_lsn > $volume_mib * 262144.0
+  union all select 'warning: archive_command fails or hangs, so the server keeps all WAL until the volume is full. Its log has the error. '
+      'Mend the command or its destination, and run \`select pg_reload_conf();\`. [archive-fails]'
+    from pg_stat_archiver where last_failed_time > greatest(last_archived_time, pg_postmaster_start_time())
+      or $_has_backlog and not pg_is_in_recovery() and current_setting('archive_mode') <> 'off'
+        and coalesce(last_archived_time < now() - interval '2 min', true)
+  union all select format('warning: Nearly all of the %s connections for clients are in use, most of them by the user %s. Further clients are refused. '
+      'Shrink that connection pool, end idle sessions with pg_terminate_backend(), or raise max_connections. [connections-running-out]',
+      allowed, (select to_json(usename) from pg_stat_activity where datid is not null group by usename order by count(*) desc, usename limit 1))
+    from (select current_setting('max_connections')::int - current_setting('superuser_reserved_connections')::int as allowed) setting
+    where (select count(*) from pg_stat_get_activity(null) where datid is not null and usesysid is not null and pid <> pg_backend_pid()
+      and coalesce(backend_type, 'client backend') = 'client backend') >= 0.9 * allowed
+  union all (select format('warning: The database %s has used more than half of its transaction IDs or multixact IDs, and the server refuses writes before a wraparound. '
+      'End the oldest transactions in pg_stat_activity and pg_prepared_xacts, and look for an old xmin in pg_replication_slots. '
+      'Then run \`vacuumdb --all --freeze\`. [transaction-ids-running-out]', to_json(datname))
+    from pg_database where datconnlimit <> -2 and not pg_is_in_recovery()
+      and (age(datfrozenxid) - 1e8 > greatest(1e9, current_setting('autovacuum_freeze_max_age')::int)
+        or mxid_age(datminmxid) - 1e8 > greatest(1e9, current_setting('autovacuum_multixact_freeze_max_age')::int))
+    order by age(datfrozenxid) desc, datname limit 1)
+  union all select 'warning: This standby is not connected to a primary, so it serves old data. Its log has the reason. '
+      'If the primary has removed the WAL that it needs, give it a new volume with \`guardian replace\`. [replica-disconnected]'
+    where pg_is_in_recovery() and not exists (select from pg_stat_wal_receiver where coalesce(status, 'streaming') = 'streaming')
+      and current_setting('restore_command', true) in ('', 'false')
+  union all select 'warning: This standby is more than 5 minutes behind. If its replay is paused, run \`select pg_wal_replay_resume();\`. '
+      'Otherwise end its long queries, or give it more CPU. [replica-behind]'
+    from pg_stat_wal_receiver where latest_end_lsn > pg_last_wal_replay_lsn()
+      and now() - pg_last_xact_replay_timestamp() > current_setting('recovery_min_apply_delay', true)::interval + '5 min'
+  union all select 'warning: The guardian has lowered wal_keep_size, because the volume was nearly full. Point-in-time recovery may have a gap until '
+      'the next base backup. Enlarge the volume, and the next run of the archive raises it again. [wal-not-kept]'
+    where current_setting('wal_keep_size', true) = '33MB'"
+}
+
+# Names the largest tables of the largest database, and the other things that can be large.
+report_largest() {
+  largest=$(sql "select regexp_replace(encode(convert_to(datname, 'UTF8'), 'hex'), '..', '%\\&', 'g') from pg_database
+    where datallowconn and has_database_privilege(oid, 'connect') order by pg_database_size(oid) desc limit 1") || return 0
+  tables=$(psql -XAtqw -d "postgresql:///$largest" -c "select format('The largest tables of the database %s are %s.', to_json(current_database()),
+    string_agg(to_json(oid::regclass)::text, ', ')) from (select oid from pg_class where relkind in ('r', 'm')
+      order by pg_total_relation_size(oid) desc limit 3) tables") || return 0
+  log_mib=$(du -sm "$data_directory/pg_wal/" | cut -f1)
+  [ $((${log_mib:-0} * 4)) -lt "$volume_mib" ] || tables="$tables pg_wal is large too, which a lower max_wal_size or wal_keep_size changes."
+  for parent in "$data_directory" "$data_directory/.." "$data_directory/../.."; do
+    [ ! -d "$parent/.guardian-exchange" ] || tables="$tables A migration or a restore may have set old data aside, which stays until you discard it."
+  done
+  printf '%s\n' "warning: Little disk space is left. $tables [volume-contents]"
+}
+
+report_shortages() {
+  measure_volume "$data_directory/pg_wal/" || return 0
+  sql "$(shortages_query)" || true
+  if measure_volume "$data_directory" && is_nearly_full; then report_largest; fi
+}

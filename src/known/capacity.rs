@@ -1,0 +1,107 @@
+//! How much disk space and memory the pods of a StatefulSet use, and which of them have crashed for lack of either.
+
+use guardian_core::ledger::{PodUse, ReserveState};
+use guardian_core::names;
+use guardian_core::quantity::rounded;
+use jiff::{SignedDuration, Timestamp};
+
+use super::namespace::time;
+use super::pod::{Crash, Pod};
+use super::set::Set;
+use super::trouble::Trouble;
+
+/// How long a kill for lack of memory is reported after the container has started again.
+const KILL_IS_REPORTED_FOR: SignedDuration = SignedDuration::from_hours(1);
+
+impl Set {
+    /// What a pod uses, if it has been measured.
+    pub(super) fn used_by(&self, pod: &Pod) -> Option<&PodUse> {
+        self.ledger()?.state.capacity.pods.get(&pod.ordinal())
+    }
+
+    /// For each volume and each container: the pod, what is measured, how much is used, its size, and when it will be full.
+    pub(crate) fn capacity_rows(&self) -> Vec<[String; 5]> {
+        let mut rows = Vec::new();
+        for (pod, used) in self.pods.iter().filter_map(|pod| Some((pod, self.used_by(pod)?))) {
+            let row = |what: String, percent: u64, size: u64, full_at: Option<Timestamp>| {
+                [pod.name.clone(), what, format!("{percent} %"), rounded(size), full_at.map_or("-".to_owned(), time)]
+            };
+            rows.extend(used.volumes.iter().map(|(name, it)| row(format!("volume {name}"), it.percent(), it.size, it.full_at)));
+            rows.extend(used.memory.map(|memory| row("memory".to_owned(), memory.percent(), memory.limit, None)));
+        }
+        rows
+    }
+
+    /// Which pods hold a reserve, and why the others have none.
+    pub(super) fn notes_about_reserves(&self) -> impl Iterator<Item = String> {
+        self.pods.iter().filter_map(|pod| {
+            let reserve = self.used_by(pod)?.reserve.as_ref()?;
+            match reserve.state {
+                ReserveState::Held => Some(format!("{} holds a reserve for a full volume: {}", pod.name, reserve.text)),
+                ReserveState::None => Some(format!("{} has no reserve for a full volume: {}", pod.name, reserve.text)),
+                ReserveState::Released => None,
+            }
+        })
+    }
+
+    pub(super) fn note_about_priority(&self) -> Option<String> {
+        self.lacks_priority.then(|| {
+            format!(
+                "its pods lack the PriorityClass {}, which `guardian enable {}` creates. The next template change writes it, unless a \
+                 quota depends on the class, or the cluster's default priority is as high",
+                names::PRIORITY_CLASS,
+                self.namespace.name
+            )
+        })
+    }
+
+    /// What the controller has found to be running out.
+    pub(crate) fn shortages(&self) -> impl Iterator<Item = Trouble> {
+        let capacity = self.ledger().map(|ledger| &ledger.state.capacity);
+        capacity.into_iter().flat_map(|capacity| &capacity.problems).map(move |problem| {
+            let text = problem.describe(&self.object.name);
+            let mut reserves = problem.pods.iter().filter_map(|ordinal| capacity?.pods.get(ordinal)?.reserve.as_ref());
+            let summary = reserves.find_map(|reserve| text.strip_suffix(&reserve.text)).unwrap_or(&text).to_owned();
+            Trouble::new(&problem.rule, text).with_summary(summary.trim_end())
+        })
+    }
+
+    /// The crashes whose causes are reported, if they are known.
+    pub(crate) fn crashes(&self, now: Timestamp) -> impl Iterator<Item = (&Pod, &Crash)> {
+        let is_recent_kill = move |crash: &Crash| crash.is_oom_kill && now.duration_since(crash.at) < KILL_IS_REPORTED_FOR;
+        let all = self.pods.iter().filter_map(|pod| Some((pod.as_ref(), pod.crash.as_ref()?)));
+        all.filter(move |(pod, crash)| !pod.stopping && (!pod.ready && crash.lasts(now) || is_recent_kill(crash)))
+    }
+
+    pub(super) fn causes_of_crashes(&self, now: Timestamp) -> impl Iterator<Item = Trouble> {
+        self.crashes(now).filter_map(|(pod, crash)| {
+            let log = self.last_logs.get(&pod.name).map_or("", String::as_str);
+            let about_disk = log.lines().rfind(|line| line.to_lowercase().contains("no space left on device"));
+            let was_full = self.used_by(pod).is_some_and(|used| used.volumes.values().any(|volume| volume.percent() >= 99));
+            let (kind, cause, remedy) = if crash.is_oom_kill {
+                (
+                    "killed-for-memory",
+                    "was killed for lack of memory",
+                    "Raise `resources.limits.memory`, or configure the server to use less",
+                )
+            } else if about_disk.is_some() || was_full {
+                (
+                    "crashed-on-full-volume",
+                    "has crashed on a full disk",
+                    "Enlarge the volume with `volumes` in the policy, or in its PVC",
+                )
+            } else {
+                return None;
+            };
+            let summary = format!("{}: The container {} {cause} at {}. {remedy}.", pod.name, crash.container, time(crash.at));
+            let message = about_disk.or_else(|| log.lines().rfind(|line| !line.trim().is_empty()));
+            let quotation = message.map(|line| format!(" Its last message was: {}", excerpt(line))).unwrap_or_default();
+            Some(Trouble::new(kind, format!("{summary}{quotation}")).with_summary(&summary))
+        })
+    }
+}
+
+/// A line of a log for a terminal. Backticks would make a part of it look like a command that the guardian advises.
+fn excerpt(line: &str) -> String {
+    line.trim().chars().filter(|letter| !letter.is_control() && *letter != '`').take(300).collect()
+}
