@@ -45,7 +45,7 @@ versions:
   released: 27141f47d15c4f674d3499a4cc062cc109dac135215051ba4d2b5fb9e07e624e
   corrects: each warning and error of the preflight task names its rule, so that a scan tells risks from what was not checked
   worksBeside: [1, 2]
-- revision: 23c712df6190c1cc
+- revision: a929db91f6812ac3
   corrects: its pods get a PriorityClass; its checks take less CPU
   worksBeside: [1, 2, 3]
 with:

@@ -38,7 +38,7 @@ versions:
   released: 96ca856cff8f4c665e0cd36de0dd70363d87a4eae0ec1087524707115faeabec
   corrects: each warning and error of the preflight task names its rule, so that a scan tells risks from what was not checked
   worksBeside: [1]
-- revision: 372a8786adbd30cc
+- revision: a3dfa8ee868c5d13
   corrects: its pods get a PriorityClass; its checks take less CPU
   worksBeside: [1, 2]
 with:

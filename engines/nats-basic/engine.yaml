@@ -33,7 +33,7 @@ versions:
   released: 3d8ad5a0f4a464b80cd62a9984f703b69ac41aa9397d34d5eb1e830e31532b06
   corrects: each warning and error of the preflight task names its rule, so that a scan tells risks from what was not checked
   worksBeside: [1]
-- revision: 6a721f411aee2ea8
+- revision: 25f5a067dc51b257
   corrects: its pods get a PriorityClass; its checks take less CPU
   worksBeside: [1, 2]
 with:

@@ -35,7 +35,7 @@ versions:
   released: c118aebf64d21ace47a92d150b0c9340355100769c7c1b189cdb8a6d52be25a8
   corrects: each warning and error of the preflight task names its rule, so that a scan tells risks from what was not checked
   worksBeside: [1]
-- revision: 60f5cc7367c75d1e
+- revision: b31c1a149096e1d6
   corrects: its pods get a PriorityClass; its checks take less CPU
   worksBeside: [1, 2]
 with:

@@ -50,7 +50,7 @@ versions:
   released: 96e7c9cfac2a52ac859c92c82861a9e6a0bd799095f6dd40a370267a6948600c
   corrects: each warning and error of the preflight task names its rule, so that a scan tells risks from what was not checked
   worksBeside: [1]
-- revision: e51b33e494eda429
+- revision: ad96a2c685388c5f
   corrects: its pods get a PriorityClass; its checks take less CPU
   worksBeside: [1, 2]
 with:

@@ -37,7 +37,7 @@ versions:
   released: 9edcd0b73140e41ea0f0b3152ccdd1b3c359898c17a14fc17f6deeb11e462f94
   corrects: each warning and error of the preflight task names its rule, so that a scan tells risks from what was not checked
   worksBeside: [1, 2]
-- revision: 0a
+- revision: 2b809fc478273ae2
   corrects: its pods get a PriorityClass
   worksBeside: [1, 2, 3]
 unusable:

@@ -33,7 +33,7 @@ versions:
   released: ff951f04e82055c484fc4841482695fbc8c3717a023aa93a5e05aac5295a78b1
   corrects: each warning and error of the preflight task names its rule, so that a scan tells risks from what was not checked
   worksBeside: [1]
-- revision: fe9b7d530cc97e41
+- revision: c0bf569c23c7b997
   corrects: its pods get a PriorityClass; its checks take less CPU
   worksBeside: [1, 2]
 with:

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use crate::error::{Error, read};
 use crate::functions::{self, Part, is_in_name};
 
-/// Whether a script gets the unindented comments of the files that it includes. They would be a fifth of the larger policies.
+/// Whether a script gets the comments of the files that it includes. They would be a fifth of the larger policies.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum IncludedComments {
     Keep,
@@ -30,7 +30,7 @@ fn expand(path: &Path, included_by: &[PathBuf], comments: IncludedComments) -> R
     let has_unwanted_shebang = !included_by.is_empty() && text.starts_with("#!");
     let omits_comments = comments == IncludedComments::Omit && !included_by.is_empty();
     let is_omitted =
-        |line: &str| line.trim_start().starts_with("# shellcheck ") || omits_comments && (line == "#" || line.starts_with("# "));
+        |line: &str| line.trim_start().starts_with("# shellcheck ") || omits_comments && (line == "#" || line.trim_start().starts_with("# "));
     let mut script = String::new();
     for line in text.lines().skip(usize::from(has_unwanted_shebang)) {
         if let Some(file) = included_file(line) {
