@@ -151,9 +151,10 @@ pub fn has_passed(row: &Value) -> Outcome {
     }
 }
 
-/// The record of an alarm about the data or the database, although every write is there. A test that acts by hand may cause a true one.
+/// The record of an alarm about the data or the database, although every write is there. A test that acts by hand or fills a disk may cause a true one.
 fn false_alarm(row: &Value) -> Option<&Value> {
-    let is_by_hand = row["incident"].as_str().is_some_and(|incident| incident.contains("manual"));
+    let is_by_hand =
+        row["incident"].as_str().is_some_and(|incident| incident.contains("manual") || incident.contains("full-disk"));
     let mut history = row["history"].as_array().filter(|_| !is_by_hand)?.iter();
     history.find(|record| ["DataLost", "ProblemFound"].iter().any(|reason| record["reason"] == *reason))
 }

@@ -64,6 +64,7 @@ pub(crate) struct Inner {
     probes: BTreeMap<(String, String), Probe>,
     rounds: Vec<Round>,
     usage: Usage,
+    measured: Vec<String>,
     /// Used and total bytes of file systems, by pod and mount path.
     disks: BTreeMap<(String, String), (u64, u64)>,
     /// Files that were written into pods, in order: time, pod and content.
@@ -184,6 +185,12 @@ impl Runner {
     /// From now on, the file system at this path has a size of `total` MiB, of which `used` are in use.
     pub fn fills(&self, pod: &str, path: &str, used: u64, total: u64) {
         self.lock().disks.insert((pod.to_owned(), path.to_owned()), (used << 20, total << 20));
+    }
+
+    /// The pod of each exec that has only measured disk space and memory. These are not among the rounds.
+    #[must_use]
+    pub fn measured(&self) -> Vec<String> {
+        self.lock().measured.clone()
     }
 
     /// From now on, every container has this resource usage.
@@ -326,6 +333,8 @@ impl Runner {
             self.lock().notices.push((pod.clone(), stop.clone()));
         } else if let Some(start) = &request.start {
             self.lock().begun.push((pod.clone(), start.clone()));
+        } else if matches!(&request.probes[..], [only] if only.name == "capacity") {
+            self.lock().measured.push(pod.clone());
         } else {
             let names = request.probes.iter().map(|probe| probe.name.clone()).collect();
             self.lock().rounds.push(Round { at: Instant::now(), pod: pod.clone(), names });

@@ -7,6 +7,10 @@ use crate::quantity::{rounded, size};
 const NEARLY: u64 = 85;
 /// The same for a volume with plenty of free bytes, and for a server that restricts its own memory.
 const ALMOST: u64 = 97;
+/// The same for memory in general. A server with a heap or a cache of a fixed size may well stay just below it.
+const MEMORY: u64 = 90;
+/// The same for a server whose memory grows with its data until it is killed. Redis also needs memory to save a snapshot.
+const UNBOUNDED: u64 = 75;
 /// A volume with this many free bytes is not nearly full, unless it grows.
 const PLENTY: u64 = 50 << 30;
 /// A warning ends this many percentage points below its threshold.
@@ -69,8 +73,12 @@ fn is_nearly_full(volume: &VolumeUse, margin: u64) -> bool {
 }
 
 fn is_near_limit(memory: &MemoryUse, margin: u64) -> bool {
-    let restricts_itself = memory.own_limit.is_some_and(|own| own < memory.limit);
-    memory.percent() + margin >= if restricts_itself { ALMOST } else { NEARLY }
+    let threshold = match memory.own_limit {
+        Some(own) if (1..memory.limit).contains(&own) => ALMOST,
+        Some(_) => UNBOUNDED,
+        None => MEMORY,
+    };
+    memory.percent() + margin >= threshold
 }
 
 fn how_full(volume: &VolumeUse) -> String {

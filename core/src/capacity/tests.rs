@@ -96,7 +96,7 @@ fn memory_counts_without_peaks_and_a_cache_may_reach_its_own_limit() {
         meter.read_memory(&usage, minute(now));
         assert_eq!(shortages(&meter.result().used, false) == [Shortage::Memory], warns, "minute {now}");
     }
-    for (used, own_limit, warns) in [(90, 80, false), (98, 80, true), (90, 200, true)] {
+    for (used, own_limit, warns) in [(90, 80, false), (98, 80, true), (75, 200, true), (75, 0, true), (74, 0, false)] {
         let pod = PodUse { memory: Some(MemoryUse { used, limit: 100, own_limit: Some(own_limit) }), ..PodUse::default() };
         assert_eq!(shortages(&pod, false) == [Shortage::Memory], warns, "{pod:?}");
     }

@@ -64,7 +64,7 @@ pub struct MemoryUse {
     pub used: u64,
     /// Its limit in bytes.
     pub limit: u64,
-    /// The bytes to which the server restricts itself, as `inspect` has printed them.
+    /// The bytes to which the server restricts itself, as `inspect` has printed them. 0 means that it grows without a limit.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub own_limit: Option<u64>,
 }

@@ -23,10 +23,10 @@ brakes_on_a_full_volume() {
   rm slow.volume/filler
   prints '^none: Patroni or repmgr' reserve slow REPMGR_NODE_NAME=slow
   prints '^held: 64 MiB$' reserve slow
-  sql slow -c "alter system set wal_keep_size = '81MB'"
+  sql slow -c "alter system set wal_keep_size = '81MB'" -c 'create unlogged table uploads as select generate_series(1, 150000)'
   fill_volume slow 20
   prints '^held: ' reserve slow
-  prints 'wal-not-kept.*The largest tables of the database "postgres" are .*volume-contents' inspect slow
+  prints 'wal-not-kept.*The largest tables of the database "postgres" are "uploads"\. .*volume-contents' inspect slow
   as_application slow 'insert into orders values (0)'
 
   as_application slow 'insert into orders values (-1); select pg_sleep(600)' 2> /dev/null &

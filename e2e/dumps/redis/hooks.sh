@@ -70,7 +70,7 @@ knows_a_start_from_a_snapshot() {
   mkdir -m 777 rdb.volume/moved
   restart rdb save "$@" --dir /data/moved
   prints "${CREATED}size: 0\$" identity rdb
-  prints $'\nfolder: /data/moved\nsetting: appendonly no$' inspect rdb
+  prints $'\nfolder: /data/moved\nsetting: appendonly no.memory: 0$' inspect rdb
   restart rdb nosave "$@"
   prints '^size: 1$' identity rdb
   equals "$(cd rdb.volume && find . -type f)" ./dump.rdb
@@ -85,7 +85,7 @@ knows_a_start_from_an_append_only_file() {
   begin aof "${options[@]}"
   run aof set order 1
   prints "${CREATED}size: 1\$" identity aof
-  prints 'setting: appendonly yes$' inspect aof
+  prints 'setting: appendonly yes.memory: 0$' inspect aof
   restart aof nosave "${options[@]}"
   prints '^size: 1$' identity aof
   run aof bgrewriteaof
@@ -115,7 +115,7 @@ notices_appendonly_without_its_file() {
   run prepared config set appendonly yes
   eventually has_finished_rewrite prepared
   prints '^size: 1$' identity prepared
-  prints 'setting: appendonly yes$' inspect prepared
+  prints 'setting: appendonly yes.memory: 0$' inspect prepared
   restart prepared nosave --appendonly yes
   prints '^size: 1$' identity prepared
   stop_pod prepared
@@ -203,7 +203,7 @@ says_nothing_of_sentinel() {
 
 notices_a_rejected_password() {
   begin login
-  prints $'^version: (Redis [678]|Valkey 9)[0-9.]+\nfolder: /data\nsetting: appendonly no$' inspect login
+  prints $'^version: (Redis [678]|Valkey 9)[0-9.]+\nfolder: /data\nsetting: appendonly no.memory: 0$' inspect login
   prints 'ok: Clients can log in as default' preflight login
   in_pod login sh -c 'echo new-secret > /tmp/mounted'
   prints 'version: .*error: [^[]*in the file /tmp/mounted[^[]*\[password-rejected\]$' inspect login REDIS_PASSWORD_FILE=/tmp/mounted

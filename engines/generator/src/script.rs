@@ -29,8 +29,9 @@ fn expand(path: &Path, included_by: &[PathBuf], comments: IncludedComments) -> R
     let chain = [included_by, std::slice::from_ref(&path)].concat();
     let has_unwanted_shebang = !included_by.is_empty() && text.starts_with("#!");
     let omits_comments = comments == IncludedComments::Omit && !included_by.is_empty();
-    let is_omitted =
-        |line: &str| line.trim_start().starts_with("# shellcheck ") || omits_comments && (line == "#" || line.trim_start().starts_with("# "));
+    let is_omitted = |line: &str| {
+        line.trim_start().starts_with("# shellcheck ") || omits_comments && (line == "#" || line.trim_start().starts_with("# "))
+    };
     let mut script = String::new();
     for line in text.lines().skip(usize::from(has_unwanted_shebang)) {
         if let Some(file) = included_file(line) {

@@ -5,7 +5,7 @@
 report_shortages() {
   awk -F '[:\r]' '{ info[$1] = $2 } $1 ~ "^slave[0-9]" && $2 ~ "state=online" { sub(".*lag=", "", $2); if ($2 + 0 >= 30) lags = 1 }
     END {
-      if (info["maxmemory"] + 0) print "memory: " info["maxmemory"]
+      if ("maxmemory" in info) print "memory: " info["maxmemory"]
       if (info["maxmemory"] + 0 && info["maxmemory_policy"] == "noeviction" && info["used_memory"] + 0 >= 0.85 * info["maxmemory"])
         print "warning: Redis is close to maxmemory, where it refuses writes. Raise maxmemory with the memory limit, or give a cache a maxmemory-policy. [maxmemory-nearly-reached]"
       if (info["rdb_last_bgsave_status"] == "err" || info["aof_enabled"] == 1 && (info["aof_last_write_status"] info["aof_last_bgrewrite_status"]) ~ "err")

@@ -55,7 +55,7 @@ fn an_agent_is_told_once_what_to_ask_and_then_only_read() {
         seconds(6).await;
         assert_eq!(stage.roles(), ["replica", "primary"]);
         seconds(594).await;
-        assert_eq!(execs(&stage, since), [""; 0], "nothing is run");
+        assert_eq!(execs(&stage, since), [""; 0], "no command of the policy is run");
         let read = reads(&stage, "redis-0") - before;
         assert!((119..=121).contains(&read), "every 5 s: {read}");
         assert_eq!(stage.values("guardian_container_memory_bytes"), [""; 0], "the sidecar's own usage is not told");

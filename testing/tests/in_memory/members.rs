@@ -150,4 +150,5 @@ fn without_the_policy_s_word_no_pod_is_told_anything() {
         seconds(60).await;
     });
     assert!(stage.runner.rounds().is_empty());
+    assert_eq!(stage.runner.measured().iter().filter(|pod| *pod == "redis-0").count(), 3, "it is only measured, once a minute");
 }
