@@ -100,6 +100,43 @@ async fn three_members_stay_readable_on_full_volumes_and_lose_no_write() -> Outc
     .await
 }
 
+/// A hold keeps the controller from releasing the reserve in time, so every server ends in a crash loop.
+async fn leaves_a_crash_loop(policy: &str, manifests: &str, pods: &[&str]) -> Outcome {
+    namespace::enabled_within("crash-loop", WITHIN, async |ns| {
+        store_policy(ns, policy).await?;
+        install(ns, &with_small_volume(manifests)).await?;
+        until_reserves(ns, &vec![ReserveState::Held; pods.len()]).await?;
+        sql(ns, FIRST, "create table numbers as select generate_series(1, 10000) n").await?;
+        ns.kubectl.run(&["annotate", "statefulset", SET, "stateful-guardian.io/hold=test"]).await?.ok()?;
+        // The filler also takes the space of the files that a server needs in order to start.
+        let fill = format!("rm $PGDATA/postmaster.pid $PGDATA/postmaster.opts; cat /dev/zero > {FILLER}; kill -QUIT 1");
+        for pod in pods {
+            ns.kubectl.run(&["exec", pod, "--", "sh", "-c", &fill]).await?;
+        }
+        let problems = until_status(ns, SET, "No space left on device").await?;
+        assert!(problems.contains("has crashed on a full disk"), "{problems}");
+        ns.kubectl.run(&["annotate", "statefulset", SET, "stateful-guardian.io/hold-"]).await?.ok()?;
+        until_reserves(ns, &vec![ReserveState::Released; pods.len()]).await?;
+        for pod in pods {
+            ns.ready(pod).await?;
+            ns.kubectl.exec(pod, &["rm", FILLER]).await?;
+        }
+        patiently(async || until_status(ns, SET, "").await).await?;
+        writer::has_all(ns, FIRST, &(1..=10000).collect()).await
+    })
+    .await
+}
+
+#[tokio::test]
+async fn a_single_server_leaves_a_crash_loop_on_a_full_volume() -> Outcome {
+    leaves_a_crash_loop("from: postgres-basic@4", SINGLE, &[FIRST]).await
+}
+
+#[tokio::test]
+async fn all_members_leave_a_crash_loop_on_full_volumes() -> Outcome {
+    leaves_a_crash_loop(FULL_POLICY, REPLICATED, &[FIRST, "postgres-1", "postgres-2"]).await
+}
+
 #[tokio::test]
 async fn each_way_out_removes_the_reserve_and_the_brake() -> Outcome {
     namespace::enabled_within("way-out", WITHIN, async |ns| {

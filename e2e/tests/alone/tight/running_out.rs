@@ -48,9 +48,11 @@ impl Tight<'_> {
     async fn survives_a_full_volume(&self) -> Outcome {
         self.until_status_says("holds a reserve").await?;
         let before = sql(self.ns, "shop", DIGEST).await?;
-        sql(self.ns, "shop", "create unlogged table uploads (body text); alter table uploads alter body set storage external")
-            .await?;
-        sql(self.ns, "shop", "insert into uploads select repeat('x', 1000000) from generate_series(1, 200)").await?;
+        sql(self.ns, "shop", "create table uploads (body text); alter table uploads alter body set storage external").await?;
+        for _ in 0..5 {
+            sql(self.ns, "shop", "insert into uploads select repeat('x', 1000000) from generate_series(1, 40); checkpoint")
+                .await?;
+        }
         let import = "select pg_logical_emit_message(true, 'import', repeat('x', 1000000)) from generate_series(1, 400)";
         expect(sql(self.ns, "shop", import).await.is_err(), "the volume has not filled up")?;
         let status = self.until_status_says("PostgreSQL is read-only").await?;
