@@ -63,7 +63,8 @@ size_of() { if [ -e "$reserve/$1" ]; then echo $(($(stat -c %s "$reserve/$1") >>
 end_brake() {
   [ -e "$reserve/brake" ] || has_brake_setting || return 0
   # Without free space, the sed of BusyBox would leave an empty file.
-  measure_volume "$folder" && [ "$free_mib" -gt 0 ] || fail "the volume has no space left to change $auto_conf"
+  measure_volume "$folder"
+  [ "$free_mib" -gt 0 ] || fail "the volume has no space left to change $auto_conf"
   sed -i "/^$BRAKE\$/d" "$auto_conf"
   reload
   rm -f "$reserve/brake" "$reserve/archived"

@@ -14,9 +14,11 @@ use crate::jobs::patiently;
 use crate::upgrade_of_backups::sql;
 
 impl Tight<'_> {
+    /// Returns the problems and the notes.
     async fn until_status_says(&self, words: &str) -> Outcome<String> {
         let says = async || {
-            let status = self.jobs().status().await?.to_string();
+            let status = self.jobs().status().await?;
+            let status = format!("{} {}", status["problems"], status["notes"]);
             expect(status.contains(words), &status).map(|()| status)
         };
         patiently(async || eventually(words, says).await).await
