@@ -147,7 +147,7 @@ fn without_the_policy_s_word_no_pod_is_told_anything() {
         stage.usual(&POLICY.replace("members: true\n", ""));
         seconds(60).await;
         stage.set_ready(1, false);
-        seconds(60).await;
+        seconds(90).await;
     });
     assert!(stage.runner.rounds().is_empty());
     assert_eq!(stage.runner.measured().iter().filter(|pod| *pod == "redis-0").count(), 3, "it is only measured, once a minute");
