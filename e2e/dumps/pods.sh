@@ -15,7 +15,7 @@ trap show_logs EXIT
 
 # eventually COMMAND... repeats the command until it succeeds.
 eventually() {
-  local deadline=$((SECONDS + ${PATIENCE:-180}))
+  local deadline=$((SECONDS + 180))
   until "$@" > waiting.log 2>&1; do
     ((SECONDS < deadline)) || die "this has not succeeded in time: $*"
     sleep 0.3
