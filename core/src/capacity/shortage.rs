@@ -5,11 +5,11 @@ use crate::quantity::{rounded, size};
 
 /// The percentage from which something is nearly used up.
 const NEARLY: u64 = 85;
-/// The same for a volume with plenty of free bytes, and for a server that restricts its own memory.
+/// The threshold for a volume with plenty of free bytes, and for a server that restricts its own memory.
 const ALMOST: u64 = 97;
-/// The same for memory in general. A server with a heap or a cache of a fixed size may well stay just below it.
+/// The threshold for memory in general. A server with a heap or a cache of a fixed size may well stay just below it.
 const MEMORY: u64 = 90;
-/// The same for a server whose memory grows with its data until it is killed. Redis also needs memory to save a snapshot.
+/// The threshold for a server whose memory grows with its data until it is killed. Redis also needs memory to save a snapshot.
 const UNBOUNDED: u64 = 75;
 /// A volume with this many free bytes is not nearly full, unless it grows.
 const PLENTY: u64 = 50 << 30;

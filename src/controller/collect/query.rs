@@ -69,7 +69,7 @@ pub(crate) enum Query {
     /// The container's resource usage. It comes with every answer, so this is a command that does nothing, for rules that need it when
     /// nothing else is queried.
     Usage(Probe),
-    /// The same for the warnings about disk space and memory, which are in no hurry.
+    /// A command that does nothing, for the warnings about disk space and memory, which are in no hurry.
     Capacity(Probe),
     /// Not a query: writes the list of members into the pod, with a subcommand of the runner.
     Members(Probe, Arc<str>),

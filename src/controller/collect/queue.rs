@@ -16,7 +16,7 @@ use crate::controller::exec::Queries;
 /// Minimum time between the starts of two execs: at most 50 per second. Each costs the API server 8 ms of CPU, which makes 0.4 of one CPU,
 /// and the pod's node 32 ms.
 pub(super) const PACE: Duration = Duration::from_millis(20);
-/// The same for pods that are only measured. Beyond 300 of them, each is measured less often, and no role has to wait for that.
+/// The minimum time between two execs in pods that are only measured. Beyond 300 of them, each is measured less often, and no role has to wait for that.
 const BACKGROUND_PACE: Duration = Duration::from_millis(200);
 /// Concurrent execs in total. Each takes about 1.3 MB outside of the controller, usually for 55 ms; 64 that hang take about 80 MB.
 const AT_ONCE: usize = 64;
