@@ -112,7 +112,7 @@ sampled stage argo-client-side 300 - 'e2e/suite.sh argo-client-side' e2e/argo 'e
 stage volumes        150 -      'e2e/suite.sh volumes' "$harness" 'e2e/tests/*/volumes.rs' docs/volumes.md "$postgres" \
   e2e/tests/cluster/admission.rs src/cli/replace.rs src/ops/replace.rs core/src/request/replace.rs \
   'core/src/lifecycle/upkeep/expansion*' 'core/src/lifecycle/scenarios/replace*' core/src/admission/volumes.rs e2e/cluster/addons
-sampled stage running-out 600 - 'e2e/suite.sh running-out' e2e/tests/cluster/running_out.rs 'e2e/tests/alone/notifications*' docs/running-out.md \
+sampled stage running-out 600 - 'e2e/suite.sh running-out' e2e/tests/cluster/running_out.rs 'e2e/tests/alone/notifications*' docs/{running-out,notifications}.md \
   "$postgres" 'core/src/capacity*' 'core/src/notification*' 'src/ops/notify*' core/src/lifecycle/scenarios/reserve.rs src/controller/collect
 stage lost-node      130 ci     'e2e/suite.sh lost-node' e2e/tests/alone/{lost_primary,nodes}.rs "$incidents" "$postgres"
 stage disruptions    300 -      'e2e/suite.sh disruptions' "$harness" e2e/tests/alone "$incidents"

@@ -110,9 +110,18 @@ fn blocks<'a>(page: &'a str, opening: &'a str) -> impl Iterator<Item = &'a str> 
 mod tests {
     use super::*;
 
-    /// The modules `pages`, `charts`, `engines`, `migrations`, `point_in_time` and `volumes` of the cluster tests run the commands of
-    /// these pages.
-    const WITH_OWN_TESTS: [&str; 7] = ["getting-started", "charts", "databases", "drill", "migrate", "point-in-time", "volumes"];
+    /// Other modules of the cluster tests run the commands of these pages.
+    const WITH_OWN_TESTS: [&str; 9] = [
+        "getting-started",
+        "charts",
+        "databases",
+        "drill",
+        "migrate",
+        "notifications",
+        "point-in-time",
+        "running-out",
+        "volumes",
+    ];
 
     #[test]
     fn every_page_with_commands_has_a_test_that_runs_them() -> Outcome {

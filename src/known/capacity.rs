@@ -66,6 +66,18 @@ impl Set {
         })
     }
 
+    /// Nothing runs in the pods during a hold or without a policy, so nothing notices that a full volume has room again.
+    pub(super) fn unattended_reserve(&self) -> Option<String> {
+        let mut reserves = self.ledger()?.state.capacity.pods.values().filter_map(|pod| pod.reserve.as_ref());
+        reserves.find(|reserve| reserve.state == ReserveState::Released)?;
+        let remedy = match (self.hold(), self.in_force()) {
+            (Some(_), _) => "end the hold",
+            (None, None) => "apply its policy again",
+            (None, Some(_)) => return None,
+        };
+        Some(format!("Its volume was full, and is not measured now. The guardian ends a read-only mode only after you {remedy}."))
+    }
+
     /// The crashes whose causes are reported, if they are known.
     pub(crate) fn crashes(&self, now: Timestamp) -> impl Iterator<Item = (&Pod, &Crash)> {
         let is_recent_kill = move |crash: &Crash| crash.is_oom_kill && now.duration_since(crash.at) < KILL_IS_REPORTED_FOR;

@@ -66,6 +66,7 @@ impl Set {
         let missing = self.unfinished_restore().or_else(|| self.not_created());
         let doubts = of_kind("data-in-doubt", self.doubts_about_data());
         let mut all = Vec::from_iter(doubts.map(|doubt| doubt.with_summary("Its data may be lost or incomplete.")));
+        all.extend(of_kind("reserve-unattended", self.unattended_reserve()));
         all.extend(self.shortages());
         all.extend(self.causes_of_crashes(now));
         all.extend([Hold::NoWrites, Hold::LoginFailed].into_iter().filter_map(|reason| of_hold(self.hold_for(reason)?)));

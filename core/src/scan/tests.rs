@@ -81,6 +81,8 @@ fn each_risk_is_found_alone_and_a_sound_database_has_none() {
         (SNAPSHOT.to_owned(), json!({}), Some("no-backup-found")),
         ("/2/allowVolumeExpansion".to_owned(), Value::Null, Some("disk-cannot-grow")),
         ("/4/spec/nodeName".to_owned(), json!("a"), Some("all-on-one-node")),
+        ("/4/spec/priority".to_owned(), json!(0), Some("no-priority")),
+        ("/4/spec/priority".to_owned(), json!(10000), None),
         (server("image"), json!("redis"), Some("floating-tag")),
         (server("image"), json!("redis:8-alpine"), Some("floating-tag")),
         (server("image"), json!("redis:7.0.15"), Some("end-of-life")),

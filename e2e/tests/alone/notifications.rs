@@ -4,8 +4,8 @@ use std::panic::{AssertUnwindSafe, resume_unwind};
 use std::time::Duration;
 
 use futures::FutureExt as _;
-use guardian_e2e::page::root;
-use guardian_e2e::{Kubectl, Namespace, Outcome, eventually, expandable, guardian, installation, namespace, policy, shell};
+use guardian_e2e::page::{read, root, typed};
+use guardian_e2e::{Failure, Kubectl, Namespace, Outcome, eventually, expandable, installation, namespace, policy, shell};
 use serde_json::json;
 
 use crate::jobs::patiently;
@@ -27,12 +27,11 @@ async fn until_rolled_out() -> Outcome {
 }
 
 /// Gives the installed controller what the flag of `install` adds.
-async fn turn_on() -> Outcome {
+async fn turn_on(install: &str) -> Outcome {
     let part = r#"select(.kind == "Deployment" and .metadata.name == "guardian-controller").spec.template.spec
         | {spec: {template: {spec: {volumes, containers: [.containers[0] | {name, args, volumeMounts}]}}}}"#;
-    let line = format!(
-        "guardian install --image x --notify-secret notify | kubectl create --dry-run=client -o json -f - | jq -c '{part}'"
-    );
+    let line = install
+        .replace("| kubectl apply -f -", &format!("--image x | kubectl create --dry-run=client -o json -f - | jq -c '{part}'"));
     let patch = shell(&root(), &line).await?.ok()?.stdout;
     of_guardian().run(&["patch", DEPLOYMENT, "-p", &patch]).await?.ok()?;
     until_rolled_out().await
@@ -57,23 +56,25 @@ async fn story(ns: &Namespace) -> Outcome {
         patiently(async || eventually(words, async || expect(receiver.log().contains(words), &receiver.log())).await).await
     };
     ns.kubectl.apply_objects(&[policy("app", &policy_text(""), &[]), expandable("app", 1)]).await?;
-    turn_on().await?;
+    let [create_secret, install, check] = typed(&read("docs/notifications.md")?)
+        .try_into()
+        .map_err(|all| Failure::Unexpected(format!("the page has other commands: {all:?}")))?;
+    turn_on(&install).await?;
     ns.settled("app").await?;
     ns.kubectl.exec("app-0", &["dd", "if=/dev/zero", "of=/data/filler", "bs=1024", "count=9300"]).await?;
-    let without_secret = guardian(&["check", "--notify"]).await?;
+    let without_secret = shell(&root(), &check).await?;
     assert!(without_secret.code == Some(1) && without_secret.stderr.contains("is missing"), "{without_secret:?}");
 
     let url = format!("https://{}/token", receiver.address);
-    let data = json!({"url": url, "heartbeat-url": format!("{url}/beat"), "ca.crt": receiver.certificate});
-    of_guardian()
-        .apply_objects(&[json!({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "notify"}, "stringData": data})])
-        .await?;
+    shell(&root(), &create_secret.replace("webhook-url.txt", &format!("<(echo {url})"))).await?.ok()?;
+    let further = json!({"stringData": {"heartbeat-url": format!("{url}/beat"), "ca.crt": receiver.certificate}});
+    of_guardian().run(&["patch", "secret/notify", "-p", &further.to_string()]).await?.ok()?;
     change_leader().await?;
     until_it_has("503 POST /token").await?;
     receiver.come_up();
     let id = format!("`{}/app/volume-filling`", ns.name);
     until_it_has(&format!("Problem {id}")).await?;
-    guardian(&["check", "--notify"]).await?.ok()?;
+    shell(&root(), &check).await?.ok()?;
     assert!(receiver.log().contains("This is a test message") && receiver.log().contains("200 GET /token/beat"));
     let logs = of_guardian().run(&["logs", "-l", "app.kubernetes.io/name=guardian-controller", "--tail=-1"]).await?.ok()?.stdout;
     assert!(logs.contains("503") && !logs.contains("/token") && !logs.contains(&receiver.address.to_string()), "{logs}");

@@ -4,7 +4,8 @@ use std::time::Duration;
 
 use guardian_core::ledger::ReserveState;
 use guardian_e2e::drill::{Drill, has_passed, rows};
-use guardian_e2e::{Namespace, Outcome, eventually, expandable, guardian, namespace, policy};
+use guardian_e2e::page::{read, root, typed};
+use guardian_e2e::{Namespace, Outcome, eventually, expandable, guardian, namespace, policy, shell_within};
 use serde_json::json;
 
 use crate::admission::policy_text;
@@ -163,8 +164,9 @@ async fn each_way_out_removes_the_reserve_and_the_brake() -> Outcome {
 async fn one_flag_of_guard_lets_the_volume_grow() -> Outcome {
     namespace::not_enabled_within("grow-to", WITHIN, async |ns| {
         install(ns, &with_small_volume(SINGLE)).await?;
-        let guard =
-            async |size: &str| guardian(&["guard", "-n", &ns.name, SET, "--yes", "--accept-data-loss", "--grow-to", size]).await;
+        let [shown]: [String; 1] = typed(&read("docs/running-out.md")?).try_into().expect("one command");
+        let command = shown.replace("shop", &ns.name) + " --yes --accept-data-loss";
+        let guard = async |size: &str| shell_within(&root(), &command.replace("100Gi", size), WITHIN).await;
         assert!(guard("100").await?.stderr.contains("none can grow"));
         let plan = guard("360Mi").await?.ok()?.stdout;
         assert!(plan.contains("grow up to 360Mi") && plan.contains("reserve of about 64 MiB"), "{plan}");

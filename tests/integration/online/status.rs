@@ -167,3 +167,34 @@ fn status_reports_an_allowed_change_of_the_data_once_it_is_done() {
         assert_eq!(shown(&world).1.contains(names::ALLOW_DATA_CHANGE), is_reported, "{place} {tag} {updated}");
     }
 }
+
+#[test]
+fn status_names_a_kill_for_lack_of_memory_and_no_other_kill() {
+    let world = world();
+    for (reason, is_named) in [("OOMKilled", true), ("Error", false)] {
+        let ended = json!({"exitCode": 137, "reason": reason, "finishedAt": "2020-01-01T00:00:00Z"});
+        pod(&world, "db-0", false, &crashing(&ended));
+        assert_eq!(shown(&world).1.contains("Raise `resources.limits.memory`"), is_named, "{reason}");
+    }
+}
+
+fn crashing(ended: &Value) -> Value {
+    json!({"phase": "Running", "containerStatuses": [{
+        "name": "db", "image": "", "imageID": "", "ready": false, "restartCount": 4,
+        "state": {"waiting": {"reason": "CrashLoopBackOff"}}, "lastState": {"terminated": ended},
+    }]})
+}
+
+#[test]
+fn status_says_that_a_hold_keeps_a_database_read_only() {
+    let world = world();
+    let mut set = world.stored("db");
+    set["metadata"]["annotations"][names::HOLD] = json!("maintenance");
+    world.put("apps/v1", "statefulsets", "shop", "db", set);
+    for (reserve, is_said) in [("released", true), ("held", false)] {
+        let mut state = state();
+        state["capacity"] = json!({"pods": {"0": {"reserve": {"state": reserve}}}});
+        world.ledger(&state, &[]);
+        assert_eq!(shown(&world).1.contains("only after you end the hold"), is_said, "{reserve}");
+    }
+}
