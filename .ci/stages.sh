@@ -100,7 +100,7 @@ stage data           400 -      'e2e/suite.sh data' "$harness" e2e/tests/cluster
 stage backups        900 -      'e2e/suite.sh backups' "$backups" "$postgres" 'src/cli/run*' src/ops/guard \
   'src/*/guard.rs' 'core/src/ledger*' "$harness" "$redis" e2e/tests/cluster/metrics.rs
 stage point-in-time  540 -      'e2e/suite.sh point-in-time' "$backups" "$archive" "$postgres" 'e2e/tests/cluster/point_in_time*' \
-  e2e/tests/cluster/data.rs src/ops/drill/point_in_time.rs docs/point-in-time.md "$exchange" "$harness"
+  e2e/tests/cluster/data.rs src/ops/drill/point_in_time.rs docs/{point-in-time,restore,without-the-guardian}.md "$exchange" "$harness"
 stage migrations     840 -      'e2e/suite.sh migrations' "$harness" "$postgres" 'e2e/tests/cluster/migrations*' docs/migrate.md "$exchange" \
   'core/src/copy*' 'core/src/backup/inventory*' src/cli/migrate.rs "$tasks" src/ops/{copy,isolation,sandbox}.rs \
   src/cli/flags/target.rs e2e/tests/cluster/data.rs "$(policies mysql-basic)" "$(images_of galera)" engines/mysql-basic/tests/charts

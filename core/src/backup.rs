@@ -10,12 +10,14 @@
 //! | `loading` | when a dump or a load may start, and whether a load has left the database incomplete |
 //! | `steps` | what the ledger records about schedules and results, and when a backup is too old |
 //! | `repository` | from restic's messages, whether the repository still works |
+//! | `damage` | which snapshots count in a damaged repository |
 //! | `postgres` | point-in-time recovery for PostgreSQL |
 //! | `announcement`, `jobs`, `rights` | the manifests of a schedule |
 //! | `rescheduling` | the flags with which the backups of a renamed StatefulSet go on |
 
 pub mod announcement;
 pub mod choice;
+pub mod damage;
 mod doubt;
 pub mod inventory;
 pub mod jobs;

@@ -187,13 +187,25 @@ delay_secondary() {
   js secondary "await until(async () => ((await admin.command({ hello: 1 })).secondaryDelaySecs ?? 0) === $1)"
 }
 
+is_reported() { impatiently mongodb-basic 's/lag > 300/lag > 0/' secondary | grep "$1"; }
+
+check_locked_secondary() {
+  js secondary 'await admin.command({ fsync: 1, lock: true })'
+  eventually is_reported replica-behind
+  declines secondary
+  js secondary 'await admin.command({ fsyncUnlock: 1 })'
+  eventually eval '! is_reported replica-'
+}
+
 check_cancelled_dumps() {
+  check_locked_secondary
   fails_with 'renamed during the dump' while_dumping secondary 'await shop.collection("names").aggregate([{ $out: "report" }]).toArray()'
   delay_secondary 60
   declines secondary
   delay_secondary 0
   stop_pod original
   eventually declines secondary
+  eventually is_reported replica-disconnected
 }
 
 more_checks() {

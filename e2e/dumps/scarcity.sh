@@ -17,3 +17,11 @@ later() {
   in_pod "$2" sh -c '[ ! -e /guardian/shortages ] || sed -i "s/ [0-9]* / 0 /" /guardian/shortages'
   "$@"
 }
+
+# impatiently POLICY EXPRESSION POD runs an inspection in which sed has lowered a threshold, so that a test need not wait for minutes.
+impatiently() {
+  mkdir -p "$UNPACKED_POLICIES/impatient"
+  script_of "$1" inspect.sh | sed "$2" > "$UNPACKED_POLICIES/impatient/inspect.sh"
+  later inspect_impatiently "$3"
+}
+inspect_impatiently() { hook "$1" impatient inspect.sh inspect; }

@@ -97,6 +97,13 @@ pub fn typed(page: &str) -> Vec<String> {
     steps(page).into_iter().map(|step| step.command).collect()
 }
 
+/// The `sh` blocks of a page after a heading, up to the next one.
+#[must_use]
+pub fn scripts_after<'a>(page: &'a str, heading: &str) -> Vec<&'a str> {
+    let section = page.split(&format!("# {heading}\n")).nth(1).and_then(|rest| rest.split("\n##").next());
+    blocks(section.unwrap_or_default(), "```sh\n").collect()
+}
+
 /// The name and the text of each file that a page shows: a `yaml` block that begins with the name in a comment.
 pub fn files(page: &str) -> impl Iterator<Item = (&str, &str)> {
     blocks(page, "```yaml\n# ").filter_map(|block| block.split_once('\n'))

@@ -31,7 +31,7 @@ versions:
   released: 805ea0989c0660b99122b9dbf72ae9658fbf97e02be331d57167f5f5eb0a8324
   corrects: dumps fail if the login cannot see all databases, and restores cope with validators and init scripts
   worksBeside: [1, 2]
-- revision: b46d852b6278ae1a
+- revision: "7e85f24e24ded273"
   corrects: its scripts leave more of the size limits to your own
   worksBeside: [1, 2, 3]
 with:

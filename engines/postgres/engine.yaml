@@ -34,7 +34,7 @@ manifest:
   - ../postgres-basic/scripts/backup-verify.sh
   - ../postgres-basic/scripts/compare.sh
   - scripts/drill.sh
-commands: [archive/server.sh, archive/replay.sh, archive/started.sh]
+commands: [archive/server.sh, archive/replay.sh, archive/rescue.sh, archive/started.sh]
 versions:
 - revision: "606099a0013e4310"
   released: 3c861214ffb5d76371d0a77327bfa0f578a01bf7827cb9762457dc7dc82362b4
@@ -52,7 +52,7 @@ versions:
   released: 6325e1393ff012cb05428d902fbda38c14df2c93b7d9c2d1cd6fa4f7b09b7e09
   corrects: rejected passwords and changed collations are reported and can be repaired, and a renewed certificate is served without a restart
   worksBeside: [1, 2, 3]
-- revision: e9ff6cc2ba598904
+- revision: "41385d0212ab5bdb"
   corrects: a full disk leaves it readable; it reports what is running out; its pods get a PriorityClass; its checks take little CPU, dumps load into newer versions whatever their names are, and name a table that only an extension would restore
   worksBeside: [1, 2, 3, 4]
 with:

@@ -289,13 +289,13 @@ groups:
       runbook: docs/runbook.md#guardiandatabasecertificateexpires
       runbook_url: '{{ with "" }}{{ . }}#guardiandatabasecertificateexpires{{ end }}'
   - alert: GuardianRepositoryFails
-    expr: max by (namespace, set, problem) (guardian_backup_problem{problem=~"RetentionFailed|CheckFailed|BaseBackupFailed"}) > 0
+    expr: max by (namespace, set, problem) (guardian_backup_problem{problem=~"RetentionFailed|CheckFailed|BaseBackupFailed|RepositoryDamaged"}) > 0
     for: 15m
     labels:
       severity: warning
     annotations:
       summary: The backup repository of {{ $labels.namespace }}/{{ $labels.set }} needs attention ({{ $labels.problem }}).
-      description: Expired backups could not be deleted, or a base backup or the weekly check of the repository has failed.
+      description: Retention, a base backup or a check has failed. If the repository is damaged, its repair begins with `restic repair index`.
       command: guardian status -n {{ $labels.namespace }} {{ $labels.set }}
       runbook: docs/runbook.md#guardianrepositoryfails
       runbook_url: '{{ with "" }}{{ . }}#guardianrepositoryfails{{ end }}'

@@ -27,7 +27,7 @@ use crate::ops::messages::printable;
   guardian backup schedule -n shop postgres --secret backups/restic | kubectl apply -f -
   guardian backup create -n shop postgres
   guardian backup list -n shop postgres
-  guardian restore -n shop postgres --backup latest")]
+  guardian restore dump -n shop postgres --backup latest")]
 pub(super) enum Command {
     Schedule(Box<schedule::Args>),
     /// Store one backup now

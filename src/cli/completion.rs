@@ -3,7 +3,7 @@
 use std::ffi::OsString;
 use std::io::{self, Write as _};
 
-use clap::{Arg, Command, CommandFactory as _, ValueHint};
+use clap::{Arg, Command, ValueHint};
 use clap_complete::Shell;
 
 /// Print a completion script for a shell
@@ -25,14 +25,14 @@ pub(super) fn run(args: &Args) -> io::Result<()> {
     let mut script = Vec::new();
     // Completes the name of this file. For `kubectl guardian`, kubectl runs [`COMPLETER`] instead.
     let called = super::called();
-    clap_complete::generate(args.shell, &mut super::Cli::command(), called, &mut script);
+    clap_complete::generate(args.shell, &mut super::whole_command(), called, &mut script);
     io::stdout().lock().write_all(&script)
 }
 
 /// Answers kubectl: one line per word with its description, then what the shell does with them.
 pub(super) fn answer(words: &[OsString]) -> io::Result<()> {
     let words: Vec<String> = words.iter().map(|word| word.to_string_lossy().into_owned()).collect();
-    let mut command = super::Cli::command();
+    let mut command = super::whole_command();
     command.build();
     let (possible, then) = possible(&command, &words);
     let mut out = io::stdout().lock();

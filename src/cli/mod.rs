@@ -1,6 +1,6 @@
 //! The command line, with one file per subcommand. Each turns its flags into a typed configuration, runs, and returns an exit code: 0
 //! success, 1 failure (the reason is on standard error), 2 usage error. `run` returns the exit code of the command that it ran,
-//! `rehearse` returns 3 if something is left to do, `drill` if an incident has failed, `migrate` if the migration would fail, and `scan` if it has found a risk.
+//! `rehearse` returns 3 if something is left to do, `drill` if an incident has failed, `migrate` if the migration would fail, `scan` if it has found a risk, and `status --fail-on` if there is a problem.
 //!
 //! A command has only its flags and its printing, and calls [`ops`](crate::ops) for the work. It imports no other command: what several of
 //! them have is in `flags` and `output`.
@@ -93,6 +93,8 @@ enum Command {
     #[command(subcommand)]
     Backup(backup::Command),
     Restore(Box<restore::Args>),
+    #[command(skip)]
+    RestoreFrom(Box<restore::Source>),
     Migrate(migrate::Args),
     Exchange(exchange::Args),
     Replace(replace::Args),
@@ -113,9 +115,14 @@ fn called() -> String {
     path.as_deref().and_then(Path::file_stem).and_then(OsStr::to_str).unwrap_or("guardian").to_owned()
 }
 
+/// The command line with the subcommands that stand in the place of a StatefulSet's name.
+fn whole_command() -> clap::Command {
+    exchange::with_actions(restore::with_sources(Cli::command()))
+}
+
 /// The command line with the name that the user typed, for help and errors.
 fn command(called: &str) -> clap::Command {
-    let command = help::grouped(exchange::with_actions(Cli::command()));
+    let command = help::grouped(whole_command());
     if called == PLUGIN { as_plugin(command.bin_name("kubectl guardian")) } else { command }
 }
 
@@ -144,10 +151,16 @@ impl Cli {
         let matches = match command(called).try_get_matches_from(words) {
             // A StatefulSet may have the name of an action, as in `guardian migrate undo --image IMAGE`.
             Err(error) if error.kind() == ErrorKind::UnknownArgument => return Self::try_parse_from(words).map_err(|_| error),
+            // In `guardian restore time --to-time latest`, that name is `time`.
+            Err(error) if error.kind() == ErrorKind::MissingRequiredArgument => {
+                let is_restore = |cli: &Self| matches!(&cli.command, Command::Restore(args) if args.names_source());
+                return Self::try_parse_from(words).ok().filter(is_restore).ok_or(error);
+            }
             matches => matches?,
         };
-        match exchange::Args::of_action(&matches) {
-            Some(args) => Ok(Self { command: Command::Exchange(args), cluster: ClusterFlags::from_arg_matches(&matches)? }),
+        let source = || restore::Source::of(&matches).map(|source| Command::RestoreFrom(Box::new(source)));
+        match exchange::Args::of_action(&matches).map(Command::Exchange).or_else(source) {
+            Some(command) => Ok(Self { command, cluster: ClusterFlags::from_arg_matches(&matches)? }),
             None => Self::from_arg_matches(&matches),
         }
     }
@@ -180,7 +193,8 @@ impl Cli {
             Command::Update(args) => finish(update::run(&args, connection)),
             Command::Snapshot(args) => finish(snapshot::run(&args, connection)),
             Command::Backup(command) => finish(backup::run(&command, connection)),
-            Command::Restore(args) => finish(restore::run(&args, connection)),
+            Command::Restore(args) => finish(args.source().and_then(|source| source.run(connection))),
+            Command::RestoreFrom(source) => finish(source.run(connection)),
             Command::Exchange(args) => finish(exchange::run(&args, connection).map(|()| ExitCode::SUCCESS)),
             Command::Migrate(args) => finish(migrate::run(&args, connection).map(ExitCode::from)),
             Command::Replace(args) => finish(replace::run(&args, connection)),
@@ -227,6 +241,39 @@ mod tests {
             let shown = format!("{:?}", parsed.command);
             assert!(shown.starts_with(command) && shown.contains(r#"set: "undo""#), "{line}: {shown}");
             assert_eq!(format!("{:?}", parsed.cluster).contains("other"), line.contains("other"));
+        }
+    }
+
+    fn restore(line: &str) -> Option<String> {
+        let words: Vec<OsString> = ["guardian", "restore"].into_iter().chain(line.split(' ')).map(OsString::from).collect();
+        match Cli::from_words("guardian", &words).ok()?.command {
+            Command::Restore(args) => Some(format!("{:?}", args.source().ok()?)),
+            Command::RestoreFrom(source) => Some(format!("{source:?}")),
+            _ => None,
+        }
+    }
+
+    #[test]
+    fn each_released_restore_means_one_subcommand_whatever_the_stateful_set_is_called() {
+        let sources = ["dump", "time", "snapshot"];
+        for (source, flags) in [
+            ("dump", "--backup latest --database shop --of a/b --replace --yes --secret a/b --print-job"),
+            ("dump", "--backup 4f --to earlier"),
+            ("time", "--to-time 2026-11-21T16:59:59Z --replace --yes --keep-subscriptions --ignore-failed-proofs"),
+            ("time", "--before-transaction 7 --to earlier --of a/b --of-installation 12"),
+            ("snapshot", "--from 1 --to copy --without-volume files"),
+        ] {
+            for set in sources.into_iter().chain(["db"]) {
+                let meant = restore(&format!("{source} -n shop {set} {flags}"));
+                for released in
+                    [format!("{set} -n shop {flags}"), format!("-n shop {set} {flags}"), format!("{flags} -n shop {set}")]
+                {
+                    assert!(meant.is_some() && restore(&released) == meant, "{released}");
+                }
+            }
+            for other in sources.into_iter().filter(|other| *other != source) {
+                assert_eq!(restore(&format!("{other} db {flags}")), None);
+            }
         }
     }
 

@@ -1,6 +1,7 @@
 //! `guardian status`: which StatefulSets are guarded by which policy, what waits for their next template change, and the state of their pods.
 
 use std::io::{self, Write};
+use std::process::ExitCode;
 
 use guardian_core::ledger::{Hold, Snapshot, Window};
 use jiff::Timestamp;
@@ -30,6 +31,7 @@ use crate::ops::status::{self, Status};
 #[command(after_help = "Examples:
   guardian status -n shop
   guardian status -A -o json
+  guardian status -A --fail-on problems
   guardian status -n shop redis")]
 pub(super) struct Args {
     /// Show only this StatefulSet, with its pods
@@ -44,6 +46,9 @@ pub(super) struct Args {
     /// Also show the revision of the policy in the pod template (WRITTEN), and the one that the controller uses (IN FORCE)
     #[arg(long)]
     revisions: bool,
+    /// When to exit with 3. Otherwise the exit code is 0 whenever the status could be read
+    #[arg(long, value_enum, value_name = "WHEN", default_value_t = FailOn::Never)]
+    fail_on: FailOn,
     /// Output format
     #[arg(short = 'o', long, value_enum, default_value_t = Output::Table)]
     output: Output,
@@ -52,12 +57,28 @@ pub(super) struct Args {
     webhooks: String,
 }
 
-pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
+#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
+enum FailOn {
+    Never,
+    /// A StatefulSet with a policy has a problem or is on hold, or there is a warning, such as a controller that is down
+    Problems,
+}
+
+pub(super) fn run(args: &Args, connection: &Connection) -> Result<ExitCode, Failure> {
+    let is_strict = args.fail_on == FailOn::Problems;
     let Status { sets, problems } = connection.run(async |cluster| {
         let namespace = (!args.all_namespaces).then(|| cluster.namespace_or_default(args.namespace.as_deref()));
-        status::read(&cluster, namespace.as_deref(), args.set.as_deref(), &args.webhooks).await
+        let mut status = status::read(&cluster, namespace.as_deref(), args.set.as_deref(), &args.webhooks).await?;
+        if is_strict {
+            status.problems.extend(status::unseen_installation(&cluster).await);
+        }
+        Ok(status)
     })?;
-    Ok(args.output.print(|out| text(out, args, &sets, &problems), || document(&sets, &problems))?)
+    let printed = args.output.print(|out| text(out, args, &sets, &problems), || document(&sets, &problems));
+    if is_strict && (!problems.is_empty() || sets.iter().any(|set| set.needs_attention(now()))) {
+        return Ok(ExitCode::from(3));
+    }
+    Ok(printed.map(|()| ExitCode::SUCCESS)?)
 }
 
 fn text(out: &mut impl Write, args: &Args, sets: &[Set], problems: &[String]) -> io::Result<()> {

@@ -1,5 +1,6 @@
 //! The last backup, and the last proof that a backup restores.
 
+use guardian_core::backup::damage;
 use guardian_core::backup::steps::{LOG, PROOF};
 use guardian_core::ledger::{TaskRun, Verdict, Window};
 use jiff::Timestamp;
@@ -44,6 +45,19 @@ impl Set {
         let (namespace, set) = (&self.namespace.name, &self.object.name);
         let loss = state.advice_for_lost_data(namespace, set);
         loss.into_iter().chain(state.failed_load().map(|load| load.advice(namespace, set))).collect()
+    }
+
+    pub(super) fn damaged_repository(&self) -> Option<String> {
+        let since = time(self.ledger()?.state.content.damage?);
+        Some(format!("{}. Since {since}, a new backup counts only after it has been read back.", damage::ADVICE))
+    }
+
+    /// The way out for a database with an archive, none of whose servers starts.
+    pub(super) fn advice_to_restore(&self, now: Timestamp) -> Option<String> {
+        self.crashes(now).next().filter(|_| self.takes_restored_files)?;
+        let is_unexplained = self.pods.iter().all(|pod| !pod.ready) && self.causes_of_crashes(now).next().is_none();
+        let command = format!("guardian restore time -n {} {} --to-time latest --replace", self.namespace.name, self.object.name);
+        is_unexplained.then(|| format!("No server starts. If its log says that files are damaged, `{command}` restores the data up to the last commit on the volumes."))
     }
 
     pub(super) fn outdated_cron_jobs(&self) -> Option<String> {

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use guardian_core::backup::postgres::placeholder::Restoring;
+use guardian_core::copy::FirstPod;
 use guardian_core::gitops::Advice;
 use guardian_core::guard_status::{GuardStatus, State};
 use guardian_core::kubernetes::{SetView, StatefulSet, image_tag, list, texts};
@@ -38,6 +39,8 @@ pub(crate) struct Set {
     suits_guard: bool,
     /// Where it has the annotation `allow-data-change` with the tag of one of its images.
     pub(super) allowance: Option<Allowance>,
+    /// Whether it has an archive, and no manager that would refuse restored files.
+    pub(super) takes_restored_files: bool,
     /// The restore to a moment that has begun, and has not ended.
     pub(super) restoring: Option<Restoring>,
     /// The role that one of its pods should have.
@@ -88,7 +91,9 @@ impl Set {
         let object = StatefulSet::of(set);
         let policy = guard.policy.as_ref().map(|(policy, _)| policy);
         let wants_priority = policy.is_some_and(|policy| policies.has_default_priority(&namespace.name, policy));
+        let has_archive = matches!(ledger.as_deref(), Some(Ok(stored)) if stored.state.restorable.is_some());
         Self {
+            takes_restored_files: has_archive && FirstPod::of(set).map_or(true, |first| first.require_unmanaged().is_ok()),
             lacks_priority: wants_priority && guard.state == State::Guarded && SetView(set).pod().priority_class().is_none(),
             last_logs: BTreeMap::new(),
             role: policy.and_then(|policy| policies.moved_role(&namespace.name, policy)).map(str::to_owned),

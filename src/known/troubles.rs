@@ -51,6 +51,11 @@ impl Set {
         all.into_iter().map(problem).collect()
     }
 
+    /// Whether it has a problem or is on hold.
+    pub(crate) fn needs_attention(&self, now: Timestamp) -> bool {
+        !self.notifications(now).is_empty() || self.policy().is_some() && self.hold().is_some()
+    }
+
     /// The beginning of the IDs of problems that are not listed, and have not ended either: a worse one hides them.
     pub(crate) fn hidden_problems(&self) -> Option<String> {
         let all = format!("{}/{}/", self.namespace.name, self.object.name);
@@ -70,6 +75,8 @@ impl Set {
         all.extend(self.shortages());
         all.extend(self.causes_of_crashes(now));
         all.extend([Hold::NoWrites, Hold::LoginFailed].into_iter().filter_map(|reason| of_hold(self.hold_for(reason)?)));
+        all.extend(of_kind("repository-damaged", self.damaged_repository()));
+        all.extend(of_kind("no-server-starts", self.advice_to_restore(now)).map(|trouble| trouble.after(AFTER_REPAIR)));
         all.extend(self.findings());
         all.extend(of_kind("first-restart", self.first_restart()).map(unless_over));
         all.extend(of_kind("pod-missing", missing).map(unless_repaired("A pod is not created.")));

@@ -8,12 +8,14 @@
 //! | `step` | the time limit of a backup or proof, and the record of its result |
 //! | `create`, `dump` | one backup, and one attempt at its dump |
 //! | `restore`, `load`, `input` | one restore, the load that it shares with a proof, and how that gets its standard input |
+//! | `beside` | the copy in which a user opens a dump |
 //! | `prove`, `maintain` | one proof, and the check and retention that follow it |
 //! | `postgres` | point-in-time recovery for PostgreSQL |
 //! | `site` | the creation and deletion of a proof's copy |
 //! | `upload`, `pipe` | an exec with a large input, and the pipes between programs |
 //! | `task`, `restic` | the output of the policy's tasks, and the calls of restic |
 
+pub(crate) mod beside;
 pub(crate) mod create;
 mod dump;
 mod input;

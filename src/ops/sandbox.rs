@@ -1,4 +1,4 @@
-//! A temporary namespace for the copy of a drill or a rehearsal. Every change to the copy goes through this type, so it cannot reach
+//! A temporary namespace for the copy of a drill, a rehearsal or a restore. Every change to the copy goes through this type, so it cannot reach
 //! another namespace.
 
 use std::time::Duration;
@@ -31,6 +31,7 @@ pub(crate) struct Usage {
 
 impl Usage {
     pub(crate) const DRILL: Self = Self { noun: "drill", label: "stateful-guardian.io/drill" };
+    pub(crate) const RESTORE: Self = Self { noun: "restore", label: "stateful-guardian.io/restored-copy" };
     pub(crate) const REHEARSAL: Self = Self { noun: "rehearsal", label: "stateful-guardian.io/rehearsal" };
 
     pub(crate) fn new_namespace(self) -> String {

@@ -62,6 +62,15 @@ pub(crate) async fn read(
     Ok(status)
 }
 
+/// Why [`read`] cannot tell whether the controller runs, if that is so.
+pub(crate) async fn unseen_installation(cluster: &Cluster) -> Option<String> {
+    match cluster.webhook().await {
+        Ok(Some(_)) => None,
+        Ok(None) => Some(format!("the guardian is not installed in {}", cluster.installation)),
+        Err(error) => Some(format!("it is unknown whether the controller runs: {error}")),
+    }
+}
+
 /// The last lines of the containers that have crashed, by pod, as far as the caller may read them.
 async fn last_logs(cluster: &Cluster, set: &Set) -> BTreeMap<String, String> {
     let pods = &cluster.api::<Pod>(&set.namespace.name);

@@ -37,7 +37,7 @@ pub fn choose<'b>(backups: &'b [Backup], wanted: &Wanted<'_>) -> Result<&'b Back
     let Wanted { id, of, .. } = wanted;
     if backups.is_empty() {
         return Err(format!(
-            "the repository has no backup of {of}: `restic snapshots` shows the hosts that you can name with --of"
+            "the repository has no backup of {of}: `guardian backup list -A` shows the databases that you can name with --of"
         ));
     }
     let chosen = if *id == LATEST {
@@ -67,6 +67,9 @@ fn named<'b>(backups: &'b [Backup], Wanted { id, advised, .. }: &Wanted<'_>) -> 
 }
 
 fn latest<'b>(backups: &'b [Backup], wanted: &Wanted<'_>) -> Result<&'b Backup, &'static str> {
+    if backups.iter().rfind(|backup| !backup.is_of_replaced_data).is_some_and(|backup| backup.is_damaged) {
+        return Err("the newest backup is damaged");
+    }
     let mut newest_first = regular(backups).rev();
     let latest = newest_first.next().ok_or("all backups are of data that a restore has replaced")?;
     let is_recent = |(nth, backup): &(usize, &Backup)| *nth == 0 || latest.data.time.duration_since(backup.data.time) <= RECENT;
@@ -113,6 +116,7 @@ impl Backup {
     #[must_use]
     pub const fn state(&self) -> &'static str {
         match self {
+            Self { is_damaged: true, .. } => "damaged",
             Self { is_of_replaced_data: true, .. } => "replaced by a restore",
             Self { is_proven: true, .. } => "proven",
             Self { was_suspect: true, .. } => "suspect",
@@ -162,6 +166,7 @@ mod tests {
             ("1 z 100 volumes=v", "may be empty"),
             ("1 z 100 released", "may be empty"),
             ("1 a 100 replaced", "has replaced"),
+            ("1 a 100; 2 a 100 damaged", "is damaged"),
         ] {
             let error = chosen(backups, LATEST, false).unwrap_err();
             assert!(error.contains(why) && error.contains("2027-01-01T03:00:00Z"), "{backups}: {error}");

@@ -7,6 +7,7 @@
 //! | `chain` | to which moments an archive restores |
 //! | `continuity` | whether a server's log continues the stored one, and what the next run has to store |
 //! | `recovery` | which snapshots a restore reads |
+//! | `rescue` | what is saved from the volume of a server that does not run |
 //! | `wal` | what the records of the log say |
 //! | `replayable` | which records end a window, and before which one a replay stops |
 //! | `transactions` | which transactions may have been an accident |
@@ -24,6 +25,7 @@ pub mod keep;
 pub mod placeholder;
 mod recovery;
 pub mod replayable;
+pub mod rescue;
 pub mod scripts;
 #[cfg(test)]
 mod tests;

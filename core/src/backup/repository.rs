@@ -22,8 +22,15 @@ pub struct Requests {
 /// Whether a message of restic says that stored data is missing or wrong. A request that has failed says nothing about the data.
 #[must_use]
 pub fn tells_of_damage(line: &str) -> bool {
-    let signs =
-        ["ciphertext verification failed", "decrypting blob", "wrong data", "not found in repository", "not found in index"];
+    let signs = [
+        "ciphertext verification failed",
+        "decrypting blob",
+        "wrong data",
+        "not found in repository",
+        "not found in index",
+        "invalid data returned",
+        "repository contains errors",
+    ];
     let is_pack_gone =
         line.contains("<data/") && ["does not exist", "no such file", "too short"].iter().any(|sign| line.contains(sign));
     is_pack_gone || signs.iter().any(|sign| line.contains(sign))

@@ -6,6 +6,7 @@ use k8s_openapi::api::core::v1::ServiceAccount;
 use k8s_openapi::api::rbac::v1::{PolicyRule, Role, RoleBinding, RoleRef, Subject};
 use serde_json::{Value, json};
 
+use super::postgres::rescue;
 use crate::kubernetes::metadata;
 use crate::{ledger, names};
 
@@ -85,13 +86,19 @@ impl Rights {
         self
     }
 
+    /// What it takes to store the newest log, also from the volume of a server that does not run.
+    #[must_use]
+    pub fn of_newest_log(original: Original<'_>) -> Self {
+        Self::of_backup(original).with_replay(original.namespace, &rescue::pod_name(original.set))
+    }
+
     /// What a restore to a moment takes: into the pod `beside`, or else onto the volume of the first pod. It stores the newest log
     /// first, as a backup does.
     #[must_use]
     pub fn of_recovery(original: Original<'_>, beside: Option<&str>) -> Self {
         let Original { namespace, set, .. } = original;
         let replay = beside.map_or_else(|| format!("{set}-restore"), str::to_owned);
-        let mut rights = Self::of_backup(original).with_replay(namespace, &replay);
+        let mut rights = Self::of_newest_log(original).with_replay(namespace, &replay);
         if beside.is_none() {
             rights.allow(namespace, "get delete", "pods", &[&names::pod(set, 0), &format!("{replay}-recount")]);
             rights.allow(namespace, "patch", "statefulsets.apps", &[set]);

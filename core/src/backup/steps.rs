@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use jiff::{SignedDuration, Timestamp};
 
+use super::damage;
 use crate::ledger::{Ledger, Record, State, TaskRun, Verdict, Window};
 use crate::policy::Engine;
 
@@ -57,6 +58,7 @@ impl Ledger {
             self.record(record);
         }
         self.state.end_step(LOG, began, !has_failed);
+        self.state.note_damage(&record.message, began);
         if let Some(window) = window {
             self.state.restorable = window;
         }
@@ -80,11 +82,18 @@ impl State {
         run.succeeded = run.succeeded.max(has_succeeded.then_some(began));
     }
 
-    /// Whether the repository has to be checked: once a week, and each time until a failed check has succeeded.
+    /// Remembers it if the message of a step or a restore is about a damaged repository.
+    pub fn note_damage(&mut self, message: &str, at: Timestamp) {
+        if damage::is_told_by(message) {
+            self.content.damage.get_or_insert(at);
+        }
+    }
+
+    /// Whether the repository has to be checked: once a week, and each time after a failed check or damage.
     #[must_use]
     pub fn is_check_due(&self, now: Timestamp) -> bool {
         let last = self.backups.get(CHECK).filter(|run| !run.failed).and_then(|run| run.succeeded);
-        last.is_none_or(|last| now.duration_since(last).abs() >= CHECK_EVERY)
+        self.content.damage.is_some() || last.is_none_or(|last| now.duration_since(last).abs() >= CHECK_EVERY)
     }
 
     /// Whether an older guardian has written the CronJobs.
@@ -102,6 +111,7 @@ impl State {
             ("RetentionFailed", has_failed(RETENTION)),
             ("BaseBackupFailed", has_failed(BASE) || has_failed(MERGE)),
             ("CheckFailed", has_failed(CHECK)),
+            ("RepositoryDamaged", self.content.damage.is_some()),
         ];
         problems.into_iter().filter_map(|(problem, is_there)| is_there.then_some(problem))
     }
@@ -163,6 +173,17 @@ mod tests {
         state.end_step(RETENTION, day(2), false);
         assert!(state.is_check_due(day(2)));
         assert_eq!(Vec::from_iter(state.backup_problems()), ["RetentionFailed", "CheckFailed"]);
+    }
+
+    #[test]
+    fn damage_outlasts_later_successes() {
+        let mut state = State::new("uid");
+        state.end_step(CHECK, day(1), true);
+        state.note_damage("the bucket does not answer", day(2));
+        assert!(!state.is_check_due(day(2)));
+        state.note_damage(&format!("it is not proven: {}", damage::ADVICE), day(2));
+        state.end_step(PROOF, day(3), true);
+        assert!(state.is_check_due(day(3)) && state.backup_problems().eq(["RepositoryDamaged"]));
     }
 
     #[test]

@@ -29,13 +29,16 @@ pub const NOTE_FILE: &str = "/note";
 pub struct Snapshot {
     /// Its ID.
     pub id: String,
-    original: Option<String>,
+    pub(super) original: Option<String>,
     pub(super) time: Timestamp,
     pub(super) tree: String,
     hostname: String,
     paths: Vec<String>,
     tags: Vec<String>,
     summary: Summary,
+    /// Whether it cannot be read, or has not been [shown to be whole](super::damage).
+    #[serde(skip)]
+    pub(super) is_damaged: bool,
 }
 
 #[derive(Clone, Debug, Default, Deserialize)]
@@ -49,6 +52,24 @@ impl Snapshot {
     #[must_use]
     pub const fn bytes(&self) -> u64 {
         self.summary.total_bytes_processed
+    }
+
+    /// `NAMESPACE/SET`, if it is a backup or a part of an archive.
+    #[must_use]
+    pub fn database(&self) -> Option<&str> {
+        let is_dump = self.paths == [DUMP_FILE];
+        let name = if is_dump { self.hostname.split(':').next() } else { self.hostname.strip_suffix(":archive") };
+        name.filter(|name| name.contains('/'))
+    }
+
+    /// Whether it belongs to one of the hosts of `NAMESPACE/SET`.
+    #[must_use]
+    pub fn is_of(&self, database: &str) -> bool {
+        self.hostname.split(':').next() == Some(database)
+    }
+
+    pub(super) fn has_tag(&self, wanted: &str) -> bool {
+        self.tags.iter().any(|tag| tag == wanted)
     }
 
     pub(super) fn tag(&self, key: &str) -> Option<&str> {
@@ -102,6 +123,8 @@ pub struct Backup {
     pub was_suspect: bool,
     /// Whether a proof has restored it.
     pub is_proven: bool,
+    /// Whether it cannot be read, or has not been [shown to be whole](super::damage).
+    pub is_damaged: bool,
     /// The IDs of all its notes, which are deleted with it.
     pub notes: Vec<String>,
 }
@@ -188,7 +211,8 @@ pub fn backups(snapshots: &[Snapshot], hosts: &Hosts) -> Vec<Backup> {
             is_of_replaced_data: snapshot.hostname == hosts.replaced,
             description: note("description").map(|note| note.id.clone()),
             was_suspect: notes.iter().any(|note| note.tag("suspect").is_some()),
-            is_proven: note("proof").is_some(),
+            is_proven: note("proof").is_some() && !snapshot.is_damaged,
+            is_damaged: snapshot.is_damaged,
             notes: notes.iter().map(|note| note.id.clone()).collect(),
         }
     };
@@ -207,9 +231,9 @@ fn fingerprint(snapshot: &Snapshot) -> Fingerprint {
     }
 }
 
-/// The backups that were made in the usual way, which are the only ones that are compared, proven and deleted.
+/// The whole backups that were made in the usual way, which are the only ones that are compared, proven and deleted.
 pub fn regular(backups: &[Backup]) -> impl DoubleEndedIterator<Item = &Backup> + Clone {
-    backups.iter().filter(|backup| !backup.is_of_replaced_data)
+    backups.iter().filter(|backup| !backup.is_of_replaced_data && !backup.is_damaged)
 }
 
 /// The newest regular backup of an installation.
@@ -240,6 +264,7 @@ pub(super) fn history(lines: &str) -> Vec<Backup> {
             description: (!words.contains(&"released")).then(String::new),
             was_suspect: words.contains(&"suspect"),
             is_proven: words.contains(&"proven"),
+            is_damaged: words.contains(&"damaged"),
             ..Backup::default()
         }
     };

@@ -100,6 +100,19 @@ impl<'s> FirstPod<'s> {
         name_of(self.container)
     }
 
+    /// The image of the server.
+    #[must_use]
+    pub fn image(&self) -> &'s str {
+        text(self.container, "/image")
+    }
+
+    /// The major version of PostgreSQL, if the name of the image tells it.
+    #[must_use]
+    pub fn major_version(&self) -> Option<u32> {
+        let digits = kubernetes::image_tag(self.container).split(|c: char| !c.is_ascii_digit()).next()?;
+        digits.parse().ok().filter(|_| ["postgres", "postgresql"].contains(&kubernetes::image_name(self.container)))
+    }
+
     /// Its PVCs, as Kubernetes would create them.
     #[must_use]
     pub fn claims(&self) -> Vec<Value> {
@@ -152,14 +165,10 @@ impl<'s> FirstPod<'s> {
         let is_claim = |mount: &&Value| {
             self.volumes().iter().any(|one| name_of(one) == name_of(mount) && one.get("persistentVolumeClaim").is_some())
         };
-        let tag = kubernetes::image_tag(self.container)
-            .split(|c: char| !c.is_ascii_digit())
-            .next()
-            .and_then(|major| major.parse::<u32>().ok());
-        if let Some(tag) =
-            tag.filter(|tag| ["postgres", "postgresql"].contains(&kubernetes::image_name(self.container)) && *tag != version)
-        {
-            return Err(format!("that moment is from PostgreSQL {version}, and StatefulSet {set} runs version {tag}"));
+        if let Some(tag) = self.major_version().filter(|tag| *tag != version) {
+            return Err(format!(
+                "that moment is from PostgreSQL {version}, and StatefulSet {set} runs version {tag}. Restore beside it with --to NAME"
+            ));
         }
         if let Some(mount) =
             mounts.iter().filter(is_claim).find(|mount| Path::new(text(mount, "/mountPath")).starts_with(&folder))

@@ -40,6 +40,8 @@ pub struct RestoreRequest<'r> {
     pub moment: Option<Timestamp>,
     /// The transaction before whose commit the data ends.
     pub before_transaction: Option<u64>,
+    /// Whether the data ends with the log.
+    pub to_latest: bool,
     /// `NAMESPACE/SET` of the archive, if that is another StatefulSet.
     pub of: Option<&'r str>,
     /// The installation whose log is restored, or empty.
@@ -59,6 +61,7 @@ impl Exchange {
         let Some(replay) = self.replay.as_ref().filter(|_| self.is_open() && self.target == SideName::New) else { return false };
         let is_same_target = match request.before_transaction {
             Some(id) => self.before_transaction == Some(id),
+            None if request.to_latest => self.to_latest,
             None => request.moment == Some(replay.moment),
         };
         let is_same_archive = replay.of.as_deref() == request.of && replay.installation == request.installation;

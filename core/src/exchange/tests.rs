@@ -229,6 +229,8 @@ fn only_restored_data_ends_a_doubt() {
 #[test]
 fn a_restore_goes_on_only_for_the_request_that_has_begun_it() {
     let restore = Exchange { replay: Some(Replay::default()), before_transaction: Some(7), ..migration("db") };
+    let latest = RestoreRequest { to_latest: true, ..RestoreRequest::default() };
+    assert!(!restore.is_repeated_by(&latest) && Exchange { to_latest: true, ..restore.clone() }.is_repeated_by(&latest));
     let by_time = RestoreRequest { moment: Some(NOW), ..RestoreRequest::default() };
     let by_transaction = |id| RestoreRequest { before_transaction: Some(id), ..RestoreRequest::default() };
     assert!(restore.is_repeated_by(&by_time) && restore.is_repeated_by(&by_transaction(7)));

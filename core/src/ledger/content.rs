@@ -65,6 +65,9 @@ pub struct Content {
     /// A load has begun, and has not succeeded.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub incomplete: Option<Load>,
+    /// When the repository was found to be damaged, unless a check of all its data has succeeded since.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub damage: Option<Timestamp>,
     /// What a newer guardian added.
     #[serde(flatten)]
     pub rest: Rest,

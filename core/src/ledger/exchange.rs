@@ -81,6 +81,9 @@ pub struct Exchange {
     /// The transaction by which the user has named the moment of a restore.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub before_transaction: Option<u64>,
+    /// Whether the user has named that moment as `latest`.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub to_latest: bool,
     /// What the rehearsal of a migration has seen.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub rehearsed: Option<Rehearsed>,

@@ -263,6 +263,20 @@ SQL
   expect copy 'select column_name, table_priv from mysql.columns_priv join mysql.tables_priv using (user, table_name)' $'kept\tInsert'
 }
 
+is_reported_behind() { impatiently mysql-basic 's/-gt 300/-gt 0/' replica | grep replica-behind; }
+
+check_blocked_replica() {
+  local blocker="select id from information_schema.processlist where state = 'User sleep'"
+  sql replica -e 'flush tables with read lock; select sleep(600)' > /dev/null 2>&1 &
+  eventually eval 'sql replica -e "$blocker" | grep .'
+  sql primary -e 'create database recent; drop database recent'
+  declines replica
+  has_said 'is behind its primary'
+  eventually is_reported_behind
+  sql replica -e "kill $(sql replica -e "$blocker")"
+  eventually eval '! is_reported_behind'
+}
+
 check_replica() {
   stop_pod copy
   install primary new-secret
@@ -284,9 +298,11 @@ check_replica() {
   task replica dump > from-replica
   was_silent
   released replica dump > released.dump
+  check_blocked_replica
   sql primary -e "set sql_log_bin = 0; alter user root@'%' account lock"
   with GUARDIAN_PRIMARY=127.0.0.1 GUARDIAN_READY_PEERS=127.0.0.1 -- declines replica
-  task replica dump > /dev/null
+  with GUARDIAN_REPLICAS=1 -- task replica dump > /dev/null
+  has_said 'may lack recent writes'
   has_said 'event `shop`.`nightly` will be restored switched off'
   sql replica -e "$stop_replica"
   eventually declines replica

@@ -227,12 +227,26 @@ truncate_while_reading() {
 
 dump_during() { task standby dump | "$1"; }
 
+signal_receiver() { in_pod standby sh -c "kill -$1 $(sql standby -c 'select pid from pg_stat_wal_receiver')"; }
+
+# declines_after COMMAND... stalls the standby, and commits in the primary.
+declines_after() {
+  "$@" > /dev/null
+  sql original -c 'create table recent (); drop table recent'
+  declines standby
+  expect_message 'is behind its primary'
+}
+
 dumps_in_a_standby() {
   prepare standby old-secret
   in_pod standby PGPASSWORD=old-secret pg_basebackup -h 127.0.0.1 -p "${port_of[original]}" -D /data/pg -R -c fast
   start standby -c max_standby_streaming_delay=0 -c wal_receiver_status_interval=1
   eventually task standby dump
   expect_silence 'a good dump in a standby'
+  declines_after sql standby -c 'select pg_wal_replay_pause()'
+  sql standby -c 'select pg_wal_replay_resume()' > /dev/null
+  declines_after signal_receiver STOP
+  signal_receiver CONT
   diff <(objects_of original) <(objects_of standby)
   dump_during vacuum_while_reading
   fails_with '"shop" cannot be dumped: .*(conflict with recovery|closed the connection)' dump_during truncate_while_reading

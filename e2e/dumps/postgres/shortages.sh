@@ -132,6 +132,8 @@ warns_of_a_wraparound() {
   stop_pod aged
 }
 
+is_reported_behind() { impatiently postgres-basic "s/'5 min'/'0 min'/" "$1" | grep replica-behind; }
+
 warns_of_a_stale_standby() {
   on_small_volume upstream
   run_init upstream
@@ -146,6 +148,12 @@ warns_of_a_stale_standby() {
   sql upstream -c 'insert into orders values (0)'
   eventually answers_true stale 'select count(*) = 1001 from orders'
   never_prints replica- later inspect stale
+  sql stale -c 'select pg_wal_replay_pause()' > /dev/null
+  sql upstream -c 'insert into orders values (0)'
+  eventually is_reported_behind stale
+  never_prints replica- later inspect stale
+  sql stale -c 'select pg_wal_replay_resume()' > /dev/null
+  eventually eval '! is_reported_behind stale'
   stop_small upstream
   eventually answers_true stale "select not exists (select from pg_stat_wal_receiver where status = 'streaming')"
   never_prints replica- inspect stale

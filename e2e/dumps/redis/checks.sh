@@ -279,6 +279,21 @@ check_memory() {
   stop_pod small
 }
 
+signal_replica() { in_pod replica sh -c "kill -$1 $replica_pid"; }
+
+check_replica_that_is_behind() {
+  replica_pid=$(info_field replica process_id)
+  signal_replica STOP
+  eventually eval 'later inspect original | grep replica-behind'
+  signal_replica CONT
+  eventually eval '! later inspect original | grep replica-behind'
+  cli replica client pause 600000 write > /dev/null
+  cli original set recent 1 > /dev/null
+  declines replica
+  has_said 'is behind its primary'
+  cli replica client unpause > /dev/null
+}
+
 check_dump_of_replica() {
   replicate replica original old-secret
   cli original acl setuser reporting on '>old-secret' +get '~*' > /dev/null
@@ -286,6 +301,7 @@ check_dump_of_replica() {
   has_said '^Warning: The dump does not have the ACL user reporting\.'
   replacing restored load < of-replica
   is_restored restored
+  check_replica_that_is_behind
   stop_pod original
   eventually declines replica
 }

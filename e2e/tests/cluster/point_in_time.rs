@@ -1,5 +1,6 @@
 //! PostgreSQL is restored to a moment, from base backups and a write-ahead log in restic.
 
+mod bad_day;
 mod direct;
 mod replace;
 mod whole;
@@ -61,6 +62,7 @@ struct Shown {
     transactions: String,
     restore_beside: String,
     copy_table: String,
+    merge_rows: String,
     delete_pod: String,
     restore_whole: String,
 }
@@ -77,9 +79,9 @@ impl Shown {
             .replace("| kubectl apply -f -", "--skip-isolation-test")
             .replace("-d shop", "-d postgres");
         // The test creates and enables its namespaces itself, and `--replace` has a test of its own.
-        let [schedule, first_base, status, transactions, restore_beside, copy_table, delete_pod, _, _, restore_whole] =
+        let [schedule, first_base, status, transactions, restore_beside, copy_table, merge_rows, delete_pod, _, _, restore_whole] =
             typed(&page).try_into().map_err(|all| Failure::Unexpected(format!("the page has other commands: {all:?}")))?;
-        Ok(Self { schedule, first_base, status, transactions, restore_beside, copy_table, delete_pod, restore_whole })
+        Ok(Self { schedule, first_base, status, transactions, restore_beside, copy_table, merge_rows, delete_pod, restore_whole })
     }
 }
 
@@ -179,7 +181,8 @@ async fn archive(bucket: &Bucket<'_>, jobs: &Jobs<'_>) -> Outcome<[String; 3]> {
     let restored = types(&shown.restore_beside.replace("48213", accident)).await?;
     assert!(restored.contains("go directly") && !restored.contains("API server"), "{restored}");
     types(&shown.copy_table).await?;
-    assert_eq!(sql(ns, FIRST, &DIGEST.replace("from orders", "from orders_earlier")).await?, digest);
+    types(&shown.merge_rows).await?;
+    assert_eq!(sql(ns, FIRST, DIGEST).await?, digest);
     ns.expect_deletion("earlier-data").await;
     types(&shown.delete_pod).await?;
 
@@ -279,7 +282,7 @@ async fn merge_and_expire(bucket: &Bucket<'_>, ns: &Namespace, prove: &str) -> O
 }
 
 #[tokio::test]
-async fn a_proof_passes_after_a_merge_and_fails_for_a_damaged_or_missing_segment() -> Outcome {
+async fn a_proof_passes_after_a_merge_and_fails_for_a_damaged_segment_until_the_runbook_is_followed() -> Outcome {
     with_bucket(async |bucket| {
         namespace::enabled_within("damaged", WITHIN, async |ns| {
             apply(ns, "postgres-basic", ["change-me", "a-password"]).await?;
@@ -296,13 +299,12 @@ async fn a_proof_passes_after_a_merge_and_fails_for_a_damaged_or_missing_segment
                     .on_server("yes | dd of=$(ls -S $(ls -t */* | head -n 2) | head -n 1) bs=100 seek=1 count=9 conv=notrunc")
                     .await?;
                 assert_fails(&run(bucket, ns, prove).await?, "cannot be restored: `restic dump` has failed");
-                let damaged = bucket.shell("restic snapshots --json --path /log.tar").await?.json()?;
-                let damaged = damaged.as_array().and_then(|all| all.last()?["id"].as_str()).unwrap_or_default();
                 assert_eq!(jobs.status().await?["restorable"]["to"].as_str().filter(|to| *to > before_damage.trim()), None);
-                assert_fails(&run(bucket, ns, "backup log").await?, "a proof could not replay the log");
-                let failure = "$(restic snapshots --json | jq -r '.[] | select(.tags[0] | contains(\"failedReplay\")).id')";
-                bucket.shell(&format!("restic forget {damaged} {failure}")).await?.ok()?;
+                assert_fails(&run(bucket, ns, "backup log").await?, "restic repair index");
                 assert_fails(&run(bucket, ns, prove).await?, "the log has a gap");
+                bucket.repair(|steps| steps.replace("shop", &ns.name)).await?;
+                run(bucket, ns, "backup log").await?.ok()?;
+                assert_eq!(jobs.status().await?["problems"].to_string(), "[]");
                 Ok(())
             })
             .await

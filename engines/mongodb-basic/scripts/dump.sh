@@ -5,6 +5,10 @@ OMISSIONS='
 . ./omissions.js
 '
 
+. ../../shared/catch-up.sh
+
+has_applied() { require_hello && (($(last_write) >= newest)); }
+
 require_good_source() {
   local newest
   if is_true isWritablePrimary; then return; fi
@@ -12,7 +16,7 @@ require_good_source() {
   if find_field 08 buildIndexes && ! is_true buildIndexes; then decline "it builds no indexes"; fi
   if find_field 10 secondaryDelaySecs; then decline "it is a delayed secondary"; fi
   newest=$(last_write_of_primary) || decline "it reaches no primary"
-  (((newest >> 32) - ($(last_write) >> 32) <= 300)) || decline "it is more than 5 minutes behind the primary"
+  catch_up has_applied
 }
 
 # Sets `login`, and prints the warnings.

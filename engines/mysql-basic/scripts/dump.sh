@@ -1,18 +1,31 @@
 # shellcheck shell=sh disable=SC2016,SC2153,SC2154 # The files of a backup task share their variables.
 # The task dump.
 
+. ../../shared/catch-up.sh
+
+. ./positions.sh
+
+has_applied() { read_replica_status && [ "$(own_position)" -ge "$goal" ]; }
+
+# is_synchronised SETTING reads with a setting that makes a member wait for all that its cluster has committed.
+is_synchronised() { query "set $1; begin; select count(*) from information_schema.schemata; commit" > /dev/null; }
+
 require_current_data() {
   read_replica_status
   if [ -n "$status" ]; then
     is_replicating || decline "its replication has stopped"
-    [ "$(field Seconds_Behind_Source)" -le 300 ] || decline "it is more than 5 minutes behind its source"
+    [ "$(field SQL_Delay)" = 0 ] || decline "it is a delayed replica"
+    goal=$(source_position) || { without_primary "$(on_source 'do 1' 2>&1)"; goal=$(received_position); }
+    catch_up has_applied
   fi
   if query "show global variables like 'wsrep_on'" | grep -q 'ON$'; then
     query "show global status like 'wsrep_local_state_comment'" | grep -q 'Synced$' || decline "it is not synced with its cluster"
+    is_synchronised 'wsrep_sync_wait = 1' || decline "it is behind its cluster"
   fi
   if [ -n "$(query "show global variables like 'group_replication_group_name'" | cut -f 2)" ]; then
     state=$(query 'select member_state from performance_schema.replication_group_members where member_id = @@server_uuid')
     [ "$state" = ONLINE ] || decline "it is not an online member of its group"
+    is_synchronised "wait_timeout = 15, group_replication_consistency = 'BEFORE'" || decline "it is behind its group"
   fi
 }
 

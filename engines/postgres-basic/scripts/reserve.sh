@@ -1,6 +1,5 @@
 #!/bin/sh
-# Keeps a reserve on the volume of the log. When that is full, it releases the reserve, and makes the server read-only until there is
-# room again. It prints nothing while the state is unknown.
+# Holds or releases the reserve that brake.sh describes. It prints nothing while the state is unknown.
 set -eu
 . ./client.sh
 
@@ -22,8 +21,7 @@ reload() {
   kill -HUP "$server_pid" 2> /dev/null || sql 'select pg_reload_conf()' > /dev/null
 }
 
-# Prints why a file would hold no space back here.
-find_obstacle() {
+why_no_reserve() {
   find_mount "$(readlink -f "$folder/pg_wal")"
   case $mount_source in */pvc-* | ?*/*/* | '') finish 'its volume is a directory on a shared disk';; esac
   [ "$(stat -c %d "$folder/pg_wal/")" != "$(stat -c %d /etc/hosts)" ] || finish 'its volume is on the disk of its node'
@@ -49,7 +47,7 @@ give_to_server() { chown -R "$(stat -c %u:%g "$auto_conf")" "$reserve" 2> /dev/n
 
 # A copy and pg_rewind lack the folder. Such a standby gets what fits, because it may become the primary of a full volume.
 create_folder() {
-  obstacle=$(find_obstacle)
+  obstacle=$(why_no_reserve)
   if [ -n "$obstacle" ]; then return 1; fi
   obstacle='the hook init of this pod could not release one. It needs PGDATA, and a restart with this version of the policy'
   [ -n "$prepared" ] && [ "$(readlink -f "$prepared")" = "$(readlink -f "$folder")" ] || return 1

@@ -64,7 +64,8 @@ is_installed() {
 
 prepare() {
   version=$(postgres --version | sed 's/^[^0-9]*\([0-9]*\).*/\1/')
-  [ "$version" = "$GUARDIAN_VERSION" ] || fail "The backup is of PostgreSQL $GUARDIAN_VERSION, and the image has version $version."
+  [ "$version" = "$GUARDIAN_VERSION" ] || fail "The backup is of PostgreSQL $GUARDIAN_VERSION, and the image has version $version.
+Restore it beside the database, with --to NAME and an image of that version in --database-image."
   is_on_volume "$folder" || fail "The data directory $folder is on no persistent volume of the pod."
   if is_installed; then finish; echo installed; tail -n +2 "$folder/guardian-restored"; return; fi
   # Only an earlier restore that was killed in its last step leaves files with this mark, and without PG_VERSION.
@@ -114,7 +115,7 @@ log_line_prefix = '%e '
 lc_messages = 'C'
 restore_command = 'sh $scratch/fetch.sh %f %p'
 recovery_target_lsn = '$GUARDIAN_STOP'
-recovery_target_inclusive = off
+recovery_target_inclusive = $GUARDIAN_INCLUSIVE
 recovery_target_timeline = $GUARDIAN_TIMELINE
 recovery_target_action = promote
 CONF

@@ -86,8 +86,20 @@ dump_from_file() {
   cat
 }
 
+. ../../shared/catch-up.sh
+
+has_applied() { [ "$(field slave_repl_offset "$(cli info replication)")" -ge "$goal" ]; }
+
+require_current_replica() {
+  [ "$(field master_link_status "$info")" = up ] || decline "it is not connected to its primary"
+  # shellcheck disable=SC2086 # It has options.
+  answer=$(timeout 5 $REDIS_CLI -e -h "$(field master_host "$info")" -p "$(field master_port "$info")" info replication 2>&1) || true
+  goal=$(field master_repl_offset "$answer")
+  if [ "$(field role "$answer")" = master ]; then catch_up has_applied; else without_primary "$answer"; fi
+}
+
 dump() {
-  if [ "$(field role "$info")" = slave ] && [ "$(field master_link_status "$info")" != up ]; then decline "it is not connected to its primary"; fi
+  if [ "$(field role "$info")" = slave ]; then require_current_replica; fi
   if [ "$(field role "$info")" = master ] && [ "${GUARDIAN_ROLE:-}" = replica ]; then decline "it does not replicate yet"; fi
   may_replace || require_no_failed_load
   warn_of_users

@@ -1,18 +1,20 @@
 //! `guardian backup list`: the backups of a StatefulSet in the repository.
 
+use std::collections::BTreeSet;
 use std::io::{self, Write};
 
 use clap::ValueEnum as _;
+use guardian_core::backup::damage;
 use guardian_core::backup::inventory::in_units;
-use guardian_core::backup::postgres::History;
+use guardian_core::backup::postgres::{Archive, History};
 use guardian_core::backup::rights::Rights;
-use guardian_core::backup::stored::{Backup, Hosts};
+use guardian_core::backup::stored::{self, Backup, Hosts, Snapshot};
 use guardian_core::kubernetes::text;
 use guardian_core::ledger::{Fingerprint, Window};
 use serde_json::{Value, json};
 
 use crate::cli::flags::job::AsJob;
-use crate::cli::flags::target::Target;
+use crate::cli::flags::set_name;
 use crate::cli::output::Output;
 use crate::cli::output::table::{self, or_dash};
 use crate::known;
@@ -21,6 +23,7 @@ use crate::ops::backup::restic::Restic;
 use crate::ops::cluster::Cluster;
 use crate::ops::connection::{Connection, runtime};
 use crate::ops::failure::Failure;
+use crate::ops::messages::printable;
 
 /// List the backups of a StatefulSet, with their size, their origin, and whether they were proven
 ///
@@ -28,11 +31,19 @@ use crate::ops::failure::Failure;
 /// needs no cluster, but only restic and its usual variables.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
+  guardian backup list -A
   guardian backup list -n shop postgres
   guardian backup list -n shop postgres --secret backups/restic -o json")]
 pub(in crate::cli) struct Args {
-    #[command(flatten)]
-    target: Target,
+    /// The StatefulSet (default: one line for each database of the repository)
+    #[arg(value_parser = set_name)]
+    set: Option<String>,
+    /// Namespace (default for a StatefulSet: the current namespace)
+    #[arg(short, long)]
+    namespace: Option<String>,
+    /// All databases of the repository
+    #[arg(short = 'A', long, conflicts_with_all = ["set", "namespace"])]
+    all_namespaces: bool,
     /// Output format
     #[arg(short = 'o', long, value_enum, default_value_t = Output::Table)]
     output: Output,
@@ -47,39 +58,99 @@ pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
     if args.job.secret.is_some() {
         return connection.run(async |cluster| args.run_as_job(&cluster).await);
     }
-    let located = match (&args.present, &args.target.namespace) {
+    let Some(set) = &args.set else { return args.list_all() };
+    let located = match (&args.present, &args.namespace) {
         (Some(uid), Some(namespace)) => Ok((namespace.clone(), uid.clone())),
-        _ => connection.run(async |cluster| Ok(args.locate(&cluster).await)),
+        _ => connection.run(async |cluster| Ok(args.locate(&cluster, set).await)),
     };
     let (namespace, present) =
-        located.or_else(|error| args.target.namespace.clone().map(|namespace| (namespace, String::new())).ok_or(error))?;
-    let hosts = Hosts::of(&format!("{namespace}/{}", args.target.set));
-    let backups = runtime()?.block_on(Restic::default().list(&hosts))?;
-    let archive = runtime()?.block_on(Restic::default().archive(&hosts.backups))?;
-    let windows = archive.windows();
+        located.or_else(|error| args.namespace.clone().map(|namespace| (namespace, String::new())).ok_or(error))?;
+    let stored = Stored::of(&format!("{namespace}/{set}"), &snapshots(args.output)?);
+    let windows = stored.archive.windows();
+    let backups = &stored.backups;
     if backups.is_empty() && windows.is_empty() && args.output == Output::Table {
-        say!("the repository has no backup of {}: `restic snapshots` shows the hosts that it has", hosts.backups);
+        say!("the repository has no backup of {}: `guardian backup list -A` shows its databases", stored.name);
         return Ok(());
     }
-    let text = |out: &mut _| write(out, &backups, &present).and_then(|()| write_windows(out, &windows, &present));
-    Ok(args.output.print(text, || document(&backups, &windows, &present))?)
+    let text = |out: &mut _| write(out, backups, &present).and_then(|()| write_windows(out, &windows, &present));
+    Ok(args.output.print(text, || document(backups, &windows, &present))?)
+}
+
+/// A Job's log has both streams, so only a table gets a warning.
+fn snapshots(output: Output) -> Result<Vec<Snapshot>, Failure> {
+    let mut all = runtime()?.block_on(Restic::default().snapshots(&[]))?;
+    if damage::mark(&mut all) && output == Output::Table {
+        say!("Warning: {}", damage::ADVICE);
+    }
+    Ok(all)
+}
+
+/// What the repository has of one database.
+struct Stored {
+    /// `NAMESPACE/SET`.
+    name: String,
+    backups: Vec<Backup>,
+    archive: Archive,
+}
+
+impl Stored {
+    fn of(name: &str, all: &[Snapshot]) -> Self {
+        let own = Vec::from_iter(all.iter().filter(|snapshot| snapshot.is_of(name)).cloned());
+        Self {
+            name: name.to_owned(),
+            backups: stored::backups(&own, &Hosts::of(name)),
+            archive: Archive::of(&own).with_rescued_logs(),
+        }
+    }
+
+    fn row(&self) -> [String; 5] {
+        let newest = self.backups.iter().rfind(|backup| !backup.is_of_replaced_data);
+        [
+            printable(&self.name),
+            self.backups.len().to_string(),
+            or_dash(newest.map(|backup| known::time(backup.data.time))),
+            or_dash(newest.map(Backup::state)),
+            or_dash(self.archive.windows().pop().map(|(_, window)| window)),
+        ]
+    }
+
+    fn document(&self) -> Value {
+        let mut whole = json!({"name": self.name});
+        json_patch::merge(&mut whole, &document(&self.backups, &self.archive.windows(), ""));
+        whole
+    }
 }
 
 impl Args {
+    fn list_all(&self) -> Result<(), Failure> {
+        let snapshots = snapshots(self.output)?;
+        let mut names = BTreeSet::from_iter(snapshots.iter().filter_map(Snapshot::database));
+        names.retain(|name| self.namespace.as_deref().is_none_or(|namespace| name.split('/').next() == Some(namespace)));
+        let all = Vec::from_iter(names.into_iter().map(|name| Stored::of(name, &snapshots)));
+        let headings = ["DATABASE", "DUMPS", "NEWEST", "STATE", "POINT-IN-TIME RECOVERY"];
+        let text = |out: &mut _| table::write(out, headings, &Vec::from_iter(all.iter().map(Stored::row)));
+        Ok(self.output.print(text, || json!({"databases": Vec::from_iter(all.iter().map(Stored::document))}))?)
+    }
+
     /// The namespace, and the UID of the StatefulSet. After a disaster there is none, and the UID is empty.
-    async fn locate(&self, cluster: &Cluster) -> (String, String) {
-        let namespace = cluster.namespace_or_default(self.target.namespace.as_deref());
-        let set = cluster.set(&namespace, &self.target.set).await.unwrap_or_default();
+    async fn locate(&self, cluster: &Cluster, set: &str) -> (String, String) {
+        let namespace = cluster.namespace_or_default(self.namespace.as_deref());
+        let set = cluster.set(&namespace, set).await.unwrap_or_default();
         (namespace, text(&set, "/metadata/uid").to_owned())
     }
 
     async fn run_as_job(&self, cluster: &Cluster) -> Result<(), Failure> {
-        let ((namespace, present), set) = (self.locate(cluster).await, &self.target.set);
-        let output = self.output.to_possible_value().map(|value| format!("--output={}", value.get_name())).unwrap_or_default();
-        let arguments = ["backup", "list", set, &format!("--namespace={namespace}"), &format!("--present={present}"), &output];
-        let name = [&format!("{namespace}-{set}"), "list"];
-        let worker = self.job.worker(cluster, name, arguments.map(str::to_owned).into()).await?;
-        let Some(worker) = worker else { return Ok(()) };
+        let mut arguments = vec!["backup".to_owned(), "list".to_owned()];
+        arguments.extend(self.output.to_possible_value().map(|value| format!("--output={}", value.get_name())));
+        let about = if let Some(set) = &self.set {
+            let (namespace, present) = self.locate(cluster, set).await;
+            arguments.extend([set.clone(), format!("--namespace={namespace}"), format!("--present={present}")]);
+            format!("{namespace}-{set}")
+        } else {
+            arguments.extend(self.namespace.iter().map(|namespace| format!("--namespace={namespace}")));
+            "all".to_owned()
+        };
+        let Some(worker) = self.job.worker(cluster, [&about, "list"], arguments).await? else { return Ok(()) };
         remote::run(cluster, &worker, &Rights::default(), |line| anstream::println!("{line}")).await
     }
 }
@@ -130,6 +201,7 @@ fn document(backups: &[Backup], windows: &[(&History, Window)], present: &str) -
             "identity": backup.data.identity,
             "proven": backup.is_proven,
             "suspect": backup.is_doubted(),
+            "damaged": backup.is_damaged,
             "replaced": backup.is_of_replaced_data,
         })
     };

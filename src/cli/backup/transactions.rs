@@ -26,7 +26,7 @@ const SHOWN: usize = 5;
 /// Find the moment of an accident in PostgreSQL's archived log
 ///
 /// Lists the transactions of a period that have dropped or truncated something, and those that have deleted or updated the most rows. If the database
-/// runs, its newest log is stored first. `guardian restore --before-transaction ID` restores the data as it was just before one of them.
+/// runs, its newest log is stored first. `guardian restore time --before-transaction ID` restores the data as it was just before one of them.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   guardian backup transactions -n shop postgres --secret backups/restic
@@ -40,7 +40,7 @@ pub(in crate::cli) struct Args {
     /// The end of the period, in the same form (default: now)
     #[arg(long, value_name = "TIME", value_parser = time)]
     until: Option<Timestamp>,
-    /// How many transactions are listed that have dropped or truncated something, and how many others
+    /// How many entries are listed of each kind: drops and truncations, changes of columns, bursts, and others
     #[arg(long, value_name = "N", default_value_t = 20, value_parser = clap::value_parser!(u16).range(1..))]
     limit: u16,
     /// The StatefulSet whose archive is read (default: this one)
@@ -74,7 +74,7 @@ impl Args {
         if let Some(worker) =
             self.job.worker(cluster, [&format!("{namespace}-{set}"), "transactions"], self.arguments(namespace)).await?
         {
-            let rights = Rights::of_backup(Original { namespace, set, installation: &cluster.installation });
+            let rights = Rights::of_newest_log(Original { namespace, set, installation: &cluster.installation });
             // After the deletion of the namespace, there is only the repository to read.
             let rights = if cluster.set(namespace, set).await.is_ok() { rights } else { Rights::default() };
             return remote::run(cluster, &worker, &rights, |line| anstream::println!("{line}")).await;
@@ -88,13 +88,16 @@ impl Args {
         };
         // The server's clock may be ahead of this machine's, so an open period has no end.
         let found = transactions::list(source, self.since..=self.until.unwrap_or(Timestamp::MAX), self.limit.into()).await?;
-        if found.is_empty() && self.output == Output::Table {
+        if found.transactions.is_empty() && self.output == Output::Table {
             say!("No transaction in the stored log of that period has dropped, truncated, deleted or updated anything.");
-            return Ok(());
+        } else {
+            let rows = Vec::from_iter(found.transactions.iter().flat_map(rows));
+            self.output.print(|out: &mut _| table::write(out, ["TIME", "TRANSACTION", "CHANGES"], &rows), || json!(found))?;
         }
-        let text =
-            |out: &mut _| table::write(out, ["TIME", "TRANSACTION", "CHANGES"], &Vec::from_iter(found.iter().flat_map(rows)));
-        Ok(self.output.print(text, || json!({"transactions": found}))?)
+        if self.output == Output::Table {
+            found.notes.iter().for_each(|note| say!("Note: {note}"));
+        }
+        Ok(())
     }
 
     /// The arguments with which a Job lists the same period.
@@ -114,10 +117,12 @@ impl Args {
 }
 
 /// One row for each change. Only the first has the time and the ID.
-fn rows(Transaction { time, id, changes }: &Transaction) -> impl Iterator<Item = [String; 3]> {
+fn rows(Transaction { time, id, changes, burst }: &Transaction) -> impl Iterator<Item = [String; 3]> {
     let more = (changes.len() > SHOWN).then(|| format!("and {} more, which -o json lists", changes.len() - SHOWN));
+    let burst =
+        burst.map(|burst| format!("in a burst of {} transactions from this one until {:.6}", burst.transactions, burst.until));
     let mut first = [format!("{time:.6}"), id.to_string()];
-    changes.iter().take(SHOWN).map(|change| printable(&change.to_string())).chain(more).map(move |change| {
+    changes.iter().take(SHOWN).map(|change| printable(&change.to_string())).chain(more).chain(burst).map(move |change| {
         let [time, id] = std::mem::take(&mut first);
         [time, id, change]
     })

@@ -1,9 +1,12 @@
 //! The flags of the pods that run restic in the cluster.
 
 use guardian_core::backup::jobs::{self, Limits, Restic, Worker};
+use guardian_core::backup::rights::Rights;
 use guardian_core::policy::Resource;
 use guardian_core::quantity;
 
+use crate::cli::output::print_manifests;
+use crate::ops::backup::remote;
 use crate::ops::cluster::Cluster;
 use crate::ops::failure::Failure;
 
@@ -80,5 +83,24 @@ impl AsJob {
             arguments,
             switches: &[],
         }))
+    }
+}
+
+#[derive(Debug, clap::Args)]
+pub(in crate::cli) struct AsRestoreJob {
+    #[command(flatten)]
+    pub(in crate::cli) flags: AsJob,
+    /// Print the manifests of the Job instead of running it
+    #[arg(long, requires = "secret")]
+    pub(in crate::cli) print_job: bool,
+}
+
+impl AsRestoreJob {
+    pub(in crate::cli) async fn run(&self, cluster: &Cluster, worker: &Worker, rights: &Rights) -> Result<(), Failure> {
+        if !self.print_job {
+            return remote::run(cluster, worker, rights, |line| anstream::println!("{line}")).await;
+        }
+        say!("Note: apply this once, and do not commit it. A GitOps tool would create the Job again, and so repeat the restore");
+        Ok(print_manifests(&remote::manifests(worker, rights))?)
     }
 }

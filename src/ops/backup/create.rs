@@ -27,8 +27,10 @@ const BUSY: Duration = Duration::from_hours(24);
 
 /// Stores a backup and records the result. Returns a sentence about it. `cluster` is the name by which people know the cluster.
 pub(crate) async fn create(set: &Set, settings: &Settings, cluster: Option<&str>) -> Result<String, Failure> {
+    let before = set.ledger().await?.state;
     let summary = settings.run(set, BACKUP, async |stop| {
         let (runner, restic, hosts) = (settings.runner(set).await?, Restic::new(stop), Hosts::of(&set.full_name()));
+        restic.share_damage(set).await?;
         let (dump, inventory) = (task::own(&runner.policy, DUMP)?, task::own(&runner.policy, INVENTORY).ok());
         let maker = Maker { runner: &runner, restic: &restic, dump, inventory, host: &hosts.backups, cluster };
         let (id, inventory) = maker.first_that_succeeds(&unless_stopped(stop, maker.sources()).await?).await?;
@@ -48,7 +50,8 @@ pub(crate) async fn create(set: &Set, settings: &Settings, cluster: Option<&str>
     let summary = summary.await?;
     // Without proofs, nothing else would check the repository. Its failure is recorded, and is no reason to repeat the backup.
     let is_scheduled = |step| settings.schedules.iter().any(|(scheduled, _)| *scheduled == step);
-    if is_scheduled(BACKUP) && !is_scheduled(PROOF) {
+    let awaits_check = before.content.damage.is_some() && before.backups.get(PROOF).is_none_or(|run| run.schedule.is_empty());
+    if (is_scheduled(BACKUP) || awaits_check) && !is_scheduled(PROOF) {
         maintain::check_if_due(set, settings).await.unwrap_or_else(|error| say!("Warning: {error}"));
     }
     Ok(summary)
@@ -79,6 +82,7 @@ async fn review(
 /// Stores what a restore is about to replace. It uses the primary and the newest built-in `dump`, which leaves nothing out in silence.
 pub(super) async fn of_replaced_data(runner: &Runner, restic: &Restic, primary: u32) -> Result<Backup, Failure> {
     let (hosts, mut dump) = (Hosts::of(&runner.set.full_name()), task::newest(&runner.policy, DUMP)?);
+    restic.share_damage(&runner.set).await?;
     dump.hook.env.insert(REPLACE_VARIABLE.to_owned(), "true".to_owned());
     let inventory = task::newest(&runner.policy, INVENTORY).ok();
     let maker = Maker { runner, restic, dump, inventory, host: &hosts.replaced, cluster: None };

@@ -35,6 +35,13 @@ pub(super) enum NoDump {
     Final(Failure),
 }
 
+impl NoDump {
+    pub(super) fn into_failure(self) -> Failure {
+        let (Self::Declined(failure) | Self::Failed(failure) | Self::Final(failure)) = self;
+        failure
+    }
+}
+
 impl From<Failure> for NoDump {
     fn from(failure: Failure) -> Self {
         Self::Final(failure)

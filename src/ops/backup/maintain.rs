@@ -11,11 +11,14 @@ use crate::ops::failure::Failure;
 use crate::ops::now;
 use crate::ops::set::Set;
 
-/// Runs `restic check` once a week.
+/// Runs `restic check` once a week, and after damage.
 pub(super) async fn check_if_due(set: &Set, settings: &Settings) -> Result<(), Failure> {
     if set.ledger().await?.state.is_check_due(now()) {
         let checked = settings.run(set, CHECK, async |stop| {
-            Restic::new(stop).check().await?;
+            let restic = Restic::new(stop);
+            restic.share_damage(set).await?;
+            restic.check().await?;
+            set.note(|ledger| ledger.state.content.damage = None).await?;
             Ok("`restic check` has found no error".to_owned())
         });
         say!("{}", checked.await?);

@@ -9,6 +9,7 @@
 //! | `store` | the commands that run these, and record them in the ledger |
 //! | `replay`, `pod` | the steps of `replay.sh`, and the pod in which they run |
 //! | `direct` | the connection by which the files of a restore bypass the API server |
+//! | `rescue` | the log on the volumes of servers that do not run |
 //! | `source` | which archive and which moment a user means |
 //! | `restore`, `in_place` | the restore beside a StatefulSet, and onto its empty volume |
 //! | `prove` | the nightly proof, and the retention after it |
@@ -26,6 +27,7 @@ pub(crate) mod pod;
 pub(super) mod prove;
 pub(crate) mod replay;
 pub(crate) mod repository;
+mod rescue;
 pub(crate) mod restore;
 pub(crate) mod server;
 pub(crate) mod source;

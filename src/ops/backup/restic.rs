@@ -2,9 +2,11 @@
 //!
 //! | module | what |
 //! |---|---|
+//! | `findings` | the check of the repository, and what is stored about damage |
 //! | `process` | one process of restic: its messages, and how it is ended without leaving a lock |
 //! | `relay` | the way by which data reaches `restic backup` |
 
+mod findings;
 mod process;
 pub(crate) mod relay;
 
@@ -12,9 +14,10 @@ use std::cell::Cell;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use guardian_core::backup::damage::{self, Finding};
 use guardian_core::backup::inventory::Inventory;
 use guardian_core::backup::postgres::{self, Archive};
-use guardian_core::backup::repository::{Omission, tells_of_damage};
+use guardian_core::backup::repository::Omission;
 use guardian_core::backup::stored::{self, Backup, DUMP_FILE, Hosts, NOTE_FILE, Note, Snapshot};
 use guardian_core::kubernetes::text;
 use serde_json::Value;
@@ -41,6 +44,8 @@ pub(crate) struct Restic {
     pub(super) stop: CancellationToken,
     /// Whether a lock could not be written. Finding that out takes as long as a failing request, so it is remembered.
     is_read_only: Cell<bool>,
+    /// Whether the repository is known to be damaged, or `None` before the first listing.
+    is_damaged: Cell<Option<bool>>,
     /// A temporary repository on this machine, in place of the one that the environment names.
     local: Option<PathBuf>,
 }
@@ -79,10 +84,12 @@ impl Restic {
         Ok(self.snapshots(&[&postgres::host(set)]).await?.iter().find(|snapshot| snapshot.id == id).map_or(0, Snapshot::bytes))
     }
 
-    async fn snapshots(&self, hosts: &[&str]) -> Result<Vec<Snapshot>, Failure> {
+    /// The snapshots of these hosts and the findings about damage, or all snapshots if there is no host.
+    pub(crate) async fn snapshots(&self, hosts: &[&str]) -> Result<Vec<Snapshot>, Failure> {
         let mut output = Vec::new();
         let mut arguments = vec!["snapshots", "--no-lock", "--json"];
-        arguments.extend(hosts.iter().flat_map(|host| ["--host", host]));
+        let of_findings = hosts.first().map(|_| &damage::HOST);
+        arguments.extend(hosts.iter().chain(of_findings).flat_map(|host| ["--host", host]));
         // If a snapshot was replaced during the listing, both it and its successor are missing. A damaged one is missing each time.
         for is_last in [false, false, true] {
             output.clear();
@@ -93,11 +100,29 @@ impl Restic {
                 Ok(()) => break,
             }
         }
-        Ok(serde_json::from_slice(&output).map_err(|error| format!("cannot read the output of `restic snapshots`: {error}"))?)
+        let mut all: Vec<Snapshot> =
+            serde_json::from_slice(&output).map_err(|error| format!("cannot read the output of `restic snapshots`: {error}"))?;
+        self.is_damaged.set(self.is_damaged.get().max(Some(damage::mark(&mut all))));
+        Ok(all)
     }
 
     /// Stores what `write` writes as one file, unless it fails. Returns the ID of the snapshot, and the result of `write`.
     pub(super) async fn store<T>(
+        &self,
+        host: &str,
+        tags: &[String],
+        file: &str,
+        write: impl AsyncFnOnce(&mut UnixStream, &CancellationToken) -> Result<T, NoDump>,
+    ) -> Result<(String, T), NoDump> {
+        if !self.knows_damage().await? {
+            return Box::pin(self.upload(host, tags, file, write)).await;
+        }
+        let (id, value) = Box::pin(self.upload(host, &[tags, &[damage::UNREAD.to_owned()]].concat(), file, write)).await?;
+        Box::pin(self.read_back(&id, file)).await?;
+        Ok((id, value))
+    }
+
+    async fn upload<T>(
         &self,
         host: &str,
         tags: &[String],
@@ -140,7 +165,7 @@ impl Restic {
         write: impl AsyncFnOnce(&mut UnixStream, &CancellationToken) -> Result<T, Failure>,
     ) -> Result<(String, T), Failure> {
         let stored = self.store(host, &[tag], file, async |sink, stop| Ok(write(sink, stop).await?)).await;
-        stored.map_err(|(NoDump::Declined(error) | NoDump::Failed(error) | NoDump::Final(error))| error)
+        stored.map_err(NoDump::into_failure)
     }
 
     /// Stores a note about a backup.
@@ -176,6 +201,9 @@ impl Restic {
         backup: &Backup,
         take: impl AsyncFnOnce(Download<'_>) -> Result<(), Failure>,
     ) -> Result<(), Failure> {
+        if backup.is_damaged || backup.earlier_id.is_some() {
+            Box::pin(self.require_whole(backup)).await?;
+        }
         let (stop, is_complete, (mut pipe, data)) = (self.stop.child_token(), Cell::new(false), io::duplex(BUFFER));
         let restic = async {
             let ended = self.read_file(&backup.id, DUMP_FILE, &mut pipe, &stop).await;
@@ -196,8 +224,20 @@ impl Restic {
         }
     }
 
-    /// The lock keeps a prune from moving the data meanwhile. Credentials that can only read get the file without it.
     async fn read_file(
+        &self,
+        id: &str,
+        file: &str,
+        to: &mut (impl AsyncWrite + Unpin),
+        stop: &CancellationToken,
+    ) -> Result<(), ResticError> {
+        let ended = self.download(id, file, to, stop).await;
+        Box::pin(self.record_if_damaged(&ended, Finding::Damaged(id))).await;
+        ended
+    }
+
+    /// The lock keeps a prune from moving the data meanwhile. Credentials that can only read get the file without it.
+    async fn download(
         &self,
         id: &str,
         file: &str,
@@ -233,17 +273,6 @@ impl Restic {
             return Err(format!("restic could not delete snapshot {:.8}: the repository may be append-only", left.id).into());
         }
         Ok(self.locking(&["prune", "--quiet"], &mut io::sink(), &self.stop).await?)
-    }
-
-    /// Checks that the repository has every file that a backup needs.
-    ///
-    /// The first try takes no lock, so it holds up nobody and waits for nobody. A prune at the same time can make it fail, so only
-    /// a second try with a lock counts as a failure.
-    pub(super) async fn check(&self) -> Result<(), Failure> {
-        if self.run(&["check", "--quiet", "--no-lock"], &mut io::sink(), &self.stop).await.is_ok() {
-            return Ok(());
-        }
-        Ok(self.locking(&["check", "--quiet"], &mut io::sink(), &self.stop).await?)
     }
 
     /// Runs a command that needs a lock. While it waits, it removes the locks that killed processes have left, as soon as they are stale.
@@ -287,7 +316,7 @@ impl Restic {
 
 /// Whether restic has failed because stored data is missing or wrong.
 pub(super) fn is_damage(error: &Failure) -> bool {
-    error.cause().is_some_and(|error: &ResticError| error.messages.lines().iter().any(|line| tells_of_damage(line)))
+    error.cause().is_some_and(|error: &ResticError| error.problem == Problem::Damaged)
 }
 
 fn snapshot_id(output: &[u8]) -> Result<String, Failure> {

@@ -31,6 +31,8 @@ pub(crate) struct Request {
     /// `NAMESPACE/SET` of the backup, if that is another StatefulSet.
     pub(crate) of: Option<String>,
     pub(crate) scope: Scope,
+    /// Whether the StatefulSet is a copy that was created for this restore, so that its data need not be backed up first.
+    pub(crate) is_into_copy: bool,
 }
 
 /// A backup that has been found, with what it says about itself.
@@ -50,7 +52,8 @@ impl Request {
         let host = self.of.clone().unwrap_or_else(|| runner.set.full_name());
         let (backups, target) = (restic.list(&Hosts::of(&host)).await?, fingerprint(&runner.set).await?);
         let advised = state.content.last_good.as_ref();
-        let wanted = Wanted { id: &self.id, of: &host, target: &target, replaces: self.scope.replaces, advised };
+        let wanted =
+            Wanted { id: &self.id, of: &host, target: &target, replaces: self.scope.replaces || self.is_into_copy, advised };
         let backup = choice::choose(&backups, &wanted)?.clone();
         // A damaged note must not stand between a user and a sound backup.
         let inventory =
@@ -84,13 +87,19 @@ impl Request {
         .await;
         let ended = ended.map(|summary| format!("restored {backup}: {summary}"));
         let record = step::record(RESTORE, reason::Start::Requested, &ended);
-        let recorded = set.note(|ledger| ledger.record(&record)).await;
+        let recorded = set
+            .note(|ledger| {
+                ledger.state.note_damage(&record.message, record.at);
+                ledger.record(&record);
+            })
+            .await;
         let error = match (ended, &recorded) {
             (Ok(summary), Ok(_)) => return Ok(summary),
             (Ok(summary), Err(error)) => return Err(format!("{summary}, but that could not be recorded: {error}").into()),
             (Err(error), _) => error,
         };
         let advice = match recorded.as_ref().ok().and_then(|ledger| ledger.state.content.incomplete.as_ref()) {
+            _ if self.is_into_copy => "",
             Some(_) => {
                 "\nThe database may be half loaded, and is not backed up. When the cause is gone, repeat this restore with --replace."
             }
@@ -114,7 +123,9 @@ impl Request {
         let primary = loader.primary().await?;
         let mut begins = format!("{} loads {backup} of {host}", runner.who);
         begins.extend(self.scope.database.iter().map(|database| format!(", only the database {database}")));
-        if self.scope.replaces {
+        if self.scope.replaces && !self.is_into_copy {
+            say!("Reading {backup}, so that nothing is replaced if it is damaged.");
+            restic.require_whole(&backup).await.map_err(|error| format!("nothing was replaced: {error}"))?;
             let saved = create::of_replaced_data(runner, restic, primary).await;
             let saved = saved
                 .map_err(|error| format!("nothing was replaced, because the present data could not be backed up: {error}"))?;

@@ -65,6 +65,7 @@ impl Settings {
         let record = record(step, self.reason(), &ended);
         let recorded = set.note(|ledger| {
             ledger.state.end_step(step, began, ended.is_ok());
+            ledger.state.note_damage(&record.message, began);
             ledger.record(&record);
         });
         match (recorded.await, ended) {

@@ -52,8 +52,10 @@ impl Replacement {
         }
         let members = begin::members(&set).await?;
         // The last writes of the data that is replaced can then be restored, too.
-        interruptible("restore", LONGEST, async |stop| source.archive_until(&source.repository(stop), Timestamp::MAX).await)
-            .await?;
+        if !matches!(request.until, Until::Latest) {
+            interruptible("restore", LONGEST, async |stop| source.archive_until(&source.repository(stop), Timestamp::MAX).await)
+                .await?;
+        }
         let target = request.target().await?;
         let base = &target.recovery.base;
         let folders = [first.require_replaceable(&base.folder, base.version)?];
@@ -68,7 +70,8 @@ impl Replacement {
             installation: source.installation.to_owned(),
             keeps_subscriptions: request.keeps_subscriptions,
         };
-        let exchange = Exchange { replay: Some(replay), before_transaction: asked_for(request).before_transaction, ..exchange };
+        let RestoreRequest { before_transaction, to_latest, .. } = asked_for(request);
+        let exchange = Exchange { replay: Some(replay), before_transaction, to_latest, ..exchange };
         let bytes = interruptible("restore", LONGEST, async |stop| {
             let repository = source.repository(stop);
             repository.restic.size(&repository.of, &target.recovery.files).await
@@ -127,6 +130,7 @@ fn asked_for<'r>(request: &Request<'r>) -> RestoreRequest<'r> {
         RestoreRequest { of, installation, keeps_subscriptions: request.keeps_subscriptions, ..RestoreRequest::default() };
     match request.until {
         Until::Moment(moment) => RestoreRequest { moment: Some(moment), ..asked },
+        Until::Latest => RestoreRequest { to_latest: true, ..asked },
         Until::Transaction(id) => RestoreRequest { before_transaction: Some(id), ..asked },
     }
 }

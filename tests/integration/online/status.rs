@@ -172,11 +172,14 @@ fn status_reports_an_allowed_change_of_the_data_once_it_is_done() {
 fn status_names_a_kill_for_lack_of_memory_and_no_other_kill() {
     let world = world();
     for (reason, is_named) in [("OOMKilled", true), ("Error", false)] {
-        let ended = json!({"exitCode": 137, "reason": reason, "finishedAt": "2020-01-01T00:00:00Z"});
+        let ended = json!({"exitCode": 137, "reason": reason, "finishedAt": RECENT});
         pod(&world, "db-0", false, &crashing(&ended));
         assert_eq!(shown(&world).1.contains("Raise `resources.limits.memory`"), is_named, "{reason}");
     }
 }
+
+/// A time that is not long ago, whenever the test runs.
+const RECENT: &str = "9000-01-01T00:00:00Z";
 
 fn crashing(ended: &Value) -> Value {
     json!({"phase": "Running", "containerStatuses": [{
@@ -197,4 +200,17 @@ fn status_says_that_a_hold_keeps_a_database_read_only() {
         world.ledger(&state, &[]);
         assert_eq!(shown(&world).1.contains("only after you end the hold"), is_said, "{reserve}");
     }
+}
+
+#[test]
+fn status_names_the_repair_of_a_repository_and_the_restore_of_a_server_that_does_not_start() {
+    let world = world();
+    let mut state = state();
+    let time = "2020-01-01T00:00:00Z";
+    state["content"] = json!({"damage": time});
+    state["restorable"] = json!({"from": time, "to": time});
+    world.ledger(&state, &[]);
+    assert!(shown(&world).1.contains("restic repair index") && !shown(&world).1.contains("restore time"));
+    pod(&world, "db-0", false, &crashing(&json!({"exitCode": 1, "finishedAt": RECENT})));
+    assert!(shown(&world).1.contains("`guardian restore time -n shop db --to-time latest --replace`"));
 }

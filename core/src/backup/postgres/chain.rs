@@ -16,6 +16,8 @@ pub struct Archive {
     pub(super) chains: BTreeMap<History, Chain>,
     /// The snapshots with the files of base backups, and the installation of each.
     pub(super) files: Vec<(Snapshot, String)>,
+    /// The archive with its damaged snapshots, if it has any.
+    with_damaged: Option<Box<Self>>,
 }
 
 /// The parts of one history, oldest first, each with the ID of its snapshot.
@@ -23,6 +25,8 @@ pub struct Archive {
 pub(super) struct Chain {
     pub(super) logs: Vec<(String, Log)>,
     pub(super) bases: Vec<(String, Base)>,
+    /// They count only in [`Archive::with_rescued_logs`], because a server that starts again writes on in their last segments.
+    pub(super) rescued: Vec<(String, Log)>,
     pub(super) failed_replays: Vec<(String, FailedReplay)>,
     /// The timeline and the first number of each run of stored segments, and its last number.
     runs: BTreeMap<(u32, u64), u64>,
@@ -32,10 +36,26 @@ impl Archive {
     /// Reads the snapshots of the archive's host. It ignores what a newer guardian has stored in another format.
     #[must_use]
     pub fn of(snapshots: &[Snapshot]) -> Self {
+        let mut archive = Self::of_all(snapshots.iter().filter(|snapshot| !snapshot.is_damaged));
+        if snapshots.iter().any(|snapshot| snapshot.is_damaged) {
+            let with_damaged = Self::of_all(snapshots.iter());
+            // A repair can bring a snapshot back, so the number of its history stays taken.
+            for history in with_damaged.chains.keys() {
+                archive.chains.entry(history.clone()).or_default();
+            }
+            archive.with_damaged = Some(Box::new(with_damaged));
+        }
+        archive
+    }
+
+    fn of_all<'s>(snapshots: impl Iterator<Item = &'s Snapshot>) -> Self {
         let (mut archive, mut described) = (Self::default(), Vec::new());
         for snapshot in snapshots {
             match snapshot.tag(TAG).and_then(Entry::read) {
                 Some(Entry::Log(log)) => archive.add(snapshot.id.clone(), log),
+                Some(Entry::Rescued(log)) => {
+                    archive.chains.entry(log.history.clone()).or_default().rescued.push((snapshot.id.clone(), log))
+                }
                 Some(Entry::Files { installation }) => archive.files.push((snapshot.clone(), installation)),
                 Some(Entry::Base(base)) => described.push((snapshot.id.clone(), base)),
                 Some(Entry::FailedReplay(failed)) => {
@@ -68,10 +88,10 @@ impl Archive {
         own.filter_map(|(_, chain)| Some((chain, &chain.logs.last()?.1))).max_by_key(|(_, log)| log.mark.time)
     }
 
-    /// The archive as it would be if no proof had failed.
+    /// The archive as it would be if no proof had failed, and no snapshot were damaged.
     #[must_use]
     pub fn without_failed_replays(&self) -> Self {
-        let mut archive = self.clone();
+        let mut archive = self.with_damaged.as_deref().unwrap_or(self).clone();
         archive.chains.values_mut().for_each(|chain| chain.failed_replays.clear());
         archive
     }
@@ -180,7 +200,11 @@ impl Chain {
 
     /// The end of the first base backup of a window after which all of its log was checked when it was stored.
     fn checked_from(&self, from: Timestamp, to: Timestamp) -> Option<Timestamp> {
-        let unchecked = self.logs.iter().map(|(_, log)| log).rfind(|log| log.mark.tail.is_none() && log.mark.time <= to);
+        let unchecked = self
+            .logs
+            .iter()
+            .map(|(_, log)| log)
+            .rfind(|log| log.mark.tail.is_none() && log.mark.last.is_none() && log.mark.time <= to);
         let is_checked = |base: &Base| unchecked.is_none_or(|log| log.mark.segment < base.start / log.history.segment_size);
         self.bases
             .iter()

@@ -46,6 +46,7 @@ impl Position {
             segment: last_byte / segment_size,
             lineage: Lineage::read(facts.get("timeline")?, facts.all("history")),
             tail: None,
+            last: None,
         };
         let tail = |line: &str| line.split_once(' ').map(|(place, digest)| (place.to_owned(), digest.to_owned()));
         let (tails, end) = (BTreeMap::from_iter(facts.all("tail").filter_map(tail)), last_byte % segment_size + 1);

@@ -31,6 +31,8 @@ pub fn host(set: &str) -> String {
 pub enum Entry {
     /// Segments of the log.
     Log(Log),
+    /// Segments from the volume of a server that did not run. The last one is not closed.
+    Rescued(Log),
     /// The files of a base backup. restic takes the tags before the data, so its description is a snapshot of its own.
     Files {
         /// The UID of the StatefulSet.
@@ -53,7 +55,7 @@ impl Entry {
     #[must_use]
     pub const fn file(&self) -> &'static str {
         match self {
-            Self::Log(_) => LOG_FILE,
+            Self::Log(_) | Self::Rescued(_) => LOG_FILE,
             Self::Files { .. } => BASE_FILE,
             Self::Base(_) | Self::FailedReplay(_) => NOTE_FILE,
         }
@@ -62,7 +64,11 @@ impl Entry {
     pub(super) fn read(value: &str) -> Option<Self> {
         let entry = serde_json::from_str(&value.replace(';', ",")).ok()?;
         match &entry {
-            Self::Log(Log { history, .. }) | Self::Base(Base { history, .. }) if history.segment_size == 0 => None,
+            Self::Log(Log { history, .. }) | Self::Rescued(Log { history, .. }) | Self::Base(Base { history, .. })
+                if history.segment_size == 0 =>
+            {
+                None
+            }
             _ => Some(entry),
         }
     }
@@ -99,6 +105,9 @@ pub struct Mark {
     /// The last bytes of that segment. A guardian that records them also reads the log for what would end a replay.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tail: Option<Tail>,
+    /// For a rescued log, the position of its last commit. The moment is that of this commit, and no transaction follows it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub last: Option<u64>,
 }
 
 /// The last bytes that a server has written into a segment.
@@ -198,6 +207,7 @@ impl Log {
     #[must_use]
     pub fn reader(&self) -> Reader {
         Reader::new(self.segments().next().map_or(self.mark.segment, |first| first.number), self.history.segment_size)
+            .until(self.mark.last)
     }
 
     /// For each range, the names of its first and last file without a separator. Spaces separate the ranges.
@@ -243,9 +253,18 @@ pub struct Base {
     /// The OIDs of the databases whose `DROP DATABASE` had begun when it ended.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub invalid: Vec<u32>,
+    /// The image of the server, unless an earlier guardian has made the backup.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub image: String,
 }
 
 impl Base {
+    /// The image that has to replay it in place of the StatefulSet's own one, which has the major version `present`.
+    #[must_use]
+    pub fn other_image(&self, present: Option<u32>) -> Option<&str> {
+        (present != Some(self.version) && !self.image.is_empty()).then_some(&self.image)
+    }
+
     /// Reads what the server has said at the end of a base backup.
     ///
     /// # Errors
@@ -267,6 +286,7 @@ impl Base {
             libraries: facts.get("libraries")?,
             pgdata: facts.get("pgdata")?,
             invalid: facts.all("invalid").flat_map(str::parse).collect(),
+            image: String::new(),
         })
     }
 }

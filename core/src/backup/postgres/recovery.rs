@@ -17,6 +17,11 @@ const LEAD: SignedDuration = SignedDuration::from_mins(10);
 /// A proof that begins within this time after a base backup may not have seen that yet, or may have a clock that is ahead.
 const LISTED_AFTER: SignedDuration = SignedDuration::from_hours(1);
 
+/// `latest` is ambiguous if other data was archived within this time before it.
+const RECENT: SignedDuration = SignedDuration::from_hours(7 * 24);
+/// Another installation that has stored log within this time may still be running.
+const MEANWHILE: SignedDuration = SignedDuration::from_hours(1);
+
 /// What a restore to one moment reads.
 #[derive(Clone, Debug)]
 pub struct Recovery {
@@ -47,6 +52,8 @@ pub struct Stretch {
     pub transaction: u64,
     /// Where they are.
     pub pieces: Vec<Piece>,
+    /// The position of the last record, if the last segment is not closed.
+    last: Option<u64>,
 }
 
 /// Segments that follow one another, and are in the same snapshot.
@@ -62,7 +69,7 @@ impl Stretch {
     /// A reader for its records.
     #[must_use]
     pub const fn reader(&self) -> Reader {
-        Reader::new(self.first, self.history.segment_size)
+        Reader::new(self.first, self.history.segment_size).until(self.last)
     }
 }
 
@@ -102,26 +109,59 @@ impl Archive {
     /// # Errors
     /// If no history has the moment, or several.
     pub fn recovery(&self, moment: Timestamp, installation: &str) -> Result<Recovery, String> {
-        let line = |(history, window): &(&History, Window)| {
-            format!("\n  {window} (installation {})", Fingerprint::short(&history.installation))
-        };
-        let windows: String = self.windows().iter().map(line).collect();
+        let windows = self.window_lines();
         let mut all = self.recoveries(moment, installation);
         match (all.next(), all.next()) {
             (Some(only), None) => Ok(only),
             (Some(_), _) => {
                 Err(format!("several installations have a log for {moment}. Name one with --of-installation:{windows}"))
             }
-            _ if self.without_failed_replays().recoveries(moment, installation).next().is_some() => Err(format!(
-                "a proof could not replay the log that {moment} needs. To try it all the same, add --ignore-failed-proofs.{}{windows}",
-                if windows.is_empty() { "" } else { " The repository has:" }
-            )),
+            _ if self.without_failed_replays().with_rescued_logs().recoveries(moment, installation).next().is_some() => {
+                Err(format!(
+                    "a proof could not replay the log that {moment} needs, or that is damaged. To try it all the same, add --ignore-failed-proofs.{}{windows}",
+                    if windows.is_empty() { "" } else { " The repository has:" }
+                ))
+            }
             _ if windows.is_empty() => {
                 Err("the repository has no base backup with a log for this StatefulSet. If it had another name, use --of"
                     .to_owned())
             }
             _ => Err(format!("{moment} cannot be restored. The repository has:{windows}")),
         }
+    }
+
+    fn window_lines(&self) -> String {
+        let line = |(history, window): &(&History, Window)| {
+            format!("\n  {window} (installation {})", Fingerprint::short(&history.installation))
+        };
+        self.windows().iter().map(line).collect()
+    }
+
+    /// The moment up to which the log goes.
+    ///
+    /// # Errors
+    /// If that cannot be restored, or if the user may mean other data, such as that from before a loss.
+    pub fn latest(&self, installation: &str) -> Result<Timestamp, String> {
+        let mut windows = self.windows();
+        windows.retain(|(history, _)| history.installation.starts_with(installation));
+        let all = self.without_failed_replays().with_rescued_logs();
+        let end = all.chains_like(installation).filter_map(|chain| Some(chain.logs.last()?.1.mark.time)).max();
+        let Some((newest, Window { to, .. })) = windows.pop() else {
+            // The plan of that restore fails with the reason.
+            return Ok(end.unwrap_or_default());
+        };
+        let is_rival = |(history, window): &(&History, Window)| {
+            let ran_meanwhile = history.installation != newest.installation && to.duration_since(window.to) <= MEANWHILE;
+            ran_meanwhile || history.identity != newest.identity && to.duration_since(window.to) <= RECENT
+        };
+        let why = if windows.iter().any(is_rival) {
+            "the recent log is of several installations, or of different data"
+        } else if end > Some(to) {
+            "the newest log cannot be replayed"
+        } else {
+            return Ok(to);
+        };
+        Err(format!("`latest` is ambiguous, because {why}. Name a moment with --to-time:{}", self.window_lines()))
     }
 
     fn recoveries(&self, moment: Timestamp, installation: &str) -> impl Iterator<Item = Recovery> {
@@ -139,7 +179,7 @@ impl Archive {
     /// Whether the primary of an installation may have log up to this moment that has not been stored yet.
     #[must_use]
     pub fn ends_before(&self, installation: &str, moment: Timestamp) -> bool {
-        self.growing_window(installation).is_ok_and(|window| window.to < moment)
+        self.without_failed_replays().with_rescued_logs().growing_window(installation).is_ok_and(|window| window.to < moment)
     }
 
     /// Plans a restore to the last mark of an installation. `last_proof` is when the last successful one has begun. If a base backup
@@ -163,7 +203,7 @@ impl Archive {
         let (size, logs) = (history.segment_size, chain.logs.iter().map(|(_, log)| log));
         let stretch = |first| {
             let pieces = pieces(&chain.logs, (first..=mark.segment).map(|number| mark.lineage.segment(number, size)))?;
-            Some(Stretch { history: history.clone(), first, transaction: mark.after, pieces })
+            Some(Stretch { history: history.clone(), first, transaction: mark.after, pieces, last: mark.last })
         };
         // A mark on a timeline that a failover has abandoned says nothing about the positions on this one.
         let is_long_before = |earlier: &&Mark| {
@@ -202,6 +242,25 @@ impl Archive {
         self.chains_like(installation).filter(has_begun).flat_map(of_chain).collect()
     }
 
+    /// A sentence for each part of a period whose log is not stored.
+    #[must_use]
+    pub fn gaps_in(&self, installation: &str, period: &RangeInclusive<Timestamp>) -> Vec<String> {
+        let mut notes = Vec::new();
+        let mut logs =
+            Vec::from_iter(self.chains_like(installation).flat_map(|chain| chain.logs.iter().map(move |(_, log)| (chain, log))));
+        logs.sort_by_key(|(_, log)| log.mark.time);
+        let mut covered = *period.start();
+        for (chain, log) in logs {
+            let follows_gap = log.segments().next().is_some_and(|first| chain.reach(log) == first.number);
+            if follows_gap && covered < log.mark.time.min(*period.end()) {
+                notes.push(format!("The stored log is incomplete between {covered:.0} and {:.0}.", log.mark.time));
+            }
+            covered = covered.max(log.mark.time);
+        }
+        notes.extend((covered < *period.end()).then(|| format!("No log is stored after {covered}.")));
+        notes
+    }
+
     /// The stored log that can have the commit of a transaction. The ID may have been given out in several histories.
     #[must_use]
     pub fn log_from_transaction(&self, installation: &str, id: u64) -> Vec<Stretch> {
@@ -233,7 +292,8 @@ impl Chain {
         };
         let stretch = |run: &[(Segment, &Log)]| {
             let ((first, log), pieces) = (run.first()?, pieces(&self.logs, run.iter().map(|(segment, _)| *segment))?);
-            Some(Stretch { history: log.history.clone(), first: first.number, transaction: log.mark.after, pieces })
+            let last = run.last()?.1.mark.last;
+            Some(Stretch { history: log.history.clone(), first: first.number, transaction: log.mark.after, pieces, last })
         };
         all.chunk_by(follows).filter_map(stretch).collect()
     }

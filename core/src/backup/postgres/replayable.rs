@@ -19,8 +19,10 @@ pub const fn obstacle(record: &Record) -> Option<&'static str> {
 /// Where a replay stops.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Stop {
-    /// The position of the first record that it does not apply.
+    /// The position of the record at which it stops.
     pub position: u64,
+    /// Whether it still applies that record, which it does only at the end of a rescued log.
+    pub is_inclusive: bool,
     /// The time of the first commit that it leaves out although that is not after the moment. Such a commit lies between the
     /// removal of a database's files and the commit of that `DROP DATABASE`.
     pub left_out_from: Option<Timestamp>,
@@ -50,7 +52,7 @@ impl Search {
         if self.found.is_some() || record.position < self.earliest {
             return;
         }
-        let here = Stop { position: record.position, left_out_from: None };
+        let here = Stop { position: record.position, is_inclusive: false, left_out_from: None };
         match &record.event {
             Event::Committed(commit) if commit.time > self.moment => {
                 self.found = self.removals.values().copied().chain([here]).min_by_key(|stop| stop.position);
@@ -65,6 +67,13 @@ impl Search {
             Event::Restarted => self.removals.clear(),
             _ => {}
         }
+    }
+
+    /// The place if the log ends with the commit at this position, and that is not after the moment.
+    #[must_use]
+    pub fn at_end(&self, position: u64) -> Stop {
+        let after_it = Stop { position, is_inclusive: true, left_out_from: None };
+        self.removals.values().copied().min_by_key(|stop| stop.position).unwrap_or(after_it)
     }
 
     /// The place, once a commit after the moment has been read.

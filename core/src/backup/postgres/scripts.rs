@@ -6,3 +6,5 @@ pub const SERVER: &str = include_str!(concat!(env!("OUT_DIR"), "/postgres-server
 pub const REPLAY: &str = include_str!(concat!(env!("OUT_DIR"), "/postgres-replay.sh"));
 /// Runs beside a server that has started on restored data.
 pub const STARTED: &str = include_str!(concat!(env!("OUT_DIR"), "/postgres-started.sh"));
+/// Runs in the pod that reads the log from the volume of a server that does not run.
+pub const RESCUE: &str = include_str!(concat!(env!("OUT_DIR"), "/postgres-rescue.sh"));

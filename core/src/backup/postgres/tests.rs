@@ -104,6 +104,7 @@ impl World {
             libraries,
             pgdata: String::new(),
             invalid: Vec::new(),
+            image: String::new(),
         }));
         self.current += 2;
     }
@@ -390,4 +391,21 @@ fn a_period_before_the_archive_has_no_log() {
 fn a_moment_needs_its_zone() {
     assert_eq!(moment("2026-11-21 18:00:00+01"), moment("2026-11-21T17:00:00Z"));
     assert!(["2026-11-21T17:00:00", "2026-11-21 17:00 CET", "17:00Z"].iter().all(|text| moment(text).is_err()));
+}
+
+#[test]
+fn latest_is_the_last_mark_unless_that_is_behind_a_gap_or_another_installation_runs() {
+    let mut world = World::new();
+    world.base();
+    let time = world.log().mark.time;
+    assert_eq!(world.archive().latest(""), Ok(time));
+    assert_eq!(world.archive().gaps_in("", &(time - SignedDuration::from_mins(2)..=time)), [""; 0]);
+    let mut other = World { uid: "two", ..world.clone() };
+    other.base();
+    assert!(other.archive().latest("").unwrap_err().contains("several installations"));
+    assert_eq!(other.archive().latest("one"), Ok(time));
+    world.outrun();
+    let after_gap = world.log().mark.time;
+    assert!(world.archive().latest("").unwrap_err().contains("cannot be replayed"));
+    assert!(world.archive().gaps_in("", &(time..=after_gap))[0].contains("incomplete"));
 }

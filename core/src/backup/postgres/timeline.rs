@@ -54,6 +54,14 @@ impl Lineage {
         (format!("{:08X}.history", self.timeline), self.forks.iter().map(line).collect())
     }
 
+    /// The history files of the timeline and of its ancestors. The first timeline has none.
+    pub fn history_files(&self) -> impl Iterator<Item = (String, String)> {
+        let parent = |child: &Self| {
+            child.forks.split_last().map(|((timeline, _), forks)| Self { timeline: *timeline, forks: forks.into() })
+        };
+        std::iter::successors(Some(self.clone()), parent).filter(|one| !one.forks.is_empty()).map(|one| one.history_file())
+    }
+
     /// The file that recovery reads for this number. The segment with a fork is that of the newer timeline, which begins with a copy
     /// of the older one's part. So the incomplete file that a promoted standby has under the older name is never used.
     pub(super) fn segment(&self, number: u64, size: u64) -> Segment {

@@ -1,5 +1,7 @@
 //! Finds the transactions in the log that may have been an accident, so that a user can choose the moment to restore.
 
+mod selection;
+
 use std::collections::BTreeMap;
 use std::fmt::{self, Display, Formatter};
 use std::ops::RangeInclusive;
@@ -10,9 +12,16 @@ use serde::Serialize;
 use super::facts::Facts;
 use super::wal::{Commit, Event, File, Record};
 use crate::quantity::counted;
+use selection::Selection;
 
 /// The files of PostgreSQL's own catalogues have lower numbers.
 const FIRST_OWN_FILE: u32 = 16384;
+/// The file of the catalogue `pg_attribute`, until a `VACUUM FULL` rewrites that.
+const COLUMNS_FILE: u32 = 1249;
+
+/// What no list has.
+pub const UNSEEN: &str = "The list cannot show inserts, unlogged tables, or changes of views, functions, sequences, constraints, roles and \
+                          privileges. It does not know the table of a dropped column, and misses those after a VACUUM FULL of pg_attribute.";
 
 /// The names of databases and tables. The log has only their numbers.
 #[derive(Clone, Debug, Default)]
@@ -41,6 +50,15 @@ impl Catalogue {
 
     /// A change of a file, unless that is known to be no table of the user's.
     fn change(&self, action: Action, file: File, rows: Option<u64>) -> Option<Change> {
+        if file.number == COLUMNS_FILE && action == Action::Update {
+            return Some(Change {
+                action: Action::AlterColumn,
+                database: self.database(file.database),
+                table: None,
+                file: None,
+                rows: None,
+            });
+        }
         let table = match self.files.get(&file) {
             Some((_, name)) => Some(name.clone()?),
             None => (file.number >= FIRST_OWN_FILE).then_some(None)?,
@@ -59,6 +77,8 @@ pub enum Action {
     TruncateOrRewrite,
     /// It has done one of the two, and the log does not say which.
     DropOrTruncate,
+    /// It has dropped a column, or has changed the definition of one.
+    AlterColumn,
     /// It has deleted rows.
     Delete,
     /// It has updated rows.
@@ -66,7 +86,7 @@ pub enum Action {
 }
 
 /// One thing that a transaction has done.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 pub struct Change {
     action: Action,
     /// The name of the database, or its OID.
@@ -84,6 +104,7 @@ impl Display for Change {
             Action::Drop => write!(f, "dropped"),
             Action::TruncateOrRewrite => write!(f, "truncated or rewrote"),
             Action::DropOrTruncate => write!(f, "dropped, truncated or rewrote"),
+            Action::AlterColumn => write!(f, "dropped or altered a column in"),
             Action::Delete => write!(f, "deleted {rows} of"),
             Action::Update => write!(f, "updated {rows} of"),
         }?;
@@ -104,6 +125,18 @@ pub struct Transaction {
     pub id: u64,
     /// What it has done, the most harmful first.
     pub changes: Vec<Change>,
+    /// The burst that it has begun. The changes are then those of the whole burst.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub burst: Option<Burst>,
+}
+
+/// Many similar transactions in quick succession, as from a loop.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+pub struct Burst {
+    /// Their number.
+    pub transactions: u64,
+    /// The time of the last commit.
+    pub until: Timestamp,
 }
 
 /// What a transaction has written so far.
@@ -119,21 +152,15 @@ struct Open {
 pub struct Finder<'c> {
     catalogue: &'c Catalogue,
     period: RangeInclusive<Timestamp>,
-    limit: usize,
     open: BTreeMap<u32, Open>,
-    /// The latest transactions that have dropped or truncated something.
-    removals: BTreeMap<(Timestamp, u64), Transaction>,
-    /// The other transactions with the most rows.
-    largest: BTreeMap<(u64, Timestamp, u64), Transaction>,
-    omitted_removals: usize,
+    selection: Selection,
 }
 
 impl<'c> Finder<'c> {
-    /// `limit` counts once for the transactions that have dropped or truncated something, and once for the others.
+    /// `limit` counts for each kind: drops and truncations, changes of columns, bursts, and the other transactions.
     #[must_use]
     pub fn new(catalogue: &'c Catalogue, period: RangeInclusive<Timestamp>, limit: usize) -> Self {
-        let (open, removals, largest) = (BTreeMap::new(), BTreeMap::new(), BTreeMap::new());
-        Self { catalogue, period, limit, open, removals, largest, omitted_removals: 0 }
+        Self { catalogue, period, open: BTreeMap::new(), selection: Selection::new(limit) }
     }
 
     /// Forgets the open transactions, because the next record does not follow the last one.
@@ -169,20 +196,7 @@ impl<'c> Finder<'c> {
             return;
         }
         let changes = self.changes(commit, all);
-        let (rows, time) = (changes.iter().map(|change| change.rows).sum::<Option<u64>>(), commit.time);
-        let transaction = Transaction { time, id, changes };
-        match rows {
-            None => drop(self.removals.insert((time, id), transaction)),
-            Some(0) => {}
-            Some(rows) => drop(self.largest.insert((rows, time, id), transaction)),
-        }
-        if self.largest.len() > self.limit {
-            self.largest.pop_first();
-        }
-        if self.removals.len() > self.limit {
-            self.removals.pop_first();
-            self.omitted_removals += 1;
-        }
+        self.selection.add(Transaction { time: commit.time, id, changes, burst: None });
     }
 
     fn changes(&self, commit: &Commit, all: Open) -> Vec<Change> {
@@ -202,12 +216,10 @@ impl<'c> Finder<'c> {
         changes
     }
 
-    /// The transactions by their time, and the number of earlier ones with a drop or truncation that the limit has left out.
+    /// The transactions by their time, and a sentence about each kind of which the limit has left some out.
     #[must_use]
-    pub fn found(self) -> (Vec<Transaction>, usize) {
-        let mut all = Vec::from_iter(self.removals.into_values().chain(self.largest.into_values()));
-        all.sort_by_key(|transaction| transaction.time);
-        (all, self.omitted_removals)
+    pub fn found(self) -> (Vec<Transaction>, Vec<String>) {
+        self.selection.finish()
     }
 }
 
@@ -230,7 +242,7 @@ mod tests {
         (id, Event::Committed(Commit { time, id, children: children.into(), removed_files, dropped: Some(dropped.into()) }))
     }
 
-    fn found(limit: usize, log: Vec<(u32, Event)>) -> (Vec<String>, usize) {
+    fn found(limit: usize, log: Vec<(u32, Event)>) -> (Vec<String>, Vec<String>) {
         let mut catalogue = Catalogue::default();
         catalogue.add(&Facts("database 5 shop\nfile 5 20000 17000 public.\"my orders\"\nfile 5 20001 17001\n".to_owned()));
         let mut finder = Finder::new(&catalogue, Timestamp::from_second(2).unwrap()..=Timestamp::MAX, limit);
@@ -271,8 +283,37 @@ mod tests {
             "7: dropped the database 9",
             r#"8: deleted 1 row of public."my orders" in shop"#,
         ];
-        assert_eq!(found(9, log.clone()), (expected.map(str::to_owned).into(), 0));
-        assert_eq!(found(1, log), (vec![expected[0].to_owned(), expected[3].to_owned()], 2));
+        assert_eq!(found(9, log.clone()), (expected.map(str::to_owned).into(), Vec::new()));
+        let (listed, notes) = found(1, log);
+        assert_eq!(listed, [expected[0], expected[3]]);
+        assert!(notes[0].contains("2 more") && notes[0].contains("transaction 5 ") && notes[1].contains("1 more"), "{notes:?}");
+    }
+
+    fn deletion(id: u32, rows: usize) -> Vec<(u32, Event)> {
+        [vec![(id, Event::RowDeleted(file(20000))); rows], vec![commit(id, &[], &[], &[])]].concat()
+    }
+
+    #[test]
+    fn a_burst_is_one_entry_with_its_first_transaction_and_hides_no_large_one() {
+        let small = (10..310).chain([400, 401]).flat_map(|id| deletion(id, if id == 50 { 99 } else { 1 }));
+        let batches = (500..530).flat_map(|id| deletion(id, 1000));
+        let (listed, notes) = found(3, small.chain(batches).collect());
+        let beginnings = Vec::from_iter(listed.iter().filter_map(|line| line.split(" row").next()));
+        assert_eq!(beginnings, ["10: deleted 299", "50: deleted 99", "400: deleted 1", "401: deleted 1", "500: deleted 30000"]);
+        assert!(notes.is_empty(), "{notes:?}");
+    }
+
+    #[test]
+    fn refreshes_of_a_view_push_neither_a_dropped_table_nor_a_dropped_column_off_the_list() {
+        let mut log =
+            vec![commit(2, &[], &[20000], &[17000]), (3, Event::RowUpdated(file(COLUMNS_FILE))), commit(3, &[], &[], &[])];
+        log.extend((10..35).flat_map(|id| [(id, Event::FileCreated), commit(id, &[], &[30000 + id], &[])]));
+        let (listed, notes) = found(20, log);
+        assert_eq!(
+            listed[..2],
+            [r#"2: dropped public."my orders" in shop"#, "3: dropped or altered a column in the database shop"]
+        );
+        assert!(notes[0].contains("6 more"), "{notes:?}");
     }
 
     #[test]

@@ -114,7 +114,7 @@ impl Archive {
     /// The IDs of the snapshots of a history that lie before what is kept.
     fn older_than(&self, chain: &Chain, kept: Kept) -> Vec<String> {
         let is_old = |log: &Log| log.mark.time < kept.time && log.mark.segment < kept.position / log.history.segment_size;
-        let logs = chain.logs.iter().filter(|(_, log)| is_old(log)).map(|(id, _)| id);
+        let logs = chain.logs.iter().chain(&chain.rescued).filter(|(_, log)| is_old(log)).map(|(id, _)| id);
         let bases = chain.bases.iter().filter(|(_, base)| base.time < kept.time);
         let bases = bases.flat_map(|(description, base)| [Some(description), self.files_of(base)]).flatten();
         let failures = chain.failed_replays.iter().filter(|(_, failed)| failed.to < kept.time).map(|(id, _)| id);

@@ -1,9 +1,11 @@
 //! Reads PostgreSQL's write-ahead log, in the format of the versions 13 to 18 on little-endian machines.
 //!
-//! It checks the address of each page and the link from each record to the one before it, but no checksums: restic has its own, and
-//! a replay checks those of PostgreSQL.
+//! It checks the address of each page and the link from each record to the one before it, but checksums only on request: restic has its
+//! own, and a replay checks those of PostgreSQL.
 
 mod record;
+
+use crc32c::crc32c_append;
 
 pub use record::{Commit, Event, File, Record};
 
@@ -28,6 +30,9 @@ pub struct Reader {
     open: Option<OpenRecord>,
     /// The position of the last complete record.
     previous: Option<u64>,
+    /// The position of the record after which everything is ignored.
+    last: Option<u64>,
+    has_checksums: bool,
 }
 
 /// A record that continues on the next page.
@@ -36,6 +41,8 @@ struct OpenRecord {
     position: u64,
     missing: usize,
     bytes: Vec<u8>,
+    /// The CRC-32C of what has followed its header so far.
+    checksum: u32,
 }
 
 impl Reader {
@@ -43,7 +50,35 @@ impl Reader {
     #[must_use]
     pub const fn new(first: u64, segment_size: u64) -> Self {
         let position = first * segment_size;
-        Self { segment_size, position, page: Vec::new(), page_size: None, unused_until: 0, open: None, previous: None }
+        Self {
+            segment_size,
+            position,
+            page: Vec::new(),
+            page_size: None,
+            unused_until: 0,
+            open: None,
+            previous: None,
+            last: None,
+            has_checksums: false,
+        }
+    }
+
+    /// Ends the log with the record at this position, for a last segment that its server has not closed.
+    #[must_use]
+    pub(super) const fn until(mut self, last: Option<u64>) -> Self {
+        self.last = last;
+        self
+    }
+
+    /// Also checks the checksum of each record, for a log that may be why its server does not start.
+    pub(super) const fn with_checksums(mut self) -> Self {
+        self.has_checksums = true;
+        self
+    }
+
+    /// The position of the page that is being read.
+    pub(super) const fn position(&self) -> u64 {
+        self.position
     }
 
     /// The number of the segment that is being read.
@@ -105,9 +140,18 @@ impl Reader {
             let rest = page.get(offset..)?;
             let mut open = match self.open.take() {
                 Some(open) => open,
-                None => OpenRecord { position: self.position + offset as u64, missing: Bytes(rest).length()?, bytes: Vec::new() },
+                None => OpenRecord {
+                    position: self.position + offset as u64,
+                    missing: Bytes(rest).length()?,
+                    bytes: Vec::new(),
+                    checksum: 0,
+                },
             };
             let part = rest.get(..open.missing.min(rest.len()))?;
+            if self.has_checksums {
+                let body = part.get(record::HEADER.saturating_sub(open.bytes.len())..).unwrap_or_default();
+                open.checksum = crc32c_append(open.checksum, body);
+            }
             open.bytes.extend_from_slice(part.get(..record::wanted(&open.bytes, part))?);
             (open.missing, offset) = (open.missing - part.len(), offset + part.len());
             if open.missing > 0 {
@@ -121,14 +165,20 @@ impl Reader {
 
     fn complete(
         &mut self,
-        OpenRecord { position, bytes, .. }: &OpenRecord,
+        OpenRecord { position, bytes, checksum, .. }: &OpenRecord,
         magic: u16,
         take: &mut impl FnMut(Record),
     ) -> Option<()> {
         let header = record::Header::read(bytes)?;
+        // The header ends with the checksum, which covers the rest of the header last.
+        let (covered, expected) = bytes.get(..record::HEADER)?.split_last_chunk()?;
+        (!self.has_checksums || crc32c_append(*checksum, covered) == u32::from_le_bytes(*expected)).then_some(())?;
         self.previous.replace(*position).is_none_or(|previous| previous == header.previous).then_some(())?;
         if header.is_switch() {
             self.unused_until = (self.position + 1).next_multiple_of(self.segment_size);
+        }
+        if self.last == Some(*position) {
+            self.unused_until = u64::MAX;
         }
         let record = |event| Record { position: *position, transaction: header.transaction, event };
         header.event(bytes, magic).map(record).into_iter().for_each(take);

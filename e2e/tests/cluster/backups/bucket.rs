@@ -1,6 +1,6 @@
 //! An S3 server with a restic repository, in the namespace in which the CronJobs run.
 
-use guardian_e2e::page::root;
+use guardian_e2e::page::{read, root, scripts_after};
 use guardian_e2e::{Done, Namespace, Outcome, namespace, shell_within};
 use serde_json::{Value, json};
 
@@ -54,10 +54,21 @@ impl<'n> Bucket<'n> {
 
     /// Runs a command line outside of the cluster, with restic's variables.
     pub(crate) async fn shell(&self, line: &str) -> Outcome<Done> {
-        let variables: String =
-            self.variables.as_object().into_iter().flatten().map(|(name, value)| format!("{name}={value} ")).collect();
+        let variables = self.assignments();
         let cache = r#"RESTIC_CACHE_DIR=$(mktemp -d); trap 'rm -r "$RESTIC_CACHE_DIR"' EXIT"#;
         shell_within(&root(), &format!("export {variables}{cache}\n{line}"), WITHIN).await
+    }
+
+    /// restic's variables for a shell.
+    pub(crate) fn assignments(&self) -> String {
+        self.variables.as_object().into_iter().flatten().map(|(name, value)| format!("{name}={value} ")).collect()
+    }
+
+    /// Runs the runbook's steps for a damaged repository. `edit` fits them to the test's database.
+    pub(crate) async fn repair(&self, edit: impl Fn(String) -> String) -> Outcome<Done> {
+        let steps = scripts_after(&read("docs/runbook.md")?, "Repair a damaged repository").concat();
+        let steps = edit(steps.replace("backup prove", "backup prove --skip-isolation-test"));
+        self.shell(&format!("set -e; cd $RESTIC_CACHE_DIR\n{steps}")).await?.ok()
     }
 
     /// The number of backups in the repository.

@@ -185,12 +185,22 @@ async fn missing_old_and_damaged_backups_fail_the_proof_and_only_a_proof_deletes
         jobs.fails("proof", "`restic dump` has failed").await?;
         assert_eq!(bucket.count().await?, 3);
 
+        // The same data refers to the same files.
+        jobs.dumps("cat /data/dumped").await?;
+        jobs.fails("backup", "restic repair index").await?;
+        let listed = bucket.shell("guardian backup list -A -o json").await?.json()?["databases"][0]["backups"].take();
+        assert!(listed[2]["damaged"] == true && listed[3]["damaged"] == true, "{listed}");
+        jobs.dumps("head -c 2000000 /dev/urandom | tee /data/dumped").await?;
         jobs.succeeds("backup", "stored").await?;
+        assert!(jobs.status().await?["problems"].to_string().contains("restic repair index"));
+        // The CronJobs take the steps of the guardian.
+        bucket.repair(|steps| steps.replace("guardian ", ": ")).await?;
         jobs.succeeds("proof", "deleted backup").await?;
         let (digest, proof) =
             (jobs.in_pod("md5sum /data/dumped | head -c 32").await?, jobs.status().await?["backups"]["proof"].take());
         assert!(proof["last"]["message"].to_string().contains(&digest), "{proof}");
-        assert_eq!(bucket.count().await?, 3, "only the old backup of this installation is deleted");
+        assert_eq!(bucket.count().await?, 2, "the old backup of the other installation stays");
+        assert_eq!(jobs.status().await?["problems"].to_string(), "[]");
         until_only(&jobs.copy(), "").await
     })
     .await

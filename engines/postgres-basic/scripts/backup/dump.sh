@@ -67,10 +67,17 @@ warn_each() { printf '%s\n' "$1" | while IFS='' read -r sentence; do [ -z "$sent
 # fail_dump ID ERROR
 fail_dump() { fail "The database $(name_of "$1") cannot be dumped: $2"; }
 
+. ../../../shared/catch-up.sh
+
+has_replayed() { [ "$(query "select pg_last_wal_replay_lsn() >= '$(last_line "$goal")'")" = t ]; }
+
+# A standby whose connection hangs does not know that it is behind, so the primary is asked.
 require_good_standby() {
-  is_current=$(query "select pg_last_wal_replay_lsn() >= latest_end_lsn or now() - pg_last_xact_replay_timestamp() < '5 min'
-    from pg_stat_wal_receiver where status = 'streaming'")
-  [ "$is_current" = t ] || decline "it streams from no primary, or is more than 5 minutes behind"
+  sender=$(query "select sender_host || ' ' || sender_port from pg_stat_wal_receiver where status = 'streaming'")
+  [ -n "$sender" ] || decline "it streams from no primary"
+  goal=$(PGPORT=${sender##* } sql_on "${sender% *}" 'select pg_current_wal_flush_lsn()' 2>&1) ||
+    { without_primary "$goal"; goal=$(query 'select pg_last_wal_receive_lsn()'); }
+  catch_up has_replayed
   for id in $ids; do
     unlogged=$(query_in "$id" "select to_json(oid::regclass) from pg_class where relpersistence = 'u' and relkind in ('r', 'S') order by relkind desc limit 1")
     [ -z "$unlogged" ] || decline "it is a standby, and lacks the data of the unlogged relation $unlogged in the database $(name_of "$id")"

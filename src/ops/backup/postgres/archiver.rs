@@ -20,6 +20,8 @@ pub(crate) struct Archiver<'a, R, S> {
     pub(crate) installation: &'a str,
     /// The size of its largest PVC.
     pub(crate) volume: u64,
+    /// The image of its server.
+    pub(crate) image: &'a str,
 }
 
 impl<R: Repository, S: Server> Archiver<'_, R, S> {
@@ -40,14 +42,17 @@ impl<R: Repository, S: Server> Archiver<'_, R, S> {
         let catalogue = catalogue.inspect_err(|error| say!("Warning: the names of the tables are not stored: {error}")).ok();
         let files = Entry::Files { installation: self.installation.to_owned() };
         let stored = self.repository.store(&files, async |sink, stop| {
-            self.copy(Step::new("copy_base"), &mut BufWriter::with_capacity(BUFFER, sink), stop, |_| Ok(())).await
+            let mut sink = BufWriter::with_capacity(BUFFER, sink);
+            let copied = self.copy(Step::new("copy_base"), &mut sink, stop, |_| Ok(())).await?;
+            files::finish(&mut sink).await?;
+            Ok(copied)
         });
         let (id, (_, facts)) = stored.await?;
         let tree = self.repository.archive().await?.tree_of(&id).cloned();
         let base = Base::read(&facts, history, tree.ok_or("the repository does not list the base backup: run `restic check`")?)?;
         let description = format!("{}\n{}", facts.0, catalogue.map(|catalogue| catalogue.0).unwrap_or_default());
         let describe = async |sink: &mut UnixStream, _: &_| Ok(sink.write_all(description.as_bytes()).await?);
-        self.repository.store(&Entry::Base(base), describe).await?;
+        self.repository.store(&Entry::Base(Base { image: self.image.to_owned(), ..base }), describe).await?;
         let mut archive = self.repository.archive().await?;
         self.log(&mut archive).await?;
         Ok(archive)
@@ -70,6 +75,7 @@ impl<R: Repository, S: Server> Archiver<'_, R, S> {
         let write = async |sink: &mut UnixStream, stop: &CancellationToken| {
             let (copied, _) =
                 self.copy(Step::new("copy_log").with("GUARDIAN_RANGES", log.name_ranges()), sink, stop, inspect).await?;
+            files::finish_log(&log.mark.lineage, sink).await?;
             let is_complete = copied == log.names().len();
             is_complete.then_some(()).ok_or_else(|| "the server has recycled segments of its log before they were stored".into())
         };
@@ -78,7 +84,7 @@ impl<R: Repository, S: Server> Archiver<'_, R, S> {
         Ok(log)
     }
 
-    /// Writes the files that a step sends as a tar archive. Returns their number, and the facts among them. `inspect` gets their data.
+    /// Writes the files that a step sends into a tar archive. Returns their number, and the facts among them. `inspect` gets their data.
     async fn copy(
         &self,
         step: Step,
@@ -97,7 +103,6 @@ impl<R: Repository, S: Server> Archiver<'_, R, S> {
         if !is_complete {
             return Err("the copy was stopped".into());
         }
-        files::finish(to).await?;
         Ok((count, Facts(facts)))
     }
 }
@@ -107,7 +112,7 @@ pub(super) async fn merge(repository: &impl Repository, merges: &[Merge]) -> Res
     for Merge { log, pieces, .. } in merges {
         let write = async |sink: &mut UnixStream, stop: &CancellationToken| {
             send_log(repository, (&log.history, pieces), Framing::Tar, sink, stop).await?;
-            Ok(files::finish(sink).await?)
+            Ok(files::finish_log(&log.mark.lineage, sink).await?)
         };
         repository.store(&Entry::Log(log.clone()), write).await?;
     }

@@ -1,6 +1,7 @@
 //! The formats of files on their way. They leave the server as the rows of `COPY ... (FORMAT binary)`, and are stored as a plain tar
 //! archive, which any user can unpack.
 
+use guardian_core::backup::postgres::Lineage;
 use tar::{EntryType, Header};
 use tokio::io::{self, AsyncBufRead, AsyncBufReadExt as _, AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
 
@@ -101,6 +102,22 @@ fn header(path: &str, size: Option<u64>) -> io::Result<Header> {
 
 const fn padding(size: u64) -> u64 {
     size.next_multiple_of(BLOCK) - size
+}
+
+/// Writes the header of a segment, whose size needs no padding.
+pub(super) async fn begin_segment(name: &str, size: u64, to: &mut (impl AsyncWrite + Unpin)) -> io::Result<()> {
+    to.write_all(header(name, Some(size))?.as_bytes()).await
+}
+
+/// Ends a tar archive of segments with the history files, without which PostgreSQL alone would end a replay at a promotion.
+pub(super) async fn finish_log(lineage: &Lineage, to: &mut (impl AsyncWrite + Unpin)) -> io::Result<()> {
+    for (name, text) in lineage.history_files() {
+        let mut data = text.into_bytes();
+        to.write_all(header(&name, Some(data.len() as u64))?.as_bytes()).await?;
+        data.resize(data.len().next_multiple_of(BLOCK as usize), 0);
+        to.write_all(&data).await?;
+    }
+    finish(to).await
 }
 
 /// Ends a tar archive.

@@ -19,6 +19,7 @@ use jiff::Timestamp;
 use super::archiver::Archiver;
 use super::replay::{Replayer, Target};
 use super::repository::Repository as _;
+use super::rescue;
 use crate::ops::failure::Failure;
 use local::{Directory, Postgres, RESTORED, Volume, shell};
 
@@ -39,7 +40,7 @@ impl World {
     }
 
     const fn archiver(&self) -> Archiver<'_, Directory, Postgres> {
-        Archiver { repository: &self.repository, primary: self.server, installation: INSTALLATION, volume: 0 }
+        Archiver { repository: &self.repository, primary: self.server, installation: INSTALLATION, volume: 0, image: "" }
     }
 
     async fn archive(&self) -> Archive {
@@ -54,6 +55,17 @@ impl World {
         self.archiver().base(self.archive().await).await.unwrap().growing_window(INSTALLATION).unwrap();
     }
 
+    /// Crashes the server, and saves its log while its control file is damaged. The server can start again afterwards.
+    async fn rescue(&self) -> Result<Option<Timestamp>, Failure> {
+        let control = format!("{}/global/pg_control", local::LIVE);
+        self.server.stop("immediate");
+        let sound = fs::read(&control).unwrap();
+        fs::write(&control, [0; 8192]).unwrap();
+        let rescued = rescue::from_volume(&self.repository, INSTALLATION, &Volume).await;
+        fs::write(&control, sound).unwrap();
+        rescued
+    }
+
     /// The time by the server's clock.
     fn now(&self) -> Timestamp {
         self.server.sql("postgres", "select clock_timestamp()").trim().parse().unwrap()
@@ -65,7 +77,7 @@ impl World {
     }
 
     async fn target(&self, moment: Timestamp) -> Target {
-        Target::find(&self.repository, self.archive().await.recovery(moment, "").unwrap()).await.unwrap()
+        Target::find(&self.repository, self.archive().await.with_rescued_logs().recovery(moment, "").unwrap()).await.unwrap()
     }
 
     const fn replayer<'a>(&'a self, target: &'a Target) -> Replayer<'a, Directory, Volume> {

@@ -10,7 +10,7 @@ use guardian_core::kubernetes::name;
 use guardian_core::names;
 use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt as _;
-use serde_json::Value;
+use serde_json::{Value, json};
 use tokio::time::Instant;
 
 use super::replay::Shell;
@@ -47,24 +47,40 @@ impl<'a> ReplayPod<'a> {
         recovery: &Recovery,
         class: Option<&str>,
     ) -> Result<Self, Failure> {
+        let replay = Replay { name, user: &recovery.base.user, least_size: recovery.needs.volume };
+        Self::of_request(set, namespace, &Request::for_replay(purpose, replay, class)).await
+    }
+
+    pub(super) async fn of_request(set: &'a Set, namespace: &'a str, request: &Request<'_>) -> Result<Self, Failure> {
         let running =
             Running { set: set.object.clone(), claims: set.cluster.claims(&set.namespace).await?, ..Running::default() };
-        let request =
-            Request::for_replay(purpose, Replay { name, user: &recovery.base.user, least_size: recovery.needs.volume }, class);
-        let mut plan = planned(&Source::of_running(&set.namespace, running), &request, &ClusterInfo::default())?;
-        Ok(Self { cluster: &set.cluster, namespace, purpose, manifest: plan.objects.pop().unwrap_or_default() })
+        let mut plan = planned(&Source::of_running(&set.namespace, running), request, &ClusterInfo::default())?;
+        Ok(Self { cluster: &set.cluster, namespace, purpose: request.purpose, manifest: plan.objects.pop().unwrap_or_default() })
+    }
+
+    pub(super) fn use_image(&mut self, image: &str) {
+        for containers in ["/spec/initContainers", "/spec/containers"] {
+            for container in self.manifest.pointer_mut(containers).and_then(Value::as_array_mut).into_iter().flatten() {
+                json_patch::merge(container, &json!({"image": image}));
+            }
+        }
     }
 
     /// Creates the pod, and waits until it runs.
     pub(crate) async fn create(&self) -> Result<(), Failure> {
         wait::until("the ResourceQuota", RECOUNT, async || self.create_unless_quota_is_used_up().await).await?;
+        self.until_it_runs(START).await
+    }
+
+    pub(super) async fn until_it_runs(&self, within: Duration) -> Result<(), Failure> {
         let (began, name) = (Instant::now(), self.name());
-        wait::until(&format!("the pod {name}"), START, async || {
+        wait::until(&format!("the pod {name}"), within, async || {
             let pod: Pod = self.cluster.find(self.namespace, name).await?.ok_or("the pod of the restore was deleted")?;
             let state = container_status(&pod, REPLAY_CONTAINER).and_then(|status| status.state.clone()).unwrap_or_default();
             let status = pod.status.unwrap_or_default();
             if state.terminated.is_some() || status.phase.as_deref() == Some("Failed") {
-                return Err(format!("the pod {name} has ended. Its image needs sh and sleep").into());
+                let why = status.message.as_deref().unwrap_or("Its image needs sh and sleep");
+                return Err(format!("the pod {name} has ended. {why}").into());
             }
             let unscheduled = status.conditions.into_iter().flatten().find(|one| one.type_ == "PodScheduled");
             let unscheduled = unscheduled.and_then(|one| one.message).filter(|_| began.elapsed() > USUAL_START);

@@ -61,7 +61,8 @@ impl Target {
             search.take(&record);
             search.found()
         });
-        let stop = found.await?.ok_or_else(|| Unrestorable(format!("the stored log has no commit after {}", recovery.moment)))?;
+        let found = found.await?.or_else(|| recovery.mark.last.map(|last| search.at_end(last)));
+        let stop = found.ok_or_else(|| Unrestorable(format!("the stored log has no commit after {}", recovery.moment)))?;
         Ok(Self { recovery, stop })
     }
 
@@ -184,6 +185,7 @@ impl<R: Repository, S: Shell> Replayer<'_, R, S> {
             ("SEGMENT_MEGABYTES", (base.history.segment_size >> 20).to_string()),
             ("PREPARED", needs.prepared.max(LEAST_PREPARED).to_string()),
             ("STOP", position_text(stop.position)),
+            ("INCLUSIVE", stop.is_inclusive.to_string()),
             ("TIMELINE", mark.lineage.timeline.to_string()),
             ("HISTORY_FILE", history_file),
             ("HISTORY", history),

@@ -63,7 +63,7 @@ impl Repository for InRestic {
         entry: &Entry,
         write: impl AsyncFnOnce(&mut UnixStream, &CancellationToken) -> Result<T, Failure>,
     ) -> Result<(String, T), Failure> {
-        self.restic.store_file(&postgres::host(&self.of), entry.tag(), entry.file(), write).await
+        self.restic.store_file(&postgres::host(&self.of), entry.tag(), entry.file(), write).await.map_err(blaming_the_archive)
     }
 
     async fn read(
@@ -73,8 +73,7 @@ impl Repository for InRestic {
         to: &mut (impl AsyncWrite + Unpin),
         stop: &CancellationToken,
     ) -> Result<(), Failure> {
-        let read = self.restic.read_to(id, file, to, stop).await;
-        read.map_err(|error| if restic::is_damage(&error) { Unrestorable(error.to_string()).into() } else { error })
+        self.restic.read_to(id, file, to, stop).await.map_err(blaming_the_archive)
     }
 
     async fn delete(&self, ids: &[String]) -> Result<(), Failure> {
@@ -83,6 +82,10 @@ impl Repository for InRestic {
         }
         self.restic.forget(&[&postgres::host(&self.of)], &Vec::from_iter(ids.iter().map(String::as_str))).await
     }
+}
+
+fn blaming_the_archive(error: Failure) -> Failure {
+    if restic::is_damage(&error) { Unrestorable(error.to_string()).into() } else { error }
 }
 
 /// Writes segments in their order. If a merge has replaced a snapshot meanwhile, it reads the rest from the new ones.
@@ -104,7 +107,7 @@ pub(super) async fn send_log(
         };
         let (read, selected) = tokio::join!(read, select);
         if read.is_err() && !has_begun && !stop.is_cancelled() {
-            let now = repository.archive().await?.relocate(history, rest);
+            let now = repository.archive().await?.with_rescued_logs().relocate(history, rest);
             if let Some(moved) = now.filter(|now| now.first() != rest.first()) {
                 (pieces, next) = (moved, 0);
                 continue;

@@ -1,7 +1,8 @@
 //! A restore to a moment: what both kinds begin with, and the one into a pod beside the StatefulSet.
 
-use guardian_core::backup::postgres::Recovery;
-use guardian_core::copy::Purpose;
+use guardian_core::backup::postgres::placeholder::Restoring;
+use guardian_core::backup::postgres::{Archive, Recovery};
+use guardian_core::copy::{FirstPod, Purpose};
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::{Namespace, Pod};
 use kube::Api;
@@ -10,17 +11,20 @@ use super::direct::DirectPath;
 use super::in_place::InPlace;
 use super::pod::ReplayPod;
 use super::replay::{Replayer, Target};
-use super::repository::Repository as _;
+use super::repository::{InRestic, Repository as _};
 use super::source::{LONGEST, Source, moment_before};
 use crate::ops::backup::step::{interruptible, unless_stopped};
 use crate::ops::cluster::call;
 use crate::ops::failure::Failure;
+use crate::ops::messages::printable;
 use crate::ops::set::Set;
 
 /// Where a restore stops.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Until {
     Moment(Timestamp),
+    /// As far as the log goes.
+    Latest,
     /// Just before the commit of the transaction with this ID.
     Transaction(u64),
 }
@@ -47,14 +51,25 @@ impl Request<'_> {
         }
     }
 
-    /// Restores into a new pod that has a volume of its own. Returns a sentence about the result.
-    pub(crate) async fn beside(&self, name: &str) -> Result<String, Failure> {
+    /// Restores into a new pod that has a volume of its own. `image` replaces that of the server. Returns a sentence about the result.
+    pub(crate) async fn beside(&self, name: &str, image: Option<&str>) -> Result<String, Failure> {
         let Source { cluster, namespace, set, .. } = self.source;
         if cluster.find::<Pod>(namespace, name).await?.is_some() {
             return Err(format!("there is already a pod {name} in {namespace}: choose another name with --to").into());
         }
         let (recovery, set) = (self.recovery().await?, Set::open(cluster, namespace, set).await?);
-        let pod = ReplayPod::plan(&set, Purpose::Restore, (namespace, name), &recovery, None).await?;
+        let mut pod = ReplayPod::plan(&set, Purpose::Restore, (namespace, name), &recovery, None).await?;
+        let first = FirstPod::of(&set.object)?;
+        let reported = set.ledger().await.ok().and_then(|ledger| ledger.state.inspection.server?.version);
+        let present = first.major_version().or_else(|| reported?.split([' ', '.']).find_map(|word| word.parse().ok()));
+        if let Some(image) = image.or(recovery.base.other_image(present)).filter(|image| *image != first.image()) {
+            say!(
+                "That moment is from PostgreSQL {}, and is restored with the image {}.",
+                recovery.base.version,
+                printable(image)
+            );
+            pod.use_image(image);
+        }
         let restored = interruptible("restore", LONGEST, async |stop| {
             let (repository, keeps_subscriptions) = (&self.source.repository(stop), self.keeps_subscriptions);
             let (target, created) = tokio::join!(Target::find(repository, recovery), unless_stopped(stop, pod.create()));
@@ -89,8 +104,9 @@ impl Request<'_> {
             let (source, repository) = (&self.source, &self.source.repository(stop));
             let (archive, moment) = match self.until {
                 Until::Moment(moment) => (source.archive_until(repository, moment).await?, moment),
+                Until::Latest => Box::pin(self.latest(repository)).await?,
                 Until::Transaction(id) => {
-                    let mut archive = repository.archive().await?;
+                    let mut archive = repository.archive().await?.with_rescued_logs();
                     if archive.log_from_transaction(source.installation, id).is_empty() {
                         archive = source.archive_until(repository, Timestamp::MAX).await?;
                     }
@@ -98,9 +114,37 @@ impl Request<'_> {
                     (archive, moment)
                 }
             };
-            let archive = if self.ignores_failed_proofs { archive.without_failed_replays() } else { archive };
-            Ok(archive.recovery(moment, source.installation)?)
+            Ok(self.find_in(&archive, |archive| archive.recovery(moment, source.installation))?)
         });
         found.await
+    }
+
+    /// Tries what has failed a proof only if the user allows that, and the rest of the archive is not enough.
+    fn find_in<T>(&self, archive: &Archive, find: impl Fn(&Archive) -> Result<T, String>) -> Result<T, String> {
+        match find(archive) {
+            Err(_) if self.ignores_failed_proofs => find(&archive.without_failed_replays().with_rescued_logs()),
+            found => found,
+        }
+    }
+
+    /// The archive with the newest log, and its last moment. A restore that was interrupted keeps the moment that it had.
+    async fn latest(&self, repository: &InRestic) -> Result<(Archive, Timestamp), Failure> {
+        if let Some(set) = self.source.find_set().await?
+            && let Some(Restoring::Starting(moment)) = Restoring::of(&set.object)
+        {
+            say!("A restore to {moment} has not ended, so that is the moment.");
+            return Ok((repository.archive().await?.with_rescued_logs(), moment));
+        }
+        let (archive, lack) = self.source.completed(repository, Timestamp::MAX).await?;
+        let moment = self.find_in(&archive, |archive| archive.latest(self.source.installation))?;
+        self.find_in(&archive, |archive| archive.recovery(moment, self.source.installation))?;
+        if let Some(error) = lack {
+            return Err(format!(
+                "{error}\nLater writes may be only on the volumes. To restore without them, use --to-time {moment}"
+            )
+            .into());
+        }
+        say!("The log goes as far as {moment}.");
+        Ok((archive, moment))
     }
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 use guardian_core::backup::DUMP;
 use guardian_core::backup::postgres::keep::{self, SHARE};
 use guardian_core::backup::postgres::{self, Facts};
-use guardian_core::lifecycle::command::{self, Command};
+use guardian_core::lifecycle::command::{self, Command, Refused};
 use guardian_core::names;
 use guardian_core::policy::{Hook, Policy, Program, Target, When};
 use tokio::io::DuplexStream;
@@ -67,8 +67,12 @@ pub(crate) struct InPod<'r> {
 impl<'r> InPod<'r> {
     pub(super) async fn primary(runner: &'r Runner) -> Result<Self, Failure> {
         let (view, any) = (runner.set.observe().await?, Step::new("mark").command(&runner.policy, None)?);
-        let pods = command::pods(view.observed(), &runner.policy, &any, None).map_err(refused)?;
-        Ok(Self { runner, ordinal: *pods.first().ok_or("no pod is the primary")? })
+        let why = "no pod is known to be the primary. If no server starts, docs/point-in-time.md#if-the-server-cannot-start has the way to its log";
+        let pods = command::pods(view.observed(), &runner.policy, &any, None).map_err(|refusal| match refusal {
+            Refused::NoRole(_) => Failure::of(refusal.is_usage(), why),
+            other => refused(other),
+        })?;
+        Ok(Self { runner, ordinal: *pods.first().ok_or(why)? })
     }
 
     async fn keep(self, megabytes: Option<u64>) -> Result<(), Failure> {

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use guardian_core::backup::damage;
 use guardian_core::backup::postgres::Archive;
 use guardian_core::backup::postgres::transactions::whole_id;
 use guardian_core::backup::postgres::wal::{Event, Record};
@@ -11,10 +12,11 @@ use k8s_openapi::api::apps::v1::StatefulSet;
 use tokio_util::sync::CancellationToken;
 
 use super::repository::{InRestic, Repository, find_in_log};
-use super::store;
+use super::{rescue, store};
 use crate::ops::backup::step::Settings;
 use crate::ops::cluster::Cluster;
 use crate::ops::failure::Failure;
+use crate::ops::now;
 use crate::ops::set::Set;
 
 /// A restore has no time limit of its own.
@@ -52,23 +54,45 @@ impl Source<'_> {
 
     /// Lists the archive. If that ends before this moment and its database still exists, the newest log is stored first.
     pub(crate) async fn archive_until(&self, repository: &InRestic, moment: Timestamp) -> Result<Archive, Failure> {
-        let archive = repository.archive().await?;
+        let (archive, lack) = self.completed(repository, moment).await?;
+        if let Some(error) = lack {
+            say!("Warning: {error}\nThe newest writes may be only on the database's volumes, so keep those.");
+        }
+        Ok(archive)
+    }
+
+    /// Like [`Self::archive_until`], but it returns why the newest log may be missing.
+    pub(super) async fn completed(
+        &self,
+        repository: &InRestic,
+        moment: Timestamp,
+    ) -> Result<(Archive, Option<Failure>), Failure> {
+        let archive = repository.archive().await?.with_rescued_logs();
         let original = self.original(repository).await.unwrap_or_else(|error| {
             say!("Note: only the log that is stored already can be used, because {} cannot be read: {error}", repository.of);
             None
         });
         let Some(set) = original.filter(|set| archive.ends_before(set.uid(), moment)) else {
-            return Ok(archive);
+            return Ok((archive, None));
         };
         say!("Storing the newest log of {} first.", set.full_name());
-        let settings = Settings::within(LONGEST);
-        if let Err(error) = Box::pin(store::log(&set, &settings)).await {
-            let again = format!("guardian backup log -n {} {}", set.namespace, set.name());
-            say!(
-                "Warning: {error}\nThe newest writes may be only on the database's volumes. Keep those, and run `{again}` again."
-            );
+        let mut stored = Box::pin(store::log(&set, &Settings::within(LONGEST))).await.map(drop);
+        if let Err(error) = &stored {
+            say!("The log is read from the volumes, because the server has not given it: {error}");
+            repository.restic.share_damage(&set).await?;
+            stored = Box::pin(rescue::from_volumes(&set, repository)).await;
         }
-        repository.archive().await
+        Ok((repository.archive().await?.with_rescued_logs(), stored.err()))
+    }
+
+    /// Has `guardian status` report it if a command has failed for a damaged repository.
+    pub(crate) async fn report_damage(&self, error: &Failure) {
+        let message = error.to_string();
+        if damage::is_told_by(&message)
+            && let Ok(Some(set)) = self.original(&self.repository(&CancellationToken::new())).await
+        {
+            drop(set.note(|ledger| ledger.state.note_damage(&message, now())).await);
+        }
     }
 }
 

@@ -81,6 +81,7 @@ pub(crate) async fn begin<'a>(
 ) -> Result<(Archiver<'a, InRestic, InPod<'a>>, Archive), Failure> {
     let (set, primary) = (&runner.set, InPod::primary(runner).await?);
     let identity = unless_stopped(repository.stop(), server::keep_log(primary)).await?;
+    repository.restic.share_damage(set).await?;
     let archive = repository.archive().await?;
     if let Some(identity) = identity.filter(|identity| archive.identities().all(|(known, _)| known != identity)) {
         let backups = repository.restic.list(&Hosts::of(&set.full_name())).await?;
@@ -88,6 +89,8 @@ pub(crate) async fn begin<'a>(
         ledger.state.advice_for_lost_data(&set.namespace, set.name()).inspect(|advice| say!("Warning: {advice}"));
     }
     let claims = set.cluster.claims(&set.namespace).await.unwrap_or_default();
-    let volume = FirstPod::of(&set.object).map_or(0, |first| first.largest_of_any_pod(&claims));
-    Ok((Archiver { repository, primary, installation: set.uid(), volume }, archive))
+    let first = FirstPod::of(&set.object).ok();
+    let volume = first.as_ref().map_or(0, |first| first.largest_of_any_pod(&claims));
+    let image = first.as_ref().map(FirstPod::image).unwrap_or_default();
+    Ok((Archiver { repository, primary, installation: set.uid(), volume, image }, archive))
 }

@@ -3,10 +3,11 @@
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
-use guardian_core::backup::postgres::transactions::{Catalogue, Finder, Transaction};
+use guardian_core::backup::postgres::transactions::{Catalogue, Finder, Transaction, UNSEEN};
 use guardian_core::backup::postgres::{Archive, Facts};
 use guardian_core::backup::stored::NOTE_FILE;
 use jiff::Timestamp;
+use serde::Serialize;
 
 use super::repository::{InRestic, Repository, find_in_log};
 use super::server::{InPod, Server as _, Step};
@@ -15,19 +16,26 @@ use crate::ops::backup::step::{interruptible, unless_stopped};
 use crate::ops::failure::Failure;
 use crate::ops::runner::Runner;
 
-/// Returns the transactions by their time. `limit` counts for those that drop or truncate, and for the others.
-pub(crate) async fn list(
-    source: Source<'_>,
-    period: RangeInclusive<Timestamp>,
-    limit: usize,
-) -> Result<Vec<Transaction>, Failure> {
+/// The transactions by their time, and sentences about what is not among them.
+#[derive(Serialize)]
+pub(crate) struct Listing {
+    pub(crate) transactions: Vec<Transaction>,
+    pub(crate) notes: Vec<String>,
+}
+
+/// `limit` counts for each kind of transaction.
+pub(crate) async fn list(source: Source<'_>, period: RangeInclusive<Timestamp>, limit: usize) -> Result<Listing, Failure> {
     let listed = interruptible("search", LONGEST, async |stop| {
         let repository = source.repository(stop);
         let archive = source.archive_until(&repository, *period.end()).await?;
         let present = unless_stopped(stop, present_names(source, &repository)).await.ok();
         find(&repository, (&archive, source.installation), &period, limit, present.as_ref()).await
     });
-    listed.await
+    let listed = listed.await;
+    if let Err(error) = &listed {
+        source.report_damage(error).await;
+    }
+    listed
 }
 
 /// The tables that were created since the last base backup have their names only in the running server.
@@ -42,11 +50,12 @@ pub(super) async fn find(
     period: &RangeInclusive<Timestamp>,
     limit: usize,
     present: Option<&Facts>,
-) -> Result<Vec<Transaction>, Failure> {
+) -> Result<Listing, Failure> {
     let (log, mut all) = (archive.log_of_period(installation, period), Vec::new());
     if log.is_empty() {
         return Err("the repository has no log of that period: `guardian backup list` shows what it has".into());
     }
+    let mut notes = Vec::new();
     for history in BTreeSet::from_iter(log.iter().map(|stretch| &stretch.history)) {
         let mut catalogue = Catalogue::default();
         for id in archive.catalogues(history, period) {
@@ -68,13 +77,11 @@ pub(super) async fn find(
             find_in_log(repository, stretch, take).await?;
         }
         let (found, omitted) = finder.found();
-        if omitted > 0 {
-            say!(
-                "Note: {omitted} earlier transactions have also dropped or truncated something. Raise --limit, or shorten the period."
-            );
-        }
+        notes.extend(omitted);
         all.extend(found);
     }
     all.sort_by_key(|transaction| transaction.time);
-    Ok(all)
+    notes.extend(archive.gaps_in(installation, period));
+    notes.push(UNSEEN.to_owned());
+    Ok(Listing { transactions: all, notes })
 }

@@ -6,7 +6,8 @@ use std::path::Path;
 use std::process::Stdio;
 use std::time::Duration;
 
-use guardian_core::backup::repository::{Omission, Requests};
+use guardian_core::backup::damage;
+use guardian_core::backup::repository::{Omission, Requests, tells_of_damage};
 use guardian_core::kubernetes::text;
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
@@ -35,6 +36,8 @@ pub(super) enum Problem {
     Stopped,
     /// The list of snapshots is not complete.
     Omitted(Omission),
+    /// Stored data is missing or wrong.
+    Damaged,
     /// Anything else, in a few words.
     Other(String),
 }
@@ -53,6 +56,9 @@ impl Display for ResticError {
                 return f.write_str("the repository does not exist: check RESTIC_REPOSITORY, or create it with `restic init`");
             }
             Problem::Stopped => return write!(f, "`restic {}` was stopped", self.verb),
+            Problem::Damaged => {
+                return write!(f, "`restic {}` has failed. {}. restic says: {}", self.verb, damage::ADVICE, self.messages);
+            }
             Problem::Locked => "the repository stays locked",
             Problem::ReadOnly => "the repository refuses writes",
             Problem::Omitted(_) => "it could not read all snapshots",
@@ -79,7 +85,7 @@ pub(super) async fn run(
     }
     command.args(arguments);
     let ended = if stop.is_cancelled() { Err(Problem::Stopped) } else { supervise(command, output, stop, &log).await };
-    let Log { messages, requests } = log.into_inner();
+    let Log { messages, requests, has_seen_damage } = log.into_inner();
     let omissions =
         messages.lines().iter().filter(|_| arguments.first() == Some(&"snapshots")).filter_map(|line| Omission::of(line));
     let problem = match ended.and(omissions.max().map_or(Ok(()), |omission| Err(Problem::Omitted(omission)))) {
@@ -87,6 +93,7 @@ pub(super) async fn run(
             messages.lines().iter().filter(|line| !is_retry(line)).for_each(|line| say!("restic: {line}"));
             return Ok(());
         }
+        Err(Problem::Other(_)) if has_seen_damage => Problem::Damaged,
         Err(Problem::Other(_)) if requests.has_failed_to_lock() => Problem::ReadOnly,
         Err(problem) => problem,
     };
@@ -150,6 +157,7 @@ fn interrupt(child: &Child) {
 struct Log {
     messages: Excerpt,
     requests: Requests,
+    has_seen_damage: bool,
 }
 
 fn is_retry(line: &str) -> bool {
@@ -167,6 +175,7 @@ async fn listen(lines: &mut Split<BufReader<ChildStderr>>, began: Instant, log: 
             say!("restic: {line}");
         }
         let mut log = log.borrow_mut();
+        log.has_seen_damage |= tells_of_damage(&line);
         log.requests.hear(&line, began.elapsed());
         log.messages.push(line.trim());
     }

@@ -4,7 +4,7 @@ use jiff::Timestamp;
 
 use super::Bytes;
 
-const HEADER: usize = 24;
+pub(super) const HEADER: usize = 24;
 /// How much of a record is kept, unless it ends a transaction. That is enough for the headers before its first file or its main data.
 const BEGINNING: usize = 128;
 

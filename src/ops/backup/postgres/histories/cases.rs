@@ -151,11 +151,13 @@ async fn the_accidents_of_a_period_are_listed_by_name_and_a_restore_stops_before
     world.base().await;
     let (data, since) = (world.data(), world.now());
     let accidents = "begin; delete from orders where id > 900; savepoint a; delete from orders where id > 500; commit;
-        begin; delete from orders; rollback; update orders set id = 0 where id < 8; truncate notes; drop table carts; drop database old";
+        begin; delete from orders; rollback; update orders set id = 0 where id < 8; truncate notes; drop table carts; drop database old;
+        alter table orders drop id";
     world.server.sql("shop", accidents);
     world.log().await.unwrap();
     let archive = world.archive().await;
-    let found = transactions::find(&world.repository, (&archive, ""), &(since..=Timestamp::MAX), 9, None).await.unwrap();
+    let found =
+        transactions::find(&world.repository, (&archive, ""), &(since..=Timestamp::MAX), 9, None).await.unwrap().transactions;
     let line = |one: &Transaction| Vec::from_iter(one.changes.iter().map(ToString::to_string)).join("; ");
     let lines = Vec::from_iter(found.iter().map(|one| line(one).replace("dropped, truncated", "truncated")));
     let expected = [
@@ -164,6 +166,7 @@ async fn the_accidents_of_a_period_are_listed_by_name_and_a_restore_stops_before
         "truncated or rewrote public.notes in shop",
         "dropped public.carts in shop",
         "dropped the database old",
+        "dropped or altered a column in the database shop",
     ];
     assert_eq!(lines, expected);
 
@@ -173,4 +176,59 @@ async fn the_accidents_of_a_period_are_listed_by_name_and_a_restore_stops_before
     archiver::merge(&world.repository, &merges).await.unwrap();
     world.replayer(&target).restore().await.unwrap();
     assert_eq!(super::data_at("/guardian-restore"), data);
+}
+
+#[tokio::test]
+#[ignore = "it needs PostgreSQL: make histories"]
+async fn the_log_of_a_server_that_cannot_start_restores_its_last_commit_and_does_no_harm_if_that_starts_again() {
+    let world = with_shop(1);
+    world.base().await;
+    world.rescue().await.unwrap();
+    for is_promoted in [false, true, false] {
+        if is_promoted {
+            world.server.start_as_standby_and_promote();
+        } else {
+            world.server.start(LIVE);
+        }
+        world.server.sql("shop", "insert into orders select generate_series(1, 90000)");
+        let earlier = (world.now(), world.data());
+        world
+            .server
+            .sql("shop", "delete from orders where id = (select min(id) from orders); begin; delete from orders; checkpoint");
+        let data = world.data();
+        let rescued = world.rescue().await.unwrap().unwrap();
+        let archive = world.archive().await.with_rescued_logs();
+        assert_eq!(archive.latest(""), Ok(rescued));
+        assert_eq!([world.restored(earlier.0).await, world.restored(rescued).await], [earlier.1, data]);
+        let found = transactions::find(&world.repository, (&archive, ""), &(earlier.0..=Timestamp::MAX), 9, None).await.unwrap();
+        assert_eq!(found.transactions.len(), 1);
+        clear(RESTORED);
+    }
+    world.server.start(LIVE);
+    world.server.sql("shop", "delete from orders where id > 50");
+    let moment = world.log().await.unwrap().mark.time;
+    assert_eq!(world.restored(moment).await, world.data());
+}
+
+#[tokio::test]
+#[ignore = "it needs PostgreSQL: make histories"]
+async fn a_changed_byte_or_a_missing_segment_on_the_volume_is_reported_and_the_log_before_it_restores() {
+    for is_missing in [false, true] {
+        let world = with_shop(1);
+        world.base().await;
+        world.server.sql("shop", "delete from orders where id > 5; select pg_switch_wal()");
+        let data = world.data();
+        let segment = "select pg_walfile_name(pg_current_wal_insert_lsn())";
+        let file = format!(
+            "{LIVE}/pg_wal/{}",
+            world.server.sql("shop", &format!("create table notes as select 'needle'; {segment}")).trim()
+        );
+        world.server.sql("shop", "insert into orders select generate_series(1, 30000)");
+        let mut bytes = fs::read(&file).unwrap();
+        let needle = bytes.windows(6).position(|word| word == b"needle").unwrap();
+        bytes[needle] = b'X';
+        if is_missing { fs::remove_file(file) } else { fs::write(file, bytes) }.unwrap();
+        assert!(world.rescue().await.unwrap_err().to_string().contains("a gap or damage"));
+        assert_eq!(world.restored(world.archive().await.with_rescued_logs().latest("").unwrap()).await, data);
+    }
 }

@@ -6,6 +6,7 @@ use std::io::Write as _;
 use std::process::{self, Stdio};
 
 use futures::FutureExt as _;
+use guardian_core::backup::damage::{self, Finding};
 use guardian_core::backup::postgres::{Archive, Entry, Facts};
 use serde_json::json;
 use tokio::io::{self, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _, DuplexStream};
@@ -67,6 +68,12 @@ impl Postgres {
 
     pub(super) fn start(self, directory: &str) {
         shell(&format!("pg_ctl -D {directory} -l {LOG} start"), "").unwrap();
+    }
+
+    pub(super) fn start_as_standby_and_promote(self) {
+        shell(&format!("touch {LIVE}/standby.signal"), "").unwrap();
+        self.start(LIVE);
+        shell(&format!("pg_ctl -D {LIVE} promote"), "").unwrap();
     }
 
     /// `mode` is `fast`, or `immediate` for a crash.
@@ -158,6 +165,17 @@ pub(super) struct Directory {
     pub(super) during_base_backup: Cell<Option<fn()>>,
 }
 
+impl Directory {
+    /// Loses the data of the snapshot with so many later ones, and stores the finding of a failed read.
+    pub(super) fn damage_recent(&self, later: usize) {
+        let mut snapshots = self.snapshots.borrow_mut();
+        let Some((id, (_, file))) = snapshots.iter_mut().nth_back(later) else { return };
+        file.clear();
+        let id = id.clone();
+        snapshots.insert(format!("-{id}"), (Finding::Damaged(&id).tag(), Vec::new()));
+    }
+}
+
 impl Repository for Directory {
     fn stop(&self) -> &CancellationToken {
         &self.stop
@@ -166,7 +184,9 @@ impl Repository for Directory {
     async fn archive(&self) -> Result<Archive, Failure> {
         let snapshot =
             |(id, (tag, _)): (&String, &(String, _))| serde_json::from_value(json!({"id": id, "tree": id, "tags": [tag]}));
-        Ok(Archive::of(&self.snapshots.borrow().iter().map(snapshot).collect::<Result<Vec<_>, _>>()?))
+        let mut all = self.snapshots.borrow().iter().map(snapshot).collect::<Result<Vec<_>, _>>()?;
+        damage::mark(&mut all);
+        Ok(Archive::of(&all))
     }
 
     async fn store<T>(

@@ -7,7 +7,7 @@ use fastrand::Rng;
 use jiff::{SignedDuration, Timestamp};
 
 use super::super::archiver;
-use super::local::{LIVE, shell};
+use super::local::{LIVE, RESTORED, clear, shell};
 use super::{INSTALLATION, World};
 
 /// The number of things that happen in one history.
@@ -63,6 +63,8 @@ impl Administrator {
             76..78 => self.promote(),
             78..81 => self.break_the_log(&fill).await,
             81..83 => self.base_backup().await,
+            83..86 => self.lose_control_file(&fill).await,
+            86..89 => self.lose_snapshot().await,
             _ => self.log_run().await,
         }
     }
@@ -93,14 +95,29 @@ impl Administrator {
 
     fn promote(&self) -> &'static str {
         self.world.server.stop("immediate");
-        self.start_as_standby_and_promote();
+        self.world.server.start_as_standby_and_promote();
         "promotion"
     }
 
-    fn start_as_standby_and_promote(&self) {
-        shell(&format!("touch {LIVE}/standby.signal"), "").unwrap();
+    /// Returns once the server runs again. The end of the rescued log has to give the data that it had.
+    async fn lose_control_file(&mut self, fill: &str) -> &'static str {
+        self.log_run().await;
+        drop(self.world.server.try_sql("postgres", fill));
+        self.world.server.sql("postgres", "create table committed (); drop table committed");
+        let data = self.world.data();
+        let end = self.world.rescue().await.unwrap().unwrap();
+        assert_eq!(self.world.restored(end).await, data);
+        clear(RESTORED);
         self.world.server.start(LIVE);
-        shell(&format!("pg_ctl -D {LIVE} promote"), "").unwrap();
+        "damaged control file"
+    }
+
+    /// A run comes first, so that no moment depends on log that only the volume has.
+    async fn lose_snapshot(&mut self) -> &'static str {
+        self.log_run().await;
+        self.world.repository.damage_recent(self.random.usize(..4));
+        self.log_run().await;
+        "damaged repository"
     }
 
     /// A snapshot that is put back and promoted is like a standby that has lagged.
@@ -119,7 +136,7 @@ impl Administrator {
         shell(&format!("rm -r {LIVE}; mv /data/snapshot {LIVE}"), "").unwrap();
         let is_promoted = self.random.bool();
         if is_promoted {
-            self.start_as_standby_and_promote();
+            self.world.server.start_as_standby_and_promote();
         } else {
             server.start(LIVE);
         }

@@ -1,0 +1,139 @@
+//! `guardian restore dump`: loads a dump into a database, or into a copy beside it.
+
+use clap::builder::NonEmptyStringValueParser;
+use guardian_core::backup::rights::Rights;
+
+use crate::cli::flags::job::AsRestoreJob;
+use crate::cli::flags::target::{self, Target, WithoutVolumes, new_name};
+use crate::cli::output::confirm::confirm;
+use crate::ops::backup::beside::{self, EmptyCopy};
+use crate::ops::backup::remote;
+use crate::ops::backup::restore::{Request, Scope};
+use crate::ops::connection::Connection;
+use crate::ops::failure::Failure;
+use crate::ops::messages::printable;
+use crate::ops::runner::Runner;
+use crate::ops::set::Set;
+
+/// Load a dump into an empty database, in place of its data, or into a copy beside it
+///
+/// First install the StatefulSet and its policy as usual. The command waits until the database runs, streams the backup from restic into the policy's task
+/// `load`, runs the task `verify`, and compares the result with the backup's inventory. `load` refuses a database that has data, unless you add --replace.
+/// You need the permissions of `guardian run`, and either restic with its usual variables, such as RESTIC_REPOSITORY, or --secret.
+#[derive(Debug, clap::Args)]
+#[command(after_help = "Examples:
+  guardian restore dump -n shop postgres --backup latest --secret backups/restic
+  guardian restore dump -n shop postgres --backup 4f1c9a2e --to earlier
+  guardian restore dump -n shop postgres --backup 4f1c9a2e --database orders --replace
+  guardian restore dump -n staging postgres --backup 4f1c9a2e --of shop/postgres")]
+pub(in crate::cli) struct Args {
+    #[command(flatten)]
+    pub(super) target: Target,
+    /// The backup to load: `latest`, or an ID that `guardian backup list` shows
+    #[arg(long, value_name = "ID")]
+    pub(super) backup: String,
+    /// The StatefulSet of which the backup was made (default: this one)
+    #[arg(long, value_name = "NAMESPACE/SET")]
+    pub(super) of: Option<String>,
+    /// Restore only this database of the server. The others may have data, and stay as they are
+    #[arg(long, value_name = "NAME", value_parser = NonEmptyStringValueParser::new())]
+    pub(super) database: Option<String>,
+    /// Delete the present data, after a dump of it is stored. Shows what will go, and asks
+    #[arg(long, conflicts_with = "to")]
+    pub(super) replace: bool,
+    /// Replace without asking
+    #[arg(long, requires = "replace")]
+    pub(super) yes: bool,
+    /// Leave the database alone, and load the dump into an isolated copy in the new namespace NAMESPACE-NAME
+    #[arg(long, value_name = "NAME", value_parser = new_name)]
+    pub(super) to: Option<String>,
+    /// Start the copy even if it can reach the original, as in a cluster that does not enforce NetworkPolicies
+    #[arg(long, requires = "to")]
+    pub(super) skip_isolation_test: bool,
+    #[command(flatten)]
+    pub(super) without: WithoutVolumes,
+    /// The UID of the copy that --to has created, for its Job
+    #[arg(long, hide = true)]
+    pub(super) into_copy: Option<String>,
+    #[command(flatten)]
+    pub(super) job: AsRestoreJob,
+}
+
+impl Args {
+    pub(super) fn run(&self, connection: &Connection) -> Result<(), Failure> {
+        if self.to.is_some() && self.job.print_job {
+            return Err(Failure::usage("--print-job cannot be used with --to, because the command itself creates the copy"));
+        }
+        if self.to.is_none() && !self.without.volumes.is_empty() {
+            return Err(Failure::usage("--without-volume needs --to"));
+        }
+        self.target.open(connection, async |set| {
+            let scope = Scope { database: self.database.clone(), replaces: self.replace };
+            let is_into_copy = self.into_copy.as_deref() == Some(set.uid());
+            let request = Request { id: self.backup.clone(), of: self.of.clone(), scope, is_into_copy };
+            let runner = Runner::of(set).await?;
+            match &self.to {
+                Some(name) => Box::pin(self.open_beside(&runner, request, name)).await,
+                None => Box::pin(self.restore(&runner, &request)).await,
+            }
+        })
+    }
+
+    async fn open_beside(&self, original: &Runner, request: Request, name: &str) -> Result<(), Failure> {
+        let request = beside::request(original, request)?;
+        if self.job.flags.secret.is_none() {
+            request.choose(original).await?;
+        }
+        let copy = EmptyCopy { name, without_volumes: &self.without.volumes, tests_isolation: !self.skip_isolation_test };
+        let result = copy.fill(original, async |copy| Box::pin(self.restore(copy, &request)).await).await?;
+        anstream::println!("{result}");
+        Ok(())
+    }
+
+    async fn restore(&self, runner: &Runner, request: &Request) -> Result<(), Failure> {
+        let set = &runner.set;
+        let name = [&format!("{}-{}", set.namespace, set.name()), "restore"];
+        let Some(worker) = self.job.flags.worker(&set.cluster, name, arguments(set, request)).await? else {
+            let chosen = request.choose(runner).await?;
+            self.confirm_replacement(request, runner, &chosen.backup.to_string()).await?;
+            anstream::println!("{}", printable(&request.restore(runner, chosen).await?));
+            return Ok(());
+        };
+        // With --yes, the Job's log shows what goes.
+        if !self.yes {
+            self.confirm_replacement(request, runner, &format!("the backup {}", request.id)).await?;
+        }
+        self.job.run(&set.cluster, &worker, &Rights::of_backup(remote::original(set))).await
+    }
+
+    async fn confirm_replacement(&self, request: &Request, runner: &Runner, backup: &str) -> Result<(), Failure> {
+        if !self.replace || request.is_into_copy {
+            return Ok(());
+        }
+        let replaced = request.replaced(runner).await?;
+        say!("This data of {} will be replaced by {backup}:", runner.set.full_name());
+        replaced.iter().for_each(|line| say!("  {line}"));
+        say!("It is not kept on the volumes, and `restore undo` does not return to it. A dump of it is stored first.");
+        if self.yes {
+            return Ok(());
+        }
+        confirm(
+            &runner.set.cluster,
+            "--replace deletes data",
+            &[],
+            "Stop the application now, because writes after that dump are lost.",
+        )
+    }
+}
+
+/// The arguments with which a Job runs a restore. It cannot ask for confirmation, and its image may be older than the subcommand.
+fn arguments(set: &Set, request: &Request) -> Vec<String> {
+    let Request { id, of, scope, is_into_copy } = request;
+    let command = ["restore"].into_iter().chain(is_into_copy.then_some("dump")).map(str::to_owned);
+    let copy = is_into_copy.then(|| set.uid());
+    let values =
+        [("backup", Some(id.as_str())), ("of", of.as_deref()), ("database", scope.database.as_deref()), ("into-copy", copy)];
+    let flags = values.into_iter().filter_map(|(flag, value)| Some(format!("--{flag}={}", value?)));
+    let replace = ["--replace", "--yes"].into_iter().filter(|_| scope.replaces).map(str::to_owned);
+    command.chain(target::arguments(set)).chain(flags).chain(replace).collect()
+}

@@ -1,0 +1,82 @@
+//! Starts a pod on the volumes of each member in turn. Without a running server, nothing says which one has the most log.
+
+use std::time::Duration;
+
+use guardian_core::backup::jobs::Limits;
+use guardian_core::backup::postgres::rescue::{as_reader, pod_name};
+use guardian_core::copy::{FirstPod, Purpose, REPLAY, Replay, Request};
+use guardian_core::kubernetes::text;
+use guardian_core::names;
+use jiff::Timestamp;
+use k8s_openapi::api::core::v1::Pod;
+use kube::api::DeleteParams;
+use serde_json::json;
+
+use crate::ops::backup::postgres::pod::{self, ReplayPod};
+use crate::ops::backup::postgres::replay::Shell as _;
+use crate::ops::backup::postgres::repository::Repository;
+use crate::ops::backup::step::unless_stopped;
+use crate::ops::cluster::call;
+use crate::ops::failure::Failure;
+use crate::ops::set::Set;
+
+/// How long the pod may take to start. On a node that is down, it never does.
+const START: Duration = Duration::from_mins(2);
+
+/// Fails if a volume could not be read, after it has tried all of them.
+pub(in crate::ops::backup::postgres) async fn from_volumes(set: &Set, repository: &impl Repository) -> Result<(), Failure> {
+    let mut claims = set.cluster.claims(&set.namespace).await?;
+    claims.retain(|claim| text(claim, "/status/phase") == "Bound");
+    let pods = set.view().await?.pods;
+    let ordinals = set.facts().ordinals;
+    let mut seen = Vec::new();
+    let mut failures = Vec::new();
+    // A StatefulSet that was scaled to 0 still has its volumes.
+    for ordinal in ordinals.start.. {
+        let mut member = set.clone();
+        json_patch::merge(&mut member.object, &json!({"spec": {"ordinals": {"start": ordinal}}}));
+        match FirstPod::of(&member.object)?.largest(&claims).filter(|claim| !seen.contains(claim)) {
+            Some(claim) => seen.push(claim),
+            None if ordinals.contains(&ordinal) => continue,
+            None => break,
+        }
+        let name = names::pod(set.name(), ordinal);
+        let node = pods.get(&ordinal).and_then(|pod| pod.spec.as_ref()?.node_name.as_deref());
+        match Box::pin(from_first_pod(&member, node, repository)).await {
+            Ok(Some(time)) => say!("The log on the volume of {name} is saved, up to its last commit at {time}."),
+            Ok(None) => say!("The volume of {name} has no further commit that continues the archive."),
+            Err(error) => failures.push(format!("the log on the volume of {name} is not saved completely: {error}")),
+        }
+    }
+    if failures.is_empty() { Ok(()) } else { Err(failures.join("; ").into()) }
+}
+
+async fn from_first_pod(set: &Set, node: Option<&str>, repository: &impl Repository) -> Result<Option<Timestamp>, Failure> {
+    let name = pod_name(set.name());
+    let request = Request::for_replay(Purpose::Recovery, Replay { name: &name, user: "", least_size: 0 }, None);
+    let pod = ReplayPod::of_request(set, &set.namespace, &request).await?;
+    let start = async |limits| {
+        remove(set, &pod).await?;
+        pod::create(&set.cluster, &set.namespace, &as_reader(&pod.manifest, node, limits)).await
+    };
+    let rescue = async {
+        // A pod that asks for nothing fits into a full quota and onto a full node, but a LimitRange may refuse it.
+        if start(Limits::NOTHING).await.is_err() {
+            start(Limits::SMALL).await?;
+        }
+        unless_stopped(repository.stop(), pod.until_it_runs(START)).await?;
+        super::from_volume(repository, set.uid(), &pod).await
+    };
+    let rescued = rescue.await;
+    remove(set, &pod).await.and(rescued)
+}
+
+/// The pod writes nothing, so its deletion need not wait for a node that may be down.
+async fn remove(set: &Set, pod: &ReplayPod<'_>) -> Result<(), Failure> {
+    let found: Option<Pod> = set.cluster.find(&set.namespace, pod.name()).await?;
+    if found.is_some_and(|found| pod::is_for(&found, REPLAY)) {
+        let pods = set.cluster.api::<Pod>(&set.namespace);
+        call(format!("delete the pod {}", pod.name()), pods.delete(pod.name(), &DeleteParams::default().grace_period(0))).await?;
+    }
+    pod.remove().await
+}

@@ -1,0 +1,96 @@
+//! Finds out whether a repository or a snapshot is whole, and stores the findings. `guardian_core::backup::damage` reads them.
+
+use guardian_core::backup::damage::{self, Finding};
+use guardian_core::backup::stored::{Backup, DUMP_FILE, NOTE_FILE};
+use tokio::io::{self, AsyncWriteExt as _};
+use tokio::net::UnixStream;
+use tokio_util::io::InspectWriter;
+
+use super::Restic;
+use super::process::{Problem, ResticError};
+use crate::ops::backup::dump::NoDump;
+use crate::ops::failure::Failure;
+use crate::ops::now;
+use crate::ops::set::Set;
+
+impl Restic {
+    /// Shares what is known about damage between the repository and a ledger. A restore with credentials that can only read tells
+    /// only the ledger, and one in another place tells only the repository.
+    pub(crate) async fn share_damage(&self, set: &Set) -> Result<(), Failure> {
+        if set.ledger().await?.state.content.damage.is_some() {
+            self.is_damaged.set(Some(true));
+        } else if self.knows_damage().await? {
+            set.note(|ledger| ledger.state.content.damage = Some(now())).await?;
+        }
+        Ok(())
+    }
+
+    pub(super) async fn knows_damage(&self) -> Result<bool, Failure> {
+        if self.is_damaged.get().is_none() {
+            Box::pin(self.snapshots(&[damage::HOST])).await?;
+        }
+        Ok(self.is_damaged.get() == Some(true))
+    }
+
+    /// Lets a new snapshot count if it can be read.
+    pub(super) async fn read_back(&self, id: &str, file: &str) -> Result<(), Failure> {
+        self.read_file(id, file, &mut io::sink(), &self.stop).await?;
+        self.record(Finding::Whole(id)).await
+    }
+
+    /// Reads a backup without loading it. `restic repair snapshots --forget` leaves no other sign that it has cut parts out.
+    pub(crate) async fn require_whole(&self, backup: &Backup) -> Result<(), Failure> {
+        let mut bytes = 0;
+        let mut counter = InspectWriter::new(io::sink(), |piece: &[u8]| bytes += piece.len() as u64);
+        self.read_file(&backup.id, DUMP_FILE, &mut counter, &self.stop).await?;
+        if bytes < backup.data.bytes {
+            return Err(
+                format!("{backup} has only {bytes} bytes left, as after `restic repair snapshots`. Choose another one").into()
+            );
+        }
+        Ok(())
+    }
+
+    /// Checks that the repository has every file that a backup needs. After damage, it also reads all data, and removes the findings.
+    pub(crate) async fn check(&self) -> Result<(), Failure> {
+        let findings = self.snapshots(&[damage::HOST]).await?;
+        self.check_with(&["check", "--quiet"]).await?;
+        if self.knows_damage().await? {
+            self.check_with(&["check", "--quiet", "--read-data"]).await?;
+        }
+        if findings.is_empty() {
+            return Ok(());
+        }
+        self.forget(&[damage::HOST], &Vec::from_iter(findings.iter().map(|finding| finding.id.as_str()))).await
+    }
+
+    /// The first try takes no lock, so it holds up nobody and waits for nobody. A prune at the same time can make it fail, so only
+    /// a second try with a lock counts as a failure, unless damage is known already.
+    async fn check_with(&self, arguments: &[&str]) -> Result<(), ResticError> {
+        let unlocked = self.run(&[arguments, &["--no-lock"]].concat(), &mut io::sink(), &self.stop).await;
+        if unlocked.is_ok() || self.is_damaged.get() == Some(true) {
+            return unlocked;
+        }
+        let ended = self.locking(arguments, &mut io::sink(), &self.stop).await;
+        self.record_if_damaged(&ended, Finding::FailedCheck).await;
+        ended
+    }
+
+    pub(super) async fn record_if_damaged(&self, ended: &Result<(), ResticError>, finding: Finding<'_>) {
+        if ended.as_ref().is_err_and(|error| error.problem == Problem::Damaged) && !self.is_read_only.get() {
+            self.is_damaged.set(Some(true));
+            self.record(finding)
+                .await
+                .unwrap_or_else(|error| say!("Warning: the damage is not recorded in the repository: {error}"));
+        }
+    }
+
+    async fn record(&self, finding: Finding<'_>) -> Result<(), Failure> {
+        let tag = finding.tag();
+        let write = async |sink: &mut UnixStream, _: &_| Ok(sink.write_all(tag.as_bytes()).await.map_err(Failure::from)?);
+        Box::pin(self.upload(damage::HOST, std::slice::from_ref(&tag), NOTE_FILE, write))
+            .await
+            .map(drop)
+            .map_err(NoDump::into_failure)
+    }
+}
