@@ -36,7 +36,7 @@ versions:
   released: 236646618731a2b62bc292cd8fa19e9847ddcd5c87e36bc6c908088215bf6bfd
   corrects: dumps keep row history and the status of events, and loads restore whole accounts and large values
   worksBeside: [1, 2]
-- revision: "8b90a97403f4a408"
+- revision: "480a87dbdb5aab3f"
   corrects: its scripts leave more of the size limits to your own
   worksBeside: [1, 2, 3]
 with:

@@ -96,7 +96,7 @@ versions:
   released: eb5155bf72f4c61ee6b2064526a5617615231b881802ef91c406a3df7e00a19e
   corrects: reports a database that was created anew, rejected passwords, accounts that an upgrade would lock out and a skipped mariadb-upgrade; reloads a renewed certificate; has the task store-password
   worksBeside: [1, 2]
-- revision: "f6287eeb84918eb6"
+- revision: "d2e922685678f2da"
   corrects: it reports what is running out; its pods get a PriorityClass; its checks take little CPU, a migration also compares large rows, and works with MySQL 9.6
   worksBeside: [1, 2, 3]
 stages:

@@ -35,7 +35,7 @@ versions:
   released: e18e6199677cc4c8cff578ce025b2b7a93c378266f37d22810955ec987e56545
   corrects: dumps keep the status of events and name what they lack, and loads restore whole accounts and large values
   worksBeside: [1, 2]
-- revision: "c149f0d28e839e5c"
+- revision: "dd925b5c32e5a159"
   corrects: its scripts leave more of the size limits to your own
   worksBeside: [1, 2, 3]
 with:

@@ -42,7 +42,7 @@ versions:
   released: 734fe2d223735d9f5ac13bccd441672a460c3b530d0f064a8e24dc604c192c80
   corrects: a start without the data and a rejected password are reported, a renewed certificate is served without a restart, and bootstrap and preStop wait for a background save
   worksBeside: [1, 2, 3]
-- revision: "e1b4df78f83eaa8d"
+- revision: "8cb4c2c0bff092e3"
   corrects: it reports what is running out; its pods get a PriorityClass; its checks take little CPU, and its scripts leave more of the size limits to your own
   worksBeside: [1, 2, 3, 4]
 findsUnreadyPodsSince: 2

@@ -35,7 +35,7 @@ versions:
   released: 459ecfbd29cc29a2f8416e01851aea20b16a969082e1a7e9c8ef8d38d09f5062
   corrects: a restore brings back module types and search indexes, Valkey dumps hash fields that expire, and expired keys fail no proof
   worksBeside: [1, 2]
-- revision: "77870c2900d04542"
+- revision: "0caa3de99ea754fe"
   corrects: its scripts leave more of the size limits to your own
   worksBeside: [1, 2, 3]
 findsUnreadyPodsSince: 2

@@ -90,7 +90,8 @@ impl Set {
             let log = self.last_logs.get(&pod.name).map_or("", String::as_str);
             let about_disk = log.lines().rfind(|line| line.to_lowercase().contains("no space left on device"));
             let was_full = self.used_by(pod).is_some_and(|used| used.volumes.values().any(|volume| volume.percent() >= 99));
-            let (kind, cause, remedy) = if crash.is_oom_kill {
+            // With cgroup v1, a container counts as killed if any of its processes ever was.
+            let (kind, cause, remedy) = if crash.is_oom_kill && about_disk.is_none() {
                 (
                     "killed-for-memory",
                     "was killed for lack of memory",

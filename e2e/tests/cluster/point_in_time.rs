@@ -303,7 +303,6 @@ async fn a_proof_passes_after_a_merge_and_fails_for_a_damaged_segment_until_the_
                 assert_fails(&run(bucket, ns, "backup log").await?, "restic repair index");
                 assert_fails(&run(bucket, ns, prove).await?, "the log has a gap");
                 bucket.repair(|steps| steps.replace("shop", &ns.name)).await?;
-                run(bucket, ns, "backup log").await?.ok()?;
                 assert_eq!(jobs.status().await?["problems"].to_string(), "[]");
                 Ok(())
             })

@@ -42,7 +42,7 @@ allocate() {
   give_to_server
 }
 
-# The server's user has to be able to delete the files, also if this script runs as root.
+# This script may run as root.
 give_to_server() { chown -R "$(stat -c %u:%g "$auto_conf")" "$reserve" 2> /dev/null || true; }
 
 # A copy and pg_rewind lack the folder. Such a standby gets what fits, because it may become the primary of a full volume.
@@ -79,9 +79,9 @@ keep_brake() {
     allocate second
   fi
   finish "released: PostgreSQL is read-only, and accepts writes again by itself once $((half_mib * 3)) MiB are free. \
-If you would rather delete data, open a session that may write: \
+To remove whole tables instead, open a session that may write: \
 \`kubectl -n $GUARDIAN_NAMESPACE exec -it $GUARDIAN_POD -- env PGOPTIONS=-cdefault_transaction_read_only=off PGAPPNAME=make-room psql -U $PGUSER postgres\`. \
-DELETE alone frees no space. Without the guardian, this ends the read-only mode: \
+Avoid DELETE, whose WAL can stop the server. Without the guardian, this ends the read-only mode: \
 \`alter system reset default_transaction_read_only; select pg_reload_conf();\`"
 }
 

@@ -55,7 +55,7 @@ report_largest() {
       and pg_total_relation_size(oid) > $volume_mib * 1e4
       order by pg_total_relation_size(oid) desc limit 3) tables having count(*) > 0") || return 0
   log_mib=$(du -cm "$data_directory"/pg_wal/0* | tail -n 1 | cut -f1)
-  [ $((${log_mib:-0} * 4)) -lt "$volume_mib" ] || tables="$tables pg_wal is large too, which a lower max_wal_size or wal_keep_size changes."
+  [ $((${log_mib:-0} * 4)) -lt "$volume_mib" ] || tables="$tables pg_wal is large too: lower max_wal_size and wal_keep_size, and run CHECKPOINT."
   for parent in "$data_directory" "$data_directory/.." "$data_directory/../.."; do
     [ ! -d "$parent/.guardian-exchange" ] || tables="$tables A migration or a restore may have set old data aside, which stays until you discard it."
   done

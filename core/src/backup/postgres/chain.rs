@@ -54,7 +54,7 @@ impl Archive {
             match snapshot.tag(TAG).and_then(Entry::read) {
                 Some(Entry::Log(log)) => archive.add(snapshot.id.clone(), log),
                 Some(Entry::Rescued(log)) => {
-                    archive.chains.entry(log.history.clone()).or_default().rescued.push((snapshot.id.clone(), log))
+                    archive.chains.entry(log.history.clone()).or_default().rescued.push((snapshot.id.clone(), log));
                 }
                 Some(Entry::Files { installation }) => archive.files.push((snapshot.clone(), installation)),
                 Some(Entry::Base(base)) => described.push((snapshot.id.clone(), base)),

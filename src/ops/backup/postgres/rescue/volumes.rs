@@ -61,8 +61,13 @@ async fn from_first_pod(set: &Set, node: Option<&str>, repository: &impl Reposit
     };
     let rescue = async {
         // A pod that asks for nothing fits into a full quota and onto a full node, but a LimitRange may refuse it.
-        if start(Limits::NOTHING).await.is_err() {
-            start(Limits::SMALL).await?;
+        if let Err(error) = start(Limits::NOTHING).await
+            && start(Limits::SMALL).await.is_err()
+        {
+            let save = format!("guardian backup transactions -n {} {}", set.namespace, set.name());
+            let advice =
+                format!("If the quota is full, scale the StatefulSet to 0, run `{save}`, which saves the log, and scale it up");
+            return Err(format!("{error}. {advice}").into());
         }
         unless_stopped(repository.stop(), pod.until_it_runs(START)).await?;
         super::from_volume(repository, set.uid(), &pod).await
