@@ -14,10 +14,14 @@ use tokio_util::sync::CancellationToken;
 use crate::ops::backup::{dump, task};
 use crate::ops::failure::Failure;
 use crate::ops::runner::{Runner, refused};
+use crate::ops::wait::Wait;
 
 pub(super) const SCRIPT: &str = postgres::scripts::SERVER;
 /// How long a step may take that copies nothing.
 const QUESTION: Duration = Duration::from_mins(1);
+
+/// A pod that has just become ready gets its role some seconds later.
+const LABELLING: Wait = Wait::within(Duration::from_secs(30));
 
 /// A step of the script, as the variables with which it runs.
 pub(crate) struct Step(pub(super) Vec<(&'static str, String)>);
@@ -66,6 +70,12 @@ pub(crate) struct InPod<'r> {
 
 impl<'r> InPod<'r> {
     pub(super) async fn primary(runner: &'r Runner) -> Result<Self, Failure> {
+        let is_decided = async || {
+            let view = runner.set.observe().await?;
+            let pods = &view.observed().pods;
+            Ok(pods.values().any(|pod| pod.role.as_deref() == Some("primary")) || pods.values().all(|pod| !pod.ready))
+        };
+        LABELLING.is_met(is_decided).await?;
         let (view, any) = (runner.set.observe().await?, Step::new("mark").command(&runner.policy, None)?);
         let why = "no pod is known to be the primary. If no server starts, docs/point-in-time.md#if-the-server-cannot-start has the way to its log";
         let pods = command::pods(view.observed(), &runner.policy, &any, None).map_err(|refusal| match refusal {
