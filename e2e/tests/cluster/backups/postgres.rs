@@ -136,7 +136,9 @@ async fn a_single_pod_outgrows_its_disk_and_is_backed_up_and_proven_and_restored
                 jobs.succeeds("backup", "stored").await?;
                 sql(ns, FIRST, INSERT).await?;
                 jobs.succeeds("proof", "nothing is missing of the inventory").await?;
-                assert_eq!(jobs.status().await?["problems"].to_string(), "[]");
+                // The volume really grows fast. Whether that has lasted long enough for a warning depends on the machine's speed.
+                let problems: Vec<String> = serde_json::from_value(jobs.status().await?["problems"].take())?;
+                assert!(problems.iter().all(|problem| problem.contains("at its present growth")), "{problems:?}");
                 check_metrics(&jobs).await?;
                 until_only(&jobs.copy(), "").await
             })
