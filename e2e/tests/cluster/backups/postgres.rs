@@ -11,6 +11,7 @@ use kube::{Api, ResourceExt as _};
 use super::bucket::{Bucket, with_bucket};
 use super::jobs::{Jobs, kill_controllers, objects, until_only};
 use super::{WITHIN, patiently};
+use crate::data::until_status;
 use crate::metrics::scrape;
 
 pub(crate) const SET: &str = "postgres";
@@ -136,9 +137,8 @@ async fn a_single_pod_outgrows_its_disk_and_is_backed_up_and_proven_and_restored
                 jobs.succeeds("backup", "stored").await?;
                 sql(ns, FIRST, INSERT).await?;
                 jobs.succeeds("proof", "nothing is missing of the inventory").await?;
-                // The volume really grows fast. Whether that has lasted long enough for a warning depends on the machine's speed.
-                let problems: Vec<String> = serde_json::from_value(jobs.status().await?["problems"].take())?;
-                assert!(problems.iter().all(|problem| problem.contains("at its present growth")), "{problems:?}");
+                // The fast growth may have raised a warning, which ends after a minute without growth.
+                until_status(ns, SET, "").await?;
                 check_metrics(&jobs).await?;
                 until_only(&jobs.copy(), "").await
             })
