@@ -44,7 +44,7 @@ incidents='core/src/lifecycle core/src/ledger* core/src/role* src/controller hoo
 stored='core/src/ledger* core/src/admission core/src/guard_status core/src/policy hook/src webhook-certs manifests/base'
 # The code that replaces the data of a StatefulSet, in a migration or a restore.
 exchange="core/src/exchange* core/src/kubernetes* core/src/ledger/exchange* core/src/lifecycle/upkeep/exchange.rs core/src/lifecycle/decide.rs \
-  core/src/admission/data_change.rs core/src/succession.rs src/*/exchange* src/known/operation* src/cli/flags/schedule \
+  core/src/admission/data_change* core/src/succession.rs src/*/exchange* src/known/operation* src/cli/flags/schedule \
   src/controller/parked.rs src/controller/prune.rs src/controller/watch.rs core/src/ledger.rs src/ops/ledger.rs src/ops/wait.rs \
   src/ops/settled.rs e2e/tests/cluster/writer.rs e2e/tests/cluster/backups/jobs.rs e2e/tests/cluster/backups/postgres.rs"
 
@@ -93,12 +93,12 @@ stage drills         230 -      'e2e/suite.sh drills' "$harness" e2e/tests/clust
 stage lifecycle      300 ci     'e2e/suite.sh lifecycle' "$harness" e2e/tests/cluster "$product" "$redis" "$postgres" "$(policies galera)"
 stage data           400 -      'e2e/suite.sh data' "$harness" e2e/tests/cluster/{data,inspection,groups,first_steps,lost_data}.rs "$postgres" \
   core/src/scan core/src/request/first_restart.rs 'src/*/scan*' 'src/*/guard.rs' src/ops/guard "$redis" \
-  core/src/admission/data_change.rs core/src/admission/delay 'core/src/recognition/stored_data*' \
+  'core/src/admission/data_change*' core/src/admission/delay 'core/src/recognition/stored_data*' \
   'core/src/*/*/inspect*' core/src/request/password.rs core/src/lifecycle/upkeep/lost_data.rs \
   core/src/lifecycle/upkeep/lost_data 'core/src/succession*' core/src/admission/successor.rs src/controller/successors.rs \
   core/src/lifecycle/scenarios/update src/controller/group.rs src/controller/action/grant.rs
 stage backups        900 -      'e2e/suite.sh backups' "$backups" "$postgres" 'src/cli/run*' src/ops/guard \
-  'src/*/guard.rs' 'core/src/ledger*' "$harness" "$redis" e2e/tests/cluster/metrics.rs
+  'src/*/guard.rs' 'core/src/ledger*' "$harness" "$redis" e2e/tests/cluster/{advice,metrics,reader}.rs docs/getting-started.md
 stage point-in-time  540 -      'e2e/suite.sh point-in-time' "$backups" "$archive" "$postgres" 'e2e/tests/cluster/point_in_time*' \
   e2e/tests/cluster/data.rs src/ops/drill/point_in_time.rs docs/{point-in-time,restore,without-the-guardian}.md "$exchange" "$harness"
 stage migrations     840 -      'e2e/suite.sh migrations' "$harness" "$postgres" 'e2e/tests/cluster/migrations*' docs/migrate.md "$exchange" \
@@ -122,7 +122,10 @@ sampled stage tight-exchanges 1080 - 'e2e/suite.sh tight-exchanges' 'e2e/tests/a
   src/cli/migrate.rs
 stage installation   420 -      'e2e/suite.sh installation' "$harness" e2e/tests/alone core/src/admission src/server manifests
 stage manual         180 -      'e2e/suite.sh manual' "$harness" e2e/tests/alone/pages.rs docs src/cli src/ops src/known "$redis"
-stage task-pages     180 -      'e2e/suite.sh task-pages' e2e/src/page.rs e2e/tests/cluster/task_pages.rs docs/tasks src/cli src/ops "$postgres"
+stage task-pages     180 -      'e2e/suite.sh task-pages' e2e/src/page.rs 'e2e/tests/cluster/task_pages*' e2e/tests/cluster/reader.rs \
+  docs/tasks src/cli src/ops "$postgres"
+sampled stage own-policy 540 - 'e2e/suite.sh own-policy' e2e/consul e2e/tests/cluster/{advice,own_policy,reader}.rs docs/tasks/write-a-policy.md \
+  'core/src/authoring*' 'src/ops/check*' "$tasks" src/controller/collect 'src/*/update.rs' core/src/request/update.rs core/src/lifecycle/scenarios/update
 stage upgrade        600 -      'e2e/suite.sh upgrade' e2e/released.sh 'e2e/tests/alone/upgrade*' "$backups" "$archive" "$postgres" \
   "$stored"
 stage oldest         120 -      'e2e/suite.sh oldest' e2e/tests/cluster/tutorial.rs manifests core/src/admission src/cluster Cargo.lock

@@ -15,7 +15,7 @@ admission=$(modules admission approval chart guards namespaces offline policies 
 commands="($(modules cli pages run snapshots) or test(charts::a_))"
 metrics=$(modules agents clients metrics prometheus rules)
 # A new module of tests belongs to this suite.
-lifecycle="(binary(cluster) - $(modules argo backups charts connections data drills engines first_steps groups inspection lost_data migrations point_in_time running_out stand_ins strategies task_pages volumes) - $admission - $commands - $metrics)"
+lifecycle="(binary(cluster) - $(modules advice argo backups charts connections data drills engines first_steps groups inspection lost_data migrations own_policy point_in_time running_out stand_ins strategies task_pages volumes) - $admission - $commands - $metrics)"
 # The suite argo runs these tests with server-side apply. Only the test of the first commit, which is about drift, always runs with both kinds.
 argo_twins='test(/^argo::(protection|updates)::.*::client_side/)'
 volumes='test(/^volumes::/)'
@@ -100,7 +100,7 @@ portable() {
   own_images=$(modules 'engines::(one_incident|etcd|kafka|mongodb|mysql|rabbitmq)' 'charts::.*_basic')
   e2e/monitoring/install.sh
   e2e/helm/install.sh
-  e2e/nextest.sh "binary(cluster) - $(modules argo backups connections migrations point_in_time running_out stand_ins strategies volumes) - $own_images - $snapshots"
+  e2e/nextest.sh "binary(cluster) - $(modules argo backups connections migrations own_policy point_in_time running_out stand_ins strategies volumes) - $own_images - $snapshots"
   one_at_a_time "binary(alone) - $upgrades - test(alone_client_certificates) - test(alone_node) - $volumes - $tight - $notifications"
 }
 
@@ -129,6 +129,7 @@ case ${1:-} in
   installation) one_at_a_time "$installation" ;;
   manual) one_at_a_time "$manual" ;;
   task-pages) e2e/cluster/databases.sh postgres postgres-basic && e2e/nextest.sh "$(modules task_pages)" ;;
+  own-policy) e2e/consul/install.sh && e2e/restic/install.sh && e2e/nextest.sh "$(modules advice own_policy)" --test-threads 3 ;;
   rotation) one_at_a_time "$rotation" ;;
   upgrade) upgrade_from "$upgrade" --last ;;
   # The first release beside the last one, and then the first releases with backups and with an archive.

@@ -8,6 +8,8 @@ pub const DATA_NOT_ON_VOLUME: &str = "data-not-on-volume";
 pub const NOT_PERSISTENT: &str = "not-persistent";
 /// A crash loses writes that the server has acknowledged.
 pub const LOSES_WRITES: &str = "loses-writes";
+/// The primary accepts no writes without a replica. The line says when a restart pauses them.
+pub const NEEDS_REPLICA: &str = "needs-replica";
 /// The server rejects a password that its pod has.
 pub const PASSWORD_REJECTED: &str = "password-rejected";
 /// The C library sorts text differently than when the indexes were built.

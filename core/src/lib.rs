@@ -23,11 +23,13 @@
 //! | `checks`, `lint`, `rehearse`, `simulated` | findings in policies and manifests, the simulation of a failure, and the cluster that it shares with the tests |
 //! | `recognition`, `draft` | which database a StatefulSet runs, who forms its cluster, and the first policy for it |
 //! | `succession` | whether a new StatefulSet takes the place of another one without its data |
+//! | `authoring` | what can be tried of a policy before it is live, and whether a command prints the right format |
 //! | `gitops` | whether Argo CD or Flux manages an object, and the advice that then holds |
 //! | `scan` | the risks of databases, whether they are guarded or not |
 //! | `kubernetes`, `pod_template`, `names`, `quantity`, `retention`, `sha256`, `yaml` | objects, pod templates, names and quantities of Kubernetes, data that it deletes, digests, and YAML for `kubectl` |
 
 pub mod admission;
+pub mod authoring;
 pub mod backup;
 pub mod capacity;
 mod checks;

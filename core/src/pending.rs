@@ -100,7 +100,7 @@ pub fn stranded_advice(namespace: &str, set: &str, pod: &str, has_other_copy: bo
 }
 
 pub(crate) fn replace_command(namespace: &str, set: &str, pod: &str) -> String {
-    format!("guardian replace -n {namespace} {set} --pod {pod}")
+    format!("guardian volume replace -n {namespace} {set} --pod {pod}")
 }
 
 impl Obstacle {

@@ -71,12 +71,22 @@ pub fn output(answer: &Sample) -> Result<&str, Failure> {
         RunResult::Exited { code } => (End::Exit, format!("exited with code {code}")),
         RunResult::Signaled { signal } => (End::Signal, format!("was killed by signal {signal}")),
         RunResult::TimedOut => (End::TimedOut, "was killed at its timeout".to_owned()),
-        RunResult::NotFound { what } => (End::NotStarted, format!("was not started: cannot find {what}")),
+        RunResult::NotFound { what } => (End::NotStarted, format!("was not started: {}", not_found(what))),
         RunResult::NotExecutable { what } => (End::NotStarted, format!("was not started: cannot execute {what}")),
         RunResult::NotStarted { message } => (End::NoRoom, format!("was not started: {message}")),
         other => (End::NotStarted, format!("ended in an unknown way: {other:?}")),
     };
     Err(Failure { end, why: format!("{how}{}", last_words(&answer.stderr.text)) })
+}
+
+/// Says that a program or the interpreter of a script is missing, with the remedy if that is the shell.
+pub(crate) fn not_found(what: &str) -> String {
+    match what.split(',').next() {
+        Some(shell @ ("sh" | "/bin/sh")) => {
+            format!("cannot find {shell}. Add `inject.shell` to the policy, and then restart the pods")
+        }
+        _ => format!("cannot find {what}"),
+    }
 }
 
 /// Maximum bytes of a last line of output that a message quotes. In JSON each takes at most six: 1.5 KiB of a record's 2 KiB.

@@ -190,6 +190,7 @@ delay_secondary() {
 is_reported() { impatiently mongodb-basic 's/lag > 300/lag > 0/' secondary | grep "$1"; }
 
 check_locked_secondary() {
+  login_of[secondary]=${login_of[original]}
   js secondary 'await admin.command({ fsync: 1, lock: true })'
   eventually is_reported replica-behind
   declines secondary

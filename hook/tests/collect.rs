@@ -264,6 +264,7 @@ const FULL: Usage = Usage {
     reclaimable_bytes: Some(4096),
     memory_limit_bytes: Some(64_000_000),
     memory_free_bytes: Some(14_004_098),
+    oom_kills: None,
     cpu_usage_us: Some(123_456),
     cpu_limit_millis: Some(250),
     throttled_us: Some(789),

@@ -220,9 +220,9 @@ spec:
       annotations:
         summary: '{{ $labels.namespace }}/{{ $labels.set }} has lost its data, or runs on other data than before.'
         description: >-
-          {{ if $labels.archived_until }}The archive has the data up to {{ $labels.archived_until }}, and `guardian restore
+          {{ if $labels.archived_until }}The archive has the data up to {{ $labels.archived_until }}, and `guardian restore time
           -n {{ $labels.namespace }} {{ $labels.set }} --to-time {{ $labels.archived_until }}` restores it
-          {{- else if $labels.backup }}The newest backup is {{ $labels.backup }}, and `guardian restore -n {{ $labels.namespace }} {{ $labels.set }}
+          {{- else if $labels.backup }}The newest backup is {{ $labels.backup }}, and `guardian restore dump -n {{ $labels.namespace }} {{ $labels.set }}
           --backup {{ $labels.backup }} --replace` restores it{{ else }}The guardian knows no backup from before the loss{{ end }}.
         command: guardian status -n {{ $labels.namespace }} {{ $labels.set }}
         runbook: docs/runbook.md#guardiandatalost

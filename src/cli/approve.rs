@@ -1,4 +1,4 @@
-//! `guardian approve`: approves policies that were stored before their namespace was enabled.
+//! `guardian policy approve`: approves policies that were stored before their namespace was enabled.
 
 use std::io;
 
@@ -11,14 +11,21 @@ use crate::ops::connection::Connection;
 use crate::ops::failure::Failure;
 
 /// Approve policies that were stored before their namespace was enabled
+#[derive(Debug, clap::Subcommand)]
+#[command(after_help = "Examples:\n  guardian policy approve -n shop")]
+pub(super) enum Command {
+    Approve(Args),
+}
+
+/// Approve policies that were stored before their namespace was enabled
 ///
 /// A policy is code that runs in pods, so you need permission to create pods/exec in its namespace, and to patch the ConfigMap. You approve the
 /// policy as it is stored now; if it changes in the meantime, nothing is approved.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
-  guardian approve -n shop
-  guardian approve -n shop redis-policy --dry-run
-  guardian approve -n shop -o json")]
+  guardian policy approve -n shop
+  guardian policy approve -n shop redis-policy --dry-run
+  guardian policy approve -n shop -o json")]
 pub(super) struct Args {
     /// Names of policies (default: all that are not approved)
     #[arg(value_name = "POLICY")]
@@ -84,7 +91,7 @@ mod tests {
         let stored = Stored::new("db", &BTreeMap::new(), "shop", None);
         let document = document("shop", false, &[(&stored, Ok(()))]);
         let page = include_str!("../../docs/commands.md");
-        let row = page.lines().find(|line| line.starts_with("| `approve` |")).unwrap();
+        let row = page.lines().find(|line| line.starts_with("| `policy approve` |")).unwrap();
         let documented: BTreeSet<&str> = row.split('`').skip(5).step_by(2).collect();
         let keys = document["policies"][0].as_object().unwrap().keys().map(String::as_str);
         assert_eq!(keys.collect::<BTreeSet<_>>(), documented);

@@ -1,5 +1,6 @@
 //! `guardian backup`: stores the output of the policy's task `dump` with restic, and proves that it restores.
 
+pub(super) mod data;
 mod list;
 mod schedule;
 mod transactions;
@@ -50,6 +51,7 @@ pub(super) enum Command {
     ///
     /// Closes the primary's current segment, and stores all segments that the repository lacks. It also raises `wal_keep_size` in each pod to a
     /// fifth of its free disk. It fails if the present moment cannot be restored afterwards, as after a gap in the log.
+    #[command(hide = true)]
     Log {
         #[command(flatten)]
         target: Target,
@@ -59,6 +61,7 @@ pub(super) enum Command {
     /// Store a base backup of PostgreSQL now, for point-in-time recovery
     ///
     /// Copies the primary's files, and stores the log that their recovery needs. Then it merges the log of each finished day into one snapshot.
+    #[command(hide = true)]
     Base {
         #[command(flatten)]
         target: Target,
@@ -90,9 +93,8 @@ pub(super) enum Command {
     },
     List(list::Args),
     Transactions(transactions::Args),
-    /// Say that the database's data is right, although the earlier data is gone, a backup has shrunk, or a restore has failed
-    ///
-    /// Backups are then proven and deleted again, so the backups with the earlier data will expire as usual.
+    /// The earlier spelling of `guardian data accept`
+    #[command(hide = true)]
     Accept(Target),
     /// Stop expecting backups and proofs, after you have deleted their CronJobs, and reset `wal_keep_size`. No backup is deleted
     Unschedule(Target),
@@ -140,13 +142,7 @@ pub(super) fn run(command: &Command, connection: &Connection) -> Result<(), Fail
         }
         Command::List(args) => list::run(args, connection),
         Command::Transactions(args) => transactions::run(args, connection),
-        Command::Accept(target) => target.open(connection, async |set| {
-            print(&match backup::accept(&set).await? {
-                Some(doubt) => format!("The data of {} is accepted, although {doubt}.", set.full_name()),
-                None => format!("The data of {} is not in doubt.", set.full_name()),
-            });
-            Ok(())
-        }),
+        Command::Accept(target) => data::accept(target, connection),
         Command::Unschedule(target) => target.open(connection, async |set| {
             backup::unschedule(&set).await?;
             print(&format!("Backups of {} are no longer expected, until one of their CronJobs runs again.", set.full_name()));

@@ -17,8 +17,9 @@ use crate::ops::notify;
 /// Without a StatefulSet or -f, checks the installation. One check submits an invalid policy as a dry run, which the webhook must
 /// reject. Checks for which you lack permission are skipped and reported.
 ///
-/// With the name of a StatefulSet, runs the policy's read-only commands `role` and `preflight` in its pods. The pods do not have
-/// to be guarded yet. With -f and no name, does so for each StatefulSet that a policy in the files selects.
+/// With the name of a StatefulSet, runs the policy's `role` and `preflight` in its pods. Of your own commands, it also runs
+/// `identity`, `inspect`, the metrics, `inventory`, `drill.list` and `drill.members`, and tests the syntax of each script with the
+/// pod's shell. The pods do not have to be guarded yet. With -f and no name, does so for each StatefulSet that a policy in the files selects.
 ///
 /// Each failed check says what to do. The exit code is 1 if a check has failed, and otherwise 0.
 #[derive(Debug, clap::Args)]

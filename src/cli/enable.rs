@@ -68,7 +68,9 @@ impl Args {
         approvals::print(&results, self.dry_run);
         if !left.is_empty() {
             let names = left.join(" ");
-            anstream::println!("not approved, so without effect: {names}\nto approve: guardian approve -n {namespace} {names}");
+            anstream::println!(
+                "not approved, so without effect: {names}\nto approve: guardian policy approve -n {namespace} {names}"
+            );
             if self.approve && lacks_webhook {
                 return Err(approve::webhook_not_called(namespace));
             }

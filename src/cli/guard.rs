@@ -2,6 +2,7 @@
 
 use std::io::{self, Write as _};
 
+use guardian_core::finding::NEEDS_REPLICA;
 use guardian_core::kubernetes::{ClaimView, SetView};
 use guardian_core::names;
 use guardian_core::quantity::{self, counted};
@@ -26,7 +27,8 @@ use crate::ops::{emptied, namespace};
 ///
 /// It refuses a restart that would empty the database, because the data is on no PersistentVolume or is not saved.
 ///
-/// If the command is interrupted, run it again. Until then, `status` reports the unfinished restart.
+/// If the command is interrupted, run it again. Until then, `status` reports the unfinished restart. For a database that is
+/// guarded already, it repeats the checks, and exits with 1 if one fails.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   guardian guard -n shop postgres
@@ -99,6 +101,7 @@ pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
         if restarts {
             check(&set, &mut members, args.accept_data_loss).await?;
             show_plan(&set, &members).await;
+            members.iter().filter(|member| member.relies_on_readiness()).for_each(warn_of_readiness);
         }
         backups.iter().for_each(show_backups);
         if args.dry_run && (restarts || backups.is_some()) {
@@ -109,13 +112,19 @@ pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
             anstream::println!();
             guard::require_installation(&set.cluster).await?;
             if !args.yes {
-                confirm(&set.cluster, "this restarts the pods", &[], "The pods restart.")?;
+                let is_risky = members.iter().any(Member::relies_on_readiness);
+                let what =
+                    if is_risky { "The pods restart, and their cluster may lose its quorum." } else { "The pods restart." };
+                confirm(&set.cluster, "this restarts the pods", &[], what)?;
             }
             guard::carry_out(&set, &members, report).await?;
             check_after_restart(&mut members, report).await?;
         }
         if let Some(backups) = &backups {
             backups.carry_out(report).await?;
+        }
+        if !restarts {
+            check_again(&mut members).await?;
         }
         anstream::println!("StatefulSet {0} is guarded. Next: guardian status -n {1} {0}", set.name(), set.namespace);
         Ok(())
@@ -179,6 +188,29 @@ async fn check_after_restart(members: &mut [Member], report: impl FnMut(&str)) -
     Ok(())
 }
 
+/// The checks of a database that is guarded already.
+async fn check_again(members: &mut [Member]) -> Result<(), Failure> {
+    guard::repeat_checks(members).await?;
+    let mut out = anstream::AutoStream::auto(io::stdout());
+    members.iter().flat_map(Member::failures).try_for_each(|check| checks::write(&mut out, check))?;
+    match members.iter().flat_map(Member::failures).count() {
+        0 => Ok(()),
+        failed => Err(format!("the pods are guarded, but {} failed", counted(failed, "check")).into()),
+    }
+}
+
+fn warn_of_readiness(Member { set, policy, .. }: &Member) {
+    let remedy = match policy.hooks.rejoin {
+        Some(_) => "write `firstStart: true` in the hook `rejoin`",
+        None => "apply a policy with a hook `rejoin`: `guardian new` writes its skeleton",
+    };
+    say!(
+        "Warning: this restart can only wait until each pod of {} is ready. If the pods form a cluster, and are ready before they have \
+         caught up, it can lose its quorum. To prevent that, first {remedy}",
+        set.name()
+    );
+}
+
 async fn show_plan(set: &Set, members: &[Member]) {
     anstream::println!("\nThe plan:\n  - Enable the namespace {}.", set.namespace);
     if let Some(advice) = namespace::advice_for_git(&set.cluster, &set.namespace).await {
@@ -191,7 +223,7 @@ async fn show_plan(set: &Set, members: &[Member]) {
     }
     for member in members.iter().filter(|member| guard::is_needed(&member.set)) {
         show_protection(member);
-        let waits_for = if member.policy.hooks.rejoin.is_some() { "has caught up" } else { "is ready" };
+        let waits_for = if member.policy.has_hook_for_first_start() { "has caught up" } else { "is ready" };
         let (name, replicas) = (member.set.name(), member.set.facts().replicas());
         match member.left.as_slice() {
             [] => anstream::println!("  - Finish the restart of {name}, which has no pod left to restart."),
@@ -208,6 +240,9 @@ async fn show_plan(set: &Set, members: &[Member]) {
             let took =
                 guard::last_start(&member.set, primary).await.map(|took| format!(" Its last start took {} s.", took.as_secs()));
             anstream::println!("    Writes pause while the primary {primary} restarts{or_elected}.{}", took.unwrap_or_default());
+        }
+        if let Some(pause) = member.checks.iter().find(|check| check.name == NEEDS_REPLICA) {
+            anstream::println!("    {}", pause.message);
         }
     }
 }

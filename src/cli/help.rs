@@ -7,11 +7,11 @@ use super::output::paragraph::wrapped;
 
 const GROUPS: [(&str, &[&str]); 6] = [
     ("Begin", &["scan", "install", "guard"]),
-    ("Write and test a policy", &["new", "lint", "check", "explain", "inject", "rehearse", "drill"]),
+    ("Write and test a policy", &["new", "lint", "check", "explain", "inject", "drill"]),
     ("See what happens", &["status", "history", "dashboard", "audit"]),
-    ("Operate a database", &["update", "run", "shed", "shutdown", "start", "replace", "adopt", "migrate"]),
-    ("Back up and restore", &["backup", "restore", "snapshot"]),
-    ("Run the guardian", &["enable", "disable", "approve", "webhook", "controller", "certs", "completion"]),
+    ("Operate a database", &["update", "run", "shed", "shutdown", "start", "volume", "adopt", "migrate"]),
+    ("Back up and restore", &["backup", "restore", "snapshot", "data"]),
+    ("Run the guardian", &["enable", "disable", "policy", "completion"]),
 ];
 
 pub(super) fn grouped(command: Command) -> Command {

@@ -1,6 +1,6 @@
 //! The command line, with one file per subcommand. Each turns its flags into a typed configuration, runs, and returns an exit code: 0
 //! success, 1 failure (the reason is on standard error), 2 usage error. `run` returns the exit code of the command that it ran,
-//! `rehearse` returns 3 if something is left to do, `drill` if an incident has failed, `migrate` if the migration would fail, `scan` if it has found a risk, and `status --fail-on` if there is a problem.
+//! `simulate` returns 3 if something is left to do, `drill` if an incident has failed, `migrate` if the migration would fail, `scan` if it has found a risk, and `status --fail-on` if there is a problem.
 //!
 //! A command has only its flags and its printing, and calls [`ops`](crate::ops) for the work. It imports no other command: what several of
 //! them have is in `flags` and `output`.
@@ -74,7 +74,8 @@ enum Command {
     New(new::Args),
     Inject(inject::Args),
     Lint(lint::Args),
-    Rehearse(rehearse::Args),
+    #[command(hide = true, alias = "rehearse")]
+    Simulate(rehearse::Args),
     Drill(drill::Args),
     Explain(explain::Args),
     Status(status::Args),
@@ -84,6 +85,9 @@ enum Command {
     Check(check::Args),
     Enable(enable::Args),
     Disable(disable::Args),
+    #[command(subcommand)]
+    Policy(approve::Command),
+    #[command(hide = true)]
     Approve(approve::Args),
     Adopt(adopt::Args),
     Shutdown(shutdown::Args),
@@ -97,11 +101,19 @@ enum Command {
     RestoreFrom(Box<restore::Source>),
     Migrate(migrate::Args),
     Exchange(exchange::Args),
+    #[command(subcommand)]
+    Data(backup::data::Command),
+    #[command(subcommand)]
+    Volume(replace::Command),
+    #[command(hide = true)]
     Replace(replace::Args),
     Shed(shed::Args),
     Run(run::Args),
+    #[command(hide = true)]
     Webhook(webhook::Args),
+    #[command(hide = true)]
     Controller(controller::Args),
+    #[command(hide = true)]
     Certs(certs::Args),
     Completion(completion::Args),
 }
@@ -176,7 +188,7 @@ impl Cli {
             Command::New(args) => finish(new::run(&args, connection)),
             Command::Inject(args) => finish(inject::run(&args, published)),
             Command::Lint(args) => finish(lint::run(&args)),
-            Command::Rehearse(args) => finish(rehearse::run(&args).map(ExitCode::from)),
+            Command::Simulate(args) => finish(rehearse::run(&args).map(ExitCode::from)),
             Command::Drill(args) => finish(drill::run(&args, connection).map(ExitCode::from)),
             Command::Explain(args) => finish(explain::run(&args, published, connection)),
             Command::Status(args) => finish(status::run(&args, connection)),
@@ -186,7 +198,7 @@ impl Cli {
             Command::Audit(args) => finish(audit::run(&args, connection)),
             Command::Enable(args) => finish(enable::run(&args, connection)),
             Command::Disable(args) => finish(disable::run(&args, connection)),
-            Command::Approve(args) => finish(approve::run(&args, connection)),
+            Command::Policy(approve::Command::Approve(args)) | Command::Approve(args) => finish(approve::run(&args, connection)),
             Command::Adopt(args) => finish(adopt::run(&args, connection)),
             Command::Shutdown(args) => finish(shutdown::run(&args, connection)),
             Command::Start(args) => finish(start::run(&args, connection)),
@@ -197,7 +209,8 @@ impl Cli {
             Command::RestoreFrom(source) => finish(source.run(connection)),
             Command::Exchange(args) => finish(exchange::run(&args, connection).map(|()| ExitCode::SUCCESS)),
             Command::Migrate(args) => finish(migrate::run(&args, connection).map(ExitCode::from)),
-            Command::Replace(args) => finish(replace::run(&args, connection)),
+            Command::Data(backup::data::Command::Accept(target)) => finish(backup::data::accept(&target, connection)),
+            Command::Volume(replace::Command::Replace(args)) | Command::Replace(args) => finish(replace::run(&args, connection)),
             Command::Shed(args) => finish(shed::run(&args, connection)),
             Command::Run(args) => finish(run::run(&args, connection).map(ExitCode::from)),
             Command::Webhook(args) => finish(webhook::run(&args, connection)),
@@ -241,6 +254,23 @@ mod tests {
             let shown = format!("{:?}", parsed.command);
             assert!(shown.starts_with(command) && shown.contains(r#"set: "undo""#), "{line}: {shown}");
             assert_eq!(format!("{:?}", parsed.cluster).contains("other"), line.contains("other"));
+        }
+    }
+
+    #[test]
+    fn each_released_spelling_has_the_arguments_of_its_new_one() {
+        let arguments = |command: &str, flags: &str| {
+            let words: Vec<OsString> = format!("guardian {command} {flags}").split(' ').map(OsString::from).collect();
+            let shown = format!("{:?}", Cli::from_words("guardian", &words).unwrap().command);
+            shown.split_once('{').unwrap().1.trim_end_matches(')').to_owned()
+        };
+        for (released, new, flags) in [
+            ("rehearse", "simulate", "-f db.yaml --scenario crash -o json"),
+            ("approve", "policy approve", "-n shop db --dry-run -o json"),
+            ("replace", "volume replace", "-n shop db --pod db-1 --yes --no-wait"),
+            ("backup accept", "data accept", "-n shop db"),
+        ] {
+            assert_eq!(arguments(released, flags), arguments(new, flags));
         }
     }
 

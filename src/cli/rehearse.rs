@@ -1,4 +1,4 @@
-//! `guardian rehearse`: simulates what a policy does in a certain event, without a cluster.
+//! `guardian simulate`: simulates what a policy does in a certain event, without a cluster.
 
 mod options;
 mod report;
@@ -26,13 +26,13 @@ use options::{Scenarios, fails, lasts, position, role, time};
 left: a failed hook, an action that waits or is in progress, or a pod that is not ready.
 
 Examples:
-  guardian rehearse -f examples/redis --scenario crash --pod 1
-  guardian rehearse -f examples/redis --scenario crash --fail rejoin=2 --hook-time rejoin=20s
-  guardian rehearse -f set.yaml --policy policy.yaml --scenario drain --role primary=0
-  guardian rehearse -f set.yaml --policy policy.yaml --scenario rule:memory-pressure
-  guardian rehearse -f set.yaml --policy policy.yaml --scenario total-outage --position 0=\"a 17\" --position 2=\"a 19\"
-  kubectl get configmap guardian-ledger-redis -o yaml > ledger.yaml; guardian rehearse -f . --ledger ledger.yaml
-  helm template redis ./chart | guardian rehearse -f - --policy policy.yaml --scenario first-start")]
+  guardian simulate -f examples/redis --scenario crash --pod 1
+  guardian simulate -f examples/redis --scenario crash --fail rejoin=2 --hook-time rejoin=20s
+  guardian simulate -f set.yaml --policy policy.yaml --scenario drain --role primary=0
+  guardian simulate -f set.yaml --policy policy.yaml --scenario rule:memory-pressure
+  guardian simulate -f set.yaml --policy policy.yaml --scenario total-outage --position 0=\"a 17\" --position 2=\"a 19\"
+  kubectl get configmap guardian-ledger-redis -o yaml > ledger.yaml; guardian simulate -f . --ledger ledger.yaml
+  helm template redis ./chart | guardian simulate -f - --policy policy.yaml --scenario first-start")]
 pub(super) struct Args {
     /// Name of the StatefulSet, if there are several among the manifests
     #[arg(value_parser = set_name)]

@@ -1,4 +1,4 @@
-//! `guardian replace`: gives one member of a StatefulSet new volumes.
+//! `guardian volume replace`: gives one member of a StatefulSet new volumes.
 
 use guardian_core::lifecycle::Pod;
 use guardian_core::quantity::size;
@@ -9,6 +9,13 @@ use crate::ops::connection::Connection;
 use crate::ops::failure::Failure;
 use crate::ops::replace::{Member, Plan};
 
+/// Give one member new volumes, so that it copies the data again
+#[derive(Debug, clap::Subcommand)]
+#[command(after_help = "Examples:\n  guardian volume replace -n shop db --pod db-2")]
+pub(super) enum Command {
+    Replace(Args),
+}
+
 /// Delete the volumes of one member, so that it copies the data from the others again
 ///
 /// Use this when the node of a local volume is gone, or when a member's data is damaged. The command lists the PVCs, asks, deletes them and the pod, and
@@ -18,8 +25,8 @@ use crate::ops::replace::{Member, Plan};
 /// You need permission to delete pods and PVCs, in addition to what `guardian run` needs.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
-  guardian replace -n shop db --pod db-2 --dry-run
-  guardian replace -n shop db --pod db-2")]
+  guardian volume replace -n shop db --pod db-2 --dry-run
+  guardian volume replace -n shop db --pod db-2")]
 pub(super) struct Args {
     #[command(flatten)]
     target: Target,

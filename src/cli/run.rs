@@ -2,16 +2,20 @@
 
 mod report;
 
+use std::io::{self, Write as _};
+use std::path::PathBuf;
 use std::time::Duration;
 
 use guardian_core::policy::MAX_TIMEOUT;
+use kube::ResourceExt as _;
 
 use super::flags::duration;
 use super::flags::target::Target;
 use super::output::Output;
 use crate::ops::connection::Connection;
 use crate::ops::failure::Failure;
-use crate::ops::run::{Done, Run};
+use crate::ops::run::direct::DirectRun;
+use crate::ops::run::{self, Done, Run};
 
 /// Run a task or hook of the policy now, and return its output and exit code
 ///
@@ -24,6 +28,9 @@ use crate::ops::run::{Done, Run};
 ///
 /// The task `store-password` is refused while a password in the pod differs from that in its Secret. That check needs permission to read
 /// the Secret.
+///
+/// A check, and with -f any command in a StatefulSet that is not guarded yet, runs through a plain exec. Its output comes at its end,
+/// it lacks the variables that only the controller knows, and it keeps running after its timeout.
 ///
 /// Interrupting `guardian run` does not stop the command: it continues in the pod until it ends or its timeout is reached.
 ///
@@ -39,14 +46,19 @@ exit code of the command.
 Examples:
   guardian run -n shop redis nightly
   guardian run -n shop redis rejoin --pod redis-1
+  guardian run -n shop redis metrics.redis_keys -f policy.yaml
   guardian run -n shop redis dump --timeout 1h > dump.rdb
   guardian run -n shop redis nightly --dry-run")]
 pub(super) struct Args {
     #[command(flatten)]
     target: Target,
-    /// Task or hook of its policy; `tasks.NAME` or `hooks.NAME` if both exist
+    /// Task or hook of its policy; `tasks.NAME` or `hooks.NAME` if both exist. Or a check: `role`, `identity`, `inspect`, `metrics.NAME`,
+    /// `drill.list` or `drill.members`
     #[arg(value_name = "TASK|HOOK")]
     name: String,
+    /// Try the command of the policy in this file, which need not be applied. The run is real, but is not recorded
+    #[arg(short = 'f', long = "filename", value_name = "PATH")]
+    files: Vec<PathBuf>,
     /// Run in this pod, overriding the target
     #[arg(long)]
     pod: Option<String>,
@@ -64,7 +76,12 @@ pub(super) struct Args {
 /// Returns the exit code.
 pub(super) fn run(args: &Args, connection: &Connection) -> Result<u8, Failure> {
     args.target.open(connection, async |set| {
-        let run = Run::find(set, &args.name, args.pod.as_deref(), args.timeout).await?;
+        let is_trial = !args.files.is_empty();
+        let runner = run::runner(set, &args.files).await?;
+        if let Some(direct) = DirectRun::find(&runner, &args.name, args.pod.as_deref(), is_trial).await? {
+            return run_directly(args, &direct).await;
+        }
+        let run = Run::find(runner, &args.name, args.pod.as_deref(), args.timeout, is_trial).await?;
         if args.dry_run {
             report::rehearsed(args, &run, &run.plan().await?)?;
             return Ok(0);
@@ -79,4 +96,22 @@ pub(super) fn run(args: &Args, connection: &Connection) -> Result<u8, Failure> {
         report::print(args, &run, &done)?;
         Ok(interrupted?.unwrap_or_else(|| done.last().map_or(1, Done::exit_code)))
     })
+}
+
+async fn run_directly(args: &Args, direct: &DirectRun<'_>) -> Result<u8, Failure> {
+    let name = &direct.name;
+    if args.output != Output::Table {
+        return Err(Failure::usage(format!("-o is for tasks and hooks in guarded pods: leave it out to run {name}")));
+    }
+    if args.dry_run {
+        anstream::println!("{name} would run in pod {}", direct.pod.name_any());
+        return Ok(0);
+    }
+    let ended = direct.carry_out(args.timeout).await?;
+    io::stderr().write_all(ended.stderr.as_bytes())?;
+    io::stdout().write_all(&ended.stdout)?;
+    match direct.format.and_then(|format| format.fault(&String::from_utf8_lossy(&ended.stdout))) {
+        Some(fault) if ended.code == 0 => Err(format!("the output of {name} is invalid: {fault}").into()),
+        _ => Ok(ended.code),
+    }
 }

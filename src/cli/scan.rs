@@ -7,7 +7,7 @@ use std::io::{self, Write as _};
 use std::path::PathBuf;
 
 use guardian_core::quantity::counted;
-use guardian_core::scan::{Database, HIGH, MEDIUM, Report, SEVERITIES, word};
+use guardian_core::scan::{Database, HIGH, MEDIUM, Report, Risk, SEVERITIES, full_name, word};
 use serde_json::json;
 
 use super::output::Output;
@@ -130,6 +130,12 @@ fn facts(database: &Database) -> impl Iterator<Item = String> {
     database.risks.is_empty().then(|| "No risk was found.".to_owned()).into_iter().chain(roles).chain(backups)
 }
 
+/// The name, the description and the risks of each other StatefulSet that gets advice.
+fn others(report: &Report) -> impl Iterator<Item = (String, &str, &[Risk])> {
+    let advised = report.left_out.iter().filter(|set| !set.risks.is_empty());
+    advised.map(|set| (full_name(&set.namespace, &set.set), set.why.as_str(), set.risks.as_slice()))
+}
+
 fn summary(report: &Report) -> String {
     let counts = SEVERITIES.map(|severity| format!("{} {}", report.count(severity), word(severity)));
     format!("{}. Risks: {}.", counted(report.databases.len(), "database"), counts.join(", "))
@@ -140,7 +146,8 @@ fn limits(report: &Report) -> Vec<String> {
     let left_out = report
         .left_out
         .iter()
-        .map(|set| format!("{} gets no advice, because {}.", guardian_core::scan::full_name(&set.namespace, &set.set), set.why));
+        .filter(|set| set.risks.is_empty())
+        .map(|set| format!("{} gets no advice, because {}.", full_name(&set.namespace, &set.set), set.why));
     let backups = format!(
         "Backups were looked for in: {}. Others, such as those of a cloud provider, are not seen.",
         report.backups_searched.join(", ")

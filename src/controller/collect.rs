@@ -12,11 +12,13 @@
 //! | `schedule`, `queue` | when each query of a container is due, and which container is next |
 //! | `kills` | runners that are killed between two queries |
 //! | `inspections` | the problems and facts that the databases have reported |
+//! | `failures` | the checks that keep failing |
 //! | `meters` | how much disk space and memory the pods use |
 //! | `agent` | pods whose own agent runs the queries |
 //! | `roles`, `writes`, `identities`, `samples`, `members_files` | what the pods have answered: their roles, whether they accept writes, which data they have, their metrics, and whether they have the list of members |
 
 mod agent;
+mod failures;
 mod identities;
 mod inspections;
 mod kills;
@@ -50,6 +52,7 @@ use super::metrics::Metrics;
 use crate::errors;
 use crate::mutex::Mutex;
 pub(super) use agent::address;
+use failures::Failures;
 use identities::Identities;
 use inspections::Inspections;
 use kills::Kills;
@@ -77,6 +80,7 @@ pub(super) struct Collector {
     writes: Writes,
     identities: Identities,
     inspections: Inspections,
+    failures: Failures,
     meters: Meters,
     samples: Samples,
     members_files: MembersFiles,
@@ -99,6 +103,7 @@ impl Collector {
             writes,
             identities,
             inspections: Inspections::default(),
+            failures: Failures::default(),
             meters,
             samples,
             members_files: MembersFiles::default(),
@@ -128,6 +133,11 @@ impl Collector {
         &self.inspections
     }
 
+    /// The checks that fail in them.
+    pub(super) const fn failures(&self) -> &Failures {
+        &self.failures
+    }
+
     /// Their use of disk space and memory.
     pub(super) const fn meters(&self) -> &Meters {
         &self.meters
@@ -149,6 +159,7 @@ impl Collector {
         self.writes.keep(set, policy, &asked);
         self.identities.keep(set, &asked);
         self.inspections.keep(set, &asked);
+        self.failures.keep(set, &asked);
         self.meters.keep(set, &asked);
         self.samples.keep(set, policy, &asked);
         self.members_files.keep(set, &asked);
@@ -258,7 +269,8 @@ impl Collector {
                 self.count_skipped(&ended);
                 let is_stale = sample.age_ms.is_some_and(|age_ms| agent::is_stale(&ended.query, age_ms));
                 let answer = if is_stale { Err(stale()) } else { Ok(&sample) };
-                self.hear(&key, &ended, answer).then_some(key.0)
+                let is_news = !is_stale && self.failures.hear(&key, &ended.query, &sample);
+                (self.hear(&key, &ended, answer) || is_news).then_some(key.0)
             }
             Collected::Waits { name, age_ms } => {
                 let ended = self.queue.lock().answered(number, &name, None, Instant::now())?;

@@ -62,6 +62,7 @@ impl Context {
         observed.writes = self.collector.writes().of(key);
         observed.identities = self.collector.identities().of(key, &observed.pods);
         observed.inspected = self.collector.inspections().of(key, &observed.pods);
+        observed.failing = self.collector.failures().of(key, &observed.pods);
         observed.metered = self.collector.meters().of(key, &observed.pods);
         observed.refused = self.actions.refused(key);
         (observed.gauges, observed.watched) = self.collector.samples().gauges(key, &observed.pods, policy);

@@ -39,7 +39,7 @@ impl Guard {
             let (chosen, _) = Policy::choose(candidates, &set.name_any(), set.labels(), set.annotations())?;
             policies.of(namespace).find(|(name, _)| *name == chosen.name).map(|(_, revisions)| revisions)
         };
-        let approve = |name: &str| format!("run `guardian approve -n {namespace} {name}`");
+        let approve = |name: &str| format!("run `guardian policy approve -n {namespace} {name}`");
         if let Some(revisions) = choose(|revisions| revisions.in_force.as_ref())
             && let Some(policy) = &revisions.in_force
         {
@@ -114,7 +114,7 @@ mod tests {
     #[test]
     fn the_approved_policy_guards_and_whatever_else_may_be_meant_is_named() {
         let named = Some("b");
-        let waits = "policy b is not approved: run `guardian approve -n shop b`";
+        let waits = "policy b is not approved: run `guardian policy approve -n shop b`";
         let cases: [(&[Written<'_>], Option<&str>, &str); 11] = [
             (&[], None, "none"),
             (&[("a", "other", "ok"), ("b", "other", "new")], None, "none"),

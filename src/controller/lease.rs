@@ -9,6 +9,7 @@ use std::pin::pin;
 use std::task::Poll;
 use std::time::Duration;
 
+use guardian_core::request::controller_version;
 use k8s_openapi::api::coordination::v1::{Lease, LeaseSpec};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{MicroTime, ObjectMeta};
 use kube::api::PostParams;
@@ -119,6 +120,8 @@ impl Candidate {
         }
         spec.lease_duration_seconds = i32::try_from(DURATION.as_secs()).ok();
         spec.renew_time = Some(now);
+        let announcement = controller_version::announcement(&self.identity);
+        lease.metadata.annotations.get_or_insert_default().insert(controller_version::ANNOTATION.to_owned(), announcement);
         lease
     }
 }

@@ -1,6 +1,7 @@
 //! The last backup, and the last proof that a backup restores.
 
 use guardian_core::backup::damage;
+use guardian_core::backup::loading::without_replacing;
 use guardian_core::backup::steps::{LOG, PROOF};
 use guardian_core::ledger::{TaskRun, Verdict, Window};
 use jiff::Timestamp;
@@ -44,7 +45,8 @@ impl Set {
         let Some(state) = self.ledger().map(|ledger| &ledger.state) else { return Vec::new() };
         let (namespace, set) = (&self.namespace.name, &self.object.name);
         let loss = state.advice_for_lost_data(namespace, set);
-        loss.into_iter().chain(state.failed_load().map(|load| load.advice(namespace, set))).collect()
+        let all = loss.into_iter().chain(state.failed_load().map(|load| load.advice(namespace, set)));
+        all.map(|advice| if self.cannot_replace { without_replacing(&advice) } else { advice }).collect()
     }
 
     pub(super) fn damaged_repository(&self) -> Option<String> {

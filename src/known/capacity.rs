@@ -12,6 +12,8 @@ use super::trouble::Trouble;
 
 /// How long a kill for lack of memory is reported after the container has started again.
 const KILL_IS_REPORTED_FOR: SignedDuration = SignedDuration::from_hours(1);
+const KILLED: &str = "killed-for-memory";
+const MORE_MEMORY: &str = "Raise `resources.limits.memory`, or configure the server to use less";
 
 impl Set {
     /// What a pod uses, if it has been measured.
@@ -85,6 +87,21 @@ impl Set {
         all.filter(move |(pod, crash)| !pod.stopping && (!pod.ready && crash.lasts(now) || is_recent_kill(crash)))
     }
 
+    /// The kills that a container has survived. PostgreSQL then ends all sessions, and Kubernetes notices nothing.
+    pub(super) fn killed_processes(&self, now: Timestamp) -> impl Iterator<Item = Trouble> {
+        self.pods.iter().filter_map(move |pod| {
+            let at = self.used_by(pod)?.process_killed.filter(|at| now.duration_since(*at) < KILL_IS_REPORTED_FOR)?;
+            let has_ended_since = pod.crash.as_ref().is_some_and(|crash| crash.is_oom_kill && crash.at >= at);
+            let text = format!("{}: A process was killed for lack of memory at {}. {MORE_MEMORY}.", pod.name, time(at));
+            (!has_ended_since).then(|| Trouble::new(KILLED, text))
+        })
+    }
+
+    /// The last line in the log of a pod that has crashed.
+    pub(super) fn last_message(&self, pod: &Pod) -> Option<String> {
+        self.last_logs.get(&pod.name)?.lines().rfind(|line| !line.trim().is_empty()).map(excerpt)
+    }
+
     pub(super) fn causes_of_crashes(&self, now: Timestamp) -> impl Iterator<Item = Trouble> {
         self.crashes(now).filter_map(|(pod, crash)| {
             let log = self.last_logs.get(&pod.name).map_or("", String::as_str);
@@ -92,11 +109,7 @@ impl Set {
             let was_full = self.used_by(pod).is_some_and(|used| used.volumes.values().any(|volume| volume.percent() >= 99));
             // With cgroup v1, a container counts as killed if any of its processes ever was.
             let (kind, cause, remedy) = if crash.is_oom_kill && about_disk.is_none() {
-                (
-                    "killed-for-memory",
-                    "was killed for lack of memory",
-                    "Raise `resources.limits.memory`, or configure the server to use less",
-                )
+                (KILLED, "was killed for lack of memory", MORE_MEMORY)
             } else if about_disk.is_some() || was_full {
                 (
                     "crashed-on-full-volume",
@@ -107,8 +120,8 @@ impl Set {
                 return None;
             };
             let summary = format!("{}: The container {} {cause} at {}. {remedy}.", pod.name, crash.container, time(crash.at));
-            let message = about_disk.or_else(|| log.lines().rfind(|line| !line.trim().is_empty()));
-            let quotation = message.map(|line| format!(" Its last message was: {}", excerpt(line))).unwrap_or_default();
+            let message = about_disk.map(excerpt).or_else(|| self.last_message(pod));
+            let quotation = message.map(|line| format!(" Its last message was: {line}")).unwrap_or_default();
             Some(Trouble::new(kind, format!("{summary}{quotation}")).with_summary(&summary))
         })
     }

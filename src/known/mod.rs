@@ -44,7 +44,7 @@ pub(crate) use task::{Run, Task, of_snapshot};
 pub(crate) fn without_approvals() -> String {
     format!(
         "there is no ConfigMap {} in the guardian's namespace, so no policy is approved. The webhook recreates it within \
-         seconds; if it does not, apply the guardian's manifests again, then run `guardian approve`",
+         seconds; if it does not, apply the guardian's manifests again, then run `guardian policy approve`",
         names::APPROVALS
     )
 }

@@ -3,6 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use guardian_core::admission::ClusterFacts;
+use guardian_core::backup::LOAD;
+use guardian_core::backup::loading::REPLACE_VARIABLE;
 use guardian_core::kubernetes;
 use guardian_core::names;
 use guardian_core::policy::{self, Approvals, Origin, Policy, Target};
@@ -93,6 +95,13 @@ impl Policies {
     /// Whether `guardian guard` can do the first restart with the policy in force.
     pub(super) fn suits_guard(&self, namespace: &str, policy: &str) -> bool {
         self.facts.policies.get(namespace).and_then(|all| all.get(policy)).is_some_and(|policy| !policy.prepares_data())
+    }
+
+    /// Whether the policy in force has its own `load`, which cannot replace data.
+    pub(super) fn cannot_replace(&self, namespace: &str, policy: &str) -> bool {
+        let policy =
+            self.facts.policies.get(namespace).and_then(|all| all.get(policy)).filter(|policy| policy.engine().is_none());
+        policy.and_then(|policy| policy.tasks.get(LOAD)).is_some_and(|load| !load.hook.mentions(&[REPLACE_VARIABLE]))
     }
 
     /// Whether the policy in force names the PriorityClass of the built-in policies.

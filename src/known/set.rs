@@ -41,6 +41,8 @@ pub(crate) struct Set {
     pub(super) allowance: Option<Allowance>,
     /// Whether it has an archive, and no manager that would refuse restored files.
     pub(super) takes_restored_files: bool,
+    /// Whether `restore dump` refuses `--replace` with its policy.
+    pub(super) cannot_replace: bool,
     /// The restore to a moment that has begun, and has not ended.
     pub(super) restoring: Option<Restoring>,
     /// The role that one of its pods should have.
@@ -98,6 +100,7 @@ impl Set {
             last_logs: BTreeMap::new(),
             role: policy.and_then(|policy| policies.moved_role(&namespace.name, policy)).map(str::to_owned),
             updated: policy.and_then(|policy| policies.updated(&namespace.name, policy)),
+            cannot_replace: policy.is_some_and(|policy| policies.cannot_replace(&namespace.name, policy)),
             suits_guard: policy.is_some_and(|policy| policies.suits_guard(&namespace.name, policy)),
             pods: pods.get(&object.uid).cloned().unwrap_or_default(),
             namespace: namespace.clone(),

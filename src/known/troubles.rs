@@ -73,11 +73,12 @@ impl Set {
         let mut all = Vec::from_iter(doubts.map(|doubt| doubt.with_summary("Its data may be lost or incomplete.")));
         all.extend(of_kind("reserve-unattended", self.unattended_reserve()));
         all.extend(self.shortages());
-        all.extend(self.causes_of_crashes(now));
+        all.extend(self.causes_of_crashes(now).chain(self.killed_processes(now)));
         all.extend([Hold::NoWrites, Hold::LoginFailed].into_iter().filter_map(|reason| of_hold(self.hold_for(reason)?)));
         all.extend(of_kind("repository-damaged", self.damaged_repository()));
         all.extend(of_kind("no-server-starts", self.advice_to_restore(now)).map(|trouble| trouble.after(AFTER_REPAIR)));
         all.extend(self.findings());
+        all.extend(self.failing_checks());
         all.extend(of_kind("first-restart", self.first_restart()).map(unless_over));
         all.extend(of_kind("pod-missing", missing).map(unless_repaired("A pod is not created.")));
         all.extend(of_kind("role-vacant", self.vacant_role()).map(|trouble| trouble.after(AFTER_REPAIR)));
@@ -99,7 +100,14 @@ impl Set {
         })
     }
 
-    /// What that command could not check.
+    fn failing_checks(&self) -> impl Iterator<Item = Trouble> {
+        self.ledger().into_iter().flat_map(|ledger| &ledger.state.inspection.failing).map(|check| {
+            let summary = format!("The policy's command {} keeps failing.", check.rule);
+            Trouble::new("check-fails", check.describe(&self.object.name)).with_summary(&summary).after(AFTER_REPAIR)
+        })
+    }
+
+    /// What `inspect` could not check.
     pub(crate) fn unchecked(&self) -> Vec<String> {
         let findings = self.ledger().into_iter().flat_map(|ledger| ledger.state.inspection.unchecked());
         findings.map(|finding| finding.describe(&self.object.name)).collect()
@@ -152,7 +160,8 @@ impl Set {
         let has_other_copy = self.pods.iter().any(|other| other.ready);
         let advice = is_stranded(what)
             .then(|| format!("; {}", stranded_advice(&self.namespace.name, &self.object.name, &pod.name, has_other_copy)));
-        Some(format!("{}: {what}{}", pod.name, advice.unwrap_or_default()))
+        let quotation = || self.last_message(pod).map(|line| format!(". Its last message was: {line}"));
+        Some(format!("{}: {what}{}", pod.name, advice.or_else(quotation).unwrap_or_default()))
     }
 
     /// Why it has fewer pods than it should.

@@ -55,7 +55,7 @@ pub(crate) async fn accept(set: &Set) -> Result<Option<String>, Failure> {
         ledger.state.refuse_running_load()?;
         let doubt = ledger.state.accept_data(present.clone());
         if let Some(doubt) = &doubt {
-            let message = format!("{who} accepts the data, although {doubt}");
+            let message = format!("{who} accepts the data, which was in doubt because {doubt}");
             ledger.record(&ledger::decision("accept", &reason::Start::Requested, Verdict::Noted, message));
         }
         Ok(doubt)

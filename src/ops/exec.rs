@@ -6,9 +6,12 @@ mod shell;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use guardian_core::authoring::Source;
 use guardian_core::backup::loading::BEGUN;
 use guardian_core::kubernetes::text;
+use guardian_core::names;
 use guardian_core::policy::Program;
+use k8s_openapi::api::core::v1::Pod;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Status;
 use kube::client::UpgradeConnectionError;
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
@@ -26,13 +29,13 @@ const MOST_OUTPUT: u64 = 256 << 20;
 /// What begins a line of standard error that is no error.
 pub(crate) const WARNING: &str = "Warning: ";
 
-/// What a container runtime says if the image lacks the program with which each command begins.
-const NO_ENV: &str = r#""env": executable file not found"#;
+/// How long a test of the syntax may take.
+const SYNTAX_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// A command for the pods of a StatefulSet.
 pub(crate) struct Direct<'a> {
     /// Its name in the policy, such as `role`.
-    pub(crate) name: &'static str,
+    pub(crate) name: &'a str,
     pub(crate) program: &'a Program,
     pub(crate) container: &'a str,
     /// Its own variables.
@@ -62,13 +65,69 @@ pub(crate) enum Obstacle {
     Forbidden,
     /// The image has no shell.
     NoShell,
+    /// The image has no shell, and not the program of the command either.
+    NoProgram,
+}
+
+/// A command that has run.
+pub(crate) struct Captured {
+    pub(crate) stdout: Vec<u8>,
+    pub(crate) stderr: String,
+    pub(crate) code: u8,
+}
+
+impl Captured {
+    /// Its standard output, or its last line as an error.
+    fn success(self) -> Result<String, ExecError> {
+        let stdout = String::from_utf8_lossy(&self.stdout).into_owned();
+        if self.code == 0 {
+            return Ok(stdout);
+        }
+        let last_line =
+            [&self.stderr, &stdout].into_iter().find_map(|output| output.lines().rfind(|line| !line.trim().is_empty()));
+        let message =
+            last_line.map_or_else(|| format!("it ended with exit code {}", self.code), |line| line.chars().take(500).collect());
+        Err(failed(message, self.code == 137))
+    }
+}
+
+/// Tests whether a container has the interpreter of a script, and whether a shell can parse it. Returns the shell's complaint.
+pub(crate) async fn test_syntax(set: &Set, pod: &str, container: &str, source: Source<'_>) -> Result<Option<String>, ExecError> {
+    let parse = format!(r#"PATH=$PATH:{}; head -c {} | "$0" "$@""#, names::SHELL_PATH, source.text.len());
+    let (words, input) = match source.shell() {
+        Some(_) => ([&[source.interpreter, "-c", &parse, source.interpreter], source.syntax_options()].concat(), source.text),
+        None => (vec![source.interpreter, "--version"], ""),
+    };
+    let test = exec(set, pod, container, words.into_iter().map(str::to_owned).collect(), input);
+    let ended = timeout(SYNTAX_TIMEOUT, test).await.map_err(|_| cut_off())??;
+    Ok(ended.stderr.lines().next().filter(|_| ended.code != 0 && source.shell().is_some()).map(str::to_owned))
+}
+
+/// The directory of the shell that the guardian has copied into a pod.
+pub(crate) fn tools(pod: &Pod) -> Option<&'static str> {
+    let mut inits = pod.spec.iter().flat_map(|spec| spec.init_containers.iter().flatten());
+    inits.any(|init| init.name == names::INIT_SHELL).then_some(names::SHELL_PATH)
 }
 
 impl Direct<'_> {
     /// Runs the command in a pod, and returns its standard output. `tools` is the directory of a shell that was copied into the pod.
     pub(crate) async fn run(&self, set: &Set, pod: &str, tools: Option<&str>) -> Result<String, ExecError> {
+        self.capture(set, pod, tools).await?.success()
+    }
+
+    /// Like [`run`](Self::run), but an exit code other than 0 is no error.
+    pub(crate) async fn capture(&self, set: &Set, pod: &str, tools: Option<&str>) -> Result<Captured, ExecError> {
         let (command, script) = self.command(set, pod, tools, Input::None)?;
-        self.in_time(exec(set, pod, self.container, command, script)).await
+        let ended = self.in_time(exec(set, pod, self.container, command, script)).await;
+        let lacks_env = ended.as_ref().is_err_and(|error| error.obstacle == Some(Obstacle::NoShell));
+        match self.program {
+            // A plain command needs no shell, but it cannot get variables without `env`.
+            Program::Command(words) if lacks_env && self.env.is_empty() && Source::of(self.program).is_none() => {
+                let ended = self.in_time(exec(set, pod, self.container, words.clone(), "")).await;
+                ended.map_err(|error| ExecError { obstacle: error.obstacle.map(|_| Obstacle::NoProgram), ..error })
+            }
+            _ => ended,
+        }
     }
 
     /// Runs the command with an input and an output of any size, and returns its warnings. Dropping the future ends the command
@@ -137,7 +196,7 @@ impl Direct<'_> {
 }
 
 fn failed(message: String, was_cut_off: bool) -> ExecError {
-    ExecError { obstacle: message.contains(NO_ENV).then_some(Obstacle::NoShell), message, was_cut_off, has_exited: false }
+    ExecError { obstacle: None, message, was_cut_off, has_exited: false }
 }
 
 fn cut_off() -> ExecError {
@@ -176,26 +235,45 @@ fn warnings_or_error(status: &Status, stderr: &str) -> Result<Vec<String>, ExecE
 }
 
 /// Standard input is not closed, because older API servers would end the command then.
-async fn exec(set: &Set, pod: &str, container: &str, command: Vec<String>, input: &str) -> Result<String, ExecError> {
+async fn exec(set: &Set, pod: &str, container: &str, command: Vec<String>, input: &str) -> Result<Captured, ExecError> {
+    let program = command.first().cloned().unwrap_or_default();
     let started =
         Process::start(&set.cluster.client, (&set.namespace, pod, container), command, !input.is_empty(), Usage::COMMAND);
     let mut process = started.await.map_err(|error| not_started(&error))?;
     // If the command ends before it has read its input, its status says why.
     let send = process.stdin.write_all(input.as_bytes());
-    let (_, stdout, stderr) = tokio::join!(send, read_text(&mut process.stdout), read_text(&mut process.stderr));
+    let (_, stdout, stderr) = tokio::join!(send, read_bytes(&mut process.stdout), read_text(&mut process.stderr));
     let status = process.status.await.map_err(|_| cut_off())?;
     if status.status.as_deref() == Some("Success") {
-        return Ok(stdout);
+        return Ok(Captured { stdout, stderr, code: 0 });
     }
     let result = status.message.unwrap_or_default();
-    let last_line = [&stderr, &stdout].into_iter().find_map(|output| output.lines().rfind(|line| !line.trim().is_empty()));
-    Err(failed(last_line.unwrap_or(&result).chars().take(500).collect(), result.ends_with("137")))
+    if [&result, &stderr, &*String::from_utf8_lossy(&stdout)].into_iter().any(|said| is_missing(&program, said)) {
+        return Err(ExecError { obstacle: Some(Obstacle::NoShell), ..failed(format!("the image has no {program}"), false) });
+    }
+    let mut causes = status.details.into_iter().flat_map(|details| details.causes);
+    let code = causes.find_map(|causes| causes.into_iter().find_map(|cause| cause.message?.parse().ok()));
+    code.map(|code| Captured { stdout, stderr, code }).ok_or_else(|| failed(result.chars().take(500).collect(), false))
+}
+
+/// Whether runc or crun says that the image lacks this program.
+fn is_missing(program: &str, said: &str) -> bool {
+    let wordings = [
+        format!("\"{program}\": executable file not found"),
+        format!("stat {program}: no such file"),
+        format!("executable file `{program}` not found"),
+    ];
+    wordings.iter().any(|wording| said.contains(wording))
 }
 
 /// A command that prints more than [`MOST_OUTPUT`] is not read any further, so it reaches its timeout.
-async fn read_text(stream: impl AsyncRead + Unpin) -> String {
+async fn read_bytes(stream: impl AsyncRead + Unpin) -> Vec<u8> {
     let mut bytes = Vec::new();
     // After an error, the missing status tells that the output is incomplete.
     drop(stream.take(MOST_OUTPUT).read_to_end(&mut bytes).await);
-    String::from_utf8_lossy(&bytes).into_owned()
+    bytes
+}
+
+async fn read_text(stream: impl AsyncRead + Unpin) -> String {
+    String::from_utf8_lossy(&read_bytes(stream).await).into_owned()
 }

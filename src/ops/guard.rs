@@ -108,7 +108,7 @@ fn write(objects: &Objects<'_>, around: &[&Value], rules: Option<&str>) -> Resul
         kubernetes::text(other, "/kind") == "ConfigMap" && kubernetes::name(other) == name && texts(other, "/data") != data
     };
     if around.iter().any(is_other) {
-        return Err(format!("there is already a ConfigMap {name}, which is no approved policy for it: approve it with `guardian approve`, or delete it").into());
+        return Err(format!("there is already a ConfigMap {name}, which is no approved policy for it: approve it with `guardian policy approve`, or delete it").into());
     }
     Ok((policy::parse(name, &data).map_err(|invalid| invalid.to_string())?, draft.manifest))
 }
@@ -140,6 +140,11 @@ impl Member {
     /// The checks that have failed, apart from those that say only that a restart loses data.
     pub(crate) fn failures(&self) -> impl Iterator<Item = &Check> {
         self.checks.iter().filter(|check| check.state == State::Failed && !self.explained.contains(&check.message))
+    }
+
+    /// Whether several pods restart, and no hook says when each has caught up.
+    pub(crate) fn relies_on_readiness(&self) -> bool {
+        self.left.len() > 1 && !self.policy.has_hook_for_first_start()
     }
 
     /// The pods that have said that they are primaries.
@@ -181,12 +186,18 @@ pub(crate) async fn carry_out(named: &Set, members: &[Member], mut report: impl 
     Ok(())
 }
 
+/// Runs the checks in each StatefulSet that has pods.
+pub(crate) async fn repeat_checks(members: &mut [Member]) -> Result<(), Failure> {
+    for member in members.iter_mut().filter(|member| member.set.facts().replicas() > 0) {
+        member.checks = check::against(&member.set, &member.policy).await?;
+    }
+    Ok(())
+}
+
 /// Repeats the checks until they pass, because the primary has restarted last, and no hook waits for its replicas to reconnect.
 pub(crate) async fn check_after_restart(members: &mut [Member], mut report: impl FnMut(&str)) -> Result<(), Failure> {
     let look = async || {
-        for member in members.iter_mut() {
-            member.checks = check::against(&member.set, &member.policy).await?;
-        }
+        repeat_checks(members).await?;
         let failed = members.iter().flat_map(Member::failures).next();
         Ok(failed.map_or(Found::Done(()), |check| Found::Pending(format!("{} {}", check.name, check.subject))))
     };

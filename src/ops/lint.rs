@@ -2,6 +2,7 @@
 
 mod kustomize;
 mod read;
+mod syntax;
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -67,7 +68,7 @@ fn check(manifests: &Manifests) -> Vec<Located> {
             Some(items.get(&finding.subject.object)?.locate(finding.rule, &finding.subject.path, finding.message))
         })
     });
-    doubts.chain(found).collect()
+    doubts.chain(found).chain(manifests.items.iter().flat_map(syntax::check)).collect()
 }
 
 /// Adds an object, and returns its index.

@@ -28,7 +28,7 @@ pub(crate) fn replay(manifests: &Manifests, set: Option<&str>, path: &Path, opti
     let ledger = read_ledger(path)?;
     let (played, failed) = with_rehearsal(manifests, set, |rehearsal| Ok(rehearse::replay(&ledger, rehearsal, options)))?;
     match failed.first() {
-        Some(why) if played.is_empty() => return Err(Failure::of(why.is_usage(), format!("no event can be rehearsed: {why}"))),
+        Some(why) if played.is_empty() => return Err(Failure::of(why.is_usage(), format!("no event can be simulated: {why}"))),
         Some(why) => say!("Warning: left out: {}. The first one: {why}", counted(failed.len(), "event")),
         None => {}
     }

@@ -1,9 +1,12 @@
 //! Runs a task or a hook of the policy in the pods of its target, one after another, and passes its output on.
 
+pub(crate) mod direct;
 mod done;
 mod output;
 mod password;
 
+use std::path::PathBuf;
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures::FutureExt as _;
@@ -11,6 +14,7 @@ use guardian_core::lifecycle::Observed;
 use guardian_core::lifecycle::command::{self, Command};
 
 use super::failure::Failure;
+use super::manifests;
 use super::runner::{Runner, refused};
 use super::set::Set;
 use super::signals::Signals;
@@ -27,12 +31,28 @@ pub(crate) struct Run {
     ordinals: Vec<u32>,
     /// Whether the command is a dump, which needs only the first pod that does not decline it.
     are_alternatives: bool,
+    /// Whether its policy is from a file. The ledger then does not learn of it, so that its result neither recreates a pod nor counts as a `rejoin`.
+    is_trial: bool,
+}
+
+/// The runner for the policy in these files, or without files for the one in force.
+pub(crate) async fn runner(set: Set, files: &[PathBuf]) -> Result<Runner, Failure> {
+    if files.is_empty() {
+        return Runner::of(set).await;
+    }
+    let policy = manifests::policy_among(&set.object, &manifests::policies(&manifests::read(files)?)?)?.clone();
+    Ok(Runner::with(set, Arc::new(policy)).await)
 }
 
 impl Run {
     /// Finds the command with this name. `pod` and `timeout` replace those of the policy.
-    pub(crate) async fn find(set: Set, name: &str, pod: Option<&str>, timeout: Option<Duration>) -> Result<Self, Failure> {
-        let runner = Runner::of(set).await?;
+    pub(crate) async fn find(
+        runner: Runner,
+        name: &str,
+        pod: Option<&str>,
+        timeout: Option<Duration>,
+        is_trial: bool,
+    ) -> Result<Self, Failure> {
         let mut command = command::find(&runner.policy, name).map_err(refused)?;
         command.hook.timeout = timeout.unwrap_or(command.hook.timeout);
         let view = runner.set.observe().await?;
@@ -46,7 +66,7 @@ impl Run {
         };
         let ordinals = ordinals.map_err(refused)?;
         password::check(&runner, &command, &ordinals).await?;
-        Ok(Self { runner, command, view, ordinals, are_alternatives })
+        Ok(Self { runner, command, view, ordinals, are_alternatives, is_trial })
     }
 
     /// What the runner in each pod would be asked.
@@ -78,7 +98,11 @@ impl Run {
     }
 
     async fn in_pod(&self, observed: &Observed, ordinal: u32, is_streamed: bool, signals: &mut Signals) -> Result<Done, Failure> {
-        let (mut order, ()) = self.runner.claim(observed, ordinal, &self.command, |_| Ok(())).await?;
+        let mut order = if self.is_trial {
+            self.runner.plan(observed, &mut self.runner.set.ledger().await?, ordinal, &self.command)?
+        } else {
+            self.runner.claim(observed, ordinal, &self.command, |_| Ok(())).await?.0
+        };
         (order.request.stream, order.request.raw) = (is_streamed, is_streamed);
         let relay = Mutex::new(Relay::new(is_streamed, &self.command.name, &order, self.ordinals.len() > 1));
         let end = tokio::select! {
@@ -86,8 +110,8 @@ impl Run {
             number = signals.recv() => End::Interrupted(number),
         };
         let closed = match &end {
-            End::Ended(outcome) => self.runner.close(observed, &order, outcome, |_| ()).await,
-            End::Lost(_) | End::Interrupted(_) => Ok(false),
+            End::Ended(outcome) if !self.is_trial => self.runner.close(observed, &order, outcome, |_| ()).await,
+            End::Ended(_) | End::Lost(_) | End::Interrupted(_) => Ok(false),
         };
         let damage = relay.lock().end(&end);
         Ok(Done { order, end, damage, closed })

@@ -74,8 +74,13 @@ impl Runner {
     /// Fails unless the StatefulSet has an approved policy.
     pub(crate) async fn of(set: Set) -> Result<Self, Failure> {
         let policy = set.policy(&set.observe().await?).await?;
+        Ok(Self::with(set, policy).await)
+    }
+
+    /// Takes the commands from a policy that need not be stored.
+    pub(crate) async fn with(set: Set, policy: Arc<Policy>) -> Self {
         let (who, ahead) = (set.cluster.whoami().await, set.cluster.ahead().await);
-        Ok(Self { set, policy, who, ahead, rate_limit: None })
+        Self { set, policy, who, ahead, rate_limit: None }
     }
 
     /// The time by the API server's clock.

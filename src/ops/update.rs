@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use guardian_core::kubernetes::{self, text};
-use guardian_core::request::update::{self, Decision};
+use guardian_core::request::update::{self, Decision, Revision};
 use k8s_openapi::api::apps::v1::{ControllerRevision, StatefulSet};
-use k8s_openapi::apimachinery::pkg::apis::meta::v1::ManagedFieldsEntry;
-use kube::api::{Patch, PatchParams};
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::{ManagedFieldsEntry, OwnerReference};
+use kube::api::{ListParams, Patch, PatchParams};
 use kube::{Api, ResourceExt as _};
 use serde_json::{Value, json};
 
@@ -46,11 +46,7 @@ pub(crate) async fn until_updated(set: &Set, within: Option<Duration>, mut repor
 /// Restores the template that the pods had before the update, and returns what becomes of the update.
 pub(crate) async fn roll_back(set: &Set) -> Result<String, Failure> {
     require_guarded_update(set).await?;
-    let Some((revision, template)) = earlier_template(set).await? else {
-        return Err(
-            format!("all pods of StatefulSet {} have its present template: there is no update to take back", set.name()).into()
-        );
-    };
+    let (revision, template) = earlier_template(set).await?;
     if let Some(tool) = set.advice().gitops {
         say!(
             "Note: {tool} manages StatefulSet {}, and may undo this. For a rollback that lasts, {}",
@@ -61,8 +57,12 @@ pub(crate) async fn roll_back(set: &Set) -> Result<String, Failure> {
     let by = set.requester().await;
     let (_, result) = set.change_ledger(|ledger| Ok(update::roll_back(ledger, &revision, &by))).await?;
     replace_template(set, &template).await?;
-    set.note(|ledger| ledger.state.resume_update()).await?;
     let before = set.facts();
+    set.note(|ledger| {
+        ledger.state.resume_update();
+        ledger.state.update.get_or_insert_default().rolled_back_at = Some(before.generation + 1);
+    })
+    .await?;
     set.require_lasting(|now| update::undone(&before, now)).await?;
     Ok(result)
 }
@@ -102,16 +102,32 @@ async fn replace_template(set: &Set, template: &Value) -> Result<(), Failure> {
     Ok(())
 }
 
-/// The oldest revision that pods still have, with its template. `None` if all have the present one.
-async fn earlier_template(set: &Set) -> Result<Option<(String, Value)>, Failure> {
-    let latest = text(&set.object, "/status/updateRevision");
+/// The revision to which the update is taken back, with its template.
+async fn earlier_template(set: &Set) -> Result<(String, Value), Failure> {
+    let is_own = |owners: &[OwnerReference]| owners.iter().any(|owner| owner.uid == set.uid());
     let pods = set.cluster.pods(&set.namespace).await?;
-    let own = pods.iter().filter(|pod| pod.owner_references().iter().any(|owner| owner.uid == set.uid()));
-    let names: BTreeSet<&String> = own.filter_map(|pod| pod.labels().get(REVISION)).filter(|name| *name != latest).collect();
-    let mut found: Vec<ControllerRevision> = Vec::new();
-    for name in names {
-        found.extend(set.cluster.find(&set.namespace, name).await?);
+    let of_pods: BTreeSet<&str> = pods
+        .iter()
+        .filter(|pod| is_own(pod.owner_references()))
+        .filter_map(|pod| Some(pod.labels().get(REVISION)?.as_str()))
+        .collect();
+    // With `OnDelete`, Kubernetes may never advance this field.
+    let complete = Some(text(&set.object, "/status/currentRevision"))
+        .filter(|_| text(&set.object, "/spec/updateStrategy/type") != "OnDelete");
+    let mut stored: Vec<ControllerRevision> = Vec::new();
+    for name in of_pods.iter().filter(|name| **name != set.facts().revision) {
+        stored.extend(set.cluster.find(&set.namespace, name).await?);
     }
-    let oldest = found.into_iter().min_by_key(|revision| revision.revision);
-    Ok(oldest.and_then(|revision| Some((revision.name_any(), template(revision.data?.0)?))))
+    if stored.is_empty() {
+        stored = set.cluster.list("ControllerRevisions", &set.namespace, &ListParams::default()).await?;
+        stored.retain(|revision| is_own(revision.owner_references()));
+    }
+    let revisions = stored.iter().map(|revision| {
+        let name = revision.metadata.name.as_deref().unwrap_or_default();
+        Revision { name, number: revision.revision, has_pods: of_pods.contains(name), was_complete: complete == Some(name) }
+    });
+    let name = update::way_back(&set.facts(), &set.ledger().await?, &revisions.collect::<Vec<_>>())?.to_owned();
+    let found = stored.into_iter().find(|revision| revision.name_any() == name).and_then(|revision| template(revision.data?.0));
+    let found = found.ok_or_else(|| format!("ControllerRevision {name} has no pod template"))?;
+    Ok((name, found))
 }

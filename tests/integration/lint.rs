@@ -248,3 +248,20 @@ fn a_policy_label_without_quotes_is_said_to_need_them() {
         "standard input:3: error invalid-policy: metadata.labels.stateful-guardian.io/policy is not a string: write it in quotes";
     assert!(done.code == Some(1) && done.stdout.contains(told), "{}", done.stdout);
 }
+
+#[test]
+fn a_syntax_error_is_found_and_nothing_of_a_script_runs() {
+    let folder = tempfile::tempdir().expect("a directory");
+    let mark = folder.path().join("mark");
+    let text = "apiVersion: stateful-guardian.io/v1alpha1\nkind: GuardianPolicy\nhooks: {rejoin: {script: a.sh}}";
+    for (first, last, is_wrong) in
+        [("sh", "if true; then", true), ("sh", "true", false), ("bash", "a=(1)", false), ("python3", "f(", false)]
+    {
+        let script = format!("#!/usr/bin/env {first}\ntouch {0}; : $(touch {0})\n{last}\n", mark.display());
+        let metadata = serde_json::json!({"name": "a", "labels": {"stateful-guardian.io/policy": "true"}});
+        let map = serde_json::json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": {"policy.yaml": text, "a.sh": script}});
+        let said = guardian(&["lint", "-f", "-"], &map.to_string()).stdout;
+        assert_eq!(said.contains("warning script-syntax") && said.contains("a.sh"), is_wrong, "{said}");
+        assert!(!mark.exists());
+    }
+}

@@ -188,7 +188,7 @@ fn a_policy_that_nobody_approved_is_shown_as_waiting() {
     let world = World::new();
     world.put("apps/v1", "statefulsets", "shop", "db", set("db"));
     world.approvals(&json!({}));
-    let run = "run `guardian approve -n shop db-policy`";
+    let run = "run `guardian policy approve -n shop db-policy`";
 
     let status = world.json(&["status", "-o", "json"]);
     let shown = &status["sets"][0];
@@ -207,7 +207,7 @@ fn a_policy_that_nobody_approved_is_shown_as_waiting() {
 
     let checked = world.guardian(&["check"]).stdout;
     assert!(
-        checked.contains("FAILED   policies shop: ") && checked.contains("run: guardian approve -n shop db-policy"),
+        checked.contains("FAILED   policies shop: ") && checked.contains("run: guardian policy approve -n shop db-policy"),
         "{checked}"
     );
     world.policy(POLICY);

@@ -20,18 +20,17 @@ fn within(part: &Value, whole: &Value) -> bool {
 }
 
 #[test]
-fn the_policies_on_the_first_pages_are_the_examples() {
+fn the_policy_in_the_readme_is_that_of_an_example() {
     let whole = super::command::guardian(&["explain", "--full", "-f", "examples/redis"], "").stdout;
     let map: Value = serde_saphyr::from_str(&whole).expect("a ConfigMap");
     let example: Value = serde_saphyr::from_str(map["data"]["policy.yaml"].as_str().expect("a text")).expect("a policy");
-    for page in ["README.md", "docs/getting-started.md"] {
-        let text = read(page);
-        let blocks: Vec<&str> = text.split("```yaml\n").skip(1).filter_map(|rest| rest.split("```").next()).collect();
-        assert!(!blocks.is_empty(), "{page} shows a policy");
-        for block in blocks {
-            let shown: Value = serde_saphyr::from_str(block).expect("YAML");
-            assert!(within(&shown, &example), "examples/redis/policy.yaml does not have what {page} shows:\n{block}");
-        }
+    let page = "README.md";
+    let text = read(page);
+    let blocks: Vec<&str> = text.split("```yaml\n").skip(1).filter_map(|rest| rest.split("```").next()).collect();
+    assert!(!blocks.is_empty(), "{page} shows a policy");
+    for block in blocks {
+        let shown: Value = serde_saphyr::from_str(block).expect("YAML");
+        assert!(within(&shown, &example), "examples/redis/policy.yaml does not have what {page} shows:\n{block}");
     }
 }
 

@@ -1,4 +1,4 @@
-//! `guardian rehearse` on files, and its part of the documentation.
+//! `guardian simulate` on files, and its part of the documentation.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -195,7 +195,7 @@ TIME                   POD           REASON    RAN                WITH THIS POLI
     assert_eq!(of("now"), [r#"["rejoin Succeeded"]"#, r#"["rejoin Succeeded"]"#, r#"["rejoin Failed"]"#]);
 
     let fewer = guardian(&[&arguments[..], &["--replicas", "1"]].concat(), "");
-    let why = "no event can be rehearsed: StatefulSet redis-sts has no pod redis-sts-1";
+    let why = "no event can be simulated: StatefulSet redis-sts has no pod redis-sts-1";
     assert!(fewer.code == Some(2) && fewer.stderr.contains(why), "{}", fewer.stderr);
 
     fs::write(&file, "kind: ConfigMap\nmetadata: {name: a}\n").expect("written");

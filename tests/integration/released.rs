@@ -197,7 +197,11 @@ fn every_documented_key_of_the_output_is_still_there() {
     let page = read("docs/commands.md");
     for line in fixture("output.txt").lines() {
         let mut words = line.split(' ');
-        let name = words.next().expect("a name");
+        let name = match words.next().expect("a name") {
+            "rehearse" => "simulate",
+            "approve" => "policy approve",
+            unchanged => unchanged,
+        };
         let mut rows = page.lines().filter(|row| row.starts_with(&format!("| `{name}`")));
         let is_whole =
             |row: &str| words.clone().all(|word| row.contains(&format!("`{word}`")) || row.contains(&format!("`{word}[]`")));

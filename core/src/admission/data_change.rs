@@ -2,10 +2,12 @@
 //!
 //! A guarded update could not hold such a change back, because a drain would give a pod the new template.
 
+mod templates;
+
 use jiff::Timestamp;
 use serde_json::Value;
 
-use super::facts::{ClusterFacts, Revision};
+use super::facts::ClusterFacts;
 use super::json::Json;
 use super::review::{Review, Verb};
 use super::stateful_set::StatefulSet;
@@ -14,8 +16,8 @@ use crate::gitops::Advice;
 use crate::kubernetes::{self, image_tag};
 use crate::ledger::{SideName, State};
 use crate::policy::{Labels, Policy};
-use crate::recognition::{Objection, StoredData, Transition};
 use crate::{exchange, names};
+use templates::{Concern, Evidence, Templates};
 
 /// What a request does to the data.
 pub(super) enum DataChange {
@@ -36,15 +38,16 @@ pub(super) fn of(review: &Review<'_>, facts: &ClusterFacts, policy: &Policy, now
         return None;
     }
     let (old_template, new_template) = (template(old)?, template(new)?);
-    let (before, after) = (StoredData::of(&old_template)?, StoredData::of(&new_template)?);
-    if is_allowed(new, after.container) {
+    let templates = Templates::of(&old_template, &new_template, policy);
+    if templates.containers().any(|(_, after)| is_allowed(new, after)) {
         return None;
     }
-    let change = judge(review, facts, policy, (old, new), (&before, &after));
-    let change = of_exchange(review, facts, now, (&before, &after), change);
+    let change = judge(review, facts, policy, (old, new), &templates);
+    let change = of_exchange(review, facts, now, &templates, change);
     // Most changes, such as those of the resources, cost no further request.
     let may_matter = ["image", "command", "args", "env", "envFrom", "workingDir", "volumeMounts"];
-    let is_affected = may_matter.into_iter().any(|field| before.container.get(field) != after.container.get(field));
+    let differ = |(before, after): (&Value, &Value)| may_matter.into_iter().any(|field| before.get(field) != after.get(field));
+    let is_affected = change.is_some() || templates.containers().any(differ);
     if facts.ledger.is_none() && (policy.inspect.is_some() || policy.tasks.contains_key(LOAD)) && is_affected {
         return Some(DataChange::NeedsLedger(change.map(Box::new)));
     }
@@ -56,7 +59,7 @@ fn of_exchange(
     review: &Review<'_>,
     facts: &ClusterFacts,
     now: Timestamp,
-    (before, after): (&StoredData<'_>, &StoredData<'_>),
+    templates: &Templates<'_>,
     change: Option<DataChange>,
 ) -> Option<DataChange> {
     let exchange = facts.ledger.as_deref().and_then(State::exchange).filter(|exchange| exchange.kind().changes_release());
@@ -68,7 +71,7 @@ fn of_exchange(
     }
     let (namespace, name) = (&review.namespace, kubernetes::name(&set));
     let is_set_aside = exchange.opened.is_some() && exchange.side_of(&set) == Some(exchange.side_on_volumes().other());
-    if is_set_aside && exchange.target == SideName::New && Transition::of(before, after, None).objection().is_some() {
+    if is_set_aside && exchange.target == SideName::New && templates.conflict() {
         return Some(DataChange::Harms(format!(
             "a migration has set the files of this release of StatefulSet {name} aside, so its pods stay as they are. To return to those \
              files, first run {}",
@@ -92,35 +95,32 @@ fn judge(
     facts: &ClusterFacts,
     policy: &Policy,
     (old, new): (StatefulSet<'_>, StatefulSet<'_>),
-    (before, after): (&StoredData<'_>, &StoredData<'_>),
+    templates: &Templates<'_>,
 ) -> Option<DataChange> {
     // The ledger may be that of an earlier StatefulSet with this name.
     let ledger = facts.ledger.as_deref().filter(|ledger| ledger.set_uid == old.uid());
-    let transition = Transition::of(before, after, ledger.and_then(|ledger| ledger.inspection.server.as_ref()));
     if ledger.is_some_and(|ledger| ledger.data.is_volatile) {
         return None;
     }
-    let has_only_replicas = ledger.is_some_and(|ledger| ledger.data.has_only_replicas);
-    // A cache may start empty, and a replica copies the data again.
-    let is_harmless = |objection: &Objection| match objection {
-        Objection::Moves { .. } => policy.cache,
-        Objection::Switch { .. } | Objection::File { .. } => policy.cache || has_only_replicas,
-        _ => false,
+    let current = old.current_revision().filter(|_| old.is_rolling_out());
+    let evidence = Evidence {
+        policy,
+        answer: ledger.and_then(|ledger| ledger.inspection.server.as_ref()),
+        has_only_replicas: ledger.is_some_and(|ledger| ledger.data.has_only_replicas),
+        revisions: facts.revisions.as_deref().unwrap_or_default(),
+        before_rollout: current.as_deref(),
     };
-    let Some(objection) = transition.objection().filter(|objection| !is_harmless(objection)) else {
-        return transition.doubt().map(|doubt| DataChange::Doubtful(format!("not checked: {doubt}")));
+    let (objection, container) = match templates.concern(&evidence)? {
+        Concern::Doubt(doubt) => return Some(DataChange::Doubtful(format!("not checked: {doubt}"))),
+        Concern::Objection(objection, container) => (objection, container),
     };
-    if facts.revisions.as_deref().is_some_and(|all| is_return(all, old, before, after)) && !objection.is_answer() {
-        return None;
-    }
     // The stored template may itself be the mistake, for example in a new StatefulSet on old volumes.
     if old.replicas() > 0 && old.ready_replicas() == 0 && !old.is_rolling_out() {
         let objection = objection.to_string();
         return Some(DataChange::Doubtful(format!("allowed, because no pod is ready, but {}", objection.split(". ").next()?)));
     }
     let (set, gitops) = (&new.name(), new.gitops());
-    let allow =
-        Advice { gitops, namespace: &review.namespace, set }.annotate(names::ALLOW_DATA_CHANGE, image_tag(after.container));
+    let allow = Advice { gitops, namespace: &review.namespace, set }.annotate(names::ALLOW_DATA_CHANGE, image_tag(container));
     let revert = if gitops.is_some() { " Revert the change in Git." } else { "" };
     Some(DataChange::Harms(format!(
         "the data of StatefulSet {set} cannot follow this change, so its pods stay as they are: {objection}.{revert} If you have prepared \
@@ -136,19 +136,4 @@ pub(super) fn is_allowed(set: StatefulSet<'_>, container: &Value) -> bool {
 
 fn template(set: StatefulSet<'_>) -> Option<Value> {
     serde_json::from_str(set.template()?.text()).ok()
-}
-
-/// Whether the new template fits what last ran on its data: the revision before an unfinished rollout, or the last one in a folder that was left since.
-fn is_return(revisions: &[Revision], old: StatefulSet<'_>, before: &StoredData<'_>, after: &StoredData<'_>) -> bool {
-    let all = || revisions.iter().filter_map(|revision| Some((revision.name.as_str(), StoredData::of(&revision.template)?)));
-    let fits = |last: &StoredData<'_>| Transition::of(last, after, None).objection().is_none();
-    let current = old.current_revision().filter(|_| old.is_rolling_out());
-    if let Some((_, last)) = all().find(|(name, _)| Some(*name) == current.as_deref())
-        && fits(&last)
-    {
-        return true;
-    }
-    // Only a folder that was used before the present one counts, so that going back does not allow going forth again.
-    let earlier = all().map(|(_, data)| data).take_while(|data| data.is_moved_by(before));
-    earlier.filter(|data| !data.is_moved_by(after)).last().is_some_and(|last| fits(&last))
 }

@@ -196,7 +196,7 @@ struct Guard<'s> {
 fn guard<'s>(review: &Review<'_>, set: &StatefulSet<'_>, facts: &'s ClusterFacts) -> Guard<'s> {
     let (labels, annotations) = (set.labels(), set.annotations());
     let namespace = review.namespace.as_ref();
-    let approve = |name: &str| format!("run `guardian approve -n {namespace} {name}`");
+    let approve = |name: &str| format!("run `guardian policy approve -n {namespace} {name}`");
     let Some((policy, others)) = facts.choose(namespace, &set.name(), &labels, &annotations) else {
         let waiting = facts.choose_waiting(namespace, &set.name(), &labels, &annotations);
         let named = annotations.value_of(names::POLICY).filter(|_| !is_out(&annotations));

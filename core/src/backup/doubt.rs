@@ -55,9 +55,11 @@ impl State {
     fn advice_for_loss(&self, target: &str) -> Option<String> {
         let (DataLoss { since, why }, dump) = (self.data.loss.as_ref()?, self.backup_before_loss());
         let of_archive = self.archived_before_loss().map(|to| {
-            format!("The archive has the data up to {to}, and `guardian restore {target} --to-time {to} --replace` restores it. ")
+            format!(
+                "The archive has the data up to {to}, and `guardian restore time {target} --to-time {to} --replace` restores it. "
+            )
         });
-        let restore = |id: &str| format!("`guardian restore {target} --backup {id} --replace`");
+        let restore = |id: &str| format!("`guardian restore dump {target} --backup {id} --replace`");
         let of_dump = match (dump, &of_archive) {
             (Some(GoodBackup { id, time }), None) => {
                 format!("The newest backup is {id} of {time:.0}, and {} restores it. ", restore(id))
@@ -76,7 +78,7 @@ impl State {
         };
         let elsewhere: String = self.data.elsewhere.iter().flat_map(|sentence| [sentence, " "]).collect();
         Some(format!(
-            "the data is gone since {since:.0}, because {why}. {elsewhere}{}{of_dump}If the present data is right, run `guardian backup accept {target}`",
+            "the data is gone since {since:.0}, because {why}. {elsewhere}{}{of_dump}If the present data is right, run `guardian data accept {target}`",
             of_archive.unwrap_or_default()
         ))
     }
@@ -92,8 +94,8 @@ impl State {
             )
         });
         Some(format!(
-            "the database may have lost data: {}. No backup is proven or deleted until you run `guardian restore {target} --backup {} \
-             --replace`, or `guardian backup accept {target}` if the data is right{}",
+            "the database may have lost data: {}. No backup is proven or deleted until you run `guardian restore dump {target} --backup {} \
+             --replace`, or `guardian data accept {target}` if the data is right{}",
             suspicion.why,
             suspicion.last_good.as_deref().unwrap_or("ID"),
             of_archive.unwrap_or_default()
@@ -161,7 +163,10 @@ mod tests {
         let present = history("4 a 0 volumes=y").remove(0).data;
         state.data.loss = Some(DataLoss { since: present.time, why: "PVC x is new".to_owned() });
         assert!(
-            state.advice_for_lost_data("shop", "db").unwrap().contains("`guardian restore -n shop db --backup a2 --replace`")
+            state
+                .advice_for_lost_data("shop", "db")
+                .unwrap()
+                .contains("`guardian restore dump -n shop db --backup a2 --replace`")
         );
         assert_eq!(state.accept_data(present).as_deref(), Some("PVC x is new"));
         state.content.review(&history("2 a 100 volumes=x; 3 a 100 volumes=y; 5 a 10 volumes=y"), "a", SHRINK_LIMIT);

@@ -105,6 +105,12 @@ impl State {
     }
 }
 
+/// Adapts advice about a restore to a policy whose `load` takes only an empty database.
+#[must_use]
+pub fn without_replacing(advice: &str) -> String {
+    advice.replace(" --replace`", "` (into an empty database)").replace(" with --replace", " into an empty database")
+}
+
 impl Load {
     /// What it means that this load has failed, and what a person can do.
     #[must_use]
@@ -112,7 +118,7 @@ impl Load {
         let only = if self.database.is_some() { " for the same --database" } else { "" };
         format!(
             "the database is incomplete and is not backed up, because the restore of backup {} at {:.0} has not succeeded. Repeat that \
-             restore{only} with --replace, or run `guardian backup accept -n {namespace} {set}` if the data is right",
+             restore{only} with --replace, or run `guardian data accept -n {namespace} {set}` if the data is right",
             self.backup, self.into.time
         )
     }

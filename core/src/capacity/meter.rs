@@ -23,6 +23,8 @@ pub struct Meter {
     growths: BTreeMap<String, Growth>,
     /// The start of the present period, and the lowest use of memory since then.
     lowest_memory: Option<(Timestamp, u64)>,
+    /// The kernel's count of killed processes at the last reading.
+    oom_kills: Option<u64>,
 }
 
 /// What a meter has found.
@@ -86,6 +88,16 @@ impl Meter {
         is_news
     }
 
+    /// Takes the count of killed processes. The first reading does not tell when they were killed, so it reports none.
+    pub fn read_kills(&mut self, usage: &Usage, now: Timestamp) -> bool {
+        let before = std::mem::replace(&mut self.oom_kills, usage.oom_kills);
+        let has_risen = before.is_some() && usage.oom_kills > before;
+        if has_risen {
+            self.result.used.process_killed = Some(now);
+        }
+        has_risen
+    }
+
     /// Takes the answer of the command `reserve`.
     pub fn read_reserve(&mut self, reserve: Reserve) -> bool {
         self.result.used.reserve.replace(reserve) != self.result.used.reserve
@@ -115,6 +127,7 @@ impl Metered {
             }
             (known, read) => stored.memory = known.or(read),
         }
+        stored.process_killed = stored.process_killed.max(self.used.process_killed);
         if self.used.reserve.is_some() {
             stored.reserve.clone_from(&self.used.reserve);
         }

@@ -109,3 +109,12 @@ fn a_released_reserve_is_a_full_volume_and_enlarging_it_comes_first() {
     assert_eq!(Shortage::of(&pod, &["data".to_owned()], |_| false), [(Shortage::VolumeFull, text.to_owned())]);
     assert_eq!(shortages(&PodUse { reserve: Reserve::parse("held: 64 MiB", "u"), ..pod }, false), []);
 }
+
+#[test]
+fn a_new_kill_is_reported_but_neither_an_old_one_nor_a_new_container() {
+    let mut meter = Meter::default();
+    for (now, (kills, reported)) in (0..).zip([(2, None), (2, None), (0, None), (1, Some(3)), (1, Some(3))]) {
+        meter.read_kills(&Usage { oom_kills: Some(kills), ..Usage::default() }, minute(now));
+        assert_eq!(meter.result().used.process_killed, reported.map(minute), "minute {now}");
+    }
+}

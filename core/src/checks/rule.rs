@@ -59,6 +59,9 @@ rules! {
     DOUBTFUL_POLICY "doubtful-policy" Warning
         "This part of the policy is valid, but probably does not do what you intend."
         "Write it as the message says."
+    SCRIPT_SYNTAX "script-syntax" Warning
+        "The shell on this machine cannot parse the script, so it probably fails in the pod."
+        "Correct the script. `guardian check -f` tests it with the pod's own shell."
     WRONG_DATABASE "wrong-database" Error
         "The scripts of a built-in policy work only in the container of their own database. The webhook does not write such a policy into \
          a StatefulSet of another database."

@@ -27,6 +27,9 @@ const COSTS_MONEY: &str = r#"# The volume grows when it is 80 % full. That needs
 #  nightly: {snapshot: true, schedule: "0 3 * * *", keep: 7}
 "#;
 
+/// The commands that a policy can get, in the order in which to add them.
+const SKELETON: &str = include_str!("skeleton.txt");
+
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 struct Text<'a> {
@@ -52,6 +55,7 @@ pub(super) fn draft(objects: &Objects<'_>, why: &str, rules: Option<&str>) -> Re
     let (selection, update) = (Selection::of(objects), FlowMap(json!({"strategy": "guarded"})));
     let mut text = yaml::of(&Text { api_version: API_VERSION, kind: KIND, selection, update, protect })
         .map_err(|error| error.to_string())?;
+    text.push_str(SKELETON);
     if !list(objects.set, "/spec/volumeClaimTemplates").is_empty() {
         text.push_str(rules.unwrap_or(COSTS_MONEY));
     }

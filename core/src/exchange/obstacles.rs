@@ -140,7 +140,7 @@ pub fn refuse_doubted(state: &State, namespace: &str, set: &str) -> Result<(), S
     if !state.doubts_data() {
         return Ok(());
     }
-    let unfinished = || format!("a restore has not succeeded. Repeat it, or run `guardian backup accept -n {namespace} {set}`");
+    let unfinished = || format!("a restore has not succeeded. Repeat it, or run `guardian data accept -n {namespace} {set}`");
     let advice = state.advice_for_lost_data(namespace, set).unwrap_or_else(unfinished);
     Err(format!("StatefulSet {set} is not migrated while its data is in doubt: {advice}"))
 }

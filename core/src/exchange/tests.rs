@@ -218,7 +218,7 @@ fn only_restored_data_ends_a_doubt() {
     ] {
         let mut state = State::new("db");
         state.data.loss = Some(DataLoss { since: NOW, why: "it has started empty".to_owned() });
-        assert!(refuse_doubted(&state, "shop", "db").unwrap_err().contains("guardian backup accept"));
+        assert!(refuse_doubted(&state, "shop", "db").unwrap_err().contains("guardian data accept"));
         let is_restored = replay.is_some() && target == SideName::New;
         let exchange = Exchange { replay, target, opened, stage: Stage::Opening, ..migration("db") };
         state.store_exchange(&exchange, Some(&set("db", "17")), &[]).unwrap();

@@ -149,7 +149,7 @@ fn a_policy_that_awaits_approval_is_told_with_what_it_would_write() {
         assert_eq!((awaits.state, awaits.policy.as_ref()), (State::AwaitsApproval, None));
         assert_eq!(awaits.awaits, once.policy);
         assert_eq!(awaits.warnings.get(1..), Some(once.warnings.as_slice()), "only the missing approval is added");
-        assert!(awaits.because().contains("run `guardian approve -n shop p`"), "{}", awaits.because());
+        assert!(awaits.because().contains("run `guardian policy approve -n shop p`"), "{}", awaits.because());
         assert_eq!((awaits.after, awaits.next.len()), (once.after, once.next.len()));
     }
 }

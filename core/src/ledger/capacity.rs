@@ -33,6 +33,9 @@ pub struct PodUse {
     /// Its memory, if it has a limit.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub memory: Option<MemoryUse>,
+    /// When the kernel last killed one of its processes for lack of memory, and the container kept running.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub process_killed: Option<Timestamp>,
     /// What the policy's command `reserve` has printed.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub reserve: Option<Reserve>,

@@ -18,6 +18,9 @@ pub struct Inspection {
     /// The problems, and what could not be checked.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub findings: Vec<Reported>,
+    /// The checks of the policy that keep failing. The rule of each is its path, such as `metrics.lag`.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub failing: Vec<Reported>,
     /// What a newer guardian added.
     #[serde(flatten)]
     pub rest: Rest,

@@ -16,6 +16,9 @@ pub struct Update {
     /// The revision to which pods are updated at once, whatever the policy waits for.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub approved: Option<String>,
+    /// The generation that `update abort` has given the StatefulSet. A second abort would return to the broken template.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rolled_back_at: Option<u64>,
     /// The revision to which pods are updated although others are not back.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub at_once: Option<String>,

@@ -23,6 +23,15 @@ pub struct Drill {
     pub loss: Option<Loss>,
 }
 
+impl Drill {
+    /// Its commands, with their paths.
+    pub(super) fn commands(&self) -> impl Iterator<Item = (String, &Probe)> {
+        let optional = [("write", &self.write), ("session", &self.session), ("members", &self.members), ("fill", &self.fill)];
+        let present = optional.into_iter().filter_map(|(name, probe)| Some((name, probe.as_ref()?)));
+        present.chain([("list", &self.list)]).map(|(name, probe)| (format!("drill.{name}"), probe))
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

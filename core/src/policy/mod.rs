@@ -281,7 +281,8 @@ impl Policy {
     }
 
     /// Whether a hook runs at the first guarded start of a pod, and on a new volume.
-    pub(crate) fn has_hook_for_first_start(&self) -> bool {
+    #[must_use]
+    pub fn has_hook_for_first_start(&self) -> bool {
         self.hooks.join.is_some() || self.hooks.rejoin.as_ref().is_some_and(|rejoin| rejoin.first_start)
     }
 

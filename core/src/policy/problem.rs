@@ -206,6 +206,8 @@ pub enum Problem {
     Quoted(String),
     #[error("the shell runs only {}: write {} as one text", quote(ran), quote(instead))]
     OnlyFirst { ran: String, instead: String },
+    #[error("backups and restores look for a task with the name `{0}`: did you mean that?")]
+    NearlyBackupTask(&'static str),
     #[error("Linux passes {} in the first line of the script as one argument: write {instead}", quote(found))]
     OneArgument { found: String, instead: String },
     #[error(

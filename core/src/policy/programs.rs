@@ -1,7 +1,7 @@
 //! Lists every program that a policy can run, for people who are asked to approve it.
 
 use super::hooks::{HOOKS, HookKind};
-use super::{Hooks, Policy, Program};
+use super::{Engine, Hooks, Policy, Probe, Program};
 
 impl Policy {
     /// Every program of the policy with its path, such as `hooks.rejoin` or `tasks.nightly`.
@@ -14,13 +14,40 @@ impl Policy {
         self.hooks.programs().into_iter().chain(self.checks()).chain(monitor).chain(tasks).chain(drain).collect()
     }
 
+    /// The programs that are not scripts of its built-in policy, including those of a drill. Each has its path, and the container that it names.
+    #[must_use]
+    pub fn own_programs(&self) -> Vec<(String, &Program, Option<&String>)> {
+        let hooks = self.hooks.all().into_iter().map(|(name, hook)| (format!("hooks.{name}"), hook));
+        let tasks =
+            self.tasks.iter().filter(|(_, task)| !task.snapshot).map(|(name, task)| (format!("tasks.{name}"), &task.hook));
+        let drain = self.run_by_controller("drain").map(|hook| ("traffic.drain".to_owned(), hook));
+        let hooks = hooks.chain(tasks).chain(drain).map(|(path, hook)| (path, &hook.program, hook.container.as_ref()));
+        let alive = self.hooks.position.iter().filter_map(|hook| Some(("hooks.position.alive".to_owned(), hook.alive.as_ref()?)));
+        let drill = self.drill.iter().flat_map(|drill| drill.commands());
+        let probes =
+            self.probes().chain(alive).chain(drill).map(|(path, probe)| (path, &probe.program, probe.container.as_ref()));
+        let monitor = self.monitor.iter().map(|monitor| ("monitor".to_owned(), &monitor.program, None));
+        hooks.chain(probes).chain(monitor).filter(|(_, program, _)| self.is_own(program)).collect()
+    }
+
+    /// Whether a program is not an unchanged script of the built-in policy.
+    #[must_use]
+    pub fn is_own(&self, program: &Program) -> bool {
+        let Program::Script { name, text } = program else { return true };
+        self.engine().and_then(|(engine, _)| Engine::find(engine)?.version_with(&[(name, text)])).is_none()
+    }
+
     /// The programs that run at intervals, with their paths.
-    pub(super) fn checks(&self) -> impl Iterator<Item = (String, &Program)> {
-        let role = self.role.iter().map(|role| ("role".to_owned(), &role.probe.program));
+    pub(crate) fn checks(&self) -> impl Iterator<Item = (String, &Program)> {
+        self.probes().map(|(path, probe)| (path, &probe.program))
+    }
+
+    fn probes(&self) -> impl Iterator<Item = (String, &Probe)> {
+        let role = self.role.iter().map(|role| ("role".to_owned(), &role.probe));
         let polls =
             [("writes", &self.writes), ("identity", &self.identity), ("inspect", &self.inspect), ("reserve", &self.reserve)];
-        let polls = polls.into_iter().filter_map(|(name, poll)| Some((name.to_owned(), &poll.as_ref()?.probe.program)));
-        let metrics = self.metrics.iter().map(|metric| (format!("metrics.{}", metric.name), &metric.probe.program));
+        let polls = polls.into_iter().filter_map(|(name, poll)| Some((name.to_owned(), &poll.as_ref()?.probe)));
+        let metrics = self.metrics.iter().map(|metric| (format!("metrics.{}", metric.name), &metric.probe));
         role.chain(polls).chain(metrics)
     }
 }
@@ -90,6 +117,7 @@ traffic: {services: [redis], drain: {command: [traffic.drain]}}
         for (path, program) in &shown {
             assert_eq!(**program, Program::Command(vec![path.clone()]));
         }
+        assert_eq!(policy.own_programs().len(), shown.len());
         assert_eq!(shown.len(), TEXT.matches("command: [").count());
         let forgotten = HOOKS.iter().find(|kind| !TEXT.contains(&format!("\n  {}: {{command", kind.name)));
         assert!(forgotten.is_none(), "{forgotten:?}");

@@ -1,5 +1,7 @@
 //! The names of the tasks that have a meaning for the guardian.
 
+use super::yaml::nearest;
+
 /// The task that writes a backup to its standard output.
 pub const DUMP: &str = "dump";
 /// The task that reads a backup from its standard input.
@@ -10,3 +12,15 @@ pub const VERIFY: &str = "verify";
 pub const INVENTORY: &str = "inventory";
 /// The task that makes the database accept the passwords that its pod has. Only a person starts it.
 pub const STORE_PASSWORD: &str = "store-password";
+
+/// The missing task for backups that a task with this name was probably meant to be.
+pub(super) fn meant_by(name: &str, exists: impl Fn(&str) -> bool) -> Option<&'static str> {
+    let synonyms = [(DUMP, ["backup", "export"]), (LOAD, ["restore", "import"]), (VERIFY, ["validate", "verification"])];
+    // A task `backup` is an ordinary one, unless the policy has others of the three.
+    let has_another = synonyms.iter().any(|(task, _)| exists(task));
+    let is_meant = |(task, others): &(&str, [&str; 2])| {
+        let is_misspelt = nearest(name, std::iter::once(*task)).is_some();
+        is_misspelt || has_another && name.split('-').any(|word| word == *task || others.contains(&word))
+    };
+    synonyms.into_iter().filter(|(task, _)| !exists(task)).find(is_meant).map(|(task, _)| task)
+}

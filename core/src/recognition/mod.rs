@@ -50,7 +50,7 @@ pub use neighbours::Neighbours;
 pub(crate) use neighbours::words;
 pub use settings::Settings;
 pub use shell::lacks_shell;
-pub(crate) use stored_data::{Objection, StoredData, Transition, named_folder};
+pub(crate) use stored_data::{AnyProgram, Doubt, Objection, StoredData, Transition, named_folder};
 
 use crate::kubernetes::{list, name_of};
 use crate::policy::Logic;

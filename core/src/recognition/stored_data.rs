@@ -3,6 +3,7 @@
 //! The rules are the `releases` in each `engine.yaml`. Where a template cannot tell, the answer of the running server decides. What neither
 //! shows is never held against a template: it is a doubt.
 
+mod any_program;
 mod folder;
 mod objection;
 mod template;
@@ -11,6 +12,7 @@ mod tests;
 mod transition;
 mod version;
 
-pub(crate) use objection::Objection;
+pub(crate) use any_program::AnyProgram;
+pub(crate) use objection::{Doubt, Objection};
 pub(crate) use template::{StoredData, named_folder};
 pub(crate) use transition::Transition;

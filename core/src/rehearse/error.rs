@@ -1,15 +1,15 @@
-//! Why something cannot be rehearsed.
+//! Why something cannot be simulated.
 
 use super::assumptions::MAX_REPLICAS;
 use super::scenario::Scenario;
 
-/// Why something cannot be rehearsed.
+/// Why something cannot be simulated.
 #[derive(Debug, thiserror::Error)]
 #[expect(missing_docs, reason = "the message above each variant is its documentation")]
 pub enum RehearsalError {
     #[error("the StatefulSet cannot be read: {0}")]
     Unreadable(#[from] serde_json::Error),
-    #[error("{replicas} replicas are too many for a rehearsal: at most {MAX_REPLICAS} are possible")]
+    #[error("{replicas} replicas are too many for a simulation: at most {MAX_REPLICAS} are possible")]
     TooMany { replicas: u32 },
     #[error("StatefulSet {set} has no pod {pod}: it has {} (for more, use --replicas)", pods(.set, *.first, *.last))]
     NoPod { set: String, pod: String, first: u32, last: u32 },
@@ -27,7 +27,7 @@ pub enum RehearsalError {
     NotLasting { scenario: Scenario },
     #[error("policy {policy} has no rule {rule}{}", meant(.nearest.as_ref(), .known))]
     NoRule { policy: String, rule: String, nearest: Option<String>, known: Vec<String> },
-    #[error("rule {rule} is triggered by {causes}, not by a value: rehearse that failure instead, with --times")]
+    #[error("rule {rule} is triggered by {causes}, not by a value: simulate that failure instead, with --times")]
     RuleByCause { rule: String, causes: String },
     #[error("policy {policy} has no hook or task {hook}{}", meant(.nearest.as_ref(), .known))]
     NoHook { policy: String, hook: String, nearest: Option<String>, known: Vec<String> },

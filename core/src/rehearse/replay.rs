@@ -39,7 +39,7 @@ struct Recorded {
 }
 
 /// Rehearses each event of the history that has a scenario, with the replicas and roles of `options`. Returns the events, and an error for
-/// each one that cannot be rehearsed.
+/// each one that cannot be simulated.
 #[must_use]
 pub fn replay(ledger: &Ledger, rehearsal: &Rehearsal<'_>, options: &Options) -> (Vec<Replayed>, Vec<RehearsalError>) {
     let mut events: Vec<Recorded> = Vec::new();

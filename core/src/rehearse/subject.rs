@@ -130,7 +130,7 @@ impl Subject {
     }
 }
 
-/// Checks that this many replicas can be rehearsed.
+/// Checks that this many replicas can be simulated.
 pub(super) fn few(replicas: u32) -> Result<u32, RehearsalError> {
     if replicas > MAX_REPLICAS { Err(RehearsalError::TooMany { replicas }) } else { Ok(replicas) }
 }

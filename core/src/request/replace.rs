@@ -1,4 +1,4 @@
-//! `guardian replace`: one member gets new volumes. [`lifecycle::replace::check`](crate::lifecycle::replace::check) decides whether that is safe.
+//! `guardian volume replace`: one member gets new volumes. [`lifecycle::replace::check`](crate::lifecycle::replace::check) decides whether that is safe.
 
 use crate::ledger::{Ledger, Replacement, State, Verdict};
 use crate::lifecycle::Observed;

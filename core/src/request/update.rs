@@ -7,6 +7,8 @@ use crate::reason;
 
 /// The name of the scenario.
 const UPDATE: &str = "update";
+/// The hooks without whose end a new pod is not back.
+const JOINS: [&str; 2] = ["join", "rejoin"];
 /// How many looks in a row may find a stopped update. The controller may not have seen the latest change yet.
 const STOPPED: u32 = 5;
 
@@ -71,6 +73,44 @@ pub fn decide(ledger: &mut Ledger, set: &StatefulSet, decision: Decision<'_>, by
     Ok(result)
 }
 
+/// A ControllerRevision of a StatefulSet.
+#[derive(Clone, Copy, Debug)]
+pub struct Revision<'a> {
+    /// Its name.
+    pub name: &'a str,
+    /// A higher number has been the template more recently.
+    pub number: i64,
+    /// Whether a pod has it.
+    pub has_pods: bool,
+    /// Whether it is the last one with which all pods were ready.
+    pub was_complete: bool,
+}
+
+/// The revision to which an update is taken back: the oldest that pods still have, or the one before an update whose last pod is not back.
+///
+/// # Errors
+/// If no update is in progress, or it is a rollback already.
+pub fn way_back<'a>(set: &StatefulSet, ledger: &Ledger, revisions: &[Revision<'a>]) -> Result<&'a str, String> {
+    let name = &set.name;
+    let latest = set
+        .present_revision()
+        .ok_or_else(|| format!("Kubernetes has not seen the latest change of StatefulSet {name} yet: try again"))?;
+    let earlier = || revisions.iter().filter(|revision| revision.name != latest);
+    let of_pods = earlier().filter(|revision| revision.has_pods).min_by_key(|revision| revision.number);
+    let state = &ledger.state;
+    let is_open = state.episodes.values().any(|episode| episode.scenario == UPDATE)
+        || holds(Some(state), reason::Hold::UpdateStopped).next().is_some();
+    // A pod without a readiness probe is ready for a moment before it crashes, which completes the update for Kubernetes.
+    let previous = || earlier().max_by_key(|revision| revision.number).filter(|_| is_open);
+    let target = of_pods.or_else(|| earlier().find(|revision| revision.was_complete)).or_else(previous).ok_or_else(|| {
+        format!("all pods of StatefulSet {name} have its present template: there is no update to take back. `kubectl rollout undo` returns to the previous one")
+    })?;
+    if state.update.as_ref().is_some_and(|update| update.rolled_back_at == Some(set.generation)) {
+        return Err(format!("the update of StatefulSet {name} is being taken back already: `guardian update wait` follows that"));
+    }
+    Ok(target.name)
+}
+
 /// Approves the way back to an earlier revision, so that it waits for no window, and returns what becomes of the update. A pause stays
 /// until the template has changed.
 pub fn roll_back(ledger: &mut Ledger, revision: &str, by: &Requester) -> String {
@@ -109,8 +149,10 @@ impl Watch {
         if set.present_revision().is_none() {
             return Progress::Pending("the update begins".to_owned());
         }
-        // Kubernetes counts the last pod as soon as it is ready, before its `afterUpdate`.
-        let is_open = state.is_some_and(|state| state.episodes.values().any(|episode| episode.scenario == UPDATE));
+        // Kubernetes counts the last pod as soon as it is ready, before its `rejoin` and its `afterUpdate`.
+        let is_open = state.is_some_and(|state| {
+            state.episodes.values().any(|episode| episode.scenario == UPDATE || JOINS.contains(&episode.hook.as_str()))
+        });
         let to_update = set.replicas().saturating_sub(set.partition);
         if set.updated >= to_update && set.ready >= set.replicas() && !is_open {
             return Progress::Done;
@@ -147,6 +189,28 @@ mod tests {
         ] {
             assert_eq!(decide(&mut Ledger::new("uid"), &unseen, decision, &jane()).is_ok(), is_allowed, "{decision:?}");
             assert!(decide(&mut Ledger::new("uid"), &set(0..2), decision, &jane()).is_ok(), "{decision:?}");
+        }
+    }
+
+    #[test]
+    fn the_way_back_needs_no_pod_with_the_old_template() {
+        let set = StatefulSet { revision: "c".to_owned(), ..set(0..1) };
+        let at_rest = Ledger::new("uid");
+        let mut stopped = Ledger::new("uid");
+        stopped.state = held(UPDATE, reason::Hold::UpdateStopped);
+        let mut returning = stopped.clone();
+        returning.state.update.get_or_insert_default().rolled_back_at = Some(set.generation);
+        for (of_pods, complete, ledger, expected) in [
+            ("bc", "b", &at_rest, Some("b")),
+            ("c", "a", &stopped, Some("a")),
+            ("c", "c", &stopped, Some("b")),
+            ("c", "c", &at_rest, None),
+            ("b", "c", &returning, None),
+        ] {
+            let revision =
+                |(number, name)| Revision { name, number, has_pods: of_pods.contains(name), was_complete: name == complete };
+            let revisions = [(1, "a"), (2, "b"), (3, "c")].map(revision);
+            assert_eq!(way_back(&set, ledger, &revisions).ok(), expected, "{of_pods} {complete}");
         }
     }
 

@@ -7,6 +7,7 @@ use serde_json::Value;
 use super::inventory::Kind;
 use super::risk::{LOW, MEDIUM, Risk, risk};
 use super::subject::Subject;
+use super::workload::Workload;
 use crate::checks::availability::{allows_nothing, selects};
 use crate::kubernetes::{StatefulSet, list, name, share, text, texts};
 use crate::names;
@@ -19,11 +20,11 @@ const REPLICATES: [&str; 12] =
     ["replica", "slave", "lag", "master_link", "wsrep", "secondary", "recovery", "ismaster", "hello", "quorum", "sync", "role"];
 
 pub(super) fn risks(subject: &Subject<'_>) -> impl Iterator<Item = Risk> {
-    [on_one_node(subject), budget(subject), update(subject), priority(subject)].into_iter().flatten()
+    [on_one_node(subject), budget(subject, subject.is_replicated()), update(subject), priority(subject)].into_iter().flatten()
 }
 
 /// Only a pod shows its priority, because a cluster can have a default class.
-fn priority(subject: &Subject<'_>) -> Option<Risk> {
+pub(super) fn priority(subject: &Workload<'_>) -> Option<Risk> {
     let is_ordinary = |pod: &Value| pod.pointer("/spec/priority").and_then(Value::as_i64).is_some_and(|priority| priority <= 0);
     subject.pods(subject.set).into_iter().any(is_ordinary).then(|| {
         let consequence = "A full node can evict it as early as any other pod, because it has no priority.";
@@ -40,7 +41,7 @@ fn on_one_node(subject: &Subject<'_>) -> Option<Risk> {
     (subject.is_replicated() && !subject.found.has_only_replicas()).then(|| risk("all-on-one-node", MEDIUM, consequence, remedy))
 }
 
-fn budget(subject: &Subject<'_>) -> Option<Risk> {
+pub(super) fn budget(subject: &Workload<'_>, is_replicated: bool) -> Option<Risk> {
     let selecting = |budget: &Value, set: &Value| selects(budget, &texts(set, "/spec/template/metadata/labels"));
     let all = subject.around.iter().copied().filter(|budget| Kind::BUDGET.is(budget) && selecting(budget, subject.set));
     // The guardian adjusts its own budget, and removes it beside another one.
@@ -50,7 +51,7 @@ fn budget(subject: &Subject<'_>) -> Option<Risk> {
     let budget = match theirs.as_slice() {
         _ if subject.replicas() == 0 => return None,
         [] => {
-            return (ours.is_empty() && lacks_budget(subject)).then(|| {
+            return (ours.is_empty() && is_replicated && lacks_budget(subject)).then(|| {
                 let consequence = "Drains of several nodes can evict all pods at once, because no PodDisruptionBudget was found.";
                 risk("no-budget", LOW, consequence, remedy)
             });
@@ -79,12 +80,12 @@ fn budget(subject: &Subject<'_>) -> Option<Risk> {
         "Drains can evict {most} of its {own} pods at once, because the PodDisruptionBudget {} allows that.",
         name(budget)
     );
-    (subject.is_replicated() && most > 1 && most * 2 >= own).then(|| risk("budget-allows-too-much", MEDIUM, consequence, remedy))
+    (is_replicated && most > 1 && most * 2 >= own).then(|| risk("budget-allows-too-much", MEDIUM, consequence, remedy))
 }
 
-fn lacks_budget(subject: &Subject<'_>) -> bool {
+fn lacks_budget(subject: &Workload<'_>) -> bool {
     let gets_one = subject.policy().is_some_and(|policy| policy.protect.disruption_budget);
-    subject.replicas() > 1 && subject.is_replicated() && !gets_one && subject.inventory.has_read(Kind::BUDGET, subject.namespace)
+    subject.replicas() > 1 && !gets_one && subject.inventory.has_read(Kind::BUDGET, subject.namespace)
 }
 
 fn update(subject: &Subject<'_>) -> Option<Risk> {

@@ -22,6 +22,7 @@ use super::inventory::{Inventory, Kind, full_name};
 use super::risk::{HIGH, Risk, risk};
 use super::storage::Storage;
 use super::subject::{Subject, command_words};
+use super::workload::Workload;
 use crate::backup::steps::BACKUP;
 use crate::kubernetes::{image_name, list, name, name_of, text, texts};
 use crate::ledger::{self, Ledger};
@@ -69,8 +70,11 @@ pub(super) fn missing(subject: &Subject<'_>) -> Option<Risk> {
     } else {
         "Schedule volume snapshots, or backups with the tools of the database."
     };
-    let consequence = "No backup was found. Without one, deleted or damaged data cannot be brought back.";
-    (subject.stores_data() && !subject.found.has_only_replicas()).then(|| risk("no-backup-found", HIGH, consequence, remedy))
+    (subject.stores_data() && !subject.found.has_only_replicas()).then(|| none_found(remedy))
+}
+
+pub(super) fn none_found(remedy: &str) -> Risk {
+    risk("no-backup-found", HIGH, "No backup was found. Without one, deleted or damaged data cannot be brought back.", remedy)
 }
 
 fn has_dumps(subject: &Subject<'_>) -> bool {
@@ -110,19 +114,19 @@ impl<'i> Backups<'i> {
         let mut found = Found::default();
         let others = subject.other_members();
         for member in [subject].into_iter().chain(&others).filter(|member| member.stores_data()) {
-            self.add(member, &mut found);
+            self.add(member, &Storage::of(member), &mut found);
+            found.backups.extend(archive(member));
         }
         found
     }
 
-    fn add(&self, member: &Subject<'_>, found: &mut Found) {
-        let storage = Storage::of(member);
-        let (dumps, unclear) = self.jobs.of(member, &storage);
+    pub(super) fn add(&self, member: &Workload<'_>, storage: &Storage<'_>, found: &mut Found) {
+        let (dumps, unclear) = self.jobs.of(member, storage);
         found.backups.extend(dumps);
         found.doubts.extend(
             unclear.iter().map(|job| format!("{job} does not count as its backup, because its commands show no dump or copy.")),
         );
-        for (namespace, schedule) in self.velero.iter().filter(|(_, schedule)| velero::takes(schedule, member, &storage)) {
+        for (namespace, schedule) in self.velero.iter().filter(|(_, schedule)| velero::takes(schedule, member, storage)) {
             let title = format!("Velero's Schedule {}", full_name(namespace, name(schedule)));
             if schedule.pointer("/spec/template/resourcePolicy").is_some() {
                 found
@@ -132,18 +136,18 @@ impl<'i> Backups<'i> {
                 found.backups.insert(title);
             }
         }
-        let kasten = self.kasten.iter().filter(|(_, policy)| kasten::takes(policy, member, &storage));
+        let kasten = self.kasten.iter().filter(|(_, policy)| kasten::takes(policy, member, storage));
         found.backups.extend(kasten.map(|(namespace, policy)| format!("Kasten's Policy {}", full_name(namespace, name(policy)))));
-        found.backups.extend(self.longhorn.of(member, &storage));
-        found.backups.extend(volumes::of(member, &storage));
-        found.backups.extend(in_pods(member).chain(recorded(member)).chain(archive(member)));
+        found.backups.extend(self.longhorn.of(member, storage));
+        found.backups.extend(volumes::of(member, storage));
+        found.backups.extend(in_pods(member).chain(recorded(member)));
     }
 }
 
-fn in_pods<'s>(member: &'s Subject<'_>) -> impl Iterator<Item = String> + 's {
+fn in_pods<'s>(member: &'s Workload<'_>) -> impl Iterator<Item = String> + 's {
     let is_for_backups = |name: &str| SIDECARS.iter().any(|word| name.starts_with(word) || name.ends_with(&format!("-{word}")));
     let is_exporter = |container: &Value| name_of(container).contains("exporter") || image_name(container).contains("exporter");
-    let others = list(member.set, "/spec/template/spec/containers").iter().filter(move |other| *other != member.found.container);
+    let others = list(member.set, "/spec/template/spec/containers").iter().filter(move |other| *other != member.container);
     let found = others.filter(move |other| {
         (is_for_backups(name_of(other)) || is_for_backups(image_name(other))) && !is_exporter(other) && !only_waits(other)
     });
@@ -171,7 +175,7 @@ fn archive(member: &Subject<'_>) -> Option<String> {
 }
 
 /// A backup that `guardian backup create` has recorded, wherever that command ran.
-fn recorded(member: &Subject<'_>) -> Option<String> {
+fn recorded(member: &Workload<'_>) -> Option<String> {
     let map = member.inventory.find(Kind::CONFIG_MAP, member.namespace, &ledger::name_for(name(member.set)))?;
     let at = Ledger::read(&texts(map, "/data")).ok()?.state.backups.get(BACKUP)?.succeeded?;
     (!member.is_deployment()).then(|| format!("the guardian's backup of {}", at.strftime("%Y-%m-%d")))

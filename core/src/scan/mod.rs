@@ -4,11 +4,13 @@
 //! | module | what |
 //! |---|---|
 //! | `inventory` | the objects, and which of them could not be read |
-//! | `subject`, `storage`, `risk` | one database with its surroundings, the volumes with its data, and what is found |
+//! | `workload`, `subject`, `storage`, `risk` | one database with its surroundings, the volumes with its data, and what is found |
 //! | `data`, `backups`, `availability`, `images`, `deployments` | the rules |
+//! | `any_data` | the rules for an unknown program |
 //! | `answers` | what the running pods have said |
 
 mod answers;
+mod any_data;
 mod availability;
 mod backups;
 mod data;
@@ -20,6 +22,7 @@ mod storage;
 mod subject;
 #[cfg(test)]
 mod tests;
+mod workload;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -49,7 +52,7 @@ pub struct Report {
     pub cluster: Option<String>,
     /// The databases, those with the worst risks first, and caches last.
     pub databases: Vec<Database>,
-    /// The workloads that get no advice.
+    /// The workloads that run no known database, or belong to an operator.
     pub left_out: Vec<LeftOut>,
     /// What could not be checked, as sentences.
     pub not_checked: BTreeSet<String>,
@@ -92,7 +95,7 @@ pub struct Database {
     pub questions: Option<Questions>,
 }
 
-/// A StatefulSet or a Deployment that gets no advice.
+/// A StatefulSet or a Deployment to which the rules for databases do not apply.
 #[derive(Debug, Serialize)]
 pub struct LeftOut {
     /// Its namespace.
@@ -101,6 +104,9 @@ pub struct LeftOut {
     pub set: String,
     /// The reason, as a clause.
     pub why: String,
+    /// The risks that hold for any data.
+    #[serde(serialize_with = "risk::serialize")]
+    pub risks: Vec<Risk>,
 }
 
 /// Whether a scan can have something to say about a Deployment.
@@ -131,7 +137,10 @@ pub fn scan(inventory: &Inventory, today: Date, will_ask: bool) -> Report {
         for set in objects.into_iter().filter(counts) {
             match recognise(inventory, namespace, set, neighbours.around(set)) {
                 Ok(subject) => subjects.push(subject),
-                Err(why) => report.left_out.push(LeftOut { namespace: namespace.to_owned(), set: name(set).to_owned(), why }),
+                Err(why) => {
+                    let risks = any_data::risks(inventory, namespace, set, &neighbours.around(set), &backups);
+                    report.left_out.push(LeftOut { namespace: namespace.to_owned(), set: name(set).to_owned(), why, risks });
+                }
             }
         }
         let is_redis = |subject: &Subject<'_>| subject.found.database.has(Logic::Redis);
@@ -223,7 +232,13 @@ impl Report {
     /// How many risks have this severity.
     #[must_use]
     pub fn count(&self, severity: Severity) -> usize {
-        self.databases.iter().flat_map(|database| &database.risks).filter(|risk| risk.severity == severity).count()
+        let of_others = self.left_out.iter().flat_map(|set| &set.risks);
+        self.databases
+            .iter()
+            .flat_map(|database| &database.risks)
+            .chain(of_others)
+            .filter(|risk| risk.severity == severity)
+            .count()
     }
 
     /// The database to look after first: the worst one that `guardian guard` can restart without a loss, or else the worst guarded one.

@@ -6,7 +6,8 @@ use std::path::{Path, PathBuf};
 use serde_json::Value;
 
 use super::inventory::{Inventory, Kind};
-use super::subject::{Subject, command_words, pod_names, starts_as_its_image_does};
+use super::subject::{Subject, command_words, starts_as_its_image_does};
+use super::workload::{Workload, pod_names};
 use crate::kubernetes::{list, name, name_of, text, texts};
 use crate::recognition::support;
 
@@ -161,7 +162,7 @@ fn folder(subject: &Subject<'_>, default: Option<&Path>) -> Option<PathBuf> {
 }
 
 /// All mounts of the server.
-pub(super) fn mounts<'a>(subject: &Subject<'a>) -> Vec<Volume<'a>> {
+pub(super) fn mounts<'a>(subject: &Workload<'a>) -> Vec<Volume<'a>> {
     let (set, inventory) = (subject.set, subject.inventory);
     let claim = |name: String, template: Option<&'a Value>| {
         let object = inventory.find(Kind::CLAIM, subject.namespace, &name).or(template).unwrap_or(&Value::Null);
@@ -187,7 +188,7 @@ pub(super) fn mounts<'a>(subject: &Subject<'a>) -> Vec<Volume<'a>> {
         Volume { name: own, path: text(mount, "/mountPath"), lasts: lasts || template.is_some(), is_host_path, claims }
     };
     // Many pods mount the time zone of their node.
-    list(subject.found.container, "/volumeMounts")
+    list(subject.container, "/volumeMounts")
         .iter()
         .filter(|mount| mount.get("readOnly") != Some(&true.into()))
         .map(volume)

@@ -1,28 +1,28 @@
-//! One database of a scan, with its pods and its Services.
+//! One database of a scan.
 
-use std::collections::BTreeMap;
+use std::ops::Deref;
 
 use serde_json::Value;
 
 use super::inventory::{Inventory, Kind};
-use crate::kubernetes::{StatefulSet, list, name, name_of, sends_to, text, texts};
-use crate::policy::Policy;
+use super::workload::Workload;
+use crate::kubernetes::{StatefulSet, list, name, name_of};
 use crate::recognition::{self, Arrangement, Launch, Recognised};
-use crate::{guard_status, names};
-
-/// No rule looks at more pods of one StatefulSet.
-const MOST_PODS: usize = 1000;
 
 /// A StatefulSet or a Deployment that runs a known database.
 pub(super) struct Subject<'a> {
-    pub(super) inventory: &'a Inventory,
-    pub(super) namespace: &'a str,
-    pub(super) set: &'a Value,
+    workload: Workload<'a>,
     pub(super) found: Recognised<'a>,
-    /// The objects of its namespace that can matter.
-    pub(super) around: Vec<&'a Value>,
     /// The StatefulSets with the data of the same database, including this one.
     pub(super) members: Vec<&'a Value>,
+}
+
+impl<'a> Deref for Subject<'a> {
+    type Target = Workload<'a>;
+
+    fn deref(&self) -> &Workload<'a> {
+        &self.workload
+    }
 }
 
 impl<'a> Subject<'a> {
@@ -37,14 +37,22 @@ impl<'a> Subject<'a> {
             recognition::group(set, &around).into_iter().filter(|other| *other != name(set) && Kind::STATEFUL_SET.is(set));
         let others = others.filter_map(|other| inventory.find(Kind::STATEFUL_SET, namespace, other));
         let members = [set].into_iter().chain(others.filter(|other| recognition::recognise(other, &around).is_ok())).collect();
-        Self { inventory, namespace, set, found, around, members }
+        let workload = Workload { inventory, namespace, set, container: found.container, database: Some(found.database), around };
+        Self { workload, found, members }
     }
 
     /// The other `members`.
     pub(super) fn other_members(&self) -> Vec<Self> {
         let member = |set: &'a Value| {
             let found = recognition::recognise(set, &self.around).ok()?;
-            Some(Self { set, found, around: self.around.clone(), members: vec![set], ..*self })
+            let workload = Workload {
+                set,
+                container: found.container,
+                database: Some(found.database),
+                around: self.around.clone(),
+                ..self.workload
+            };
+            Some(Self { workload, found, members: vec![set] })
         };
         self.members.iter().skip(1).copied().filter_map(member).collect()
     }
@@ -52,29 +60,6 @@ impl<'a> Subject<'a> {
     /// The exact settings of its server, unless a script starts that.
     pub(super) fn launch(&self) -> Option<Launch<'a>> {
         Launch::of(self.found.database, self.set.pointer("/spec/template/spec")?, self.found.container, &self.around)
-    }
-
-    pub(super) fn is_deployment(&self) -> bool {
-        Kind::DEPLOYMENT.is(self.set)
-    }
-
-    pub(super) fn replicas(&self) -> u32 {
-        StatefulSet::of(self.set).replicas()
-    }
-
-    pub(super) fn is_guarded(&self) -> bool {
-        guard_status::record(self.set).is_some()
-    }
-
-    /// Its policy among the manifests.
-    pub(super) fn policy(&self) -> Option<&'a Policy> {
-        Policy::choose_for(&self.inventory.policies, self.set).map(|(policy, _)| policy)
-    }
-
-    /// The arguments that name it in a command.
-    pub(super) fn arguments(&self) -> String {
-        let namespace = if self.namespace.is_empty() { "NAMESPACE" } else { self.namespace };
-        format!("-n {namespace} {}", name(self.set))
     }
 
     /// Whether its pods are meant to store data.
@@ -90,32 +75,6 @@ impl<'a> Subject<'a> {
         pods > 1 && !self.is_deployment() && self.found.arrangement != Arrangement::Nobody
     }
 
-    /// The pods of one of the `members` that exist.
-    pub(super) fn pods(&self, set: &Value) -> Vec<&'a Value> {
-        pod_names(set).filter_map(|pod| self.inventory.find(Kind::POD, self.namespace, &pod)).collect()
-    }
-
-    pub(super) fn pod_labels(&self) -> BTreeMap<String, String> {
-        texts(self.set, "/spec/template/metadata/labels")
-    }
-
-    /// An annotation of its pods, or an empty text.
-    pub(super) fn pod_annotation(&self, key: &str) -> &'a str {
-        self.set.pointer("/spec/template/metadata/annotations").and_then(|all| all.get(key)?.as_str()).unwrap_or_default()
-    }
-
-    /// The names of the Services that lead to its pods.
-    pub(super) fn services(&self) -> impl Iterator<Item = &str> {
-        let labels = self.pod_labels();
-        let leads_here = move |service: &&&Value| {
-            let mut selector = texts(service, "/spec/selector");
-            selector.retain(|key, _| !names::PER_POD.contains(&key.as_str()));
-            Kind::SERVICE.is(service) && sends_to(&selector, &labels)
-        };
-        let selecting = self.around.iter().filter(leads_here).map(|service| name(service));
-        selecting.chain([text(self.set, "/spec/serviceName")]).filter(|name| !name.is_empty())
-    }
-
     /// Whether the manifests have all that configures the server. A configuration file can also be in a Secret or in the image.
     pub(super) fn sees_configuration(&self) -> bool {
         let settings = &self.found.settings;
@@ -124,12 +83,6 @@ impl<'a> Subject<'a> {
         let is_configuration = |volume: &Value| volume.get("secret").is_some() && name_of(volume).contains("conf");
         settings.is_complete() && (has_map || !settings.contains(".conf")) && !volumes.iter().any(is_configuration)
     }
-}
-
-/// The names of the pods of a StatefulSet. Those of a Deployment have no fixed names.
-pub(super) fn pod_names(set: &Value) -> impl Iterator<Item = String> {
-    let most = if Kind::DEPLOYMENT.is(set) { 0 } else { MOST_PODS };
-    StatefulSet::of(set).ordinals.take(most).map(|ordinal| names::pod(name(set), ordinal))
 }
 
 /// The words in the command and the arguments of a container.

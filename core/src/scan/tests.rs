@@ -372,3 +372,17 @@ fn the_rule_of_a_line_decides_whether_a_restart_is_safe_and_how_severe_it_is() {
     assert_eq!(after("warning: The volume is slow."), (true, MEDIUM));
     assert_eq!(after("warning: No login. [password-rejected]"), (true, HIGH));
 }
+
+#[test]
+fn an_unknown_program_gets_the_advice_for_any_data_as_low_risks() {
+    let found = |mounts: Value, lacking: &[&'static str]| {
+        let mut changes = vec![(SERVER, json!({"name": "app", "image": "app:1", "volumeMounts": mounts}))];
+        changes.extend(lacking.iter().map(|object| (*object, json!({}))));
+        let report = scan(&inventory(&changes), false);
+        assert_eq!(report.count(LOW), report.left_out[0].risks.len());
+        Vec::from_iter(report.left_out[0].risks.iter().map(|risk| risk.rule))
+    };
+    let data = json!([{"name": "data", "mountPath": "/data"}]);
+    assert_eq!(found(data.clone(), &[SNAPSHOT, "/1"]), ["no-backup-found", "no-budget"]);
+    assert_eq!([found(data, &[]), found(json!([]), &[SNAPSHOT, "/1"])], [[""; 0]; 2]);
+}

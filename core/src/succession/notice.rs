@@ -82,7 +82,7 @@ fn is_intended(set: &Footprint, old: &Predecessor<'_>, state: &State) -> bool {
 fn backups(namespace: &str, set: &Footprint, old: &Predecessor<'_>) -> Option<String> {
     let backup = old.state.content.last_good.as_ref().filter(|_| old.name != set.name)?;
     Some(format!(
-        "Its newest backup is {0} of {1:.0}, and `guardian restore -n {namespace} {2} --of {namespace}/{3} --backup {0} --replace` restores it once a \
+        "Its newest backup is {0} of {1:.0}, and `guardian restore dump -n {namespace} {2} --of {namespace}/{3} --backup {0} --replace` restores it once a \
          policy guards {2}.",
         backup.id, backup.time, set.name, old.name
     ))

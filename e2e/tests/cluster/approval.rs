@@ -84,11 +84,11 @@ async fn a_policy_that_came_before_its_namespace_was_enabled_guards_nothing_unti
     namespace::not_enabled("waiting", async |ns| {
         ns.kubectl.apply_objects(&[app_policy("one")]).await?;
         let enabled = guardian(&["enable", &ns.name, "--installation", &installation()]).await?.ok()?;
-        for words in ["hooks.preStop: [\"echo\", \"one\"]", &format!("guardian approve -n {} app", ns.name)] {
+        for words in ["hooks.preStop: [\"echo\", \"one\"]", &format!("guardian policy approve -n {} app", ns.name)] {
             assert!(enabled.stdout.contains(words), "{words}: {}", enabled.stdout);
         }
         let applied = ns.kubectl.apply_objects(&[application("app", 0)]).await?;
-        assert!(applied.stderr.contains(&format!("guardian approve -n {} app", ns.name)), "{}", applied.stderr);
+        assert!(applied.stderr.contains(&format!("guardian policy approve -n {} app", ns.name)), "{}", applied.stderr);
         assert!(!is_guarded(&ns.kubectl.get("statefulset", "app").await?));
 
         let approve = async |more: &str| {

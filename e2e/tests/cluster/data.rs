@@ -102,7 +102,7 @@ async fn other_data_is_reported_until_the_earlier_data_is_back_or_a_person_accep
         assert!(problems.contains("knows no backup"), "{problems}");
         ns.settled("postgres").await?;
         until_status(ns, "postgres", "the data is gone").await?;
-        guardian(&["backup", "accept", "-n", &ns.name, "postgres"]).await?.ok()?;
+        crate::advice::follow_advice(ns, "postgres", "data accept").await?;
         until_status(ns, "postgres", "").await.map(drop)
     })
     .await

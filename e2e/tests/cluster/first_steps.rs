@@ -45,6 +45,18 @@ async fn a_release_is_scanned_and_then_guarded_by_a_command_that_is_killed_and_r
         assert!(risks.contains("no-backup-found") && risks.contains("Turn on synchronous_commit"), "{risks}");
         assert!(scanned(ns, "db-read").await?["risks"].to_string().contains("update-does-not-wait"));
 
+        for (standbys, pauses) in [("2 (*)", true), ("*", false), ("", false)] {
+            sql(ns, &format!("alter system set synchronous_standby_names = '{standbys}'")).await?;
+            sql(ns, "alter system reset synchronous_commit").await?;
+            sql(ns, "select pg_reload_conf()").await?;
+            let plan = run(ns, "guard -n NS db-primary --dry-run").await?.ok()?.stdout;
+            assert_eq!(
+                [plan.contains("also pause"), plan.contains("until they reconnect")],
+                [pauses, !standbys.is_empty()],
+                "{plan}"
+            );
+        }
+
         // Dropping the process kills it.
         let first = guardian_started(&["guard", "--yes", "-n", &ns.name, "db-primary"])?;
         ns.replaced(&old[0]).await?;
@@ -99,6 +111,25 @@ async fn no_restart_empties_a_database_unless_that_is_accepted() -> Outcome {
         let said = run(ns, "disable NS --eject --yes").await?.stderr;
         assert!(said.contains("a restart empties StatefulSet queue") && !said.contains("StatefulSet copy"), "{said}");
         run(ns, "disable NS --eject --yes --accept-data-loss").await?.ok().map(drop)
+    })
+    .await
+}
+
+#[tokio::test]
+async fn the_plan_names_the_longer_pause_of_a_primary_that_needs_its_replica() -> Outcome {
+    namespace::not_enabled_within("first-pause", WITHIN, async |ns| {
+        let primary = redis("main", 1, "secret", &["--appendonly", "yes"], &Value::Null);
+        ns.kubectl
+            .apply_objects(&[primary, redis("copy", 1, "secret", &["--replicaof", "main-0.main", "6379"], &Value::Null)].concat())
+            .await?;
+        until_redis(ns, "main-0", "set job kept", "OK").await?;
+        until_redis(ns, "copy-0", "get job", "kept").await?;
+        for needed in [0, 1] {
+            until_redis(ns, "main-0", &format!("config set min-replicas-to-write {needed}"), "OK").await?;
+            let plan = run(ns, "guard -n NS main --dry-run").await?.ok()?.stdout;
+            assert_eq!(plan.contains("also pause while each replica restarts"), needed == 1, "{plan}");
+        }
+        Ok(())
     })
     .await
 }
@@ -165,6 +196,8 @@ async fn guard_warns_of_a_check_that_fails_since_the_restart() -> Outcome {
     namespace::enabled_within("guard-warns", WITHIN, async |ns| {
         let Done { stdout, stderr, .. } = guard_with_failing_checks(ns, 1000).await?;
         assert!(stdout.contains("No primary.") && stderr.contains("have not passed"), "{stdout}{stderr}");
+        let again = run(ns, "guard -n NS app --yes").await?;
+        assert!(again.code == Some(1) && again.stdout.contains("No primary."), "{again:?}");
         Ok(())
     })
     .await

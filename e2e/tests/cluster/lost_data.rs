@@ -111,7 +111,7 @@ async fn a_redis_whose_container_restarts_is_reported_only_if_it_has_lost_its_fi
         in_redis(ns, "rm -r /data/appendonlydir; rm -f /data/dump.rdb").await?;
         ns.kill_server("redis-0").await?;
         until_status(ns, "redis", "pod redis-0 has started empty").await?;
-        guardian(&["backup", "accept", "-n", &ns.name, "redis"]).await?.ok()?;
+        crate::advice::follow_advice(ns, "redis", "data accept").await?;
         until_status(ns, "redis", "").await.map(drop)
     })
     .await

@@ -3,6 +3,7 @@
 #![expect(clippy::indexing_slicing, reason = "a `Value` has null where there is nothing")]
 
 mod admission;
+mod advice;
 mod agents;
 mod approval;
 mod argo;
@@ -29,10 +30,12 @@ mod metrics;
 mod migrations;
 mod namespaces;
 mod offline;
+mod own_policy;
 mod pages;
 mod point_in_time;
 mod policies;
 mod prometheus;
+mod reader;
 mod readiness;
 mod rejoin;
 mod restarts;

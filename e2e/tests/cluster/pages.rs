@@ -2,9 +2,8 @@
 
 use std::fs;
 
-use guardian_core::ledger::Verdict;
 use guardian_e2e::page::{read, root, typed};
-use guardian_e2e::{Done, Failure, Kubectl, Namespace, Outcome, container_id, eventually, example, guardian, namespace, policy};
+use guardian_e2e::{Done, Failure, Kubectl, Namespace, Outcome, eventually, example, guardian, namespace, policy};
 use k8s_openapi::api::core::v1::Pod;
 use serde_json::json;
 
@@ -43,50 +42,6 @@ async fn as_written(ns: &Namespace, command: &str) -> Outcome<Done> {
         Some((&"kubectl", arguments)) => ns.kubectl.run(arguments).await,
         _ => Err(Failure::Unexpected(format!("neither of guardian nor of kubectl: {command}"))),
     }
-}
-
-/// Pod, reason, hook and verdict of each row that `guardian history` prints.
-fn rows(history: &str) -> Vec<[&str; 4]> {
-    let words = history.lines().map(|line| line.split_whitespace().collect::<Vec<_>>());
-    words
-        .filter(|words| words.len() > 5 && words[0].ends_with('Z'))
-        .map(|words| [words[1], words[2], words[3], words[5]])
-        .collect()
-}
-
-#[tokio::test]
-async fn the_first_policy_of_getting_started_works_as_written() -> Outcome {
-    let page = read("docs/getting-started.md")?;
-    let section = page.split("\n## ").find(|section| section.starts_with("Your first policy")).unwrap_or_default();
-    let shown = rows(section);
-    assert_eq!(shown.last(), Some(&["redis-sts-1", "Completed", "rejoin", "Succeeded"]));
-    namespace::not_enabled("first-policy", async |ns| {
-        let all = commands(section);
-        let (history, steps) = all.split_last().ok_or_else(|| Failure::Unexpected("no commands".to_owned()))?;
-        assert!(history.starts_with("guardian history"), "{history}");
-        // Other tests create it, too, and whoever comes second gets an error.
-        ns.priority_class().await?;
-        for step in steps.iter().filter(|step| !step.starts_with("kubectl create namespace")) {
-            if step.contains("rollout status") {
-                ns.ready("redis-sts-1").await?; // may take longer than a command may
-            }
-            if step.ends_with("redis-cli shutdown nosave") {
-                // A reader takes longer than the hooks of the first start. The client may end with the container.
-                let pod = ns.ready("redis-sts-1").await?;
-                ns.until_answered("redis-sts", "redis-sts-1", &container_id(&pod), Verdict::Succeeded).await?;
-                as_written(ns, step).await?;
-            } else {
-                as_written(ns, step).await?.ok()?;
-            }
-        }
-        eventually("the history has the rows of the page", async || {
-            let printed = as_written(ns, history).await?.ok()?.stdout;
-            let there = rows(&printed);
-            if shown.iter().all(|row| there.contains(row)) { Ok(()) } else { Err(Failure::Unexpected(printed)) }
-        })
-        .await
-    })
-    .await
 }
 
 #[tokio::test]

@@ -139,6 +139,44 @@ async fn all_members_leave_a_crash_loop_on_full_volumes() -> Outcome {
 }
 
 #[tokio::test]
+async fn a_server_whose_reserve_is_used_up_starts_without_its_oldest_wal() -> Outcome {
+    namespace::enabled_within("no-reserve-left", WITHIN, async |ns| {
+        store_policy(ns, "from: postgres-basic@4").await?;
+        install(ns, &with_small_volume(SINGLE)).await?;
+        sql(ns, FIRST, "alter system set wal_keep_size = '1GB'").await?;
+        sql(ns, FIRST, "select pg_reload_conf()").await?;
+        for number in 0..3 {
+            sql(ns, FIRST, &format!("create table t{number} (); select pg_switch_wal(); checkpoint")).await?;
+        }
+        sql(ns, FIRST, "create table numbers as select generate_series(1, 10000) n").await?;
+        fill_until_read_only(ns).await?;
+        let before = ns.ready(FIRST).await?;
+        let use_up =
+            format!("cd $PGDATA; rm pg_wal/pgsql_tmp_reserve/second postmaster.*; cat /dev/zero >> {FILLER}; kill -QUIT 1");
+        ns.kubectl.run(&["exec", FIRST, "--", "sh", "-c", &use_up]).await?;
+        patiently(async || ns.replaced(&before).await).await?;
+        writer::has_all(ns, FIRST, &(1..=10000).collect()).await
+    })
+    .await
+}
+
+#[tokio::test]
+async fn a_kill_for_lack_of_memory_is_reported_whether_or_not_the_container_survives() -> Outcome {
+    namespace::enabled_within("oom-kill", WITHIN, async |ns| {
+        let text = policy_text("app", "role: {command: [echo, primary]}");
+        ns.kubectl.apply_objects(&[policy("app", &text, &[]), expandable("app", 1)]).await?;
+        ns.until_ledger("app", "its memory is measured", |ledger| {
+            ledger.state.capacity.pods.get(&0).and_then(|pod| pod.memory).map(drop).ok_or_else(String::new)
+        })
+        .await?;
+        until_status(ns, "app", "").await?;
+        ns.kubectl.run(&["exec", "app-0", "--", "dd", "if=/dev/zero", "of=/dev/null", "bs=512M", "count=1"]).await?;
+        until_status(ns, "app", "was killed for lack of memory").await.map(drop)
+    })
+    .await
+}
+
+#[tokio::test]
 async fn each_way_out_removes_the_reserve_and_the_brake() -> Outcome {
     namespace::enabled_within("way-out", WITHIN, async |ns| {
         store_policy(ns, "from: postgres-basic@4").await?;

@@ -3,20 +3,23 @@
 use std::fs;
 use std::time::Duration;
 
-use guardian_e2e::page::{Step, files, read, root, steps};
-use guardian_e2e::{Failure, Namespace, Outcome, container_id, eventually, is_guarded, namespace, shell_within};
+use guardian_e2e::page::{read, root};
+use guardian_e2e::{Outcome, container_id, eventually, is_guarded, namespace};
 use serde_json::json;
-use tempfile::TempDir;
+
+use crate::reader::Reader;
 
 const PAGE_TIME: Duration = Duration::from_secs(330);
-const COMMAND_TIME: Duration = Duration::from_secs(400);
 const ROWS: &str = "10000";
 
 #[test]
 fn every_page_is_followed_by_a_test() {
     for entry in fs::read_dir(root().join("docs/tasks")).unwrap() {
         let name = entry.unwrap().file_name();
-        assert!(include_str!("task_pages.rs").contains(&format!("follow({name:?})")), "no test follows {name:?}");
+        assert!(
+            concat!(include_str!("task_pages.rs"), include_str!("own_policy.rs")).contains(&format!("follow({name:?})")),
+            "no test follows {name:?}"
+        );
     }
 }
 
@@ -34,17 +37,6 @@ async fn an_adopted_database_keeps_its_rows_also_when_that_is_undone() -> Outcom
         }
         ns.settled("postgres").await?;
         reader.has_all_rows("postgres-0", "").await
-    })
-    .await
-}
-
-#[tokio::test]
-async fn a_policy_from_scratch_passes_its_drill_and_its_write_check() -> Outcome {
-    namespace::enabled_within("task-policy", PAGE_TIME, async |ns| {
-        let reader = Reader::new(ns)?;
-        reader.follow("write-a-policy.md").await?;
-        let written = "kubectl -n shop exec cache-0 -- redis-cli get write-check | grep 1";
-        eventually("the write check has run", async || reader.run(written).await).await
     })
     .await
 }
@@ -132,8 +124,8 @@ async fn a_restricted_pod_with_an_arbitrary_user_becomes_guarded() -> Outcome {
             .run(&["label", "--overwrite", "namespace", &ns.name, "pod-security.kubernetes.io/enforce=restricted"])
             .await?
             .ok()?;
-        reader.save_files(&read("docs/tasks/write-a-policy.md")?)?;
-        let patched = format!("sed '/^---/,$d' cache.yaml | kubectl patch --local -f - -o yaml -p '{restricted}'");
+        reader.save("cache.yaml", include_str!("task_pages/cache.yaml"))?;
+        let patched = format!("kubectl patch --local -f cache.yaml -o yaml -p '{restricted}'");
         reader.run(&format!("{patched} | kubectl -n shop apply -f -")).await?;
         eventually("Redis answers", async || ns.kubectl.exec("cache-0", &["redis-cli", "-e", "ping"]).await).await?;
         reader.follow("openshift.md").await?;
@@ -151,57 +143,7 @@ fn postgres() -> Outcome<String> {
     Ok(example.replace("memory: 64Mi\n", "memory: 64Mi\n            cpu: 100m\n"))
 }
 
-/// A working directory, and a namespace that stands for `shop`.
-struct Reader<'a> {
-    ns: &'a Namespace,
-    directory: TempDir,
-}
-
-impl<'a> Reader<'a> {
-    fn new(ns: &'a Namespace) -> Outcome<Self> {
-        Ok(Self { ns, directory: TempDir::new().map_err(|error| Failure::Run("a directory".to_owned(), error))? })
-    }
-
-    fn save(&self, name: &str, text: &str) -> Outcome {
-        fs::write(self.directory.path().join(name), text).map_err(|error| Failure::Run(format!("writing {name}"), error))
-    }
-
-    fn save_files(&self, page: &str) -> Outcome {
-        files(page).try_for_each(|(name, text)| self.save(name, text))
-    }
-
-    async fn follow(&self, name: &str) -> Outcome {
-        let page = read(&format!("docs/tasks/{name}"))?;
-        self.save_files(&page)?;
-        for step in steps(&page) {
-            // A reader is slower than the cluster, so commands that only look may be repeated.
-            if ["guardian status ", " get ", "--dry-run=server"].iter().any(|words| step.command.contains(words)) {
-                eventually(&step.command, async || self.take(&step).await).await?;
-            } else {
-                self.take(&step).await?;
-            }
-        }
-        Ok(())
-    }
-
-    async fn run(&self, command: &str) -> Outcome {
-        self.take(&Step { command: command.to_owned(), output: Vec::new() }).await
-    }
-
-    async fn take(&self, step: &Step) -> Outcome {
-        let name = &self.ns.name;
-        let command = step.command.replace("-n shop", &format!("-n {name}")).replace("enable shop", &format!("enable {name}"));
-        // The test cluster does not enforce NetworkPolicies.
-        let command = command.replace("guardian migrate -n", "guardian migrate --skip-isolation-test -n");
-        let done = shell_within(self.directory.path(), &format!("set -eo pipefail\n{command}"), COMMAND_TIME).await?;
-        let printed = format!("{}\n{}", done.stdout, done.stderr).replace(name, "shop");
-        let should_succeed = !step.output.iter().any(|line| line.starts_with("Error"));
-        if (done.code == Some(0)) == should_succeed && step.matches(&printed) {
-            return Ok(());
-        }
-        Err(Failure::Unexpected(format!("{step:?} exited with {:?}, and printed:\n{printed}", done.code)))
-    }
-
+impl Reader<'_> {
     async fn start_postgres(&self, manifests: &str) -> Outcome {
         self.ns.kubectl.with_input(&["apply", "-f", "-"], manifests).await?.ok()?;
         self.ns.ready("postgres-0").await?;

@@ -73,7 +73,7 @@ async fn three_members_and_a_later_one_get_the_size_of_the_policy_without_restar
         let edited = ns.kubectl.try_apply_objects(&[set]).await?;
         assert!(edited.code == Some(1) && edited.stderr.contains("`volumes: {data: {size: 200Mi}}`"), "{edited:?}");
 
-        for line in typed(&read(PAGE)?).iter().filter(|line| !line.starts_with("guardian replace")) {
+        for line in typed(&read(PAGE)?).iter().filter(|line| !line.starts_with("guardian volume replace")) {
             shell(folder.path(), &line.replace("shop", &ns.name)).await?.ok()?;
         }
         for pod in ["db-0", "db-1", "db-2"] {
@@ -167,7 +167,7 @@ async fn a_class_that_cannot_expand_is_reported_and_an_interrupted_replacement_g
         let patch = json!({"data": {"state": serde_json::to_string(&state)?}}).to_string();
         ns.kubectl.run(&["patch", "configmap", &name_for("db"), "-p", &patch]).await?.ok()?;
         ns.delete_volume("data-db-1").await?;
-        until_printed(ns, "status", "db", &format!("`guardian replace -n {} db --pod db-1`", ns.name)).await?;
+        until_printed(ns, "status", "db", &format!("`guardian volume replace -n {} db --pod db-1`", ns.name)).await?;
         assert_refused(ns, "db", "db-0", "db-1 has to finish first").await?;
 
         ns.expect_deletion("wal-log-db-1").await;
@@ -205,10 +205,11 @@ async fn a_postgres_replica_whose_node_is_gone_gets_a_new_volume_with_all_rows()
 
         lose_node_of(ns, "data-postgres-2").await?;
         ns.kubectl.run(&["delete", "pod", "postgres-2"]).await?.ok()?;
-        until_printed(ns, "status", "postgres", &format!("`guardian replace -n {} postgres --pod postgres-2`", ns.name)).await?;
+        until_printed(ns, "status", "postgres", &format!("`guardian volume replace -n {} postgres --pod postgres-2`", ns.name))
+            .await?;
         assert_refused(ns, "postgres", "postgres-1", "too few other members").await?;
 
-        for line in typed(&read(PAGE)?).iter().filter(|line| line.starts_with("guardian replace")) {
+        for line in typed(&read(PAGE)?).iter().filter(|line| line.starts_with("guardian volume replace")) {
             if !line.contains("--dry-run") {
                 ns.expect_deletion("data-postgres-2").await;
             }

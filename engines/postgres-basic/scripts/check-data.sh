@@ -7,6 +7,8 @@
 
 . ./brake.sh
 
+. ./old-wal.sh
+
 is_database() { [ -s "$1/PG_VERSION" ] && [ -e "$1/global/pg_control" ]; }
 
 # Some images have several versions, and choose or upgrade by themselves.
@@ -47,4 +49,5 @@ elif ! command -v patroni > /dev/null && would_start_beside_old_data "$folder"; 
   stop_for_old_data PostgreSQL "$folder"
 fi
 prepare_reserve "$folder"
+drop_old_wal "$folder"
 exit 0

@@ -11,6 +11,8 @@ set -u
 
 . ./collations.sh
 
+. ../../shared/needs-replica.sh
+
 # Ends the script if the hooks cannot log in, because nothing else can be tested then.
 report_hook_login() {
   if ! $can_query; then
@@ -38,7 +40,11 @@ report_primary() {
       return
     fi
   done
-  echo "ok: This pod is the primary. Connected standbys: $(sql 'select count(*) from pg_stat_replication')."
+  standbys=$(sql 'select count(*) from pg_stat_replication')
+  echo "ok: This pod is the primary. Connected standbys: $standbys."
+  needed=$(sql "select coalesce(substring(current_setting('synchronous_standby_names') from '(\d+)\s*\(')::int, 1)
+    where current_setting('synchronous_standby_names') <> '' and current_setting('synchronous_commit') not in ('off', 'local')")
+  report_needed_replicas "$needed" "$standbys" 'usually within 5 s'
 }
 
 if find_server; then report_storage "$data_directory"; else echo "warning: The data directory was not found. Set PGDATA in the container. [not-checked]"; fi

@@ -34,7 +34,7 @@ shortages_query() {
         or mxid_age(datminmxid) - 1e8 > greatest(1e9, current_setting('autovacuum_multixact_freeze_max_age')::int))
     order by age(datfrozenxid) desc, datname limit 1)
   union all select 'warning: This standby is not connected to a primary, so it serves old data. Its log has the reason. '
-      'If the primary has removed the WAL that it needs, give it a new volume with \`guardian replace\`. [replica-disconnected]'
+      'If the primary has removed the WAL that it needs, give it a new volume with \`guardian volume replace\`. [replica-disconnected]'
     where pg_is_in_recovery() and not exists (select from pg_stat_wal_receiver where coalesce(status, 'streaming') = 'streaming')
       and current_setting('restore_command', true) in ('', 'false')
   union all select 'warning: This standby is more than 5 minutes behind. If its replay is paused, run \`select pg_wal_replay_resume();\`. '

@@ -3,6 +3,7 @@
 set -eu
 . ../../redis/scripts/client.sh
 . ./checks.sh
+. ./needs-replica.sh
 
 # Sentinel keeps a named connection to each server that it watches.
 check_who_elects() {
@@ -22,4 +23,5 @@ check_folder
 check_login
 check_persistence
 check_replication
+check_needed_replicas
 check_who_elects

@@ -3,6 +3,7 @@
 set -eu
 . ../../redis/scripts/client.sh
 . ../../redis-basic/scripts/checks.sh
+. ../../redis-basic/scripts/needs-replica.sh
 . ./sentinel.sh
 
 check_sentinel() {
@@ -31,6 +32,7 @@ check_folder
 check_login
 check_persistence
 check_replication
+check_needed_replicas
 check_replication_login
 check_commands
 check_sentinel

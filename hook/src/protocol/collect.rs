@@ -202,6 +202,9 @@ pub struct Usage {
     /// The bytes that the container can still take before the kernel kills it. Earlier runners do not report them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub memory_free_bytes: Option<u64>,
+    /// How many of its processes the kernel has killed for lack of memory. Earlier runners do not report that.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub oom_kills: Option<u64>,
     /// CPU time since the container was created, in microseconds.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cpu_usage_us: Option<u64>,

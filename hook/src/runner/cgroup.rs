@@ -88,6 +88,7 @@ fn second(group: &Group<'_>) -> Usage {
         memory_bytes: group.number("memory.current"),
         reclaimable_bytes: group.field("memory.stat", "inactive_file"),
         memory_limit_bytes: group.number("memory.max"),
+        oom_kills: group.field("memory.events", "oom_kill"),
         cpu_usage_us: group.field("cpu.stat", "usage_usec"),
         cpu_limit_millis: group.read("cpu.max").and_then(|text| {
             let (quota, period) = text.trim().split_once(' ')?;
@@ -103,6 +104,7 @@ fn first(memory: &Group<'_>, cpu: &Group<'_>, accounting: &Group<'_>) -> Usage {
         memory_bytes: memory.number("memory.usage_in_bytes"),
         reclaimable_bytes: memory.field("memory.stat", "total_inactive_file"),
         memory_limit_bytes: memory.number("memory.limit_in_bytes").filter(|limit| *limit < UNLIMITED),
+        oom_kills: memory.field("memory.oom_control", "oom_kill"),
         cpu_usage_us: accounting.number("cpuacct.usage").map(|nanoseconds| nanoseconds / 1000),
         cpu_limit_millis: cpu.number("cpu.cfs_quota_us").and_then(|quota| millis(quota, cpu.number("cpu.cfs_period_us")?)),
         throttled_us: cpu.field("cpu.stat", "throttled_time").map(|nanoseconds| nanoseconds / 1000),

@@ -1,4 +1,4 @@
-//! Parses the options of `guardian rehearse`.
+//! Parses the options of `guardian simulate`.
 
 use std::ffi::OsStr;
 use std::time::Duration;

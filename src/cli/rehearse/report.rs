@@ -16,7 +16,7 @@ const HEADINGS: [&str; 3] = ["AFTER", "POD", "WHAT"];
 pub(super) fn text(out: &mut impl Write, report: &Report) -> io::Result<()> {
     let (bold, dim) = (Style::new().bold(), Style::new().dimmed());
     let Report { set, policy, scenario, .. } = report;
-    writeln!(out, "{bold}Rehearsal of {scenario}{bold:#}: StatefulSet {set}, policy {policy}\n")?;
+    writeln!(out, "{bold}Simulation of {scenario}{bold:#}: StatefulSet {set}, policy {policy}\n")?;
     let rows = report.lines.iter().map(|line| [seconds(line.at_ms), or_dash(line.pod.as_ref()), line.sentence()]);
     table::write(out, HEADINGS, &rows.collect::<Vec<_>>())?;
     writeln!(out, "\n{}", how(report))?;
@@ -57,8 +57,8 @@ fn how(report: &Report) -> String {
     match (report.ended, report.is_quiet()) {
         (Ended::Quiet, true) => format!("Settled after {after}: nothing is left to do."),
         (Ended::Quiet, false) => format!("Settled after {after}, but this is left:"),
-        (Ended::Time, _) => "Not settled after an hour, the longest time that a rehearsal simulates. This is left:".to_owned(),
-        (Ended::Passes, _) => "Not settled after 10,000 steps, the most that a rehearsal takes. This is left:".to_owned(),
+        (Ended::Time, _) => "Not settled after an hour, the longest time that is simulated. This is left:".to_owned(),
+        (Ended::Passes, _) => "Not settled after 10,000 steps, the most that a simulation takes. This is left:".to_owned(),
     }
 }
 

@@ -1,9 +1,9 @@
 //! The report of a scan as one web page. It has no script and loads nothing. maud escapes all names and messages.
 
-use guardian_core::scan::{Database, Report, word};
+use guardian_core::scan::{Database, Report, Risk, word};
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 
-use super::{description, facts, limits, summary};
+use super::{description, facts, limits, others, summary};
 
 const STYLE: &str = include_str!("report.css");
 
@@ -26,6 +26,7 @@ pub(super) fn page(report: &Report) -> Markup {
                 h1 { (title) }
                 p { (summary(report)) }
                 @for database in &report.databases { (section(database)) }
+                @for (name, why, found) in others(report) { section { h2 { (name) " " small { (why) } } (risks(found)) } }
                 h2 { "Not checked" }
                 ul { @for limit in limits(report) { li { (limit) } } }
                 footer { "Made by guardian scan " (env!("CARGO_PKG_VERSION")) " on " (crate::ops::now().strftime("%Y-%m-%d at %H:%M UTC")) "." }
@@ -38,13 +39,19 @@ fn section(database: &Database) -> Markup {
     html! {
         section {
             h2 { (database.full_name()) " " small { (description(database)) } }
-            @for risk in &database.risks {
-                div.risk {
-                    span class=(word(risk.severity)) { (word(risk.severity)) }
-                    p { (risk.message) br; small { (risk.remedy) } }
-                }
-            }
+            (risks(&database.risks))
             @for fact in facts(database) { p { (fact) } }
+        }
+    }
+}
+
+fn risks(all: &[Risk]) -> Markup {
+    html! {
+        @for risk in all {
+            div.risk {
+                span class=(word(risk.severity)) { (word(risk.severity)) }
+                p { (risk.message) br; small { (risk.remedy) } }
+            }
         }
     }
 }

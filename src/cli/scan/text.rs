@@ -5,7 +5,7 @@ use std::io::{self, Write};
 use anstyle::{AnsiColor, Style};
 use guardian_core::scan::{HIGH, MEDIUM, Report, Risk, word};
 
-use super::{description, facts, limits, summary};
+use super::{description, facts, limits, others, summary};
 use crate::cli::output::paragraph::wrapped;
 use crate::ops::messages::printable;
 
@@ -18,6 +18,11 @@ pub(super) fn write(out: &mut impl Write, report: &Report, next: Option<&str>) -
         writeln!(out, "{BOLD}{}{BOLD:#}: {}", printable(&database.full_name()), description(database))?;
         database.risks.iter().try_for_each(|found| risk(out, found))?;
         facts(database).try_for_each(|fact| writeln!(out, "  {}", wrapped(&fact, 2)))?;
+        writeln!(out)?;
+    }
+    for (name, why, risks) in others(report) {
+        writeln!(out, "{BOLD}{}{BOLD:#}: {}", printable(&name), printable(why))?;
+        risks.iter().try_for_each(|found| risk(out, found))?;
         writeln!(out)?;
     }
     let limits = limits(report);

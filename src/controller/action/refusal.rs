@@ -45,7 +45,8 @@ pub(super) fn of_expansion(claim: &str, error: &ApiError) -> Option<Held> {
     // These words are from the admission plugin PersistentVolumeClaimResize.
     let why = if status.message.contains("must support resize") {
         "its StorageClass does not allow expansion. Set `allowVolumeExpansion: true` there if the CSI driver supports it. Otherwise, set \
-         the size in the policy's `volumes`, and give each member a new volume with `guardian replace`"
+         the size in the policy's `volumes`, and give each member a new volume with `guardian volume replace`. A single pod \
+         has no member to copy from: restore its backup into a StatefulSet with a larger volume"
     } else {
         &status.message
     };

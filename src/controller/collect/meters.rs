@@ -69,6 +69,7 @@ impl Meters {
                 return false;
             }
             let mut is_news = pod.meter.read_memory(usage, self.clock.now());
+            is_news |= pod.meter.read_kills(usage, self.clock.now());
             if let Some(mount) = pod.mounts.first().filter(|_| !pod.has_measured_all_volumes)
                 && let Some((bytes, limit_bytes)) = usage.disk_bytes.zip(usage.disk_limit_bytes)
             {

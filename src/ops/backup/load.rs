@@ -62,7 +62,8 @@ impl<'a> Loader<'a> {
         {
             if value.is_some() && !load.hook.mentions(&[variable]) {
                 return Err(format!(
-                    "{flag} needs a task `load` that reads {variable}, and policy {} has none",
+                    "{flag} needs a task `load` that reads {variable}, and policy {} has none. Without {flag}, the whole backup \
+                     is restored into an empty database",
                     runner.policy.name
                 )
                 .into());

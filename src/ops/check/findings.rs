@@ -2,10 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use guardian_core::finding::{Finding, Line, Severity, parse_line};
+use guardian_core::finding::{Finding, Line, NEEDS_REPLICA, Severity, parse_line};
 use guardian_core::names;
 use guardian_core::names::POD_NAME;
 use guardian_core::policy::Policy;
+use guardian_core::role::Claim;
 
 use crate::ops::exec::{ExecError, Obstacle};
 use crate::ops::messages::printable;
@@ -28,16 +29,19 @@ pub(super) struct Endpoints {
     pub(super) pods: Vec<String>,
 }
 
-pub(super) fn role(pod: &str, role: &str) -> Finding {
-    match role {
-        "" => Finding::error("role", pod, "the command prints no role", "correct the policy's `role`"),
-        _ => Finding::ok("role", pod, shown(role)),
+pub(super) fn role(pod: &str, output: &str) -> Finding {
+    match Claim::parse(output) {
+        Ok(claim) => Finding::ok("role", pod, claim.role),
+        Err(why) => Finding::error("role", pod, shown(&why.to_string()), "correct the policy's `role`"),
     }
 }
 
 /// The lines of a `preflight` task that begin with `ok:`, `warning:` or `error:`.
 pub(super) fn preflight(pod: &str, output: &str) -> Vec<Finding> {
-    let finding = |line: Line<'_>| Finding { severity: line.weight(), ..Finding::error("preflight", pod, shown(line.text), "") };
+    let finding = |line: Line<'_>| {
+        let name = if line.rule == Some(NEEDS_REPLICA) { NEEDS_REPLICA } else { "preflight" };
+        Finding { severity: line.weight(), ..Finding::error(name, pod, shown(line.text), "") }
+    };
     let findings: Vec<Finding> = output.lines().filter_map(parse_line).map(finding).collect();
     if findings.is_empty() {
         let remedy = "let it print lines that begin with `ok: `, `warning: ` or `error: `";
@@ -54,11 +58,11 @@ pub(super) fn not_run(name: &'static str, pod: &str, error: &ExecError, brings_s
         Some(Obstacle::Forbidden) => {
             Finding::note(name, pod, "you may not run commands in this pod", "ask for the permission `create` on `pods/exec`")
         }
-        Some(Obstacle::NoShell) if brings_shell => {
+        Some(Obstacle::NoShell | Obstacle::NoProgram) if brings_shell => {
             Finding::note(name, pod, no_shell, "check again after the restart that adds the shell of `inject.shell`")
         }
         Some(Obstacle::NoShell) => Finding::error(name, pod, no_shell, "add `inject: {shell: busybox:1.37-musl}` to the policy"),
-        None => Finding::error(name, pod, shown(&error.to_string()), ""),
+        Some(Obstacle::NoProgram) | None => Finding::error(name, pod, shown(&error.to_string()), ""),
     }
 }
 
@@ -106,7 +110,7 @@ pub(super) fn merged(checks: Vec<Finding>) -> Vec<Finding> {
 }
 
 /// A pod must not send control sequences or pages of text to the terminal.
-fn shown(text: &str) -> String {
+pub(super) fn shown(text: &str) -> String {
     printable(text).chars().take(1000).collect()
 }
 

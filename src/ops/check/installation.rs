@@ -1,13 +1,18 @@
 //! Checks the Deployments, and the endpoints of the webhook's Service.
 
 use guardian_core::finding::Finding;
+use guardian_core::policy::Policy;
+use guardian_core::request::controller_version;
 use k8s_openapi::api::apps::v1::Deployment;
+use k8s_openapi::api::coordination::v1::Lease;
 use k8s_openapi::api::discovery::v1::EndpointSlice;
-use kube::Api;
 use kube::api::ListParams;
+use kube::{Api, ResourceExt as _};
 
 use super::configurations::Configurations;
 use super::result::{APPLY, unread};
+use crate::cluster::lease::holder;
+use crate::controller::LEASE;
 use crate::ops::cluster::{Cluster, call};
 use crate::ops::outage;
 
@@ -42,6 +47,18 @@ pub(super) async fn running(cluster: &Cluster, installation: &str, configuration
         checks.push(Finding::error("deployment", format!("{installation}/guardian-controller"), outage, remedy));
     }
     checks
+}
+
+/// An error for each policy that the leading controller cannot read. Whoever may not read its Lease is told nothing.
+pub(super) async fn too_old_for(cluster: &Cluster, policies: impl IntoIterator<Item = &Policy>) -> Vec<Finding> {
+    let Ok(Some(lease)) = cluster.find::<Lease>(&cluster.installation, LEASE).await else { return Vec::new() };
+    let Some(holder) = holder(&lease).filter(|holder| !holder.is_empty()) else { return Vec::new() };
+    let announcement = lease.annotations().get(controller_version::ANNOTATION).map_or("", String::as_str);
+    let check = |policy: &Policy| {
+        let lacking = controller_version::lacking(policy, holder, announcement)?;
+        Some(Finding::error("version", &policy.name, format!("the controller is too old for {lacking}"), APPLY))
+    };
+    policies.into_iter().filter_map(check).collect()
 }
 
 /// Checks a Deployment, given the consequence if it is missing. `injected`: whether cert-manager writes the caBundle; `None` if that is not known.

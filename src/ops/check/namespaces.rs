@@ -63,7 +63,7 @@ async fn approved(cluster: &Cluster, namespaces: &[Namespace]) -> Vec<Finding> {
     let approvals = match cluster.approvals().await {
         Ok((Some(approvals), None)) => approvals,
         Ok((Some(_), Some(lost))) => {
-            let remedy = format!("{APPLY}; then run `guardian approve`");
+            let remedy = format!("{APPLY}; then run `guardian policy approve`");
             return vec![Finding::error(name, "", lost, remedy)];
         }
         Ok((None, unknown)) => {
@@ -75,7 +75,13 @@ async fn approved(cluster: &Cluster, namespaces: &[Namespace]) -> Vec<Finding> {
     };
     let mut checks = Vec::new();
     for Namespace { name: namespace, .. } in namespaces.iter().filter(|namespace| namespace.enabled) {
-        checks.push(match cluster.policies(namespace, Some(&approvals)).await {
+        let policies = cluster.policies(namespace, Some(&approvals)).await;
+        if let Some(in_force) = policies.as_ref().ok().and_then(|policies| policies.facts.policies.get(namespace)) {
+            let too_new = super::installation::too_old_for(cluster, in_force.values().map(AsRef::as_ref)).await;
+            checks
+                .extend(too_new.into_iter().map(|check| Finding { subject: format!("{namespace}/{}", check.subject), ..check }));
+        }
+        checks.push(match policies {
             Err(error) => unread(name, namespace, &error),
             Ok(policies) => match policies.facts.waiting.get(namespace) {
                 None => {
@@ -93,7 +99,7 @@ async fn approved(cluster: &Cluster, namespaces: &[Namespace]) -> Vec<Finding> {
                 Some(waiting) => {
                     let names = waiting.keys().map(String::as_str).collect::<Vec<_>>().join(" ");
                     let message = format!("not approved, so not in force as stored: {names}");
-                    Finding::error(name, namespace, message, format!("run: guardian approve -n {namespace} {names}"))
+                    Finding::error(name, namespace, message, format!("run: guardian policy approve -n {namespace} {names}"))
                 }
             },
         });

@@ -1,13 +1,16 @@
 //! Checks whether what a policy assumes is true in the running pods. They need not be guarded yet.
 
+mod own_commands;
+
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::time::Duration;
 
 use guardian_core::finding::Finding;
 use guardian_core::kubernetes::{self, list, name_of, sends_to, texts};
+use guardian_core::lint;
 use guardian_core::policy::Policy;
-use guardian_core::{lint, names};
+use guardian_core::role::Claim;
 use k8s_openapi::api::core::v1::{Pod, Service};
 use kube::ResourceExt as _;
 use kube::api::ListParams;
@@ -16,7 +19,7 @@ use serde_json::Value;
 use super::findings::{self, Endpoints};
 use super::result::{Check, unread};
 use crate::ops::cluster::Cluster;
-use crate::ops::exec::Direct;
+use crate::ops::exec::{self, Direct};
 use crate::ops::failure::Failure;
 use crate::ops::manifests::{self, is_set};
 use crate::ops::new::stored;
@@ -24,6 +27,9 @@ use crate::ops::set::Set;
 
 /// The task that tests a policy's assumptions.
 const PREFLIGHT: &str = "preflight";
+
+/// The first connection of an exec takes longer than the timeout of a role that a failover relies on.
+const CONNECTING: Duration = Duration::from_secs(10);
 
 /// A running StatefulSet, and the policy that is checked against it.
 struct Subject<'a> {
@@ -93,6 +99,8 @@ impl Subject<'_> {
         checks.extend(failures);
         checks.extend(self.services(&pods, &roles).await);
         checks.extend(self.preflight(&pods).await);
+        checks.extend(self.own_commands(&pods, &roles).await);
+        checks.extend(super::installation::too_old_for(&self.set.cluster, [self.policy]).await);
         Ok(findings::merged(checks))
     }
 
@@ -117,16 +125,14 @@ impl Subject<'_> {
         let (mut roles, mut checks) = (BTreeMap::new(), Vec::new());
         let Some(role) = &self.policy.role else { return (roles, checks) };
         let (probe, env) = (&role.probe, &role.env);
-        // The first connection of an exec takes longer than the timeout of a role that a failover relies on.
-        let timeout = probe.timeout + Duration::from_secs(10);
+        let timeout = probe.timeout + CONNECTING;
         let command =
             Direct { name: "role", program: &probe.program, container: self.container(probe.container.as_ref()), env, timeout };
         for pod in pods {
-            match self.run(pod, &command).await {
+            match self.run("role", pod, &command).await {
                 Ok(output) => {
-                    let role = output.split_whitespace().next().unwrap_or_default().to_owned();
-                    checks.push(findings::role(&pod.name_any(), &role));
-                    roles.insert(pod.name_any(), role);
+                    checks.push(findings::role(&pod.name_any(), &output));
+                    roles.extend(Claim::parse(&output).map(|claim| (pod.name_any(), claim.role)));
                 }
                 Err(check) => checks.push(check),
             }
@@ -160,7 +166,7 @@ impl Subject<'_> {
         let command = Direct { name: PREFLIGHT, program, container, env, timeout: hook.timeout };
         let mut checks = Vec::new();
         for pod in pods {
-            match self.run(pod, &command).await {
+            match self.run(PREFLIGHT, pod, &command).await {
                 Ok(output) => checks.extend(findings::preflight(&pod.name_any(), &output)),
                 Err(check) => checks.push(check),
             }
@@ -175,11 +181,9 @@ impl Subject<'_> {
     }
 
     /// Runs a command in a pod, and returns its output.
-    async fn run(&self, pod: &Pod, command: &Direct<'_>) -> Result<String, Finding> {
-        let mut inits = pod.spec.iter().flat_map(|spec| spec.init_containers.iter().flatten());
-        let tools = inits.any(|init| init.name == names::INIT_SHELL).then_some(names::SHELL_PATH);
-        let (name, brings_shell) = (pod.name_any(), self.policy.inject.shell.is_some());
-        let output = command.run(self.set, &name, tools).await;
-        output.map_err(|error| findings::not_run(command.name, &name, &error, brings_shell))
+    async fn run(&self, check: &'static str, pod: &Pod, command: &Direct<'_>) -> Result<String, Finding> {
+        let name = pod.name_any();
+        let output = command.run(self.set, &name, exec::tools(pod)).await;
+        output.map_err(|error| findings::not_run(check, &name, &error, self.policy.inject.shell.is_some()))
     }
 }

@@ -63,7 +63,7 @@ async fn ask(set: &Set, questions: &Questions, pod: &str, shell: Option<&str>) -
 fn explained(error: &ExecError) -> String {
     match error.obstacle {
         Some(Obstacle::Forbidden) => "You may not run commands in pods there.".to_owned(),
-        Some(Obstacle::NoShell) => "The image has no shell.".to_owned(),
+        Some(Obstacle::NoShell | Obstacle::NoProgram) => "The image has no shell.".to_owned(),
         Some(Obstacle::NotAShellScript) | None => error.to_string(),
     }
 }

@@ -1,4 +1,4 @@
-//! The controller's part of `guardian replace`.
+//! The controller's part of `guardian volume replace`.
 
 #![expect(clippy::indexing_slicing, reason = "a missing key of a JSON value gives null")]
 

@@ -189,7 +189,7 @@ fn a_policy_that_nobody_approved_runs_nothing_which_is_said_once_and_is_in_force
         stage.until("it is said", |s| !s.events().is_empty()).await;
         stage.restart_container(0, "Error", 1);
         stage.assert_silence().await;
-        let told = "Warning StatefulSet PolicyNotApproved: policy redis-policy is not approved: run `guardian approve -n shop redis-policy`";
+        let told = "Warning StatefulSet PolicyNotApproved: policy redis-policy is not approved: run `guardian policy approve -n shop redis-policy`";
         assert_eq!(stage.events(), [told]);
         assert!(stage.runner.started().is_empty() && stage.state().is_null());
         stage.approve_policy(POLICY);

@@ -230,7 +230,7 @@ fn what_cannot_be_run_is_refused_with_the_reason_and_nothing_is_written() {
         assert_eq!(done.code, Some(2), "{bad}: {}", done.stderr);
     }
     world.approvals(&json!({}));
-    refused(&["db", "nightly", "--pod", "db-0"], 1, "guardian approve -n shop db-policy");
+    refused(&["db", "nightly", "--pod", "db-0"], 1, "guardian policy approve -n shop db-policy");
     world.policy(POLICY);
     world.api.fail_next("GET configmaps", Fault::Status(403));
     refused(&["db", "nightly", "--pod", "db-0"], 1, "cannot read the approvals");

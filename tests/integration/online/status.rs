@@ -103,7 +103,7 @@ fn status_shows_old_and_failed_backups_until_they_are_unscheduled() {
 fn a_loss_of_data_and_a_failed_restore_are_shown_until_a_person_accepts_them() {
     let suspicion = json!({"why": "it has shrunk", "lastGood": "4f1c9a2e", "newest": {"bytes": 7}});
     for (content, remedy) in [
-        (json!({"suspicion": suspicion}), "`guardian restore -n shop db --backup 4f1c9a2e --replace`"),
+        (json!({"suspicion": suspicion}), "`guardian restore dump -n shop db --backup 4f1c9a2e --replace`"),
         (json!({"incomplete": {"backup": "4f1c9a2e"}}), "Repeat that restore with --replace"),
     ] {
         let (world, mut state) = (world(), state());
@@ -111,7 +111,7 @@ fn a_loss_of_data_and_a_failed_restore_are_shown_until_a_person_accepts_them() {
         world.ledger(&state, &[]);
         assert_eq!(world.guardian(&["backup", "unschedule", "db"]).code, Some(0));
         let (_, problems) = shown(&world);
-        assert!(problems.contains(remedy) && problems.contains("`guardian backup accept -n shop db`"), "{problems}");
+        assert!(problems.contains(remedy) && problems.contains("`guardian data accept -n shop db`"), "{problems}");
         assert!(world.guardian(&["backup", "accept", "db"]).stdout.contains("is accepted, although"));
         assert_eq!(shown(&world).1, "[]");
         assert!(world.guardian(&["backup", "accept", "db"]).stdout.contains("is not in doubt"));

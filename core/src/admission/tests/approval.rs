@@ -180,7 +180,7 @@ fn a_policy_that_waits_writes_nothing_and_the_warning_says_how_it_is_approved() 
     assert_eq!((&verdict.decision, verdict.reason), (&Decision::Allowed, Reason::AwaitsApproval));
     assert!(verdict.patch.is_empty());
     assert_eq!(verdict.question, Some(Question::Policies), "it may have been approved by now");
-    let said = "not guarded: policy redis-policy is not approved: run `guardian approve -n redis redis-policy`";
+    let said = "not guarded: policy redis-policy is not approved: run `guardian policy approve -n redis redis-policy`";
     assert_eq!(verdict.warnings, [said]);
     assert_eq!(verdict.policy, Some(("redis-policy".to_owned(), policy.revision)));
 
@@ -196,7 +196,7 @@ fn an_edit_that_waits_leaves_the_approved_revision_in_force_and_that_is_said() {
     assert_eq!(verdict.reason, Reason::Injected);
     assert!(!verdict.to_response("u").windows(5).any(|w| w == b"steal"));
     let said = format!(
-        "the last edit of policy redis-policy is not approved, so revision {} stays active: run `guardian approve -n redis redis-policy`",
+        "the last edit of policy redis-policy is not approved, so revision {} stays active: run `guardian policy approve -n redis redis-policy`",
         approved.revision
     );
     assert_eq!(verdict.warnings, [said]);

@@ -1,5 +1,6 @@
 //! What is true of admission for every input. `tests/admission.rs` compares the answers to specific reviews with golden files.
 
+mod any_program;
 mod approval;
 mod data_changes;
 mod fit;

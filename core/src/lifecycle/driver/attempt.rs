@@ -253,7 +253,7 @@ pub fn in_words(hook: &str, outcome: &Outcome) -> String {
         RunResult::NotFound { what } if what == EMPTY_COMMAND => {
             format!("{hook} was never started: the process that requested it ended too early, and it will not be started now")
         }
-        RunResult::NotFound { what } => format!("{hook} was not started: cannot find {what}"),
+        RunResult::NotFound { what } => format!("{hook} was not started: {}", probe::not_found(what)),
         RunResult::NotExecutable { what } => format!("{hook} was not started: cannot execute {what}"),
         RunResult::NotStarted { message } => format!("{hook} was not started: {message}"),
         RunResult::Interrupted => format!("{hook} was interrupted, and it is unknown how far it got"),

@@ -73,7 +73,7 @@ pub(crate) fn of_data(view: &View<'_>, ordinal: u32, pod: &Pod) -> DataOrigin {
         None if volume.created < set.created => {
             DataOrigin::Unknown(format!("PVC {} is older than the StatefulSet", volume.claim))
         }
-        // Kubernetes creates the new PVC of a pending pod at once, which may be long before `guardian replace` deletes that pod.
+        // Kubernetes creates the new PVC of a pending pod at once, which may be long before `guardian volume replace` deletes that pod.
         None if ledger.replacement.as_ref().is_some_and(|open| open.ordinal == ordinal && !open.deletes(&volume.uid)) => {
             DataOrigin::New
         }

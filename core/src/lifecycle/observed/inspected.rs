@@ -34,6 +34,28 @@ impl Inspected {
         (!output.trim().is_empty()).then_some(answer)
     }
 
+    /// Why the output, or a line with a known key, would have no effect.
+    #[must_use]
+    pub fn fault(output: &str) -> Option<String> {
+        let is_release = |word: &str| word.trim_start_matches('v').starts_with(|first: char| first.is_ascii_digit());
+        for (key, value) in output.lines().filter_map(|line| line.split_once(':')) {
+            let value = value.strip_prefix(' ').unwrap_or_default().trim();
+            let expected = match key {
+                "blocks" | "needs" if value.split_once(' ').is_none_or(|(release, _)| !is_release(release)) => {
+                    "a release and a sentence"
+                }
+                "folder" if !value.starts_with('/') => "an absolute path",
+                "memory" if value.parse::<u64>().is_err() => "a number of bytes",
+                _ => continue,
+            };
+            return Some(format!("it has to print {expected} after `{key}: `"));
+        }
+        let says_nothing =
+            Self::parse(output)? == Self::default() && output.lines().all(|line| finding::parse_line(line).is_none());
+        says_nothing
+            .then(|| format!("it has to print lines such as `folder: PATH` or `ok: TEXT`{}", crate::probe::last_words(output)))
+    }
+
     /// Adds a note that a check has timed out.
     #[must_use]
     pub fn with_timeout(answer: Option<Self>, check: &str) -> Self {

@@ -48,6 +48,8 @@ pub struct Observed {
     pub group: Group,
     /// What the policy's command `inspect` has printed last, by ordinal.
     pub inspected: BTreeMap<u32, Inspected>,
+    /// The checks of each pod that have not succeeded at their last run, by their paths. One that keeps failing has the reason.
+    pub failing: BTreeMap<u32, BTreeMap<String, Option<crate::probe::Failure>>>,
     /// How much disk space and memory its pods use, by ordinal.
     pub metered: BTreeMap<u32, Metered>,
     /// The values that the rules of its policy evaluate, by `RULE/POD UID`.

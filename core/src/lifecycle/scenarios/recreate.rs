@@ -81,7 +81,15 @@ pub(super) fn advance(current: &OpenEpisode<'_>, made: Effect, stays: Effect) ->
     let awaited = view.observed.set.ordinals.clone().find(|ordinal| waits && is_awaited(current, *ordinal));
     if ready < needed && (pod.ready || awaited.is_some()) {
         let first = awaited.map_or(String::new(), |ordinal| format!("; pod {}-{ordinal} comes first", view.observed.set.name));
-        let why = format!("pod {} is waiting to be recreated: other pods ready: {ready}, required: {needed}{first}", pod.name);
+        let flapping =
+            view.observed.staying().find(|(_, other)| other.uid != pod.uid && other.serves() && !view.is_steady(other));
+        let flapping = flapping
+            .map(|(_, other)| format!("; pod {} counts only when its readiness is stable", other.name))
+            .unwrap_or_default();
+        let why = format!(
+            "pod {} is waiting to be recreated: other pods ready: {ready}, required: {needed}{flapping}{first}",
+            pod.name
+        );
         let until =
             again.filter(|again| view.now < *again).into_iter().chain((!pod.ready).then(|| later(view.now, ASK_AGAIN))).min();
         return Some(Next::Hold { until, reason: reason::Hold::Quorum, why });

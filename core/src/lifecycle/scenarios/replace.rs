@@ -1,4 +1,4 @@
-//! The replacement of a member's volumes, which a user requests with `guardian replace`.
+//! The replacement of a member's volumes, which a user requests with `guardian volume replace`.
 //!
 //! The command deletes the PVCs and the pod with the user's permissions. The new pod then starts like any other whose volume was lost. This module decides
 //! whether the deletion is safe, and follows the request in the ledger until the member has joined again.

@@ -8,7 +8,8 @@ use crate::ledger::{Capacity, PodUse, Reported, ReserveState};
 use crate::lifecycle::driver::change::Change;
 use crate::lifecycle::driver::step::Step;
 use crate::lifecycle::driver::view::{Decision, View};
-use crate::policy::Policy;
+use crate::policy::{Policy, Rule};
+use crate::reason::Hold;
 
 /// The name in the history.
 const NAME: &str = "capacity";
@@ -21,7 +22,7 @@ pub(crate) fn store(view: &View<'_>, decision: &mut Decision) {
     let Some(policy) = view.policy.filter(|_| view.ledger.outage.failover.is_none()) else { return };
     let before = &view.ledger.capacity;
     let mut pods = measurements(view, policy);
-    let problems = problems(view, &pods);
+    let problems = problems(view, policy, &pods);
     let has_problem = |ordinal: &u32| problems.iter().any(|problem| problem.pods.contains(ordinal));
     pods.retain(|ordinal, _| ordinal - view.observed.set.ordinals.start < MOST_PODS || has_problem(ordinal));
     if pods != before.pods || problems != before.problems {
@@ -53,17 +54,39 @@ fn measurements(view: &View<'_>, policy: &Policy) -> BTreeMap<u32, PodUse> {
     pods
 }
 
-fn problems(view: &View<'_>, pods: &BTreeMap<u32, PodUse>) -> Vec<Reported> {
+fn problems(view: &View<'_>, policy: &Policy, pods: &BTreeMap<u32, PodUse>) -> Vec<Reported> {
     let mut found: BTreeMap<(Shortage, String), Reported> = BTreeMap::new();
     for (ordinal, pod) in pods {
         let earlier = |shortage| reported(view, *ordinal, shortage);
-        for (shortage, text) in Shortage::of(pod, &view.observed.set.claims, |shortage| earlier(shortage).is_some()) {
+        let pod = as_reported(view, policy, *ordinal, pod.clone());
+        for (shortage, text) in Shortage::of(&pod, &view.observed.set.claims, |shortage| earlier(shortage).is_some()) {
             let since = earlier(shortage).map_or(view.now, |problem| problem.since);
             let new = Reported { rule: shortage.rule().to_owned(), text: text.clone(), since, ..Reported::default() };
             found.entry((shortage, text)).or_insert(new).pods.insert(*ordinal);
         }
     }
     found.into_values().take(MOST_PROBLEMS).collect()
+}
+
+/// Leaves out the forecast for a volume that grows by itself, and the advice of a server that no longer runs.
+fn as_reported(view: &View<'_>, policy: &Policy, ordinal: u32, mut used: PodUse) -> PodUse {
+    for (name, volume) in &mut used.volumes {
+        volume.fills_soon &= !policy.rules.iter().any(|rule| can_grow(view, rule, ordinal, name));
+    }
+    let has_crashed = view.observed.pods.get(&ordinal).is_some_and(|pod| view.has_crashed(pod));
+    if let Some(reserve) = used.reserve.as_mut().filter(|_| has_crashed) {
+        "The server has stopped, and its reserve may be used up.".clone_into(&mut reserve.text);
+    }
+    used
+}
+
+fn can_grow(view: &View<'_>, rule: &Rule, ordinal: u32, volume: &str) -> bool {
+    let Some(growth) = rule.expansion() else { return false };
+    let data_volume =
+        || Some(view.observed.set.mounts.find(view.start_container(view.observed.pods.get(&ordinal)?), None)?.volume.as_str());
+    let is_refused = view.ledger.holds.iter().any(|hold| hold.reason == Hold::VolumeCannotGrow.as_str());
+    let disk = view.observed.disks.iter().find(|disk| disk.ordinal == ordinal && disk.volume == volume);
+    rule.volume().or_else(data_volume) == Some(volume) && !is_refused && disk.is_some_and(|disk| disk.request < growth.max)
 }
 
 fn reported<'v>(view: &View<'v>, ordinal: u32, shortage: Shortage) -> Option<&'v Reported> {
@@ -75,8 +98,9 @@ mod tests {
     use guardian_hook::protocol::FileSystem;
 
     use crate::capacity::Meter;
-    use crate::lifecycle::Mount;
-    use crate::lifecycle::tests::example::Example;
+    use crate::ledger::VolumeUse;
+    use crate::lifecycle::tests::example::{Example, policy_of};
+    use crate::lifecycle::{Disk, Mount};
 
     fn measure(example: &mut Example, percent: u64) {
         let mut meter = Meter::default();
@@ -85,6 +109,22 @@ mod tests {
         example.observed.metered = [(1, meter.result().clone())].into();
         example.pass();
         assert_eq!(example.decide().steps, []);
+    }
+
+    #[test]
+    fn a_forecast_is_no_problem_while_a_rule_can_grow_the_volume() {
+        for (max, problems) in [("200Gi", 0), ("100Gi", 1)] {
+            let mut example = Example::at_rest(1);
+            let rule = format!("name: grow, when: {{usage: disk, above: 80%}}, do: [resize], resize: {{disk: {{max: {max}}}}}");
+            example.policy = Some(policy_of(&format!("rules: [{{{rule}}}]")));
+            let container = example.observed.pods[&0].first_container.clone();
+            example.observed.set.mounts.0.push(Mount { container, volume: "data".into(), path: "/data".into() });
+            example.observed.disks.push(Disk { volume: "data".into(), request: 100 << 30, ..Disk::default() });
+            let volume = VolumeUse { used: 50 << 30, size: 100 << 30, fills_soon: true, ..VolumeUse::default() };
+            example.ledger.state.capacity.pods.entry(0).or_default().volumes.insert("data".into(), volume);
+            example.pass();
+            assert_eq!(example.ledger.state.capacity.problems.len(), problems, "{max}");
+        }
     }
 
     #[test]

@@ -2,6 +2,8 @@
 //!
 //! A finding stays until its pod answers without it, so a restart of the pod or of the controller does not hide it.
 
+mod failing;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::roles;
@@ -20,7 +22,7 @@ const MOST_FINDINGS: usize = 16;
 pub(crate) fn store(view: &View<'_>, decision: &mut Decision) {
     let (Some(policy), before) = (view.policy, &view.ledger.inspection) else { return };
     let answers = answers(view);
-    let now = match policy.inspect {
+    let mut now = match policy.inspect {
         Some(_) => Inspection {
             server: server(&answers, view, policy).or_else(|| before.server.clone()),
             findings: findings(&answers, view),
@@ -28,10 +30,15 @@ pub(crate) fn store(view: &View<'_>, decision: &mut Decision) {
         },
         None => Inspection::default(),
     };
+    now.failing = failing::checks(view, policy);
     if now != *before {
-        let record = record(view, NAME, &Vec::from_iter(before.problems()), &Vec::from_iter(now.problems()));
+        let record = record(view, NAME, &recorded(before), &recorded(&now));
         decision.steps.push(Step::Note { change: Change::Inspection(Box::new(now)), record });
     }
+}
+
+fn recorded(inspection: &Inspection) -> Vec<&Reported> {
+    inspection.problems().chain(&inspection.failing).collect()
 }
 
 type Answers<'v> = BTreeMap<u32, &'v Inspected>;

@@ -56,6 +56,7 @@ fn a_usage_is_measured_against_its_limit() {
     let mut served = served(&[]);
     let usage = Usage {
         memory_free_bytes: None,
+        oom_kills: None,
         memory_bytes: Some(300),
         reclaimable_bytes: Some(100),
         memory_limit_bytes: Some(1000),

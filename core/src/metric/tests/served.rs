@@ -294,6 +294,7 @@ fn what_containers_use_is_served_as_far_as_it_is_told() {
     shop.keep("redis", wanted("", &[], &["redis-0"]));
     let usage = Usage {
         memory_free_bytes: None,
+        oom_kills: None,
         memory_bytes: Some(300),
         reclaimable_bytes: Some(100),
         memory_limit_bytes: Some(1000),

@@ -113,6 +113,11 @@ impl Check<'_> {
 
     pub(super) fn tasks(&mut self, tasks: Option<BTreeMap<String, Spanned<written::Task>>>) -> BTreeMap<String, Task> {
         let tasks = tasks.unwrap_or_default();
+        for (name, task) in &tasks {
+            if let Some(meant) = crate::policy::tasks::meant_by(name, |other| tasks.contains_key(other)) {
+                self.doubt(format!("tasks.{}", name.escape_debug()), task.referenced, Problem::NearlyBackupTask(meant));
+            }
+        }
         tasks.into_iter().map(|(name, task)| (name.clone(), self.task(&name, task))).collect()
     }
 

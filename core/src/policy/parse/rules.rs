@@ -170,9 +170,6 @@ impl Check<'_> {
             self.error(format!("{path}.cause[{n}]"), cause.referenced, problem);
         }
         let times = c.times.as_ref().map_or(1, |t| self.at_least_one(format!("{path}.times"), t));
-        if let Some(at) = c.times.as_ref().filter(|t| t.value > 1).map(|t| t.referenced) {
-            self.needs(format!("{path}.times"), at, c.within.is_some(), "times", "`within`: a time, such as 10m");
-        }
         if let Some(times) = c.times.filter(|times| usize::try_from(times.value).is_ok_and(|times| times > MAX_FAILURES)) {
             self.error(format!("{path}.times"), times.referenced, Problem::TooOften(times.value));
         }

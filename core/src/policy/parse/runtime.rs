@@ -196,12 +196,12 @@ impl Check<'_> {
     /// A pod that has a place of its own in the order.
     fn updated(&mut self, key: &str, named: Option<Spanned<String>>) -> Option<Target> {
         let (path, named) = (format!("update.{key}"), named?);
-        let target = self.target(&path, &named)?;
-        if !matches!(target, Target::Ordinal(_) | Target::Role(_)) {
+        if !named.value.starts_with("ordinal:") && !named.value.starts_with("role:") {
             let problem = Problem::Variant { found: named.value, expected: "ordinal:N, role:NAME".to_owned() };
             self.error(path, named.referenced, problem);
+            return None;
         }
-        Some(target)
+        self.target(&path, &named)
     }
 }
 

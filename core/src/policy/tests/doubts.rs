@@ -143,3 +143,20 @@ fn a_first_line_that_linux_reads_otherwise_is_asked_about() {
         assert_eq!(told("hooks: {rejoin: {script: a.sh}}", script), Vec::<String>::new(), "{script}");
     }
 }
+
+#[test]
+fn a_task_that_backups_would_not_find_is_asked_about() {
+    for (names, meant) in [
+        ("dumps", Some("dump")),
+        ("laod", Some("load")),
+        ("verfy", Some("verify")),
+        ("dump restore", Some("load")),
+        ("db-dump load", Some("dump")),
+        ("backup reload thread-dump", None),
+        ("dump dumps", None),
+    ] {
+        let tasks: Vec<String> = names.split(' ').map(|name| format!("{name}: {{command: [a]}}")).collect();
+        let warnings = told(&format!("tasks: {{{}}}", tasks.join(", ")), "");
+        assert_eq!(warnings.concat().split('`').nth(1), meant, "{names}");
+    }
+}

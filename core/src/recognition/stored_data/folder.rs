@@ -27,10 +27,10 @@ pub(super) struct Folder<'t> {
 
 /// A folder on a PVC.
 #[derive(Debug, PartialEq, Eq)]
-struct Location<'t> {
+pub(super) struct Location<'t> {
     /// The name in `volumeClaimTemplates`, or that of the PVC.
-    volume: &'t str,
-    path: PathBuf,
+    pub(super) volume: &'t str,
+    pub(super) path: PathBuf,
 }
 
 impl<'t> Folder<'t> {
@@ -54,9 +54,7 @@ impl<'t> Folder<'t> {
         let theirs = new.path().or(new.default.as_deref().filter(|_| falls_back));
         let Some((ours, theirs)) = self.path().zip(theirs) else { return self.move_of_mount(new) };
         let of_part = |part: &String| self.move_between(&ours.join(part), new, &theirs.join(part));
-        let is_read_only =
-            |template: &Folder<'_>, folder| template.mount_of(folder).is_some_and(|it| it.get("readOnly") == Some(&true.into()));
-        let of_access = || (is_read_only(new, theirs) && !is_read_only(self, ours)).then_some(Objection::ReadOnly);
+        let of_access = || (new.is_read_only(theirs) && !self.is_read_only(ours)).then_some(Objection::ReadOnly);
         self.move_between(ours, new, theirs).or_else(|| self.parts.iter().find_map(of_part)).or_else(of_access)
     }
 
@@ -96,9 +94,13 @@ impl<'t> Folder<'t> {
     }
 
     /// The container's mounts of PVCs, each with its path in the container.
-    fn claims(&self) -> impl Iterator<Item = (&'t Path, Location<'t>)> {
+    pub(super) fn claims(&self) -> impl Iterator<Item = (&'t Path, Location<'t>)> {
         let mounts = list(self.container, "/volumeMounts").iter().map(mount_path);
         mounts.filter_map(|at| Some((at, self.locate(at)?)))
+    }
+
+    pub(super) fn is_read_only(&self, folder: &Path) -> bool {
+        self.mount_of(folder).is_some_and(|mount| mount.get("readOnly") == Some(&true.into()))
     }
 
     fn mount_of(&self, folder: &Path) -> Option<&'t Value> {
@@ -113,7 +115,7 @@ impl<'t> Folder<'t> {
     }
 
     /// Where a folder of the container is stored. `None` if that is no PVC.
-    fn locate(&self, folder: &Path) -> Option<Location<'t>> {
+    pub(super) fn locate(&self, folder: &Path) -> Option<Location<'t>> {
         let mount = self.mount_of(folder)?;
         // A volume that the template does not list is one of `volumeClaimTemplates`.
         let volume = match list(self.pod, "/volumes").iter().find(|volume| name_of(volume) == name_of(mount)) {

@@ -34,6 +34,14 @@ pub(crate) enum Objection {
     File { from: String, to: String, remedy: String },
     #[error("the volume with the data would be read-only, so the server could not start. Remove `readOnly` from its mount")]
     ReadOnly,
+    #[error(
+        "the container {container} would no longer mount its volume `{volume}`, and start empty. Keep that mount. If the data may be lost, write `cache: true` in the policy"
+    )]
+    Unmounted { container: String, volume: String },
+    #[error(
+        "the data is in {from}, but the program would look in {to}, and start empty. Keep the data folder and the volume's mount as they are"
+    )]
+    Misses { from: String, to: String },
 }
 
 /// What neither the templates nor the database have shown. Each message fits into a warning of the API server.
@@ -49,6 +57,10 @@ pub(crate) enum Doubt {
     Libc,
     #[error("the template no longer names the data folder {folder}. If the server looks elsewhere, it starts empty")]
     Folder { folder: String },
+    #[error("the mount of the volume `{volume}` changes. If the program does not follow, it starts empty")]
+    Mount { volume: String },
+    #[error("the tag {tag} cannot be compared with the releases that `inspect` names, so the program may not open the data")]
+    Release { tag: String },
     #[error("{0}")]
     Unasked(&'static str),
 }

@@ -75,6 +75,16 @@ impl<'t> StoredData<'t> {
         Some(Self { container, description, settings, launch, rules, version, folder })
     }
 
+    /// Whether the data is on a PVC, as far as the template tells.
+    pub(crate) fn is_on_claim(&self) -> bool {
+        self.folder.has_data()
+    }
+
+    /// Whether there are rules for the releases of its image.
+    pub(crate) const fn has_known_image(&self) -> bool {
+        self.rules.is_some()
+    }
+
     /// Whether `new` looks for the data in another place.
     pub(crate) fn is_moved_by(&self, new: &StoredData<'_>) -> bool {
         self.folder.move_to(&new.folder).is_some()

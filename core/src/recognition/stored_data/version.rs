@@ -7,7 +7,7 @@ use super::objection::{Doubt, Objection};
 use crate::policy::{DefaultFolder, Releases};
 
 /// A larger number in a tag is a date or a build number.
-const HIGHEST_MAJOR: u32 = 99;
+pub(super) const HIGHEST_MAJOR: u32 = 99;
 
 /// A version such as MySQL 8.4.3. A tag such as `8` has only its first number.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -148,7 +148,7 @@ impl Version {
     }
 }
 
-fn numbers(version: &str) -> Vec<u32> {
+pub(super) fn numbers(version: &str) -> Vec<u32> {
     version.split('.').map_while(|number| number.parse().ok()).collect()
 }
 
@@ -157,7 +157,7 @@ fn dotted(numbers: &[u32]) -> String {
 }
 
 /// Compares only the numbers that both have, because `8` may be 8.0 or 8.4.
-fn compare(one: &[u32], other: &[u32]) -> Ordering {
+pub(super) fn compare(one: &[u32], other: &[u32]) -> Ordering {
     one.iter().zip(other).map(|(one, other)| one.cmp(other)).find(|order| order.is_ne()).unwrap_or(Ordering::Equal)
 }
 

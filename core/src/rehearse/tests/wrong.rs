@@ -26,7 +26,7 @@ fn what_cannot_be_rehearsed_is_refused_in_a_sentence() {
             "StatefulSet db has no pod web-0: it has db-0 to db-2 (for more, use --replicas)",
         ),
         (REJOIN, with(|a| a.replicas = Some(0)), "StatefulSet db has no pods: set their number with --replicas"),
-        (REJOIN, with(|a| a.replicas = Some(101)), "101 replicas are too many for a rehearsal: at most 100 are possible"),
+        (REJOIN, with(|a| a.replicas = Some(101)), "101 replicas are too many for a simulation: at most 100 are possible"),
         (
             REJOIN,
             with(|a| a.to = Some(4)),
@@ -61,7 +61,7 @@ fn what_cannot_be_rehearsed_is_refused_in_a_sentence() {
         (
             CAUSE,
             options("rule:flaps"),
-            "rule flaps is triggered by Crash or OOMKilled, not by a value: rehearse that failure instead, with --times",
+            "rule flaps is triggered by Crash or OOMKilled, not by a value: simulate that failure instead, with --times",
         ),
         (PRESSURE, options("rule:presure"), "policy db has no rule presure: did you mean pressure?"),
         (REJOIN, options("rule:x"), "policy db has no rule x: it has none"),

@@ -11,7 +11,8 @@ use crate::policy::Schedule;
 use crate::recognition::{command_line, words};
 use crate::scan::inventory::{Inventory, Kind, full_name, is_on};
 use crate::scan::storage::Storage;
-use crate::scan::subject::{Subject, command_words, pod_names};
+use crate::scan::subject::command_words;
+use crate::scan::workload::{Workload, pod_names};
 
 /// For each basic policy, the programs and options that dump its database.
 const DUMPS: [(&str, &[&str]); 8] = [
@@ -94,7 +95,7 @@ impl<'i> Jobs<'i> {
     }
 
     /// The jobs that back up a database, and those that name it and may be meant to.
-    pub(super) fn of(&self, member: &Subject<'_>, storage: &Storage<'_>) -> (Vec<String>, Vec<String>) {
+    pub(super) fn of(&self, member: &Workload<'_>, storage: &Storage<'_>) -> (Vec<String>, Vec<String>) {
         let naming = |names: &[&str]| -> BTreeSet<usize> {
             let all = names.iter().filter_map(|name| self.by_name.get(&(member.namespace, *name)));
             all.flatten().copied().collect()
@@ -102,7 +103,7 @@ impl<'i> Jobs<'i> {
         let pods: Vec<String> = pod_names(member.set).collect();
         let hosts =
             naming(&member.services().chain([name(member.set)]).chain(pods.iter().map(String::as_str)).collect::<Vec<_>>());
-        let secrets = list(member.found.container, "/env").iter().map(|variable| text(variable, "/valueFrom/secretKeyRef/name"));
+        let secrets = list(member.container, "/env").iter().map(|variable| text(variable, "/valueFrom/secretKeyRef/name"));
         let secrets = naming(&secrets.filter(|name| !name.is_empty()).collect::<Vec<_>>());
         let claims = naming(&storage.claims().map(|claim| claim.name.as_str()).collect::<Vec<_>>());
         let (mut backups, mut unclear) = (Vec::new(), Vec::new());
@@ -133,16 +134,16 @@ impl Job<'_> {
         self.runs.contains(&format!(" {words} "))
     }
 
-    fn dumps(&self, member: &Subject<'_>) -> bool {
-        let database = member.found.database;
+    fn dumps(&self, member: &Workload<'_>) -> bool {
+        let is_guardian = !member.is_deployment()
+            && ["create", "base"].iter().any(|step| self.has(&format!("backup {step} {}", name(member.set))));
+        let Some(database) = member.database else { return is_guardian || self.hints() };
         let mut tools = DUMPS.iter().filter(|(engine, _)| *engine == database.engine.name).flat_map(|(_, tools)| tools.iter());
         let is_made_for_it = |image: &&str| {
             let mut names = database.description.signs.images.iter();
             (image.contains("backup") || image.contains("dump"))
                 && (names.any(|name| image.contains(name)) || image.starts_with("db-"))
         };
-        let is_guardian = !member.is_deployment()
-            && ["create", "base"].iter().any(|step| self.has(&format!("backup {step} {}", name(member.set))));
         tools.any(|tool| self.has(tool)) || self.images.iter().any(is_made_for_it) || is_guardian
     }
 

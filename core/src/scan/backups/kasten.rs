@@ -6,12 +6,13 @@ use crate::kubernetes::{list, text, texts};
 use crate::policy::Selector;
 use crate::scan::inventory::is_on;
 use crate::scan::storage::{Claim, Storage};
-use crate::scan::subject::{Subject, fits_pattern};
+use crate::scan::subject::fits_pattern;
+use crate::scan::workload::Workload;
 
 /// In a selector, this key stands for the name of a namespace.
 const NAMESPACE: &str = "k10.kasten.io/appNamespace";
 
-pub(super) fn takes(policy: &Value, member: &Subject<'_>, storage: &Storage<'_>) -> bool {
+pub(super) fn takes(policy: &Value, member: &Workload<'_>, storage: &Storage<'_>) -> bool {
     let is_scheduled = match text(policy, "/spec/frequency") {
         "" => policy.pointer("/spec/presetRef").is_some(),
         frequency => frequency != "@onDemand",
@@ -24,7 +25,7 @@ pub(super) fn takes(policy: &Value, member: &Subject<'_>, storage: &Storage<'_>)
 }
 
 /// A selector names namespaces, or the labels of workloads.
-fn selects(selector: &Value, member: &Subject<'_>) -> bool {
+fn selects(selector: &Value, member: &Workload<'_>) -> bool {
     let expressions = list(selector, "/matchExpressions").iter().filter(|expression| text(expression, "/key") == NAMESPACE);
     let of_expression = |expression: &Value| {
         let is_listed =

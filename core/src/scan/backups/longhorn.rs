@@ -7,7 +7,7 @@ use serde_json::Value;
 use crate::kubernetes::{list, name, name_of, text, texts};
 use crate::scan::inventory::{Inventory, Kind, is_on};
 use crate::scan::storage::{Claim, Storage};
-use crate::scan::subject::Subject;
+use crate::scan::workload::Workload;
 
 /// The labels that assign a volume to a job or to a group of jobs begin with these.
 const JOB: &str = "recurring-job.longhorn.io/";
@@ -30,7 +30,7 @@ impl<'i> Jobs<'i> {
         }
     }
 
-    pub(super) fn of(&self, member: &Subject<'_>, storage: &Storage<'_>) -> Vec<String> {
+    pub(super) fn of(&self, member: &Workload<'_>, storage: &Storage<'_>) -> Vec<String> {
         let takes = |job: &Value, claim: &Claim<'_>| {
             let groups = list(job, "/spec/groups").iter().filter_map(Value::as_str).map(|group| format!("{GROUP}{group}"));
             let assigned = self.assignments(claim, member.inventory);

@@ -8,14 +8,15 @@ use crate::kubernetes::{list, text};
 use crate::policy::Selector;
 use crate::scan::inventory::is_on;
 use crate::scan::storage::{Claim, Storage, Volume};
-use crate::scan::subject::{Subject, fits_pattern};
+use crate::scan::subject::fits_pattern;
+use crate::scan::workload::Workload;
 
 /// The names that Velero accepts for a resource.
 const PODS: [&str; 3] = ["pods", "pod", "po"];
 const CLAIMS: [&str; 3] = ["persistentvolumeclaims", "persistentvolumeclaim", "pvc"];
 const VOLUMES: [&str; 3] = ["persistentvolumes", "persistentvolume", "pv"];
 
-pub(super) fn takes(schedule: &Value, member: &Subject<'_>, storage: &Storage<'_>) -> bool {
+pub(super) fn takes(schedule: &Value, member: &Workload<'_>, storage: &Storage<'_>) -> bool {
     let template = Template(schedule.pointer("/spec/template").unwrap_or(&Value::Null));
     let runs = !is_on(schedule, "/spec/paused") && text(schedule, "/status/phase") != "FailedValidation";
     if !runs || !template.has_namespace(member.namespace) {
@@ -48,7 +49,7 @@ fn opts_out(labels: &BTreeMap<String, String>) -> bool {
 }
 
 /// Velero copies no files from a hostPath, which local-path-provisioner makes unless it is asked for a local volume.
-fn is_host_path(claim: &Claim<'_>, member: &Subject<'_>) -> bool {
+fn is_host_path(claim: &Claim<'_>, member: &Workload<'_>) -> bool {
     let of_class = claim.class(member.inventory).map(|class| text(class, "/metadata/annotations/defaultVolumeType"));
     claim.is_folder_of_node(member.inventory) && claim.annotation("volumeType").or(of_class) != Some("local")
 }

@@ -8,9 +8,9 @@ use crate::kubernetes::{list, name, name_of, text};
 use crate::policy::Selector;
 use crate::scan::inventory::{Kind, is_on};
 use crate::scan::storage::{Claim, Storage};
-use crate::scan::subject::Subject;
+use crate::scan::workload::Workload;
 
-pub(super) fn of(member: &Subject<'_>, storage: &Storage<'_>) -> Vec<String> {
+pub(super) fn of(member: &Workload<'_>, storage: &Storage<'_>) -> Vec<String> {
     let beside = |kind| member.inventory.of_kind(kind, member.namespace);
     let titled = |title: &'static str| move |object: &Value| format!("{title} {}", name(object));
     let mut found = Vec::new();
@@ -32,7 +32,7 @@ pub(super) fn of(member: &Subject<'_>, storage: &Storage<'_>) -> Vec<String> {
 }
 
 /// K8up takes the PVCs and runs the backup commands of the pods that its selectors choose.
-fn k8up_takes(schedule: &Value, member: &Subject<'_>, storage: &Storage<'_>) -> bool {
+fn k8up_takes(schedule: &Value, member: &Workload<'_>, storage: &Storage<'_>) -> bool {
     let selectors = list(schedule, "/spec/backup/labelSelectors");
     let selects = |labels: &BTreeMap<String, String>| {
         selectors.is_empty() || selectors.iter().filter_map(Selector::read).any(|selector| selector.matches(labels))
@@ -60,7 +60,7 @@ fn is_snapshot_of(snapshot: &Value, claim: &Claim<'_>) -> bool {
         && snapshot.pointer("/status/readyToUse") != Some(&Value::Bool(false))
 }
 
-fn stash_takes(configuration: &Value, member: &Subject<'_>, storage: &Storage<'_>) -> bool {
+fn stash_takes(configuration: &Value, member: &Workload<'_>, storage: &Storage<'_>) -> bool {
     let target = |field: &str| text(configuration, &format!("/spec/target/ref/{field}"));
     let runs = !is_on(configuration, "/spec/paused")
         && !text(configuration, "/spec/schedule").is_empty()
@@ -80,7 +80,7 @@ fn stash_takes(configuration: &Value, member: &Subject<'_>, storage: &Storage<'_
 }
 
 /// A SnapshotPolicy runs only if a SnapshotSchedule names it.
-fn kopiur_takes(policy: &Value, member: &Subject<'_>, claim: &Claim<'_>) -> bool {
+fn kopiur_takes(policy: &Value, member: &Workload<'_>, claim: &Claim<'_>) -> bool {
     let is_suspended = |object: &Value| is_on(object, "/spec/suspend") || is_on(object, "/spec/schedule/suspend");
     let mut schedules = member.inventory.of_kind(Kind::KOPIUR_SCHEDULE, member.namespace);
     list(policy, "/spec/sources").iter().any(|source| text(source, "/pvc/name") == claim.name)

@@ -1,6 +1,6 @@
 //! `guardian guard` takes a running PostgreSQL to a proven backup.
 
-use guardian_e2e::page::root;
+use guardian_e2e::page::{read, root};
 use guardian_e2e::{Kubectl, Outcome, guardian, namespace, shell_within};
 use serde_json::Value;
 
@@ -8,6 +8,7 @@ use super::WITHIN;
 use super::bucket::with_bucket;
 use super::jobs::Jobs;
 use super::postgres::{CREATE, FIRST, INSERT, SET, sql};
+use crate::reader::Reader;
 
 #[tokio::test]
 async fn one_command_guards_a_database_and_proves_its_first_backup() -> Outcome {
@@ -40,6 +41,33 @@ async fn one_command_guards_a_database_and_proves_its_first_backup() -> Outcome 
             assert!(again.contains("Keep the existing schedule") && again.contains("a proof has already succeeded"), "{again}");
             assert_ne!(status["backups"]["proof"]["succeeded"], Value::Null, "{status}");
             Ok(())
+        })
+        .await
+    })
+    .await
+}
+
+/// The commands of the page's last step change the installation, so `alone::notifications` runs them.
+#[tokio::test]
+async fn getting_started_works_as_written() -> Outcome {
+    let page = read("docs/getting-started.md")?;
+    let tutorial =
+        page.split("## Guard a database").nth(1).and_then(|rest| rest.split("## Hear of").next()).expect("the tutorial");
+    with_bucket(async |bucket| {
+        namespace::not_enabled_within("tutorial", WITHIN, async |ns| {
+            let reader = Reader::new(ns)?;
+            reader
+                .save("restic.env", &bucket.assignments().replace('"', "").replace(' ', "\n").replace("/backups", "/tutorial"))?;
+            let home = &bucket.ns.name;
+            let text = tutorial
+                .replace("$ kubectl create namespace", "$ true")
+                .replace("examples/", &root().join("examples/").display().to_string())
+                .replace("$ guardian guard", "$ guardian guard --yes")
+                .replace("-n backups", &format!("-n {home}"))
+                .replace("backups/bucket", &format!("{home}/bucket --skip-isolation-test"));
+            let followed = reader.follow_text(&text).await;
+            let schedule = format!("guardian backup schedule -n shop {SET} --secret {home}/bucket");
+            followed.and(reader.run(&format!("{schedule} | kubectl delete --wait=false -f -")).await)
         })
         .await
     })

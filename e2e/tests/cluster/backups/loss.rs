@@ -53,7 +53,7 @@ async fn after_a_lost_volume_no_backup_is_deleted_and_a_job_replaces_the_new_row
                 let backups = listed(&jobs).await?;
                 assert_eq!(Vec::from_iter(backups.iter().map(|backup| backup["suspect"].clone())), [false, true]);
                 let good = backups[0]["id"].as_str().unwrap_or_default();
-                assert!(jobs.status().await?["problems"][0].to_string().contains(&format!("--backup {good:.8} --replace")));
+                let advice = crate::advice::advised(ns, SET, &format!("--backup {good:.8} --replace")).await?;
                 // A new tag changes the ID once more, and no run of a backup tells the ledger. The advice must still work.
                 bucket.shell(&format!("restic tag --quiet --add keep {good}")).await?.ok()?;
                 let restore =
@@ -62,11 +62,12 @@ async fn after_a_lost_volume_no_backup_is_deleted_and_a_job_replaces_the_new_row
                     (&["--backup=latest", "--replace", "--yes"][..], 1, "`latest` is ambiguous"),
                     (&["--backup", good], 1, "add --replace"),
                     (&["--backup", good, "--replace"], 2, "database postgres: "),
-                    (&["--backup", good, "--replace", "--yes"], 0, "nothing is missing"),
                 ] {
                     let done = restore(flags).await?;
                     assert!(done.code == Some(code) && format!("{}{}", done.stdout, done.stderr).contains(words), "{done:?}");
                 }
+                let done = guardian(&Vec::from_iter(advice.split(' ').skip(1).chain([&secret, "--yes"]))).await?.ok()?;
+                assert!(format!("{}{}", done.stdout, done.stderr).contains("nothing is missing"), "{done:?}");
                 assert_eq!(sql(ns, FIRST, DIGEST).await?, digest);
                 assert_eq!(ns.kubectl.run(&["get", "roles", "-o", "name"]).await?.stdout.matches("-restore").count(), 0);
 

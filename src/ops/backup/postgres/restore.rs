@@ -3,6 +3,7 @@
 use guardian_core::backup::postgres::placeholder::Restoring;
 use guardian_core::backup::postgres::{Archive, Recovery};
 use guardian_core::copy::{FirstPod, Purpose};
+use guardian_core::kubernetes::Refusal;
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::{Namespace, Pod};
 use kube::Api;
@@ -81,7 +82,10 @@ impl Request<'_> {
         });
         let delete =
             format!("To delete the pod and its volume, run: kubectl delete pod -n {namespace} {name} --ignore-not-found");
-        let data = restored.await.map_err(|error| format!("{error}\n{delete}"))?;
+        let data = restored.await.map_err(|error| match Refusal::of(error.code(), &error.to_string()) {
+Some(Refusal::Quota) => format!("{error}\nRaise the quota for one pod and its PVC. Or apply the StatefulSet with 0 replicas in another namespace, and restore there with --of {}", set.full_name()),
+_ => format!("{error}\n{delete}"),
+})?;
         let fetch = format!(
             "To fetch a table, run: kubectl exec -n {namespace} {name} -- psql -d DATABASE -c 'copy (table TABLE) to stdout'"
         );

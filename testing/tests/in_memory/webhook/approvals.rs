@@ -290,9 +290,9 @@ async fn a_policy_that_came_past_the_webhook_waits_until_somebody_who_may_asks_f
     let mut served = Served::ready(api.clone()).await;
     let answer = create_set(&mut served).await;
     assert_eq!(patch(&answer), None, "{answer}");
-    assert!(answer["response"]["warnings"].to_string().contains("guardian approve -n shop redis"), "{answer}");
+    assert!(answer["response"]["warnings"].to_string().contains("guardian policy approve -n shop redis"), "{answer}");
 
-    // `guardian approve` sets the annotation. Its value does not matter, only who sets it.
+    // `guardian policy approve` sets the annotation. Its value does not matter, only who sets it.
     let mut annotated = policy(POLICY);
     annotated["metadata"]["annotations"] = json!({names::APPROVE: "please"});
     let mut review: Value = serde_json::from_str(&review("u", "UPDATE", "ConfigMap", &annotated)).expect("JSON");

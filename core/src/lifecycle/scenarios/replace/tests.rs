@@ -79,7 +79,7 @@ fn an_interrupted_request_expires_only_if_nothing_was_deleted() {
         let mut example = Example::at_rest(3);
         request(&mut example);
         example.pass();
-        assert!(example.decide().holds[0].why.ends_with("`guardian replace -n shop redis --pod redis-2`"));
+        assert!(example.decide().holds[0].why.ends_with("`guardian volume replace -n shop redis --pod redis-2`"));
         example.observed.disks[0].terminating = has_deleted;
         example.later(300);
         example.pass();

@@ -1,4 +1,0 @@
-apiVersion: stateful-guardian.io/v1alpha1
-kind: GuardianPolicy
-rules:
-- {name: a, when: {cause: [Crash], times: 3}, do: [recreate]}

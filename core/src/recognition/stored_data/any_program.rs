@@ -1,0 +1,189 @@
+//! What a change of the pod template does to the data of any program. The evidence is the mounts of the policy's container, the paths in
+//! its arguments and variables, and the answer of the policy's `inspect`.
+
+use std::path::Path;
+
+use serde_json::Value;
+
+use super::folder::{Folder, Location};
+use super::objection::{Doubt, Objection};
+use super::version::{HIGHEST_MAJOR, compare, numbers};
+use crate::kubernetes::{image_name, image_tag, list, name_of, text};
+use crate::ledger::{Limit, Server};
+
+/// The fields of a container that can lead its program to another folder.
+const LAUNCH: [&str; 6] = ["image", "command", "args", "env", "envFrom", "workingDir"];
+/// A flag or a variable names the data folder if its name has one of the first words, and none of the second.
+const FOR_DATA: [&str; 3] = ["data", "db", "stor"];
+const FOR_OTHER_FILES: [&str; 7] = ["log", "backup", "dump", "snapshot", "tmp", "temp", "cache"];
+
+/// The policy's container in one pod template.
+#[derive(Debug)]
+pub(crate) struct AnyProgram<'t> {
+    pub(crate) container: &'t Value,
+    mounts: Folder<'t>,
+}
+
+impl<'t> AnyProgram<'t> {
+    /// The container with this name, or without a name the first one.
+    pub(crate) fn of(template: &'t Value, name: Option<&str>) -> Option<Self> {
+        Self::all(template).find(|program| name.is_none_or(|name| name == program.name()))
+    }
+
+    /// The same container in another template, where it may have another name or position.
+    pub(crate) fn find_in<'o>(&self, template: &'o Value) -> Option<AnyProgram<'o>> {
+        let renamed = || AnyProgram::all(template).find(|other| self.loses_claims(other).is_none());
+        AnyProgram::of(template, Some(self.name())).or_else(renamed).or_else(|| AnyProgram::of(template, None))
+    }
+
+    fn all(template: &'t Value) -> impl Iterator<Item = Self> {
+        let pod = template.get("spec").unwrap_or(&Value::Null);
+        list(pod, "/containers").iter().map(move |container| Self {
+            container,
+            mounts: Folder { pod, container, named: None, default: None, is_well_known: false, declared: None, parts: &[] },
+        })
+    }
+
+    pub(crate) fn name(&self) -> &'t str {
+        name_of(self.container)
+    }
+
+    /// The PVCs to which it can write, each with its path in the container.
+    fn claims(&self) -> impl Iterator<Item = (&'t Path, Location<'t>)> {
+        self.mounts.claims().filter(|(at, _)| !self.mounts.is_read_only(at))
+    }
+
+    /// The objection to a template with none of this one's PVCs.
+    pub(crate) fn loses_claims(&self, new: &AnyProgram<'_>) -> Option<Objection> {
+        let (_, first) = self.claims().next()?;
+        let keeps_one = self.claims().any(|(_, ours)| new.mounts.claims().any(|(_, theirs)| theirs.volume == ours.volume));
+        (!keeps_one).then(|| Objection::Unmounted { container: new.name().to_owned(), volume: first.volume.to_owned() })
+    }
+
+    /// Why `new` would not find the data. `folder` is where the running program has it.
+    pub(crate) fn objection_to_place(&self, new: &AnyProgram<'_>, folder: Option<&Path>) -> Option<Objection> {
+        self.loses_claims(new).or_else(|| self.misses(new, folder?))
+    }
+
+    fn misses(&self, new: &AnyProgram<'_>, folder: &Path) -> Option<Objection> {
+        let from = self.mounts.locate(folder)?;
+        let is_reachable =
+            new.mounts.claims().any(|(_, mounted)| mounted.volume == from.volume && from.path.starts_with(&mounted.path));
+        let looks_in = self.next_folder(new, folder).or((!is_reachable).then_some(folder))?;
+        let to = match new.mounts.locate(looks_in) {
+            Some(to) if to == from => {
+                return (new.mounts.is_read_only(looks_in) && !self.mounts.is_read_only(folder)).then_some(Objection::ReadOnly);
+            }
+            Some(to) => to.to_string(),
+            None => format!("{}, which is on no PVC", looks_in.display()),
+        };
+        Some(Objection::Misses { from: from.to_string(), to })
+    }
+
+    /// Where the program of `new` looks for the data that is now in `folder`, if that is certain.
+    fn next_folder<'a>(&self, new: &'a AnyProgram<'_>, folder: &'a Path) -> Option<&'a Path> {
+        let ours = self.paths();
+        let theirs = new.paths();
+        let added: Vec<&(&str, &Path)> = theirs.iter().filter(|setting| !ours.contains(setting)).collect();
+        if theirs.iter().any(|(_, path)| *path == folder) {
+            // A start script may link the folder to a new path.
+            return added.is_empty().then_some(folder);
+        }
+        if let [(_, path)] =
+            added.iter().filter(|(key, _)| is_for_data(key) && ours.contains(&(*key, folder))).collect::<Vec<_>>()[..]
+        {
+            return Some(path);
+        }
+        let starts_alike = LAUNCH.iter().all(|field| self.container.get(field) == new.container.get(field));
+        (starts_alike && !new.has_unseen_settings()).then_some(folder)
+    }
+
+    /// Why `new` may not find the data.
+    pub(crate) fn doubt_about_place(&self, new: &AnyProgram<'_>, folder: Option<&Path>) -> Option<Doubt> {
+        let folder = folder.filter(|folder| self.mounts.locate(folder).is_some());
+        let mut places = self.claims().map(|(at, _)| folder.unwrap_or(at));
+        if let Some(moved) = places.find(|at| self.mounts.locate(at) != new.mounts.locate(at) || new.mounts.is_read_only(at)) {
+            return Some(Doubt::Mount { volume: self.mounts.locate(moved)?.volume.to_owned() });
+        }
+        let may_have_data =
+            |(key, path): &(&str, &Path)| folder.map_or_else(|| is_for_data(key), |folder| folder.starts_with(path));
+        let theirs = new.paths();
+        let mut named = self.paths().into_iter().filter(may_have_data).filter(|(_, path)| self.mounts.locate(path).is_some());
+        let (_, gone) = named.find(|(_, path)| theirs.iter().all(|(_, other)| other != path))?;
+        Some(Doubt::Folder { folder: gone.display().to_string() })
+    }
+
+    /// Whether the two differ in where they may look for the data.
+    pub(crate) fn differs_in_place(&self, other: &AnyProgram<'_>) -> bool {
+        self.doubt_about_place(other, None).is_some() || other.doubt_about_place(self, None).is_some()
+    }
+
+    /// The absolute paths in its command, arguments and variables, each with the word before it.
+    fn paths(&self) -> Vec<(&'t str, &'t Path)> {
+        let arguments = list(self.container, "/command").iter().chain(list(self.container, "/args")).filter_map(Value::as_str);
+        let variables = list(self.container, "/env").iter().flat_map(|variable| [name_of(variable), text(variable, "/value")]);
+        let is_separator = |letter: char| letter.is_whitespace() || "=:;,\"'".contains(letter);
+        let words: Vec<&str> =
+            arguments.chain(variables).flat_map(|text| text.split(is_separator)).filter(|word| !word.is_empty()).collect();
+        let is_path = |word: &str| word.starts_with('/') && !word.contains('$');
+        words
+            .iter()
+            .zip(words.iter().skip(1))
+            .filter(|(_, word)| is_path(word))
+            .map(|(key, path)| (*key, Path::new(*path)))
+            .collect()
+    }
+
+    /// Whether a ConfigMap, which can change together with the template, may name the folder.
+    fn has_unseen_settings(&self) -> bool {
+        let is_configuration = |volume: &Value| {
+            ["configMap", "projected"].iter().any(|kind| volume.get(kind).is_some()) || name_of(volume).contains("conf")
+        };
+        let is_from_map = |variable: &Value| variable.pointer("/valueFrom/configMapKeyRef").is_some();
+        list(self.mounts.pod, "/volumes").iter().any(is_configuration)
+            || list(self.container, "/env").iter().any(is_from_map)
+            || !list(self.container, "/envFrom").is_empty()
+    }
+
+    /// Compares the tag of `new` with the releases that the running program has ruled out.
+    pub(crate) fn objection_to_release(&self, new: &AnyProgram<'_>, server: &Server) -> Result<Option<Objection>, Doubt> {
+        let tag = image_tag(new.container);
+        let has_limits = server.has_unknown_limits || !server.blocks.is_empty() || !server.needs.is_empty();
+        if !has_limits || tag == image_tag(self.container) {
+            return Ok(None);
+        }
+        let doubt = || Doubt::Release { tag: tag.chars().take(24).collect() };
+        let from = release(image_tag(self.container));
+        let to = release(tag);
+        let running = release(server.version.as_deref().and_then(|version| version.rsplit(' ').next()).unwrap_or_default());
+        let is_date = |numbers: &[u32]| numbers.first().map(|first| *first > HIGHEST_MAJOR);
+        let has_same_scheme =
+            server.blocks.iter().chain(&server.needs).all(|limit| is_date(&release(&limit.release)) == is_date(&to));
+        // The tags of somebody's own image may count its builds, and not the releases of the program.
+        let shows_version = from.first().zip(running.first()).is_none_or(|(tagged, said)| tagged == said);
+        if to.is_empty() || !has_same_scheme || !shows_version || image_name(self.container) != image_name(new.container) {
+            return Err(doubt());
+        }
+        let has_reached =
+            |version: &[u32], limit: &Limit| compare(&[version, &[0; 3]].concat(), &release(&limit.release)).is_ge();
+        let ahead = || server.blocks.iter().filter(|limit| !has_reached(&from, limit));
+        let too_old = || server.needs.iter().find(|limit| compare(&to, &release(&limit.release)).is_lt());
+        if let Some(limit) = ahead().find(|limit| has_reached(&to, limit)).or_else(too_old) {
+            let to = format!("{}:{tag}", image_name(new.container));
+            return Ok(Some(Objection::Unready { to, why: limit.why.trim_end_matches('.').to_owned() }));
+        }
+        let may_reach = ahead().any(|limit| compare(&to, &release(&limit.release)).is_eq());
+        if may_reach || server.has_unknown_limits { Err(doubt()) } else { Ok(None) }
+    }
+}
+
+fn is_for_data(key: &str) -> bool {
+    let key = key.to_lowercase();
+    let has_any = |words: &[&str]| words.iter().any(|word| key.contains(word));
+    has_any(&FOR_DATA) && !has_any(&FOR_OTHER_FILES) && !key.starts_with('/')
+}
+
+/// The numbers of a release such as `v1.5.1-alpine`.
+fn release(text: &str) -> Vec<u32> {
+    numbers(text.trim_start_matches('v').split(['-', '_', '+']).next().unwrap_or_default())
+}

@@ -1,0 +1,51 @@
+//! Whether the leading controller has the built-in policy that a policy names. It lists its own in an annotation of its Lease.
+
+use crate::policy::{Engine, Policy};
+
+/// The key of that annotation.
+pub const ANNOTATION: &str = "stateful-guardian.io/built-in-policies";
+
+/// Its value. It begins with the holder, because an earlier controller takes the Lease over and leaves the annotation in place.
+#[must_use]
+pub fn announcement(holder: &str) -> String {
+    let newest: Vec<String> = Engine::all().iter().map(Engine::newest).collect();
+    format!("{holder} {}", newest.join(" "))
+}
+
+/// What the policy needs and the holder of the Lease certainly lacks.
+#[must_use]
+pub fn lacking(policy: &Policy, holder: &str, announcement: &str) -> Option<String> {
+    let mut words = announcement.split(' ');
+    let has_announced = words.next() == Some(holder);
+    let Some(origin) = &policy.origin else {
+        let keys = [("monitor", policy.monitor.is_some()), ("reserve", policy.reserve.is_some())];
+        return keys.into_iter().find(|(_, is_used)| *is_used && !has_announced).map(|(key, _)| format!("the key `{key}`"));
+    };
+    let is_known = if has_announced {
+        words.find_map(|word| word.strip_prefix(origin.engine)?.strip_prefix('@')?.parse().ok()) >= Some(origin.version)
+    } else {
+        Engine::find(origin.engine)?.card.versions.get(origin.version.checked_sub(1)?)?.released.is_some()
+    };
+    (!is_known).then(|| format!("{}@{}", origin.engine, origin.version))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::policy::{API_VERSION, KIND, parse};
+
+    #[test]
+    fn only_the_holders_own_list_counts() {
+        for (keys, said, expected) in [
+            ("from: postgres-basic@3", announcement("leader"), None),
+            ("from: postgres-basic@3", "leader postgres@4 postgres-basic@2".to_owned(), Some("postgres-basic@3")),
+            ("from: postgres-basic@3", String::new(), None),
+            ("reserve: {command: [a]}", announcement("leader"), None),
+            ("reserve: {command: [a]}", announcement("other"), Some("the key `reserve`")),
+        ] {
+            let text = format!("apiVersion: {API_VERSION}\nkind: {KIND}\n{keys}");
+            let policy = parse("db", &[(crate::names::POLICY_KEY.to_owned(), text)].into()).unwrap();
+            assert_eq!(lacking(&policy, "leader", &said).as_deref(), expected, "{keys}: {said}");
+        }
+    }
+}

@@ -1,0 +1,121 @@
+//! Tries what the author of a policy has written. `preflight` speaks for the scripts of a built-in policy.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use guardian_core::authoring::{Format, Reading, Source};
+use guardian_core::finding::{Finding, Severity};
+use guardian_core::names;
+use guardian_core::policy::{Condition, Program};
+use k8s_openapi::api::core::v1::Pod;
+use kube::ResourceExt as _;
+
+use super::{CONNECTING, Subject};
+use crate::ops::check::findings::{self, shown};
+use crate::ops::exec::{self, Direct, Obstacle};
+use crate::ops::settled::{container_status, has_condition};
+
+const SYNTAX: &str = "syntax";
+const COMMAND: &str = "command";
+
+impl Subject<'_> {
+    pub(super) async fn own_commands(&self, pods: &[Pod], roles: &BTreeMap<String, String>) -> Vec<Finding> {
+        let primary = pods.iter().find(|pod| roles.get(&pod.name_any()).is_some_and(|role| self.policy.is_primary(role)));
+        let Some(one) = primary.or(pods.first()) else { return Vec::new() };
+        let mut checks = self.syntax(one).await;
+        for reading in Reading::all(self.policy).iter().filter(|reading| self.policy.is_own(reading.program)) {
+            let runs_in = |pod: &&Pod| match reading.format {
+                Format::Role => false,
+                Format::Inventory | Format::Numbers | Format::Members => *pod == one,
+                Format::Identity if !has_condition(pod, "Ready", "True") => false,
+                _ => reading.on.is_none() || reading.on == roles.get(&pod.name_any()),
+            };
+            for pod in pods.iter().filter(runs_in) {
+                let finding = self.read(pod, reading).await;
+                checks.push(Finding { message: format!("{}: {}", reading.path, finding.message), ..finding });
+            }
+        }
+        checks
+    }
+
+    async fn read(&self, pod: &Pod, reading: &Reading<'_>) -> Finding {
+        let Reading { path, program, env, .. } = reading;
+        let command = Direct {
+            name: path,
+            program,
+            container: self.container(reading.container),
+            env,
+            timeout: reading.timeout + CONNECTING,
+        };
+        let output = match self.run(COMMAND, pod, &command).await {
+            Ok(output) => output,
+            Err(failed) => {
+                return match self.excuse(pod, reading).filter(|_| failed.remedy.is_empty()) {
+                    Some(excuse) => Finding { severity: Severity::Warning, remedy: excuse.to_owned(), ..failed },
+                    None => failed,
+                };
+            }
+        };
+        match reading.format.fault(&output) {
+            Some(fault) => Finding::error(COMMAND, pod.name_any(), shown(&fault), ""),
+            None if output.trim().is_empty() && reading.format != Format::Numbers => {
+                Finding { severity: Severity::Warning, ..Finding::ok(COMMAND, pod.name_any(), "it printed nothing") }
+            }
+            None => Finding::ok(COMMAND, pod.name_any(), "its output is valid"),
+        }
+    }
+
+    /// Why a correct command may fail here.
+    fn excuse(&self, pod: &Pod, reading: &Reading<'_>) -> Option<&'static str> {
+        let is_awaited = |metric: &str| {
+            self.policy.rules.iter().any(|rule| matches!(&rule.when, Condition::Absent { name, .. } if name == metric))
+        };
+        let needs_runner = match reading.program {
+            Program::Script { text, .. } => text.contains("/guardian/"),
+            Program::Command(words) => words.concat().contains("/guardian/"),
+        };
+        match reading.format {
+            Format::Numbers | Format::Members => Some("it may need what only a drill provides"),
+            Format::Metric(metric) if is_awaited(&metric.name) => Some("this triggers the rule with `absent`"),
+            _ if needs_runner && !pod.labels().contains_key(names::GUARDED) => {
+                Some("check again when the pod is guarded, and has /guardian")
+            }
+            _ => None,
+        }
+    }
+
+    async fn syntax(&self, pod: &Pod) -> Vec<Finding> {
+        let mut tested = BTreeSet::new();
+        let mut checks = Vec::new();
+        for (path, program, container) in self.policy.own_programs() {
+            let container = self.container(container);
+            let Some(source) = Source::of(program).filter(|source| tested.insert((container, *source))) else { continue };
+            if container_status(pod, container).is_some() {
+                checks.push(self.parse(pod, container, source.key.unwrap_or(&path), source).await);
+            }
+        }
+        checks
+    }
+
+    async fn parse(&self, pod: &Pod, container: &str, name: &str, source: Source<'_>) -> Finding {
+        let pod_name = pod.name_any();
+        let mut result = exec::test_syntax(self.set, &pod_name, container, source).await;
+        let is_missing = result.as_ref().is_err_and(|error| error.obstacle == Some(Obstacle::NoShell));
+        // The runner starts a script in BusyBox, but a command only finds `sh` in its PATH.
+        let takes_busybox = source.shell().is_some() && (source.key.is_some() || ["sh", "ash"].contains(&source.interpreter));
+        if is_missing && !(takes_busybox && self.policy.inject.shell.is_some()) {
+            let remedy =
+                "use a program of the image, or add `inject: {shell: busybox:1.37-musl}` to the policy, which provides `sh`";
+            return Finding::error(SYNTAX, name, format!("the container {container} has no {}", source.interpreter), remedy);
+        }
+        if let Some(tools) = exec::tools(pod).filter(|_| is_missing) {
+            let interpreter = &format!("{tools}/sh");
+            result = exec::test_syntax(self.set, &pod_name, container, Source { interpreter, ..source }).await;
+        }
+        match result {
+            Ok(Some(complaint)) => Finding::error(SYNTAX, name, shown(&complaint), ""),
+            Ok(None) if source.shell().is_some() => Finding::ok(SYNTAX, name, "the pod's shell finds no error"),
+            Ok(None) => Finding::note(SYNTAX, name, "only shell scripts are parsed", "try it with `guardian run -f`"),
+            Err(error) => findings::not_run(SYNTAX, name, &error, true),
+        }
+    }
+}
