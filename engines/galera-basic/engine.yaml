@@ -40,7 +40,7 @@ versions:
   released: ad1b42afd962dfde50376b54dbcb584434e3e318050c458423f01939ccb0555d
   corrects: each warning and error of the preflight task names its rule, so that a scan tells risks from what was not checked
   worksBeside: [1, 2]
-- revision: "10065d5d2297ac47"
+- revision: "826e60d29433131c"
   corrects: it reports what is running out; its pods get a PriorityClass; its checks take little CPU, and its scripts leave more of the size limits to your own
   worksBeside: [1, 2, 3]
 stages:

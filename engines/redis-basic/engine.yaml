@@ -82,7 +82,7 @@ versions:
   released: 2610523bf67914e052b52ce88febb315f2fa38c3a3dddbfb7575ff7aa8a1b54a
   corrects: a start without the data and a rejected password are reported, an update with a new password finishes, and a renewed certificate is served without a restart
   worksBeside: [1, 2]
-- revision: "54ae5f2a12782327"
+- revision: "a4f358d480091ee6"
   corrects: it reports what is running out; its pods get a PriorityClass; its checks take little CPU, and its scripts leave more of the size limits to your own
   worksBeside: [1, 2, 3]
 with:

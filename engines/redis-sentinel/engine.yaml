@@ -32,7 +32,7 @@ versions:
   released: 8db56269b73bf4ab702e5c76fcc137ac2611e3216963c8f5dd2b41605ead15d0
   corrects: a start without the data and a rejected password are reported, and a renewed certificate is served without a restart
   worksBeside: [1, 2]
-- revision: "036fb9eac695fed8"
+- revision: "ff75f603a8bfed8b"
   corrects: it reports what is running out; its pods get a PriorityClass; its checks take little CPU, and its scripts leave more of the size limits to your own
   worksBeside: [1, 2, 3]
 with:

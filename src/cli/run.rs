@@ -7,7 +7,6 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use guardian_core::policy::MAX_TIMEOUT;
-use kube::ResourceExt as _;
 
 use super::flags::duration;
 use super::flags::target::Target;
@@ -56,7 +55,8 @@ pub(super) struct Args {
     /// `drill.list` or `drill.members`
     #[arg(value_name = "TASK|HOOK")]
     name: String,
-    /// Try the command of the policy in this file, which need not be applied. The run is real, but is not recorded
+    /// Try the command of the policy in this file, which need not be applied. The run is real. It is not recorded, so the guardian
+    /// does not wait for its end
     #[arg(short = 'f', long = "filename", value_name = "PATH")]
     files: Vec<PathBuf>,
     /// Run in this pod, overriding the target
@@ -104,7 +104,7 @@ async fn run_directly(args: &Args, direct: &DirectRun<'_>) -> Result<u8, Failure
         return Err(Failure::usage(format!("-o is for tasks and hooks in guarded pods: leave it out to run {name}")));
     }
     if args.dry_run {
-        anstream::println!("{name} would run in pod {}", direct.pod.name_any());
+        anstream::println!("{name} would run in pod {}", direct.pod_name());
         return Ok(0);
     }
     let ended = direct.carry_out(args.timeout).await?;

@@ -93,13 +93,20 @@ impl Captured {
 
 /// Tests whether a container has the interpreter of a script, and whether a shell can parse it. Returns the shell's complaint.
 pub(crate) async fn test_syntax(set: &Set, pod: &str, container: &str, source: Source<'_>) -> Result<Option<String>, ExecError> {
-    let parse = format!(r#"PATH=$PATH:{}; head -c {} | "$0" "$@""#, names::SHELL_PATH, source.text.len());
+    let parse =
+        format!(r#"PATH=$PATH:{}; head -c 0 < /dev/null && head -c {} | "$0" "$@""#, names::SHELL_PATH, source.text.len());
     let (words, input) = match source.shell() {
         Some(_) => ([&[source.interpreter, "-c", &parse, source.interpreter], source.syntax_options()].concat(), source.text),
         None => (vec![source.interpreter, "--version"], ""),
     };
     let test = exec(set, pod, container, words.into_iter().map(str::to_owned).collect(), input);
     let ended = timeout(SYNTAX_TIMEOUT, test).await.map_err(|_| cut_off())??;
+    if ended.code == 127 {
+        return Err(ExecError {
+            obstacle: Some(Obstacle::NotAShellScript),
+            ..failed("the test needs `head` in the image".to_owned(), false)
+        });
+    }
     Ok(ended.stderr.lines().next().filter(|_| ended.code != 0 && source.shell().is_some()).map(str::to_owned))
 }
 
@@ -163,7 +170,7 @@ impl Direct<'_> {
     fn command(&self, set: &Set, pod: &str, tools: Option<&str>, input: Input) -> Result<(Vec<String>, &str), ExecError> {
         let tools = tools.map(|directory| format!("{directory}/")).unwrap_or_default();
         let (program, script) = match self.program {
-            Program::Command(words) => (shell::of_command(words, input), ""),
+            Program::Command(words) => (shell::of_command(&shell::with_tools(words, &tools), input), ""),
             Program::Script { text, .. } => {
                 let words = shell::of_script(text, &tools, input).ok_or_else(|| ExecError {
                     obstacle: Some(Obstacle::NotAShellScript),

@@ -124,7 +124,13 @@ async fn earlier_template(set: &Set) -> Result<(String, Value), Failure> {
     }
     let revisions = stored.iter().map(|revision| {
         let name = revision.metadata.name.as_deref().unwrap_or_default();
-        Revision { name, number: revision.revision, has_pods: of_pods.contains(name), was_complete: complete == Some(name) }
+        Revision {
+            name,
+            number: revision.revision,
+            created: revision.creation_timestamp().map(|time| time.0),
+            has_pods: of_pods.contains(name),
+            was_complete: complete == Some(name),
+        }
     });
     let name = update::way_back(&set.facts(), &set.ledger().await?, &revisions.collect::<Vec<_>>())?.to_owned();
     let found = stored.into_iter().find(|revision| revision.name_any() == name).and_then(|revision| template(revision.data?.0));

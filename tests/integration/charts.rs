@@ -142,10 +142,13 @@ fn any_set_that_is_named_or_alone_gets_a_policy_without_scripts_whose_comments_c
     for wanted in ["statefulSets: [search]", "strategy: guarded", "deletion: deny", "protects neither a PVC nor the namespace"] {
         assert!(alone.stdout.contains(wanted), "{wanted}\n{}", alone.stdout);
     }
-    let switched_on = ["rules", "-", "  ", "tasks"]
+    let mut switched_on = ["rules", "-", "  ", "tasks", "role", "hooks", "inspect", "metrics", "traffic"]
         .iter()
         .fold(alone.stdout.clone(), |text, start| text.replace(&format!("    #{start}"), &format!("    {start}")));
     assert!(switched_on.contains("\n    rules:\n    - name") && switched_on.contains("\n      nightly:"), "{switched_on}");
+    for script in alone.stdout.split("script: ").skip(1).filter_map(|rest| rest.split([',', '}']).next()) {
+        switched_on.extend(["  ", script, ": '#!/bin/sh'\n"]);
+    }
     for policy in [alone.stdout, switched_on] {
         assert_eq!(findings(&policy, &search), [""; 0]);
     }

@@ -255,7 +255,7 @@ fn a_syntax_error_is_found_and_nothing_of_a_script_runs() {
     let mark = folder.path().join("mark");
     let text = "apiVersion: stateful-guardian.io/v1alpha1\nkind: GuardianPolicy\nhooks: {rejoin: {script: a.sh}}";
     for (first, last, is_wrong) in
-        [("sh", "if true; then", true), ("sh", "true", false), ("bash", "a=(1)", false), ("python3", "f(", false)]
+        [("sh", "if true; then", true), ("sh", "function f { true; }", false), ("bash", "a=(1)", false), ("python3", "f(", false)]
     {
         let script = format!("#!/usr/bin/env {first}\ntouch {0}; : $(touch {0})\n{last}\n", mark.display());
         let metadata = serde_json::json!({"name": "a", "labels": {"stateful-guardian.io/policy": "true"}});

@@ -35,7 +35,7 @@ fn kubectl_is_told_subcommands_flags_and_values() {
     assert_eq!(completed(&["status", "--kubeconfig", ""]), (vec![], ":0".to_owned()));
     assert_eq!(completed(&["lint", "-f", "ex"]), (vec![], ":0".to_owned()), "a shell knows the names of files");
     let (all, _) = completed(&[""]);
-    for subcommand in ["enable", "disable", "approve", "status", "explain", "rehearse", "lint", "audit", "check"] {
+    for subcommand in ["enable", "disable", "policy", "status", "explain", "volume", "lint", "audit", "check"] {
         assert!(all.iter().any(|word| word == subcommand), "{subcommand} is among {all:?}");
     }
 }

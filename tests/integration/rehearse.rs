@@ -18,7 +18,7 @@ fn page(path: &str) -> String {
 #[test]
 fn the_page_names_every_scenario() {
     let page = page("docs/commands.md");
-    let section = page.split("\n## ").find(|section| section.starts_with("Rehearsals")).expect("the section");
+    let section = page.split("\n## ").find(|section| section.starts_with("Simulations")).expect("the section");
     let cells = section.lines().filter_map(|line| line.strip_prefix("| ")?.split(" | ").next());
     let rows: BTreeSet<&str> = cells.flat_map(|cell| cell.split('`').skip(1).step_by(2)).collect();
     for (name, ..) in guardian_core::rehearse::Scenario::NAMED {
@@ -44,7 +44,7 @@ fn json_and_yaml_are_one_document_whose_keys_are_documented() {
     assert_eq!(starts, [1000, 3500, 8000, 16500], "with the doubled pauses of the policy's backoff");
 
     let operations = page("docs/commands.md");
-    let row = operations.lines().find(|line| line.starts_with("| `rehearse` |")).expect("a row");
+    let row = operations.lines().find(|line| line.starts_with("| `simulate` |")).expect("a row");
     let documented: BTreeSet<&str> = row.split('`').skip(1).step_by(2).map(|word| word.trim_end_matches("[]")).collect();
     let held = guardian(
         &["rehearse", "-f", "examples/redis-failover", "--scenario", "drain", "--pod", "0", "--pod", "1", "-o", "json"],

@@ -16,14 +16,15 @@ It waits only for the readiness probe, so it does not know whether a member has 
 It makes no backups, and protects neither a PVC nor the namespace from deletion. To add hooks, see docs/tasks/write-a-policy.md.";
 
 /// What a user can switch on by removing the `#` in front of the lines that have no space after it.
-const COSTS_MONEY: &str = r#"# The volume grows when it is 80 % full. That needs a StorageClass with allowVolumeExpansion, and costs money up to `max`.
+const GROWTH: &str = r#"# The volume grows when it is 80 % full. That needs a StorageClass with allowVolumeExpansion, and costs money up to `max`.
 #rules:
 #- name: grow-the-disk
 #  when: {usage: disk, above: 80%, for: 1m}
 #  do: [resize]
 #  resize: {disk: {max: 100Gi}}
-# Snapshots of the volumes need a VolumeSnapshotClass, and cost money, too. They have the data as a crash would leave it.
-#tasks:
+"#;
+/// The last of the skeleton's tasks.
+const SNAPSHOTS: &str = r#"# Snapshots of the volumes need a VolumeSnapshotClass, and cost money, too. They have the data as a crash would leave it.
 #  nightly: {snapshot: true, schedule: "0 3 * * *", keep: 7}
 "#;
 
@@ -55,9 +56,10 @@ pub(super) fn draft(objects: &Objects<'_>, why: &str, rules: Option<&str>) -> Re
     let (selection, update) = (Selection::of(objects), FlowMap(json!({"strategy": "guarded"})));
     let mut text = yaml::of(&Text { api_version: API_VERSION, kind: KIND, selection, update, protect })
         .map_err(|error| error.to_string())?;
-    text.push_str(SKELETON);
-    if !list(objects.set, "/spec/volumeClaimTemplates").is_empty() {
-        text.push_str(rules.unwrap_or(COSTS_MONEY));
+    if list(objects.set, "/spec/volumeClaimTemplates").is_empty() {
+        text.push_str(SKELETON);
+    } else {
+        text.extend([rules.unwrap_or(GROWTH), SKELETON, SNAPSHOTS]);
     }
     let comments: String = about.iter().map(|line| format!("# {line}\n")).collect();
     let set = kubernetes::name(objects.set);

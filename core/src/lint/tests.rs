@@ -151,6 +151,7 @@ fn each_rule_finds_what_it_is_for_and_nothing_close_to_it() {
         "inner-stateful-set",
         "invalid-policy",
         "bare-policy",
+        "script-syntax",
         "generated-policy-name",
         "policy-without-label",
     ];

@@ -311,8 +311,8 @@ fn the_last_possible_value_is_accepted_and_the_next_one_is_refused() {
         ),
         (
             "rules: [{name: a, when: {cause: [Crash], $}, do: [recreate]}]",
-            &["times: 1", "times: 2, within: 1m", "times: 5, within: 1m"],
-            &["times: 0", "times: 2", "times: 6, within: 1m"],
+            &["times: 1", "times: 2", "times: 2, within: 1m", "times: 5, within: 1m"],
+            &["times: 0", "times: 6, within: 1m"],
         ),
         (
             "rules: [{name: a, when: {usage: memory, above: $}, do: [recreate]}]",

@@ -80,6 +80,8 @@ pub struct Revision<'a> {
     pub name: &'a str,
     /// A higher number has been the template more recently.
     pub number: i64,
+    /// When it was first the template.
+    pub created: Option<jiff::Timestamp>,
     /// Whether a pod has it.
     pub has_pods: bool,
     /// Whether it is the last one with which all pods were ready.
@@ -92,16 +94,19 @@ pub struct Revision<'a> {
 /// If no update is in progress, or it is a rollback already.
 pub fn way_back<'a>(set: &StatefulSet, ledger: &Ledger, revisions: &[Revision<'a>]) -> Result<&'a str, String> {
     let name = &set.name;
-    let latest = set
-        .present_revision()
-        .ok_or_else(|| format!("Kubernetes has not seen the latest change of StatefulSet {name} yet: try again"))?;
+    let latest = &set.revision;
     let earlier = || revisions.iter().filter(|revision| revision.name != latest);
     let of_pods = earlier().filter(|revision| revision.has_pods).min_by_key(|revision| revision.number);
+    if of_pods.is_none() && !set.is_observed {
+        return Err(format!("Kubernetes has not seen the latest change of StatefulSet {name} yet: try again"));
+    }
     let state = &ledger.state;
     let is_open = state.episodes.values().any(|episode| episode.scenario == UPDATE)
         || holds(Some(state), reason::Hold::UpdateStopped).next().is_some();
     // A pod without a readiness probe is ready for a moment before it crashes, which completes the update for Kubernetes.
-    let previous = || earlier().max_by_key(|revision| revision.number).filter(|_| is_open);
+    // If the present template is the older one, the update is a rollback, and the previous template is the broken one.
+    let present = revisions.iter().find(|revision| revision.name == latest).and_then(|revision| revision.created);
+    let previous = || earlier().max_by_key(|revision| revision.number).filter(|previous| is_open && previous.created <= present);
     let target = of_pods.or_else(|| earlier().find(|revision| revision.was_complete)).or_else(previous).ok_or_else(|| {
         format!("all pods of StatefulSet {name} have its present template: there is no update to take back. `kubectl rollout undo` returns to the previous one")
     })?;
@@ -207,11 +212,19 @@ mod tests {
             ("c", "c", &at_rest, None),
             ("b", "c", &returning, None),
         ] {
-            let revision =
-                |(number, name)| Revision { name, number, has_pods: of_pods.contains(name), was_complete: name == complete };
+            let revision = |(number, name)| Revision {
+                name,
+                number,
+                created: None,
+                has_pods: of_pods.contains(name),
+                was_complete: name == complete,
+            };
             let revisions = [(1, "a"), (2, "b"), (3, "c")].map(revision);
             assert_eq!(way_back(&set, ledger, &revisions).ok(), expected, "{of_pods} {complete}");
         }
+        let broken = Revision { name: "b", number: 2, created: Some(jiff::Timestamp::MAX), has_pods: false, was_complete: false };
+        let restored = Revision { name: "c", number: 3, created: Some(jiff::Timestamp::MIN), has_pods: true, was_complete: true };
+        assert!(way_back(&set, &stopped, &[broken, restored]).is_err());
     }
 
     #[test]

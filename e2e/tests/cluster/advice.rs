@@ -61,7 +61,8 @@ async fn abort_takes_back_the_update_of_a_single_pod_and_a_second_one_changes_no
         start_with(ns, "echo unknown format; exit 1").await?;
         let abort = advised(ns, "app", "update abort").await?;
         crate::data::until_status(ns, "app", "unknown format").await?;
-        run(&format!("{abort} && ! {abort}")).await?;
+        run(&abort).await?;
+        assert!(run(&abort).await.is_err());
         until_all_start_with(ns, "").await
     })
     .await

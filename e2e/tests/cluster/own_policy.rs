@@ -6,18 +6,22 @@ use guardian_e2e::{Namespace, Outcome, application, eventually, namespace, polic
 use serde_json::{Value, json};
 
 use crate::admission::policy_text;
-use crate::backups::jobs::{WITHIN, patiently};
+use crate::backups::jobs::patiently;
 use crate::data::until_status;
 use crate::reader::Reader;
 use crate::traffic::sends_to;
 
 #[tokio::test]
 async fn one_page_is_enough_for_consul() -> Outcome {
-    namespace::not_enabled_within("own-consul", WITHIN, async |ns| {
+    namespace::not_enabled_within("own-consul", Duration::from_mins(20), async |ns| {
         let reader = Reader::new(ns)?;
         reader.follow("write-a-policy.md").await?;
-        prints(&reader, "! kubectl -n shop set image statefulset consul consul=consul:1.12.0", "... at most two releases ...")
-            .await?;
+        prints(
+            &reader,
+            "kubectl -n shop set image statefulset consul consul=consul:1.12.0",
+            "error: ... at most two releases ...",
+        )
+        .await?;
         reader.run("kubectl -n shop get service consul-clients -o jsonpath='{.spec.selector}' | grep serving").await?;
         for replicas in [5, 3] {
             reader.run(&format!("kubectl -n shop scale statefulset consul --replicas {replicas}")).await?;
@@ -58,20 +62,20 @@ tasks: {mark: {script: mark.sh}}";
     let scripts = [
         ("broken.sh", "#!/bin/sh\nif true; then\n"),
         ("bash.sh", "#!/bin/bash\n"),
-        ("mark.sh", "#!/bin/sh\ntouch /data/mark; exit 7\n"),
+        ("mark.sh", "#!/bin/sh -e\ntouch /data/mark; (exit 7); exit 0\n"),
     ];
     namespace::not_enabled("own-check", async |ns| {
         let reader = with_unguarded_app(ns, 2).await?;
         prints(&reader, "guardian guard -n shop app --dry-run", "Warning: this restart can only wait ...").await?;
         reader.save("policy.yaml", &app_policy(keys, &scripts).to_string())?;
         let failed = "{ guardian check -n shop app -f policy.yaml -o json || true; } | jq -r '.checks[] | .state + \" \" + .subject + \" \" + .message'";
-        let expected = "failed ... printed 3 ...\nfailed bash.sh ... no /bin/bash\nfailed broken.sh ... syntax ...\nok mark.sh ...\n\
+        let expected = "failed ... printed 3 ...\nfailed bash.sh ... no /bin/bash\nfailed broken.sh ... syntax ...\nok mark.sh, inspect ...\n\
                         failed ... inspect: ... 3\nfailed ... metrics.app_jobs: ...\nok ... metrics.app_up: ...";
         prints(&reader, failed, expected).await?;
         ns.kubectl.exec("app-0", &["test", "!", "-e", "/data/mark"]).await?;
         prints(&reader, "guardian run -n shop app mark --pod app-1 -f policy.yaml || echo $?", "7").await?;
         ns.kubectl.exec("app-1", &["test", "-e", "/data/mark"]).await?;
-        prints(&reader, "! guardian run -n shop app metrics.app_jobs -f policy.yaml", "5 jobs\n... is invalid: ...").await
+        prints(&reader, "guardian run -n shop app metrics.app_jobs -f policy.yaml || echo $?", "5 jobs\n1\n... is invalid: ...").await
     })
     .await
 }

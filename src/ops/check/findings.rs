@@ -66,6 +66,14 @@ pub(super) fn not_run(name: &'static str, pod: &str, error: &ExecError, brings_s
     }
 }
 
+/// A command that fails before the pods have the programs of `inject.shell` must not prevent the restart that adds them.
+pub(super) fn await_tools(check: &mut Finding) {
+    if check.severity == Severity::Error && ["role", "command"].contains(&check.rule) {
+        check.severity = Severity::Warning;
+        "check again after the restart that adds the programs of `inject.shell`".clone_into(&mut check.remedy);
+    }
+}
+
 /// Whether clients that write reach the primary. Only a Service that selects one pod or the primary's role is known to be meant for
 /// them, and a Service for each pod is meant for the members.
 pub(super) fn services(policy: &Policy, services: &[Endpoints], primaries: &[&String]) -> Vec<Finding> {

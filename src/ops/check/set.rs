@@ -101,6 +101,12 @@ impl Subject<'_> {
         checks.extend(self.preflight(&pods).await);
         checks.extend(self.own_commands(&pods, &roles).await);
         checks.extend(super::installation::too_old_for(&self.set.cluster, [self.policy]).await);
+        if self.policy.inject.shell.is_some()
+            && !self.policy.own_programs().is_empty()
+            && pods.iter().any(|pod| exec::tools(pod).is_none())
+        {
+            checks.iter_mut().for_each(findings::await_tools);
+        }
         Ok(findings::merged(checks))
     }
 

@@ -89,7 +89,10 @@ pub(super) fn of_script(script: &str, tools: &str, input: Input) -> Option<Vec<S
         "" => (shell.to_owned(), String::new()),
         _ => (if shell == "sh" { format!("{tools}sh") } else { shell.to_owned() }, format!("PATH=$PATH:{tools}; ")),
     };
-    let read = format!(r#""$(head -c {})""#, script.len());
+    let is_option =
+        |word: &&str| word.strip_prefix('-').is_some_and(|letters| letters.chars().all(|letter| "aefuvxC".contains(letter)));
+    let options: String = line.split_whitespace().filter(is_option).flat_map(|option| ["set ", option, "; "]).collect();
+    let read = format!(r#""{options}$(head -c {})""#, script.len());
     let run = match input {
         Input::None => format!("eval {read} < /dev/null"),
         Input::Watched(mark) => {
@@ -98,6 +101,12 @@ pub(super) fn of_script(script: &str, tools: &str, input: Input) -> Option<Vec<S
         Input::Data => format!(r#"guardian_script={read}; guardian_run() {{ eval "$guardian_script"; }}; {FED}"#),
     };
     Some(vec![shell, "-c".to_owned(), format!("{path}{run}")])
+}
+
+/// Lets a command find the programs of the copied shell, as the runner does.
+pub(super) fn with_tools(words: &[String], tools: &str) -> Vec<String> {
+    let prefix = [format!("{tools}sh"), "-c".to_owned(), format!(r#"PATH=$PATH:{tools}; exec "$@""#), "sh".to_owned()];
+    [if tools.is_empty() { &[] } else { &prefix[..] }, words].concat()
 }
 
 /// The command that runs these words.

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::io::Write as _;
-use std::process::{Command, Stdio};
+use std::process::{Command, Output, Stdio};
 use std::{env, thread};
 
 use guardian_core::authoring::Source;
@@ -27,8 +27,15 @@ pub(super) fn check(item: &Item) -> Vec<Located> {
     found
 }
 
+/// In many images, `sh` is BusyBox or bash, which accept more than dash does. So bash has the last word.
 fn complaint(source: Source<'_>) -> Option<String> {
-    let mut command = Command::new(source.shell()?);
+    let shell = source.shell()?;
+    let parsed = parse("bash", source).filter(|_| shell != "dash").or_else(|| parse(shell, source))?;
+    String::from_utf8_lossy(&parsed.stderr).lines().next().filter(|_| !parsed.status.success()).map(printable)
+}
+
+fn parse(shell: &str, source: Source<'_>) -> Option<Output> {
+    let mut command = Command::new(shell);
     command.args(source.syntax_options()).env_clear().envs(env::var_os("PATH").map(|path| ("PATH", path)));
     let mut shell = command.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::piped()).spawn().ok()?;
     let mut input = shell.stdin.take()?;
@@ -37,6 +44,5 @@ fn complaint(source: Source<'_>) -> Option<String> {
         scope.spawn(move || input.write_all(source.text.as_bytes()));
         shell.wait_with_output()
     });
-    let failed = ended.ok().filter(|ended| !ended.status.success())?;
-    String::from_utf8_lossy(&failed.stderr).lines().next().map(printable)
+    ended.ok()
 }

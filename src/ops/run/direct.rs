@@ -20,7 +20,7 @@ use crate::ops::set::Set;
 pub(crate) struct DirectRun<'r> {
     runner: &'r Runner,
     pub(crate) name: String,
-    pub(crate) pod: Pod,
+    pod: Pod,
     probe: Probe,
     env: BTreeMap<String, String>,
     /// What it has to print, if it is a check.
@@ -51,6 +51,10 @@ impl<'r> DirectRun<'r> {
         env.extend([("GUARDIAN_REASON".to_owned(), "Requested".to_owned()), ("GUARDIAN_ABOUT".to_owned(), pod.name_any())]);
         let probe = Probe { program: hook.program, container: hook.container, timeout: hook.timeout };
         Ok(Some(Self { runner, name, pod, probe, env, format: None }))
+    }
+
+    pub(crate) fn pod_name(&self) -> String {
+        self.pod.name_any()
     }
 
     pub(crate) async fn carry_out(&self, timeout: Option<Duration>) -> Result<Captured, Failure> {

@@ -112,7 +112,7 @@ fn a_loss_of_data_and_a_failed_restore_are_shown_until_a_person_accepts_them() {
         assert_eq!(world.guardian(&["backup", "unschedule", "db"]).code, Some(0));
         let (_, problems) = shown(&world);
         assert!(problems.contains(remedy) && problems.contains("`guardian data accept -n shop db`"), "{problems}");
-        assert!(world.guardian(&["backup", "accept", "db"]).stdout.contains("is accepted, although"));
+        assert!(world.guardian(&["backup", "accept", "db"]).stdout.contains("is accepted. It was in doubt"));
         assert_eq!(shown(&world).1, "[]");
         assert!(world.guardian(&["backup", "accept", "db"]).stdout.contains("is not in doubt"));
     }
@@ -129,7 +129,7 @@ fn status_fits_a_terminal_with_each_command_on_a_line_and_shows_revisions_on_req
     for command in [&["status"][..], &["status", "db"]] {
         let text = world.guardian(command).stdout;
         assert!(text.lines().all(|line| line.chars().count() <= 120) && !text.contains("IN FORCE"), "{text}");
-        assert!(text.lines().any(|line| line.trim() == "guardian restore -n shop db --backup 4f1c9a2e --replace"), "{text}");
+        assert!(text.lines().any(|line| line.trim() == "guardian restore dump -n shop db --backup 4f1c9a2e --replace"), "{text}");
         assert!(text.contains("\n  - NotFenced since 2026-11-21T11:00:00Z: a long"), "{text}");
     }
     assert!(world.guardian(&["status", "--revisions"]).stdout.contains("IN FORCE"));

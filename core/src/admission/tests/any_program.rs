@@ -75,6 +75,9 @@ fn what_is_certain_is_refused_and_what_may_be_harmless_gets_a_warning() {
         (json!({"args": ["--db-path", "/data/db/", "--log=/data/log"]}), Allowed, Allowed),
         (json!({"args": ["--db-path=/data/other"]}), Refused, Warned),
         (json!({"args": ["--db-path=$(FOLDER)"]}), Warned, Warned),
+        (json!({"env": [{"name": "APP_STORAGE_PATH", "value": "other"}]}), Warned, Warned),
+        (json!({"env": [{"name": "DB_CERTIFICATE", "value": "/tls/crt"}]}), Allowed, Allowed),
+        (json!({"workingDir": "/srv"}), Warned, Warned),
         (json!({"volumeMounts": null}), Refused, Refused),
         (json!({"volumeMounts": [{"name": "other", "mountPath": "/data"}]}), Refused, Refused),
         (json!({"volumeMounts": mounted("/other")}), Refused, Warned),
@@ -102,11 +105,35 @@ fn a_config_map_may_move_the_folder_together_with_its_mount() {
 fn a_new_first_container_the_annotation_and_the_way_back_are_allowed() {
     let mut with_sidecar = template(&[]);
     with_sidecar["spec"]["containers"].as_array_mut().unwrap().insert(0, json!({"name": "proxy", "image": "proxy:9"}));
-    assert_eq!(outcome("", ANSWER, &[template(&[]), with_sidecar]), Allowed);
+    assert_eq!(outcome("", ANSWER, &[template(&[]), with_sidecar.clone()]), Allowed);
+    let mut unmounted = with_sidecar.clone();
+    unmounted["spec"]["containers"][1]["volumeMounts"] = json!([]);
+    assert_eq!(outcome("", "", &[with_sidecar, unmounted]), Refused);
 
     let elsewhere = template(&[&json!({"volumeMounts": [{"name": "other", "mountPath": "/data"}]})]);
     assert_eq!(outcome("", ANSWER, &[template(&[]), elsewhere.clone(), template(&[])]), Allowed);
     let mut annotated = elsewhere;
     annotated["metadata"] = json!({"annotations": {(crate::names::ALLOW_DATA_CHANGE): "v1.35"}});
     assert_eq!(outcome("", ANSWER, &[template(&[]), annotated]), Allowed);
+}
+
+#[test]
+fn tags_count_only_as_far_as_they_agree_with_the_program() {
+    let dated = "blocks: RELEASE.2022-10-29T06-21-33Z It needs a copy.";
+    for (answer, from, to, expected) in [
+        ("needs: 1.12 It is too old.", "0.3", "0.4", Warned),
+        (ANSWER, "1.37", "1.38", Refused),
+        (ANSWER, "1.37", "1.35", Allowed),
+        (dated, "RELEASE.2022-01-01T00-00-00Z", "RELEASE.2022-10-24T18-35-07Z", Allowed),
+        (dated, "RELEASE.2022-01-01T00-00-00Z", "RELEASE.2022-11-08T05-27-07Z", Refused),
+    ] {
+        let templates = [from, to].map(|tag| template(&[&json!({"image": format!("app:{tag}")})]));
+        assert_eq!(outcome("", answer, &templates), expected, "{from} to {to}");
+    }
+}
+
+#[test]
+fn the_loss_of_a_second_volume_gets_a_warning() {
+    let with_log = json!({"volumeMounts": [{"name": "data", "mountPath": "/data"}, {"name": "log", "mountPath": "/log"}]});
+    assert_eq!(outcome("", ANSWER, &[template(&[&with_log]), template(&[])]), Warned);
 }

@@ -37,7 +37,7 @@ impl Inspected {
     /// Why the output, or a line with a known key, would have no effect.
     #[must_use]
     pub fn fault(output: &str) -> Option<String> {
-        let is_release = |word: &str| word.trim_start_matches('v').starts_with(|first: char| first.is_ascii_digit());
+        let is_release = |word: &str| word.contains(|letter: char| letter.is_ascii_digit());
         for (key, value) in output.lines().filter_map(|line| line.split_once(':')) {
             let value = value.strip_prefix(' ').unwrap_or_default().trim();
             let expected = match key {

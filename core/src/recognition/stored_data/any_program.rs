@@ -25,9 +25,12 @@ pub(crate) struct AnyProgram<'t> {
 }
 
 impl<'t> AnyProgram<'t> {
-    /// The container with this name, or without a name the first one.
+    /// The container with this name, or without a name the first one with a PVC.
     pub(crate) fn of(template: &'t Value, name: Option<&str>) -> Option<Self> {
-        Self::all(template).find(|program| name.is_none_or(|name| name == program.name()))
+        match name {
+            Some(name) => Self::all(template).find(|program| name == program.name()),
+            None => Self::all(template).min_by_key(|program| program.claims().next().is_none()),
+        }
     }
 
     /// The same container in another template, where it may have another name or position.
@@ -92,7 +95,7 @@ impl<'t> AnyProgram<'t> {
         if let [(_, path)] =
             added.iter().filter(|(key, _)| is_for_data(key) && ours.contains(&(*key, folder))).collect::<Vec<_>>()[..]
         {
-            return Some(path);
+            return path.is_absolute().then_some(path);
         }
         let starts_alike = LAUNCH.iter().all(|field| self.container.get(field) == new.container.get(field));
         (starts_alike && !new.has_unseen_settings()).then_some(folder)
@@ -101,7 +104,7 @@ impl<'t> AnyProgram<'t> {
     /// Why `new` may not find the data.
     pub(crate) fn doubt_about_place(&self, new: &AnyProgram<'_>, folder: Option<&Path>) -> Option<Doubt> {
         let folder = folder.filter(|folder| self.mounts.locate(folder).is_some());
-        let mut places = self.claims().map(|(at, _)| folder.unwrap_or(at));
+        let mut places = self.claims().map(|(at, _)| folder.filter(|folder| folder.starts_with(at)).unwrap_or(at));
         if let Some(moved) = places.find(|at| self.mounts.locate(at) != new.mounts.locate(at) || new.mounts.is_read_only(at)) {
             return Some(Doubt::Mount { volume: self.mounts.locate(moved)?.volume.to_owned() });
         }
@@ -109,8 +112,16 @@ impl<'t> AnyProgram<'t> {
             |(key, path): &(&str, &Path)| folder.map_or_else(|| is_for_data(key), |folder| folder.starts_with(path));
         let theirs = new.paths();
         let mut named = self.paths().into_iter().filter(may_have_data).filter(|(_, path)| self.mounts.locate(path).is_some());
-        let (_, gone) = named.find(|(_, path)| theirs.iter().all(|(_, other)| other != path))?;
-        Some(Doubt::Folder { folder: gone.display().to_string() })
+        if let Some((_, gone)) = named.find(|(_, path)| theirs.iter().all(|(_, other)| other != path)) {
+            return Some(Doubt::Folder { folder: gone.display().to_string() });
+        }
+        self.claims().next()?;
+        let ours = self.paths();
+        let added =
+            theirs.iter().find(|(key, path)| is_data_folder(key) && Some(*path) != folder && !ours.contains(&(key, path)));
+        let has_other_directory = self.container.get("workingDir") != new.container.get("workingDir");
+        let key = added.map(|(key, _)| *key).or(has_other_directory.then_some("workingDir"))?;
+        Some(Doubt::Setting { key: key.chars().take(40).collect() })
     }
 
     /// Whether the two differ in where they may look for the data.
@@ -118,18 +129,18 @@ impl<'t> AnyProgram<'t> {
         self.doubt_about_place(other, None).is_some() || other.doubt_about_place(self, None).is_some()
     }
 
-    /// The absolute paths in its command, arguments and variables, each with the word before it.
+    /// The paths in its command, arguments and variables, each with the word before it.
     fn paths(&self) -> Vec<(&'t str, &'t Path)> {
         let arguments = list(self.container, "/command").iter().chain(list(self.container, "/args")).filter_map(Value::as_str);
         let variables = list(self.container, "/env").iter().flat_map(|variable| [name_of(variable), text(variable, "/value")]);
         let is_separator = |letter: char| letter.is_whitespace() || "=:;,\"'".contains(letter);
         let words: Vec<&str> =
             arguments.chain(variables).flat_map(|text| text.split(is_separator)).filter(|word| !word.is_empty()).collect();
-        let is_path = |word: &str| word.starts_with('/') && !word.contains('$');
+        let is_path = |key: &str, word: &str| (word.starts_with('/') || is_data_folder(key)) && !word.contains('$');
         words
             .iter()
             .zip(words.iter().skip(1))
-            .filter(|(_, word)| is_path(word))
+            .filter(|(key, word)| is_path(key, word))
             .map(|(key, path)| (*key, Path::new(*path)))
             .collect()
     }
@@ -161,12 +172,14 @@ impl<'t> AnyProgram<'t> {
             server.blocks.iter().chain(&server.needs).all(|limit| is_date(&release(&limit.release)) == is_date(&to));
         // The tags of somebody's own image may count its builds, and not the releases of the program.
         let shows_version = from.first().zip(running.first()).is_none_or(|(tagged, said)| tagged == said);
+        let shows_version = shows_version && server.needs.iter().all(|limit| compare(&from, &release(&limit.release)).is_ge());
         if to.is_empty() || !has_same_scheme || !shows_version || image_name(self.container) != image_name(new.container) {
             return Err(doubt());
         }
         let has_reached =
             |version: &[u32], limit: &Limit| compare(&[version, &[0; 3]].concat(), &release(&limit.release)).is_ge();
-        let ahead = || server.blocks.iter().filter(|limit| !has_reached(&from, limit));
+        let ahead =
+            || server.blocks.iter().filter(|limit| !has_reached(if running.is_empty() { &from } else { &running }, limit));
         let too_old = || server.needs.iter().find(|limit| compare(&to, &release(&limit.release)).is_lt());
         if let Some(limit) = ahead().find(|limit| has_reached(&to, limit)).or_else(too_old) {
             let to = format!("{}:{tag}", image_name(new.container));
@@ -183,7 +196,15 @@ fn is_for_data(key: &str) -> bool {
     has_any(&FOR_DATA) && !has_any(&FOR_OTHER_FILES) && !key.starts_with('/')
 }
 
-/// The numbers of a release such as `v1.5.1-alpine`.
+fn is_data_folder(key: &str) -> bool {
+    is_for_data(key) && ["dir", "directory", "path", "folder"].iter().any(|word| key.to_lowercase().ends_with(word))
+}
+
+/// The numbers of a release such as `v1.5.1-alpine` or `RELEASE.2022-10-29T06-21-33Z`.
 fn release(text: &str) -> Vec<u32> {
-    numbers(text.trim_start_matches('v').split(['-', '_', '+']).next().unwrap_or_default())
+    let text = text.trim_start_matches("RELEASE.").trim_start_matches('v');
+    match text.get(..10).filter(|start| start.parse::<jiff::civil::Date>().is_ok()) {
+        Some(date) => numbers(&date.replace('-', ".")),
+        None => numbers(text.split(['-', '_', '+']).next().unwrap_or_default()),
+    }
 }

@@ -59,6 +59,8 @@ pub(crate) enum Doubt {
     Folder { folder: String },
     #[error("the mount of the volume `{volume}` changes. If the program does not follow, it starts empty")]
     Mount { volume: String },
+    #[error("{key} changes. If that moves the data folder, the program starts empty")]
+    Setting { key: String },
     #[error("the tag {tag} cannot be compared with the releases that `inspect` names, so the program may not open the data")]
     Release { tag: String },
     #[error("{0}")]
