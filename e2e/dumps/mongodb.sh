@@ -203,6 +203,7 @@ check_cancelled_dumps() {
   fails_with 'renamed during the dump' while_dumping secondary 'await shop.collection("names").aggregate([{ $out: "report" }]).toArray()'
   delay_secondary 60
   declines secondary
+  if is_reported replica-behind; then die 'a delayed member is reported'; fi
   delay_secondary 0
   stop_pod original
   eventually declines secondary

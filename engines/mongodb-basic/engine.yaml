@@ -62,7 +62,7 @@ versions:
   released: 3bc2748384f4728eacb12d35f540f842615d88dece8794fe1248e75641da40e5
   corrects: reports a database that was created anew, rejected passwords, and the releases that the compatibility version rules out; has the task store-password, and a metric for the expiry of the certificate
   worksBeside: [1, 2]
-- revision: "9ea0b86cc83cfa94"
+- revision: "92ec905903b7ff12"
   corrects: it reports what is running out; its pods get a PriorityClass; its checks take little CPU, and its scripts leave more of the size limits to your own
   worksBeside: [1, 2, 3]
 with:

@@ -97,9 +97,16 @@ impl Set {
         })
     }
 
-    /// The last line in the log of a pod that has crashed.
+    /// The last error in the log of a pod that has crashed, or else its last line.
     pub(super) fn last_message(&self, pod: &Pod) -> Option<String> {
-        self.last_logs.get(&pod.name)?.lines().rfind(|line| !line.trim().is_empty()).map(excerpt)
+        let log = self.last_logs.get(&pod.name)?;
+        let is_error = |line: &&str| ["error", "fatal", "panic"].iter().any(|word| line.to_lowercase().contains(word));
+        let was_killed = pod.crash.as_ref().is_some_and(|crash| crash.is_oom_kill);
+        log.lines()
+            .rfind(is_error)
+            .filter(|_| !was_killed)
+            .or_else(|| log.lines().rfind(|line| !line.trim().is_empty()))
+            .map(excerpt)
     }
 
     pub(super) fn causes_of_crashes(&self, now: Timestamp) -> impl Iterator<Item = Trouble> {

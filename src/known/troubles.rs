@@ -160,7 +160,7 @@ impl Set {
         let has_other_copy = self.pods.iter().any(|other| other.ready);
         let advice = is_stranded(what)
             .then(|| format!("; {}", stranded_advice(&self.namespace.name, &self.object.name, &pod.name, has_other_copy)));
-        let quotation = || self.last_message(pod).map(|line| format!(". Its last message was: {line}"));
+        let quotation = || self.last_message(pod).map(|line| format!(". Its log says: {line}"));
         Some(format!("{}: {what}{}", pod.name, advice.or_else(quotation).unwrap_or_default()))
     }
 

@@ -91,6 +91,7 @@ impl Format<'_> {
     #[must_use]
     pub fn fault(self, output: &str) -> Option<String> {
         let expected = |what: &str| Some(format!("it has to print {what}{}", last_words(output)));
+        let lacks_tab = |line: &str| line.starts_with("database ") || line.starts_with("object ");
         let is_blank = output.trim().is_empty();
         match self {
             Self::Role | Self::Identity | Self::Inspection | Self::Metric(_) if output.len() > MAX_ANSWER => {
@@ -102,7 +103,7 @@ impl Format<'_> {
             Self::Identity if !is_blank && Identity::parse(output).is_none() => {
                 expected("one word, or lines such as `created: TOKEN`")
             }
-            Self::Inventory if !is_blank && Inventory::parse(output) == Inventory::default() => {
+            Self::Inventory if output.lines().any(lacks_tab) || !is_blank && Inventory::parse(output) == Inventory::default() => {
                 expected("lines that begin with `database` or `object`, with tabs between their fields")
             }
             Self::Numbers if output.split_whitespace().any(|word| word != "none" && word.parse::<u64>().is_err()) => {
@@ -128,6 +129,9 @@ mod tests {
             (Format::Inspection, "needs: 2 It is too old.", "needs: App 2 is needed."),
             (Format::Inspection, "folder: /data", "folder: data"),
             (Format::Inventory, "database\tkv", "database kv"),
+            (Format::Inventory, "", "database kv\nobject\tkv\tkey\ta"),
+            (Format::Inspection, "folder: /a\nuptime: 3", "folder: /a\nfolders: /b"),
+            (Format::Inspection, "blocks: RELEASE.2022-10-29 No.", "blocks: >=1.6 No."),
             (Format::Numbers, "1\n2\n", "numbers/1"),
             (Format::Members, "a", ""),
         ] {

@@ -1,6 +1,7 @@
 //! What the policy's command `inspect` has found out about a database: its problems, and the facts on which the webhook refuses a change.
 
 use std::collections::BTreeSet;
+use std::path::Path;
 
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
@@ -39,6 +40,9 @@ pub struct Server {
     /// The folder of its data.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub folder: Option<String>,
+    /// Its other folders, if it has printed several.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub other_folders: Vec<String>,
     /// Its settings that matter for the next start, such as `appendonly no`.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub settings: BTreeSet<String>,
@@ -90,6 +94,25 @@ impl Inspection {
     /// What could not be checked.
     pub fn unchecked(&self) -> impl Iterator<Item = &Reported> {
         self.findings.iter().filter(|finding| finding.rule == NOT_CHECKED)
+    }
+}
+
+impl Server {
+    /// All folders of its data.
+    pub fn folders(&self) -> impl Iterator<Item = &Path> {
+        self.other_folders.iter().chain(&self.folder).map(Path::new)
+    }
+
+    /// Says which of them is below none of these mounts of PVCs, if there are any mounts.
+    #[must_use]
+    pub fn folder_outside(&self, mounts: &[&str]) -> Option<String> {
+        let outside =
+            self.folders().find(|folder| !mounts.is_empty() && !mounts.iter().any(|mount| folder.starts_with(mount)))?;
+        Some(format!(
+            "The folder {} is on no PVC, so its data is lost with the pod. Move it below {}, or correct `inspect`.",
+            outside.display(),
+            mounts.join(" or ")
+        ))
     }
 }
 

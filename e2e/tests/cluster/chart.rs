@@ -54,6 +54,16 @@ replacements:
     fieldPaths: [spec.groups.*.rules.*.annotations.runbook_url]
     options: {delimiter: '\"', index: 1}",
     ),
+    (
+        "{notifications: {secret: notify}}",
+        "resources: [../../base]
+patches:
+- target: {kind: Deployment, name: guardian-controller}
+  patch: |
+    - {op: add, path: /spec/template/spec/containers/0/args/-, value: --notifications=/notifications}
+    - {op: add, path: /spec/template/spec/containers/0/volumeMounts, value: [{name: notifications, mountPath: /notifications, readOnly: true}]}
+    - {op: add, path: /spec/template/spec/volumes, value: [{name: notifications, secret: {secretName: notify, optional: true}}]}",
+    ),
     ("{webhook: {hostNetwork: {enabled: true}}}", "resources: [../../base]\ncomponents: [../../components/host-network]"),
     (
         "{webhook: {replicas: 3}, controller: {replicas: 1, resources: {limits: {memory: 1Gi}}}}",

@@ -54,13 +54,14 @@ report_compatibility() {
   echo "needs: $stored featureCompatibilityVersion is $stored, with which no earlier release starts. Lower it first where MongoDB supports that, or restore a dump into a new database."
 }
 
+is_delayed_on_purpose() { find_field '1[02]' secondaryDelaySecs || find_field '1[02]' slaveDelay; }
+
 report_replication() {
   local lag
   find_field 02 setName && ! is_true isWritablePrimary && ! is_true arbiterOnly || return 0
   if ! find_field 02 primary; then
     warning "This member knows no primary, so it serves old data. Bring back the members that rs.status() shows as unreachable. [replica-disconnected]"
-  elif lag=$(print_lag 2> /dev/null) && ((lag > 300)) && ! is_true passive && ! is_true hidden; then
-    # A member that is delayed on purpose is passive or hidden.
+  elif lag=$(print_lag 2> /dev/null) && ((lag > 300)) && ! is_delayed_on_purpose; then
     warning "This member is more than 5 minutes behind. End a lock with db.fsyncUnlock(), or give it more CPU. [replica-behind]"
   fi
 }

@@ -64,6 +64,8 @@ rejoin_as_standby() {
     if [ "$position" != "$before" ]; then before=$position progressed=$now; fi
     [ $((now - progressed)) -lt 60 ] || fail "This standby has received nothing for 60 s, and stays at $replayed. The log of its container has the reason"
     if [ $((now - progressed)) -ge 3 ] && [ $((now - reconnected)) -ge 3 ]; then reconnect; reconnected=$now; fi
+    # A switchover may have pointed this standby at a pod meanwhile.
+    if [ $((now - reconnected)) -ge 30 ] && ! has_streamed_up_to 0/0; then reconnect; reconnected=$now; fi
     sleep 0.3
     wait_for_primary
   done

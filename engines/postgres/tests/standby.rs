@@ -8,6 +8,11 @@ use super::{data, script};
 fn rejoin() -> Script {
     let psql = r#"
         if [ "$1 $2" = "-h postgres-primary" ] && [ -n "${PRIMARY_SAYS:-}" ]; then echo "$PRIMARY_SAYS" >&2; exit 2; fi
+        case ${IS_REDIRECTED:-}$* in
+          yes*'set primary_conninfo'*) touch "$PGDATA/follows";;
+          yes*pg_stat_wal_receiver*) if [ -e "$PGDATA/follows" ] || ! after 1 redirected || after 20 gives-up; then echo 1; fi; exit 0;;
+          yes*receive_lsn*) date +%s; exit;;
+        esac
         case $* in
           *postgres-primary*'then 0'*) echo 2;;
           -h*'then 0'*) echo "${TIMELINE_OF_PEERS:-0}";;
@@ -33,6 +38,11 @@ fn a_standby_has_rejoined_only_once_it_streams() {
     rejoin().run().succeeds().says("streams timeline 2").never_calls("set primary_conninfo");
     rejoin().env("ROUNDS_WITHOUT_STREAM", "3").run().succeeds().calls(FOLLOWS);
     rejoin().env("ROUNDS_WITHOUT_STREAM", NEVER).run().fails().says("has received nothing for 60 s");
+}
+
+#[test]
+fn a_standby_that_a_switchover_points_at_a_pod_meanwhile_returns_to_the_service_although_it_makes_progress() {
+    rejoin().env("IS_REDIRECTED", "yes").run().succeeds().calls(FOLLOWS);
 }
 
 #[test]

@@ -28,6 +28,13 @@ const BUSY: Duration = Duration::from_hours(24);
 /// Stores a backup and records the result. Returns a sentence about it. `cluster` is the name by which people know the cluster.
 pub(crate) async fn create(set: &Set, settings: &Settings, cluster: Option<&str>) -> Result<String, Failure> {
     let before = set.ledger().await?.state;
+    // A first attempt without the task must not leave a failure that only a backup could end.
+    if settings.schedules.is_empty()
+        && !before.backups.contains_key(BACKUP)
+        && let Ok(runner) = settings.runner(set).await
+    {
+        task::own(&runner.policy, DUMP)?;
+    }
     let summary = settings.run(set, BACKUP, async |stop| {
         let (runner, restic, hosts) = (settings.runner(set).await?, Restic::new(stop), Hosts::of(&set.full_name()));
         restic.share_damage(set).await?;

@@ -99,12 +99,12 @@ impl<'t> Templates<'t> {
 
     fn about_place(&self, evidence: &Evidence<'_>) -> Option<Concern<'t>> {
         let (before, after) = self.program.as_ref().filter(|_| !evidence.policy.cache)?;
-        let folder = evidence.answer.and_then(|server| server.folder.as_deref()).map(Path::new);
+        let folders: Vec<&Path> = evidence.answer.into_iter().flat_map(Server::folders).collect();
         let objection = match self.known_program() {
             Some(known) => Some(before.loses_claims(after).filter(|_| known.is_on_claim())?),
-            None => before.objection_to_place(after, folder),
+            None => before.objection_to_place(after, &folders),
         };
-        let Some(objection) = objection else { return before.doubt_about_place(after, folder).map(Concern::Doubt) };
+        let Some(objection) = objection else { return before.doubt_about_place(after, &folders).map(Concern::Doubt) };
         let is_return = evidence.is_return(|template| {
             let earlier = before.find_in(template)?;
             let has_new_place = !earlier.differs_in_place(after);

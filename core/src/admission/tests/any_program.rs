@@ -137,3 +137,11 @@ fn the_loss_of_a_second_volume_gets_a_warning() {
     let with_log = json!({"volumeMounts": [{"name": "data", "mountPath": "/data"}, {"name": "log", "mountPath": "/log"}]});
     assert_eq!(outcome("", ANSWER, &[template(&[&with_log]), template(&[])]), Warned);
 }
+
+#[test]
+fn each_of_several_folders_counts() {
+    let templates = [template(&[]), template(&[&json!({"args": ["--db-path=/tmp/db"]})])];
+    for answer in ["folder: /data/db\nfolder: /data/wal", "folder: /data/wal\nfolder: /data/db"] {
+        assert_eq!(outcome("", answer, &templates), Refused, "{answer}");
+    }
+}

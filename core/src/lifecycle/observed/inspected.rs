@@ -2,7 +2,10 @@
 
 use crate::finding::{self, NOT_CHECKED, Severity};
 use crate::ledger::{Limit, Server};
+use crate::policy::nearest;
 
+/// The keys on which the webhook relies.
+const KEYS: [&str; 4] = ["folder", "blocks", "needs", "version"];
 /// The rule of a finding whose script names none.
 const UNNAMED: &str = "unnamed";
 /// The most characters of a text that are kept, because the ledger has little room.
@@ -37,7 +40,9 @@ impl Inspected {
     /// Why the output, or a line with a known key, would have no effect.
     #[must_use]
     pub fn fault(output: &str) -> Option<String> {
-        let is_release = |word: &str| word.contains(|letter: char| letter.is_ascii_digit());
+        let is_release = |word: &str| {
+            word.trim_start_matches("RELEASE.").trim_start_matches('v').starts_with(|first: char| first.is_ascii_digit())
+        };
         for (key, value) in output.lines().filter_map(|line| line.split_once(':')) {
             let value = value.strip_prefix(' ').unwrap_or_default().trim();
             let expected = match key {
@@ -46,7 +51,10 @@ impl Inspected {
                 }
                 "folder" if !value.starts_with('/') => "an absolute path",
                 "memory" if value.parse::<u64>().is_err() => "a number of bytes",
-                _ => continue,
+                _ => match nearest(key, KEYS.into_iter()).filter(|meant| meant != key) {
+                    Some(meant) => return Some(format!("it has printed `{}:`, where `{meant}:` may be meant", kept(key))),
+                    None => continue,
+                },
             };
             return Some(format!("it has to print {expected} after `{key}: `"));
         }
@@ -82,7 +90,7 @@ impl Inspected {
             "version" => server.version = Some(value),
             "memory" => self.memory_limit = value.parse().ok(),
             "libc" => server.libc = Some(value),
-            "folder" => server.folder = Some(value),
+            "folder" if server.other_folders.len() < MOST => server.other_folders.extend(server.folder.replace(value)),
             "limits" => server.has_unknown_limits = value == "unknown",
             "setting" if server.settings.len() < MOST => drop(server.settings.insert(value)),
             "blocks" if server.blocks.len() < MOST => server.blocks.extend(limit),

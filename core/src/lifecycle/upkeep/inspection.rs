@@ -7,6 +7,7 @@ mod failing;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::roles;
+use crate::finding::DATA_NOT_ON_VOLUME;
 use crate::ledger::{Inspection, Record, Reported, Server, Verdict};
 use crate::lifecycle::driver::change::Change;
 use crate::lifecycle::driver::step::Step;
@@ -78,7 +79,7 @@ fn findings(answers: &Answers<'_>, view: &View<'_>) -> Vec<Reported> {
         finding.pods.retain(|ordinal| is_unanswered(ordinal) && (ordinals.contains(ordinal) || ordinals.is_empty()));
     }
     for (ordinal, answer) in answers.iter().filter(|(ordinal, _)| ordinals.contains(ordinal)) {
-        for (rule, text) in &answer.findings {
+        for (rule, text) in answer.findings.iter().chain(&folder_outside(answer, view)) {
             match all.iter_mut().find(|known| known.rule == *rule && known.text == *text) {
                 Some(known) => drop(known.pods.insert(*ordinal)),
                 None => all.push(Reported { rule: rule.clone(), text: text.clone(), pods: [*ordinal].into(), since: view.now }),
@@ -88,6 +89,13 @@ fn findings(answers: &Answers<'_>, view: &View<'_>) -> Vec<Reported> {
     all.retain(|finding| !finding.pods.is_empty());
     all.truncate(MOST_FINDINGS);
     all
+}
+
+/// A built-in policy has its own checks of the volume, which also follow symbolic links.
+fn folder_outside(answer: &Inspected, view: &View<'_>) -> Option<(String, String)> {
+    view.policy.filter(|policy| policy.engine().is_none() && !policy.cache)?;
+    let mounts: Vec<&str> = view.observed.set.claim_mounts().map(|mount| mount.path.as_str()).collect();
+    Some((DATA_NOT_ON_VOLUME.to_owned(), answer.server.folder_outside(&mounts)?))
 }
 
 /// The record of the first rule that is newly broken, or else of those that no longer are.
@@ -135,6 +143,18 @@ mod tests {
         assert_eq!(hear(&mut example, &[]), both);
         assert!(hear(&mut example, &[(0, WELL)])[0].starts_with("db-1: "));
         assert_eq!(hear(&mut example, &[(1, WELL)]), [""; 0]);
+    }
+
+    #[test]
+    fn a_folder_beside_the_volume_is_a_problem() {
+        let mut example = cluster();
+        example.observed.set.mounts.0.push(crate::lifecycle::Mount {
+            container: "db".into(),
+            volume: "data".into(),
+            path: "/data".into(),
+        });
+        let problems = hear(&mut example, &[(0, "folder: /data2\nfolder: /data/a"), (1, "folder: /data/a")]);
+        assert!(problems.concat().starts_with("db-0: The folder /data2 is on no PVC"), "{problems:?}");
     }
 
     #[test]

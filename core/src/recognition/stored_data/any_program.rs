@@ -63,9 +63,9 @@ impl<'t> AnyProgram<'t> {
         (!keeps_one).then(|| Objection::Unmounted { container: new.name().to_owned(), volume: first.volume.to_owned() })
     }
 
-    /// Why `new` would not find the data. `folder` is where the running program has it.
-    pub(crate) fn objection_to_place(&self, new: &AnyProgram<'_>, folder: Option<&Path>) -> Option<Objection> {
-        self.loses_claims(new).or_else(|| self.misses(new, folder?))
+    /// Why `new` would not find the data. `folders` are where the running program has it.
+    pub(crate) fn objection_to_place(&self, new: &AnyProgram<'_>, folders: &[&Path]) -> Option<Objection> {
+        self.loses_claims(new).or_else(|| folders.iter().find_map(|folder| self.misses(new, folder)))
     }
 
     fn misses(&self, new: &AnyProgram<'_>, folder: &Path) -> Option<Objection> {
@@ -102,14 +102,14 @@ impl<'t> AnyProgram<'t> {
     }
 
     /// Why `new` may not find the data.
-    pub(crate) fn doubt_about_place(&self, new: &AnyProgram<'_>, folder: Option<&Path>) -> Option<Doubt> {
-        let folder = folder.filter(|folder| self.mounts.locate(folder).is_some());
-        let mut places = self.claims().map(|(at, _)| folder.filter(|folder| folder.starts_with(at)).unwrap_or(at));
+    pub(crate) fn doubt_about_place(&self, new: &AnyProgram<'_>, folders: &[&Path]) -> Option<Doubt> {
+        let folders: Vec<&Path> = folders.iter().copied().filter(|folder| self.mounts.locate(folder).is_some()).collect();
+        let has_folder = |path: &Path| folders.iter().any(|folder| folder.starts_with(path));
+        let mut places = self.claims().map(|(at, _)| at).filter(|at| !has_folder(at)).chain(folders.iter().copied());
         if let Some(moved) = places.find(|at| self.mounts.locate(at) != new.mounts.locate(at) || new.mounts.is_read_only(at)) {
             return Some(Doubt::Mount { volume: self.mounts.locate(moved)?.volume.to_owned() });
         }
-        let may_have_data =
-            |(key, path): &(&str, &Path)| folder.map_or_else(|| is_for_data(key), |folder| folder.starts_with(path));
+        let may_have_data = |(key, path): &(&str, &Path)| if folders.is_empty() { is_for_data(key) } else { has_folder(path) };
         let theirs = new.paths();
         let mut named = self.paths().into_iter().filter(may_have_data).filter(|(_, path)| self.mounts.locate(path).is_some());
         if let Some((_, gone)) = named.find(|(_, path)| theirs.iter().all(|(_, other)| other != path)) {
@@ -118,7 +118,7 @@ impl<'t> AnyProgram<'t> {
         self.claims().next()?;
         let ours = self.paths();
         let added =
-            theirs.iter().find(|(key, path)| is_data_folder(key) && Some(*path) != folder && !ours.contains(&(key, path)));
+            theirs.iter().find(|(key, path)| is_data_folder(key) && !folders.contains(path) && !ours.contains(&(key, path)));
         let has_other_directory = self.container.get("workingDir") != new.container.get("workingDir");
         let key = added.map(|(key, _)| *key).or(has_other_directory.then_some("workingDir"))?;
         Some(Doubt::Setting { key: key.chars().take(40).collect() })
@@ -126,7 +126,7 @@ impl<'t> AnyProgram<'t> {
 
     /// Whether the two differ in where they may look for the data.
     pub(crate) fn differs_in_place(&self, other: &AnyProgram<'_>) -> bool {
-        self.doubt_about_place(other, None).is_some() || other.doubt_about_place(self, None).is_some()
+        self.doubt_about_place(other, &[]).is_some() || other.doubt_about_place(self, &[]).is_some()
     }
 
     /// The paths in its command, arguments and variables, each with the word before it.
@@ -163,7 +163,8 @@ impl<'t> AnyProgram<'t> {
         if !has_limits || tag == image_tag(self.container) {
             return Ok(None);
         }
-        let doubt = || Doubt::Release { tag: tag.chars().take(24).collect() };
+        let image = format!("{}:{tag}", image_name(new.container));
+        let doubt = || Doubt::Release { image: image.chars().take(48).collect() };
         let from = release(image_tag(self.container));
         let to = release(tag);
         let running = release(server.version.as_deref().and_then(|version| version.rsplit(' ').next()).unwrap_or_default());
@@ -182,8 +183,7 @@ impl<'t> AnyProgram<'t> {
             || server.blocks.iter().filter(|limit| !has_reached(if running.is_empty() { &from } else { &running }, limit));
         let too_old = || server.needs.iter().find(|limit| compare(&to, &release(&limit.release)).is_lt());
         if let Some(limit) = ahead().find(|limit| has_reached(&to, limit)).or_else(too_old) {
-            let to = format!("{}:{tag}", image_name(new.container));
-            return Ok(Some(Objection::Unready { to, why: limit.why.trim_end_matches('.').to_owned() }));
+            return Ok(Some(Objection::RuledOut { image, why: limit.why.trim_end_matches('.').to_owned() }));
         }
         let may_reach = ahead().any(|limit| compare(&to, &release(&limit.release)).is_eq());
         if may_reach || server.has_unknown_limits { Err(doubt()) } else { Ok(None) }

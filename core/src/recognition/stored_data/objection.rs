@@ -42,6 +42,8 @@ pub(crate) enum Objection {
         "the data is in {from}, but the program would look in {to}, and start empty. Keep the data folder and the volume's mount as they are"
     )]
     Misses { from: String, to: String },
+    #[error("the policy's `inspect` rules out {image}. {why}")]
+    RuledOut { image: String, why: String },
 }
 
 /// What neither the templates nor the database have shown. Each message fits into a warning of the API server.
@@ -61,8 +63,8 @@ pub(crate) enum Doubt {
     Mount { volume: String },
     #[error("{key} changes. If that moves the data folder, the program starts empty")]
     Setting { key: String },
-    #[error("the tag {tag} cannot be compared with the releases that `inspect` names, so the program may not open the data")]
-    Release { tag: String },
+    #[error("the name or the tag of {image} does not fit the releases that `inspect` names, so it may not open the data")]
+    Release { image: String },
     #[error("{0}")]
     Unasked(&'static str),
 }

@@ -4,6 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use guardian_core::authoring::{Format, Reading, Source};
 use guardian_core::finding::{Finding, Severity};
+use guardian_core::kubernetes::PodView;
+use guardian_core::lifecycle::Inspected;
 use guardian_core::names;
 use guardian_core::policy::{Condition, Program};
 use k8s_openapi::api::core::v1::Pod;
@@ -55,6 +57,11 @@ impl Subject<'_> {
                 };
             }
         };
+        if let Some(outside) =
+            self.folder_outside(pod, command.container, &output).filter(|_| reading.format == Format::Inspection)
+        {
+            return Finding { severity: Severity::Warning, ..Finding::ok(COMMAND, pod.name_any(), shown(&outside)) };
+        }
         match reading.format.fault(&output) {
             Some(fault) => Finding::error(COMMAND, pod.name_any(), shown(&fault), ""),
             None if output.trim().is_empty() && reading.format != Format::Numbers => {
@@ -62,6 +69,13 @@ impl Subject<'_> {
             }
             None => Finding::ok(COMMAND, pod.name_any(), "its output is valid"),
         }
+    }
+
+    fn folder_outside(&self, pod: &Pod, container: &str, output: &str) -> Option<String> {
+        let stored = serde_json::to_value(pod).ok().filter(|_| !self.policy.cache && Inspected::fault(output).is_none())?;
+        let spec = PodView(&stored).spec();
+        let claims = spec.container(container).mounts().filter(|mount| spec.claims().any(|(volume, _)| volume == mount.volume));
+        Inspected::parse(output)?.server.folder_outside(&claims.map(|mount| mount.path).collect::<Vec<_>>())
     }
 
     /// Why a correct command may fail here.
