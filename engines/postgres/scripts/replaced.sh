@@ -51,7 +51,7 @@ rejoin_as_standby() {
   has_streamed_up_to 0/0 || reconnect
   before='' progressed=$(date +%s) reconnected=$progressed
   until has_streamed_up_to "$goal"; do
-    # The position is read before the timeline. In the other order, a standby that has just switched timelines would seem to be ahead.
+    # The position is read first, or a standby that switches timelines would seem to be ahead.
     replayed=$(sql 'select pg_last_wal_replay_lsn()')
     if is_past_fork "$PRIMARY_SERVICE" "$(own_timeline)" "$replayed"; then
       fail "This standby has WAL of a former primary that the current one lacks, so it needs pg_rewind"
@@ -63,9 +63,9 @@ rejoin_as_standby() {
     now=$(date +%s) position="$replayed $(sql 'select pg_last_wal_receive_lsn()')"
     if [ "$position" != "$before" ]; then before=$position progressed=$now; fi
     [ $((now - progressed)) -lt 60 ] || fail "This standby has received nothing for 60 s, and stays at $replayed. The log of its container has the reason"
-    if [ $((now - progressed)) -ge 3 ] && [ $((now - reconnected)) -ge 3 ]; then reconnect; reconnected=$now; fi
-    # A switchover may have pointed this standby at a pod meanwhile.
-    if [ $((now - reconnected)) -ge 30 ] && ! has_streamed_up_to 0/0; then reconnect; reconnected=$now; fi
+    # A switchover may have redirected it.
+    if [ $((now - progressed >= 3 && now - reconnected >= 3)) = 1 ] ||
+      { [ $((now - reconnected)) -ge 30 ] && ! has_streamed_up_to 0/0; }; then reconnect; reconnected=$now; fi
     sleep 0.3
     wait_for_primary
   done
