@@ -41,7 +41,9 @@ async fn every_decision_leaves_an_audit_line() -> Outcome {
             let installed = Kubectl { namespace: installation() };
             let arguments = ["logs", "--selector=app.kubernetes.io/name=guardian-webhook", "--tail=-1"];
             let log = installed.run(&arguments).await?.ok()?.stdout;
-            let mut lines = log.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok());
+            let lines = log.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok());
+            // The other replica may have validated the request, and its log may come first.
+            let mut lines = lines.filter(|line| line["reason"] != "NothingToGuard");
             let mine = lines.find(|line| line["namespace"] == ns.name.as_str() && line["name"] == "redis-sts");
             mine.ok_or_else(|| Failure::Unexpected("no line yet".to_owned()))
         })

@@ -26,6 +26,7 @@ const PSQL: &str = r#"
       *pg_is_in_recovery*) echo "${IN_RECOVERY:-f}";;
       *pg_has_role*) echo "${IS_PRIVILEGED:-t}";;
       *fsync*) echo "${UNSAFE:-}";;
+      *synchronous_standby_names*) ;;
       *'count(*)'*) echo "${STREAMS:-1}";;
       *'select 1') echo 1;;
       *) unexpected;;
