@@ -33,7 +33,7 @@ impl<'t> AnyProgram<'t> {
         }
     }
 
-    /// The same container in another template, where it may have another name or position.
+    /// Finds this container in another template, where it may have another name or position.
     pub(crate) fn find_in<'o>(&self, template: &'o Value) -> Option<AnyProgram<'o>> {
         let renamed = || AnyProgram::all(template).find(|other| self.loses_claims(other).is_none());
         AnyProgram::of(template, Some(self.name())).or_else(renamed).or_else(|| AnyProgram::of(template, None))
