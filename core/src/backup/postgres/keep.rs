@@ -13,6 +13,8 @@ const LEAST_SEGMENTS: u64 = 4;
 /// The guardian's values are one megabyte above a multiple of this. PostgreSQL keeps whole segments, so that has no effect, but it
 /// tells them from a user's values, also in a standby that has copied them.
 const STEP: u64 = 16;
+/// The hook `reserve` sets this value on a nearly full volume, and the inspection warns for as long as it is set.
+const WHEN_NEARLY_FULL: u64 = 2 * STEP + 1;
 
 /// The settings and the disk of one server. Sizes are megabytes.
 #[derive(Clone, Debug)]
@@ -54,8 +56,14 @@ impl Server {
     #[must_use]
     pub fn change(&self) -> Option<u64> {
         let share = self.space * SHARE / 100 / STEP * STEP + 1;
-        let is_due =
-            if self.is_set_by_guardian() { self.kept > 2 * share || share > 2 * self.kept } else { self.kept + STEP < share };
+        let share = share.max(WHEN_NEARLY_FULL);
+        let is_due = if !self.is_set_by_guardian() {
+            self.kept + STEP < share
+        } else if self.kept == WHEN_NEARLY_FULL {
+            share > self.kept
+        } else {
+            self.kept > 2 * share || share > 2 * self.kept
+        };
         (is_due && self.fixed_by().is_none()).then_some(share)
     }
 
@@ -107,6 +115,15 @@ mod tests {
         assert_eq!(server(1601, "alter system", 700).change(), Some(161));
         assert_eq!(server(1600, "alter system", 700).change(), None);
         assert_eq!(server(1024, "command line", 90_000).change(), None);
+    }
+
+    #[test]
+    fn the_value_for_a_nearly_full_volume_stays_exactly_until_there_is_room_for_more() {
+        for free in 0..2000 {
+            let change = server(WHEN_NEARLY_FULL, "alter system", free).change();
+            assert_eq!(change.is_some(), free >= 140, "{free} MB are free");
+        }
+        assert_eq!(server(1601, "alter system", 0).change(), Some(WHEN_NEARLY_FULL));
     }
 
     #[test]

@@ -63,6 +63,8 @@ async fn alone_a_database_is_replaced_by_an_earlier_moment() -> Outcome {
 
         tight.guardian("restore", &format!("--to-time {} --replace --yes", moment.trim())).await?.ok()?;
         tight.guardian("restore discard", "--yes").await?.ok()?;
+        // The old files have nearly filled the volume, so the server keeps little WAL until the next run of the archive.
+        tight.guardian("backup log", "").await?.ok()?;
         assert_eq!(sql(tight.ns, "shop", DIGEST).await?, before);
         tight.has_no_problem().await
     })
