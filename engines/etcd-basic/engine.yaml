@@ -46,6 +46,7 @@ versions:
   corrects: each warning and error of the preflight task names its rule, so that a scan tells risks from what was not checked
   worksBeside: [1, 2]
 - revision: a929db91f6812ac3
+  released: f0b3152bdfac1399a63f88bf5d76a42c772d5c91465240361c7701d8db81a63d
   corrects: its pods get a PriorityClass; its checks take less CPU
   worksBeside: [1, 2, 3]
 with:

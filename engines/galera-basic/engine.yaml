@@ -41,6 +41,7 @@ versions:
   corrects: each warning and error of the preflight task names its rule, so that a scan tells risks from what was not checked
   worksBeside: [1, 2]
 - revision: "826e60d29433131c"
+  released: 37b1d02456cdf8270682bef5b96ff7226eb2dbf67181b2b6bc655c859ccb7f1a
   corrects: it reports what is running out; its pods get a PriorityClass; its checks take little CPU, and its scripts leave more of the size limits to your own
   worksBeside: [1, 2, 3]
 stages:

@@ -37,6 +37,7 @@ versions:
   corrects: dumps keep row history and the status of events, and loads restore whole accounts and large values
   worksBeside: [1, 2]
 - revision: "480a87dbdb5aab3f"
+  released: 878bb0cbd06a4bd12512728e54a1a2deae9c5530f8f42148db6199895a59a0d4
   corrects: its scripts leave more of the size limits to your own
   worksBeside: [1, 2, 3]
 with:

@@ -39,6 +39,7 @@ versions:
   corrects: each warning and error of the preflight task names its rule, so that a scan tells risks from what was not checked
   worksBeside: [1]
 - revision: a3dfa8ee868c5d13
+  released: 9d471a9163d3d980dcb6dab77c67aae8ed12f1fcd22ee4f31764ce36d97ba56d
   corrects: its pods get a PriorityClass; its checks take less CPU
   worksBeside: [1, 2]
 with:

@@ -63,6 +63,7 @@ versions:
   corrects: reports a database that was created anew, rejected passwords, and the releases that the compatibility version rules out; has the task store-password, and a metric for the expiry of the certificate
   worksBeside: [1, 2]
 - revision: "92ec905903b7ff12"
+  released: a221921e67b3196459585076f6cd376218c544c7d0a3a82a735b6b3226b70c17
   corrects: it reports what is running out; its pods get a PriorityClass; its checks take little CPU, and its scripts leave more of the size limits to your own
   worksBeside: [1, 2, 3]
 with:

@@ -32,6 +32,7 @@ versions:
   corrects: dumps fail if the login cannot see all databases, and restores cope with validators and init scripts
   worksBeside: [1, 2]
 - revision: "7e85f24e24ded273"
+  released: d74e0398d0c1bd6680031da45cf5c2504fe3dbbcd4fc264fd244b12488a218b7
   corrects: its scripts leave more of the size limits to your own
   worksBeside: [1, 2, 3]
 with:

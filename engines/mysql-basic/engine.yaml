@@ -97,6 +97,7 @@ versions:
   corrects: reports a database that was created anew, rejected passwords, accounts that an upgrade would lock out and a skipped mariadb-upgrade; reloads a renewed certificate; has the task store-password
   worksBeside: [1, 2]
 - revision: "d2e922685678f2da"
+  released: 701d3b764811df27071fd7e9580a5f7a881893d9db53721ad040488336d7fb1d
   corrects: it reports what is running out; its pods get a PriorityClass; its checks take little CPU, a migration also compares large rows, and works with MySQL 9.6
   worksBeside: [1, 2, 3]
 stages:

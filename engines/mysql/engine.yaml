@@ -36,6 +36,7 @@ versions:
   corrects: dumps keep the status of events and name what they lack, and loads restore whole accounts and large values
   worksBeside: [1, 2]
 - revision: "dd925b5c32e5a159"
+  released: fc2654f8e31f975787853bea184cfa894915eb2a14cf896348a4d104d93c25be
   corrects: its scripts leave more of the size limits to your own
   worksBeside: [1, 2, 3]
 with:

@@ -34,6 +34,7 @@ versions:
   corrects: each warning and error of the preflight task names its rule, so that a scan tells risks from what was not checked
   worksBeside: [1]
 - revision: 25f5a067dc51b257
+  released: 1d2005ab046682c1af692fdcc92606c537728cd6881e82a86e60e91930076467
   corrects: its pods get a PriorityClass; its checks take less CPU
   worksBeside: [1, 2]
 with:

@@ -36,6 +36,7 @@ versions:
   corrects: each warning and error of the preflight task names its rule, so that a scan tells risks from what was not checked
   worksBeside: [1]
 - revision: b31c1a149096e1d6
+  released: e9ef87beccb1239ffc7705323da216348fc91ecd445782411f7a3d12abeb6e63
   corrects: its pods get a PriorityClass; its checks take less CPU
   worksBeside: [1, 2]
 with:

@@ -51,6 +51,7 @@ versions:
   corrects: each warning and error of the preflight task names its rule, so that a scan tells risks from what was not checked
   worksBeside: [1]
 - revision: ad96a2c685388c5f
+  released: b54a28e65b9ac73147f0b3a81d5f951b73781b67bec8f35003fd42660571b3dd
   corrects: its pods get a PriorityClass; its checks take less CPU
   worksBeside: [1, 2]
 with:

@@ -53,6 +53,7 @@ versions:
   corrects: rejected passwords and changed collations are reported and can be repaired, and a renewed certificate is served without a restart
   worksBeside: [1, 2, 3]
 - revision: "ff2de7766e0b0ca6"
+  released: 32fae6591a426d77fae73e6c709cacb6f563151b6e243769d1d35e998092f236
   corrects: a full disk leaves it readable; it reports what is running out; its pods get a PriorityClass; its checks take little CPU, dumps load into newer versions whatever their names are, and name a table that only an extension would restore
   worksBeside: [1, 2, 3, 4]
 with:

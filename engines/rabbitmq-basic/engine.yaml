@@ -38,6 +38,7 @@ versions:
   corrects: each warning and error of the preflight task names its rule, so that a scan tells risks from what was not checked
   worksBeside: [1, 2]
 - revision: 2b809fc478273ae2
+  released: cd8ef1c2e07d51dbbf319f3459a65768deb6f29a1f423c1079d56b096136a19f
   corrects: its pods get a PriorityClass
   worksBeside: [1, 2, 3]
 unusable:

@@ -83,6 +83,7 @@ versions:
   corrects: a start without the data and a rejected password are reported, an update with a new password finishes, and a renewed certificate is served without a restart
   worksBeside: [1, 2]
 - revision: "a4f358d480091ee6"
+  released: d94472a39c020b7caea4c5204e69f7be3a55710eef4979d4d4c47173c1223a0a
   corrects: it reports what is running out; its pods get a PriorityClass; its checks take little CPU, and its scripts leave more of the size limits to your own
   worksBeside: [1, 2, 3]
 with:

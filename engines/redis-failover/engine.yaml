@@ -43,6 +43,7 @@ versions:
   corrects: a start without the data and a rejected password are reported, a renewed certificate is served without a restart, and bootstrap and preStop wait for a background save
   worksBeside: [1, 2, 3]
 - revision: "8cb4c2c0bff092e3"
+  released: cd4b9619c6270f6918c0dfada0eeed683fb70f2dac1b7e3ed434b9ec564adbab
   corrects: it reports what is running out; its pods get a PriorityClass; its checks take little CPU, and its scripts leave more of the size limits to your own
   worksBeside: [1, 2, 3, 4]
 findsUnreadyPodsSince: 2

@@ -33,6 +33,7 @@ versions:
   corrects: a start without the data and a rejected password are reported, and a renewed certificate is served without a restart
   worksBeside: [1, 2]
 - revision: "ff75f603a8bfed8b"
+  released: 857aa99b36528f0269e9735f92763feb4c63b2da476b8e79184e81462f838a27
   corrects: it reports what is running out; its pods get a PriorityClass; its checks take little CPU, and its scripts leave more of the size limits to your own
   worksBeside: [1, 2, 3]
 with:

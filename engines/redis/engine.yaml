@@ -36,6 +36,7 @@ versions:
   corrects: a restore brings back module types and search indexes, Valkey dumps hash fields that expire, and expired keys fail no proof
   worksBeside: [1, 2]
 - revision: "0caa3de99ea754fe"
+  released: e9f3f9efa43a9c48c017093a77413b8f8fa8cd7ecf87d109a521ce48e3aca678
   corrects: its scripts leave more of the size limits to your own
   worksBeside: [1, 2, 3]
 findsUnreadyPodsSince: 2

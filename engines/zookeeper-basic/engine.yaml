@@ -34,6 +34,7 @@ versions:
   corrects: each warning and error of the preflight task names its rule, so that a scan tells risks from what was not checked
   worksBeside: [1]
 - revision: c0bf569c23c7b997
+  released: 0eb8928d19f266bdfe9e324c54868075a5286ba3afaf446816a7c77d73ba564c
   corrects: its pods get a PriorityClass; its checks take less CPU
   worksBeside: [1, 2]
 with:

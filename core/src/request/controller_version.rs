@@ -5,7 +5,12 @@ use crate::policy::{Engine, Policy};
 /// The key of that annotation.
 pub const ANNOTATION: &str = "stateful-guardian.io/built-in-policies";
 
-/// Its value. It begins with the holder, because an earlier controller takes the Lease over and leaves the annotation in place.
+/// The newest policies of the last release that announced none.
+const UNANNOUNCED: &str = "etcd@3 etcd-basic@3 galera@3 galera-basic@3 kafka@2 kafka-basic@2 mongodb@3 mongodb-basic@3 mysql@3 \
+    mysql-basic@3 nats-basic@2 openbao-basic@2 opensearch-basic@2 postgres@4 postgres-basic@3 rabbitmq@3 rabbitmq-basic@3 redis@3 \
+    redis-basic@3 redis-failover@4 redis-sentinel@3 zookeeper@2 zookeeper-basic@2";
+
+/// The value of the annotation. It begins with the holder, because an earlier controller takes the Lease over and leaves the annotation in place.
 #[must_use]
 pub fn announcement(holder: &str) -> String {
     let newest: Vec<String> = Engine::all().iter().map(Engine::newest).collect();
@@ -15,18 +20,14 @@ pub fn announcement(holder: &str) -> String {
 /// What the policy needs and the holder of the Lease certainly lacks.
 #[must_use]
 pub fn lacking(policy: &Policy, holder: &str, announcement: &str) -> Option<String> {
-    let mut words = announcement.split(' ');
-    let has_announced = words.next() == Some(holder);
+    let has_announced = announcement.split(' ').next() == Some(holder);
     let Some(origin) = &policy.origin else {
         let keys = [("monitor", policy.monitor.is_some()), ("reserve", policy.reserve.is_some())];
         return keys.into_iter().find(|(_, is_used)| *is_used && !has_announced).map(|(key, _)| format!("the key `{key}`"));
     };
-    let is_known = if has_announced {
-        words.find_map(|word| word.strip_prefix(origin.engine)?.strip_prefix('@')?.parse().ok()) >= Some(origin.version)
-    } else {
-        Engine::find(origin.engine)?.card.versions.get(origin.version.checked_sub(1)?)?.released.is_some()
-    };
-    (!is_known).then(|| format!("{}@{}", origin.engine, origin.version))
+    let known = if has_announced { announcement } else { UNANNOUNCED };
+    let newest = known.split(' ').find_map(|word| word.strip_prefix(origin.engine)?.strip_prefix('@')?.parse().ok());
+    (newest < Some(origin.version)).then(|| format!("{}@{}", origin.engine, origin.version))
 }
 
 #[cfg(test)]
@@ -40,6 +41,7 @@ mod tests {
             ("from: postgres-basic@3", announcement("leader"), None),
             ("from: postgres-basic@3", "leader postgres@4 postgres-basic@2".to_owned(), Some("postgres-basic@3")),
             ("from: postgres-basic@3", String::new(), None),
+            ("from: postgres-basic@4", String::new(), Some("postgres-basic@4")),
             ("reserve: {command: [a]}", announcement("leader"), None),
             ("reserve: {command: [a]}", announcement("other"), Some("the key `reserve`")),
         ] {

@@ -52,9 +52,12 @@ fn each_example_gives_the_whole_newest_policy() {
 
 /// The last quarter is for corrections, and for what users add.
 #[test]
-fn a_version_that_is_not_released_uses_at_most_three_quarters_of_each_limit() {
+fn a_policy_that_shares_its_functions_uses_at_most_three_quarters_of_each_limit() {
     let mut too_large = Vec::new();
-    for engine in Engine::all().iter().filter(|engine| engine.card.versions.last().unwrap().released.is_none()) {
+    for engine in Engine::all() {
+        if !engine.data(engine.card.versions.len()).unwrap()[POLICY_KEY].contains("sharedFunctions: true") {
+            continue;
+        }
         let data = written_out(&example_of(engine)).unwrap();
         let mut check = |what: &str, bytes: usize, limit: usize| {
             if bytes * 4 > limit * 3 {
