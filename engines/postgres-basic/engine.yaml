@@ -84,8 +84,7 @@ versions:
   released: e7f1783cb06ca47093094e4d73b746c31bd27570c00b0bf7f3aa804825d82af6
   corrects: rejected passwords and changed collations are reported and can be repaired, and a renewed certificate is served without a restart
   worksBeside: [1, 2]
-- revision: "737429699bf922e0"
-  released: ce82f3b47fc6727171741f8905cadb3ae21c15120b8520f075ffd4a3f8e6935d
+- revision: "82512294d4411afc"
   corrects: a full disk leaves it readable; it reports what is running out; its pods get a PriorityClass; its checks take little CPU, dumps load into newer versions whatever their names are, and name a table that only an extension would restore
   worksBeside: [1, 2, 3]
 stages:

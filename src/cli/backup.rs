@@ -51,7 +51,6 @@ pub(super) enum Command {
     ///
     /// Closes the primary's current segment, and stores all segments that the repository lacks. It also raises `wal_keep_size` in each pod to a
     /// fifth of its free disk. It fails if the present moment cannot be restored afterwards, as after a gap in the log.
-    #[command(hide = true)]
     Log {
         #[command(flatten)]
         target: Target,
@@ -61,7 +60,6 @@ pub(super) enum Command {
     /// Store a base backup of PostgreSQL now, for point-in-time recovery
     ///
     /// Copies the primary's files, and stores the log that their recovery needs. Then it merges the log of each finished day into one snapshot.
-    #[command(hide = true)]
     Base {
         #[command(flatten)]
         target: Target,

@@ -25,8 +25,18 @@ pub(super) fn run(args: &Args) -> io::Result<()> {
     let mut script = Vec::new();
     // Completes the name of this file. For `kubectl guardian`, kubectl runs [`COMPLETER`] instead.
     let called = super::called();
-    clap_complete::generate(args.shell, &mut super::whole_command(), called, &mut script);
+    clap_complete::generate(args.shell, &mut without_hidden(&super::whole_command()), called, &mut script);
     io::stdout().lock().write_all(&script)
+}
+
+/// The generated scripts would also offer hidden commands.
+fn without_hidden(command: &Command) -> Command {
+    let shown = command.get_subcommands().filter(|subcommand| !subcommand.is_hide_set());
+    Command::new("guardian")
+        .version(env!("CARGO_PKG_VERSION"))
+        .propagate_version(true)
+        .args(command.get_arguments())
+        .subcommands(shown)
 }
 
 /// Answers kubectl: one line per word with its description, then what the shell does with them.

@@ -52,7 +52,7 @@ pub(super) struct Args {
     #[arg(short = 'o', long, value_enum, default_value_t = Output::Table)]
     output: Output,
     /// Image of the init container guardian-init (default in a cluster: that of the installation)
-    #[arg(long, env = "GUARDIAN_IMAGE")]
+    #[arg(long, env = "GUARDIAN_IMAGE", value_parser = super::flags::image_or_placeholder)]
     image: Option<String>,
 }
 

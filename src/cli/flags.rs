@@ -35,8 +35,7 @@ pub(super) fn set_name(text: &str) -> Result<String, String> {
 
 /// The name of a container image.
 pub(super) fn image(text: &str) -> Result<String, &'static str> {
-    let is_name = !text.is_empty() && text.chars().all(|c| c.is_ascii_alphanumeric() || "/:@._-".contains(c));
-    if !is_name {
+    if !is_image_name(text) {
         return Err("expected the name of an image, such as busybox:1.37-musl");
     }
     // The API server accepts any digest. Only the kubelet refuses it, and then the pods never start.
@@ -44,6 +43,15 @@ pub(super) fn image(text: &str) -> Result<String, &'static str> {
         return Err("the digest after @ is incomplete or damaged: expected sha256: and 64 hexadecimal digits in lower case");
     }
     Ok(text.to_owned())
+}
+
+/// Like [`image`], but it also accepts text that another tool replaces in the printed manifest, such as `${IMAGE}`.
+pub(super) fn image_or_placeholder(text: &str) -> Result<String, &'static str> {
+    if is_image_name(text) { image(text) } else { Ok(text.to_owned()) }
+}
+
+fn is_image_name(text: &str) -> bool {
+    !text.is_empty() && text.chars().all(|c| c.is_ascii_alphanumeric() || "/:@._-".contains(c))
 }
 
 fn is_digest(text: &str) -> bool {

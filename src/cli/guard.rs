@@ -105,7 +105,7 @@ pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
         }
         backups.iter().for_each(show_backups);
         if args.dry_run && (restarts || backups.is_some()) {
-            return Ok(());
+            return if restarts { Ok(()) } else { check_again(&set, &mut members).await };
         }
         let report = |progress: &str| anstream::println!("{progress}");
         if restarts {
@@ -124,7 +124,7 @@ pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
             backups.carry_out(report).await?;
         }
         if !restarts {
-            check_again(&mut members).await?;
+            check_again(&set, &mut members).await?;
         }
         anstream::println!("StatefulSet {0} is guarded. Next: guardian status -n {1} {0}", set.name(), set.namespace);
         Ok(())
@@ -189,8 +189,8 @@ async fn check_after_restart(members: &mut [Member], report: impl FnMut(&str)) -
 }
 
 /// The checks of a database that is guarded already.
-async fn check_again(members: &mut [Member]) -> Result<(), Failure> {
-    guard::repeat_checks(members).await?;
+async fn check_again(set: &Set, members: &mut [Member]) -> Result<(), Failure> {
+    guard::check_guarded(set, members).await?;
     let mut out = anstream::AutoStream::auto(io::stdout());
     members.iter().flat_map(Member::failures).try_for_each(|check| checks::write(&mut out, check))?;
     match members.iter().flat_map(Member::failures).count() {

@@ -28,7 +28,7 @@ pub(super) struct Args {
     #[arg(short = 'o', long, value_enum, default_value_t = Output::Yaml)]
     output: Output,
     /// Image of the init container guardian-init, which the nodes must be able to pull (default: the one that was published with this command)
-    #[arg(long, env = "GUARDIAN_IMAGE")]
+    #[arg(long, env = "GUARDIAN_IMAGE", value_parser = super::flags::image_or_placeholder)]
     image: Option<String>,
 }
 

@@ -44,7 +44,7 @@ pub(super) struct Args {
     #[command(flatten)]
     target: Target,
     /// New image of the database's container
-    #[arg(long, value_name = "IMAGE", group = "new", value_parser = clap::builder::NonEmptyStringValueParser::new())]
+    #[arg(long, value_name = "IMAGE", group = "new", value_parser = super::flags::image)]
     image: Option<String>,
     /// File or directory with the rendered new release, or `-` for standard input; repeatable
     #[arg(short = 'f', long = "filename", value_name = "PATH", group = "new")]

@@ -238,6 +238,21 @@ mod tests {
         }
     }
 
+    /// The webhook gets the image in which it runs.
+    #[test]
+    fn every_flag_for_an_image_refuses_a_cut_digest() {
+        let guardian = whole_command();
+        let mut commands: Vec<_> = guardian.get_subcommands().filter(|command| command.get_name() != "webhook").collect();
+        while let Some(command) = commands.pop() {
+            commands.extend(command.get_subcommands());
+            for flag in command.get_arguments().filter_map(clap::Arg::get_long).filter(|flag| flag.ends_with("image")) {
+                let words = [command.get_name(), &format!("--{flag}=team/db@sha256:abc")];
+                let parsed = command.clone().try_get_matches_from(words);
+                assert!(parsed.is_err_and(|error| error.to_string().contains("digest")), "{words:?}");
+            }
+        }
+    }
+
     #[test]
     fn a_stateful_set_may_have_the_name_of_an_action() {
         for (line, command) in [

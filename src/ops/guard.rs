@@ -127,16 +127,31 @@ pub(crate) async fn check(named: &Set, members: &mut [Member]) -> Result<(), Fai
         member.left = pods.keys().filter(|ordinal| is_left(**ordinal)).map(|ordinal| names::pod(set.name(), ordinal)).collect();
         member.checks = check::against(set, &member.policy).await?;
         member.outlook = emptied::outlook(set, Some(&member.policy), &around, is_left).await?;
-        if member.outlook.explains_errors {
-            member.explained =
-                member.failures().filter(|check| check.name == "preflight").map(|check| check.message.clone()).collect();
-        }
+        member.explain_failures();
     }
     members.sort_by_key(|member| (member.policy.group.as_ref().map(|group| group.order), !member.primaries().is_empty()));
     Ok(())
 }
 
+/// Tests the policies of a database that is guarded already.
+pub(crate) async fn check_guarded(named: &Set, members: &mut [Member]) -> Result<(), Failure> {
+    repeat_checks(members).await?;
+    for member in members.iter_mut().filter(|member| member.failures().next().is_some()) {
+        let around = stored::objects(&named.cluster, &named.namespace).await?;
+        member.outlook = emptied::outlook(&member.set, Some(&member.policy), &around, |_| false).await?;
+        member.explain_failures();
+    }
+    Ok(())
+}
+
 impl Member {
+    fn explain_failures(&mut self) {
+        if self.outlook.explains_errors {
+            self.explained =
+                self.failures().filter(|check| check.name == "preflight").map(|check| check.message.clone()).collect();
+        }
+    }
+
     /// The checks that have failed, apart from those that say only that a restart loses data.
     pub(crate) fn failures(&self) -> impl Iterator<Item = &Check> {
         self.checks.iter().filter(|check| check.state == State::Failed && !self.explained.contains(&check.message))
@@ -187,7 +202,7 @@ pub(crate) async fn carry_out(named: &Set, members: &[Member], mut report: impl 
 }
 
 /// Runs the checks in each StatefulSet that has pods.
-pub(crate) async fn repeat_checks(members: &mut [Member]) -> Result<(), Failure> {
+async fn repeat_checks(members: &mut [Member]) -> Result<(), Failure> {
     for member in members.iter_mut().filter(|member| member.set.facts().replicas() > 0) {
         member.checks = check::against(&member.set, &member.policy).await?;
     }

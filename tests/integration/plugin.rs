@@ -41,6 +41,13 @@ fn kubectl_is_told_subcommands_flags_and_values() {
 }
 
 #[test]
+fn a_completion_script_offers_no_hidden_command() {
+    let script = command::guardian(&["completion", "fish"], "").stdout;
+    let offers = |name| script.contains(&format!("-a \"{name}\""));
+    assert_eq!(["status", "webhook", "exchange"].map(offers), [true, false, false]);
+}
+
+#[test]
 fn help_errors_and_completion_show_the_name_that_was_typed() {
     let folder = tempfile::tempdir().expect("a folder");
     let plugin = folder.path().join("kubectl-guardian");

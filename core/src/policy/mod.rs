@@ -101,6 +101,8 @@ pub struct Policy {
     pub revision: String,
     /// Bytes of all keys and values, written out, and of the shared functions that were pasted into its scripts.
     pub size: usize,
+    /// Syntax in it that releases before 0.3.0 refuse, in words for a message.
+    pub new_syntax: Option<&'static str>,
     /// What it is made from, if it says `from`.
     pub origin: Option<Origin>,
     /// The name and version of the built-in policy from which most of its scripts are, with `from` or as a copy.

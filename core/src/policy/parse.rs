@@ -92,6 +92,20 @@ fn shared_functions(document: &Document, data: &BTreeMap<String, String>) -> Res
     SharedFunctions::of(data).map(Some).map_err(error)
 }
 
+/// See [`Policy::new_syntax`].
+fn new_syntax(document: &Document) -> Option<&'static str> {
+    let mut conditions = document.rules.iter().flat_map(|rules| &rules.value).map(|rule| &rule.value.when.value);
+    let lacks_period =
+        |when: &schema::Condition| when.within.is_none() && when.times.as_ref().is_some_and(|times| times.value > 1);
+    let syntax = [
+        ("the key `monitor`", document.monitor.is_some()),
+        ("the key `reserve`", document.reserve.is_some()),
+        ("the key `sharedFunctions`", document.shared_functions.is_some()),
+        ("`times` without `within`", conditions.any(lacks_period)),
+    ];
+    syntax.into_iter().find_map(|(name, is_used)| is_used.then_some(name))
+}
+
 /// Bytes of all keys and values.
 fn size(data: &BTreeMap<String, String>) -> usize {
     data.iter().map(|(key, value)| key.len() + value.len()).sum()
@@ -159,6 +173,7 @@ impl Check<'_> {
             }
         }
         let digest = digest_of_long(self.data);
+        let new_syntax = new_syntax(&document);
         self.snapshots_by_rules(&document);
         self.metrics = self.metrics(document.metrics);
         let mut policy = Policy {
@@ -166,6 +181,7 @@ impl Check<'_> {
             revision: digest.chars().take(16).collect(),
             digest,
             size: size(self.data),
+            new_syntax,
             origin: None,
             built_in: Engine::with_scripts_of(self.data),
             selector: document.selector.map(|s| self.selector(s)).unwrap_or_default(),

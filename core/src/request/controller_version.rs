@@ -21,13 +21,12 @@ pub fn announcement(holder: &str) -> String {
 #[must_use]
 pub fn lacking(policy: &Policy, holder: &str, announcement: &str) -> Option<String> {
     let has_announced = announcement.split(' ').next() == Some(holder);
-    let Some(origin) = &policy.origin else {
-        let keys = [("monitor", policy.monitor.is_some()), ("reserve", policy.reserve.is_some())];
-        return keys.into_iter().find(|(_, is_used)| *is_used && !has_announced).map(|(key, _)| format!("the key `{key}`"));
-    };
     let known = if has_announced { announcement } else { UNANNOUNCED };
-    let newest = known.split(' ').find_map(|word| word.strip_prefix(origin.engine)?.strip_prefix('@')?.parse().ok());
-    (newest < Some(origin.version)).then(|| format!("{}@{}", origin.engine, origin.version))
+    let newest = |engine: &str| known.split(' ').find_map(|word| word.strip_prefix(engine)?.strip_prefix('@')?.parse().ok());
+    match &policy.origin {
+        Some(origin) if newest(origin.engine) < Some(origin.version) => Some(format!("{}@{}", origin.engine, origin.version)),
+        _ => policy.new_syntax.filter(|_| !has_announced).map(str::to_owned),
+    }
 }
 
 #[cfg(test)]
@@ -44,6 +43,13 @@ mod tests {
             ("from: postgres-basic@4", String::new(), Some("postgres-basic@4")),
             ("reserve: {command: [a]}", announcement("leader"), None),
             ("reserve: {command: [a]}", announcement("other"), Some("the key `reserve`")),
+            ("from: postgres-basic@3\nreserve: {command: [a]}", String::new(), Some("the key `reserve`")),
+            ("sharedFunctions: false", String::new(), Some("the key `sharedFunctions`")),
+            (
+                "rules: [{name: a, when: {cause: [Crash], times: 2}, do: [recreate]}]",
+                String::new(),
+                Some("`times` without `within`"),
+            ),
         ] {
             let text = format!("apiVersion: {API_VERSION}\nkind: {KIND}\n{keys}");
             let policy = parse("db", &[(crate::names::POLICY_KEY.to_owned(), text)].into()).unwrap();

@@ -45,7 +45,7 @@ async fn a_release_is_scanned_and_then_guarded_by_a_command_that_is_killed_and_r
         assert!(risks.contains("no-backup-found") && risks.contains("Turn on synchronous_commit"), "{risks}");
         assert!(scanned(ns, "db-read").await?["risks"].to_string().contains("update-does-not-wait"));
 
-        for (standbys, pauses) in [("2 (*)", true), ("*", false), ("", false)] {
+        for (standbys, pauses) in [("2 (*)", true), ("*", false), ("another", true), ("", false)] {
             sql(ns, &format!("alter system set synchronous_standby_names = '{standbys}'")).await?;
             sql(ns, "alter system reset synchronous_commit").await?;
             sql(ns, "select pg_reload_conf()").await?;
@@ -111,6 +111,20 @@ async fn no_restart_empties_a_database_unless_that_is_accepted() -> Outcome {
         let said = run(ns, "disable NS --eject --yes").await?.stderr;
         assert!(said.contains("a restart empties StatefulSet queue") && !said.contains("StatefulSet copy"), "{said}");
         run(ns, "disable NS --eject --yes --accept-data-loss").await?.ok().map(drop)
+    })
+    .await
+}
+
+#[tokio::test]
+async fn a_database_without_a_pvc_passes_the_checks_of_a_repeated_guard() -> Outcome {
+    namespace::not_enabled_within("first-again", WITHIN, async |ns| {
+        let example = include_str!("../../../examples/postgres-basic/statefulset.yaml");
+        let (without_claims, _) = example.split_once("  volumeClaimTemplates:").unwrap_or_default();
+        let manifests = format!("{without_claims}      volumes: [{{name: data, emptyDir: {{}}}}]\n");
+        ns.kubectl.with_input(&["apply", "-f", "-"], &manifests).await?.ok()?;
+        ns.ready("postgres-0").await?;
+        run(ns, "guard -n NS postgres --yes --accept-data-loss").await?.ok()?;
+        run(ns, "guard -n NS postgres").await?.ok().map(drop)
     })
     .await
 }

@@ -44,6 +44,7 @@ report_primary() {
   echo "ok: This pod is the primary. Connected standbys: $standbys."
   needed=$(sql "select coalesce(substring(current_setting('synchronous_standby_names') from '(\d+)\s*\(')::int, 1)
     where current_setting('synchronous_standby_names') <> '' and current_setting('synchronous_commit') not in ('off', 'local')")
+  [ -z "$needed" ] || standbys=$(sql "select count(*) from pg_stat_replication where sync_state is distinct from 'async'")
   report_needed_replicas "$needed" "$standbys" 'usually within 5 s'
 }
 

@@ -143,7 +143,7 @@ pub(in crate::cli) struct ProofFlags {
     #[arg(long, value_parser = new_name)]
     pub(in crate::cli) name: Option<String>,
     /// The guardian's image (default: that of the installation)
-    #[arg(long)]
+    #[arg(long, value_parser = super::image_or_placeholder)]
     pub(in crate::cli) image: Option<String>,
 }
 

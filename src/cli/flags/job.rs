@@ -22,7 +22,7 @@ pub(in crate::cli) fn secret(text: &str) -> Result<Secret, String> {
 #[derive(Clone, Debug, clap::Args)]
 pub(in crate::cli) struct Pod {
     /// An image with restic 0.17 or newer
-    #[arg(long, value_name = "IMAGE", default_value = "restic/restic:0.18.1")]
+    #[arg(long, value_name = "IMAGE", default_value = "restic/restic:0.18.1", value_parser = super::image_or_placeholder)]
     restic_image: String,
     /// The memory limit of the pod. restic needs more for a larger repository
     #[arg(long, value_name = "QUANTITY", value_parser = memory, default_value = "1Gi")]
@@ -59,7 +59,7 @@ pub(in crate::cli) struct AsJob {
     #[arg(long, value_name = "NAMESPACE/NAME", value_parser = secret)]
     pub(in crate::cli) secret: Option<Secret>,
     /// The guardian's image (default: that of the installation)
-    #[arg(long, requires = "secret")]
+    #[arg(long, requires = "secret", value_parser = super::image_or_placeholder)]
     image: Option<String>,
     #[command(flatten)]
     pod: Pod,

@@ -34,7 +34,7 @@ pub(in crate::cli) struct Args {
     ignore_failed_proofs: bool,
     #[arg(long, value_name = "ID", conflicts_with_all = ["backup", "from"])]
     of_installation: Option<String>,
-    #[arg(long, value_name = "IMAGE", requires = "to", conflicts_with_all = ["backup", "from", "replace"])]
+    #[arg(long, value_name = "IMAGE", requires = "to", conflicts_with_all = ["backup", "from", "replace"], value_parser = crate::cli::flags::image)]
     database_image: Option<String>,
     #[arg(long, value_name = "NAMESPACE/SET", conflicts_with = "from")]
     of: Option<String>,

@@ -44,7 +44,7 @@ pub(in crate::cli) struct Args {
     #[arg(long, value_name = "NAME", value_parser = new_name)]
     pub(super) to: Option<String>,
     /// The image of that pod (default: the StatefulSet's, or the one of that time if the major version has changed)
-    #[arg(long, value_name = "IMAGE", requires = "to")]
+    #[arg(long, value_name = "IMAGE", requires = "to", value_parser = crate::cli::flags::image)]
     pub(super) database_image: Option<String>,
     /// The StatefulSet whose archive is read (default: this one)
     #[arg(long, value_name = "NAMESPACE/SET")]
