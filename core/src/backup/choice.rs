@@ -84,7 +84,9 @@ fn latest<'b>(backups: &'b [Backup], wanted: &Wanted<'_>) -> Result<&'b Backup, 
     } else if latest.is_doubted() || lacks_data() {
         Err("the database seems to have lost data before the newest backup")
     } else if !wanted.replaces && have_same_origin(&latest.data, wanted.target) {
-        Err("the newest backup was made of the very database that you restore into, so it may be empty")
+        Err(
+            "the newest backup was made of the very database that you restore into, so it may be empty. To return to it, add --replace, or --to NAME for a copy",
+        )
     } else {
         Ok(latest)
     }

@@ -84,10 +84,25 @@ impl<'a> ReplayPod<'a> {
             }
             let unscheduled = status.conditions.into_iter().flatten().find(|one| one.type_ == "PodScheduled");
             let unscheduled = unscheduled.and_then(|one| one.message).filter(|_| began.elapsed() > USUAL_START);
-            let why = state.waiting.and_then(|waiting| waiting.message).or(unscheduled).unwrap_or_default();
+            let why = state
+                .waiting
+                .and_then(|waiting| waiting.message)
+                .or(unscheduled.map(|why| self.with_hint(why)))
+                .unwrap_or_default();
             Ok(state.running.map_or(Found::Pending(why), |_| Found::Done(())))
         })
         .await
+    }
+
+    /// The scheduler does not know why a PVC is missing, and the Job of a restore may not read events.
+    fn with_hint(&self, unscheduled: String) -> String {
+        if !unscheduled.contains("waiting for ephemeral volume controller") {
+            return unscheduled;
+        }
+        let describe = format!("kubectl describe pod -n {} {}", self.namespace, self.name());
+        format!(
+            "its PVC is not created. Usually a ResourceQuota refuses it, which `{describe}` shows. Raising that ends the wait"
+        )
     }
 
     /// A ResourceQuota is charged for each attempt of Kubernetes to create the first pod, although the placeholder makes it fail. The

@@ -83,9 +83,13 @@ impl Request<'_> {
         let delete =
             format!("To delete the pod and its volume, run: kubectl delete pod -n {namespace} {name} --ignore-not-found");
         let data = restored.await.map_err(|error| match Refusal::of(error.code(), &error.to_string()) {
-Some(Refusal::Quota) => format!("{error}\nRaise the quota for one pod and its PVC. Or apply the StatefulSet with 0 replicas in another namespace, and restore there with --of {}", set.full_name()),
-_ => format!("{error}\n{delete}"),
-})?;
+            Some(Refusal::Quota) => format!(
+                "{error}\nRaise the quota for one pod and its PVC. Or apply the StatefulSet with 0 replicas in another namespace, \
+                 and restore there with --of {}",
+                set.full_name()
+            ),
+            _ => format!("{error}\n{delete}"),
+        })?;
         let fetch = format!(
             "To fetch a table, run: kubectl exec -n {namespace} {name} -- psql -d DATABASE -c 'copy (table TABLE) to stdout'"
         );

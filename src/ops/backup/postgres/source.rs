@@ -68,10 +68,18 @@ impl Source<'_> {
         moment: Timestamp,
     ) -> Result<(Archive, Option<Failure>), Failure> {
         let archive = repository.archive().await?.with_rescued_logs();
-        let original = self.original(repository).await.unwrap_or_else(|error| {
-            say!("Note: only the log that is stored already can be used, because {} cannot be read: {error}", repository.of);
-            None
-        });
+        let original = match self.original(repository).await {
+            Ok(original) => original,
+            Err(error) => {
+                let lack =
+                    format!("only the log that is stored already can be used, because {} cannot be read: {error}", repository.of);
+                if moment == Timestamp::MAX {
+                    return Ok((archive, Some(lack.into())));
+                }
+                say!("Note: {lack}");
+                None
+            }
+        };
         let Some(set) = original.filter(|set| archive.ends_before(set.uid(), moment)) else {
             return Ok((archive, None));
         };
