@@ -102,6 +102,8 @@ pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
             check(&set, &mut members, args.accept_data_loss).await?;
             show_plan(&set, &members).await;
             members.iter().filter(|member| member.relies_on_readiness()).for_each(warn_of_readiness);
+        } else if backups.is_some() {
+            anstream::println!("The plan:");
         }
         backups.iter().for_each(show_backups);
         if args.dry_run && (restarts || backups.is_some()) {
@@ -194,7 +196,7 @@ async fn check_again(set: &Set, members: &mut [Member]) -> Result<(), Failure> {
     let mut out = anstream::AutoStream::auto(io::stdout());
     members.iter().flat_map(Member::failures).try_for_each(|check| checks::write(&mut out, check))?;
     match members.iter().flat_map(Member::failures).count() {
-        0 => Ok(()),
+        0 => Ok(writeln!(out, "No check has failed.")?),
         failed => Err(format!("the pods are guarded, but {} failed", counted(failed, "check")).into()),
     }
 }
@@ -273,7 +275,7 @@ fn show_protection(Member { set, policy, .. }: &Member) {
 
 fn show_backups(Backups { set, schedule, manifests }: &Backups) {
     if manifests.is_empty() {
-        anstream::println!("  - Keep the existing schedule of the backups of {}.", set.name());
+        anstream::println!("  - Keep the existing schedule of the backups of {}, with its own flags.", set.name());
     } else {
         anstream::println!(
             "  - Back up {} daily with CronJobs in {}, and run the first backup and proof.",

@@ -1,14 +1,18 @@
-//! Reads from the CronJobs of a StatefulSet how they were scheduled, so that its backups can go on under another name.
+//! Reads from the CronJobs of a StatefulSet how they were scheduled, so that its backups can go on under another name or with other flags.
+
+use std::collections::BTreeSet;
 
 use serde_json::Value;
 
 use super::jobs::WEEKLY;
 use crate::gitops::GitOps;
-use crate::kubernetes::{list, name_of, text, texts};
+use crate::kubernetes::{list, name, name_of, text, texts};
 
 const CONTAINER: &str = "/spec/jobTemplate/spec/template/spec/containers/0";
 /// The flags of a CronJob that `backup schedule` derives from the StatefulSet or from its own flags.
 const DERIVED: [&str; 5] = ["--namespace=", "--installation=", "--expect-", "--name=", "--if-due="];
+/// The flags of a schedule that `guardian guard` has too.
+const OF_GUARD: [&str; 5] = ["--secret=", "--restic-image=", "--memory=", "--cpu=", "--skip-isolation-test"];
 
 fn arguments(cron_job: &Value) -> Vec<String> {
     list(cron_job, &format!("{CONTAINER}/args")).iter().filter_map(Value::as_str).map(|word| word.replace("$$", "$")).collect()
@@ -33,6 +37,28 @@ pub fn unconditional(cron_job: &Value, subcommand: &str) -> Option<Value> {
 #[must_use]
 pub fn is_managed(cron_job: &Value) -> bool {
     GitOps::of(cron_job).is_some() || texts(cron_job, "/metadata/annotations").contains_key("meta.helm.sh/release-name")
+}
+
+/// The namespace and the name of the Secret with which the CronJobs store dumps.
+#[must_use]
+pub fn secret(cron_jobs: &[Value]) -> Option<String> {
+    flags(cron_jobs).iter().find_map(|flag| flag.strip_prefix("--secret=")).map(str::to_owned)
+}
+
+/// Whether `guardian guard` may apply its manifests over the stored CronJobs. Nobody else must have written those, and they must
+/// differ only in the flags of that command.
+#[must_use]
+pub fn may_guard_correct(stored: &[Value], manifests: &[Value]) -> bool {
+    let wanted: Vec<Value> = manifests.iter().filter(|object| text(object, "/kind") == "CronJob").cloned().collect();
+    let other_flags = |cron_jobs: &[Value]| -> BTreeSet<String> {
+        flags(cron_jobs).into_iter().filter(|flag| !OF_GUARD.iter().any(|own| flag.starts_with(own))).collect()
+    };
+    let names = |cron_jobs: &[Value]| -> BTreeSet<String> {
+        cron_jobs.iter().map(|job| format!("{}/{}", text(job, "/metadata/namespace"), name(job))).collect()
+    };
+    let mut writers = stored.iter().flat_map(|cron_job| list(cron_job, "/metadata/managedFields"));
+    let is_own = writers.all(|writer| text(writer, "/manager") == "guardian" || text(writer, "/subresource") == "status");
+    is_own && names(stored) == names(&wanted) && other_flags(stored) == other_flags(&wanted)
 }
 
 /// The flags with which `guardian backup schedule` writes the same CronJobs.
@@ -79,4 +105,31 @@ pub fn flags(cron_jobs: &[Value]) -> Vec<String> {
     let has_proof = flags.iter().any(|flag| flag.starts_with("--prove-at="));
     flags.extend((!has_proof).then(|| "--no-proof".to_owned()));
     flags
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    fn proof(namespace: &str, manager: &str, flag: &str) -> Value {
+        let writers = json!([{"manager": manager}, {"manager": "kube-controller-manager", "subresource": "status"}]);
+        let pod = json!({"spec": {"containers": [{"args": ["backup", "prove", "db", flag]}]}});
+        json!({
+            "kind": "CronJob",
+            "metadata": {"namespace": namespace, "name": "db-proof", "managedFields": writers},
+            "spec": {"jobTemplate": {"spec": {"template": pod}}},
+        })
+    }
+
+    #[test]
+    fn guard_corrects_only_its_own_flags_in_its_own_cron_jobs() {
+        let wanted = [proof("backups", "", "--skip-isolation-test")];
+        assert!(may_guard_correct(&[proof("backups", "guardian", "--namespace=shop")], &wanted));
+        assert!(!may_guard_correct(&[proof("backups", "kubectl", "--namespace=shop")], &wanted));
+        assert!(!may_guard_correct(&[proof("backups", "guardian", "--keep-daily=7")], &wanted));
+        assert!(!may_guard_correct(&[proof("other", "guardian", "--namespace=shop")], &wanted));
+        assert!(!may_guard_correct(&[], &wanted));
+    }
 }

@@ -66,7 +66,7 @@ pub(super) fn places(inventory: &Inventory) -> Vec<&'static str> {
 /// The risk of a database for which nothing was found. Replicas leave it to their primary.
 pub(super) fn missing(subject: &Subject<'_>) -> Option<Risk> {
     let remedy = if has_dumps(subject) && !subject.is_deployment() {
-        "Schedule backups. For a guarded database, `guardian backup schedule` writes the CronJobs."
+        "Schedule backups with `guardian guard --backup-secret`, or with `guardian backup schedule`."
     } else {
         "Schedule volume snapshots, or backups with the tools of the database."
     };

@@ -24,10 +24,10 @@ pub(in crate::cli) struct Pod {
     /// An image with restic 0.17 or newer
     #[arg(long, value_name = "IMAGE", default_value = "restic/restic:0.18.1", value_parser = super::image_or_placeholder)]
     restic_image: String,
-    /// The memory limit of the pod. restic needs more for a larger repository
+    /// The memory limit of the Job. restic needs more for a larger repository
     #[arg(long, value_name = "QUANTITY", value_parser = memory, default_value = "1Gi")]
     memory: u64,
-    /// The CPU limit of the pod
+    /// The CPU limit of the Job
     #[arg(long, value_name = "QUANTITY", value_parser = cpu, default_value = "1")]
     cpu: u64,
 }

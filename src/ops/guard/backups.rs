@@ -1,7 +1,7 @@
 //! Schedules the backups of a database that has just been guarded, and runs the first backup and proof.
 
-use guardian_core::backup::DUMP;
 use guardian_core::backup::steps::{BACKUP, PROOF};
+use guardian_core::backup::{DUMP, rescheduling};
 use k8s_openapi::api::batch::v1::CronJob;
 use k8s_openapi::api::core::v1::Secret;
 use serde_json::Value;
@@ -13,11 +13,13 @@ use crate::ops::cluster::call;
 use crate::ops::failure::Failure;
 use crate::ops::set::Set;
 
+const OTHER_FLAGS: &str = ". To change the schedule, apply the output of `guardian backup schedule`";
+
 /// The backups of one StatefulSet.
 pub(crate) struct Backups {
     pub(crate) set: Set,
     pub(crate) schedule: Schedule,
-    /// Empty if the StatefulSet has a schedule already, which may have other flags and is therefore left as it is.
+    /// Empty if the StatefulSet has a schedule that is left as it is.
     pub(crate) manifests: Vec<Value>,
 }
 
@@ -31,9 +33,11 @@ impl Backups {
     }
 
     /// Changes nothing, and fails for what would fail every backup or proof.
-    pub(crate) async fn plan(Member { set, policy, .. }: &Member, schedule: Schedule) -> Result<Self, Failure> {
+    pub(crate) async fn plan(member: &Member, schedule: Schedule) -> Result<Self, Failure> {
+        let Member { set, policy, .. } = member;
         let is_scheduled = !schedule::announcements(set).await?.is_empty();
-        let manifests = if is_scheduled { Vec::new() } else { schedule.manifests(set, policy).await? };
+        let manifests =
+            if is_scheduled { corrections(member, &schedule).await? } else { schedule.manifests(set, policy).await? };
         Ok(Self { set: set.clone(), schedule, manifests })
     }
 
@@ -57,18 +61,45 @@ impl Backups {
             cluster.apply(object).await?;
         }
         for step in [BACKUP, PROOF] {
-            let has_succeeded = self.set.ledger().await?.state.backups.get(step).is_some_and(|run| run.succeeded.is_some());
+            let has_succeeded = has_succeeded(&self.set, step).await?;
             let name = self.schedule.name(step);
             match cluster.find::<CronJob>(home, &name).await? {
                 _ if has_succeeded => report(&format!("a {step} has already succeeded")),
                 None => report(&format!("the existing schedule has no CronJob {home}/{name}, so no {step} is run now")),
                 Some(cron_job) => {
                     report(&format!("the first {step} runs"));
-                    let again = "The database is guarded. Remove the cause, and run this command again";
+                    let flags = if self.manifests.is_empty() { OTHER_FLAGS } else { "" };
+                    let again = format!("The database is guarded. Remove the cause, and run this command again{flags}");
                     remote::run_now(cluster, cron_job, &report).await.map_err(|error| format!("{error}. {again}"))?;
                 }
             }
         }
         Ok(())
+    }
+}
+
+async fn has_succeeded(set: &Set, step: &str) -> Result<bool, Failure> {
+    Ok(set.ledger().await?.state.backups.get(step).is_some_and(|run| run.succeeded.is_some()))
+}
+
+/// The manifests that replace a schedule of an earlier `guard` which has never worked. Any other schedule stays.
+async fn corrections(Member { set, policy, .. }: &Member, wanted: &Schedule) -> Result<Vec<Value>, Failure> {
+    // A caller who may not list the CronJobs keeps them.
+    let stored = schedule::cron_jobs(&set.cluster, &set.namespace, set.name()).await.unwrap_or_default();
+    let secret = wanted.restic.as_ref().map(|restic| format!("{}/{}", wanted.home, restic.secret));
+    let other_secret = rescheduling::secret(&stored).filter(|used| Some(used) != secret.as_ref());
+    // Another Secret may name another repository, which lacks the backups so far.
+    let deciding_step = if other_secret.is_some() { BACKUP } else { PROOF };
+    if !has_succeeded(set, deciding_step).await?
+        && let Ok(manifests) = wanted.manifests(set, policy).await
+        && rescheduling::may_guard_correct(&stored, &manifests)
+    {
+        return Ok(manifests);
+    }
+    match other_secret {
+        Some(used) => {
+            Err(format!("the backups of {} use the Secret {used}, so nothing was changed{OTHER_FLAGS}", set.name()).into())
+        }
+        None => Ok(Vec::new()),
     }
 }

@@ -29,7 +29,11 @@ async fn one_command_guards_a_database_and_proves_its_first_backup() -> Outcome 
             assert_eq!(files.matches("\nkind: CronJob\n").count(), 2, "{files}");
             assert_eq!(ns.ready(FIRST).await?.metadata.uid, pod.metadata.uid);
 
+            // This cluster enforces no NetworkPolicies, so the proof fails and advises the flag.
+            let without_flag = format!("guardian guard -n {} {SET} --backup-secret {}/restic --yes", ns.name, bucket.ns.name);
+            let unproven = shell_within(&root(), &without_flag, WITHIN).await?;
             let first = guard("restic", "--yes").await;
+            let other_secret = guard("other", "").await?;
             let (again, jobs) = (guard("restic", "").await, Jobs { home: bucket.ns, ns, set: SET });
             let (status, command) = (jobs.status().await, jobs.schedule_command(&[]));
             let manifests = guardian(&Vec::from_iter(command.iter().map(String::as_str))).await?.stdout;
@@ -37,6 +41,8 @@ async fn one_command_guards_a_database_and_proves_its_first_backup() -> Outcome 
             Kubectl { namespace: String::new() }.with_input(&delete, &manifests).await?;
 
             let (first, again, status) = (first?.ok()?.stdout, again?.ok()?.stdout, status?);
+            assert_eq!(unproven.code, Some(1), "{unproven:?}");
+            assert!(other_secret.stderr.contains("/restic, so nothing was changed"), "{other_secret:?}");
             assert!(first.contains(" restores: "), "{first}");
             assert!(again.contains("Keep the existing schedule") && again.contains("a proof has already succeeded"), "{again}");
             assert_ne!(status["backups"]["proof"]["succeeded"], Value::Null, "{status}");
