@@ -85,6 +85,7 @@ versions:
   corrects: rejected passwords and changed collations are reported and can be repaired, and a renewed certificate is served without a restart
   worksBeside: [1, 2]
 - revision: "82512294d4411afc"
+  released: 043828674880e8e876fcec78d6265ff98aaa7e3e457e2038f8c8967bc0774944
   corrects: a full disk leaves it readable; it reports what is running out; its pods get a PriorityClass; its checks take little CPU, dumps load into newer versions whatever their names are, and name a table that only an extension would restore
   worksBeside: [1, 2, 3]
 stages:
