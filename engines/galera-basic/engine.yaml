@@ -40,8 +40,8 @@ versions:
   released: ad1b42afd962dfde50376b54dbcb584434e3e318050c458423f01939ccb0555d
   corrects: each warning and error of the preflight task names its rule, so that a scan tells risks from what was not checked
   worksBeside: [1, 2]
-- revision: "826e60d29433131c"
-  released: 37b1d02456cdf8270682bef5b96ff7226eb2dbf67181b2b6bc655c859ccb7f1a
+- revision: "b0f8b5975068edd1"
+  released: c4a23b00c9f848433d2b44ed4544dca38dbc444f367403b59073f36525b0a743
   corrects: it reports what is running out; its pods get a PriorityClass; its checks take little CPU, and its scripts leave more of the size limits to your own
   worksBeside: [1, 2, 3]
 stages:

@@ -206,7 +206,7 @@ notices_a_rejected_password() {
   prints $'^version: (Redis [678]|Valkey 9)[0-9.]+\nfolder: /data\nsetting: appendonly no.memory: 0$' inspect login
   prints 'ok: Clients can log in as default' preflight login
   in_pod login sh -c 'echo new-secret > /tmp/mounted'
-  prints 'version: .*error: [^[]*in the file /tmp/mounted[^[]*\[password-rejected\]$' inspect login REDIS_PASSWORD_FILE=/tmp/mounted
+  prints 'version: .*error: [^[]*in the file /tmp/mounted[^[]*\[password-rejected\].memory: 0$' inspect login REDIS_PASSWORD_FILE=/tmp/mounted
   prints '^error: [^[]*REDIS_PASSWORD[^[]*\[password-rejected\]$' inspect login REDIS_PASSWORD=new-secret
   prints 'Secret may have changed' preflight login REDIS_PASSWORD=new-secret
   prints '^$' identity login REDIS_PASSWORD=new-secret

@@ -8,7 +8,9 @@ set -u
 . ../../mysql-basic/scripts/shortages.sh
 
 # A member that cannot apply a write, as on a full disk, leaves its cluster, and refuses queries until it restarts.
-case $(sql "show global status like 'wsrep_cluster_status'") in
+case $(sql "show global status like 'wsrep_cluster_status'; show global variables like 'wsrep_provider'") in
+# A server without Galera calls itself disconnected too.
+*wsrep_provider?none) ;;
 *Disconnected*)
   echo "error: This member has left its cluster, as it does after a full disk, and does not return by itself. If its volume has room and" \
     "other members are synced, restart it: \`kubectl -n $GUARDIAN_NAMESPACE delete pod $GUARDIAN_POD\`. [replica-disconnected]"
