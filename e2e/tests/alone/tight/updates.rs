@@ -39,6 +39,17 @@ async fn call_unready_webhooks(is_on: bool) -> Outcome {
     in_installation(&["patch", "service", "guardian-webhook", "-p", &patch.to_string()]).await
 }
 
+/// An earlier test may have replaced the controllers. A leader waits two minutes before it relies on pods that became ready before it led.
+async fn until_a_controller_leads() -> Outcome {
+    let kubectl = Kubectl { namespace: installation() };
+    eventually("a running controller holds the Lease", async || {
+        let lease = kubectl.get("lease", "guardian-controller").await?;
+        let holder = lease["spec"]["holderIdentity"].as_str().unwrap_or_default();
+        expect(kubectl.get("pod", holder).await?["metadata"]["deletionTimestamp"].is_null(), holder)
+    })
+    .await
+}
+
 async fn until_labelled(ns: &Namespace, count: usize) -> Outcome {
     eventually("the outdated pods have their label", async || {
         let pods = ns.kubectl.run(&["get", "pods", "-o", "name", "-l", names::AWAITS_UPDATE]).await?.ok()?.stdout;
@@ -106,6 +117,7 @@ async fn alone_no_pod_stops_out_of_turn_and_one_command_frees_the_update() -> Ou
     namespace::enabled_within("turns", Duration::from_mins(10), async |ns| {
         let webhooks = guardian_pods(ns, "webhook").await?.len();
         let controllers = guardian_pods(ns, "controller").await?.len();
+        until_a_controller_leads().await?;
         ns.kubectl.apply_objects(&[policy("app", POLICY, &[]), application("app", 3)]).await?;
         ns.settled("app").await?;
         let outcome = async {
