@@ -37,10 +37,12 @@ pub(crate) async fn create(set: &Set, settings: &Settings, cluster: Option<&str>
     }
     let summary = settings.run(set, BACKUP, async |stop| {
         let (runner, restic, hosts) = (settings.runner(set).await?, Restic::new(stop), Hosts::of(&set.full_name()));
-        restic.share_damage(set).await?;
         let (dump, inventory) = (task::own(&runner.policy, DUMP)?, task::own(&runner.policy, INVENTORY).ok());
         let maker = Maker { runner: &runner, restic: &restic, dump, inventory, host: &hosts.backups, cluster };
-        let (id, inventory) = maker.first_that_succeeds(&unless_stopped(stop, maker.sources()).await?).await?;
+        let sources = unless_stopped(stop, maker.sources()).await?;
+        // A check may have found damage during that wait.
+        restic.share_damage(set).await?;
+        let (id, inventory) = maker.first_that_succeeds(&sources).await?;
         let backups = restic.list(&hosts).await?;
         let backup = find(&backups, &id)?;
         let state = review(&runner, &restic, (backup, &backups), settings).await?;
