@@ -9,6 +9,6 @@ unset ARCH
 [ -z "${PUBLISHED:-}" ] || export GUARDIAN_PUBLISHED_IMAGE=$PUBLISHED
 cargo build --locked --release --package stateful-guardian --bin guardian
 built=${CARGO_TARGET_DIR:-target}/$(rustc -vV | sed -n 's/^host: //p')/release
-"$built/guardian" rehearse -f examples/redis --scenario crash | grep 'rejoin Succeeded'
+"$built/guardian" simulate -f examples/redis --scenario crash | grep 'rejoin Succeeded'
 mkdir -p "$dist"
 tar -czf "$dist/stateful-guardian-$version-darwin-$host.tar.gz" LICENSE -C "$built" guardian

@@ -23,11 +23,11 @@ for program in guardian guardian-hook; do
 done
 [ "$(wc -c < guardian-hook)" -le 1100000 ]
 
-echo "The command lints, rehearses a crash, and injects."
+echo "The command lints, simulates a crash, and injects."
 cp -r "$source/examples/redis" .
 [ "$(guardian --version)" = "guardian $version" ]
 guardian lint -f redis | grep '^0 errors' > /dev/null
-guardian rehearse -f redis --scenario crash | grep 'rejoin Succeeded' > /dev/null
+guardian simulate -f redis --scenario crash | grep 'rejoin Succeeded' > /dev/null
 guardian inject -f redis -o json > injected
 
 echo "The runner installs itself from that template, runs a request once, and ends a command at its timeout."

@@ -21,7 +21,7 @@ works() (                                            # program
   cd "$(mktemp -d -p "$work")"; cp "$source"/examples/redis/* .
   [ "$("$1" --version)" = "guardian $version" ]
   "$1" lint -f . | grep '^0 errors' > /dev/null
-  "$1" rehearse -f . --scenario crash | grep 'rejoin Succeeded' > /dev/null
+  "$1" simulate -f . --scenario crash | grep 'rejoin Succeeded' > /dev/null
   "$1" inject -f . | grep 'name: guardian-init$' > /dev/null
 )
 
@@ -33,9 +33,9 @@ programs=stateful-guardian-$version-linux-$arch.tar.gz
 tar -xzf "$programs"
 for program in guardian guardian-hook; do readelf -lW $program | awk '/INTERP/ { exit 1 }'; done
 works "$PWD/guardian"
-# As bash does after `guardian reh` and the tab key.
-[ "$(bash --norc -c '. completions/guardian.bash; complete -p guardian > /dev/null && COMP_WORDS=(guardian reh) COMP_CWORD=1 &&
-  _guardian guardian reh guardian && echo "${COMPREPLY[@]}"')" = rehearse ]
+# As bash does after `guardian dash` and the tab key.
+[ "$(bash --norc -c '. completions/guardian.bash; complete -p guardian > /dev/null && COMP_WORDS=(guardian dash) COMP_CWORD=1 &&
+  _guardian guardian dash guardian && echo "${COMPREPLY[@]}"')" = dashboard ]
 grep -A1 "uri: .*$programs\$" guardian.yaml | grep "sha256: $(sha256sum < "$programs" | cut -d' ' -f1)\$" > /dev/null
 
 say "the image has these programs, and the name that the installations refer to"
