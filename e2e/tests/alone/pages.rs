@@ -93,7 +93,7 @@ impl Reader<'_> {
     }
 
     async fn types(&mut self, line: &str) -> Outcome {
-        self.ns.settled(SET).await?;
+        self.until_settled().await?;
         if line.starts_with("guardian run") || line.starts_with("guardian snapshot") {
             self.until_rejoined().await?;
         }
@@ -133,6 +133,15 @@ impl Reader<'_> {
             self.snapshot = taken.split_whitespace().next().unwrap_or_default().to_owned();
         }
         Ok(())
+    }
+
+    /// The drain may evict the leading controller. Its successor holds an update until each pod has been ready for two minutes, because it
+    /// cannot know whether the pod was flapping. That is longer than one wait.
+    async fn until_settled(&self) -> Outcome {
+        match self.ns.settled(SET).await {
+            Err(error) if error.is_timeout() => self.ns.settled(SET).await.map(drop),
+            outcome => outcome.map(drop),
+        }
     }
 
     /// A replica is ready while its `rejoin` still copies the data, and a pod runs one operation at a time.
