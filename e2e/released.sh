@@ -3,7 +3,7 @@
 # history of this repository once and kept in the cache. Each image has a tag of its own, so that a cluster can have all versions. Exits with 3 if the
 # history is missing. With arguments, it only builds and prints those releases.
 set -euo pipefail; cd "$(dirname "$0")/.."
-released="3e0d6028a6470bc2c4e3b4658bc7ff32190f67b4 c257024ddf4e803becff16030228f61640c41f70 aa0d197319b5acee7b93ee35e5c87de1083b27c6 53dbf333dd20adea1babe95d0ac4384533f8a24d 5a9bc43ab83888d110a990f8cc0bff2bfd2703c6 b30d0a09649160bbf34db82302a14af1de973e13"
+released="3e0d6028a6470bc2c4e3b4658bc7ff32190f67b4 c257024ddf4e803becff16030228f61640c41f70 aa0d197319b5acee7b93ee35e5c87de1083b27c6 53dbf333dd20adea1babe95d0ac4384533f8a24d 5a9bc43ab83888d110a990f8cc0bff2bfd2703c6 b30d0a09649160bbf34db82302a14af1de973e13 ed325d3eb41f57a773bab3918a8a9accb7710d87"
 [ $# = 0 ] || released=${*/#--last/${released##* }}
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/stateful-guardian
 mkdir -p "$cache"; exec {lock}> "$cache/released.lock"; flock $lock

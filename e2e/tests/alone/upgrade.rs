@@ -31,7 +31,7 @@ const MOST_CRASHES: i32 = 3;
 /// With incidents in more sets at a time, the API server can become so slow that a webhook lets an eviction pass without a switchover.
 const AT_ONCE: usize = 2;
 const PARTS: [&str; 3] = ["guardian-certs", "guardian-webhook", "guardian-controller"];
-/// Fourteen installations, with all hooks in some sets after most of them. A busy machine takes several times as long as an idle one.
+/// Sixteen installations, with all hooks in some sets after most of them. A busy machine takes several times as long as an idle one.
 const ALL: Duration = Duration::from_mins(30);
 
 /// Each hook tells its name and reason, except `init`, which has none. The role is a file, so that the test decides when it moves.
