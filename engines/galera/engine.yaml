@@ -40,6 +40,9 @@ versions:
   released: 878bb0cbd06a4bd12512728e54a1a2deae9c5530f8f42148db6199895a59a0d4
   corrects: its scripts leave more of the size limits to your own
   worksBeside: [1, 2, 3]
+- revision: ""
+  corrects: a missing or failing program is an error, and never gives a wrong answer
+  worksBeside: [1, 2, 3, 4]
 with:
   clientService: {variable: CLIENT_SERVICE, is: Service, example: galera-client}
   dataFolder: {variable: DATA_FOLDER, is: Folder, example: /var/lib/mysql/data}

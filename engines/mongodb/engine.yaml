@@ -35,6 +35,9 @@ versions:
   released: d74e0398d0c1bd6680031da45cf5c2504fe3dbbcd4fc264fd244b12488a218b7
   corrects: its scripts leave more of the size limits to your own
   worksBeside: [1, 2, 3]
+- revision: ""
+  corrects: a missing or failing program is an error, and never gives a wrong answer
+  worksBeside: [1, 2, 3, 4]
 with:
   dataFolder: {variable: DATA_FOLDER, is: Folder, example: /data/db}
 needs:

@@ -100,6 +100,9 @@ versions:
   released: 701d3b764811df27071fd7e9580a5f7a881893d9db53721ad040488336d7fb1d
   corrects: it reports what is running out; its pods get a PriorityClass; its checks take little CPU, a migration also compares large rows, and works with MySQL 9.6
   worksBeside: [1, 2, 3]
+- revision: ""
+  corrects: a missing or failing program is an error, and never gives a wrong answer
+  worksBeside: [1, 2, 3, 4]
 stages:
   charts: {seconds: 240}
   dumps:

@@ -39,6 +39,9 @@ versions:
   released: fc2654f8e31f975787853bea184cfa894915eb2a14cf896348a4d104d93c25be
   corrects: its scripts leave more of the size limits to your own
   worksBeside: [1, 2, 3]
+- revision: ""
+  corrects: a missing or failing program is an error, and never gives a wrong answer
+  worksBeside: [1, 2, 3, 4]
 with:
   dataFolder: {variable: DATA_FOLDER, is: Folder, example: /var/lib/mysql/data}
 needs:

@@ -88,6 +88,9 @@ versions:
   released: 043828674880e8e876fcec78d6265ff98aaa7e3e457e2038f8c8967bc0774944
   corrects: a full disk leaves it readable; it reports what is running out; its pods get a PriorityClass; its checks take little CPU, dumps load into newer versions whatever their names are, and name a table that only an extension would restore
   worksBeside: [1, 2, 3]
+- revision: ""
+  corrects: a missing or failing program is an error, and never gives a wrong answer
+  worksBeside: [1, 2, 3, 4]
 stages:
   charts: {seconds: 180}
   dumps:

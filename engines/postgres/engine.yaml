@@ -56,6 +56,9 @@ versions:
   released: 32fae6591a426d77fae73e6c709cacb6f563151b6e243769d1d35e998092f236
   corrects: a full disk leaves it readable; it reports what is running out; its pods get a PriorityClass; its checks take little CPU, dumps load into newer versions whatever their names are, and name a table that only an extension would restore
   worksBeside: [1, 2, 3, 4]
+- revision: ""
+  corrects: a missing or failing program is an error, and never gives a wrong answer
+  worksBeside: [1, 2, 3, 4, 5]
 with:
   primaryService: {variable: PRIMARY_SERVICE, is: Service, role: primary, example: postgres-primary}
 needs:

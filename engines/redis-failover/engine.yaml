@@ -46,6 +46,9 @@ versions:
   released: cd4b9619c6270f6918c0dfada0eeed683fb70f2dac1b7e3ed434b9ec564adbab
   corrects: it reports what is running out; its pods get a PriorityClass; its checks take little CPU, and its scripts leave more of the size limits to your own
   worksBeside: [1, 2, 3, 4]
+- revision: ""
+  corrects: a missing or failing program is an error, and never gives a wrong answer
+  worksBeside: [1, 2, 3, 4, 5]
 findsUnreadyPodsSince: 2
 with:
   dataFolder: {variable: DATA_FOLDER, is: Folder, example: /data}

@@ -36,6 +36,9 @@ versions:
   released: 857aa99b36528f0269e9735f92763feb4c63b2da476b8e79184e81462f838a27
   corrects: it reports what is running out; its pods get a PriorityClass; its checks take little CPU, and its scripts leave more of the size limits to your own
   worksBeside: [1, 2, 3]
+- revision: ""
+  corrects: a missing or failing program is an error, and never gives a wrong answer
+  worksBeside: [1, 2, 3, 4]
 with:
   port: {variable: HOOK_PORT, is: Port, example: "6379", found: true}
   user: {variable: HOOK_USER, is: Name, example: default, found: true}

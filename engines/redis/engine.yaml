@@ -39,6 +39,9 @@ versions:
   released: e9f3f9efa43a9c48c017093a77413b8f8fa8cd7ecf87d109a521ce48e3aca678
   corrects: its scripts leave more of the size limits to your own
   worksBeside: [1, 2, 3]
+- revision: ""
+  corrects: a missing or failing program is an error, and never gives a wrong answer
+  worksBeside: [1, 2, 3, 4]
 findsUnreadyPodsSince: 2
 with:
   dataFolder: {variable: DATA_FOLDER, is: Folder, example: /data}

@@ -281,7 +281,7 @@ fn each_policy_begins_with_the_versions_that_it_is_meant_for() {
 #[test]
 fn the_short_form_for_another_set_has_its_values_and_says_what_that_lacks() {
     let postgres = guardian(&["new", "--for", "postgres", "-f", "-"], OTHER).stdout;
-    let own = "from: postgres@5\nstatefulSets: [cache]\ncontainer: server\n\
+    let own = "from: postgres@6\nstatefulSets: [cache]\ncontainer: server\n\
                with: {primaryService: cache-primary}\nwithout: [fence, failover]\n";
     assert!(policy_of(&postgres).ends_with(own), "{postgres}");
     for words in ["the scripts use the Service cache-primary: create it", "lacks `Parallel`: set", "a dead primary stays dead"] {

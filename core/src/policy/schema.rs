@@ -35,7 +35,7 @@ pub(super) struct Document {
     /// `GuardianPolicy`
     #[schemars(extend("const" = KIND))]
     pub(super) kind: Spanned<String>,
-    /// [Built-in policy](databases.md#policies-that-come-with-the-guardian) to start from, such as `postgres@5`
+    /// [Built-in policy](databases.md#policies-that-come-with-the-guardian) to start from, such as `postgres@6`
     pub(super) from: Option<Spanned<String>>,
     /// Settings of the built-in policy that `from` names
     pub(super) with: Option<Spanned<BTreeMap<String, String>>>,

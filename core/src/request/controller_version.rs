@@ -40,7 +40,7 @@ mod tests {
             ("from: postgres-basic@3", announcement("leader"), None),
             ("from: postgres-basic@3", "leader postgres@4 postgres-basic@2".to_owned(), Some("postgres-basic@3")),
             ("from: postgres-basic@3", String::new(), None),
-            ("from: postgres-basic@4", String::new(), Some("postgres-basic@4")),
+            ("from: postgres-basic@5", String::new(), Some("postgres-basic@5")),
             ("reserve: {command: [a]}", announcement("leader"), None),
             ("reserve: {command: [a]}", announcement("other"), Some("the key `reserve`")),
             ("from: postgres-basic@3\nreserve: {command: [a]}", String::new(), Some("the key `reserve`")),

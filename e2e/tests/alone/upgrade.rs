@@ -184,7 +184,7 @@ async fn reads_from_only_if_it_is_written_out(ns: &Namespace) -> Outcome {
     }
     let file = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("{}.yaml", ns.name));
     // Such a webhook knows neither `statefulSets` nor the keys of later versions.
-    let first = short.stdout.replace("from: redis@4", "from: redis@1");
+    let first = short.stdout.replace("from: redis@5", "from: redis@1");
     std::fs::write(&file, first.replace("statefulSets: [made-0]", "selector: {matchLabels: {app: made-0}}"))
         .map_err(|error| Failure::Unexpected(error.to_string()))?;
     let long = guardian(&["explain", "--full", "-f", &file.display().to_string()]).await?.ok()?.stdout;

@@ -18,7 +18,7 @@ use crate::writer;
 const WITHIN: Duration = Duration::from_mins(12);
 const SINGLE: &str = include_str!("../../../examples/postgres-basic/statefulset.yaml");
 const REPLICATED: &str = include_str!("../../../examples/postgres/statefulset.yaml");
-const FULL_POLICY: &str = "from: postgres@5\nwith: {primaryService: postgres-primary}";
+const FULL_POLICY: &str = "from: postgres@6\nwith: {primaryService: postgres-primary}";
 const FILLER: &str = "/var/lib/postgresql/data/filler";
 
 /// The files on a volume of this class count as the container's memory.
@@ -130,7 +130,7 @@ async fn leaves_a_crash_loop(policy: &str, manifests: &str, pods: &[&str]) -> Ou
 
 #[tokio::test]
 async fn a_single_server_leaves_a_crash_loop_on_a_full_volume() -> Outcome {
-    leaves_a_crash_loop("from: postgres-basic@4", SINGLE, &[FIRST]).await
+    leaves_a_crash_loop("from: postgres-basic@5", SINGLE, &[FIRST]).await
 }
 
 #[tokio::test]
@@ -141,7 +141,7 @@ async fn all_members_leave_a_crash_loop_on_full_volumes() -> Outcome {
 #[tokio::test]
 async fn a_server_whose_reserve_is_used_up_starts_without_its_oldest_wal() -> Outcome {
     namespace::enabled_within("no-reserve-left", WITHIN, async |ns| {
-        store_policy(ns, "from: postgres-basic@4").await?;
+        store_policy(ns, "from: postgres-basic@5").await?;
         install(ns, &with_small_volume(SINGLE)).await?;
         sql(ns, FIRST, "alter system set wal_keep_size = '1GB'").await?;
         sql(ns, FIRST, "select pg_reload_conf()").await?;
@@ -179,16 +179,16 @@ async fn a_kill_for_lack_of_memory_is_reported_whether_or_not_the_container_surv
 #[tokio::test]
 async fn each_way_out_removes_the_reserve_and_the_brake() -> Outcome {
     namespace::enabled_within("way-out", WITHIN, async |ns| {
-        store_policy(ns, "from: postgres-basic@4").await?;
+        store_policy(ns, "from: postgres-basic@5").await?;
         install(ns, &with_small_volume(SINGLE)).await?;
         let is_removed = format!("rm {FILLER} && test ! -e $PGDATA/pg_wal/pgsql_tmp_reserve");
-        for way_out in ["from: postgres-basic@4\nwithout: [reserve]", "from: postgres-basic@3"] {
+        for way_out in ["from: postgres-basic@5\nwithout: [reserve]", "from: postgres-basic@3"] {
             fill_until_read_only(ns).await?;
             store_policy(ns, way_out).await?;
             until_reserves(ns, &[]).await?;
             until_it_writes(ns).await?;
             ns.kubectl.exec(FIRST, &["sh", "-c", &is_removed]).await?;
-            store_policy(ns, "from: postgres-basic@4").await?;
+            store_policy(ns, "from: postgres-basic@5").await?;
         }
         fill_until_read_only(ns).await?;
         guardian(&["disable", &ns.name, "--yes"]).await?.ok()?;

@@ -261,7 +261,7 @@ fn a_built_in_version_that_can_do_harm_is_warned_of_also_as_a_copy() {
         let short = BTreeMap::from([("policy.yaml".to_owned(), text)]);
         for data in [written_out(&short).unwrap(), short] {
             let warnings = write(&edited(|map| map["data"] = json!(data)), &Value::Null, false, Some(true)).warnings.concat();
-            let says = warnings.contains("password") && warnings.ends_with("write `from: postgres@5`, then restart the pods");
+            let says = warnings.contains("password") && warnings.ends_with("write `from: postgres@6`, then restart the pods");
             assert_eq!((says, warnings.is_empty()), (warned, !warned), "{warnings}");
         }
     }

@@ -50,7 +50,7 @@ fn a_built_in_policy_is_not_written_into_another_database() {
 
 #[test]
 fn only_evidence_of_another_database_keeps_the_policy_out() {
-    let facts = facts(Some(&policy("from: mysql@4")));
+    let facts = facts(Some(&policy("from: mysql@5")));
     for (container, is_written) in [
         (json!({"name": "server", "image": "registry.example/team/storage:1"}), true),
         (json!({"name": "server", "image": "registry.example/redis/storage:1"}), true),
@@ -69,7 +69,7 @@ fn only_evidence_of_another_database_keeps_the_policy_out() {
 /// An earlier guardian wrote each policy into each StatefulSet.
 #[test]
 fn a_guarded_set_neither_restarts_nor_loses_its_hooks() {
-    let facts = facts(Some(&policy("from: mysql@4")));
+    let facts = facts(Some(&policy("from: mysql@5")));
     let stored = with_image(
         &patched(&with_image(&redis("7"), "unknown"), &create(&with_image(&redis("7"), "unknown"), &facts)),
         "redis:7",
@@ -86,24 +86,24 @@ fn a_guarded_set_neither_restarts_nor_loses_its_hooks() {
 
 #[test]
 fn a_policy_for_another_database_does_not_replace_the_hooks_of_the_right_one() {
-    let right = facts(Some(&policy("from: redis@4")));
+    let right = facts(Some(&policy("from: redis@5")));
     let stored = patched(&redis("7"), &create(&redis("7"), &right));
 
     let mut both = right.clone();
-    let first_by_name = Policy { name: "orders".to_owned(), ..policy("from: mysql@4") };
+    let first_by_name = Policy { name: "orders".to_owned(), ..policy("from: mysql@5") };
     both.policies.get_mut("redis").unwrap().insert("orders".to_owned(), Arc::new(first_by_name));
     assert_eq!(guarded_by(&update(&stored, &redis("8"), &both).0), guarded_by(&stored));
 
-    let (edited, new) = (facts(Some(&policy("from: mysql@4"))), with_image(&stored, "redis:8"));
+    let (edited, new) = (facts(Some(&policy("from: mysql@5"))), with_image(&stored, "redis:8"));
     assert_eq!(update(&stored, &new, &edited).0["spec"]["template"], new["spec"]["template"]);
 }
 
 #[test]
 fn an_error_of_lint_is_a_warning_without_the_advice() {
-    let facts = facts(Some(&policy("from: redis@4")));
+    let facts = facts(Some(&policy("from: redis@5")));
     let sharded = running(&json!({"name": "server", "image": "redis:7", "args": ["--cluster-enabled", "yes"]}));
     let verdict = create(&sharded, &facts);
-    let warning = "`guardian lint` reports engine-conflict: redis@4 does not fit StatefulSet redis, because it runs in cluster mode (Redis Cluster)";
+    let warning = "`guardian lint` reports engine-conflict: redis@5 does not fit StatefulSet redis, because it runs in cluster mode (Redis Cluster)";
     assert_eq!((verdict.reason, verdict.warnings), (Reason::Injected, vec![warning.to_owned()]));
     assert_eq!(create(&redis("7"), &facts).warnings, [""; 0]);
 }

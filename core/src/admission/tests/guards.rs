@@ -153,7 +153,7 @@ fn another_first_ordinal_is_denied_where_members_have_to_leave() {
 
 #[test]
 fn a_built_in_policy_does_not_guard_another_database_unless_its_hooks_are_in_the_pods() {
-    let mut facts = all_known("from: mysql@4\nprotect: {minReplicas: 3, deletion: deny}");
+    let mut facts = all_known("from: mysql@5\nprotect: {minReplicas: 3, deletion: deny}");
     for (image, has_hooks, is_denied) in
         [("redis:7", false, false), ("redis:7", true, true), ("mysql:8", false, true), ("storage:1", false, true)]
     {

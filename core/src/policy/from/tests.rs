@@ -188,11 +188,11 @@ fn a_built_in_monitor_answers_for_no_command_of_the_user() {
         ("role: {command: [mine]}\nmonitor: {command: [mine], checks: [role]}", None, "role", true),
     ];
     for (own, script, check, is_monitored) in rows {
-        let mut data = data(&format!("from: postgres-basic@4\n{own}"));
+        let mut data = data(&format!("from: postgres-basic@5\n{own}"));
         data.extend(script.map(|name| (name.to_owned(), "#!/bin/sh\n".to_owned())));
         let monitor = parse("db", &data).unwrap().monitor.unwrap();
         assert_eq!(monitor.checks.contains(&check.to_owned()), is_monitored, "{own}");
     }
-    let misspelt = parse("db", &data("from: postgres-basic@4\nmonitor: {checks: [rolle]}")).unwrap_err();
+    let misspelt = parse("db", &data("from: postgres-basic@5\nmonitor: {checks: [rolle]}")).unwrap_err();
     assert!(misspelt.to_string().contains("rolle"), "{misspelt}");
 }

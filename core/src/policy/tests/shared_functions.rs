@@ -73,6 +73,6 @@ fn a_value_of_with_reaches_each_command_whose_whole_script_names_it() {
 fn a_users_own_backup_script_is_not_ignored_by_a_version_with_one_script_for_each_task() {
     let own = [("backup.sh", "#!/bin/sh\nmine\n")];
     parsed("from: postgres-basic@3", &own).unwrap();
-    assert!(parsed("from: postgres-basic@4", &own).unwrap_err().contains("would not run"));
-    parsed("from: postgres-basic@4\ntasks: {dump: {script: backup.sh}}", &own).unwrap();
+    assert!(parsed("from: postgres-basic@5", &own).unwrap_err().contains("would not run"));
+    parsed("from: postgres-basic@5\ntasks: {dump: {script: backup.sh}}", &own).unwrap();
 }

@@ -36,7 +36,7 @@ pub(crate) async fn install(ns: &Namespace, example: &str) -> Outcome {
 async fn install_small(ns: &Namespace) -> Outcome {
     let rule = "{name: full, when: {usage: disk, above: 50%}, do: [resize], resize: {disk: {by: 100%, max: 1Gi}}}";
     let text =
-        format!("apiVersion: stateful-guardian.io/v1alpha1\nkind: GuardianPolicy\nfrom: postgres-basic@4\nrules: [{rule}]");
+        format!("apiVersion: stateful-guardian.io/v1alpha1\nkind: GuardianPolicy\nfrom: postgres-basic@5\nrules: [{rule}]");
     ns.kubectl.apply_objects(&[policy(SET, &text, &[])]).await?;
     // The files on a volume of this class count as the container's memory.
     let manifests = include_str!("../../../../examples/postgres-basic/statefulset.yaml")
