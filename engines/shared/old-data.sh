@@ -26,11 +26,11 @@ volumes() {
   done < /proc/self/mountinfo
 }
 
-# find_other_database FOLDER sets `other` to a database on the volume of a folder. If the manifests name a folder that is on no volume,
-# it searches all volumes.
+# find_other_database FOLDER sets `other` to a database on the volume of a folder. If the folder is on no volume, it searches all
+# volumes, provided that the manifests name the folder, or that the script has set `image_folder` because the image names it.
 find_other_database() {
   find_mount "$1"
-  if ! is_container_storage; then roots=$mount_point; elif [ -n "${GUARDIAN_FOLDER:-}" ]; then roots=$(volumes); else return 1; fi
+  if ! is_container_storage; then roots=$mount_point; elif [ -n "${GUARDIAN_FOLDER:-}${image_folder:-}" ]; then roots=$(volumes); else return 1; fi
   for root in $roots; do
     for other in "$root" "$root"/* "$root"/*/* "$root"/*/*/*; do
       if is_database "$other"; then return 0; fi

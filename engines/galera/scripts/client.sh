@@ -11,7 +11,7 @@ fail() {
 
 # sql STATEMENTS asks the server of this pod, which knows the container's user by its socket.
 sql() {
-  mariadb --batch --skip-column-names --connect-timeout=3 --execute="$1"
+  mariadb --skip-ssl-verify-server-cert --batch --skip-column-names --connect-timeout=3 --execute="$1"
 }
 
 # Prints all of Galera's status variables as of one moment, for `value`.

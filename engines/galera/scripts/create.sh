@@ -25,7 +25,7 @@ quoted() {
 }
 
 docker_process_sql() {
-  mariadb --database="$database" --comments "$@"
+  mariadb --database="$database" --comments --skip-ssl-verify-server-cert "$@"
 }
 
 # with_password WHAT STATEMENTS keeps the statements out of the log, because the client prints one that fails.
@@ -97,7 +97,7 @@ create_database() {
 # Without a cluster to copy from, the server would only fail, and its volume would count as a member's.
 wait_for_the_cluster() {
   local error service=${CLIENT_SERVICE:=galera-client}
-  until error=$(mariadb --host="$service" --user=app --connect-timeout=3 --execute='select 1' 2>&1); do
+  until error=$(mariadb --host="$service" --user=app --skip-ssl-verify-server-cert --connect-timeout=3 --execute='select 1' 2>&1); do
     case $error in *'Access denied'*) fail "The cluster refuses the user app. MYSQL_PWD must match its password in the database. $error";; esac
     if [ -n "$GUARDIAN_READY_PEERS" ] && ((SECONDS > 60)); then
       fail "Other pods are ready, but the Service $service cannot be reached. Check its selector, and that init containers have a network. $error"

@@ -1,5 +1,6 @@
 # shellcheck shell=bash disable=SC2154 # client.sh sets the variables.
 # Runs JavaScript in mongosh, for the commands that need a login. Passwords stay in the environment.
+. ./telemetry.sh
 
 # shellcheck disable=SC2016 # mongosh reads this text.
 functions='
@@ -43,10 +44,14 @@ functions='
   const thisMember = () => connectTo(env.LOGIN_ADDRESS, "directConnection=true&readPreference=secondaryPreferred");
 '
 
-# run_mongosh PROGRAM. mongosh writes a log into its home folder, which is removed afterwards. `preflight` gives it one in which it cannot write.
+# run_mongosh PROGRAM. mongosh writes a log into its home folder, which is removed afterwards. `preflight` gives it one in which it cannot write,
+# and mongosh then sends no telemetry either.
 run_mongosh() {
   local key_file home=/dev/null status=0
-  if [ "${may_write:-true}" = true ]; then home=$(mktemp -d /guardian/mongosh.XXXXXX) || return 1; fi
+  if [ "${may_write:-true}" = true ]; then
+    home=$(mktemp -d /guardian/mongosh.XXXXXX) || return 1
+    turn_off_telemetry "$home" || true
+  fi
   key_file=$(server_path "$(setting keyFile security.keyFile)")
   [ -r "$key_file" ] || key_file=''
   LOGIN_USER=$(first_secret MONGO_INITDB_ROOT_USERNAME MONGODB_INITDB_ROOT_USERNAME MONGODB_ROOT_USER | grep . || echo root) \

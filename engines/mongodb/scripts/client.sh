@@ -96,10 +96,13 @@ functions='
   }
 '
 
+. ../../mongodb-basic/scripts/telemetry.sh
+
 # mongosh writes a log into its home folder, so each run gets a folder of its own that is removed afterwards.
 run_mongosh() {
   local home status=0
   home=$(mktemp -d /guardian/mongosh.XXXXXX)
+  turn_off_telemetry "$home" || true
   HOME=$home mongosh --nodb --quiet --norc --eval "$functions$1" || status=$?
   rm -rf "$home"
   return "$status"

@@ -1,6 +1,8 @@
 #!/bin/sh
 # The commands of `guardian drill`, which runs them only in its own copy of the database.
 set -eu
+. ../../mongodb-basic/scripts/telemetry.sh
+
 # shellcheck disable=SC2016 # mongosh reads this text.
 program='
   const env = process.env;
@@ -43,4 +45,5 @@ program='
 # mongosh writes a log into its home folder.
 HOME=$([ -w /guardian ] && echo /guardian || echo /tmp)
 export HOME
+[ -e "$HOME/.mongodb/mongosh/config" ] || turn_off_telemetry "$HOME" 2> /dev/null || true
 exec mongosh --nodb --quiet --norc --eval "$program"

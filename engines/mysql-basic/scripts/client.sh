@@ -65,7 +65,12 @@ choose_login() {
 
 fail() { echo "$1" >&2; exit 1; }
 
-client() { "$program" --user="$user" --connect-timeout=3 --batch --skip-column-names "$@"; }
+# Since 11.4, MariaDB's client verifies the server, and so demands TLS even on the socket. The server may have none, and its certificate
+# seldom has the name by which a pod reaches it.
+client() {
+  if [ "$program" = mariadb ]; then set -- --skip-ssl-verify-server-cert "$@"; fi
+  "$program" --user="$user" --connect-timeout=3 --batch --skip-column-names "$@"
+}
 
 # sql STATEMENTS [OPTION...] asks the server of this pod.
 sql() {
@@ -80,11 +85,10 @@ ask_server() {
   client --host=localhost --protocol=socket ${socket:+"--socket=$socket"} --execute="$statements" "$@"
 }
 
-# remote HOST [OPTION...] calls another server. Its certificate seldom has the name by which a pod reaches it.
+# remote HOST [OPTION...] calls another server.
 remote() {
   host=$1
   shift
-  if [ "$program" = mariadb ]; then set -- --skip-ssl-verify-server-cert "$@"; fi
   client --host="$host" --protocol=tcp "$@"
 }
 

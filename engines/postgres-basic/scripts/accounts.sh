@@ -3,6 +3,8 @@
 # Finds the accounts whose passwords this pod has, and logs in as a client does. It needs setting.sh.
 . ../../shared/address.sh
 
+. ./immich.sh
+
 # client.sh replaces these variables, so it is included later.
 given_user=${PGUSER:-} given_password=${PGPASSWORD:-}
 
@@ -23,10 +25,11 @@ visit_account() {
 # each_account FUNCTION calls it with `account`, `account_database`, `account_password`, `account_variable` and `account_source`.
 each_account() {
   visitor=$1 visited=''
-  _database=$(setting_or postgres POSTGRES_DB POSTGRES_DATABASE POSTGRESQL_DATABASE)
+  _database=$(setting_or postgres POSTGRES_DB POSTGRES_DATABASE POSTGRESQL_DATABASE ${is_immich:+DB_DATABASE_NAME})
   visit_account "$(setting_or postgres PATRONI_SUPERUSER_USERNAME PGUSER_SUPERUSER)" postgres PATRONI_SUPERUSER_PASSWORD PGPASSWORD_SUPERUSER
   visit_account postgres postgres POSTGRES_POSTGRES_PASSWORD POSTGRESQL_POSTGRES_PASSWORD POSTGRESQL_ADMIN_PASSWORD
-  visit_account "$(setting_or postgres POSTGRES_USER POSTGRESQL_USERNAME POSTGRES_USERNAME POSTGRESQL_USER)" "$_database" POSTGRES_PASSWORD POSTGRESQL_PASSWORD
+  visit_account "$(setting_or postgres POSTGRES_USER POSTGRESQL_USERNAME POSTGRES_USERNAME POSTGRESQL_USER ${is_immich:+DB_USERNAME})" "$_database" \
+    POSTGRES_PASSWORD POSTGRESQL_PASSWORD ${is_immich:+DB_PASSWORD}
   visit_account "$(setting_or '' CUSTOM_USER USERDB_USER)" "$(setting_or "$_database" CUSTOM_DB)" CUSTOM_PASSWORD USERDB_PASSWORD
   visit_account "$(setting_or '' POSTGRES_REPLICATION_USER POSTGRESQL_REPLICATION_USER REPLICATION_USER)" postgres \
     POSTGRES_REPLICATION_PASSWORD POSTGRESQL_REPLICATION_PASSWORD REPLICATION_PASSWORD

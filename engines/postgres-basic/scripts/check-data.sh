@@ -30,7 +30,34 @@ lacks_configuration() {
   done < /proc/self/mountinfo
 }
 
-folder=${GUARDIAN_FOLDER:-${PGDATA:-}}
+# Sets `image_folder`. The images of sclorg and Bitnami set PGDATA only in their start scripts.
+find_image_folder() {
+  image_folder=${PGDATA:-}
+  [ -z "$image_folder" ] || return 0
+  if command -v run-postgresql > /dev/null; then
+    # That script moves a database from the root of the volume into userdata.
+    image_folder=/var/lib/pgsql/data
+    is_database $image_folder || image_folder=$image_folder/userdata
+  elif [ -d /opt/bitnami/postgresql ]; then
+    image_folder=${POSTGRESQL_DATA_DIR:-${POSTGRESQL_VOLUME_DIR:-/bitnami/postgresql}/data}
+  fi
+}
+
+# Succeeds if the database in `other` is in the folder of the official image, or was last opened by a program that this image lacks.
+is_from_another_image() {
+  [ "$other" != /var/lib/postgresql/data ] || return 0
+  { read -r last_program _ < "$other/postmaster.opts"; } 2> /dev/null && [ ! -e "$last_program" ]
+}
+
+# A start script may choose another folder than that of the image. It passes that to the server, or exports it, which leaves no trace.
+may_be_chosen_by_script() {
+  [ -z "${GUARDIAN_FOLDER:-}" ] || return 1
+  if [ "$(cat "$other/PG_VERSION")" = "$server" ] && grep -qs '"-D"' "$other/postmaster.opts"; then return 0; fi
+  is_container_storage && ! is_from_another_image
+}
+
+find_image_folder
+folder=${GUARDIAN_FOLDER:-$image_folder}
 [ -n "$folder" ] || exit 0
 refuse_half_swapped "$folder"
 server=$(postgres --version 2> /dev/null | sed -n 's/^postgres (PostgreSQL) \([0-9][0-9]\).*/\1/p')
@@ -44,8 +71,7 @@ if is_database "$folder"; then
   fi
 # Patroni moves a broken copy aside before it makes a new one, and never creates a second database for its cluster.
 elif ! command -v patroni > /dev/null && would_start_beside_old_data "$folder"; then
-  # A start script may choose another folder than that of the image, and has then passed it to the server.
-  if [ -z "${GUARDIAN_FOLDER:-}" ] && [ "$(cat "$other/PG_VERSION")" = "$server" ] && grep -qs '"-D"' "$other/postmaster.opts"; then exit 0; fi
+  if may_be_chosen_by_script; then exit 0; fi
   stop_for_old_data PostgreSQL "$folder"
 fi
 prepare_reserve "$folder"

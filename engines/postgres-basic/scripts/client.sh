@@ -6,6 +6,8 @@
 
 . ../../postgres/scripts/psql.sh
 
+. ./immich.sh
+
 # Sets `user` and `password` to the superuser of Patroni or the image. Some images name it apart from the application's user.
 find_superuser() {
   user=postgres
@@ -19,9 +21,9 @@ find_superuser() {
 }
 
 find_image_user() {
-  find_setting POSTGRES_USER POSTGRESQL_USERNAME POSTGRES_USERNAME POSTGRESQL_USER || value=postgres
+  find_setting POSTGRES_USER POSTGRESQL_USERNAME POSTGRES_USERNAME POSTGRESQL_USER ${is_immich:+DB_USERNAME} || value=postgres
   user=$value
-  find_setting POSTGRES_PASSWORD POSTGRESQL_PASSWORD || true
+  find_setting POSTGRES_PASSWORD POSTGRESQL_PASSWORD ${is_immich:+DB_PASSWORD} || true
   password=$value
 }
 

@@ -5,6 +5,8 @@ source_server() { echo "host=$primary keepalives_idle=5 keepalives_interval=3 ke
 
 # Rewinds what only this pod has written. It fails if the data cannot be made to follow the primary in this way.
 rewind() {
+  # After a crash, pg_rewind starts `postgres --single`. If that fails for lack of a name, everything is copied.
+  name_unknown_user || true
   # After a crash, pg_rewind takes the lock file for that of a running server. Without the file, a server that does run ends
   # within a minute. A small database is copied sooner than that.
   if [ -e "$PGDATA/postmaster.pid" ] && [ "$(du -sm "$PGDATA/base" | cut -f1)" -ge 1024 ]; then

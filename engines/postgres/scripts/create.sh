@@ -1,10 +1,10 @@
 # shellcheck shell=sh
 # shellcheck disable=SC2154 # data.sh sets `aside`, and find_setting sets `value`.
-# initdb refuses a user id that has no name. The public image has nss_wrapper for that.
+# initdb and `postgres --single` refuse a user id that has no name. The public image has nss_wrapper for that. It fails without one.
 name_unknown_user() {
   if id -un > /dev/null 2>&1; then return; fi
-  wrapper=$(find /usr/lib -maxdepth 2 -name libnss_wrapper.so | head -n 1)
-  [ -n "$wrapper" ] || fail "initdb cannot run as user id $(id -u), which the image does not know. Set runAsUser to the id of the user postgres"
+  for wrapper in /usr/lib*/libnss_wrapper.so /usr/lib/*/libnss_wrapper.so; do [ ! -e "$wrapper" ] || break; done
+  [ -e "$wrapper" ] || return 1
   echo "postgres:x:$(id -u):$(id -g)::$PGDATA:false" > /guardian/passwd
   echo "postgres:x:$(id -g):" > /guardian/group
   export LD_PRELOAD="$wrapper" NSS_WRAPPER_PASSWD=/guardian/passwd NSS_WRAPPER_GROUP=/guardian/group
@@ -38,7 +38,7 @@ SQL
 # shellcheck disable=SC2031,SC2120 # It uses the PGUSER of the script, and sets its own arguments.
 create_without_entry_point() {
   [ -n "$PGPASSWORD" ] || fail "The superuser has no password. Set POSTGRES_PASSWORD or POSTGRES_PASSWORD_FILE in the container"
-  name_unknown_user
+  name_unknown_user || fail "initdb cannot run as user id $(id -u), which the image does not know. Set runAsUser to the id of the user postgres"
   # The image defines POSTGRES_INITDB_ARGS as words for the shell.
   eval "set -- $POSTGRES_INITDB_ARGS"
   printf '%s\n' "$PGPASSWORD" |
@@ -50,7 +50,9 @@ create_without_entry_point() {
 # The public image has this program for its first start alone. pg_rewind needs the checksums.
 create_with_entry_point() (
   unset PGDATABASE PGHOST
-  PGDATA=$aside.new POSTGRES_INITDB_ARGS="--data-checksums $POSTGRES_INITDB_ARGS" TMPDIR=/guardian docker-ensure-initdb.sh
+  # Unlike the usual entry point, this program would source the owner's scripts with `set -u`. The trap does not apply within them.
+  echo 'unset BASH_ENV; trap "set +u" DEBUG' > /guardian/bash-env
+  BASH_ENV=/guardian/bash-env PGDATA=$aside.new POSTGRES_INITDB_ARGS="--data-checksums $POSTGRES_INITDB_ARGS" TMPDIR=/guardian docker-ensure-initdb.sh
 )
 
 # export_setting NAME DEFAULT exports a variable of the image. The entry point refuses one that also has a _FILE form.

@@ -102,7 +102,7 @@ fn an_empty_primary_finds_its_replicas_without_the_controller() {
 
 #[test]
 fn a_switchover_finds_a_replica_that_announces_its_name() {
-    let pods = switchover().replica(0, 1, 1).master(1, 1, 1).env("ANNOUNCES_NAMES", "yes").stub("setsid", "");
+    let pods = switchover().replica(0, 1, 1).master(1, 1, 1).env("ANNOUNCES_NAMES", "yes");
     pods.run().succeeds().calls("failover to redis-sts-0.redis-service 6379").has(&fact(0, "primary"), "redis-sts-0");
 }
 
@@ -113,15 +113,15 @@ fn a_primary_that_answers_without_data_prevents_a_failover_only_while_it_is_a_ma
 }
 
 fn switchover() -> Script {
-    script(POLICY, "switchover.sh", "switchover")
+    script(POLICY, "switchover.sh", "switchover").stub("sh", "")
 }
 
 #[test]
 fn a_switchover_promotes_a_replica_which_all_others_follow() {
-    let in_background = "case $3 in *'client kill type normal'*) record 'disconnects the clients';; esac";
-    let done = switchover().replica(0, 1, 1).master(1, 1, 1).replica(2, 1, 1).stub("setsid", in_background).run();
+    let in_background = "case $2 in *'client kill type normal'*) record 'disconnects the clients';; esac";
+    let done = switchover().replica(0, 1, 1).master(1, 1, 1).replica(2, 1, 1).stub("sh", in_background).run();
     done.succeeds().deletes(&fact(0, "master")).has(&fact(0, "primary"), "redis-sts-0").has(&fact(0, "epoch"), "2");
-    done.calls("disconnects the clients");
+    done.calls("disconnects the clients").never_calls("setsid");
     for other in [1, 2] {
         done.has(&fact(other, "master"), "redis-sts-0.redis-service.shop.svc").has(&fact(other, "keys"), "of 0");
     }
@@ -129,7 +129,7 @@ fn a_switchover_promotes_a_replica_which_all_others_follow() {
 
 #[test]
 fn a_deleted_primary_hands_over_if_it_can_and_saves_its_data_in_any_case() {
-    let stop = || script(POLICY, "stop.sh", "preStop").env("GUARDIAN_REASON", "Deleted").stub("setsid", "");
+    let stop = || script(POLICY, "stop.sh", "preStop").env("GUARDIAN_REASON", "Deleted").stub("sh", "");
     let primary = || stop().replica(0, 1, 1).master(1, 1, 1);
     primary().run().succeeds().has(&fact(0, "primary"), "redis-sts-0").calls_in_order(&["failover to", " save"]);
     primary().env("GIVES_UP", "yes").run().fails().calls(" save");

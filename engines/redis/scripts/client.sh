@@ -166,9 +166,11 @@ note_transport() {
   case ${GUARDIAN_HOOK:-}.$_transport in role.*/tls) [ -e /guardian/redis-has-tls ] || touch /guardian/redis-has-tls 2> /dev/null || true;; esac
 }
 
-# Sets DATA_FOLDER, unless `with` has. The server works in that folder.
+# Sets DATA_FOLDER, unless `with` has. The server works in that folder, but root may not look there in another user's process.
 find_data_folder() {
-  [ -n "${DATA_FOLDER:-}" ] || [ -z "$server_process" ] || DATA_FOLDER=$(readlink "$server_process/cwd" 2> /dev/null) || true
+  if [ -z "${DATA_FOLDER:-}" ] && [ -n "$server_process" ] && ! DATA_FOLDER=$(readlink "$server_process/cwd" 2> /dev/null); then
+    if _reply=$(cli config get dir 2> /dev/null); then DATA_FOLDER=${_reply#dir"$NEWLINE"}; fi
+  fi
   setting_of dir
   case $value in [!.]*) : "${DATA_FOLDER:=$value}";; *) : "${DATA_FOLDER:=/data}";; esac
 }

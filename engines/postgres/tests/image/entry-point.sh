@@ -1,17 +1,19 @@
 #!/bin/bash
 # The entry point of the test images of PostgreSQL. It follows the documented behaviour of the official image, as far as the guardian
-# can observe it. Under the name docker-ensure-initdb.sh, it creates the database if there is none, and starts no server.
+# can observe it. Under the name docker-ensure-initdb.sh, it creates the database if there is none, and starts no server. Only
+# under that name is an unset variable an error, also in the scripts that it sources.
 set -eo pipefail
+[ "${0##*/}" != docker-ensure-initdb.sh ] || set -u
 [ "${BASH_SOURCE[0]}" = "$0" ] || { echo "This entry point lacks the functions of the official one, so it cannot be sourced." >&2; exit 1; }
 
 # read_setting NAME [DEFAULT] exports a variable, whose value may also be in the file that NAME_FILE names.
 read_setting() {
-  local file=$1_FILE value=${!1}
-  if [ -n "${!file}" ]; then
+  local file=$1_FILE value=${!1:-}
+  if [ -n "${!file:-}" ]; then
     [ -z "$value" ] || { echo "Set either $1 or $file, and not both." >&2; exit 1; }
     value=$(cat "${!file}")
   fi
-  export "$1=${value:-$2}"
+  export "$1=${value:-${2:-}}"
   unset "$file"
 }
 
@@ -59,7 +61,7 @@ run_init_scripts() {
 
 # create_database ARGUMENT_OF_THE_SERVER... For a while, a temporary server answers on the socket, but not on the network.
 create_database() {
-  if [ -z "$POSTGRES_PASSWORD" ] && [ "$POSTGRES_HOST_AUTH_METHOD" != trust ]; then
+  if [ -z "$POSTGRES_PASSWORD" ] && [ "${POSTGRES_HOST_AUTH_METHOD:-}" != trust ]; then
     echo "A new database needs POSTGRES_PASSWORD, or POSTGRES_HOST_AUTH_METHOD=trust." >&2
     exit 1
   fi
@@ -76,7 +78,7 @@ SQL
 
 only_creates=
 [ "${0##*/}" != docker-ensure-initdb.sh ] || only_creates=yes
-if [[ $1 = -* || ( -n $only_creates && $1 != postgres ) ]]; then set -- postgres "$@"; fi
+if [[ ${1:-} = -* || ( -n $only_creates && ${1:-} != postgres ) ]]; then set -- postgres "$@"; fi
 if [[ $1 != postgres || " $* " =~ \ (-V|--version|--help)\  ]]; then exec "$@"; fi
 
 read_setting POSTGRES_USER postgres
