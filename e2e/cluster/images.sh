@@ -6,7 +6,7 @@ into "$IMAGES" 100                                   # 23 MiB of archives, three
 # pause holds a pod's network namespace; its source is part of Kubernetes.
 mkdir "$T/pause"; gcc -Os -s -static -DVERSION=3.10 -o "$T/pause/pause" "$BIN/pause.c"
 pack "$T/pause" pause '{"User": "65535:65535", "Entrypoint": ["/pause"]}' pause:3.10
-base "$T/busybox"; pack "$T/busybox" busybox "{\"Cmd\": [\"sh\"], $ENV}" busybox:latest busybox:1.35
+base "$T/busybox"; pack "$T/busybox" busybox "{\"Cmd\": [\"sh\"], $ENV}" busybox:latest busybox:1.35 busybox:1.37-musl
 
 # Debian's Redis 7 under the names of 5 and 7. As in the public image: the server of a container that runs as root becomes
 # the user redis, who gets /data; protected mode is off unless asked for, so that other pods reach it.
