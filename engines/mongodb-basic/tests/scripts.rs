@@ -161,3 +161,10 @@ fn a_server_without_the_data_of_its_replica_set_has_no_identity() {
     with_server(identity(hello(true, &[])), "mongod", &["--port", "27117", "--fork"]).run().prints("");
     with_server(identity(hello(true, &[])), "mongos", &["--port", "27117"]).run().prints("");
 }
+
+#[test]
+fn mongosh_starts_with_its_telemetry_turned_off() {
+    let pod = script("step-down.sh", "switchover", &[member(true, 1), member(false, 1)]);
+    let done = pod.stub("mongosh", r#"record "$(cat "$HOME/.mongodb/mongosh/config")""#).run();
+    done.succeeds().calls(r#""enableTelemetry": false"#);
+}

@@ -39,7 +39,7 @@ about=$("$server" --version 2> /dev/null)
 version=$(echo "$about" | sed -n 's/.* Ver \([0-9.]*\).*/\1/p')
 case $about in *MariaDB*) kind=MariaDB;; *) kind=MySQL;; esac
 
-folder=${GUARDIAN_FOLDER:-${MARIADB_DATA_DIR:-${MYSQL_DATA_DIR:-}}}
+folder=${GUARDIAN_FOLDER:-${MARIADB_DATA_DIR:-${MYSQL_DATA_DIR:-${MYSQLDATA:-}}}}
 for volume in /bitnami/mysql /bitnami/mariadb; do
   if [ -z "$folder" ] && [ -d "$volume" ]; then folder=$volume/data; fi
 done

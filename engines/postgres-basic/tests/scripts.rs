@@ -341,3 +341,38 @@ fn the_server_starts_on_a_new_volume() {
     let pod = Script::of("postgres-basic", "check-data.sh", "init").env("GUARDIAN_FOLDER", "/data/pg");
     pod.file("/proc/self/mountinfo", ON_A_CLAIM).folder("/data/lost+found").stub("postgres", "").run().succeeds();
 }
+
+#[test]
+fn another_image_does_not_start_empty_in_its_own_folder_beside_the_volume() {
+    let hardened = || check_data("18", "/var/lib/postgresql/18/data");
+    let opened_before = || hardened().file("/data/old/postmaster.opts", "/usr/local/bin/postgres");
+    opened_before().run().fails().says("would start empty").says("/data/old").keeps("/data");
+    // The same image has opened the data, so a start script leads the server there.
+    opened_before().file("/usr/local/bin/postgres", "").run().succeeds();
+    let official = hardened()
+        .file("/proc/self/mountinfo", &ON_A_CLAIM.replace(" /data ", " /var/lib/postgresql/data "))
+        .file("/var/lib/postgresql/data/PG_VERSION", "18")
+        .file("/var/lib/postgresql/data/global/pg_control", "control");
+    official.run().fails().says("there is a database in /var/lib/postgresql/data");
+}
+
+#[test]
+fn the_data_is_checked_in_images_that_set_no_pgdata() {
+    let sclorg = || check_data("18", "").stub("run-postgresql", "");
+    let bitnami = check_data("18", "").folder("/opt/bitnami/postgresql");
+    for (image, folder) in
+        [(sclorg(), "/var/lib/pgsql/data/userdata"), (sclorg(), "/var/lib/pgsql/data"), (bitnami, "/bitnami/postgresql/data")]
+    {
+        let pod = image.folder("/guardian").file(&format!("{folder}/global/pg_control"), "control");
+        let version_file = format!("{folder}/PG_VERSION");
+        pod.clone().file(&version_file, "17").run().fails().says("cannot open");
+        pod.file(&version_file, "18").run().succeeds().has("/guardian/reserve-folder", folder);
+    }
+}
+
+#[test]
+fn the_variables_of_immich_name_the_superuser_only_in_its_image() {
+    let pod = role().env("DB_USERNAME", "photos").env("DB_PASSWORD_FILE", "/run/password").file("/run/password", "one");
+    pod.run().succeeds().calls("login postgres: at");
+    pod.stub("immich-docker-entrypoint.sh", "").run().succeeds().calls("login photos:one at");
+}

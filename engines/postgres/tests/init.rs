@@ -392,3 +392,24 @@ fn the_init_of_version_1_undoes_what_the_fence_of_version_2_has_set() {
     let done = pod.file(&data("/postgresql.auto.conf"), "primary_conninfo = 'host=/cut-off'").run();
     done.succeeds().has(&data("/postgresql.auto.conf"), FOLLOWS);
 }
+
+#[test]
+fn a_user_without_a_name_gets_one_for_pg_rewind_or_else_a_copy() {
+    let rewind = r#"grep -qs :1000: "${NSS_WRAPPER_PASSWD:-none}" || { echo 'could not look up effective user ID' >&2; exit 1; }
+        put "$2/base/rows" rewound"#;
+    let pod = former_primary().stub("id", r#"[ "$1" != -un ] && echo 1000"#).stub("pg_rewind", rewind);
+    pod.run().succeeds().has(ROWS, "copied");
+    for wrapper in ["/usr/lib/libnss_wrapper.so", "/usr/lib/x86_64-linux-gnu/libnss_wrapper.so"] {
+        pod.clone().file(wrapper, "").run().succeeds().has(ROWS, "rewound");
+    }
+}
+
+#[test]
+fn an_init_script_may_read_an_unset_variable_as_under_the_usual_entry_point() {
+    let first_start = r#"put "$PGDATA/base/rows" empty
+        exec bash -c 'set -eu; run_scripts() { . /docker-entrypoint-initdb.d/own.sh; }; run_scripts'"#;
+    let pod = with_entry_point(first_pod()).tool("bash").stub("docker-ensure-initdb.sh", first_start);
+    let with_script = |text| pod.clone().file("/docker-entrypoint-initdb.d/own.sh", text).run();
+    with_script(r#"[ -z "$OPTIONAL" ]"#).succeeds();
+    with_script(r#"set -u; [ -z "$REQUIRED" ]"#).fails().lacks(DATA);
+}
