@@ -12,14 +12,17 @@ sampled incidents zookeeper 420 -
 dumps etcd-basic 40 - etcd
 dumps mongodb-basic 450 - mongodb
 dumps mysql-basic 150 - mariadb
+dumps mysql-basic 60 - mariadb-profiles
 dumps mysql-basic 350 - mysql
 dumps postgres-basic 200 - postgres
 dumps postgres-basic 140 - postgres-13
 dumps postgres-basic 190 - postgres-18
 dumps postgres-basic 240 - postgres-extensions
+dumps postgres-basic 90 - postgres-profiles
 dumps redis-basic 160 - redis
 dumps redis-basic 60 - redis-6
 dumps redis-basic 160 - redis-8
+dumps redis-basic 60 - redis-profiles
 dumps redis-basic 150 request redis-stack
 dumps redis-basic 160 - valkey
 sampled charts etcd-basic 120 -

@@ -57,11 +57,22 @@ with_volume() { mkdir -p "$1.volume" && chmod 777 "$1.volume"; }
 
 stop_pod() { kill -KILL "${pid_of[$1]}"; }
 
-# in_pod POD [VARIABLE=VALUE...] COMMAND...
+# What a container runtime leaves to root. SYS_PTRACE is not among it, so root cannot look into the processes of another user.
+CAPABILITIES=-all,+chown,+dac_override,+fowner,+fsetid,+kill,+setgid,+setuid,+setpcap,+net_bind_service,+sys_chroot
+hooks_run_as_root=false
+
+# in_pod POD [VARIABLE=VALUE...] COMMAND... It is a hook if the first variable is GUARDIAN_HOOK.
 in_pod() {
-  local variables
+  local variables enter=(chroot --userspec=999:999)
+  if $hooks_run_as_root && [[ $2 = GUARDIAN_HOOK=* ]]; then enter=(setpriv --inh-caps=-all "--bounding-set=$CAPABILITIES" chroot); fi
   mapfile -t variables < "$1.env"
-  nsenter --target "${pid_of[$1]}" --pid --mount chroot --userspec=999:999 "$PWD/image" /bin/env -i "${variables[@]}" "${@:2}"
+  nsenter --target "${pid_of[$1]}" --pid --mount "${enter[@]}" "$PWD/image" /bin/env -i "${variables[@]}" "${@:2}"
+}
+
+# inject_shell POD does what `inject.shell` does, with the BusyBox of the image.
+inject_shell() {
+  in_pod "$1" sh -c 'mkdir /guardian/shell && busybox --install -s /guardian/shell'
+  sed -i '/^PATH=/ s,$,:/guardian/shell,' "$1.env"
 }
 
 # serve POD COMMAND... starts a server.

@@ -8,6 +8,7 @@
 #   content POD            prints that data
 #   more_checks            tests what is special, with the pods `original` and `restored`
 #   hook_checks            optional: tests the other scripts of the policies. ONLY=hooks runs only these, and ONLY=dumps the rest
+#   profile_checks         optional: replaces all other tests. See profiles/checks.sh
 #
 # In place of `engine` and `image`, it can set the array `root_builder` to a command that prints the directory of a root file system.
 # shellcheck disable=SC2154 # The file of the database sets the variables.
@@ -30,7 +31,7 @@ unpack_image() (
 
 # Each test gets a network without a way out, and processes and mounts that end with it.
 if [ -z "${DUMP_TEST_DIRECTORY:-}" ]; then
-  [ $# -gt 0 ] || set -- postgres{,-13,-18,-extensions} mariadb mysql mongodb redis redis-6 redis-8 valkey etcd
+  [ $# -gt 0 ] || set -- postgres{,-13,-18,-extensions} mariadb mysql mongodb redis redis-6 redis-8 valkey etcd {postgres,mariadb,redis}-profiles
   work=$(mktemp -d)
   trap 'rm -rf "$work"' EXIT
   export UNPACKED_POLICIES=$work/policies
@@ -53,6 +54,13 @@ ip link set lo up
 ip address add "$POD_ADDRESS" dev lo
 
 check_secrecy() { if grep -E '(old|new)-secret' tasks.log; then die "a task has printed a password"; fi; }
+
+if declare -F profile_checks > /dev/null; then
+  profile_checks
+  check_secrecy
+  echo "ok: $1, in $SECONDS s"
+  exit
+fi
 
 if [ "${ONLY:-}" != dumps ] && declare -F hook_checks > /dev/null; then
   touch tasks.log

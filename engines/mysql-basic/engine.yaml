@@ -107,4 +107,5 @@ stages:
   charts: {seconds: 240}
   dumps:
     mariadb: {seconds: 150}
+    mariadb-profiles: {seconds: 60}
     mysql: {seconds: 350}

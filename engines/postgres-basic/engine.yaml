@@ -98,3 +98,4 @@ stages:
     postgres-13: {seconds: 140}
     postgres-18: {seconds: 190}
     postgres-extensions: {seconds: 240}
+    postgres-profiles: {seconds: 90}

@@ -101,6 +101,7 @@ stages:
     redis: {seconds: 160}
     redis-6: {seconds: 60}
     redis-8: {seconds: 160}
+    redis-profiles: {seconds: 60}
     valkey: {seconds: 160}
     # The only build of Redis Stack that we can install is not from its makers.
     redis-stack: {seconds: 150, onRequest: true}

@@ -5,7 +5,7 @@
 #   extensions   Debian 13 with PostgreSQL 17, several extensions and Django, like the images that are based on the official one
 # shellcheck disable=SC2154 # env.sh and archive.sh set the variables.
 set -euo pipefail
-for library in env archive; do
+for library in env archive ../dumps/debian; do
   # shellcheck source=/dev/null
   . "$(dirname "$0")/../../cluster/$library.sh"
 done
@@ -25,29 +25,15 @@ from_conda_forge() {
   ln -s / "$root$packages"
 }
 
-# The packages come from this machine's mirror, and are only unpacked.
 from_debian() {
-  local root=$1 state=$T/apt apt=(apt-get) mirror option package
-  # shellcheck disable=SC2016 # apt expands it.
-  mirror=$(apt-get indextargets --format '$(REPO_URI)' 'Label: Debian' 'Created-By: Packages' | sed -n 1p)
-  [ -n "$mirror" ] || die "apt knows no mirror of Debian: run apt-get update"
-  mkdir -p "$root" "$state"/{lists,archives}/partial
-  touch "$state/status"
-  echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $mirror trixie main" > "$state/sources.list"
-  for option in APT::Sandbox::User=root Dir::{State,Cache}="$state" Dir::State::status="$state/status" Dir::Etc::Source{List="$state/sources.list",Parts=-}; do
-    apt+=(-o "$option")
-  done
-  { "${apt[@]}" update && "${apt[@]}" install --yes --download-only --no-install-recommends base-files bash coreutils dash grep libc-bin mawk sed \
-    postgresql-17{,-postgis-3,-timescaledb,-repmgr,-cron,-pgvector,-partman} python3-{django,django-allauth,psycopg}; } > "$T/log" 2>&1 || die "$(cat "$T/log")"
-  for package in "$state"/archives/*.deb; do dpkg-deb --extract "$package" "$root"; done
-  rm -rf "$root"/usr/share/{doc,info,locale,man} "$root"/usr/lib/postgresql/17/lib/{bitcode,llvmjit*}
+  local root=$1 package
+  debian_root "$root" postgresql-17{,-postgis-3,-timescaledb,-repmgr,-cron,-pgvector,-partman} python3-{django,django-allauth,psycopg}
   # The installation of the packages would make these links.
-  ln -s mawk "$root/usr/bin/awk"
   for package in "$root"/usr/share/postgresql/17/extension/*-3.control; do ln -sf "${package##*/}" "${package%-3.control}.control"; done
   for package in blas/libblas lapack/liblapack; do ln -sf "$package.so.3" "$root/usr/lib/x86_64-linux-gnu/"; done
 }
 
-directory=$CLUSTER_CACHE/dumps-postgres-$1-$(cat "$0" "$HERE/archive.sh" | digest)
+directory=$CLUSTER_CACHE/dumps-postgres-$1-$(cat "$0" "$HERE/archive.sh" "$HERE/../dumps/debian.sh" | digest)
 (
   into "$directory" 2500
   if [ "$1" = extensions ]; then from_debian "$T/root"; else from_conda_forge "$T/root" "$1"; fi
