@@ -54,13 +54,21 @@ frozen:
 
 # The folder in which an image has its data unless it is told otherwise, and the path for which it `declares` a volume. `since` and `before` limit
 # an entry to major versions, and `unless` has parts of the variables that can name another folder. An image counts also in a mirror, if its path
-# ends with `library/NAME`, or with the whole name here.
+# ends with `library/NAME`, or with the whole name here. hardened.yaml says which images are from `dhi.io` and `chainguard`.
 folders:
 - path: /var/lib/postgresql/data
   declares: /var/lib/postgresql/data
   images: [postgres, postgis/postgis, pgvector/pgvector, timescale/timescaledb, tensorchord/pgvecto-rs, immich-app/postgres]
   before: 18
-- {path: /var/lib/postgresql/MAJOR/docker, declares: /var/lib/postgresql, images: [postgres, postgis/postgis, pgvector/pgvector], since: 18}
+- path: /var/lib/postgresql/MAJOR/docker
+  declares: /var/lib/postgresql
+  images: [postgres, postgis/postgis, pgvector/pgvector, timescale/timescaledb, immich-app/postgres]
+  since: 18
+- {path: /var/lib/postgresql/MAJOR/data, images: [dhi.io/postgres, dhi.io/pgvector], since: 13}
+- {path: /var/lib/postgresql/data, images: [chainguard/postgres]}
+- {path: /var/lib/mysql, images: [dhi.io/mysql, dhi.io/mariadb, chainguard/mariadb], unless: [MYSQLDATA, MARIADB_DATA_DIR]}
+- {path: /data/db, images: [dhi.io/mongodb, chainguard/mongodb]}
+- {path: /data, images: [dhi.io/redis, dhi.io/valkey, chainguard/redis, chainguard/valkey]}
 - {path: /var/lib/mysql, declares: /var/lib/mysql, images: [mysql, mariadb]}
 - {path: /data/db, declares: /data/db, images: [mongo]}
 - {path: /data, declares: /data, images: [redis, valkey/valkey]}

@@ -332,6 +332,9 @@ pub struct InPodHook {
     /// What happens if `init` fails. Has no meaning for preStop, which cannot keep a pod from stopping.
     #[serde(default)]
     pub on_failure: OnFailure,
+    /// Whether `init` only checks the data. The pod then starts without the check if the image lacks the script's interpreter.
+    #[serde(default, skip_serializing_if = "core::ops::Not::not")]
+    pub only_checks: bool,
 }
 
 /// What happens to the start of the pod if its hook fails.

@@ -90,7 +90,7 @@ fn an_installation_that_cannot_be_right_says_why() {
 
 fn climbing() -> Installed {
     let program = Program::Script { name: "../pod.json".into(), text: String::new() };
-    let hook = InPodHook { program, timeout_ms: 1, env: BTreeMap::new(), on_failure: OnFailure::Block };
+    let hook = InPodHook { program, timeout_ms: 1, env: BTreeMap::new(), on_failure: OnFailure::Block, only_checks: false };
     installed(BTreeMap::from([("init".into(), hook)]))
 }
 
@@ -107,6 +107,20 @@ fn init_tells_the_hook_who_it_is_and_passes_its_output_through() {
          GUARDIAN_SET=redis-sts\nMINE=1\nOWN=hook\n"
     );
     assert_eq!((String::from_utf8(out.stderr).unwrap().as_str(), out.status.code()), ("to err\n", Some(0)));
+}
+
+#[test]
+fn a_check_of_the_data_holds_the_pod_up_only_if_it_has_run() {
+    let without_shell = "#!/no/such/sh\n";
+    for (text, only_checks, code) in [(without_shell, true, 0), (without_shell, false, 127), ("#!/bin/sh\nexit 1", true, 1)] {
+        let mut spec = blocking(with_hook("init", ""));
+        let hook = spec.hooks.get_mut("init").unwrap();
+        hook.program = Program::Script { name: "init.sh".into(), text: text.into() };
+        hook.only_checks = only_checks;
+        let output = Pod::with(&spec).command("init").output().unwrap();
+        assert_eq!(output.status.code(), Some(code), "{text}");
+        assert_eq!(String::from_utf8_lossy(&output.stderr).contains("unchecked data"), code == 0, "{text}");
+    }
 }
 
 #[test]

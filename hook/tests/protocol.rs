@@ -47,6 +47,7 @@ fn installed(script: &str) -> Installed {
         timeout_ms: 30_000,
         env: BTreeMap::new(),
         on_failure: OnFailure::Block,
+        only_checks: false,
     };
     Installed {
         format: 1,

@@ -17,6 +17,7 @@ mod drill;
 #[cfg(test)]
 mod exchange;
 mod explain;
+mod hardened;
 mod http;
 mod imports;
 mod inject;

@@ -1,4 +1,4 @@
-//! Keeps a built-in policy out of a StatefulSet of another database, and warns of what `guardian lint` would reject.
+//! Keeps a built-in policy out of a StatefulSet of another database or with an image in which it cannot start, and warns of what `guardian lint` would reject.
 //!
 //! Both need the StatefulSet as parsed JSON, which takes longer than the rest of an admission. So each first looks for a cheap reason to skip that.
 
@@ -11,11 +11,11 @@ use super::facts::StoredObject;
 use super::json::Json;
 use super::pin::Before;
 use super::record::record;
-use super::shape;
 use super::stateful_set::StatefulSet;
 use super::template::items;
 use super::tree::View;
 use super::verdict::{Reason, Verdict};
+use super::{blocked_start, shape};
 use crate::policy::{Logic, Policy, Quorum};
 use crate::recognition::{self, Database};
 use crate::{checks, names};
@@ -23,7 +23,7 @@ use crate::{checks, names};
 /// `kubectl` prints each warning on a line, and `guardian lint` has the rest.
 const MOST_ERRORS: usize = 3;
 
-/// A built-in policy that selects a StatefulSet of another database.
+/// A built-in policy that selects a StatefulSet of another database, or one whose pods would not start with it.
 pub(super) struct Mismatch<'a> {
     policy: &'a Policy,
     set: StatefulSet<'a>,
@@ -33,6 +33,10 @@ pub(super) struct Mismatch<'a> {
 
 impl<'a> Mismatch<'a> {
     pub(super) fn of(policy: &'a Policy, set: StatefulSet<'a>) -> Option<Self> {
+        Self::of_database(policy, set).or_else(|| Some(Self { policy, set, why: blocked_start::of_set(policy, set)? }))
+    }
+
+    fn of_database(policy: &'a Policy, set: StatefulSet<'a>) -> Option<Self> {
         let (engine, _) = policy.engine()?;
         let wanted = Database::of_engine(engine)?;
         let mut images = items(View::Original(set.template()?), "containers").filter_map(|it| it.get("image")?.as_str());
@@ -67,11 +71,12 @@ impl<'a> Mismatch<'a> {
     }
 }
 
-/// Whether a built-in policy was kept out of a stored StatefulSet because that runs another database. Its guards do not apply either.
+/// Whether a built-in policy was kept out of a stored StatefulSet because of a [`Mismatch`]. Its guards do not apply either.
 pub(super) fn is_kept_out(policy: &Policy, stored: &StoredObject) -> bool {
     let (Some((engine, _)), Some(containers)) = (policy.engine(), &stored.unguarded_containers) else { return false };
-    let containers: Value = serde_json::from_str(containers).unwrap_or_default();
-    recognition::another_database(engine, &json!({"spec": {"template": {"spec": {"containers": containers}}}})).is_some()
+    let containers: Vec<Value> = serde_json::from_str(containers).unwrap_or_default();
+    blocked_start::of_containers(policy, &containers).is_some()
+        || recognition::another_database(engine, &json!({"spec": {"template": {"spec": {"containers": containers}}}})).is_some()
 }
 
 fn refused(mut verdict: Verdict, warning: String) -> Verdict {

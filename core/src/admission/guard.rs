@@ -14,7 +14,7 @@ use super::object::Object;
 use super::review::{Review, Verb};
 use super::shape::ShapeError;
 use super::verdict::{Decision, Question, Reason, Verdict};
-use super::{fit, protection, recreation};
+use super::{blocked_start, fit, protection, recreation};
 use crate::gitops::Advice;
 use crate::names;
 use crate::policy::opt_out::is_out;
@@ -178,14 +178,16 @@ impl Request {
         verdict
     }
 
-    /// The verdict about a template that may not fit the data, or that would stop all pods at once.
+    /// The verdict about a template that may not fit the data, that would stop all pods at once, or whose pods would not start.
     fn judge_template(&self, review: &Review<'_>, facts: &ClusterFacts, now: Timestamp) -> Option<Verdict> {
         let stored = self.stored.as_ref().filter(|stored| !stored.terminating)?;
         let (policy, _others) = facts.choose(&review.namespace, &self.name, &stored.labels, &stored.annotations)?;
         let for_data = data_change::of(review, facts, policy, now).map(|change| self.about_data(change, stored, review, facts));
         let is_denied = for_data.as_ref().is_some_and(|verdict| verdict.decision != Decision::Allowed);
-        let for_pods = recreation::denial(review, policy).filter(|_| !is_denied).map(|message| {
-            let denied = self.deny((Reason::StopsAllPods, message), stored, facts.namespaces.get(review.namespace.as_ref()));
+        let stops_all = recreation::denial(review, policy).map(|message| (Reason::StopsAllPods, message));
+        let cannot_start = || blocked_start::denial(review, policy).map(|message| (Reason::InitCannotRun, message));
+        let for_pods = stops_all.or_else(cannot_start).filter(|_| !is_denied).map(|denial| {
+            let denied = self.deny(denial, stored, facts.namespaces.get(review.namespace.as_ref()));
             // A policy that allows it may have been applied a moment ago.
             Verdict { question: denied.question.clone().or((!facts.policies_asked).then_some(Question::Policies)), ..denied }
         });

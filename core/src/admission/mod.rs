@@ -19,6 +19,7 @@
 //! | `delay` | requests that wait: evictions, scale-ins, updates |
 //! | `guard`, `validate`, `serving` | scale-ins and deletions that a policy denies, policies themselves, and selectors of Services |
 //! | `data_change` | a version, a data folder or a setting that the data cannot follow |
+//! | `blocked_start` | an image in which the `init` of a full policy cannot run |
 //! | `successor` | a new StatefulSet that would start empty beside the data of its predecessor |
 //! | `protection` | deletions of a protected namespace, and of its PVCs |
 //! | `recreation` | an update that would stop all pods at once |
@@ -26,6 +27,7 @@
 //! | `json`, `shape`, `digest` | JSON that is read in place: its values, their types, and a digest of them |
 //! | `tree`, `editor`, `patch` | JSON that is edited, and the patch that comes of it |
 
+mod blocked_start;
 mod data_change;
 mod delay;
 mod digest;

@@ -194,6 +194,8 @@ pub enum Reason {
     EmptySuccessor,
     /// The update strategy `Recreate` would stop all pods at once, although the policy updates them one at a time.
     StopsAllPods,
+    /// The new image lacks programs without which the `init` of a full policy keeps each pod from starting.
+    InitCannotRun,
     /// Would be denied if the StatefulSet or its namespace were not on hold.
     Held,
     /// A deletion that policies never deny: the pods stay, or Kubernetes itself deletes the dependents of a deleted owner.

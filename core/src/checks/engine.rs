@@ -11,7 +11,7 @@ use crate::kubernetes::{list, name, name_of, sends_to, text, texts};
 use crate::names;
 use crate::policy::{Engine, Kind, Logic, Need, Policy, Setting};
 use crate::recognition::support::Release;
-use crate::recognition::{Arrangement, Database, SENTINEL_HOST, Settings, lacks_shell};
+use crate::recognition::{Arrangement, Database, MissingPrograms, SENTINEL_HOST, Settings, StoredData};
 
 /// Reports what keeps corrections from reaching the policy.
 pub(crate) fn changed(policy: &Policy, subject: Subject) -> Vec<Finding> {
@@ -50,7 +50,7 @@ pub(crate) fn check(set: &Guarded<'_>, objects: &Objects<'_>) -> Vec<Finding> {
         set.find(rule, &["spec"], format!("for {}@{}, StatefulSet {} {what}", engine.name, origin.version, set.name))
     };
     let at_root = pod.postgres_at_volume_root(set).filter(|_| has(Logic::Postgres) && !engine.is_basic());
-    needs.chain(values).chain(shell(set, container)).chain(at_root).map(found).collect()
+    needs.chain(values).chain(programs(set, container)).chain(folder_of_image(set)).chain(at_root).map(found).collect()
 }
 
 /// Reports a server whose tag shows that it is older than the built-in policy supports.
@@ -170,7 +170,22 @@ fn redis_password(set: &Guarded<'_>, pod: &Pod<'_>) -> Option<Lack> {
         .then(|| Lack { what: what.to_owned(), is_certain: pod.settings.is_complete() })
 }
 
-fn shell(set: &Guarded<'_>, container: &Value) -> Option<Lack> {
-    let what = "has an image without a shell: write `inject: {shell: \"busybox:1.37-musl\"}` in the policy".to_owned();
-    (set.policy?.inject.shell.is_none() && lacks_shell(container)).then_some(Lack { what, is_certain: true })
+fn programs(set: &Guarded<'_>, container: &Value) -> Option<Lack> {
+    let missing = MissingPrograms::despite(set.policy?, container)?;
+    let verb = match (missing.is_certain, missing.prevents_guarding()) {
+        (_, true) => "cannot be guarded in",
+        (true, _) => "has",
+        (false, _) => "seems to have",
+    };
+    Some(Lack { what: format!("{verb} an image without {missing}: {}", missing.remedy()), is_certain: missing.is_certain })
+}
+
+/// Reports a hardened image whose own data folder is beside the PVC, as when a manifest was written for the official image.
+fn folder_of_image(set: &Guarded<'_>) -> Option<Lack> {
+    let folder = StoredData::hardened_folder_beside_claims(set.set.pointer("/spec/template")?)?;
+    let what = format!(
+        "has an image that keeps its data in {}, which is on no PVC: mount the PVC there. If the server has data already, back that up first",
+        folder.display()
+    );
+    Some(Lack { what, is_certain: true })
 }

@@ -27,7 +27,9 @@ pub(super) fn manifest(choice: &Choice, example: &Objects<'_>, objects: &Objects
         all.extend(paths(hooks, (example.set, theirs), (objects.set, ours)));
     }
     if objects.lacks_shell() && !policy.contains(" shell: ") {
-        all.push("the image has no shell: add `inject: {shell: \"busybox:1.37-musl\"}` to the policy".to_owned());
+        all.push(
+            "the image has no shell, or lacks utilities: add `inject: {shell: \"busybox:1.37-musl\"}` to the policy".to_owned(),
+        );
     }
 
     let (before, name) = (kubernetes::name(example.set), kubernetes::name(objects.set));

@@ -107,7 +107,7 @@ impl Engine {
     }
 
     /// Whether a version has a script with this name.
-    pub(super) fn has_script(&self, version: usize, name: &str) -> bool {
+    pub(crate) fn has_script(&self, version: usize, name: &str) -> bool {
         version.checked_sub(1).and_then(|index| self.policies.get(index)).is_some_and(|policy| policy.has_script(name))
     }
 

@@ -215,6 +215,7 @@ impl Hook {
             timeout_ms: u64::try_from(timeout.as_millis()).unwrap_or(u64::MAX),
             env: self.env.clone(),
             on_failure: protocol::OnFailure::Continue,
+            only_checks: false,
         })
     }
 
@@ -228,6 +229,7 @@ impl Hook {
                 OnFailure::Block => protocol::OnFailure::Block,
                 OnFailure::Continue | OnFailure::Recreate | OnFailure::Reinit => protocol::OnFailure::Continue,
             },
+            only_checks: false,
         }
     }
 }

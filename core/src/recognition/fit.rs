@@ -8,7 +8,7 @@ use serde_json::Value;
 use super::arrangement::{Arrangement, fixed_role, is_primary};
 use super::container::names_a_tool;
 use super::database::{self, Database, Unsupported, is_sentinel};
-use super::{Recognised, containers, kafka};
+use super::{MissingPrograms, Recognised, containers, kafka};
 use crate::kubernetes::image_name;
 use crate::policy::{Engine, Logic};
 
@@ -40,6 +40,9 @@ impl Recognised<'_> {
     pub fn basic(&self) -> Result<&'static Engine, String> {
         if kafka::rejects_hooks(self) {
             return Err(kafka::NO_LOGIN.to_owned());
+        }
+        if let Some(missing) = MissingPrograms::of(self.container).filter(MissingPrograms::prevents_guarding) {
+            return Err(format!("the scripts cannot run in an image without {missing}: {}", missing.remedy()));
         }
         match self.arrangement {
             Arrangement::WithoutData(_) => Err(self.arrangement.to_string()),

@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use serde_json::Value;
 
 use super::database::Database;
+use super::hardened::Hardened;
 use super::settings::find;
 use super::support;
 use crate::kubernetes::{image_name, list, name_of, text};
@@ -142,9 +143,11 @@ fn arguments(database: Database, container: &Value) -> Option<Vec<&str>> {
         words.remove(0);
     } else {
         let is_official = support::image_folder(database, container).is_some_and(|folder| folder.unless.is_empty());
+        // Without arguments, the hardened Redis reads a configuration file of its own.
+        let has_own_file = words.is_empty() && database.has(Logic::Redis) && Hardened::of(container).is_some();
         let is_for_server =
             |first: &&str| first.starts_with('-') || Path::new(first).extension().is_some_and(|end| end == "conf");
-        if !is_official || !words.first().is_none_or(is_for_server) {
+        if !is_official || has_own_file || !words.first().is_none_or(is_for_server) {
             return None;
         }
     }

@@ -17,7 +17,8 @@
 //! | `kafka` | Kafka listeners to which the hooks cannot log in |
 //! | `stored_data` | where the data is, and which versions can open it |
 //! | `footprint` | whose database a StatefulSet is, and on which PVCs |
-//! | `shell` | images that have no shell |
+//! | `shell` | images that lack a shell or other programs |
+//! | `hardened` | the publishers of hardened images, and the profiles of their images |
 //! | `support` | what the name and tag of an image tell: the release, its end of life, and its data folder |
 
 mod arrangement;
@@ -26,6 +27,7 @@ mod database;
 mod fit;
 mod footprint;
 mod group;
+mod hardened;
 mod kafka;
 mod launch;
 mod neighbours;
@@ -49,6 +51,7 @@ pub(crate) use launch::{Launch, Persistence};
 pub use neighbours::Neighbours;
 pub(crate) use neighbours::words;
 pub use settings::Settings;
+pub(crate) use shell::MissingPrograms;
 pub use shell::lacks_shell;
 pub(crate) use stored_data::{AnyProgram, Doubt, Objection, StoredData, Transition, named_folder};
 

@@ -11,6 +11,7 @@ use serde::Deserialize;
 use serde_json::Value;
 
 use super::database::Database;
+use super::hardened::{Hardened, plain_name};
 use super::settings::Settings;
 use crate::kubernetes::{image_name, image_tag, text};
 use crate::policy::Logic;
@@ -96,7 +97,7 @@ pub(crate) struct End {
 impl Release {
     /// `None` if the tag may be the version of something else than the server.
     pub(crate) fn of(database: Database, container: &Value) -> Option<Self> {
-        let (image, tag) = (image_name(container), image_tag(container).trim_start_matches('v'));
+        let (image, tag) = (plain_name(container), image_tag(container).trim_start_matches('v'));
         let base = server_of(database);
         let rules = base.description.releases.iter().find(|rules| rules.images.iter().any(|known| known == image));
         // Images with an extension name the release of PostgreSQL like this: `2.17-pg16`.
@@ -163,7 +164,7 @@ pub(crate) fn frozen(container: &Value) -> Option<&'static Frozen> {
 
 /// The entry for a well-known image.
 pub(crate) fn image_folder(database: Database, container: &Value) -> Option<&'static ImageFolder> {
-    let repository = repository(container);
+    let repository = Hardened::of(container).map_or_else(|| repository(container), |hardened| hardened.repository());
     let is_named = |image: &String| {
         let folder = if image.contains('/') { "" } else { "library/" };
         repository == *image || format!("/{repository}").ends_with(&format!("/{folder}{image}"))

@@ -15,7 +15,7 @@ use super::signals;
 use super::spawn::Program;
 use super::stdio::{complain, report_failure};
 use super::supervise::{Ended, Output, supervise};
-use crate::protocol::{ALIVE, FOREVER, InPodHook, Installed, OnFailure};
+use crate::protocol::{ALIVE, FOREVER, InPodHook, Installed, OnFailure, RunResult};
 
 /// Exit status after a SIGTERM.
 const TERMINATED: u8 = 128 + 15;
@@ -55,7 +55,9 @@ pub(super) fn init(home: &Home, env: &Environment, wait: &[u8]) -> u8 {
     if status == 0 {
         return 0;
     }
+    let cannot_run = matches!(ended.result, RunResult::NotFound { .. } | RunResult::NotExecutable { .. });
     let (follows, status) = match hook.on_failure {
+        _ if hook.only_checks && cannot_run => ("the pod starts with unchecked data. Add inject.shell to the policy", 0),
         OnFailure::Block => ("onFailure is block, so the pod does not start", status),
         OnFailure::Continue => ("onFailure is continue, so the pod goes on", 0),
     };

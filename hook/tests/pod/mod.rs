@@ -189,7 +189,8 @@ pub fn installed(hooks: BTreeMap<String, InPodHook>) -> Installed {
 /// An installation with one hook, a shell script.
 pub fn with_hook(name: &str, text: &str) -> Installed {
     let program = Program::Script { name: format!("{name}.sh"), text: format!("#!/bin/sh\ncd \"$GUARDIAN_DIR\"\n{text}\n") };
-    let hook = InPodHook { program, timeout_ms: PATIENCE_MS, env: BTreeMap::new(), on_failure: OnFailure::Continue };
+    let hook =
+        InPodHook { program, timeout_ms: PATIENCE_MS, env: BTreeMap::new(), on_failure: OnFailure::Continue, only_checks: false };
     installed(BTreeMap::from([(name.into(), hook)]))
 }
 

@@ -7,6 +7,7 @@ mod fit;
 mod fixed_fields;
 mod guards;
 mod hand_overs;
+mod hardened;
 mod hostile;
 mod in_sync;
 mod left_alone;

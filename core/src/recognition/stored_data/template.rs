@@ -6,8 +6,9 @@ use serde_json::{Value, json};
 
 use super::folder::Folder;
 use super::version::Version;
-use crate::kubernetes::{image_name, image_tag, list, text};
-use crate::policy::{Description, Releases};
+use crate::kubernetes::{image_tag, list, text};
+use crate::policy::{Description, Logic, Releases};
+use crate::recognition::hardened::{Hardened, plain_name};
 use crate::recognition::settings::Settings;
 use crate::recognition::support;
 use crate::recognition::{Launch, database};
@@ -43,7 +44,7 @@ impl<'t> StoredData<'t> {
         let pod = template.get("spec")?;
         let (database, container) = database::server(list(pod, "/containers"))?;
         let (description, settings) = (database.server().description, settings_of(container));
-        let rules = description.releases.iter().find(|rules| rules.images.iter().any(|image| image == image_name(container)));
+        let rules = description.releases.iter().find(|rules| rules.images.iter().any(|image| image == plain_name(container)));
         let version = rules.and_then(|rules| Version::of_tag(rules, image_tag(container)));
         let only_folder = || rules.and_then(|rules| rules.folders.first().filter(|_| rules.folders.len() == 1));
         let of_image = version.as_ref().map_or_else(only_folder, Version::default_folder);
@@ -55,19 +56,23 @@ impl<'t> StoredData<'t> {
             _ => folder.path.replace("MAJOR", &version.as_ref().and_then(Version::major).unwrap_or_default().to_string()).into(),
         });
         // An image of another publisher, such as Bitnami, has the same name and another folder.
-        let is_well_known = support::image_folder(database, container).is_some() && container.get("workingDir").is_none();
+        let may_follow_directory =
+            container.get("workingDir").is_some() && of_image.is_none_or(|folder| folder.is_working_directory);
+        let is_well_known = support::image_folder(database, container).is_some() && !may_follow_directory;
         let default = if is_well_known { support::default_folder(database, container, &settings) } else { usual };
         let launch = Launch::of(database, pod, container, others);
         // Without the files, a default folder stays a default one, which the answer of the server can correct.
         let given =
             launch.as_ref().and_then(Launch::folder).filter(|folder| !others.is_empty() || Some(folder) != default.as_ref());
+        // The hardened images declare no volume.
+        let declaring = of_image.filter(|_| Hardened::of(container).is_none());
         let folder = Folder {
             pod,
             container,
             named: given.or_else(|| settings.data_folder(database).map(PathBuf::from)),
             default: default.filter(|_| !may_set_it),
             is_well_known,
-            declared: of_image.and_then(|folder| folder.declared_volume.as_deref()).map(Path::new),
+            declared: declaring.and_then(|folder| folder.declared_volume.as_deref()).map(Path::new),
             parts: &description.parts_of_data,
         };
         let settings =
@@ -78,6 +83,18 @@ impl<'t> StoredData<'t> {
     /// Whether the data is on a PVC, as far as the template tells.
     pub(crate) fn is_on_claim(&self) -> bool {
         self.folder.has_data()
+    }
+
+    /// The folder of a hardened image, if the server certainly uses it, and it is on none of the PVCs that the container has.
+    pub(crate) fn hardened_folder_beside_claims(template: &'t Value) -> Option<PathBuf> {
+        list(template, "/spec/containers").iter().find_map(Hardened::of)?;
+        let Self { container, folder, launch, settings, description, .. } = Self::of(template)?;
+        // The other servers read configuration files by themselves, which may name any folder.
+        let is_decided = description.logic == Some(Logic::Postgres) && launch.is_some() && !settings.contains(CONFIGURATION_FILE);
+        let is_of_image = is_decided && folder.is_well_known && folder.named.is_none() && Hardened::of(container).is_some();
+        let default = folder.default.clone().filter(|_| is_of_image)?;
+        let has_claim = folder.claims().next().is_some();
+        (has_claim && folder.locate(&default).is_none()).then_some(default)
     }
 
     /// Whether there are rules for the releases of its image.
@@ -109,7 +126,9 @@ impl<'t> StoredData<'t> {
     pub(super) fn certain_libc(&self) -> Option<&'static str> {
         let publisher = self.source().rsplit('/').next().unwrap_or_default();
         let is_official = publisher.is_empty() || publisher == "docker.io";
-        let is_known = is_official || self.rules?.publishers.iter().any(|known| known == publisher);
+        let is_known = is_official
+            || Hardened::of(self.container).is_some()
+            || self.rules?.publishers.iter().any(|known| known == publisher);
         self.libc().filter(|_| is_known || image_tag(self.container).contains(ALPINE))
     }
 }

@@ -304,3 +304,28 @@ fn an_option_a_mount_or_another_publisher_can_take_the_data_away() {
         expect(&old, &template(image, &container), "", expected);
     }
 }
+
+#[test]
+fn a_move_to_a_hardened_image_is_refused_if_that_has_another_folder() {
+    let usual = "volumeMounts: [{name: data, mountPath: /var/lib/postgresql/data}]";
+    let named = format!("{usual}, env: [{{name: PGDATA, value: /var/lib/postgresql/data}}]");
+    let in_directory = format!("{usual}, workingDir: /tmp");
+    let above = "volumeMounts: [{name: data, mountPath: /var/lib/postgresql}]";
+    let own = "volumeMounts: [{name: data, mountPath: /var/lib/postgresql/17/data}]";
+    let is_lost = "/var/lib/postgresql/17/data, which is on no PVC";
+    for (old, before, new, after, expected) in [
+        ("postgres:17", usual, "dhi.io/postgres:17", usual, is_lost),
+        ("postgres:17", usual, "shop/dhi-postgres:17.6-debian13-dev", &in_directory, is_lost),
+        ("pgvector/pgvector:pg17", usual, "mirror.test/dhi.io/pgvector:0.8-pg17", usual, is_lost),
+        ("postgres:17", usual, "dhi.io/postgres:17", &named, ""),
+        ("postgres:17", usual, "dhi.io/postgres:17", own, ""),
+        ("postgres:17", usual, "cgr.dev/shop.test/postgres:17", usual, ""),
+        ("postgres:17-alpine", usual, "dhi.io/postgres:17", &named, "glibc instead of musl"),
+        ("postgres:18", above, "dhi.io/postgres:18", above, "`18/data`"),
+        ("postgres:18", above, "cgr.dev/chainguard/postgres:latest", above, "the folder `data`"),
+        ("dhi.io/postgres:17", own, "postgres:17", own, "/var/lib/postgresql/data, which is on no PVC"),
+        ("shop/dhi-postgres:17", &named, "shop/dhi-postgres:18", &named, "PostgreSQL 18 cannot"),
+    ] {
+        expect(&template(old, before), &template(new, after), "", expected);
+    }
+}
