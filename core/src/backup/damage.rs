@@ -50,8 +50,12 @@ pub fn mark(snapshots: &mut [Snapshot]) -> bool {
     let named = |key| BTreeSet::from_iter(snapshots.iter().filter_map(|snapshot| snapshot.tag(key)).map(str::to_owned));
     let damaged = named("damaged");
     let whole = named("whole");
+    // Only a check of all data removes findings. So what was stored during an earlier damage has been read by such a check.
+    let findings = snapshots.iter().filter(|snapshot| snapshot.tag("damaged").or(snapshot.tag("whole")).is_some());
+    let known_since = findings.map(|finding| finding.time).min().filter(|_| !damaged.is_empty());
     for snapshot in snapshots {
-        let is_unread = !damaged.is_empty() && snapshot.has_tag(UNREAD) && !whole.contains(&snapshot.id);
+        let is_of_this_damage = known_since.is_some_and(|since| snapshot.time >= since);
+        let is_unread = is_of_this_damage && snapshot.has_tag(UNREAD) && !whole.contains(&snapshot.id);
         let is_named = snapshot.original.iter().chain([&snapshot.id]).any(|id| damaged.contains(id));
         // `restic repair snapshots` cuts the lost parts out of a file, and gives the result this tag.
         snapshot.is_damaged = is_unread || is_named || snapshot.has_tag("repaired");
@@ -71,6 +75,21 @@ mod tests {
         all.extend(findings.iter().map(|finding| snapshot("finding", &finding.tag())));
         assert_eq!(mark(&mut all), !findings.is_empty());
         Vec::from_iter(all.into_iter().filter(|one| one.is_damaged).map(|one| one.id)).join(" ")
+    }
+
+    #[test]
+    fn a_second_damage_spares_what_the_check_after_the_first_one_has_read() {
+        let history = [
+            ("checked", UNREAD.to_owned()),
+            ("lost", UNREAD.to_owned()),
+            ("finding", Finding::Damaged("lost").tag()),
+            ("new", UNREAD.to_owned()),
+            ("finding", Finding::FailedCheck.tag()),
+        ];
+        let on_day = |(day, (id, tag))| json!({"id": id, "tags": [tag], "time": format!("2027-01-0{day}T03:00:00Z")});
+        let mut all: Vec<Snapshot> = serde_json::from_value((1..).zip(history).map(on_day).collect()).unwrap();
+        assert!(mark(&mut all));
+        assert_eq!(Vec::from_iter(all.into_iter().filter(|one| one.is_damaged).map(|one| one.id)), ["lost", "new"]);
     }
 
     #[test]
