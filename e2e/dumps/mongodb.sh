@@ -207,6 +207,7 @@ check_cancelled_dumps() {
   delay_secondary 0
   stop_pod original
   eventually declines secondary
+  with GUARDIAN_AS_IT_IS=true secondary dump > /dev/null
   eventually is_reported replica-disconnected
 }
 

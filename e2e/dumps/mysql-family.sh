@@ -34,7 +34,7 @@ grant all on shop.* to app;
 create table shop.orders (id serial primary key, item text, picture longblob) charset utf8mb4;
 SQL
   start "$1" --datadir=/data/db "$socket" --port="${port_of[$1]}" --server-id="${port_of[$1]}" --log-bin=log --init-file=/tmp/init.sql \
-    --skip-name-resolve --event-scheduler=ON
+    --skip-name-resolve --event-scheduler=ON "${@:3}"
   eventually sql "$1" -e 'select 1'
 }
 
@@ -55,7 +55,7 @@ more_checks() {
   local check
   install copy new-secret
   for check in ${CHECKS:-accounts_work group_member exact_copy digests one_database released_dump replacement late_writer refusals limited_login omissions replica $product \
-    monitor shortages identity passwords stored_passwords certificate ${product}_upgrade}; do
+    temporary_server monitor shortages identity passwords stored_passwords certificate ${product}_upgrade}; do
     "check_$check"
     echo "ok: ${check//_/ }, after $SECONDS s"
   done

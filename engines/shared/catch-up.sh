@@ -15,3 +15,12 @@ without_primary() {
     *) decline "it cannot ask its primary";;
   esac
 }
+
+# `guardian backup create --pod` wants the data of this pod whatever its state is, and stores a warning with it.
+is_taken_as_it_is() { [ "${GUARDIAN_AS_IT_IS:-}" = true ]; }
+
+# refuse_temporary_server CHECK declines if the check succeeds. An image runs such a server while its init scripts create the data.
+refuse_temporary_server() {
+  if may_replace || is_taken_as_it_is; then return; fi
+  if "$1"; then decline "it runs the temporary server of its image, whose data may be half filled"; fi
+}

@@ -277,6 +277,28 @@ check_blocked_replica() {
   eventually eval '! is_reported_behind'
 }
 
+# The replication runs without an error, as in a replica that was added after the old binary logs had expired.
+check_incomplete_replica() {
+  local with_primary=(with GUARDIAN_PRIMARY=127.0.0.1 GUARDIAN_READY_PEERS=127.0.0.1 --)
+  sql primary -e 'set sql_log_bin = 0; create database older; create table shop.older (n int primary key)'
+  "${with_primary[@]}" declines replica
+  has_said 'lacks these databases and tables of its primary: `older`, `shop`.`older`\.$'
+  with GUARDIAN_REPLICAS=1 -- task replica dump > /dev/null
+  has_said '^Warning: The dump lacks .*`shop`.`older`'
+  sql primary -e 'set sql_log_bin = 0; drop database older; drop table shop.older'
+  "${with_primary[@]}" task replica dump > /dev/null
+  was_silent
+}
+
+# The entry points of the official images start the server like this for their init scripts.
+check_temporary_server() {
+  install temporary new-secret --skip-networking
+  declines temporary
+  has_said 'temporary server'
+  with GUARDIAN_AS_IT_IS=true -- task temporary dump > /dev/null
+  stop_pod temporary
+}
+
 check_replica() {
   stop_pod copy
   install primary new-secret
@@ -298,6 +320,7 @@ check_replica() {
   task replica dump > from-replica
   was_silent
   released replica dump > released.dump
+  check_incomplete_replica
   check_blocked_replica
   sql primary -e "set sql_log_bin = 0; alter user root@'%' account lock"
   with GUARDIAN_PRIMARY=127.0.0.1 GUARDIAN_READY_PEERS=127.0.0.1 -- declines replica
@@ -306,6 +329,8 @@ check_replica() {
   has_said 'event `shop`.`nightly` will be restored switched off'
   sql replica -e "$stop_replica"
   eventually declines replica
+  with GUARDIAN_AS_IT_IS=true -- task replica dump > requested
+  grep -aq '^INSERT INTO `orders`' requested
   stop_pod replica
   stop_pod primary
 

@@ -81,6 +81,28 @@ refuses_what_is_not_empty() {
   fails_with 'extension absent.*Nothing was changed' task target load < <(sed -E 's/^(-- [0-9a-f]{32} extension .*) hstore/\1 absent/' saved)
 }
 
+# without_sections PATTERN prints the dump without the databases whose IDs match, but with its list of them and its end mark.
+without_sections() { sed -E "/^-- [0-9a-f]{32} begin $1\$/,/^-- [0-9a-f]{32} end\$/d" saved; }
+
+refuses_a_dump_that_lacks_a_database() {
+  initialize deceived new-secret
+  sql deceived -c 'create table kept as select 1'
+  fails_with 'has no database.*Nothing was changed' replacing deceived load < <(without_sections '.*')
+  expect_true deceived 'select exists (table kept)'
+  fails_with 'lacks the database "shop"' replacing deceived load < <(without_sections 73686f70)
+  fails_with 'is incomplete' task deceived verify
+  stop_pod deceived
+}
+
+# The entry point of the official image starts the server like this for its init scripts.
+declines_in_a_temporary_server() {
+  local settings=(-c listen_addresses=)
+  initialize temporary new-secret
+  declines temporary
+  expect_message 'temporary server'
+  stop_pod temporary
+}
+
 is_waiting_for_lock() { answers_true target "select count(*) > 0 from pg_locks where not granted"; }
 
 # The lock holds the load between its check and its first change, and the row is committed then.
@@ -261,6 +283,8 @@ dumps_in_a_standby() {
   eventually answers_true standby "select not exists (select from pg_stat_wal_receiver where status = 'streaming')"
   declines standby
   expect_message 'streams from no primary'
+  task_with GUARDIAN_AS_IT_IS=true standby dump > requested
+  grep -q '^COPY "public"."orders"' requested
 }
 
 finds_damage() {
@@ -283,5 +307,5 @@ more_checks() {
     leaves_a_usable_server_after_a_failure recovers_from_a_killed_load loads_with_another_superuser works_with_the_released_script \
     names_what_it_leaves_out dumps_in_a_standby finds_damage \
     tells_each_change_by_its_digest describes_its_server quotes_every_name loads_with_an_older_psql keeps_the_data_if_another_version_fails \
-    shares_tables_among_sessions
+    shares_tables_among_sessions refuses_a_dump_that_lacks_a_database declines_in_a_temporary_server
 }

@@ -304,4 +304,7 @@ check_dump_of_replica() {
   check_replica_that_is_behind
   stop_pod original
   eventually declines replica
+  with GUARDIAN_AS_IT_IS=true task replica dump > requested
+  replacing restored load < requested
+  task restored verify > /dev/null
 }

@@ -43,7 +43,8 @@ dump() {
   require_tool mongodump
   require_tool mongosh
   require_no_shard
-  is_standalone || require_good_source
+  refuse_temporary_server is_temporary_server
+  is_standalone || is_taken_as_it_is || require_good_source
   inspect_source
   if is_standalone; then
     echo "$HEADER mongodb"

@@ -5,18 +5,42 @@
 
 . ./positions.sh
 
+. ./session.sh
+
 has_applied() { read_replica_status && [ "$(own_position)" -ge "$goal" ]; }
 
 # is_synchronised SETTING reads with a setting that makes a member wait for all that its cluster has committed.
 is_synchronised() { query "set $1; begin; select count(*) from information_schema.schemata; commit" > /dev/null; }
 
+DATA_NAMES="select $(one_line "$(identifier schema_name)") $DATABASES; select $(one_line "concat($TABLE)") $TABLES"
+
+names_in_source() { ask "$(field Source_Host)" "$DATA_NAMES" --port="$(field Source_Port)"; }
+
+# A replica that has missed old binary logs, or filters them, runs without an error. `expected` has what its source had before the replica
+# caught up. The source is asked again, so that a table that was dropped meanwhile does not count.
+require_data_of_source() {
+  present=$(query "$DATA_NAMES")
+  remaining=$(names_in_source) || remaining=$expected
+  missing=$(lines "$expected" -- "$present" -- "$remaining" | awk '
+    $0 == "--" { list++; next }
+    !list { names[$0] }
+    list == 1 { delete names[$0] }
+    list == 2 && ($0 in names) && ++count <= 11 { print (count > 10 ? "and more" : $0) }' | join_lines)
+  [ -n "$missing" ] || return 0
+  if has_better_member; then decline "it lacks these databases and tables of its primary: $missing"; fi
+  warn "The dump lacks these databases and tables of the primary, because $GUARDIAN_POD does not have them: $missing."
+}
+
+is_temporary_server() { (describe_server && $is_temporary); }
+
 require_current_data() {
-  read_replica_status
   if [ -n "$status" ]; then
     is_replicating || decline "its replication has stopped"
     [ "$(field SQL_Delay)" = 0 ] || decline "it is a delayed replica"
+    expected=$(names_in_source) || expected=''
     goal=$(source_position) || { without_primary "$(on_source 'do 1' 2>&1)"; goal=$(received_position); }
     catch_up has_applied
+    [ -z "$expected" ] || require_data_of_source
   fi
   if query "show global variables like 'wsrep_on'" | grep -q 'ON$'; then
     query "show global status like 'wsrep_local_state_comment'" | grep -q 'Synced$' || decline "it is not synced with its cluster"
@@ -81,7 +105,9 @@ print_reference_systems() {
 }
 
 dump() {
-  require_current_data
+  refuse_temporary_server is_temporary_server
+  read_replica_status
+  is_taken_as_it_is || require_current_data
   may_replace || require_finished_load
   find_event_statuses
   require_readable_databases

@@ -33,7 +33,7 @@ find_event_statuses() {
     !is_own { if ($0 == "--") is_own = 1; else known[substr($0, index($0, " ") + 1)]; next }
     !($0 in known)')
   [ -n "$unknown" ] || return 0
-  if ! may_replace && has_better_member; then decline "it cannot tell whether these replicated events are enabled: $(lines "$unknown" | join_lines)"; fi
+  if ! may_replace && ! is_taken_as_it_is && has_better_member; then decline "it cannot tell whether these replicated events are enabled: $(lines "$unknown" | join_lines)"; fi
   warn_lines 'The event ' "$unknown" " will be restored switched off, because it is replica side disabled in $GUARDIAN_POD, and no other member has told its status."
 }
 

@@ -98,9 +98,13 @@ require_current_replica() {
   if [ "$(field role "$answer")" = master ]; then catch_up has_applied; else without_primary "$answer"; fi
 }
 
-dump() {
+require_current_data() {
   if [ "$(field role "$info")" = slave ]; then require_current_replica; fi
   if [ "$(field role "$info")" = master ] && [ "${GUARDIAN_ROLE:-}" = replica ]; then decline "it does not replicate yet"; fi
+}
+
+dump() {
+  is_taken_as_it_is || require_current_data
   may_replace || require_no_failed_load
   warn_of_users
   trap 'exit 143' TERM
@@ -109,7 +113,7 @@ dump() {
   # The client reports each step on standard error.
   elif ! { messages=$(cli --rdb - 2>&1 >&3); } 3>&1; then
     case $messages in
-      *"SYNC with "*" failed"*"unknown command"* | *"SYNC with "*" failed"*NOPERM*) dump_from_file;;
+      *"SYNC with "*" failed"*"unknown command"* | *"SYNC with "*" failed"*NOPERM* | *"SYNC with "*" failed"*NOMASTERLINK*) dump_from_file;;
       *) fail "$product has not sent a complete dump: ${messages##*"$NEWLINE"}";;
     esac
   fi

@@ -178,19 +178,31 @@ dump_database() {
   echo "-- $key end"
 }
 
+is_temporary_server() {
+  read -r first_process < /proc/1/comm && [ "$first_process" != postgres ] &&
+    [ "$(query "select setting || source from pg_settings where name = 'listen_addresses'")" = 'command line' ]
+}
+
+# Sets `contents`, and keeps those `ids` that it lists. No other program takes part, so none can lose a database.
+list_databases() {
+  contents=$(for id in $ids; do describe_database "$id" || exit; done)
+  ids=$(for id in $ids; do case $contents in *"-- $key database $id "*) echo "$id";; esac; done)
+  [ -n "$ids" ] || fail "The server has listed no database."
+}
+
 dump() {
+  refuse_temporary_server is_temporary_server
   may_replace || require_finished_load
   require_open_databases
   ids=$(database_ids)
   if [ "$is_standby" = t ]; then
-    require_good_standby
+    is_taken_as_it_is || require_good_standby
     send_feedback_meanwhile
   fi
   key=$(random_key)
   omissions=$(query "$SERVER_OMISSIONS")
   warn_each "$omissions"
-  contents=$(for id in $ids; do describe_database "$id" || exit; done)
-  ids=$(listed database | cut -d ' ' -f 1)
+  list_databases
 
   echo "$HEADER postgresql $key"
   query "select '-- database ' || translate(quote_ident(datname), E'\\n\\r', '  ') $DATABASES and datname not in ('postgres', 'template1')

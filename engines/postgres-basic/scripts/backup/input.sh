@@ -19,6 +19,10 @@ read_contents() {
   contents=$(read_until "$last") || fail "The dump is truncated before its first database. Nothing was changed."
   if [ -n "$key" ]; then
     dumped=$(listed database | cut -d ' ' -f 1)
+    # An empty line precedes each database. In an image without sed, earlier policy versions wrote the end mark here.
+    if ! { read -r first_section && read -r first_section && [ "${first_section% *}" = "-- $key begin" ]; }; then
+      fail "The dump has no database, or is truncated before its first one. Nothing was changed."
+    fi
   else
     dumped=$(printf '%s\n' "$contents" | sed -n '/^-- database /!q; s///; s/^"\(.*\)"$/\1/; s/""/"/g; p' |
       while IFS='' read -r name; do id_of "$name" && echo; done)
@@ -31,8 +35,9 @@ select_databases() {
   if [ -z "$key" ]; then
     select_from_pg_dumpall
   elif [ -n "$only" ]; then
-    sed -n "/^-- $key begin $only\$/,/^-- $key end\$/p; /^-- $key complete\$/,\$p"
+    { echo "$first_section"; cat; } | sed -n "/^-- $key begin $only\$/,/^-- $key end\$/p; /^-- $key complete\$/,\$p"
   else
+    echo "$first_section"
     share_databases
   fi
 }

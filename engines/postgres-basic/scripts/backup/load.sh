@@ -141,20 +141,24 @@ run_dumped_sql() (
   } 2> /dev/null | { run_in "$home" 2>&1 || echo failed; }
 )
 
-# Runs the SQL of the databases, and sets `load_error` unless psql reaches the end mark. Of a failed statement, only the kind and
-# the name of its object are shown, because the rest may have a password.
+# Runs the SQL of the databases, and sets `load_error` unless psql reaches each of them and the end mark. Of a failed statement, only
+# the kind and the name of its object are shown, because the rest may have a password.
 load_databases() {
-  outcome=$(run_dumped_sql | awk -v loading="$LOADING" -v end="$END_MARK" '
-    $1 == loading && NF == 2 { id = $2 }
+  outcome=$(run_dumped_sql | awk -v wanted="${key:+$wanted}" -v loading="$LOADING" -v end="$END_MARK" '
+    $1 == loading && NF == 2 { id = $2; arrived[id] }
     /^(ERROR|FATAL|PANIC): / && error == "" { error = $0 }
     error != "" && object == "" && match($0, /^STATEMENT:  [A-Z][A-Z ]+(("[^"]*")+|[a-z0-9_]+)([.](("[^"]*")+|[a-z0-9_]+))?/) {
       object = " at" substr($0, 12, RLENGTH - 11)
     }
     $0 == "failed" && error == "" { error = last }
     { last = $0 }
-    END { if (last != end) print id ":" error "\n:" object }')
+    END {
+      if (last != end) print id ":" error "\n:" object
+      else for (n = split(wanted, ids); n; n--) if (!(ids[n] in arrived)) { print ids[n]; exit }
+    }')
   load_error=""
   [ -n "$outcome" ] || return 0
+  if is_among "$outcome" "$wanted"; then load_error="it lacks the database $(name_of "$outcome"), although it lists it"; return; fi
   object=$(last_line "$outcome") place=${outcome%%:*} cause=$(cause_of "${outcome#*:}")
   place=${place:+" in the database $(name_of "$place")"}
   if [ -n "$cause" ]; then load_error="psql has stopped$place${object#:} ($cause)"; else load_error="it is truncated$place"; fi
