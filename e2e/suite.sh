@@ -120,7 +120,7 @@ case ${1:-} in
   drills) e2e/nextest.sh "$(modules drills)" ;;
   data) e2e/cluster/databases.sh postgres postgres-basic && e2e/nextest.sh "$(modules data first_steps groups inspection lost_data)" ;;
   lifecycle) e2e/cluster/databases.sh postgres galera && e2e/nextest.sh "$lifecycle - $smoke" ;;
-  backups) e2e/cluster/databases.sh postgres && e2e/restic/install.sh && e2e/nextest.sh "$(modules backups)" ;;
+  backups) e2e/cluster/databases.sh postgres postgres-basic galera && e2e/restic/install.sh && e2e/nextest.sh "$(modules backups)" ;;
   point-in-time) e2e/cluster/databases.sh postgres && e2e/restic/install.sh && e2e/nextest.sh "$(modules point_in_time)" --test-threads 2 ;;
   migrations) e2e/cluster/databases.sh postgres postgres-basic galera && e2e/nextest.sh "$(modules migrations)" --test-threads 2 ;;
   volumes) e2e/cluster/databases.sh postgres && e2e/nextest.sh "$(modules volumes)" && one_at_a_time "binary(alone) and $volumes" ;;

@@ -4,6 +4,9 @@
 //! |---|---|
 //! | `stored` | which of restic's snapshots are backups, and what is known about each |
 //! | `inventory` | what a backup contains, and what a restored copy lacks |
+//! | `source` | whether a pod has all that its primary has, so that it may make a dump |
+//! | `contents` | which databases and tables a dump really has |
+//! | `built_in` | which tasks are built in, and how a released one notices a missing program |
 //! | `loss` | whether the backups show that the database has lost data |
 //! | `choice` | which backup a user means |
 //! | `retention` | which backups are deleted |
@@ -16,7 +19,9 @@
 //! | `rescheduling` | the flags with which the backups of a renamed StatefulSet go on |
 
 pub mod announcement;
+pub mod built_in;
 pub mod choice;
+pub mod contents;
 pub mod damage;
 mod doubt;
 pub mod inventory;
@@ -28,6 +33,7 @@ pub mod repository;
 pub mod rescheduling;
 pub mod retention;
 pub mod rights;
+pub mod source;
 pub mod steps;
 pub mod stored;
 

@@ -34,12 +34,15 @@ pub(super) enum Command {
     /// Store one backup now
     ///
     /// Streams the output of the policy's task `dump` into restic, stores the database's inventory beside it, and records the result for `guardian status`.
-    /// A dump that fails, is cut off or is empty is not stored, and is tried again in another pod, and finally in the primary.
+    /// A dump that fails, is cut off or lacks a database is not stored, and is tried again in another pod, and finally in the primary.
     ///
     /// You need restic 0.17 or newer with its usual variables, such as RESTIC_REPOSITORY, and the permissions of `guardian run`.
     Create {
         #[command(flatten)]
         target: Target,
+        /// Dump this pod as it is, even if it is behind its primary or has lost it. The backup carries a warning
+        #[arg(long)]
+        pod: Option<String>,
         #[command(flatten)]
         cluster_name: ClusterName,
         #[command(flatten)]
@@ -124,8 +127,9 @@ pub(super) enum Command {
 pub(super) fn run(command: &Command, connection: &Connection) -> Result<(), Failure> {
     match command {
         Command::Schedule(args) => schedule::run(args, connection),
-        Command::Create { target, cluster_name, rate_limit, step } => target.open(connection, async |set| {
-            print(&create::create(&set, &rate_limit.of(step), cluster_name.of(&set.cluster).as_deref()).await?);
+        Command::Create { target, pod, cluster_name, rate_limit, step } => target.open(connection, async |set| {
+            let cluster = cluster_name.of(&set.cluster);
+            print(&create::create(&set, &rate_limit.of(step), cluster.as_deref(), pod.as_deref()).await?);
             Ok(())
         }),
         Command::Log { target, step } => {

@@ -22,8 +22,8 @@ use crate::ops::run::{self, Done, Run};
 /// `retries`, and with GUARDIAN_REASON=Requested. `guardian history` records who ran it. While it runs, the guardian starts nothing else in that pod.
 /// It is refused if the guardian is already running something there, or if the StatefulSet is on hold.
 ///
-/// A task named `dump` without a `target` runs in a replica that has caught up, or else in the primary. If it exits with code 75 and
-/// no standard output, the next pod is tried.
+/// A task named `dump` without a `target` runs in a replica that has caught up, has the primary's tables and is not shed by a rule, or
+/// else in the primary. If it exits with code 75 and no standard output, the next pod is tried.
 ///
 /// The task `store-password` is refused while a password in the pod differs from that in its Secret. That check needs permission to read
 /// the Secret.

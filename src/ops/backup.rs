@@ -6,7 +6,8 @@
 //! |---|---|
 //! | `schedule`, `remote` | the manifests of the CronJobs, and a single command as a Job |
 //! | `step` | the time limit of a backup or proof, and the record of its result |
-//! | `create`, `dump` | one backup, and one attempt at its dump |
+//! | `create`, `attempt`, `dump` | one backup, one attempt at it, and the run of its task |
+//! | `source`, `soundness` | the check of a pod before a dump, and of a dump before a load |
 //! | `restore`, `load`, `input` | one restore, the load that it shares with a proof, and how that gets its standard input |
 //! | `beside` | the copy in which a user opens a dump |
 //! | `prove`, `maintain` | one proof, and the check and retention that follow it |
@@ -15,6 +16,7 @@
 //! | `upload`, `pipe` | an exec with a large input, and the pipes between programs |
 //! | `task`, `restic` | the output of the policy's tasks, and the calls of restic |
 
+mod attempt;
 pub(crate) mod beside;
 pub(crate) mod create;
 mod dump;
@@ -29,6 +31,8 @@ pub(crate) mod restic;
 pub(crate) mod restore;
 pub(crate) mod schedule;
 mod site;
+mod soundness;
+pub(crate) mod source;
 pub(crate) mod step;
 mod task;
 pub(crate) mod upload;

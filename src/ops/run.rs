@@ -9,10 +9,12 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::FutureExt as _;
+use guardian_core::backup::source::Choice;
 use guardian_core::lifecycle::Observed;
 use guardian_core::lifecycle::command::{self, Command};
+use guardian_core::policy::Target;
 
+use super::backup::source::{self, Examined};
 use super::failure::Failure;
 use super::manifests;
 use super::runner::{Runner, refused};
@@ -31,6 +33,8 @@ pub(crate) struct Run {
     ordinals: Vec<u32>,
     /// Whether the command is a dump, which needs only the first pod that does not decline it.
     are_alternatives: bool,
+    /// How the last of the pods was chosen for a dump.
+    last_choice: Choice,
     /// Whether its policy is from a file. The ledger then does not learn of it, so that its result neither recreates a pod nor counts as a `rejoin`.
     is_trial: bool,
 }
@@ -66,7 +70,8 @@ impl Run {
         };
         let ordinals = ordinals.map_err(refused)?;
         password::check(&runner, &command, &ordinals).await?;
-        Ok(Self { runner, command, view, ordinals, are_alternatives, is_trial })
+        let last_choice = if pod.is_some() { Choice::Named } else { Choice::Last };
+        Ok(Self { runner, command, view, ordinals, are_alternatives, last_choice, is_trial })
     }
 
     /// What the runner in each pod would be asked.
@@ -82,12 +87,19 @@ impl Run {
         password::wait_for_turn(&self.runner, &self.command, &self.ordinals).await?;
         let mut signals = Signals::new()?;
         for (index, ordinal) in self.ordinals.iter().enumerate() {
-            if let Some(number) = signals.recv().now_or_never() {
-                return Ok(Some(128 + number));
-            }
+            let prepared = tokio::select! {
+                biased;
+                number = signals.recv() => return Ok(Some(128 + number)),
+                prepared = self.prepare(index, *ordinal) => prepared?,
+            };
+            let Some((command, warnings)) = prepared else { continue };
             // Earlier runs may have taken long.
             let fresh = if index == 0 { None } else { Some(self.runner.set.observe().await?) };
-            let done = self.in_pod(fresh.as_ref().unwrap_or(&self.view).observed(), *ordinal, is_streamed, &mut signals).await?;
+            let observed = fresh.as_ref().unwrap_or(&self.view).observed();
+            let done = self.in_pod(observed, *ordinal, &command, is_streamed, &mut signals).await?;
+            if done.exit_code() == 0 {
+                warnings.iter().for_each(|warning| say!("Warning: {warning}"));
+            }
             let goes_on = if self.are_alternatives { done.has_declined() } else { done.exit_code() == 0 };
             ended(done);
             if !goes_on {
@@ -97,11 +109,35 @@ impl Run {
         Ok(None)
     }
 
-    async fn in_pod(&self, observed: &Observed, ordinal: u32, is_streamed: bool, signals: &mut Signals) -> Result<Done, Failure> {
+    /// The command for one of the pods, and the warnings about its output. Returns `None` if a dump passes this pod over.
+    async fn prepare(&self, index: usize, ordinal: u32) -> Result<Option<(Command, Vec<String>)>, Failure> {
+        if self.command.name != command::DUMP || self.command.hook.target == Some(Target::All) {
+            return Ok(Some((self.command.clone(), Vec::new())));
+        }
+        let choice = if index + 1 < self.ordinals.len() { Choice::Preferred } else { self.last_choice };
+        let inventory_task = source::inventory_task(&self.runner);
+        match source::examine(&self.runner, ordinal, choice, &self.command, inventory_task.as_ref()).await? {
+            Examined::Accepted(accepted) => Ok(Some((accepted.dump, accepted.warnings))),
+            Examined::PassedOver(why) if choice == Choice::Preferred => {
+                say!("guardian: {why}");
+                Ok(None)
+            }
+            Examined::PassedOver(why) => Err(why.into()),
+        }
+    }
+
+    async fn in_pod(
+        &self,
+        observed: &Observed,
+        ordinal: u32,
+        command: &Command,
+        is_streamed: bool,
+        signals: &mut Signals,
+    ) -> Result<Done, Failure> {
         let mut order = if self.is_trial {
-            self.runner.plan(observed, &mut self.runner.set.ledger().await?, ordinal, &self.command)?
+            self.runner.plan(observed, &mut self.runner.set.ledger().await?, ordinal, command)?
         } else {
-            self.runner.claim(observed, ordinal, &self.command, |_| Ok(())).await?.0
+            self.runner.claim(observed, ordinal, command, |_| Ok(())).await?.0
         };
         (order.request.stream, order.request.raw) = (is_streamed, is_streamed);
         let relay = Mutex::new(Relay::new(is_streamed, &self.command.name, &order, self.ordinals.len() > 1));

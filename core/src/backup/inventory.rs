@@ -12,11 +12,13 @@
 //!
 //! A [`Survey`] has the further lines that only a migration reads. Other lines are ignored, so that later versions can add some.
 
+mod shortfall;
 mod survey;
 
 use std::collections::BTreeMap;
 use std::fmt::{self, Display, Formatter};
 
+pub use shortfall::Shortfall;
 pub use survey::Survey;
 
 use super::stored::tag_value;
@@ -64,6 +66,13 @@ struct Object {
     database: String,
     kind: String,
     name: String,
+}
+
+impl Display for Object {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        let Self { database, kind, name } = self;
+        if database.is_empty() { write!(f, "{kind} {name}") } else { write!(f, "{kind} {name} in {database}") }
+    }
 }
 
 impl Inventory {
@@ -118,6 +127,12 @@ impl Inventory {
         self
     }
 
+    /// Keeps only the warnings.
+    #[must_use]
+    pub fn only_warnings(self) -> Self {
+        Self { warnings: self.warnings, ..Self::default() }
+    }
+
     /// Keeps one database.
     #[must_use]
     pub fn only(mut self, database: &str) -> Self {
@@ -157,14 +172,20 @@ impl Inventory {
 
     /// Describes each database and object that the other inventory lacks.
     pub(crate) fn missing_in(&self, other: &Self) -> Vec<String> {
-        let databases = self.names().filter(|name| !other.databases.contains_key(*name)).map(|name| format!("database {name}"));
+        let databases = self.databases_missing_in(other).into_iter().map(|name| format!("database {name}"));
+        databases.chain(self.objects_missing_in(other).iter().map(Object::to_string)).collect()
+    }
+
+    /// The names of the databases that the other inventory lacks.
+    #[must_use]
+    pub fn databases_missing_in(&self, other: &Self) -> Vec<String> {
+        self.names().filter(|name| !other.databases.contains_key(*name)).cloned().collect()
+    }
+
+    fn objects_missing_in(&self, other: &Self) -> Vec<Object> {
         let present = other.unquoted_objects();
-        let objects =
-            self.unquoted_objects().into_iter().filter(|(object, count)| present.get(object) < Some(count)).map(|(object, _)| {
-                let database = if object.database.is_empty() { String::new() } else { format!(" in {}", object.database) };
-                format!("{} {}{database}", object.kind, object.name)
-            });
-        databases.chain(objects).collect()
+        let missing = self.unquoted_objects().into_iter().filter(|(object, count)| present.get(object) < Some(count));
+        missing.map(|(object, _)| object).collect()
     }
 
     /// Each version of a server quotes the names that are its keywords, so such quotes do not count.
@@ -193,7 +214,7 @@ impl Inventory {
         self.databases.iter().map(line).collect()
     }
 
-    fn names(&self) -> impl Iterator<Item = &String> {
+    pub(super) fn names(&self) -> impl Iterator<Item = &String> {
         self.databases.keys().filter(|name| !name.is_empty())
     }
 
@@ -234,7 +255,7 @@ fn without_quotes_of_keywords(name: &str) -> String {
     pieces.into_iter().enumerate().map(written).collect()
 }
 
-fn some_of(mut all: Vec<String>) -> String {
+pub(super) fn some_of(mut all: Vec<String>) -> String {
     let more = all.len().saturating_sub(NAMED);
     all.truncate(NAMED);
     all.extend((more > 0).then(|| format!("and {more} more")));

@@ -1,6 +1,7 @@
 //! Backups with restic and an S3 server. The generated CronJobs run in the cluster, with their generated permissions.
 
 pub(crate) mod bucket;
+mod completeness;
 mod faults;
 mod guard;
 pub(crate) mod jobs;

@@ -1,6 +1,7 @@
 //! `guardian restore dump`: loads a dump into a database, or into a copy beside it.
 
 use clap::builder::NonEmptyStringValueParser;
+use guardian_core::backup::jobs::{self, Worker};
 use guardian_core::backup::rights::Rights;
 
 use crate::cli::flags::job::AsRestoreJob;
@@ -8,7 +9,7 @@ use crate::cli::flags::target::{self, Target, WithoutVolumes, new_name};
 use crate::cli::output::confirm::confirm;
 use crate::ops::backup::beside::{self, EmptyCopy};
 use crate::ops::backup::remote;
-use crate::ops::backup::restore::{Request, Scope};
+use crate::ops::backup::restore::{Chosen, Request, Scope};
 use crate::ops::connection::Connection;
 use crate::ops::failure::Failure;
 use crate::ops::messages::printable;
@@ -55,6 +56,9 @@ pub(in crate::cli) struct Args {
     /// The UID of the copy that --to has created, for its Job
     #[arg(long, hide = true)]
     pub(super) into_copy: Option<String>,
+    /// Only show what --replace would delete, for the Job that precedes the question
+    #[arg(long, hide = true, requires = "replace", conflicts_with_all = ["yes", "secret", "into_copy"])]
+    pub(super) preview: bool,
     #[command(flatten)]
     pub(super) job: AsRestoreJob,
 }
@@ -92,38 +96,68 @@ impl Args {
 
     async fn restore(&self, runner: &Runner, request: &Request) -> Result<(), Failure> {
         let set = &runner.set;
-        let name = [&format!("{}-{}", set.namespace, set.name()), "restore"];
-        let Some(worker) = self.job.flags.worker(&set.cluster, name, arguments(set, request)).await? else {
+        let about = format!("{}-{}", set.namespace, set.name());
+        let replaces_data = self.replace && !request.is_into_copy;
+        let Some(worker) = self.job.flags.worker(&set.cluster, [&about, "restore"], arguments(set, request)).await? else {
             let chosen = request.choose(runner).await?;
-            self.confirm_replacement(request, runner, &chosen.backup.to_string()).await?;
+            if replaces_data {
+                show_replacement(request, runner, Some(&chosen)).await?;
+                if self.preview {
+                    return Ok(());
+                }
+                self.confirm_replacement(set)?;
+            }
             anstream::println!("{}", printable(&request.restore(runner, chosen).await?));
             return Ok(());
         };
+        let rights = Rights::of_backup(remote::original(set));
         // With --yes, the Job's log shows what goes.
-        if !self.yes {
-            self.confirm_replacement(request, runner, &format!("the backup {}", request.id)).await?;
+        if replaces_data && !self.yes {
+            if self.job.print_job || !preview_in_job(set, &about, &worker, &rights).await {
+                show_replacement(request, runner, None).await?;
+            }
+            self.confirm_replacement(set)?;
         }
-        self.job.run(&set.cluster, &worker, &Rights::of_backup(remote::original(set))).await
+        self.job.run(&set.cluster, &worker, &rights).await
     }
 
-    async fn confirm_replacement(&self, request: &Request, runner: &Runner, backup: &str) -> Result<(), Failure> {
-        if !self.replace || request.is_into_copy {
-            return Ok(());
-        }
-        let replaced = request.replaced(runner).await?;
-        say!("This data of {} will be replaced by {backup}:", runner.set.full_name());
-        replaced.iter().for_each(|line| say!("  {line}"));
-        say!("It is not kept on the volumes, and `restore undo` does not return to it. A dump of it is stored first.");
+    fn confirm_replacement(&self, set: &Set) -> Result<(), Failure> {
         if self.yes {
             return Ok(());
         }
-        confirm(
-            &runner.set.cluster,
-            "--replace deletes data",
-            &[],
-            "Stop the application now, because writes after that dump are lost.",
-        )
+        confirm(&set.cluster, "--replace deletes data", &[], "Stop the application now, because writes after that dump are lost.")
     }
+}
+
+/// Lists the data that will go. `chosen` is `None` if this process cannot read the repository.
+async fn show_replacement(request: &Request, runner: &Runner, chosen: Option<&Chosen>) -> Result<(), Failure> {
+    let replaced = request.replaced(runner).await?;
+    let backup = chosen.map_or_else(|| format!("the backup {}", request.id), |chosen| chosen.backup.to_string());
+    say!("This data of {} will be replaced by {backup}:", runner.set.full_name());
+    replaced.lines.iter().for_each(|line| say!("  {line}"));
+    say!("It is not kept on the volumes, and `restore undo` does not return to it. A dump of it is stored first.");
+    let Some(chosen) = chosen else {
+        say!("Warning: it was not checked whether the backup has each of these databases.");
+        return Ok(());
+    };
+    for name in chosen.missing_databases(&replaced).await? {
+        say!(
+            "Warning: the backup lacks the database {}, so the restore drops it. To keep it, restore the others with --database.",
+            printable(&name)
+        );
+    }
+    Ok(())
+}
+
+/// Has a Job show what the restore would replace, because only a Job can read the repository. Returns whether that has worked, which
+/// it does not with an older image.
+async fn preview_in_job(set: &Set, about: &str, restore: &Worker, rights: &Rights) -> bool {
+    let mut worker = Worker { name: jobs::name(about, "preview"), ..restore.clone() };
+    worker.arguments.retain(|argument| argument != "--yes");
+    worker.arguments.insert(1, "dump".to_owned());
+    worker.arguments.push("--preview".to_owned());
+    let ended = remote::run(&set.cluster, &worker, rights, |line| say!("{line}")).await;
+    ended.inspect_err(|error| say!("Warning: {error}")).is_ok()
 }
 
 /// The arguments with which a Job runs a restore. It cannot ask for confirmation, and its image may be older than the subcommand.

@@ -79,6 +79,7 @@ impl Args {
                 skip_isolation_test,
                 without,
                 into_copy: None,
+                preview: false,
                 job,
             })
         } else if let Some(from) = self.from {

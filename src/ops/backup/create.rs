@@ -5,16 +5,19 @@ use std::time::Duration;
 use guardian_core::backup::inventory::Inventory;
 use guardian_core::backup::loading::REPLACE_VARIABLE;
 use guardian_core::backup::postgres::require_postgres;
+use guardian_core::backup::source::{AS_IT_IS_VARIABLE, Choice};
 use guardian_core::backup::steps::{BACKUP, PROOF};
-use guardian_core::backup::stored::{self, Backup, DUMP_FILE, Hosts, Note};
+use guardian_core::backup::stored::{Backup, Hosts, Note};
 use guardian_core::backup::{DUMP, INVENTORY};
 use guardian_core::ledger::State;
-use guardian_core::lifecycle::command::{self, Command};
+use guardian_core::lifecycle::command::{self, Command, Refused};
+use guardian_core::policy::Policy;
 
+use super::attempt::Maker;
 use super::dump::{self, NoDump};
 use super::restic::Restic;
 use super::step::{Settings, unless_stopped};
-use super::{fingerprint, maintain, task};
+use super::{maintain, source, task};
 use crate::ops::failure::Failure;
 use crate::ops::runner::{Runner, refused};
 use crate::ops::set::Set;
@@ -26,7 +29,11 @@ const TRIED_REPLICAS: usize = 2;
 const BUSY: Duration = Duration::from_hours(24);
 
 /// Stores a backup and records the result. Returns a sentence about it. `cluster` is the name by which people know the cluster.
-pub(crate) async fn create(set: &Set, settings: &Settings, cluster: Option<&str>) -> Result<String, Failure> {
+/// `pod` is dumped even if it is behind its primary, or has none.
+pub(crate) async fn create(set: &Set, settings: &Settings, cluster: Option<&str>, pod: Option<&str>) -> Result<String, Failure> {
+    if let Some(unknown) = pod.filter(|pod| set.pod_names().all(|name| name != *pod)) {
+        return Err(refused(Refused::NotOfSet(unknown.to_owned())));
+    }
     let before = set.ledger().await?.state;
     // A first attempt without the task must not leave a failure that only a backup could end.
     if settings.schedules.is_empty()
@@ -37,12 +44,19 @@ pub(crate) async fn create(set: &Set, settings: &Settings, cluster: Option<&str>
     }
     let summary = settings.run(set, BACKUP, async |stop| {
         let (runner, restic, hosts) = (settings.runner(set).await?, Restic::new(stop), Hosts::of(&set.full_name()));
-        let (dump, inventory) = (task::own(&runner.policy, DUMP)?, task::own(&runner.policy, INVENTORY).ok());
+        let dump = if pod.is_some() { dump_as_it_is(&runner.policy)? } else { task::own(&runner.policy, DUMP)? };
+        let inventory = source::inventory_task(&runner);
         let maker = Maker { runner: &runner, restic: &restic, dump, inventory, host: &hosts.backups, cluster };
-        let sources = unless_stopped(stop, maker.sources()).await?;
+        let sources = unless_stopped(stop, maker.sources(pod)).await?;
         // A check may have found damage during that wait.
         restic.share_damage(set).await?;
-        let (id, inventory) = maker.first_that_succeeds(&sources).await?;
+        let last_choice = if pod.is_some() { Choice::Named } else { Choice::Last };
+        let (id, mut inventory) = maker.first_that_succeeds(&sources, last_choice).await?;
+        // A proof must not expect objects that the dump of an early policy version never had.
+        if !runner.policy.tasks.contains_key(INVENTORY) {
+            inventory = inventory.only_warnings();
+        }
+        inventory.warnings.extend(pod.map(|pod| format!("The dump may lack data, because --pod has taken {pod} as it was.")));
         let backups = restic.list(&hosts).await?;
         let backup = find(&backups, &id)?;
         let state = review(&runner, &restic, (backup, &backups), settings).await?;
@@ -64,6 +78,13 @@ pub(crate) async fn create(set: &Set, settings: &Settings, cluster: Option<&str>
         maintain::check_if_due(set, settings).await.unwrap_or_else(|error| say!("Warning: {error}"));
     }
     Ok(summary)
+}
+
+/// Only the newest built-in `dump` can skip its checks of the replication.
+fn dump_as_it_is(policy: &Policy) -> Result<Command, Failure> {
+    let mut dump = task::newest(policy, DUMP)?;
+    dump.hook.env.insert(AS_IT_IS_VARIABLE.to_owned(), "true".to_owned());
+    Ok(dump)
 }
 
 /// Compares a new backup with the other ones. The first backup of a PostgreSQL's data is compared with its archive, too.
@@ -95,7 +116,7 @@ pub(super) async fn of_replaced_data(runner: &Runner, restic: &Restic, primary: 
     dump.hook.env.insert(REPLACE_VARIABLE.to_owned(), "true".to_owned());
     let inventory = task::newest(&runner.policy, INVENTORY).ok();
     let maker = Maker { runner, restic, dump, inventory, host: &hosts.replaced, cluster: None };
-    let (id, inventory) = maker.first_that_succeeds(&[vec![primary]]).await?;
+    let (id, inventory) = maker.first_that_succeeds(&[vec![primary]], Choice::Named).await?;
     let backup = find(&restic.list(&hosts).await?, &id)?.clone();
     restic.note(&hosts, &backup, Note::Description { is_suspect: false }, &inventory.to_string()).await?;
     Ok(backup)
@@ -114,18 +135,9 @@ fn summary(backup: &Backup, inventory: &Inventory) -> String {
     }
 }
 
-struct Maker<'a> {
-    runner: &'a Runner,
-    restic: &'a Restic,
-    dump: Command,
-    inventory: Option<Command>,
-    host: &'a str,
-    cluster: Option<&'a str>,
-}
-
 impl Maker<'_> {
     /// Where the dump can run, the best choice first. A choice has several pods only if the task's `target` is `all`.
-    async fn sources(&self) -> Result<Vec<Vec<u32>>, Failure> {
+    async fn sources(&self, pod: Option<&str>) -> Result<Vec<Vec<u32>>, Failure> {
         let Runner { set, policy, .. } = self.runner;
         wait::until("a pod for the dump", BUSY, async || {
             let (view, state) = (set.observe().await?, set.ledger().await?.state);
@@ -133,11 +145,11 @@ impl Maker<'_> {
             if let Some(other) = state.running_dump() {
                 return Ok(Found::Pending(format!("another dump has been running in {} since {:.0}", other.pod, other.opened)));
             }
-            let sources = if command::has_alternatives(view.observed(), &self.dump) {
+            let sources = if pod.is_none() && command::has_alternatives(view.observed(), &self.dump) {
                 let sources = command::dump_sources(view.observed(), policy, &state, &self.runner.asked(&self.dump));
                 sources.map(|ordinals| ordinals.into_iter().map(|ordinal| vec![ordinal]).collect())
             } else {
-                command::pods(view.observed(), policy, &self.dump, None).map(|ordinals| vec![ordinals])
+                command::pods(view.observed(), policy, &self.dump, pod).map(|ordinals| vec![ordinals])
             };
             match sources {
                 Err(why) if dump::is_passing(&why) => Ok(Found::Pending(set.with_bypass(policy, why.to_string()).await)),
@@ -150,13 +162,14 @@ impl Maker<'_> {
     }
 
     /// Returns the ID of the backup, and its inventory.
-    async fn first_that_succeeds(&self, sources: &[Vec<u32>]) -> Result<(String, Inventory), Failure> {
+    async fn first_that_succeeds(&self, sources: &[Vec<u32>], last_choice: Choice) -> Result<(String, Inventory), Failure> {
         let (mut reasons, mut failures) = (Vec::new(), 0);
         for (pods, left) in sources.iter().zip((0..sources.len()).rev()) {
             if failures >= TRIED_REPLICAS && left > 0 {
                 continue;
             }
-            let reason = match self.attempt(pods).await {
+            let choice = if left > 0 { Choice::Preferred } else { last_choice };
+            let reason = match self.attempt(pods, choice).await {
                 Ok(stored) => return Ok(stored),
                 Err(NoDump::Final(error)) => return Err(error),
                 Err(NoDump::Declined(error)) => error,
@@ -173,39 +186,5 @@ impl Maker<'_> {
         // The last reason is the primary's, and the history keeps only the beginning of a long message.
         reasons.reverse();
         Err(reasons.join(". Before that, ").into())
-    }
-
-    async fn attempt(&self, pods: &[u32]) -> Result<(String, Inventory), NoDump> {
-        let before = self.inventory_in(pods).await;
-        let mut data = fingerprint(&self.runner.set).await?;
-        data.identity = before.as_ref().ok().and_then(|inventory| inventory.identity.clone());
-        let tags = stored::tags(&data, self.cluster);
-        let stored = self.restic.store(self.host, &tags, DUMP_FILE, async |sink, stop| {
-            let mut warnings = Vec::new();
-            for ordinal in pods {
-                warnings.extend(dump::run(self.runner, *ordinal, &self.dump, sink, stop).await?);
-            }
-            Ok(warnings)
-        });
-        let (id, warnings) = stored.await?;
-        // A backup without an inventory is better than none.
-        let mut inventory = match (before, self.inventory_in(pods).await) {
-            (Ok(before), Ok(after)) => before.common(&after),
-            (Err(error), _) | (_, Err(error)) => {
-                say!("Warning: the backup has no inventory: {error}");
-                Inventory::parse(&format!("warning\tThe backup has no inventory: {error}"))
-            }
-        };
-        inventory.warnings.extend(warnings);
-        Ok((id, inventory))
-    }
-
-    async fn inventory_in(&self, pods: &[u32]) -> Result<Inventory, Failure> {
-        match (&self.inventory, pods) {
-            (Some(command), [ordinal]) => {
-                unless_stopped(&self.restic.stop, task::inventory(self.runner, *ordinal, command)).await
-            }
-            _ => Ok(Inventory::default()),
-        }
     }
 }

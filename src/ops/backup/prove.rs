@@ -134,6 +134,7 @@ impl Proof {
         }
         steps::check_age(&backup.to_string(), backup.data.time, self.max_age, state.backups.get(BACKUP), now())?;
         let inventory = restic.inventory(backup).await?;
+        super::soundness::require_sound(restic, policy, backup, &inventory, &Scope::default()).await?;
         let copy = unless_stopped(&restic.stop, self.install(policy, site, &Snapshot::default(), settings)).await?;
         let restore = async {
             let scope = Scope::default();

@@ -13,7 +13,7 @@ use guardian_core::reason;
 use super::load::Loader;
 pub(crate) use super::load::Scope;
 use super::restic::Restic;
-use super::{create, fingerprint, step, task};
+use super::{create, fingerprint, soundness, step, task};
 use crate::ops::failure::Failure;
 use crate::ops::ledger;
 use crate::ops::messages::printable;
@@ -42,6 +42,26 @@ pub(crate) struct Chosen {
     inventory: Inventory,
 }
 
+/// The present data that a restore would replace.
+pub(crate) struct Replaced {
+    /// One line about each database.
+    pub(crate) lines: Vec<String>,
+    inventory: Inventory,
+}
+
+impl Chosen {
+    /// The present databases that this backup lacks. A backup without an inventory has to be read for that.
+    pub(crate) async fn missing_databases(&self, present: &Replaced) -> Result<Vec<String>, Failure> {
+        let unlisted = present.inventory.databases_missing_in(&self.inventory);
+        if unlisted.is_empty() || self.inventory.is_comparable() {
+            return Ok(unlisted);
+        }
+        say!("Reading {}, because it has no inventory that lists its databases.", self.backup);
+        let contents = Box::pin(Restic::default().require_whole(&self.backup)).await?;
+        Ok(contents.map(|contents| contents.missing_databases(&present.inventory)).unwrap_or_default())
+    }
+}
+
 impl Request {
     /// Finds the backup. This changes nothing.
     pub(crate) async fn choose(&self, runner: &Runner) -> Result<Chosen, Failure> {
@@ -64,17 +84,22 @@ impl Request {
         Ok(Chosen { backup, host, inventory })
     }
 
-    /// One line about each database that the restore would replace.
-    pub(crate) async fn replaced(&self, runner: &Runner) -> Result<Vec<String>, Failure> {
+    /// What the restore would replace.
+    pub(crate) async fn replaced(&self, runner: &Runner) -> Result<Replaced, Failure> {
         let Ok(command) = task::newest(&runner.policy, INVENTORY) else {
-            return Ok(vec![format!("all data: policy {} has no task `inventory` that could list it", runner.policy.name)]);
+            let line = format!("all data: policy {} has no task `inventory` that could list it", runner.policy.name);
+            return Ok(Replaced { lines: vec![line], inventory: Inventory::default() });
         };
         let primary = Loader::new(runner, &Restic::default(), &self.scope)?.primary().await?;
         let all = task::inventory(runner, primary, &command).await?;
-        let lines = self.scope.database.iter().fold(all, |all, database| all.only(database)).overview();
-        let unlisted =
-            || vec![self.scope.database.as_ref().map_or("all data".to_owned(), |name| format!("database {name}, if it exists"))];
-        Ok(Some(lines).filter(|lines| !lines.is_empty()).unwrap_or_else(unlisted).iter().map(|line| printable(line)).collect())
+        let inventory = self.scope.database.iter().fold(all, |all, database| all.only(database));
+        let mut lines = inventory.overview();
+        if lines.is_empty() {
+            lines.push(
+                self.scope.database.as_ref().map_or("all data".to_owned(), |name| format!("database {name}, if it exists")),
+            );
+        }
+        Ok(Replaced { lines: lines.iter().map(|line| printable(line)).collect(), inventory })
     }
 
     /// Restores the backup, and records that. Returns a sentence about the result.
@@ -123,9 +148,13 @@ impl Request {
         let primary = loader.primary().await?;
         let mut begins = format!("{} loads {backup} of {host}", runner.who);
         begins.extend(self.scope.database.iter().map(|database| format!(", only the database {database}")));
-        if self.scope.replaces && !self.is_into_copy {
-            say!("Reading {backup}, so that nothing is replaced if it is damaged.");
-            restic.require_whole(&backup).await.map_err(|error| format!("nothing was replaced: {error}"))?;
+        let at_stake = Scope { replaces: self.scope.replaces && !self.is_into_copy, ..self.scope.clone() };
+        if at_stake.replaces {
+            say!("Reading {backup}, so that nothing is replaced if it is damaged or incomplete.");
+        }
+        let checked = soundness::require_sound(restic, &runner.policy, &backup, &inventory, &at_stake).await;
+        checked.map_err(|error| format!("nothing was replaced: {error}"))?;
+        if at_stake.replaces {
             let saved = create::of_replaced_data(runner, restic, primary).await;
             let saved = saved
                 .map_err(|error| format!("nothing was replaced, because the present data could not be backed up: {error}"))?;

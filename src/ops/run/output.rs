@@ -3,11 +3,14 @@
 use std::io::{self, Write};
 use std::time::Instant;
 
-use guardian_hook::protocol::{Outcome, Streamed, Tail};
+use guardian_core::backup::contents::Scanner;
+use guardian_core::backup::inventory::Inventory;
+use guardian_core::lifecycle::command::DUMP;
+use guardian_hook::protocol::{Outcome, RunResult, Streamed, Tail};
 
 use super::done::End;
 use crate::controller::Order;
-use crate::ops::messages::Progress;
+use crate::ops::messages::{Progress, printable};
 use crate::ops::runner::Listener;
 
 /// Passes on the output of one run.
@@ -26,6 +29,8 @@ pub(super) struct Relay {
     damage: Option<String>,
     /// Whether a write to standard output has failed. Nothing more is written then, so that the output has no hole.
     is_closed: bool,
+    /// Reads standard output if that is a dump.
+    scanner: Option<Scanner>,
 }
 
 impl Relay {
@@ -44,6 +49,7 @@ impl Relay {
             was_lost: false,
             damage: None,
             is_closed: false,
+            scanner: (name == DUMP).then(Scanner::default),
         }
     }
 
@@ -52,8 +58,18 @@ impl Relay {
         self.progress = None;
         if let End::Ended(outcome) = end {
             self.complete_from(outcome);
+            if outcome.result == (RunResult::Exited { code: 0 }) {
+                self.check_dump();
+            }
         }
         self.damage.take()
+    }
+
+    fn check_dump(&mut self) {
+        let Some(contents) = self.scanner.take().and_then(Scanner::finish) else { return };
+        if let Err(defect) = contents.require_whole(&Inventory::default(), None) {
+            self.damaged(printable(&format!("it {defect}")));
+        }
     }
 
     /// Output that did not arrive while the command ran is taken from the outcome, as far as it is there.
@@ -100,6 +116,9 @@ impl Relay {
         self.progress = None;
         let [out, err] = &mut self.seen;
         *(if is_stderr { err } else { out }) += bytes.len() as u64;
+        if !is_stderr && let Some(scanner) = &mut self.scanner {
+            scanner.take(bytes);
+        }
         if is_stderr {
             let _ = write(io::stderr(), bytes);
         } else if !self.is_closed

@@ -4,6 +4,8 @@
 //! and closes the episode. The controller never starts a command. If the requester disappears before the end, the controller asks the runner for
 //! the outcome and closes the episode.
 
+mod dump;
+
 use guardian_hook::protocol::Outcome;
 use jiff::{SignedDuration, Timestamp};
 
@@ -18,9 +20,10 @@ use crate::lifecycle::driver::step::Step;
 use crate::lifecycle::driver::target;
 use crate::lifecycle::driver::view::{Next, View, later, step};
 use crate::lifecycle::observed::{Observed, Pod};
-use crate::lifecycle::upkeep::roles;
 use crate::policy::{Hook, HookKind, OnFailure, Policy, Target, When};
 use crate::reason;
+pub(crate) use dump::shedding_rule;
+pub use dump::{dump_sources, has_alternatives};
 
 pub(crate) const SCENARIO: Scenario =
     Scenario { advance, runs_in: RunsIn::Chosen, waits_for_connection: true, ..Scenario::of(NAME) };
@@ -162,10 +165,10 @@ pub fn find(policy: &Policy, asked: &str) -> Result<Command, Refused> {
     let hook = hooks.get(name).copied().filter(|_| is_hook);
     let (name, found) = match (task, hook) {
         (Some(_), Some(_)) => return Err(Refused::Ambiguous { policy: policy.name.clone(), name: name.to_owned() }),
-        (Some(task), None) => (format!("tasks.{name}"), task),
+        (Some(task), None) => (format!("tasks.{name}"), task.clone()),
         (None, Some(hook)) => match not_by_hand(name) {
             Some(why) => return Err(Refused::NotByHand { name: format!("hook {name}"), why }),
-            None => (name.to_owned(), hook),
+            None => (name.to_owned(), hook.clone()),
         },
         (None, None) => {
             let by_hand = hooks.keys().filter(|hook| not_by_hand(hook).is_none());
@@ -173,7 +176,7 @@ pub fn find(policy: &Policy, asked: &str) -> Result<Command, Refused> {
             return Err(Refused::Unknown { policy: policy.name.clone(), name: asked.to_owned(), known });
         }
     };
-    Ok(Command { name, hook: found.clone() })
+    Ok(Command { name, hook: found })
 }
 
 fn not_by_hand(hook: &str) -> Option<&'static str> {
@@ -210,39 +213,6 @@ pub fn pods(observed: &Observed, policy: &Policy, command: &Command, pod: Option
             view.first(&command.hook, &holders).ok_or_else(|| Refused::NoRole(role.clone())).and_then(one)
         }
     }
-}
-
-/// Whether a command is a dump for which the policy has not chosen among several pods, so that [`dump_sources`] does.
-#[must_use]
-pub fn has_alternatives(observed: &Observed, command: &Command) -> bool {
-    command.name == DUMP && command.hook.target.is_none() && observed.set.ordinals.len() > 1
-}
-
-/// The ordinals of the pods that can make a dump now, the best one first and the primary last. Pods that are not ready, still have to join,
-/// or are busy are left out.
-///
-/// # Errors
-/// If no pod is left.
-pub fn dump_sources(observed: &Observed, policy: &Policy, ledger: &State, asked: &Asked<'_>) -> Result<Vec<u32>, Refused> {
-    let primary = roles::primary(observed, policy);
-    let mut ordinals: Vec<u32> = observed.set.ordinals.clone().rev().collect();
-    ordinals.sort_by_key(|ordinal| Some(*ordinal) == primary);
-    let check = |ordinal: u32| {
-        claim(observed, policy, ledger, ordinal, asked)?;
-        let is_ready = observed.pods.get(&ordinal).is_some_and(Pod::serves);
-        let is_in_sync = Some(ordinal) == primary || !roles::joins(observed, policy, ledger, ordinal);
-        if is_ready && is_in_sync {
-            return Ok(ordinal);
-        }
-        let why =
-            "is not ready, or has not caught up, and no other pod can make the dump. To use it anyway, select it with --pod";
-        Err(Refused::NotNow { pod: observed.pod_name(ordinal), why: why.to_owned() })
-    };
-    let sources: Vec<u32> = ordinals.iter().filter_map(|ordinal| check(*ordinal).ok()).collect();
-    if sources.is_empty() {
-        check(ordinals.last().copied().unwrap_or(observed.set.ordinals.start))?;
-    }
-    Ok(sources)
 }
 
 /// A request to run a command.

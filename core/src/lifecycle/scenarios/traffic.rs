@@ -173,7 +173,7 @@ fn over(view: &View<'_>, shed: &Shed, pod: Option<&Pod>, is_last: bool) -> Optio
 }
 
 /// Whether a triggered rule has taken the pod out, and has not ended.
-fn sheds(view: &View<'_>, triggered: &TriggeredRule, pod: &Pod) -> bool {
+pub(super) fn sheds(view: &View<'_>, triggered: &TriggeredRule, pod: &Pod) -> bool {
     let taken = usize::try_from(triggered.actions).unwrap_or(usize::MAX);
     let rule = view.policy.and_then(|policy| policy.rules.iter().find(|rule| rule.name == triggered.rule));
     let has_shed = rule.is_some_and(|rule| rule.actions.iter().take(taken).any(|action| *action == Action::Shed));

@@ -1,5 +1,6 @@
 //! Finds out whether a repository or a snapshot is whole, and stores the findings. `guardian_core::backup::damage` reads them.
 
+use guardian_core::backup::contents::{Contents, Scanner};
 use guardian_core::backup::damage::{self, Finding};
 use guardian_core::backup::stored::{Backup, DUMP_FILE, NOTE_FILE};
 use tokio::io::{self, AsyncWriteExt as _};
@@ -39,16 +40,21 @@ impl Restic {
     }
 
     /// Reads a backup without loading it. `restic repair snapshots --forget` leaves no other sign that it has cut parts out.
-    pub(crate) async fn require_whole(&self, backup: &Backup) -> Result<(), Failure> {
+    /// Returns what the dump has, if its format is known.
+    pub(crate) async fn require_whole(&self, backup: &Backup) -> Result<Option<Contents>, Failure> {
+        let mut scanner = Scanner::default();
         let mut bytes = 0;
-        let mut counter = InspectWriter::new(io::sink(), |piece: &[u8]| bytes += piece.len() as u64);
+        let mut counter = InspectWriter::new(io::sink(), |piece: &[u8]| {
+            bytes += piece.len() as u64;
+            scanner.take(piece);
+        });
         self.read_file(&backup.id, DUMP_FILE, &mut counter, &self.stop).await?;
         if bytes < backup.data.bytes {
             return Err(
                 format!("{backup} has only {bytes} bytes left, as after `restic repair snapshots`. Choose another one").into()
             );
         }
-        Ok(())
+        Ok(scanner.finish())
     }
 
     /// Checks that the repository has every file that a backup needs. After damage, it also reads all data, and removes the findings.

@@ -1,0 +1,80 @@
+//! Examines a pod before it makes a dump. `guardian_core::backup::source` decides.
+
+use guardian_core::backup::inventory::{Inventory, Shortfall};
+use guardian_core::backup::source::{Choice, Comparison, Source};
+use guardian_core::backup::{DUMP, INVENTORY};
+use guardian_core::lifecycle::command::Command;
+use guardian_core::names;
+
+use super::task;
+use crate::ops::failure::Failure;
+use crate::ops::messages::printable;
+use crate::ops::runner::Runner;
+
+/// Whether a pod may make a dump.
+pub(crate) enum Examined {
+    Accepted(Box<Accepted>),
+    /// It may not, for this reason.
+    PassedOver(String),
+}
+
+/// A pod that may make a dump.
+pub(crate) struct Accepted {
+    /// The task that it runs.
+    pub(crate) dump: Command,
+    pub(crate) warnings: Vec<String>,
+    /// Its inventory, if the comparison has read that.
+    pub(super) inventory: Option<Inventory>,
+}
+
+/// The task with which pods and dumps are compared. The first versions of the built-in policies have none of their own.
+pub(crate) fn inventory_task(runner: &Runner) -> Option<Command> {
+    task::own(&runner.policy, INVENTORY).or_else(|_| task::newest(&runner.policy, INVENTORY)).ok()
+}
+
+/// Compares a pod with its primary.
+pub(crate) async fn examine(
+    runner: &Runner,
+    ordinal: u32,
+    choice: Choice,
+    dump: &Command,
+    inventory_task: Option<&Command>,
+) -> Result<Examined, Failure> {
+    let view = runner.set.observe().await?;
+    let source = Source::of(view.observed(), &runner.policy, &runner.set.ledger().await?.state, ordinal);
+    let (comparison, inventory) = match (source.reference, inventory_task) {
+        (None, _) => (Comparison::NoReference, None),
+        (_, None) => (Comparison::NoTask, None),
+        (Some(reference), Some(command)) => Box::pin(compare(runner, ordinal, reference, command)).await,
+    };
+    let warnings = match source.judge(&comparison, choice) {
+        Ok(warnings) => warnings.iter().map(|warning| printable(warning)).collect(),
+        Err(why) => return Ok(Examined::PassedOver(printable(&why))),
+    };
+    let mut dump = dump.clone();
+    if source.is_starting {
+        // The earlier scripts would dump the half-filled temporary server of an image's first start.
+        dump.hook.program = task::newest(&runner.policy, DUMP)?.hook.program;
+    }
+    Ok(Examined::Accepted(Box::new(Accepted { dump, warnings, inventory })))
+}
+
+/// Also returns the inventory of the pod. The reference is read first, so that a new table has time to reach a replica.
+async fn compare(runner: &Runner, ordinal: u32, reference: u32, command: &Command) -> (Comparison, Option<Inventory>) {
+    let expected = match task::inventory(runner, reference, command).await {
+        Ok(inventory) => inventory,
+        Err(error) => return (Comparison::ReferenceUnreadable(error.to_string()), None),
+    };
+    let found = match task::inventory(runner, ordinal, command).await {
+        Ok(inventory) => inventory,
+        Err(error) => return (Comparison::SourceUnreadable(error.to_string()), None),
+    };
+    let mut shortfall = expected.shortfall_of(&found);
+    // The application may have dropped something between the two readings.
+    if shortfall != Shortfall::default()
+        && let Ok(later) = task::inventory(runner, reference, command).await
+    {
+        shortfall = expected.common(&later).shortfall_of(&found);
+    }
+    (Comparison::Done { with: names::pod(runner.set.name(), reference), shortfall }, Some(found))
+}
