@@ -1,11 +1,9 @@
 //! `guardian policy approve`: approves policies that were stored before their namespace was enabled.
 
-use std::io;
-
 use guardian_core::names;
 use serde_json::{Value, json};
 
-use super::output::{Output, approvals};
+use super::output::{Output, approvals, stdout};
 use crate::ops::approve::{self, Approval, Stored};
 use crate::ops::connection::Connection;
 use crate::ops::failure::Failure;
@@ -62,7 +60,7 @@ pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
             }
             Output::Table => approvals::print(&results, args.dry_run),
             Output::Json | Output::Yaml => {
-                args.output.document(&mut io::stdout().lock(), &document(&namespace, args.dry_run, &results))?;
+                args.output.document(&mut stdout::verbatim(), &document(&namespace, args.dry_run, &results))?;
             }
         }
         approvals::require_all(&results)

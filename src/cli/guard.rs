@@ -1,6 +1,6 @@
 //! `guardian guard`: from a running database to a guarded one.
 
-use std::io::{self, Write as _};
+use std::io::Write as _;
 
 use guardian_core::finding::NEEDS_REPLICA;
 use guardian_core::kubernetes::{ClaimView, SetView};
@@ -11,7 +11,7 @@ use super::flags::job::{self, Pod, Secret};
 use super::flags::schedule::ScheduleFlags;
 use super::flags::target::Target;
 use super::output::confirm::confirm;
-use super::output::{checks, print_manifests};
+use super::output::{checks, print_manifests, stdout};
 use crate::ops::check::State;
 use crate::ops::connection::Connection;
 use crate::ops::failure::Failure;
@@ -150,7 +150,7 @@ async fn print_files(set: &Set, members: &[Member], backups: Option<&Backups>, w
     print_manifests(&[guard::binding_manifest(set)])?;
     for member in members {
         match &member.manifest {
-            Some(manifest) => write!(io::stdout().lock(), "---\n{manifest}")?,
+            Some(manifest) => write!(stdout::verbatim(), "---\n{manifest}")?,
             None => say!("Note: the cluster already has the policy {}, so it is left out", member.policy.name),
         }
     }
@@ -166,7 +166,7 @@ async fn print_files(set: &Set, members: &[Member], backups: Option<&Backups>, w
 async fn check(set: &Set, members: &mut [Member], accepts_loss: bool) -> Result<(), Failure> {
     guard::check(set, members).await?;
     let all = || members.iter().flat_map(|member| &member.checks);
-    let mut out = anstream::AutoStream::auto(io::stdout());
+    let mut out = stdout::styled();
     all()
         .filter(|check| check.state != State::Ok || check.name == "role")
         .try_for_each(|check| checks::write(&mut out, check))?;
@@ -182,7 +182,7 @@ async fn check(set: &Set, members: &mut [Member], accepts_loss: bool) -> Result<
 /// A failed check is only a warning here, because the pods are guarded, and a replica may need longer to copy its data.
 async fn check_after_restart(members: &mut [Member], report: impl FnMut(&str)) -> Result<(), Failure> {
     let Err(why) = guard::check_after_restart(members, report).await else { return Ok(()) };
-    let mut out = anstream::AutoStream::auto(io::stdout());
+    let mut out = stdout::styled();
     members.iter().flat_map(Member::failures).try_for_each(|check| checks::write(&mut out, check))?;
     let commands: Vec<String> =
         members.iter().map(|Member { set, .. }| format!("guardian check -n {} {}", set.namespace, set.name())).collect();
@@ -193,7 +193,7 @@ async fn check_after_restart(members: &mut [Member], report: impl FnMut(&str)) -
 /// The checks of a database that is guarded already.
 async fn check_again(set: &Set, members: &mut [Member]) -> Result<(), Failure> {
     guard::check_guarded(set, members).await?;
-    let mut out = anstream::AutoStream::auto(io::stdout());
+    let mut out = stdout::styled();
     members.iter().flat_map(Member::failures).try_for_each(|check| checks::write(&mut out, check))?;
     match members.iter().flat_map(Member::failures).count() {
         0 => Ok(writeln!(out, "No check has failed.")?),

@@ -7,7 +7,7 @@ use guardian_core::yaml;
 use serde_json::Value;
 
 use super::flags::files::Files;
-use super::output::diff;
+use super::output::{diff, stdout};
 use crate::ops::failure::Failure;
 use crate::ops::inject::{Manifests, why_ignored};
 use crate::ops::manifests::Document;
@@ -53,7 +53,7 @@ pub(super) fn run(args: &Args, published: Option<&str>) -> Result<(), Failure> {
     let settings = Settings { image: args.image.as_deref().or(published).unwrap_or(IMAGE).to_owned() };
 
     let mut is_guarded = false;
-    let mut printer = Printer { output: args.output, first: true, out: anstream::AutoStream::auto(io::stdout().lock()) };
+    let mut printer = Printer { output: args.output, first: true, out: stdout::styled() };
     for document in &manifests.documents {
         let name = document.value.pointer("/metadata/name").and_then(Value::as_str).unwrap_or("without a name");
         let admitted = manifests.admit(document, &settings).map_err(|error| format!("StatefulSet {name}: {error}"))?;

@@ -185,17 +185,17 @@ impl Cli {
             Command::Scan(args) => finish(scan::run(&args, connection).map(ExitCode::from)),
             Command::Install(args) => finish(install::run(&args, published, connection)),
             Command::Guard(args) => finish(guard::run(&args, connection)),
-            Command::New(args) => finish(new::run(&args, connection)),
+            Command::New(args) => finish_printing(new::run(&args, connection)),
             Command::Inject(args) => finish(inject::run(&args, published)),
             Command::Lint(args) => finish(lint::run(&args)),
             Command::Simulate(args) => finish(rehearse::run(&args).map(ExitCode::from)),
             Command::Drill(args) => finish(drill::run(&args, connection).map(ExitCode::from)),
-            Command::Explain(args) => finish(explain::run(&args, published, connection)),
+            Command::Explain(args) => finish_printing(explain::run(&args, published, connection)),
             Command::Status(args) => finish(status::run(&args, connection)),
-            Command::History(args) => finish(history::run(&args, connection)),
-            Command::Dashboard(args) => finish(dashboard::run(&args, connection)),
+            Command::History(args) => finish_printing(history::run(&args, connection)),
+            Command::Dashboard(args) => finish_printing(dashboard::run(&args, connection)),
             Command::Check(args) => finish(check::run(&args, connection)),
-            Command::Audit(args) => finish(audit::run(&args, connection)),
+            Command::Audit(args) => finish_printing(audit::run(&args, connection)),
             Command::Enable(args) => finish(enable::run(&args, connection)),
             Command::Disable(args) => finish(disable::run(&args, connection)),
             Command::Policy(approve::Command::Approve(args)) | Command::Approve(args) => finish(approve::run(&args, connection)),
@@ -216,7 +216,7 @@ impl Cli {
             Command::Webhook(args) => finish(webhook::run(&args, connection)),
             Command::Controller(args) => finish(controller::run(&args, connection)),
             Command::Certs(args) => finish(certs::run(&args, connection)),
-            Command::Completion(args) => finish(completion::run(&args).map_err(Failure::from)),
+            Command::Completion(args) => finish_printing(completion::run(&args).map_err(Failure::from)),
         }
     }
 }
@@ -224,6 +224,11 @@ impl Cli {
 /// The exit code: that of the result, or of the failure after it was printed.
 fn finish(result: Result<impl Termination, Failure>) -> ExitCode {
     result.map_or_else(|failure| failure.exit(), Termination::report)
+}
+
+/// Like [`finish`], for a command that changes nothing and gives no verdict. Its work is done when its reader has seen enough.
+fn finish_printing(result: Result<(), Failure>) -> ExitCode {
+    finish(result.or_else(|failure| if failure.is_broken_pipe() { Ok(()) } else { Err(failure) }))
 }
 
 #[cfg(test)]

@@ -6,11 +6,11 @@ pub(super) mod confirm;
 pub(super) mod diff;
 pub(super) mod paragraph;
 pub(super) mod records;
+pub(super) mod stdout;
 pub(super) mod table;
 
-use std::io::{self, StdoutLock, Write};
+use std::io::{self, Write};
 
-use anstream::AutoStream;
 use guardian_core::yaml;
 use serde_json::Value;
 
@@ -39,16 +39,14 @@ impl Output {
         Ok(())
     }
 
-    /// Prints a result as text for people, or as a document for scripts. The reader of standard output may have seen enough, such as `head`: the exit code
-    /// still says what was found.
+    /// Prints a result as text for people, or as a document for scripts.
     pub(super) fn print(
         self,
-        text: impl FnOnce(&mut AutoStream<StdoutLock<'static>>) -> io::Result<()>,
+        text: impl FnOnce(&mut stdout::Styled) -> io::Result<()>,
         document: impl FnOnce() -> Value,
     ) -> io::Result<()> {
-        let mut out = AutoStream::auto(io::stdout().lock());
-        let printed = if self == Self::Table { text(&mut out) } else { self.document(&mut out, &document()) };
-        printed.or_else(|error| if error.kind() == io::ErrorKind::BrokenPipe { Ok(()) } else { Err(error) })
+        let mut out = stdout::styled();
+        if self == Self::Table { text(&mut out) } else { self.document(&mut out, &document()) }
     }
 
     /// Writes a document for scripts: as YAML if requested, otherwise as JSON.
@@ -62,6 +60,6 @@ impl Output {
 
 /// Prints objects for `kubectl apply`.
 pub(super) fn print_manifests(objects: &[Value]) -> io::Result<()> {
-    let mut out = AutoStream::auto(io::stdout().lock());
+    let mut out = stdout::styled();
     objects.iter().try_for_each(|object| write!(out, "---\n{}", yaml::text(&manifests::stored(object))?))
 }

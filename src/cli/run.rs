@@ -108,8 +108,12 @@ async fn run_directly(args: &Args, direct: &DirectRun<'_>) -> Result<u8, Failure
         return Ok(0);
     }
     let ended = direct.carry_out(args.timeout).await?;
-    io::stderr().write_all(ended.stderr.as_bytes())?;
-    io::stdout().write_all(&ended.stdout)?;
+    drop(io::stderr().write_all(ended.stderr.as_bytes()));
+    let written = io::stdout().write_all(&ended.stdout).and_then(|()| io::stdout().flush());
+    // The output may be the purpose of the command. After a failure, its own exit code says more.
+    if ended.code == 0 {
+        written?;
+    }
     match direct.format.and_then(|format| format.fault(&String::from_utf8_lossy(&ended.stdout))) {
         Some(fault) if ended.code == 0 => Err(format!("the output of {name} is invalid: {fault}").into()),
         _ => Ok(ended.code),

@@ -3,14 +3,14 @@
 mod html;
 mod text;
 
-use std::io::{self, Write as _};
+use std::io::Write as _;
 use std::path::PathBuf;
 
 use guardian_core::quantity::counted;
 use guardian_core::scan::{Database, HIGH, MEDIUM, Report, Risk, SEVERITIES, full_name, word};
 use serde_json::json;
 
-use super::output::Output;
+use super::output::{Output, stdout};
 use crate::ops::connection::Connection;
 use crate::ops::failure::Failure;
 use crate::ops::scan;
@@ -81,7 +81,7 @@ pub(super) fn run(args: &Args, connection: &Connection) -> Result<u8, Failure> {
         Format::Table => print(Output::Table)?,
         Format::Json => print(Output::Json)?,
         Format::Yaml => print(Output::Yaml)?,
-        Format::Html => writeln!(io::stdout().lock(), "{}", html::page(&report).into_string())?,
+        Format::Html => writeln!(stdout::verbatim(), "{}", html::page(&report).into_string())?,
     }
     let counting = match args.fail_on {
         FailOn::Never => [].as_slice(),

@@ -7,8 +7,8 @@ use guardian_core::names;
 use serde_json::json;
 
 use super::flags::target::Target;
-use super::output::Output;
 use super::output::table::{self, or_dash};
+use super::output::{Output, stdout};
 use crate::known::{of_snapshot, time};
 use crate::ops::connection::Connection;
 use crate::ops::failure::Failure;
@@ -72,7 +72,7 @@ pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
 
 impl Args {
     fn print(&self, namespace: &str, snapshot: &Snapshot, freezes: bool) -> io::Result<()> {
-        let mut out = anstream::AutoStream::auto(io::stdout().lock());
+        let mut out = stdout::styled();
         if self.output != Output::Table {
             return self.output.document(&mut out, &json!(snapshot));
         }

@@ -65,12 +65,13 @@ impl Failure {
         self.request().is_some_and(|error| error.code().is_none_or(|code| code == 429 || code >= 500))
     }
 
+    /// Whether it is a write to a pipe that nobody reads any more.
+    pub(crate) fn is_broken_pipe(&self) -> bool {
+        self.cause::<io::Error>().is_some_and(|error| error.kind() == ErrorKind::BrokenPipe)
+    }
+
     /// Prints it, and returns the exit code.
     pub(crate) fn exit(&self) -> ExitCode {
-        // The reader of standard output has seen enough, such as `head`.
-        if self.cause.downcast_ref::<io::Error>().is_some_and(|error| error.kind() == ErrorKind::BrokenPipe) {
-            return ExitCode::SUCCESS;
-        }
         say!("guardian: {self}");
         if self.is_usage { ExitCode::from(2) } else { ExitCode::FAILURE }
     }

@@ -7,7 +7,7 @@ use guardian_hook::protocol::{Program, RunResult};
 use serde_json::{Value, json};
 
 use super::Args;
-use crate::cli::output::Output;
+use crate::cli::output::{Output, stdout};
 use crate::controller::Order;
 use crate::ops::run::{Done, End, Run};
 
@@ -59,7 +59,7 @@ pub(super) fn rehearsed(args: &Args, run: &Run, orders: &[Order]) -> io::Result<
     if args.output != Output::Table {
         return write(args, &document(args, run, None, &orders.iter().map(|order| item(order, false, None)).collect::<Vec<_>>()));
     }
-    let mut out = anstream::AutoStream::auto(io::stdout().lock());
+    let mut out = stdout::styled();
     for order in orders {
         let what = match &order.request.program {
             Program::Script { name, .. } => format!("script {name}"),
@@ -73,7 +73,7 @@ pub(super) fn rehearsed(args: &Args, run: &Run, orders: &[Order]) -> io::Result<
 }
 
 fn write(args: &Args, document: &Value) -> io::Result<()> {
-    let mut out = anstream::AutoStream::auto(io::stdout().lock());
+    let mut out = stdout::styled();
     args.output.document(&mut out, document)
 }
 
