@@ -3,6 +3,9 @@
 //! kube's own exec does not suit for two reasons. It pings only every 60 s, and load balancers close an idle connection after 30 s. And it
 //! sends its input in messages of 4 KiB, for each of which the API server, the kubelet and the container runtime pay.
 
+pub(crate) mod mark;
+pub(crate) mod marked;
+
 use std::future::pending;
 use std::pin::pin;
 use std::time::Duration;
@@ -12,6 +15,7 @@ use guardian_hook::protocol::{OPEN_RECEIPTS, RECEIPT_BYTES};
 use k8s_openapi::api::core::v1::Pod;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Status;
 use kube::api::AttachParams;
+use kube::client::Connection;
 use kube::core::Request;
 use kube::{Client, Resource as _};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _, DuplexStream, duplex};
@@ -57,7 +61,7 @@ pub(crate) struct Process {
     pub(crate) stdin: DuplexStream,
     pub(crate) stdout: DuplexStream,
     pub(crate) stderr: DuplexStream,
-    /// How it has ended. It fails if the connection has ended first.
+    /// It fails if the connection has ended first. `Success` proves nothing, so a command other than the runner needs [`marked`].
     pub(crate) status: oneshot::Receiver<Status>,
     /// Dropping this ends the connection.
     pub(crate) connection: JoinSet<()>,
@@ -67,14 +71,12 @@ impl Process {
     /// Without `has_input`, the command gets no standard input.
     pub(crate) async fn start(
         client: &Client,
-        (namespace, pod, container): (&str, &str, &str),
+        container: (&str, &str, &str),
         command: Vec<String>,
         has_input: bool,
         usage: Usage,
     ) -> kube::Result<Self> {
-        let streams = AttachParams::default().container(container).stdin(has_input);
-        let request = Request::new(Pod::url_path(&(), Some(namespace))).exec(pod, command, &streams);
-        let socket = client.connect(request.map_err(kube::Error::BuildRequest)?).await?;
+        let socket = connect(client, container, command, has_input).await?;
         let can_close = socket.supports_stream_close();
         let (to, from) = socket.into_stream().split();
         let [(stdin, input), (stdout, output), (stderr, errors)] = [usage.buffer, usage.unread, usage.buffer].map(duplex);
@@ -91,6 +93,17 @@ impl Process {
         });
         Ok(Self { stdin, stdout, stderr, status, connection })
     }
+}
+
+async fn connect(
+    client: &Client,
+    (namespace, pod, container): (&str, &str, &str),
+    command: Vec<String>,
+    has_input: bool,
+) -> kube::Result<Connection> {
+    let streams = AttachParams::default().container(container).stdin(has_input);
+    let request = Request::new(Pod::url_path(&(), Some(namespace))).exec(pod, command, &streams);
+    client.connect(request.map_err(kube::Error::BuildRequest)?).await
 }
 
 /// Sends the input, then its end, and pings whenever there is nothing to send.

@@ -239,7 +239,7 @@ impl Driver {
                 next = filled;
                 attempts.is_filled = true;
             }
-            Err(error) if attempts.count < MOST_FILLS && (error.is_passing() || error.cause::<Disturbed>().is_some()) => {
+            Err(error) if attempts.count < MOST_FILLS && worker::is_worth_new_pods(&error) => {
                 self.tell(&format!("Warning: {error}. The new data is created again."));
             }
             Err(error) => {

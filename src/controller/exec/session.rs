@@ -236,8 +236,11 @@ impl RunnerOutput {
             Collected::Refused { why } => Some(why),
             _ => None,
         });
+        // The runner reports the usage last. The API server also reports a success if it has lost the kubelet.
+        let is_whole = lines.iter().any(|line| matches!(line, Collected::Usage(_)));
         match refusal {
             Some(why) => Err(ExecError::Refused(lifecycle::refusal(why))),
+            None if !is_whole && self.status.status.as_deref() == Some("Success") => Err(ExecError::Cut),
             None if !lines.is_empty() => Ok(()),
             None if self.is_missing() => Err(ExecError::NoRunner),
             None if self.is_outdated() => Err(ExecError::Unsupported),
@@ -336,6 +339,15 @@ mod tests {
         assert_eq!(connections.end(), text.as_bytes());
         assert_eq!(news, 4, "lines");
         assert_eq!(told, [serde_json::from_str::<Collected>(usage).unwrap(), Collected::Unknown]);
+    }
+
+    #[test]
+    fn a_success_before_the_last_answer_is_a_cut_connection() {
+        for (line, is_cut) in [(r#"{"kind":"disk"}"#, true), (r#"{"kind":"usage","memoryBytes":1}"#, false)] {
+            let mut ended = output(line, "", "");
+            ended.status.status = Some("Success".to_owned());
+            assert_eq!(matches!(ended.collected(), Err(ExecError::Cut)), is_cut, "{line}");
+        }
     }
 
     #[test]

@@ -4,16 +4,19 @@ use futures::FutureExt as _;
 use futures::future::BoxFuture;
 use tokio::io::DuplexStream;
 
-use crate::cluster::exec::{Process, Usage};
+use crate::cluster::exec::Usage;
+use crate::cluster::exec::mark::Stdin;
+use crate::cluster::exec::marked::{Command, End, Marked};
 use crate::ops::cluster::{Cluster, call};
+use crate::ops::exec::named_shell;
 use crate::ops::failure::Failure;
 
-/// A command that runs in a pod. Output that is not wanted has to be dropped.
+/// A command that runs in a pod with a shell. Output that is not wanted has to be dropped.
 pub(crate) struct Upload {
     pub(super) stdin: DuplexStream,
     pub(super) stdout: DuplexStream,
     pub(super) stderr: DuplexStream,
-    /// Whether it has succeeded, or `None` if the connection has ended first. Dropping this ends the connection.
+    /// Whether it has succeeded, or `None` if that is unknown, and it may still run. Dropping this ends the connection.
     pub(super) has_succeeded: BoxFuture<'static, Option<bool>>,
 }
 
@@ -25,13 +28,15 @@ impl Upload {
         command: Vec<String>,
         has_input: bool,
     ) -> Result<Self, Failure> {
-        let started = Process::start(&cluster.client, container, command, has_input, Usage::BACKUP);
-        let Process { stdin, stdout, stderr, status, connection } = call(format!("connect to {}", container.1), started).await?;
-        let has_succeeded = async move {
-            let status = status.await;
-            drop(connection);
-            Some(status.ok()?.status? == "Success")
-        };
+        let stdin = if has_input { Stdin::ClosedByCaller } else { Stdin::Empty };
+        let command = Command { launcher: &[], shell: named_shell(&command).unwrap_or("sh"), words: &command, stdin };
+        let started = Marked::start(&cluster.client, container, &command, Usage::BACKUP);
+        let Marked { stdin, stdout, stderr, end } = call(format!("connect to {}", container.1), started).await?;
+        let has_succeeded = end.map(|end| match end {
+            End::Exited(code) => Some(code == 0),
+            End::Failed { code: Some(_), .. } => Some(false),
+            End::Failed { code: None, .. } | End::Unknown => None,
+        });
         Ok(Self { stdin, stdout, stderr, has_succeeded: has_succeeded.boxed() })
     }
 }

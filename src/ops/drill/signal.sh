@@ -1,12 +1,12 @@
 #!/bin/sh
-# signal SIGNAL sends a signal to the processes of this container, except the guardian's runner. The containers of the pod share
-# their processes, so the cgroup tells which ones belong to this container.
+# signal SIGNAL sends a signal to the processes of this container, except the guardian's runner and the shell that reports the end of
+# this script. The containers of the pod share their processes, so the cgroup tells which ones belong to this container.
 own=$(cat /proc/self/cgroup) || exit 1
 signal=$1
 set --
 for process in /proc/[0-9]*; do
   pid=${process#/proc/}
-  if [ "$pid" != $$ ] && [ "$(cat "$process/cgroup")" = "$own" ] && [ "$(cat "$process/comm")" != guardian-hook ] && kill -0 "$pid"; then
+  if [ "$pid" != $$ ] && [ "$pid" != "$PPID" ] && [ "$(cat "$process/cgroup")" = "$own" ] && [ "$(cat "$process/comm")" != guardian-hook ] && kill -0 "$pid"; then
     set -- "$@" "$pid"
   fi
 done 2> /dev/null

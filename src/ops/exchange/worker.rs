@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 use super::templates::Templates;
 use super::{Driver, QUICKLY, pods, refusal};
 use crate::ops::cluster::{Cluster, call};
-use crate::ops::exec::{Direct, ExecError};
+use crate::ops::exec::{Direct, ExecError, has_unknown_outcome};
 use crate::ops::failure::Failure;
 use crate::ops::messages::{Excerpt, printable};
 use crate::ops::set::Set;
@@ -34,6 +34,11 @@ const LOG_LINES: i64 = 8;
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
 pub(crate) struct Disturbed(String);
+
+/// Whether a step can be repeated after this failure. Its pods have to be gone first, because a command may still run in them.
+pub(super) fn is_worth_new_pods(error: &Failure) -> bool {
+    error.is_passing() || error.cause::<Disturbed>().is_some() || has_unknown_outcome(error)
+}
 
 /// A running pod of an exchange.
 pub(crate) struct Worker<'d> {

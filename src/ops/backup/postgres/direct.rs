@@ -30,6 +30,7 @@ use super::BUFFER;
 use super::replay::Shell;
 use crate::ops::backup::upload::Upload;
 use crate::ops::cluster::Cluster;
+use crate::ops::exec::{ExecError, has_unknown_outcome};
 use crate::ops::failure::Failure;
 use crate::ops::messages::printable;
 use channel::Identity;
@@ -64,7 +65,7 @@ impl<'a, S: Shell> DirectPath<'a, S> {
         Self { pod, cluster, namespace, route: Cell::new(Route::Untried) }
     }
 
-    /// Starts a step with a direct connection. After an error, the step has not begun.
+    /// Starts a step with a direct connection. After an error, the step has not begun, unless its outcome is unknown.
     async fn start_directly(&self, command: &[String]) -> Result<Upload, Failure> {
         if let Route::Direct(own) = self.route.get() {
             return self.connect(own, command).await;
@@ -121,10 +122,13 @@ impl<'a, S: Shell> DirectPath<'a, S> {
         };
         let connection = tokio::select! {
             accepted = timeout(SILENCE, accept) => accepted.map_err(|_| format!("the pod has not connected to {address}"))??,
-            _ = &mut has_succeeded => {
-                return Err(match first_line(&mut stderr).await.trim_start_matches("guardian: ") {
-                    "" => "this program does not run in the pod, which may have another architecture".into(),
-                    why => why.into(),
+            ended = &mut has_succeeded => {
+                if ended.is_none() {
+                    return Err(ExecError::unknown(&format!("the connection to {} has ended at the start of a step", self.name())).into());
+                }
+                return Err(match first_line(&mut stderr).await.strip_prefix("guardian: ") {
+                    Some(why) => why.into(),
+                    None => "this program does not run in the pod, which may have another architecture".into(),
                 });
             }
         };
@@ -159,6 +163,7 @@ impl<S: Shell> Shell for DirectPath<'_, S> {
         if has_input && !matches!(self.route.get(), Route::Exec) {
             match Box::pin(self.start_directly(&command)).await {
                 Ok(upload) => return Ok(upload),
+                Err(error) if has_unknown_outcome(&error) => return Err(error),
                 Err(why) => self.tell(&format!("Note: the files go through the API server, which is slower, because {why}.")),
             }
             self.route.set(Route::Exec);

@@ -16,6 +16,7 @@ use super::repository::{Repository, find_in_log, send_log};
 use super::{Unrestorable, sparse};
 use crate::ops::backup::step::unless_stopped;
 use crate::ops::backup::upload::Upload;
+use crate::ops::exec::{ExecError, has_unknown_outcome};
 use crate::ops::failure::Failure;
 use crate::ops::messages::{Excerpt, printable};
 
@@ -120,7 +121,7 @@ impl<R: Repository, S: Shell> Replayer<'_, R, S> {
     }
 
     /// Restores, sets the pod's passwords, stops the private server, and moves the data to where the chart expects it. After a failure,
-    /// it removes what it has unpacked.
+    /// it removes what it has unpacked, unless a step may still be working on those files.
     pub(crate) async fn install(&self) -> Result<(), Failure> {
         if let Some(notes) = self.step("prepare", "", Input::Nothing).await?.strip_prefix(INSTALLED) {
             self.shell.tell("An earlier run of this command has restored the data already.");
@@ -133,10 +134,11 @@ impl<R: Repository, S: Shell> Replayer<'_, R, S> {
             self.tell("install").await
         };
         let installed = install.await;
-        if installed.is_err() {
+        if let Err(error) = &installed {
             // This step also runs after the user has interrupted the restore.
-            let abandoned = timeout(CLEANING, self.step_until("abandon", "", Input::Nothing, &CancellationToken::new())).await;
-            if !matches!(abandoned, Ok(Ok(_))) {
+            let abandon =
+                async { timeout(CLEANING, self.step_until("abandon", "", Input::Nothing, &CancellationToken::new())).await };
+            if has_unknown_outcome(error) || !matches!(abandon.await, Ok(Ok(_))) {
                 self.shell.tell(
                     "Warning: the volume keeps files of this restore. No database starts on it until a restore has succeeded.",
                 );
@@ -222,7 +224,11 @@ impl<R: Repository, S: Shell> Replayer<'_, R, S> {
         };
         let outputs = async { Ok(tokio::join!(listen, stderr.read_to_end(&mut errors), has_succeeded)) };
         let (sent, outputs) = tokio::join!(send, unless_stopped(stop, outputs));
-        let (output, _, has_succeeded) = sent.and(outputs)?;
+        let (output, _, has_succeeded) = outputs?;
+        // A cut connection also makes the sending fail.
+        if has_succeeded.is_some() {
+            sent?;
+        }
         match has_succeeded {
             Some(true) => Ok(output),
             Some(false) => {
@@ -231,7 +237,7 @@ impl<R: Repository, S: Shell> Replayer<'_, R, S> {
                 let message = format!("the step `{step}` in {place} has failed: {excerpt}");
                 Err(if output.lines().any(|line| line == UNRESTORABLE) { Unrestorable(message).into() } else { message.into() })
             }
-            None => Err(format!("the connection to {place} has ended during the step `{step}`. Try again").into()),
+            None => Err(ExecError::unknown(&format!("the connection to {place} has ended during the step `{step}`")).into()),
         }
     }
 

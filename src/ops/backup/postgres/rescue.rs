@@ -119,7 +119,11 @@ impl<S: Shell> Volume<'_, S> {
         match has_succeeded {
             Some(true) => Ok(taken?),
             Some(false) => Err(format!("the log cannot be read: {}", printable(errors.trim())).into()),
-            None => Err(format!("the connection to {} has ended", self.shell.name()).into()),
+            None => Err(format!(
+                "the connection to {} has ended, so the end of the log is unknown. Repeat this command",
+                self.shell.name()
+            )
+            .into()),
         }
     }
 }

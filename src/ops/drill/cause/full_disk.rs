@@ -39,7 +39,9 @@ async fn keep_full(cause: &Cause<'_>, pods: &[String], volume: &str, folder: &st
         let claim = json!(call("read a PersistentVolumeClaim", claims.get(&format!("{volume}-{pod}"))).await?);
         let kibibytes = quantity::parse_bytes(text(&claim, "/status/capacity/storage")).unwrap_or_default() / 1024;
         match cause.members.disk(pod, &["fill", folder, &kibibytes.to_string()], cause.options.timeout).await {
-            Err(error) if !error.was_cut_off => return Err(Stop::Skipped(format!("{pod} is not filled: {error}"))),
+            Err(error) if error.is_unknown || !error.was_cut_off => {
+                return Err(Stop::Skipped(format!("{pod} is not filled: {error}")));
+            }
             _ => {}
         }
     }
