@@ -115,6 +115,8 @@ stage volumes        150 -      'e2e/suite.sh volumes' "$harness" 'e2e/tests/*/v
 sampled stage running-out 600 - 'e2e/suite.sh running-out' e2e/tests/cluster/running_out.rs 'e2e/tests/alone/notifications*' docs/{running-out,notifications}.md \
   "$postgres" 'core/src/capacity*' 'core/src/notification*' 'src/ops/notify*' core/src/lifecycle/scenarios/reserve.rs src/controller/collect
 stage lost-node      130 ci     'e2e/suite.sh lost-node' e2e/tests/alone/{lost_primary,nodes}.rs "$incidents" "$postgres"
+stage kubelet        180 -      'e2e/suite.sh kubelet' e2e/tests/alone/kubelet.rs 'src/*/exec*' src/ops/backup/upload.rs 'src/ops/backup/postgres*' \
+  'src/ops/exchange*'
 stage disruptions    300 -      'e2e/suite.sh disruptions' "$harness" e2e/tests/alone "$incidents"
 stage tight          480 -      'e2e/suite.sh tight' "$harness" 'e2e/tests/alone/tight*' e2e/cluster/addons "$postgres" "$backups" \
   'src/*/guard.rs' src/ops/guard core/src/admission 'src/webhook*' src/controller src/cluster manifests/base

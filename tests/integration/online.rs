@@ -1,5 +1,6 @@
 //! The commands that use a cluster, with an API server in memory.
 
+mod closed_output;
 mod dashboard;
 mod decisions;
 mod drill;

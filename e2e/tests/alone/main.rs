@@ -12,6 +12,7 @@ mod evicted;
 #[expect(dead_code, reason = "the tests of backups use the rest")]
 #[path = "../cluster/backups/jobs.rs"]
 mod jobs;
+mod kubelet;
 mod large;
 mod lost_primary;
 mod nodes;

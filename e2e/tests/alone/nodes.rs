@@ -123,7 +123,7 @@ fn number(node: &str) -> &str {
 }
 
 /// Runs one of the cluster's scripts for a node.
-async fn script(name: &str, node: &str) -> Outcome {
+pub(crate) async fn script(name: &str, node: &str) -> Outcome {
     let scripts = env::var("GUARDIAN_NODES").map_err(|_| Failure::Unexpected("GUARDIAN_NODES is not set".to_owned()))?;
     let path = Path::new(&scripts).join(name);
     let done = tokio::process::Command::new(&path).arg(number(node)).output().await;

@@ -18,7 +18,7 @@ const POLICY: &str = "apiVersion: stateful-guardian.io/v1alpha1\nkind: GuardianP
     tasks:\n  nightly: {command: [backup, '--to', /backup], timeout: 5m, env: {MOOD: calm}}\n  everywhere: {command: [each], target: all}\n";
 
 /// A StatefulSet with this many guarded pods, all ready.
-fn world(replicas: u32) -> World {
+pub(super) fn world(replicas: u32) -> World {
     let world = World::new();
     world.policy(POLICY);
     let spec = json!({"replicas": replicas, "serviceName": "db"});
@@ -48,7 +48,7 @@ fn pod(set: &Value, ordinal: u32) -> Value {
     })
 }
 
-fn ends(result: RunResult) -> Scene {
+pub(super) fn ends(result: RunResult) -> Scene {
     Scene { says: Vec::new(), curtain: Curtain::Outcome(result, "") }
 }
 
