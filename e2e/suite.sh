@@ -21,6 +21,7 @@ argo_twins='test(/^argo::(protection|updates)::.*::client_side/)'
 volumes='test(/^volumes::/)'
 notifications='test(/^notifications::/)'
 lost_node='test(lost_primary::)'
+kubelet='test(/^kubelet::/)'
 rotation='test(alone_certificates_are_rotated)'
 upgrade='(test(alone_an_upgrade) and test(the_last_release))'
 chain='test(/^upgrade::/)'
@@ -31,7 +32,7 @@ upgrades='test(alone_an_upgrade)'
 installation="(binary(alone) and test(/^(chart|clients|large|pinning|priority)::/) - $upgrades)"
 manual='(binary(alone) and test(/^pages::/))'
 # A new test that needs the cluster for itself belongs to this suite.
-disruptions="(binary(alone) - $lost_node - $rotation - $upgrades - $installation - $manual - $volumes - $tight - $notifications)"
+disruptions="(binary(alone) - $lost_node - $kubelet - $rotation - $upgrades - $installation - $manual - $volumes - $tight - $notifications)"
 
 one_at_a_time() { e2e/nextest.sh "$1" --test-threads 1; }
 
@@ -100,7 +101,7 @@ portable() {
   own_images=$(modules 'engines::(one_incident|etcd|kafka|mongodb|mysql|rabbitmq)' 'charts::.*_basic')
   e2e/monitoring/install.sh
   e2e/helm/install.sh
-  e2e/nextest.sh "binary(cluster) - $(modules argo backups connections migrations own_policy point_in_time running_out stand_ins strategies volumes) - $own_images - $snapshots"
+  e2e/nextest.sh "binary(cluster) - $(modules argo backups connections migrations own_policy persistence point_in_time running_out stand_ins strategies volumes without_shell) - $own_images - $snapshots"
   one_at_a_time "binary(alone) - $upgrades - test(alone_client_certificates) - test(alone_node) - $volumes - $tight - $notifications"
 }
 
@@ -125,6 +126,7 @@ case ${1:-} in
   migrations) e2e/cluster/databases.sh postgres postgres-basic galera && e2e/nextest.sh "$(modules migrations)" --test-threads 2 ;;
   volumes) e2e/cluster/databases.sh postgres && e2e/nextest.sh "$(modules volumes)" && one_at_a_time "binary(alone) and $volumes" ;;
   lost-node) e2e/cluster/databases.sh postgres && one_at_a_time "$lost_node" ;;
+  kubelet) e2e/cluster/databases.sh postgres && e2e/restic/install.sh && one_at_a_time "$kubelet" ;;
   disruptions) one_at_a_time "$disruptions" ;;
   installation) one_at_a_time "$installation" ;;
   manual) one_at_a_time "$manual" ;;

@@ -15,6 +15,7 @@
 //! | `exchange` | migrations and restores that replace the data of a running database |
 //! | `stop`, `role`, `metric`, `probe` | why pods stop, which role each has, and what commands in them measure |
 //! | `capacity`, `priority` | whether disk space or memory is running out, and the PriorityClass of guarded databases |
+//! | `persistence` | whether data outlives its pod |
 //! | `notification` | which problems the controller posts, and when |
 //! | `pinned` | selectors of Services that choose one pod, and how they are moved to a role |
 //! | `switching` | the selector of a Service during a switchover |
@@ -48,6 +49,7 @@ pub mod metric;
 pub mod names;
 pub mod notification;
 pub mod pending;
+pub mod persistence;
 pub mod pinned;
 pub mod pod_template;
 pub mod policy;

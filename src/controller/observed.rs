@@ -4,7 +4,7 @@
 //!
 //! | module | what |
 //! |---|---|
-//! | this one | pods |
+//! | this one, `pod_spec` | pods |
 //! | `pending`, `starting`, `stopping` | what keeps a pod from starting, and pods that wait to be told why they start or stop |
 //! | `set`, `claim` | StatefulSets and PersistentVolumeClaims |
 //! | `around` | namespaces, nodes, Services and PodDisruptionBudgets |
@@ -13,6 +13,7 @@
 mod around;
 mod claim;
 mod pending;
+mod pod_spec;
 mod set;
 mod slim;
 mod starting;
@@ -32,6 +33,7 @@ use crate::cluster::condition::{self, Condition};
 use crate::cluster::revision::REVISION;
 pub(super) use around::{Budget, Namespace, Node, Service};
 pub(super) use claim::{Claim, claimants};
+use pod_spec::PodSpec;
 pub(super) use set::StatefulSet;
 use slim::keep;
 use starting::InitSpec;
@@ -50,16 +52,6 @@ pub(super) struct Pod {
     /// What keeps it from starting.
     #[serde(skip)]
     pending: Option<Box<lifecycle::Pending>>,
-}
-
-#[derive(Clone, Debug, Default, Deserialize)]
-#[serde(rename_all = "camelCase", default)]
-struct PodSpec {
-    node_name: Option<String>,
-    subdomain: String,
-    containers: Vec<ContainerSpec>,
-    /// Only the one that waits for the controller.
-    init_containers: Vec<InitSpec>,
 }
 
 #[derive(Clone, Debug, Default, Deserialize)]
@@ -267,6 +259,7 @@ impl Pod {
             awaits_update: self.label(names::AWAITS_UPDATE).is_some(),
             serving: self.label(names::SERVING).map(|serving| serving == "true"),
             shed: metadata.annotations.as_ref().and_then(|all| shed_request(all.get(names::SHED)?)),
+            volumes: self.spec.volumes.clone(),
             first_container: self.spec.containers.first()?.name.clone(),
             containers: self.status.container_statuses.iter().map(|c| (c.name.clone(), self.container(c))).collect(),
             agent: agent.map(|status| status.state.running.is_some()),

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use futures::future::join_all;
+use futures::future::{join_all, try_join_all};
 use guardian_core::kubernetes::{list, name_of};
 use guardian_core::ledger::Server;
 use guardian_core::lifecycle::Inspected;
@@ -13,7 +13,7 @@ use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt as _;
 use serde_json::Value;
 
-use super::exec::Direct;
+use super::exec::{self, Direct};
 use super::failure::Failure;
 use super::messages::printable;
 use super::set::Set;
@@ -47,14 +47,12 @@ pub(super) async fn outlook(
     let question = subject.question(policy);
     let basic = subject.basic_policy();
     let with_inspect = policy.into_iter().chain(&basic).find(|it| it.inspect.is_some());
-    let mut pods = join_all(found.iter().map(async |(restarts, pod)| {
-        let preflight = async { preflight(set, question.as_ref()?, pod).await };
-        let server = async { server(set, with_inspect?, pod).await };
-        let (preflight, server) = tokio::join!(preflight, server);
+    let mut pods = try_join_all(found.iter().map(async |(restarts, pod)| {
+        let (preflight, server) = tokio::try_join!(preflight(set, question.as_ref(), pod), server(set, with_inspect, pod))?;
         let spec = serde_json::to_value(&pod.spec).unwrap_or_default();
-        emptied::Pod { name: pod.name_any(), restarts: *restarts, is_primary: None, preflight, spec, server }
+        Ok::<_, Failure>(emptied::Pod { name: pod.name_any(), restarts: *restarts, is_primary: None, preflight, spec, server })
     }))
-    .await;
+    .await?;
     let forgets = pods.iter().any(|pod| pod.forgets().is_some());
     let with_role = policy.into_iter().chain(question.as_ref().map(|question| &question.policy)).find(|it| it.role.is_some());
     let may_lose = forgets || subject.forgets().is_some() || pods.iter().any(|pod| subject.misses_data_of(pod).is_some());
@@ -83,27 +81,48 @@ pub(crate) fn refuse<'o>(outlooks: impl IntoIterator<Item = &'o Outlook>, is_acc
     .into())
 }
 
-async fn preflight(set: &Set, Question { policy, preflight, .. }: &Question, pod: &Pod) -> Option<String> {
-    let (program, env, container) = (&preflight.program, &preflight.env, container(set, policy, preflight.container.as_ref()));
-    let answer = run(set, pod, &Direct { name: "preflight", program, container, env, timeout: preflight.timeout }).await;
-    let warn =
-        |why: &String| say!("Warning: only the manifests show whether {} keeps its data in a restart: {why}", pod.name_any());
-    answer.inspect_err(warn).ok()
+async fn preflight(set: &Set, question: Option<&Question>, pod: &Pod) -> Result<Option<String>, Failure> {
+    let Some(Question { policy, preflight, .. }) = question else { return Ok(None) };
+    let container = container(set, policy, preflight.container.as_ref());
+    let task =
+        Direct { name: "preflight", program: &preflight.program, container, env: &preflight.env, timeout: preflight.timeout };
+    let why = if is_running(pod) {
+        match super::preflight::run(set, pod, policy, &task).await {
+            Ok(output) => return Ok(Some(output)),
+            Err(error) if error.is_unknown => return Err(unanswered(pod)),
+            Err(error) => printable(&error.to_string()),
+        }
+    } else {
+        "it is not running".to_owned()
+    };
+    say!("Warning: only the manifests show whether {} keeps its data in a restart: {why}", pod.name_any());
+    Ok(None)
 }
 
 /// A pod that cannot be asked has already had its warning from `preflight`.
-async fn server(set: &Set, policy: &Policy, pod: &Pod) -> Option<Server> {
-    let inspect = policy.inspect.as_ref()?;
+async fn server(set: &Set, policy: Option<&Policy>, pod: &Pod) -> Result<Option<Server>, Failure> {
+    let Some(policy @ Policy { inspect: Some(inspect), .. }) = policy.filter(|_| is_running(pod)) else { return Ok(None) };
     let (program, container) = (&inspect.probe.program, container(set, policy, inspect.probe.container.as_ref()));
     let command = Direct { name: "inspect", program, container, env: &inspect.env, timeout: inspect.probe.timeout + CONNECTING };
-    Some(Inspected::parse(&run(set, pod, &command).await.ok()?)?.server)
+    match command.run(set, &pod.name_any(), exec::tools(pod)).await {
+        Err(error) if error.is_unknown => Err(unanswered(pod)),
+        output => Ok(Inspected::parse(&output.unwrap_or_default()).map(|answer| answer.server)),
+    }
+}
+
+fn unanswered(pod: &Pod) -> Failure {
+    format!(
+        "the connection to {} has ended, so it is unknown whether a restart keeps its data. Repeat this command",
+        pod.name_any()
+    )
+    .into()
 }
 
 async fn is_primary(set: &Set, policy: &Policy, pod: &Pod) -> Option<bool> {
-    let role = policy.role.as_ref()?;
+    let role = policy.role.as_ref().filter(|_| is_running(pod))?;
     let (program, container) = (&role.probe.program, container(set, policy, role.probe.container.as_ref()));
     let command = Direct { name: "role", program, container, env: &role.env, timeout: role.probe.timeout + CONNECTING };
-    Some(policy.is_primary(run(set, pod, &command).await.ok()?.split_whitespace().next()?))
+    Some(policy.is_primary(command.run(set, &pod.name_any(), exec::tools(pod)).await.ok()?.split_whitespace().next()?))
 }
 
 pub(super) fn container<'a>(set: &'a Set, policy: &'a Policy, own: Option<&'a String>) -> &'a str {
@@ -111,11 +130,6 @@ pub(super) fn container<'a>(set: &'a Set, policy: &'a Policy, own: Option<&'a St
     own.or(policy.container.as_ref()).map_or(first, String::as_str)
 }
 
-async fn run(set: &Set, pod: &Pod, command: &Direct<'_>) -> Result<String, String> {
-    if pod.status.as_ref().and_then(|status| status.phase.as_deref()) != Some("Running") {
-        return Err("it is not running".to_owned());
-    }
-    let mut inits = pod.spec.iter().flat_map(|spec| spec.init_containers.iter().flatten());
-    let tools = inits.any(|init| init.name == names::INIT_SHELL).then_some(names::SHELL_PATH);
-    command.run(set, &pod.name_any(), tools).await.map_err(|error| printable(&error.to_string()))
+fn is_running(pod: &Pod) -> bool {
+    pod.status.as_ref().and_then(|status| status.phase.as_deref()) == Some("Running")
 }

@@ -7,7 +7,7 @@
 //! |---|---|
 //! | `connection`, `cluster` | the way to the API server, and requests to it |
 //! | `set`, `ledger`, `settled` | one StatefulSet, its ledger, and whether Kubernetes and the guardian have finished with it |
-//! | `emptied` | whether a restart would empty a database |
+//! | `emptied`, `preflight` | whether a restart would empty a database, and the task that asks its pods |
 //! | `wait` | how to wait for something |
 //! | `runner`, `exec` | a command in a pod, with the runner and without it |
 //! | `copy`, `sandbox`, `isolation` | the facts from which the core plans a copy of a StatefulSet, its temporary namespace, and the test that it is isolated |
@@ -49,6 +49,7 @@ pub(crate) mod namespace;
 pub(crate) mod new;
 pub(crate) mod notify;
 pub(crate) mod outage;
+pub(crate) mod preflight;
 pub(crate) mod process;
 pub(crate) mod rehearse;
 pub(crate) mod replace;

@@ -102,18 +102,6 @@ impl Server {
     pub fn folders(&self) -> impl Iterator<Item = &Path> {
         self.other_folders.iter().chain(&self.folder).map(Path::new)
     }
-
-    /// Says which of them is below none of these mounts of PVCs, if there are any mounts.
-    #[must_use]
-    pub fn folder_outside(&self, mounts: &[&str]) -> Option<String> {
-        let outside =
-            self.folders().find(|folder| !mounts.is_empty() && !mounts.iter().any(|mount| folder.starts_with(mount)))?;
-        Some(format!(
-            "The folder {} is on no PVC, so its data is lost with the pod. Move it below {}, or correct `inspect`.",
-            outside.display(),
-            mounts.join(" or ")
-        ))
-    }
 }
 
 impl Reported {

@@ -18,7 +18,8 @@ const PREFIX: &str = "GUARDIAN_";
 const PLACE: [&str; 6] =
     ["GUARDIAN_HOOK", "GUARDIAN_NAMESPACE", "GUARDIAN_SET", "GUARDIAN_POD", "GUARDIAN_ORDINAL", "GUARDIAN_SERVICE"];
 /// What only the hooks and tasks get that the controller starts.
-const RUN: [&str; 9] = [
+const RUN: [&str; 10] = [
+    crate::persistence::VARIABLE,
     "GUARDIAN_RUN_ID",
     "GUARDIAN_ATTEMPT",
     "GUARDIAN_ABOUT",
@@ -67,9 +68,9 @@ fn given(path: &str) -> Vec<&'static str> {
     let by = path.strip_prefix("hooks.").and_then(HookKind::find).map(|terms| terms.by);
     if path == "reserve" {
         PLACE.into_iter().chain([crate::names::REMOVE_RESERVE_VARIABLE]).collect()
-    } else if ["role", "writes", "identity", "inspect", "monitor", "hooks.position.alive"].contains(&path)
-        || path.starts_with("metrics.")
-    {
+    } else if ["identity", "inspect"].contains(&path) {
+        PLACE.into_iter().chain([crate::persistence::VARIABLE]).collect()
+    } else if ["role", "writes", "monitor", "hooks.position.alive"].contains(&path) || path.starts_with("metrics.") {
         PLACE.to_vec()
     } else if path == "hooks.init" {
         PLACE.into_iter().chain(FACTS.map(|(name, _)| name)).chain([ALLOW_DATA_CHANGE_VARIABLE, DATA_FOLDER_VARIABLE]).collect()
@@ -149,7 +150,7 @@ mod tests {
             })
             .collect();
         // Each table adds to those before it.
-        let paths: [&[&str]; 3] = [&["role", "identity", "metrics.a"], &["hooks.preStop"], &["hooks.restart", "tasks.a"]];
+        let paths: [&[&str]; 3] = [&["role", "writes", "metrics.a"], &["hooks.preStop"], &["hooks.restart", "tasks.a"]];
         assert_eq!(tables.len(), paths.len());
         for (last, path) in paths.iter().enumerate().flat_map(|(last, paths)| paths.iter().map(move |path| (last, path))) {
             let names = tables.iter().take(last + 1).flatten().flat_map(|names| names.split('`'));

@@ -16,15 +16,14 @@ use serde_json::{Value, json};
 
 use crate::draft::{self, Objects, Wishes};
 use crate::finding::{DATA_NOT_ON_VOLUME, NOT_PERSISTENT, Severity, parse_line};
-use crate::kubernetes::{self, StatefulSet, list, name_of, text};
+use crate::kubernetes::{self, Mount, StatefulSet, list, name_of, text};
 use crate::ledger::Server;
 use crate::names;
+use crate::persistence::outlives_pod;
 use crate::policy::{self, Hook, Logic, Policy};
 use crate::recognition::{self, Arrangement, Launch, Objection, Persistence, Recognised, StoredData, Transition, Unsupported};
 
 const PREFLIGHT: &str = "preflight";
-/// The kinds of volumes that end with their pod, or to which a server cannot write.
-const SHORT_LIVED: [&str; 7] = ["emptyDir", "ephemeral", "configMap", "secret", "projected", "downwardAPI", "image"];
 
 /// A StatefulSet whose pods are to restart.
 #[derive(Debug)]
@@ -70,12 +69,25 @@ impl Pod {
         lines.find(|line| line.severity != Severity::Ok && is_about_loss(line.rule)).map(|line| line.text)
     }
 
+    /// Not every container runtime mounts the volumes that an image declares, so this counts only if the pod could not be asked.
+    fn hidden_claim(&self) -> Option<String> {
+        let pod = json!({"spec": self.spec});
+        let stored = StoredData::of(&pod).filter(|stored| self.preflight.is_none() && stored.is_hidden())?;
+        Some(format!("The image declares a temporary volume for {}, which hides the PVC.", stored.path()?.display()))
+    }
+
     /// Whether its `preflight` has found an error of another kind.
     #[must_use]
     pub fn has_other_error(&self) -> bool {
         let mut lines = self.preflight.iter().flat_map(|output| output.lines()).filter_map(parse_line);
         lines.any(|line| line.severity == Severity::Error && !is_about_loss(line.rule))
     }
+}
+
+/// The data folder of a pod, if its `spec` shows that.
+#[must_use]
+pub fn data_folder(pod: &Value) -> Option<String> {
+    Some(StoredData::of(pod)?.path()?.display().to_string())
 }
 
 fn is_about_loss(rule: Option<&str>) -> bool {
@@ -181,15 +193,18 @@ impl<'a> Subject<'a> {
     }
 
     fn lasts(&self, mount: &Value) -> bool {
-        self.volume(mount).is_none_or(|volume| SHORT_LIVED.iter().all(|kind| volume.get(kind).is_none()))
+        // Many pods mount the time zone of their node.
+        !Mount::of(mount).is_read_only && self.volume(mount).is_none_or(outlives_pod)
     }
 
     /// What the restart would lose, in sentences. `pods` are all that exist.
     #[must_use]
     pub fn loss(&self, pods: &[Pod]) -> Option<String> {
         let of_manifests = self.forgets();
-        let cause =
-            |pod: &Pod| pod.forgets().map(str::to_owned).or_else(|| self.misses_data_of(pod)).or_else(|| of_manifests.clone());
+        let cause = |pod: &Pod| {
+            let of_pod = pod.forgets().map(str::to_owned).or_else(|| self.misses_data_of(pod));
+            of_pod.or_else(|| of_manifests.clone()).or_else(|| pod.hidden_claim())
+        };
         let keeps = |pod: &Pod| cause(pod).is_none();
         let has_primary_elsewhere = self.found.as_ref().is_some_and(Recognised::has_only_replicas);
         let has_sound_primary = pods.iter().any(|pod| pod.is_primary == Some(true) && keeps(pod));

@@ -9,10 +9,9 @@ use super::inventory::{Inventory, Kind};
 use super::subject::{Subject, command_words, starts_as_its_image_does};
 use super::workload::{Workload, pod_names};
 use crate::kubernetes::{list, name, name_of, text, texts};
+use crate::persistence::outlives_pod;
 use crate::recognition::support;
 
-/// The kinds of volume that have no data, or lose it with their pod.
-const SHORT_LIVED: [&str; 7] = ["emptyDir", "ephemeral", "configMap", "secret", "projected", "downwardAPI", "image"];
 /// With one of these in its path, a volume beside others is not taken for that of the data.
 const BESIDE_THE_DATA: [&str; 6] = ["backup", "dump", "/log", "conf", "init", "/etc/"];
 
@@ -174,17 +173,15 @@ pub(super) fn mounts<'a>(subject: &Workload<'a>) -> Vec<Volume<'a>> {
     let volume = |mount: &'a Value| {
         let own = name_of(mount);
         let template = list(set, "/spec/volumeClaimTemplates").iter().find(|template| name(template) == own);
-        let listed =
-            list(set, "/spec/template/spec/volumes").iter().find(|volume| name_of(volume) == own).and_then(Value::as_object);
+        let listed = list(set, "/spec/template/spec/volumes").iter().find(|volume| name_of(volume) == own);
         let named =
             listed.and_then(|listed| listed.get("persistentVolumeClaim")).map(|source| text(source, "/claimName").to_owned());
         let claims = match template {
             Some(_) => pod_names(set).map(|pod| claim(format!("{own}-{pod}"), template)).collect(),
             None => named.map(|name| claim(name, None)).into_iter().collect(),
         };
-        // A volume that has only its name is an emptyDir.
-        let lasts = listed.is_some_and(|listed| listed.len() > 1 && !SHORT_LIVED.iter().any(|kind| listed.contains_key(*kind)));
-        let is_host_path = listed.is_some_and(|listed| listed.contains_key("hostPath"));
+        let lasts = listed.is_some_and(outlives_pod);
+        let is_host_path = listed.is_some_and(|listed| listed.get("hostPath").is_some());
         Volume { name: own, path: text(mount, "/mountPath"), lasts: lasts || template.is_some(), is_host_path, claims }
     };
     // Many pods mount the time zone of their node.

@@ -203,7 +203,7 @@ async fn one_flag_of_guard_lets_the_volume_grow() -> Outcome {
     namespace::not_enabled_within("grow-to", WITHIN, async |ns| {
         install(ns, &with_small_volume(SINGLE)).await?;
         let [shown]: [String; 1] = typed(&read("docs/running-out.md")?).try_into().expect("one command");
-        let command = shown.replace("shop", &ns.name) + " --yes --accept-data-loss";
+        let command = shown.replace("shop", &ns.name) + " --yes";
         let guard = async |size: &str| shell_within(&root(), &command.replace("100Gi", size), WITHIN).await;
         assert!(guard("100").await?.stderr.contains("none can grow"));
         let plan = guard("360Mi").await?.ok()?.stdout;

@@ -7,6 +7,8 @@ set -u
 
 . ../../mysql-basic/scripts/shortages.sh
 
+. ../../postgres/scripts/mounts.sh
+
 # A member that cannot apply a write, as on a full disk, leaves its cluster, and refuses queries until it restarts.
 case $(sql "show global status like 'wsrep_cluster_status'; show global variables like 'wsrep_provider'") in
 # A server without Galera calls itself disconnected too.
@@ -18,4 +20,5 @@ case $(sql "show global status like 'wsrep_cluster_status'; show global variable
 esac
 folder=$(sql 'select @@datadir') || exit 1
 echo 'ok: The member answers.'
+report_missed_volume "${folder%/}"
 report_shortages

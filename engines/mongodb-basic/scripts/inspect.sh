@@ -8,6 +8,7 @@ set -eu
 . ./certificate.sh
 . ./checks.sh
 . ../../shared/findings.sh
+. ../../postgres/scripts/mounts.sh
 . ../../shared/lasting.sh
 
 # buildInfo needs a login from 8.1 on, but the program knows its version. It is slow to start, so its answer is noted.
@@ -74,6 +75,7 @@ inspect() {
   folder=$(server_path "${folder:-/data/db}")
   [ -z "$version" ] || echo "version: MongoDB $version"
   printf '%s\n' "folder: ${folder%/}"
+  report_missed_volume "${folder%/}"
   has_its_data || return 0
   report_replication | keep_lasting
   report_compatibility

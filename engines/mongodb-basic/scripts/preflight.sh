@@ -6,13 +6,17 @@ set -eu
 . ./documents.sh
 . ./passwords.sh
 . ../../shared/findings.sh
+. ../../postgres/scripts/mounts.sh
 # shellcheck disable=SC2034 # The included files read the variable.
 may_write=false
 
 check_storage() {
   local folder
   folder=$(setting dbpath storage.dbPath)
-  check_volume "The data" "$(server_path "${folder:-/data/db}")"
+  folder=$(server_path "${folder:-/data/db}")
+  if [ -d "$folder" ]; then report_volume "$folder"; else
+    warning "The data should be in $folder, but the hooks cannot see that folder. Make sure that it is on a PersistentVolume. [not-checked]"
+  fi
   if [ "$(setting nojournal)" = true ] || [ "$(setting storage.journal.enabled)" = false ]; then
     warning "The journal is off, so a crash loses acknowledged writes. Switch it on. [loses-writes]"
   fi

@@ -12,6 +12,8 @@ set -u
 
 . ./shortages.sh
 
+. ../../postgres/scripts/mounts.sh
+
 # MySQL 8.4 turns the plugin mysql_native_password off unless an option asks for it, and 9.0 lacks it. Both upgrade the files first.
 # While the plugin is off, its accounts cannot log in anyway.
 report_old_plugin() {
@@ -41,6 +43,7 @@ describe_server || exit 1
 if $is_temporary; then exit 0; fi
 echo "version: $product $version"
 printf '%s\n' "folder: $folder"
+report_missed_volume "$folder"
 report_old_plugin
 report_passwords | sed '/^ok/d'
 report_shortages

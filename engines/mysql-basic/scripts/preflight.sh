@@ -51,7 +51,7 @@ report_upgrade() {
 
 if ! log_in || ! describe_server; then report_failed_login; exit 0; fi
 echo "ok: The hooks log in as $user."
-report_data_volume "$folder"
+report_volume "$folder"
 if ! $is_temporary; then report_passwords; fi
 report_upgrade
 report_durability

@@ -3,8 +3,6 @@
 # The lines of the preflight task that all policies for MySQL and MariaDB have.
 . ../../postgres/scripts/mounts.sh
 
-report_data_volume() { report_volume "$1" | sed 's/^error: .*/& [data-not-on-volume]/'; }
-
 # Ends the script if the login fails, because nothing else can be tested then.
 report_login_and_volume() {
   if ! answer=$(sql 'select @@datadir' 2>&1); then
@@ -14,5 +12,5 @@ report_login_and_volume() {
   fi
   echo "ok: The hooks log in as $user."
   directory=$(last_line "$answer")
-  report_data_volume "${directory%/}"
+  report_volume "${directory%/}"
 }

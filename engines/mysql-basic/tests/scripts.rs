@@ -202,7 +202,7 @@ fn the_preflight_reports_each_assumption() {
             .file("/proc/self/mountinfo", "2 1 8:1 / /var/lib/mysql rw")
     };
     preflight().run().succeeds().prints(
-        "ok: The hooks log in as root.\nok: The data in /var/lib/mysql is on the volume at /var/lib/mysql.\n\
+        "ok: The hooks log in as root.\nok: The data in /var/lib/mysql is on a volume.\n\
          ok: The server accepts the password of root in the variable MYSQL_ROOT_PASSWORD.\n\
          ok: InnoDB flushes each commit to disk.\nok: This server has no source.",
     );

@@ -11,6 +11,8 @@ set -u
 
 . ../../shared/lasting.sh
 
+. ../../postgres/scripts/mounts.sh
+
 end_without_session() {
   case $about in *'too many clients'* | *'remaining connection slots'*) ;; *) fail "$about";; esac
   echo "error: All connections are in use, and even the hooks are refused. Shrink the connection pools of the clients, or raise max_connections. [connections-running-out]" | keep_lasting
@@ -29,6 +31,7 @@ else
   echo "version: PostgreSQL $(cat "$data_directory/PG_VERSION")"
 fi
 echo "folder: $data_directory"
+report_missed_volume "$data_directory"
 report_client_logins | sed -n '/^ok:/!p'
 if $can_query; then
   report_shortages | keep_lasting

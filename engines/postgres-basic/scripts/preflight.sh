@@ -5,7 +5,7 @@ set -u
 
 . ./client.sh
 
-. ./volume.sh
+. ../../postgres/scripts/mounts.sh
 
 . ../../postgres/scripts/durability.sh
 
@@ -48,7 +48,7 @@ report_primary() {
   report_needed_replicas "$needed" "$standbys" 'usually within 5 s'
 }
 
-if find_server; then report_storage "$data_directory"; else echo "warning: The data directory was not found. Set PGDATA in the container. [not-checked]"; fi
+if find_server; then report_volume "$data_directory"; else echo "warning: The data directory was not found. Set PGDATA in the container. [not-checked]"; fi
 choose_login ask_server || true
 if message=$(sql 'select 1' 2>&1); then can_query=true; else can_query=false; fi
 report_client_logins

@@ -197,6 +197,27 @@ fn the_preflight_reports_each_assumption_that_fails() {
 }
 
 #[test]
+fn only_a_persistent_mount_of_the_container_keeps_the_data() {
+    let of_docker = format!("/var/lib/docker/volumes/{}/_data", "0a".repeat(32));
+    let of_kind = format!("{of_docker}/local-path-provisioner/pvc-1");
+    for (source, file_system, volumes, is_kept) in [
+        (of_docker.as_str(), "ext4", None, false),
+        (&of_kind, "ext4", None, true),
+        ("/var/any-runtime/1", "ext4", Some("/data"), false),
+        ("/", "ext4", Some(""), false),
+        ("/", "tmpfs", Some("/data"), false),
+        ("/", "tmpfs", Some("/data\n/data/main"), true),
+    ] {
+        let mounts = format!("{ON_A_CLAIM}\n3 1 8:2 {source} /data/main rw - {file_system} disk rw");
+        let mut pod = preflight().file("/proc/self/mountinfo", &mounts);
+        if let Some(volumes) = volumes {
+            pod = pod.env("GUARDIAN_VOLUMES", volumes);
+        }
+        pod.run().says(if is_kept { "ok: The data in /data/main is on a volume." } else { "[data-not-on-volume]" });
+    }
+}
+
+#[test]
 fn the_preflight_finds_data_that_a_restart_would_lose() {
     let mounted = |source: &str, point: &str| {
         preflight().file("/proc/self/mountinfo", &format!("{ON_A_CLAIM}\n3 1 8:2 {source} {point} rw - ext4 disk rw")).run()

@@ -6,7 +6,7 @@ set -u
 
 . ./client.sh
 
-. ../../postgres-basic/scripts/volume.sh
+. ./mounts.sh
 
 . ./asynchronous.sh
 
@@ -23,7 +23,7 @@ report_login() {
   if message=$(psql -XAtqwc 'select 1' 2>&1); then can_query=true; else can_query=false; fi
   (find_server || true; report_client_logins)
   if ! $can_query; then
-    [ -z "${PGDATA:-}" ] || report_storage "${PGDATA%/}"
+    [ -z "${PGDATA:-}" ] || report_volume "${PGDATA%/}"
     echo "error: The hooks cannot log in as $PGUSER. If the server runs, the Secret may have changed since the database was created. Otherwise set PGUSER and PGPASSWORD, and for another port or socket PGPORT or PGHOST. $(first_line "$message") [not-checked]"
     exit 0
   elif [ "$(sql 'show is_superuser')" = off ]; then
@@ -41,7 +41,7 @@ report_login() {
 
 report_data_directory() {
   directory=$(sql 'show data_directory') expected=${PGDATA:-}
-  report_storage "$directory"
+  report_volume "$directory"
   if [ "$directory" != "${expected%/}" ]; then
     echo "error: The server has its data in $directory, but PGDATA is ${expected:-not set}. Set PGDATA to $directory. [other-data-folder]"
   fi

@@ -9,7 +9,7 @@
 print_facts() {
   _version=$(field valkey_version "$info")
   if [ -n "$_version" ]; then echo "version: Valkey $_version"; else echo "version: Redis $(field redis_version "$info")"; fi
-  if find_folder; then echo "folder: $folder"; fi
+  if find_folder; then echo "folder: $folder"; report_missed_volume "$folder"; fi
   # An append-only file that has just been turned on exists only after its first rewrite.
   case $(field aof_enabled "$info")/$(field aof_base_size "$info")/$(field aof_rewrite_in_progress "$info")$(field aof_rewrite_scheduled "$info") in
   0/* | 1/0/*1*) echo "setting: appendonly no";;

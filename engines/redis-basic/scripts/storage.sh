@@ -1,7 +1,7 @@
 # shellcheck shell=sh
 # shellcheck disable=SC2034,SC2154 # client.sh and the including scripts share variables with this file.
 # Finds out where and how the server keeps its data, also if CONFIG is renamed or forbidden. It needs client.sh, and INFO in `info`.
-. ../../shared/findings.sh
+. ../../postgres/scripts/mounts.sh
 
 # config_value NAME prints a setting, and fails if CONFIG is renamed or forbidden.
 config_value() { _reply=$(cli config get "$1" 2> /dev/null) && echo "$_reply" | sed -n 2p; }
@@ -15,7 +15,7 @@ find_folder() {
   return 1
 }
 
-is_on_volume() { [ "$(storage_of "$folder")" = volume ]; }
+is_on_volume() { is_persistent "$folder"; }
 
 has_snapshot() { [ "$(echo "$folder"/*.rdb)" != "$folder/*.rdb" ]; }
 

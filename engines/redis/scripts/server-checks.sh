@@ -1,6 +1,6 @@
 # shellcheck shell=sh
 # The checks of `guardian check` that all Redis policies share. Each prints lines that begin with `ok:`, `warning:` or `error:`.
-. ../../redis-basic/scripts/volume.sh
+. ../../postgres/scripts/mounts.sh
 
 # config_value NAME prints a setting, and fails if CONFIG is renamed or forbidden.
 config_value() { _reply=$(cli config get "$1" 2> /dev/null) && echo "$_reply" | sed -n 2p; }
@@ -21,7 +21,7 @@ check_login() {
 
 check_volume() {
   _folder=$(config_value dir) || { find_data_folder; _folder=$DATA_FOLDER; }
-  if is_on_persistent_volume "$_folder"; then echo "ok: The data folder $_folder is on a volume."; else
+  if is_persistent "$_folder"; then echo "ok: The data folder $_folder is on a volume."; else
     echo "warning: The data folder $_folder is not on a persistent volume, so each new pod starts empty, and its replicas copy that. Turn on persistence in the chart."
   fi
 }

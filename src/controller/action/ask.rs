@@ -36,11 +36,12 @@ pub(crate) fn queries(observed: &Observed, policy: Option<&Policy>, has_reserve:
             let (name, runs, agent) = place(policy, pod, &query);
             let disk = observed.set.mounts.find(&name, volume).map(|mount| mount.path.clone());
             let is_main = name == *main;
+            let persistent_mounts = (name != names::AGENT).then(|| pod.volumes.variable(&name));
             let container = Container { pod_uid: pod.uid.clone(), name, volume: volume.map(str::to_owned) };
             let wanted = all.entry(container).or_insert_with(|| ContainerQueries {
                 pod: pod.name.clone(),
                 runs,
-                env: identity(observed, "", &pod.name, Some(*ordinal)),
+                env: identity(observed, "", &pod.name, Some(*ordinal)).into_iter().chain(persistent_mounts).collect(),
                 disk,
                 metered: (is_main && volume.is_none()).then(claims),
                 queries: Vec::new(),

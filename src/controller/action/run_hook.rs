@@ -82,6 +82,7 @@ pub(crate) fn prepared(observed: &Observed, policy: &Policy, state: &State, run_
     let mut env = hook.env.clone();
     env.extend(of_guardian.map(|(name, value)| (name.to_owned(), value)));
     env.extend(surroundings(observed, Some(policy), Some(state), me, follows));
+    env.extend(me.and_then(|ordinal| observed.pods.get(&ordinal)).map(|pod| pod.volumes.variable(&run.container)));
     env.extend(identity(observed, &run.hook, &run.pod, me));
     Some(addressed(observed, run, run_id, hook.program.clone(), env))
 }

@@ -23,6 +23,7 @@ use crate::ops::exec::{self, Direct};
 use crate::ops::failure::Failure;
 use crate::ops::manifests::{self, is_set};
 use crate::ops::new::stored;
+use crate::ops::preflight;
 use crate::ops::set::Set;
 
 /// The task that tests a policy's assumptions.
@@ -172,9 +173,11 @@ impl Subject<'_> {
         let command = Direct { name: PREFLIGHT, program, container, env, timeout: hook.timeout };
         let mut checks = Vec::new();
         for pod in pods {
-            match self.run(PREFLIGHT, pod, &command).await {
+            match preflight::run(self.set, pod, self.policy, &command).await {
                 Ok(output) => checks.extend(findings::preflight(&pod.name_any(), &output)),
-                Err(check) => checks.push(check),
+                Err(error) => {
+                    checks.push(findings::not_run(PREFLIGHT, &pod.name_any(), &error, self.policy.inject.shell.is_some()))
+                }
             }
         }
         checks

@@ -13,6 +13,7 @@ use kube::ResourceExt as _;
 
 use crate::ops::exec::{self, Captured, Direct};
 use crate::ops::failure::Failure;
+use crate::ops::preflight;
 use crate::ops::runner::{Runner, refused};
 use crate::ops::set::Set;
 
@@ -62,7 +63,8 @@ impl<'r> DirectRun<'r> {
         let first = || SetView(&set.object).pod().containers().next().map(ContainerView::name);
         let container = self.probe.container.as_deref().or(policy.container.as_deref()).or_else(first).unwrap_or_default();
         let timeout = timeout.unwrap_or(self.probe.timeout);
-        let command = Direct { name: &self.name, program: &self.probe.program, container, env: &self.env, timeout };
+        let env = &preflight::with_volumes(&self.env, &self.pod, container);
+        let command = Direct { name: &self.name, program: &self.probe.program, container, env, timeout };
         let pod = self.pod.name_any();
         let ended = command.capture(set, &pod, exec::tools(&self.pod)).await;
         ended.map_err(|error| format!("{} in pod {pod}: {error}", self.name).into())

@@ -6,10 +6,12 @@ use std::time::Duration;
 use futures::{StreamExt as _, stream};
 use guardian_core::policy::Program;
 use guardian_core::scan::{Answer, Database, Inventory, Kind, Questions};
+use k8s_openapi::api::core::v1::Pod;
 
 use crate::ops::cluster::Cluster;
 use crate::ops::exec::{Direct, ExecError, Obstacle};
 use crate::ops::messages::Progress;
+use crate::ops::preflight;
 use crate::ops::set::Set;
 
 /// How many pods are asked at a time. One that hangs keeps only its own place.
@@ -47,14 +49,28 @@ async fn ask(set: &Set, questions: &Questions, pod: &str, shell: Option<&str>) -
         Some(direct.run(set, pod, shell).await.map_err(|error| explained(&error)))
     };
     let policy = questions.policy.as_ref();
+    let preflight = async {
+        let policy = policy?;
+        let task = &policy.tasks.get("preflight")?.hook;
+        let task = Direct {
+            name: "preflight",
+            program: &task.program,
+            container: &questions.container,
+            env: &task.env,
+            timeout: TIMEOUT,
+        };
+        // The caller may be allowed only to list pods.
+        let output = match set.cluster.find::<Pod>(&set.namespace, pod).await {
+            Ok(Some(stored)) => preflight::run(set, &stored, policy, &task).await,
+            _ => task.run(set, pod, shell).await,
+        };
+        Some(output.map_err(|error| explained(&error)))
+    };
     let df = [format!("{}df", shell.map(|folder| format!("{folder}/")).unwrap_or_default()), "-P".to_owned()];
     let (df, no_variables) = (Program::Command([df.as_slice(), &questions.folders].concat()), BTreeMap::new());
     let (role, preflight, disks) = tokio::join!(
         run("role", policy.and_then(|policy| policy.role.as_ref()).map(|role| (&role.probe.program, &role.env))),
-        run(
-            "preflight",
-            policy.and_then(|policy| policy.tasks.get("preflight")).map(|task| (&task.hook.program, &task.hook.env))
-        ),
+        preflight,
         run("disks", (!questions.folders.is_empty()).then_some((&df, &no_variables))),
     );
     Answer { pod: pod.to_owned(), role, preflight, disks }

@@ -10,6 +10,7 @@ use super::toggles::Toggles;
 use crate::ledger::Start;
 use crate::names;
 use crate::pending::Obstacle;
+use crate::persistence::Volumes;
 
 /// A pod.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -52,6 +53,8 @@ pub struct Pod {
     pub shed: Option<ShedRequest>,
     /// `spec.containers[0].name`.
     pub first_container: String,
+    /// What its containers mount.
+    pub volumes: Volumes,
     /// `status.containerStatuses` by name.
     pub containers: BTreeMap<String, Container>,
     /// Whether its sidecar `guardian-agent` is running; `None` if it has none.

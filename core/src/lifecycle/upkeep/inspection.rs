@@ -79,7 +79,7 @@ fn findings(answers: &Answers<'_>, view: &View<'_>) -> Vec<Reported> {
         finding.pods.retain(|ordinal| is_unanswered(ordinal) && (ordinals.contains(ordinal) || ordinals.is_empty()));
     }
     for (ordinal, answer) in answers.iter().filter(|(ordinal, _)| ordinals.contains(ordinal)) {
-        for (rule, text) in answer.findings.iter().chain(&folder_outside(answer, view)) {
+        for (rule, text) in &findings_of_pod(*ordinal, answer, view) {
             match all.iter_mut().find(|known| known.rule == *rule && known.text == *text) {
                 Some(known) => drop(known.pods.insert(*ordinal)),
                 None => all.push(Reported { rule: rule.clone(), text: text.clone(), pods: [*ordinal].into(), since: view.now }),
@@ -91,11 +91,20 @@ fn findings(answers: &Answers<'_>, view: &View<'_>) -> Vec<Reported> {
     all
 }
 
-/// A built-in policy has its own checks of the volume, which also follow symbolic links.
-fn folder_outside(answer: &Inspected, view: &View<'_>) -> Option<(String, String)> {
-    view.policy.filter(|policy| policy.engine().is_none() && !policy.cache)?;
-    let mounts: Vec<&str> = view.observed.set.claim_mounts().map(|mount| mount.path.as_str()).collect();
-    Some((DATA_NOT_ON_VOLUME.to_owned(), answer.server.folder_outside(&mounts)?))
+/// What a pod has reported, and what its `spec` says about its data folder. A cache and a StatefulSet without PVCs need no volume.
+fn findings_of_pod(ordinal: u32, answer: &Inspected, view: &View<'_>) -> Vec<(String, String)> {
+    let mut findings = Vec::from_iter(answer.findings.iter().cloned());
+    let (Some(policy), Some(pod)) = (view.policy, view.observed.pods.get(&ordinal)) else { return findings };
+    let is_built_in = policy.engine().is_some();
+    if policy.cache || view.observed.set.claim_mounts().next().is_none() {
+        findings.retain(|(rule, _)| !is_built_in || rule != DATA_NOT_ON_VOLUME);
+    } else if findings.iter().all(|(rule, _)| rule != DATA_NOT_ON_VOLUME) {
+        let container = policy.container.as_ref().unwrap_or(&pod.first_container);
+        // A built-in script may print a symbolic link of the image, which is below no mount.
+        let folders = answer.server.folders().filter(|folder| !is_built_in || pod.volumes.keeps(container, folder).is_some());
+        findings.extend(pod.volumes.folder_outside(container, folders).map(|text| (DATA_NOT_ON_VOLUME.to_owned(), text)));
+    }
+    findings
 }
 
 /// The record of the first rule that is newly broken, or else of those that no longer are.
@@ -111,6 +120,8 @@ pub(super) fn record(view: &View<'_>, name: &str, before: &[&Reported], now: &[&
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use crate::lifecycle::Inspected;
     use crate::lifecycle::tests::example::{Example, policy_of};
 
@@ -153,6 +164,12 @@ mod tests {
             volume: "data".into(),
             path: "/data".into(),
         });
+        let mounts = [json!({"name": "data", "mountPath": "/data"}), json!({"name": "scratch", "mountPath": "/data/tmp"})];
+        let volumes = [json!({"name": "data", "persistentVolumeClaim": {}}), json!({"name": "scratch", "emptyDir": {}})];
+        for pod in example.observed.pods.values_mut() {
+            pod.volumes.add(&pod.first_container, mounts.iter().map(crate::kubernetes::Mount::of), &volumes);
+        }
+        assert_eq!(hear(&mut example, &[(0, "folder: /data/tmp/a")]).len(), 1);
         let problems = hear(&mut example, &[(0, "folder: /data2\nfolder: /data/a"), (1, "folder: /data/a")]);
         assert!(problems.concat().starts_with("db-0: The folder /data2 is on no PVC"), "{problems:?}");
     }

@@ -89,7 +89,7 @@ impl<'t> Folder<'t> {
     }
 
     /// Another image with the same name may have another folder, so that of the image counts only if it is on a PVC.
-    fn path(&self) -> Option<&Path> {
+    pub(super) fn path(&self) -> Option<&Path> {
         self.named.as_deref().or(self.default.as_deref().filter(|folder| self.locate(folder).is_some()))
     }
 
@@ -109,7 +109,7 @@ impl<'t> Folder<'t> {
     }
 
     /// Whether the volume that the image declares lies between this folder and its mount.
-    fn is_hidden(&self, folder: &Path) -> bool {
+    pub(super) fn is_hidden(&self, folder: &Path) -> bool {
         let between = self.declared.zip(self.mount_of(folder));
         between.is_some_and(|(declared, mount)| folder.starts_with(declared) && !mount_path(mount).starts_with(declared))
     }

@@ -66,13 +66,14 @@ impl<'t> StoredData<'t> {
             launch.as_ref().and_then(Launch::folder).filter(|folder| !others.is_empty() || Some(folder) != default.as_ref());
         // The hardened images declare no volume.
         let declaring = of_image.filter(|_| Hardened::of(container).is_none());
+        let declared = support::image_folder(database, container).and_then(|folder| folder.declares.as_deref());
         let folder = Folder {
             pod,
             container,
             named: given.or_else(|| settings.data_folder(database).map(PathBuf::from)),
             default: default.filter(|_| !may_set_it),
             is_well_known,
-            declared: declaring.and_then(|folder| folder.declared_volume.as_deref()).map(Path::new),
+            declared: declaring.and_then(|folder| folder.declared_volume.as_deref()).or(declared).map(Path::new),
             parts: &description.parts_of_data,
         };
         let settings =
@@ -95,6 +96,16 @@ impl<'t> StoredData<'t> {
         let default = folder.default.clone().filter(|_| is_of_image)?;
         let has_claim = folder.claims().next().is_some();
         (has_claim && folder.locate(&default).is_none()).then_some(default)
+    }
+
+    /// The data folder, if the template shows it.
+    pub(crate) fn path(&self) -> Option<&Path> {
+        self.folder.path()
+    }
+
+    /// Whether a volume that the image declares hides the mount above the data folder.
+    pub(crate) fn is_hidden(&self) -> bool {
+        self.path().is_some_and(|path| self.folder.is_hidden(path))
     }
 
     /// Whether there are rules for the releases of its image.

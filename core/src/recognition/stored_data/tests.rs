@@ -329,3 +329,12 @@ fn a_move_to_a_hardened_image_is_refused_if_that_has_another_folder() {
         expect(&template(old, before), &template(new, after), "", expected);
     }
 }
+
+#[test]
+fn a_mount_above_the_volume_of_any_known_image_is_refused() {
+    for (image, parent, folder) in [("mongo:7.0", "/data", "db"), ("mariadb:11.4", "/var/lib", "mysql")] {
+        let old = template(image, &format!("volumeMounts: [{{name: data, mountPath: {parent}/{folder}, subPath: {folder}}}]"));
+        let new = template(image, &format!("volumeMounts: [{{name: data, mountPath: {parent}}}]"));
+        expect(&old, &new, "", "hides the PVC");
+    }
+}

@@ -165,3 +165,11 @@ fn a_change_that_waits_for_the_next_start_is_compared_with_the_running_server() 
         assert!(said.contains(why) && said.is_empty() == why.is_empty(), "{args} {file}: {said}");
     }
 }
+
+#[test]
+fn a_claim_above_the_volume_of_the_image_keeps_nothing_unless_the_pod_says_so() {
+    let set = set("postgres:17", 1, "volumeMounts: [{name: named, mountPath: /var/lib/postgresql}]");
+    let running = |preflight| Pod { spec: set["spec"]["template"]["spec"].clone(), ..pod(0, None, preflight) };
+    assert!(loss(&set, &[running("")]).contains("hides the PVC"));
+    assert_eq!(loss(&set, &[running("ok: It is on a volume.")]), "");
+}

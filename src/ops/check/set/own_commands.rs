@@ -7,6 +7,7 @@ use guardian_core::finding::{Finding, Severity};
 use guardian_core::kubernetes::PodView;
 use guardian_core::lifecycle::Inspected;
 use guardian_core::names;
+use guardian_core::persistence::Volumes;
 use guardian_core::policy::{Condition, Program};
 use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt as _;
@@ -73,9 +74,7 @@ impl Subject<'_> {
 
     fn folder_outside(&self, pod: &Pod, container: &str, output: &str) -> Option<String> {
         let stored = serde_json::to_value(pod).ok().filter(|_| !self.policy.cache && Inspected::fault(output).is_none())?;
-        let spec = PodView(&stored).spec();
-        let claims = spec.container(container).mounts().filter(|mount| spec.claims().any(|(volume, _)| volume == mount.volume));
-        Inspected::parse(output)?.server.folder_outside(&claims.map(|mount| mount.path).collect::<Vec<_>>())
+        Volumes::of(PodView(&stored).spec()).folder_outside(container, Inspected::parse(output)?.server.folders())
     }
 
     /// Why a correct command may fail here.
