@@ -19,7 +19,8 @@ case $HOSTNAME:$program:${1:-} in
 postgres-0:*) ;;
 *:cat:00000001* | *:mv:*/PG_VERSION) : > /dev/shm/$program; until [ -e /dev/shm/go ]; do sleep 0.2; done;;
 esac
-exec /bin/$program "$@"
+PATH=/usr/bin:/bin
+exec $program "$@"
 "#;
 
 #[tokio::test]
@@ -52,11 +53,15 @@ async fn alone_node_whose_kubelet_restarts_cuts_neither_the_rescue_of_the_log_no
 
 /// Leaves a server that cannot start. Half of its rows are only in the log on its volume.
 async fn damaged_database(bucket: &Bucket<'_>, ns: &Namespace) -> Outcome {
-    let mount = |program| format!("        - {{name: pausing, mountPath: /usr/local/bin/{program}, subPath: script}}\n");
+    // The pod that reads the log mounts only the PVC, and the pod of the restore sees nothing of what the PVC had.
+    let on_claim = "/var/lib/postgresql/data/bin";
+    let path = format!("env:\n        - {{name: PATH, value: '{on_claim}:/usr/local/bin:/usr/bin:/bin'}}");
+    let mount = "        - {name: pausing, mountPath: /usr/local/bin/mv, subPath: script}\n";
     let volumes = "      volumes: [{name: pausing, configMap: {name: pausing, defaultMode: 493}}]\n";
     let claims = "  volumeClaimTemplates:";
     let manifests = read("examples/postgres-basic/statefulset.yaml")?
-        .replace(claims, &[&mount("cat"), &mount("mv"), volumes, claims].concat())
+        .replace(claims, &[mount, volumes, claims].concat())
+        .replace("env:", &path)
         .replace("memory: 192Mi", "memory: 768Mi");
     let script = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "pausing"}, "data": {"script": PAUSING}});
     ns.kubectl.apply_objects(&[script]).await?;
@@ -66,6 +71,7 @@ async fn damaged_database(bucket: &Bucket<'_>, ns: &Namespace) -> Outcome {
     sql(ns, "shop", &format!("create table orders (id int); {INSERT}")).await?;
     bucket.shell(&format!("guardian backup base -n {} {SET}", ns.name)).await?.ok()?;
     sql(ns, "shop", INSERT).await?;
+    ns.kubectl.exec("postgres-0", &["sh", "-c", "mkdir $0 && cp /usr/local/bin/mv $0/cat", on_claim]).await?;
     let damage = "dd if=/dev/zero of=$PGDATA/global/pg_control bs=8192 count=1 conv=notrunc; kill -QUIT 1";
     ns.kubectl.run(&["exec", "postgres-0", "--", "sh", "-c", damage]).await.map(drop)
 }
