@@ -55,7 +55,8 @@ async fn alone_node_whose_kubelet_restarts_cuts_neither_the_rescue_of_the_log_no
 async fn damaged_database(bucket: &Bucket<'_>, ns: &Namespace) -> Outcome {
     // The pod that reads the log mounts only the PVC, and the pod of the restore sees nothing of what the PVC had.
     let on_claim = "/var/lib/postgresql/data/bin";
-    let path = format!("env:\n        - {{name: PATH, value: '{on_claim}:/usr/local/bin:/usr/bin:/bin'}}");
+    let path =
+        format!("env:\n        - {{name: PATH, value: '{on_claim}:/usr/local/bin:/usr/bin:/bin:/usr/lib/postgresql/15/bin'}}");
     let mount = "        - {name: pausing, mountPath: /usr/local/bin/mv, subPath: script}\n";
     let volumes = "      volumes: [{name: pausing, configMap: {name: pausing, defaultMode: 493}}]\n";
     let claims = "  volumeClaimTemplates:";

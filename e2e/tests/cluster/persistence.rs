@@ -11,8 +11,8 @@ use crate::data::until_status;
 
 const RELEASED: &str = "redis-basic@4";
 
-fn policy_from(version: &str) -> Value {
-    policy("redis", &policy_text(&format!("from: {version}")), &[])
+fn policy_from(app: &str, version: &str) -> Value {
+    policy("redis", &policy_text(app, &format!("from: {version}")), &[])
 }
 
 fn newest() -> String {
@@ -52,7 +52,8 @@ async fn check_and_guard_count_a_claim_on_tmpfs_and_no_temporary_volume() -> Out
         {
             start(ns, name, folder).await?;
             for version in [RELEASED, &newest()] {
-                let line = format!("guardian check -n {} {name} -o json -f - <<'END'\n{}\nEND", ns.name, policy_from(version));
+                let line =
+                    format!("guardian check -n {} {name} -o json -f - <<'END'\n{}\nEND", ns.name, policy_from(name, version));
                 let checked = shell(Path::new("."), &line).await?;
                 let is_content = checked.stdout.contains(&format!("{folder} is on "));
                 let has_alarm = checked.stdout.contains("persistent volume");
@@ -70,7 +71,7 @@ async fn check_and_guard_count_a_claim_on_tmpfs_and_no_temporary_volume() -> Out
 #[tokio::test]
 async fn status_reports_data_on_a_volume_that_the_image_declares() -> Outcome {
     namespace::enabled("declared-volume", async |ns| {
-        ns.kubectl.apply_objects(&[policy_from(&newest())]).await?;
+        ns.kubectl.apply_objects(&[policy_from("redis", &newest())]).await?;
         start(ns, "redis", "/data").await?;
         until_status(ns, "redis", "The data in /data is on no volume that outlives the pod").await.map(drop)
     })

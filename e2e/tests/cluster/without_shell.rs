@@ -10,9 +10,8 @@ use crate::admission::policy_text;
 #[tokio::test]
 async fn only_a_result_without_the_runner_is_called_unconfirmed() -> Outcome {
     namespace::enabled("without-shell", async |ns| {
-        let guarding = policy_text("selector: {matchLabels: {app: guarded}}\nhooks: {preStop: {command: [/pause, -v]}}");
+        let guarding = policy_text("guarded", "hooks: {preStop: {command: [/pause, -v]}}");
         ns.kubectl.apply_objects(&[policy("guarding", &guarding, &[])]).await?;
-        let tried = policy("tried", &policy_text("writes: {command: [/pause, -v]}"), &[]);
         for (name, is_unconfirmed) in [("bare", true), ("guarded", false)] {
             let mut set = application(name, 1);
             let container = &mut set["spec"]["template"]["spec"]["containers"][0];
@@ -20,6 +19,7 @@ async fn only_a_result_without_the_runner_is_called_unconfirmed() -> Outcome {
             container["command"] = json!(["/pause"]);
             ns.kubectl.apply_objects(&[set]).await?;
             ns.ready(&format!("{name}-0")).await?;
+            let tried = policy("tried", &policy_text(name, "writes: {command: [/pause, -v]}"), &[]);
             let line = format!("guardian run -n {} {name} writes -f - <<'END'\n{tried}\nEND", ns.name);
             let done = shell(Path::new("."), &line).await?;
             assert!(done.stdout.contains("3.10") && done.stderr.contains("unconfirmed") == is_unconfirmed, "{done:?}");

@@ -176,7 +176,7 @@ impl Subject<'_> {
             match preflight::run(self.set, pod, self.policy, &command).await {
                 Ok(output) => checks.extend(findings::preflight(&pod.name_any(), &output)),
                 Err(error) => {
-                    checks.push(findings::not_run(PREFLIGHT, &pod.name_any(), &error, self.policy.inject.shell.is_some()))
+                    checks.push(findings::not_run(PREFLIGHT, &pod.name_any(), &error, self.policy.inject.shell.is_some()));
                 }
             }
         }
