@@ -411,5 +411,5 @@ fn an_init_script_may_read_an_unset_variable_as_under_the_usual_entry_point() {
     let pod = with_entry_point(first_pod()).tool("bash").stub("docker-ensure-initdb.sh", first_start);
     let with_script = |text| pod.clone().file("/docker-entrypoint-initdb.d/own.sh", text).run();
     with_script(r#"[ -z "$OPTIONAL" ]"#).succeeds();
-    with_script(r#"set -u; [ -z "$REQUIRED" ]"#).fails().lacks(DATA);
+    with_script(r#"exec 2> /dev/null; set -u; [ -z "$REQUIRED" ]"#).fails().lacks(DATA);
 }
