@@ -36,9 +36,9 @@ pub(super) fn denial(review: &Review<'_>, policy: &Policy) -> Option<String> {
     let old = review.old_set().ok().filter(|_| is_update)??;
     let new = review.set().ok()??;
     let why = of_set(policy, new).filter(|_| of_set(policy, old).is_none())?;
-    let template = new.template().filter(|template| shape::template(*template).is_ok())?;
-    let stays_guarded = record(View::Original(template)).is_some();
-    stays_guarded.then(|| format!("no new pod of StatefulSet {} would start, because {why}", new.name()))
+    let template = old.template().filter(|template| shape::template(*template).is_ok())?;
+    let is_guarded = record(View::Original(template)).is_some();
+    is_guarded.then(|| format!("no new pod of StatefulSet {} would start, because {why}", new.name()))
 }
 
 /// The `init` of a full built-in policy, as long as its owner has replaced neither the script nor `onFailure: block`.

@@ -40,7 +40,9 @@ fn a_guarded_set_moves_to_such_an_image_only_with_a_shell() {
         new["spec"]["template"]["spec"]["containers"][0]["image"] = json!("dhi.io/postgres:17");
         let namespaces = BTreeMap::from([("redis".to_owned(), StoredObject::default())]);
         let facts = ClusterFacts { namespaces, ..facts(Some(&policy(&policy_text))) };
-        let request = body("UPDATE", &new.to_string(), &old.to_string());
+        let mut review: Value = serde_json::from_str(&body("UPDATE", &new.to_string(), &old.to_string())).unwrap();
+        review["request"]["resource"] = json!({"group": "apps", "version": "v1", "resource": "statefulsets"});
+        let request = review.to_string();
         let verdict = validate(&Review::parse(&request).unwrap(), &facts, Timestamp::UNIX_EPOCH);
         assert_eq!(verdict.reason == Reason::InitCannotRun, is_denied, "{verdict:?}");
     }

@@ -301,7 +301,7 @@
 - {case: a failover beside Patroni, policy: *failover, set: {container.image: 'zalando/spilo-16:3.2'}, finds: [second-failover Set(0)]}
 - {case: a failover of Galera, policy: *failover, set: {container.image: mariadb, container.args: [--wsrep-on]}, finds: [second-failover Set(0)]}
 - {case: a version that can lose data, policy: {from: redis@1},
-   finds: [engine-changed Policy(0), engine-changed Policy(0), engine-changed Policy(0), engine-unsafe Policy(0)]}
+   finds: [engine-changed Policy(0), engine-changed Policy(0), engine-changed Policy(0), engine-changed Policy(0), engine-unsafe Policy(0)]}
 - {case: a guarded update with the strategy Recreate, policy: {update: {strategy: guarded}}, set: {spec.updateStrategy: {type: Recreate}},
    finds: [update-by-recreate Set(0) spec.updateStrategy]}
 - {case: all at once with the strategy Recreate, policy: {update: {strategy: recreate}}, set: {spec.updateStrategy: {type: Recreate}}}
@@ -310,7 +310,7 @@
 - {case: the oldest server that the policy supports, policy: {from: redis@5}, set: {container.image: 'redis:7.0.1'}}
 - {case: what an engine needs, policy: {from: redis@5}}
 - {case: what a first version needs is only a warning, policy: {from: redis@1}, set: {container.ports: [{containerPort: 6380}]},
-   finds: [engine-changed Policy(0), engine-changed Policy(0), engine-changed Policy(0), engine-unsafe Policy(0), engine-needs Set(0) spec]}
+   finds: [engine-changed Policy(0), engine-changed Policy(0), engine-changed Policy(0), engine-changed Policy(0), engine-unsafe Policy(0), engine-needs Set(0) spec]}
 - {case: data outside of the volume, policy: {from: kafka@2, with: {dataFolder: /database}}, set: {spec.podManagementPolicy: Parallel},
    finds: [engine-cannot-work Set(0) spec]}
 - {case: the folder that the configuration names, policy: &kafka {from: kafka@2, with: {dataFolder: /data/logs}},
