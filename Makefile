@@ -6,7 +6,7 @@ export PATH := $(cache)/tools/bin:$(PATH)
 
 include e2e/cluster.mk
 
-.PHONY: help build listings unpack pack fetch fmt lint check stages due scripts dumps histories unit kubectl-tables browser monitoring properties model mutants fuzz fuzz-short rotation upgrade test test-inside test-outside test-all test-vm test-long engines e2e release release-test release-arm64-test publish publish-test demo demo-down tools bench bench-build bench-create bench-stop bench-policies bench-update bench-failover bench-switchover bench-idle-cost bench-collect bench-dump bench-point-in-time bench-quiet-week bench-backup-load bench-migration bench-fleet bench-instructions bench-instructions-update
+.PHONY: help build listings unpack pack fetch fmt lint check stages due scripts programs dumps histories unit kubectl-tables browser monitoring properties model mutants fuzz fuzz-short rotation upgrade test test-inside test-outside test-all test-vm test-long engines e2e release release-test release-arm64-test publish publish-test demo demo-down tools bench bench-build bench-create bench-stop bench-policies bench-update bench-failover bench-switchover bench-idle-cost bench-collect bench-dump bench-point-in-time bench-quiet-week bench-backup-load bench-migration bench-fleet bench-instructions bench-instructions-update
 
 help: ## This list
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  make %-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -67,6 +67,10 @@ unit: tools ## Every test that needs no cluster and no browser, with all its cas
 scripts: tools ## The scripts of the built-in policies, under dash and BusyBox, which are installed where they are missing
 	e2e/cluster/install.sh dash busybox-static $$(command -v node > /dev/null || echo nodejs)
 	cargo nextest run --workspace --locked -E 'package(guardian-generator) or package(guardian-script-tests)'
+
+programs: ## The scripts with one program at a time missing or failing, with stubs and beside real servers; needs root
+	WITH_FAULTY_PROGRAMS=1 $(MAKE) --no-print-directory scripts
+	ONLY=programs e2e/dumps/run.sh $(or $(DATABASES),postgres mariadb redis mongodb)
 
 dumps: ## Dumps, loads and verifies each database with its real server; needs root: make dumps DATABASES="postgres etcd"
 	e2e/dumps/run.sh $(DATABASES)

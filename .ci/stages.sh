@@ -73,6 +73,8 @@ standalone stage kubectl-tables 10 - 'make kubectl-tables' tests/kubectl
 stage browser         60 -      'make browser' src/dashboard src/known 'tests/browser*' e2e/browser
 stage histories      400 -      'make histories' e2e/histories e2e/dumps/{debian,image,pods,postgres/root}.sh \
   'core/src/backup/postgres*' 'src/ops/backup/postgres*' "$archive"
+standalone stage programs 900 - 'make programs' engines/{generator,shared} 'engines/'{postgres,mysql,galera,mongodb,redis}'*' \
+  testing/scripts e2e/dumps core/src/exchange/volumes.sh
 standalone stage cluster-scripts 300 - 'make cluster-test' e2e/cluster e2e/cluster.mk 'e2e/demo*' Containerfile
 
 stage smoke           90 always 'e2e/suite.sh smoke' e2e/tests/cluster
@@ -104,6 +106,8 @@ stage point-in-time  540 -      'e2e/suite.sh point-in-time' "$backups" "$archiv
 stage migrations     840 -      'e2e/suite.sh migrations' "$harness" "$postgres" 'e2e/tests/cluster/migrations*' docs/migrate.md "$exchange" \
   'core/src/copy*' 'core/src/backup/inventory*' src/cli/migrate.rs "$tasks" src/ops/{copy,isolation,sandbox}.rs \
   src/cli/flags/target.rs e2e/tests/cluster/data.rs "$(policies mysql-basic)" "$(images_of galera)" engines/mysql-basic/tests/charts
+sampled stage hardened 240 - 'e2e/suite.sh hardened' e2e/hardened e2e/tests/cluster/hardened.rs 'core/src/image_programs*' \
+  'src/ops/check*' 'src/*/guard.rs' "$archive" "$postgres"
 stage argo           600 -      'e2e/suite.sh argo' e2e/argo 'e2e/tests/cluster/argo*' docs/gitops.md core/src/gitops.rs "$postgres" \
   core/src/admission 'core/src/request*' 'src/*/guard.rs' src/ops/guard core/src/lifecycle/scenarios/update \
   "$harness" "$backups" "$exchange" src/cli/migrate.rs

@@ -5,7 +5,7 @@ use std::error::Error;
 use std::path::{Path, PathBuf};
 use std::{env, fs};
 
-use guardian_generator::{Engine, manifest};
+use guardian_generator::{Engine, manifest, standalone_script};
 
 fn main() {
     if let Err(error) = write_engines() {
@@ -18,6 +18,9 @@ fn write_engines() -> Result<(), Box<dyn Error>> {
     // A new engine has a new example. Watching all of `engines` would rebuild the crate for each edited test.
     watch(Path::new("examples"));
     watch(Path::new("engines/shared"));
+    let exchange_script = Path::new("src/exchange/volumes.sh");
+    watch(exchange_script);
+    fs::write(output.join("volumes.sh"), standalone_script(exchange_script)?)?;
     let mut folders = Vec::new();
     // The paths are relative, because checkouts that share a target directory also share the output of this script.
     for engine in Engine::all(Path::new(""))? {

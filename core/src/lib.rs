@@ -25,6 +25,7 @@
 //! | `recognition`, `draft` | which database a StatefulSet runs, who forms its cluster, and the first policy for it |
 //! | `succession` | whether a new StatefulSet takes the place of another one without its data |
 //! | `authoring` | what can be tried of a policy before it is live, and whether a command prints the right format |
+//! | `image_programs` | whether an image has the programs that a policy's scripts call |
 //! | `gitops` | whether Argo CD or Flux manages an object, and the advice that then holds |
 //! | `scan` | the risks of databases, whether they are guarded or not |
 //! | `kubernetes`, `pod_template`, `names`, `quantity`, `retention`, `sha256`, `yaml` | objects, pod templates, names and quantities of Kubernetes, data that it deletes, digests, and YAML for `kubectl` |
@@ -41,6 +42,7 @@ pub mod exchange;
 pub mod finding;
 pub mod gitops;
 pub mod guard_status;
+pub mod image_programs;
 pub mod kubernetes;
 pub mod ledger;
 pub mod lifecycle;

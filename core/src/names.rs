@@ -137,6 +137,8 @@ pub(crate) fn is_controller(user: &str) -> bool {
 pub const INIT_SHELL: &str = "guardian-init-shell";
 /// The directory of that shell and its tools.
 pub const SHELL_PATH: &str = "/guardian/shell";
+/// The image from which `inject.shell` takes BusyBox, unless the user names another one.
+pub const BUSYBOX_IMAGE: &str = "busybox:1.37-musl";
 /// Init container that installs the runner in the pod.
 pub const INIT: &str = "guardian-init";
 /// Init container that runs the policy's `init` hook, with the application's image.

@@ -3,3 +3,5 @@
 engine=postgres image=postgres programs=/usr/lib/postgresql/15/bin
 # shellcheck source=postgres/checks.sh
 . "$here/postgres/checks.sh"
+# shellcheck source=postgres/faulty-programs.sh
+. "$here/postgres/faulty-programs.sh"

@@ -53,6 +53,12 @@ cd "$DUMP_TEST_DIRECTORY"
 ip link set lo up
 ip address add "$POD_ADDRESS" dev lo
 
+if [ "${ONLY:-}" = programs ]; then
+  . "$here/faulty-programs.sh"
+  check_faulty_programs
+  exit
+fi
+
 check_secrecy() { if grep -E '(old|new)-secret' tasks.log; then die "a task has printed a password"; fi; }
 
 if declare -F profile_checks > /dev/null; then

@@ -15,6 +15,7 @@ database:
 manifest:
   name: galera-basic-policy
   statefulSet: galera
+  checksProgramsIn: allScripts
   scripts:
   - ../mysql-basic/scripts/check-data.sh
   - scripts/synced.sh

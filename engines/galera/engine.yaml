@@ -11,6 +11,7 @@ sameDatabaseAs: galera-basic
 manifest:
   name: galera-policy
   statefulSet: galera
+  checksProgramsIn: backupTasks
   scripts:
   - scripts/create.sh
   - scripts/position.sh

@@ -35,6 +35,7 @@ database:
 manifest:
   name: mongodb-basic-policy
   statefulSet: mongodb
+  checksProgramsIn: allScripts
   scripts:
   - scripts/check-data.sh
   - scripts/role.sh

@@ -9,6 +9,7 @@ sameDatabaseAs: mongodb-basic
 manifest:
   name: mongodb-policy
   statefulSet: mongodb
+  checksProgramsIn: backupTasks
   scripts:
   - scripts/hello.sh
   - scripts/forget.sh

@@ -67,6 +67,7 @@ database:
 manifest:
   name: mysql-basic-policy
   statefulSet: mysql
+  checksProgramsIn: allScripts
   scripts:
   - scripts/check-data.sh
   - scripts/role.sh

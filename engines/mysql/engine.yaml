@@ -9,6 +9,7 @@ sameDatabaseAs: mysql-basic
 manifest:
   name: mysql-policy
   statefulSet: mysql
+  checksProgramsIn: backupTasks
   scripts:
   - scripts/create.sh
   - scripts/close.sh

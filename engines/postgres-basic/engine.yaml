@@ -53,6 +53,7 @@ database:
 manifest:
   name: postgres-basic-policy
   statefulSet: postgres
+  checksProgramsIn: allScripts
   scripts:
   - scripts/check-data.sh
   - scripts/role.sh

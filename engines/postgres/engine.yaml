@@ -9,6 +9,7 @@ sameDatabaseAs: postgres-basic
 manifest:
   name: postgres-policy
   statefulSet: postgres
+  checksProgramsIn: allScripts
   scripts:
   - scripts/role.sh
   - scripts/writes.sh

@@ -57,6 +57,7 @@ database:
 manifest:
   name: redis-policy
   statefulSet: redis
+  checksProgramsIn: allScripts
   scripts:
   - scripts/role.sh
   - scripts/writes.sh

@@ -9,6 +9,7 @@ sameDatabaseAs: redis-basic
 manifest:
   name: redis-policy
   statefulSet: redis-sts
+  checksProgramsIn: allScripts
   scripts:
   - ../redis/scripts/role.sh
   - ../redis/scripts/writes.sh

@@ -7,6 +7,7 @@ sameDatabaseAs: redis-basic
 manifest:
   name: redis-policy
   statefulSet: redis
+  checksProgramsIn: allScripts
   scripts:
   - scripts/role.sh
   - ../redis-basic/scripts/writes.sh

@@ -8,6 +8,7 @@ sameDatabaseAs: redis-basic
 manifest:
   name: redis-policy
   statefulSet: redis-sts
+  checksProgramsIn: backupTasks
   scripts:
   - scripts/role.sh
   - scripts/writes.sh

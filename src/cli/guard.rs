@@ -7,6 +7,7 @@ use guardian_core::kubernetes::{ClaimView, SetView};
 use guardian_core::names;
 use guardian_core::quantity::{self, counted};
 
+use super::flags::image;
 use super::flags::job::{self, Pod, Secret};
 use super::flags::schedule::ScheduleFlags;
 use super::flags::target::Target;
@@ -46,6 +47,9 @@ pub(super) struct Args {
     /// Let each volume grow by a quarter whenever it is 80 % full, up to this size, such as 100Gi. A volume cannot shrink again
     #[arg(long, value_name = "SIZE", value_parser = volume_size)]
     grow_to: Option<u64>,
+    /// Image with a static BusyBox. The pods get it only if the database's image lacks a program that the policy needs
+    #[arg(long, value_name = "IMAGE", value_parser = image, default_value = names::BUSYBOX_IMAGE)]
+    shell: String,
     /// Check the policy and show the plan, but change nothing
     #[arg(long)]
     dry_run: bool,
@@ -89,7 +93,7 @@ fn volume_size(text: &str) -> Result<u64, &'static str> {
 pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
     args.target.open(connection, async |set| {
         namespace::require_allowed(&set.namespace, &set.cluster.installation)?;
-        let mut members = guard::plan(&set, args.grow_to).await?;
+        let mut members = guard::plan(&set, args.grow_to, &args.shell).await?;
         let backups = args.backups.plan(&set, &members).await?;
         if args.output.is_some() {
             return print_files(&set, &members, backups.as_ref(), args.without_namespace).await;
@@ -222,6 +226,11 @@ async fn show_plan(set: &Set, members: &[Member]) {
         let from =
             policy.engine().map_or_else(|| "without scripts".to_owned(), |(name, version)| format!("from {name}@{version}"));
         anstream::println!("  - Store the policy {}, {from}.", policy.name);
+        if let Some(image) = &policy.inject.shell {
+            anstream::println!(
+                "    Its pods get missing programs from {image}, which their nodes must be able to pull (--shell)."
+            );
+        }
     }
     for member in members.iter().filter(|member| guard::is_needed(&member.set)) {
         show_protection(member);

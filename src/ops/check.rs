@@ -6,7 +6,7 @@
 //! | `configurations`, `certificates` | the webhook configurations, and the CAs in them |
 //! | `rights` | permissions of the user and of the guardian |
 //! | `namespaces` | the enabled namespaces, and their policies |
-//! | `set`, `findings` | with the name of a StatefulSet: what its policy assumes, in the running pods |
+//! | `set`, `programs`, `findings` | with the name of a StatefulSet: what its policy assumes, in the running pods |
 //! | `result` | a finding as `check` prints it |
 
 mod certificates;
@@ -14,6 +14,7 @@ mod configurations;
 mod findings;
 mod installation;
 mod namespaces;
+mod programs;
 mod result;
 mod rights;
 mod set;
@@ -24,6 +25,7 @@ use super::cluster::Cluster;
 use super::now;
 use crate::known::Namespace;
 use configurations::Configurations;
+pub(crate) use programs::needs_busybox;
 use result::unread;
 pub(crate) use result::{Check, State};
 pub(crate) use set::{against, approved_policies, check as of_sets};

@@ -44,9 +44,9 @@ pub(crate) struct Member {
     explained: Vec<String>,
 }
 
-/// The StatefulSets of the database to which this one belongs, with their policies. It changes nothing, and runs nothing in the pods.
-/// With `grow_to`, the volumes may grow up to that many bytes.
-pub(crate) async fn plan(named: &Set, grow_to: Option<u64>) -> Result<Vec<Member>, Failure> {
+/// The StatefulSets of the database to which this one belongs, with their policies. It changes nothing.
+/// With `grow_to`, the volumes may grow up to that many bytes. Pods that lack a program get BusyBox from the image `shell`.
+pub(crate) async fn plan(named: &Set, grow_to: Option<u64>, shell: &str) -> Result<Vec<Member>, Failure> {
     let Set { cluster, namespace, .. } = named;
     let objects = stored::objects(cluster, namespace).await?;
     let around: Vec<&Value> = objects.iter().collect();
@@ -68,7 +68,14 @@ pub(crate) async fn plan(named: &Set, grow_to: Option<u64>) -> Result<Vec<Member
                 );
             }
             Some((policy, _)) => (policy.clone(), None),
-            None => write(&objects, &around, rules.as_deref()).map(|(policy, manifest)| (policy, Some(manifest)))?,
+            None => {
+                let mut wishes = Wishes { rules: rules.as_deref(), ..Wishes::default() };
+                let (usual, _) = write(&objects, &[], wishes)?;
+                if usual.inject.shell.is_some() || check::needs_busybox(&set, &usual).await? {
+                    wishes.shell = Some(shell);
+                }
+                write(&objects, &around, wishes).map(|(policy, manifest)| (policy, Some(manifest)))?
+            }
         };
         if policy.prepares_data() {
             let page = "follow \"A database that already runs\" in docs/databases.md";
@@ -96,9 +103,9 @@ pub(crate) fn largest_volume(policy: &Policy) -> Option<u64> {
     policy.rules.iter().filter_map(|rule| Some(rule.expansion()?.max)).max()
 }
 
-/// Writes the policy for a StatefulSet. It never replaces a ConfigMap with other contents.
-fn write(objects: &Objects<'_>, around: &[&Value], rules: Option<&str>) -> Result<(Policy, String), Failure> {
-    let draft = draft::write(objects, Wishes { rules, ..Wishes::default() })?;
+/// Writes the policy for a StatefulSet. It never replaces a ConfigMap among `around` that has other contents.
+fn write(objects: &Objects<'_>, around: &[&Value], wishes: Wishes<'_>) -> Result<(Policy, String), Failure> {
+    let draft = draft::write(objects, wishes)?;
     if let Some(warning) = draft.warning {
         return Err(format!("{warning}. `guardian new` prints that policy").into());
     }

@@ -6,6 +6,7 @@ use serde_json::{Value, json};
 
 use super::Request;
 use super::source::{Object, Source, is_given};
+use crate::image_programs::{add_busybox, busybox_image};
 use crate::kubernetes::{self, SetView, StatefulSet, list, name, name_of, text};
 use crate::names;
 use crate::pod_template::{self, fix_variables, items, members};
@@ -51,6 +52,9 @@ pub(super) fn as_pod(source: &Source, request: &Request<'_>, replay: Replay<'_>)
         first.on_new_volume(replay, source.claims.as_deref().unwrap_or_default(), request.storage_class)?
     };
     first.add_change_of_owner(&mut spec);
+    if let Some(image) = busybox_image(SetView(first.set).pod()) {
+        add_busybox(&mut spec, REPLAY_CONTAINER, image);
+    }
     if !rules.keeps_node_access {
         let no_privileges = json!({"securityContext": {"privileged": null}});
         for containers in ["/initContainers", "/containers"] {

@@ -15,9 +15,6 @@ use crate::policy::{self, API_VERSION, Engine, KIND, Kind, Setting};
 use crate::recognition::{Arrangement, SENTINEL_HOST};
 use crate::{kubernetes, names, yaml};
 
-/// The image from which a shell is copied into images that have none.
-const SHELL: &str = "busybox:1.37-musl";
-
 /// What a basic policy does for a single pod.
 const SINGLE: &str =
     "This policy never changes the data. It reports when writes fail or the volume is lost. Writes pause while the pod restarts.";
@@ -75,7 +72,9 @@ impl Short {
                 selection: Selection::of(objects),
                 container: fit.container(),
                 with: (!with.is_empty()).then_some(FlowMap(with)),
-                inject: shell.or(objects.lacks_shell().then_some(SHELL)).map(|image| FlowMap(json!({"shell": image}))),
+                inject: shell
+                    .or(objects.lacks_shell().then_some(names::BUSYBOX_IMAGE))
+                    .map(|image| FlowMap(json!({"shell": image}))),
                 without: (!without.is_empty()).then_some(FlowSeq(without)),
             };
             short.text = yaml::of(&text).map_err(|error| error.to_string())?;

@@ -3,6 +3,8 @@
 use super::volumes::DataMount;
 use crate::ledger::{Exchange, SideName};
 
+/// The build generates this from `volumes.sh`.
+const SCRIPT: &str = include_str!(concat!(env!("OUT_DIR"), "/volumes.sh"));
 /// The folder in which the files wait that are not in place.
 pub(super) const FOLDER: &str = ".guardian-exchange";
 /// With so many files at its top, a volume is the data directory itself.
@@ -45,7 +47,7 @@ impl VolumeStep {
     pub fn command(self, exchange: &Exchange, side: SideName, mounts: &[DataMount]) -> Vec<String> {
         // A volume without a state has not been touched, or was created after the swap.
         let assumed = if exchange.opened.is_some() { SideName::New } else { SideName::Old };
-        let words = ["sh", "-c", include_str!("volumes.sh"), "sh", self.name(), &exchange.id, side.as_str(), assumed.as_str()];
+        let words = ["sh", "-c", SCRIPT, "sh", self.name(), &exchange.id, side.as_str(), assumed.as_str()];
         let folders =
             |mount: &DataMount| if mount.is_whole() { ".".to_owned() } else { Vec::from_iter(mount.folders.clone()).join("\n") };
         words

@@ -9,13 +9,14 @@ use super::resources::Allowance;
 use super::volumes::{DataMount, Server};
 use crate::backup::jobs::Limits;
 use crate::backup::postgres::placeholder::{self, PLACEHOLDER};
+use crate::image_programs::add_busybox;
 use crate::kubernetes::{
     Amounts, ContainerView, Mount, NamespaceLimits, PodSpecView, PodView, SetView, StatefulSet, list, name_of,
 };
 use crate::ledger::{Exchange, SideName};
 use crate::names;
 use crate::pod_template::{fix_variables, items, members, volumes};
-use crate::policy::{Hook, Program};
+use crate::policy::{Hook, Policy, Program};
 
 /// Where the pods have the data mounts, each under its number.
 const MOUNTS: &str = "/guardian-exchange";
@@ -108,6 +109,16 @@ impl HiddenPod {
     pub fn with_dump_claim(mut self, exchange: &Exchange) -> Self {
         if let Some(claim) = &exchange.dump_claim {
             self.mount_claim(claim, DUMP_MOUNT, "");
+        }
+        self
+    }
+
+    /// Gives the scripts of this policy the programs of its `inject.shell`.
+    #[must_use]
+    pub fn with_programs_for(mut self, policy: &Policy) -> Self {
+        let server = self.server();
+        if let Some((image, spec)) = policy.inject.shell.as_ref().zip(self.manifest.get_mut("spec")) {
+            add_busybox(spec, name_of(&server), image);
         }
         self
     }

@@ -22,6 +22,7 @@ mod first_steps;
 mod groups;
 mod guards;
 mod hand_overs;
+mod hardened;
 mod inspection;
 mod lives;
 mod lost_data;

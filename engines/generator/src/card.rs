@@ -5,6 +5,8 @@ use std::path::PathBuf;
 
 use serde::Deserialize;
 
+use crate::programs::OnFault;
+
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct Card {
@@ -55,6 +57,27 @@ pub(crate) struct Manifest {
     /// Whether the newest version was released with the functions that its scripts never call. The next version must not have this key.
     #[serde(default)]
     pub(crate) keeps_unused_functions: bool,
+    /// The scripts that end when a program of the image is missing or fails.
+    pub(crate) checks_programs_in: Option<CheckedScripts>,
+}
+
+#[derive(Clone, Copy, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) enum CheckedScripts {
+    AllScripts,
+    /// A frozen policy shares these with a basic one.
+    BackupTasks,
+}
+
+impl CheckedScripts {
+    /// What the script with this file name does about a faulty program, if it is checked.
+    pub(crate) fn on_fault(self, file_name: &str) -> Option<OnFault> {
+        match self {
+            Self::AllScripts if file_name == "check-data.sh" => Some(OnFault::Warn),
+            Self::AllScripts => Some(OnFault::Fail),
+            Self::BackupTasks => file_name.starts_with("backup-").then_some(OnFault::Fail),
+        }
+    }
 }
 
 #[derive(Deserialize)]

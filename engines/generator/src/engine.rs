@@ -11,7 +11,7 @@ use crate::card::{Card, Manifest};
 use crate::error::{Error, read, write};
 use crate::manifest::{self, POLICY_KEY};
 use crate::script::IncludedComments;
-use crate::{script, shared};
+use crate::{programs, script, shared};
 
 /// The line of `policy.yaml` that lets a policy store its shared functions once.
 const SHARES_FUNCTIONS: &str = "sharedFunctions: true";
@@ -93,7 +93,7 @@ impl Engine {
     }
 
     /// Writes the manifest of each version as `NAME@N.yaml`, and its policy and whole scripts into the folder `NAME@N`. The newest
-    /// version is also there as `NAME`.
+    /// version is also there as `NAME`, and the scripts that are in no policy are in `NAME-commands`.
     pub fn unpack_into(&self, folder: &Path) -> Result<(), Error> {
         let numbered = (1..=self.newest()).map(|version| (format!("{}@{version}", self.name), version));
         for (name, version) in numbered.chain([(self.name.clone(), self.newest())]) {
@@ -103,17 +103,13 @@ impl Engine {
                 write(&folder.join(&name).join(key), text)?;
             }
         }
-        Ok(())
+        let commands_folder = folder.join(format!("{}-commands", self.name));
+        self.commands()?.iter().try_for_each(|(file, text)| write(&commands_folder.join(file), text))
     }
 
-    /// The scripts that are in no policy, by their file names. They have no comments, because they are sent with each call.
+    /// The scripts that are in no policy, by their file names.
     pub fn commands(&self) -> Result<BTreeMap<String, String>, Error> {
-        let command = |file: &PathBuf| {
-            let script = script::without_unused_functions(&script::assemble(&self.sources.join(file), IncludedComments::Omit)?);
-            let is_code = |line: &&str| !line.is_empty() && !line.trim_start().starts_with('#');
-            let code: String = script.lines().filter(is_code).flat_map(|line| [line, "\n"]).collect();
-            Ok((file_name(file), format!("#!/bin/sh\n{code}")))
-        };
+        let command = |file: &PathBuf| Ok((file_name(file), script::standalone_script(&self.sources.join(file))?));
         self.card.commands.iter().map(command).collect()
     }
 
@@ -134,11 +130,18 @@ impl Engine {
 
     /// The scripts of the newest version as a pod gets them, with their keys, in the order of the card.
     pub(crate) fn whole_scripts(&self) -> Result<Vec<(String, String)>, Error> {
-        let Manifest { scripts, keeps_unused_functions, .. } = &self.card.manifest;
+        let Manifest { scripts, keeps_unused_functions, checks_programs_in, .. } = &self.card.manifest;
         let comments = if self.shares_functions()? { IncludedComments::Omit } else { IncludedComments::Keep };
         let whole = |file: &PathBuf| {
-            let text = script::assemble(&self.sources.join(file), comments)?;
-            Ok((file_name(file), if *keeps_unused_functions { text } else { script::without_unused_functions(&text) }))
+            let key = file_name(file);
+            let mut text = script::assemble(&self.sources.join(file), comments)?;
+            if !keeps_unused_functions {
+                text = script::without_unused_functions(&text);
+            }
+            if let Some(on_fault) = checks_programs_in.and_then(|scripts| scripts.on_fault(&key)) {
+                text = programs::checked(&text, on_fault);
+            }
+            Ok((key, text))
         };
         scripts.iter().map(whole).collect()
     }

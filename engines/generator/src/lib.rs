@@ -1,7 +1,7 @@
 //! Generates the built-in policies from their sources in `engines/`, which `engines/README.md` describes.
 //!
 //! The core's build script generates and packs the policies with [`Engine`]. At run time, the core reads them back with [`manifest`],
-//! [`shared`] and [`functions`], which touch no file.
+//! [`shared`], [`programs`] and [`functions`], which touch no file.
 
 mod card;
 mod engine;
@@ -9,6 +9,7 @@ mod error;
 pub mod functions;
 pub mod listings;
 pub mod manifest;
+pub mod programs;
 mod script;
 pub mod shared;
 #[cfg(test)]
@@ -19,6 +20,7 @@ use std::path::{Path, PathBuf};
 
 pub use engine::Engine;
 pub use error::Error;
+pub use script::standalone_script;
 
 /// The repository, for a program or test whose package is two folders below it. Cargo sets the variable for each run, so checkouts that
 /// share a target directory each get their own policies.

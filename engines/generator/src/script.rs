@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 
 use crate::error::{Error, read};
 use crate::functions::{self, Part, is_in_name};
+use crate::programs::{self, OnFault};
 
 /// Whether a script gets the comments of the files that it includes. They would be a fifth of the larger policies.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -46,6 +47,23 @@ fn expand(path: &Path, included_by: &[PathBuf], comments: IncludedComments) -> R
 
 fn included_file(line: &str) -> Option<&str> {
     line.strip_prefix(". ").map(str::trim).filter(|file| file.starts_with("./") || file.starts_with("../"))
+}
+
+/// A script that is in no policy, with the test of its programs. It has no comments, because it is sent with each call.
+///
+/// # Errors
+/// If the file, or one that it includes, cannot be read.
+pub fn standalone_script(path: &Path) -> Result<String, Error> {
+    let whole = without_unused_functions(&assemble(path, IncludedComments::Omit)?);
+    Ok(format!("#!/bin/sh\n{}", without_comments(&programs::checked(&whole, OnFault::Fail))))
+}
+
+fn is_code(line: &str) -> bool {
+    !line.is_empty() && !line.trim_start().starts_with('#')
+}
+
+pub(crate) fn without_comments(script: &str) -> String {
+    script.lines().filter(|line| is_code(line)).flat_map(|line| [line, "\n"]).collect()
 }
 
 /// The script without the functions that it never names, except in comments and in other such functions.

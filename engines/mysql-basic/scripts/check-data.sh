@@ -36,14 +36,19 @@ check_version() {
 
 if command -v mariadbd > /dev/null; then server=mariadbd; else server=mysqld; fi
 about=$("$server" --version 2> /dev/null)
-version=$(echo "$about" | sed -n 's/.* Ver \([0-9.]*\).*/\1/p')
+version=${about##* Ver }
+version=${version%%[!0-9.]*}
+[ -n "$version" ] || echo "Warning: The version of the data was not checked, because neither mariadbd nor mysqld tells its own." >&2
 case $about in *MariaDB*) kind=MariaDB;; *) kind=MySQL;; esac
 
 folder=${GUARDIAN_FOLDER:-${MARIADB_DATA_DIR:-${MYSQL_DATA_DIR:-${MYSQLDATA:-}}}}
 for volume in /bitnami/mysql /bitnami/mariadb; do
   if [ -z "$folder" ] && [ -d "$volume" ]; then folder=$volume/data; fi
 done
-[ -n "$folder" ] || folder=$("$server" --print-defaults 2> /dev/null | tr ' ' '\n' | sed -n 's/^--datadir=//p' | tail -n 1)
+# No utility may run before the next check, because a missing one would end the script with a warning.
+[ -n "$folder" ] || for option in $("$server" --print-defaults 2> /dev/null); do
+  case $option in --datadir=*) folder=${option#*=};; esac
+done
 folder=${folder:-/var/lib/mysql} folder=${folder%/}
 refuse_half_swapped "$folder"
 

@@ -52,7 +52,7 @@ is_from_another_image() {
 # A start script may choose another folder than that of the image. It passes that to the server, or exports it, which leaves no trace.
 may_be_chosen_by_script() {
   [ -z "${GUARDIAN_FOLDER:-}" ] || return 1
-  if [ "$(cat "$other/PG_VERSION")" = "$server" ] && grep -qs '"-D"' "$other/postmaster.opts"; then return 0; fi
+  case $(cat "$other/PG_VERSION"):$(cat "$other/postmaster.opts" 2> /dev/null) in "$server":*'"-D"'*) return 0;; esac
   is_container_storage && ! is_from_another_image
 }
 
@@ -60,7 +60,12 @@ find_image_folder
 folder=${GUARDIAN_FOLDER:-$image_folder}
 [ -n "$folder" ] || exit 0
 refuse_half_swapped "$folder"
-server=$(postgres --version 2> /dev/null | sed -n 's/^postgres (PostgreSQL) \([0-9][0-9]\).*/\1/p')
+# A move to a hardened image needs this check most, so it does without sed and grep.
+server=$(postgres --version 2> /dev/null)
+case $server in
+  'postgres (PostgreSQL) '[0-9][0-9]*) server=${server#*) }; server=${server%%[!0-9]*};;
+  *) server=''; echo 'Warning: The version of the data was not checked, because the program postgres does not tell its own.' >&2;;
+esac
 
 if is_database "$folder"; then
   stored=$(cat "$folder/PG_VERSION") || exit 0

@@ -27,16 +27,6 @@ find_image_user() {
   password=$value
 }
 
-find_superuser
-# If only one of PGUSER and PGPASSWORD is set, it may be that of the application's user.
-if [ -n "${PGUSER:-}" ]; then
-  [ "$PGUSER" = "$user" ] || find_image_user
-else
-  [ "${PGPASSWORD:-$password}" = "$password" ] || find_image_user
-fi
-likely_user=${PGUSER:-$user} likely_password=${PGPASSWORD:-$password}
-export PGDATABASE=postgres PGCONNECT_TIMEOUT=3
-
 # use_login KIND sets PGUSER and PGPASSWORD. A chart may set variables that its image ignores, so the likely login can be the wrong one.
 use_login() {
   case $1 in
@@ -50,7 +40,20 @@ use_login() {
 
 # The kind of login that has worked last, so that the server does not log a failed one at each check.
 LOGIN_FILE=/guardian/login
-if [ -r $LOGIN_FILE ] && read -r login < $LOGIN_FILE; then use_login "$login"; else use_login likely; fi
+
+use_first_login() {
+  find_superuser
+  # If only one of PGUSER and PGPASSWORD is set, it may be that of the application's user.
+  if [ -n "${PGUSER:-}" ]; then
+    [ "$PGUSER" = "$user" ] || find_image_user
+  else
+    [ "${PGPASSWORD:-$password}" = "$password" ] || find_image_user
+  fi
+  likely_user=${PGUSER:-$user} likely_password=${PGPASSWORD:-$password}
+  export PGDATABASE=postgres PGCONNECT_TIMEOUT=3
+  if [ -r $LOGIN_FILE ] && read -r login < $LOGIN_FILE; then use_login "$login"; else use_login likely; fi
+}
+use_first_login
 
 # choose_login COMMAND... runs a query with this command for each login of the pod, and keeps the first one that the server accepts.
 choose_login() {
@@ -77,10 +80,6 @@ find_superuser_login() {
   done
   return 1
 }
-
-# This query gives 0 in a standby, and the timeline in a primary. The timeline grows with each promotion.
-# shellcheck disable=SC2034 # Not every script uses it.
-TIMELINE="select case when pg_is_in_recovery() then 0 else ('x' || left(pg_walfile_name(pg_current_wal_lsn()), 8))::bit(32)::int end"
 
 fail() { printf '%s\n' "$1" >&2; exit 1; }
 

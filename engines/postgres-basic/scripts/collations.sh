@@ -28,13 +28,13 @@ changed_databases() {
     printf '%s\n' "$_all" | while IFS='' read -r _database; do
       sql_in "$_database" "select current_database() $INDEXED_COLLATIONS limit 1" < /dev/null 2> /dev/null || true
     done
-  } | LC_ALL=C sort -u | sed '/^$/d'
+  } | LC_ALL=C sort -u | awk 'length($0)'
 }
 
 # The libraries change only with a start of the server. So a good answer is kept until then, and a bad one for five minutes.
 # shellcheck disable=SC2154 # find_server sets it.
 report_collations() {
-  note=/guardian/collations now=$(date +%s) run=$(sed -n 3p "${data_directory-}/postmaster.pid" 2> /dev/null) || true
+  note=/guardian/collations now=$(date +%s) run=$(awk 'NR == 3' "${data_directory-}/postmaster.pid" 2> /dev/null) || true
   if ! { read -r noted_run noted_time changed < $note; } 2> /dev/null || [ "$noted_run" != "$run" ] || { [ -n "$changed" ] && [ $((now - noted_time)) -ge 300 ]; }; then
     changed=$(changed_databases 50 2> /dev/null) || return 0
     changed=$(printf '%s\n' "$changed" | awk 'NR == 1 { names = $0 } NR == 2 { names = names " and others" } END { print names }')

@@ -32,7 +32,7 @@ else
 fi
 echo "folder: $data_directory"
 report_missed_volume "$data_directory"
-report_client_logins | sed -n '/^ok:/!p'
+report_client_logins | awk '!/^ok:/'
 if $can_query; then
   report_shortages | keep_lasting
   report_collations

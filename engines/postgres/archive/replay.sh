@@ -149,7 +149,7 @@ fail_with_log() {
 replay() {
   configure
   as_server pg_ctl -D "$stage/data" -o "-c config_file=$scratch/postgresql.conf" -l $scratch/server.log -t 604800 start 3<&0 \
-    < /dev/null > /dev/null 2>&1 || fail_with_log
+    < /dev/null > /dev/null 2>&1 6>&- || fail_with_log
   until grep -qs '^ready' "$stage/data/postmaster.pid"; do
     as_server pg_ctl -D "$stage/data" status > /dev/null || fail_with_log
     sleep 0.2

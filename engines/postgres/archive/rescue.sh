@@ -23,4 +23,5 @@ for name in *; do
   esac
 done
 echo "timeline $((0x$newest))"
-[ ! -e "$newest.history" ] || sed 's/^/history /' "$newest.history"
+# This pod does not get the programs of inject.shell, so the script does without sed.
+[ ! -e "$newest.history" ] || while IFS='' read -r line || [ -n "$line" ]; do printf 'history %s\n' "$line"; done < "$newest.history"

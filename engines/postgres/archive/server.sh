@@ -49,7 +49,11 @@ describe() {
   is_superuser=$(sql 'show is_superuser') || exit 1
   [ "$is_superuser" = on ] || fail "The user $PGUSER is no superuser. Set the superuser's password in the pod."
   [ $version -ge 13 ] || fail "Point-in-time recovery needs PostgreSQL 13 or newer."
-  for program in tar dd postgres pg_ctl pg_controldata; do
+  for program in tar dd sed grep; do
+    command -v $program > /dev/null ||
+      echo "obstacle a restore needs the program $program, which the image lacks. Add inject.shell to the policy, and restart the pods"
+  done
+  for program in postgres pg_ctl pg_controldata; do
     command -v $program > /dev/null || echo "obstacle a restore needs the program $program, which is not in the PATH of the image"
   done
   obstacles
@@ -163,7 +167,8 @@ SQL
 catalogue() {
   session -c "select 'identity ' || system_identifier from pg_control_system()"
   session -c "select 'database ' || oid || ' ' || regexp_replace(quote_ident(datname), '[[:cntrl:]]', ' ', 'g') from pg_database"
-  for uri in $(database_uris); do
+  uris=$(database_uris)
+  for uri in $uris; do
     session -d "$uri" <<'SQL' || true
 select concat_ws(' ', 'file', (select oid from pg_database where datname = current_database()), relfilenode, class.oid,
     case when relkind in ('r', 'm') and class.oid >= 16384 then regexp_replace(class.oid::regclass::text, '[[:cntrl:]]', ' ', 'g') end)

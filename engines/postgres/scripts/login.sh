@@ -5,10 +5,12 @@
 . ./psql.sh
 
 # The WAL receiver takes its login from the server's environment. If that lacks one, primary_conninfo ends with STANDBY_LOGIN.
-if [ -z "${PGUSER:-}" ] || [ -z "${PGPASSWORD:-}" ]; then
+log_in_as_superuser() {
+  : "${STANDBY_LOGIN:=}"
+  [ -z "${PGUSER:-}" ] || [ -z "${PGPASSWORD:-}" ] || return 0
   find_setting POSTGRES_USER || value=postgres
   export PGUSER="${PGUSER:-$value}"
   find_setting POSTGRES_PASSWORD || true
   export PGPASSWORD="${PGPASSWORD:-$value}" STANDBY_LOGIN=" user=$PGUSER passfile=/guardian/pgpass"
-fi
-: "${STANDBY_LOGIN:=}"
+}
+log_in_as_superuser

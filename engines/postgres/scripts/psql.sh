@@ -4,15 +4,25 @@ bypass_wrapper() {
   set -- /usr/lib/postgresql/*/bin
   if [ $# = 1 ] && [ -x "$1/psql" ] && [ "$(command -v psql)" = /usr/bin/psql ]; then PATH=$1:$PATH; fi
 }
-bypass_wrapper
 
 # A backend that waits for a lock does not notice that its client has gone, so each further check would take another connection.
-# lock_timeout applies only after the login. Before that, the title of the process shows the wait.
+# lock_timeout applies only after the login. Before that, the title of the process shows the wait. Without grep, the
+# check still gives the right answer, so `guard` can ask for the role before the pod has the programs of inject.shell.
 avoid_waiting_backends() {
+  case ${GUARDIAN_HOOK:-} in role | writes | inspect | monitor | metrics.*) ;; *) return 0;; esac
   export PGOPTIONS="-c lock_timeout=3s ${PGOPTIONS:-}"
-  case $(grep -lE ' postgres \[local\] (authentication|startup) waiting' /proc/[0-9]*/cmdline 2> /dev/null) in *cmdline*cmdline)
+  case $(command grep -lE ' postgres \[local\] (authentication|startup) waiting' /proc/[0-9]*/cmdline 2> /dev/null) in *cmdline*cmdline)
     echo "logins time out, because they wait for a lock on a system catalog. Look at pg_locks in a session that is open" >&2
     exit 1;;
   esac
 }
-case ${GUARDIAN_HOOK:-} in role | writes | inspect | monitor | metrics.*) avoid_waiting_backends;; esac
+
+# The policy stores a function only once, whereas other lines take room in each script.
+prepare_psql() {
+  bypass_wrapper
+  avoid_waiting_backends
+  # This query gives 0 in a standby, and the timeline in a primary. The timeline grows with each promotion.
+  # shellcheck disable=SC2034 # Not every script uses it.
+  TIMELINE="select case when pg_is_in_recovery() then 0 else ('x' || left(pg_walfile_name(pg_current_wal_lsn()), 8))::bit(32)::int end"
+}
+prepare_psql

@@ -132,6 +132,6 @@ switch_over() {
   [ "$(on_peer "$successor" "$promote")" = t ] || fail "$successor has not confirmed its promotion. This pod accepts no writes"
   touch /guardian/handed-over
   # pg_rewind 15 needs a checkpoint on the new timeline. The Service moves only when this script has ended, so it does not wait.
-  on_peer "$successor" checkpoint > /dev/null 2>&1 &
+  on_peer "$successor" checkpoint > /dev/null 2>&1 6>&- &
   echo "$successor is the primary now."
 }

@@ -20,7 +20,7 @@ list_modules() {
       ++line == 2 { name = $0 } line == 6 { path = $0 } line > 7 { arguments = arguments " " $0 }'
   else
     awk '$6 ~ /[.]so$/ && !seen[$6]++ { print $6 }' "$server_process/maps" 2> /dev/null | while read -r path; do
-      if grep -Eq '(Redis|Valkey)Module_OnLoad' "$path"; then echo "${path##*/} $path"; fi
+      if grep -Eqs '(Redis|Valkey)Module_OnLoad' "$path"; then echo "${path##*/} $path"; fi
     done
   fi
 }

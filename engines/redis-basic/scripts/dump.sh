@@ -77,7 +77,7 @@ dump_from_file() {
   # A server without persistence would load a snapshot that stays behind at its next start, however old it is by then.
   is_temporary=false
   [ -e "$snapshot" ] || has_save_points || is_temporary=true
-  trap 'if $is_temporary; then cli bgsave cancel > /dev/null 2>&1 || true; rm -f "$snapshot"; fi; exit 143' TERM
+  trap 'if $is_temporary; then cli bgsave cancel > /dev/null 2>&1 || true; rm -f "$snapshot"; fi; exit 143' TERM USR1
   stamp=$(ls -i "$snapshot" 2> /dev/null) || true
   save_in_background || fail "This dump needs BGSAVE, which has failed: $obstacle."
   [ "$(ls -i "$snapshot" 2> /dev/null)" != "$stamp" ] || fail "BGSAVE has not written $snapshot, and CONFIG GET does not tell the name of its file."

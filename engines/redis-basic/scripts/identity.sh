@@ -40,7 +40,7 @@ judge_append_only_file() {
 
 judge_start() {
   started=$(start_time) loaded=$(field rdb_last_load_keys_loaded "$info") _expired=$(field rdb_last_load_keys_expired "$info")
-  if [ $((${loaded:-0} + ${_expired:-0})) -gt "$own_keys" ] || ! command -v stat > /dev/null; then
+  if [ $((${loaded:-0} + ${_expired:-0})) -gt "$own_keys" ]; then
     echo found
   elif [ "$(field aof_enabled "$info")" = 1 ]; then
     judge_append_only_file

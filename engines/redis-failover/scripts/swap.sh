@@ -56,7 +56,7 @@ switch_over() {
   # All pods replicate the successor by its DNS name, because its address changes when its pod is recreated.
   cli replicaof "$successor" "$REDIS_PORT"
   # The runner lets a background process live if the hook succeeds, and if its output goes elsewhere.
-  REDIS_CLI=$REDIS_CLI sh -c "$DISCONNECT_WRITERS" > /dev/null 2>&1
+  REDIS_CLI=$REDIS_CLI sh -c "$DISCONNECT_WRITERS" > /dev/null 2>&1 6>&-
   for peer in $GUARDIAN_READY_PEERS; do
     [ "$peer" = "$successor" ] || cli_on "$peer" replicaof "$successor" "$REDIS_PORT" || echo "$peer could not be pointed at $successor. Its rejoin does that later."
   done

@@ -214,7 +214,8 @@ if command -v redis-cli > /dev/null; then client_program=redis-cli; else client_
 case ${GUARDIAN_HOOK:-} in
 drill.write | drill.session)
   # A Service may keep the usual port while the server has another one for TLS. Kubernetes names the Service's port in a variable.
-  if env | grep -qix "$(echo "${GUARDIAN_HOST:-}" | tr - _)_SERVICE_PORT=6379"; then HOOK_PORT=6379; fi
+  _variable=$(echo "${GUARDIAN_HOST:-}" | tr - _)_SERVICE_PORT
+  if awk -v name="$_variable" 'BEGIN { exit ENVIRON[toupper(name)] != "6379" }'; then HOOK_PORT=6379; fi
   find_connection "${GUARDIAN_HOST:-}";;
 *) find_connection 127.0.0.1;;
 esac

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use guardian_core::finding::{Finding, Line, NEEDS_REPLICA, Severity, parse_line};
+use guardian_core::image_programs::AFTER_RESTART;
 use guardian_core::names;
 use guardian_core::names::POD_NAME;
 use guardian_core::policy::Policy;
@@ -70,7 +71,7 @@ pub(super) fn not_run(name: &'static str, pod: &str, error: &ExecError, brings_s
 pub(super) fn await_tools(check: &mut Finding) {
     if check.severity == Severity::Error && ["role", "command"].contains(&check.rule) {
         check.severity = Severity::Warning;
-        "check again after the restart that adds the programs of `inject.shell`".clone_into(&mut check.remedy);
+        AFTER_RESTART.clone_into(&mut check.remedy);
     }
 }
 

@@ -7,6 +7,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use guardian_core::finding::Finding;
+use guardian_core::image_programs::AFTER_RESTART;
 use guardian_core::kubernetes::{self, list, name_of, sends_to, texts};
 use guardian_core::lint;
 use guardian_core::policy::Policy;
@@ -17,6 +18,7 @@ use kube::api::ListParams;
 use serde_json::Value;
 
 use super::findings::{self, Endpoints};
+use super::programs;
 use super::result::{Check, unread};
 use crate::ops::cluster::Cluster;
 use crate::ops::exec::{self, Direct};
@@ -36,6 +38,8 @@ const CONNECTING: Duration = Duration::from_secs(10);
 struct Subject<'a> {
     set: &'a Set,
     policy: &'a Policy,
+    /// The pods that lack a program until their restart. A script that fails there must not prevent that restart.
+    waiting_for_busybox: &'a [String],
 }
 
 /// Checks a StatefulSet against the policy in the files, or else against the one that guards it in the cluster. Without a name, it checks
@@ -77,7 +81,7 @@ pub(crate) async fn check(
 
 /// Checks one StatefulSet against a policy.
 pub(crate) async fn against(set: &Set, policy: &Policy) -> Result<Vec<Check>, Failure> {
-    Ok(Subject { set, policy }.check().await?.into_iter().map(Check::from).collect())
+    Ok(Subject { set, policy, waiting_for_busybox: &[] }.check().await?.into_iter().map(Check::from).collect())
 }
 
 /// The policy's commands run with the caller's permissions, so a policy that nobody has approved must not count.
@@ -96,11 +100,18 @@ fn approved_policy<'p>(set: &Set, policies: &'p [Policy]) -> Result<&'p Policy, 
 impl Subject<'_> {
     async fn check(&self) -> Result<Vec<Finding>, Failure> {
         let (mut checks, pods) = self.running_pods().await?;
-        let (roles, failures) = self.roles(&pods).await;
-        checks.extend(failures);
-        checks.extend(self.services(&pods, &roles).await);
-        checks.extend(self.preflight(&pods).await);
-        checks.extend(self.own_commands(&pods, &roles).await);
+        let probed = programs::check(self.set, self.policy, &pods).await;
+        checks.extend(probed.findings);
+        let subject = Subject { waiting_for_busybox: &probed.waiting_for_busybox, ..*self };
+        checks.extend(subject.run_commands(&pods).await);
+        Ok(findings::merged(checks))
+    }
+
+    async fn run_commands(&self, pods: &[Pod]) -> Vec<Finding> {
+        let (roles, mut checks) = self.roles(pods).await;
+        checks.extend(self.services(pods, &roles).await);
+        checks.extend(self.preflight(pods).await);
+        checks.extend(self.own_commands(pods, &roles).await);
         checks.extend(super::installation::too_old_for(&self.set.cluster, [self.policy]).await);
         if self.policy.inject.shell.is_some()
             && !self.policy.own_programs().is_empty()
@@ -108,7 +119,7 @@ impl Subject<'_> {
         {
             checks.iter_mut().for_each(findings::await_tools);
         }
-        Ok(findings::merged(checks))
+        checks
     }
 
     /// The pods that run, and a result for each one that does not.
@@ -193,6 +204,11 @@ impl Subject<'_> {
     async fn run(&self, check: &'static str, pod: &Pod, command: &Direct<'_>) -> Result<String, Finding> {
         let name = pod.name_any();
         let output = command.run(self.set, &name, exec::tools(pod)).await;
-        output.map_err(|error| findings::not_run(check, &name, &error, self.policy.inject.shell.is_some()))
+        output.map_err(|error| {
+            if error.obstacle.is_none() && self.waiting_for_busybox.contains(&name) {
+                return Finding::note(check, name, "its script cannot run yet", AFTER_RESTART);
+            }
+            findings::not_run(check, &name, &error, self.policy.inject.shell.is_some())
+        })
     }
 }

@@ -10,11 +10,13 @@
 //! - `sleep` advances a simulated clock, which `date +%s` and bash's `SECONDS` show. A script that goes on waiting is stopped,
 //!   and [`Outcome::keeps_waiting`] asserts that.
 //! - `/dev/tcp` reaches only the loopback listeners of [`Script::server`], and no name is looked up in DNS.
+//! - With the variable `WITH_FAULTY_PROGRAMS`, each run is repeated with one program at a time missing or failing.
 //!
 //! The machine needs dash, bash and BusyBox, and Node.js for the JavaScript in MongoDB's scripts.
 
 #![expect(clippy::expect_used, clippy::panic, reason = "a test ends where its harness fails")]
 
+mod faults;
 mod network;
 mod outcome;
 mod paths;

@@ -19,11 +19,11 @@ impl Run {
         !self.stage.record("stopped").is_empty()
     }
 
-    fn file(&self, path: &str) -> Option<String> {
+    pub(crate) fn file(&self, path: &str) -> Option<String> {
         self.stage.read(&self.stage.in_pod(path))
     }
 
-    fn output(&self) -> String {
+    pub(crate) fn output(&self) -> String {
         format!("{}\n{}", self.stage.record("stdout"), self.stage.record("stderr"))
     }
 }
@@ -36,15 +36,25 @@ pub struct Outcome {
 }
 
 impl Outcome {
+    pub(crate) const fn new(runs: Vec<Run>, files_before: BTreeMap<String, String>) -> Self {
+        Self { runs, files_before }
+    }
+
     /// A script that lacks a stub or a variable fails for the wrong reason, which would let a test of "must not" pass.
     #[track_caller]
-    pub(crate) fn new(runs: Vec<Run>, files_before: BTreeMap<String, String>) -> Self {
-        let outcome = Self { runs, files_before };
-        outcome.check("make only calls that the stubs expect", |run| run.stage.record("unexpected").is_empty());
-        for complaint in [": not found", "command not found", "parameter not set", "unbound variable", "yntax error"] {
-            outcome.check("find its programs and variables", |run| !run.stage.record("stderr").contains(complaint));
+    pub(crate) fn has_found_everything(&self) {
+        self.check("make only calls that the stubs expect", |run| run.stage.record("unexpected").is_empty());
+        for complaint in [
+            ": not found",
+            "command not found",
+            "parameter not set",
+            "unbound variable",
+            "yntax error",
+            "lacks the program",
+            "has failed with exit code",
+        ] {
+            self.check("find its programs and variables", |run| !run.stage.record("stderr").contains(complaint));
         }
-        outcome
     }
 
     #[track_caller]

@@ -22,6 +22,7 @@ const REDIRECTED: &[&str] = &[
 /// Harmless devices, and words that only look like paths. `/cut-off` is a host name in PostgreSQL's `primary_conninfo`.
 /// `/p` ends a command of sed. The drills name `/api` in a request to RabbitMQ, and the last three are znodes of ZooKeeper.
 const UNCHANGED: &[&str] = &[
+    "/dev/fd/2",
     "/dev/null",
     "/dev/stderr",
     "/dev/stdin",

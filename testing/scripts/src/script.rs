@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::faults::{self, Programs};
 use crate::outcome::Outcome;
 use crate::policy;
 use crate::shell::Shell;
@@ -110,7 +111,15 @@ impl Script {
 
     /// Runs the script once under each of its shells.
     pub fn run(&self) -> Outcome {
-        let runs = Shell::all_for(&self.text).iter().map(|shell| Stage::new().run(self, *shell)).collect();
+        let outcome = self.run_with_faulty_program();
+        outcome.has_found_everything();
+        faults::repeat_with_each_fault(self);
+        outcome
+    }
+
+    /// Like [`run`](Self::run), for a test in which a program is meant to be missing or to fail.
+    pub fn run_with_faulty_program(&self) -> Outcome {
+        let runs = Shell::all_for(&self.text).iter().map(|shell| Stage::new().run(self, *shell, Programs::Whole)).collect();
         Outcome::new(runs, self.files.clone())
     }
 

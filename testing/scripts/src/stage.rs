@@ -1,12 +1,14 @@
 //! The temporary folder of one run. `pod/` is the file system that the script sees, and the rest belongs to the harness.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::os::unix::fs::{lchown, symlink};
 use std::path::{Path, PathBuf};
 
+use guardian_generator::programs::required_by;
 use tempfile::TempDir;
 
+use crate::faults::Programs;
 use crate::network::Network;
 use crate::outcome::Run;
 use crate::paths::redirect;
@@ -18,7 +20,7 @@ use crate::shell::{Shell, TOOLS, installed, is_applet};
 const DEFAULT_STUBS: &[(&str, &str)] = &[
     ("sleep", r#"advance_clock "$1""#),
     ("date", r#"[ "$*" = +%s ] || unexpected; now"#),
-    ("timeout", r#"shift; exec "$@""#),
+    ("timeout", r#"shift; PATH=$STAGE/path; exec "$@""#),
     ("connect", r#"route "$1""#),
     // Scripts use `setsid` to signal process 1 after they have ended, so its command must never run.
     ("setsid", ""),
@@ -45,18 +47,20 @@ impl Stage {
         Self { folder, root }
     }
 
-    pub(crate) fn run(self, script: &Script, shell: Shell) -> Run {
+    pub(crate) fn run(self, script: &Script, shell: Shell, programs: Programs<'_>) -> Run {
         let mut stubs: BTreeMap<&str, &str> = DEFAULT_STUBS.iter().copied().collect();
         stubs.extend(script.stubs.iter().map(|(name, body)| (name.as_str(), body.as_str())));
         self.create_files(script);
         self.install_programs(script, shell, &stubs);
-        self.write("script", &redirect(&script.text, &self.root));
+        self.install_unused_programs(script);
+        self.change_programs(programs);
+        self.write("script", &redirect(&with_stubs_before_applets(&script.text, shell, &stubs), &self.root));
         self.write("start", &start_file(shell, &stubs));
 
         let mut command = shell.command();
         command.arg(self.own("start")).current_dir(&self.root);
         command.envs(script.environment().iter().map(|(name, value)| (name, redirect(value, &self.root))));
-        command.env("PATH", self.own("bin")).env("TMPDIR", self.in_pod("/tmp")).env("STAGE", self.folder.path());
+        command.env("PATH", self.own("path")).env("TMPDIR", self.in_pod("/tmp")).env("STAGE", self.folder.path());
         command.env("STAGE_LEAST_SLEEP", script.least_sleep.to_string()).env("STAGE_REAL_SLEEP", installed("sleep"));
 
         let network = Network::start(&script.servers);
@@ -96,6 +100,54 @@ impl Stage {
         }
     }
 
+    /// A script tests for all its programs at its start, also for those that this test must not call.
+    fn install_unused_programs(&self, script: &Script) {
+        let bin = self.own("bin");
+        for names in required_by(&script.text).filter(|names| !names.split('/').any(|name| bin.join(name).exists())) {
+            let name = names.rsplit('/').next().unwrap_or(names);
+            process::write_program(&bin.join(name), "#!/bin/sh\n. \"$STAGE/functions\"\nunexpected\n");
+        }
+    }
+
+    /// Gives the script its own folder of programs. The stubs keep the whole one.
+    fn change_programs(&self, programs: Programs<'_>) {
+        let whole = self.own("bin");
+        let changed = self.own("path");
+        if programs == Programs::Whole {
+            return symlink(whole, changed).expect("a link to the programs");
+        }
+        fs::create_dir(&changed).expect("a folder for programs");
+        for entry in fs::read_dir(whole).expect("the programs").flatten() {
+            let name = entry.file_name().display().to_string();
+            let replace_by = |body: &str| process::write_program(&changed.join(&name), &format!("#!/bin/sh\n{body}\n"));
+            match programs {
+                Programs::Without(missing) if missing == name => {}
+                Programs::Failing(failing) if failing == name => replace_by("exit 1"),
+                Programs::Traced => replace_by(&format!("echo {name} >> \"$STAGE/started\"\nexec \"$STAGE/bin/{name}\" \"$@\"")),
+                _ => symlink(entry.path(), changed.join(&name)).expect("a link to a program"),
+            }
+        }
+    }
+
+    /// The paths of the files in a folder of the pod and in its subfolders.
+    pub(crate) fn files_below(&self, folder: &str) -> BTreeSet<String> {
+        let mut files = BTreeSet::new();
+        for entry in fs::read_dir(self.in_pod(folder)).into_iter().flatten().flatten() {
+            let path = format!("{}/{}", folder.trim_end_matches('/'), entry.file_name().display());
+            if entry.file_type().is_ok_and(|kind| kind.is_dir()) {
+                files.extend(self.files_below(&path));
+            } else {
+                files.insert(path);
+            }
+        }
+        files
+    }
+
+    /// Whether any folder of the pod has a file with the name of this one. A script that fails may leave data set aside.
+    pub(crate) fn has_anywhere(&self, path: &str) -> bool {
+        self.files_below("/").iter().any(|file| Path::new(file).file_name() == Path::new(path).file_name())
+    }
+
     fn own(&self, name: &str) -> PathBuf {
         self.folder.path().join(name)
     }
@@ -118,6 +170,15 @@ impl Stage {
         assert!(path.starts_with('/') && !path.contains("/.."), "{path} is no plain absolute path");
         PathBuf::from(format!("{}{path}", self.root))
     }
+}
+
+/// `use_programs` replaces the functions of [`start_file`], and a static BusyBox would then run its applet in the place of a stub.
+fn with_stubs_before_applets(script: &str, shell: Shell, stubs: &BTreeMap<&str, &str>) -> String {
+    if shell != Shell::BusyBox {
+        return script.to_owned();
+    }
+    let names = Vec::from_iter(stubs.keys().copied()).join(" | ");
+    script.replace("case $_program in ", &format!("case $_program in {names} | "))
 }
 
 /// Returns the file with which the shell starts. It prepares the shell, and then reads the script.

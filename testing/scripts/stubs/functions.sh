@@ -1,6 +1,11 @@
 # shellcheck shell=dash
 # Each stub reads this file first. It records the call, and defines the functions that the body of a stub may use.
 
+# After a failure, a script asks for the help of a program to see whether it runs at all.
+[ "$*" != --help ] || exit 0
+# The programs that are taken from the script stay for the stubs.
+PATH=$STAGE/bin
+
 # A script that sleeps or calls stubs more often than this is taken to wait for ever.
 most_sleeps=8
 most_calls=300

@@ -9,5 +9,7 @@ mod engines;
 mod every_script;
 #[path = "scripts/harness.rs"]
 mod harness;
+#[path = "scripts/programs.rs"]
+mod programs;
 #[path = "../../../engines/shared/tests.rs"]
 mod server;

@@ -3,6 +3,7 @@
 use serde_json::{Value, json};
 
 use crate::exchange::resources::without_cpu_limit;
+use crate::image_programs::add_busybox;
 use crate::kubernetes::{self, NamespaceLimits, list, name_of, text, texts};
 use crate::names;
 use crate::pod_template::items;
@@ -56,7 +57,7 @@ pub fn require_unmanaged(set: &Value, around: &[&Value]) -> Result<(), String> {
 /// Prepares the objects of the planned copy for the tasks of `policy`, which run in this container.
 ///
 /// A policy that creates the database has to guard the copy. With any other, the copy runs without the guardian, and only gets the
-/// directory in which the tasks keep their files.
+/// directory in which the tasks keep their files, and the programs of `inject.shell`.
 #[must_use]
 pub fn for_rehearsal(mut objects: Vec<Value>, policy: &Policy, container: &str, limits: &NamespaceLimits) -> Vec<Value> {
     let is_guarded = policy.prepares_data();
@@ -72,6 +73,9 @@ pub fn for_rehearsal(mut objects: Vec<Value>, policy: &Policy, container: &str, 
             let containers = pod.get_mut("containers").and_then(Value::as_array_mut).into_iter().flatten();
             for server in containers.filter(|other| name_of(other) == container) {
                 append(server, "volumeMounts", &json!({"name": names::VOLUME, "mountPath": names::MOUNT_PATH}));
+            }
+            if let Some(image) = &policy.inject.shell {
+                add_busybox(pod, container, image);
             }
         }
     }

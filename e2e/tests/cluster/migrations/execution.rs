@@ -25,7 +25,7 @@ const DIGEST: &str =
     "select md5(string_agg(concat_ws(' ', id, note, at, price, doc, span), '' order by id)), md5(lo_get(7)) from orders";
 
 /// Runs a line of the shell, in which `-n shop` means the test's namespace.
-pub(super) async fn run(ns: &Namespace, line: &str) -> Outcome<Done> {
+pub(crate) async fn run(ns: &Namespace, line: &str) -> Outcome<Done> {
     shell_within(&root(), &format!("set -o pipefail\n{}", line.replace("-n shop", &format!("-n {}", ns.name))), WITHIN).await
 }
 
@@ -43,7 +43,7 @@ pub(crate) async fn until_exchange(ns: &Namespace, set: &str, target: SideName, 
 }
 
 /// Runs a command of the guardian, and the line `release` once that waits for it.
-pub(super) async fn with_release(ns: &Namespace, set: &str, target: SideName, command: &str, release: &str) -> Outcome<Done> {
+pub(crate) async fn with_release(ns: &Namespace, set: &str, target: SideName, command: &str, release: &str) -> Outcome<Done> {
     let apply = async {
         until_exchange(ns, set, target, Stage::Awaiting).await?;
         run(ns, release).await?.ok()
@@ -62,7 +62,7 @@ async fn killed_at(ns: &Namespace, command: &str, stages: &str) -> Outcome {
         .map(drop)
 }
 
-pub(super) fn migrate(set: &str, change: &str) -> String {
+pub(crate) fn migrate(set: &str, change: &str) -> String {
     format!("guardian migrate -n shop {set} {change} {UNISOLATED} --execute")
 }
 

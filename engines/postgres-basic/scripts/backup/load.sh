@@ -233,7 +233,7 @@ load() {
   if [ -e "$INCOMPLETE" ] || database_exists "$WORK_ID"; then was_incomplete=yes; fi
 
   begin_load
-  trap 'undo; exit 143' HUP INT TERM
+  trap 'undo; exit 143' HUP INT TERM USR1
   drop_staging_databases
   database_exists "$WORK_ID" || message=$(create_database "$WORK_ID" 2>&1) || give_up "no database can be created" "$message"
   home=$WORK_ID

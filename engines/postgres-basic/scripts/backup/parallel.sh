@@ -29,7 +29,7 @@ wait_for_all() {
 print_bytes() { dd if="$GUARDIAN_DUMP_FILE" bs=64K iflag=skip_bytes,count_bytes skip="$1" count=$(($2 - $1)) status=none; }
 
 # offset_of LINE prints where the dump first has this line. It fails with the grep of BusyBox.
-offset_of() { match=$(grep -abxF -m 1 -e "$1" "$GUARDIAN_DUMP_FILE") && echo "${match%%:*}"; }
+offset_of() { match=$(command grep -abxF -m 1 -e "$1" "$GUARDIAN_DUMP_FILE") && echo "${match%%:*}"; }
 
 # Prints a line for each database with more than 16 MB: its ID, the end of its first table, and the end of each session's share.
 # It follows the tables only as long as nothing but comments stands between them, so it cannot take a string for a table.

@@ -6,7 +6,7 @@ use guardian_core::backup::jobs::Limits;
 use guardian_core::backup::postgres::Recovery;
 use guardian_core::backup::postgres::placeholder::{PLACEHOLDER, placeholder};
 use guardian_core::copy::{self, ClusterInfo, Purpose, REPLAY, REPLAY_CONTAINER, Replay, Request, Running, Source};
-use guardian_core::kubernetes::name;
+use guardian_core::kubernetes::{name, name_of};
 use guardian_core::names;
 use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt as _;
@@ -61,7 +61,9 @@ impl<'a> ReplayPod<'a> {
     pub(super) fn use_image(&mut self, image: &str) {
         for containers in ["/spec/initContainers", "/spec/containers"] {
             for container in self.manifest.pointer_mut(containers).and_then(Value::as_array_mut).into_iter().flatten() {
-                json_patch::merge(container, &json!({"image": image}));
+                if name_of(container) != names::INIT_SHELL {
+                    json_patch::merge(container, &json!({"image": image}));
+                }
             }
         }
     }

@@ -53,7 +53,12 @@ async fn database(set: &Set, mut object: Value) -> Result<Database, Failure> {
 }
 
 /// The pods of the old and of the new hidden server. `sets` has the stored StatefulSets.
-pub(super) fn hidden_pods(driver: &Driver, [old, new]: [Server<'_>; 2], new_policy: &Policy, sets: &[Value]) -> [HiddenPod; 2] {
+pub(super) fn hidden_pods(
+    driver: &Driver,
+    [old, new]: [Server<'_>; 2],
+    [old_policy, new_policy]: [&Policy; 2],
+    sets: &[Value],
+) -> [HiddenPod; 2] {
     let exchange = &driver.exchange;
     let mounts = exchange.first_data_mounts(new);
     let dumping = HiddenPod::of_server(old, &exchange.id, &driver.pod_name("old")).scheduled_like(new.set.pod());
@@ -62,7 +67,8 @@ pub(super) fn hidden_pods(driver: &Driver, [old, new]: [Server<'_>; 2], new_poli
         loading = loading.creating(new.set.0, hook);
     }
     let loading = loading.without_further_claims(&mounts).on_new_data(&mounts);
-    [dumping, loading].map(|pod| pod.with_mounts(&mounts).with_dump_claim(exchange).within(&driver.allowance(old, sets)))
+    let pods = [dumping.with_programs_for(old_policy), loading.with_programs_for(new_policy)];
+    pods.map(|pod| pod.with_mounts(&mounts).with_dump_claim(exchange).within(&driver.allowance(old, sets)))
 }
 
 /// The PVCs of a server's pod that Kubernetes has yet to create. A quota would refuse even one that exists.
@@ -90,7 +96,8 @@ impl Filling for Dumping {
                 .await
                 .or_else(|error| if error.code() == Some(409) { Ok(()) } else { Err(error) })?;
         }
-        let [old_pod, new_pod] = hidden_pods(driver, [old_server, new_server], &new.policy, std::slice::from_ref(&live.object));
+        let [old_pod, new_pod] =
+            hidden_pods(driver, [old_server, new_server], [&old.policy, &new.policy], std::slice::from_ref(&live.object));
         let original = HiddenServer::start(driver, old_pod, old, None).await?.dump(new_server).await?;
         let first_process = exchange.rehearsed.as_ref().and_then(|rehearsed| rehearsed.first_process.as_ref());
         let copy = HiddenServer::start(driver, new_pod, new, first_process).await?.load(&original).await?;

@@ -97,7 +97,12 @@ impl Prepared {
             self.release.as_deref(),
         )?;
         objects.extend(self.added_claims(exchange, &claims).into_iter().chain(dump_claim));
-        let servers = hidden_pods(driver, self.primaries(exchange)?, new_policy, std::slice::from_ref(&self.set.object));
+        let servers = hidden_pods(
+            driver,
+            self.primaries(exchange)?,
+            [&self.old_policy, new_policy],
+            std::slice::from_ref(&self.set.object),
+        );
         Box::pin(driver.check_namespace(&self.templates, servers.map(|pod| pod.manifest).into(), objects)).await
     }
 

@@ -1,0 +1,68 @@
+//! Repeats a test with one program at a time missing or failing. The script then has to fail, or to give the same result.
+
+use std::collections::BTreeSet;
+use std::env;
+
+use crate::outcome::Run;
+use crate::script::Script;
+use crate::shell::Shell;
+use crate::stage::Stage;
+
+/// The variable that turns the repetitions on. They take many times as long as the tests themselves.
+const SWITCH: &str = "WITH_FAULTY_PROGRAMS";
+
+/// How the programs of a run differ from those that its test describes.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(crate) enum Programs<'a> {
+    Whole,
+    /// Each program adds its name to the record `started`.
+    Traced,
+    Without(&'a str),
+    /// This program prints nothing, and exits with 1.
+    Failing(&'a str),
+}
+
+/// Does nothing for a script that does not check its programs, such as one of an earlier version.
+pub(crate) fn repeat_with_each_fault(script: &Script) {
+    if env::var_os(SWITCH).is_none() || !script.text.contains("\nuse_programs ") {
+        return;
+    }
+    // A static BusyBox would run its applets whatever PATH says.
+    let shell = *Shell::all_for(&script.text).iter().find(|shell| **shell != Shell::BusyBox).expect("dash or bash");
+    let usual = Stage::new().run(script, shell, Programs::Traced);
+    let started = usual.stage.record("started");
+    // The stub `connect` stands for no program.
+    let programs: BTreeSet<&str> = started.lines().filter(|program| *program != "connect").collect();
+    let mut wrong_results = Vec::new();
+    for fault in programs.into_iter().flat_map(|program| [Programs::Without(program), Programs::Failing(program)]) {
+        let faulty = Stage::new().run(script, shell, fault);
+        if let Some(why) = objection(script, &usual, &faulty, fault) {
+            wrong_results.push(format!("{fault:?}: {why}. Its output: {}", faulty.output()));
+        }
+    }
+    assert!(wrong_results.is_empty(), "{}\nThe usual output: {}", wrong_results.join("\n"), usual.output());
+}
+
+fn objection(script: &Script, usual: &Run, faulty: &Run, fault: Programs<'_>) -> Option<String> {
+    let is_lost = |(path, text): &(&String, &String)| usual.file(path).as_ref() == Some(text) && !faulty.stage.has_anywhere(path);
+    if let Some((path, _)) = script.files.iter().find(is_lost) {
+        return Some(format!("the script has deleted {path}"));
+    }
+    if result_of(faulty) == result_of(usual) {
+        return None;
+    }
+    let output = faulty.output();
+    let reports_error = output.lines().any(|line| line.starts_with("error: ") || line.contains("not checked"));
+    if faulty.status.success() && !reports_error {
+        return Some("the script has succeeded with another result".to_owned());
+    }
+    match fault {
+        Programs::Without(program) if !output.contains(program) => Some("the error does not name the program".to_owned()),
+        _ => None,
+    }
+}
+
+/// Whether a run has succeeded, and if so, its answer and the files that it has left on the volume.
+fn result_of(run: &Run) -> Option<(String, BTreeSet<String>)> {
+    run.status.success().then(|| (run.stage.record("stdout"), run.stage.files_below("/data")))
+}
