@@ -95,6 +95,13 @@ pub(crate) enum OnFault {
     Fail,
     /// The script is the check before a server's start, which must keep no database down for lack of a utility.
     Warn,
+    /// The script fails only when it comes to the call, so that it keeps working wherever it has worked before.
+    FailAtCall,
+}
+
+/// Makes a script of a released version fail when a program that it calls is missing or fails. A newer script stays as it is.
+pub fn watched(script: &str) -> String {
+    if script.contains("\nuse_programs '") { script.to_owned() } else { checked(script, OnFault::FailAtCall) }
 }
 
 /// Inserts the test of its programs after the heading of a script.
@@ -107,7 +114,7 @@ pub(crate) fn checked(script: &str, on_fault: OnFault) -> String {
     let (required, others): (Vec<_>, Vec<_>) = called.into_iter().partition(is_required);
     let names = |programs: &[ImageProgram]| Vec::from_iter(programs.iter().map(|program| program.0)).join(" ");
     let consequence = match on_fault {
-        OnFault::Fail => "",
+        OnFault::Fail | OnFault::FailAtCall => "",
         OnFault::Warn => " 'The data was not checked before this start.'",
     };
     let heading_length = script.split_inclusive('\n').take_while(|line| line.starts_with('#')).map(str::len).sum();

@@ -1,5 +1,6 @@
 //! Finds the tasks of a backup in the policy, and keeps what they print.
 
+use guardian_core::backup::built_in::with_watched_programs;
 use guardian_core::backup::inventory::Inventory;
 use guardian_core::backup::loading::{BEGUN, UNCHANGED};
 use guardian_core::lifecycle::command::Command;
@@ -32,7 +33,7 @@ pub(super) fn newest(policy: &Policy, name: &str) -> Result<Command, Failure> {
 
 fn command(policy: &Policy, name: &str, hook: Option<Hook>) -> Result<Command, Failure> {
     let hook = hook.ok_or_else(|| format!("policy {} has no task `{name}`: docs/backups.md says how to add one", policy.name))?;
-    Ok(Command { name: format!("tasks.{name}"), hook })
+    Ok(Command { name: format!("tasks.{name}"), hook: with_watched_programs(name, hook) })
 }
 
 /// Runs a task that only reads, and returns its standard output.
