@@ -114,7 +114,9 @@ impl Needs {
                 Finding::note(CHECK, pod, message, AFTER_RESTART)
             } else {
                 let remedy = "add `inject: {shell: busybox:1.37-musl}` to the policy, and restart the pods";
-                Finding::error(CHECK, pod, message + ", which the policy's scripts need", remedy)
+                let severity =
+                    if addable.iter().all(|program| program.is_occasional()) { Severity::Warning } else { Severity::Error };
+                Finding { severity, ..Finding::error(CHECK, pod, message + ", which the policy's scripts need", remedy) }
             });
         }
         for (programs, problem) in [(&others, "the image lacks"), (&faults.failing, "the container cannot run")] {

@@ -28,8 +28,8 @@ use_programs() {
 # judge_program PROGRAM CODE ARGUMENT... returns the exit code if it is an answer, such as "no match" or "no such file".
 judge_program() {
   case "$1 $2 ${3:-}" in
-    # The reader of its output has seen enough.
-    "$1 141 "*) return 141;;
+    # The reader of its output has seen enough, or the time is up.
+    "$1 141 "* | 'timeout 124 '*) return "$2";;
     timeout*) case $4 in psql | pg_* | *-cli | mongo*) program_works "$4" || stop_for_program "$4" "$2";; esac;;
     # It could not start, or was killed.
     "$1 1"[2-9][0-9]*) stop_for_program "$1" "$2";;

@@ -17,7 +17,7 @@ print_sentinel_settings() {
     }
     ($1 == "port" || $1 == "tls-port") && $2 != 0 && port == "" { port = $2 }
     $1 == "requirepass" { sub(/^[ \t]*[^ \t]+[ \t]+/, ""); gsub(/^["\047]|["\047]?[ \t]*$/, ""); add($0) }
-    END { add(ENVIRON["REDISCLI_AUTH"]); printf "%s\n%s", port != "" ? port : 26379, passwords }' $sentinel_files /dev/null
+    END { add(ENVIRON["REDISCLI_AUTH"]); printf "%s\n%s", port != "" ? port : 26379, passwords }' $sentinel_files /dev/null 2> /dev/null
 }
 
 # sentinel ARGUMENT... runs a subcommand of SENTINEL.

@@ -77,7 +77,7 @@ print_settings() {
       login(value["masteruser"] != "" ? value["masteruser"] : "default", value["masterauth"])
       take_variable("port", variable("PORT_NUMBER"))
       for (name in value) print name, value[name]
-    }' $config_files /dev/null
+    }' $config_files /dev/null 2> /dev/null
 }
 
 # setting_of NAME sets `value` to what print_settings has found.

@@ -16,7 +16,7 @@ fn a_failure_that_the_shell_would_hide_ends_the_script() {
     for body in [
         "echo a | sed '(' | cat",
         "if echo a | grep -E '('; then :; fi",
-        "for word in $(echo a | cut -f 0); do :; done",
+        "for word in $(echo a | cut -d a); do :; done",
         "answer=$(echo \"$(echo a | head -n x)\") || true",
     ] {
         generated(body).run_with_faulty_program().fails().says("has failed with exit code").lacks("/data/after");
