@@ -19,8 +19,16 @@ const OF_DATABASES: &str = "psql pg_dump pg_dumpall pg_isready initdb pg_basebac
 /// The programs that only a rare branch calls, or whose folder a script adds to `PATH` itself.
 const OCCASIONAL: &str = "find gunzip initdb pg_basebackup pg_controldata pg_ctl pg_rewind pg_waldump";
 /// The words after which a command begins.
-const BEFORE_COMMAND: [&str; 12] =
-    ["if", "elif", "then", "else", "while", "until", "do", "exec", "nohup", "as_server", "start_client", "--"];
+const BEFORE_COMMAND: [&str; 13] =
+    ["if", "elif", "then", "else", "while", "until", "do", "exec", "nohup", "as_server", "in_c_locale", "start_client", "--"];
+
+/// A watched program is a function, and dash before 0.5.11 does not export the variables in front of a function's call. These are such
+/// calls in the released dumps, each with a form that works. `env` must not get a password.
+const RELEASED_CALLS_WITH_VARIABLES: [(&str, &str); 3] = [
+    ("LINE=$line awk ", "env LINE=\"$line\" awk "),
+    ("=$given_port awk ", "=$given_port command awk "),
+    ("=$endpoint awk ", "=$endpoint command awk "),
+];
 
 /// A program of the image.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -101,7 +109,11 @@ pub(crate) enum OnFault {
 
 /// Makes a script of a released version fail when a program that it calls is missing or fails. A newer script stays as it is.
 pub fn watched(script: &str) -> String {
-    if script.contains("\nuse_programs '") { script.to_owned() } else { checked(script, OnFault::FailAtCall) }
+    if script.contains("\nuse_programs '") {
+        return script.to_owned();
+    }
+    let exporting = RELEASED_CALLS_WITH_VARIABLES.iter().fold(script.to_owned(), |text, (call, safe)| text.replace(call, safe));
+    checked(&exporting, OnFault::FailAtCall)
 }
 
 /// Inserts the test of its programs after the heading of a script.

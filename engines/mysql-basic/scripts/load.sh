@@ -89,6 +89,10 @@ record_success() {
 
 # Reads the output of rewrite_dump.
 receive_dump() {
+  # This is a subshell, which has to stop for a faulty program just as the script does.
+  trap 'exit 1' USR1
+  # shellcheck disable=SC2034 # The generator's stop_for_program signals this process.
+  read -r script_pid _ < /proc/self/stat
   IFS='' read -r outcome || true
   case $outcome in
     found) ;;

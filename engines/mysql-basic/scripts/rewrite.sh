@@ -255,5 +255,5 @@ rewrite_dump() {
   piece=1100000
   set -- fold -b -w $piece
   "$@" < /dev/null 2> /dev/null || { piece=-1; set -- cat; }
-  "$@" | KIND=$kind WORK=$work PIECE=$piece STEP=$STEP END_MARK=$END_MARK awk "$GRANT_FUNCTIONS$ACCOUNT_FUNCTIONS$STREAM_RULES"
+  "$@" | (export KIND="$kind" WORK="$work" PIECE="$piece" STEP END_MARK; awk "$GRANT_FUNCTIONS$ACCOUNT_FUNCTIONS$STREAM_RULES")
 }

@@ -34,7 +34,7 @@ find_server || fail "PostgreSQL does not run in this container."
 case $GUARDIAN_HOOK in metrics.*) ! was_refused_recently || fail "The hooks cannot log in.";; esac
 certificate_files=$(sql "select setting from pg_settings where name in ('ssl_cert_file', 'ssl_key_file', 'ssl_ca_file', 'ssl_crl_file')
   and setting <> '' and current_setting('ssl')::bool order by name <> 'ssl_cert_file', name")
-certificate_files=$(printf '%s\n' "$certificate_files" | folder=$data_directory awk 'NF { print (/^\// ? "" : ENVIRON["folder"] "/") $0 }')
+certificate_files=$(export folder="$data_directory"; printf '%s\n' "$certificate_files" | awk 'NF { print (/^\// ? "" : ENVIRON["folder"] "/") $0 }')
 server_start=$(sed -n 3p "$data_directory/postmaster.pid") tls_port=$PGPORT
 server_run=$server_start
 run_certificate_hook

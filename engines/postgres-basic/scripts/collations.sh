@@ -28,7 +28,7 @@ changed_databases() {
     printf '%s\n' "$_all" | while IFS='' read -r _database; do
       sql_in "$_database" "select current_database() $INDEXED_COLLATIONS limit 1" < /dev/null 2> /dev/null || true
     done
-  } | LC_ALL=C sort -u | awk 'length($0)'
+  } | (export LC_ALL=C; sort -u) | awk 'length($0)'
 }
 
 # The libraries change only with a start of the server. So a good answer is kept until then, and a bad one for five minutes.

@@ -6,7 +6,7 @@
 drop_old_wal() {
   [ -e "$1/pg_wal/pgsql_tmp_reserve/brake" ] && [ ! -e "$1/backup_label" ] && [ -z "$(ls "$1/pg_replslot")" ] || return 0
   measure_log "$1" && is_full || return 0
-  redo=$(LC_ALL=C pg_controldata "$1" 2> /dev/null | sed -n 's/.*REDO WAL file: *[0-9A-F]\{8\}//p')
+  redo=$(export LC_ALL=C; pg_controldata "$1" 2> /dev/null | sed -n 's/.*REDO WAL file: *[0-9A-F]\{8\}//p')
   for old in "$1"/pg_wal/????????????????????????; do
     name=${old##*/}
     case $name in *[!0-9A-F]*) continue;; esac

@@ -80,7 +80,10 @@ Restore it beside the database, with --to NAME and an image of that version in -
 # GNU tar would read and write in pieces of 10 KiB, which takes half as much time again. BusyBox ignores the variable.
 unpack() { as_server env TAR_OPTIONS='--blocking-factor=512 --read-full-records' tar -x -m -f - -C "$stage/data"; }
 
-control_value() { LC_ALL=C pg_controldata "$stage/data" | sed -n "s/^$1 setting: *//p"; }
+control_value() { in_c_locale pg_controldata "$stage/data" | sed -n "s/^$1 setting: *//p"; }
+
+# in_c_locale COMMAND...
+in_c_locale() (export LC_ALL=C; "$@")
 
 # The original's own settings could start an archiver, follow a primary, or connect to other servers. Without a hot standby, only
 # the limits for prepared transactions and replication origins have to be as high as those of the original.
@@ -209,7 +212,7 @@ set_password() {
   find_setting $1 || value=$2
   role=$value
   find_setting $3 || return 0
-  GUARDIAN_ROLE=$role GUARDIAN_PASSWORD=$value session <<'SQL'
+  (export GUARDIAN_ROLE="$role" GUARDIAN_PASSWORD="$value"; session) <<'SQL'
 \set role `printf %s "$GUARDIAN_ROLE"`
 \set password `printf %s "$GUARDIAN_PASSWORD"`
 select format('alter role %I password %L', rolname, :'password') from pg_roles where rolname = :'role' \gexec
@@ -232,7 +235,7 @@ install() {
   as_server touch "$stage/data/postgresql.auto.conf"
   # A base backup of an earlier guardian can have zeros at the end of this file.
   if [ -e "$stage/postgresql.auto.conf" ]; then
-    tr -d '\000' < "$stage/postgresql.auto.conf" | LC_ALL=C sed -E "/^($others)/d" > "$stage/data/postgresql.auto.conf"
+    tr -d '\000' < "$stage/postgresql.auto.conf" | in_c_locale sed -E "/^($others)/d" > "$stage/data/postgresql.auto.conf"
   fi
   as_server touch "$stage/data/guardian-restored"
   echo "$GUARDIAN_RESTORE" | cat - "$stage/notes" > "$stage/data/guardian-restored"

@@ -23,7 +23,7 @@ rewind() {
   # pg_rewind deletes each file that the primary lacks. In the root of a volume, that would include the mark.
   target=$PGDATA status=0
   if is_volume_root; then target=$aside.moving; move_aside "$PGDATA" PG_VERSION || exit 1; fi
-  LC_ALL=C "$@" pg_rewind -D "$target" --source-server="$(source_server)" >> "$aside.half" 2>&1 || status=$?
+  in_c_locale "$@" pg_rewind -D "$target" --source-server="$(source_server)" >> "$aside.half" 2>&1 || status=$?
   if is_volume_root; then finish_moves "$PGDATA" PG_VERSION || exit 1; fi
   rewind_output=$(tail -n +2 "$aside.half")
   echo "$rewind_output"

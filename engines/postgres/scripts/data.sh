@@ -46,7 +46,10 @@ has_data() { [ -e "$PGDATA/PG_VERSION" ] && [ ! -e "$aside.half" ]; }
 
 is_standby() { [ -e "$PGDATA/standby.signal" ]; }
 
-control_value() { LC_ALL=C pg_controldata | sed -n "s/^$1: *//p"; }
+# in_c_locale COMMAND...
+in_c_locale() (export LC_ALL=C; "$@")
+
+control_value() { in_c_locale pg_controldata | sed -n "s/^$1: *//p"; }
 
 major_version() { pg_ctl --version | sed 's/^[^0-9]*\([0-9]*\).*/\1/'; }
 

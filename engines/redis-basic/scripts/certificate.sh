@@ -19,6 +19,6 @@ find_certificate_files() {
   tls_port=$(echo "$_all" | sed -n 's/^tls-port //p') certificate_files=''
   [ "${tls_port:-0}" != 0 ] || return 0
   find_folder || true
-  certificate_files=$(echo "$_all" | folder=$folder awk 'sub(/^tls-[a-z-]*(cert|key)-file /, "") && NF { print (/^\// ? "" : ENVIRON["folder"] "/") $0 }' | sort)
+  certificate_files=$(export folder; echo "$_all" | awk 'sub(/^tls-[a-z-]*(cert|key)-file /, "") && NF { print (/^\// ? "" : ENVIRON["folder"] "/") $0 }' | sort)
   server_start=$(start_time) server_run=$(field run_id "$info")
 }

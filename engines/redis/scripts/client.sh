@@ -45,8 +45,10 @@ find_files() {
 
 # Prints `login USER PASSWORD` for each password, the likeliest first, and `NAME VALUE` for the other settings.
 print_settings() {
+  # Its caller runs it in a subshell.
+  export REDISCLI_AUTH="$given_password" VALKEYCLI_AUTH="$given_valkey_password" REDIS_PORT="$given_port"
   # shellcheck disable=SC2086 # It is a list.
-  REDISCLI_AUTH=$given_password VALKEYCLI_AUTH=$given_valkey_password REDIS_PORT=$given_port awk -v password_files="$password_files" '
+  awk -v password_files="$password_files" '
     function login(user, password) { if (password != "" && !seen[user, password]++) print "login", user, password }
     function first_line(file,  line) { if (file != "") { getline line < file; close(file) } return line }
     function variable(name) { return ENVIRON["REDIS_" name] != "" ? ENVIRON["REDIS_" name] : ENVIRON["VALKEY_" name] }

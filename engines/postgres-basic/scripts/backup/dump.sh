@@ -121,7 +121,7 @@ EXTENSION_AMENDMENTS="set quote_all_identifiers = on;
 amend_extensions() {
   while IFS='' read -r line; do
     case $line in 'CREATE EXTENSION '*)
-      line=$(printf '%s\n' "$amendments" | LINE=$line awk -F '\t' 'BEGIN { line = ENVIRON["LINE"] } $1 == line { line = $2 } END { print line }');;
+      line=$(export LINE="$line"; printf '%s\n' "$amendments" | awk -F '\t' 'BEGIN { line = ENVIRON["LINE"] } $1 == line { line = $2 } END { print line }');;
     esac
     printf '%s\n' "$line"
     case $line in 'CREATE TABLE '* | 'COPY '* | 'BEGIN;') break;; esac

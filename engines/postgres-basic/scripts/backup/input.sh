@@ -44,7 +44,8 @@ select_databases() {
 
 # A row can look like the comment that begins a database, so this follows each COPY to its end.
 select_from_pg_dumpall() {
-  WANTED=$wanted awk -v loading="$LOADING" -v end="select '$END_MARK';" '
+  export WANTED="$wanted"
+  awk -v loading="$LOADING" -v end="select '$END_MARK';" '
     BEGIN {
       for (code = 1; code < 256; code++) digits[sprintf("%c", code)] = sprintf("%02x", code)
       count = split(ENVIRON["WANTED"], ids)

@@ -2,8 +2,9 @@
 
 use std::fs;
 
+use guardian_generator::programs::called_by;
 use guardian_generator::{repository, standalone_script};
-use guardian_script_tests::Script;
+use guardian_script_tests::{Script, command, policies, scripts};
 
 fn generated(body: &str) -> Script {
     let file = tempfile::NamedTempFile::new().unwrap();
@@ -43,9 +44,22 @@ fn an_exit_code_that_is_an_answer_reaches_the_script() {
     }
 }
 
+/// A watched program is a function, and dash before 0.5.11 does not export the variables in front of a function's call.
 #[test]
-fn a_program_gets_the_variables_of_its_call() {
-    generated("A=1 awk 'BEGIN { print ENVIRON[\"A\"] }'").run().prints("1");
+fn no_watched_program_is_called_with_a_variable_in_front() {
+    let is_assignment = |word: &str| {
+        let (name, value) = word.rsplit('(').next().unwrap().split_once('=').unwrap_or_default();
+        !name.is_empty() && name.chars().all(|c| c.is_ascii_alphabetic() || c == '_') && !value.ends_with(';')
+    };
+    let newest = policies().into_iter().filter(|policy| !policy.contains('@')).flat_map(|policy| scripts(&policy).into_values());
+    for text in newest.chain([command("postgres", "replay.sh")]).filter(|text| text.contains("\nuse_programs ")) {
+        let mut watched: Vec<&str> = called_by(&text).iter().map(|program| program.0).collect();
+        watched.retain(|name| *name != "psql" && !name.starts_with("pg_dump"));
+        for line in text.lines() {
+            let words: Vec<&str> = line.split(' ').collect();
+            assert!(!words.windows(2).any(|pair| is_assignment(pair[0]) && watched.contains(&pair[1])), "{line}");
+        }
+    }
 }
 
 /// The stage `programs` repeats these steps with each fault.
