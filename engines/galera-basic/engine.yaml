@@ -46,7 +46,7 @@ versions:
   corrects: it reports what is running out; its pods get a PriorityClass; its checks take little CPU, and its scripts leave more of the size limits to your own
   worksBeside: [1, 2, 3]
 - revision: ""
-  corrects: a missing or failing program is an error, and never gives a wrong answer
+  corrects: a missing or failing program is an error, and never gives a wrong answer; it logs in to MariaDB 11.4 and later without TLS
   worksBeside: [1, 2, 3, 4]
 stages:
   charts: {seconds: 180, sampled: true}

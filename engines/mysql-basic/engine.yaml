@@ -102,7 +102,7 @@ versions:
   corrects: it reports what is running out; its pods get a PriorityClass; its checks take little CPU, a migration also compares large rows, and works with MySQL 9.6
   worksBeside: [1, 2, 3]
 - revision: ""
-  corrects: a missing or failing program is an error, and never gives a wrong answer
+  corrects: a missing or failing program is an error, and never gives a wrong answer; it logs in to MariaDB 11.4 and later without TLS
   worksBeside: [1, 2, 3, 4]
 stages:
   charts: {seconds: 240}

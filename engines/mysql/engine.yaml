@@ -41,7 +41,7 @@ versions:
   corrects: its scripts leave more of the size limits to your own
   worksBeside: [1, 2, 3]
 - revision: ""
-  corrects: a missing or failing program is an error, and never gives a wrong answer
+  corrects: a backup or a restore fails when a program is missing or fails
   worksBeside: [1, 2, 3, 4]
 with:
   dataFolder: {variable: DATA_FOLDER, is: Folder, example: /var/lib/mysql/data}

@@ -81,16 +81,19 @@ versions:
   released: 6a310ec526ae5b25411fe688c62e52570c05430456a1b011429e07125fceb77b
   corrects: a check of the data before each start; dumps that are complete or fail, and loads that never replace data
   worksBeside: [1]
+  harm: makes empty dumps if the image lacks sed and the CronJobs are those of 0.3.0 or earlier
 - revision: "6aa36a58996c1196"
   released: e7f1783cb06ca47093094e4d73b746c31bd27570c00b0bf7f3aa804825d82af6
   corrects: rejected passwords and changed collations are reported and can be repaired, and a renewed certificate is served without a restart
   worksBeside: [1, 2]
+  harm: makes empty dumps if the image lacks sed and the CronJobs are those of 0.3.0 or earlier
 - revision: "82512294d4411afc"
   released: 043828674880e8e876fcec78d6265ff98aaa7e3e457e2038f8c8967bc0774944
   corrects: a full disk leaves it readable; it reports what is running out; its pods get a PriorityClass; its checks take little CPU, dumps load into newer versions whatever their names are, and name a table that only an extension would restore
   worksBeside: [1, 2, 3]
+  harm: makes empty dumps if the image lacks sed and the CronJobs are those of 0.3.0 or earlier
 - revision: ""
-  corrects: a missing or failing program is an error, and never gives a wrong answer
+  corrects: a missing or failing program is an error, and never gives a wrong answer; it finds the data of hardened images and sclorg's, and the login of Immich's
   worksBeside: [1, 2, 3, 4]
 stages:
   charts: {seconds: 180}

@@ -49,16 +49,19 @@ versions:
   released: b4f5d797c029671b952cf0c378d1b9d7a3ab7bb30296ba566e316c08db512423
   corrects: dumps that are complete or fail, loads that never replace data, and faster failovers
   worksBeside: [1, 2]
+  harm: makes empty dumps if the image lacks sed and the CronJobs are those of 0.3.0 or earlier
 - revision: "12950e41b9f0db81"
   released: 6325e1393ff012cb05428d902fbda38c14df2c93b7d9c2d1cd6fa4f7b09b7e09
   corrects: rejected passwords and changed collations are reported and can be repaired, and a renewed certificate is served without a restart
   worksBeside: [1, 2, 3]
+  harm: makes empty dumps if the image lacks sed and the CronJobs are those of 0.3.0 or earlier
 - revision: "ff2de7766e0b0ca6"
   released: 32fae6591a426d77fae73e6c709cacb6f563151b6e243769d1d35e998092f236
   corrects: a full disk leaves it readable; it reports what is running out; its pods get a PriorityClass; its checks take little CPU, dumps load into newer versions whatever their names are, and name a table that only an extension would restore
   worksBeside: [1, 2, 3, 4]
+  harm: makes empty dumps if the image lacks sed and the CronJobs are those of 0.3.0 or earlier
 - revision: ""
-  corrects: a missing or failing program is an error, and never gives a wrong answer
+  corrects: a missing or failing program is an error, and never gives a wrong answer; a user without a name can rewind, and init scripts may read unset variables
   worksBeside: [1, 2, 3, 4, 5]
 with:
   primaryService: {variable: PRIMARY_SERVICE, is: Service, role: primary, example: postgres-primary}

@@ -35,20 +35,24 @@ versions:
   released: 17c937bfd2cffca49599256953e8bc2d90ac54d59244a2648aa8f9532106dc02
   corrects: a failover asks every replica, also a restarted one, and replicas join only with a complete copy
   worksBeside: [1]
+  harm: stops a switchover halfway if the image lacks setsid
 - revision: "6eca83758f5a9003"
   released: b5029f824525097a1cd04503ea7f44470bd9d455f70365bb298fe241527c62e6
   corrects: a restore brings back module types and search indexes, Valkey dumps hash fields that expire, expired keys fail no proof, and a deleted primary hands over
   worksBeside: [1, 2]
+  harm: stops a switchover halfway if the image lacks setsid
 - revision: "32b4d19912b7efae"
   released: 734fe2d223735d9f5ac13bccd441672a460c3b530d0f064a8e24dc604c192c80
   corrects: a start without the data and a rejected password are reported, a renewed certificate is served without a restart, and bootstrap and preStop wait for a background save
   worksBeside: [1, 2, 3]
+  harm: stops a switchover halfway if the image lacks setsid
 - revision: "8cb4c2c0bff092e3"
   released: cd4b9619c6270f6918c0dfada0eeed683fb70f2dac1b7e3ed434b9ec564adbab
   corrects: it reports what is running out; its pods get a PriorityClass; its checks take little CPU, and its scripts leave more of the size limits to your own
   worksBeside: [1, 2, 3, 4]
+  harm: stops a switchover halfway if the image lacks setsid
 - revision: ""
-  corrects: a missing or failing program is an error, and never gives a wrong answer
+  corrects: a missing or failing program is an error, and never gives a wrong answer; a switchover needs no setsid
   worksBeside: [1, 2, 3, 4, 5]
 findsUnreadyPodsSince: 2
 with:

@@ -255,7 +255,7 @@ fn a_policy_with_the_selector_of_another_one_is_warned_of() {
 
 #[test]
 fn a_built_in_version_that_can_do_harm_is_warned_of_also_as_a_copy() {
-    for (version, warned) in [(1, true), (3, false)] {
+    for (version, warned) in [(1, true), (6, false)] {
         let text =
             TEXT.replace("hooks: {rejoin: {script: a.sh}}", &format!("from: postgres@{version}\nwith: {{primaryService: rw}}"));
         let short = BTreeMap::from([("policy.yaml".to_owned(), text)]);
