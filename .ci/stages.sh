@@ -34,7 +34,7 @@ harness='e2e/src e2e/suite.sh'
 # The code that runs a task in a pod, and passes on its input and output.
 tasks='src/ops/run* src/ops/exec* src/cluster/exec.rs src/ops/set.rs src/controller/exec* hook/src'
 # The code that stores backups and reads them back.
-backups="$tasks core/src/backup* core/src/copy* src/ops/backup* src/ops/copy.rs src/ops/isolation.rs src/cli/backup* src/cli/restore* \
+backups="$tasks core/src/backup* core/src/copy* src/ops/backup* src/ops/copy.rs src/ops/isolation.rs src/ops/new_claims* src/ops/schedules.rs src/cli/backup* src/cli/restore* \
   src/cli/flags/backup.rs src/cli/flags/schedule.rs e2e/restic e2e/tests/cluster/backups*"
 # The scripts of point-in-time recovery.
 archive='engines/postgres/archive engines/postgres*/scripts/* engines/shared engines/generator'

@@ -17,6 +17,7 @@
 //! | `postgres` | point-in-time recovery for PostgreSQL |
 //! | `announcement`, `jobs`, `rights` | the manifests of a schedule |
 //! | `rescheduling` | the flags with which the backups of a renamed StatefulSet go on |
+//! | `earlier_proofs` | which CronJobs of earlier versions would delete their original |
 
 pub mod announcement;
 pub mod built_in;
@@ -24,6 +25,7 @@ pub mod choice;
 pub mod contents;
 pub mod damage;
 mod doubt;
+pub mod earlier_proofs;
 pub mod inventory;
 pub mod jobs;
 pub mod loading;

@@ -10,6 +10,7 @@
 //! | `source`, `running` | the original from manifests, and from a cluster |
 //! | `refuse` | what would be shared, or could reach outside of the copy |
 //! | `detach` | what is removed from each object |
+//! | `own_claims`, `folders`, `first_look` | the three precautions against a shared folder: unique names, a check of the StorageClass, and a look into each PVC |
 //! | `hosts` | host names, for a copy in another namespace |
 //! | `beside`, `names` | the objects and their names, for a copy on a snapshot in the same namespace |
 //! | `replay` | the pod in which the log is replayed |
@@ -17,9 +18,12 @@
 
 mod beside;
 mod detach;
+pub mod first_look;
+mod folders;
 mod hosts;
 mod isolate;
 mod names;
+mod own_claims;
 mod purpose;
 mod refuse;
 mod replay;
@@ -35,16 +39,24 @@ use serde_json::Value;
 
 pub use beside::{INSTANCE, Snapshot, Volume, config_maps};
 pub use detach::edit_policy;
+pub(crate) use detach::use_class;
+pub use folders::ClaimsIn;
 pub use isolate::{TEST_CONTAINER, UNTESTED};
+pub use own_claims::possible_claims;
 pub use purpose::Purpose;
-pub use replay::{FirstPod, REPLAY, REPLAY_CONTAINER, Replay, persistent_mounts};
+pub use replay::{FirstPod, REPLAY, REPLAY_CONTAINER, Replay, persistent_mounts, restored_claim};
 pub use running::{Running, secrets};
 pub use source::{ClusterInfo, Object, Source, claims, pod_spec};
+
+/// How the user of most commands avoids a StorageClass.
+pub const OTHER_CLASS: &str = "Choose a class that gives each PVC its own folder with --storage-class";
+/// How the user avoids a StorageClass in proofs.
+pub const OTHER_CLASS_FOR_PROOFS: &str = "Choose a class that gives each PVC its own folder with --proof-storage-class";
 
 /// Where a copy runs, and with which data.
 #[derive(Clone, Copy, Debug)]
 pub enum Destination<'a> {
-    /// In this other namespace, under the same names and on empty volumes.
+    /// In this other namespace, on empty volumes, and under the same names except for the PVCs.
     Namespace(&'a str),
     /// In the original's namespace, because a VolumeSnapshot belongs to that, and so under another name.
     Beside {
@@ -72,6 +84,10 @@ pub struct Request<'a> {
     pub without_volumes: &'a [String],
     /// The StorageClass of its PVCs, if it is not that of the original.
     pub storage_class: Option<&'a str>,
+    /// The sentence that says how the user chooses that class.
+    pub class_remedy: &'a str,
+    /// A text that only this copy has. The names of its PVCs depend on it, unless it is a restore.
+    pub seed: &'a str,
     /// The init container that keeps a pod from starting if it can reach the original.
     pub isolation_test: Option<Container>,
 }
@@ -95,13 +111,15 @@ pub struct Plan {
 /// With everything that the copy would share with its original or could reach, and the way to go on in each case.
 pub fn plan(source: &Source, request: &Request<'_>, cluster: &ClusterInfo) -> Result<Plan, String> {
     let mut notes: BTreeSet<String> = source.left_out.iter().cloned().collect();
+    let originals =
+        possible_claims(source.objects.iter().map(|object| &object.value), source.claims.as_deref().unwrap_or_default());
     let source = &match request.destination {
         Destination::Replay(replay) => replay::as_pod(source, request, replay)?,
         _ => detach::from_shared(source, request, &mut notes)?,
     };
     let mut as_manifests = running::as_manifests(source, request);
     if let Some(class) = request.storage_class {
-        as_manifests.objects.iter_mut().for_each(|object| detach::use_class(&mut object.value, class));
+        as_manifests.objects.iter_mut().for_each(|object| use_class(&mut object.value, class));
     }
     refuse::check(&as_manifests, request, cluster)?;
     let (objects, mut warnings) = match request.destination {
@@ -118,6 +136,15 @@ pub fn plan(source: &Source, request: &Request<'_>, cluster: &ClusterInfo) -> Re
         detached.push(value);
     }
     detached.sort_by_key(refuse::creation_order);
+    if request.purpose.rules().renames_claims {
+        own_claims::rename(&mut detached, request.seed)?;
+    }
+    warnings.extend(refuse::shared_folders(
+        &detached,
+        ClaimsIn { namespace: &source.namespace, claims: &originals },
+        request,
+        cluster,
+    )?);
     isolate::add_test(request, &mut detached)?;
     warnings.extend(isolate::warnings(request, cluster));
     let network_policy = isolate::network_policy(source, request, cluster);
@@ -136,6 +163,8 @@ impl<'a> Request<'a> {
             installation: "",
             without_volumes: &[],
             storage_class,
+            class_remedy: if matches!(purpose, Purpose::Proof) { OTHER_CLASS_FOR_PROOFS } else { OTHER_CLASS },
+            seed: "",
             isolation_test: None,
         }
     }

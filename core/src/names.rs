@@ -77,6 +77,14 @@ pub const SNAPSHOT: &str = "stateful-guardian.io/snapshot";
 pub const SNAPSHOT_OF: &str = "stateful-guardian.io/snapshot-of";
 /// The label of the pods of a restore to a moment. Its value says what the pod is for.
 pub const RESTORE: &str = "stateful-guardian.io/restore";
+/// Label of a PVC that a command has created, and has not seen empty. It may have the folder of another PVC.
+pub const UNCHECKED: &str = "stateful-guardian.io/unchecked";
+/// Annotation of a copy's PVC that was empty before the copy started. Its value is the PVC's UID, so it does not count on a clone.
+pub const SEEN_EMPTY: &str = "stateful-guardian.io/seen-empty";
+/// Finalizer of a PVC that had files when it was new.
+pub const FOREIGN_FILES: &str = "stateful-guardian.io/foreign-files";
+/// Label of a pod that looks into new PVCs.
+pub const FIRST_LOOK: &str = "stateful-guardian.io/first-look";
 /// The annotation of a StatefulSet whose restore to a moment has not ended.
 pub const RESTORING: &str = "stateful-guardian.io/restoring";
 /// The finalizer that keeps the name of a stopped pod taken during an exchange of the data. As an annotation, it says that the command has
@@ -135,6 +143,8 @@ pub(crate) fn is_controller(user: &str) -> bool {
 
 /// Init container that copies a shell into the pod, for images without one.
 pub const INIT_SHELL: &str = "guardian-init-shell";
+/// Init container that does the same for the commands of a drill.
+pub const DRILL_SHELL: &str = "guardian-drill-shell";
 /// The directory of that shell and its tools.
 pub const SHELL_PATH: &str = "/guardian/shell";
 /// The image from which `inject.shell` takes BusyBox, unless the user names another one.

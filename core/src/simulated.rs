@@ -107,7 +107,7 @@ impl Observed {
     /// An empty volume from the claim template with this name.
     pub(crate) fn new_volume(&self, template: &str, ordinal: u32, uid: String, created: Timestamp) -> Volume {
         let claim = format!("{template}-{}-{ordinal}", self.set.name);
-        Volume { claim, uid, created, is_copy: false, is_reused: false, is_member: false }
+        Volume { claim, uid, created, is_copy: false, is_reused: false, was_seen_empty: false, is_member: false }
     }
 
     fn pod_by_uid(&mut self, uid: &str) -> Option<&mut Pod> {

@@ -44,7 +44,7 @@ impl Namespace {
         self.kubectl.run(&["delete", "persistentvolumeclaim", claim, "--wait=false"]).await?.ok().map(drop)
     }
 
-    /// Excuses one deletion of a PersistentVolumeClaim by the program under test.
+    /// Excuses one deletion of a PersistentVolumeClaim by the program under test. A `*` stands for the random part of a name.
     pub async fn expect_deletion(&self, claim: &str) {
         self.volumes_to_lose.lock().await.push(claim.to_owned());
     }
@@ -74,7 +74,10 @@ impl Namespace {
     async fn take_excuse(&self, claim: &str) -> bool {
         sleep(Duration::from_secs(1)).await;
         let mut names = self.volumes_to_lose.lock().await;
-        names.iter().position(|name| name == claim).map(|at| names.remove(at)).is_some()
+        let fits = |name: &String| {
+            name.split_once('*').map_or(name == claim, |(start, end)| claim.starts_with(start) && claim.ends_with(end))
+        };
+        names.iter().position(fits).map(|at| names.remove(at)).is_some()
     }
 
     /// Without versions, each pod gets the label that it prints. After an election, the former primary keeps it until it is asked again.

@@ -21,6 +21,7 @@ use crate::ops::connection::{Connection, runtime};
 use crate::ops::failure::Failure;
 use crate::ops::isolation;
 use crate::ops::messages::printable;
+use crate::ops::new_claims;
 
 /// Back up a database with restic, and prove that the backups restore
 #[derive(Debug, clap::Subcommand)]
@@ -117,6 +118,11 @@ pub(super) enum Command {
         #[arg(last = true, required = true)]
         step: Vec<String>,
     },
+    /// Tell Kubernetes whether these folders have files
+    #[command(hide = true)]
+    FirstLook {
+        folders: Vec<PathBuf>,
+    },
     /// Fail if one of these addresses accepts connections
     #[command(hide = true)]
     Unreachable {
@@ -153,6 +159,7 @@ pub(super) fn run(command: &Command, connection: &Connection) -> Result<(), Fail
         Command::Install { path } => Ok(fs::copy(env::current_exe()?, path).map(drop)?),
         Command::Relay { directory } => restic::relay::run(directory),
         Command::Receive { address, certificate, step } => runtime()?.block_on(direct::receive(*address, certificate, step)),
+        Command::FirstLook { folders } => new_claims::answer_for(folders),
         Command::Unreachable { addresses } => runtime()?.block_on(isolation::check(addresses)),
     }
 }

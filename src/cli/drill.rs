@@ -96,6 +96,9 @@ pub(super) struct Args {
     new_namespace: Option<String>,
     #[command(flatten)]
     without: WithoutVolumes,
+    /// The StorageClass of the copy's volumes (default: that of the original)
+    #[arg(long, value_name = "CLASS")]
+    storage_class: Option<String>,
     /// Do not delete the namespace at the end
     #[arg(long)]
     keep: bool,
@@ -148,6 +151,7 @@ impl Args {
             without_guardian: self.without_guardian,
             point_in_time: self.point_in_time,
             without_volumes: &self.without.volumes,
+            storage_class: self.storage_class.as_deref(),
             keeps_namespace: self.keep,
             has_used_stdin: self.manifests.files.iter().chain(&self.manifests.policy).any(|path| path == Path::new("-")),
         }

@@ -22,7 +22,7 @@ mod set;
 use guardian_core::finding::{Finding, Severity};
 
 use super::cluster::Cluster;
-use super::now;
+use super::{now, schedules};
 use crate::known::Namespace;
 use configurations::Configurations;
 pub(crate) use programs::needs_busybox;
@@ -61,6 +61,8 @@ pub(crate) async fn of_installation(cluster: &Cluster, webhooks: &str, namespace
         Ok(namespaces) => {
             checks.extend(rights::check(cluster, installation, webhooks, &namespaces).await);
             checks.extend(namespaces::check(cluster, installation, &namespaces).await);
+            let names = Vec::from_iter(namespaces.iter().map(|namespace| namespace.name.as_str()));
+            checks.extend(schedules::harmful_proofs(cluster, &names, None).await);
         }
         Err(error) => checks.push(unread("namespaces", "", &error)),
     }

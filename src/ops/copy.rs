@@ -44,7 +44,13 @@ pub(crate) fn tell(plan: &Plan) {
 }
 
 /// The manifests of `restore --from`. It refuses names that are taken, because applying it would change those objects.
-pub(crate) async fn of_snapshot(set: &Set, from: &str, to: &str, without_volumes: &[String]) -> Result<Vec<Value>, Failure> {
+pub(crate) async fn of_snapshot(
+    set: &Set,
+    from: &str,
+    to: &str,
+    without_volumes: &[String],
+    storage_class: Option<&str>,
+) -> Result<Vec<Value>, Failure> {
     let snapshot = snapshot(set, from).await?;
     let request = Request {
         purpose: Purpose::Restore,
@@ -52,7 +58,9 @@ pub(crate) async fn of_snapshot(set: &Set, from: &str, to: &str, without_volumes
         network_policy: to,
         installation: &set.cluster.installation,
         without_volumes,
-        storage_class: None,
+        storage_class,
+        class_remedy: copy::OTHER_CLASS,
+        seed: "",
         isolation_test: None,
     };
     let mut plan = plan(set, &request).await?;
@@ -78,16 +86,30 @@ async fn require_free(set: &Set, object: &Value) -> Result<(), Failure> {
 pub(crate) async fn cluster_info(cluster: &Cluster) -> ClusterInfo {
     let all = ListParams::default();
     let namespaces = call("list the namespaces", Api::<Namespace>::all(cluster.client.clone()).list_metadata(&all)).await;
-    let classes = call("list the StorageClasses", Api::<StorageClass>::all(cluster.client.clone()).list(&all)).await;
     let slice = cluster.find::<EndpointSlice>("default", "kubernetes").await.ok().flatten().unwrap_or_default();
     let ports: Vec<u16> = slice.ports.iter().flatten().filter_map(|port| port.port?.try_into().ok()).collect();
     let addresses = slice.endpoints.iter().flat_map(|endpoint| &endpoint.addresses).filter_map(|address| address.parse().ok());
     ClusterInfo {
         namespaces: namespaces.iter().flatten().map(ResourceExt::name_any).collect(),
-        storage_classes: classes.iter().flatten().map(|class| json!(class)).collect(),
         api_servers: addresses.flat_map(|ip| ports.iter().map(move |port| SocketAddr::new(ip, *port))).collect(),
-        neighbours: Vec::new(),
+        ..storage_classes(cluster).await
     }
+}
+
+/// Only the StorageClasses, if the caller may list them.
+pub(crate) async fn storage_classes(cluster: &Cluster) -> ClusterInfo {
+    let classes =
+        call("list the StorageClasses", Api::<StorageClass>::all(cluster.client.clone()).list(&ListParams::default())).await;
+    ClusterInfo {
+        storage_classes: classes.iter().flatten().map(|class| json!(class)).collect(),
+        are_classes_unreadable: classes.is_err(),
+        ..ClusterInfo::default()
+    }
+}
+
+/// The seed for the names of a new copy's PVCs.
+pub(crate) fn new_seed() -> String {
+    fastrand::u64(..).to_string()
 }
 
 /// The objects of a namespace that have or select labels of pods, as far as the caller may list them.

@@ -27,7 +27,7 @@ use guardian_core::drill::report::{Report, Row};
 use tokio::time::Instant;
 
 use super::cluster::Cluster;
-use super::copy::cluster_info;
+use super::copy::{cluster_info, new_seed};
 use super::failure::Failure;
 use super::isolation;
 use super::sandbox::{Sandbox, Usage};
@@ -52,6 +52,7 @@ pub(crate) struct Drill<'a> {
     pub(crate) without_guardian: bool,
     pub(crate) point_in_time: bool,
     pub(crate) without_volumes: &'a [String],
+    pub(crate) storage_class: Option<&'a str>,
     pub(crate) keeps_namespace: bool,
     /// Whether the manifests came from standard input, so that a `manual` incident has to ask the terminal.
     pub(crate) has_used_stdin: bool,
@@ -104,6 +105,8 @@ impl Drill<'_> {
             namespace: &self.namespace,
             cluster,
             without_volumes: self.without_volumes,
+            storage_class: self.storage_class,
+            seed: new_seed(),
             service: self.service,
             client_node: self.client_node,
             write_timeout: self.write_timeout,

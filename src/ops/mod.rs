@@ -11,6 +11,8 @@
 //! | `wait` | how to wait for something |
 //! | `runner`, `exec` | a command in a pod, with the runner and without it |
 //! | `copy`, `sandbox`, `isolation` | the facts from which the core plans a copy of a StatefulSet, its temporary namespace, and the test that it is isolated |
+//! | `new_claims` | the creation of PVCs, with a look into each |
+//! | `schedules` | the CronJobs of backups |
 //! | `exchange` | the steps with which a restore and a migration replace the data of a running database |
 //! | `namespace`, `scale` | enabling a namespace, and `shutdown` and `start` |
 //! | `manifests` | objects in files |
@@ -47,6 +49,7 @@ pub(crate) mod lint;
 pub(crate) mod manifests;
 pub(crate) mod namespace;
 pub(crate) mod new;
+pub(crate) mod new_claims;
 pub(crate) mod notify;
 pub(crate) mod outage;
 pub(crate) mod preflight;
@@ -58,6 +61,7 @@ pub(crate) mod runner;
 pub(crate) mod sandbox;
 pub(crate) mod scale;
 pub(crate) mod scan;
+mod schedules;
 pub(crate) mod set;
 pub(crate) mod settled;
 pub(crate) mod shed;

@@ -1,8 +1,12 @@
 //! A temporary namespace for the copy of a drill, a rehearsal or a restore. Every change to the copy goes through this type, so it cannot reach
 //! another namespace.
 
+use std::sync::OnceLock;
 use std::time::Duration;
 
+use guardian_core::copy::OTHER_CLASS;
+use guardian_core::copy::first_look::{FirstLook, LookingPod};
+use guardian_core::kubernetes::ClaimView;
 use guardian_core::names;
 use k8s_openapi::api::core::v1::Namespace;
 use k8s_openapi::api::rbac::v1::RoleBinding;
@@ -14,6 +18,7 @@ use super::approve;
 use super::cluster::{Cluster, Namespaced, call};
 use super::failure::Failure;
 use super::namespace::controller_binding;
+use super::new_claims::NewClaims;
 use super::wait::{Found, Wait};
 use crate::cluster::if_unchanged;
 
@@ -45,6 +50,8 @@ pub(super) struct Sandbox {
     pub(super) namespace: String,
     pub(super) usage: Usage,
     uid: Option<String>,
+    /// A pod that can look into the PVCs of the copy, once that may have any.
+    looking_pod: OnceLock<LookingPod>,
 }
 
 impl Sandbox {
@@ -65,7 +72,7 @@ impl Sandbox {
             _ => error,
         })?;
         say!("Created the namespace {name} in {}.", cluster.name);
-        Ok(Self { cluster, namespace: name.to_owned(), usage, uid: created.uid() })
+        Ok(Self { cluster, namespace: name.to_owned(), usage, uid: created.uid(), looking_pod: OnceLock::new() })
     }
 
     pub(super) fn api<K: Namespaced>(&self) -> Api<K> {
@@ -92,13 +99,45 @@ impl Sandbox {
         REPEAT.poll(|_| (), create).await?.or_fail(|why| why)
     }
 
-    /// Tells the user that the namespace stays.
-    pub(super) fn keep(&self) {
-        say!("The namespace {0} is kept. To delete it, run: kubectl delete namespace {0}", self.namespace);
+    /// Creates the objects of the copy.
+    pub(super) async fn create_copy(&self, objects: &[Value]) -> Result<(), Failure> {
+        if let Some(pod) = FirstLook::of(objects).pods.pop() {
+            // A user who may not list PVCs fails here, while the namespace can still be deleted without that.
+            self.new_claims().unchecked().await?;
+            self.looking_pod.get_or_init(|| pod);
+        }
+        Box::pin(self.new_claims().install(objects, &Value::Null)).await
     }
 
-    /// Deletes the namespace, unless another one has taken its name.
+    fn new_claims(&self) -> NewClaims<'_> {
+        NewClaims { cluster: &self.cluster, namespace: &self.namespace, name: "guardian", remedy: OTHER_CLASS }
+    }
+
+    /// Fails if the namespace has a PVC that may have the folder of another one.
+    async fn require_deletable(&self) -> Result<(), Failure> {
+        let Some(pod) = self.looking_pod.get() else { return Ok(()) };
+        let claims = self.new_claims();
+        let clean_up = async || Box::pin(claims.clean_up(pod, |_| true)).await.map(Found::Done);
+        let kept = REPEAT.poll(|_| (), clean_up).await.and_then(|kept| kept.or_fail(|why| why));
+        let why = match kept.as_deref() {
+            Ok([]) => return Ok(()),
+            Ok([claim, ..]) => format!("a PVC in it was not seen empty. {}", claims.warning(ClaimView(claim))),
+            Err(error) => format!("its PVCs could not be checked: {error}. docs/copies.md says how to go on"),
+        };
+        Err(format!("the namespace {} is not deleted, because {why}", self.namespace).into())
+    }
+
+    /// Tells the user that the namespace stays.
+    pub(super) async fn keep(&self) {
+        match self.require_deletable().await {
+            Ok(()) => say!("The namespace {0} is kept. To delete it, run: kubectl delete namespace {0}", self.namespace),
+            Err(error) => say!("Warning: {error}"),
+        }
+    }
+
+    /// Deletes the namespace, unless another one has taken its name, or one of its PVCs was not seen empty.
     pub(super) async fn remove(&self) -> Result<(), Failure> {
+        self.require_deletable().await?;
         let (name, namespaces) = (&self.namespace, Api::<Namespace>::all(self.cluster.client.clone()));
         // On hold, no hook delays the end of the pods. Without the permission for that, the deletion only takes longer.
         let why = format!("the {} has ended", self.usage.noun);

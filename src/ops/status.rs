@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::join_all;
+use guardian_core::finding::Severity;
 use guardian_core::policy::Approvals;
 use guardian_core::{kubernetes, ledger};
 use k8s_openapi::api::core::v1::{ConfigMap, Pod};
@@ -15,7 +16,7 @@ use tokio::time::timeout;
 use super::cluster::Cluster;
 use super::failure::Failure;
 use super::messages::Progress;
-use super::{check, now};
+use super::{check, now, schedules};
 use crate::known::{self, Namespace, Set, StoredLedger};
 
 /// The logs of this many pods of a StatefulSet are read. A node that is down does not answer.
@@ -43,6 +44,10 @@ pub(crate) async fn read(
     let (approvals, unknown) = cluster.approvals().await?;
     let mut status = Status { sets: Vec::new(), problems: Vec::from_iter(unknown) };
     status.problems.extend(check::failures(cluster, webhooks, &namespaces).await);
+    let names = Vec::from_iter(namespaces.iter().map(|namespace| namespace.name.as_str()));
+    let harmful =
+        schedules::harmful_proofs(cluster, &names, set).await.into_iter().filter(|found| found.severity == Severity::Error);
+    status.problems.extend(harmful.map(|found| format!("{}: {}; {}", found.subject, found.message, found.remedy)));
     let mut progress = Progress::start();
     for (number, one) in (1..).zip(&namespaces) {
         progress.say(&format!("reading namespace {} ({number} of {})", one.name, namespaces.len()));

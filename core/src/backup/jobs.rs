@@ -37,7 +37,7 @@ impl Limits {
     /// For a pod that never runs, so that it takes nothing of a quota.
     pub const NOTHING: Self = Self { cpu: 0, memory: 0 };
 
-    pub(super) fn resources(self) -> ResourceRequirements {
+    pub(crate) fn resources(self) -> ResourceRequirements {
         let of = |cpu, memory| {
             let both = [("cpu", quantity::text(cpu, Resource::Cpu)), ("memory", quantity::size(memory))];
             Some(both.map(|(name, amount)| (name.to_owned(), Quantity(amount))).into())

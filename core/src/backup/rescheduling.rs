@@ -9,12 +9,14 @@ use crate::gitops::GitOps;
 use crate::kubernetes::{list, name, name_of, text, texts};
 
 const CONTAINER: &str = "/spec/jobTemplate/spec/template/spec/containers/0";
+/// The flag of a proof that an earlier guardian must not run, because its copy would get the folders of the original.
+pub const OWN_FOLDERS: &str = "--own-folders";
 /// The flags of a CronJob that `backup schedule` derives from the StatefulSet or from its own flags.
-const DERIVED: [&str; 5] = ["--namespace=", "--installation=", "--expect-", "--name=", "--if-due="];
+const DERIVED: [&str; 6] = [OWN_FOLDERS, "--namespace=", "--installation=", "--expect-", "--name=", "--if-due="];
 /// The flags of a schedule that `guardian guard` has too.
 const OF_GUARD: [&str; 5] = ["--secret=", "--restic-image=", "--memory=", "--cpu=", "--skip-isolation-test"];
 
-fn arguments(cron_job: &Value) -> Vec<String> {
+pub(super) fn arguments(cron_job: &Value) -> Vec<String> {
     list(cron_job, &format!("{CONTAINER}/args")).iter().filter_map(Value::as_str).map(|word| word.replace("$$", "$")).collect()
 }
 

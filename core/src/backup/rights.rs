@@ -7,6 +7,7 @@ use k8s_openapi::api::rbac::v1::{PolicyRule, Role, RoleBinding, RoleRef, Subject
 use serde_json::{Value, json};
 
 use super::postgres::rescue;
+use crate::copy::{first_look, restored_claim};
 use crate::kubernetes::metadata;
 use crate::{ledger, names};
 
@@ -69,6 +70,9 @@ impl Rights {
             rights.allow(original.namespace, "get", "persistentvolumeclaims", &[]);
         } else {
             rights.allow(copy.namespace, "create", "serviceaccounts", &[]);
+            // Pods look into the new PVCs, which only then get their owner.
+            rights.allow(copy.namespace, "create delete", "pods", &[]);
+            rights.allow(copy.namespace, "patch delete", "persistentvolumeclaims", &[]);
             for secret in copy.secrets {
                 rights.allow(original.namespace, "get", "secrets", &[secret]);
                 rights.allow(copy.namespace, "create", "secrets", &[]);
@@ -92,14 +96,18 @@ impl Rights {
         Self::of_backup(original).with_replay(original.namespace, &rescue::pod_name(original.set))
     }
 
-    /// What a restore to a moment takes: into the pod `beside`, or else onto the volume of the first pod. It stores the newest log
+    /// What a restore to a moment takes: into the pod `beside` with a PVC of this `class`, or else onto the volume of the first pod. It stores the newest log
     /// first, as a backup does.
     #[must_use]
-    pub fn of_recovery(original: Original<'_>, beside: Option<&str>) -> Self {
+    pub fn of_recovery(original: Original<'_>, beside: Option<&str>, class: Option<&str>) -> Self {
         let Original { namespace, set, .. } = original;
         let replay = beside.map_or_else(|| format!("{set}-restore"), str::to_owned);
         let mut rights = Self::of_newest_log(original).with_replay(namespace, &replay);
-        if beside.is_none() {
+        rights.allow(namespace, "delete", "pods", &[&first_look::pod_name(&replay, 0)]);
+        if let Some(pod) = beside {
+            rights.allow(namespace, "create", "persistentvolumeclaims", &[]);
+            rights.allow(namespace, "patch delete", "persistentvolumeclaims", &[&restored_claim(namespace, pod, class)]);
+        } else {
             rights.allow(namespace, "get delete", "pods", &[&names::pod(set, 0), &format!("{replay}-recount")]);
             rights.allow(namespace, "patch", "statefulsets.apps", &[set]);
             // The names of the PVCs are unknown until the user has installed the StatefulSet.

@@ -5,7 +5,7 @@ use std::fmt::Display;
 
 use serde_json::{Value, json};
 
-use super::source::{ClusterInfo, Object, Source, is_given, is_policy, pod_spec};
+use super::source::{ClusterInfo, LEGACY_CLASS, Object, Source, is_given, is_policy, pod_spec};
 use super::{Destination, Request};
 use crate::kubernetes::{self, name_of, text, texts};
 use crate::pod_template::items;
@@ -95,12 +95,18 @@ fn without_priority(fields: &mut Value, notes: &mut Notes) {
 }
 
 /// Puts a PVC, or the volumes of a StatefulSet, into another StorageClass.
-pub(super) fn use_class(object: &mut Value, class: &str) {
-    let change = |claim: &mut Value| json_patch::merge(claim, &json!({"spec": {"storageClassName": class}}));
+pub(crate) fn use_class(object: &mut Value, class: &str) {
+    let change = |claim: &mut Value| {
+        json_patch::merge(claim, &json!({"spec": {"storageClassName": class}}));
+        claim.pointer_mut(LEGACY_CLASS).into_iter().for_each(|named| *named = class.into());
+    };
     if text(object, "/kind") == "PersistentVolumeClaim" {
         change(object);
     }
     items(object, "/spec/volumeClaimTemplates").for_each(change);
+    if let Some(pod) = pod_spec(object).and_then(|path| object.pointer_mut(path)) {
+        items(pod, "/volumes").filter_map(|volume| volume.pointer_mut("/ephemeral/volumeClaimTemplate")).for_each(change);
+    }
 }
 
 /// If the object is a policy, changes its document with `edit`, and removes its schedules, because a nightly task of the copy could

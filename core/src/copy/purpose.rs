@@ -18,6 +18,8 @@ pub enum Purpose {
 pub(super) struct Rules {
     /// The volumes and the variables of the original's first pod.
     pub(super) keeps_storage: bool,
+    /// Whether its PVCs get random names. Those of a restore follow the name that the user has chosen.
+    pub(super) renames_claims: bool,
     /// Its PriorityClass, its annotations, and the approval and window of its updates.
     pub(super) keeps_production_settings: bool,
     /// Privileged containers, and the node's processes.
@@ -41,6 +43,7 @@ impl Purpose {
         // The columns are a drill, a proof, a restore and a recovery.
         Rules {
             keeps_storage: self.pick([NO, NO, NO, YES]),
+            renames_claims: self.pick([YES, YES, NO, NO]),
             keeps_production_settings: self.pick([NO, NO, YES, YES]),
             keeps_node_access: self.pick([NO, NO, YES, YES]),
             keeps_other_namespaces: self.pick([NO, NO, YES, YES]),

@@ -5,7 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::Value;
 
 use super::beside::INSTANCE;
+use super::folders::ClaimsIn;
 use super::hosts::Move;
+use super::own_claims::possible_claims;
 use super::source::{ClusterInfo, Object, Source, claims, is_given, is_policy, pod_spec, references};
 use super::{Destination, Purpose, Request};
 use crate::kubernetes::{self, list, name_of, ordinal, sends_to, text, texts};
@@ -68,6 +70,34 @@ pub(super) fn check(source: &Source, request: &Request<'_>, cluster: &ClusterInf
         lines.push(format!("and {more} more"));
     }
     Err(format!("a copy must share nothing with its original, so none was made:\n  {}", lines.join("\n  ")))
+}
+
+/// Fails if a StorageClass would give a PVC of these objects the folder of an original one. Returns a warning if that is unknown.
+pub(super) fn shared_folders(
+    objects: &[Value],
+    originals: ClaimsIn<'_>,
+    request: &Request<'_>,
+    cluster: &ClusterInfo,
+) -> Result<Option<String>, String> {
+    let claims = &possible_claims(objects, &[]);
+    if claims.is_empty() || request.purpose.rules().keeps_storage {
+        return Ok(None);
+    }
+    let namespace = match request.destination {
+        Destination::Namespace(namespace) => namespace,
+        Destination::Replay(replay) => replay.namespace,
+        Destination::Beside { .. } => originals.namespace,
+    };
+    if let Some(why) = cluster.shared_folder(ClaimsIn { namespace, claims }, originals) {
+        return Err(format!("a copy must share nothing with its original, so none was made: {why}. {}", request.class_remedy));
+    }
+    let consequence = match request.destination {
+        Destination::Beside { .. } => "Make sure that the copy's class gives each PVC its own folder",
+        _ => "The copy starts only if its PVCs are empty",
+    };
+    Ok(cluster
+        .are_classes_unreadable
+        .then(|| format!("the StorageClasses cannot be listed, so they are not checked. {consequence}")))
 }
 
 struct Check<'a> {

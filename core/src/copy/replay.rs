@@ -5,6 +5,7 @@ use std::path::Path;
 use serde_json::{Value, json};
 
 use super::Request;
+use super::own_claims::unique_claim_name;
 use super::source::{Object, Source, is_given};
 use crate::image_programs::{add_busybox, busybox_image};
 use crate::kubernetes::{self, SetView, StatefulSet, list, name, name_of, text};
@@ -27,6 +28,8 @@ const POD: &str = "/spec/template/spec";
 /// The pod that is wanted.
 #[derive(Clone, Copy, Debug)]
 pub struct Replay<'a> {
+    /// Its namespace.
+    pub namespace: &'a str,
     /// Its name.
     pub name: &'a str,
     /// The superuser of the restored database.
@@ -43,13 +46,20 @@ pub struct FirstPod<'s> {
     manager: Option<&'static str>,
 }
 
-/// The source as that one pod.
+/// The name of the PVC of a restore's pod. It is known in advance, so that the Job of a restore needs rights to no other PVC.
+#[must_use]
+pub fn restored_claim(namespace: &str, pod: &str, class: Option<&str>) -> String {
+    unique_claim_name(&format!("{pod}-data"), &format!("{namespace}/{}", class.unwrap_or_default()))
+}
+
+/// The source as that one pod, after its PVC if it gets a new one.
 pub(super) fn as_pod(source: &Source, request: &Request<'_>, replay: Replay<'_>) -> Result<Source, String> {
     let (first, rules) = (FirstPod::of(source.stateful_set())?, request.purpose.rules());
-    let mut spec = if rules.keeps_storage {
-        first.on_its_volumes()?
-    } else {
-        first.on_new_volume(replay, source.claims.as_deref().unwrap_or_default(), request.storage_class)?
+    let stored = source.claims.as_deref().unwrap_or_default();
+    let claim = (!rules.keeps_storage).then(|| first.new_claim(replay, stored, request.storage_class)).transpose()?;
+    let mut spec = match &claim {
+        Some(claim) => first.on_new_volume(replay, name(claim)),
+        None => first.on_its_volumes()?,
     };
     first.add_change_of_owner(&mut spec);
     if let Some(image) = busybox_image(SetView(first.set).pod()) {
@@ -63,7 +73,8 @@ pub(super) fn as_pod(source: &Source, request: &Request<'_>, replay: Replay<'_>)
     }
     let metadata = json!({"name": replay.name, "labels": {(names::RESTORE): REPLAY}});
     let value = json!({"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": spec});
-    Ok(Source { objects: vec![Object { value, location: source.namespace.clone() }], claims: None, ..source.clone() })
+    let objects = claim.into_iter().chain([value]).map(|value| Object { value, location: source.namespace.clone() }).collect();
+    Ok(Source { objects, claims: None, ..source.clone() })
 }
 
 /// The paths at which the server's container of a planned pod mounts persistent volumes.
@@ -197,8 +208,9 @@ impl<'s> FirstPod<'s> {
         Ok(spec)
     }
 
-    /// A pod that shares nothing with the StatefulSet. Its volume is like the largest one among `claims`, and ends with it.
-    fn on_new_volume(&self, replay: Replay<'_>, claims: &[Value], class: Option<&str>) -> Result<Value, String> {
+    /// A PVC like the largest one of the pod among `claims`.
+    fn new_claim(&self, replay: Replay<'_>, claims: &[Value], class: Option<&str>) -> Result<Value, String> {
+        let metadata = json!({"name": restored_claim(replay.namespace, replay.name, class)});
         let planned = self.claims();
         let largest = self.largest(planned.iter().chain(claims));
         let (largest, size) = largest.ok_or_else(|| format!("StatefulSet {} has no PVC", name(self.set)))?;
@@ -207,6 +219,11 @@ impl<'s> FirstPod<'s> {
         // An empty class would bind an existing volume.
         let class = class.or(Some(text(largest, "/spec/storageClassName"))).filter(|class| !class.is_empty());
         json_patch::merge(&mut claim, &json!({"storageClassName": class}));
+        Ok(json!({"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": metadata, "spec": claim}))
+    }
+
+    /// A pod on this PVC, which shares nothing with the StatefulSet.
+    fn on_new_volume(&self, replay: Replay<'_>, claim: &str) -> Value {
         let variables = [
             ("PGDATA", &*format!("{OWN_VOLUME}/data")),
             ("PGHOST", SCRATCH),
@@ -214,8 +231,8 @@ impl<'s> FirstPod<'s> {
             ("PGDATABASE", "postgres"),
         ]
         .map(|(name, value)| json!({"name": name, "value": value.replace('$', "$$")}));
-        let volumes = vec![json!({"name": "data", "ephemeral": {"volumeClaimTemplate": {"spec": claim}}})];
-        Ok(self.spec(volumes, vec![json!({"name": "data", "mountPath": OWN_VOLUME})], &json!({"env": variables})))
+        let volumes = vec![json!({"name": "data", "persistentVolumeClaim": {"claimName": claim}})];
+        self.spec(volumes, vec![json!({"name": "data", "mountPath": OWN_VOLUME})], &json!({"env": variables}))
     }
 
     fn spec(&self, mut volumes: Vec<Value>, mut mounts: Vec<Value>, more: &Value) -> Value {
@@ -298,7 +315,7 @@ mod tests {
     use super::super::{ClusterInfo, Purpose, Running, plan};
     use super::*;
 
-    fn planned(purpose: Purpose, least_size: u64, change: &Value) -> Value {
+    fn planned(purpose: Purpose, least_size: u64, change: &Value) -> Vec<Value> {
         let secret = json!({"name": "POSTGRES_PASSWORD", "valueFrom": {"secretKeyRef": {"name": "shared", "key": "password"}}});
         let own_name = json!({"name": "POD", "valueFrom": {"fieldRef": {"fieldPath": "metadata.name"}}});
         let mounts =
@@ -316,19 +333,19 @@ mod tests {
         let first = FirstPod::of(&set).unwrap();
         assert!(first.is_of_replica("data-db-1") && !first.is_of_replica("data-db-0"));
         let running = Running { set, claims: vec![claim("data-db-0", "5Gi"), claim("other", "9Gi")], ..Running::default() };
-        let request = Request::for_replay(purpose, Replay { name: "old", user: "postgres", least_size }, None);
-        plan(&Source::of_running("shop", running), &request, &ClusterInfo::default()).unwrap().objects.remove(0)
+        let request = Request::for_replay(purpose, Replay { namespace: "shop", name: "old", user: "postgres", least_size }, None);
+        plan(&Source::of_running("shop", running), &request, &ClusterInfo::default()).unwrap().objects
     }
 
     #[test]
     fn only_a_recovery_shares_the_volumes_and_a_proof_has_no_privileges() {
         for (purpose, is_privileged) in [(Purpose::Drill, false), (Purpose::Proof, false), (Purpose::Restore, true)] {
-            let pod = planned(purpose, 0, &json!({})).to_string();
+            let pod = json!(planned(purpose, 0, &json!({}))).to_string();
             assert!(!pod.contains("shared") && !pod.contains("hostNetwork") && pod.contains("5Gi"), "{pod}");
             assert_eq!(pod.contains("privileged"), is_privileged, "{pod}");
         }
-        assert!(planned(Purpose::Proof, 7 << 30, &json!({})).to_string().contains("7Gi"));
-        let pod = planned(Purpose::Recovery, 0, &json!({}));
+        assert!(planned(Purpose::Proof, 7 << 30, &json!({}))[0].to_string().contains("7Gi"));
+        let pod = planned(Purpose::Recovery, 0, &json!({})).remove(0);
         assert_eq!((persistent_mounts(&pod), text(&pod, "/spec/containers/0/env/1/value")), (vec!["/data"], "db-0"));
         assert!(!pod.to_string().contains("hostNetwork") && pod["metadata"]["labels"].get("app").is_none(), "{pod}");
     }
@@ -344,7 +361,7 @@ mod tests {
             (json!({"initContainers": init(json!(0), "files")}), false),
         ] {
             for (purpose, path) in [(Purpose::Recovery, "/data"), (Purpose::Proof, OWN_VOLUME)] {
-                let pod = planned(purpose, 0, &change);
+                let pod = planned(purpose, 0, &change).pop().unwrap();
                 assert_eq!(text(&pod, "/spec/initContainers/1/args/0") == path, changes_owner, "{change}");
             }
         }

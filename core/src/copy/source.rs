@@ -9,6 +9,9 @@ use super::hosts::Move;
 use crate::kubernetes::{self, list, text, texts};
 use crate::names;
 
+/// The annotation with which older charts name the StorageClass of a PVC. It overrides `storageClassName`.
+pub(super) const LEGACY_CLASS: &str = "/metadata/annotations/volume.beta.kubernetes.io~1storage-class";
+
 /// Kinds that a copy does without, and why.
 const LEFT_OUT: [(&[&str], &str); 5] = [
     (&["NetworkPolicy"], "the copy gets a stricter one"),
@@ -106,6 +109,8 @@ pub struct ClusterInfo {
     pub namespaces: BTreeSet<String>,
     /// Its StorageClasses.
     pub storage_classes: Vec<Value>,
+    /// Whether they could not be listed, so that they are not checked.
+    pub are_classes_unreadable: bool,
     /// The addresses of its API servers.
     pub api_servers: Vec<SocketAddr>,
     /// For a copy beside its original: the pods, StatefulSets, Deployments, Services and NetworkPolicies of that namespace.

@@ -4,7 +4,7 @@ use expect_test::expect_file;
 use serde_json::{Value, json};
 
 use super::*;
-use crate::kubernetes::{list, text};
+use crate::kubernetes::{list, name, text, texts};
 use crate::policy::Engine;
 use crate::yaml;
 
@@ -23,6 +23,7 @@ struct Case {
     objects: Vec<Value>,
     cluster: ClusterInfo,
     name: &'static str,
+    seed: &'static str,
     without_volumes: Vec<String>,
     snapshot: Snapshot,
 }
@@ -46,7 +47,7 @@ impl Case {
         let storage_classes = vec![parsed("{metadata: {name: local}, provisioner: kubernetes.io/no-provisioner}")];
         let cluster =
             ClusterInfo { storage_classes, api_servers: vec!["192.0.2.1:6443".parse().unwrap()], ..ClusterInfo::default() };
-        Self { objects, cluster, name: "copy", without_volumes: Vec::new(), snapshot }
+        Self { objects, cluster, name: "copy", seed: "one", without_volumes: Vec::new(), snapshot }
     }
 
     fn with_object(object: &str) -> Self {
@@ -88,6 +89,8 @@ impl Case {
             installation: "guardian",
             without_volumes: &self.without_volumes,
             storage_class: None,
+            class_remedy: OTHER_CLASS,
+            seed: self.seed,
             isolation_test: (purpose == Purpose::Proof)
                 .then(|| Container { name: TEST_CONTAINER.to_owned(), ..Container::default() }),
         };
@@ -307,4 +310,58 @@ fn each_example_can_be_copied_for_each_purpose() {
         let case = Case { objects, snapshot: Snapshot::default(), ..Case::with_pod("") };
         assert_eq!(ALL.map(|kind| case.refusal(kind)), [""; 4], "{} {name}", engine.name);
     }
+}
+
+#[test]
+fn the_claims_of_each_copy_have_short_names_of_their_own_also_in_its_mounts_and_its_policy() {
+    let mut case = Case::with_pod("initContainers: [{name: a, volumeMounts: [{name: data, mountPath: /data}]}]");
+    let keys = "volumes: {data: {size: 9Gi}}\nrules: [{name: a, when: {usage: disk, volume: data, above: 80%}, do: [resize], resize: {disk: {max: 20Gi}}}]";
+    case.objects[2]["data"]["policy.yaml"] = json!(format!("{}{keys}", text(&case.objects[2], "/data/policy.yaml")));
+    case.name = "a-name-with-all-of-the-52-characters-that-it-may-use";
+    for kind in [Kind::Drill, Kind::BackupProof, Kind::SnapshotProof] {
+        let mut names = BTreeSet::from(["data-db-0".to_owned(), "data-db-1".to_owned()]);
+        for seed in ["one", "two"] {
+            case.seed = seed;
+            let objects = case.plan(kind).unwrap().objects;
+            names.extend(possible_claims(&objects, &[]).iter().map(|claim| name(claim).to_owned()));
+            let set = objects.last().unwrap();
+            let volume = text(set, "/spec/volumeClaimTemplates/0/metadata/name");
+            assert_eq!(list(set, "/spec/template/spec/initContainers").last().unwrap()["volumeMounts"][0]["name"], volume);
+            let map = objects.iter().find(|object| source::is_policy(object)).unwrap();
+            let policy = crate::policy::parse("policy", &texts(map, "/data")).unwrap();
+            assert!(policy.volumes.contains_key(volume) && policy.rules[0].volume() == Some(volume), "{map}");
+        }
+        assert!(names.len() == 6 && names.iter().all(|name| name.len() <= 63), "{kind:?} {names:?}");
+    }
+}
+
+#[test]
+fn no_copy_is_planned_with_a_class_that_would_give_it_the_folder_of_its_original() {
+    for (pattern, expected) in
+        [("all", [true; 4]), ("${pvc.metadata.name}", [false; 4]), ("${pvc.metadata.namespace}", [false, false, true, true])]
+    {
+        let mut case = Case::with_pod("");
+        let metadata = json!({"name": "share", "annotations": {"storageclass.kubernetes.io/is-default-class": "true"}});
+        case.cluster.storage_classes.push(json!({"metadata": metadata, "parameters": {"subDir": pattern}}));
+        // A schedule is checked before any snapshot exists.
+        for snapshot in [case.snapshot.clone(), Snapshot::default()] {
+            case.snapshot = snapshot;
+            assert_eq!(ALL.map(|kind| case.refusal(kind).contains("--storage-class")), expected, "{pattern}");
+        }
+    }
+}
+
+#[test]
+fn a_pod_that_changes_nothing_looks_into_every_kind_of_claim() {
+    let volumes = "[{name: a, persistentVolumeClaim: {claimName: wal}}, {name: b, ephemeral: {volumeClaimTemplate: {spec: {}}}}]";
+    let mut case = Case::with_pod(&format!("securityContext: {{fsGroup: 7}}, volumes: {volumes}"));
+    for claim in ["wal", "unmounted"] {
+        case.objects.push(json!({"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": claim}, "spec": {}}));
+    }
+    let look = first_look::FirstLook::of(&case.plan(Kind::Drill).unwrap().objects);
+    assert_eq!((look.claims.len(), Vec::from_iter(look.pods.iter().map(|pod| pod.claims.len()))), (5, vec![4, 2]));
+    let spec = &look.pods[0].manifest("pod")["spec"];
+    assert_eq!((spec["securityContext"].get("fsGroup"), &spec["securityContext"]["supplementalGroups"]), (None, &json!([7])));
+    assert!(list(spec, "/initContainers/0/volumeMounts").iter().all(|mount| mount["readOnly"] == true));
+    assert!(first_look::FirstLook::of(&Case::with_pod("").plan(Kind::SnapshotProof).unwrap().objects).claims.is_empty());
 }

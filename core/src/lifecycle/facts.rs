@@ -143,6 +143,7 @@ fn cluster(view: &View<'_>, asking: &Pod) -> Cluster {
         Some(DataOrigin::Unknown(_)) => Cluster::Unknown,
         Some(DataOrigin::New | DataOrigin::Joining | DataOrigin::Unseen) => Cluster::New,
         None if is_member(ledger, *ordinal, volume) => Cluster::Exists,
+        None if volume.was_seen_empty => Cluster::New,
         None if volume.is_copy || volume.is_reused || asking.created.duration_since(volume.created) > CREATED_TOGETHER => {
             Cluster::Unknown
         }

@@ -3,6 +3,7 @@
 pub(crate) mod bucket;
 mod completeness;
 mod faults;
+mod folders;
 mod guard;
 pub(crate) mod jobs;
 mod loss;

@@ -114,7 +114,10 @@ async fn without_the_guardian_no_hook_runs_and_a_missing_permission_skips_its_in
         let owners = json!([{"apiVersion": "v1", "kind": "Namespace", "name": ns.name, "uid": owner["metadata"]["uid"]}]);
         let (metadata, rbac) = (json!({"name": ns.name, "ownerReferences": owners}), "rbac.authorization.k8s.io");
         let resources = ["namespaces", "configmaps", "services", "pods", "pods/log", "pods/exec", "statefulsets", "networkpolicies"];
-        let rules = json!([{"apiGroups": ["*"], "resources": resources, "verbs": ["get", "list", "create", "delete"]}]);
+        let rules = json!([
+            {"apiGroups": ["*"], "resources": resources, "verbs": ["get", "list", "create", "delete"]},
+            {"apiGroups": [""], "resources": ["persistentvolumeclaims"], "verbs": ["list", "create", "patch"]},
+        ]);
         let (api_version, role) = (format!("{rbac}/v1"), json!({"apiGroup": rbac, "kind": "ClusterRole", "name": ns.name}));
         let user = json!([{"apiGroup": rbac, "kind": "User", "name": ns.name}]);
         ns.kubectl

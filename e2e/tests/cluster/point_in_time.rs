@@ -183,7 +183,7 @@ async fn archive(bucket: &Bucket<'_>, jobs: &Jobs<'_>) -> Outcome<[String; 3]> {
     types(&shown.copy_table).await?;
     types(&shown.merge_rows).await?;
     assert_eq!(sql(ns, FIRST, DIGEST).await?, digest);
-    ns.expect_deletion("earlier-data").await;
+    ns.expect_deletion("earlier-data-*").await;
     types(&shown.delete_pod).await?;
 
     let dumped = run(bucket, ns, "backup create").await?;

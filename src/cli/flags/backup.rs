@@ -137,6 +137,9 @@ pub(in crate::cli) struct ProofFlags {
     /// The StorageClass of the copy's volumes (default: that of the original)
     #[arg(long, value_name = "CLASS")]
     proof_storage_class: Option<String>,
+    /// Has no effect here. A guardian whose copy would get the folders of the original refuses this flag
+    #[arg(long = "own-folders", hide = true)]
+    _own_folders: bool,
     #[command(flatten)]
     without: WithoutVolumes,
     /// Beginning of the names of the CronJobs and of the copy's namespace (default: NAMESPACE-SET)

@@ -53,6 +53,9 @@ pub(in crate::cli) struct Args {
     pub(super) skip_isolation_test: bool,
     #[command(flatten)]
     pub(super) without: WithoutVolumes,
+    /// The StorageClass of the copy's volumes (default: that of the original)
+    #[arg(long, value_name = "CLASS", requires = "to")]
+    pub(super) storage_class: Option<String>,
     /// The UID of the copy that --to has created, for its Job
     #[arg(long, hide = true)]
     pub(super) into_copy: Option<String>,
@@ -88,7 +91,12 @@ impl Args {
         if self.job.flags.secret.is_none() {
             request.choose(original).await?;
         }
-        let copy = EmptyCopy { name, without_volumes: &self.without.volumes, tests_isolation: !self.skip_isolation_test };
+        let copy = EmptyCopy {
+            name,
+            storage_class: self.storage_class.as_deref(),
+            without_volumes: &self.without.volumes,
+            tests_isolation: !self.skip_isolation_test,
+        };
         let result = copy.fill(original, async |copy| Box::pin(self.restore(copy, &request)).await).await?;
         anstream::println!("{result}");
         Ok(())

@@ -52,6 +52,8 @@ pub(in crate::cli) struct Args {
     skip_isolation_test: bool,
     #[command(flatten)]
     without: WithoutVolumes,
+    #[arg(long, value_name = "CLASS", requires = "to", conflicts_with = "replace")]
+    storage_class: Option<String>,
     #[command(flatten)]
     job: AsRestoreJob,
 }
@@ -65,7 +67,7 @@ impl Args {
         if !self.names_source() {
             return Err(Failure::usage("name the source first: `guardian restore dump`, `restore time` or `restore snapshot`"));
         }
-        let Self { target, of, to, replace, yes, without, job, .. } = self;
+        let Self { target, of, to, replace, yes, without, storage_class, job, .. } = self;
         Ok(if let Some(backup) = self.backup {
             let Self { database, skip_isolation_test, .. } = self;
             Source::Dump(dump::Args {
@@ -80,10 +82,11 @@ impl Args {
                 without,
                 into_copy: None,
                 preview: false,
+                storage_class,
                 job,
             })
         } else if let Some(from) = self.from {
-            Source::Snapshot(snapshot::Args { target, from, to: to.unwrap_or_default(), without })
+            Source::Snapshot(snapshot::Args { target, from, to: to.unwrap_or_default(), without, storage_class })
         } else {
             let Self {
                 to_time,
@@ -106,6 +109,7 @@ impl Args {
                 of_installation,
                 keep_subscriptions,
                 ignore_failed_proofs,
+                storage_class,
                 job,
             })
         })

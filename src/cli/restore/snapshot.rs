@@ -27,14 +27,19 @@ pub(in crate::cli) struct Args {
     pub(super) to: String,
     #[command(flatten)]
     pub(super) without: WithoutVolumes,
+    /// The StorageClass of the copy's volumes (default: that of the original)
+    #[arg(long, value_name = "CLASS")]
+    pub(super) storage_class: Option<String>,
 }
 
 impl Args {
     pub(super) fn run(&self, connection: &Connection) -> Result<(), Failure> {
-        let Self { target, from, to, without } = self;
+        let Self { target, from, to, without, storage_class } = self;
         if *to == target.set {
             return Err(Failure::usage(format!("a copy needs another name than {to}")));
         }
-        target.open(connection, async |set| Ok(print_manifests(&copy::of_snapshot(&set, from, to, &without.volumes).await?)?))
+        target.open(connection, async |set| {
+            Ok(print_manifests(&copy::of_snapshot(&set, from, to, &without.volumes, storage_class.as_deref()).await?)?)
+        })
     }
 }

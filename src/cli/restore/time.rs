@@ -46,6 +46,9 @@ pub(in crate::cli) struct Args {
     /// The image of that pod (default: the StatefulSet's, or the one of that time if the major version has changed)
     #[arg(long, value_name = "IMAGE", requires = "to", value_parser = crate::cli::flags::image)]
     pub(super) database_image: Option<String>,
+    /// The StorageClass of that pod's volume (default: that of the original)
+    #[arg(long, value_name = "CLASS", requires = "to", conflicts_with = "replace")]
+    pub(super) storage_class: Option<String>,
     /// The StatefulSet whose archive is read (default: this one)
     #[arg(long, value_name = "NAMESPACE/SET")]
     pub(super) of: Option<String>,
@@ -92,11 +95,18 @@ impl Args {
         if !self.job.print_job {
             request.require_namespace().await?;
         }
+        let class = self.storage_class.as_deref();
+        if !self.replace {
+            request.check_class(self.to.as_deref(), class).await?;
+        }
         let arguments = self.arguments(namespace, until);
         if let Some(worker) = self.job.flags.worker(cluster, [&format!("{namespace}-{set}"), "restore"], arguments).await? {
             let original = Original { namespace, set, installation: &cluster.installation };
-            let rights =
-                if self.replace { Rights::of_replacement(original) } else { Rights::of_recovery(original, self.to.as_deref()) };
+            let rights = if self.replace {
+                Rights::of_replacement(original)
+            } else {
+                Rights::of_recovery(original, self.to.as_deref(), class)
+            };
             // The Job's log has the details, which only it can find out.
             self.confirm_exchange(
                 cluster,
@@ -105,7 +115,7 @@ impl Args {
             return self.job.run(cluster, &worker, &rights).await;
         }
         let result = match &self.to {
-            Some(pod) => request.beside(pod, self.database_image.as_deref()).await,
+            Some(pod) => request.beside(pod, self.database_image.as_deref(), class).await,
             None if self.replace => Box::pin(self.replace_data(&request)).await,
             None => request.in_place().await,
         };
@@ -149,6 +159,7 @@ impl Args {
             ("namespace", Some(namespace.to_owned())),
             moment,
             ("database-image", self.database_image.clone()),
+            ("storage-class", self.storage_class.clone()),
             ("to", self.to.clone()),
             ("of", self.of.clone()),
             ("of-installation", self.of_installation.clone()),

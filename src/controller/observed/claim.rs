@@ -68,7 +68,7 @@ impl ClaimStatus {
 impl Claim {
     /// Drops fields that are never read.
     pub(crate) fn slim(&mut self) {
-        keep(&mut self.metadata, &[], &[names::MEMBER, BOUND_BY_CONTROLLER, AUTORESIZER]);
+        keep(&mut self.metadata, &[], &[names::MEMBER, names::SEEN_EMPTY, BOUND_BY_CONTROLLER, AUTORESIZER]);
         self.metadata.owner_references = None;
     }
 
@@ -81,12 +81,14 @@ impl Claim {
     pub(crate) fn observed(&self, set: &str) -> Option<lifecycle::Volume> {
         let metadata = &self.metadata;
         let mark = metadata.annotations.as_ref().and_then(|all| all.get(names::MEMBER));
+        let seen_empty = metadata.annotations.as_ref().and_then(|all| all.get(names::SEEN_EMPTY));
         Some(lifecycle::Volume {
             claim: metadata.name.clone()?,
             uid: metadata.uid.clone()?,
             created: metadata.creation_timestamp.as_ref()?.0,
             is_copy: self.spec.data_source.or(self.spec.data_source_ref).is_some(),
             is_reused: is_reused(metadata, &self.spec.volume_name),
+            was_seen_empty: seen_empty == metadata.uid.as_ref(),
             is_member: mark.is_some_and(|of| of == set),
         })
     }

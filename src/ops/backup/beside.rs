@@ -25,6 +25,7 @@ pub(crate) struct EmptyCopy<'a> {
     /// The end of the namespace's name.
     pub(crate) name: &'a str,
     pub(crate) without_volumes: &'a [String],
+    pub(crate) storage_class: Option<&'a str>,
     pub(crate) tests_isolation: bool,
 }
 
@@ -64,7 +65,9 @@ impl EmptyCopy<'_> {
             network_policy: "guardian-restore",
             installation: &set.cluster.installation,
             without_volumes: self.without_volumes,
-            storage_class: None,
+            storage_class: self.storage_class,
+            class_remedy: copy::OTHER_CLASS,
+            seed: &ops::copy::new_seed(),
             isolation_test: None,
         };
         ops::copy::plan(set, &request).await.inspect(ops::copy::tell)
@@ -77,9 +80,7 @@ impl EmptyCopy<'_> {
             isolation::refuse_if_open(sandbox).await?;
         }
         sandbox.admit_guardian().await?;
-        for object in &plan.objects {
-            cluster.create(namespace, object).await?;
-        }
+        sandbox.create_copy(&plan.objects).await?;
         let copy = Set::open(cluster, namespace, set).await?;
         if guard_status::record(&copy.object).is_none() {
             return Err(format!("the webhook has not guarded the copy in {namespace}: `guardian check` says why").into());

@@ -12,6 +12,7 @@
 //! | `rescue` | the log on the volumes of servers that do not run |
 //! | `source` | which archive and which moment a user means |
 //! | `restore`, `in_place` | the restore beside a StatefulSet, and onto its empty volume |
+//! | `first_claims` | whether that volume has the folder of another database |
 //! | `prove` | the nightly proof, and the retention after it |
 //! | `transactions` | the search for the moment of an accident |
 //!
@@ -20,6 +21,7 @@
 pub(crate) mod archiver;
 pub(crate) mod direct;
 mod files;
+mod first_claims;
 #[cfg(test)]
 mod histories;
 pub(crate) mod in_place;

@@ -7,7 +7,7 @@ use guardian_core::backup::retention::Keep;
 use guardian_core::backup::steps::{self, BACKUP, PROOF};
 use guardian_core::backup::stored::{self, Backup, Hosts, Note};
 use guardian_core::backup::{LOAD, VERIFY};
-use guardian_core::copy::{Destination, Plan, Purpose, Request, Snapshot};
+use guardian_core::copy::{Destination, OTHER_CLASS_FOR_PROOFS, Plan, Purpose, Request, Snapshot};
 use guardian_core::names;
 use guardian_core::policy::Policy;
 use jiff::Timestamp;
@@ -111,6 +111,8 @@ impl Proof {
             installation: &site.original.cluster.installation,
             without_volumes: &self.without_volumes,
             storage_class: self.storage_class.as_deref(),
+            class_remedy: OTHER_CLASS_FOR_PROOFS,
+            seed: &copy::new_seed(),
             isolation_test: test,
         };
         copy::plan(site.original, &request).await.inspect(copy::tell)

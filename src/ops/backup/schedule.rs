@@ -1,21 +1,18 @@
 //! The manifests of the CronJobs that make and prove backups.
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
 use guardian_core::backup::announcement::{self, Announcement};
+use guardian_core::backup::earlier_proofs::Proven;
 use guardian_core::backup::jobs::{Limits, Restic, Worker};
 use guardian_core::backup::rights::{ProofCopy, Rights};
 use guardian_core::backup::steps::{self, BACKUP, LOG, PROOF};
 use guardian_core::backup::{DUMP, rescheduling};
 use guardian_core::copy::{Snapshot, secrets};
-use guardian_core::kubernetes::{entries, metadata};
+use guardian_core::kubernetes::{SetView, entries, metadata};
 use guardian_core::names;
 use guardian_core::policy::Policy;
-use k8s_openapi::api::batch::v1::CronJob;
 use k8s_openapi::api::core::v1::{ConfigMap, Namespace};
-use k8s_openapi::api::rbac::v1::RoleBinding;
-use kube::api::ListParams;
 use kube::{Api, ResourceExt as _};
 use serde_json::{Value, json};
 
@@ -23,10 +20,11 @@ use super::prove::Proof;
 use super::site::{PROOF_OF, ProofSite};
 use super::{postgres, remote, task};
 use crate::ops::cluster::{Cluster, call};
-use crate::ops::copy::cluster_info;
+use crate::ops::copy::storage_classes;
 use crate::ops::failure::Failure;
 use crate::ops::namespace::controller_binding;
 use crate::ops::runner::Runner;
+use crate::ops::schedules;
 use crate::ops::set::Set;
 
 const POD_SECURITY: &str = "pod-security.kubernetes.io/enforce";
@@ -34,6 +32,7 @@ const POD_SECURITY: &str = "pod-security.kubernetes.io/enforce";
 const RETRIES: i32 = 3;
 
 /// When a CronJob runs, and the arguments of its `guardian`.
+#[derive(Clone)]
 pub(crate) struct Entry {
     pub(crate) cron: String,
     pub(crate) arguments: Vec<String>,
@@ -72,15 +71,10 @@ pub(crate) async fn announcements(set: &Set) -> Result<Vec<String>, Failure> {
     Ok(found)
 }
 
-/// The CronJobs for the backups of a StatefulSet, which need not exist. Their RoleBindings tell in which namespaces they are.
+/// The CronJobs for the backups of a StatefulSet, which need not exist.
 pub(crate) async fn cron_jobs(cluster: &Cluster, namespace: &str, set: &str) -> Result<Vec<Value>, Failure> {
-    let (all, mut found) = (ListParams::default(), Vec::new());
-    let bindings: Vec<RoleBinding> = cluster.list("RoleBindings", namespace, &all).await?;
-    let home = |binding: &RoleBinding| Some(binding.name_any().strip_prefix("guardian:")?.split_once(':')?.0.to_owned());
-    for home in BTreeSet::from_iter(bindings.iter().filter_map(home)) {
-        let there: Vec<CronJob> = cluster.list("CronJobs", &home, &all).await?;
-        found.extend(there.iter().map(|job| json!(job)).filter(|job| rescheduling::is_for(job, namespace, set)));
-    }
+    let mut found = schedules::cron_jobs_for(cluster, namespace).await?;
+    found.retain(|job| rescheduling::is_for(job, namespace, set));
     Ok(found)
 }
 
@@ -132,7 +126,7 @@ impl Schedule {
             let copy = ProofCopy { namespace: &site.namespace, set: &site.set, owner: &site.name(), secrets: &secrets };
             let rights = Rights::of_proof(remote::original(set), copy);
             let rights = if proof.point_in_time.is_some() { rights.with_replay(&site.namespace, &site.name()) } else { rights };
-            all.extend(add(PROOF, Some(PROOF), entry, rights, 1));
+            all.extend(add(PROOF, Some(PROOF), &barred_to_earlier_versions(set, entry).await, rights, 1));
         }
         all.push(announcement.manifest(&set.namespace, set.name()));
         remote::warnings(&set.cluster, &self.worker(BACKUP, Vec::new()))
@@ -161,6 +155,15 @@ impl Schedule {
     }
 }
 
+/// The CronJob's image may be older than this command. Where its proof would delete the original, it gets a flag that it refuses.
+async fn barred_to_earlier_versions(set: &Set, proof: &Entry) -> Entry {
+    let claims = &set.cluster.claims(&set.namespace).await.unwrap_or_default();
+    let proven = Proven { set: SetView(&set.object), claims, cluster: &storage_classes(&set.cluster).await };
+    let mut barred = proof.clone();
+    barred.arguments.extend(proven.shared_folder(&proof.arguments).map(|_| rescheduling::OWN_FOLDERS.to_owned()));
+    barred
+}
+
 /// What has to exist before a proof can create its copy.
 async fn site_manifests(site: &ProofSite<'_>, policy: &Policy, proof: &Proof) -> Result<Vec<Value>, Failure> {
     let without = if proof.of_snapshot { "" } else { "\nWith --no-proof, backups are made but not proven." };
@@ -174,7 +177,7 @@ async fn site_manifests(site: &ProofSite<'_>, policy: &Policy, proof: &Proof) ->
 
 /// Kubernetes would keep the disks of each proof, with the real data on them.
 async fn refuse_retained_volumes(set: &Set, objects: &[Value]) -> Result<(), Failure> {
-    let cluster = cluster_info(&set.cluster).await;
+    let cluster = storage_classes(&set.cluster).await;
     let Some(class) = objects.iter().flat_map(|object| cluster.retaining(object)).next() else { return Ok(()) };
     Err(format!(
         "StorageClass {class} has `reclaimPolicy: Retain`, so each proof would leave its disks behind, with a copy of the data. Name a class \

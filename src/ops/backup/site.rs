@@ -1,12 +1,15 @@
 //! Where the copy of a proof runs.
 //!
 //! One ConfigMap owns every object of the copy, and Kubernetes deletes them with it. So a proof needs no permission to delete or change
-//! a StatefulSet or a volume, and cannot hit those of the original. The NetworkPolicy stays, because it must outlast the pods.
+//! a StatefulSet or a volume beside the original. The NetworkPolicy stays, because it must outlast the pods. So does a PVC that was not
+//! seen empty.
 
 use std::cell::OnceCell;
 use std::time::Duration;
 
-use guardian_core::kubernetes::{self, entries, list, metadata, ordinal};
+use guardian_core::copy::first_look::LookingPod;
+use guardian_core::copy::{OTHER_CLASS_FOR_PROOFS, possible_claims};
+use guardian_core::kubernetes::{ClaimView, SetView, entries, metadata};
 use guardian_core::{guard_status, names};
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::ConfigMap;
@@ -20,6 +23,7 @@ use crate::cluster::if_unchanged;
 use crate::ops::cluster::call;
 use crate::ops::failure::Failure;
 use crate::ops::manifests::is_set;
+use crate::ops::new_claims::NewClaims;
 use crate::ops::now;
 use crate::ops::set::Set;
 use crate::ops::wait::{self, Found};
@@ -77,7 +81,7 @@ impl<'d> ProofSite<'d> {
     }
 
     /// Creates the copy for at most this time.
-    pub(super) async fn install(&self, objects: Vec<Value>, time: Duration) -> Result<Set, Failure> {
+    pub(super) async fn install(&self, mut objects: Vec<Value>, time: Duration) -> Result<Set, Failure> {
         let (Self { namespace, .. }, Set { cluster, .. }) = (self, self.original);
         let isolation: Option<NetworkPolicy> = cluster.find(namespace, &self.name()).await?;
         if isolation.is_none_or(|policy| policy.annotations().get(PROOF_OF) != Some(&self.original.full_name())) {
@@ -86,19 +90,18 @@ impl<'d> ProofSite<'d> {
             );
         }
         self.remove_previous().await?;
-        self.check_volumes().await?;
         let owner = self.create_owner(time).await?;
-        for mut object in objects {
-            json_patch::merge(&mut object, &json!({"metadata": {"ownerReferences": [owner]}}));
-            if is_set(&object) {
+        self.refuse_class_of_kept_claim(&possible_claims(&objects, &[])).await?;
+        for object in &mut objects {
+            json_patch::merge(object, &json!({"metadata": {"ownerReferences": [owner]}}));
+            if is_set(object) {
                 let spec = json!({"persistentVolumeClaimRetentionPolicy": {"whenDeleted": "Delete"}});
-                json_patch::merge(
-                    &mut object,
-                    &json!({"metadata": {"annotations": {(names::ALLOW_DELETION): "true"}}, "spec": spec}),
-                );
+                json_patch::merge(object, &json!({"metadata": {"annotations": {(names::ALLOW_DELETION): "true"}}, "spec": spec}));
             }
-            cluster.create(namespace, &object).await?;
         }
+        Box::pin(self.new_claims().install(&objects, &json!([owner]))).await?;
+        // The copy has brought the Secrets with which the image of a looking pod is pulled.
+        self.remove_unchecked_claims().await;
         let copy = Set::open(cluster, namespace, &self.set).await?;
         if guard_status::record(&copy.object).is_none() {
             return Err(format!("the webhook has not guarded the copy in {namespace}: `guardian check` says why").into());
@@ -114,6 +117,7 @@ impl<'d> ProofSite<'d> {
                 return Ok(Found::Done(()));
             };
             if owner.metadata.deletion_timestamp.is_none() {
+                self.refuse_copy_of_earlier_version().await?;
                 let until: Option<Timestamp> = owner.data.as_ref().and_then(|data| data.get(UNTIL)?.parse().ok());
                 if until.is_none_or(|until| now() < until) {
                     let command = format!("kubectl delete configmap -n {namespace} {name} --cascade=foreground");
@@ -126,18 +130,44 @@ impl<'d> ProofSite<'d> {
         .await
     }
 
-    /// A StatefulSet uses existing PVCs that have the right names, and these would be deleted with the copy.
-    async fn check_volumes(&self) -> Result<(), Failure> {
-        let templates = list(&self.original.object, "/spec/volumeClaimTemplates");
-        let prefixes: Vec<String> =
-            templates.iter().map(|template| format!("{}-{}", kubernetes::name(template), self.set)).collect();
-        let claims = self.original.cluster.claims(&self.namespace).await?;
-        match claims.iter().map(kubernetes::name).find(|name| prefixes.iter().any(|prefix| ordinal(prefix, name).is_some())) {
-            Some(name) => {
-                Err(format!("the copy needs the name of the PVC {name} in {}: delete it if it is not needed", self.namespace)
-                    .into())
-            }
-            None => Ok(()),
+    fn new_claims(&self) -> NewClaims<'_> {
+        NewClaims {
+            cluster: &self.original.cluster,
+            namespace: &self.namespace,
+            name: "guardian",
+            remedy: OTHER_CLASS_FOR_PROOFS,
+        }
+    }
+
+    /// Up to version 0.3.0, a copy had PVCs with the names of the original's, and nobody has looked into them.
+    async fn refuse_copy_of_earlier_version(&self) -> Result<(), Failure> {
+        if self.is_beside_original() {
+            return Ok(());
+        }
+        let stored = self.original.cluster.claims(&self.namespace).await?;
+        let like_originals = possible_claims([&self.original.object], &stored);
+        let is_earlier = |claim: &ClaimView<'_>| claim.is_usable() && ClaimView::find(&like_originals, claim.name()).is_some();
+        let Some(claim) = stored.iter().map(ClaimView).find(is_earlier) else { return Ok(()) };
+        let warning = self.new_claims().warning(claim);
+        Err(format!("the copy of an earlier guardian's proof is still there, and its PVCs were not seen empty. {warning}").into())
+    }
+
+    /// Fails if an earlier proof has found files in a PVC of the same class. Each further proof would leave another such PVC.
+    pub(super) async fn refuse_class_of_kept_claim(&self, planned: &[Value]) -> Result<(), Failure> {
+        let claims = self.new_claims();
+        let is_planned = |class| planned.iter().any(|claim| ClaimView(claim).class().is_none_or(|own| Some(own) == class));
+        let unchecked = claims.unchecked().await?;
+        let kept = unchecked.iter().map(ClaimView).find(|claim| claim.has_foreign_files() && is_planned(claim.class()));
+        kept.map_or(Ok(()), |claim| Err(claims.refusal(claim)))
+    }
+
+    /// Deletes the PVCs that a proof has left before it could look into them, if they are empty.
+    async fn remove_unchecked_claims(&self) {
+        if !self.is_beside_original() {
+            let mut model = LookingPod::like(SetView(&self.original.object).pod());
+            // The copy's own ServiceAccount may be gone.
+            json_patch::merge(&mut model.model, &json!({"spec": {"serviceAccountName": null}}));
+            self.new_claims().abandon(&model, |_| true).await;
         }
     }
 
@@ -156,7 +186,9 @@ impl<'d> ProofSite<'d> {
     /// Begins the deletion of the copy, if this process has created one.
     pub(super) async fn remove(&self) -> Result<(), Failure> {
         let Some(uid) = self.owner.get() else { return Ok(()) };
-        self.delete(Some(uid.clone())).await
+        self.delete(Some(uid.clone())).await?;
+        self.remove_unchecked_claims().await;
+        Ok(())
     }
 
     async fn delete(&self, uid: Option<String>) -> Result<(), Failure> {

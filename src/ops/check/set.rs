@@ -26,6 +26,7 @@ use crate::ops::failure::Failure;
 use crate::ops::manifests::{self, is_set};
 use crate::ops::new::stored;
 use crate::ops::preflight;
+use crate::ops::schedules;
 use crate::ops::set::Set;
 
 /// The task that tests a policy's assumptions.
@@ -76,6 +77,7 @@ pub(crate) async fn check(
             None => checks.extend(against(&set, policy).await?),
         }
     }
+    checks.extend(schedules::harmful_proofs(cluster, &[namespace], name).await.into_iter().map(Check::from));
     Ok(checks)
 }
 

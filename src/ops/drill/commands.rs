@@ -15,7 +15,7 @@ use serde_json::{Map, Value, json};
 pub(super) const NAME: &str = "guardian-drill";
 const FOLDER: &str = "/guardian-drill";
 /// The volume and the directory for the shell of `inject.shell`. The drill installs its own, because it also runs without the guardian.
-const SHELL: &str = "guardian-drill-shell";
+const SHELL: &str = names::DRILL_SHELL;
 
 /// What the client keeps of the database's pod and container, so that it finds the same programs, passwords and certificates.
 const OF_POD: [&str; 7] = [

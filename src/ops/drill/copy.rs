@@ -23,6 +23,9 @@ pub(super) struct Changes<'a> {
     pub(super) namespace: &'a str,
     pub(super) cluster: &'a ClusterInfo,
     pub(super) without_volumes: &'a [String],
+    pub(super) storage_class: Option<&'a str>,
+    /// It makes the names of the PVCs unique.
+    pub(super) seed: String,
     pub(super) service: Option<&'a str>,
     pub(super) client_node: Option<&'a str>,
     /// It replaces the timeouts of `drill.write` and `drill.session`.
@@ -40,7 +43,9 @@ impl Changes<'_> {
             network_policy: commands::NAME,
             installation: "",
             without_volumes: self.without_volumes,
-            storage_class: None,
+            storage_class: self.storage_class,
+            class_remedy: copy::OTHER_CLASS,
+            seed: &self.seed,
             isolation_test: None,
         }
     }
@@ -74,7 +79,7 @@ impl Copy {
         for probe in original.commands.iter_mut().flat_map(|commands| [&mut commands.write, &mut commands.session]).flatten() {
             probe.timeout = changes.write_timeout.unwrap_or(probe.timeout);
         }
-        let Plan { network_policy, objects: planned, notes, .. } = changes.plan(&original)?;
+        let Plan { network_policy, objects: planned, notes, warnings } = changes.plan(&original)?;
         let starts_guarded =
             !changes.without_guardian || original.policy.prepares_data() || original.policy.hooks.bootstrap.is_some();
         let variables = Variables {
@@ -88,7 +93,8 @@ impl Copy {
         };
         let mut files = commands::files(&original.policy, original.commands.as_ref());
         changes.request().move_hosts(&original.source, changes.cluster, &mut files);
-        let mut editor = Editor { original: &original, changes, starts_guarded, notes: notes.into_iter().collect() };
+        let mut editor =
+            Editor { original: &original, changes, starts_guarded, notes: notes.into_iter().chain(warnings).collect() };
         let mut objects = vec![network_policy, files];
         for object in
             planned.into_iter().filter(|object| starts_guarded || !texts(object, "/metadata/labels").contains_key(names::POLICY))
@@ -291,6 +297,8 @@ mod tests {
             namespace: "drill",
             cluster,
             without_volumes: &[],
+            storage_class: None,
+            seed: String::new(),
             service: None,
             client_node: None,
             write_timeout,

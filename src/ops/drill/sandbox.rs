@@ -21,9 +21,7 @@ impl Sandbox {
         if copy.starts_guarded {
             self.admit_guardian().await?;
         }
-        for object in &copy.objects {
-            self.cluster.create(&self.namespace, object).await?;
-        }
+        self.create_copy(&copy.objects).await?;
         if copy.starts_guarded && guard_status::record(&self.set(copy).await?.object).is_none() {
             let advice = "`guardian lint` checks the manifests, and `guardian check` the installation";
             return Err(format!("the webhook has not guarded StatefulSet {}: {advice}", copy.set()).into());
@@ -62,7 +60,7 @@ impl Sandbox {
 
     /// Stops the clients, and leaves the rest.
     pub(super) async fn keep_without_clients(&self) -> Result<(), Failure> {
-        self.keep();
+        self.keep().await;
         match call("delete the pod of the clients", self.api::<Pod>().delete(commands::NAME, &DeleteParams::default())).await {
             Err(error) if !matches!(error.code(), Some(403 | 404)) => Err(error),
             _ => Ok(()),

@@ -84,9 +84,9 @@ impl Migration<'_> {
             number = signals.recv() => Ok(Ended::Interrupted(number)),
         };
         if self.keeps_namespace {
-            sandbox.keep();
+            sandbox.keep().await;
         } else if let Err(error) = sandbox.remove().await {
-            say!("Warning: the copy still has your data: {error}");
+            say!("Warning: the copy may still have your data: {error}");
         }
         ended
     }
@@ -100,9 +100,7 @@ impl Migration<'_> {
         if plan.policy.prepares_data() {
             sandbox.admit_guardian().await?;
         }
-        for object in &plan.objects {
-            cluster.create(namespace, object).await?;
-        }
+        sandbox.create_copy(&plan.objects).await?;
         let set = Set::open(cluster, namespace, &plan.set).await?;
         if plan.policy.prepares_data() && guard_status::record(&set.object).is_none() {
             return Err(format!("the webhook has not guarded the copy in {namespace}: `guardian check` says why").into());

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use guardian_core::exchange::{self, Allowance, Server};
-use guardian_core::kubernetes::{SetView, text};
+use guardian_core::kubernetes::{ClaimView, SetView, text};
 use guardian_core::ledger::{Exchange, SideName};
 use guardian_core::pod_template::rename_references;
 use guardian_core::{guard_status, names};
@@ -109,7 +109,11 @@ impl Driver {
         Ok(objects)
     }
 
+    /// Deletes a PVC, unless it may have the folder of another one.
     pub(super) async fn delete_claim(&self, name: &str) -> Result<(), Failure> {
+        if ClaimView::find(&self.cluster.claims(&self.namespace).await?, name).is_some_and(ClaimView::is_unchecked) {
+            return Ok(());
+        }
         let metadata = json!({"namespace": self.namespace, "name": name});
         self.cluster.delete(&json!({"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": metadata})).await
     }

@@ -66,6 +66,7 @@ pub(crate) fn of_data(view: &View<'_>, ordinal: u32, pod: &Pod) -> DataOrigin {
         _ if is_known || volume.is_member => DataOrigin::GoesOn,
         Some(Adopted::Member) => DataOrigin::GoesOn,
         Some(Adopted::New) => DataOrigin::New,
+        None if volume.was_seen_empty => DataOrigin::New,
         None if volume.is_copy => DataOrigin::Unknown(format!("PVC {} was restored or cloned", volume.claim)),
         None if volume.is_reused => {
             DataOrigin::Unknown(format!("the volume of PVC {} existed before, and may have data", volume.claim))
@@ -96,6 +97,7 @@ pub(crate) fn may_have_member_data(view: &View<'_>, ordinal: u32) -> bool {
     let (set, volume) = (&view.observed.set, view.observed.volumes.get(&ordinal));
     let Some(pod) = view.observed.pods.get(&ordinal) else {
         return match volume {
+            Some(volume) if volume.was_seen_empty && !volume.is_member && !view.ledger.answered.contains_key(&ordinal) => false,
             Some(volume) => !view.ledger.has_left(ordinal, Some(&volume.uid)),
             // Its pod is about to be created.
             None => !set.has_volumes && !set.ordered && view.ledger.answered.contains_key(&ordinal),

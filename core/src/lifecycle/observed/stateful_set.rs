@@ -187,6 +187,8 @@ pub struct Volume {
     pub is_copy: bool,
     /// Whether its PersistentVolume existed before the PVC, and may have data.
     pub is_reused: bool,
+    /// Whether a command has created it ahead of a copy's StatefulSet, and has seen it empty. Its age then says nothing.
+    pub was_seen_empty: bool,
     /// Whether the guardian has marked it: it holds the data of a member of this StatefulSet.
     pub is_member: bool,
 }

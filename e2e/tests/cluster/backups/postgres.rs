@@ -196,7 +196,7 @@ async fn the_latest_snapshot_is_proven_on_a_schedule_and_only_its_copy_is_delete
             // Only the copy has rows now, so `verify` would fail in the original.
             sql(ns, FIRST, "drop table orders").await?;
 
-            ns.expect_deletion("data-postgres-proof-0").await;
+            ns.expect_deletion("data-*-postgres-proof-0").await;
             let suspend = async |is: bool| {
                 let patch = format!(r#"{{"spec": {{"suspend": {is}}}}}"#);
                 ns.kubectl.run(&["patch", "cronjob", &jobs.name("proof"), "-p", &patch]).await?.ok()

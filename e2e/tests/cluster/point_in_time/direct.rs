@@ -40,7 +40,7 @@ code=0; wait $! || code=$?; cat $work/log >&2; exit $code"#
 }
 
 async fn delete(ns: &Namespace, pod: &str) -> Outcome {
-    ns.expect_deletion(&format!("{pod}-data")).await;
+    ns.expect_deletion(&format!("{pod}-data-*")).await;
     ns.kubectl.run(&["delete", "pod", pod, "--wait=false"]).await?.ok().map(drop)
 }
 

@@ -24,6 +24,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::Unrestorable;
 use super::direct::DirectPath;
+use super::first_claims::{self, NotSeenEmpty};
 use super::pod::{self, ReplayPod, START};
 use super::replay::{Replayer, Target};
 use super::source::{LONGEST, Source};
@@ -94,6 +95,9 @@ impl InPlace<'_> {
     }
 
     fn with_advice(&self, error: &Failure, first: &str) -> String {
+        if error.cause::<NotSeenEmpty>().is_some() {
+            return format!("{error}\nThe placeholder {first} keeps the database from starting on these PVCs.");
+        }
         let remedy = match error.cause::<Unrestorable>() {
             Some(_) => "The cause is in the archive, so repeat this command only with another moment",
             None => "When the cause is gone, repeat this command",
@@ -115,6 +119,13 @@ impl InPlace<'_> {
             return Err("the ordinals of the StatefulSet do not start at 0: install it with 0 replicas, and then restore".into());
         }
         let pod = ReplayPod::plan(&set, Purpose::Recovery, (namespace, &format!("{name}-restore")), recovery, None).await?;
+        // An unfinished restore has its own files on the volume.
+        if first_claims::other_original(self.source).is_some() && Restoring::of(&set.object).is_none() {
+            first_claims::refuse_shared_folder(self.source, &set).await?;
+            let since = placeholder.creation_timestamp().map(|time| time.0);
+            let created = unless_stopped(stop, Box::pin(first_claims::create_empty(&pod, first.claims(), since))).await;
+            created.map_err(|error| NotSeenEmpty(error.to_string()))?;
+        }
         self.create_claims(&first, placeholder).await?;
         self.annotate(json!({(names::RESTORING): Restoring::Filling(recovery.moment).annotation(), RESTORED_TO: null})).await?;
         unless_stopped(stop, pod.remove()).await?;

@@ -5,11 +5,12 @@ use std::time::Duration;
 use guardian_core::backup::jobs::Limits;
 use guardian_core::backup::postgres::Recovery;
 use guardian_core::backup::postgres::placeholder::{PLACEHOLDER, placeholder};
-use guardian_core::copy::{self, ClusterInfo, Purpose, REPLAY, REPLAY_CONTAINER, Replay, Request, Running, Source};
-use guardian_core::kubernetes::{name, name_of};
+use guardian_core::copy::first_look::{FirstLook, LookingPod};
+use guardian_core::copy::{self, Purpose, REPLAY, REPLAY_CONTAINER, Replay, Request, Running, Source};
+use guardian_core::kubernetes::{ClaimView, PodView, name, name_of};
 use guardian_core::names;
 use k8s_openapi::api::core::v1::Pod;
-use kube::ResourceExt as _;
+use kube::{Resource as _, ResourceExt as _};
 use serde_json::{Value, json};
 use tokio::time::Instant;
 
@@ -17,8 +18,9 @@ use super::replay::Shell;
 use crate::cluster::if_unchanged;
 use crate::ops::backup::upload::Upload;
 use crate::ops::cluster::{Cluster, call};
-use crate::ops::copy::planned;
+use crate::ops::copy::{new_seed, planned, storage_classes};
 use crate::ops::failure::Failure;
+use crate::ops::new_claims::NewClaims;
 use crate::ops::set::Set;
 use crate::ops::settled::container_status;
 use crate::ops::wait::{self, Found};
@@ -36,6 +38,9 @@ pub(crate) struct ReplayPod<'a> {
     namespace: &'a str,
     purpose: Purpose,
     pub(crate) manifest: Value,
+    /// Its own PVC, unless it mounts those of the original.
+    pub(super) claim: Option<Value>,
+    class_remedy: String,
 }
 
 impl<'a> ReplayPod<'a> {
@@ -47,15 +52,19 @@ impl<'a> ReplayPod<'a> {
         recovery: &Recovery,
         class: Option<&str>,
     ) -> Result<Self, Failure> {
-        let replay = Replay { name, user: &recovery.base.user, least_size: recovery.needs.volume };
-        Self::of_request(set, namespace, &Request::for_replay(purpose, replay, class)).await
+        let replay = Replay { namespace, name, user: &recovery.base.user, least_size: recovery.needs.volume };
+        Self::of_request(set, namespace, &Request { seed: &new_seed(), ..Request::for_replay(purpose, replay, class) }).await
     }
 
     pub(super) async fn of_request(set: &'a Set, namespace: &'a str, request: &Request<'_>) -> Result<Self, Failure> {
         let running =
             Running { set: set.object.clone(), claims: set.cluster.claims(&set.namespace).await?, ..Running::default() };
-        let mut plan = planned(&Source::of_running(&set.namespace, running), request, &ClusterInfo::default())?;
-        Ok(Self { cluster: &set.cluster, namespace, purpose: request.purpose, manifest: plan.objects.pop().unwrap_or_default() })
+        let classes =
+            if request.purpose == Purpose::Recovery { copy::ClusterInfo::default() } else { storage_classes(&set.cluster).await };
+        let mut plan = planned(&Source::of_running(&set.namespace, running), request, &classes)?;
+        let manifest = plan.objects.pop().unwrap_or_default();
+        let class_remedy = request.class_remedy.to_owned();
+        Ok(Self { cluster: &set.cluster, namespace, purpose: request.purpose, manifest, claim: plan.objects.pop(), class_remedy })
     }
 
     pub(super) fn use_image(&mut self, image: &str) {
@@ -70,8 +79,46 @@ impl<'a> ReplayPod<'a> {
 
     /// Creates the pod, and waits until it runs.
     pub(crate) async fn create(&self) -> Result<(), Failure> {
-        wait::until("the ResourceQuota", RECOUNT, async || self.create_unless_quota_is_used_up().await).await?;
+        if let Some(claim) = &self.claim {
+            let created = Box::pin(self.create_on(claim)).await;
+            if created.is_err() {
+                self.new_claims().abandon(&self.looking_pod(), |other| other == name(claim)).await;
+            }
+            created?;
+        } else {
+            wait::until("the ResourceQuota", RECOUNT, async || self.create_unless_quota_is_used_up().await).await?;
+        }
         self.until_it_runs(START).await
+    }
+
+    /// Creates a PVC, and the pod if that is empty. The PVC then ends with the pod.
+    async fn create_on(&self, claim: &Value) -> Result<(), Failure> {
+        let Self { cluster, namespace, .. } = *self;
+        wait::until("the end of an earlier restore's PVC", RECOUNT, async || {
+            Ok(match ClaimView::find(&cluster.claims(namespace).await?, name(claim)) {
+                Some(earlier) if earlier.has_foreign_files() => return Err(self.new_claims().refusal(earlier)),
+                Some(earlier) if earlier.is_deleted() || !earlier.is_unchecked() => {
+                    Found::Pending(format!("{} exists", earlier.name()))
+                }
+                _ => Found::Done(()),
+            })
+        })
+        .await?;
+        let empty = self.new_claims().create(&FirstLook::with_one_pod(vec![claim.clone()], self.looking_pod())).await?;
+        create(cluster, namespace, &self.manifest).await?;
+        let pod: Pod = cluster.find(namespace, self.name()).await?.ok_or("the pod of the restore was deleted")?;
+        for claim in &empty {
+            self.new_claims().release(claim, json!({"ownerReferences": [pod.owner_ref(&())]})).await?;
+        }
+        Ok(())
+    }
+
+    pub(super) fn new_claims(&self) -> NewClaims<'_> {
+        NewClaims { cluster: self.cluster, namespace: self.namespace, name: self.name(), remedy: &self.class_remedy }
+    }
+
+    pub(super) fn looking_pod(&self) -> LookingPod {
+        LookingPod::like(PodView(&self.manifest).spec())
     }
 
     pub(super) async fn until_it_runs(&self, within: Duration) -> Result<(), Failure> {
@@ -86,25 +133,10 @@ impl<'a> ReplayPod<'a> {
             }
             let unscheduled = status.conditions.into_iter().flatten().find(|one| one.type_ == "PodScheduled");
             let unscheduled = unscheduled.and_then(|one| one.message).filter(|_| began.elapsed() > USUAL_START);
-            let why = state
-                .waiting
-                .and_then(|waiting| waiting.message)
-                .or(unscheduled.map(|why| self.with_hint(why)))
-                .unwrap_or_default();
+            let why = state.waiting.and_then(|waiting| waiting.message).or(unscheduled).unwrap_or_default();
             Ok(state.running.map_or(Found::Pending(why), |_| Found::Done(())))
         })
         .await
-    }
-
-    /// The scheduler does not know why a PVC is missing, and the Job of a restore may not read events.
-    fn with_hint(&self, unscheduled: String) -> String {
-        if !unscheduled.contains("waiting for ephemeral volume controller") {
-            return unscheduled;
-        }
-        let describe = format!("kubectl describe pod -n {} {}", self.namespace, self.name());
-        format!(
-            "its PVC is not created. Usually a ResourceQuota refuses it, which `{describe}` shows. Raising that ends the wait"
-        )
     }
 
     /// A ResourceQuota is charged for each attempt of Kubernetes to create the first pod, although the placeholder makes it fail. The

@@ -2,13 +2,14 @@
 
 use guardian_core::backup::postgres::placeholder::Restoring;
 use guardian_core::backup::postgres::{Archive, Recovery};
-use guardian_core::copy::{FirstPod, Purpose};
+use guardian_core::copy::{self, FirstPod, Purpose, Replay};
 use guardian_core::kubernetes::Refusal;
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::{Namespace, Pod};
 use kube::Api;
 
 use super::direct::DirectPath;
+use super::first_claims;
 use super::in_place::InPlace;
 use super::pod::ReplayPod;
 use super::replay::{Replayer, Target};
@@ -52,14 +53,22 @@ impl Request<'_> {
         }
     }
 
+    /// Refuses a StorageClass that would give the restore the folder of its original. A Job may not read the classes itself.
+    pub(crate) async fn check_class(&self, beside: Option<&str>, class: Option<&str>) -> Result<(), Failure> {
+        let Ok(Some(set)) = self.source.find_set().await else { return Ok(()) };
+        let Some(name) = beside else { return first_claims::refuse_shared_folder(self.source, &set).await };
+        let replay = Replay { namespace: &set.namespace, name, user: "", least_size: 0 };
+        ReplayPod::of_request(&set, &set.namespace, &copy::Request::for_replay(Purpose::Restore, replay, class)).await.map(drop)
+    }
+
     /// Restores into a new pod that has a volume of its own. `image` replaces that of the server. Returns a sentence about the result.
-    pub(crate) async fn beside(&self, name: &str, image: Option<&str>) -> Result<String, Failure> {
+    pub(crate) async fn beside(&self, name: &str, image: Option<&str>, class: Option<&str>) -> Result<String, Failure> {
         let Source { cluster, namespace, set, .. } = self.source;
         if cluster.find::<Pod>(namespace, name).await?.is_some() {
             return Err(format!("there is already a pod {name} in {namespace}: choose another name with --to").into());
         }
         let (recovery, set) = (self.recovery().await?, Set::open(cluster, namespace, set).await?);
-        let mut pod = ReplayPod::plan(&set, Purpose::Restore, (namespace, name), &recovery, None).await?;
+        let mut pod = ReplayPod::plan(&set, Purpose::Restore, (namespace, name), &recovery, class).await?;
         let first = FirstPod::of(&set.object)?;
         let reported = set.ledger().await.ok().and_then(|ledger| ledger.state.inspection.server?.version);
         let present = first.major_version().or_else(|| reported?.split([' ', '.']).find_map(|word| word.parse().ok()));
@@ -82,12 +91,15 @@ impl Request<'_> {
         });
         let delete =
             format!("To delete the pod and its volume, run: kubectl delete pod -n {namespace} {name} --ignore-not-found");
-        let data = restored.await.map_err(|error| match Refusal::of(error.code(), &error.to_string()) {
+        let restored = restored.await;
+        let lacks_pod = matches!(cluster.find::<Pod>(namespace, name).await, Ok(None));
+        let data = restored.map_err(|error| match Refusal::of(error.code(), &error.to_string()) {
             Some(Refusal::Quota) => format!(
                 "{error}\nRaise the quota for one pod and its PVC. Or apply the StatefulSet with 0 replicas in another namespace, \
                  and restore there with --of {}",
                 set.full_name()
             ),
+            _ if lacks_pod => error.to_string(),
             _ => format!("{error}\n{delete}"),
         })?;
         let fetch = format!(

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use guardian_core::backup::inventory::Inventory;
 use guardian_core::backup::{DUMP, LOAD, VERIFY};
-use guardian_core::copy::{Destination, Purpose, Request, Source};
+use guardian_core::copy::{Destination, OTHER_CLASS, Purpose, Request, Source};
 use guardian_core::draft::{self, Objects, Wishes};
 use guardian_core::exchange::{migration, recreation_steps};
 use guardian_core::kubernetes::{self, SetView, text, texts};
@@ -106,6 +106,8 @@ impl Plan {
             installation: &new.cluster.installation,
             without_volumes: options.volumes.without,
             storage_class: options.storage_class,
+            class_remedy: OTHER_CLASS,
+            seed: &copy::new_seed(),
             isolation_test: None,
         };
         let source = Source::of_running(&new.namespace, running);

@@ -2,22 +2,31 @@
 
 use std::time::Duration;
 
+use guardian_core::copy::first_look::{FirstLook, LookingPod};
+use guardian_core::copy::{ClaimsIn, possible_claims};
 use guardian_core::exchange::migration::{self, Report};
 use guardian_core::exchange::{self, Server, VolumeChoices, VolumeFiles};
-use guardian_core::kubernetes::{self, ClaimView, text};
+use guardian_core::kubernetes::{self, ClaimView, PodView, text};
 use guardian_core::ledger::{Exchange, SideName};
 use guardian_core::policy::Policy;
 use guardian_core::recognition;
-use serde_json::Value;
+use k8s_openapi::api::core::v1::Pod;
+use serde_json::{Value, json};
 
 use super::fill::{hidden_pods, missing_claims};
 use super::plan::Plan;
 use super::{Change, Migration};
+use crate::ops::copy::storage_classes;
 use crate::ops::exchange::begin::{self, Member, container};
 use crate::ops::exchange::templates::{Templates, plain};
 use crate::ops::exchange::{Driver, deadline};
 use crate::ops::failure::Failure;
+use crate::ops::new_claims::NewClaims;
 use crate::ops::set::Set;
+
+/// `--storage-class` is only for the rehearsal.
+const REMEDY: &str = "Give the new release a `storageClassName` that gives each PVC its own folder. A dump needs no PVC of its own if the \
+    database's volume has room for it";
 
 /// A migration that nothing speaks against so far.
 pub(crate) struct Prepared {
@@ -96,7 +105,12 @@ impl Prepared {
             &claims,
             self.release.as_deref(),
         )?;
-        objects.extend(self.added_claims(exchange, &claims).into_iter().chain(dump_claim));
+        let added = Vec::from_iter(self.added_claims(exchange, &claims).into_iter().chain(dump_claim));
+        let originals = ClaimsIn { namespace, claims: &possible_claims(&self.templates.old, &claims) };
+        if let Some(why) = storage_classes(cluster).await.shared_folder(ClaimsIn { namespace, claims: &added }, originals) {
+            return Err(format!("{why}. {REMEDY}").into());
+        }
+        objects.extend(added);
         let servers = hidden_pods(
             driver,
             self.primaries(exchange)?,
@@ -159,20 +173,35 @@ impl Prepared {
         Ok(spill.map(|spill| spill.claim))
     }
 
-    /// Creates the PVCs that the hidden servers need, and checks that a node can mount them beside the old ones.
+    /// Creates the PVCs that the hidden servers need, and checks that they are empty, and that a node can mount them beside the old ones.
     async fn create_claims(&self, driver: &mut Driver, dump_claim: Option<Value>) -> Result<(), Failure> {
         let Set { cluster, namespace, .. } = &self.set;
         let exchange = driver.exchange.clone();
         let servers @ [_, new] = self.primaries(&exchange)?;
-        let existing = cluster.claims(namespace).await?;
-        for claim in missing_claims(new, new.set.ordinals().start, &existing).into_iter().chain(dump_claim) {
-            cluster.create(namespace, &claim).await?;
-            driver.exchange.created_claims.insert(kubernetes::name(&claim).to_owned());
-        }
+        let mut existing = cluster.claims(namespace).await?;
+        // What an earlier attempt has not seen empty is still new.
+        existing.retain(|claim| !ClaimView(claim).is_unchecked());
+        let wanted = Vec::from_iter(missing_claims(new, new.set.ordinals().start, &existing).into_iter().chain(dump_claim));
         let mounts = servers.into_iter().flat_map(|server| exchange.first_data_mounts(server));
         let mut mounted: Vec<String> = mounts.map(|mount| mount.claim).chain(exchange.dump_claim.clone()).collect();
         mounted.dedup();
-        driver.check_nodes(&self.templates, &mounted, &self.added_claims(&exchange, &existing)).await
+        let server = json!(cluster.find::<Pod>(namespace, &exchange.old.first_pod()).await?);
+        let look = FirstLook::with_one_pod(wanted.clone(), LookingPod::beside(PodView(&server), new.set.pod(), &existing));
+        let claims = NewClaims { cluster, namespace, name: &format!("{}-migration", self.set.name()), remedy: REMEDY };
+        driver.exchange.created_claims.extend(wanted.iter().map(|claim| kubernetes::name(claim).to_owned()));
+        let create = async {
+            claims.create_unchecked(&wanted).await?;
+            driver.check_nodes(&self.templates, &mounted, &self.added_claims(&exchange, &existing)).await?;
+            for claim in claims.create(&look).await? {
+                claims.release(&claim, json!({})).await?;
+            }
+            Ok(())
+        };
+        let created: Result<(), Failure> = Box::pin(create).await;
+        if created.is_err() {
+            claims.abandon(&LookingPod::like(PodView(&server).spec()), |name| ClaimView::find(&wanted, name).is_some()).await;
+        }
+        created
     }
 }
 

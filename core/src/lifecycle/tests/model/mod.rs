@@ -168,7 +168,15 @@ impl Guarding {
 
     fn volume(&self, ordinal: u32, created: u32) -> Volume {
         let (claim, uid) = (format!("data-redis-{ordinal}"), format!("o{ordinal}v{created}"));
-        Volume { claim, uid, created: self.time(created), is_copy: false, is_reused: false, is_member: false }
+        Volume {
+            claim,
+            uid,
+            created: self.time(created),
+            is_copy: false,
+            is_reused: false,
+            was_seen_empty: false,
+            is_member: false,
+        }
     }
 
     fn end(&self, job: &Job, end: End) -> RunEnd {

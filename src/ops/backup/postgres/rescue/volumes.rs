@@ -53,7 +53,8 @@ pub(in crate::ops::backup::postgres) async fn from_volumes(set: &Set, repository
 
 async fn from_first_pod(set: &Set, node: Option<&str>, repository: &impl Repository) -> Result<Option<Timestamp>, Failure> {
     let name = pod_name(set.name());
-    let request = Request::for_replay(Purpose::Recovery, Replay { name: &name, user: "", least_size: 0 }, None);
+    let request =
+        Request::for_replay(Purpose::Recovery, Replay { namespace: &set.namespace, name: &name, user: "", least_size: 0 }, None);
     let pod = ReplayPod::of_request(set, &set.namespace, &request).await?;
     let start = async |limits| {
         remove(set, &pod).await?;

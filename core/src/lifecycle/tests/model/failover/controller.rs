@@ -137,7 +137,15 @@ impl Frame {
             let going = object.deleted.map(|_| (object.status.generation, object.status.is == Condition::Stopped));
             observed.departed.extend(going.or(object.before).map(|departed| (ordinal, gone(departed))));
             let (claim, uid) = (format!("data-{ordinal}"), format!("v{ordinal}"));
-            let volume = Volume { claim, uid, created: self.time(0), is_copy: false, is_reused: false, is_member: true };
+            let volume = Volume {
+                claim,
+                uid,
+                created: self.time(0),
+                is_copy: false,
+                is_reused: false,
+                was_seen_empty: false,
+                is_member: true,
+            };
             observed.volumes.insert(ordinal, volume);
             if object.is_missing {
                 continue;

@@ -1,0 +1,369 @@
+//! Plans the pods that look into new PVCs before anything else uses them, and reads their answers.
+//!
+//! A new PVC with files has got the folder of another PVC. So the pods change nothing: they mount it read-only, and have no `fsGroup`, for
+//! which the kubelet would change every file.
+
+use serde_json::{Value, json};
+
+use super::own_claims::{claims_of, ephemeral_samples, pods_of};
+use super::source::{is_given, is_policy, plain, pod_spec};
+use crate::backup::jobs::Limits;
+use crate::kubernetes::{ClaimView, PodSpecView, PodView, SetView, list, name, ordinal, text, texts};
+use crate::pod_template::{items, members};
+use crate::policy::{self, Policy};
+use crate::{names, quantity};
+
+/// The file in which a container leaves its answer for Kubernetes.
+pub const ANSWER_FILE: &str = "/dev/termination-log";
+/// What file systems, storage appliances and JuiceFS put into an empty volume.
+pub const IGNORED: [&str; 14] = [
+    "lost+found",
+    ".snapshot",
+    ".snapshots",
+    "~snapshot",
+    ".zfs",
+    ".trashcan",
+    "#recycle",
+    "#snapshot",
+    "@eaDir",
+    ".accesslog",
+    ".config",
+    ".control",
+    ".stats",
+    ".trash",
+];
+const SCRIPT: &str = include_str!("first_look.sh");
+const CONTAINER: &str = "look";
+/// The fields of a pod's `spec` that decide where it runs, and as whom.
+const KEPT: [&str; 9] = [
+    "affinity",
+    "nodeSelector",
+    "tolerations",
+    "topologySpreadConstraints",
+    "schedulerName",
+    "runtimeClassName",
+    "imagePullSecrets",
+    "serviceAccountName",
+    "securityContext",
+];
+
+/// What a pod has found in a PVC.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Content {
+    /// It has only [`IGNORED`] entries.
+    Empty,
+    /// It has somebody's files.
+    Files,
+    /// The pod's user may not list it.
+    Unreadable,
+}
+
+impl Content {
+    /// Its line in an answer.
+    #[must_use]
+    pub const fn word(self) -> &'static str {
+        match self {
+            Self::Empty => "empty",
+            Self::Files => "files",
+            Self::Unreadable => "unreadable",
+        }
+    }
+
+    fn of_word(word: &str) -> Option<Self> {
+        [Self::Empty, Self::Files, Self::Unreadable].into_iter().find(|content| content.word() == word)
+    }
+}
+
+impl ClaimView<'_> {
+    /// Whether the guardian has created this PVC, and has not seen it empty.
+    #[must_use]
+    pub fn is_unchecked(self) -> bool {
+        texts(self.0, "/metadata/labels").contains_key(names::UNCHECKED)
+    }
+
+    /// Whether this PVC had files when it was new.
+    #[must_use]
+    pub fn has_foreign_files(self) -> bool {
+        list(self.0, "/metadata/finalizers").iter().any(|finalizer| finalizer == names::FOREIGN_FILES)
+    }
+
+    /// Whether a provisioner has been asked for its volume, and has not delivered it.
+    #[must_use]
+    pub fn awaits_provisioner(self) -> bool {
+        self.volume().is_empty()
+            && texts(self.0, "/metadata/annotations").contains_key("volume.kubernetes.io/storage-provisioner")
+    }
+
+    /// Whether its manifest asks for an empty folder, and not for a raw device or for existing data.
+    #[must_use]
+    pub fn should_be_empty(self) -> bool {
+        let sources = ["/spec/dataSource", "/spec/dataSourceRef", "/spec/volumeName", "/spec/selector"];
+        text(self.0, "/spec/volumeMode") != "Block" && !sources.iter().any(|path| self.0.pointer(path).is_some_and(is_given))
+    }
+}
+
+/// New PVCs, and the pods that look into them.
+#[derive(Clone, Debug, Default)]
+pub struct FirstLook {
+    /// The manifests of the PVCs.
+    pub claims: Vec<Value>,
+    /// The pods. They run at the same time, so that the scheduler spreads the volumes as it would for the real pods.
+    pub pods: Vec<LookingPod>,
+}
+
+/// One pod that looks into PVCs.
+#[derive(Clone, Debug, Default)]
+pub struct LookingPod {
+    /// The pod, or the template of the pod, in whose place it runs.
+    pub model: Value,
+    /// The names of the PVCs.
+    pub claims: Vec<String>,
+    /// Further PVCs that its node must be able to reach. It does not mount them.
+    pub nearby_claims: Vec<String>,
+    /// Its resources, if they are not those of the model.
+    pub limits: Option<Limits>,
+    /// The guardian's image, if that of the model has given no answer.
+    pub guardian_image: Option<String>,
+    /// Whether it keeps the `fsGroup`. A folder that this group cannot read yet is not one that the model's pods use.
+    pub keeps_fs_group: bool,
+}
+
+/// The name of a pod that looks into the PVCs for a copy with this name.
+#[must_use]
+pub fn pod_name(copy: &str, number: usize) -> String {
+    format!("{copy}-first-look-{number}")
+}
+
+/// Whether a pod has a [`pod_name`] of this copy.
+#[must_use]
+pub fn is_pod_of(copy: &str, pod: &str) -> bool {
+    ordinal(&format!("{copy}-first-look"), pod).is_some()
+}
+
+impl FirstLook {
+    /// Plans a pod in the place of each pod with PVCs among these objects.
+    #[must_use]
+    pub fn of(objects: &[Value]) -> Self {
+        let objects = with_sizes_of_policies(objects);
+        let mut claims = claims_of(&objects);
+        // Where a PVC is prepared for a claim template, Kubernetes uses that one.
+        claims.sort_by(|one, other| name(one).cmp(name(other)));
+        claims.dedup_by(|later, earlier| name(later) == name(earlier));
+        claims.retain(|claim| ClaimView(claim).should_be_empty());
+
+        let mut pods: Vec<LookingPod> = objects.iter().flat_map(LookingPod::for_each_pod_of).collect();
+        let is_unmounted = |claim: &String| pods.iter().all(|pod| !pod.claims.contains(claim));
+        let unmounted: Vec<String> = claims.iter().map(|claim| name(claim).to_owned()).filter(is_unmounted).collect();
+        if let Some(first) = pods.first_mut() {
+            first.claims.extend(unmounted);
+        }
+        pods.iter_mut().for_each(|pod| pod.claims.retain(|claim| ClaimView::find(&claims, claim).is_some()));
+        // Pods without PVCs are left out, so the others cannot wait for them.
+        if pods.iter().any(|pod| pod.claims.is_empty()) {
+            pods.iter_mut()
+                .for_each(|pod| json_patch::merge(&mut pod.model, &json!({"spec": {"affinity": {"podAffinity": null}}})));
+        }
+        pods.retain(|pod| !pod.claims.is_empty());
+        Self { claims, pods }
+    }
+
+    /// Plans one pod for these PVCs.
+    #[must_use]
+    pub fn with_one_pod(mut claims: Vec<Value>, pod: LookingPod) -> Self {
+        claims.retain(|claim| ClaimView(claim).should_be_empty());
+        let pod = LookingPod { claims: claims.iter().map(|claim| name(claim).to_owned()).collect(), ..pod };
+        Self { pods: Vec::from_iter((!claims.is_empty()).then_some(pod)), claims }
+    }
+}
+
+/// The webhook gives a policy's size only to the PVCs of a StatefulSet that exists.
+fn with_sizes_of_policies(objects: &[Value]) -> Vec<Value> {
+    let parse = |map: &Value| policy::parse(name(map), &texts(map, "/data")).ok();
+    let policies: Vec<Policy> = objects.iter().filter(|object| is_policy(object)).filter_map(parse).collect();
+    let mut objects = objects.to_vec();
+    for object in &mut objects {
+        let Some((policy, _)) = Policy::choose_for(&policies, object) else { continue };
+        for template in items(object, "/spec/volumeClaimTemplates") {
+            if let Some(size) = policy.volumes.get(name(template)).filter(|size| **size > ClaimView(template).requested_bytes()) {
+                json_patch::merge(template, &json!({"spec": {"resources": {"requests": {"storage": quantity::size(*size)}}}}));
+            }
+        }
+    }
+    objects
+}
+
+impl LookingPod {
+    /// A pod with the image, the user and the nodes of this one. It has no labels, so no Service of a real database selects it.
+    #[must_use]
+    pub fn like(spec: PodSpecView<'_>) -> Self {
+        let mut model = json!({"spec": spec.0});
+        let alone = json!({"affinity": {"podAffinity": null, "podAntiAffinity": null}, "topologySpreadConstraints": null});
+        json_patch::merge(&mut model, &json!({"spec": alone}));
+        Self { model, ..Self::default() }
+    }
+
+    /// A small pod beside a running server. It binds new PVCs where a pod with the spec `new` can mount them together with those of the
+    /// server, which are among `claims`.
+    #[must_use]
+    pub fn beside(server: PodView<'_>, new: PodSpecView<'_>, claims: &[Value]) -> Self {
+        let mut pod = Self::like(server.spec()).without_requests();
+        let tolerations = [server.spec().tolerations(), new.tolerations()].concat();
+        let same_node = json!({"matchFields": [{"key": "metadata.name", "operator": "In", "values": [server.node()]}]});
+        let preferred = json!({"preferredDuringSchedulingIgnoredDuringExecution": [{"weight": 100, "preference": same_node}]});
+        for change in [
+            json!({"nodeSelector": null, "affinity": null, "tolerations": tolerations}),
+            json!({"nodeSelector": new.0.get("nodeSelector"), "affinity": {"nodeAffinity": new.node_affinity()}}),
+            json!({"affinity": {"nodeAffinity": preferred}}),
+        ] {
+            json_patch::merge(&mut pod.model, &json!({"spec": change}));
+        }
+        let allows_second_pod = |claim: &&Value| !list(claim, "/spec/accessModes").contains(&json!("ReadWriteOncePod"));
+        let nearby = claims.iter().filter(allows_second_pod).map(name).filter(|claim| server.uses_claim(claim));
+        Self { nearby_claims: nearby.map(str::to_owned).collect(), ..pod }
+    }
+
+    /// The same pod, so small that it fits into a full quota and onto a full node.
+    #[must_use]
+    pub fn without_requests(self) -> Self {
+        Self { limits: Some(Limits::NOTHING), ..self }
+    }
+
+    fn for_each_pod_of(object: &Value) -> Vec<Self> {
+        if pod_spec(object).is_none() {
+            return Vec::new();
+        }
+        let set = SetView(object);
+        let ordinals = if text(object, "/kind") == "StatefulSet" { set.ordinals() } else { 0..1 };
+        let pod = |ordinal| {
+            let samples = if ordinal == ordinals.start { ephemeral_samples(object) } else { Vec::new() };
+            let own = [set.new_claims(ordinal), samples].concat();
+            let mut claims: Vec<&str> = own.iter().map(name).chain(pods_of(object).claims().map(|(_, claim)| claim)).collect();
+            claims.sort_unstable();
+            claims.dedup();
+            let model = object.pointer("/spec/template").unwrap_or(object).clone();
+            Self { model, claims: claims.into_iter().map(str::to_owned).collect(), ..Self::default() }
+        };
+        ordinals.clone().map(pod).collect()
+    }
+
+    /// The `spec` of its model.
+    #[must_use]
+    pub fn spec(&self) -> PodSpecView<'_> {
+        PodView(&self.model).spec()
+    }
+
+    /// The guardian's image, if the model is guarded.
+    #[must_use]
+    pub fn image_of_runner(&self) -> Option<String> {
+        let init = self.spec().init_containers().find(|container| container.name() == names::INIT)?;
+        Some(text(init.0, "/image").to_owned())
+    }
+
+    /// Its manifest. An init container answers, and the other container keeps the pod's place on the node.
+    #[must_use]
+    pub fn manifest(&self, name: &str) -> Value {
+        let folders: Vec<String> = (0..self.claims.len()).map(|number| format!("/guardian-look/{number}")).collect();
+        // The volume itself is writable, because a new disk could not be formatted otherwise.
+        let volume = |(number, claim)| json!({"name": format!("claim-{number}"), "persistentVolumeClaim": {"claimName": claim}});
+        let mount = |(number, folder)| json!({"name": format!("claim-{number}"), "mountPath": folder, "readOnly": true});
+        let (look, stay) = if self.guardian_image.is_some() {
+            (json!(["/bin/guardian", "backup", "first-look"]), json!(["/bin/guardian", "--version"]))
+        } else {
+            (json!(["sh", "-c", SCRIPT, "sh"]), json!(["sh", "-c", "trap 'exit 0' TERM; read -r line"]))
+        };
+        let looking = self.container(&json!({
+            "name": CONTAINER,
+            "command": look,
+            "args": folders,
+            "env": [{"name": "GUARDIAN_IGNORED", "value": ignored_list()}, {"name": "GUARDIAN_ANSWER", "value": ANSWER_FILE}],
+            "volumeMounts": Vec::from_iter(folders.iter().enumerate().map(mount)),
+        }));
+        let own = json!({
+            "initContainers": [looking],
+            "containers": [self.container(&json!({"name": "stay", "command": stay, "stdin": true}))],
+            "volumes": Vec::from_iter(self.claims.iter().chain(&self.nearby_claims).enumerate().map(volume)),
+            "securityContext": self.groups(),
+            "restartPolicy": "Never",
+            "automountServiceAccountToken": false,
+            "terminationGracePeriodSeconds": 1,
+            "activeDeadlineSeconds": 3600,
+        });
+        let mut spec = members(self.spec().0, &KEPT);
+        json_patch::merge(&mut spec, &own);
+        // The rules of affinity need the model's labels.
+        let mut labels = texts(&self.model, "/metadata/labels");
+        labels.retain(|key, _| !key.starts_with(names::PREFIX));
+        labels.insert(names::FIRST_LOOK.to_owned(), "true".to_owned());
+        plain(&json!({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": name, "labels": labels}, "spec": spec}))
+    }
+
+    /// A container like the first one of the model that mounts a PVC.
+    fn container(&self, own: &Value) -> Value {
+        let spec = self.spec();
+        let is_claim = |volume: &str| {
+            spec.claims().any(|(name, _)| name == volume) || spec.volumes().iter().all(|other| text(other, "/name") != volume)
+        };
+        let server = spec.containers().min_by_key(|container| !container.mounts().any(|mount| is_claim(mount.volume)));
+        let mut container = members(server.map(|server| server.0), &["image", "imagePullPolicy", "resources", "securityContext"]);
+        let shell = spec.init_containers().find(|init| [names::INIT_SHELL, names::DRILL_SHELL].contains(&init.name()));
+        if let Some(image) = self.guardian_image.as_deref() {
+            json_patch::merge(&mut container, &json!({"image": image, "imagePullPolicy": "IfNotPresent"}));
+        } else if let Some(shell) = shell {
+            json_patch::merge(&mut container, &members(shell.0, &["image", "imagePullPolicy", "securityContext"]));
+        }
+        if let Some(limits) = self.limits {
+            json_patch::merge(&mut container, &json!({"resources": null}));
+            json_patch::merge(&mut container, &json!({"resources": limits.resources()}));
+        }
+        json_patch::merge(&mut container, own);
+        container
+    }
+
+    /// The change of the security context that makes the user a member of the `fsGroup`, and leaves the files alone.
+    fn groups(&self) -> Value {
+        let fs_group = self.spec().fs_group();
+        let mut groups = list(self.spec().security_context(), "/supplementalGroups").to_vec();
+        groups.extend(fs_group.map(Value::from));
+        // The policy also limits an `fsGroup` that OpenShift adds.
+        json!({"fsGroup": fs_group.filter(|_| self.keeps_fs_group), "fsGroupChangePolicy": "OnRootMismatch", "supplementalGroups": groups})
+    }
+
+    /// The content of each PVC, if the stored pod has answered for all of them.
+    #[must_use]
+    pub fn answer(&self, pod: PodView<'_>) -> Option<Vec<Content>> {
+        let status = pod.init_statuses().find(|status| status.name() == CONTAINER && status.exit_code() == Some(0))?;
+        let lines = text(status.0, "/state/terminated/message").lines();
+        lines.map(Content::of_word).collect::<Option<Vec<_>>>().filter(|contents| contents.len() == self.claims.len())
+    }
+}
+
+/// Whether a stored pod has given its answer, or has ended without one.
+#[must_use]
+pub fn is_over(pod: PodView<'_>) -> bool {
+    pod.has_ended() || pod.init_statuses().any(|status| status.name() == CONTAINER && status.exit_code().is_some())
+}
+
+/// No name of a file has a slash.
+fn ignored_list() -> String {
+    format!("/{}/", IGNORED.join("/"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_whole_answer_of_a_container_that_has_succeeded_counts() {
+        let looking = LookingPod { claims: vec!["data".to_owned(), "log".to_owned()], ..LookingPod::default() };
+        for (code, message, expected) in [
+            (0, "empty\nfiles\n", Some(vec![Content::Empty, Content::Files])),
+            (1, "empty\nempty\n", None),
+            (0, "empty\n", None),
+            (0, "empty\nemp", None),
+            (0, "", None),
+        ] {
+            let status = json!({"name": CONTAINER, "state": {"terminated": {"exitCode": code, "message": message}}});
+            assert_eq!(looking.answer(PodView(&json!({"status": {"initContainerStatuses": [status]}}))), expected, "{message}");
+        }
+    }
+}
