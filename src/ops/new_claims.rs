@@ -8,7 +8,7 @@ mod pods;
 
 use std::time::Duration;
 
-use guardian_core::copy::first_look::{Content, FirstLook, LookingPod};
+use guardian_core::copy::first_look::{Content, FirstLook, LookingPod, is_sample};
 use guardian_core::copy::pod_spec;
 use guardian_core::kubernetes::{ClaimView, Refusal, name, text};
 use guardian_core::names;
@@ -59,6 +59,10 @@ impl NewClaims<'_> {
                 *set = admitted(cluster, namespace, set).await?;
             }
             for claim in self.create(&FirstLook::of(&guarded)).await? {
+                if is_sample(objects, name(&claim)) {
+                    self.delete(ClaimView(&claim), None).await?;
+                    continue;
+                }
                 let annotations = json!({(names::SEEN_EMPTY): ClaimView(&claim).uid()});
                 self.release(&claim, json!({"annotations": annotations, "ownerReferences": owners})).await?;
             }
@@ -79,8 +83,10 @@ impl NewClaims<'_> {
         let contents = self.pods().look(pods, LOOK).await?;
         let mut stored = self.cluster.claims(self.namespace).await?;
         stored.retain(|claim| ClaimView::find(&look.claims, name(claim)).is_some());
-        let with_files: Vec<&Value> =
-            stored.iter().filter(|claim| contents.get(name(claim)) == Some(&Ok(Content::Files))).collect();
+        let with_files: Vec<&Value> = stored
+            .iter()
+            .filter(|claim| matches!(contents.get(name(claim)), Some(Ok(Content::Files | Content::Unreadable))))
+            .collect();
         for claim in &with_files {
             self.protect(ClaimView(claim)).await.unwrap_or_else(|error| say!("Warning: {error}"));
         }
@@ -91,7 +97,7 @@ impl NewClaims<'_> {
             let why = match contents.get(claim) {
                 Some(Ok(Content::Empty)) => continue,
                 Some(Err(why)) => why,
-                _ => "the database's user may not read it",
+                _ => "it was deleted",
             };
             return Err(format!("the new PVC {claim} is not used, because no pod could check that it is empty: {why}").into());
         }
@@ -127,11 +133,19 @@ impl NewClaims<'_> {
         self.patch(name(claim), &Patch::Merge(json!({"metadata": metadata}))).await
     }
 
+    /// Whether the caller may not change PVCs. The API server checks that before it looks for the PVC.
+    pub(crate) async fn lacks_rights(&self) -> bool {
+        let api = self.cluster.api::<PersistentVolumeClaim>(self.namespace);
+        let dry_run = PatchParams { dry_run: true, ..PatchParams::default() };
+        let answer = call("try to change a PVC", api.patch(self.name, &dry_run, &Patch::Merge(json!({})))).await;
+        answer.is_err_and(|error| error.code() == Some(403))
+    }
+
     /// The error about a PVC that had files when it was new.
     pub(crate) fn refusal(&self, claim: ClaimView<'_>) -> Failure {
         let class = claim.class().unwrap_or_default();
         let cause = format!(
-            "the new PVC {} already had files, so StorageClass {class} has given it the folder of another PVC",
+            "the new PVC {} already had files or could not be listed, so StorageClass {class} may have given it the folder of another PVC",
             claim.name()
         );
         format!("{cause}. Nothing was started on it. {}.\n{}", self.remedy, self.warning(claim)).into()
@@ -192,14 +206,18 @@ impl NewClaims<'_> {
             let pods = self.pods().admit(&[pod.without_requests()]).await?;
             match self.pods().look(pods, LAST_LOOK).await?.remove(claim.name()) {
                 Some(Ok(Content::Empty)) => {}
-                Some(Ok(Content::Files)) => return self.protect(claim).await.map(|()| false),
+                Some(Ok(Content::Files | Content::Unreadable)) => return self.protect(claim).await.map(|()| false),
                 _ => return Ok(false),
             }
         }
         let version = (!is_bound).then(|| text(claim.0, "/metadata/resourceVersion").to_owned());
+        self.delete(claim, version).await.map(|()| true)
+    }
+
+    async fn delete(&self, claim: ClaimView<'_>, version: Option<String>) -> Result<(), Failure> {
         let as_seen = if_unchanged(Some(claim.uid().to_owned()), version);
         let api = self.cluster.api::<PersistentVolumeClaim>(self.namespace);
-        call(format!("delete the empty PVC {}", claim.name()), api.delete(claim.name(), &as_seen)).await.map(|_| true)
+        call(format!("delete the empty PVC {}", claim.name()), api.delete(claim.name(), &as_seen)).await.map(drop)
     }
 
     async fn protect(&self, claim: ClaimView<'_>) -> Result<(), Failure> {

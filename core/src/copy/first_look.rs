@@ -81,7 +81,7 @@ impl ClaimView<'_> {
         texts(self.0, "/metadata/labels").contains_key(names::UNCHECKED)
     }
 
-    /// Whether this PVC had files when it was new.
+    /// Whether this PVC had files, or could not be listed, when it was new.
     #[must_use]
     pub fn has_foreign_files(self) -> bool {
         list(self.0, "/metadata/finalizers").iter().any(|finalizer| finalizer == names::FOREIGN_FILES)
@@ -124,8 +124,8 @@ pub struct LookingPod {
     pub limits: Option<Limits>,
     /// The guardian's image, if that of the model has given no answer.
     pub guardian_image: Option<String>,
-    /// Whether it keeps the `fsGroup`. A folder that this group cannot read yet is not one that the model's pods use.
-    pub keeps_fs_group: bool,
+    /// Whether its user is also in the group 0. Some drivers close a new volume to all others, until an `fsGroup` opens it.
+    pub joins_root_group: bool,
 }
 
 /// The name of a pod that looks into the PVCs for a copy with this name.
@@ -138,6 +138,12 @@ pub fn pod_name(copy: &str, number: usize) -> String {
 #[must_use]
 pub fn is_pod_of(copy: &str, pod: &str) -> bool {
     ordinal(&format!("{copy}-first-look"), pod).is_some()
+}
+
+/// Whether a PVC only stands in for an ephemeral volume of these objects, so that it is of no use after the look.
+#[must_use]
+pub fn is_sample(objects: &[Value], claim: &str) -> bool {
+    objects.iter().flat_map(ephemeral_samples).any(|sample| name(&sample) == claim)
 }
 
 impl FirstLook {
@@ -309,7 +315,9 @@ impl LookingPod {
         if let Some(image) = self.guardian_image.as_deref() {
             json_patch::merge(&mut container, &json!({"image": image, "imagePullPolicy": "IfNotPresent"}));
         } else if let Some(shell) = shell {
-            json_patch::merge(&mut container, &members(shell.0, &["image", "imagePullPolicy", "securityContext"]));
+            json_patch::merge(&mut container, &members(shell.0, &["image", "imagePullPolicy"]));
+            // The container keeps the server's capabilities, so that it can read what the server can.
+            json_patch::merge(&mut container, &json!({"securityContext": members(shell.security_context(), &["runAsUser"])}));
         }
         if let Some(limits) = self.limits {
             json_patch::merge(&mut container, &json!({"resources": null}));
@@ -324,8 +332,9 @@ impl LookingPod {
         let fs_group = self.spec().fs_group();
         let mut groups = list(self.spec().security_context(), "/supplementalGroups").to_vec();
         groups.extend(fs_group.map(Value::from));
-        // The policy also limits an `fsGroup` that OpenShift adds.
-        json!({"fsGroup": fs_group.filter(|_| self.keeps_fs_group), "fsGroupChangePolicy": "OnRootMismatch", "supplementalGroups": groups})
+        groups.extend(self.joins_root_group.then(|| json!(0)));
+        // The policy limits an `fsGroup` that OpenShift adds.
+        json!({"fsGroup": null, "fsGroupChangePolicy": "OnRootMismatch", "supplementalGroups": groups})
     }
 
     /// The content of each PVC, if the stored pod has answered for all of them.

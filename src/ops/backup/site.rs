@@ -91,7 +91,7 @@ impl<'d> ProofSite<'d> {
         }
         self.remove_previous().await?;
         let owner = self.create_owner(time).await?;
-        self.refuse_class_of_kept_claim(&possible_claims(&objects, &[])).await?;
+        self.check_before_creating(&possible_claims(&objects, &[])).await?;
         for object in &mut objects {
             json_patch::merge(object, &json!({"metadata": {"ownerReferences": [owner]}}));
             if is_set(object) {
@@ -99,7 +99,14 @@ impl<'d> ProofSite<'d> {
                 json_patch::merge(object, &json!({"metadata": {"annotations": {(names::ALLOW_DELETION): "true"}}, "spec": spec}));
             }
         }
-        Box::pin(self.new_claims().install(&objects, &json!([owner]))).await?;
+        if self.is_beside_original() {
+            // The PVCs have the files of a snapshot, so a look would show nothing.
+            for object in &objects {
+                cluster.create(namespace, object).await?;
+            }
+        } else {
+            Box::pin(self.new_claims().install(&objects, &json!([owner]))).await?;
+        }
         // The copy has brought the Secrets with which the image of a looking pod is pulled.
         self.remove_unchecked_claims().await;
         let copy = Set::open(cluster, namespace, &self.set).await?;
@@ -152,9 +159,13 @@ impl<'d> ProofSite<'d> {
         Err(format!("the copy of an earlier guardian's proof is still there, and its PVCs were not seen empty. {warning}").into())
     }
 
-    /// Fails if an earlier proof has found files in a PVC of the same class. Each further proof would leave another such PVC.
-    pub(super) async fn refuse_class_of_kept_claim(&self, planned: &[Value]) -> Result<(), Failure> {
+    /// Fails if these PVCs would only be left behind: for lack of rights, or because an earlier proof has found files with their class.
+    pub(super) async fn check_before_creating(&self, planned: &[Value]) -> Result<(), Failure> {
         let claims = self.new_claims();
+        if !planned.is_empty() && !self.is_beside_original() && claims.lacks_rights().await {
+            let advice = "If an earlier guardian has written its Role, repeat `guardian backup schedule`, and apply the output";
+            return Err(format!("the proof may not change PVCs in {}. {advice}", self.namespace).into());
+        }
         let is_planned = |class| planned.iter().any(|claim| ClaimView(claim).class().is_none_or(|own| Some(own) == class));
         let unchecked = claims.unchecked().await?;
         let kept = unchecked.iter().map(ClaimView).find(|claim| claim.has_foreign_files() && is_planned(claim.class()));

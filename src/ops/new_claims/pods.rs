@@ -87,7 +87,7 @@ impl Pods<'_> {
         SOON.poll(|_| (), attempt).await?.or_fail(|why| why)
     }
 
-    /// Runs the pods. One that cannot tell gets another attempt with the guardian's image, or with its `fsGroup`.
+    /// Runs the pods. One that cannot tell gets another attempt with the guardian's image, or in the group 0.
     pub(super) async fn look(&self, mut pods: Vec<LookingPod>, within: Duration) -> Result<Contents, Failure> {
         let mut contents = Contents::new();
         while !pods.is_empty() {
@@ -113,8 +113,8 @@ impl Pods<'_> {
 
     async fn next_attempt(&self, pod: LookingPod, outcome: &Outcome) -> Option<LookingPod> {
         match outcome {
-            Outcome::Answered(found) if found.contains(&Content::Unreadable) && !pod.keeps_fs_group => {
-                Some(LookingPod { keeps_fs_group: true, ..pod })
+            Outcome::Answered(found) if found.contains(&Content::Unreadable) && !pod.joins_root_group => {
+                Some(LookingPod { joins_root_group: true, ..pod })
             }
             Outcome::Failed(_) if pod.guardian_image.is_none() => {
                 let image = self.cluster.image().await.or_else(|| pod.image_of_runner())?;

@@ -50,7 +50,8 @@ pub(super) async fn create_empty(pod: &ReplayPod<'_>, mut claims: Vec<Value>, si
     let new = NewClaims { remedy: REMEDY, ..pod.new_claims() };
     let stored = new.cluster.claims(new.namespace).await?;
     claims.retain(|claim| ClaimView::find(&stored, name(claim)).is_none_or(|own| own.is_unchecked() || own.created() >= since));
-    for claim in new.create(&FirstLook::with_one_pod(claims, pod.looking_pod())).await? {
+    let look = FirstLook::with_one_pod(claims, pod.looking_pod());
+    for claim in pod.within_quota(async || Box::pin(new.create(&look)).await).await? {
         new.release(&claim, json!({})).await?;
     }
     Ok(())

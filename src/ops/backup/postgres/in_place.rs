@@ -9,7 +9,7 @@ use guardian_core::backup::jobs::Limits;
 use guardian_core::backup::postgres::Facts;
 use guardian_core::backup::postgres::placeholder::{PLACEHOLDER, Restoring, placeholder};
 use guardian_core::copy::{FirstPod, Purpose};
-use guardian_core::kubernetes::{self, text};
+use guardian_core::kubernetes::{self, ClaimView, text};
 use guardian_core::ledger::Verdict;
 use guardian_core::{names, quantity, reason};
 use jiff::Timestamp;
@@ -152,7 +152,7 @@ impl InPlace<'_> {
             let why = "is older than this restore, so its replica could not follow. Delete it, if you no longer need it";
             return Err(format!("the PVC {} {why}", kubernetes::name(old)).into());
         }
-        for claim in first.claims() {
+        for claim in first.claims().into_iter().filter(|claim| ClaimView::find(&claims, kubernetes::name(claim)).is_none()) {
             let created = cluster.create(namespace, &claim).await;
             created.or_else(|error| if error.code() == Some(409) { Ok(()) } else { Err(error) })?;
         }

@@ -86,7 +86,7 @@ impl<'a> ReplayPod<'a> {
             }
             created?;
         } else {
-            wait::until("the ResourceQuota", RECOUNT, async || self.create_unless_quota_is_used_up().await).await?;
+            self.within_quota(async || create(self.cluster, self.namespace, &self.manifest).await).await?;
         }
         self.until_it_runs(START).await
     }
@@ -139,11 +139,16 @@ impl<'a> ReplayPod<'a> {
         .await
     }
 
+    /// Repeats something that creates a pod, until the ResourceQuota has room for that.
+    pub(super) async fn within_quota<T>(&self, attempt: impl AsyncFn() -> Result<T, Failure>) -> Result<T, Failure> {
+        wait::until("the ResourceQuota", RECOUNT, async || self.recount_if_refused(attempt().await).await).await
+    }
+
     /// A ResourceQuota is charged for each attempt of Kubernetes to create the first pod, although the placeholder makes it fail. The
     /// deletion of any pod has the quota counted again, so a refusal is answered with a pod that takes nothing and is deleted at once.
-    async fn create_unless_quota_is_used_up(&self) -> Result<Found<()>, Failure> {
+    async fn recount_if_refused<T>(&self, attempt: Result<T, Failure>) -> Result<Found<T>, Failure> {
         let Self { cluster, namespace, .. } = *self;
-        match create(cluster, namespace, &self.manifest).await {
+        match attempt {
             Err(error) if self.purpose == Purpose::Recovery && error.to_string().contains("exceeded quota") => {
                 let name = format!("{}-recount", self.name());
                 drop(cluster.create(namespace, &placeholder(&name, PLACEHOLDER, Limits::NOTHING)).await);

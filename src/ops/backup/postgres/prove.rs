@@ -30,7 +30,7 @@ pub(in crate::ops::backup) async fn run(
         let last_proof = set.ledger().await?.state.backups.get(REPLAY).and_then(|run| run.succeeded);
         let recovery = repository.archive().await?.proof(set.uid(), last_proof)?;
         let pod = ReplayPod::plan(set, Purpose::Proof, (&site.namespace, &site.name()), &recovery, class).await?;
-        site.refuse_class_of_kept_claim(pod.claim.as_slice()).await?;
+        site.check_before_creating(pod.claim.as_slice()).await?;
         pod.remove().await?;
         let checked = match check(&repository, &pod, recovery.clone()).await {
             Ok(()) => Ok(()),

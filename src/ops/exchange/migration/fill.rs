@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use guardian_core::backup::inventory::{Inventory, in_units};
 use guardian_core::backup::{DUMP, LOAD};
+use guardian_core::copy::first_look::{FirstLook, LookingPod};
 use guardian_core::exchange::migration;
 use guardian_core::exchange::{HiddenPod, Server, VolumeStep};
 use guardian_core::kubernetes::{self, ClaimView};
@@ -24,6 +25,7 @@ use crate::ops::exchange::{DOWN, Driver, Filling};
 use crate::ops::failure::Failure;
 use crate::ops::messages::{Progress, printable};
 use crate::ops::new::stored;
+use crate::ops::new_claims::NewClaims;
 use crate::ops::set::Set;
 use crate::ops::wait::{Found, Wait};
 
@@ -78,6 +80,26 @@ pub(super) fn missing_claims(server: Server<'_>, ordinal: u32, existing: &[Value
     claims
 }
 
+/// How the user of a real migration avoids a StorageClass. `--storage-class` is only for the rehearsal.
+pub(super) const REMEDY: &str = "Give the new release a `storageClassName` that gives each PVC its own folder. A dump needs no PVC of its \
+    own if the database's volume has room for it";
+
+/// Creates the PVCs of the new server again that have gone since the migration began. Their class was checked then.
+async fn recreate_claims(driver: &Driver, server: Server<'_>, mut existing: Vec<Value>) -> Result<(), Failure> {
+    let Driver { cluster, namespace, exchange, .. } = driver;
+    existing.retain(|claim| !ClaimView(claim).is_unchecked());
+    let missing = missing_claims(server, server.set.ordinals().start, &existing);
+    let old_pod = format!("-{}", exchange.old.first_pod());
+    let nearby_claims = exchange.old.claims.iter().filter(|claim| claim.ends_with(&old_pod)).cloned().collect();
+    let pod = LookingPod { nearby_claims, ..LookingPod::like(server.set.pod()) };
+    let claims = NewClaims { cluster, namespace, name: &driver.object_name(), remedy: REMEDY };
+    claims.create_unchecked(&missing).await?;
+    for claim in claims.create(&FirstLook::with_one_pod(missing, pod)).await? {
+        claims.release(&claim, json!({})).await?;
+    }
+    Ok(())
+}
+
 impl Filling for Dumping {
     async fn fill(&self, driver: &Driver) -> Result<Exchange, Failure> {
         let Driver { cluster, namespace, exchange, .. } = driver;
@@ -90,12 +112,7 @@ impl Filling for Dumping {
         let old_server = templates.server(exchange, SideName::Old, 0)?;
         let new_server = Server::of(&new_set, templates.server(exchange, SideName::New, 0)?.container);
         let (old, new) = tokio::try_join!(database(&live, old_server.set.0.clone()), database(&live, new_set.clone()))?;
-        for claim in missing_claims(new_server, new_server.set.ordinals().start, &claims) {
-            cluster
-                .create(namespace, &claim)
-                .await
-                .or_else(|error| if error.code() == Some(409) { Ok(()) } else { Err(error) })?;
-        }
+        Box::pin(recreate_claims(driver, new_server, claims)).await?;
         let [old_pod, new_pod] =
             hidden_pods(driver, [old_server, new_server], [&old.policy, &new.policy], std::slice::from_ref(&live.object));
         let original = HiddenServer::start(driver, old_pod, old, None).await?.dump(new_server).await?;

@@ -13,7 +13,7 @@ use guardian_core::recognition;
 use k8s_openapi::api::core::v1::Pod;
 use serde_json::{Value, json};
 
-use super::fill::{hidden_pods, missing_claims};
+use super::fill::{REMEDY, hidden_pods, missing_claims};
 use super::plan::Plan;
 use super::{Change, Migration};
 use crate::ops::copy::storage_classes;
@@ -23,10 +23,6 @@ use crate::ops::exchange::{Driver, deadline};
 use crate::ops::failure::Failure;
 use crate::ops::new_claims::NewClaims;
 use crate::ops::set::Set;
-
-/// `--storage-class` is only for the rehearsal.
-const REMEDY: &str = "Give the new release a `storageClassName` that gives each PVC its own folder. A dump needs no PVC of its own if the \
-    database's volume has room for it";
 
 /// A migration that nothing speaks against so far.
 pub(crate) struct Prepared {
