@@ -1,15 +1,21 @@
 //! Examines a pod before it makes a dump. `guardian_core::backup::source` decides.
 
-use guardian_core::backup::inventory::{Inventory, Shortfall};
+use std::time::Duration;
+
+use guardian_core::backup::inventory::Inventory;
 use guardian_core::backup::source::{Choice, Comparison, Source};
 use guardian_core::backup::{DUMP, INVENTORY};
 use guardian_core::lifecycle::command::Command;
 use guardian_core::names;
+use tokio::time::sleep;
 
 use super::task;
 use crate::ops::failure::Failure;
 use crate::ops::messages::printable;
 use crate::ops::runner::Runner;
+
+/// The pauses before a pod that lacks something is read again. The built-in dumps also give a replica 15 s.
+const CATCH_UP: [Duration; 2] = [Duration::from_secs(3), Duration::from_secs(12)];
 
 /// Whether a pod may make a dump.
 pub(crate) enum Examined {
@@ -61,20 +67,28 @@ pub(crate) async fn examine(
 
 /// Also returns the inventory of the pod. The reference is read first, so that a new table has time to reach a replica.
 async fn compare(runner: &Runner, ordinal: u32, reference: u32, command: &Command) -> (Comparison, Option<Inventory>) {
-    let expected = match task::inventory(runner, reference, command).await {
+    let mut expected = match task::inventory(runner, reference, command).await {
         Ok(inventory) => inventory,
         Err(error) => return (Comparison::ReferenceUnreadable(error.to_string()), None),
     };
-    let found = match task::inventory(runner, ordinal, command).await {
+    let mut found = match task::inventory(runner, ordinal, command).await {
         Ok(inventory) => inventory,
         Err(error) => return (Comparison::SourceUnreadable(error.to_string()), None),
     };
     let mut shortfall = expected.shortfall_of(&found);
-    // The application may have dropped something between the two readings.
-    if shortfall != Shortfall::default()
-        && let Ok(later) = task::inventory(runner, reference, command).await
-    {
-        shortfall = expected.common(&later).shortfall_of(&found);
+    for pause in CATCH_UP {
+        if shortfall.data.is_empty() && shortfall.others.is_empty() {
+            break;
+        }
+        // The pod may only be behind, or the application may have dropped something since the first reading.
+        sleep(pause).await;
+        if let Ok(later) = task::inventory(runner, ordinal, command).await {
+            found = later;
+        }
+        if let Ok(later) = task::inventory(runner, reference, command).await {
+            expected = expected.common(&later);
+        }
+        shortfall = expected.shortfall_of(&found);
     }
     (Comparison::Done { with: names::pod(runner.set.name(), reference), shortfall }, Some(found))
 }
