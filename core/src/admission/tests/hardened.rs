@@ -10,7 +10,7 @@ use super::{ask, body, facts, patched, policy, set};
 use crate::admission::{ClusterFacts, Reason, Review, StoredObject, Verdict, validate};
 use crate::kubernetes::{list, name_of, text};
 
-const FULL: &str = "from: postgres@5\nwith: {primaryService: primary}";
+const FULL: &str = "from: postgres@6\nwith: {primaryService: primary}";
 const SHELL: &str = "inject: {shell: 'busybox:1.37-musl'}";
 
 /// The verdict about a new StatefulSet with this image, and what is stored.
