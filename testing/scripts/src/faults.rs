@@ -3,6 +3,8 @@
 use std::collections::BTreeSet;
 use std::env;
 
+use guardian_generator::programs::required_by;
+
 use crate::outcome::Run;
 use crate::script::Script;
 use crate::shell::Shell;
@@ -34,7 +36,11 @@ pub(crate) fn repeat_with_each_fault(script: &Script) {
     // The stub `connect` stands for no program.
     let programs: BTreeSet<&str> = started.lines().filter(|program| *program != "connect").collect();
     let mut wrong_results = Vec::new();
-    for fault in programs.into_iter().flat_map(|program| [Programs::Without(program), Programs::Failing(program)]) {
+    // One loop at the start of a script tests for all its required programs, so one of them stands for the others.
+    let (required, others): (Vec<&str>, Vec<&str>) =
+        programs.iter().partition(|program| required_by(&script.text).any(|name| name == **program));
+    let missing = required.last().into_iter().chain(&others).copied().map(Programs::Without);
+    for fault in missing.chain(programs.iter().copied().map(Programs::Failing)) {
         let faulty = Stage::new().run(script, shell, fault);
         if let Some(why) = objection(script, &usual, &faulty, fault) {
             wrong_results.push(format!("{fault:?}: {why}. Its output: {}", faulty.output()));
