@@ -93,14 +93,17 @@ versions:
   released: 8972e5a8b6cbb25e255ef7ae7b09e6f8d91c2b2bc9b54d42d14e53769aee6ae4
   corrects: a check of the data before each start; dumps keep row history and the status of events, and loads restore whole accounts and large values
   worksBeside: [1]
+  harm: can dump a replica that lacks a database if the CronJobs are those of 0.3.0 or earlier
 - revision: "4014d3c2626c47df"
   released: eb5155bf72f4c61ee6b2064526a5617615231b881802ef91c406a3df7e00a19e
   corrects: reports a database that was created anew, rejected passwords, accounts that an upgrade would lock out and a skipped mariadb-upgrade; reloads a renewed certificate; has the task store-password
   worksBeside: [1, 2]
+  harm: can dump a replica that lacks a database if the CronJobs are those of 0.3.0 or earlier
 - revision: "d2e922685678f2da"
   released: 701d3b764811df27071fd7e9580a5f7a881893d9db53721ad040488336d7fb1d
   corrects: it reports what is running out; its pods get a PriorityClass; its checks take little CPU, a migration also compares large rows, and works with MySQL 9.6
   worksBeside: [1, 2, 3]
+  harm: can dump a replica that lacks a database if the CronJobs are those of 0.3.0 or earlier
 - revision: ""
   corrects: a missing or failing program is an error, and never gives a wrong answer; it logs in to MariaDB 11.4 and later without TLS
   worksBeside: [1, 2, 3, 4]

@@ -6,6 +6,7 @@ use guardian_hook::protocol::FACTS;
 
 use crate::backup::inventory::{DIGESTS_VARIABLE, PROPERTIES_VARIABLE};
 use crate::backup::loading::{DATABASE_VARIABLE, REPLACE_VARIABLE};
+use crate::backup::source::AS_IT_IS_VARIABLE;
 use crate::checks::objects::{Finding, Objects, Subject};
 use crate::checks::rule::MISSING_VARIABLE;
 use crate::exchange::migration::{FILE_VARIABLE, HIDDEN_VARIABLE, MIGRATION_VARIABLE};
@@ -31,8 +32,8 @@ const RUN: [&str; 10] = [
     "GUARDIAN_ROLE",
 ];
 
-/// Only the commands of a drill and the task `load` get these variables. They can share a script with hooks.
-const OF_COMMANDS: [&str; 3] = ["GUARDIAN_HOST", DATABASE_VARIABLE, REPLACE_VARIABLE];
+/// Only the commands of a drill and the backup tasks get these variables. They can share a script with hooks.
+const OF_COMMANDS: [&str; 4] = ["GUARDIAN_HOST", DATABASE_VARIABLE, REPLACE_VARIABLE, AS_IT_IS_VARIABLE];
 /// Variables that only `guardian migrate` gives to a task.
 const OF_MIGRATIONS: [&str; 5] = [DIGESTS_VARIABLE, PROPERTIES_VARIABLE, MIGRATION_VARIABLE, HIDDEN_VARIABLE, FILE_VARIABLE];
 

@@ -32,7 +32,7 @@ judge_program() {
     "$1 141 "* | 'timeout 124 '*) return "$2";;
     timeout*) case $4 in psql | pg_* | *-cli | mongo*) program_works "$4" || stop_for_program "$4" "$2";; esac;;
     # It could not start, or was killed.
-    "$1 1"[2-9][0-9]*) stop_for_program "$1" "$2";;
+    "$1 12"[6-9]* | "$1 1"[3-9][0-9]*) stop_for_program "$1" "$2";;
     'awk 1 '* | 'grep 1 '* | 'grep 2 -'*s* | 'sed '?' -i') ;;
     # A filter has no reason to fail, unless its caller discards the errors because a file may be missing.
     awk* | cut* | grep* | head* | od* | sed* | sort* | tail* | 'tr '* | wc*) [ /dev/fd/2 -ef /dev/null ] || stop_for_program "$1" "$2";;

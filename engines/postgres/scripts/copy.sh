@@ -53,6 +53,8 @@ copy_everything() {
   esac
   needed=$(sql_on "$primary" 'select (1.2 * sum(pg_database_size(oid)) / 1024 + 262144)::bigint from pg_database')
   if has_entries "$PGDATA" && [ "$(df -Pk "$PGDATA" | awk 'NR == 2 { print $4 }')" -lt "$needed" ]; then
+    # The script ends here if that program is missing or broken.
+    pg_basebackup --help > /dev/null
     echo "There is no room for two copies, so the old data is deleted first."
     : > "$aside.half"
     if is_volume_root; then rm -f "$PGDATA/PG_VERSION"; each_entry "$PGDATA" rm -rf; else rm -rf "$PGDATA"; fi

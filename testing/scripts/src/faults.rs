@@ -13,6 +13,9 @@ use crate::stage::Stage;
 /// The variable that turns the repetitions on. They take many times as long as the tests themselves.
 const SWITCH: &str = "WITH_FAULTY_PROGRAMS";
 
+/// `connect` stands for no program, and `sh` is the script's own shell. Without the image's entry point, `init` creates the database itself.
+const NEVER_FAULTY: [&str; 3] = ["connect", "sh", "docker-ensure-initdb.sh"];
+
 /// How the programs of a run differ from those that its test describes.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) enum Programs<'a> {
@@ -33,8 +36,7 @@ pub(crate) fn repeat_with_each_fault(script: &Script) {
     let shell = *Shell::all_for(&script.text).iter().find(|shell| **shell != Shell::BusyBox).expect("dash or bash");
     let usual = Stage::new().run(script, shell, Programs::Traced);
     let started = usual.stage.record("started");
-    // The stub `connect` stands for no program.
-    let programs: BTreeSet<&str> = started.lines().filter(|program| *program != "connect").collect();
+    let programs: BTreeSet<&str> = started.lines().filter(|program| !NEVER_FAULTY.contains(program)).collect();
     let mut wrong_results = Vec::new();
     // One loop at the start of a script tests for all its required programs, so one of them stands for the others.
     let (required, others): (Vec<&str>, Vec<&str>) =
@@ -70,5 +72,5 @@ fn objection(script: &Script, usual: &Run, faulty: &Run, fault: Programs<'_>) ->
 
 /// Whether a run has succeeded, and if so, its answer and the files that it has left on the volume.
 fn result_of(run: &Run) -> Option<(String, BTreeSet<String>)> {
-    run.status.success().then(|| (run.stage.record("stdout"), run.stage.files_below("/data")))
+    run.status.success().then(|| (run.stage.record("stdout"), &run.stage.files_below("/data") | &run.stage.files_below("/var")))
 }

@@ -20,7 +20,9 @@ fn messages(channel: u8, from: impl AsyncRead + Unpin) -> impl Stream<Item = Mes
 /// Returns the end and the standard output.
 async fn received(mark: EndMark, from: impl Stream<Item = Message> + Unpin) -> (End, String) {
     let (mut stdout, output) = duplex(4096);
-    let end = receive(from.map(Ok::<_, Infallible>), UntilMark::new(mark, output), UntilMark::new(mark, duplex(1).0)).await;
+    let (stderr, errors) = duplex(1);
+    drop(stderr);
+    let end = receive(from.map(Ok::<_, Infallible>), UntilMark::new(mark, output), UntilMark::new(mark, errors)).await;
     let mut text = String::new();
     stdout.read_to_string(&mut text).await.unwrap();
     (end, text)
