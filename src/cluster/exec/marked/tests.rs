@@ -20,7 +20,6 @@ fn messages(channel: u8, from: impl AsyncRead + Unpin) -> impl Stream<Item = Mes
 /// Returns the end and the standard output.
 async fn received(mark: EndMark, from: impl Stream<Item = Message> + Unpin) -> (End, String) {
     let (mut stdout, output) = duplex(4096);
-    let (errors, _) = duplex(1);
     let (stderr, errors) = duplex(1);
     drop(stderr);
     let end = receive(from.map(Ok::<_, Infallible>), UntilMark::new(mark, output), UntilMark::new(mark, errors)).await;
