@@ -96,7 +96,10 @@ send_hello() {
     reader=(od -An -v -tx1 "-w$length" -N "$length")
     # With TLS, this subshell has to stay until it has ended the tunnel.
     if $uses_tls; then "${reader[@]}"; else exec "${reader[@]}"; fi <&4
-  ) && find_field 08 isWritablePrimary
+  ) && find_field 08 isWritablePrimary && return
+  # Nothing watches a program after `exec`. This call ends the script if od was at fault, and not the server.
+  od /dev/null > /dev/null
+  return 1
 }
 
 require_hello() {

@@ -22,6 +22,8 @@ log_in() {
   login_error=$(ask_server 'select 1' 2>&1) && return
   if is_wrong_login "$login_error" && choose_login ask_server; then return; fi
   code=$(error_code "$login_error")
+  # A client that runs names an error, also if it finds no server.
+  [ -n "$code" ] || program_works "$program" || stop_for_program "$program" 1
   if is_rejection "$code"; then note_failure 'the hooks' "$own_state" 300 "$code"; fi
   return 1
 }

@@ -151,6 +151,8 @@ fail_with_log() {
 
 replay() {
   configure
+  # The start discards its errors, so a missing or broken pg_ctl has to show here.
+  pg_ctl --help > /dev/null
   as_server pg_ctl -D "$stage/data" -o "-c config_file=$scratch/postgresql.conf" -l $scratch/server.log -t 604800 start 3<&0 \
     < /dev/null > /dev/null 2>&1 6>&- || fail_with_log
   until grep -qs '^ready' "$stage/data/postmaster.pid"; do
