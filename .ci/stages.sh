@@ -34,7 +34,7 @@ harness='e2e/src e2e/suite.sh'
 # The code that runs a task in a pod, and passes on its input and output.
 tasks='src/ops/run* src/ops/exec* src/cluster/exec.rs src/ops/set.rs src/controller/exec* hook/src'
 # The code that stores backups and reads them back.
-backups="$tasks core/src/backup* core/src/copy* src/ops/backup* src/ops/copy.rs src/ops/isolation.rs src/ops/new_claims* src/ops/schedules.rs src/cli/backup* src/cli/restore* \
+backups="$tasks core/src/backup* core/src/dump_source.rs core/src/copy* src/ops/backup* src/ops/copy.rs src/ops/isolation.rs src/ops/new_claims* src/ops/schedules.rs src/cli/backup* src/cli/restore* \
   src/cli/flags/backup.rs src/cli/flags/schedule.rs e2e/restic e2e/tests/cluster/backups*"
 # The scripts of point-in-time recovery.
 archive='engines/postgres/archive engines/postgres*/scripts/* engines/shared engines/generator'
@@ -101,6 +101,8 @@ stage data           400 -      'e2e/suite.sh data' "$harness" e2e/tests/cluster
   core/src/lifecycle/scenarios/update src/controller/group.rs src/controller/action/grant.rs
 stage backups        900 -      'e2e/suite.sh backups' "$backups" "$postgres" 'src/cli/run*' src/ops/guard \
   'src/*/guard.rs' 'core/src/ledger*' "$harness" "$redis" e2e/tests/cluster/{advice,metrics,reader}.rs docs/getting-started.md
+sampled stage shared-folders 480 - 'e2e/suite.sh shared-folders' e2e/tests/cluster/backups/folders.rs docs/copies.md e2e/cluster/addons \
+  'core/src/copy*' 'src/ops/new_claims*' src/ops/schedules.rs
 stage point-in-time  540 -      'e2e/suite.sh point-in-time' "$backups" "$archive" "$postgres" 'e2e/tests/cluster/point_in_time*' \
   e2e/tests/cluster/data.rs src/ops/drill/point_in_time.rs docs/{point-in-time,restore,without-the-guardian}.md "$exchange" "$harness"
 stage migrations     840 -      'e2e/suite.sh migrations' "$harness" "$postgres" 'e2e/tests/cluster/migrations*' docs/migrate.md "$exchange" \
@@ -119,7 +121,7 @@ stage volumes        150 -      'e2e/suite.sh volumes' "$harness" 'e2e/tests/*/v
 sampled stage running-out 600 - 'e2e/suite.sh running-out' e2e/tests/cluster/running_out.rs 'e2e/tests/alone/notifications*' docs/{running-out,notifications}.md \
   "$postgres" 'core/src/capacity*' 'core/src/notification*' 'src/ops/notify*' core/src/lifecycle/scenarios/reserve.rs src/controller/collect
 stage lost-node      130 ci     'e2e/suite.sh lost-node' e2e/tests/alone/{lost_primary,nodes}.rs "$incidents" "$postgres"
-stage kubelet        180 -      'e2e/suite.sh kubelet' e2e/tests/alone/kubelet.rs 'src/*/exec*' src/ops/backup/upload.rs 'src/ops/backup/postgres*' \
+sampled stage kubelet 180 - 'e2e/suite.sh kubelet' e2e/tests/alone/kubelet.rs 'src/*/exec*' src/ops/backup/upload.rs 'src/ops/backup/postgres*' \
   'src/ops/exchange*'
 stage disruptions    300 -      'e2e/suite.sh disruptions' "$harness" e2e/tests/alone "$incidents"
 stage tight          480 -      'e2e/suite.sh tight' "$harness" 'e2e/tests/alone/tight*' e2e/cluster/addons "$postgres" "$backups" \

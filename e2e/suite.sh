@@ -21,6 +21,7 @@ argo_twins='test(/^argo::(protection|updates)::.*::client_side/)'
 volumes='test(/^volumes::/)'
 notifications='test(/^notifications::/)'
 lost_node='test(lost_primary::)'
+shared_folders=$(modules backups::folders)
 kubelet='test(/^kubelet::/)'
 rotation='test(alone_certificates_are_rotated)'
 upgrade='(test(alone_an_upgrade) and test(the_last_release))'
@@ -121,7 +122,8 @@ case ${1:-} in
   drills) e2e/nextest.sh "$(modules drills)" ;;
   data) e2e/cluster/databases.sh postgres postgres-basic && e2e/nextest.sh "$(modules data first_steps groups inspection lost_data)" ;;
   lifecycle) e2e/cluster/databases.sh postgres galera && e2e/nextest.sh "$lifecycle - $smoke" ;;
-  backups) e2e/cluster/databases.sh postgres postgres-basic galera && e2e/restic/install.sh && e2e/nextest.sh "$(modules backups)" ;;
+  backups) e2e/cluster/databases.sh postgres postgres-basic galera && e2e/restic/install.sh && e2e/nextest.sh "$(modules backups) - $shared_folders" ;;
+  shared-folders) e2e/cluster/databases.sh postgres postgres-basic && e2e/restic/install.sh && e2e/nextest.sh "$shared_folders" ;;
   point-in-time) e2e/cluster/databases.sh postgres && e2e/restic/install.sh && e2e/nextest.sh "$(modules point_in_time)" --test-threads 2 ;;
   migrations) e2e/cluster/databases.sh postgres postgres-basic galera && e2e/nextest.sh "$(modules migrations)" --test-threads 2 ;;
   hardened) e2e/cluster/databases.sh postgres && e2e/hardened/install.sh && e2e/restic/install.sh && e2e/nextest.sh "$(modules hardened)" ;;

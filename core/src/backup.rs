@@ -4,7 +4,6 @@
 //! |---|---|
 //! | `stored` | which of restic's snapshots are backups, and what is known about each |
 //! | `inventory` | what a backup contains, and what a restored copy lacks |
-//! | `source` | whether a pod has all that its primary has, so that it may make a dump |
 //! | `contents` | which databases and tables a dump really has |
 //! | `built_in` | which tasks are built in, and how a released one notices a missing program |
 //! | `loss` | whether the backups show that the database has lost data |
@@ -17,7 +16,6 @@
 //! | `postgres` | point-in-time recovery for PostgreSQL |
 //! | `announcement`, `jobs`, `rights` | the manifests of a schedule |
 //! | `rescheduling` | the flags with which the backups of a renamed StatefulSet go on |
-//! | `earlier_proofs` | which CronJobs of earlier versions would delete their original |
 
 pub mod announcement;
 pub mod built_in;
@@ -25,7 +23,6 @@ pub mod choice;
 pub mod contents;
 pub mod damage;
 mod doubt;
-pub mod earlier_proofs;
 pub mod inventory;
 pub mod jobs;
 pub mod loading;
@@ -35,7 +32,6 @@ pub mod repository;
 pub mod rescheduling;
 pub mod retention;
 pub mod rights;
-pub mod source;
 pub mod steps;
 pub mod stored;
 

@@ -11,6 +11,7 @@
 //! | `refuse` | what would be shared, or could reach outside of the copy |
 //! | `detach` | what is removed from each object |
 //! | `own_claims`, `folders`, `first_look` | the three precautions against a shared folder: unique names, a check of the StorageClass, and a look into each PVC |
+//! | `earlier_proofs` | which CronJobs of earlier versions would delete their original |
 //! | `hosts` | host names, for a copy in another namespace |
 //! | `beside`, `names` | the objects and their names, for a copy on a snapshot in the same namespace |
 //! | `replay` | the pod in which the log is replayed |
@@ -18,6 +19,7 @@
 
 mod beside;
 mod detach;
+pub mod earlier_proofs;
 pub mod first_look;
 mod folders;
 mod hosts;
@@ -39,12 +41,11 @@ use serde_json::Value;
 
 pub use beside::{INSTANCE, Snapshot, Volume, config_maps};
 pub use detach::edit_policy;
-pub(crate) use detach::use_class;
 pub use folders::ClaimsIn;
 pub use isolate::{TEST_CONTAINER, UNTESTED};
 pub use own_claims::possible_claims;
 pub use purpose::Purpose;
-pub use replay::{FirstPod, REPLAY, REPLAY_CONTAINER, Replay, persistent_mounts, restored_claim};
+pub use replay::{FirstPod, REPLAY, REPLAY_CONTAINER, Replay, persistent_mounts};
 pub use running::{Running, secrets};
 pub use source::{ClusterInfo, Object, Source, claims, pod_spec};
 
@@ -119,7 +120,7 @@ pub fn plan(source: &Source, request: &Request<'_>, cluster: &ClusterInfo) -> Re
     };
     let mut as_manifests = running::as_manifests(source, request);
     if let Some(class) = request.storage_class {
-        as_manifests.objects.iter_mut().for_each(|object| use_class(&mut object.value, class));
+        as_manifests.objects.iter_mut().for_each(|object| detach::use_class(&mut object.value, class));
     }
     refuse::check(&as_manifests, request, cluster)?;
     let (objects, mut warnings) = match request.destination {

@@ -9,6 +9,7 @@ use guardian_generator::programs::{self, ImageProgram};
 
 use crate::finding::{Finding, Severity};
 use crate::policy::{Policy, Program};
+pub use busybox::shell_container;
 pub(crate) use busybox::{add_busybox, busybox_image};
 
 /// The name of the check.

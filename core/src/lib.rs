@@ -10,7 +10,7 @@
 //! | `admission` | the webhooks: from a request to the answer |
 //! | `lifecycle`, `ledger` | what a StatefulSet needs next, and what was done before |
 //! | `request` | what commands such as `shutdown` and `update` write into the ledger, and when they have ended |
-//! | `backup` | which backup is restored, trusted or deleted, and the manifests of their schedule |
+//! | `backup`, `dump_source` | which pod is dumped, which backup is restored, trusted or deleted, and the manifests of their schedule |
 //! | `copy`, `drill` | the copies of a StatefulSet for drills, proofs and restores; the incidents of a drill, and what they have lost |
 //! | `exchange` | migrations and restores that replace the data of a running database |
 //! | `stop`, `role`, `metric`, `probe` | why pods stop, which role each has, and what commands in them measure |
@@ -38,6 +38,7 @@ mod checks;
 pub mod copy;
 pub mod draft;
 pub mod drill;
+pub mod dump_source;
 pub mod exchange;
 pub mod finding;
 pub mod gitops;

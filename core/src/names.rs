@@ -1,6 +1,8 @@
 //! Names that the guardian uses in other people's objects. They are a contract: running pods were written with them, so they are
 //! never changed or removed. Also the names of pods, which Kubernetes prescribes.
 
+pub mod copies;
+
 use std::collections::BTreeMap;
 use std::fmt::Display;
 

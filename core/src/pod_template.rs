@@ -5,6 +5,18 @@ use serde_json::{Map, Value, json};
 use crate::kubernetes::{self, list, name_of, text, texts};
 use crate::names;
 
+/// The user of the guardian's image. Any other than 0 would do.
+pub(crate) const USER: u32 = 65532;
+
+/// The API server's default: `Always` without a tag or with `latest`, otherwise `IfNotPresent` (`imagePullPolicy`).
+pub(crate) fn pull_policy(image: &str) -> &'static str {
+    let name = image.rsplit('/').next().unwrap_or(image);
+    match name.rsplit_once(':') {
+        None | Some((_, "latest")) => "Always",
+        Some(_) => "IfNotPresent",
+    }
+}
+
 /// The volumes of the pod with this ordinal, including those of the claim templates.
 pub(crate) fn volumes(set: &Value, ordinal: u32) -> Vec<Value> {
     let templates: Vec<&str> = list(set, "/spec/volumeClaimTemplates").iter().map(kubernetes::name).collect();

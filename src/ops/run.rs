@@ -9,7 +9,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use guardian_core::backup::source::Choice;
+use guardian_core::dump_source::Choice;
 use guardian_core::lifecycle::Observed;
 use guardian_core::lifecycle::command::{self, Command};
 use guardian_core::policy::Target;

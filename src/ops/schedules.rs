@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use guardian_core::backup::earlier_proofs::{CHECK, Proven};
 use guardian_core::backup::rescheduling;
 use guardian_core::copy::ClusterInfo;
+use guardian_core::copy::earlier_proofs::{CHECK, Proven};
 use guardian_core::finding::Finding;
 use guardian_core::kubernetes::SetView;
 use k8s_openapi::api::batch::v1::CronJob;

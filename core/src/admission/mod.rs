@@ -64,14 +64,15 @@ mod volumes;
 use jiff::Timestamp;
 use serde_json::Value;
 
+pub use crate::image_programs::shell_container;
 pub(crate) use delay::STATEFUL_SET_CONTROLLER;
 pub use delay::{HAND_OVER, sync_lease, unrecorded};
 pub use facts::{ClusterFacts, Members, Pod, Revision, Setback, Settings, StoredObject};
 pub use json::JsonError;
 pub use limits::Limits;
 pub use patch::Patch;
+pub use plan::stop_seconds;
 pub(crate) use plan::{patience, ready_within};
-pub use plan::{shell_container, stop_seconds};
 pub use record::InjectionRecord;
 pub use review::{Author, Resource, Review, ReviewError, Verb};
 pub use shape::ShapeError;

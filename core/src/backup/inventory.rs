@@ -255,7 +255,7 @@ fn without_quotes_of_keywords(name: &str) -> String {
     pieces.into_iter().enumerate().map(written).collect()
 }
 
-pub(super) fn some_of(mut all: Vec<String>) -> String {
+pub(crate) fn some_of(mut all: Vec<String>) -> String {
     let more = all.len().saturating_sub(NAMED);
     all.truncate(NAMED);
     all.extend((more > 0).then(|| format!("and {more} more")));

@@ -16,7 +16,7 @@ const DERIVED: [&str; 6] = [OWN_FOLDERS, "--namespace=", "--installation=", "--e
 /// The flags of a schedule that `guardian guard` has too.
 const OF_GUARD: [&str; 5] = ["--secret=", "--restic-image=", "--memory=", "--cpu=", "--skip-isolation-test"];
 
-pub(super) fn arguments(cron_job: &Value) -> Vec<String> {
+pub(crate) fn arguments(cron_job: &Value) -> Vec<String> {
     list(cron_job, &format!("{CONTAINER}/args")).iter().filter_map(Value::as_str).map(|word| word.replace("$$", "$")).collect()
 }
 

@@ -7,8 +7,8 @@ use k8s_openapi::api::rbac::v1::{PolicyRule, Role, RoleBinding, RoleRef, Subject
 use serde_json::{Value, json};
 
 use super::postgres::rescue;
-use crate::copy::{first_look, restored_claim};
 use crate::kubernetes::metadata;
+use crate::names::copies::{looking_pod, restored_claim};
 use crate::{ledger, names};
 
 const RBAC: &str = "rbac.authorization.k8s.io";
@@ -103,7 +103,7 @@ impl Rights {
         let Original { namespace, set, .. } = original;
         let replay = beside.map_or_else(|| format!("{set}-restore"), str::to_owned);
         let mut rights = Self::of_newest_log(original).with_replay(namespace, &replay);
-        rights.allow(namespace, "delete", "pods", &[&first_look::pod_name(&replay, 0)]);
+        rights.allow(namespace, "delete", "pods", &[&looking_pod(&replay, 0)]);
         if let Some(pod) = beside {
             rights.allow(namespace, "create", "persistentvolumeclaims", &[]);
             rights.allow(namespace, "patch delete", "persistentvolumeclaims", &[&restored_claim(namespace, pod, class)]);

@@ -95,7 +95,7 @@ fn without_priority(fields: &mut Value, notes: &mut Notes) {
 }
 
 /// Puts a PVC, or the volumes of a StatefulSet, into another StorageClass.
-pub(crate) fn use_class(object: &mut Value, class: &str) {
+pub(super) fn use_class(object: &mut Value, class: &str) {
     let change = |claim: &mut Value| {
         json_patch::merge(claim, &json!({"spec": {"storageClassName": class}}));
         claim.pointer_mut(LEGACY_CLASS).into_iter().for_each(|named| *named = class.into());

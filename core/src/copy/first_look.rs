@@ -128,12 +128,6 @@ pub struct LookingPod {
     pub joins_root_group: bool,
 }
 
-/// The name of a pod that looks into the PVCs for a copy with this name.
-#[must_use]
-pub fn pod_name(copy: &str, number: usize) -> String {
-    format!("{copy}-first-look-{number}")
-}
-
 /// Whether a pod has a [`pod_name`] of this copy.
 #[must_use]
 pub fn is_pod_of(copy: &str, pod: &str) -> bool {

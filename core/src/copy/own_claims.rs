@@ -8,11 +8,8 @@ use serde_json::{Value, json};
 use super::detach::edit_policy;
 use super::source::pod_spec;
 use crate::kubernetes::{PodSpecView, SetView, name, name_of, ordinal, text};
+use crate::names::copies::{LONGEST_NAME, unique_claim_name, unique_name};
 use crate::pod_template::items;
-use crate::sha256;
-
-/// Some drivers write the name of a PVC into a label.
-const LONGEST_NAME: usize = 63;
 
 pub(super) fn is_claim(object: &Value) -> bool {
     text(object, "/kind") == "PersistentVolumeClaim"
@@ -58,21 +55,6 @@ pub(super) fn ephemeral_samples(object: &Value) -> Vec<Value> {
         Some(claim)
     };
     pods_of(object).volumes().iter().filter_map(sample).collect()
-}
-
-/// The name that a PVC gets in the copy with this seed.
-pub(super) fn unique_claim_name(original: &str, seed: &str) -> String {
-    unique_name(original, seed, LONGEST_NAME)
-}
-
-/// As much of the name as fits, and six digits that depend on the whole name and on the seed.
-fn unique_name(original: &str, seed: &str, room: usize) -> String {
-    let suffix = sha256::digits([seed, "/", original], 3);
-    let beginning: String = original.chars().take(room.saturating_sub(suffix.len() + 1)).collect();
-    match beginning.trim_end_matches(['-', '.']) {
-        "" => format!("v{suffix}"),
-        beginning => format!("{beginning}-{suffix}"),
-    }
 }
 
 /// Renames the PVCs, claim templates and ephemeral volumes among these objects, and all references to them.

@@ -5,11 +5,11 @@ use std::path::Path;
 use serde_json::{Value, json};
 
 use super::Request;
-use super::own_claims::unique_claim_name;
 use super::source::{Object, Source, is_given};
 use crate::image_programs::{add_busybox, busybox_image};
 use crate::kubernetes::{self, SetView, StatefulSet, list, name, name_of, text};
 use crate::names;
+use crate::names::copies::restored_claim;
 use crate::pod_template::{self, fix_variables, items, members};
 use crate::policy::Logic;
 use crate::quantity::{self, parse_bytes};
@@ -44,12 +44,6 @@ pub struct FirstPod<'s> {
     set: &'s Value,
     container: &'s Value,
     manager: Option<&'static str>,
-}
-
-/// The name of the PVC of a restore's pod. It is known in advance, so that the Job of a restore needs rights to no other PVC.
-#[must_use]
-pub fn restored_claim(namespace: &str, pod: &str, class: Option<&str>) -> String {
-    unique_claim_name(&format!("{pod}-data"), &format!("{namespace}/{}", class.unwrap_or_default()))
 }
 
 /// The source as that one pod, after its PVC if it gets a new one.

@@ -6,9 +6,9 @@ use guardian_hook::protocol::FACTS;
 
 use crate::backup::inventory::{DIGESTS_VARIABLE, PROPERTIES_VARIABLE};
 use crate::backup::loading::{DATABASE_VARIABLE, REPLACE_VARIABLE};
-use crate::backup::source::AS_IT_IS_VARIABLE;
 use crate::checks::objects::{Finding, Objects, Subject};
 use crate::checks::rule::MISSING_VARIABLE;
+use crate::dump_source::AS_IT_IS_VARIABLE;
 use crate::exchange::migration::{FILE_VARIABLE, HIDDEN_VARIABLE, MIGRATION_VARIABLE};
 use crate::kubernetes::{list, name_of};
 use crate::names::{ALLOW_DATA_CHANGE_VARIABLE, DATA_FOLDER_VARIABLE};

@@ -51,7 +51,7 @@ program_works() {
 stop_for_program() {
   unset -f "${1%%[-/]*}"
   _remedy="Use an image that has it, or add inject.shell to the policy and restart the pods."
-  case $1 in psql | pg_* | initdb | mongo* | *[-/]*) _remedy='Use an image that has it.';; esac
+  case $1 in psql | pg_* | init* | mongo* | *[-/]*) _remedy='Use an image that has it.';; esac
   _problem="The image lacks the program $1. $_remedy"
   if command -v "$1" > /dev/null; then
     _problem="The program $1 has failed with exit code $2. Check that it runs in this image, and that the container has memory and disk space."

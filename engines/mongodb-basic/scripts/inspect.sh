@@ -74,6 +74,7 @@ inspect() {
   version=$(server_version) folder=$(setting dbpath storage.dbPath)
   folder=$(server_path "${folder:-/data/db}")
   [ -z "$version" ] || echo "version: MongoDB $version"
+  [ -n "$version" ] || echo 'Warning: The version was not checked, because the program mongod is not in the PATH, or fails.' >&2
   printf '%s\n' "folder: ${folder%/}"
   report_missed_volume "${folder%/}"
   has_its_data || return 0

@@ -8,6 +8,6 @@ wait_for_server() {
     is_refusal "$answer" || refused_since=$now
     # shellcheck disable=SC2154 # client.sh sets `user`.
     [ $((now - ${refused_since:=$now})) -lt 120 ] || fail "The server refuses the user $user. $LOGIN_ADVICE $(last_line "$answer")"
-    sleep 1
+    sleep 1 || exit
   done
 }

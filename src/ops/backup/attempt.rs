@@ -3,8 +3,8 @@
 use guardian_core::backup::built_in::is_built_in;
 use guardian_core::backup::contents::{Contents, Scanner};
 use guardian_core::backup::inventory::Inventory;
-use guardian_core::backup::source::Choice;
 use guardian_core::backup::stored::{self, DUMP_FILE};
+use guardian_core::dump_source::Choice;
 use guardian_core::lifecycle::command::Command;
 use guardian_core::names;
 use tokio_util::io::InspectWriter;

@@ -3,11 +3,11 @@
 use std::time::Duration;
 
 use guardian_core::backup::announcement::{self, Announcement};
-use guardian_core::backup::earlier_proofs::Proven;
 use guardian_core::backup::jobs::{Limits, Restic, Worker};
 use guardian_core::backup::rights::{ProofCopy, Rights};
 use guardian_core::backup::steps::{self, BACKUP, LOG, PROOF};
 use guardian_core::backup::{DUMP, rescheduling};
+use guardian_core::copy::earlier_proofs::Proven;
 use guardian_core::copy::{Snapshot, secrets};
 use guardian_core::kubernetes::{SetView, entries, metadata};
 use guardian_core::names;

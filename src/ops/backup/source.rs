@@ -1,10 +1,10 @@
-//! Examines a pod before it makes a dump. `guardian_core::backup::source` decides.
+//! Examines a pod before it makes a dump. `guardian_core::dump_source` decides.
 
 use std::time::Duration;
 
 use guardian_core::backup::inventory::Inventory;
-use guardian_core::backup::source::{Choice, Comparison, Source};
 use guardian_core::backup::{DUMP, INVENTORY};
+use guardian_core::dump_source::{Choice, Comparison, Source};
 use guardian_core::lifecycle::command::Command;
 use guardian_core::names;
 use tokio::time::sleep;

@@ -77,7 +77,7 @@ impl Pods<'_> {
     }
 
     async fn try_out(&self, pod: &LookingPod) -> Result<(), Failure> {
-        let manifest = pod.manifest(&first_look::pod_name(self.name, 0));
+        let manifest = pod.manifest(&names::copies::looking_pod(self.name, 0));
         let attempt = async || match admitted(self.cluster, self.namespace, &manifest).await {
             Err(error) if Refusal::of(error.code(), &error.to_string()) == Some(Refusal::ServiceAccount) => {
                 Ok(Found::Pending(error.to_string()))
@@ -125,7 +125,7 @@ impl Pods<'_> {
     }
 
     async fn run(&self, pods: &[LookingPod], within: Duration) -> Result<Vec<Outcome>, Failure> {
-        let names: Vec<String> = (0..pods.len()).map(|number| first_look::pod_name(self.name, number)).collect();
+        let names: Vec<String> = (0..pods.len()).map(|number| names::copies::looking_pod(self.name, number)).collect();
         for (pod, name) in pods.iter().zip(&names) {
             match self.cluster.create(self.namespace, &pod.manifest(name)).await {
                 Err(error) if Refusal::of(error.code(), &error.to_string()) == Some(Refusal::Quota) => {

@@ -10,9 +10,7 @@ use super::super::limits::{Limits, Named};
 use super::super::tree::{self, View};
 use super::draft::{Context, Draft, InitContainer, MOUNT, resources, with_resources};
 use crate::names;
-
-/// The user of the guardian's image. Any other than 0 would do.
-pub(super) const USER: u32 = 65532;
+use crate::pod_template::{USER, pull_policy};
 
 /// Adds the init container. It comes before those that need the runner.
 ///
@@ -88,15 +86,6 @@ fn is_above(container: View<'_>, resource: Named, small: &str) -> bool {
 fn amount(container: View<'_>, kind: &str, resource: Named) -> Option<u64> {
     let text = container.at(&["resources", kind, resource.0])?.value();
     resource.parse(text.as_str().map_or_else(|| text.to_string(), str::to_owned).as_str())
-}
-
-/// The API server's default: `Always` without a tag or with `latest`, otherwise `IfNotPresent` (`imagePullPolicy`).
-pub(super) fn pull_policy(image: &str) -> &'static str {
-    let name = image.rsplit('/').next().unwrap_or(image);
-    match name.rsplit_once(':') {
-        None | Some((_, "latest")) => "Always",
-        Some(_) => "IfNotPresent",
-    }
 }
 
 /// What the Pod Security Standard `restricted` requires. The user is set only if the pod's own is root: a namespace may prescribe a

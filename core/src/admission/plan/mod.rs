@@ -41,7 +41,6 @@ use draft::{Draft, InitContainer, MOUNT};
 pub use grace::stop_seconds;
 pub(super) use init::can_request_less;
 pub(crate) use ready_after::{patience, ready_within};
-pub use shell::shell_container;
 
 /// The emptyDir as an item of `volumes`.
 const VOLUME: &str = r#"{"emptyDir":{},"name":"guardian"}"#;

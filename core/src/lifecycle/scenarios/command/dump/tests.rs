@@ -1,6 +1,6 @@
 use super::*;
 use crate::backup::inventory::Inventory;
-use crate::backup::source::{Choice, Comparison, Source};
+use crate::dump_source::{Choice, Comparison, Source};
 use crate::ledger::{Shed, TriggeredRule};
 use crate::lifecycle::command::find;
 use crate::lifecycle::tests::example::{Example, policy_of};

@@ -2,7 +2,7 @@
 //!
 //! A replica can follow its primary without an error and still lack older data. So its inventory is compared with that of the primary.
 
-use super::inventory::{Shortfall, some_of};
+use crate::backup::inventory::{Shortfall, some_of};
 use crate::ledger::State;
 use crate::lifecycle::command::shedding_rule;
 use crate::lifecycle::{Observed, Pod, joins};

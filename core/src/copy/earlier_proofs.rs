@@ -3,8 +3,9 @@
 
 use serde_json::{Value, json};
 
-use super::rescheduling::{OWN_FOLDERS, arguments};
-use crate::copy::{ClaimsIn, ClusterInfo, possible_claims, use_class};
+use super::detach::use_class;
+use super::{ClaimsIn, ClusterInfo, possible_claims};
+use crate::backup::rescheduling::{OWN_FOLDERS, arguments};
 use crate::finding::Finding;
 use crate::kubernetes::{SetView, name, text};
 
