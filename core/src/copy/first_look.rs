@@ -128,7 +128,7 @@ pub struct LookingPod {
     pub joins_root_group: bool,
 }
 
-/// Whether a pod has a [`pod_name`] of this copy.
+/// Whether a pod looks into the PVCs of this copy.
 #[must_use]
 pub fn is_pod_of(copy: &str, pod: &str) -> bool {
     ordinal(&format!("{copy}-first-look"), pod).is_some()

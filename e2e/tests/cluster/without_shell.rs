@@ -19,8 +19,8 @@ async fn only_a_result_without_the_runner_is_called_unconfirmed() -> Outcome {
             container["command"] = json!(["/pause"]);
             ns.kubectl.apply_objects(&[set]).await?;
             ns.ready(&format!("{name}-0")).await?;
-            let tried = policy("tried", &policy_text(name, "writes: {command: [/pause, -v]}"), &[]);
-            let line = format!("guardian run -n {} {name} writes -f - <<'END'\n{tried}\nEND", ns.name);
+            let tried = policy("tried", &policy_text(name, "identity: {command: [/pause, -v]}"), &[]);
+            let line = format!("guardian run -n {} {name} identity -f - <<'END'\n{tried}\nEND", ns.name);
             let done = shell(Path::new("."), &line).await?;
             assert!(done.stdout.contains("3.10") && done.stderr.contains("unconfirmed") == is_unconfirmed, "{done:?}");
         }

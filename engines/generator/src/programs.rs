@@ -12,7 +12,7 @@ const FUNCTIONS: &str = include_str!("programs.sh");
 
 /// The general programs, all of which BusyBox has.
 const UTILITIES: &str = "awk base64 basename cat chmod chown cmp cp cut date dd df dirname du env find grep gunzip head id ln ls md5sum \
-    mkdir mkfifo mktemp mv nohup od readlink rm rmdir sed seq setsid sha256sum sleep sort stat sync tail tar tee timeout touch tr uniq wc xargs";
+    mkdir mkfifo mktemp mv od readlink rm rmdir sed seq setsid sha256sum sleep sort stat sync tail tar tee timeout touch tr uniq wc xargs";
 /// The programs that come with a database. A slash separates two names of one program, and scripts look for the first with `command -v`.
 const OF_DATABASES: &str = "psql pg_dump pg_dumpall pg_isready initdb pg_basebackup pg_controldata pg_ctl pg_rewind pg_waldump \
     mariadb/mysql mariadb-dump/mysqldump redis-cli/valkey-cli";

@@ -20,7 +20,7 @@ use_programs() {
   done
   for _program in $1 $2; do
     # The scripts expect a client of the database to fail, and some need its process ID.
-    case $_program in psql | pg_dump* | */* | sleep | nohup) continue;; esac
+    case $_program in psql | pg_dump* | */* | sleep) continue;; esac
     eval "$_program() { command $_program \"\$@\" || judge_program $_program \$? \"\$@\"; }"
   done
 }

@@ -21,5 +21,5 @@ row=$(sql "select pg_promote(true, 25), pg_last_wal_replay_lsn(), ($ASYNCHRONOUS
 row=${row#*|}
 causes=${row#*|}
 # pg_rewind 15 needs a checkpoint on the new timeline. The other standbys must not wait for it.
-nohup psql -XAtqc checkpoint > /dev/null 2>&1 6>&- &
+(trap '' HUP; exec psql -XAtqc checkpoint) > /dev/null 2>&1 6>&- &
 echo "It has the WAL of $GUARDIAN_ABOUT up to ${row%%|*}${causes:+. Later commits may have been acknowledged and are lost, because $causes}"
