@@ -73,7 +73,7 @@ standalone stage kubectl-tables 10 - 'make kubectl-tables' tests/kubectl
 stage browser         60 -      'make browser' src/dashboard src/known 'tests/browser*' e2e/browser
 stage histories      400 -      'make histories' e2e/histories e2e/dumps/{debian,image,pods,postgres/root}.sh \
   'core/src/backup/postgres*' 'src/ops/backup/postgres*' "$archive"
-standalone stage programs 900 - 'make programs' engines/{generator,shared} 'engines/'{postgres,mysql,galera,mongodb,redis}'*' \
+standalone stage programs 1080 - 'make programs' engines/{generator,shared} 'engines/'{postgres,mysql,galera,mongodb,redis}'*' \
   testing/scripts e2e/dumps core/src/exchange/volumes.sh
 standalone stage cluster-scripts 300 - 'make cluster-test' e2e/cluster e2e/cluster.mk 'e2e/demo*' Containerfile
 

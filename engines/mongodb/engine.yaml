@@ -36,7 +36,7 @@ versions:
   released: d74e0398d0c1bd6680031da45cf5c2504fe3dbbcd4fc264fd244b12488a218b7
   corrects: its scripts leave more of the size limits to your own
   worksBeside: [1, 2, 3]
-- revision: ""
+- revision: "0592fbe972f7136e"
   corrects: a backup or a restore fails when a program is missing or fails
   worksBeside: [1, 2, 3, 4]
 with:

@@ -40,7 +40,7 @@ versions:
   released: e9f3f9efa43a9c48c017093a77413b8f8fa8cd7ecf87d109a521ce48e3aca678
   corrects: its scripts leave more of the size limits to your own
   worksBeside: [1, 2, 3]
-- revision: ""
+- revision: "9e14d6046f319d4a"
   corrects: a backup or a restore fails when a program is missing or fails
   worksBeside: [1, 2, 3, 4]
 findsUnreadyPodsSince: 2

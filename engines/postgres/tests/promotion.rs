@@ -207,12 +207,12 @@ fn only_the_proof_of_a_fenced_standby_does_not_try_the_primary_again() {
 fn take_over(peer_in_recovery: &str) -> Script {
     let psql =
         format!("case $* in *pg_is_in_recovery*) echo {peer_in_recovery};; *pg_promote*) echo \"t|0/30|${{SETTINGS:-}}\";; esac");
-    script(POLICY, "take-over.sh", "failover").env("GUARDIAN_ABOUT", "postgres-0").stub("psql", &psql).stub("nohup", "")
+    script(POLICY, "take-over.sh", "failover").env("GUARDIAN_ABOUT", "postgres-0").stub("psql", &psql)
 }
 
 #[test]
 fn a_failover_promotes_the_chosen_standby() {
-    take_over("t").run().succeeds().calls("psql -XAtqc select pg_promote").says("up to 0/30");
+    take_over("t").run().succeeds().calls("psql -XAtqc select pg_promote").says("up to 0/30").calls("checkpoint");
 }
 
 #[test]
