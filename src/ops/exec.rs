@@ -11,8 +11,8 @@ use std::time::Duration;
 
 use guardian_core::authoring::Source;
 use guardian_core::kubernetes::{SetView, list, name_of, text};
-use guardian_core::names;
 use guardian_core::policy::Program;
+use guardian_core::{names, persistence};
 use k8s_openapi::api::core::v1::Pod;
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
 use tokio::time::timeout;
@@ -96,7 +96,8 @@ impl Direct<'_> {
         let lacks_program =
             |ended: &Result<Captured, ExecError>| ended.as_ref().is_err_and(|error| error.obstacle == Some(Obstacle::NoShell));
         // A command without variables of its own also runs without `env`.
-        let launchers = if self.env.is_empty() { vec![launcher, &[]] } else { vec![launcher] };
+        let can_omit_env = self.env.keys().all(|name| name == persistence::VARIABLE);
+        let launchers = if can_omit_env { vec![launcher, &[]] } else { vec![launcher] };
         for launcher in &launchers {
             for shell in self.shells(set) {
                 let ended = exec(set, pod, self.container, &Command { launcher, shell, words, stdin: Stdin::Empty }, "").await;
@@ -121,7 +122,7 @@ impl Direct<'_> {
                 return ended;
             }
         }
-        Err(match words.first().filter(|_| self.env.is_empty()) {
+        Err(match words.first().filter(|_| can_omit_env) {
             Some(program) => hindered(Obstacle::NoProgram, &format!("the image has no {program}")),
             None => hindered(Obstacle::NoShell, "the image has no env"),
         })

@@ -16,7 +16,7 @@ fn policy_text(set: &str, from: &str) -> String {
 }
 
 async fn install(ns: &Namespace, set: &str, from: &str, manifests: &str) -> Outcome {
-    ns.kubectl.apply_objects(&[policy(set, &policy_text(set, from), &[])]).await?;
+    ns.kubectl.apply_objects(&[policy("policy", &policy_text(set, from), &[])]).await?;
     ns.kubectl.with_input(&["apply", "-f", "-"], manifests).await?.ok()?;
     patiently(async || ns.settled(set).await).await.map(drop)
 }

@@ -1,5 +1,7 @@
 //! What the generator's test of programs does in each shell, and that the script of an exchange has it.
 
+#![expect(clippy::expect_used, reason = "a test ends where its fixture is wrong")]
+
 use std::fs;
 
 use guardian_generator::programs::called_by;
@@ -7,9 +9,9 @@ use guardian_generator::{repository, standalone_script};
 use guardian_script_tests::{Script, command, policies, scripts};
 
 fn generated(body: &str) -> Script {
-    let file = tempfile::NamedTempFile::new().unwrap();
-    fs::write(&file, format!("#!/bin/sh\n{body}\necho finished > /data/after\n")).unwrap();
-    Script::from_text(&standalone_script(file.path()).unwrap()).folder("/data")
+    let file = tempfile::NamedTempFile::new().expect("a temporary file");
+    fs::write(&file, format!("#!/bin/sh\n{body}\necho finished > /data/after\n")).expect("the script is written");
+    Script::from_text(&standalone_script(file.path()).expect("the script is generated")).folder("/data")
 }
 
 #[test]
