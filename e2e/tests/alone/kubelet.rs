@@ -56,13 +56,15 @@ async fn damaged_database(bucket: &Bucket<'_>, ns: &Namespace) -> Outcome {
     // The pod that reads the log mounts only the PVC, and the pod of the restore sees nothing of what the PVC had.
     let on_claim = "/var/lib/postgresql/data/bin";
     let path =
-        format!("env:\n        - {{name: PATH, value: '{on_claim}:/usr/local/bin:/usr/bin:/bin:/usr/lib/postgresql/15/bin'}}");
+        format!("env:\n        - {{name: PATH, value: '{on_claim}:/usr/local/bin:/usr/bin:/bin:/usr/lib/postgresql/17/bin'}}");
     let mount = "        - {name: pausing, mountPath: /usr/local/bin/mv, subPath: script}\n";
     let volumes = "      volumes: [{name: pausing, configMap: {name: pausing, defaultMode: 493}}]\n";
     let claims = "  volumeClaimTemplates:";
     let manifests = read("examples/postgres-basic/statefulset.yaml")?
         .replace(claims, &[mount, volumes, claims].concat())
         .replace("env:", &path)
+        // The shell of the other image is a static BusyBox, which runs its own `cat` and `mv` whatever PATH says.
+        .replace("postgres:15", "postgres:17")
         .replace("memory: 192Mi", "memory: 768Mi");
     let script = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "pausing"}, "data": {"script": PAUSING}});
     ns.kubectl.apply_objects(&[script]).await?;

@@ -87,7 +87,9 @@ async fn remove_kept_claims(bucket: &Bucket<'_>, ns: &Namespace) -> Outcome {
 
 fn assert_refused(done: &Done, words: &str) {
     let said = format!("{}{}", done.stdout, done.stderr);
-    assert!(done.code == Some(1) && said.contains(words) && !said.contains("kubectl delete"), "expected `{words}`: {done:?}");
+    // A migration says how to recreate a StatefulSet, which keeps its PVCs.
+    let advises_deletion = said.replace("kubectl delete statefulset", "").contains("kubectl delete");
+    assert!(done.code == Some(1) && said.contains(words) && !advises_deletion, "expected `{words}`: {done:?}");
 }
 
 /// The commands that make a copy in a namespace of their own.
