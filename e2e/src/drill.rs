@@ -4,6 +4,7 @@
 mod steps;
 
 use std::collections::BTreeMap;
+use std::path::PathBuf;
 use std::process::Stdio;
 use std::time::Duration;
 
@@ -25,6 +26,8 @@ pub struct Drill {
     pub manifests: String,
     /// The policy's ConfigMap.
     pub policy: String,
+    /// The CLI of a released version, if that is to run the drill.
+    pub program: Option<PathBuf>,
     arguments: Vec<String>,
 }
 
@@ -38,7 +41,7 @@ impl Drill {
     /// A drill of these manifests, with any arguments of `guardian drill`.
     #[must_use]
     pub fn with_arguments(manifests: String, policy: String, arguments: &[&str]) -> Self {
-        Self { manifests, policy, arguments: Vec::new() }.with(arguments)
+        Self { manifests, policy, program: None, arguments: Vec::new() }.with(arguments)
     }
 
     /// A drill of an example, with the policy that `guardian new` writes for it.
@@ -94,7 +97,7 @@ impl Drill {
         let cannot = |error| Failure::Run("guardian drill".to_owned(), error);
         let file = tempfile::NamedTempFile::new().map_err(cannot)?;
         std::fs::write(&file, format!("{}\n---\n{}", self.manifests, self.policy)).map_err(cannot)?;
-        let mut command = guardian_command()?;
+        let mut command = guardian_command(self.program.clone())?;
         command.args(["drill", "--keep", "-o", "json", "--new-namespace", &ns.name, "--installation", &installation()]);
         command.arg("-f").arg(file.path()).args(&self.arguments).stdin(Stdio::piped());
         if !self.arguments.iter().any(|argument| argument == "--timeout") {

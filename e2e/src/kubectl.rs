@@ -171,12 +171,15 @@ pub async fn helm(namespace: &str, arguments: &[&str], values: &Value) -> Outcom
 /// # Errors
 /// If it cannot be run.
 pub fn guardian_started(arguments: &[&str]) -> Outcome<Child> {
-    guardian_command()?.args(arguments).spawn().map_err(|error| Failure::Run(format!("guardian {}", arguments.join(" ")), error))
+    guardian_command(None)?
+        .args(arguments)
+        .spawn()
+        .map_err(|error| Failure::Run(format!("guardian {}", arguments.join(" ")), error))
 }
 
-/// The CLI without arguments and input, with pipes for its output.
-pub(crate) fn guardian_command() -> Outcome<Command> {
-    let program = env::var_os("GUARDIAN_BIN").map_or_else(built_guardian, |path| Ok(PathBuf::from(path)))?;
+/// The CLI without arguments and input, with pipes for its output. `other` is the CLI of another version.
+pub(crate) fn guardian_command(other: Option<PathBuf>) -> Outcome<Command> {
+    let program = other.or_else(|| env::var_os("GUARDIAN_BIN").map(PathBuf::from)).map_or_else(built_guardian, Ok)?;
     let mut command = Command::new(program);
     command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped()).kill_on_drop(true);
     Ok(command)

@@ -50,7 +50,7 @@ hooks:
 /// A version of the guardian: its manifests, its command, and the image that it writes into templates.
 pub(crate) struct Version {
     overlay: PathBuf,
-    program: Option<PathBuf>,
+    pub(crate) program: Option<PathBuf>,
     pub(crate) image: String,
 }
 

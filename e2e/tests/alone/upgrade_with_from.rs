@@ -22,6 +22,8 @@ async fn alone_an_upgrade_from_the_last_release_restarts_no_pod_and_loses_no_wri
         every_webhook_writes(probes, &released.image).await?;
         // In each eviction, the controller runs `switchover` under the approval that the release has stored, beside the release's `init`.
         let mut drill = Drill::of("postgres", "manual,evict:primary,manual,evict:primary").await?;
+        // The release installs the database, with the names of the PVCs that the manifests have.
+        drill.program.clone_from(&released.program);
         drill.policy = released.run(&["new", "--for", "postgres"]).await?;
         expect(drill.policy.contains("from: postgres@"), &format!("the policy has no `from`: {}", drill.policy))?;
         // Installs the other version, and applies the StatefulSet again, as a pipeline does.

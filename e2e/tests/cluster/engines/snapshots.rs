@@ -14,7 +14,9 @@ async fn take_snapshot(ns: &Namespace, set: &str) -> Outcome<String> {
 /// Replaces the volume of the first pod by a snapshot that is older than the last writes.
 pub(super) async fn restore_first_volume(ns: &Namespace, engine: &Engine) -> Outcome {
     let (set, pod) = (engine.set, format!("{}-0", engine.set));
-    let claim = format!("data-{pod}");
+    // A drill gives its PVCs names of their own.
+    let path = "-o=jsonpath={.spec.volumes[*].persistentVolumeClaim.claimName}";
+    let claim = ns.kubectl.run(&["get", "pod", &pod, path]).await?.ok()?.stdout;
     take_snapshot(ns, set).await?;
     let snapshots = ns.kubectl.run(&["get", "volumesnapshots", "-o", "json"]).await?.json()?;
     let of_claim = |snapshot: &&Value| snapshot["spec"]["source"]["persistentVolumeClaimName"] == claim.as_str();
