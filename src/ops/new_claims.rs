@@ -26,7 +26,7 @@ use pods::{Pods, admitted};
 
 /// How long the pods may take to get their volumes and their image.
 const LOOK: Duration = Duration::from_mins(10);
-/// The same limit for a command that only cleans up.
+/// How long a command that only cleans up waits for those pods.
 const LAST_LOOK: Duration = Duration::from_mins(1);
 /// A provisioner that is at work may bind a PVC even after its deletion has begun.
 const PROVISIONING: Wait = Wait::within(Duration::from_secs(15));

@@ -24,7 +24,7 @@ pub(super) fn of_set(policy: &Policy, set: StatefulSet<'_>) -> Option<String> {
     init.obstacle(&container.value())
 }
 
-/// The same for the containers of a stored StatefulSet.
+/// Why the blocking `init` of a policy cannot run with the containers of a stored StatefulSet.
 pub(super) fn of_containers(policy: &Policy, containers: &[Value]) -> Option<String> {
     let init = BlockingInit::of(policy)?;
     init.obstacle(containers.iter().find(|container| init.container.is_none_or(|name| name_of(container) == name))?)

@@ -222,7 +222,7 @@ impl LookingPod {
         Self { nearby_claims: nearby.map(str::to_owned).collect(), ..pod }
     }
 
-    /// The same pod, so small that it fits into a full quota and onto a full node.
+    /// Makes the pod so small that it fits into a full quota and onto a full node.
     #[must_use]
     pub fn without_requests(self) -> Self {
         Self { limits: Some(Limits::NOTHING), ..self }
