@@ -37,8 +37,13 @@ pub(super) fn find(found: &[&Event], name: &str, status: &Container) -> ProbeKil
         return ProbeKill::Yes;
     }
     let failures: Vec<&Event> = own.iter().copied().filter(|event| says(event, "Unhealthy", &FAILED)).collect();
-    // `Started` is of the same type as `Killing`, and comes after it.
-    let is_heard = |event: &&Event| event.reason.as_deref() == Some("Started") && last(event) >= status.running_since;
+    // The Events of the next run are of the same type as `Killing`, and are sent after it. `Started` alone would not do, because it can
+    // arrive later than the pod's status.
+    let is_heard = |event: &&Event| match event.reason.as_deref() {
+        Some("Pulling" | "Pulled" | "Created") => in_its_time(event),
+        Some("Started") => last(event) >= status.running_since,
+        _ => false,
+    };
     if failures.is_empty() || own.iter().any(is_heard) {
         ProbeKill::No
     } else if failures.into_iter().any(in_its_time) {
@@ -78,6 +83,8 @@ mod tests {
         let unhealthy = |second| event("Unhealthy", "Liveness probe failed: no answer", second);
         let unready = |second| event("Unhealthy", "Readiness probe failed: no answer", second);
         let started = |second| event("Started", "Container started", second);
+        let created = |second| event("Created", "Container created", second);
+        let pulled = |second| event("Pulled", "Container image is already present on machine", second);
         // The previous run lasted from second 100 to 150, and this one began in second 151.
         for (found, expected) in [
             (vec![], ProbeKill::No),
@@ -86,6 +93,10 @@ mod tests {
             (vec![unready(150)], ProbeKill::No),
             (vec![unhealthy(149), killing(150), started(151)], ProbeKill::Yes),
             (vec![unhealthy(149), started(151)], ProbeKill::No),
+            // A probe has failed because the container crashed, and `Started` is still on its way.
+            (vec![killing(90), started(100), unhealthy(150), pulled(150)], ProbeKill::No),
+            (vec![killing(90), started(100), unhealthy(150), created(151)], ProbeKill::No),
+            (vec![pulled(99), created(100), started(101), unhealthy(149)], ProbeKill::Yes),
             (vec![unhealthy(149), killing(90), started(100)], ProbeKill::Yes),
             (vec![unhealthy(90), killing(90), started(91)], ProbeKill::Unclear),
         ] {
