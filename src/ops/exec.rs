@@ -70,6 +70,11 @@ pub(crate) fn tools(pod: &Pod) -> Option<&'static str> {
     inits.any(|init| init.name == names::INIT_SHELL).then_some(names::SHELL_PATH)
 }
 
+/// The same for a pod that has not been read yet. If it cannot be read, the exec reports why.
+pub(crate) async fn tools_of(set: &Set, pod: &str) -> Option<&'static str> {
+    tools(&set.cluster.find::<Pod>(&set.namespace, pod).await.ok()??)
+}
+
 impl Direct<'_> {
     /// Runs the command in a pod, and returns its standard output. `tools` is the directory of a shell that was copied into the pod.
     pub(crate) async fn run(&self, set: &Set, pod: &str, tools: Option<&str>) -> Result<String, ExecError> {

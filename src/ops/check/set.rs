@@ -187,6 +187,7 @@ impl Subject<'_> {
         let mut checks = Vec::new();
         for pod in pods {
             match preflight::run(self.set, pod, self.policy, &command).await {
+                Err(error) if self.waits_for_busybox(pod, &error) => checks.push(cannot_run_yet(PREFLIGHT, pod)),
                 Ok(output) => checks.extend(findings::preflight(&pod.name_any(), &output)),
                 Err(error) => {
                     checks.push(findings::not_run(PREFLIGHT, &pod.name_any(), &error, self.policy.inject.shell.is_some()));
@@ -207,10 +208,19 @@ impl Subject<'_> {
         let name = pod.name_any();
         let output = command.run(self.set, &name, exec::tools(pod)).await;
         output.map_err(|error| {
-            if error.obstacle.is_none() && self.waiting_for_busybox.contains(&name) {
-                return Finding::note(check, name, "its script cannot run yet", AFTER_RESTART);
+            if self.waits_for_busybox(pod, &error) {
+                return cannot_run_yet(check, pod);
             }
             findings::not_run(check, &name, &error, self.policy.inject.shell.is_some())
         })
     }
+
+    /// Whether a script has failed in a pod that lacks programs until its restart.
+    fn waits_for_busybox(&self, pod: &Pod, error: &exec::ExecError) -> bool {
+        error.obstacle.is_none() && !error.is_unknown && self.waiting_for_busybox.contains(&pod.name_any())
+    }
+}
+
+fn cannot_run_yet(check: &'static str, pod: &Pod) -> Finding {
+    Finding::note(check, pod.name_any(), "its script cannot run yet", AFTER_RESTART)
 }

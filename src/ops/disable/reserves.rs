@@ -8,7 +8,7 @@ use guardian_core::{guard_status, kubernetes};
 
 use crate::ops::cluster::Cluster;
 use crate::ops::emptied::container;
-use crate::ops::exec::Direct;
+use crate::ops::exec::{self, Direct};
 use crate::ops::failure::Failure;
 use crate::ops::set::Set;
 
@@ -41,7 +41,7 @@ impl Reserves {
             let command =
                 Direct { name: "reserve", program: &probe.program, container, env: &removal.env, timeout: probe.timeout };
             for pod in set.pod_names() {
-                match command.run(set, &pod, None).await {
+                match command.run(set, &pod, exec::tools_of(set, &pod).await).await {
                     Ok(output) if Reserve::parse(&output, "").is_some() => say!("The reserve of {pod} is removed."),
                     Ok(_) => warn(&pod, &"the command `reserve` has printed no result".into()),
                     Err(error) => warn(&pod, &error.to_string().into()),

@@ -108,7 +108,23 @@ pub(super) fn captured(program: &str, end: End, stdout: Vec<u8>, stderr: String)
     if [&message, &stderr, &*String::from_utf8_lossy(&stdout)].into_iter().any(|said| is_missing(program, said)) {
         return Err(hindered(Obstacle::NoShell, &format!("the image has no {program}")));
     }
-    code.map(|code| Captured { stdout, stderr, code }).ok_or_else(|| failed(message.chars().take(500).collect(), false))
+    code.map(|code| Captured { stdout, stderr, code }).ok_or_else(|| without_exit_code(&message))
+}
+
+/// The API server reports a lost kubelet or a broken stream in the same way as a runtime that has refused to start the command.
+fn without_exit_code(message: &str) -> ExecError {
+    const NEVER_STARTED: [&str; 8] = [
+        "not found",
+        "does not exist",
+        "not running",
+        "not created or running",
+        "CONTAINER_EXITED",
+        "stopped",
+        "failed to start exec",
+        "failed to create exec",
+    ];
+    let excerpt: String = message.chars().take(500).collect();
+    if NEVER_STARTED.iter().any(|words| message.contains(words)) { failed(excerpt, false) } else { ExecError::unknown(&excerpt) }
 }
 
 /// Splits standard error into the warnings of a task and the reason for its failure.
@@ -125,6 +141,7 @@ pub(super) fn warnings_or_error(end: End, stderr: &str) -> Result<Vec<String>, E
         End::Exited(0) => return Ok(warnings),
         End::Unknown => return Err(cut_off()),
         End::Exited(code) => (Some(code), format!("it ended with exit code {code}")),
+        End::Failed { code: None, message } => return Err(without_exit_code(&message)),
         End::Failed { code, message } => (code, message),
     };
     let was_killed = code == Some(KILLED);
@@ -144,4 +161,21 @@ fn is_missing(program: &str, said: &str) -> bool {
         format!("executable file `{program}` not found"),
     ];
     wordings.iter().any(|wording| said.contains(wording))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_failure_without_an_exit_code_is_unknown_unless_the_command_has_never_started() {
+        for (message, is_unknown) in [
+            ("Internal error occurred: error reading from error stream: connection reset by peer", true),
+            ("Internal error occurred: unable to upgrade connection: container not found (\"db\")", false),
+        ] {
+            let end = || End::Failed { code: None, message: message.to_owned() };
+            assert_eq!(captured("sh", end(), Vec::new(), String::new()).err().unwrap().is_unknown, is_unknown, "{message}");
+            assert_eq!(warnings_or_error(end(), "").unwrap_err().is_unknown, is_unknown, "{message}");
+        }
+    }
 }

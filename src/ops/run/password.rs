@@ -9,7 +9,7 @@ use guardian_core::policy::Program;
 use guardian_core::request::password::{self, Place, STORE_PASSWORD, Secrets, Template};
 use k8s_openapi::api::core::v1::Secret;
 
-use crate::ops::exec::Direct;
+use crate::ops::exec::{self, Direct};
 use crate::ops::failure::Failure;
 use crate::ops::runner::Runner;
 use crate::ops::set::Set;
@@ -70,7 +70,7 @@ async fn read(set: &Set, pod: &str, template: Template<'_>, path: &str) -> Resul
     let (program, env) = (&Program::Command(vec!["cat".to_owned(), path.to_owned()]), &BTreeMap::new());
     let direct = Direct { name: STORE_PASSWORD, program, container: template.container(), env, timeout: TIMEOUT };
     // The text of the error may be a part of the output, and so a password.
-    direct.run(set, pod, None).await.map_err(|_| {
+    direct.run(set, pod, exec::tools_of(set, pod).await).await.map_err(|_| {
         format!("{path} in pod {pod} cannot be read, so its passwords cannot be compared with their Secret. Check that the pod runs, and that you may exec into it").into()
     })
 }
