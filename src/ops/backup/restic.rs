@@ -117,6 +117,7 @@ impl Restic {
         if !self.knows_damage().await? {
             return Box::pin(self.upload(host, tags, file, write)).await;
         }
+        Box::pin(self.require_finding()).await?;
         let (id, value) = Box::pin(self.upload(host, &[tags, &[damage::UNREAD.to_owned()]].concat(), file, write)).await?;
         Box::pin(self.read_back(&id, file)).await?;
         Ok((id, value))

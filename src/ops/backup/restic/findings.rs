@@ -33,6 +33,12 @@ impl Restic {
         Ok(self.is_damaged.get() == Some(true))
     }
 
+    /// An unread snapshot is in doubt only if a finding is older. So damage that only a ledger knows of is recorded before an upload.
+    pub(super) async fn require_finding(&self) -> Result<(), Failure> {
+        let findings = self.snapshots(&[damage::HOST]).await?;
+        if findings.is_empty() { self.record(Finding::FailedCheck).await } else { Ok(()) }
+    }
+
     /// Lets a new snapshot count if it can be read.
     pub(super) async fn read_back(&self, id: &str, file: &str) -> Result<(), Failure> {
         self.read_file(id, file, &mut io::sink(), &self.stop).await?;
