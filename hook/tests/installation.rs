@@ -124,6 +124,17 @@ fn a_check_of_the_data_holds_the_pod_up_only_if_it_has_run() {
 }
 
 #[test]
+fn a_check_of_the_data_that_times_out_lets_the_pod_start() {
+    for only_checks in [true, false] {
+        let mut spec = blocking(with_hook("init", "exec sleep 600"));
+        let hook = spec.hooks.get_mut("init").unwrap();
+        hook.timeout_ms = 1;
+        hook.only_checks = only_checks;
+        assert_eq!(Pod::with(&spec).command("init").output().unwrap().status.success(), only_checks);
+    }
+}
+
+#[test]
 fn a_failed_init_holds_the_pod_up_only_when_asked_to() {
     let spec = with_hook("init", "exit 3");
     let run = |spec: &Installed| {

@@ -58,6 +58,7 @@ pub(super) fn init(home: &Home, env: &Environment, wait: &[u8]) -> u8 {
     let cannot_run = matches!(ended.result, RunResult::NotFound { .. } | RunResult::NotExecutable { .. });
     let (follows, status) = match hook.on_failure {
         _ if hook.only_checks && cannot_run => ("the pod starts with unchecked data. Add inject.shell to the policy", 0),
+        _ if hook.only_checks && matches!(ended.result, RunResult::TimedOut) => ("the pod starts with unchecked data", 0),
         OnFailure::Block => ("onFailure is block, so the pod does not start", status),
         OnFailure::Continue => ("onFailure is continue, so the pod goes on", 0),
     };
