@@ -77,6 +77,8 @@ pub const ALLOW_DELETION: &str = "stateful-guardian.io/allow-deletion";
 pub const SNAPSHOT: &str = "stateful-guardian.io/snapshot";
 /// VolumeSnapshot label: the name of that StatefulSet.
 pub const SNAPSHOT_OF: &str = "stateful-guardian.io/snapshot-of";
+/// The label of the StatefulSet of a drill, a proof, a rehearsal or `restore dump --to`. Its problems are not posted.
+pub const TRIAL_COPY: &str = "stateful-guardian.io/trial-copy";
 /// The label of the pods of a restore to a moment. Its value says what the pod is for.
 pub const RESTORE: &str = "stateful-guardian.io/restore";
 /// Label of a PVC that a command has created, and has not seen empty. It may have the folder of another PVC.

@@ -38,17 +38,29 @@ pub fn manifest() -> Value {
     class
 }
 
-/// The names of the classes that the webhook may write. The guardian's is left out unless it raises the priority of a pod.
+/// The names of the classes that the webhook may write. The guardian's is left out unless it raises the priority of a pod. It preempts
+/// nobody, so it is also left out where an ordinary pod could preempt those of a lower class.
 #[must_use]
 pub fn usable(classes: &[Class]) -> BTreeSet<String> {
     let ordinary = classes.iter().filter(|class| class.is_default).map(|class| class.value).min().unwrap_or(0);
-    let usable = classes.iter().filter(|class| class.name != PRIORITY_CLASS || class.value > ordinary);
+    let has_lower_class = classes.iter().any(|class| class.value < ordinary);
+    let usable = classes.iter().filter(|class| class.name != PRIORITY_CLASS || class.value > ordinary && !has_lower_class);
     usable.map(|class| class.name.clone()).collect()
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_class_never_takes_the_right_to_preempt() {
+        let class = |name: &str, value, is_default| Class { name: name.to_owned(), value, is_default };
+        for (default, batch, expected) in [(None, -10, false), (None, 0, true), (Some(500), 100, false), (Some(-5), -5, true)] {
+            let mut classes = vec![class(PRIORITY_CLASS, VALUE, false), class("batch", batch, false)];
+            classes.extend(default.map(|value| class("default", value, true)));
+            assert_eq!(usable(&classes).contains(PRIORITY_CLASS), expected, "{default:?} {batch}");
+        }
+    }
 
     #[test]
     fn the_class_never_lowers_a_priority() {

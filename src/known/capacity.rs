@@ -46,11 +46,23 @@ impl Set {
         })
     }
 
+    /// The controller recreates a pod only with evidence of a full disk, and never during a repair.
+    pub(super) fn notes_about_crash_loops(&self) -> impl Iterator<Item = String> {
+        let has_reserve = |pod: &Pod| {
+            self.used_by(pod).and_then(|used| used.reserve.as_ref()).is_some_and(|reserve| reserve.state != ReserveState::None)
+        };
+        let stopped = self.pods.iter().filter(move |pod| pod.crash.is_some() && !pod.ready && !pod.stopping && has_reserve(pod));
+        stopped.map(|pod| {
+            let command = format!("kubectl -n {} delete pod {}", self.namespace.name, pod.name);
+            format!("if {} does not start because its volume is full, `{command}` releases its reserve", pod.name)
+        })
+    }
+
     pub(super) fn note_about_priority(&self) -> Option<String> {
         self.lacks_priority.then(|| {
             format!(
                 "its pods lack the PriorityClass {}, which `guardian enable {}` creates. The next template change writes it, unless a \
-                 quota depends on the class, or the cluster's default priority is as high",
+                 quota depends on the class, the cluster's default priority is as high, or another class is below that",
                 names::PRIORITY_CLASS,
                 self.namespace.name
             )

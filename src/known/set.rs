@@ -33,6 +33,8 @@ pub(crate) struct Set {
     pub(crate) last_logs: BTreeMap<String, String>,
     /// Whether it is guarded, but has not got the PriorityClass of the built-in policies.
     pub(super) lacks_priority: bool,
+    /// Whether it is the copy of a drill, a proof or the like.
+    pub(super) is_trial_copy: bool,
     /// Whether `guardian guard` has begun to restart its pods, and has not ended.
     pub(super) is_in_first_restart: bool,
     /// Whether `guardian guard` takes its policy.
@@ -97,6 +99,7 @@ impl Set {
         Self {
             takes_restored_files: has_archive && FirstPod::of(set).map_or(true, |first| first.require_unmanaged().is_ok()),
             lacks_priority: wants_priority && guard.state == State::Guarded && SetView(set).pod().priority_class().is_none(),
+            is_trial_copy: set.pointer("/metadata/labels").is_some_and(|labels| labels.get(names::TRIAL_COPY).is_some()),
             last_logs: BTreeMap::new(),
             role: policy.and_then(|policy| policies.moved_role(&namespace.name, policy)).map(str::to_owned),
             updated: policy.and_then(|policy| policies.updated(&namespace.name, policy)),
@@ -184,7 +187,8 @@ impl Set {
     /// What is worth knowing, and needs no action.
     pub(crate) fn notes(&self) -> Vec<String> {
         let of_ledger = self.ledger().into_iter().flat_map(|ledger| ledger.notes.clone());
-        of_ledger.chain(self.note_about_priority()).chain(self.notes_about_reserves()).collect()
+        let about_reserves = self.notes_about_reserves().chain(self.notes_about_crash_loops());
+        of_ledger.chain(self.note_about_priority()).chain(about_reserves).collect()
     }
 
     /// The latest snapshot of its volumes.

@@ -31,7 +31,7 @@ impl Set {
 
     /// The same, its overdue backups and its holds, as the controller posts them.
     pub(crate) fn notifications(&self, now: Timestamp) -> Vec<Problem> {
-        if self.policy().is_none() && self.doubts_about_data().is_empty() {
+        if self.is_trial_copy || self.policy().is_none() && self.doubts_about_data().is_empty() {
             return Vec::new();
         }
         let mut all = self.all_troubles(now);

@@ -9,6 +9,7 @@ use super::source::{ClusterInfo, LEGACY_CLASS, Object, Source, is_given, is_poli
 use super::{Destination, Request};
 use crate::kubernetes::{self, name_of, text, texts};
 use crate::pod_template::items;
+use crate::policy::Engine;
 use crate::{guard_status, names, yaml};
 
 /// Prefixes of annotations with which other controllers publish an object outside of its namespace.
@@ -69,6 +70,9 @@ pub(super) fn from_cluster(
         value = guard_status::ejected(&value).map_err(|error| format!("{location}: {error}"))?;
     }
     as_new(&mut value, request.destination);
+    if text(&value, "/kind") == "StatefulSet" {
+        json_patch::merge(&mut value, &json!({"metadata": {"labels": {(names::TRIAL_COPY): "true"}}}));
+    }
     let retained = |class| format!("StorageClass {class} retains volumes, so delete those of the copy afterwards");
     notes.extend(cluster.retaining(&value).map(retained));
     if let Some(pod) = pod_spec(&value).and_then(|path| value.pointer_mut(path)) {
@@ -79,6 +83,7 @@ pub(super) fn from_cluster(
     }
     edit_policy(&mut value, |policy| {
         policy.get_mut("protect").into_iter().for_each(|protect| without_priority(protect, notes));
+        without_built_in_priority(policy);
         policy
             .get_mut("update")
             .into_iter()
@@ -92,6 +97,20 @@ fn without_priority(fields: &mut Value, notes: &mut Notes) {
         notes.insert("the copy has no PriorityClass, so that it preempts no other pod".to_owned());
     }
     json_patch::merge(fields, &json!({"priorityClassName": null, "priority": null}));
+}
+
+/// `from` would supply the class again. `without` refuses a key that the built-in policy lacks, or that it has removed already.
+fn without_built_in_priority(policy: &mut Value) {
+    const KEY: &str = "protect.priorityClassName";
+    let built_in =
+        text(policy, "/from").split_once('@').and_then(|(name, version)| Engine::find(name)?.data(version.parse().ok()?));
+    let has_class =
+        built_in.is_some_and(|data| data.get(names::POLICY_KEY).is_some_and(|text| text.contains(names::PRIORITY_CLASS)));
+    let mut left_out = kubernetes::list(policy, "/without").to_vec();
+    if has_class && !left_out.iter().any(|path| path == KEY || path == "protect") {
+        left_out.push(KEY.into());
+        json_patch::merge(policy, &json!({"without": left_out}));
+    }
 }
 
 /// Puts a PVC, or the volumes of a StatefulSet, into another StorageClass.

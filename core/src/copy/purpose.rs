@@ -20,7 +20,7 @@ pub(super) struct Rules {
     pub(super) keeps_storage: bool,
     /// Whether its PVCs get random names. Those of a restore follow the name that the user has chosen.
     pub(super) renames_claims: bool,
-    /// Its PriorityClass, its annotations, and the approval and window of its updates.
+    /// Its PriorityClass, its annotations, its notifications, and the approval and window of its updates.
     pub(super) keeps_production_settings: bool,
     /// Privileged containers, and the node's processes.
     pub(super) keeps_node_access: bool,

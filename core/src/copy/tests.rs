@@ -120,6 +120,27 @@ fn each_kind_of_copy_is_as_in_its_golden_file() {
 }
 
 #[test]
+fn only_a_restore_gets_the_priority_of_a_built_in_policy() {
+    for (keys, has_class) in [
+        ("from: postgres-basic@4", true),
+        ("from: postgres-basic@5\nwithout: [reserve]", true),
+        ("from: postgres-basic@5\nwithout: [protect.priorityClassName]", false),
+        ("from: postgres-basic@3", false),
+    ] {
+        let has_policy = |object: &Value| object["data"]["policy.yaml"].is_string();
+        let head = "apiVersion: stateful-guardian.io/v1alpha1\nkind: GuardianPolicy\nselector: {matchLabels: {app: db}}";
+        let mut case = Case::with_pod("");
+        case.objects.iter_mut().find(|object| has_policy(object)).unwrap()["data"]["policy.yaml"] =
+            json!(format!("{head}\n{keys}"));
+        for kind in ALL {
+            let copied = case.plan(kind).unwrap().objects.into_iter().find(has_policy).unwrap();
+            let policy = crate::policy::parse("db", &texts(&copied, "/data")).unwrap();
+            assert_eq!(policy.protect.priority_class_name.is_some(), has_class && kind == Kind::Restore, "{kind:?} {keys}");
+        }
+    }
+}
+
+#[test]
 fn no_copy_shares_storage_and_the_refusal_names_the_way_to_go_on() {
     for volume in [
         "hostPath: {path: /wal}",
