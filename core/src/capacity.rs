@@ -5,11 +5,14 @@
 //! | `meter` | turns the frequent readings of a pod into a value that seldom changes |
 //! | `growth` | estimates when a volume will be full |
 //! | `shortage` | has the thresholds, and the words of each warning |
+//! | `crash` | decides whether a crash comes from a full disk |
 
+mod crash;
 mod growth;
 mod meter;
 mod shortage;
 
+pub use crash::{LastWords, needs_reserve};
 pub use meter::{Meter, Metered};
 pub use shortage::Shortage;
 

@@ -47,6 +47,10 @@ rules:
 - apiGroups: [""]
   resources: [pods/exec]
   verbs: [get, create]
+# The last lines of a crashed server say whether its disk is full.
+- apiGroups: [""]
+  resources: [pods/log]
+  verbs: [get]
 # The labels of pods for their role and traffic, and the selectors of the Services that lead to them.
 - apiGroups: [""]
   resources: [pods, services]

@@ -2,6 +2,7 @@
 //! crash, and whether it has evicted a pod whose containers then ended by themselves. The Events of a pod are read once per restart or
 //! replacement, when a decision depends on it. If they cannot be read or are missing, the reason is unknown.
 
+mod last_words;
 mod pending;
 mod probe_kill;
 
@@ -9,6 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use futures::{StreamExt as _, stream};
+use guardian_core::capacity::LastWords;
 use guardian_core::ledger::State;
 use guardian_core::lifecycle::{Container, Departed, Observed, Pod};
 use k8s_openapi::api::core::v1::Event;
@@ -41,6 +43,8 @@ pub(super) struct Evidence {
     known: Mutex<BTreeMap<String, ProbeKill>>,
     /// What the Events say about pods that do not start, by UID.
     warnings: Mutex<Warnings>,
+    /// What the logs of crashed containers say, by their IDs.
+    last_words: Mutex<BTreeMap<String, LastWords>>,
 }
 
 /// Something whose end only an Event may explain.
@@ -54,7 +58,7 @@ enum Doubt<'a> {
 
 impl Evidence {
     pub(super) fn new(client: Client) -> Self {
-        Self { client, known: Mutex::default(), warnings: Mutex::default() }
+        Self { client, known: Mutex::default(), warnings: Mutex::default(), last_words: Mutex::default() }
     }
 
     /// Whether there is an unclear end whose Events have not been read yet.

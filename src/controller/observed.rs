@@ -19,6 +19,7 @@ mod slim;
 mod starting;
 mod stopping;
 
+use guardian_core::capacity::LastWords;
 use guardian_core::ledger::{Record, Rest, Verdict};
 use guardian_core::lifecycle::{self, ContainerSpec, Departed, Requirements};
 use guardian_core::names;
@@ -65,6 +66,7 @@ struct PodStatus {
     container_statuses: Vec<ContainerStatus>,
     /// Only the guardian's: the agent, which keeps running, or an `init` hook that waits or has failed.
     init_container_statuses: Vec<ContainerStatus>,
+    ephemeral_container_statuses: Vec<ContainerStatus>,
 }
 
 #[derive(Clone, Debug, Deserialize)]
@@ -266,6 +268,8 @@ impl Pod {
             resize: condition::resizing(&self.status.conditions, self.metadata.generation),
             init: self.held_in(),
             is_gated: self.is_gated(),
+            is_debugged: self.status.ephemeral_container_statuses.iter().any(ContainerStatus::runs_or_starts),
+            last_words: LastWords::Unknown,
         })
     }
 }
@@ -277,6 +281,12 @@ fn shed_request(text: &str) -> Option<lifecycle::ShedRequest> {
 }
 
 impl ContainerStatus {
+    /// An ephemeral container cannot be removed, so one whose image cannot be pulled must not count.
+    fn runs_or_starts(&self) -> bool {
+        let is_starting = |waiting: &Waiting| matches!(waiting.reason.as_str(), "ContainerCreating" | "PodInitializing");
+        self.state.running.is_some() || self.state.waiting.as_deref().is_some_and(is_starting)
+    }
+
     /// The ends of the container in which a hook of the pod's own has failed.
     fn failures(&self) -> impl Iterator<Item = &Terminated> {
         let ended = [&self.state, &self.last_state].into_iter().filter_map(|state| state.terminated.as_ref());

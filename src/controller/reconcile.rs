@@ -83,6 +83,7 @@ async fn pass(key: &SetKey, set: &StatefulSet, since: Instant, context: &Context
 
     if let Some(policy) = &policy {
         observed.group = group::observe(context, key, policy).await;
+        context.evidence.add_last_words(&mut observed, policy).await;
     }
     let read = judge_restarts(key, &mut observed, context).await;
     context.evidence.explain(&mut observed, now).await;

@@ -7,6 +7,7 @@ use jiff::Timestamp;
 use super::around::ShedRequest;
 use super::resources::{Resizing, Resources};
 use super::toggles::Toggles;
+use crate::capacity::LastWords;
 use crate::ledger::Start;
 use crate::names;
 use crate::pending::Obstacle;
@@ -14,6 +15,7 @@ use crate::persistence::Volumes;
 
 /// A pod.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[allow(clippy::struct_excessive_bools, reason = "they are independent facts")]
 pub struct Pod {
     /// `metadata.name`.
     pub name: String,
@@ -65,6 +67,10 @@ pub struct Pod {
     pub init: Option<Container>,
     /// Whether it waits in that container for the end of a failover, if it is told of one.
     pub is_gated: bool,
+    /// Whether it has an ephemeral container that has not ended, as `kubectl debug` adds.
+    pub is_debugged: bool,
+    /// What the log of the policy's container says, while that is in a crash loop and the policy has `reserve`.
+    pub last_words: LastWords,
 }
 
 /// What keeps a pod from starting.

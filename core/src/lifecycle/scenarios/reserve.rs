@@ -1,14 +1,14 @@
 //! Recreates a pod with a reserve whose server no longer starts, so that its `init` can release the reserve.
 //!
-//! A volume can fill up between two measurements, and a container in a crash loop can neither be measured nor be entered. Kubernetes
-//! does not repeat its init containers either. So only a new pod finds out whether the disk is the cause. That pod is not recreated
-//! again unless it has reported a reserve itself, or had little space left.
+//! A container in a crash loop cannot be entered, and Kubernetes does not repeat its init containers. So that takes a new pod, which
+//! would also end a repair that the owner has begun in the old one.
 
 use std::path::Path;
 
 use super::recreate;
+use crate::capacity::needs_reserve;
+use crate::ledger::Episode;
 use crate::ledger::names::RECREATE;
-use crate::ledger::{Episode, ReserveState};
 use crate::lifecycle::driver::effect::Effect;
 use crate::lifecycle::driver::repeats;
 use crate::lifecycle::driver::scenario::{OpenEpisode, Scenario};
@@ -18,8 +18,6 @@ use crate::lifecycle::observed::Pod;
 use crate::reason;
 
 const NAME: &str = "reserve";
-/// From this percentage on, a new pod may fill its volume before it has reported anything.
-const TIGHT: u64 = 70;
 
 /// No hook can run in the container, so an open one is no reason to wait.
 pub(crate) const SCENARIO: Scenario =
@@ -33,7 +31,7 @@ fn begin(view: &View<'_>, open: &[OpenEpisode<'_>], all: &mut Vec<Next>) {
         let is_due = open.iter().all(|current| current.ordinal != ordinal) && may_need_reserve(view, ordinal, pod);
         let Some(start) = is_due.then(|| view.start(ordinal, pod)).flatten() else { continue };
         let episode_id = format!("{NAME}-{}", start.short());
-        let why = "the server does not start, and a new pod releases the reserve if the volume is full";
+        let why = "the server does not start on a full volume, and a new pod releases the reserve";
         let episode = Episode::about(&pod.name, ordinal, start, view.now).of(NAME, RECREATE).because(&reason::Start::Crash, why);
         all.push(step(Step::Open { episode_id, episode: Box::new(episode) }));
     }
@@ -41,14 +39,9 @@ fn begin(view: &View<'_>, open: &[OpenEpisode<'_>], all: &mut Vec<Next>) {
 
 fn may_need_reserve(view: &View<'_>, ordinal: u32, pod: &Pod) -> bool {
     let Some(used) = view.ledger.capacity.pods.get(&ordinal) else { return false };
-    let was_tight = used.volumes.values().any(|volume| volume.percent() >= TIGHT);
-    let has_reserve = used.reserve.as_ref().is_some_and(|reserve| match reserve.state {
-        ReserveState::Held => reserve.pod_uid == pod.uid || was_tight,
-        ReserveState::Released => true,
-        ReserveState::None => false,
-    });
+    let can_help = needs_reserve(used, pod.last_words, view.now) && !pod.is_debugged;
     let has_budget = || view.ledger.left(&repeats::recreated(&pod.name), &repeats::RECREATED_BY_RULES, view.now) > 0;
-    has_reserve && pod.is_heard_of() && gives_up_at_start(view, pod) && keeps_data(view) && has_budget()
+    can_help && pod.is_heard_of() && gives_up_at_start(view, pod) && keeps_data(view) && has_budget()
 }
 
 /// Whether the data is on a PVC, and so outlives its pod.
@@ -67,6 +60,7 @@ fn gives_up_at_start(view: &View<'_>, pod: &Pod) -> bool {
 /// The pod serves nobody, so it waits for no quorum. The volumes of replicas tend to fill up together.
 fn advance(current: &OpenEpisode<'_>) -> Option<Next> {
     match current.pod() {
+        Some(pod) if pod.is_debugged && !pod.terminating() && !current.is_lost() && !current.is_replaced() => None,
         Some(pod) if current.view.has_crashed(pod) && !current.is_lost() && !current.is_replaced() => {
             Some(recreate::evict(current, pod, true))
         }
@@ -79,6 +73,7 @@ fn advance(current: &OpenEpisode<'_>) -> Option<Next> {
 
 #[cfg(test)]
 mod tests {
+    use crate::capacity::LastWords;
     use crate::ledger::{Reserve, Server};
     use crate::lifecycle::tests::example::{Example, policy_of};
     use crate::lifecycle::{Mount, Step};
@@ -88,6 +83,7 @@ mod tests {
         example.policy = Some(policy_of("reserve: {command: [reserve]}\ninspect: {command: [inspect]}"));
         example.ledger.state.capacity.pods.entry(0).or_default().reserve = Reserve::parse(answer, &example.observed.pods[&0].uid);
         example.observed.set.mounts.0.push(Mount { container: "db".into(), volume: "data".into(), path: "/data".into() });
+        example.observed.pods.get_mut(&0).unwrap().last_words = LastWords::NoSpace;
         example
     }
 
@@ -123,10 +119,14 @@ mod tests {
     }
 
     #[test]
-    fn a_new_pod_that_crashes_too_is_left_alone() {
-        let mut example = with_reserve("held: 64 MiB");
-        example.new_pod(0);
-        example.crash(0);
-        assert!(!is_recreated_after(&mut example, "Error", 1));
+    fn a_pod_stays_without_evidence_of_a_full_disk_and_during_a_repair() {
+        for (last_words, is_debugged) in [(LastWords::Unknown, false), (LastWords::NoSpace, true)] {
+            let mut example = with_reserve("held: 64 MiB");
+            example.crash(0);
+            let pod = example.observed.pods.get_mut(&0).unwrap();
+            pod.last_words = last_words;
+            pod.is_debugged = is_debugged;
+            assert!(!is_recreated_after(&mut example, "Error", 1), "{last_words:?} {is_debugged}");
+        }
     }
 }
