@@ -36,7 +36,7 @@ code_digest_of() { # stage
 # Without digests, no pass counts, and none is recorded. That is so without git, and if a variable makes the stages test something else.
 compute_digests() { # stages...
   local name
-  [ -z "${NEWEST:-}${K8S_VERSION:-}${NODES:-}${CHECKS:-}${SWEEP_ONE_IN:-}${PROPTEST_CASES:-}${ONLY:-}${VERSIONS:-}${MOMENTS:-}${UPDATE_GOLDENS:-}" ] && take_snapshot || return 0
+  [ -z "${NEWEST:-}${K8S_VERSION:-}${NODES:-}${CHECKS:-}${SWEEP_ONE_IN:-}${PROPTEST_CASES:-}${ONLY:-}${VERSIONS:-}${MOMENTS:-}${SEEDS:-}${RELEASED:-}${UPDATE_GOLDENS:-}" ] && take_snapshot || return 0
   for name; do code_digest[$name]=$(code_digest_of "$name") own_digest[$name]=$(own_digest_of "$name"); done
 }
 

@@ -71,8 +71,9 @@ stage properties     180 -      "make unit ONLY='package(guardian-core) - test(/
 standalone stage monitoring 80 - 'make monitoring' manifests/monitoring e2e/monitoring
 standalone stage kubectl-tables 10 - 'make kubectl-tables' tests/kubectl
 stage browser         60 -      'make browser' src/dashboard src/known 'tests/browser*' e2e/browser
-stage histories      400 -      'make histories' e2e/histories e2e/dumps/{debian,image,pods,postgres/root}.sh \
+stage histories      400 -      'make histories' e2e/histories e2e/dumps/{debian,image,pods,postgres/root,postgres/unpack}.sh \
   'core/src/backup/postgres*' 'src/ops/backup/postgres*' "$archive"
+sampled stage twins   90 ci     'make twins' e2e/twins e2e/dumps/{image,pods,postgres/root,postgres/unpack}.sh 'core/src/capacity*' "$archive"
 standalone stage programs 1080 - 'make programs' engines/{generator,shared} 'engines/'{postgres,mysql,galera,mongodb,redis}'*' \
   testing/scripts e2e/dumps core/src/exchange/volumes.sh
 standalone stage cluster-scripts 300 - 'make cluster-test' e2e/cluster e2e/cluster.mk 'e2e/demo*' Containerfile

@@ -6,16 +6,6 @@
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 
-# unpack_image VERSION DIRECTORY
-unpack_image() {
-  mkdir -p "$2"
-  if [ "$1" = 15 ]; then
-    tar -xOf "$("$here/../dumps/image.sh" postgres)/postgres.tar" layer.tar | tar -x -C "$2"
-  else
-    cp -a "$("$here/../dumps/postgres/root.sh" "$1")/." "$2"
-  fi
-}
-
 # Each version gets a network without a way out, and processes and mounts that end with it.
 if [ -z "${HISTORY_DIRECTORY:-}" ]; then
   [ $# -gt 0 ] || set -- 13 15 18
@@ -25,7 +15,7 @@ if [ -z "${HISTORY_DIRECTORY:-}" ]; then
   work=$(mktemp -d)
   trap 'rm -rf "$work"' EXIT
   for version; do
-    unpack_image "$version" "$work/$version/image"
+    "$here/../dumps/postgres/unpack.sh" "$version" "$work/$version/image"
     install "$tests" "$work/$version/image/tests"
     ln -s guardian "$work/$version/image/guardian-restore"
     echo "PostgreSQL $version"
