@@ -10,6 +10,8 @@ pub const NOT_PERSISTENT: &str = "not-persistent";
 pub const LOSES_WRITES: &str = "loses-writes";
 /// The primary accepts no writes without a replica. The line says when a restart pauses them.
 pub const NEEDS_REPLICA: &str = "needs-replica";
+/// The line says which reserve of disk space the pod gets, or why it gets none.
+pub const RESERVE: &str = "reserve";
 /// The server rejects a password that its pod has.
 pub const PASSWORD_REJECTED: &str = "password-rejected";
 /// The C library sorts text differently than when the indexes were built.

@@ -7,8 +7,13 @@ stop_small() { stop_pod "$1" && umount --lazy "$1.volume"; }
 
 # fill_volume POD MEBIBYTES leaves this much free.
 fill_volume() {
-  cat /dev/zero 2> /dev/null >> "$1.volume/filler" || true
-  truncate --size "-$2M" "$1.volume/filler"
+  local filler=$1.volume/filler size
+  touch "$filler"
+  [ "$2" != 0 ] || { cat /dev/zero 2> /dev/null >> "$filler" || true; return; }
+  # The volume is never fuller meanwhile, which could stop the server.
+  size=$(($(stat -c %s "$filler") + $(stat -f -c '%a * %S' "$filler") - ($2 << 20)))
+  truncate --size "$size" "$filler"
+  fallocate --length "$size" "$filler"
 }
 
 # later COMMAND POD runs an inspection as if what it finds had lasted for long.

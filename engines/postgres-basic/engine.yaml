@@ -91,9 +91,9 @@ versions:
   released: 043828674880e8e876fcec78d6265ff98aaa7e3e457e2038f8c8967bc0774944
   corrects: a full disk leaves it readable; it reports what is running out; its pods get a PriorityClass; its checks take little CPU, dumps load into newer versions whatever their names are, and name a table that only an extension would restore
   worksBeside: [1, 2, 3]
-  harm: makes empty dumps if the image lacks sed and the CronJobs are those of 0.3.0 or earlier
+  harm: can stay read-only or drop WAL on a tight volume, and its CronJobs of 0.3.0 dump nothing without sed
 - revision: "13c5f6b670ac7cc3"
-  corrects: a missing or failing program is an error, and never gives a wrong answer; it finds the data of hardened images and sclorg's, and the login of Immich's
+  corrects: the read-only mode of a full volume ends with its cause, and gives up no WAL of yours; a missing or failing program is an error, and never gives a wrong answer; it finds the data of hardened images and sclorg's, and the login of Immich's
   worksBeside: [1, 2, 3, 4]
 stages:
   charts: {seconds: 180}

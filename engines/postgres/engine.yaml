@@ -59,9 +59,9 @@ versions:
   released: 32fae6591a426d77fae73e6c709cacb6f563151b6e243769d1d35e998092f236
   corrects: a full disk leaves it readable; it reports what is running out; its pods get a PriorityClass; its checks take little CPU, dumps load into newer versions whatever their names are, and name a table that only an extension would restore
   worksBeside: [1, 2, 3, 4]
-  harm: makes empty dumps if the image lacks sed and the CronJobs are those of 0.3.0 or earlier
+  harm: can stay read-only or drop WAL on a tight volume, and its CronJobs of 0.3.0 dump nothing without sed
 - revision: "38e5cbb7150b555f"
-  corrects: a missing or failing program is an error, and never gives a wrong answer; a user without a name can rewind, and init scripts may read unset variables
+  corrects: the read-only mode of a full volume ends with its cause, and gives up no WAL of yours; a missing or failing program is an error, and never gives a wrong answer; a user without a name can rewind, and init scripts may read unset variables
   worksBeside: [1, 2, 3, 4, 5]
 with:
   primaryService: {variable: PRIMARY_SERVICE, is: Service, role: primary, example: postgres-primary}

@@ -1,9 +1,10 @@
 //! `guardian guard`: from a running database to a guarded one.
 
+mod protection;
+
 use std::io::Write as _;
 
 use guardian_core::finding::NEEDS_REPLICA;
-use guardian_core::kubernetes::{ClaimView, SetView};
 use guardian_core::names;
 use guardian_core::quantity::{self, counted};
 
@@ -233,7 +234,7 @@ async fn show_plan(set: &Set, members: &[Member]) {
         }
     }
     for member in members.iter().filter(|member| guard::is_needed(&member.set)) {
-        show_protection(member);
+        protection::show(member);
         let waits_for = if member.policy.has_hook_for_first_start() { "has caught up" } else { "is ready" };
         let (name, replicas) = (member.set.name(), member.set.facts().replicas());
         match member.left.as_slice() {
@@ -255,30 +256,6 @@ async fn show_plan(set: &Set, members: &[Member]) {
         if let Some(pause) = member.checks.iter().find(|check| check.name == NEEDS_REPLICA) {
             anstream::println!("    {}", pause.message);
         }
-    }
-}
-
-/// What the database gets against a full volume and a full node.
-fn show_protection(Member { set, policy, .. }: &Member) {
-    anstream::println!("  - Warn before the volumes or the memory of {} run out.", set.name());
-    let view = SetView(&set.object);
-    if let Some(most) = guard::largest_volume(policy) {
-        anstream::println!(
-            "    Its volumes grow up to {}, if their StorageClass has allowVolumeExpansion.",
-            quantity::size(most)
-        );
-    }
-    if policy.reserve.is_some() && policy.origin.is_some() {
-        // The script of the built-in policies has the same formula.
-        let reserve =
-            view.claim_templates().map(ClaimView::requested_bytes).max().map(|bytes| (bytes / 100).clamp(64 << 20, 1 << 30));
-        let size = reserve.map_or("1 % of its volume".to_owned(), |bytes| format!("about {}", quantity::rounded(bytes)));
-        anstream::println!(
-            "    Unless it shares its disk, each pod holds a reserve of {size}, and becomes read-only when the rest is full."
-        );
-    }
-    if let Some(class) = policy.protect.priority_class_name.as_ref().filter(|_| view.pod().priority_class().is_none()) {
-        anstream::println!("    Its pods get the PriorityClass {class}, if the cluster and its quotas allow that.");
     }
 }
 

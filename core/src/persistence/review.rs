@@ -7,9 +7,16 @@ use crate::finding::{DATA_NOT_ON_VOLUME, NOT_CHECKED, parse_line};
 use crate::policy::{Policy, Program};
 
 /// Prints the real path of each persistent mount and of each folder among its arguments, and the mount table. It needs only a shell.
+/// PostgreSQL's WAL and its tablespaces count as folders too.
 pub const PROBE: &str = r#"real() { (cd -P -- "$2" 2> /dev/null && printf '%s %s\n' "$1" "$PWD"); }
 printf '%s\n' "$GUARDIAN_VOLUMES" | while IFS= read -r path; do [ -z "$path" ] || real volume "$path"; done
-for path; do real folder "$path"; done
+for path; do
+  real folder "$path"
+  [ ! -L "$path/pg_wal" ] || real folder "$path/pg_wal"
+  for link in "$path"/pg_tblspc/*; do
+    for table in "$link"/PG_*/[0-9]*/[0-9]*; do [ ! -e "$table" ] || real folder "$link"; break; done
+  done
+done
 while read -r _ _ _ _ path rest; do
   rest=${rest#* - }
   [ -f "$path" ] || printf 'mount %s %s\n' "${rest%% *}" "$path"

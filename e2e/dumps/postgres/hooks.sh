@@ -4,6 +4,8 @@
 . "$here/certificates.sh"
 # shellcheck source=shortages.sh
 . "$here/postgres/shortages.sh"
+# shellcheck source=full-volume.sh
+. "$here/postgres/full-volume.sh"
 
 inspect() { hook "$1" postgres-basic inspect.sh inspect "${@:2}"; }
 preflight() { hook "$1" postgres-basic preflight.sh tasks.preflight "${@:2}"; }
@@ -187,9 +189,50 @@ leaves_few_backends_behind_a_lock() {
   stop_pod blocked
 }
 
+finds_every_folder_that_ends_with_the_pod() {
+  like_the_official_image spread
+  in_pod spread mkdir /tmp/fast
+  sql spread -c "create tablespace fast location '/tmp/fast'"
+  never_prints data-not-on-volume preflight spread GUARDIAN_VOLUMES=/data
+  sql spread -c 'create table orders () tablespace fast'
+  stop_server spread fast
+  in_pod spread sh -c 'mv /data/pg/pg_wal /tmp/wal && ln -s /tmp/wal /data/pg/pg_wal'
+  start spread
+  prints 'error: The data in /tmp/wal .*error: The data in /tmp/fast ' preflight spread GUARDIAN_VOLUMES=/data
+  prints 'error: The data in /tmp/wal ' inspect spread GUARDIAN_VOLUMES=/data
+  hooks_run_as_root=true prints 'error: The data in /data/pg ' \
+    preflight spread GUARDIAN_VOLUMES=/guardian PGDATA=/guardian/unused PGHOST=/tmp "PGPORT=${port_of[spread]}"
+  stop_pod spread
+}
+
+checks_leave_no_trace_in_an_idle_server() {
+  local check lines next_id='select txid_snapshot_xmax(txid_current_snapshot())' before
+  like_the_official_image idle -c archive_timeout=1h -c autovacuum=off
+  before=$(sql idle -c "$next_id")
+  start_monitor idle postgres-basic
+  ask_monitor role > /dev/null
+  lines=$(wc -l < idle.log)
+  for check in role writes inspect reserve metrics.postgres_follows; do prints 'monitor: ' ask_monitor $check; done
+  prints "^$lines\$" wc -l < idle.log
+  prints "^$before\$" sql idle -c "$next_id"
+  stop_pod idle
+}
+
+monitor_hides_no_failed_login_from_a_failover() {
+  like_the_official_image damaged
+  start_monitor damaged postgres "PGPORT=${port_of[damaged]}" PGHOST=/tmp PRIMARY_SERVICE=localhost
+  agrees role.sh role
+  rm damaged.volume/pg/global/pg_filenode.map
+  prints '^ended$' ask_monitor writes
+  stop_pod damaged
+}
+
 hook_checks() {
-  run_checks brakes_on_a_full_volume starts_again_after_a_panic names_what_holds_the_log warns_of_connections warns_of_a_wraparound \
-    warns_of_a_stale_standby
+  run_checks takes_a_reserve_only_where_it_fits brakes_on_a_full_volume remedies_for_wal_bring_writes_back \
+    remedies_for_a_failed_import_bring_writes_back starts_again_after_two_panics brake_ends_with_its_cause takes_over_a_released_brake \
+    gives_up_only_its_own_wal_and_not_for_a_temporary_file deletes_only_its_own_wal_for_a_recovery archives_under_the_brake_as_far_as_segments_fit
+  run_checks checks_leave_no_trace_in_an_idle_server monitor_hides_no_failed_login_from_a_failover names_what_holds_the_log \
+    warns_of_connections warns_of_a_wraparound warns_of_a_stale_standby finds_every_folder_that_ends_with_the_pod
   run_checks leaves_few_backends_behind_a_lock monitor_agrees_with_the_scripts monitor_hides_nothing_and_blocks_nothing \
     tells_facts_and_nothing_else notices_and_stores_a_new_password does_not_judge_what_it_cannot_try \
     stores_a_password_without_a_trusted_socket repairs_changed_collations serves_a_renewed_certificate

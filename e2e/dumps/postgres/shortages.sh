@@ -1,5 +1,5 @@
 # shellcheck shell=bash disable=SC2016,SC2034,SC2154 # run.sh and pods.sh share variables with this file.
-# The tests of the reserve, and of the warnings about what runs out. Each remedy that a warning names is run.
+# The tests of the warnings about what runs out. Each remedy that a warning names is run.
 
 reserve() { hook "$1" postgres-basic reserve.sh reserve "${@:2}"; }
 run_init() { hook "$1" postgres-basic check-data.sh init; }
@@ -12,64 +12,6 @@ on_small_volume() {
   with_small_volume "$1" 300
   like_the_official_image "$@" -c log_statement=none
   sql "$1" -c 'create table orders as select generate_series(1, 1000) id'
-}
-
-brakes_on_a_full_volume() {
-  on_small_volume slow
-  prints '^none: the hook init' reserve slow
-  run_init slow
-  fill_volume slow 100
-  prints '^none: that needs 128 MiB' reserve slow
-  rm slow.volume/filler
-  prints '^none: Patroni or repmgr' reserve slow REPMGR_NODE_NAME=slow
-  prints '^held: 64 MiB$' reserve slow
-  sql slow -c "alter system set wal_keep_size = '81MB'" -c 'create unlogged table uploads as select generate_series(1, 150000)'
-  fill_volume slow 20
-  prints '^held: ' reserve slow
-  prints 'wal-not-kept.*The largest tables of the database "postgres" are "uploads"\. .*volume-contents' inspect slow
-  as_application slow 'insert into orders values (0)'
-
-  as_application slow 'insert into orders values (-1); select pg_sleep(600)' 2> /dev/null &
-  local writer=$!
-  eventually answers_true slow "select count(*) = 1 from pg_stat_activity where wait_event = 'PgSleep'"
-  fill_volume slow 0
-  prints '^released: ' reserve slow
-  if wait $writer; then die 'an open transaction has gone on'; fi
-  eventually is_read_only slow
-  fails_with 'its volume was full' hook slow postgres-basic writes.sh writes
-  never_prints 'read_only = .yeS' eval 'task slow dump | tr -d "\0"'
-  expect_silence 'a dump under the brake'
-  sql slow -c "alter system set work_mem = '5MB'"
-  prints '^released: ' reserve slow
-  rm slow.volume/filler
-  prints '^held: 64 MiB$' reserve slow
-  eventually as_application slow 'insert into orders values (0)'
-
-  sql slow -c 'alter system set default_transaction_read_only = on'
-  fill_volume slow 0
-  prints '^released: ' reserve slow
-  prints '^none: ' reserve slow GUARDIAN_REMOVE_RESERVE=true
-  prints "^default_transaction_read_only = 'on'\$" grep read_only slow.volume/pg/postgresql.auto.conf
-  test ! -e slow.volume/pg/pg_wal/pgsql_tmp_reserve
-  stop_small slow
-}
-
-starts_again_after_a_panic() {
-  on_small_volume fast
-  run_init fast
-  prints '^held: ' reserve fast
-  fill_volume fast 0
-  fails_with 'No space left|closed the connection' sql fast -c "select pg_logical_emit_message(true, 'import', repeat('x', 40000000))"
-  eventually has_stopped fast
-  prints 'reserve is released' run_init fast
-  start fast
-  is_read_only fast
-  expect_true fast 'select count(*) = 1000 from orders'
-  prints '^released: ' reserve fast
-  test -s fast.volume/pg/pg_wal/pgsql_tmp_reserve/second
-  as_superuser fast psql -Xqd postgres -c 'alter system reset default_transaction_read_only' -c 'select pg_reload_conf()' > /dev/null
-  eventually as_application fast 'insert into orders values (0)'
-  stop_small fast
 }
 
 switch_segments() { for _ in $(seq "$2"); do sql "$1" -c 'insert into orders values (0)' -c 'select pg_switch_wal()' > /dev/null; done; }

@@ -5,7 +5,9 @@ use std::time::Duration;
 use guardian_core::ledger::ReserveState;
 use guardian_e2e::drill::{Drill, has_passed, rows};
 use guardian_e2e::page::{read, root, typed};
-use guardian_e2e::{Namespace, Outcome, eventually, expandable, guardian, namespace, policy, shell_within};
+use guardian_e2e::{Namespace, Outcome, eventually, expandable, guardian, namespace, policy, restarts, shell_within, until};
+use k8s_openapi::api::core::v1::Pod;
+use kube::api::{Patch, PatchParams};
 use serde_json::json;
 
 use crate::admission::policy_text;
@@ -117,9 +119,9 @@ async fn leaves_a_crash_loop(policy: &str, manifests: &str, pods: &[&str]) -> Ou
         let problems = until_status(ns, SET, "No space left on device").await?;
         assert!(problems.contains("has crashed on a full disk"), "{problems}");
         ns.kubectl.run(&["annotate", "statefulset", SET, "stateful-guardian.io/hold-"]).await?.ok()?;
-        until_reserves(ns, &vec![ReserveState::Released; pods.len()]).await?;
+        patiently(async || until_status(ns, SET, "PostgreSQL is read-only").await).await?;
         for pod in pods {
-            ns.ready(pod).await?;
+            patiently(async || ns.ready(pod).await).await?;
             ns.kubectl.exec(pod, &["rm", FILLER]).await?;
         }
         patiently(async || until_status(ns, SET, "").await).await?;
@@ -139,23 +141,62 @@ async fn all_members_leave_a_crash_loop_on_full_volumes() -> Outcome {
 }
 
 #[tokio::test]
-async fn a_server_whose_reserve_is_used_up_starts_without_its_oldest_wal() -> Outcome {
-    namespace::enabled_within("no-reserve-left", WITHIN, async |ns| {
+async fn a_pod_is_recreated_neither_for_a_typo_nor_during_a_repair() -> Outcome {
+    namespace::enabled_within("repair", WITHIN, async |ns| {
         store_policy(ns, "from: postgres-basic@5").await?;
         install(ns, &with_small_volume(SINGLE)).await?;
-        sql(ns, FIRST, "alter system set wal_keep_size = '1GB'").await?;
-        sql(ns, FIRST, "select pg_reload_conf()").await?;
-        for number in 0..3 {
-            sql(ns, FIRST, &format!("create table t{number} (); select pg_switch_wal(); checkpoint")).await?;
-        }
-        sql(ns, FIRST, "create table numbers as select generate_series(1, 10000) n").await?;
+        until_reserves(ns, &[ReserveState::Held]).await?;
+        let before = ns.ready(FIRST).await?;
+        ns.kubectl
+            .run(&["exec", FIRST, "--", "sh", "-c", "echo 'work_mem = 8mb' >> $PGDATA/postgresql.conf; kill -INT 1"])
+            .await?;
+        survives_two_crashes(ns, &before).await?;
+        assert!(guardian(&["status", "-n", &ns.name]).await?.stdout.contains("delete pod postgres-0"));
+
+        let script =
+            "cat /dev/zero > /data/filler; conf=$(echo /data/*/postgresql.conf); truncate -s $(($(stat -c %s $conf) - 15)) $conf
+            until [ -e /dev/shm/done ]; do sleep 1; done";
+        let mounts = json!([{"name": "data", "mountPath": "/data"}]);
+        let repair = json!({"name": "repair", "image": "postgres:15", "command": ["sh", "-c", script], "volumeMounts": mounts});
+        let patch = json!({"spec": {"ephemeralContainers": [repair]}});
+        ns.api::<Pod>().patch_ephemeral_containers(FIRST, &PatchParams::default(), &Patch::Strategic(patch)).await?;
+        patiently(async || until_status(ns, SET, "has crashed on a full disk").await).await?;
+        survives_two_crashes(ns, &before).await?;
+        ns.kubectl.run(&["exec", FIRST, "-c", "repair", "--", "touch", "/dev/shm/done"]).await?;
+        patiently(async || ns.replaced(&before).await).await?;
+        until_reserves(ns, &[ReserveState::Released]).await
+    })
+    .await
+}
+
+async fn survives_two_crashes(ns: &Namespace, before: &Pod) -> Outcome {
+    let pods = ns.api::<Pod>();
+    let goal = restarts(&pods.get(FIRST).await?) + 2;
+    let has_crashed = |pod: &Pod| {
+        assert_eq!(pod.metadata.uid, before.metadata.uid, "the pod was recreated");
+        if restarts(pod) >= goal { Ok(()) } else { Err(format!("{} restarts", restarts(pod))) }
+    };
+    patiently(async || until(&pods, FIRST, "it has crashed twice more", has_crashed).await).await.map(drop)
+}
+
+#[tokio::test]
+async fn the_next_version_frees_a_server_that_is_stuck_and_warns_until_its_restart() -> Outcome {
+    namespace::enabled_within("stuck", WITHIN, async |ns| {
+        store_policy(ns, "from: postgres-basic@4").await?;
+        install(ns, &with_small_volume(SINGLE)).await?;
         fill_until_read_only(ns).await?;
         let before = ns.ready(FIRST).await?;
-        let use_up =
-            format!("cd $PGDATA; rm pg_wal/pgsql_tmp_reserve/second postmaster.*; cat /dev/zero >> {FILLER}; kill -QUIT 1");
-        ns.kubectl.run(&["exec", FIRST, "--", "sh", "-c", &use_up]).await?;
-        patiently(async || ns.replaced(&before).await).await?;
-        writer::has_all(ns, FIRST, &(1..=10000).collect()).await
+        // The released version would wait for another 32 MiB.
+        ns.kubectl.exec(FIRST, &["sh", "-c", &format!("truncate -s $(($(stat -c %s {FILLER}) - (24 << 20))) {FILLER}")]).await?;
+        assert!(guardian(&["status", "-n", &ns.name]).await?.stdout.contains("can stay read-only"));
+        store_policy(ns, "from: postgres-basic@5").await?;
+        until_it_writes(ns).await?;
+        let after = ns.ready(FIRST).await?;
+        assert_eq!((restarts(&after), after.metadata.uid), (restarts(&before), before.metadata.uid));
+        patiently(async || until_status(ns, SET, "rollout restart statefulset postgres").await).await?;
+        ns.kubectl.exec(FIRST, &["rm", FILLER]).await?;
+        ns.kubectl.run(&["rollout", "restart", "statefulset", SET]).await?.ok()?;
+        patiently(async || until_status(ns, SET, "").await).await.map(drop)
     })
     .await
 }
@@ -207,10 +248,10 @@ async fn one_flag_of_guard_lets_the_volume_grow() -> Outcome {
         let guard = async |size: &str| shell_within(&root(), &command.replace("100Gi", size), WITHIN).await;
         assert!(guard("100").await?.stderr.contains("none can grow"));
         let plan = guard("360Mi").await?.ok()?.stdout;
-        assert!(plan.contains("grow up to 360Mi") && plan.contains("reserve of about 64 MiB"), "{plan}");
+        assert!(plan.contains("grow up to 360Mi") && plan.contains("reserve of 48 MiB"), "{plan}");
         assert!(guard("1Gi").await?.stderr.contains("does not change the existing policy"));
         until_reserves(ns, &[ReserveState::Held]).await?;
-        ns.kubectl.exec(FIRST, &["sh", "-c", &format!("head -c 150000000 /dev/zero > {FILLER}")]).await?;
+        ns.kubectl.exec(FIRST, &["sh", "-c", &format!("head -c 170000000 /dev/zero > {FILLER}")]).await?;
         patiently(async || ns.until_file_system_has(FIRST, FILLER, 360).await).await
     })
     .await

@@ -27,6 +27,10 @@ connect() {
   query 'set autocommit = 1, lock_wait_timeout = 3; select @@skip_networking as is_temporary, @@datadir as folder'
   column is_temporary && [ "$value" = 0 ] && column folder || exit 0
   folder=$value
+  # An error would end this session, so another one finds out whether the user may keep it out of the general log.
+  if client --host=localhost --protocol=socket ${socket:+"--socket=$socket"} -e 'set sql_log_off = 1' > /dev/null 2>&1 < /dev/null; then
+    query 'set sql_log_off = 1'
+  fi
   query 'show create user current_user()'
   first_login=$result
   has_free_connections || exit 0

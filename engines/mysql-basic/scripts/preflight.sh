@@ -52,6 +52,10 @@ report_upgrade() {
 if ! log_in || ! describe_server; then report_failed_login; exit 0; fi
 echo "ok: The hooks log in as $user."
 report_volume "$folder"
+# InnoDB cannot start without its system tablespace and its logs, which can be in folders of their own.
+sql 'select @@innodb_data_home_dir union select @@innodb_log_group_home_dir union select @@innodb_undo_directory' 2> /dev/null | while read -r other; do
+  case $other in "$folder" | "$folder"/) ;; /*) is_persistent "$other" || report_volume "$other";; esac
+done
 if ! $is_temporary; then report_passwords; fi
 report_upgrade
 report_durability

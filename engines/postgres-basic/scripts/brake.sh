@@ -1,49 +1,85 @@
-# shellcheck shell=sh disable=SC2034 # No script uses all of the variables.
-# What happens on a full volume. It needs no running server, so `init` can do it too.
-#
-# The reserve is a folder in pg_wal, so it is on the volume of the log, and no copy of the database has it. It has these files:
-#
-#   first    one half of the space, which is released when the volume is full
-#   second   the other half, which is released only if the server needs it for a recovery
-#   brake    says that the server has to be read-only
-#   archived says that point-in-time recovery has closed a segment since then
-. ../../shared/disk.sh
+# shellcheck shell=sh disable=SC2034,SC2154 # room.sh sets the variables, and no script uses all of them.
+# What happens on a full volume. It needs no running server, so `init` can do it too. `folder` is the data directory.
+. ./room.sh
 
-# The spelling tells this setting from that of an owner or of a switchover. ALTER SYSTEM keeps it when it rewrites the file.
-BRAKE="default_transaction_read_only = 'yeS'"
+. ./settings-file.sh
 
-# measure_log FOLDER measures the volume of the log of this data directory, and fails if there is no database.
-measure_log() {
-  reserve=$1/pg_wal/pgsql_tmp_reserve auto_conf=$1/postgresql.auto.conf segment_mib=16
-  for _segment in "$1"/pg_wal/????????????????????????; do
-    if _bytes=$(stat -c %s "$_segment" 2> /dev/null) && [ "$_bytes" -gt 16777216 ]; then segment_mib=$((_bytes >> 20)); fi
-    break
-  done
-  [ -e "$auto_conf" ] && measure_volume "$1/pg_wal/"
+. ./old-wal.sh
+
+# The spelling tells these settings from those of an owner or of a switchover. ALTER SYSTEM keeps it, whereas it drops comments.
+is_brake_setting() {
+  case $1 in
+    "default_transaction_read_only = 'yeS'" | "autovacuum = 'ofF'" | "wal_recycle = 'ofF'") ;;
+    "max_logical_replication_workers = '00'" | 'stateful_guardian.read_only = '*) ;;
+    *) return 1;;
+  esac
 }
 
-# The server stops with PANIC if it cannot create another segment.
-is_full() { [ "$free_mib" -le "$segment_mib" ]; }
+is_lockout() { case $1 in *'# stateful-guardian: the volume is full'*) ;; *) return 1;; esac; }
 
-has_brake_setting() { grep -qsxF "$BRAKE" "$auto_conf"; }
+has_last_part() { [ "$(size_of second)" -gt "$segment_mib" ]; }
 
-# The mark comes first, because it needs no space. The last line of the settings wins, and the owner's own one stays.
+# A reader or a subscription can write WAL in spite of the brake. They must not use up the space of the last recovery.
+is_last_rescue() { ! has_last_part && [ $((blocks_mib + ready_mib)) -lt $((2 * segment_mib + 8)) ]; }
+
+# Autovacuum goes on while the WAL has room, because it gives back the space of a failed import.
+brake_settings() {
+  echo "stateful_guardian.read_only = 'stateful-guardian has added the next lines, because the volume was full. In a copy, or without the guardian, delete this line and those with the values yeS, ofF and 00, and reload the server.'"
+  echo "default_transaction_read_only = 'yeS'"
+  [ "$ready_mib" -ge $((2 * segment_mib)) ] || echo "autovacuum = 'ofF'"
+  # This file has 8 bytes in a server without subscriptions.
+  if is_last_rescue && [ "$(stat -c %s "$folder/pg_logical/replorigin_checkpoint" 2> /dev/null || echo 0)" -gt 8 ]; then
+    echo "max_logical_replication_workers = '00'"
+  fi
+}
+
+# XFS counts the blocks of a deleted file as free only later, so the volume is not measured again.
+release() {
+  free_mib=$((free_mib + $(size_of "$1")))
+  rm -f "$reserve/$1"
+}
+
+set_lockout() { [ ! -w "$folder/pg_hba.conf" ] || [ -L "$folder/pg_hba.conf" ] || replace_lines "$folder/pg_hba.conf" is_lockout "$1" ''; }
+
 set_brake() {
-  touch "$reserve/brake" || true
-  rm -f "$reserve/first"
-  touch "$reserve/brake"
-  has_brake_setting || printf '\n%s\n' "$BRAKE" >> "$auto_conf"
+  release first
+  touch "$reserve/brake" && replace_lines "$auto_conf" is_brake_setting '' "$(brake_settings)" || return 1
+  if is_last_rescue; then
+    set_lockout 'host all all all reject # stateful-guardian: the volume is full. In a copy, or without the guardian, delete this line.'
+  else
+    set_lockout ''
+  fi
+}
+
+end_brake() { replace_lines "$auto_conf" is_brake_setting '' '' && set_lockout '' && rm -f "$reserve/brake"; }
+
+is_in_standby_mode() { [ -e "$folder/standby.signal" ]; }
+
+# Gives a server that does not run as much of the reserve as its recovery needs.
+release_for_recovery() {
+  if is_in_standby_mode; then
+    has_ample_room || { release first; release second; }
+  else
+    if needs_brake || [ "$free_mib" -le "$segment_mib" ]; then release first; fi
+    segments_fit 1 || release second
+  fi
 }
 
 # prepare_reserve FOLDER runs in `init`. Its note tells reserve.sh that a new pod would release a reserve in this data directory.
+# The `init` of postgres-basic@4 and postgres@5 writes only the first line.
 prepare_reserve() {
-  { echo "$1" | tee /guardian/reserve-folder; } > /dev/null 2>&1 || true
-  [ -d "$1/pg_wal/pgsql_tmp_reserve" ] && measure_log "$1" || return 0
-  if is_full; then
-    echo "The volume is full, so its reserve is released, and PostgreSQL starts read-only."
-    rm -f "$reserve/second"
-    set_brake || true
-  elif [ -e "$reserve/brake" ]; then
-    set_brake || true
+  folder=$1
+  { printf '%s\n' "$1" measures | tee /guardian/reserve-folder; } > /dev/null 2>&1 || true
+  reserve=$1/pg_wal/pgsql_tmp_reserve auto_conf=$1/postgresql.auto.conf
+  [ -r "$auto_conf" ] || return 0
+  if [ -d "$reserve" ] && measure_room "$1"; then
+    release_for_recovery
+    drop_old_wal
+    if ! is_in_standby_mode && needs_brake; then
+      echo "The volume is full, so its reserve is released, and PostgreSQL starts read-only."
+      set_brake || true
+      return
+    fi
   fi
+  end_brake || true
 }

@@ -7,8 +7,6 @@
 
 . ./brake.sh
 
-. ./old-wal.sh
-
 is_database() { [ -s "$1/PG_VERSION" ] && [ -e "$1/global/pg_control" ]; }
 
 # Some images have several versions, and choose or upgrade by themselves.
@@ -43,9 +41,10 @@ find_image_folder() {
   fi
 }
 
-# Succeeds if the database in `other` is in the folder of the official image, or was last opened by a program that this image lacks.
+# Succeeds if the database in `other` was last opened by a program that this image lacks. In the folder of the official image, another
+# version or an unknown program is enough.
 is_from_another_image() {
-  [ "$other" != /var/lib/postgresql/data ] || return 0
+  [ "$other" != /var/lib/postgresql/data ] || { [ -r "$other/postmaster.opts" ] && [ "$(cat "$other/PG_VERSION")" = "$server" ]; } || return 0
   { read -r last_program _ < "$other/postmaster.opts"; } 2> /dev/null && [ ! -e "$last_program" ]
 }
 
@@ -80,5 +79,4 @@ elif ! command -v patroni > /dev/null && would_start_beside_old_data "$folder"; 
   stop_for_old_data PostgreSQL "$folder"
 fi
 prepare_reserve "$folder"
-drop_old_wal "$folder"
 exit 0

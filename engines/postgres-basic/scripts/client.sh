@@ -101,11 +101,15 @@ sql() {
 # If the socket admits only the Unix user of the server, it uses TCP.
 ask_server() {
   find_server || true
-  { error=$(psql -XAtqwc "$1" 2>&1 >&3) && return; } 3>&1
-  case $error in *"Peer authentication failed"*) { error=$(psql -h 127.0.0.1 -XAtqwc "$1" 2>&1 >&3) && return; } 3>&1;; esac
+  set -- ${_quiet_database:+-d "$_quiet_database" -c "$(quiet_statement)"} -XAtqwc "$1"
+  { error=$(psql "$@" 2>&1 >&3) && return; } 3>&1
+  case $error in *"Peer authentication failed"*) { error=$(psql -h 127.0.0.1 "$@" 2>&1 >&3) && return; } 3>&1;; esac
   echo "$error" >&2
   return 1
 }
+
+# sql_quietly QUERY [DATABASE] is for a query that a check repeats.
+sql_quietly() { (_quiet_database=${2:-postgres}; sql "$1"); }
 
 # sql_on HOST QUERY asks another server.
 sql_on() { timeout 5 psql -h "$1" -XAtqwc "$2"; }

@@ -13,6 +13,8 @@ set -u
 
 . ../../postgres/scripts/mounts.sh
 
+. ../../postgres/scripts/linked-folders.sh
+
 end_without_session() {
   case $about in *'too many clients'* | *'remaining connection slots'*) ;; *) fail "$about";; esac
   echo "error: All connections are in use, and even the hooks are refused. Shrink the connection pools of the clients, or raise max_connections. [connections-running-out]" | keep_lasting
@@ -32,6 +34,7 @@ else
 fi
 echo "folder: $data_directory"
 report_missed_volume "$data_directory"
+[ -z "${GUARDIAN_VOLUMES:-}" ] || report_linked_folders "$data_directory"
 report_client_logins | awk '!/^ok:/'
 if $can_query; then
   report_shortages | keep_lasting

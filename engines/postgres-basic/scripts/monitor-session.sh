@@ -15,11 +15,14 @@ reply_with() { query "$1"; reply "$result"; }
 connect() {
   export PGAPPNAME=stateful-guardian
   start_client psql -XAtqw -v ON_ERROR_STOP=1 "$@"
-  query "select has_table_privilege('pg_authid', 'select')"
+  query "$(quiet_statement); select has_table_privilege('pg_authid', 'select')"
   if [ "$result" = t ]; then accounts=pg_authid; else accounts=pg_roles; fi
   measure_volume "$data_directory/pg_wal/" || exit 0
   prepare shortages "select count(*) from ($(shortages_query)) findings"
   prepare timeline "$TIMELINE"
+  prepare replication 'select pg_is_in_recovery(), count(*) from pg_stat_get_wal_senders()'
+  query "select greatest(128, pg_size_bytes(current_setting('wal_segment_size')) >> 17)"
+  ample_mib=$result
   prepare tls_file "select case when current_setting('ssl')::bool then current_setting(\$1) else '' end"
   prepare accounts "select (select sum(hashtext(concat(a, rolvaliduntil < now()))) from $accounts a), sum(xmin::text::bigint) from pg_database"
   # The result changes if a new session might be refused or get other settings. It is empty if this session is in the way: if connections
@@ -52,20 +55,21 @@ watch() {
 # Without the verifiers, only a login shows that a password has changed. A finding about collations has to be checked again, too.
 answer_inspect() {
   query 'execute shortages'
-  if [ "$result" = 0 ] && ! has_archive_backlog && [ "$accounts" = pg_authid ] && read -r _ _ _changed < /guardian/collations && [ -z "$_changed" ]; then
+  if [ "$result" = 0 ] && ! has_archive_backlog && ! is_braked && [ "$accounts" = pg_authid ] && read -r _ _ _changed < /guardian/collations && [ -z "$_changed" ]; then
     query 'execute accounts'
     if measure_volume "$data_directory" && is_nearly_full; then result="$result $((free_mib * 50 / volume_mib))"; fi
+    [ -s /guardian/no-orphans ] || result="$result $((free_mib >> 4))"
     reply_state "$result"
   else
     leave_to_script
   fi
 }
 
-# With this much free space, reserve.sh has nothing to do, unless the volume has grown.
+# With this much free space, reserve.sh has nothing to do, unless a reserve has come to fit, or the role or the standbys have changed.
 answer_reserve() {
-  if measure_volume "$data_directory/pg_wal/" && [ "$free_mib" -gt $((256 + volume_mib / 50)) ] &&
-    [ ! -e "$data_directory/pg_wal/pgsql_tmp_reserve/brake" ]; then
-    reply_state "$((volume_mib >> 8))"
+  if measure_volume "$data_directory/pg_wal/" && [ "$free_mib" -gt "$ample_mib" ] && ! is_braked; then
+    query 'execute replication'
+    reply_state "$result $((free_mib * 100 / volume_mib))"
   else
     leave_to_script
   fi

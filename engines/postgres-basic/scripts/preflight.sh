@@ -13,6 +13,21 @@ set -u
 
 . ../../shared/needs-replica.sh
 
+. ../../postgres/scripts/linked-folders.sh
+
+. ./room.sh
+
+. ./allocation.sh
+
+report_reserve() {
+  folder=${data_directory:-.}
+  measure_room "$folder" && [ ! -d "$reserve" ] && [ "$volume_mib" -gt 0 ] || return 0
+  obstacle=$(why_never_a_reserve)
+  obstacle=${obstacle:-$(why_no_room_for_reserve)}
+  if [ -z "$obstacle" ]; then result="room for a reserve of $((3 * segment_mib)) MiB"; else result="no room for a reserve: $obstacle"; fi
+  echo "ok: The volume of $GUARDIAN_POD is $(((volume_mib - free_mib) * 100 / volume_mib)) % full, and has $result. [reserve]"
+}
+
 # Ends the script if the hooks cannot log in, because nothing else can be tested then.
 report_hook_login() {
   if ! $can_query; then
@@ -48,11 +63,23 @@ report_primary() {
   report_needed_replicas "$needed" "$standbys" 'usually within 5 s'
 }
 
-if find_server; then report_volume "$data_directory"; else echo "warning: The data directory was not found. Set PGDATA in the container. [not-checked]"; fi
+# A start script can choose another folder than PGDATA, and root may not look into the processes of another user.
+report_data_directory() {
+  find_server || data_directory=$(sql 'show data_directory' 2> /dev/null)
+  if [ -d "$data_directory" ]; then
+    report_volume "$data_directory"
+    report_linked_folders "$data_directory"
+  else
+    echo "warning: The data directory was not found. Set PGDATA in the container, and make sure that a restart keeps that folder. [not-checked]"
+  fi
+}
+
 choose_login ask_server || true
+report_data_directory
 if message=$(sql 'select 1' 2>&1); then can_query=true; else can_query=false; fi
 report_client_logins
 report_hook_login
 report_collations
 report_durability
+report_reserve
 if [ "$(sql 'select pg_is_in_recovery()')" = t ]; then report_standby; else report_primary; fi

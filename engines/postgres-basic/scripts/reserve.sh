@@ -1,119 +1,130 @@
 #!/bin/sh
-# Holds or releases the reserve that brake.sh describes. It prints nothing while the state is unknown.
+# Holds or releases the reserve that room.sh describes. It prints nothing while the state is unknown.
 set -eu
 . ./client.sh
 
 . ./brake.sh
 
+. ./allocation.sh
+
+. ./trim-wal.sh
+
+. ./largest.sh
+
 . ../../postgres/scripts/mounts.sh
 
-finish() { printf '%s\n' "$1"; exit 0; }
-
-# Sets `server_pid`.
-is_ready() {
+# Sets `server_pid` and `server_status`.
+has_postmaster() {
   { read -r server_pid && for _ in 2 3 4 5 6 7 8; do read -r server_status; done; } 2> /dev/null < "$folder/postmaster.pid" &&
-    [ "$server_status" = ready ] && grep -qsE '^post(gres|master)$' "/proc/$server_pid/comm"
+    grep -qsE '^post(gres|master)$' "/proc/$server_pid/comm"
 }
+
+# The status stays the same while the server recovers from a crash. It then rejects connections.
+is_ready() { has_postmaster && [ "$server_status" = ready ] && { has_ample_room || pg_isready -q -t 3 || [ $? != 1 ]; }; }
 
 # A signal needs no free connection, and no superuser. A server that recovers takes it too.
 reload() {
-  is_ready || grep -qsE '^post(gres|master)$' "/proc/${server_pid:-0}/comm" || return 0
+  $has_changed && has_postmaster || return 0
+  has_changed=false
   kill -HUP "$server_pid" 2> /dev/null || sql 'select pg_reload_conf()' > /dev/null
 }
 
-why_no_reserve() {
-  find_mount "$(readlink -f "$folder/pg_wal")"
-  case $mount_source in */pvc-* | ?*/*/* | '') finish 'its volume is a directory on a shared disk';; esac
-  [ "$(stat -c %d "$folder/pg_wal/")" != "$(stat -c %d /etc/hosts)" ] || finish 'its volume is on the disk of its node'
-  case $(stat -f -c %T "$folder/pg_wal/") in ext* | xfs | tmpfs) ;; *) finish 'its file system may compress, or share its space';; esac
-  if grep -qsE '^(patroni|repmgrd)' /proc/[0-9]*/comm || [ -e "$folder/patroni.dynamic.json" ] || [ -n "${REPMGR_NODE_NAME:-}" ]; then
-    finish 'Patroni or repmgr manages the server'
-  fi
-}
-
-# allocate NAME brings one half to its size, as far as that leaves room for the next segment.
-allocate() {
-  measure_volume "$reserve"
-  wanted_mib=$(($(size_of "$1") + free_mib - segment_mib * 3 / 2))
-  wanted_mib=$((wanted_mib < half_mib ? wanted_mib : half_mib))
-  [ "$(size_of "$1")" -lt $wanted_mib ] || return 0
-  fallocate -l $((wanted_mib << 20)) "$reserve/$1" 2> /dev/null ||
-    dd if=/dev/zero bs=1048576 count=$((wanted_mib - $(size_of "$1"))) 2> /dev/null >> "$reserve/$1"
-  give_to_server
-}
-
 # This script may run as root.
-give_to_server() { chown -R "$(stat -c %u:%g "$auto_conf")" "$reserve" 2> /dev/null || true; }
+finish() {
+  chown -R "$(stat -c %u:%g "$auto_conf")" "$reserve" 2> /dev/null || true
+  printf '%s\n' "$1"
+  exit 0
+}
 
-# A copy and pg_rewind lack the folder. Such a standby gets what fits, because it may become the primary of a full volume.
+finish_without_brake() {
+  end_brake || fail "$auto_conf could not be changed. Check that its volume has free space"
+  reload
+  finish "$1"
+}
+
+# A standby gets the folder also without room, because it may become the primary of a full volume.
 create_folder() {
-  obstacle=$(why_no_reserve)
-  if [ -n "$obstacle" ]; then return 1; fi
+  obstacle=$(why_never_a_reserve)
+  [ -z "$obstacle" ] || return 1
   obstacle='the hook init of this pod could not release one. It needs PGDATA, and a restart with this version of the policy'
   [ -n "$prepared" ] && [ "$(readlink -f "$prepared")" = "$(readlink -f "$folder")" ] || return 1
-  obstacle="that needs $((half_mib * 4)) MiB of free space"
-  [ $room_mib -ge $((half_mib * 4)) ] || { [ -e "$folder/standby.signal" ] && [ "$volume_mib" -ge $((half_mib * 8)) ]; } || return 1
-  mkdir "$reserve" && give_to_server
+  obstacle=$(why_no_room_for_reserve)
+  [ -z "$obstacle" ] || { is_in_standby_mode && [ "$volume_mib" -ge $((16 * segment_mib)) ]; } || return 1
+  mkdir "$reserve"
 }
 
-size_of() { if [ -e "$reserve/$1" ]; then echo $(($(stat -c %s "$reserve/$1") >> 20)); else echo 0; fi; }
-
-end_brake() {
-  [ -e "$reserve/brake" ] || has_brake_setting || return 0
-  # Without free space, the sed of BusyBox would leave an empty file.
-  measure_volume "$folder"
-  [ "$free_mib" -gt 0 ] || fail "the volume has no space left to change $auto_conf"
-  sed -i "/^$BRAKE\$/d" "$auto_conf"
-  reload
-  rm -f "$reserve/brake" "$reserve/archived"
+# give_way TEST lowers the guardian's own wal_keep_size if that function succeeds.
+give_way() {
+  find_our_keep && owners_mib=$(sql_quietly "$(owners_keep_query)" 2> /dev/null) || return 0
+  { echo "$owners_mib" | tee "$reserve/owners-keep"; } > /dev/null 2>&1 || true
+  if "$1"; then lower_our_keep || true; fi
 }
+
+# Without a brake, nothing stops the server between two checks.
+# shellcheck disable=SC2317,SC2329 # give_way calls it.
+may_stop_soon() { [ $((blocks_mib + ready_mib)) -lt $((8 * segment_mib)) ]; }
+
+finish_as_standby() {
+  release_for_recovery
+  give_way may_stop_soon
+  if needs_brake; then touch "$reserve/full" || true; else rm -f "$reserve/full"; fi
+  obstacle=$(why_no_room_for_reserve)
+  has_last_part || [ -z "$obstacle" ] || finish_without_brake "none: $obstacle"
+  hold_reserve
+  finish_holding
+}
+
+finish_holding() { finish_without_brake "held: $(($(size_of first) + $(size_of second))) MiB"; }
 
 # A transaction that is open ignores the setting, and so does a client that overrides it. Later on, the owner may write in the pod.
-keep_brake() {
-  if has_brake_setting; then spared="client_addr is null or application_name = 'make-room'"; else spared=false; fi
-  if is_full && [ ! -e "$reserve/first" ] && ! { is_ready && pg_isready -q -t 5; }; then rm -f "$reserve/second"; fi
-  set_brake
-  if [ "$spared" = false ]; then reload; fi
-  if sql "select pg_terminate_backend(pid) from pg_stat_activity where backend_xid is not null and backend_type = 'client backend'
-    and not ($spared)" > /dev/null 2>&1; then
-    allocate second
-  fi
-  finish "released: PostgreSQL is read-only, and accepts writes again by itself once $((half_mib * 3)) MiB are free. \
-To remove whole tables instead, open a session that may write: \
-\`kubectl -n $GUARDIAN_NAMESPACE exec -it $GUARDIAN_POD -- env PGOPTIONS=-cdefault_transaction_read_only=off PGAPPNAME=make-room psql -U $PGUSER postgres\`. \
-Avoid DELETE, whose WAL can stop the server. Without the guardian, this ends the read-only mode: \
-\`alter system reset default_transaction_read_only; select pg_reload_conf();\`"
+# The empty transaction keeps the server's timed checkpoints going, which free WAL. With archive_timeout, it would use up segments.
+end_writers() {
+  if segments_fit 1; then may_commit="current_setting('archive_timeout') = '0'"; else may_commit=false; fi
+  sql_quietly "select case when $may_commit then txid_current() end, (select count(pg_terminate_backend(pid)) from pg_stat_activity where pid <> pg_backend_pid() and case backend_type
+    when 'autovacuum worker' then not current_setting('autovacuum')::bool
+    when 'client backend' then backend_xid is not null and application_name <> 'make-room' and not ($was_braked and client_addr is null) end)" > /dev/null 2>&1
 }
 
-# The values that point-in-time recovery sets are one megabyte above a multiple of 16.
-give_way() {
-  kept=$(sed -n "s/^wal_keep_size = '\([0-9]*\)MB'\$/\1/p" "$auto_conf" | tail -n 1)
-  [ "${kept:-0}" -gt 33 ] && [ $((kept % 16)) = 1 ] || return 0
-  { sql "alter system set wal_keep_size = '33MB'" && reload && timeout 5 psql -XAtqwc checkpoint; } > /dev/null 2>&1 || true
+finish_braked() {
+  set_brake || { end_writers || true; set_brake; }
+  reload
+  end_writers || true
+  database=$(largest_databases 1 2> /dev/null) || true
+  if grep -qs 'stateful-guardian: the volume' "$folder/pg_hba.conf"; then refuses=', refuses connections over TCP'; fi
+  finish "released: PostgreSQL is read-only${refuses:-}, and accepts writes again by itself once $((4 * segment_mib + 2 - $(size_of second))) MiB are free. \
+To remove whole tables instead, or to VACUUM one after a failed import, open a session that may write: \
+\`kubectl -n $GUARDIAN_NAMESPACE exec -it $GUARDIAN_POD -- env PGOPTIONS=-cdefault_transaction_read_only=off PGAPPNAME=make-room \
+psql ${PGHOST:+-h $PGHOST -p ${PGPORT:-5432} }-U $PGUSER ${database:-postgres}\`. Avoid DELETE, whose WAL can stop the server. \
+Without the guardian, make room and delete the pod, or follow the note in postgresql.auto.conf."
 }
 
+export PGOPTIONS="${PGOPTIONS:-} -c statement_timeout=3s -c synchronous_commit=local"
+has_changed=false was_braked=false
 { read -r prepared < /guardian/reserve-folder; } 2> /dev/null || prepared=''
 if find_server; then folder=$data_directory; else folder=${prepared:-${PGDATA:-}}; fi
-measure_log "$folder" || exit 0
+measure_room "$folder" || exit 0
 if [ -n "${GUARDIAN_REMOVE_RESERVE:-}" ]; then
-  rm -f "$reserve/first" "$reserve/second"
-  end_brake
   rm -rf "$reserve"
-  finish 'none: it is turned off'
+  finish_without_brake 'none: it is turned off'
 fi
+if [ -e "$reserve/brake" ]; then was_braked=true; fi
 
-half_mib=$((volume_mib > 102400 ? 512 : volume_mib / 200))
-half_mib=$((half_mib < 2 * segment_mib ? 2 * segment_mib : half_mib))
-room_mib=$((free_mib + $(size_of first) + $(size_of second)))
-if [ "$free_mib" -lt $((half_mib * 4)) ]; then give_way; fi
-if [ ! -d "$reserve" ]; then
-  is_ready || exit 0
-  create_folder || { end_brake; finish "none: $obstacle"; }
+if ! is_ready; then
+  [ -d "$reserve" ] || exit 0
+  release_for_recovery
+  if ! is_in_standby_mode && needs_brake; then finish_braked; fi
+  exit 0
 fi
-if [ $room_mib -lt $((half_mib * 4)) ] && { is_full || [ -e "$reserve/brake" ] || has_brake_setting; }; then keep_brake; fi
-end_brake
-if is_ready; then
-  allocate second
-  if [ $room_mib -ge $((half_mib * 4)) ]; then allocate first; fi
+if [ ! -d "$reserve" ] && ! create_folder; then
+  give_way may_stop_soon
+  finish_without_brake "none: $obstacle"
 fi
-finish "held: $(($(size_of first) + $(size_of second))) MiB"
+if is_in_standby_mode; then finish_as_standby; fi
+
+hold_reserve
+remember_standbys
+trim_wal
+give_way needs_brake
+hold_reserve
+if needs_brake; then finish_braked; fi
+finish_holding

@@ -2,19 +2,28 @@
 # What the server is running out of, and why. The texts have no numbers that change all the time, because the ledger keeps them.
 . ../../shared/disk.sh
 
+. ./largest.sh
+
 # pg_stat_archiver shows no failure if the command hangs, is empty or is not found.
 has_archive_backlog() { set -- "$data_directory"/pg_wal/archive_status/*.ready; [ $# -ge 4 ]; }
 
 # Prints a query with one row for each finding. It needs the size of the volume of the log.
 shortages_query() {
   if has_archive_backlog; then _has_backlog=true; else _has_backlog=false; fi
-  printf %s "select format('warning: The %s replication slot %s holds WAL that fills more than a quarter of the volume. Get its client to catch up. '
+  _is_braked=false _much_mib=$((volume_mib / 4))
+  if is_braked; then _is_braked=true _much_mib=32; fi
+  printf %s "select format('warning: The %s replication slot %s holds WAL that fills the volume. Get its client to catch up. '
       'If that is gone for good, run \`select pg_drop_replication_slot(%L); checkpoint;\`. %s [slot-holds-wal]',
       case when active then 'active' else 'inactive' end, slot_name, slot_name,
       case slot_type when 'logical' then 'The client then loses all changes that it has not received, and needs a new snapshot.'
         else 'A standby then needs a new base backup, and a WAL archive that uses the slot gets a gap.' end)
     from pg_replication_slots
-    where case when pg_is_in_recovery() then pg_last_wal_replay_lsn() else pg_current_wal_lsn() end - restart_lsn > $volume_mib * 262144.0
+    where case when pg_is_in_recovery() then pg_last_wal_replay_lsn() else pg_current_wal_lsn() end - restart_lsn > $_much_mib * 1048576.0
+  union all select format('warning: The subscription %s of the database %s writes in spite of the read-only mode, and can stop the server. '
+      'Run \`alter subscription %I disable;\` there, and enable it when there is room. [subscription-writes]', to_json(subname), to_json(datname), subname)
+    from pg_subscription join pg_database d on d.oid = subdbid where subenabled and $_is_braked
+  union all select 'warning: Subscriptions were turned off for a start on a full volume. Delete the pod, so that they run again. [subscriptions-off]'
+    where current_setting('max_logical_replication_workers') = '0' and not $_is_braked and current_setting('stateful_guardian.read_only', true) = ''
   union all select 'warning: archive_command fails or hangs, so the server keeps all WAL until the volume is full. Its log has the error. '
       'Mend the command or its destination, and run \`select pg_reload_conf();\`. [archive-fails]'
     from pg_stat_archiver where last_failed_time > greatest(last_archived_time, pg_postmaster_start_time())
@@ -43,27 +52,23 @@ shortages_query() {
       and now() - pg_last_xact_replay_timestamp() > current_setting('recovery_min_apply_delay', true)::interval + '5 min'
   union all select 'warning: The guardian has lowered wal_keep_size, because the volume was nearly full. Point-in-time recovery may have a gap until '
       'the next base backup. Enlarge the volume, and the next run of the archive raises it again. [wal-not-kept]'
-    where current_setting('wal_keep_size', true) = '33MB'"
+    where current_setting('wal_keep_size', true) = '33MB' or current_setting('stateful_guardian.lowered_wal_keep_size', true) = 'on'"
 }
 
-# Names the largest tables of the largest database, and the other things that can be large.
-report_largest() {
-  largest=$(sql "select regexp_replace(encode(convert_to(datname, 'UTF8'), 'hex'), '..', '%\\&', 'g') from pg_database
-    where datallowconn and has_database_privilege(oid, 'connect') order by pg_database_size(oid) desc limit 1") || return 0
-  tables=$(psql -XAtqw -d "postgresql:///$largest" -c "select format('The largest tables of the database %s are %s.', to_json(current_database()),
-    string_agg(to_json(oid::regclass)::text, ', ')) from (select oid from pg_class where relkind in ('r', 'm')
-      and pg_total_relation_size(oid) > $volume_mib * 1e4
-      order by pg_total_relation_size(oid) desc limit 3) tables having count(*) > 0") || return 0
-  log_mib=$(du -cm "$data_directory"/pg_wal/0* | tail -n 1 | cut -f1)
-  [ $((${log_mib:-0} * 4)) -lt "$volume_mib" ] || tables="$tables pg_wal is large too: lower max_wal_size and wal_keep_size, and run CHECKPOINT."
-  for parent in "$data_directory" "$data_directory/.." "$data_directory/../.."; do
-    [ ! -d "$parent/.guardian-exchange" ] || tables="$tables A migration or a restore may have set old data aside, which stays until you discard it."
-  done
-  [ -z "$tables" ] || printf '%s\n' "warning: Little disk space is left. ${tables# } [volume-contents]"
+# A pod keeps its `init` until its template changes.
+report_old_init() {
+  [ -d "$data_directory/pg_wal/pgsql_tmp_reserve" ] && [ -r /guardian/reserve-folder ] || return 0
+  { read -r _ && read -r _; } < /guardian/reserve-folder ||
+    echo "warning: This pod still has the hook init of an earlier policy version, which can delete WAL on a full volume. Restart the pods with \`kubectl -n $GUARDIAN_NAMESPACE rollout restart statefulset ${GUARDIAN_POD%-*}\`. [old-init]"
 }
+
+is_braked() { [ -e "$data_directory/pg_wal/pgsql_tmp_reserve/brake" ]; }
 
 report_shortages() {
   measure_volume "$data_directory/pg_wal/" || return 0
-  sql "$(shortages_query)" || true
-  if measure_volume "$data_directory" && is_nearly_full; then report_largest; fi
+  sql_quietly "$(shortages_query)" || true
+  report_old_init
+  measure_volume "$data_directory" || return 0
+  report_orphans
+  if is_nearly_full || is_braked; then report_largest; fi
 }

@@ -375,6 +375,8 @@ fn another_image_does_not_start_empty_in_its_own_folder_beside_the_volume() {
         .file("/var/lib/postgresql/data/PG_VERSION", "18")
         .file("/var/lib/postgresql/data/global/pg_control", "control");
     official.run().fails().says("there is a database in /var/lib/postgresql/data");
+    let by_script = official.file("/var/lib/postgresql/data/postmaster.opts", "/usr/local/bin/postgres");
+    by_script.file("/usr/local/bin/postgres", "").run().succeeds();
 }
 
 #[test]
@@ -387,7 +389,7 @@ fn the_data_is_checked_in_images_that_set_no_pgdata() {
         let pod = image.folder("/guardian").file(&format!("{folder}/global/pg_control"), "control");
         let version_file = format!("{folder}/PG_VERSION");
         pod.clone().file(&version_file, "17").run().fails().says("cannot open");
-        pod.file(&version_file, "18").run().succeeds().has("/guardian/reserve-folder", folder);
+        pod.file(&version_file, "18").run().succeeds().has("/guardian/reserve-folder", &format!("{folder}\nmeasures"));
     }
 }
 

@@ -237,7 +237,7 @@ install() {
   as_server touch "$stage/data/postgresql.auto.conf"
   # A base backup of an earlier guardian can have zeros at the end of this file.
   if [ -e "$stage/postgresql.auto.conf" ]; then
-    tr -d '\000' < "$stage/postgresql.auto.conf" | in_c_locale sed -E "/^($others)/d" > "$stage/data/postgresql.auto.conf"
+    tr -d '\000' < "$stage/postgresql.auto.conf" | in_c_locale sed -E "/^($others|stateful_guardian\\.)| = '(ofF|00)'\$/d" > "$stage/data/postgresql.auto.conf"
   fi
   as_server touch "$stage/data/guardian-restored"
   echo "$GUARDIAN_RESTORE" | cat - "$stage/notes" > "$stage/data/guardian-restored"

@@ -4,6 +4,10 @@
 set -eu
 . ../../postgres-basic/scripts/client.sh
 
+. ../../postgres-basic/scripts/room.sh
+
+. ../../postgres-basic/scripts/settings-file.sh
+
 . ./databases.sh
 
 session() { psql -XAtqw -v ON_ERROR_STOP=1 "$@"; }
@@ -58,7 +62,10 @@ describe() {
   done
   obstacles
   disk_space "$(sql 'show data_directory')/pg_wal/" free 4
-  session <<'SQL'
+  if measure_room "${data_directory:-.}"; then echo "temporary $temporary_mib"; fi
+  session -v owners_keep="$(owners_keep_query)" <<'SQL'
+select 'owners ' || (:owners_keep);
+select 'lowered on' where current_setting('stateful_guardian.lowered_wal_keep_size', true) = 'on';
 select 'log ' || coalesce(sum(size), 0)::bigint / 1048576 from pg_ls_waldir();
 select 'kept ' || setting || E'\nsource ' || case when sourcefile like '%/postgresql.auto.conf' then 'alter system' else source end
   from pg_settings where name = 'wal_keep_size';
@@ -68,25 +75,38 @@ select 'identity ' || system_identifier from pg_control_system();
 SQL
 }
 
-reserve=${data_directory:-.}/pg_wal/pgsql_tmp_reserve
+# Succeeds if ALTER SYSTEM would remove the owner's value, or leave the note of the hook `reserve`.
+has_other_keep_lines() {
+  while IFS='' read -r line; do
+    case $line in *wal_keep_size*) is_our_keep "$line" || return 0;; esac
+  done < "$auto_conf"
+  return 1
+}
 
 keep() {
-  [ -z "$GUARDIAN_MEGABYTES" ] || [ ! -e "$reserve/brake" ] || return 0
+  if measure_room "${data_directory:-.}"; then
+    [ -z "$GUARDIAN_MEGABYTES" ] || ! needs_brake || return 0
+    if has_other_keep_lines; then
+      replace_lines "$auto_conf" is_about_our_keep '' "${GUARDIAN_MEGABYTES:+"wal_keep_size = '${GUARDIAN_MEGABYTES}MB'"}" ||
+        fail "$auto_conf could not be changed."
+      session -c 'select pg_reload_conf()'
+      return
+    fi
+  fi
   if [ -n "$GUARDIAN_MEGABYTES" ]; then change="set wal_keep_size = '${GUARDIAN_MEGABYTES}MB'"; else change='reset wal_keep_size'; fi
   session -c "alter system $change" -c 'select pg_reload_conf()'
 }
 
-# Commits two transactions, and closes the segment. It prints a digest of the bytes before that position, and of those before each
-# earlier one in GUARDIAN_TAILS, which has words of the form FILE:END. They show whether this server has written the stored log.
-mark() {
-  found=$(obstacles)
-  if [ -n "$found" ]; then echo "$found"; return; fi
-  if [ -e "$reserve/brake" ]; then
-    [ ! -e "$reserve/archived" ] || fail "The volume is full, and each run would use up another segment of the log. Enlarge the volume."
-    touch "$reserve/archived"
-  fi
-  disk_space "$(sql 'show data_directory')" used 3 || true
-  session -v now="$NOW" -v tails="$GUARDIAN_TAILS" <<'SQL'
+# may_close_segments COUNT. The server stops if it cannot begin the next one. After a switch, it does that only for the next record.
+may_close_segments() {
+  if ! measure_room "${data_directory:-.}" || segments_fit $(($1 + 1)); then return 0; fi
+  segments_fit "$1" && session -c "select pg_logical_emit_message(true, 'stateful-guardian', '')" > /dev/null &&
+    measure_room "$data_directory" && segments_fit "$1"
+}
+
+# Commits two transactions, and closes the segment. Its last line has the position.
+close_segment() {
+  session -v now="$NOW" <<'SQL'
 select 'before ' || pg_current_xact_id();
 select 'time ' || :now;
 select from pg_sleep(0.002);
@@ -96,6 +116,34 @@ select to_hex(ending >> 32) || '/' || to_hex(ending % 4294967296) as position
   from pg_switch_wal() switched, cast(switched - '0/0' as bigint) bytes,
     (select setting::bigint as size from pg_settings where name = 'wal_segment_size') segment,
     cast(bytes - case when bytes % size <= 40 then bytes % size else 0 end as bigint) ending \gset
+select 'closed ' || pg_walfile_name(:'position') || ' ' || :'position';
+SQL
+}
+
+# If no further segment fits, a run can still store the one that an earlier run has closed and failed to store.
+find_unstored_mark() {
+  closed=$(cat "$reserve/last-mark" 2> /dev/null) || return 1
+  segment=${closed##*closed }
+  segment=${segment% *}
+  case $GUARDIAN_TAILS in *"$segment"*) return 1;; esac
+  [ -e "$data_directory/pg_wal/$segment" ] && [ "$(sql "select pg_walfile_name('${closed##* }')")" = "$segment" ]
+}
+
+# Prints up to where the log can be stored. It adds a digest of the bytes before that position, and of those before each earlier one in
+# GUARDIAN_TAILS, which has words of the form FILE:END. They show whether this server has written the stored log.
+mark() {
+  found=$(obstacles)
+  if [ -n "$found" ]; then echo "$found"; return; fi
+  if may_close_segments 1; then
+    rm -f "$reserve/last-mark"
+    closed=$(close_segment)
+    { echo "$closed" | tee "$reserve/last-mark"; } > /dev/null 2>&1 || true
+  else
+    find_unstored_mark || fail "The volume is full, and has no room for the next segment of the log. Enlarge the volume."
+  fi
+  echo "$closed"
+  disk_space "$(sql 'show data_directory')" used 3 || true
+  session -v position="${closed##* }" -v tails="$GUARDIAN_TAILS" <<'SQL'
 select left(pg_walfile_name(:'position'), 8) as timeline \gset
 select 'position ' || (:'position'::pg_lsn - '0/0');
 select 'timeline ' || ('x' || :'timeline')::bit(32)::int;
@@ -129,6 +177,7 @@ SQL
 # Copies the data directory without what PostgreSQL's manual lets a base backup leave out. A directory has the size -1.
 # An empty file is not opened, because it may be a socket or a pipe.
 copy_base() {
+  may_close_segments 3 || fail "The volume is full, and has no room for the three segments of the log that a base backup closes. Enlarge the volume."
   if [ $version -ge 15 ]; then
     start="pg_backup_start('stateful-guardian', true)" stop='pg_backup_stop(false)'
   else

@@ -20,7 +20,7 @@ reset_settings() {
   settings=$1/postgresql.auto.conf
   touch "$settings"
   [ -e "$1/recovery.signal" ] || sed -i "/^restore_command = 'false'/d" "$settings"
-  sed -i -e "/^$BRAKE/b" -e '/^default_transaction_read_only/d' -e '/^primary_conninfo/d' "$settings"
+  sed -i -e "/ = 'yeS'\$/b" -e '/^default_transaction_read_only/d' -e '/^primary_conninfo/d' "$settings"
   echo "primary_conninfo = 'host=$PRIMARY_SERVICE$STANDBY_LOGIN'" >> "$settings"
   remove_rejection "$1/pg_hba.conf"
   allow_replication "$1/pg_hba.conf"
@@ -49,6 +49,7 @@ run_as_postgres() {
 
 make_standby() {
   rm -f "$1/recovery.signal"
+  (folder=$1 auto_conf=$1/postgresql.auto.conf reserve=$1/pg_wal/pgsql_tmp_reserve; [ ! -e "$auto_conf" ] || end_brake) || true
   reset_settings "$1" && touch "$1/standby.signal" && sync "$1/standby.signal" "$1"
 }
 

@@ -11,7 +11,11 @@ set -eu
 # It does what writes.sh does. A login through the Service takes more CPU than all other checks together, so it is tried less often.
 accepts_writes() {
   [ ! -e /guardian/successor ] && has_free_space "$PGDATA" || return 1
-  if is_due service 20 && service_leads_to_standby; then exit 0; fi
+  if is_due service 20; then
+    if service_leads_to_standby; then exit 0; fi
+    # This session must not hide from a failover that the server refuses all new ones.
+    [ -n "$service_answer" ] || sql 'select 1' > /dev/null || exit 0
+  fi
   query 'execute flushed'
   before=${result:?}
   query 'select pg_current_xact_id()'

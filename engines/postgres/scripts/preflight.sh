@@ -8,6 +8,8 @@ set -u
 
 . ./mounts.sh
 
+. ./linked-folders.sh
+
 . ./asynchronous.sh
 
 . ./durability.sh
@@ -42,6 +44,7 @@ report_login() {
 report_data_directory() {
   directory=$(sql 'show data_directory') expected=${PGDATA:-}
   report_volume "$directory"
+  report_linked_folders "$directory"
   if [ "$directory" != "${expected%/}" ]; then
     echo "error: The server has its data in $directory, but PGDATA is ${expected:-not set}. Set PGDATA to $directory. [other-data-folder]"
   fi

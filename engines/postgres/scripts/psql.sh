@@ -17,6 +17,12 @@ avoid_waiting_backends() {
   esac
 }
 
+# Prints a statement without rows, after which the session of a superuser stays out of the statement log. pgaudit still sees it.
+quiet_statement() {
+  echo "select 1 where case when current_setting('is_superuser')::bool then set_config('log_statement', 'none', false) ||" \
+    "set_config('log_min_duration_statement', '-1', false) || set_config('log_duration', 'off', false) = '' end"
+}
+
 # The policy stores a function only once, whereas other lines take room in each script.
 prepare_psql() {
   bypass_wrapper

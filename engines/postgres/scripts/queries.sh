@@ -10,5 +10,7 @@ confirmed_beyond() {
     from current_setting('synchronous_standby_names') setting"
 }
 
-# Some networks do not let a pod reach itself through a Service, so only an answer counts.
-service_leads_to_standby() { [ "$(timeout 1 psql -h "$PRIMARY_SERVICE" -XAtqc 'select pg_is_in_recovery()' 2> /dev/null)" = t ]; }
+# Some networks do not let a pod reach itself through a Service, so only an answer counts. It is left in `service_answer`.
+service_leads_to_standby() {
+  service_answer=$(timeout 1 psql -h "$PRIMARY_SERVICE" -XAtqc 'select pg_is_in_recovery()' 2> /dev/null) && [ "$service_answer" = t ]
+}

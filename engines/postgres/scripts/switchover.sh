@@ -24,7 +24,7 @@ SQL
 choose_successor() {
   goal=$(sql 'select pg_current_wal_flush_lsn()') began=$(date +%s)
   # A standby whose volume is full would make the database read-only.
-  has_room="(pg_stat_file('pg_wal/pgsql_tmp_reserve/brake', true)).size is null"
+  has_room="(pg_stat_file('pg_wal/pgsql_tmp_reserve/full', true)).size is null"
   [ ! -e "${PGDATA:-.}/pg_wal/pgsql_tmp_reserve/brake" ] || has_room=true
   while :; do
     successor='' others='' absent=''

@@ -3,6 +3,8 @@
 set -eu
 . ./client.sh
 . ./asynchronous.sh
+. ../../postgres-basic/scripts/room.sh
+. ../../postgres-basic/scripts/allocation.sh
 standbys=''
 for peer in $GUARDIAN_READY_PEERS; do
   [ "${peer%%.*}" != "$GUARDIAN_ABOUT" ] || continue
@@ -20,6 +22,8 @@ row=$(sql "select pg_promote(true, 25), pg_last_wal_replay_lsn(), ($ASYNCHRONOUS
 [ "${row%%|*}" = t ] || fail "The promotion has not ended within 25 s"
 row=${row#*|}
 causes=${row#*|}
+# On a tight volume, the standby has given its reserve back, and the clients could fill the rest before the next check.
+if [ -e "${PGDATA:-.}/pg_wal/pgsql_tmp_reserve/full" ] && measure_room "$PGDATA"; then hold_reserve || true; fi
 # pg_rewind 15 needs a checkpoint on the new timeline. The other standbys must not wait for it.
 (trap '' HUP; exec psql -XAtqc checkpoint) > /dev/null 2>&1 6>&- &
 echo "It has the WAL of $GUARDIAN_ABOUT up to ${row%%|*}${causes:+. Later commits may have been acknowledged and are lost, because $causes}"

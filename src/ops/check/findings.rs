@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use guardian_core::finding::{Finding, Line, NEEDS_REPLICA, Severity, parse_line};
+use guardian_core::finding::{Finding, Line, NEEDS_REPLICA, RESERVE, Severity, parse_line};
 use guardian_core::image_programs::AFTER_RESTART;
 use guardian_core::names;
 use guardian_core::names::POD_NAME;
@@ -40,7 +40,7 @@ pub(super) fn role(pod: &str, output: &str) -> Finding {
 /// The lines of a `preflight` task that begin with `ok:`, `warning:` or `error:`.
 pub(super) fn preflight(pod: &str, output: &str) -> Vec<Finding> {
     let finding = |line: Line<'_>| {
-        let name = if line.rule == Some(NEEDS_REPLICA) { NEEDS_REPLICA } else { "preflight" };
+        let name = [NEEDS_REPLICA, RESERVE].into_iter().find(|rule| line.rule == Some(rule)).unwrap_or("preflight");
         Finding { severity: line.weight(), ..Finding::error(name, pod, shown(line.text), "") }
     };
     let findings: Vec<Finding> = output.lines().filter_map(parse_line).map(finding).collect();

@@ -13,7 +13,7 @@ const LEAST_SEGMENTS: u64 = 4;
 /// The guardian's values are one megabyte above a multiple of this. PostgreSQL keeps whole segments, so that has no effect, but it
 /// tells them from a user's values, also in a standby that has copied them.
 const STEP: u64 = 16;
-/// The hook `reserve` sets this value on a nearly full volume, and the inspection warns for as long as it is set.
+/// The value for a nearly full volume. The inspection warns for as long as it is set, or one that the hook `reserve` has lowered.
 const WHEN_NEARLY_FULL: u64 = 2 * STEP + 1;
 
 /// The settings and the disk of one server. Sizes are megabytes.
@@ -22,6 +22,9 @@ pub struct Server {
     /// PostgreSQL's system identifier.
     pub identity: String,
     kept: u64,
+    /// What the server would keep without the guardian.
+    owners: u64,
+    was_lowered: bool,
     source: String,
     allows_alter_system: bool,
     space: u64,
@@ -41,7 +44,9 @@ impl Server {
             least: LEAST.max(LEAST_SEGMENTS * (facts.get::<u64>("segment-size")? >> 20)),
             kept: facts.get("kept")?,
             source: facts.get("source")?,
-            space: facts.get::<u64>("free")? + facts.get::<u64>("log")?,
+            owners: facts.get("owners")?,
+            was_lowered: facts.get::<String>("lowered").is_ok(),
+            space: facts.get::<u64>("free")? + facts.get::<u64>("log")? + facts.get::<u64>("temporary").unwrap_or_default(),
             obstacle: facts.get("obstacle").ok(),
         })
     }
@@ -56,11 +61,13 @@ impl Server {
     #[must_use]
     pub fn change(&self) -> Option<u64> {
         let share = self.space * SHARE / 100 / STEP * STEP + 1;
-        let share = share.max(WHEN_NEARLY_FULL);
+        let share = share.max(WHEN_NEARLY_FULL).max(self.owners.saturating_sub(1).next_multiple_of(STEP) + 1);
         let is_due = if !self.is_set_by_guardian() {
             self.kept + STEP < share
-        } else if self.kept == WHEN_NEARLY_FULL {
-            share > self.kept
+        } else if self.kept < self.owners {
+            true
+        } else if self.was_lowered || self.kept == WHEN_NEARLY_FULL {
+            share > WHEN_NEARLY_FULL
         } else {
             self.kept > 2 * share || share > 2 * self.kept
         };
@@ -104,7 +111,7 @@ mod tests {
     }
 
     fn server_with(first: &str, kept: u64, source: &str, free: u64) -> Server {
-        let usual = "log 100\nidentity 7\nalter-system on\nsegment-size 16777216";
+        let usual = "owners 0\nlog 100\nidentity 7\nalter-system on\nsegment-size 16777216";
         Server::read(&Facts(format!("{first}\nkept {kept}\nsource {source}\nfree {free}\n{usual}"))).unwrap()
     }
 
@@ -124,6 +131,15 @@ mod tests {
             assert_eq!(change.is_some(), free >= 140, "{free} MB are free");
         }
         assert_eq!(server(1601, "alter system", 0).change(), Some(WHEN_NEARLY_FULL));
+    }
+
+    #[test]
+    fn neither_a_temporary_file_nor_a_tight_volume_takes_it_below_the_value_of_the_owner() {
+        assert_eq!(server_with("temporary 7000", 1601, "alter system", 700).change(), None);
+        assert_eq!(server_with("owners 256", 1601, "alter system", 0).change(), Some(257));
+        assert_eq!(server_with("owners 2000", 1601, "alter system", 7900).change(), Some(2001));
+        assert_eq!(server_with("owners 256", 256, "configuration file", 0).change(), None);
+        assert_eq!(server_with("lowered on", 801, "alter system", 3900).change(), Some(801));
     }
 
     #[test]

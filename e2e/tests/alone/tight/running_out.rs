@@ -8,7 +8,7 @@ use kube::ResourceExt as _;
 use serde_json::json;
 
 use super::scarcity::idle_pod;
-use super::{DIGEST, POD, Tight, on_a_tight_cluster};
+use super::{DIGEST, POD, Tight, WITHIN, on_a_tight_cluster};
 use crate::expect;
 use crate::jobs::patiently;
 use crate::upgrade_of_backups::sql;
@@ -47,6 +47,26 @@ impl Tight<'_> {
         expect(self.ns.ready(POD).await?.uid() == database.uid(), "the database was preempted")
     }
 
+    /// The burst leaves the unguarded twin about 40 MiB, until a checkpoint recycles it.
+    async fn writes_after_a_burst_of_wal_like_its_twin(&self) -> Outcome {
+        self.until_status_says("holds a reserve").await?;
+        namespace::not_enabled_within("twin", WITHIN, async |twin| {
+            Tight { ns: twin, ..*self }.install().await?;
+            let free = twin.kubectl.exec(POD, &["sh", "-c", "echo $(($(stat -f -c '%a * %S' $PGDATA) >> 20))"]).await?;
+            let segments = free.trim().parse::<usize>().unwrap_or_default().saturating_sub(40) / 16;
+            expect(segments > 5, &free)?;
+            let burst = "select pg_logical_emit_message(true, 'burst', ''); select pg_switch_wal(); ".repeat(segments);
+            sql(twin, "shop", &format!("{burst} checkpoint")).await?;
+            sql(twin, "shop", "create table after_burst ()").await?;
+            // This may fail, because it needs the space of the reserve.
+            let _ = sql(self.ns, "shop", &burst).await;
+            self.until_sql("create table after_burst ()").await?;
+            assert_eq!(self.until_sql(DIGEST).await?, sql(twin, "shop", DIGEST).await?);
+            Ok(())
+        })
+        .await
+    }
+
     async fn survives_a_full_volume(&self) -> Outcome {
         self.until_status_says("holds a reserve").await?;
         let before = sql(self.ns, "shop", DIGEST).await?;
@@ -55,6 +75,8 @@ impl Tight<'_> {
             sql(self.ns, "shop", "insert into uploads select repeat('x', 1000000) from generate_series(1, 40); checkpoint")
                 .await?;
         }
+        // Without the slot, the recovery would recycle the WAL, and writes would return by themselves.
+        sql(self.ns, "shop", "select pg_create_physical_replication_slot('forgotten', true)").await?;
         let import = "select pg_logical_emit_message(true, 'import', repeat('x', 1000000)) from generate_series(1, 400)";
         expect(sql(self.ns, "shop", import).await.is_err(), "the volume has not filled up")?;
         let status = self.until_status_says("PostgreSQL is read-only").await?;
@@ -64,8 +86,9 @@ impl Tight<'_> {
         );
         assert_eq!(self.until_sql(DIGEST).await?, before);
         let session = status.split('`').find_map(|part| part.split_once(" -- env ")).map_or("", |(_, command)| command);
-        self.ns.kubectl.exec(POD, &["sh", "-c", &format!("{session} -c '\\c shop' -c 'drop table uploads'")]).await?;
-        self.until_sql("create table again ()").await.map(drop)
+        self.ns.kubectl.exec(POD, &["sh", "-c", &format!("{session} -c 'drop table uploads'")]).await?;
+        self.until_sql("create table again ()").await?;
+        self.until_sql("select pg_drop_replication_slot('forgotten'); checkpoint").await.map(drop)
     }
 }
 
@@ -76,6 +99,7 @@ async fn alone_a_database_outlasts_a_full_volume_and_a_full_node() -> Outcome {
         // Without loop devices, the volume is a directory on the machine's own disk.
         if Path::new("/dev/loop-control").exists() {
             tight.survives_a_full_volume().await?;
+            Box::pin(tight.writes_after_a_burst_of_wal_like_its_twin()).await?;
         }
         tight.outlasts_an_ordinary_pod().await
     })

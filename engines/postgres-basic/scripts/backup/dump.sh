@@ -37,7 +37,7 @@ SERVER_OMISSIONS="select format('The dump lacks the tablespace %s. Its tables an
   union all select format('The dump lacks the database %s, which an interrupted DROP DATABASE has made invalid.', to_json(datname))
     from pg_database where datconnlimit = -2
   union all select distinct format('The dump lacks the setting %s, which ALTER SYSTEM has set.', name) from pg_file_settings
-    where sourcefile like '%/postgresql.auto.conf' and setting <> 'yeS'
+    where sourcefile like '%/postgresql.auto.conf' and setting not in ('yeS', 'ofF', '00') and name not like 'stateful_guardian.%'
       and name not in ('primary_conninfo', 'primary_slot_name', 'recovery_target_timeline', 'hot_standby_feedback', 'wal_keep_size')"
 
 DATABASE_OMISSIONS="select to_json(current_database()) as database \\gset

@@ -1,0 +1,59 @@
+# shellcheck shell=sh disable=SC2154 # room.sh measures the volume.
+# Has the running server give back the space of WAL that nobody needs. All of this takes a superuser.
+
+# A checkpoint removes the WAL of a standby without a slot. So the reserve remembers how many standbys have to be there for an early one.
+remember_standbys() {
+  _count=$(sql_quietly "select count(*) from pg_stat_replication where application_name <> 'pg_basebackup'" 2> /dev/null) || return 0
+  while [ "$_count" -gt 0 ]; do
+    [ -e "$reserve/standby-$_count" ] || touch "$reserve/standby-$_count" || return 0
+    _count=$((_count - 1))
+  done
+}
+
+# run_checkpoint [STATEMENT_BEFORE]
+run_checkpoint() { reload && sql_quietly "${1:-}checkpoint" > /dev/null 2>&1 && measure_room "$folder"; }
+
+# Turns one segment that is ready for reuse into free blocks, which the tables can use too. The server has to move past it for that.
+shed_segment() {
+  _settings=$(if [ -e "$reserve/brake" ]; then brake_settings; fi; echo "wal_recycle = 'ofF'")
+  replace_lines "$auto_conf" is_brake_setting '' "$_settings" && run_checkpoint 'select pg_switch_wal(); '
+}
+
+# Halves the WAL that the guardian keeps for point-in-time recovery. The older half is usually in the archive already.
+lower_our_keep() {
+  _half=$(((kept_mib < live_mib ? kept_mib : live_mib) / 2))
+  [ $_half -ge $((4 * segment_mib)) ] || _half=0
+  _lowered=$((((_half > owners_mib ? _half : owners_mib) + 14) / 16 * 16 + 1))
+  [ $_lowered -lt "$kept_mib" ] && [ "$live_mib" -gt $((_lowered + segment_mib)) ] || return 0
+  replace_lines "$auto_conf" is_about_our_keep '' "wal_keep_size = '${_lowered}MB'
+stateful_guardian.lowered_wal_keep_size = 'on'" && run_checkpoint
+}
+
+# Sets `needed_mib` to the WAL before the present segment that wal_keep_size or a slot holds. It fails if the archive or a standby is behind.
+find_needed_wal() {
+  set -- "$folder"/pg_wal/????????????????????????
+  [ ! -e "$folder/pg_wal/archive_status/${1##*/}.ready" ] || return 1
+  _row=$(sql_quietly "select concat_ws(' ',
+    greatest(pg_size_bytes(current_setting('wal_keep_size')) / $segment_bytes,
+      present - (select min(restart_lsn - '0/0')::bigint / $segment_bytes from pg_replication_slots)) * $segment_bytes >> 20,
+    (select count(*) from pg_stat_replication where (flush_lsn - '0/0')::bigint / $segment_bytes >= present),
+    (select count(*) from pg_replication_slots where not active))
+    from cast(div(pg_current_wal_lsn() - '0/0', $segment_bytes) as bigint) present where current_setting('is_superuser')::bool" 2> /dev/null) || return 1
+  # shellcheck disable=SC2086 # They are numbers.
+  set -- $_row
+  [ $# = 3 ] && [ ! -e "$reserve/standby-$(($2 + 1))" ] || return 1
+  needed_mib=$1 inactive_slots=$3
+}
+
+# An idle session can keep a deleted segment open, so that its blocks are not freed. One is shed only if that loss would cause no brake.
+trim_wal() {
+  for _ in 1 2 3; do
+    [ "$blocks_mib" -lt $((4 * segment_mib + 2)) ] && [ "$free_mib" -gt 0 ] && find_needed_wal || return 0
+    if [ "$live_mib" -ge $((needed_mib + 2 * segment_mib)) ]; then
+      run_checkpoint || return 0
+    else
+      [ $((blocks_mib + ready_mib)) -ge $((5 * segment_mib + 2)) ] && [ "$live_mib" -gt "$needed_mib" ] && [ "$inactive_slots" = 0 ] &&
+        shed_segment || return 0
+    fi
+  done
+}

@@ -1,0 +1,62 @@
+//! The part of the plan that names what the guardian will do without being asked.
+
+use guardian_core::finding::RESERVE;
+use guardian_core::kubernetes::SetView;
+use guardian_core::policy::Policy;
+use guardian_core::quantity;
+
+use crate::ops::guard::{self, Member};
+
+pub(super) fn show(member: &Member) {
+    let Member { set, policy, .. } = member;
+    anstream::println!("  - Warn before the volumes or the memory of {} run out.", set.name());
+    if let Some(most) = guard::largest_volume(policy) {
+        anstream::println!(
+            "    Its volumes grow up to {}, if their StorageClass has allowVolumeExpansion.",
+            quantity::size(most)
+        );
+    }
+    if policy.reserve.is_some() {
+        show_reserve(member);
+    }
+    let has_own_class = SetView(&set.object).pod().priority_class().is_some();
+    if let Some(class) = policy.protect.priority_class_name.as_ref().filter(|_| !has_own_class) {
+        anstream::println!("    Its pods get the PriorityClass {class}, if the cluster and its quotas allow that.");
+    }
+    anstream::println!("  - From then on, do this without being asked. docs/costs.md has the keys that turn it off.");
+    for action in automatic_actions(policy) {
+        anstream::println!("    {action}");
+    }
+}
+
+/// Only the task `preflight` knows whether a reserve fits.
+fn show_reserve(member: &Member) {
+    let answers = member.checks.iter().filter(|check| check.name == RESERVE);
+    for answer in answers {
+        anstream::println!("    {}", answer.message);
+    }
+}
+
+fn automatic_actions(policy: &Policy) -> Vec<String> {
+    let hooks = &policy.hooks;
+    let fixed = [
+        (true, "Refuse a change that would separate the database from its data."),
+        (hooks.init.is_some(), "Run the hook init before each start, which can keep the server from starting."),
+        (hooks.rejoin.is_some(), "Let updates and drains wait until each pod has caught up."),
+        (policy.protect.disruption_budget, "Keep a PodDisruptionBudget."),
+        (
+            hooks.pre_stop.is_some() || hooks.switchover.is_some(),
+            "Hand the role of a primary over before it stops, where that is possible.",
+        ),
+        (
+            policy.reserve.is_some(),
+            "Make a server with a reserve read-only on a full volume, and recreate its pod if it has crashed there.",
+        ),
+    ];
+    let applying = fixed.into_iter().filter(|(applies, _)| *applies).map(|(_, action)| action.to_owned());
+    let rules = policy.rules.iter().map(|rule| match rule.name.as_str() {
+        "renewed-certificate" => "Reload the server when its TLS certificate is renewed.".to_owned(),
+        name => format!("Follow the rule {name}."),
+    });
+    applying.chain(rules).collect()
+}
