@@ -104,7 +104,7 @@ versions:
   corrects: it reports what is running out; its pods get a PriorityClass; its checks take little CPU, a migration also compares large rows, and works with MySQL 9.6
   worksBeside: [1, 2, 3]
   harm: can dump a replica that lacks a database if the CronJobs are those of 0.3.0 or earlier
-- revision: "f67d965d2a090d54"
+- revision: "c40e1f1fc79f0250"
   corrects: a missing or failing program is an error, and never gives a wrong answer; it logs in to MariaDB 11.4 and later without TLS
   worksBeside: [1, 2, 3, 4]
 stages:

@@ -104,6 +104,8 @@ remedies_for_wal_bring_writes_back() {
 remedies_for_a_failed_import_bring_writes_back() {
   local rows="select repeat('x', 1000) as body from generate_series(1, 30000)" command
   with_reserve imported -c autovacuum=off
+  # In this style, a time is read back 14 hours later.
+  sql imported -c "alter role postgres set timezone = 'CST-8'" -c 'alter role postgres set datestyle = SQL'
   sql imported -d shop -c 'create unlogged table uploads (body text)' -c "begin; insert into uploads $rows; rollback"
   fill_until_braked imported
   make_room imported 'vacuum uploads'
@@ -203,7 +205,9 @@ gives_up_only_its_own_wal_and_not_for_a_temporary_file() {
   sql kept -c "alter system set wal_keep_size = '32MB'"
   archive kept keep GUARDIAN_MEGABYTES=161 > /dev/null
   prints 'owners 32' archive kept describe
+  hold_wal kept
   switch_segments kept 6
+  sql kept -c checkpoint
   fill_volume kept 50
   sql kept -c "with r as materialized (select repeat(md5(n::text), 32) from generate_series(1, 45000) n) select count(*), pg_sleep(600) from r" 2> /dev/null &
   eventually answers_true kept "select count(*) = 1 from pg_stat_activity where wait_event = 'PgSleep'"
@@ -211,7 +215,9 @@ gives_up_only_its_own_wal_and_not_for_a_temporary_file() {
   keeps kept 161MB
   sql kept -c "select pg_terminate_backend(pid) from pg_stat_activity where wait_event = 'PgSleep'" > /dev/null
   eventually answers_true kept 'select count(*) = 0 from pg_ls_tmpdir()'
-  fill_volume kept 8
+  fill_until_braked kept
+  keeps kept 161MB
+  make_room kept "$(remedy kept slot-holds-wal)"
   writes_return kept
   keeps kept 33MB
   prints wal-not-kept inspect kept

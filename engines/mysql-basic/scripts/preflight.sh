@@ -54,7 +54,7 @@ echo "ok: The hooks log in as $user."
 report_volume "$folder"
 # InnoDB cannot start without its system tablespace and its logs, which can be in folders of their own.
 sql 'select @@innodb_data_home_dir union select @@innodb_log_group_home_dir union select @@innodb_undo_directory' 2> /dev/null | while read -r other; do
-  case $other in "$folder" | "$folder"/) ;; /*) is_persistent "$other" || report_volume "$other";; esac
+  case $other in '' | NULL | .* | "$folder" | "$folder/") ;; *) [ ! -d "$other" ] || is_persistent "$other" || report_volume "$other";; esac
 done
 if ! $is_temporary; then report_passwords; fi
 report_upgrade

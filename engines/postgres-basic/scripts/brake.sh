@@ -58,7 +58,7 @@ is_in_standby_mode() { [ -e "$folder/standby.signal" ]; }
 # Gives a server that does not run as much of the reserve as its recovery needs.
 release_for_recovery() {
   if is_in_standby_mode; then
-    has_ample_room || { release first; release second; }
+    if ! has_ample_room || ! segments_fit 1; then release first; release second; fi
   else
     if needs_brake || [ "$free_mib" -le "$segment_mib" ]; then release first; fi
     segments_fit 1 || release second

@@ -27,18 +27,19 @@ report_largest() {
 # A crash leaves the files of the tables that open transactions had created. The file of a running transaction has no table either, so a
 # file counts only if it is older than all of those. The WAL writer starts after each recovery, and one search after that is enough.
 report_orphans() {
-  recovered=$(sql_quietly "select backend_start from pg_stat_activity where backend_type = 'walwriter' and current_setting('is_superuser')::bool
+  recovered=$(sql_quietly "select extract(epoch from backend_start) from pg_stat_activity where backend_type = 'walwriter' and current_setting('is_superuser')::bool
     and not exists (select from pg_prepared_xacts) and backend_start + '1 s' < all (select xact_start from pg_stat_activity where xact_start is not null)") || return 0
   [ -n "$recovered" ] && [ "$recovered" != "$(cat /guardian/no-orphans 2> /dev/null)" ] || return 0
   rm -f /guardian/no-orphans
   orphans=$(for database in $(largest_databases 5); do
-    sql_quietly "select format('warning: A crash has left the file %s with %s, which belongs to no table of the database %s. Standbys have it too. Remove it with '
+    sql_quietly "select format('warning: A crash has left the file %s with %s, which belongs to no table of the database %s. Standbys have it too. '
+        'Run CHECKPOINT in the primary and then in them, and remove it with '
         '\`kubectl -n $GUARDIAN_NAMESPACE exec $GUARDIAN_POD -- sh -c ''cd \"%s\" && rm -f %1\$s %1\$s[._]*''\`. [orphaned-file]',
         folder || number, pg_size_pretty(sum(size)), to_json(current_database()), current_setting('data_directory'))
       from pg_database, concat('base/', oid, '/') folder, pg_ls_dir(folder, true, false) name, substring(name from '^[0-9]+') number,
         pg_stat_file(folder || name, true)
       where datname = current_database() and number is not null group by folder, number
-      having sum(size) > least($volume_mib * 5e4, 5e7) and max(modification) <= '$recovered' and pg_filenode_relation(1663, number::oid) is null
+      having sum(size) > least($volume_mib * 5e4, 5e7) and max(modification) <= to_timestamp($recovered) and pg_filenode_relation(1663, number::oid) is null
       order by sum(size) desc limit 1" "$database"
   done) || return 0
   if [ -n "$orphans" ]; then printf '%s\n' "$orphans"; else { echo "$recovered" | tee /guardian/no-orphans; } > /dev/null 2>&1 || true; fi

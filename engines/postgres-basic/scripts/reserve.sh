@@ -93,7 +93,7 @@ finish_braked() {
   if grep -qs 'stateful-guardian: the volume' "$folder/pg_hba.conf"; then refuses=', refuses connections over TCP'; fi
   finish "released: PostgreSQL is read-only${refuses:-}, and accepts writes again by itself once $((4 * segment_mib + 2 - $(size_of second))) MiB are free. \
 To remove whole tables instead, or to VACUUM one after a failed import, open a session that may write: \
-\`kubectl -n $GUARDIAN_NAMESPACE exec -it $GUARDIAN_POD -- env PGOPTIONS=-cdefault_transaction_read_only=off PGAPPNAME=make-room \
+\`kubectl -n $GUARDIAN_NAMESPACE exec -it $GUARDIAN_POD -- env PGOPTIONS='-cdefault_transaction_read_only=off -csynchronous_commit=local' PGAPPNAME=make-room \
 psql ${PGHOST:+-h $PGHOST -p ${PGPORT:-5432} }-U $PGUSER ${database:-postgres}\`. Avoid DELETE, whose WAL can stop the server. \
 Without the guardian, make room and delete the pod, or follow the note in postgresql.auto.conf."
 }

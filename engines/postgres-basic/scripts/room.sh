@@ -6,7 +6,7 @@
 #   first, second   three segments of space. Each of them is enough for one crash recovery
 #   brake           says that the server was read-only at the last measurement
 #   full            says that this standby would be read-only as a primary
-#   standby-N       says that this many standbys were once connected
+#   standby-N       says when this many standbys without a slot were last connected
 #   owners-keep     has the owner's wal_keep_size
 #   last-mark       has the point up to which point-in-time recovery has last closed the log
 . ../../shared/disk.sh
@@ -57,5 +57,5 @@ has_ample_room() { [ "$blocks_mib" -ge $((8 * segment_mib)) ]; }
 # Succeeds if the next segment does not fit beside the reserve. A checkpoint also stops the server if it finds no block for its small files.
 needs_brake() { [ $((blocks_mib + ready_mib)) -lt $((4 * segment_mib + 2)) ] || [ "$blocks_mib" -lt $((segment_mib + 8)) ]; }
 
-# segments_fit COUNT leaves the reserve as it is.
-segments_fit() { [ $((free_mib + temporary_mib)) -gt 0 ] && [ $((free_mib + temporary_mib + ready_mib)) -gt $(($1 * segment_mib)) ]; }
+# segments_fit COUNT succeeds if they fit right now, beside the reserve and the temporary files.
+segments_fit() { [ "$free_mib" -gt 0 ] && [ $((free_mib + ready_mib)) -gt $(($1 * segment_mib)) ]; }

@@ -1,11 +1,14 @@
 # shellcheck shell=sh disable=SC2154 # room.sh measures the volume.
 # Has the running server give back the space of WAL that nobody needs. All of this takes a superuser.
 
-# A checkpoint removes the WAL of a standby without a slot. So the reserve remembers how many standbys have to be there for an early one.
+STANDBYS="select count(*) from pg_stat_replication
+  where application_name <> 'pg_basebackup' and not exists (select from pg_replication_slots where active_pid = pid)"
+
+# A checkpoint removes the WAL of a standby without a slot. So the reserve remembers for an hour how many have to be there for an early one.
 remember_standbys() {
-  _count=$(sql_quietly "select count(*) from pg_stat_replication where application_name <> 'pg_basebackup'" 2> /dev/null) || return 0
+  _count=$(sql_quietly "$STANDBYS" 2> /dev/null) || return 0
   while [ "$_count" -gt 0 ]; do
-    [ -e "$reserve/standby-$_count" ] || touch "$reserve/standby-$_count" || return 0
+    touch "$reserve/standby-$_count" || return 0
     _count=$((_count - 1))
   done
 }
@@ -19,9 +22,23 @@ shed_segment() {
   replace_lines "$auto_conf" is_brake_setting '' "$_settings" && run_checkpoint 'select pg_switch_wal(); '
 }
 
+was_connected_recently() { [ -e "$reserve/standby-$1" ] && [ $(($(date +%s) - $(stat -c %Y "$reserve/standby-$1"))) -lt 3600 ]; }
+
+archive_holds_oldest() {
+  set -- "$folder"/pg_wal/????????????????????????
+  [ -e "$folder/pg_wal/archive_status/${1##*/}.ready" ]
+}
+
+# slot_holds MEBIBYTES succeeds if a slot holds this much before the present segment.
+slot_holds() {
+  [ "$(sql_quietly "select count(*) from pg_replication_slots where div(restart_lsn - '0/0', $segment_bytes) + $((($1 << 20) / segment_bytes)) <=
+    div(case when pg_is_in_recovery() then pg_last_wal_replay_lsn() else pg_current_wal_lsn() end - '0/0', $segment_bytes)")" != 0 ]
+}
+
 # Halves the WAL that the guardian keeps for point-in-time recovery. The older half is usually in the archive already.
 lower_our_keep() {
   _half=$(((kept_mib < live_mib ? kept_mib : live_mib) / 2))
+  if archive_holds_oldest || slot_holds $((kept_mib < live_mib ? kept_mib : live_mib - segment_mib)); then return 0; fi
   [ $_half -ge $((4 * segment_mib)) ] || _half=0
   _lowered=$((((_half > owners_mib ? _half : owners_mib) + 14) / 16 * 16 + 1))
   [ $_lowered -lt "$kept_mib" ] && [ "$live_mib" -gt $((_lowered + segment_mib)) ] || return 0
@@ -31,17 +48,16 @@ stateful_guardian.lowered_wal_keep_size = 'on'" && run_checkpoint
 
 # Sets `needed_mib` to the WAL before the present segment that wal_keep_size or a slot holds. It fails if the archive or a standby is behind.
 find_needed_wal() {
-  set -- "$folder"/pg_wal/????????????????????????
-  [ ! -e "$folder/pg_wal/archive_status/${1##*/}.ready" ] || return 1
+  ! archive_holds_oldest || return 1
   _row=$(sql_quietly "select concat_ws(' ',
     greatest(pg_size_bytes(current_setting('wal_keep_size')) / $segment_bytes,
       present - (select min(restart_lsn - '0/0')::bigint / $segment_bytes from pg_replication_slots)) * $segment_bytes >> 20,
-    (select count(*) from pg_stat_replication where (flush_lsn - '0/0')::bigint / $segment_bytes >= present),
+    ($STANDBYS and (flush_lsn - '0/0')::bigint / $segment_bytes >= present),
     (select count(*) from pg_replication_slots where not active))
     from cast(div(pg_current_wal_lsn() - '0/0', $segment_bytes) as bigint) present where current_setting('is_superuser')::bool" 2> /dev/null) || return 1
   # shellcheck disable=SC2086 # They are numbers.
   set -- $_row
-  [ $# = 3 ] && [ ! -e "$reserve/standby-$(($2 + 1))" ] || return 1
+  [ $# = 3 ] && ! was_connected_recently $(($2 + 1)) || return 1
   needed_mib=$1 inactive_slots=$3
 }
 

@@ -15,9 +15,9 @@ const PSQL: &str = r#"
       *server_version_num) echo 170006;;
       *'version()') echo "PostgreSQL 17.6 on x86_64-pc-linux-${LIBC:-gnu}, compiled by gcc";;
       *datcollversion*) echo "${CHANGED_COLLATION:-}";;
-      *pg_database* | *pg_collation*) ;;
       -h*transaction_read_only*) echo "${REMOTE_OBSTACLE:-none}";;
       *transaction_read_only*) echo "${OWN_OBSTACLE:-none}";;
+      *pg_database* | *pg_collation*) ;;
       -h*'then 0'*) echo "${REMOTE_TIMELINE:-0}";;
       *'then 0'*) echo "${OWN_TIMELINE:-2}";;
       *latest_end_lsn*) add samples 1; echo "$SAMPLES" | tr , '\n' | head -n "$total" | tail -n 1;;

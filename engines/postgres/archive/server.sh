@@ -141,7 +141,7 @@ mark() {
   else
     find_unstored_mark || fail "The volume is full, and has no room for the next segment of the log. Enlarge the volume."
   fi
-  echo "$closed"
+  printf %s "${closed%closed *}"
   disk_space "$(sql 'show data_directory')" used 3 || true
   session -v position="${closed##* }" -v tails="$GUARDIAN_TAILS" <<'SQL'
 select left(pg_walfile_name(:'position'), 8) as timeline \gset

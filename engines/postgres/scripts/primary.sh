@@ -11,7 +11,7 @@ find_primary() {
   done
   # A standby can do no harm. Any other pod would become a second primary.
   if has_data && is_standby; then return 1; fi
-  fail "$primary accepts connections, but not those of this pod: check the password"
+  fail "$primary accepts connections, but not those of this pod: check the password, and whether its volume is full"
 }
 
 # Asks the peers directly, because the Service may not lead to a new primary yet. Succeeds if one of them is a later primary than
