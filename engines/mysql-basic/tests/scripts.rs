@@ -35,6 +35,7 @@ const CLIENT: &str = r#"
       *read_only*) echo "${READ_ONLY:-0}";;
       *replication_group_members*) echo "${MEMBER_STATE:-}";;
       *datadir*) echo /var/lib/mysql/;;
+      *innodb_data_home_dir*) echo "${REDO_FOLDER:-NULL}";;
       *flush_log*) echo "${FLUSHES:-1}";;
       *wsrep_on*) printf 'wsrep_on\t%s\n' "${WSREP:-OFF}";;
       *'select 1') echo 1;;
@@ -211,6 +212,7 @@ fn the_preflight_reports_each_assumption() {
         (preflight().env("ERROR", "ERROR 1045").env("MYSQL_ROOT_PASSWORD", ""), "that the database has. [not-checked]"),
         (preflight().env("ERROR", "ERROR 2002"), "Check that the server runs. [not-checked]"),
         (preflight().file("/proc/self/mountinfo", ""), "mount a PVC there. [data-not-on-volume]"),
+        (preflight().env("REDO_FOLDER", "/tmp/redo").folder("/tmp/redo"), "error: The data in /tmp/redo"),
         (preflight().env("FLUSHES", "0"), "Set innodb_flush_log_at_trx_commit to 1. [loses-writes]"),
         (preflight().env("STATUS_ERROR", "ERROR 1227"), "warning: The user root cannot see the replica status"),
         (preflight().env("APPLIED", "000010 800").env("IO", "No"), "error: This replica does not replicate"),
