@@ -5,7 +5,9 @@ use std::time::Duration;
 use guardian_core::ledger::ReserveState;
 use guardian_e2e::drill::{Drill, has_passed, rows};
 use guardian_e2e::page::{read, root, typed};
-use guardian_e2e::{Namespace, Outcome, eventually, expandable, guardian, namespace, policy, restarts, shell_within, until};
+use guardian_e2e::{
+    Failure, Namespace, Outcome, eventually, expandable, guardian, namespace, policy, restarts, shell_within, until,
+};
 use k8s_openapi::api::core::v1::Pod;
 use kube::api::{Patch, PatchParams};
 use serde_json::json;
@@ -48,6 +50,16 @@ async fn until_reserves(ns: &Namespace, expected: &[ReserveState]) -> Outcome {
         .await
     };
     patiently(reported).await.map(drop)
+}
+
+/// Notes and warnings count, too.
+async fn until_status_prints(ns: &Namespace, words: &str) -> Outcome {
+    eventually(words, async || {
+        let done = guardian(&["status", "-n", &ns.name, SET]).await?;
+        let printed = done.stdout + &done.stderr;
+        if printed.contains(words) { Ok(()) } else { Err(Failure::Unexpected(printed)) }
+    })
+    .await
 }
 
 async fn until_it_writes(ns: &Namespace) -> Outcome {
@@ -151,7 +163,7 @@ async fn a_pod_is_recreated_neither_for_a_typo_nor_during_a_repair() -> Outcome 
             .run(&["exec", FIRST, "--", "sh", "-c", "echo 'work_mem = 8mb' >> $PGDATA/postgresql.conf; kill -INT 1"])
             .await?;
         survives_two_crashes(ns, &before).await?;
-        assert!(guardian(&["status", "-n", &ns.name]).await?.stdout.contains("delete pod postgres-0"));
+        until_status_prints(ns, "delete pod postgres-0").await?;
 
         let script =
             "cat /dev/zero > /data/filler; conf=$(echo /data/*/postgresql.conf); truncate -s $(($(stat -c %s $conf) - 15)) $conf
@@ -188,7 +200,7 @@ async fn the_next_version_frees_a_server_that_is_stuck_and_warns_until_its_resta
         let before = ns.ready(FIRST).await?;
         // The released version would wait for another 32 MiB.
         ns.kubectl.exec(FIRST, &["sh", "-c", &format!("truncate -s $(($(stat -c %s {FILLER}) - (24 << 20))) {FILLER}")]).await?;
-        assert!(guardian(&["status", "-n", &ns.name]).await?.stdout.contains("can stay read-only"));
+        until_status_prints(ns, "can stay read-only").await?;
         store_policy(ns, "from: postgres-basic@5").await?;
         until_it_writes(ns).await?;
         let after = ns.ready(FIRST).await?;
