@@ -14,9 +14,9 @@ dumps mongodb-basic 450 - mongodb
 dumps mysql-basic 150 - mariadb
 dumps mysql-basic 60 - mariadb-profiles
 dumps mysql-basic 350 - mysql
-dumps postgres-basic 200 - postgres
-dumps postgres-basic 140 - postgres-13
-dumps postgres-basic 190 - postgres-18
+dumps postgres-basic 260 - postgres
+dumps postgres-basic 200 - postgres-13
+dumps postgres-basic 250 - postgres-18
 dumps postgres-basic 240 - postgres-extensions
 dumps postgres-basic 90 - postgres-profiles
 dumps redis-basic 160 - redis

@@ -85,16 +85,20 @@ end_writers() {
     when 'client backend' then backend_xid is not null and application_name <> 'make-room' and not ($was_braked and client_addr is null) end)" > /dev/null 2>&1
 }
 
-finish_braked() {
+apply_brake() {
   set_brake || { end_writers || true; set_brake; }
   reload
+}
+
+finish_braked() {
+  apply_brake
   end_writers || true
   database=$(largest_databases 1 2> /dev/null) || true
   if grep -qs 'stateful-guardian: the volume' "$folder/pg_hba.conf"; then refuses=', refuses connections over TCP'; fi
   finish "released: PostgreSQL is read-only${refuses:-}, and accepts writes again by itself once $((4 * segment_mib + 2 - $(size_of second))) MiB are free. \
 To remove whole tables instead, or to VACUUM one after a failed import, open a session that may write: \
 \`kubectl -n $GUARDIAN_NAMESPACE exec -it $GUARDIAN_POD -- env PGOPTIONS='-cdefault_transaction_read_only=off -csynchronous_commit=local' PGAPPNAME=make-room \
-psql ${PGHOST:+-h $PGHOST -p ${PGPORT:-5432} }-U $PGUSER ${database:-postgres}\`. Avoid DELETE, whose WAL can stop the server. \
+psql ${PGHOST:+-h $PGHOST -p ${PGPORT:-5432} }-U $PGUSER ${database:-DATABASE}\`. Avoid DELETE, whose WAL can stop the server. \
 Without the guardian, make room and delete the pod, or follow the note in postgresql.auto.conf."
 }
 
@@ -112,8 +116,9 @@ if [ -e "$reserve/brake" ]; then was_braked=true; fi
 if ! is_ready; then
   [ -d "$reserve" ] || exit 0
   release_for_recovery
-  if ! is_in_standby_mode && needs_brake; then finish_braked; fi
-  exit 0
+  ! is_in_standby_mode && needs_brake || exit 0
+  apply_brake
+  finish 'released: PostgreSQL does not accept connections yet, and starts read-only.'
 fi
 if [ ! -d "$reserve" ] && ! create_folder; then
   give_way may_stop_soon

@@ -79,7 +79,7 @@ impl Tight<'_> {
         sql(self.ns, "shop", "select pg_create_physical_replication_slot('forgotten', true)").await?;
         let import = "select pg_logical_emit_message(true, 'import', repeat('x', 1000000)) from generate_series(1, 400)";
         expect(sql(self.ns, "shop", import).await.is_err(), "the volume has not filled up")?;
-        let status = self.until_status_says("PostgreSQL is read-only").await?;
+        let status = self.until_status_says("-U shop shop`").await?;
         assert!(
             status.find("Enlarge it") < status.find("may write") && !status.to_lowercase().contains("drop table"),
             "{status}"
