@@ -30,11 +30,14 @@ async fn alone_node_whose_kubelet_restarts_cuts_neither_the_rescue_of_the_log_no
         namespace::enabled_within("kubelet", WITHIN, async |ns| {
             damaged_database(bucket, ns).await?;
 
-            let refused = restore(bucket, ns, async { restart_kubelet(&paused_in(ns, "cat", None).await?).await }).await?;
+            let mut first_reader = None;
+            let cut_rescue = async { restart_kubelet(first_reader.insert(paused_in(ns, "cat", None).await?)).await };
+            let refused = restore(bucket, ns, cut_rescue).await?;
             assert!(refused.code == Some(1) && refused.stderr.contains("the end of the log is unknown"), "{refused:?}");
 
             let cut_last_step = async {
-                release(ns, &paused_in(ns, "cat", None).await?).await?;
+                // The pod of the first restore may still be there, with its paused program.
+                release(ns, &paused_in(ns, "cat", first_reader.as_ref()).await?).await?;
                 let first = paused_in(ns, "mv", None).await?;
                 restart_kubelet(&first).await?;
                 let second = paused_in(ns, "mv", Some(&first)).await?;
