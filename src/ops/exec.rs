@@ -70,7 +70,7 @@ pub(crate) fn tools(pod: &Pod) -> Option<&'static str> {
     inits.any(|init| init.name == names::INIT_SHELL).then_some(names::SHELL_PATH)
 }
 
-/// The same for a pod that has not been read yet. If it cannot be read, the exec reports why.
+/// Reads a pod, and returns the directory of its programs from `inject.shell`. If the pod cannot be read, the exec reports why.
 pub(crate) async fn tools_of(set: &Set, pod: &str) -> Option<&'static str> {
     tools(&set.cluster.find::<Pod>(&set.namespace, pod).await.ok()??)
 }
