@@ -57,6 +57,9 @@ pub(crate) struct Manifest {
     /// Whether the newest version was released with the functions that its scripts never call. The next version must not have this key.
     #[serde(default)]
     pub(crate) keeps_unused_functions: bool,
+    /// Whether the scripts have no comments at all, because the policy would otherwise be too large.
+    #[serde(default)]
+    pub(crate) omits_comments: bool,
     /// The scripts that end when a program of the image is missing or fails.
     pub(crate) checks_programs_in: Option<CheckedScripts>,
 }

@@ -130,13 +130,16 @@ impl Engine {
 
     /// The scripts of the newest version as a pod gets them, with their keys, in the order of the card.
     pub(crate) fn whole_scripts(&self) -> Result<Vec<(String, String)>, Error> {
-        let Manifest { scripts, keeps_unused_functions, checks_programs_in, .. } = &self.card.manifest;
+        let Manifest { scripts, keeps_unused_functions, omits_comments, checks_programs_in, .. } = &self.card.manifest;
         let comments = if self.shares_functions()? { IncludedComments::Omit } else { IncludedComments::Keep };
         let whole = |file: &PathBuf| {
             let key = file_name(file);
             let mut text = script::assemble(&self.sources.join(file), comments)?;
             if !keeps_unused_functions {
                 text = script::without_unused_functions(&text);
+            }
+            if *omits_comments {
+                text = script::only_code(&text);
             }
             if let Some(on_fault) = checks_programs_in.and_then(|scripts| scripts.on_fault(&key)) {
                 text = programs::checked(&text, on_fault);

@@ -66,6 +66,12 @@ pub(crate) fn without_comments(script: &str) -> String {
     script.lines().filter(|line| is_code(line)).flat_map(|line| [line, "\n"]).collect()
 }
 
+/// The script with its first line, which names the shell, and without comments.
+pub(crate) fn only_code(script: &str) -> String {
+    let shebang = script.split_inclusive('\n').next().filter(|line| line.starts_with("#!"));
+    shebang.unwrap_or_default().to_owned() + &without_comments(script)
+}
+
 /// The script without the functions that it never names, except in comments and in other such functions.
 pub(crate) fn without_unused_functions(script: &str) -> String {
     let parts = functions::split(script);

@@ -38,10 +38,12 @@ use_login() {
   export PGUSER="$user" PGPASSWORD="$password"
 }
 
-# The kind of login that has worked last, so that the server does not log a failed one at each check.
-LOGIN_FILE=/guardian/login
-
 use_first_login() {
+  # The kind of login that has worked last, so that the server does not log a failed one at each check.
+  LOGIN_FILE=/guardian/login
+  # It has the time at which the server refused all logins of the hooks, until it accepts one again.
+  REFUSAL_FILE=/guardian/login-refused
+
   find_superuser
   # If only one of PGUSER and PGPASSWORD is set, it may be that of the application's user.
   if [ -n "${PGUSER:-}" ]; then
@@ -82,9 +84,6 @@ find_superuser_login() {
 }
 
 fail() { printf '%s\n' "$1" >&2; exit 1; }
-
-# It has the time at which the server refused all logins of the hooks, until it accepts one again.
-REFUSAL_FILE=/guardian/login-refused
 
 was_refused_recently() { { read -r refused_at < $REFUSAL_FILE; } 2> /dev/null && [ $(($(date +%s) - refused_at)) -lt 300 ]; }
 

@@ -1,7 +1,10 @@
 # shellcheck shell=sh disable=SC2034 # No script uses all of them.
 # The queries that the monitor shares with the scripts of the checks.
-FOLLOWS="select (not pg_is_in_recovery() or exists (select from pg_stat_wal_receiver where status = 'streaming'))::int"
-FLUSHED_IF_WRITABLE="select case when current_setting('transaction_read_only') = 'off' then pg_current_wal_flush_lsn() end"
+define_queries() {
+  FOLLOWS="select (not pg_is_in_recovery() or exists (select from pg_stat_wal_receiver where status = 'streaming'))::int"
+  FLUSHED_IF_WRITABLE="select case when current_setting('transaction_read_only') = 'off' then pg_current_wal_flush_lsn() end"
+}
+define_queries
 
 # confirmed_beyond LSN prints a query. The number in front of the list of names says how many standbys have to confirm a commit.
 confirmed_beyond() {

@@ -50,9 +50,9 @@ fn each_example_gives_the_whole_newest_policy() {
     }
 }
 
-/// The rest is for corrections, and for what users add.
+/// The last quarter is for corrections, and for what users add.
 #[test]
-fn a_policy_that_shares_its_functions_leaves_room_below_each_limit() {
+fn a_policy_that_shares_its_functions_uses_at_most_three_quarters_of_each_limit() {
     let mut too_large = Vec::new();
     for engine in Engine::all() {
         if !engine.data(engine.card.versions.len()).unwrap()[POLICY_KEY].contains("sharedFunctions: true") {
@@ -60,7 +60,7 @@ fn a_policy_that_shares_its_functions_leaves_room_below_each_limit() {
         }
         let data = written_out(&example_of(engine)).unwrap();
         let mut check = |what: &str, bytes: usize, limit: usize| {
-            if bytes + (limit / 4).min(40 << 10) > limit {
+            if bytes * 4 > limit * 3 {
                 too_large.push(format!("{what} of {} has {bytes} of {limit} bytes", engine.name));
             }
         };
