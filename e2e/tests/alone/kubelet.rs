@@ -98,7 +98,8 @@ async fn pods(ns: &Namespace) -> Outcome<Vec<Pod>> {
 /// Waits for a pod in which this program has paused.
 async fn paused_in(ns: &Namespace, program: &str, except: Option<&Pod>) -> Outcome<Pod> {
     let find = async || {
-        for pod in pods(ns).await?.into_iter().filter(|pod| Some(uid(pod)) != except.map(uid)) {
+        // The kubelet finds a container by the pod's name. Until a pod runs, an exec can reach an earlier pod with that name.
+        for pod in pods(ns).await?.into_iter().filter(|pod| is_running(pod) && Some(uid(pod)) != except.map(uid)) {
             if ns
                 .kubectl
                 .exec(&pod.name_any(), &["ls", &format!("/dev/shm/{program}")])
@@ -111,6 +112,10 @@ async fn paused_in(ns: &Namespace, program: &str, except: Option<&Pod>) -> Outco
         Err(Failure::Unexpected(format!("{program} has paused in no pod")))
     };
     patiently(async || eventually("a step has paused", find).await).await
+}
+
+fn is_running(pod: &Pod) -> bool {
+    pod.status.as_ref().is_some_and(|status| status.phase.as_deref() == Some("Running"))
 }
 
 async fn release(ns: &Namespace, pod: &Pod) -> Outcome {
