@@ -31,11 +31,31 @@ burst_of_wal() {
 # The rows take their space twice, because they are also in the log.
 grow() { in_portions $((($(room_mib twin) - leaves_mib) / 16)) "insert into events $(rows 8)"; }
 
-# The table is removed if the twin's import has failed, so that both sides keep the same data.
+# The table is removed if the twin's import has failed, so that both sides keep the same data. It is chance whether the table or the WAL
+# finds the volume full first. In the second case the server crashes, and leaves only the table's file, which `status` has to name.
 import() {
-  local size=$((($(room_mib twin) - leaves_mib) / 2)) table=import_$random
-  on_both "begin; create table $table (like events including all); insert into $table $(rows "$size"); commit" ||
-    as_owner guarded "drop table if exists $table" || true
+  local size=$((($(room_mib twin) - leaves_mib) / 2)) table=import_$random panics_before
+  panics_before=$(panics guarded)
+  on_both "begin; create table $table (like events including all); insert into $table $(rows "$size"); commit" && return
+  as_owner guarded "drop table if exists $table" || true
+  (($(panics guarded) > panics_before)) && revive guarded || return 0
+  has_paid=true
+  eventually has_settled_after_recovery
+  findings > findings.log
+  remove_named_files
+}
+
+# The search for such files begins a second after the recovery.
+has_settled_after_recovery() {
+  [ "$(as_owner guarded "select now() > backend_start + '1 s' from pg_stat_activity where backend_type = 'walwriter'")" != f ]
+}
+
+remove_named_files() {
+  local command
+  while read -r command; do
+    note "  the owner runs: $command"
+    in_pod guarded sh -c "$command"
+  done < <(grep -oP -- '-- \Ksh -c [^`]*' findings.log)
 }
 
 # A cursor holds the temporary file while the check runs.
@@ -135,10 +155,7 @@ clean_up() {
     administer "$statement"
     case $statement in *wal_keep_size*) owners_keep_mib=0 ;; esac
   done < <(grep -oP '`\K(select pg_drop_replication_slot|alter system set|alter subscription)[^`]*' findings.log)
-  while read -r statement; do
-    note "  the owner runs: $statement"
-    in_pod guarded sh -c "$statement"
-  done < <(grep -oP -- '-- \Ksh -c [^`]*' findings.log)
+  remove_named_files
   administer "select pg_drop_replication_slot('forgotten')"
   administer "select format('truncate %I', tablename) from pg_tables where schemaname = 'public' and tablename <> 'orders' \\gexec"$'\n'
   timed_checkpoint

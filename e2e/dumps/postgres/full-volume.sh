@@ -24,7 +24,7 @@ accepts_writes() { as_application "$1" 'insert into orders values (0)'; }
 writes_return() {
   prints '^held: ' reserve "$1"
   eventually accepts_writes "$1"
-  never_prints 'yeS|ofF|read_only|is full' cat "$1.volume"/pg/{postgresql.auto,pg_hba}.conf
+  never_prints 'yeS|ofF|600001|read_only|is full' cat "$1.volume"/pg/{postgresql.auto,pg_hba}.conf
 }
 
 # make_room POD STATEMENTS runs them in the session that `status` prints.
@@ -151,6 +151,44 @@ starts_again_after_two_panics() {
   writes_return fast
   prints subscriptions-off inspect fast
   stop_small fast
+}
+
+serves_readers_after_a_restart_on_a_volume_full_of_logs() {
+  with_reserve noisy
+  in_pod noisy sh -c 'mkdir /data/pg/log && fallocate -l 60M /data/pg/log/server.log'
+  fill_until_braked noisy
+  prints '/data/pg/log takes over a tenth.*/data/filler takes' inspect noisy
+  for _ in 1 2; do
+    stop_server noisy fast
+    fill_volume noisy 0
+    run_init noisy > /dev/null
+    start noisy
+    never_prints 'over TCP|template1' reserve noisy
+    as_application noisy 'select 1' > /dev/null
+  done
+  rm -r noisy.volume/pg/log
+  writes_return noisy
+  stop_small noisy
+}
+
+pauses_a_subscription_under_the_brake() {
+  with_reserve feeder -c wal_level=logical
+  with_reserve fed
+  sql feeder -c 'create table news (n int)' -c 'create publication news for table news'
+  sql fed -c 'create table news (n int)' \
+    -c "create subscription news connection 'host=127.0.0.1 port=${port_of[feeder]} user=postgres password=old-secret' publication news with (copy_data = false)"
+  sql feeder -c 'insert into news values (1)'
+  eventually answers_true fed 'select count(*) = 1 from news'
+  fill_until_braked fed
+  reserve fed > /dev/null
+  eventually answers_true fed 'select pid is null from pg_stat_subscription'
+  sql feeder -c 'insert into news values (2)'
+  rm fed.volume/filler
+  expect_true fed 'select count(*) = 1 from news'
+  writes_return fed
+  eventually answers_true fed 'select count(*) = 2 from news'
+  stop_small fed
+  stop_small feeder
 }
 
 brake_ends_with_its_cause() {

@@ -10,7 +10,7 @@
 is_brake_setting() {
   case $1 in
     "default_transaction_read_only = 'yeS'" | "autovacuum = 'ofF'" | "wal_recycle = 'ofF'") ;;
-    "max_logical_replication_workers = '00'" | 'stateful_guardian.read_only = '*) ;;
+    "max_logical_replication_workers = '00'" | "wal_retrieve_retry_interval = '600001'" | 'stateful_guardian.read_only = '*) ;;
     *) return 1;;
   esac
 }
@@ -20,17 +20,18 @@ is_lockout() { case $1 in *'# stateful-guardian: the volume is full'*) ;; *) ret
 has_last_part() { [ "$(size_of second)" -gt "$segment_mib" ]; }
 
 # A reader or a subscription can write WAL in spite of the brake. They must not use up the space of the last recovery.
-is_last_rescue() { ! has_last_part && [ $((blocks_mib + ready_mib)) -lt $((2 * segment_mib + 8)) ]; }
+is_last_rescue() { ! has_last_part && [ ! -e "$reserve/clean-start" ] && [ $((blocks_mib + ready_mib)) -lt $((2 * segment_mib + 8)) ]; }
 
 # Autovacuum goes on while the WAL has room, because it gives back the space of a failed import.
 brake_settings() {
-  echo "stateful_guardian.read_only = 'stateful-guardian has added the next lines, because the volume was full. In a copy, or without the guardian, delete this line and those with the values yeS, ofF and 00, and reload the server.'"
+  echo "stateful_guardian.read_only = 'stateful-guardian has added the next lines, because the volume was full. In a copy, or without the guardian, delete this line and those with the values yeS, ofF, 00 and 600001, and reload the server.'"
   echo "default_transaction_read_only = 'yeS'"
   [ "$ready_mib" -ge $((2 * segment_mib)) ] || echo "autovacuum = 'ofF'"
   # This file has 8 bytes in a server without subscriptions.
-  if is_last_rescue && [ "$(stat -c %s "$folder/pg_logical/replorigin_checkpoint" 2> /dev/null || echo 0)" -gt 8 ]; then
-    echo "max_logical_replication_workers = '00'"
-  fi
+  [ "$(stat -c %s "$folder/pg_logical/replorigin_checkpoint" 2> /dev/null || echo 0)" -gt 8 ] || return 0
+  # Otherwise, a subscription repeats a transaction that does not fit every 5 s, and its dead rows take each block that is freed.
+  echo "wal_retrieve_retry_interval = '600001'"
+  if is_last_rescue; then echo "max_logical_replication_workers = '00'"; fi
 }
 
 # XFS counts the blocks of a deleted file as free only later, so the volume is not measured again.
@@ -51,9 +52,19 @@ set_brake() {
   fi
 }
 
-end_brake() { replace_lines "$auto_conf" is_brake_setting '' '' && set_lockout '' && rm -f "$reserve/brake"; }
+end_brake() { replace_lines "$auto_conf" is_brake_setting '' '' && set_lockout '' && rm -f "$reserve/brake" "$reserve/clean-start"; }
 
 is_in_standby_mode() { [ -e "$folder/standby.signal" ]; }
+
+# A server that was shut down needs no recovery, and only a few blocks to start. So its clients can still read.
+release_last_part() {
+  case $(size_of second):$(export LC_ALL=C; command pg_controldata "$folder" 2> /dev/null | grep 'state: *shut down$') in
+    0:* | *:) release second; rm -f "$reserve/clean-start";;
+    *)
+      [ "$free_mib" -gt 0 ] || dd if=/dev/null of="$reserve/second" bs=1048576 seek=$(($(size_of second) - 1)) 2> /dev/null
+      touch "$reserve/clean-start";;
+  esac
+}
 
 # Gives a server that does not run as much of the reserve as its recovery needs.
 release_for_recovery() {
@@ -61,7 +72,7 @@ release_for_recovery() {
     if ! has_ample_room || ! segments_fit 1; then release first; release second; fi
   else
     if needs_brake || [ "$free_mib" -le "$segment_mib" ]; then release first; fi
-    segments_fit 1 || release second
+    segments_fit 1 || release_last_part || release second
   fi
 }
 

@@ -5,7 +5,7 @@
 largest_databases() {
   sql_quietly "select case when datname ~ '^[A-Za-z0-9_]+\$' then datname::text
     else 'postgresql:///' || regexp_replace(encode(convert_to(datname, 'UTF8'), 'hex'), '..', '%\\&', 'g') end from pg_database
-    where datallowconn and datconnlimit <> -2 and has_database_privilege(oid, 'connect') order by pg_database_size(oid) desc limit $1"
+    where datallowconn and datconnlimit <> -2 and has_database_privilege(oid, 'connect') order by datistemplate, pg_database_size(oid) desc limit $1"
 }
 
 # Names the largest tables of the largest database, and the other things that can be large.
@@ -20,6 +20,13 @@ report_largest() {
     from pg_settings where name = 'wal_keep_size' and setting::int % 16 <> 1 and setting::int > $volume_mib / 10")
   for parent in "$data_directory" "$data_directory/.." "$data_directory/../.."; do
     [ ! -d "$parent/.guardian-exchange" ] || tables="$tables A migration or a restore may have set old data aside, which stays until you discard it."
+  done
+  # The server's logs and the owner's dumps are often in the data directory or beside it.
+  for entry in "$data_directory"/* "${data_directory%/*}"/*; do
+    case ${entry#"$data_directory"} in /pg_log) ;; '' | /base | /global | /pg_* | *[[:cntrl:]]*) continue;; esac
+    [ "$(stat -c %d "$entry" 2> /dev/null)" = "$(stat -c %d "$data_directory")" ] || continue
+    size=$(du -sxm "$entry" 2> /dev/null) || continue
+    [ "${size%%[!0-9]*}" -lt $((volume_mib / 10)) ] || tables="$tables $entry takes over a tenth of the volume."
   done
   [ -z "$tables" ] || printf '%s\n' "warning: Little disk space is left. ${tables# } [volume-contents]"
 }

@@ -82,7 +82,8 @@ end_writers() {
   if segments_fit 1; then may_commit="current_setting('archive_timeout') = '0'"; else may_commit=false; fi
   sql_quietly "select case when $may_commit then txid_current() end, (select count(pg_terminate_backend(pid)) from pg_stat_activity where pid <> pg_backend_pid() and case backend_type
     when 'autovacuum worker' then not current_setting('autovacuum')::bool
-    when 'client backend' then backend_xid is not null and application_name <> 'make-room' and not ($was_braked and client_addr is null) end)" > /dev/null 2>&1
+    when 'client backend' then backend_xid is not null and application_name <> 'make-room' and not ($was_braked and client_addr is null)
+    else backend_type like 'logical%worker' and current_setting('wal_retrieve_retry_interval') = '600001ms' end)" > /dev/null 2>&1
 }
 
 apply_brake() {

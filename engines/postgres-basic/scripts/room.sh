@@ -5,6 +5,7 @@
 #
 #   first, second   three segments of space. Each of them is enough for one crash recovery
 #   brake           says that the server was read-only at the last measurement
+#   clean-start     says that the server has started on the full volume without a recovery
 #   full            says that this standby would be read-only as a primary
 #   standby-N       says when this many standbys without a slot were last connected
 #   owners-keep     has the owner's wal_keep_size

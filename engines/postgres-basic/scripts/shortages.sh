@@ -19,7 +19,7 @@ shortages_query() {
         else 'A standby then needs a new base backup, and a WAL archive that uses the slot gets a gap.' end)
     from pg_replication_slots
     where case when pg_is_in_recovery() then pg_last_wal_replay_lsn() else pg_current_wal_lsn() end - restart_lsn > $_much_mib * 1048576.0
-  union all select format('warning: The subscription %s of the database %s writes in spite of the read-only mode, and can stop the server. '
+  union all select format('warning: The subscription %s of the database %s is paused, but tries again every 10 minutes, and can stop the server. '
       'Run \`alter subscription %I disable;\` there, and enable it when there is room. [subscription-writes]', to_json(subname), to_json(datname), subname)
     from pg_subscription join pg_database d on d.oid = subdbid where subenabled and $_is_braked
   union all select 'warning: Subscriptions were turned off for a start on a full volume. Delete the pod, so that they run again. [subscriptions-off]'

@@ -9,11 +9,14 @@
 #   .old    the previous data directory, while the new one takes its place
 #   .half   the data may be half rewound. The file has the boot id and the output of pg_rewind
 #   .first  this pod starts the cluster after all pods were lost
-: "${PGDATA:?set PGDATA to the data directory}"
-PGDATA=${PGDATA%/}
-find_mount "$PGDATA"
+locate_data() {
+  : "${PGDATA:?set PGDATA to the data directory}"
+  PGDATA=${PGDATA%/}
+  find_mount "$PGDATA"
+  if is_volume_root; then aside=$PGDATA/pgsql_tmp_guardian; else aside=$PGDATA; fi
+}
 is_volume_root() { [ "$mount_point" = "$PGDATA" ]; }
-if is_volume_root; then aside=$PGDATA/pgsql_tmp_guardian; else aside=$PGDATA; fi
+locate_data
 
 # Completes or undoes what an interrupted run has left. A copy is complete before the old data directory is renamed.
 recover_data_directory() {

@@ -1,8 +1,6 @@
 # shellcheck shell=sh disable=SC2034 # The other parts of a backup task read the variables.
 # The sessions of the backup tasks. The name of a database can have any characters, so these scripts pass it around as an ID: its bytes
 # in hexadecimal digits.
-export LC_ALL=C PGCLIENTENCODING=SQL_ASCII PGAPPNAME=stateful-guardian
-
 id_of() { printf %s "$1" | od -An -v -tx1 | tr -d ' \n'; }
 uri_of() { echo "postgresql:///$(echo "$1" | sed 's/../%&/g')"; }
 # Prints the name in the quotes of a psql command. With an E in front, that is an SQL string.
@@ -18,9 +16,13 @@ is_among() {
   return 1
 }
 
-POSTGRES=$(id_of postgres) TEMPLATE1=$(id_of template1)
-# `query` connects to this database.
-home=$POSTGRES
+prepare_sessions() {
+  export LC_ALL=C PGCLIENTENCODING=SQL_ASCII PGAPPNAME=stateful-guardian
+  POSTGRES=$(id_of postgres) TEMPLATE1=$(id_of template1)
+  # `query` connects to this database.
+  home=$POSTGRES
+}
+prepare_sessions
 
 # run_in ID runs standard input. A terse error quotes neither a row nor a statement.
 run_in() { psql -XAtqw -v ON_ERROR_STOP=1 -v VERBOSITY=terse -d "$(uri_of "$1")"; }
