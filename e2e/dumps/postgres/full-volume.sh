@@ -55,6 +55,9 @@ takes_a_reserve_only_where_it_fits() {
   prints '81 % full, and has no room for a reserve' preflight roomy
   fill_volume roomy 140
   prints '^held: 48 MiB$' reserve roomy
+  rm roomy.volume/pg/pg_wal/pgsql_tmp_reserve/first
+  fill_volume roomy 152
+  prints '^held: 2. MiB$' reserve roomy
   stop_small roomy
 }
 
@@ -158,8 +161,9 @@ serves_readers_after_a_restart_on_a_volume_full_of_logs() {
   in_pod noisy sh -c 'mkdir /data/pg/log && fallocate -l 60M /data/pg/log/server.log'
   fill_until_braked noisy
   prints '/data/pg/log takes over a tenth.*/data/filler takes' inspect noisy
-  for _ in 1 2; do
-    stop_server noisy fast
+  local mode
+  for mode in immediate fast; do
+    stop_server noisy $mode
     fill_volume noisy 0
     run_init noisy > /dev/null
     start noisy

@@ -43,5 +43,8 @@ resize() {
 hold_reserve() {
   resize first 0 "$(size_of first)" $((segment_mib + 2))
   resize second $((segment_mib + 1)) $((segment_mib + 4)) 2
-  resize first 0 $((2 * segment_mib - 4)) $((segment_mib + 2))
+  # Taking it back must not cause the warning about a nearly full volume.
+  _spare=$((volume_mib * 15 / 100 + 3))
+  if is_nearly_full || [ $_spare -lt $((segment_mib + 2)) ]; then _spare=$((segment_mib + 2)); fi
+  resize first "$(size_of first)" $((2 * segment_mib - 4)) $_spare
 }

@@ -20,7 +20,7 @@ is_lockout() { case $1 in *'# stateful-guardian: the volume is full'*) ;; *) ret
 has_last_part() { [ "$(size_of second)" -gt "$segment_mib" ]; }
 
 # A reader or a subscription can write WAL in spite of the brake. They must not use up the space of the last recovery.
-is_last_rescue() { ! has_last_part && [ ! -e "$reserve/clean-start" ] && [ $((blocks_mib + ready_mib)) -lt $((2 * segment_mib + 8)) ]; }
+is_last_rescue() { ! has_last_part && [ ! -e "$reserve/wal-was-left" ] && [ $((blocks_mib + ready_mib)) -lt $((2 * segment_mib + 8)) ]; }
 
 # Autovacuum goes on while the WAL has room, because it gives back the space of a failed import.
 brake_settings() {
@@ -52,18 +52,18 @@ set_brake() {
   fi
 }
 
-end_brake() { replace_lines "$auto_conf" is_brake_setting '' '' && set_lockout '' && rm -f "$reserve/brake" "$reserve/clean-start"; }
+end_brake() { replace_lines "$auto_conf" is_brake_setting '' '' && set_lockout '' && rm -f "$reserve/brake" "$reserve/wal-was-left"; }
 
 is_in_standby_mode() { [ -e "$folder/standby.signal" ]; }
 
-# A server that was shut down needs no recovery, and only a few blocks to start. So its clients can still read.
+# If the last page of the log is still free, other files have filled the volume. The clients are then not locked out.
 release_last_part() {
-  case $(size_of second):$(export LC_ALL=C; command pg_controldata "$folder" 2> /dev/null | grep 'state: *shut down$') in
-    0:* | *:) release second; rm -f "$reserve/clean-start";;
-    *)
-      [ "$free_mib" -gt 0 ] || dd if=/dev/null of="$reserve/second" bs=1048576 seek=$(($(size_of second) - 1)) 2> /dev/null
-      touch "$reserve/clean-start";;
-  esac
+  if ! is_unwritten "$newest_segment" $((segment_bytes - 8192)); then
+    rm -f "$reserve/wal-was-left"
+  elif has_last_part; then
+    touch "$reserve/wal-was-left" || true
+  fi
+  release second
 }
 
 # Gives a server that does not run as much of the reserve as its recovery needs.
@@ -72,7 +72,7 @@ release_for_recovery() {
     if ! has_ample_room || ! segments_fit 1; then release first; release second; fi
   else
     if needs_brake || [ "$free_mib" -le "$segment_mib" ]; then release first; fi
-    segments_fit 1 || release_last_part || release second
+    segments_fit 1 || release_last_part
   fi
 }
 

@@ -5,7 +5,7 @@
 #
 #   first, second   three segments of space. Each of them is enough for one crash recovery
 #   brake           says that the server was read-only at the last measurement
-#   clean-start     says that the server has started on the full volume without a recovery
+#   wal-was-left    says that the last part was released although the log had not run out
 #   full            says that this standby would be read-only as a primary
 #   standby-N       says when this many standbys without a slot were last connected
 #   owners-keep     has the owner's wal_keep_size
@@ -29,12 +29,12 @@ measure_room() {
 
 # count_segments FILE... searches the newest timeline for the first segment that the server has not written to.
 count_segments() {
-  eval "_newest=\${$#}"
+  eval "newest_segment=\${$#}"
   # shellcheck disable=SC2154 # The line above sets it.
-  segment_bytes=$(stat -c %s "$_newest" 2> /dev/null) || segment_bytes=16777216
+  segment_bytes=$(stat -c %s "$newest_segment" 2> /dev/null) || segment_bytes=16777216
   segment_mib=$((segment_bytes > 16777216 ? segment_bytes >> 20 : 16))
   _all=$# _written=0
-  set -- "${_newest%????????????????}"????????????????
+  set -- "${newest_segment%????????????????}"????????????????
   _unwritten=$(($# + 1))
   while [ $((_unwritten - _written)) -gt 1 ]; do
     _middle=$(((_written + _unwritten) / 2))
@@ -44,10 +44,10 @@ count_segments() {
   live_mib=$(((_all * segment_bytes >> 20) - ready_mib))
 }
 
-# The header of a segment has the position of its content. A recycled one still has that of its former name, and a new one has zeros.
+# is_unwritten FILE [OFFSET] reads the position in the header of a page. A recycled segment still has that of its former name, and a new one has zeros.
 is_unwritten() {
   _name=${1##*/????????}
-  _position=$(od -An -j8 -N8 -tx8 "$1" 2> /dev/null) && [ -n "$_position" ] &&
+  _position=$(od -An -j$((${2:-0} + 8)) -N8 -tx8 "$1" 2> /dev/null) && [ -n "$_position" ] &&
     [ $((0x${_position##* })) -lt $(((0x${_name%????????} << 32) + 0x${_name#????????} * segment_bytes)) ]
 }
 

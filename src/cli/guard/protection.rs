@@ -50,7 +50,8 @@ fn automatic_actions(policy: &Policy) -> Vec<String> {
         ),
         (
             policy.reserve.is_some(),
-            "Make a server with a reserve read-only on a full volume, and recreate its pod if it has crashed there.",
+            "Make a server with a reserve read-only on a full volume, and recreate its pod if it has crashed there. That ends writing \
+             sessions, and the last rescue admits only local clients.",
         ),
     ];
     let applying = fixed.into_iter().filter(|(applies, _)| *applies).map(|(_, action)| action.to_owned());
