@@ -6,7 +6,12 @@ export PATH := $(cache)/tools/bin:$(PATH)
 
 include e2e/cluster.mk
 
-.PHONY: help build listings unpack pack fetch fmt lint check stages due scripts programs dumps histories twins unit kubectl-tables browser monitoring properties model mutants fuzz fuzz-short rotation upgrade test test-inside test-outside test-all test-vm test-long engines e2e release release-test release-arm64-test publish publish-test demo demo-down tools bench bench-build bench-create bench-stop bench-policies bench-update bench-failover bench-switchover bench-idle-cost bench-collect bench-dump bench-point-in-time bench-quiet-week bench-backup-load bench-migration bench-fleet bench-instructions bench-instructions-update
+# Incremental compilation slows a first build down. So it is off until a developer has run cargo directly.
+ifeq ($(wildcard $(built)/*/debug/incremental/*),)
+export CARGO_INCREMENTAL ?= 0
+endif
+
+.PHONY: help build listings unpack pack fetch fmt lint check stages due scripts programs dumps histories twins unit kubectl-tables browser monitoring properties model mutants fuzz fuzz-short rotation upgrade test test-inside test-outside test-rest test-all test-vm test-long engines e2e release release-test release-arm64-test publish publish-test demo demo-down tools bench bench-build bench-create bench-stop bench-policies bench-update bench-failover bench-switchover bench-idle-cost bench-collect bench-dump bench-point-in-time bench-quiet-week bench-backup-load bench-migration bench-fleet bench-instructions bench-instructions-update
 
 help: ## This list
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  make %-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -35,6 +40,7 @@ check: ## What to run before a change lands, in 15 minutes: lints, tests, and on
 stages: ## The named stages of .ci/stages.sh: make stages STAGES="lint kafka"
 	@.ci/run-stages.sh -- $(STAGES)
 
+features = <(cargo tree $(1) --prefix none --format '{p} {f}' | sed 's/ (\*)//' | sort -u)
 lint: tools ## Format, clippy, ShellCheck, actionlint, dependencies, lock files, one crypto provider
 	cargo fmt --all --check
 	.ci/shellcheck.sh
@@ -43,20 +49,36 @@ lint: tools ## Format, clippy, ShellCheck, actionlint, dependencies, lock files,
 	cargo deny --locked check --hide-inclusion-graph bans licenses sources
 	cargo metadata --locked --format-version 1 --manifest-path fuzz/Cargo.toml > /dev/null # a workspace of its own
 	@! cargo tree --workspace --locked --edges normal,build --prefix none | grep -E '^(aws-lc-|openssl |openssl-sys|native-tls)' || { echo "a second crypto provider"; exit 1; }
+	@! comm -13 $(call features,--locked --workspace) $(call features,$(libraries)) | grep . || { echo "make test compiles these twice: add their features to crates/testing/Cargo.toml"; exit 1; }
 
-# Without a plugin of cargo. The sweeps repeat a story with a fault at each call, and the properties draw thousands of cases. The two largest models take half
-# a minute each, and are left to `make unit`. Many tests wait for a process, so there are more threads than processors, and two programs at a time.
-quick = MAKEFLAGS= SWEEP_ONE_IN=30 PROPTEST_CASES=50 cargo test --workspace --exclude guardian-e2e --exclude guardian-script-tests --locked
-fewer = -- --test-threads $$(($$(nproc) * 2)) --skip in_a_browser --skip in_lua --skip with_jq --skip whatever_the_order_nothing_is_started_twice --skip whoever_wrote_it_meanwhile
-test: ## Build, and test without a cluster, with fewer cases of what takes long: any Linux, as an ordinary user
-	$(quick) --lib --bins --test '*' --no-run
+# `make test` needs no plugin of cargo. It compiles the libraries' tests except the command line's, and the test programs that are named here.
+# `make test-rest` runs all others. Both take a sample of the faults of a sweep and of the cases of a property.
+sample = SWEEP_ONE_IN=30 PROPTEST_CASES=50
+test_programs = admission in_memory integration rotate runner
+later_libraries = stateful-guardian guardian-bench-core guardian-bench-admission
+later_tests = lifecycle::tests::model any_call
+# These need further programs, or are the two largest models.
+only_in_unit = in_lua with_jq whatever_the_order_nothing_is_started_twice whoever_wrote_it_meanwhile
+packages = --locked --workspace --exclude guardian-e2e --exclude guardian-script-tests
+libraries = $(packages) $(later_libraries:%=--exclude %)
+inside = MAKEFLAGS= $(sample) cargo test $(libraries) --lib
+outside = MAKEFLAGS= $(sample) cargo test $(packages) $(test_programs:%=--test %)
+# Many tests wait for a process, so there are more threads than processors, and two programs at a time.
+fewer = -- --test-threads $$(($$(nproc) * 2)) $(addprefix --skip ,$(later_tests) $(only_in_unit))
+test: ## Build, and run the quick tests that need no cluster: any Linux, as an ordinary user
+	$(outside) --no-run
+	$(inside) --no-run
 	@$(MAKE) --no-print-directory --jobs 2 --output-sync test-inside test-outside
 
 test-inside:
-	$(quick) --lib --bins $(fewer)
+	$(inside) $(fewer)
 
 test-outside:
-	$(quick) --test '*' $(fewer)
+	$(outside) $(fewer)
+
+in_test = ((kind(lib) $(patsubst %,- package(%),$(later_libraries))) $(patsubst %,+ binary(%),$(test_programs))) $(patsubst %,- test(%),$(later_tests))
+test-rest: ## What `make test` leaves out: the unit tests of src/ and benches/, and samples of the models and sweeps
+	$(sample) $(MAKE) --no-print-directory unit ONLY='all() - ($(in_test)) $(patsubst %,- test(%),$(only_in_unit))'
 
 # One in three tests waits for a process, so there are more threads than processors.
 unit: tools ## Every test that needs no cluster and no browser, with all its cases. ONLY is a filter of nextest
@@ -66,7 +88,7 @@ unit: tools ## Every test that needs no cluster and no browser, with all its cas
 
 scripts: tools ## The scripts of the built-in policies, under dash and BusyBox, which are installed where they are missing
 	e2e/cluster/install.sh dash busybox-static $$(command -v node > /dev/null || echo nodejs)
-	cargo nextest run --workspace --locked -E 'package(guardian-generator) or package(guardian-script-tests)'
+	cargo nextest run --workspace --locked -E 'package(guardian-generator) or package(guardian-policy-text) or package(guardian-script-tests)'
 
 programs: ## The scripts with one program at a time missing or failing, with stubs and beside real servers; needs root
 	WITH_FAULTY_PROGRAMS=1 $(MAKE) --no-print-directory scripts
@@ -103,11 +125,11 @@ model: ## Every order in which some faults can come to a small set, explored (`m
 	CARGO_PROFILE_DEV_OPT_LEVEL=2 cargo test -p guardian-core --locked --lib --target-dir $(built)/optimised -- lifecycle::tests::model --ignored --nocapture
 
 # Without the tests that take many seconds each, and with fewer cases of the properties: a mutant that only they would reveal survives.
-mutants: ## Small changes of the core that no test notices: make mutants MUTANTS="--file 'core/src/lifecycle/**'"
+mutants: ## Small changes of the core that no test notices: make mutants MUTANTS="--file 'crates/core/src/lifecycle/**'"
 	@e2e/tools.sh $(cache)/tools cargo-mutants
-	SWEEP_ONE_IN=30 PROPTEST_CASES=100 nice -n 19 cargo run --quiet --locked --package guardian-mutants -- \
-	  --test guardian-core --test guardian-testing --skip webhook:: --skip certificates:: --skip storms:: \
-	  --skip lifecycle::tests::model --skip a_million_keys --skip of_five_hundred_sets -- --package guardian-core $(MUTANTS)
+	@mkdir -p $(built)
+	SWEEP_ONE_IN=30 PROPTEST_CASES=100 nice -n 19 env -u CARGO_TARGET_DIR -u CARGO_INCREMENTAL \
+	  cargo mutants --package guardian-core --output $(built) $(MUTANTS)
 
 fuzz: ## Each fuzz target for SECONDS (60), all at once
 	fuzz/run.sh -- -max_total_time=$(or $(SECONDS),60)
@@ -149,8 +171,10 @@ bench: bench-build ## How fast the webhook answers, beside an echo and a webhook
 	@$(bin)/release/bench-admission admission --guardian $(bin)/release/guardian --peer $(built)/bench/peer $(BENCH)
 	@if [ -n "$$KUBECONFIG" ]; then $(MAKE) --no-print-directory bench-create; else echo "no KUBECONFIG: what the webhook adds to a create is not measured" >&2; fi
 
+# One build of both programs would give the guardian the features of the test harness.
 bench-build:
-	cargo build --release --locked --package stateful-guardian --package guardian-bench-admission --bin guardian --bin bench-admission
+	cargo build --release --locked --package stateful-guardian --bin guardian
+	cargo build --release --locked --package guardian-bench-admission --bin bench-admission
 	cd benches/peers && CGO_ENABLED=0 go build -trimpath -buildvcs=false -ldflags='-s -w' -o $(abspath $(built))/bench/peer .
 
 bench-create: bench-build ## What the webhook adds to a create, on the cluster of KUBECONFIG
@@ -187,7 +211,7 @@ bench-collect: build ## What it costs to ask pods for their role, on our own clu
 	@benches/collect.sh $(COLLECT)
 
 bench-dump: ## Throughput and memory of `guardian run` beside `kubectl exec`, on the cluster of KUBECONFIG: make bench-dump SIZES=1000 ROUNDS=3
-	cargo build --release --locked --bin guardian
+	cargo build --release --locked --package stateful-guardian --bin guardian
 	@GUARDIAN=$(bin)/release/guardian benches/dump.sh
 
 bench-fleet: build ## The controller before 10,000 guarded pods on hollow nodes, on the cluster of KUBECONFIG: make bench-fleet FLEET="-sets 100 -metrics 5"

@@ -18,6 +18,12 @@ failed() { printf '\n%sfailed: %s%s\n%s\n' "$red" "$step" "$off" "look at: $hint
 trap failed ERR
 . e2e/demo/cluster.sh
 find_guardian() { there=$(kubectl -n stateful-guardian get deployment guardian-webhook -o name --ignore-not-found) || return; }
+# Shows the progress of the build in the background until it ends.
+await_build() {
+  echo "Waiting for cargo, which compiles the dependencies, the guardian and then its runner. The first time, that takes several minutes."
+  tail --lines=1 --follow --pid="$building" "$build_log"
+  wait "$building" || true
+}
 
 if users_cluster; then
   ours=''
@@ -40,7 +46,10 @@ else
   begin_record "the Kubernetes on this machine"
   step "Start a Kubernetes cluster with three nodes on this machine" "the messages above, and make cluster-status"
   # The first time, Kubernetes is downloaded for minutes, which leaves the processors idle. What fails here fails again below, with its messages.
-  nice -n 19 make --no-print-directory -f e2e/cluster.mk image PROFILE=dev > /dev/null 2>&1 & building=$!
+  build_log=$(mktemp)
+  trap 'rm -f "$build_log"' EXIT
+  echo "Meanwhile, the guardian is compiled in the background."
+  nice -n 19 make --no-print-directory -f e2e/cluster.mk image PROFILE=dev > "$build_log" 2>&1 & building=$!
   e2e/cluster/status.sh --quiet > /dev/null 2>&1 || note cluster yes
   K8S_VERSION=${K8S_VERSION:-$(soonest)} e2e/cluster/up.sh --basic
   eval "$(. e2e/cluster/env.sh; printf 'export KUBECONFIG=%q KUBECACHEDIR=%q PATH=%q' "$KUBECONFIG" "$KUBECACHEDIR" "$PATH")"
@@ -51,10 +60,10 @@ find_guardian
 [ -n "$there" ] || note installed yes
 step "Build the guardian" "the messages above"
 if [ -z "$ours" ] && ! noted installed; then
-  [ -n "${GUARDIAN:-}" ] || cargo build --quiet --locked --workspace --bin guardian
+  [ -n "${GUARDIAN:-}" ] || cargo build --locked --workspace --bin guardian
   program=${GUARDIAN:-$(make -s -f e2e/cluster.mk bin)/debug/guardian} image=''
 else
-  [ -z "$ours" ] || wait "$building" || true
+  [ -z "$ours" ] || await_build
   make --no-print-directory -f e2e/cluster.mk image PROFILE=dev
   built=${CARGO_TARGET_DIR:-target}/image; program=$built/guardian
   image=$(e2e/demo/load.sh "$built/stateful-guardian.tar")

@@ -110,7 +110,7 @@ portable() {
 case ${1:-} in
   smoke) e2e/cluster/databases.sh postgres && e2e/nextest.sh "$smoke" ;;
   # The limits for the size and memory of the released runner, which do not apply to ordinary builds.
-  runner-size) GUARDIAN_HOOK_BINARY=$target/image/guardian-hook cargo nextest run --locked --workspace -E 'package(guardian-hook) and binary(size)' ;;
+  runner-size) GUARDIAN_HOOK_BINARY=$target/image/guardian-hook cargo nextest run --locked --workspace -E 'package(guardian-hook) and test(/^size::/)' ;;
   stand-ins) e2e/cluster/databases.sh postgres postgres-basic && e2e/nextest.sh "$(modules stand_ins)" ;;
   admission) e2e/nextest.sh "$admission - $smoke" ;;
   commands) e2e/nextest.sh "$commands" ;;

@@ -10,7 +10,6 @@ mod driver;
 #[allow(dead_code, reason = "shared with tests/integration, which uses more of it")]
 #[path = "integration/http.rs"]
 mod http;
-// `make test` leaves out what has this name.
 #[path = "browser/pages.rs"]
 mod in_a_browser;
 #[allow(dead_code, reason = "shared with tests/integration, which uses more of it")]

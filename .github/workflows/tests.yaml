@@ -28,7 +28,7 @@ jobs:
       fail-fast: false
       matrix:
         # A change gets the quick stages. All of them run each week, and on request.
-        stage: ${{ fromJSON(contains(fromJSON('["schedule", "workflow_dispatch"]'), github.event_name) && needs.list.outputs.stages || '["test", "lint", "scripts", "smoke", "lifecycle"]') }}
+        stage: ${{ fromJSON(contains(fromJSON('["schedule", "workflow_dispatch"]'), github.event_name) && needs.list.outputs.stages || '["test", "test-rest", "lint", "scripts", "smoke", "lifecycle"]') }}
     steps:
     - uses: actions/checkout@v4
       with:

@@ -1,6 +1,6 @@
 # shellcheck shell=bash disable=SC2154 # run.sh and pods.sh share variables with this file.
 # Runs scripts beside a real server, with one program at a time missing or failing. Each run has to fail, or to give the usual result.
-# The hooks that need several servers or move the primary get the same test with stubs, in testing/scripts.
+# The hooks that need several servers or move the primary get the same test with stubs, in crates/testing/scripts.
 wrong_results=0 faulty_runs=0
 
 # Makes two folders for PATH: /linked with a link to each program of the pod, and /traced, whose programs also note their names.

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::Arc;
 
-use guardian_core::admission::{Review, Settings, ClusterFacts, Verdict, judge};
+use guardian_core::admission::{ClusterFacts, Review, Settings, Verdict, judge};
 use guardian_core::policy::{self, Policy};
 use serde_json::Value;
 
@@ -37,10 +37,10 @@ pub fn facts(which: usize) -> ClusterFacts {
 /// The bodies of the webhook calls in the golden cases, by case.
 ///
 /// # Panics
-/// If a file is not what `core/tests/admission.rs` describes.
+/// If a file is not what `crates/core/tests/admission.rs` describes.
 #[must_use]
 pub fn reviews() -> BTreeMap<String, Value> {
-    let testdata = Path::new(env!("CARGO_MANIFEST_DIR")).join("../core/src/admission/testdata");
+    let testdata = Path::new(env!("CARGO_MANIFEST_DIR")).join("../crates/core/src/admission/testdata");
     let files = std::fs::read_dir(&testdata).expect("the golden cases");
     let names = files.map(|entry| entry.expect("an entry").file_name().into_string().expect("a name"));
     let case = |name: &str| name.strip_suffix(".review.json").or_else(|| name.strip_suffix(".changes.json")).map(str::to_owned);

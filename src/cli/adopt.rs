@@ -6,10 +6,10 @@ use guardian_core::request::adopt::Volume;
 use super::flags::target::Target;
 use super::output::confirm::confirm;
 use crate::ops::adopt;
-use crate::ops::connection::Connection;
-use crate::ops::failure::Failure;
-use crate::ops::messages::dry;
-use crate::ops::set::Set;
+use crate::plumbing::connection::Connection;
+use crate::plumbing::failure::Failure;
+use crate::plumbing::messages::dry;
+use crate::plumbing::set::Set;
 
 /// Tell the guardian whether the volumes of a StatefulSet hold cluster data or are new
 ///

@@ -4,9 +4,9 @@ use guardian_core::names;
 use serde_json::{Value, json};
 
 use super::output::{Output, approvals, stdout};
-use crate::ops::approve::{self, Approval, Stored};
-use crate::ops::connection::Connection;
-use crate::ops::failure::Failure;
+use crate::plumbing::approve::{self, Approval, Stored};
+use crate::plumbing::connection::Connection;
+use crate::plumbing::failure::Failure;
 
 /// Approve policies that were stored before their namespace was enabled
 #[derive(Debug, clap::Subcommand)]

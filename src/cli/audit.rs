@@ -12,9 +12,9 @@ use super::flags::set_name;
 use super::output::Output;
 use crate::known;
 use crate::ops::audit::{self, Entry, Filter, Source};
-use crate::ops::connection::{Connection, runtime};
-use crate::ops::failure::Failure;
-use crate::ops::now;
+use crate::plumbing::connection::{Connection, runtime};
+use crate::plumbing::failure::Failure;
+use crate::plumbing::now;
 
 /// Show what the webhook decided, from the audit trail in its log
 ///

@@ -17,11 +17,11 @@ use crate::cli::flags::backup::{ClusterName, ProofFlags, RateLimit, StepFlags};
 use crate::cli::flags::target::Target;
 use crate::ops::backup::postgres::{direct, store};
 use crate::ops::backup::{self, create, restic};
-use crate::ops::connection::{Connection, runtime};
-use crate::ops::failure::Failure;
-use crate::ops::isolation;
-use crate::ops::messages::printable;
-use crate::ops::new_claims;
+use crate::plumbing::connection::{Connection, runtime};
+use crate::plumbing::failure::Failure;
+use crate::plumbing::isolation;
+use crate::plumbing::messages::printable;
+use crate::plumbing::new_claims;
 
 /// Back up a database with restic, and prove that the backups restore
 #[derive(Debug, clap::Subcommand)]

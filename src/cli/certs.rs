@@ -4,9 +4,9 @@ use jiff::SignedDuration;
 use webhook_certs::{Config, Lives};
 
 use super::flags::process::ProcessFlags;
-use crate::ops::connection::Connection;
-use crate::ops::failure::Failure;
-use crate::ops::process::certs::{self, Work};
+use crate::plumbing::connection::Connection;
+use crate::plumbing::failure::Failure;
+use crate::servers::certs::{self, Work};
 
 /// Create and renew the webhook's certificate
 ///

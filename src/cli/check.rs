@@ -8,9 +8,9 @@ use serde_json::json;
 use super::flags::set_name;
 use super::output::{self, Output};
 use crate::ops::check::{self, State};
-use crate::ops::connection::Connection;
-use crate::ops::failure::Failure;
-use crate::ops::notify;
+use crate::plumbing::connection::Connection;
+use crate::plumbing::failure::Failure;
+use crate::servers::notify;
 
 /// Check the installation, or whether a policy fits a running StatefulSet
 ///

@@ -3,9 +3,9 @@
 use std::path::PathBuf;
 
 use super::flags::process::ProcessFlags;
-use crate::ops::connection::Connection;
-use crate::ops::failure::Failure;
-use crate::ops::process::controller;
+use crate::plumbing::connection::Connection;
+use crate::plumbing::failure::Failure;
+use crate::servers::controller;
 
 /// Run the controller: watch guarded pods, run hooks, record what was done
 ///

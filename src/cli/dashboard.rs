@@ -3,9 +3,9 @@
 use std::io::{self, Write as _};
 use std::time::Duration;
 
-use crate::ops::connection::Connection;
 use crate::ops::dashboard;
-use crate::ops::failure::Failure;
+use crate::plumbing::connection::Connection;
+use crate::plumbing::failure::Failure;
 
 /// Show `status` and `history` as a live web page on this machine
 ///

@@ -1,16 +1,16 @@
 //! `guardian disable`: ends the guardian's work in a namespace.
 
-use guardian_core::{guard_status, kubernetes};
-use serde_json::Value;
+use guardian_core::guard_status;
+use guardian_objects::StatefulSet;
 
 use super::output::confirm::confirm;
-use crate::ops::cluster::Cluster;
-use crate::ops::connection::Connection;
 use crate::ops::disable::reserves::Reserves;
 use crate::ops::disable::{self, eject, unpin};
-use crate::ops::emptied;
-use crate::ops::failure::Failure;
-use crate::ops::messages::dry;
+use crate::plumbing::cluster::Cluster;
+use crate::plumbing::connection::Connection;
+use crate::plumbing::emptied;
+use crate::plumbing::failure::Failure;
+use crate::plumbing::messages::dry;
 
 /// Disable a namespace: the controller runs no hooks there, and the webhook changes nothing
 ///
@@ -69,7 +69,7 @@ pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
 }
 
 impl Args {
-    fn confirm_restarts(&self, cluster: &Cluster, sets: &[Value]) -> Result<(), Failure> {
+    fn confirm_restarts(&self, cluster: &Cluster, sets: &[StatefulSet]) -> Result<(), Failure> {
         if sets.is_empty() || self.yes || self.dry_run {
             return Ok(());
         }
@@ -93,8 +93,9 @@ impl Args {
     }
 
     /// One StatefulSet that fails does not leave the others with hooks that no guardian serves any more.
-    async fn eject_all(&self, cluster: &Cluster, sets: &[Value]) -> Result<(), Failure> {
-        let (namespace, mut left) = (&self.namespace, Vec::new());
+    async fn eject_all(&self, cluster: &Cluster, sets: &[StatefulSet]) -> Result<(), Failure> {
+        let namespace = &self.namespace;
+        let mut left = Vec::new();
         if sets.is_empty() {
             anstream::println!("no StatefulSet in {namespace} contains anything from the guardian");
         } else if !self.dry_run {
@@ -105,8 +106,8 @@ impl Args {
             if !self.dry_run
                 && let Err(error) = eject::eject(cluster, namespace, set).await
             {
-                say!("guardian: StatefulSet {}: {error}", kubernetes::name(set));
-                left.push(kubernetes::name(set));
+                say!("guardian: StatefulSet {}: {error}", set.name());
+                left.push(set.name());
                 continue;
             }
             anstream::println!("{}{}", consequence(set), dry(self.dry_run));
@@ -116,12 +117,12 @@ impl Args {
 }
 
 /// What happens to a StatefulSet, in one line.
-fn consequence(set: &Value) -> String {
-    let replicas = kubernetes::StatefulSet::of(set).replicas();
+fn consequence(set: &StatefulSet) -> String {
+    let replicas = set.replicas();
     let policy = guard_status::record(set).map_or_else(String::new, |record| format!(" (from policy {})", record.policy));
     format!(
         "StatefulSet {}: the guardian's part{policy} is removed; {} restarted",
-        kubernetes::name(set),
+        set.name(),
         if replicas == 1 { "1 pod is".to_owned() } else { format!("{replicas} pods are") }
     )
 }

@@ -13,10 +13,10 @@ use super::flags::files::Files;
 use super::flags::target::WithoutVolumes;
 use super::flags::{duration, set_name};
 use super::output::Output;
-use crate::ops::connection::Connection;
 use crate::ops::drill::{Drill, Ended, Original};
-use crate::ops::failure::Failure;
-use crate::ops::sandbox::Usage;
+use crate::plumbing::connection::Connection;
+use crate::plumbing::failure::Failure;
+use crate::plumbing::sandbox::Usage;
 
 /// Test a policy on a copy of your StatefulSet: cause real incidents under writes, and count what is lost
 ///

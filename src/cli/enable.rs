@@ -2,11 +2,11 @@
 
 use super::output::approvals;
 use super::output::confirm::{ask, is_interactive};
-use crate::ops::cluster::Cluster;
-use crate::ops::connection::Connection;
-use crate::ops::failure::Failure;
-use crate::ops::messages::dry;
-use crate::ops::{approve, namespace};
+use crate::plumbing::cluster::Cluster;
+use crate::plumbing::connection::Connection;
+use crate::plumbing::failure::Failure;
+use crate::plumbing::messages::dry;
+use crate::plumbing::{approve, namespace};
 
 /// Enable a namespace, so that policies can guard its StatefulSets
 ///

@@ -11,11 +11,11 @@ use super::flags::duration;
 use super::flags::schedule::moved;
 use super::flags::target::Target;
 use super::output::confirm::confirm;
-use crate::ops::cluster::Cluster;
-use crate::ops::connection::Connection;
 use crate::ops::exchange::{Driver, deadline, migration, record, restore};
-use crate::ops::failure::Failure;
-use crate::ops::now;
+use crate::plumbing::cluster::Cluster;
+use crate::plumbing::connection::Connection;
+use crate::plumbing::failure::Failure;
+use crate::plumbing::now;
 
 const KINDS: [Kind; 2] = [Kind::Migration, Kind::Restore];
 

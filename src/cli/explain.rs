@@ -7,16 +7,15 @@ use std::path::PathBuf;
 
 use anstyle::Style;
 use guardian_core::guard_status::State;
-use guardian_core::kubernetes;
 use guardian_core::quantity::counted;
 use serde_json::{Value, json};
 
 use super::flags::set_name;
 use super::output::Output;
 use super::output::diff;
-use crate::ops::connection::Connection;
 use crate::ops::explain::{self, Explained};
-use crate::ops::failure::Failure;
+use crate::plumbing::connection::Connection;
+use crate::plumbing::failure::Failure;
 
 /// Show what the guardian adds to a StatefulSet and why, field by field
 ///
@@ -73,59 +72,58 @@ pub(super) fn run(args: &Args, published: Option<&str>, connection: &Connection)
 
 impl Explained {
     fn document(&self) -> Value {
-        let s = &self.guard;
+        let status = &self.guard;
         json!({
             "namespace": self.namespace,
-            "name": kubernetes::name(&self.before),
-            "state": s.state,
-            "because": s.because(),
-            "policy": s.policy.as_ref().map(|(name, _)| name),
-            "revision": s.policy.as_ref().map(|(_, revision)| revision),
-            "awaits": s.awaits.as_ref().map(|(name, revision)| json!({"policy": name, "revision": revision})),
-            "recorded": s.record.as_ref().map(|record| json!({"policy": record.policy, "revision": record.revision})),
-            "hold": s.hold,
-            "appliesAt": match (self.stored, &s.awaits) {
+            "name": self.before.name(),
+            "state": status.state,
+            "because": status.because(),
+            "policy": status.policy.as_ref().map(|(name, _)| name),
+            "revision": status.policy.as_ref().map(|(_, revision)| revision),
+            "awaits": status.awaits.as_ref().map(|(name, revision)| json!({"policy": name, "revision": revision})),
+            "recorded": status.record.as_ref().map(|record| json!({"policy": record.policy, "revision": record.revision})),
+            "hold": status.hold,
+            "appliesAt": match (self.stored, &status.awaits) {
                 (false, _) => "creation",
                 (true, None) => "nextTemplateChange",
                 (true, Some(_)) => "nextTemplateChangeOnceApproved",
             },
-            "changes": s.next,
-            "warnings": s.warnings,
+            "changes": status.next,
+            "warnings": status.warnings,
             "problems": self.problems,
         })
     }
 
     fn text(&self, out: &mut impl Write) -> io::Result<()> {
-        let (bold, dim) = (Style::new().bold(), Style::new().dimmed());
-        let (s, name) = (&self.guard, kubernetes::name(&self.before));
-        let guard = s
-            .policy
-            .as_ref()
-            .or(s.awaits.as_ref())
-            .map_or("no policy".to_owned(), |(name, revision)| format!("policy {name}, revision {revision}"));
+        let bold = Style::new().bold();
+        let dim = Style::new().dimmed();
+        let status = &self.guard;
+        let name = self.before.name();
+        let policy = status.policy.as_ref().or(status.awaits.as_ref());
+        let guard = policy.map_or("no policy".to_owned(), |(name, revision)| format!("policy {name}, revision {revision}"));
         writeln!(out, "{bold}StatefulSet {name}{bold:#}: {guard}")?;
-        let because = s.because();
+        let because = status.because();
         if self.stored {
-            writeln!(out, "{:?}{}{because}", s.state, if because.is_empty() { "" } else { ": " })?;
+            writeln!(out, "{:?}{}{because}", status.state, if because.is_empty() { "" } else { ": " })?;
         }
-        let hold = s.hold.iter().map(|reason| format!("on hold: {reason}"));
+        let hold = status.hold.iter().map(|reason| format!("on hold: {reason}"));
         // The first warning repeats why the policy awaits approval, which has already been said.
-        let warnings = s.warnings.iter().skip(usize::from(s.awaits.is_some()));
+        let warnings = status.warnings.iter().skip(usize::from(status.awaits.is_some()));
         for line in hold.chain(self.problems.iter().chain(warnings).map(|warning| format!("Warning: {warning}"))) {
             writeln!(out, "{line}")?;
         }
         writeln!(out, "{}", self.when())?;
-        for change in &s.next {
+        for change in &status.next {
             let key = change.key.map(|key| format!("{key}: ")).unwrap_or_default();
             writeln!(out, "\n  {bold}{}{bold:#}: {} -> {}", change.path, short(&change.before), short(&change.after))?;
             writeln!(out, "      {dim}{key}{}{dim:#}", change.reason)?;
         }
-        if s.next.is_empty() {
+        if status.next.is_empty() {
             return writeln!(out);
         }
         writeln!(out)?;
         let header = [&*format!("{name} now"), &*format!("{name} afterwards")];
-        diff::write(out, header, &self.before, &s.after)?;
+        diff::write(out, header, self.before.as_json(), status.after.as_json())?;
         writeln!(out)
     }
 

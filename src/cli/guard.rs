@@ -1,12 +1,12 @@
 //! `guardian guard`: from a running database to a guarded one.
 
+mod plan;
 mod protection;
 
-use std::io::Write as _;
+use std::io::{self, Write as _};
 
-use guardian_core::finding::NEEDS_REPLICA;
 use guardian_core::names;
-use guardian_core::quantity::{self, counted};
+use guardian_core::quantity;
 
 use super::flags::image;
 use super::flags::job::{self, Pod, Secret};
@@ -15,11 +15,9 @@ use super::flags::target::Target;
 use super::output::confirm::confirm;
 use super::output::{checks, print_manifests, stdout};
 use crate::ops::check::State;
-use crate::ops::connection::Connection;
-use crate::ops::failure::Failure;
-use crate::ops::guard::{self, Backups, Member};
-use crate::ops::set::Set;
-use crate::ops::{emptied, namespace};
+use crate::ops::guard::{self, Backups, Dialog, Member, Options, Outcome, Plan};
+use crate::plumbing::connection::Connection;
+use crate::plumbing::failure::Failure;
 
 /// Guard a running database: write its policy, check it, and restart its pods safely
 ///
@@ -78,12 +76,8 @@ struct BackupFlags {
 }
 
 impl BackupFlags {
-    async fn plan(&self, named: &Set, members: &[Member]) -> Result<Option<Backups>, Failure> {
-        let Some(secret) = self.backup_secret.clone() else { return Ok(None) };
-        guard::require_installation(&named.cluster).await?;
-        let source = Backups::source(named, members)?;
-        let schedule = ScheduleFlags::daily(secret, self.pod.clone(), self.skip_isolation_test).schedule(&source.set).await?;
-        Backups::plan(source, schedule).await.map(Some)
+    fn daily(&self) -> Option<ScheduleFlags> {
+        Some(ScheduleFlags::daily(self.backup_secret.clone()?, self.pod.clone(), self.skip_isolation_test))
     }
 }
 
@@ -93,53 +87,25 @@ fn volume_size(text: &str) -> Result<u64, &'static str> {
 
 pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
     args.target.open(connection, async |set| {
-        namespace::require_allowed(&set.namespace, &set.cluster.installation)?;
-        let mut members = guard::plan(&set, args.grow_to, &args.shell).await?;
-        let backups = args.backups.plan(&set, &members).await?;
+        let mut plan = Plan::new(set, args.grow_to, &args.shell).await?;
+        if let Some(daily) = args.backups.daily() {
+            plan.add_backups(async |source| daily.schedule(source).await).await?;
+        }
         if args.output.is_some() {
-            return print_files(&set, &members, backups.as_ref(), args.without_namespace).await;
+            return print_files(&plan, args.without_namespace).await;
         }
-        if let Some(backups) = &backups {
-            backups.require_secret().await?;
+        let options = Options { is_dry_run: args.dry_run, accepts_data_loss: args.accept_data_loss };
+        if plan.carry_out(options, args).await? == Outcome::Guarded {
+            let set = &plan.named;
+            anstream::println!("StatefulSet {0} is guarded. Next: guardian status -n {1} {0}", set.name(), set.namespace);
         }
-        let restarts = members.iter().any(|member| member.manifest.is_some() || guard::is_needed(&member.set));
-        if restarts {
-            check(&set, &mut members, args.accept_data_loss).await?;
-            show_plan(&set, &members).await;
-            members.iter().filter(|member| member.relies_on_readiness()).for_each(warn_of_readiness);
-        } else if backups.is_some() {
-            anstream::println!("The plan:");
-        }
-        backups.iter().for_each(show_backups);
-        if args.dry_run && (restarts || backups.is_some()) {
-            return if restarts { Ok(()) } else { check_again(&set, &mut members).await };
-        }
-        let report = |progress: &str| anstream::println!("{progress}");
-        if restarts {
-            anstream::println!();
-            guard::require_installation(&set.cluster).await?;
-            if !args.yes {
-                let is_risky = members.iter().any(Member::relies_on_readiness);
-                let what =
-                    if is_risky { "The pods restart, and their cluster may lose its quorum." } else { "The pods restart." };
-                confirm(&set.cluster, "this restarts the pods", &[], what)?;
-            }
-            guard::carry_out(&set, &members, report).await?;
-            check_after_restart(&mut members, report).await?;
-        }
-        if let Some(backups) = &backups {
-            backups.carry_out(report).await?;
-        }
-        if !restarts {
-            check_again(&set, &mut members).await?;
-        }
-        anstream::println!("StatefulSet {0} is guarded. Next: guardian status -n {1} {0}", set.name(), set.namespace);
         Ok(())
     })
 }
 
-async fn print_files(set: &Set, members: &[Member], backups: Option<&Backups>, without_namespace: bool) -> Result<(), Failure> {
-    let (name, label) = (&set.namespace, names::ENABLED);
+async fn print_files(Plan { named: set, members, backups }: &Plan, without_namespace: bool) -> Result<(), Failure> {
+    let name = &set.namespace;
+    let label = names::ENABLED;
     if without_namespace {
         say!(
             "Note: add the label `{label}: \"true\"` to your own manifest of Namespace {name}. If Argo CD creates it, add the label to the \
@@ -159,7 +125,7 @@ async fn print_files(set: &Set, members: &[Member], backups: Option<&Backups>, w
             None => say!("Note: the cluster already has the policy {}, so it is left out", member.policy.name),
         }
     }
-    match backups.map(|backups| backups.manifests.as_slice()) {
+    match backups.as_ref().map(|backups| backups.manifests.as_slice()) {
         Some([]) => say!("Note: the cluster already has a schedule of backups, so it is left out"),
         manifests => print_manifests(manifests.unwrap_or_default())?,
     }
@@ -167,107 +133,55 @@ async fn print_files(set: &Set, members: &[Member], backups: Option<&Backups>, w
     Ok(())
 }
 
-/// A restart that has begun goes on in spite of a failed check, because a pod that is restarting fails it. Each step waits for the pods.
-async fn check(set: &Set, members: &mut [Member], accepts_loss: bool) -> Result<(), Failure> {
-    guard::check(set, members).await?;
-    let all = || members.iter().flat_map(|member| &member.checks);
+impl Dialog for Args {
+    fn show_checks_before_restart(&self, members: &[Member]) -> io::Result<()> {
+        let mut out = stdout::styled();
+        let all = members.iter().flat_map(|member| &member.checks);
+        let mut notable = all.filter(|check| check.state != State::Ok || check.name == "role");
+        notable.try_for_each(|check| checks::write(&mut out, check))
+    }
+
+    fn show_checks_without_restart(&self, members: &[Member]) -> io::Result<()> {
+        if members.iter().flat_map(Member::failures).next().is_none() {
+            return writeln!(stdout::styled(), "No check has failed.");
+        }
+        show_failures(members)
+    }
+
+    fn warn_of_checks_after_restart(&self, members: &[Member], why: &Failure) -> io::Result<()> {
+        show_failures(members)?;
+        let commands: Vec<String> =
+            members.iter().map(|Member { set, .. }| format!("guardian check -n {} {}", set.namespace, set.name())).collect();
+        say!("Warning: the checks have not passed since the restart ({why}). Repeat them with: {}", commands.join("; "));
+        Ok(())
+    }
+
+    fn show_plan_with_restart(&self, plan: &Plan, advice_for_git: Option<&str>) {
+        plan::show_with_restart(plan, advice_for_git);
+        if !self.dry_run {
+            anstream::println!();
+        }
+    }
+
+    fn show_plan_without_restart(&self, backups: &Backups) {
+        plan::show_without_restart(backups);
+    }
+
+    fn confirm_restart(&self, plan: &Plan) -> Result<(), Failure> {
+        if self.yes {
+            return Ok(());
+        }
+        let is_risky = plan.members.iter().any(Member::relies_on_readiness);
+        let what = if is_risky { "The pods restart, and their cluster may lose its quorum." } else { "The pods restart." };
+        confirm(&plan.named.cluster, "this restarts the pods", &[], what)
+    }
+
+    fn report(&self, progress: &str) {
+        anstream::println!("{progress}");
+    }
+}
+
+fn show_failures(members: &[Member]) -> io::Result<()> {
     let mut out = stdout::styled();
-    all()
-        .filter(|check| check.state != State::Ok || check.name == "role")
-        .try_for_each(|check| checks::write(&mut out, check))?;
-    emptied::refuse(members.iter().map(|member| &member.outlook), accepts_loss)?;
-    let failed = members.iter().flat_map(Member::failures).count();
-    if failed > 0 && !members.iter().any(|member| guard::has_begun(&member.set)) {
-        let instead = "To adapt the policy, write it with `guardian new`, apply it, and run this command again";
-        return Err(format!("{} failed, so nothing was changed. {instead}", counted(failed, "check")).into());
-    }
-    Ok(())
-}
-
-/// A failed check is only a warning here, because the pods are guarded, and a replica may need longer to copy its data.
-async fn check_after_restart(members: &mut [Member], report: impl FnMut(&str)) -> Result<(), Failure> {
-    let Err(why) = guard::check_after_restart(members, report).await else { return Ok(()) };
-    let mut out = stdout::styled();
-    members.iter().flat_map(Member::failures).try_for_each(|check| checks::write(&mut out, check))?;
-    let commands: Vec<String> =
-        members.iter().map(|Member { set, .. }| format!("guardian check -n {} {}", set.namespace, set.name())).collect();
-    say!("Warning: the checks have not passed since the restart ({why}). Repeat them with: {}", commands.join("; "));
-    Ok(())
-}
-
-/// The checks of a database that is guarded already.
-async fn check_again(set: &Set, members: &mut [Member]) -> Result<(), Failure> {
-    guard::check_guarded(set, members).await?;
-    let mut out = stdout::styled();
-    members.iter().flat_map(Member::failures).try_for_each(|check| checks::write(&mut out, check))?;
-    match members.iter().flat_map(Member::failures).count() {
-        0 => Ok(writeln!(out, "No check has failed.")?),
-        failed => Err(format!("the pods are guarded, but {} failed", counted(failed, "check")).into()),
-    }
-}
-
-fn warn_of_readiness(Member { set, policy, .. }: &Member) {
-    let remedy = match policy.hooks.rejoin {
-        Some(_) => "write `firstStart: true` in the hook `rejoin`",
-        None => "apply a policy with a hook `rejoin`: `guardian new` writes its skeleton",
-    };
-    say!(
-        "Warning: this restart can only wait until each pod of {} is ready. If the pods form a cluster, and are ready before they have \
-         caught up, it can lose its quorum. To prevent that, first {remedy}",
-        set.name()
-    );
-}
-
-async fn show_plan(set: &Set, members: &[Member]) {
-    anstream::println!("\nThe plan:\n  - Enable the namespace {}.", set.namespace);
-    if let Some(advice) = namespace::advice_for_git(&set.cluster, &set.namespace).await {
-        anstream::println!("    {advice}.");
-    }
-    for Member { policy, .. } in members.iter().filter(|member| member.manifest.is_some()) {
-        let from =
-            policy.engine().map_or_else(|| "without scripts".to_owned(), |(name, version)| format!("from {name}@{version}"));
-        anstream::println!("  - Store the policy {}, {from}.", policy.name);
-        if let Some(image) = &policy.inject.shell {
-            anstream::println!(
-                "    Its pods get missing programs from {image}, which their nodes must be able to pull (--shell)."
-            );
-        }
-    }
-    for member in members.iter().filter(|member| guard::is_needed(&member.set)) {
-        protection::show(member);
-        let waits_for = if member.policy.has_hook_for_first_start() { "has caught up" } else { "is ready" };
-        let (name, replicas) = (member.set.name(), member.set.facts().replicas());
-        match member.left.as_slice() {
-            [] => anstream::println!("  - Finish the restart of {name}, which has no pod left to restart."),
-            [pod] => anstream::println!("  - Restart the pod {pod}."),
-            pods => {
-                anstream::println!("  - Restart {} pods of {name}, each only after the one before it {waits_for}.", pods.len());
-            }
-        }
-        if let Some(loss) = &member.outlook.loss {
-            anstream::println!("    You have accepted that {loss}");
-        }
-        let or_elected = if replicas > 1 { ", or until another pod is elected" } else { "" };
-        for primary in member.primaries().into_iter().filter(|primary| member.left.iter().any(|pod| pod == primary)) {
-            let took =
-                guard::last_start(&member.set, primary).await.map(|took| format!(" Its last start took {} s.", took.as_secs()));
-            anstream::println!("    Writes pause while the primary {primary} restarts{or_elected}.{}", took.unwrap_or_default());
-        }
-        if let Some(pause) = member.checks.iter().find(|check| check.name == NEEDS_REPLICA) {
-            anstream::println!("    {}", pause.message);
-        }
-    }
-}
-
-fn show_backups(Backups { set, schedule, manifests }: &Backups) {
-    if manifests.is_empty() {
-        anstream::println!("  - Keep the existing schedule of the backups of {}, with its own flags.", set.name());
-    } else {
-        anstream::println!(
-            "  - Back up {} daily with CronJobs in {}, and run the first backup and proof.",
-            set.name(),
-            schedule.home
-        );
-        anstream::println!("    No backup is ever deleted, until you set a retention with `guardian backup schedule`.");
-    }
+    members.iter().flat_map(Member::failures).try_for_each(|check| checks::write(&mut out, check))
 }

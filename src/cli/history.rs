@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 use std::io::{self, Write};
 
-use guardian_core::kubernetes::ordinal;
 use guardian_core::ledger::{Episode, Ledger, Record};
+use guardian_objects::ordinal;
 use serde_json::{Value, json};
 
 use super::flags::target::Target;
@@ -12,11 +12,11 @@ use super::output::Output;
 use super::output::records::{HEADINGS, cells};
 use super::output::table::{self, or_dash};
 use crate::known::{Operation, time};
-use crate::ops::cluster::Cluster;
-use crate::ops::connection::Connection;
-use crate::ops::failure::Failure;
 use crate::ops::history;
-use crate::ops::messages::printable;
+use crate::plumbing::cluster::Cluster;
+use crate::plumbing::connection::Connection;
+use crate::plumbing::failure::Failure;
+use crate::plumbing::messages::printable;
 
 /// Show what happened to a StatefulSet, and what the guardian did about it
 ///

@@ -4,13 +4,13 @@ use std::io;
 
 use guardian_core::admission::{Reason, Settings, Verdict};
 use guardian_core::yaml;
-use serde_json::Value;
+use guardian_objects::StatefulSet;
 
 use super::flags::files::Files;
 use super::output::{diff, stdout};
-use crate::ops::failure::Failure;
 use crate::ops::inject::{Manifests, why_ignored};
-use crate::ops::manifests::Document;
+use crate::plumbing::failure::Failure;
+use crate::plumbing::manifests::Document;
 
 /// Print manifests as the webhook would rewrite them, without a cluster
 ///
@@ -55,7 +55,7 @@ pub(super) fn run(args: &Args, published: Option<&str>) -> Result<(), Failure> {
     let mut is_guarded = false;
     let mut printer = Printer { output: args.output, first: true, out: stdout::styled() };
     for document in &manifests.documents {
-        let name = document.value.pointer("/metadata/name").and_then(Value::as_str).unwrap_or("without a name");
+        let name = document.value.name_if_text().unwrap_or("without a name");
         let admitted = manifests.admit(document, &settings).map_err(|error| format!("StatefulSet {name}: {error}"))?;
         let (verdict, after) = admitted.unzip();
         for warning in verdict.iter().flat_map(|verdict| verdict.warnings.iter().cloned()).chain(why_ignored(document)) {
@@ -78,19 +78,27 @@ struct Printer<W: io::Write> {
 }
 
 impl<W: io::Write> Printer<W> {
-    fn print(&mut self, name: &str, document: &Document, verdict: Option<&Verdict>, after: Option<&Value>) -> io::Result<()> {
+    fn print(
+        &mut self,
+        name: &str,
+        document: &Document,
+        verdict: Option<&Verdict>,
+        after: Option<&StatefulSet>,
+    ) -> io::Result<()> {
+        let before = document.value.as_json();
+        let after = after.map(StatefulSet::as_json);
         let changed = verdict.filter(|v| !v.patch.is_empty()).and(after);
         match (self.output, changed) {
             (Output::Yaml, Some(after)) => self.yaml(&yaml::text(after)?),
             (Output::Yaml, None) => match document.text() {
                 Some(text) => self.yaml(text),
-                None => self.yaml(&yaml::text(&document.value)?),
+                None => self.yaml(&yaml::text(before)?),
             },
-            (Output::Json, _) => writeln!(self.out, "{}", after.unwrap_or(&document.value)),
+            (Output::Json, _) => writeln!(self.out, "{}", after.unwrap_or(before)),
             (Output::Patch, _) => verdict.map_or(Ok(()), |verdict| writeln!(self.out, "{}", verdict.patch.json())),
             (Output::Diff, Some(after)) => {
                 let header = [&*format!("{name} as written"), &*format!("{name} as admitted")];
-                diff::write(&mut self.out, header, &document.value, after)
+                diff::write(&mut self.out, header, before, after)
             }
             (Output::Diff, None) => Ok(()),
         }

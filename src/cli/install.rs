@@ -3,9 +3,9 @@
 use super::flags::image;
 use super::flags::target::new_name;
 use super::output::print_manifests;
-use crate::ops::connection::Connection;
-use crate::ops::failure::Failure;
 use crate::ops::install;
+use crate::plumbing::connection::Connection;
+use crate::plumbing::failure::Failure;
 
 /// Print the manifests that install or upgrade the guardian
 ///

@@ -11,8 +11,8 @@ use serde_json::{Value, json};
 
 use super::flags::files::Files;
 use super::output::Output;
-use crate::ops::failure::Failure;
 use crate::ops::lint::{self, Checked, Located};
+use crate::plumbing::failure::Failure;
 
 /// Find mistakes in policies and the StatefulSets that they guard, without a cluster
 ///

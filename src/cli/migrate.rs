@@ -14,11 +14,11 @@ use super::flags::schedule::moved;
 use super::flags::target::Target;
 use super::flags::{duration, set_name};
 use super::output::Output;
-use crate::ops::connection::Connection;
 use crate::ops::exchange::migration::{self, Change, Ended, Migration};
-use crate::ops::failure::Failure;
-use crate::ops::manifests;
-use crate::ops::messages::printable;
+use crate::plumbing::connection::Connection;
+use crate::plumbing::failure::Failure;
+use crate::plumbing::manifests;
+use crate::plumbing::messages::printable;
 
 /// Rehearse a major upgrade or a move to another chart with your real data, or carry it out
 ///

@@ -48,10 +48,10 @@ use std::process::{ExitCode, Termination};
 
 use clap::error::ErrorKind;
 use clap::{CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
-
-use crate::ops::connection::Connection;
-use crate::ops::failure::Failure;
 use flags::cluster::ClusterFlags;
+
+use crate::plumbing::connection::Connection;
+use crate::plumbing::failure::Failure;
 
 /// Keeps databases in StatefulSets healthy through crashes, updates and node drains.
 ///

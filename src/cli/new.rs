@@ -8,9 +8,9 @@ use guardian_core::draft::{self, Wishes};
 use guardian_core::policy::Engine;
 
 use super::flags::{image, set_name};
-use crate::ops::connection::Connection;
-use crate::ops::failure::Failure;
 use crate::ops::new;
+use crate::plumbing::connection::Connection;
+use crate::plumbing::failure::Failure;
 
 /// Write a first policy for a StatefulSet, or for each one in manifests or a namespace
 ///

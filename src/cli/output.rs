@@ -12,10 +12,11 @@ pub(super) mod table;
 use std::io::{self, Write};
 
 use guardian_core::yaml;
+use guardian_objects::Object;
 use serde_json::Value;
 
-use crate::ops::failure::Failure;
-use crate::ops::manifests;
+use crate::plumbing::failure::Failure;
+use crate::plumbing::manifests;
 
 /// Output format, the same for all commands.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
@@ -59,7 +60,7 @@ impl Output {
 }
 
 /// Prints objects for `kubectl apply`.
-pub(super) fn print_manifests(objects: &[Value]) -> io::Result<()> {
+pub(super) fn print_manifests(objects: &[Object]) -> io::Result<()> {
     let mut out = stdout::styled();
-    objects.iter().try_for_each(|object| write!(out, "---\n{}", yaml::text(&manifests::stored(object))?))
+    objects.iter().try_for_each(|object| write!(out, "---\n{}", yaml::text(manifests::stored(object).as_json())?))
 }

@@ -7,15 +7,15 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use guardian_core::rehearse::{Fails, MAX_TIMES, Options, Scenario, Script};
+use options::{Scenarios, fails, lasts, position, role, time};
 use serde_json::json;
 
 use super::flags::files::Files;
 use super::flags::set_name;
 use super::output::Output;
-use crate::ops::failure::Failure;
 use crate::ops::inject::Manifests;
 use crate::ops::rehearse;
-use options::{Scenarios, fails, lasts, position, role, time};
+use crate::plumbing::failure::Failure;
 
 /// Simulate a failure without a cluster: which hooks run where, when and why
 ///

@@ -5,9 +5,9 @@ use guardian_core::quantity::size;
 
 use super::flags::target::Target;
 use super::output::confirm::confirm;
-use crate::ops::connection::Connection;
-use crate::ops::failure::Failure;
 use crate::ops::replace::{Member, Plan};
+use crate::plumbing::connection::Connection;
+use crate::plumbing::failure::Failure;
 
 /// Give one member new volumes, so that it copies the data again
 #[derive(Debug, clap::Subcommand)]

@@ -6,10 +6,10 @@ mod snapshot;
 mod time;
 
 use clap::{ArgMatches, FromArgMatches as _, Subcommand};
-
-use crate::ops::connection::Connection;
-use crate::ops::failure::Failure;
 pub(super) use released::Args;
+
+use crate::plumbing::connection::Connection;
+use crate::plumbing::failure::Failure;
 
 const NAME: &str = "restore";
 

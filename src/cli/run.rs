@@ -11,10 +11,10 @@ use guardian_core::policy::MAX_TIMEOUT;
 use super::flags::duration;
 use super::flags::target::Target;
 use super::output::Output;
-use crate::ops::connection::Connection;
-use crate::ops::failure::Failure;
 use crate::ops::run::direct::DirectRun;
 use crate::ops::run::{self, Done, Run};
+use crate::plumbing::connection::Connection;
+use crate::plumbing::failure::Failure;
 
 /// Run a task or hook of the policy now, and return its output and exit code
 ///

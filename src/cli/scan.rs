@@ -11,9 +11,9 @@ use guardian_core::scan::{Database, HIGH, MEDIUM, Report, Risk, SEVERITIES, full
 use serde_json::json;
 
 use super::output::{Output, stdout};
-use crate::ops::connection::Connection;
-use crate::ops::failure::Failure;
 use crate::ops::scan;
+use crate::plumbing::connection::Connection;
+use crate::plumbing::failure::Failure;
 
 /// The exit code if there is a risk of the severity in --fail-on.
 const FOUND: u8 = 3;

@@ -4,10 +4,10 @@ use std::time::Duration;
 
 use super::flags::duration;
 use crate::known;
-use crate::ops::connection::Connection;
-use crate::ops::failure::Failure;
-use crate::ops::messages::dry;
 use crate::ops::shed::Shed;
+use crate::plumbing::connection::Connection;
+use crate::plumbing::failure::Failure;
+use crate::plumbing::messages::dry;
 
 /// Take a pod out of its Services for a while
 ///

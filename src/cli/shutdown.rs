@@ -2,11 +2,11 @@
 
 use super::flags::selection::Selection;
 use super::output::confirm::confirm;
-use crate::ops::connection::Connection;
-use crate::ops::failure::Failure;
-use crate::ops::messages::dry;
 use crate::ops::scale;
-use crate::ops::set::Set;
+use crate::plumbing::connection::Connection;
+use crate::plumbing::failure::Failure;
+use crate::plumbing::messages::dry;
+use crate::plumbing::set::Set;
 
 /// Shut down StatefulSets: run their `shutdown` hooks, then stop their pods from the highest ordinal down
 ///
@@ -60,7 +60,8 @@ pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
 
 impl Args {
     async fn shut_down(&self, set: &Set) -> Result<(), Failure> {
-        let (name, replicas) = (set.name(), set.facts().replicas());
+        let name = set.name();
+        let replicas = set.object.replicas();
         if replicas > 0 {
             if let Some(tool) = set.advice().gitops {
                 say!(

@@ -10,9 +10,9 @@ use super::flags::target::Target;
 use super::output::table::{self, or_dash};
 use super::output::{Output, stdout};
 use crate::known::{of_snapshot, time};
-use crate::ops::connection::Connection;
-use crate::ops::failure::Failure;
 use crate::ops::snapshot;
+use crate::plumbing::connection::Connection;
+use crate::plumbing::failure::Failure;
 
 /// Take snapshots of a StatefulSet's volumes
 ///

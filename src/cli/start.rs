@@ -2,11 +2,11 @@
 
 use super::flags::selection::Selection;
 use super::output::confirm::confirm;
-use crate::ops::connection::Connection;
-use crate::ops::failure::Failure;
-use crate::ops::messages::dry;
 use crate::ops::scale;
-use crate::ops::set::Set;
+use crate::plumbing::connection::Connection;
+use crate::plumbing::failure::Failure;
+use crate::plumbing::messages::dry;
+use crate::plumbing::set::Set;
 
 /// Start StatefulSets after a shutdown, or start a cluster that waits for a lost member
 ///
@@ -64,8 +64,8 @@ impl Args {
             scale::leave_out(set, &start).await?;
             anstream::println!("StatefulSet {name} starts without {}{dry}", self.without.join(", "));
         }
-        let gitops = set.advice().gitops.filter(|_| start.replicas > set.facts().replicas());
-        if let Some(tool) = gitops {
+        let adds_pods = start.replicas > set.object.replicas();
+        if adds_pods && let Some(tool) = set.object.gitops() {
             say!(
                 "Note: {tool} manages StatefulSet {name}, and may undo this. For a start that lasts, {}",
                 set.advice().scale(start.replicas)
@@ -74,7 +74,7 @@ impl Args {
         if start.scales {
             scale::scale(set, start.replicas).await?;
         }
-        if start.replicas > set.facts().replicas() {
+        if adds_pods {
             anstream::println!("StatefulSet {name} is scaled to {}, as before{dry}", start.replicas);
         } else if self.without.is_empty() {
             anstream::println!("StatefulSet {name} already has {} replicas", start.replicas);

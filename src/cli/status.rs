@@ -11,11 +11,11 @@ use super::flags::set_name;
 use super::output::Output;
 use super::output::paragraph::with_commands;
 use super::output::table::{self, or_dash};
-use crate::known::{self, Member, Operation, Set, Task};
-use crate::ops::connection::Connection;
-use crate::ops::failure::Failure;
-use crate::ops::now;
+use crate::known::{self, Member, Operation, SetSummary, Task};
 use crate::ops::status::{self, Status};
+use crate::plumbing::connection::Connection;
+use crate::plumbing::failure::Failure;
+use crate::plumbing::now;
 
 /// Show the state of StatefulSets and their pods
 ///
@@ -81,7 +81,7 @@ pub(super) fn run(args: &Args, connection: &Connection) -> Result<ExitCode, Fail
     Ok(printed.map(|()| ExitCode::SUCCESS)?)
 }
 
-fn text(out: &mut impl Write, args: &Args, sets: &[Set], problems: &[String]) -> io::Result<()> {
+fn text(out: &mut impl Write, args: &Args, sets: &[SetSummary], problems: &[String]) -> io::Result<()> {
     for problem in problems {
         say!("Warning: {}", with_commands(problem, "Warning: ".len()));
     }
@@ -99,7 +99,7 @@ fn text(out: &mut impl Write, args: &Args, sets: &[Set], problems: &[String]) ->
 }
 
 /// Writes what needs attention, except for the holds of these operations, which are shown with them.
-fn write_problems(out: &mut impl Write, set: &Set, operations: &[Operation]) -> io::Result<()> {
+fn write_problems(out: &mut impl Write, set: &SetSummary, operations: &[Operation]) -> io::Result<()> {
     let whose = if set.guard.hold.is_some() { "" } else { " with its namespace" };
     let on_hold = set.hold().map(|reason| format!("on hold{whose}: {reason}"));
     let holds = set.other_holds(operations).into_iter().filter(|hold| hold.reason != "OnHold" || on_hold.is_none());
@@ -107,11 +107,11 @@ fn write_problems(out: &mut impl Write, set: &Set, operations: &[Operation]) -> 
     let troubles = set.troubles(now()).into_iter().filter(|trouble| set.holds().iter().all(|hold| hold.why != *trouble));
     let because = Some(set.because()).filter(|because| !because.is_empty());
     let all = on_hold.into_iter().chain(troubles).chain(holds).chain(set.overdue_backups(now())).chain(because);
-    paragraphs(out, &format!("{}/{}", set.namespace.name, set.object.name), all)
+    paragraphs(out, &format!("{}/{}", set.namespace.name, set.name()), all)
 }
 
 /// The problems of a StatefulSet, what is done with it, and then its pods and the rest.
-fn details(out: &mut impl Write, set: &Set) -> io::Result<()> {
+fn details(out: &mut impl Write, set: &SetSummary) -> io::Result<()> {
     let operations = set.operations();
     write_problems(out, set, &operations)?;
     for operation in &operations {
@@ -156,14 +156,14 @@ fn section<const N: usize>(
     table::write_fitted(out, headings, &rows)
 }
 
-fn document(sets: &[Set], problems: &[String]) -> Value {
+fn document(sets: &[SetSummary], problems: &[String]) -> Value {
     json!({"sets": sets.iter().map(|set| set.document(now())).collect::<Vec<_>>(), "problems": problems})
 }
 
-fn cells(set: &Set) -> [String; 6] {
+fn cells(set: &SetSummary) -> [String; 6] {
     [
         set.namespace.name.clone(),
-        set.object.name.clone(),
+        set.name().to_owned(),
         format!("{:?}", set.guard.state),
         set.readiness(),
         or_dash(set.policy()),
@@ -174,8 +174,8 @@ fn cells(set: &Set) -> [String; 6] {
     ]
 }
 
-fn revision_cells(set: &Set) -> [String; 4] {
-    [set.namespace.name.clone(), set.object.name.clone(), or_dash(set.written()), or_dash(set.in_force())]
+fn revision_cells(set: &SetSummary) -> [String; 4] {
+    [set.namespace.name.clone(), set.name().to_owned(), or_dash(set.written()), or_dash(set.in_force())]
 }
 
 /// Name, ready, role, restarts, and what is in progress.

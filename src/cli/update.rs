@@ -6,10 +6,10 @@ use guardian_core::request::update::{Decision, Order};
 
 use super::flags::duration;
 use super::flags::target::Target;
-use crate::ops::connection::Connection;
-use crate::ops::failure::Failure;
-use crate::ops::messages::dry;
 use crate::ops::update;
+use crate::plumbing::connection::Connection;
+use crate::plumbing::failure::Failure;
+use crate::plumbing::messages::dry;
 
 /// Pause, resume, approve, roll back or wait for a guarded update
 ///

@@ -3,11 +3,12 @@
 use std::net::SocketAddr;
 use std::path::PathBuf;
 
+use guardian_webhook::server::tls::Oldest;
+
 use super::flags::process::ProcessFlags;
-use crate::ops::connection::Connection;
-use crate::ops::failure::Failure;
-use crate::ops::process::webhook::{self, Config};
-use crate::server::tls::Oldest;
+use crate::plumbing::connection::Connection;
+use crate::plumbing::failure::Failure;
+use crate::servers::webhook::{self, Config};
 
 /// Run the admission webhook: rewrite StatefulSets, check policies
 #[derive(Debug, clap::Args)]

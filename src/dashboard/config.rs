@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::controller::Clock;
+use guardian_cluster::clock::Clock;
 
 /// Settings of the dashboard.
 pub(crate) struct Config {

@@ -10,12 +10,12 @@ use axum::response::sse::{Event, KeepAlive, Sse};
 use axum::response::{IntoResponse as _, Response};
 use futures::StreamExt as _;
 use futures::stream;
+use guardian_cluster::clock::Clock;
 use tokio::sync::{OwnedSemaphorePermit, watch};
 
 use super::page::{self, Page};
 use super::site::{Site, VIEWERS};
 use super::view::View;
-use crate::controller::Clock;
 
 /// After this time without an event, an empty one is sent, so that both sides notice a dead connection: scripts do not see a comment.
 const KEEP_ALIVE: Duration = Duration::from_secs(15);

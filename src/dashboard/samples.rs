@@ -6,18 +6,20 @@ use std::fmt::Write as _;
 use std::sync::Arc;
 use std::time::Duration;
 
+use guardian_cluster::errors;
+use guardian_cluster::mutex::Mutex;
+use guardian_objects::{Container, ContainerPort, Pod};
 use http::{Request, StatusCode};
 use http_body_util::{BodyExt as _, Limited};
 use jiff::Timestamp;
-use k8s_openapi::api::core::v1::Pod;
+use k8s_openapi::api::core::v1 as core;
 use kube::api::ListParams;
 use kube::client::Body;
-use kube::{Api, Client, ResourceExt as _};
+use kube::{Api, Client};
+use serde_json::json;
 
 use super::config::{Config, Key, Scope};
 use super::exposition::{self, Family, Sample};
-use crate::errors;
-use crate::mutex::Mutex;
 
 /// Samples kept per series: 15 minutes with the default interval of 15 s.
 pub(super) const POINTS: usize = 60;
@@ -30,7 +32,7 @@ const CALL: Duration = Duration::from_secs(10);
 /// Maximum number of controllers that are queried. Two are installed, and one of them has the metrics.
 const CONTROLLERS: u32 = 4;
 /// Port of the controller's metrics, unless its pod names another one.
-const PORT: i32 = 8080;
+const PORT: u64 = 8080;
 
 /// The metrics read so far.
 pub(super) struct Samples {
@@ -115,7 +117,7 @@ impl Samples {
     }
 
     async fn read(&self) -> Result<Vec<String>, Unread> {
-        let pods: Api<Pod> = Api::namespaced(self.client.clone(), &self.installation);
+        let pods: Api<core::Pod> = Api::namespaced(self.client.clone(), &self.installation);
         let labelled = ListParams::default().labels("app.kubernetes.io/name=guardian-controller").fields("status.phase=Running");
         let labelled = labelled.limit(CONTROLLERS);
         let found = tokio::time::timeout(CALL, pods.list(&labelled)).await.map_err(|_| Unread::Silence)?;
@@ -123,9 +125,10 @@ impl Samples {
             kube::Error::Api(status) => Unread::Refused { code: status.code, message: status.message.clone() },
             other => Unread::Call(other),
         })?;
-        let (mut pages, mut failed) = (Vec::new(), None);
-        for pod in &found.items {
-            match tokio::time::timeout(CALL, self.page(pod)).await {
+        let mut pages = Vec::new();
+        let mut failed = None;
+        for pod in found.items.iter().map(|pod| Pod::from_json(json!(pod))) {
+            match tokio::time::timeout(CALL, self.page(&pod)).await {
                 Ok(Ok(page)) => pages.push(page),
                 Ok(Err(error)) => failed = Some(error),
                 Err(_) => failed = Some(Unread::Silence),
@@ -137,8 +140,7 @@ impl Samples {
 
     /// Reads the metrics of a pod through the API server's proxy.
     async fn page(&self, pod: &Pod) -> Result<String, Unread> {
-        let (namespace, name, port) = (&self.installation, pod.name_any(), port(pod));
-        let path = format!("/api/v1/namespaces/{namespace}/pods/{name}:{port}/proxy/metrics");
+        let path = format!("/api/v1/namespaces/{}/pods/{}:{}/proxy/metrics", self.installation, pod.name(), port(pod));
         let request = Request::get(path).body(Body::empty()).map_err(|error| Unread::Page(error.into()))?;
         let answer = self.client.send(request).await?;
         let status = answer.status();
@@ -153,10 +155,9 @@ impl Samples {
     }
 }
 
-fn port(pod: &Pod) -> i32 {
-    let containers = pod.spec.iter().flat_map(|spec| spec.containers.iter());
-    let mut ports = containers.flat_map(|container| container.ports.iter().flatten());
-    ports.find(|port| port.name.as_deref() == Some("probe")).map_or(PORT, |port| port.container_port)
+fn port(pod: &Pod) -> u64 {
+    let mut ports = pod.spec().containers().iter().flat_map(Container::ports);
+    ports.find(|port| port.name() == "probe").and_then(ContainerPort::number).unwrap_or(PORT)
 }
 
 impl Readings {

@@ -3,11 +3,11 @@
 use std::sync::Arc;
 
 use axum::http::{HeaderMap, header};
+use guardian_cluster::clock::Clock;
 use tokio::sync::{Semaphore, watch};
 use tokio_util::sync::CancellationToken;
 
 use super::view::View;
-use crate::controller::Clock;
 
 /// Maximum number of pages that are updated live. Each one is built again after a change, at most once a second, so at most 16 pages per second.
 pub(super) const VIEWERS: usize = 16;

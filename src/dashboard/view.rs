@@ -7,16 +7,17 @@ use guardian_core::guard_status::GuardStatus;
 use guardian_core::ledger;
 use guardian_core::names;
 use guardian_core::policy::Approvals;
+use guardian_objects::{Pod, StatefulSet};
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::ConfigMap;
 use k8s_openapi::api::events::v1::Event;
 use kube::ResourceExt as _;
-use serde_json::Value;
+use serde_json::json;
 
 use super::config::{Key, Scope};
 use super::samples::{Samples, Scrape};
 use super::watch::{APPROVALS, LEDGERS, NAMESPACES, PODS, POLICIES, SETS, Watched};
-use crate::known::{self, Namespace, Pod, Policies, Set, StoredLedger};
+use crate::known::{self, Namespace, Policies, SetSummary, StoredLedger};
 
 /// Everything that is known.
 pub(super) struct View {
@@ -26,7 +27,7 @@ pub(super) struct View {
     /// Whether everything has been read, or reading it has failed.
     pub(super) settled: bool,
     /// Sorted by namespace and name.
-    pub(super) sets: Vec<Set>,
+    pub(super) sets: Vec<SetSummary>,
     /// The controller's Events about each StatefulSet, newest first.
     pub(super) told: BTreeMap<Key, Vec<Message>>,
     /// Problems with reading something.
@@ -67,8 +68,8 @@ impl View {
     }
 
     /// The StatefulSet with this name.
-    pub(super) fn set(&self, namespace: &str, name: &str) -> Option<&Set> {
-        self.sets.iter().find(|set| set.namespace.name == namespace && set.object.name == name)
+    pub(super) fn set(&self, namespace: &str, name: &str) -> Option<&SetSummary> {
+        self.sets.iter().find(|set| set.namespace.name == namespace && set.name() == name)
     }
 }
 
@@ -143,25 +144,25 @@ impl Builder {
         self.ledgers = ledgers;
     }
 
-    fn sets(&mut self, watched: &Watched, namespaces: &BTreeMap<String, Namespace>, image: Option<&str>) -> Vec<Set> {
-        let pods = watched.pods.state();
-        let pods: BTreeMap<String, Vec<Arc<Pod>>> = known::by_set(pods.iter().map(AsRef::as_ref), &BTreeMap::new());
-        let (mut sets, mut guards) = (Vec::new(), BTreeMap::new());
+    fn sets(&mut self, watched: &Watched, namespaces: &BTreeMap<String, Namespace>, image: Option<&str>) -> Vec<SetSummary> {
+        let pods = watched.pods.state().into_iter().map(|pod| Pod::from_json(json!(*pod)));
+        let pods = known::by_set(pods, &BTreeMap::new());
+        let mut sets = Vec::new();
+        let mut guards = BTreeMap::new();
         for object in watched.sets.state() {
             let key = (object.namespace().unwrap_or_default(), object.name_any());
             let Some(namespace) = namespaces.get(&key.0) else { continue };
             let Some((version, policies)) = self.policies.get(&key.0) else { continue };
             let version = format!("{:?} {version} {image:?} {}", object.resource_version(), namespace.enabled);
-            // The object was parsed from JSON, so this cannot fail.
-            let object = serde_json::to_value(object.as_ref()).unwrap_or(Value::Null);
+            let object = StatefulSet::from_json(json!(*object));
             let before = self.guards.remove(&key).filter(|(before, _)| *before == version);
             let (_, guard) = before.unwrap_or_else(|| (version.clone(), known::guard(&object, namespace, policies, image)));
             let ledger = self.ledgers.get(&(key.0.clone(), ledger::name_for(&key.1))).map(|(_, ledger)| Arc::clone(ledger));
-            sets.push(Set::of(namespace, &object, Arc::clone(&guard), policies, &pods, ledger));
+            sets.push(SetSummary::of(namespace, &object, Arc::clone(&guard), policies, &pods, ledger));
             guards.insert(key, (version, guard));
         }
         self.guards = guards;
-        sets.sort_by(|a, b| (&a.namespace.name, &a.object.name).cmp(&(&b.namespace.name, &b.object.name)));
+        sets.sort_by(|a, b| (&a.namespace.name, a.name()).cmp(&(&b.namespace.name, b.name())));
         sets
     }
 }
@@ -188,9 +189,9 @@ fn without(what: &str) -> String {
 }
 
 /// The Events of each StatefulSet, newest first.
-fn told(watched: &Watched, sets: &[Set]) -> BTreeMap<Key, Vec<Message>> {
+fn told(watched: &Watched, sets: &[SetSummary]) -> BTreeMap<Key, Vec<Message>> {
     let uids: BTreeMap<&str, Key> =
-        sets.iter().map(|set| (set.object.uid.as_str(), (set.namespace.name.clone(), set.object.name.clone()))).collect();
+        sets.iter().map(|set| (set.object.uid(), (set.namespace.name.clone(), set.name().to_owned()))).collect();
     let mut told: BTreeMap<Key, Vec<Message>> = BTreeMap::new();
     for event in watched.events.state() {
         let about = event.regarding.as_ref().and_then(|object| object.uid.as_deref());

@@ -6,7 +6,12 @@ use std::sync::Arc;
 
 use futures::future;
 use futures::stream::{self, BoxStream, StreamExt as _};
+use guardian_cluster::clock::Clock;
+use guardian_cluster::errors;
+use guardian_cluster::ledger::LEDGER;
+use guardian_cluster::mutex::Mutex;
 use guardian_core::names;
+use guardian_core::names::REPORTER;
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::apps::v1::{Deployment, StatefulSet};
 use k8s_openapi::api::core::v1::{ConfigMap, Namespace, Pod, PodSpec};
@@ -22,10 +27,6 @@ use serde::de::DeserializeOwned;
 use tokio::sync::Notify;
 
 use super::config::{Config, Scope};
-use crate::cluster::ledger::LEDGER;
-use crate::controller::{Clock, REPORTER};
-use crate::errors;
-use crate::mutex::Mutex;
 
 /// Timeout of a watch in seconds, after which it is renewed. A dead connection is noticed after this time at the latest.
 /// Load balancers close an idle connection after 30 s.

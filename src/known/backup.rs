@@ -7,10 +7,10 @@ use guardian_core::ledger::{TaskRun, Verdict, Window};
 use jiff::Timestamp;
 
 use super::namespace::time;
-use super::set::Set;
+use super::set::SetSummary;
 use super::task::{Run, Task};
 
-impl Set {
+impl SetSummary {
     /// The backup and its proof, if they have run or have a schedule.
     pub(crate) fn backups(&self, now: Timestamp) -> Vec<Task<'_>> {
         let last = |step: &str, tick: &TaskRun| {
@@ -43,7 +43,8 @@ impl Set {
     /// What the controller, backups and restores have found wrong with the data.
     pub(crate) fn doubts_about_data(&self) -> Vec<String> {
         let Some(state) = self.ledger().map(|ledger| &ledger.state) else { return Vec::new() };
-        let (namespace, set) = (&self.namespace.name, &self.object.name);
+        let namespace = &self.namespace.name;
+        let set = self.name();
         let loss = state.advice_for_lost_data(namespace, set);
         let all = loss.into_iter().chain(state.failed_load().map(|load| load.advice(namespace, set)));
         all.map(|advice| if self.cannot_replace { without_replacing(&advice) } else { advice }).collect()
@@ -56,9 +57,11 @@ impl Set {
 
     /// The way out for a database with an archive, none of whose servers starts.
     pub(super) fn advice_to_restore(&self, now: Timestamp) -> Option<String> {
-        self.crashes(now).next().filter(|_| self.takes_restored_files)?;
+        if !self.takes_restored_files || self.crashes(now).next().is_none() {
+            return None;
+        }
         let is_unexplained = self.pods.iter().all(|pod| !pod.ready) && self.causes_of_crashes(now).next().is_none();
-        let command = format!("guardian restore time -n {} {} --to-time latest --replace", self.namespace.name, self.object.name);
+        let command = format!("guardian restore time -n {} {} --to-time latest --replace", self.namespace.name, self.name());
         is_unexplained.then(|| format!("No server starts. If its log says that files are damaged, `{command}` restores the data up to the last commit on the volumes."))
     }
 

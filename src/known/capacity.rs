@@ -3,11 +3,12 @@
 use guardian_core::ledger::{PodUse, ReserveState};
 use guardian_core::names;
 use guardian_core::quantity::rounded;
+use guardian_core::stored_sentences::shortage_without_quotation;
 use jiff::{SignedDuration, Timestamp};
 
 use super::namespace::time;
-use super::pod::{Crash, Pod};
-use super::set::Set;
+use super::pod::{Crash, PodSummary};
+use super::set::SetSummary;
 use super::trouble::Trouble;
 
 /// How long a kill for lack of memory is reported after the container has started again.
@@ -15,9 +16,9 @@ const KILL_IS_REPORTED_FOR: SignedDuration = SignedDuration::from_hours(1);
 const KILLED: &str = "killed-for-memory";
 const MORE_MEMORY: &str = "Raise `resources.limits.memory`, or configure the server to use less";
 
-impl Set {
+impl SetSummary {
     /// What a pod uses, if it has been measured.
-    pub(super) fn used_by(&self, pod: &Pod) -> Option<&PodUse> {
+    pub(super) fn used_by(&self, pod: &PodSummary) -> Option<&PodUse> {
         self.ledger()?.state.capacity.pods.get(&pod.ordinal())
     }
 
@@ -48,7 +49,7 @@ impl Set {
 
     /// The controller recreates a pod only with evidence of a full disk, and never during a repair.
     pub(super) fn notes_about_crash_loops(&self) -> impl Iterator<Item = String> {
-        let has_reserve = |pod: &Pod| {
+        let has_reserve = |pod: &PodSummary| {
             self.used_by(pod).and_then(|used| used.reserve.as_ref()).is_some_and(|reserve| reserve.state != ReserveState::None)
         };
         let stopped = self.pods.iter().filter(move |pod| pod.crash.is_some() && !pod.ready && !pod.stopping && has_reserve(pod));
@@ -73,10 +74,10 @@ impl Set {
     pub(crate) fn shortages(&self) -> impl Iterator<Item = Trouble> {
         let capacity = self.ledger().map(|ledger| &ledger.state.capacity);
         capacity.into_iter().flat_map(|capacity| &capacity.problems).map(move |problem| {
-            let text = problem.describe(&self.object.name);
-            let mut reserves = problem.pods.iter().filter_map(|ordinal| capacity?.pods.get(ordinal)?.reserve.as_ref());
-            let summary = reserves.find_map(|reserve| text.strip_suffix(&reserve.text)).unwrap_or(&text).to_owned();
-            Trouble::new(&problem.rule, text).with_summary(summary.trim_end())
+            let text = problem.describe(self.name());
+            let reserves = problem.pods.iter().filter_map(|ordinal| capacity?.pods.get(ordinal)?.reserve.as_ref());
+            let summary = shortage_without_quotation(&text, reserves).to_owned();
+            Trouble::new(&problem.rule, text).with_summary(&summary)
         })
     }
 
@@ -93,7 +94,7 @@ impl Set {
     }
 
     /// The crashes whose causes are reported, if they are known.
-    pub(crate) fn crashes(&self, now: Timestamp) -> impl Iterator<Item = (&Pod, &Crash)> {
+    pub(crate) fn crashes(&self, now: Timestamp) -> impl Iterator<Item = (&PodSummary, &Crash)> {
         let is_recent_kill = move |crash: &Crash| crash.is_oom_kill && now.duration_since(crash.at) < KILL_IS_REPORTED_FOR;
         let all = self.pods.iter().filter_map(|pod| Some((pod.as_ref(), pod.crash.as_ref()?)));
         all.filter(move |(pod, crash)| !pod.stopping && (!pod.ready && crash.lasts(now) || is_recent_kill(crash)))
@@ -110,7 +111,7 @@ impl Set {
     }
 
     /// The last error in the log of a pod that has crashed, or else its last line.
-    pub(super) fn last_message(&self, pod: &Pod) -> Option<String> {
+    pub(super) fn last_message(&self, pod: &PodSummary) -> Option<String> {
         let log = self.last_logs.get(&pod.name)?;
         let is_error = |line: &&str| ["error", "fatal", "panic"].iter().any(|word| line.to_lowercase().contains(word));
         let was_killed = pod.crash.as_ref().is_some_and(|crash| crash.is_oom_kill);

@@ -24,20 +24,18 @@ mod troubles;
 
 use std::sync::Arc;
 
+pub(crate) use backup::age;
 use guardian_core::admission::Settings;
 use guardian_core::guard_status::{self, GuardStatus, State};
-use guardian_core::kubernetes::{list, name_of, text};
 use guardian_core::names;
+use guardian_objects::{Container, StatefulSet};
 use k8s_openapi::api::apps::v1::Deployment;
-use serde_json::Value;
-
-pub(crate) use backup::age;
 pub(crate) use ledger::{StoredLedger, outcome};
 pub(crate) use namespace::{Namespace, time};
 pub(crate) use operation::{Member, Operation, Phase};
-pub(crate) use pod::{Pod, by_set, complaints, in_words, is_vague};
+pub(crate) use pod::{PodSummary, by_set, complaints, is_vague};
 pub(crate) use policies::{Policies, stored};
-pub(crate) use set::Set;
+pub(crate) use set::SetSummary;
 pub(crate) use task::{Run, Task, of_snapshot};
 
 /// What it means that an installation has no ConfigMap with approvals.
@@ -57,15 +55,15 @@ pub(crate) fn image(webhook: &Deployment) -> Option<String> {
 }
 
 /// The webhook's settings: with the installation's image or, if that is unknown, the image in the StatefulSet's template.
-pub(crate) fn settings(image: Option<&str>, set: &Value) -> Settings {
-    let mut inits = list(set, "/spec/template/spec/initContainers").iter();
-    let written = inits.find(|container| name_of(container) == names::INIT).map(|init| text(init, "/image"));
+pub(crate) fn settings(image: Option<&str>, set: &StatefulSet) -> Settings {
+    let init = set.pod_spec().init_containers().iter().find(|container| container.name() == names::INIT);
+    let written = init.map(Container::image);
     let image = image.or(written.filter(|image| !image.is_empty()));
     Settings { image: image.unwrap_or(concat!("stateful-guardian:", env!("CARGO_PKG_VERSION"))).to_owned() }
 }
 
 /// The state of a StatefulSet, as the API server returned it, with regard to the policies of its namespace.
-pub(crate) fn guard(set: &Value, namespace: &Namespace, policies: &Policies, image: Option<&str>) -> Arc<GuardStatus> {
+pub(crate) fn guard(set: &StatefulSet, namespace: &Namespace, policies: &Policies, image: Option<&str>) -> Arc<GuardStatus> {
     let guard = guard_status::of_stored(set, &namespace.name, &policies.facts, &settings(image, set));
     let mut guard = guard.unwrap_or_else(|error| GuardStatus { error: error.to_string(), ..GuardStatus::default() });
     if !namespace.enabled && guard.state != State::Unreadable {

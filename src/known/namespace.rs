@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use guardian_core::gitops::GitOps;
 use guardian_core::names;
+use guardian_objects::Object;
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1 as core;
 use kube::ResourceExt as _;
@@ -33,7 +34,7 @@ impl From<&PartialObjectMeta<core::Namespace>> for Namespace {
             hold: namespace.annotations().get(names::HOLD).cloned(),
             name: namespace.name_any(),
             labels: namespace.labels().clone(),
-            gitops: GitOps::of_metadata(&json!(namespace.metadata)),
+            gitops: GitOps::of(&Object::from_json(json!({"metadata": namespace.metadata}))),
         }
     }
 }

@@ -11,14 +11,15 @@ use std::collections::BTreeMap;
 use guardian_core::ledger::{Episode, Hold, Record, Verdict};
 use guardian_core::reason;
 use guardian_core::reason::Stop;
-use guardian_core::stop::classify;
+use guardian_core::stop::{Owner, classify};
+use guardian_core::stored_sentences::situation_and_advice;
 use jiff::Timestamp;
 use serde::Serialize;
 
 use super::ledger;
 use super::namespace::time;
-use super::pod::Pod;
-use super::set::Set;
+use super::pod::PodSummary;
+use super::set::SetSummary;
 
 /// A failover, a restart of the whole cluster, a shutdown, an update, or an exchange of the data.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -54,7 +55,7 @@ pub(crate) enum Phase {
 /// A pod that exists or is missed, and what is in progress there.
 pub(crate) struct Member<'s> {
     pub(crate) name: String,
-    pub(crate) pod: Option<&'s Pod>,
+    pub(crate) pod: Option<&'s PodSummary>,
     pub(crate) going_on: Option<String>,
 }
 
@@ -78,11 +79,9 @@ impl Operation {
     /// Continues with what the controller says about it.
     fn held(mut self, hold: Option<&Hold>) -> Self {
         if let Some(hold) = hold {
-            // The controller names the commands that help after a colon.
-            let command = ["`guardian ", "`kubectl "].iter().filter_map(|program| hold.why.find(program)).min();
-            let colon = command.and_then(|command| hold.why.get(..command)?.rfind(": "));
-            let (says, then) = colon.and_then(|colon| hold.why.split_at_checked(colon)).unwrap_or((&hold.why, ""));
-            (self.says, self.then) = (says.to_owned(), then.trim_start_matches(": ").to_owned());
+            let (situation, advice) = situation_and_advice(hold);
+            situation.clone_into(&mut self.says);
+            advice.clone_into(&mut self.then);
             self.phase = match hold.reason.parse() {
                 Ok(reason::Hold::UpdateWaits | reason::Hold::Quorum) => Phase::Held,
                 _ => Phase::Stopped,
@@ -93,7 +92,7 @@ impl Operation {
     }
 }
 
-impl Set {
+impl SetSummary {
     /// What is done with it as a whole.
     pub(crate) fn operations(&self) -> Vec<Operation> {
         // The template changes during an exchange, but no update follows.
@@ -118,7 +117,7 @@ impl Set {
         }
         for member in all.values_mut() {
             let episode = self.episodes().find(|episode| episode.pod == member.name);
-            let of_pod = |words: fn(&Self, &Pod) -> Option<String>| member.pod.and_then(|pod| words(self, pod));
+            let of_pod = |words: fn(&Self, &PodSummary) -> Option<String>| member.pod.and_then(|pod| words(self, pod));
             let hook = episode.map(ledger::words).or_else(|| of_pod(Self::tried_again));
             let words = [hook, of_pod(Self::shed), of_pod(Self::stop)];
             let words = words.into_iter().flatten().collect::<Vec<_>>().join("; ");
@@ -128,7 +127,7 @@ impl Set {
     }
 
     /// Since when and why a pod is taken out of its Services, if it is.
-    pub(super) fn shed(&self, pod: &Pod) -> Option<String> {
+    pub(super) fn shed(&self, pod: &PodSummary) -> Option<String> {
         let shed = self.ledger()?.state.sheds.get(&pod.uid)?;
         let until = shed.until.map(|until| format!(" until {}", time(until))).unwrap_or_default();
         let why = if shed.why.is_empty() { "on request" } else { &shed.why };
@@ -136,7 +135,7 @@ impl Set {
     }
 
     /// When the hook runs again that is due in a pod and has failed.
-    fn tried_again(&self, pod: &Pod) -> Option<String> {
+    fn tried_again(&self, pod: &PodSummary) -> Option<String> {
         let mut starts = self.ledger()?.state.answered.values();
         let unfinished = starts.find(|start| start.pod_uid == pod.uid)?.unfinished.as_ref()?;
         let next = unfinished.overdue.as_ref()?.next?;
@@ -144,10 +143,11 @@ impl Set {
     }
 
     /// Since when and why a pod stops, if it does.
-    pub(super) fn stop(&self, pod: &Pod) -> Option<String> {
+    pub(super) fn stop(&self, pod: &PodSummary) -> Option<String> {
         let (since, leaving) = pod.leaving.as_ref()?;
         let is_updated = self.ledger().is_some_and(|ledger| ledger.state.updates(&pod.uid));
-        let reason = if is_updated { Stop::Update } else { classify(leaving, Some(&self.object.owner(self.is_shut_down()))) };
+        let owner = Owner::of_set(&self.object, self.is_shut_down());
+        let reason = if is_updated { Stop::Update } else { classify(leaving, Some(&owner)) };
         Some(format!("stopping since {}: {reason}", time(*since)))
     }
 
@@ -160,12 +160,12 @@ impl Set {
     }
 
     fn pod_name(&self, ordinal: u32) -> String {
-        format!("{}-{ordinal}", self.object.name)
+        format!("{}-{ordinal}", self.name())
     }
 
     /// A command of the guardian about it, in backquotes.
     fn command(&self, verb: &str, more: &str) -> String {
-        format!("`guardian {verb} -n {} {}{more}`", self.namespace.name, self.object.name)
+        format!("`guardian {verb} -n {} {}{more}`", self.namespace.name, self.name())
     }
 
     fn episodes(&self) -> impl Iterator<Item = &Episode> {

@@ -1,20 +1,21 @@
 //! A guarded pod as shown to users.
 
+use std::borrow::Borrow;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use guardian_cluster::event::in_words;
+use guardian_cluster::revision::REVISION;
 use guardian_core::names;
 use guardian_core::pending::{Container, Kind, Obstacle, complaint, obstacle, why_init_failed};
 use guardian_core::stop::Leaving;
+use guardian_objects::{Condition, ContainerStatus, Pod, Termination};
 use jiff::{SignedDuration, Timestamp};
-use k8s_openapi::api::core::v1 as core;
-use kube::ResourceExt as _;
+use k8s_openapi::api::core::v1::Event;
 
-use crate::cluster::revision::REVISION;
-
-/// A guarded pod.
+/// What `guardian status` and the dashboard show of a guarded pod.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Pod {
+pub(crate) struct PodSummary {
     pub(crate) name: String,
     pub(crate) uid: String,
     pub(crate) ready: bool,
@@ -23,7 +24,7 @@ pub(crate) struct Pod {
     /// Since when that is, and what tells why.
     pub(crate) leaving: Option<(Timestamp, Leaving)>,
     pub(crate) role: Option<String>,
-    pub(crate) restarts: i32,
+    pub(crate) restarts: u64,
     pub(crate) node: Option<String>,
     /// Revision of its template.
     pub(crate) revision: Option<String>,
@@ -46,13 +47,13 @@ pub(crate) struct Crash {
 }
 
 impl Crash {
-    fn of(status: &core::ContainerStatus) -> Option<Self> {
-        let ended = last_end(status).filter(|ended| ended.exit_code != 0)?;
+    fn of(status: &ContainerStatus) -> Option<Self> {
+        let ended = last_failure(status)?;
         Some(Self {
-            container: status.name.clone(),
-            is_previous: status.state.as_ref().is_none_or(|state| state.terminated.is_none()),
-            at: ended.finished_at.as_ref()?.0,
-            is_oom_kill: ended.reason.as_deref() == Some("OOMKilled"),
+            container: status.name().to_owned(),
+            is_previous: status.termination().is_none(),
+            at: ended.finished_at()?,
+            is_oom_kill: ended.reason() == "OOMKilled",
         })
     }
 
@@ -70,63 +71,51 @@ pub(crate) struct Waits {
 }
 
 /// Whether a pod does not start, and its status does not say why: its Events may do so.
-pub(crate) fn is_vague(pod: &core::Pod) -> bool {
-    let found = pod.status.as_ref().filter(|status| status.phase.as_deref() == Some("Pending")).and_then(obstacle_of);
-    found.is_some_and(|obstacle| obstacle.kind == Kind::Vague)
+pub(crate) fn is_vague(pod: &Pod) -> bool {
+    pod.phase() == "Pending" && obstacle_of(pod).is_some_and(|obstacle| obstacle.kind == Kind::Vague)
 }
 
 /// What Events say about pods that do not start, by their UID.
-pub(crate) fn complaints(events: &[core::Event]) -> BTreeMap<String, String> {
-    let mut by_pod: BTreeMap<&str, Vec<&core::Event>> = BTreeMap::new();
+pub(crate) fn complaints(events: &[Event]) -> BTreeMap<String, String> {
+    let mut by_pod: BTreeMap<&str, Vec<&Event>> = BTreeMap::new();
     for event in events {
         by_pod.entry(event.involved_object.uid.as_deref().unwrap_or_default()).or_default().push(event);
     }
-    let said = |events: Vec<&core::Event>| complaint(events.into_iter().map(in_words));
+    let said = |events: Vec<&Event>| complaint(events.into_iter().map(in_words));
     by_pod.into_iter().filter_map(|(uid, events)| Some((uid.to_owned(), said(events)?))).collect()
 }
 
-/// The reason, the message and the time of an Event.
-pub(crate) fn in_words(event: &core::Event) -> (&str, &str, Option<Timestamp>) {
-    let last = event.last_timestamp.as_ref().map(|time| time.0).or(event.event_time.as_ref().map(|time| time.0));
-    (event.reason.as_deref().unwrap_or_default(), event.message.as_deref().unwrap_or_default(), last)
-}
-
 /// Groups the pods by the UID of their StatefulSet, sorted by ordinal. `complaints` has what Events say about some of them.
-pub(crate) fn by_set<'p>(
-    pods: impl IntoIterator<Item = &'p core::Pod>,
+pub(crate) fn by_set(
+    pods: impl IntoIterator<Item = impl Borrow<Pod>>,
     complaints: &BTreeMap<String, String>,
-) -> BTreeMap<String, Vec<Arc<Pod>>> {
-    let mut sets: BTreeMap<String, Vec<Arc<Pod>>> = BTreeMap::new();
+) -> BTreeMap<String, Vec<Arc<PodSummary>>> {
+    let mut sets: BTreeMap<String, Vec<Arc<PodSummary>>> = BTreeMap::new();
     for pod in pods {
-        let owner = pod.owner_references().iter().find(|owner| owner.controller == Some(true));
-        if let Some(owner) = owner {
-            sets.entry(owner.uid.clone()).or_default().push(Arc::new(Pod::of(pod, complaints)));
+        let pod: &Pod = pod.borrow();
+        if let Some(owner) = pod.owners().iter().find(|owner| owner.is_controller()) {
+            sets.entry(owner.uid().to_owned()).or_default().push(Arc::new(PodSummary::of(pod, complaints)));
         }
     }
     sets.values_mut().for_each(|pods| pods.sort_by_key(|pod| pod.ordinal()));
     sets
 }
 
-impl Pod {
-    fn of(pod: &core::Pod, complaints: &BTreeMap<String, String>) -> Self {
-        let containers = pod.status.iter().flat_map(|status| status.container_statuses.iter().flatten());
-        let mut conditions = pod.status.iter().flat_map(|status| status.conditions.iter().flatten());
+impl PodSummary {
+    fn of(pod: &Pod, complaints: &BTreeMap<String, String>) -> Self {
         Self {
-            name: pod.name_any(),
-            uid: pod.uid().unwrap_or_default(),
-            ready: conditions.any(|condition| condition.type_ == "Ready" && condition.status == "True"),
-            stopping: pod.metadata.deletion_timestamp.is_some(),
+            name: pod.name().to_owned(),
+            uid: pod.uid().to_owned(),
+            ready: pod.is_ready(),
+            stopping: pod.is_deleted(),
             leaving: leaving(pod),
-            role: pod.labels().get(names::ROLE).cloned(),
-            crash: containers.clone().filter_map(Crash::of).max_by_key(|crash| crash.at),
-            restarts: containers.map(|container| container.restart_count).sum(),
-            node: pod.spec.as_ref().and_then(|spec| spec.node_name.clone()),
-            revision: pod.labels().get(REVISION).cloned(),
-            stuck: pod
-                .status
-                .as_ref()
-                .and_then(|status| stuck(status, pod.metadata.uid.as_ref().and_then(|uid| complaints.get(uid)))),
-            waits: pod.status.as_ref().and_then(waits),
+            role: pod.label(names::ROLE).map(str::to_owned),
+            crash: pod.statuses().iter().filter_map(Crash::of).max_by_key(|crash| crash.at),
+            restarts: pod.statuses().iter().map(ContainerStatus::restarts).sum(),
+            node: pod.node().map(str::to_owned),
+            revision: pod.label(REVISION).map(str::to_owned),
+            stuck: stuck(pod, complaints.get(pod.uid())),
+            waits: waits(pod),
         }
     }
 
@@ -137,17 +126,16 @@ impl Pod {
 }
 
 /// `deletionTimestamp` is the time by which it should have stopped.
-fn leaving(pod: &core::Pod) -> Option<(Timestamp, Leaving)> {
-    let metadata = &pod.metadata;
-    let grace = SignedDuration::from_secs(metadata.deletion_grace_period_seconds.unwrap_or_default());
-    let since = metadata.deletion_timestamp.as_ref()?.0.checked_sub(grace).ok()?;
-    let mut conditions = pod.status.iter().flat_map(|status| status.conditions.iter().flatten());
-    let disruption = conditions.find(|condition| condition.type_ == "DisruptionTarget" && condition.status == "True");
+fn leaving(pod: &Pod) -> Option<(Timestamp, Leaving)> {
+    let deadline: Timestamp = pod.deletion_timestamp().parse().ok()?;
+    let since = deadline.checked_sub(SignedDuration::from_secs(pod.deletion_grace_seconds())).ok()?;
+    let disruption = pod.condition("DisruptionTarget").filter(|condition| condition.is_true());
+    let unless_empty = |reason: &str| (!reason.is_empty()).then(|| reason.to_owned());
     let leaving = Leaving {
-        ordinal: ordinal(&pod.name_any()),
-        revision: pod.labels().get(REVISION).cloned().unwrap_or_default(),
-        disruption: disruption.and_then(|condition| condition.reason.clone()),
-        reason: pod.status.as_ref().and_then(|status| status.reason.clone()),
+        ordinal: ordinal(pod.name()),
+        revision: pod.label(REVISION).unwrap_or_default().to_owned(),
+        disruption: disruption.map(Condition::reason).and_then(unless_empty),
+        reason: unless_empty(pod.status_reason()),
     };
     Some((since, leaving))
 }
@@ -156,53 +144,60 @@ fn ordinal(pod: &str) -> u32 {
     pod.rsplit('-').next().and_then(|ordinal| ordinal.parse().ok()).unwrap_or(u32::MAX)
 }
 
-fn waits(status: &core::PodStatus) -> Option<Waits> {
-    let init = status.init_container_statuses.iter().flatten().find(|container| container.name == names::INIT_HOOK)?;
-    let since = init.state.as_ref()?.running.as_ref()?.started_at.as_ref()?.0;
-    Some(Waits { container_id: init.container_id.clone()?, since })
+fn init_hook_status(pod: &Pod) -> Option<&ContainerStatus> {
+    pod.init_statuses().iter().find(|status| status.name() == names::INIT_HOOK)
+}
+
+fn waits(pod: &Pod) -> Option<Waits> {
+    let init = init_hook_status(pod)?;
+    Some(Waits { container_id: init.container_id()?.to_owned(), since: init.running_since()? })
 }
 
 /// What keeps it from starting, according to Kubernetes: its status, or an Event if that gives no reason.
-fn stuck(status: &core::PodStatus, complaint: Option<&String>) -> Option<String> {
-    let obstacle = obstacle_of(status)?;
-    match obstacle.kind {
-        Kind::Explained => Some(init_failure(status).into_iter().fold(obstacle.what, |what, why| format!("{what}: {why}"))),
-        Kind::Vague => complaint.cloned(),
-        Kind::Progress => None,
+fn stuck(pod: &Pod, complaint: Option<&String>) -> Option<String> {
+    let obstacle = obstacle_of(pod)?;
+    match (obstacle.kind, init_failure(pod)) {
+        (Kind::Explained, Some(why)) => Some(format!("{}: {why}", obstacle.what)),
+        (Kind::Explained, None) => Some(obstacle.what),
+        (Kind::Vague, _) => complaint.cloned(),
+        (Kind::Progress, _) => None,
     }
 }
 
 /// Why the hook `init` keeps the pod from starting, in its own words.
-fn init_failure(status: &core::PodStatus) -> Option<String> {
-    let init = status.init_container_statuses.iter().flatten().find(|container| container.name == names::INIT_HOOK)?;
-    why_init_failed(last_end(init).filter(|ended| ended.exit_code != 0)?.message.as_deref()?)
+fn init_failure(pod: &Pod) -> Option<String> {
+    let failure = last_failure(init_hook_status(pod)?)?;
+    why_init_failed(failure.message())
 }
 
-fn last_end(status: &core::ContainerStatus) -> Option<&core::ContainerStateTerminated> {
-    [&status.state, &status.last_state].into_iter().flatten().find_map(|state| state.terminated.as_ref())
+fn last_end(status: &ContainerStatus) -> Option<&Termination> {
+    status.termination().or_else(|| status.last_termination())
 }
 
-fn obstacle_of(status: &core::PodStatus) -> Option<Obstacle> {
-    let unscheduled =
-        status.conditions.iter().flatten().find(|condition| condition.type_ == "PodScheduled" && condition.status == "False");
-    let unscheduled = unscheduled
-        .map(|condition| (condition.reason.as_deref().unwrap_or_default(), condition.message.as_deref().unwrap_or_default()));
+/// The last end of a container, if that was an error.
+fn last_failure(status: &ContainerStatus) -> Option<&Termination> {
+    last_end(status).filter(|ended| ended.exit_code().is_some_and(|code| code != 0))
+}
+
+fn obstacle_of(pod: &Pod) -> Option<Obstacle> {
+    let unscheduled = pod.condition("PodScheduled").filter(|condition| condition.status() == "False");
+    let why_unscheduled = unscheduled.map(|condition| (condition.reason(), condition.message().unwrap_or_default()));
+    let mut containers = Vec::new();
     // Later, an init container that has failed once is of no interest.
-    let inits = status.init_container_statuses.iter().flatten().filter(|_| status.phase.as_deref() == Some("Pending"));
-    let others = status.container_statuses.iter().flatten();
-    let containers: Vec<Container<'_>> = inits.map(|c| container(c, true)).chain(others.map(|c| container(c, false))).collect();
-    obstacle(unscheduled, &containers)
+    if pod.phase() == "Pending" {
+        containers.extend(pod.init_statuses().iter().map(|status| container(status, true)));
+    }
+    containers.extend(pod.statuses().iter().map(|status| container(status, false)));
+    obstacle(why_unscheduled, &containers)
 }
 
-fn container(status: &core::ContainerStatus, is_init: bool) -> Container<'_> {
-    let state = status.state.as_ref();
-    let waiting = state.and_then(|state| state.waiting.as_ref());
+fn container(status: &ContainerStatus, is_init: bool) -> Container<'_> {
     Container {
-        name: &status.name,
+        name: status.name(),
         is_init,
-        waits: waiting.map(|w| (w.reason.as_deref().unwrap_or_default(), w.message.as_deref().unwrap_or_default())),
-        runs: state.is_some_and(|state| state.running.is_some()),
-        is_sidecar: is_init && status.ready,
-        exit_code: last_end(status).map(|ended| ended.exit_code),
+        waits: status.waiting().is_some().then(|| (status.waiting_reason(), status.waiting_message())),
+        runs: status.is_running(),
+        is_sidecar: is_init && status.is_ready(),
+        exit_code: last_end(status).and_then(|ended| ended.exit_code().unwrap_or_default().try_into().ok()),
     }
 }

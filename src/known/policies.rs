@@ -5,13 +5,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use guardian_core::admission::ClusterFacts;
 use guardian_core::backup::LOAD;
 use guardian_core::backup::loading::REPLACE_VARIABLE;
-use guardian_core::kubernetes;
 use guardian_core::names;
 use guardian_core::policy::{self, Approvals, Origin, Policy, Target};
 use guardian_core::role::USUAL_PRIMARY;
+use guardian_objects::StatefulSet;
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt as _;
-use serde_json::Value;
 
 /// The policies of a namespace.
 pub(crate) struct Policies {
@@ -69,7 +68,7 @@ impl Policies {
     }
 
     /// A warning if several policies in force select this StatefulSet.
-    pub(crate) fn shadowed(&self, namespace: &str, set: &Value) -> Option<String> {
+    pub(crate) fn shadowed(&self, namespace: &str, set: &StatefulSet) -> Option<String> {
         let policies = self.facts.policies.get(namespace)?.values().map(AsRef::as_ref);
         let (policy, others) = Policy::choose_for(policies, set)?;
         (!others.is_empty()).then(|| {
@@ -77,7 +76,7 @@ impl Policies {
                 "policy {} applies to StatefulSet {} of {namespace}, because it names it or sorts first. These policies also select \
                  it, and have no effect: {}. Delete the outdated policies, or name one in the annotation {}",
                 policy.name,
-                kubernetes::name(set),
+                set.name(),
                 others.join(", "),
                 names::POLICY
             )

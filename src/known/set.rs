@@ -5,26 +5,28 @@ use std::sync::Arc;
 
 use guardian_core::backup::postgres::placeholder::Restoring;
 use guardian_core::copy::FirstPod;
-use guardian_core::gitops::Advice;
+use guardian_core::gitops::{Advice, GitOps};
 use guardian_core::guard_status::{GuardStatus, State};
-use guardian_core::kubernetes::{SetView, StatefulSet, image_tag, list, texts};
 use guardian_core::ledger::{Hold, Record, Snapshot};
 use guardian_core::names;
 use guardian_core::policy::Target;
+use guardian_objects::{Object, StatefulSet};
 use jiff::Timestamp;
 use serde_json::{Value, json};
 
 use super::ledger::StoredLedger;
 use super::namespace::Namespace;
-use super::pod::Pod;
+use super::pod::PodSummary;
 use super::policies::Policies;
 
-/// A StatefulSet.
+/// What `guardian status`, the notifications and the dashboard show of a StatefulSet.
 #[derive(Clone, Debug)]
-pub(crate) struct Set {
+pub(crate) struct SetSummary {
     pub(crate) namespace: Namespace,
-    /// What Kubernetes says about it.
+    /// What Kubernetes says about it, without its templates, annotations and managed fields.
     pub(crate) object: StatefulSet,
+    /// The GitOps tool that manages it.
+    pub(super) gitops: Option<GitOps>,
     /// Its state with regard to its policy.
     pub(crate) guard: Arc<GuardStatus>,
     /// Why its last missing pod could not be created, according to Kubernetes.
@@ -52,7 +54,7 @@ pub(crate) struct Set {
     /// The pods that the guardian updates first, and those that it updates last. `None` if it does not update them.
     pub(super) updated: Option<(Option<Target>, Vec<Target>)>,
     /// Its guarded pods, by ordinal.
-    pub(crate) pods: Vec<Arc<Pod>>,
+    pub(crate) pods: Vec<Arc<PodSummary>>,
     /// The content of its ledger, or why that cannot be read. `None` if there is none.
     stored: Option<Arc<Result<StoredLedger, String>>>,
 }
@@ -66,48 +68,58 @@ pub(super) enum Allowance {
 
 impl Allowance {
     /// With another tag, the annotation has no effect, or is meant for a change that is still to come.
-    fn of(set: &Value) -> Option<Self> {
-        let is_used =
-            |tag: &String| list(set, "/spec/template/spec/containers").iter().any(|container| image_tag(container) == tag);
-        let places = [(Self::OfSet, "/metadata/annotations"), (Self::OfTemplate, "/spec/template/metadata/annotations")];
-        places
-            .into_iter()
-            .find(|(_, at)| texts(set, at).get(names::ALLOW_DATA_CHANGE).is_some_and(is_used))
-            .map(|(place, _)| place)
+    fn of(set: &StatefulSet) -> Option<Self> {
+        let is_used = |tag: &str| set.pod_spec().containers().iter().any(|container| container.image_tag() == tag);
+        let is_in = |place: &Object| place.annotation(names::ALLOW_DATA_CHANGE).is_some_and(is_used);
+        if is_in(set) { Some(Self::OfSet) } else { is_in(set.template()).then_some(Self::OfTemplate) }
     }
 }
 
-impl Set {
+/// The summaries of a whole cluster are in memory at once, also in the controller.
+fn without_large_fields(set: &StatefulSet) -> StatefulSet {
+    let mut slim = set.clone();
+    slim.template_mut().remove();
+    slim.claim_templates_mut().remove();
+    slim.annotations_mut().remove();
+    slim.managed_fields_mut().remove();
+    slim
+}
+
+impl SetSummary {
+    pub(crate) fn name(&self) -> &str {
+        self.object.name()
+    }
+
     /// How its owner changes it.
     pub(super) fn advice(&self) -> Advice<'_> {
-        Advice { gitops: self.object.gitops, namespace: &self.namespace.name, set: &self.object.name }
+        Advice { gitops: self.gitops, namespace: &self.namespace.name, set: self.name() }
     }
 
     /// Combines the StatefulSet, as the API server returned it, with what was found about it.
     pub(crate) fn of(
         namespace: &Namespace,
-        set: &Value,
+        set: &StatefulSet,
         guard: Arc<GuardStatus>,
         policies: &Policies,
-        pods: &BTreeMap<String, Vec<Arc<Pod>>>,
+        pods: &BTreeMap<String, Vec<Arc<PodSummary>>>,
         ledger: Option<Arc<Result<StoredLedger, String>>>,
     ) -> Self {
-        let object = StatefulSet::of(set);
         let policy = guard.policy.as_ref().map(|(policy, _)| policy);
         let wants_priority = policy.is_some_and(|policy| policies.has_default_priority(&namespace.name, policy));
         let has_archive = matches!(ledger.as_deref(), Some(Ok(stored)) if stored.state.restorable.is_some());
         Self {
             takes_restored_files: has_archive && FirstPod::of(set).map_or(true, |first| first.require_unmanaged().is_ok()),
-            lacks_priority: wants_priority && guard.state == State::Guarded && SetView(set).pod().priority_class().is_none(),
-            is_trial_copy: set.pointer("/metadata/labels").is_some_and(|labels| labels.get(names::TRIAL_COPY).is_some()),
+            lacks_priority: wants_priority && guard.state == State::Guarded && set.pod_spec().priority_class().is_none(),
+            is_trial_copy: set.label(names::TRIAL_COPY).is_some(),
             last_logs: BTreeMap::new(),
             role: policy.and_then(|policy| policies.moved_role(&namespace.name, policy)).map(str::to_owned),
             updated: policy.and_then(|policy| policies.updated(&namespace.name, policy)),
             cannot_replace: policy.is_some_and(|policy| policies.cannot_replace(&namespace.name, policy)),
             suits_guard: policy.is_some_and(|policy| policies.suits_guard(&namespace.name, policy)),
-            pods: pods.get(&object.uid).cloned().unwrap_or_default(),
+            pods: pods.get(set.uid()).cloned().unwrap_or_default(),
             namespace: namespace.clone(),
-            object,
+            object: without_large_fields(set),
+            gitops: set.gitops(),
             guard,
             refused: None,
             allowance: Allowance::of(set),
@@ -127,7 +139,7 @@ impl Set {
         if self.guard.state != State::Unguarded || !self.suits_guard {
             return self.guard.because();
         }
-        let command = format!("guardian guard -n {} {}", self.namespace.name, self.object.name);
+        let command = format!("guardian guard -n {} {}", self.namespace.name, self.name());
         format!(
             "its pods have not restarted with its policy: the next template change guards them, and `{command}` does so safely"
         )
@@ -140,7 +152,7 @@ impl Set {
 
     /// Ready pods and replicas, such as `2/3`.
     pub(crate) fn readiness(&self) -> String {
-        format!("{}/{}", self.object.ready, self.object.replicas())
+        format!("{}/{}", self.object.ready_replicas(), self.object.replicas())
     }
 
     /// The name of the policy that applies to it, that would apply once approved, or that did when the template was written.
@@ -176,7 +188,7 @@ impl Set {
 
     /// Whether Kubernetes has created fewer pods than it should.
     pub(crate) fn lacks_pods(&self) -> bool {
-        self.object.created < self.object.replicas()
+        self.object.existing_replicas() < self.object.replicas()
     }
 
     /// What is due but waits.
@@ -201,7 +213,7 @@ impl Set {
         let guard = &self.guard;
         json!({
             "namespace": self.namespace.name,
-            "name": self.object.name,
+            "name": self.name(),
             "state": guard.state,
             "because": self.because(),
             "problems": ([self.troubles(now), self.overdue_backups(now)].concat()),
@@ -214,7 +226,7 @@ impl Set {
             "pending": self.is_pending(),
             "warnings": guard.warnings,
             "replicas": self.object.replicas(),
-            "ready": self.object.ready,
+            "ready": self.object.ready_replicas(),
             "pods": self.pods.iter().map(|pod| self.pod_document(pod)).collect::<Vec<_>>(),
             "lastFailure": self.last_failure(),
             "holds": self.holds(),
@@ -228,7 +240,7 @@ impl Set {
         })
     }
 
-    fn pod_document(&self, pod: &Pod) -> Value {
+    fn pod_document(&self, pod: &PodSummary) -> Value {
         json!({
             "name": pod.name,
             "ready": pod.ready,

@@ -4,7 +4,7 @@ use guardian_core::ledger::{Snapshot, TaskRun, Verdict, VolumeSnapshot};
 use jiff::Timestamp;
 use serde_json::{Value, json};
 
-use super::set::Set;
+use super::set::SetSummary;
 
 /// A task on a schedule.
 pub(crate) struct Task<'s> {
@@ -25,7 +25,7 @@ pub(crate) struct Run {
     pub(crate) message: String,
 }
 
-impl Set {
+impl SetSummary {
     /// Its tasks that run on a schedule, by name.
     pub(crate) fn tasks(&self, now: Timestamp) -> Vec<Task<'_>> {
         let ticks = self.ledger().into_iter().flat_map(|ledger| &ledger.state.ticks);

@@ -11,14 +11,14 @@ use guardian_core::pending::{is_stranded, stranded_advice};
 use guardian_core::reason::Hold;
 use jiff::Timestamp;
 
-use super::pod::Pod;
-use super::set::{Allowance, Set};
+use super::pod::PodSummary;
+use super::set::{Allowance, SetSummary};
 use super::trouble::Trouble;
 
 /// Maximum number of sentences. One cause often affects all pods.
 const MOST: usize = 5;
 
-impl Set {
+impl SetSummary {
     /// What is wrong with it, as far as its state, its holds and what is in progress do not tell it.
     pub(crate) fn troubles(&self, now: Timestamp) -> Vec<String> {
         let mut all: Vec<String> = self.all_troubles(now).into_iter().map(|trouble| trouble.text).collect();
@@ -42,7 +42,7 @@ impl Set {
             all.push(Trouble::new("not-guarded", format!("Its state is {:?}.", self.guard.state)).after(AFTER_WAIT));
         }
         let namespace = &self.namespace.name;
-        let set = &self.object.name;
+        let set = self.name();
         let problem = |trouble: Trouble| Problem {
             id: format!("{namespace}/{set}/{}", trouble.kind),
             text: format!("{}. See `guardian status -n {namespace} {set}`.", trouble.summary.trim_end_matches('.')),
@@ -58,7 +58,7 @@ impl Set {
 
     /// The beginning of the IDs of problems that are not listed, and have not ended either: a worse one hides them.
     pub(crate) fn hidden_problems(&self) -> Option<String> {
-        let all = format!("{}/{}/", self.namespace.name, self.object.name);
+        let all = format!("{}/{}/", self.namespace.name, self.name());
         let is_full = self.shortages().any(|shortage| shortage.kind == Shortage::VolumeFull.rule());
         if is_full { Some(all + Shortage::VolumeFilling.rule()) } else { self.ledger_error().map(|_| all) }
     }
@@ -96,48 +96,55 @@ impl Set {
     fn findings(&self) -> impl Iterator<Item = Trouble> {
         self.ledger().into_iter().flat_map(|ledger| ledger.state.inspection.problems()).map(|finding| {
             let summary = format!("The database reports the problem {}.", finding.rule);
-            Trouble::new(&finding.rule, finding.describe(&self.object.name)).with_summary(&summary).after(AFTER_RESTART)
+            Trouble::new(&finding.rule, finding.describe(self.name())).with_summary(&summary).after(AFTER_RESTART)
         })
     }
 
     fn failing_checks(&self) -> impl Iterator<Item = Trouble> {
         self.ledger().into_iter().flat_map(|ledger| &ledger.state.inspection.failing).map(|check| {
             let summary = format!("The policy's command {} keeps failing.", check.rule);
-            Trouble::new("check-fails", check.describe(&self.object.name)).with_summary(&summary).after(AFTER_REPAIR)
+            Trouble::new("check-fails", check.describe(self.name())).with_summary(&summary).after(AFTER_REPAIR)
         })
     }
 
     /// What `inspect` could not check.
     pub(crate) fn unchecked(&self) -> Vec<String> {
         let findings = self.ledger().into_iter().flat_map(|ledger| ledger.state.inspection.unchecked());
-        findings.map(|finding| finding.describe(&self.object.name)).collect()
+        findings.map(|finding| finding.describe(self.name())).collect()
     }
 
     /// The annotation stays if a user gives the restore up, so it counts only while the first pod is missing.
     fn unfinished_restore(&self) -> Option<String> {
-        let first = guardian_core::names::pod(&self.object.name, self.object.ordinals.start);
-        self.restoring.filter(|_| self.pods.iter().all(|pod| pod.name != first)).map(Restoring::explanation)
+        let first = guardian_core::names::pod(self.name(), self.object.first_ordinal());
+        let has_first_pod = self.pods.iter().any(|pod| pod.name == first);
+        if has_first_pod { None } else { self.restoring.map(Restoring::explanation) }
     }
 
     fn first_restart(&self) -> Option<String> {
-        let (namespace, set) = (&self.namespace.name, &self.object);
+        let namespace = &self.namespace.name;
+        let set = &self.object;
         self.is_in_first_restart.then(|| {
-            let left = guardian_core::quantity::counted(set.replicas().saturating_sub(set.updated), "pod");
+            let left = guardian_core::quantity::counted(set.replicas().saturating_sub(set.updated_replicas()), "pod");
             format!(
                 "the first restart has not ended, with {left} left, and updates stop there. Unless it is running, continue it with \
                  `guardian guard -n {namespace} {}`",
-                set.name
+                set.name()
             )
         })
     }
 
     /// The annotation that allows a change of the data, once all pods run with the image that it names.
     fn forgotten_allowance(&self) -> Option<String> {
-        let (set, key) = (&self.object, guardian_core::names::ALLOW_DATA_CHANGE);
-        let is_done = set.is_observed && set.replicas() > 0 && set.updated.min(set.ready) >= set.replicas();
-        let remedy = match self.allowance.filter(|_| is_done && self.in_force().is_some())? {
-            Allowance::OfSet if set.gitops.is_some() => "remove it from the StatefulSet in Git".to_owned(),
-            Allowance::OfSet => format!("run `kubectl -n {} annotate statefulset {} {key}-`", self.namespace.name, set.name),
+        let set = &self.object;
+        let key = guardian_core::names::ALLOW_DATA_CHANGE;
+        let is_done =
+            set.is_observed() && set.replicas() > 0 && set.updated_replicas().min(set.ready_replicas()) >= set.replicas();
+        if !is_done || self.in_force().is_none() {
+            return None;
+        }
+        let remedy = match self.allowance? {
+            Allowance::OfSet if self.gitops.is_some() => "remove it from the StatefulSet in Git".to_owned(),
+            Allowance::OfSet => format!("run `kubectl -n {} annotate statefulset {} {key}-`", self.namespace.name, set.name()),
             Allowance::OfTemplate => "remove it from the pod template".to_owned(),
         };
         Some(format!(
@@ -155,11 +162,11 @@ impl Set {
     }
 
     /// Why a pod does not start.
-    fn stuck(&self, pod: &Pod) -> Option<String> {
+    fn stuck(&self, pod: &PodSummary) -> Option<String> {
         let what = pod.stuck.as_ref()?;
         let has_other_copy = self.pods.iter().any(|other| other.ready);
         let advice = is_stranded(what)
-            .then(|| format!("; {}", stranded_advice(&self.namespace.name, &self.object.name, &pod.name, has_other_copy)));
+            .then(|| format!("; {}", stranded_advice(&self.namespace.name, self.name(), &pod.name, has_other_copy)));
         let quotation = || self.last_message(pod).map(|line| format!(". Its log says: {line}"));
         Some(format!("{}: {what}{}", pod.name, advice.or_else(quotation).unwrap_or_default()))
     }
@@ -170,7 +177,7 @@ impl Set {
         if !self.lacks_pods() || exchange.is_some_and(|exchange| exchange.stage != ExchangeStage::Opening) {
             return None;
         }
-        let waits_for = self.pods.iter().find(|pod| self.object.ordered && !pod.ready && !pod.stopping);
+        let waits_for = self.pods.iter().find(|pod| self.object.is_ordered() && !pod.ready && !pod.stopping);
         let waits_for = waits_for.map(|pod| format!("{} is not ready, so no further pod is created (OrderedReady)", pod.name));
         let refused = self.refused.as_ref().filter(|refused| self.pods.iter().all(|pod| !is_about(refused, pod)));
         // Before that, the StatefulSet and the pod are named, which the rest does too.
@@ -242,6 +249,6 @@ fn of_hold(hold: &ledger::Hold) -> Option<Trouble> {
 }
 
 /// Whether a refusal to create a pod is about this one. If it exists, that is over.
-fn is_about(refused: &str, pod: &Pod) -> bool {
+fn is_about(refused: &str, pod: &PodSummary) -> bool {
     refused.split(|c: char| !(c.is_ascii_alphanumeric() || matches!(c, '-' | '.'))).any(|word| word == pod.name)
 }

@@ -1,24 +1,24 @@
 //! Finds the volumes whose history the guardian does not know, and records what a person says about them.
 
-use guardian_core::kubernetes::{self, list, ordinal};
+use guardian_cluster::marks;
 use guardian_core::ledger::Adopted;
 use guardian_core::request::adopt::{self, Volume};
-use k8s_openapi::api::core::v1::PersistentVolumeClaim;
+use guardian_objects::{Claim, ordinal};
 use kube::ResourceExt as _;
 use kube::api::ListParams;
 
-use super::cluster::call;
-use super::failure::Failure;
-use super::set::Set;
-use crate::marks;
+use crate::plumbing::cluster::call;
+use crate::plumbing::failure::Failure;
+use crate::plumbing::set::Set;
 
 /// The StatefulSet's PVCs that are not marked as its data yet. Without volumeClaimTemplates, the StatefulSet itself.
 pub(crate) async fn volumes(set: &Set) -> Result<Vec<Volume>, Failure> {
     let name = set.name();
-    let Some(template) = list(&set.object, "/spec/volumeClaimTemplates").first().map(kubernetes::name) else {
+    let Some(template) = set.object.claim_templates().first() else {
         return Ok(vec![Volume { name: format!("StatefulSet {name}"), uid: set.uid().to_owned(), ordinal: None }]);
     };
-    let (prefix, claims) = (format!("{template}-{name}"), set.cluster.api::<PersistentVolumeClaim>(&set.namespace));
+    let prefix = format!("{}-{name}", template.name());
+    let claims = set.cluster.api_for::<Claim>(&set.namespace);
     let all = call(format!("list the PVCs in {}", set.namespace), claims.list_metadata(&ListParams::default())).await?;
     let unmarked = all.items.iter().filter(|claim| marks::member_of(&claim.metadata) != Some(name));
     let mut volumes: Vec<Volume> = unmarked
@@ -38,6 +38,6 @@ pub(crate) async fn volumes(set: &Set) -> Result<Vec<Volume>, Failure> {
 
 /// Records the decision, and returns it as a sentence.
 pub(crate) async fn adopt(set: &Set, volumes: &[Volume], adopted: Adopted) -> Result<String, Failure> {
-    let (facts, by) = (set.facts(), set.requester().await);
-    Ok(set.change_ledger(|ledger| Ok(adopt::decide(ledger, &facts, volumes, adopted, &by))).await?.1)
+    let by = set.requester().await;
+    Ok(set.change_ledger(|ledger| Ok(adopt::decide(ledger, &set.object, volumes, adopted, &by))).await?.1)
 }

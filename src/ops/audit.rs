@@ -3,18 +3,17 @@
 mod entry;
 mod source;
 
+pub(crate) use entry::{Entry, Filter};
 use futures::stream::{Stream, StreamExt as _, select_all, unfold};
 use jiff::Timestamp;
-use kube::ResourceExt;
-
-use super::cluster::Cluster;
-use super::failure::Failure;
-use super::now;
-pub(crate) use entry::{Entry, Filter};
 pub(crate) use source::Source;
 
+use crate::plumbing::cluster::Cluster;
+use crate::plumbing::failure::Failure;
+use crate::plumbing::now;
+
 async fn replicas(cluster: &Cluster) -> Result<Vec<String>, Failure> {
-    Ok(cluster.webhook_pods().await?.iter().map(ResourceExt::name_any).collect())
+    Ok(cluster.webhook_pods().await?.iter().map(|pod| pod.name().to_owned()).collect())
 }
 
 /// The log of each replica. `with_previous` adds the log of its container before the last restart.

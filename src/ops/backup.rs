@@ -6,9 +6,10 @@
 //! |---|---|
 //! | `schedule`, `remote` | the manifests of the CronJobs, and a single command as a Job |
 //! | `step` | the time limit of a backup or proof, and the record of its result |
-//! | `create`, `attempt`, `dump` | one backup, one attempt at it, and the run of its task |
+//! | `create`, `attempt`, `dump`, `no_dump` | one backup, one attempt at it, the run of its task, and why that has failed |
 //! | `source`, `soundness` | the check of a pod before a dump, and of a dump before a load |
 //! | `restore`, `load`, `input` | one restore, the load that it shares with a proof, and how that gets its standard input |
+//! | `damage` | which failures come from a damaged repository |
 //! | `beside` | the copy in which a user opens a dump |
 //! | `prove`, `maintain` | one proof, and the check and retention that follow it |
 //! | `postgres` | point-in-time recovery for PostgreSQL |
@@ -19,10 +20,12 @@
 mod attempt;
 pub(crate) mod beside;
 pub(crate) mod create;
+pub(crate) mod damage;
 mod dump;
 mod input;
 mod load;
 mod maintain;
+mod no_dump;
 mod pipe;
 pub(crate) mod postgres;
 pub(crate) mod prove;
@@ -41,15 +44,15 @@ use guardian_core::backup::steps::LOG;
 use guardian_core::ledger::{Fingerprint, Ledger, Verdict};
 use guardian_core::reason;
 
-use super::failure::Failure;
-use super::ledger;
-use super::runner::Runner;
-use super::set::Set;
+use crate::plumbing::failure::Failure;
+use crate::plumbing::ledger;
+use crate::plumbing::runner::Runner;
+use crate::plumbing::set::Set;
 
 /// Which data the StatefulSet has now, as far as its objects tell.
 async fn fingerprint(set: &Set) -> Result<Fingerprint, Failure> {
     let volumes = set.observe().await?.observed().volumes.values().map(|volume| Fingerprint::short(&volume.uid)).collect();
-    Ok(Fingerprint { time: super::now(), installation: set.uid().to_owned(), volumes, ..Fingerprint::default() })
+    Ok(Fingerprint { time: crate::plumbing::now(), installation: set.uid().to_owned(), volumes, ..Fingerprint::default() })
 }
 
 /// Records that a person holds the present data to be right. Returns what was doubted, if anything.

@@ -19,16 +19,16 @@ mod result;
 mod rights;
 mod set;
 
-use guardian_core::finding::{Finding, Severity};
-
-use super::cluster::Cluster;
-use super::{now, schedules};
-use crate::known::Namespace;
 use configurations::Configurations;
+use guardian_core::finding::{Finding, Severity};
 pub(crate) use programs::needs_busybox;
 use result::unread;
 pub(crate) use result::{Check, State};
-pub(crate) use set::{against, approved_policies, check as of_sets};
+pub(crate) use set::{against, approved_policies, check as of_sets, examine};
+
+use crate::known::Namespace;
+use crate::plumbing::cluster::Cluster;
+use crate::plumbing::{now, schedules};
 
 /// What keeps the guardian from working in these namespaces, for other commands. Nothing if there is no guardian in that namespace, or if the
 /// caller may not see it.

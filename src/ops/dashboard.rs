@@ -4,14 +4,14 @@ use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::time::Duration;
 
+use guardian_cluster::clock::Clock;
 use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 
-use super::cluster::Cluster;
-use super::failure::Failure;
-use super::signals::Signals;
-use crate::controller::Clock;
 use crate::dashboard::{self, Config, Scope, Secret};
+use crate::plumbing::cluster::Cluster;
+use crate::plumbing::failure::Failure;
+use crate::plumbing::signals::Signals;
 
 /// Shows one namespace, or every enabled one, and reads metrics at the interval `every`. `listening` gets the page's secret address.
 pub(crate) async fn serve(

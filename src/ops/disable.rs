@@ -6,22 +6,20 @@ pub(crate) mod unpin;
 
 use std::time::Duration;
 
-use guardian_core::kubernetes::{self, list, name_of};
+use guardian_cluster::managers;
 use guardian_core::names;
 use guardian_core::request::first_restart;
 use guardian_hook::protocol::FOREVER;
-use k8s_openapi::api::core::v1::{Pod, Service};
+use guardian_objects::{Pod, Service, StatefulSet};
 use k8s_openapi::api::policy::v1::PodDisruptionBudget;
 use k8s_openapi::api::rbac::v1::RoleBinding;
-use kube::ResourceExt as _;
 use kube::api::{DeleteParams, ListParams, Patch, PatchParams};
 use serde_json::{Value, json};
 
-use super::cluster::{Cluster, call};
-use super::failure::Failure;
-use super::namespace::{CONTROLLER, label};
-use super::wait::{Found, Wait};
-use crate::managers;
+use crate::plumbing::cluster::{Cluster, call};
+use crate::plumbing::failure::Failure;
+use crate::plumbing::namespace::{CONTROLLER, label};
+use crate::plumbing::wait::{Found, Wait};
 
 /// The webhook restores the selector of a Service until every API server has noticed that the namespace is disabled. That usually takes milliseconds.
 const NOTICED: Wait = Wait::within(Duration::from_secs(10)).every(Duration::from_millis(200));
@@ -30,7 +28,7 @@ const NOTICED: Wait = Wait::within(Duration::from_secs(10)).every(Duration::from
 pub(crate) async fn left_behind(cluster: &Cluster, namespace: &str) -> Result<Vec<String>, Failure> {
     let mut all = Vec::new();
     for set in cluster.sets(namespace).await? {
-        let name = kubernetes::name(&set);
+        let name = set.name();
         if waits_forever(&set) {
             all.push(format!(
                 "the pods of StatefulSet {name} wait for the controller when they start, and may never start again"
@@ -50,34 +48,36 @@ pub(crate) async fn left_behind(cluster: &Cluster, namespace: &str) -> Result<Ve
 pub(crate) async fn refuse_during_exchange(cluster: &Cluster, namespace: &str) -> Result<(), Failure> {
     // A user who may not read the ledgers can still disable the namespace.
     let maps = cluster.ledgers(namespace).await.unwrap_or_default();
-    let open = maps.iter().find_map(|map| crate::cluster::ledger::read(map).ok()?.state.open_exchange().cloned());
+    let open = maps.iter().find_map(|map| guardian_cluster::ledger::read(map).ok()?.state.open_exchange().cloned());
     open.map_or(Ok(()), |open| {
         Err(format!("the namespace stays enabled while {}: {}", open.progress(), open.advice(namespace)).into())
     })
 }
 
 /// Whether the pods of a StatefulSet wait for the controller when they start, however long that takes.
-fn waits_forever(set: &Value) -> bool {
-    let mut inits = list(set, "/spec/template/spec/initContainers").iter();
-    let hook = inits.find(|container| name_of(container) == names::INIT_HOOK);
-    hook.is_some_and(|hook| list(hook, "/command").windows(2).any(|pair| *pair == ["--wait", FOREVER]))
+fn waits_forever(set: &StatefulSet) -> bool {
+    let hook = set.pod_spec().init_containers().iter().find(|container| container.name() == names::INIT_HOOK);
+    hook.is_some_and(|hook| hook.command().windows(2).any(|pair| *pair == ["--wait", FOREVER]))
 }
 
 pub(crate) async fn disable(cluster: &Cluster, namespace: &str, dry_run: bool) -> Result<(), Failure> {
     // The label goes first. From then on, the guardian does nothing there, even if it still has its permissions.
     label(cluster, namespace, false, dry_run).await?;
-    let (bindings, delete) = (cluster.api::<RoleBinding>(namespace), DeleteParams { dry_run, ..DeleteParams::default() });
+    let bindings = cluster.api::<RoleBinding>(namespace);
+    let delete = DeleteParams { dry_run, ..DeleteParams::default() };
     match call(format!("delete the RoleBinding {CONTROLLER} in {namespace}"), bindings.delete(CONTROLLER, &delete)).await {
         Err(error) if error.code() == Some(404) => {}
         other => drop(other?),
     }
     // Without its permissions, the controller cannot create new budgets.
-    let (budgets, ours) = (cluster.api::<PodDisruptionBudget>(namespace), ListParams::default().labels(names::BUDGET));
+    let budgets = cluster.api::<PodDisruptionBudget>(namespace);
+    let ours = ListParams::default().labels(names::BUDGET);
     call(format!("delete the guardian's PodDisruptionBudgets in {namespace}"), budgets.delete_collection(&delete, &ours)).await?;
-    let (services, mut kept) = (cluster.list::<Service>("Services", namespace, &ListParams::default()).await?, Vec::new());
+    let services = cluster.read_all::<Service>("Services", namespace, &ListParams::default()).await?;
+    let mut kept = Vec::new();
     for service in services.iter().filter(|service| needs_guardian(service)) {
         if !restore_selector(cluster, namespace, service, dry_run).await? {
-            kept.push(service.name_any());
+            kept.push(service.name());
         }
     }
     free_update(cluster, namespace, dry_run).await?;
@@ -90,13 +90,13 @@ pub(crate) async fn disable(cluster: &Cluster, namespace: &str, dry_run: bool) -
 
 /// Removes the labels of a guarded update. They have no effect any more, but this change makes Kubernetes go on at once.
 async fn free_update(cluster: &Cluster, namespace: &str, dry_run: bool) -> Result<(), Failure> {
-    let pods = cluster.api::<Pod>(namespace);
+    let pods = cluster.api_for::<Pod>(namespace);
     let params = PatchParams { dry_run, ..PatchParams::default() };
     let patch = Patch::Merge(json!({"metadata": {"labels": {(names::AWAITS_UPDATE): null}}}));
     // A user who may not read or change pods can still disable the namespace.
-    let labelled = cluster.list::<Pod>("pods", namespace, &ListParams::default().labels(names::AWAITS_UPDATE)).await;
-    for name in labelled.unwrap_or_default().iter().map(Pod::name_any) {
-        match call(format!("remove a label of pod {name}"), pods.patch_metadata(&name, &params, &patch)).await {
+    let labelled = cluster.read_all::<Pod>("pods", namespace, &ListParams::default().labels(names::AWAITS_UPDATE)).await;
+    for name in labelled.unwrap_or_default().iter().map(|pod| pod.name()) {
+        match call(format!("remove a label of pod {name}"), pods.patch_metadata(name, &params, &patch)).await {
             Err(error) if matches!(error.code(), Some(403 | 404)) => {}
             other => drop(other?),
         }
@@ -106,26 +106,28 @@ async fn free_update(cluster: &Cluster, namespace: &str, dry_run: bool) -> Resul
 
 /// Whether a Service selects pods by a label that only the controller sets.
 fn needs_guardian(service: &Service) -> bool {
-    let selector = service.spec.as_ref().and_then(|spec| spec.selector.as_ref());
     let is_moved = unpin::moved_back(service).or_else(|| unpin::switch_ended(service)).is_some();
-    selector.is_some_and(|selector| selector.contains_key(names::SERVING)) || is_moved
+    service.selector().contains_key(names::SERVING) || is_moved
 }
 
 /// Gives a Service the selector that its author wrote, and returns whether that has lasted. Otherwise a pod that was taken out would stay out.
 async fn restore_selector(cluster: &Cluster, namespace: &str, service: &Service, dry_run: bool) -> Result<bool, Failure> {
-    let (services, name) = (cluster.api::<Service>(namespace), service.name_any());
-    let (params, patch) = (PatchParams { dry_run, ..PatchParams::default() }, Patch::Merge(without_guardian(service)));
+    let services = cluster.api_for::<Service>(namespace);
+    let name = service.name();
+    let params = PatchParams { dry_run, ..PatchParams::default() };
+    let patch = Patch::Merge(without_guardian(service));
     let what = format!("change the selector of the Service {name} in {namespace}");
     if let Some(ended) = unpin::switch_ended(service) {
-        call(what.clone(), services.patch(&name, &params, &Patch::Merge(ended))).await?;
+        call(what.clone(), services.patch(name, &params, &Patch::Merge(ended))).await?;
     }
     let attempt = async || {
-        let stored = call(what.clone(), services.patch(&name, &params, &patch)).await?;
-        Ok(if dry_run || !needs_guardian(&stored) { Found::Done(stored) } else { Found::Pending(String::new()) })
+        let stored = call(what.clone(), services.patch(name, &params, &patch)).await?;
+        let has_lasted = !needs_guardian(&Service::from_json(json!(stored)));
+        Ok(if dry_run || has_lasted { Found::Done(stored) } else { Found::Pending(String::new()) })
     };
     let Found::Done(stored) = NOTICED.poll(|_| (), attempt).await? else { return Ok(false) };
     if !dry_run {
-        let restored = managers::restore(&services, &stored.metadata, managers::others(&service.metadata));
+        let restored = managers::restore(&services, &stored.metadata, managers::others(&service.object_meta()));
         call(format!("give the selector of the Service {name} back"), restored).await?;
     }
     Ok(true)
@@ -135,7 +137,8 @@ async fn restore_selector(cluster: &Cluster, namespace: &str, service: &Service,
 fn without_guardian(service: &Service) -> Value {
     let mut patch = unpin::moved_back(service).unwrap_or_else(|| json!({}));
     json_patch::merge(&mut patch, &json!({"metadata": {"uid": service.uid()}, "spec": {"selector": {}}}));
-    if let Some(selector) = patch.pointer_mut("/spec/selector").and_then(Value::as_object_mut) {
+    // A merge would drop the null, which has to reach the API server.
+    if let Some(Value::Object(selector)) = patch.get_mut("spec").and_then(|spec| spec.get_mut("selector")) {
         selector.insert(names::SERVING.to_owned(), Value::Null);
     }
     patch
@@ -149,7 +152,7 @@ mod tests {
     fn only_pods_that_wait_without_an_end_need_the_controller_to_start() {
         let set = |name: &str, command: &[&str]| {
             let inits = json!([{"name": "own"}, {"name": name, "command": command}]);
-            json!({"spec": {"template": {"spec": {"initContainers": inits}}}})
+            StatefulSet::from_json(json!({"spec": {"template": {"spec": {"initContainers": inits}}}}))
         };
         for (name, command, waits) in [
             (names::INIT_HOOK, ["/guardian/guardian-hook", "init", "--wait", "forever"], true),
@@ -159,6 +162,6 @@ mod tests {
         ] {
             assert_eq!(waits_forever(&set(name, &command)), waits, "{name} {command:?}");
         }
-        assert!(!waits_forever(&json!({})));
+        assert!(!waits_forever(&StatefulSet::from_json(json!({}))));
     }
 }

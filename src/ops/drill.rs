@@ -4,7 +4,8 @@
 //! | module | what |
 //! |---|---|
 //! | `original`, `copy`, `commands` | the manifests, what the drill adds to their [isolated copy](guardian_core::copy), and the policy's commands as files and as a client |
-//! | `sandbox` | what the drill does in its [namespace](super::sandbox), through which every change goes |
+//! | `writers` | the Service through which the clients write |
+//! | `sandbox` | what the drill does in its [namespace](crate::plumbing::sandbox), through which every change goes |
 //! | `point_in_time` | the archive from which the copy is restored to a moment |
 //! | `trial`, `cause`, `members` | one incident from its beginning to its row, how it is caused, and when it is over |
 
@@ -16,25 +17,26 @@ mod original;
 mod point_in_time;
 mod sandbox;
 mod trial;
+mod writers;
 
 use std::time::Duration;
 
+use copy::{Changes, Copy};
 use fastrand::Rng;
 use guardian_core::backup::postgres;
 use guardian_core::copy::ClusterInfo;
 use guardian_core::drill::incident::{Fault, Incident};
 use guardian_core::drill::report::{Report, Row};
-use tokio::time::Instant;
-
-use super::cluster::Cluster;
-use super::copy::{cluster_info, new_seed};
-use super::failure::Failure;
-use super::isolation;
-use super::sandbox::{Sandbox, Usage};
-use super::signals::Signals;
-use copy::{Changes, Copy};
 pub(crate) use original::Original;
+use tokio::time::Instant;
 use trial::Trials;
+
+use crate::plumbing::cluster::Cluster;
+use crate::plumbing::copy::{cluster_info, new_seed};
+use crate::plumbing::failure::Failure;
+use crate::plumbing::isolation;
+use crate::plumbing::sandbox::{Sandbox, Usage};
+use crate::plumbing::signals::Signals;
 
 /// The user's choices. The flags of `guardian drill` describe them.
 pub(crate) struct Drill<'a> {

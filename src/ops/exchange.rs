@@ -27,21 +27,21 @@ mod worker;
 use std::time::Duration;
 
 use guardian_core::exchange::{self, Facts, Next};
-use guardian_core::kubernetes::{NamespaceLimits, Refusal, SetView};
 use guardian_core::ledger::{Exchange, ExchangeStage as Stage, SideName};
 use guardian_core::scan::Kind;
+use guardian_objects::{NamespaceLimits, Object, Pod, Typed, named};
 use jiff::Timestamp;
-use serde_json::Value;
 use tokio::time::sleep;
-
-use super::cluster::Cluster;
-use super::failure::Failure;
-use super::messages::printable;
-use super::now;
-use super::set::Set;
-use super::signals::Signals;
-use super::wait::{self, Found, Wait};
 use worker::Disturbed;
+
+use crate::ops::backup::damage;
+use crate::plumbing::cluster::Cluster;
+use crate::plumbing::failure::Failure;
+use crate::plumbing::messages::printable;
+use crate::plumbing::now;
+use crate::plumbing::set::Set;
+use crate::plumbing::signals::Signals;
+use crate::plumbing::wait::{self, Found, Wait};
 
 /// How often one command begins to create the new data, if its pods are deleted or its connections break.
 const MOST_FILLS: u32 = 3;
@@ -111,7 +111,7 @@ impl Driver {
         let Self { exchange, namespace, .. } = &*self;
         let stands = format!("{}: {}", exchange.progress(), exchange.advice(namespace));
         let state = if exchange.parks() { "The database is DOWN until another command goes on. " } else { "" };
-        ended.map_err(|error| format!("{error}\n{state}The ledger says that {stands}"))?;
+        ended.map_err(|error| damage::quoting_stored(&stands, format!("{error}\n{state}The ledger says that {stands}")))?;
         let result = match (exchange.target, exchange.opened) {
             (SideName::Old, None) => {
                 format!("The {} was not carried out, and the database runs on its old data", exchange.noun())
@@ -119,7 +119,11 @@ impl Driver {
             (side, _) => format!("The database runs on its {} data. Note that {stands}", side.as_str()),
         };
         let why = exchange.failure.as_deref().unwrap_or("the awaited release was not applied in time");
-        if exchange.target == wanted { Ok(format!("{result}.")) } else { Err(format!("{why}\n{result}").into()) }
+        if exchange.target == wanted {
+            Ok(format!("{result}."))
+        } else {
+            Err(damage::quoting_stored(why, format!("{why}\n{result}")))
+        }
     }
 
     /// Turns an exchange back that has not stopped anything, if the templates allow that.
@@ -189,7 +193,7 @@ impl Driver {
         let Exchange { target, until, .. } = self.exchange;
         let (templates, sets) = tokio::try_join!(self.templates(), self.cluster.sets(&self.namespace))?;
         for wanted in templates.servers(&self.exchange, target) {
-            let stored = SetView::find(&sets, wanted.set.name());
+            let stored = named(&sets, wanted.set.name());
             if target == SideName::New && self.exchange.stage == Stage::Awaiting {
                 self.require_accepted(stored, wanted.set).await?;
             }
@@ -210,7 +214,7 @@ impl Driver {
 
     /// What the next step depends on, and the pods on which that is based. The ledger is read last, so a command that was suspended and
     /// has been replaced never acts on pods that it has seen afterwards.
-    async fn observe(&self, is_filled: bool) -> Result<(Facts, Vec<Value>), Failure> {
+    async fn observe(&self, is_filled: bool) -> Result<(Facts, Vec<Pod>), Failure> {
         let Self { cluster, namespace, exchange, .. } = self;
         let (sets, pods, claims) =
             tokio::try_join!(cluster.sets(namespace), pods(cluster, namespace), cluster.claims(namespace))?;
@@ -310,15 +314,16 @@ impl Driver {
 }
 
 /// All pods of a namespace.
-pub(crate) async fn pods(cluster: &Cluster, namespace: &str) -> Result<Vec<Value>, Failure> {
-    cluster.objects(Kind { api_version: "v1", kind: "Pod", resource: "pods", title: "pods" }, Some(namespace)).await
+pub(crate) async fn pods(cluster: &Cluster, namespace: &str) -> Result<Vec<Pod>, Failure> {
+    all_of_kind(cluster, Kind { api_version: "v1", kind: "Pod", resource: "pods", title: "pods" }, Some(namespace)).await
+}
+
+/// All objects of a kind in a namespace, or in the cluster.
+async fn all_of_kind<K: Typed>(cluster: &Cluster, kind: Kind, namespace: Option<&str>) -> Result<Vec<K>, Failure> {
+    Ok(cluster.objects(kind, namespace).await?.into_iter().filter_map(Object::into_kind).collect())
 }
 
 /// A random ID of lowercase letters.
 fn random_id(letters: usize) -> String {
     (0..letters).map(|_| fastrand::lowercase()).collect()
-}
-
-fn refusal(error: &Failure) -> Option<Refusal> {
-    Refusal::of(error.code(), &error.to_string())
 }

@@ -2,24 +2,25 @@
 
 use std::path::PathBuf;
 
+use guardian_cluster::limits;
 use guardian_core::guard_status::{self, GuardStatus};
-use guardian_core::kubernetes::{self, texts};
 use guardian_core::policy::{self, Policy};
-use k8s_openapi::api::core::v1::ConfigMap;
+use guardian_objects::{ConfigMap, StatefulSet};
+use k8s_openapi::api::core::v1;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use kube::ResourceExt as _;
-use serde_json::{Value, json};
+use serde_json::json;
 
-use super::cluster::{self, Cluster};
-use super::failure::Failure;
-use super::inject::{Manifests, applied};
-use super::manifests::{self, Found, stored};
-use crate::{known, limits};
+use super::inject::{Manifests, applied, set_in};
+use crate::known;
+use crate::plumbing::cluster::{self, Cluster};
+use crate::plumbing::failure::Failure;
+use crate::plumbing::manifests::{self, Found, stored};
 
 /// A StatefulSet and its state.
 pub(crate) struct Explained {
     pub(crate) namespace: String,
-    pub(crate) before: Value,
+    pub(crate) before: StatefulSet,
     pub(crate) guard: GuardStatus,
     /// What could not be read.
     pub(crate) problems: Vec<String>,
@@ -30,15 +31,16 @@ pub(crate) struct Explained {
 /// What the webhook would write when the StatefulSets in these files are created.
 pub(crate) fn of_files(files: &[PathBuf], policy: &[PathBuf], image: Option<&str>) -> Result<Vec<Explained>, Failure> {
     let manifests = Manifests::read(files, policy)?;
-    let settings = known::settings(image, &Value::Null);
-    let explained = manifests.sets().map(|document| {
-        let mut set = applied(stored(&document.value));
+    let settings = known::settings(image, StatefulSet::absent());
+    let mut explained = Vec::new();
+    for document in &manifests.documents {
+        let Some(set) = set_in(document) else { continue };
+        let mut set = applied(stored(set));
         let mut guard = guard_status::of_new(&set, manifests.namespace(document), &manifests.facts, &settings)
-            .map_err(|error| format!("StatefulSet {}: {error}", kubernetes::name(&set)))?;
+            .map_err(|error| format!("StatefulSet {}: {error}", set.name()))?;
         drop_status([&mut set, &mut guard.after]);
-        Ok(Explained { namespace: String::new(), before: set, guard, problems: Vec::new(), stored: false })
-    });
-    let explained = explained.collect::<Result<Vec<_>, Failure>>()?;
+        explained.push(Explained { namespace: String::new(), before: set, guard, problems: Vec::new(), stored: false });
+    }
     if explained.is_empty() { Err("there is no StatefulSet (apps/v1) among the manifests".into()) } else { Ok(explained) }
 }
 
@@ -75,38 +77,41 @@ pub(crate) async fn of_cluster(
 }
 
 /// Removes the managed fields and the status: they are not of interest in a diff.
-fn drop_status(objects: [&mut Value; 2]) {
-    for object in objects.into_iter().filter_map(Value::as_object_mut) {
-        object.remove("status");
-        object.get_mut("metadata").and_then(Value::as_object_mut).map(|metadata| metadata.remove("managedFields"));
+fn drop_status(sets: [&mut StatefulSet; 2]) {
+    for set in sets {
+        set.status_mut().remove();
+        set.managed_fields_mut().remove();
     }
 }
 
 /// The policies in these files, written out.
-pub(crate) fn policies_in(files: &[PathBuf]) -> Result<Vec<ConfigMap>, Failure> {
+pub(crate) fn policies_in(files: &[PathBuf]) -> Result<Vec<v1::ConfigMap>, Failure> {
     let documents = manifests::read(files)?;
     let policies = documents.iter().filter(|document| matches!(document.policy(), Some(Found::Policy(_))));
-    policies.map(|document| written_out(&stored(&document.value))).collect()
+    let maps = policies.filter_map(|document| document.value.as_kind::<ConfigMap>());
+    maps.map(|map| written_out(&stored(map))).collect()
 }
 
 /// The stored policy that selects a StatefulSet, approved or not, written out.
-pub(crate) async fn policy_of(cluster: &Cluster, namespace: &str, set: &str) -> Result<Option<ConfigMap>, Failure> {
-    let (set, maps) = (cluster.set(namespace, set).await?, cluster.policy_maps(namespace).await?);
+pub(crate) async fn policy_of(cluster: &Cluster, namespace: &str, set: &str) -> Result<Option<v1::ConfigMap>, Failure> {
+    let set = cluster.set(namespace, set).await?;
+    let maps = cluster.policy_maps(namespace).await?;
     let policies: Vec<Policy> = maps.iter().filter_map(|map| policy::parse(&map.name_any(), map.data.as_ref()?).ok()).collect();
     let chosen = Policy::choose_for(&policies, &set);
     let map = chosen.and_then(|(policy, _)| maps.iter().find(|map| map.name_any() == policy.name));
-    map.map(|map| written_out(&json!(map))).transpose()
+    map.map(|map| written_out(&ConfigMap::from_json(json!(map)))).transpose()
 }
 
-fn written_out(map: &Value) -> Result<ConfigMap, Failure> {
-    let (name, data) = (kubernetes::name(map), texts(map, "/data"));
+fn written_out(map: &ConfigMap) -> Result<v1::ConfigMap, Failure> {
+    let name = map.name();
+    let data = map.data();
     let data = policy::parse(name, &data).and_then(|_| policy::written_out(&data));
     let data = data.map_err(|invalid| format!("policy {name}: {invalid}"))?;
     let metadata = ObjectMeta {
         name: Some(name.to_owned()),
-        namespace: map.pointer("/metadata/namespace").and_then(Value::as_str).map(str::to_owned),
-        labels: Some(texts(map, "/metadata/labels")),
+        namespace: map.namespace_as_written().map(str::to_owned),
+        labels: Some(map.labels()),
         ..ObjectMeta::default()
     };
-    Ok(ConfigMap { metadata, data: Some(data), ..ConfigMap::default() })
+    Ok(v1::ConfigMap { metadata, data: Some(data), ..v1::ConfigMap::default() })
 }

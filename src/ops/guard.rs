@@ -1,245 +1,166 @@
 //! Takes a running database from unguarded to guarded: its policies, the namespace, and the first restart.
 
 mod backups;
+mod checks;
+mod manifests;
+mod member;
+mod policies;
 mod restart;
 
-use std::time::Duration;
+use std::io;
 
-use guardian_core::draft::{self, Objects, Wishes};
-use guardian_core::kubernetes::{self, texts};
-use guardian_core::policy::{self, Policy};
-use guardian_core::request::first_restart;
-use guardian_core::{gitops, names, recognition};
-use serde_json::{Value, json};
-
-use super::check::{self, Check, State};
-use super::cluster::Cluster;
-use super::emptied::{self, Outlook};
-use super::failure::Failure;
-use super::manifests::is_set;
-use super::new::stored;
-use super::set::Set;
-use super::wait::{Found, Wait};
-use super::{approve, namespace};
 pub(crate) use backups::Backups;
+use guardian_core::quantity::counted;
+pub(crate) use manifests::{binding_manifest, namespace_manifest};
+pub(crate) use member::Member;
+pub(crate) use policies::largest_volume;
 pub(super) use restart::end as end_restart;
-pub(crate) use restart::{has_begun, is_needed, last_start};
+pub(crate) use restart::{has_begun, is_needed};
 
-/// How long replicas may take to find their restarted primary. By default, Redis tries the former address for a minute.
-const RECONNECTED: Wait = Wait::within(Duration::from_secs(90)).every(Duration::from_secs(2));
+use super::backup::schedule::Schedule;
+use crate::plumbing::cluster::Cluster;
+use crate::plumbing::failure::Failure;
+use crate::plumbing::set::Set;
+use crate::plumbing::{approve, namespace};
 
-/// One StatefulSet of the database.
-pub(crate) struct Member {
-    pub(crate) set: Set,
-    pub(crate) policy: Policy,
-    /// The manifest of the policy, unless the cluster has it already.
-    pub(crate) manifest: Option<String>,
-    /// What the policy's commands have found in its pods.
-    pub(crate) checks: Vec<Check>,
-    /// The pods that still have to restart, once it is checked.
-    pub(crate) left: Vec<String>,
-    /// What their restart does to the data.
-    pub(crate) outlook: Outlook,
-    /// The messages of the failed checks that say only that a restart loses data. `outlook` decides about those.
-    explained: Vec<String>,
+/// What it takes to guard one database.
+pub(crate) struct Plan {
+    /// The StatefulSet that the user has named.
+    pub(crate) named: Set,
+    pub(crate) members: Vec<Member>,
+    pub(crate) backups: Option<Backups>,
 }
 
-/// The StatefulSets of the database to which this one belongs, with their policies. It changes nothing.
-/// With `grow_to`, the volumes may grow up to that many bytes. Pods that lack a program get BusyBox from the image `shell`.
-pub(crate) async fn plan(named: &Set, grow_to: Option<u64>, shell: &str) -> Result<Vec<Member>, Failure> {
-    let Set { cluster, namespace, .. } = named;
-    let objects = stored::objects(cluster, namespace).await?;
-    let around: Vec<&Value> = objects.iter().collect();
-    let find = |name: &str| objects.iter().find(|set| is_set(set) && kubernetes::name(set) == name);
-    let group = recognition::group(&named.object, &around);
-    let existing = check::approved_policies(cluster, namespace).await.unwrap_or_default();
-    let mut members = Vec::new();
-    for name in if group.is_empty() { vec![named.name()] } else { group } {
-        let set = Set::open(cluster, namespace, name).await?;
-        let objects = Objects::new(find(name).unwrap_or(&set.object), around.clone());
-        // Another member of the group, such as an arbiter, may have no volume.
-        let rules = grow_to.map(|most| draft::growth_rules(&objects, most)).filter(|rules| rules.is_ok() || name == named.name());
-        let rules = rules.transpose()?;
-        let (policy, manifest) = match Policy::choose_for(&existing, &set.object) {
-            Some((policy, _)) if rules.is_some() && largest_volume(policy) != grow_to => {
-                let rules = rules.unwrap_or_default();
-                return Err(
-                    format!("--grow-to does not change the existing policy {}. Put this into it:\n{rules}", policy.name).into()
-                );
+#[derive(Clone, Copy)]
+pub(crate) struct Options {
+    pub(crate) is_dry_run: bool,
+    /// Whether the pods may restart even if that empties the database.
+    pub(crate) accepts_data_loss: bool,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Outcome {
+    /// A dry run has shown what is left to do.
+    Planned,
+    Guarded,
+}
+
+/// What the user is told and asked on the way.
+pub(crate) trait Dialog {
+    fn show_checks_before_restart(&self, members: &[Member]) -> io::Result<()>;
+    fn show_checks_without_restart(&self, members: &[Member]) -> io::Result<()>;
+    fn warn_of_checks_after_restart(&self, members: &[Member], why: &Failure) -> io::Result<()>;
+    fn show_plan_with_restart(&self, plan: &Plan, advice_for_git: Option<&str>);
+    fn show_plan_without_restart(&self, backups: &Backups);
+    /// Fails unless the user agrees.
+    fn confirm_restart(&self, plan: &Plan) -> Result<(), Failure>;
+    fn report(&self, progress: &str);
+}
+
+impl Plan {
+    /// Plans for the database to which this StatefulSet belongs. It changes nothing.
+    /// With `grow_to`, the volumes may grow up to that many bytes. Pods that lack a program get BusyBox from the image `shell`.
+    pub(crate) async fn new(named: Set, grow_to: Option<u64>, shell: &str) -> Result<Self, Failure> {
+        namespace::require_allowed(&named.namespace, &named.cluster.installation)?;
+        let members = policies::members(&named, grow_to, shell).await?;
+        Ok(Self { named, members, backups: None })
+    }
+
+    /// Also plans backups. `schedule_for` gets the StatefulSet of which they are made.
+    pub(crate) async fn add_backups(
+        &mut self,
+        schedule_for: impl AsyncFnOnce(&Set) -> Result<Schedule, Failure>,
+    ) -> Result<(), Failure> {
+        require_installation(&self.named.cluster).await?;
+        let source = Backups::source(&self.named, &self.members)?;
+        let schedule = schedule_for(&source.set).await?;
+        self.backups = Some(Backups::plan(source, schedule).await?);
+        Ok(())
+    }
+
+    /// Does what is left to do. Each step can be repeated after an interruption.
+    pub(crate) async fn carry_out(&mut self, options: Options, dialog: &impl Dialog) -> Result<Outcome, Failure> {
+        if let Some(backups) = &self.backups {
+            backups.require_secret().await?;
+        }
+        if self.members.iter().any(|member| member.manifest.is_some() || is_needed(&member.set)) {
+            self.guard_with_restart(options, dialog).await
+        } else {
+            self.complete_without_restart(options, dialog).await
+        }
+    }
+
+    async fn guard_with_restart(&mut self, options: Options, dialog: &impl Dialog) -> Result<Outcome, Failure> {
+        checks::before_restart(&self.named, &mut self.members).await?;
+        self.members.sort_by_key(Member::restart_rank);
+        dialog.show_checks_before_restart(&self.members)?;
+        checks::require_passed(&self.members, options.accepts_data_loss)?;
+
+        let advice_for_git = namespace::advice_for_git(&self.named.cluster, &self.named.namespace).await;
+        checks::estimate_pauses(&mut self.members).await;
+        dialog.show_plan_with_restart(self, advice_for_git.as_deref());
+        if options.is_dry_run {
+            return Ok(Outcome::Planned);
+        }
+        require_installation(&self.named.cluster).await?;
+        dialog.confirm_restart(self)?;
+
+        let mut report = |progress: &str| dialog.report(progress);
+        self.put_policies_in_force(report).await?;
+        for member in &self.members {
+            restart::pods(member, &mut report).await?;
+        }
+        // A failed check is only a warning here, because the pods are guarded, and a replica may need longer to copy its data.
+        if let Err(why) = checks::after_restart(&mut self.members, report).await {
+            dialog.warn_of_checks_after_restart(&self.members, &why)?;
+        }
+        if let Some(backups) = &self.backups {
+            backups.carry_out(report).await?;
+        }
+        Ok(Outcome::Guarded)
+    }
+
+    /// A database that is guarded already gets its backups, and is checked again.
+    async fn complete_without_restart(&mut self, options: Options, dialog: &impl Dialog) -> Result<Outcome, Failure> {
+        if let Some(backups) = &self.backups {
+            dialog.show_plan_without_restart(backups);
+            if !options.is_dry_run {
+                backups.carry_out(|progress| dialog.report(progress)).await?;
             }
-            Some((policy, _)) => (policy.clone(), None),
-            None => {
-                let mut wishes = Wishes { rules: rules.as_deref(), ..Wishes::default() };
-                let (usual, _) = write(&objects, &[], wishes)?;
-                if usual.inject.shell.is_some() || check::needs_busybox(&set, &usual).await? {
-                    wishes.shell = Some(shell);
-                }
-                write(&objects, &around, wishes).map(|(policy, manifest)| (policy, Some(manifest)))?
+        }
+        checks::without_restart(&self.named, &mut self.members).await?;
+        dialog.show_checks_without_restart(&self.members)?;
+        let failed = self.members.iter().flat_map(Member::failures).count();
+        if failed > 0 {
+            return Err(format!("the pods are guarded, but {} failed", counted(failed, "check")).into());
+        }
+        Ok(if options.is_dry_run && self.backups.is_some() { Outcome::Planned } else { Outcome::Guarded })
+    }
+
+    /// Enables the namespace, and stores the new policies.
+    async fn put_policies_in_force(&self, report: impl Fn(&str)) -> Result<(), Failure> {
+        let Set { cluster, namespace, .. } = &self.named;
+        namespace::enable(cluster, namespace, false).await?;
+        if !approve::is_webhook_called(cluster, namespace).await? {
+            return Err(approve::webhook_not_called(namespace));
+        }
+        report(&format!("namespace {namespace} is enabled"));
+        for member in &self.members {
+            if let Some(manifest) = &member.manifest {
+                policies::store(member, manifest).await?;
+                report(&format!("policy {} is stored", member.policy.name));
             }
-        };
-        if policy.prepares_data() {
-            let page = "follow \"A database that already runs\" in docs/databases.md";
-            return Err(format!(
-                "policy {} creates the cluster itself, so its first restart needs more steps: {page}",
-                policy.name
-            )
-            .into());
         }
-        members.push(Member {
-            set,
-            policy,
-            manifest,
-            checks: Vec::new(),
-            left: Vec::new(),
-            outlook: Outlook::default(),
-            explained: Vec::new(),
-        });
-    }
-    Ok(members)
-}
-
-/// The bytes up to which the rules of a policy let a volume grow.
-pub(crate) fn largest_volume(policy: &Policy) -> Option<u64> {
-    policy.rules.iter().filter_map(|rule| Some(rule.expansion()?.max)).max()
-}
-
-/// Writes the policy for a StatefulSet. It never replaces a ConfigMap among `around` that has other contents.
-fn write(objects: &Objects<'_>, around: &[&Value], wishes: Wishes<'_>) -> Result<(Policy, String), Failure> {
-    let draft = draft::write(objects, wishes)?;
-    if let Some(warning) = draft.warning {
-        return Err(format!("{warning}. `guardian new` prints that policy").into());
-    }
-    let map: Value = serde_saphyr::from_str(&draft.manifest)?;
-    let (name, data) = (kubernetes::name(&map), texts(&map, "/data"));
-    let is_other = |other: &&Value| {
-        kubernetes::text(other, "/kind") == "ConfigMap" && kubernetes::name(other) == name && texts(other, "/data") != data
-    };
-    if around.iter().any(is_other) {
-        return Err(format!("there is already a ConfigMap {name}, which is no approved policy for it: approve it with `guardian policy approve`, or delete it").into());
-    }
-    Ok((policy::parse(name, &data).map_err(|invalid| invalid.to_string())?, draft.manifest))
-}
-
-/// Tests each policy in the running pods, asks what a restart does to their data, and puts the StatefulSet with the primary last.
-pub(crate) async fn check(named: &Set, members: &mut [Member]) -> Result<(), Failure> {
-    let around = stored::objects(&named.cluster, &named.namespace).await?;
-    for member in members.iter_mut() {
-        if let Some(obstacle) = first_restart::obstacle(&member.set.object).filter(|_| is_needed(&member.set)) {
-            return Err(format!("{obstacle}. Nothing was changed").into());
-        }
-        let (set, pods) = (&member.set, member.set.view().await?.pods);
-        let is_left = |ordinal: u32| {
-            set.facts().ordinals.contains(&ordinal) && pods.get(&ordinal).is_some_and(|pod| restart::is_left(set, ordinal, pod))
-        };
-        member.left = pods.keys().filter(|ordinal| is_left(**ordinal)).map(|ordinal| names::pod(set.name(), ordinal)).collect();
-        member.checks = check::against(set, &member.policy).await?;
-        member.outlook = emptied::outlook(set, Some(&member.policy), &around, is_left).await?;
-        member.explain_failures();
-    }
-    members.sort_by_key(|member| (member.policy.group.as_ref().map(|group| group.order), !member.primaries().is_empty()));
-    Ok(())
-}
-
-/// Tests the policies of a database that is guarded already.
-pub(crate) async fn check_guarded(named: &Set, members: &mut [Member]) -> Result<(), Failure> {
-    repeat_checks(members).await?;
-    for member in members.iter_mut().filter(|member| member.failures().next().is_some()) {
-        let around = stored::objects(&named.cluster, &named.namespace).await?;
-        member.outlook = emptied::outlook(&member.set, Some(&member.policy), &around, |_| false).await?;
-        member.explain_failures();
-    }
-    Ok(())
-}
-
-impl Member {
-    fn explain_failures(&mut self) {
-        if self.outlook.explains_errors {
-            self.explained =
-                self.failures().filter(|check| check.name == "preflight").map(|check| check.message.clone()).collect();
-        }
-    }
-
-    /// The checks that have failed, apart from those that say only that a restart loses data.
-    pub(crate) fn failures(&self) -> impl Iterator<Item = &Check> {
-        self.checks.iter().filter(|check| check.state == State::Failed && !self.explained.contains(&check.message))
-    }
-
-    /// Whether several pods restart, and no hook says when each has caught up.
-    pub(crate) fn relies_on_readiness(&self) -> bool {
-        self.left.len() > 1 && !self.policy.has_hook_for_first_start()
-    }
-
-    /// The pods that have said that they are primaries.
-    pub(crate) fn primaries(&self) -> Vec<&str> {
-        let is_primary =
-            |check: &&Check| check.name == "role" && check.state == State::Ok && self.policy.is_primary(&check.message);
-        self.checks.iter().filter(is_primary).flat_map(|check| check.subject.split(", ")).collect()
+        Ok(())
     }
 }
 
 /// Fails unless the guardian is installed.
-pub(crate) async fn require_installation(cluster: &Cluster) -> Result<(), Failure> {
+async fn require_installation(cluster: &Cluster) -> Result<(), Failure> {
     if matches!(cluster.webhook().await, Ok(None)) {
         let remedy =
             "install it with `guardian install --image IMAGE | kubectl apply -f -`, or name its namespace with --installation";
         return Err(format!("there is no guardian in namespace {}: {remedy}", cluster.installation).into());
     }
     Ok(())
-}
-
-/// Enables the namespace, stores the policies, and restarts the pods. Each step can be repeated.
-pub(crate) async fn carry_out(named: &Set, members: &[Member], mut report: impl FnMut(&str)) -> Result<(), Failure> {
-    let Set { cluster, namespace, .. } = named;
-    namespace::enable(cluster, namespace, false).await?;
-    if !approve::is_webhook_called(cluster, namespace).await? {
-        return Err(approve::webhook_not_called(namespace));
-    }
-    report(&format!("namespace {namespace} is enabled"));
-    for (member, manifest) in members.iter().filter_map(|member| Some((member, member.manifest.as_ref()?))) {
-        cluster.apply(&serde_saphyr::from_str(manifest)?).await?;
-        let stored = approve::policies(cluster, namespace).await?;
-        let waiting: Vec<_> = stored.iter().filter(|stored| stored.waits && stored.digest == member.policy.digest).collect();
-        approve::approve(cluster, namespace, &waiting, false).await.into_iter().try_for_each(|(_, result)| result)?;
-        report(&format!("policy {} is stored", member.policy.name));
-    }
-    for member in members {
-        restart::pods(member, &mut report).await?;
-    }
-    Ok(())
-}
-
-/// Runs the checks in each StatefulSet that has pods.
-async fn repeat_checks(members: &mut [Member]) -> Result<(), Failure> {
-    for member in members.iter_mut().filter(|member| member.set.facts().replicas() > 0) {
-        member.checks = check::against(&member.set, &member.policy).await?;
-    }
-    Ok(())
-}
-
-/// Repeats the checks until they pass, because the primary has restarted last, and no hook waits for its replicas to reconnect.
-pub(crate) async fn check_after_restart(members: &mut [Member], mut report: impl FnMut(&str)) -> Result<(), Failure> {
-    let look = async || {
-        repeat_checks(members).await?;
-        let failed = members.iter().flat_map(Member::failures).next();
-        Ok(failed.map_or(Found::Done(()), |check| Found::Pending(format!("{} {}", check.name, check.subject))))
-    };
-    let found = RECONNECTED.poll(|check| report(&format!("waiting for this check to pass again: {check}")), look).await?;
-    found.or_fail(|why| why)
-}
-
-/// The Namespace for a GitOps repository. Without its present labels, applying it could remove them.
-pub(crate) async fn namespace_manifest(set: &Set) -> Result<Value, Failure> {
-    let mut labels = set.cluster.namespace(&set.namespace).await?.labels;
-    labels.remove("kubernetes.io/metadata.name");
-    labels.insert(names::ENABLED.to_owned(), "true".to_owned());
-    let mut manifest = json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": set.namespace, "labels": labels}});
-    gitops::keep_data(&mut manifest);
-    Ok(manifest)
-}
-
-/// The RoleBinding that gives the controller its permissions, for a GitOps repository.
-pub(crate) fn binding_manifest(set: &Set) -> Value {
-    let mut binding = namespace::controller_binding(&set.cluster.installation);
-    binding.metadata.namespace = Some(set.namespace.clone());
-    json!(binding)
 }

@@ -4,16 +4,16 @@ use std::io;
 use std::pin::pin;
 
 use futures::TryStreamExt as _;
+use guardian_cluster::errors;
 use guardian_core::ledger::{self, Ledger};
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::runtime::{WatchStreamExt as _, watcher};
 
-use super::cluster::Cluster;
-use super::failure::Failure;
-use super::ledger::parse;
 use super::status;
-use crate::errors;
 use crate::known::Operation;
+use crate::plumbing::cluster::Cluster;
+use crate::plumbing::failure::Failure;
+use crate::plumbing::ledger::parse;
 
 /// The ledger, and the operations in progress as `guardian status` describes them, as far as the caller may read enough for that.
 pub(crate) async fn read(cluster: &Cluster, namespace: &str, set: &str) -> Result<(Ledger, Vec<Operation>), Failure> {

@@ -6,11 +6,12 @@ use std::sync::Arc;
 
 use guardian_core::admission::{ClusterFacts, Decision, Limits, Settings, Verdict};
 use guardian_core::policy::Policy;
-use guardian_core::{guard_status, kubernetes, names};
+use guardian_core::{guard_status, names};
+use guardian_objects::StatefulSet;
 use serde_json::{Map, Value, json};
 
-use super::failure::Failure;
-use super::manifests::{self, Document, Found, is_set};
+use crate::plumbing::failure::Failure;
+use crate::plumbing::manifests::{self, Document, Found, is_set};
 
 /// Manifests, and the policies for them.
 pub(crate) struct Manifests {
@@ -23,17 +24,21 @@ pub(crate) struct Manifests {
 impl Manifests {
     /// Reads `files`, and the policies from `policy` or, if that is empty, from the same files.
     pub(crate) fn read(files: &[PathBuf], policy: &[PathBuf]) -> Result<Self, Failure> {
-        let (documents, others) = (manifests::read(files)?, manifests::read(policy)?);
+        let documents = manifests::read(files)?;
+        let others = manifests::read(policy)?;
         for kustomization in documents.iter().filter(|document| document.is_changing_others()) {
             let folder = Path::new(kustomization.file()).parent().unwrap_or(Path::new("")).join(".");
             let instead = format!("run `kubectl kustomize {}`, and read its output with `-f -`", folder.display());
             say!("Warning: {} is not applied here: {instead}", kustomization.file());
         }
-        for (document, (_, set)) in
-            documents.iter().flat_map(|document| document.inner_sets().into_iter().map(move |set| (document, set)))
-        {
-            let kind = kubernetes::text(&document.value, "/kind");
-            say!("Warning: StatefulSet {set} is not read, because it is inside of the {kind} at {}", document.file_and_line());
+        for document in &documents {
+            let kind = document.value.kind();
+            for (_, set) in document.inner_sets() {
+                say!(
+                    "Warning: StatefulSet {set} is not read, because it is inside of the {kind} at {}",
+                    document.file_and_line()
+                );
+            }
         }
         let unnamed = manifests::namespace_of_unnamed(documents.iter().chain(&others)).to_owned();
         let policies = policies(if policy.is_empty() { &documents } else { &others }, &unnamed)?;
@@ -59,12 +64,10 @@ impl Manifests {
     }
 
     /// The webhook's verdict, and the object after it. `None` for anything but a StatefulSet.
-    pub(crate) fn admit(&self, document: &Document, settings: &Settings) -> Result<Option<(Verdict, Value)>, String> {
+    pub(crate) fn admit(&self, document: &Document, settings: &Settings) -> Result<Option<(Verdict, StatefulSet)>, String> {
         let namespace = self.namespace(document);
-        if !is_set(&document.value) {
-            return Ok(None);
-        }
-        let object = applied(manifests::stored(&document.value));
+        let Some(set) = set_in(document) else { return Ok(None) };
+        let object = applied(manifests::stored(set));
         let mut verdict = guard_status::rehearse(&object, None, namespace, &self.facts, settings).map_err(|e| e.to_string())?;
         if self.policies(namespace).next().is_none() {
             verdict.warnings.push(format!("not guarded: there is no policy in its namespace {namespace}"));
@@ -72,20 +75,21 @@ impl Manifests {
         match &verdict.decision {
             Decision::Denied { message, .. } => Err(message.clone()),
             Decision::Allowed | Decision::Patched => {
-                let after = guard_status::patched(&document.value, &verdict).map_err(|error| error.to_string())?;
+                let after = guard_status::patched(set, &verdict).map_err(|error| error.to_string())?;
                 Ok(Some((verdict, after)))
             }
         }
-    }
-
-    pub(crate) fn sets(&self) -> impl Iterator<Item = &Document> {
-        self.documents.iter().filter(|document| is_set(&document.value))
     }
 
     /// The policies of a namespace, by name.
     pub(crate) fn policies(&self, namespace: &str) -> impl Iterator<Item = &Policy> {
         self.facts.policies.get(namespace).into_iter().flat_map(BTreeMap::values).map(AsRef::as_ref)
     }
+}
+
+/// The StatefulSet of a document, if the webhook would be asked about it.
+pub(super) fn set_in(document: &Document) -> Option<&StatefulSet> {
+    document.value.as_kind::<StatefulSet>().filter(|set| is_set(set))
 }
 
 /// Policies by namespace and name.
@@ -95,9 +99,10 @@ fn policies(documents: &[Document], unnamed: &str) -> Result<Policies, Failure> 
     let mut policies = Policies::new();
     let mut seen = BTreeMap::new();
     let mut without_effect = Vec::new();
-    let (key, label) = (names::POLICY_KEY, names::POLICY);
+    let key = names::POLICY_KEY;
+    let label = names::POLICY;
     for document in documents {
-        let name = kubernetes::name(&document.value);
+        let name = document.value.name();
         let policy = match document.policy() {
             None => {
                 if let Some((kind, right @ "ConfigMap")) = document.misspelt_kind() {
@@ -123,7 +128,8 @@ fn policies(documents: &[Document], unnamed: &str) -> Result<Policies, Failure> 
         }
         let namespace = document.namespace(unnamed);
         if let Some(first) = seen.insert((namespace, name), document) {
-            let (first, second) = (first.file_and_line(), document.file_and_line());
+            let first = first.file_and_line();
+            let second = document.file_and_line();
             let help = "leave one out, or write different namespaces into them";
             return Err(format!("policy {name} is defined twice, at {first} and {second}: {help}").into());
         }
@@ -145,16 +151,15 @@ fn policies(documents: &[Document], unnamed: &str) -> Result<Policies, Failure> 
 
 /// The StatefulSet of a manifest as an apply sends it: with the names of the fields that the manifest contains. Only by them, the webhook can tell a value
 /// from the API server's default. An object from the cluster has them already, or they are unknown.
-pub(crate) fn applied(mut set: Value) -> Value {
-    if set.pointer("/metadata/uid").is_some() {
+pub(crate) fn applied(mut set: StatefulSet) -> StatefulSet {
+    let is_stored = set.uid_as_written().is_some();
+    let has_metadata = set.metadata().is_some_and(Value::is_object);
+    if is_stored || !has_metadata {
         return set;
     }
-    let pod = set.pointer("/spec/template/spec").and_then(Value::as_object);
-    let fields: Map<_, _> = pod.into_iter().flat_map(Map::keys).map(|field| (format!("f:{field}"), json!({}))).collect();
-    if let Some(metadata) = set.get_mut("metadata").and_then(Value::as_object_mut) {
-        let fields = json!({"f:spec": {"f:template": {"f:spec": fields}}});
-        metadata.insert("managedFields".to_owned(), json!([{"operation": "Apply", "fieldsV1": fields}]));
-    }
+    let of_pod: Map<_, _> = set.pod_spec().field_names().map(|field| (format!("f:{field}"), json!({}))).collect();
+    let fields = json!({"f:spec": {"f:template": {"f:spec": of_pod}}});
+    set.managed_fields_mut().set(json!([{"operation": "Apply", "fieldsV1": fields}]));
     set
 }
 
@@ -163,9 +168,8 @@ pub(crate) fn why_ignored(document: &Document) -> Option<String> {
     if let Some((kind, right @ "StatefulSet")) = document.misspelt_kind() {
         return Some(format!("not guarded: the kind {kind} does not exist, write {right}"));
     }
-    let version = kubernetes::text(&document.value, "/apiVersion");
-    let is_retired = kubernetes::text(&document.value, "/kind") == "StatefulSet"
-        && version != "apps/v1"
-        && (version.is_empty() || version.starts_with("apps/"));
+    let version = document.value.api_version();
+    let is_retired =
+        document.value.kind() == "StatefulSet" && version != "apps/v1" && (version.is_empty() || version.starts_with("apps/"));
     is_retired.then(|| format!("not guarded: its apiVersion is {version:?}, write apps/v1"))
 }

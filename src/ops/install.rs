@@ -1,9 +1,9 @@
 //! The manifests of an installation. They are the files of the kustomize base, which the Helm chart uses as well.
 
-use guardian_core::kubernetes::text;
+use guardian_objects::{Deployment, Object};
 use serde_json::{Value, json};
 
-use super::failure::Failure;
+use crate::plumbing::failure::Failure;
 
 /// The `resources` of `manifests/base/kustomization.yaml`, in their order.
 const FILES: [&str; 8] = [
@@ -31,34 +31,34 @@ const OF_THE_CLUSTER: [&str; 7] = [
 ];
 
 /// The objects that install the guardian with this image in this namespace.
-pub(crate) fn manifests(image: &str, namespace: &str) -> Result<Vec<Value>, Failure> {
+pub(crate) fn manifests(image: &str, namespace: &str) -> Result<Vec<Object>, Failure> {
     let mut objects = Vec::new();
     for file in FILES {
-        objects.extend(serde_saphyr::from_multiple::<Value>(file)?);
+        for mut json in serde_saphyr::from_multiple::<Value>(file)? {
+            replace(&mut json, "", image, namespace);
+            objects.push(Object::from_json(json));
+        }
     }
     for object in &mut objects {
-        replace(object, "", image, namespace);
-        let mut metadata = json!({"labels": {"app.kubernetes.io/part-of": "stateful-guardian"}});
-        match text(object, "/kind") {
-            "Namespace" => json_patch::merge(&mut metadata, &json!({"name": namespace})),
+        object.labels_mut().insert("app.kubernetes.io/part-of", "stateful-guardian");
+        match object.kind() {
+            "Namespace" => object.name_mut().set(namespace),
             kind if OF_THE_CLUSTER.contains(&kind) => {}
-            _ => json_patch::merge(&mut metadata, &json!({"namespace": namespace})),
+            _ => object.namespace_mut().set(namespace),
         }
-        json_patch::merge(object, &json!({"metadata": metadata}));
     }
     Ok(objects)
 }
 
 /// Mounts the Secret with the addresses for notifications. The controller also starts without it.
-pub(crate) fn add_notifications(objects: &mut [Value], secret: &str) -> Result<(), Failure> {
-    let is_controller =
-        |object: &&mut Value| text(object, "/kind") == "Deployment" && text(object, "/metadata/name") == "guardian-controller";
-    let controller = objects.iter_mut().find(is_controller).ok_or("the manifests have no controller")?;
-    let volume = json!({"name": "notifications", "secret": {"secretName": secret, "optional": true}});
-    json_patch::merge(controller, &json!({"spec": {"template": {"spec": {"volumes": [volume]}}}}));
-    let container = controller.pointer_mut("/spec/template/spec/containers/0").ok_or("the controller has no container")?;
-    let mount = json!({"name": "notifications", "mountPath": "/notifications", "readOnly": true});
-    json_patch::merge(container, &json!({"args": ["controller", "--notifications=/notifications"], "volumeMounts": [mount]}));
+pub(crate) fn add_notifications(objects: &mut [Object], secret: &str) -> Result<(), Failure> {
+    let mut deployments = objects.iter_mut().filter_map(Object::as_kind_mut::<Deployment>);
+    let controller = deployments.find(|found| found.name() == "guardian-controller").ok_or("the manifests have no controller")?;
+    let pod = controller.template_mut().or_create().spec_mut().or_create();
+    pod.volumes_mut().set(json!([{"name": "notifications", "secret": {"secretName": secret, "optional": true}}]));
+    let container = pod.containers_mut().items().next().ok_or("the controller has no container")?;
+    container.args_mut().set(["controller", "--notifications=/notifications"]);
+    container.mounts_mut().set(json!([{"name": "notifications", "mountPath": "/notifications", "readOnly": true}]));
     Ok(())
 }
 

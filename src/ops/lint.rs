@@ -7,14 +7,13 @@ mod syntax;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-use guardian_core::kubernetes;
 use guardian_core::lint::{self, Objects, Subject};
 use guardian_core::quantity::counted;
-
-use super::failure::Failure;
-use super::manifests;
 pub(crate) use read::Located;
 use read::{Item, Manifests};
+
+use crate::plumbing::failure::Failure;
+use crate::plumbing::manifests;
 
 /// The findings, sorted by file and line, and what was checked, so that a forgotten file is noticed.
 pub(crate) struct Checked {
@@ -35,7 +34,7 @@ pub(crate) fn lint(files: &[PathBuf], policy: &[PathBuf]) -> Result<Checked, Fai
     found.extend(in_documents);
     found.sort_by(|a, b| (&a.file, a.line, a.rule.name).cmp(&(&b.file, b.line, b.rule.name)));
     let policies = items.iter().filter(|item| item.policy.is_some()).count();
-    let sets = items.iter().filter(|item| kubernetes::text(&item.document.value, "/kind") == "StatefulSet").count();
+    let sets = items.iter().filter(|item| item.document.value.kind() == "StatefulSet").count();
     Ok(Checked { found, files, policies, sets })
 }
 
@@ -46,16 +45,18 @@ fn check(manifests: &Manifests) -> Vec<Located> {
     for item in &manifests.items {
         let (objects, items) = namespaces.entry(item.document.namespace(unnamed)).or_default();
         objects.has_unusable_policy |= item.is_unusable_policy();
-        let value = &item.document.value;
-        let subject = match (&item.policy, kubernetes::text(value, "/kind")) {
-            (Some(policy), _) => Subject::Policy(add(&mut objects.policies, policy)),
-            (None, "StatefulSet") => Subject::Set(add(&mut objects.sets, value)),
-            (None, "Service") => Subject::Service(add(&mut objects.services, value)),
-            (None, "PodDisruptionBudget") => Subject::Budget(add(&mut objects.budgets, value)),
-            _ => {
-                objects.others.push(value);
-                continue;
-            }
+        let object = &item.document.value;
+        let subject = if let Some(policy) = &item.policy {
+            Subject::Policy(add(&mut objects.policies, policy))
+        } else if let Some(set) = object.as_kind() {
+            Subject::Set(add(&mut objects.sets, set))
+        } else if let Some(service) = object.as_kind() {
+            Subject::Service(add(&mut objects.services, service))
+        } else if let Some(budget) = object.as_kind() {
+            Subject::Budget(add(&mut objects.budgets, budget))
+        } else {
+            objects.others.push(object);
+            continue;
         };
         items.insert(subject, item);
     }
@@ -80,5 +81,5 @@ fn add<T>(list: &mut Vec<T>, object: T) -> usize {
 /// The object's name if it is a PriorityClass.
 fn priority_class(item: &Item) -> Option<&str> {
     let value = &item.document.value;
-    (kubernetes::text(value, "/kind") == "PriorityClass").then(|| kubernetes::name(value))
+    (value.kind() == "PriorityClass").then(|| value.name())
 }

@@ -7,11 +7,11 @@ use std::path::PathBuf;
 
 use guardian_core::draft::{self, Draft, Objects, Wishes};
 use guardian_core::recognition::Neighbours;
-use serde_json::Value;
+use guardian_objects::{Object, StatefulSet, Typed as _};
 
-use super::cluster::Cluster;
-use super::failure::Failure;
-use super::manifests::{self, Document, is_set, the_set};
+use crate::plumbing::cluster::Cluster;
+use crate::plumbing::failure::Failure;
+use crate::plumbing::manifests::{self, Document, is_set, the_set};
 
 /// The policy for the StatefulSet with this name, or one for each StatefulSet in the files.
 pub(crate) fn of_files(files: &[PathBuf], name: Option<&str>, wishes: Wishes<'_>) -> Result<Vec<Draft>, Failure> {
@@ -21,13 +21,15 @@ pub(crate) fn of_files(files: &[PathBuf], name: Option<&str>, wishes: Wishes<'_>
         sets = vec![the_set(name, &documents)?];
     }
     let unnamed = manifests::namespace_of_unnamed(&documents);
-    let mut namespaces: BTreeMap<&str, Vec<&Value>> = BTreeMap::new();
+    let mut namespaces: BTreeMap<&str, Vec<&Object>> = BTreeMap::new();
     for document in &documents {
         namespaces.entry(document.namespace(unnamed)).or_default().push(&document.value);
     }
     let neighbours: BTreeMap<&str, _> = namespaces.into_iter().map(|(name, objects)| (name, Neighbours::of(objects))).collect();
     let around = |set: &Document| neighbours.get(set.namespace(unnamed)).map(|all| all.around(&set.value)).unwrap_or_default();
-    write_each(&sets.into_iter().map(|set| Objects::new(&set.value, around(set))).collect::<Vec<_>>(), wishes)
+    let all: Vec<Objects<'_>> =
+        sets.into_iter().filter_map(|set| Some(Objects::new(set.value.as_kind()?, around(set)))).collect();
+    write_each(&all, wishes)
 }
 
 /// The policy for the StatefulSet with this name, or one for each StatefulSet in the namespace.
@@ -46,10 +48,10 @@ pub(crate) async fn of_cluster(
             format!("there is no StatefulSet in {namespace}: name another namespace with -n, or manifests with -f").into()
         );
     }
-    let sets: Vec<Value> = sets.into_iter().map(with_kind).collect();
+    let sets: Vec<StatefulSet> = sets.into_iter().map(with_kind).collect();
     let others = stored::objects(cluster, namespace).await?;
     let neighbours = Neighbours::of(others.iter().collect());
-    let around = |set| if name.is_some() { others.iter().collect() } else { neighbours.around(set) };
+    let around = |set: &StatefulSet| if name.is_some() { others.iter().collect() } else { neighbours.around(set) };
     let all: Vec<Objects<'_>> = sets.iter().map(|set| Objects::new(set, around(set))).collect();
     let drafts = write_each(&all, wishes)?;
     for text in drafts.iter().filter_map(|draft| draft.text.as_deref()) {
@@ -62,10 +64,9 @@ pub(crate) async fn of_cluster(
 }
 
 /// The items of a list have no kind.
-fn with_kind(mut set: Value) -> Value {
-    if let Some(members) = set.as_object_mut() {
-        members.extend([("apiVersion".to_owned(), "apps/v1".into()), ("kind".to_owned(), "StatefulSet".into())]);
-    }
+fn with_kind(mut set: StatefulSet) -> StatefulSet {
+    set.api_version_mut().set("apps/v1");
+    set.kind_mut().set(StatefulSet::KIND);
     set
 }
 

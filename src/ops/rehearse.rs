@@ -4,17 +4,16 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use guardian_core::guard_status::{self, GuardStatus, State};
-use guardian_core::kubernetes;
 use guardian_core::ledger::{self, Ledger};
 use guardian_core::policy::Policy;
 use guardian_core::quantity::counted;
 use guardian_core::rehearse::{self, Options, Rehearsal, Replayed, Report};
-use serde_json::Value;
+use guardian_objects::{Object, StatefulSet, of_kind};
 
-use super::failure::Failure;
 use super::inject::{Manifests, applied};
-use super::manifests::{self, stored, the_set};
 use crate::known;
+use crate::plumbing::failure::Failure;
+use crate::plumbing::manifests::{self, stored, the_set};
 
 /// Simulates one scenario. `set` names the StatefulSet, if there are several.
 pub(crate) fn scenario(manifests: &Manifests, set: Option<&str>, options: &Options) -> Result<Report, Failure> {
@@ -39,9 +38,9 @@ pub(crate) fn replay(manifests: &Manifests, set: Option<&str>, path: &Path, opti
 fn read_ledger(path: &Path) -> Result<Ledger, Failure> {
     let documents = manifests::read(&[path.to_owned()])?;
     let name = path.display().to_string();
-    let is_ledger = |map: &Value| kubernetes::name(map).starts_with(ledger::NAME_PREFIX);
+    let is_ledger = |map: &Object| map.name().starts_with(ledger::NAME_PREFIX);
     let map = documents.iter().map(|document| stored(&document.value)).find(is_ledger);
-    let data = map.as_ref().and_then(|map| map.get("data")).and_then(|data| serde_json::from_value(data.clone()).ok());
+    let data = map.as_ref().and_then(|map| map.as_json().get("data")).and_then(|data| serde_json::from_value(data.clone()).ok());
     let data: BTreeMap<String, String> = data.ok_or_else(|| {
         format!("{name} has no ledger: save one with `kubectl get configmap {}SET -o yaml`", ledger::NAME_PREFIX)
     })?;
@@ -55,26 +54,27 @@ fn with_rehearsal<T>(
     play: impl FnOnce(&Rehearsal<'_>) -> Result<T, Failure>,
 ) -> Result<T, Failure> {
     let document = the_set(set, &manifests.documents)?;
-    let (set, namespace) = (applied(stored(&document.value)), manifests.namespace(document));
-    let name = kubernetes::name(&set);
-    let settings = known::settings(None, &Value::Null);
+    let set = applied(stored(&document.value).into_kind().unwrap_or_default());
+    let namespace = manifests.namespace(document);
+    let name = set.name();
+    let settings = known::settings(None, StatefulSet::absent());
     let status = guard_status::of_new(&set, namespace, &manifests.facts, &settings);
     let status = status.map_err(|error| format!("StatefulSet {name}: {error}"))?;
     for warning in &status.warnings {
         say!("Warning: {name}: {warning}");
     }
-    let of_kind = |kind: &str| -> Vec<Value> {
-        let nearby = manifests.documents.iter().filter(|document| manifests.namespace(document) == namespace);
-        let of_kind = nearby.filter(|document| kubernetes::text(&document.value, "/kind") == kind);
-        of_kind.map(|document| stored(&document.value)).collect()
-    };
+    let nearby = manifests.documents.iter().filter(|document| manifests.namespace(document) == namespace);
+    let nearby: Vec<Object> = nearby.map(|document| stored(&document.value)).collect();
+    let services: Vec<_> = of_kind(&nearby).cloned().collect();
+    let budgets: Vec<_> = of_kind(&nearby).cloned().collect();
+    let others: Vec<_> = of_kind::<StatefulSet>(&nearby).filter(|other| other.name() != name).cloned().collect();
     let rehearsal = Rehearsal {
         set: &status.after,
         namespace,
         policy: guard(name, &status, manifests.policies(namespace).collect())?,
-        services: &of_kind("Service"),
-        budgets: &of_kind("PodDisruptionBudget"),
-        others: &of_kind("StatefulSet").into_iter().filter(|other| kubernetes::name(other) != name).collect::<Vec<_>>(),
+        services: &services,
+        budgets: &budgets,
+        others: &others,
     };
     play(&rehearsal)
 }

@@ -4,21 +4,23 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use guardian_cluster::if_unchanged;
 use guardian_core::ledger::{Exchange, Hold, Ledger, Record, Replacement, State, Verdict};
 use guardian_core::lifecycle::{Observed, Pod, replace};
 use guardian_core::policy::Policy;
 use guardian_core::request::replace as request;
-use guardian_core::{kubernetes, names, reason};
-use k8s_openapi::api::core::v1::{self as core, PersistentVolume, PersistentVolumeClaim};
+use guardian_core::{names, reason};
+use guardian_objects::{self as objects, Claim, PersistentVolume};
+use k8s_openapi::api::core::v1 as core;
 use kube::Api;
 use kube::api::DeleteParams;
+use serde_json::json;
 
-use super::cluster::{Namespaced, call};
-use super::failure::Failure;
-use super::now;
-use super::set::Set;
-use super::wait::{self, Found, Wait};
-use crate::cluster::if_unchanged;
+use crate::plumbing::cluster::{Namespaced, call};
+use crate::plumbing::failure::Failure;
+use crate::plumbing::now;
+use crate::plumbing::set::Set;
+use crate::plumbing::wait::{self, Found, Wait};
 
 /// How long the controller has to acknowledge the request. After a crash, another controller takes over within 20 s.
 const ACKNOWLEDGED: Wait = Wait::within(Duration::from_secs(45));
@@ -52,12 +54,14 @@ pub(crate) struct Volume {
 impl Member {
     pub(crate) async fn find(set: Set, pod: &str) -> Result<Self, Failure> {
         let view = set.observe().await?;
-        let (policy, observed, name) = (set.policy(&view).await?, view.observed().clone(), set.name());
-        let ordinal = kubernetes::ordinal(name, pod)
+        let policy = set.policy(&view).await?;
+        let observed = view.observed().clone();
+        let name = set.name();
+        let ordinal = objects::ordinal(name, pod)
             .filter(|ordinal| observed.set.ordinals.contains(ordinal) && observed.pod_name(*ordinal) == pod)
             .ok_or_else(|| Failure::usage(format!("StatefulSet {name} has no pod {pod}: `guardian status` lists its pods")))?;
-        let is_guarded = |pod: &core::Pod| pod.metadata.labels.iter().any(|labels| labels.contains_key(names::GUARDED));
-        if set.cluster.find(&set.namespace, pod).await?.is_some_and(|pod| !is_guarded(&pod)) {
+        let stored = set.cluster.read::<objects::Pod>(&set.namespace, pod).await?;
+        if stored.is_some_and(|stored| stored.label(names::GUARDED).is_none()) {
             return Err(format!("pod {pod} is not guarded, so its role is unknown: restart it first").into());
         }
         Ok(Self { set, policy, name: pod.to_owned(), observed, ordinal })
@@ -95,10 +99,13 @@ impl Member {
     }
 
     async fn reclaim_policy(&self, claim: &str) -> Option<String> {
-        let claim: PersistentVolumeClaim = self.set.cluster.find(&self.set.namespace, claim).await.ok()??;
-        let volumes: Api<PersistentVolume> = Api::all(self.set.cluster.client.clone());
-        let volume = call("read the PersistentVolume", volumes.get(&claim.spec?.volume_name?)).await.ok()?;
-        volume.spec?.persistent_volume_reclaim_policy
+        let claim: Claim = self.set.cluster.read(&self.set.namespace, claim).await.ok()??;
+        if claim.volume().is_empty() {
+            return None;
+        }
+        let volumes: Api<core::PersistentVolume> = Api::all(self.set.cluster.client.clone());
+        let volume = call("read the PersistentVolume", volumes.get(claim.volume())).await.ok()?;
+        PersistentVolume::from_json(json!(volume)).reclaim_policy().map(str::to_owned)
     }
 
     /// Records the request, checks it again, and deletes the volumes and the pod. `deleted` gets the kind and the name of each object.
@@ -144,7 +151,7 @@ impl Member {
     async fn delete_all(&self, replacement: &Replacement, dry_run: bool, deleted: &impl Fn(&str)) -> Result<(), Failure> {
         let old: Vec<_> = replace::remaining(&self.observed, replacement).collect();
         for disk in &old {
-            self.delete::<PersistentVolumeClaim>(&disk.claim, &disk.uid, dry_run, deleted).await?;
+            self.delete::<core::PersistentVolumeClaim>(&disk.claim, &disk.uid, dry_run, deleted).await?;
         }
         match self.pod().filter(|_| !old.is_empty()) {
             Some(pod) => self.delete::<core::Pod>(&pod.name, &pod.uid, dry_run, deleted).await,

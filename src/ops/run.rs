@@ -9,21 +9,22 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
+pub(crate) use done::{Done, End};
+use guardian_cluster::mutex::Mutex;
+use guardian_cluster::runner::Order;
+use guardian_cluster::set_view::SetView;
 use guardian_core::dump_source::Choice;
 use guardian_core::lifecycle::Observed;
 use guardian_core::lifecycle::command::{self, Command};
 use guardian_core::policy::Target;
+use output::Relay;
 
 use super::backup::source::{self, Examined};
-use super::failure::Failure;
-use super::manifests;
-use super::runner::{Runner, refused};
-use super::set::Set;
-use super::signals::Signals;
-use crate::controller::{Order, SetView};
-use crate::mutex::Mutex;
-pub(crate) use done::{Done, End};
-use output::Relay;
+use crate::plumbing::failure::Failure;
+use crate::plumbing::manifests;
+use crate::plumbing::runner::{Runner, refused};
+use crate::plumbing::set::Set;
+use crate::plumbing::signals::Signals;
 
 /// A command, and the pods in which it runs.
 pub(crate) struct Run {

@@ -1,23 +1,22 @@
 //! Shuts a StatefulSet down, and starts it again.
 
-use guardian_core::kubernetes::StatefulSet;
+use guardian_cluster::managers;
 use guardian_core::request::start::Start;
 use guardian_core::request::{shutdown, wanted_replicas};
-use k8s_openapi::api::apps::v1 as apps;
-use kube::Api;
+use guardian_objects::StatefulSet;
 use kube::api::{Patch, PatchParams};
 use serde_json::json;
 
-use super::cluster::call;
-use super::failure::Failure;
-use super::set::Set;
-use super::wait::{self, Found};
-use crate::managers;
+use crate::plumbing::cluster::call;
+use crate::plumbing::failure::Failure;
+use crate::plumbing::set::Set;
+use crate::plumbing::wait::{self, Found};
 
 /// Requests a number of replicas, unless the number has changed since the handle was made.
 pub(crate) async fn scale(set: &Set, to: u32) -> Result<(), Failure> {
-    let (name, from) = (set.name(), set.facts().replicas());
-    let sets: Api<apps::StatefulSet> = set.cluster.api(&set.namespace);
+    let name = set.name();
+    let from = set.object.replicas();
+    let sets = set.cluster.api_for::<StatefulSet>(&set.namespace);
     // In a Scale, the API server leaves a zero out.
     let present = if from == 0 { json!({}) } else { json!({"replicas": from}) };
     let operations = json!([
@@ -48,7 +47,7 @@ pub(crate) async fn skip_shutdown_hook(set: &Set) -> Result<(), Failure> {
     let by = set.requester().await;
     let look = async || {
         let set = set.reread().await?;
-        if set.facts().replicas() == 0 || set.change_ledger(|ledger| Ok(shutdown::skip_hook(ledger, &by))).await?.1 {
+        if set.object.replicas() == 0 || set.change_ledger(|ledger| Ok(shutdown::skip_hook(ledger, &by))).await?.1 {
             return Ok(Found::Done(()));
         }
         Ok(Found::Pending("waiting for the guardian's controller: `guardian check` says whether it runs".to_owned()))
@@ -58,9 +57,9 @@ pub(crate) async fn skip_shutdown_hook(set: &Set) -> Result<(), Failure> {
 
 /// Waits until all pods have stopped. Returns whether `guardian start` will not know the number of replicas, because no policy guards the StatefulSet.
 pub(crate) async fn until_shut_down(set: &Set, report: impl FnMut(&str)) -> Result<bool, Failure> {
-    let mut watch = shutdown::Watch::since(&set.facts());
-    let stopped = set.follow(report, |facts, state| watch.progress(facts, state)).await?;
-    if set.facts().replicas() > 0 {
+    let mut watch = shutdown::Watch::since(&set.object);
+    let stopped = set.follow(report, |current, state| watch.progress(current, state)).await?;
+    if set.object.replicas() > 0 {
         set.require_lasting(|now| (now.replicas() > 0).then(|| shutdown::taken_back(now))).await?;
     }
     Ok(set.ledger().await.is_ok_and(|ledger| wanted_replicas(&stopped, &ledger.state).is_none()))
@@ -68,9 +67,9 @@ pub(crate) async fn until_shut_down(set: &Set, report: impl FnMut(&str)) -> Resu
 
 /// The start of the StatefulSet without these pods. `None` if it is unknown how many replicas it had.
 pub(crate) async fn plan_start(set: &Set, without: &[String]) -> Result<Option<Start>, Failure> {
-    let (facts, state) = (set.facts(), set.ledger().await?.state);
-    let plan = |replicas| Start::plan(&facts, &state, replicas, without).map_err(Failure::usage);
-    wanted_replicas(&facts, &state).map(plan).transpose()
+    let state = set.ledger().await?.state;
+    let plan = |replicas| Start::plan(&set.object, &state, replicas, without).map_err(Failure::usage);
+    wanted_replicas(&set.object, &state).map(plan).transpose()
 }
 
 /// Records that the cluster does not wait for some pods.
@@ -81,8 +80,8 @@ pub(crate) async fn leave_out(set: &Set, start: &Start) -> Result<(), Failure> {
 
 /// Waits until the pods are ready, and returns their number.
 pub(crate) async fn until_started(set: &Set, start: &Start, report: impl FnMut(&str)) -> Result<u32, Failure> {
-    let started: StatefulSet = set.follow(report, |facts, state| start.progress(facts, state)).await?;
-    if start.replicas > set.facts().replicas() {
+    let started: StatefulSet = set.follow(report, |current, state| start.progress(current, state)).await?;
+    if start.replicas > set.object.replicas() {
         set.require_lasting(|now| start.undone(now)).await?;
     }
     Ok(start.expected(&started))

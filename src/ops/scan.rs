@@ -6,16 +6,15 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use futures::{StreamExt as _, stream};
-use guardian_core::kubernetes::text;
 use guardian_core::scan::{self, Inventory, Kind, Report};
+use guardian_objects::Object;
 use jiff::civil::Date;
 use jiff::tz::TimeZone;
-use serde_json::Value;
 
-use super::cluster::Cluster;
-use super::failure::Failure;
-use super::manifests;
-use super::messages::Progress;
+use crate::plumbing::cluster::Cluster;
+use crate::plumbing::failure::Failure;
+use crate::plumbing::manifests;
+use crate::plumbing::messages::Progress;
 
 /// How many lists are requested at a time.
 const AT_ONCE: usize = 8;
@@ -25,7 +24,7 @@ pub(crate) fn of_files(files: &[PathBuf]) -> Result<Report, Failure> {
     let mut inventory = Inventory::default();
     inventory.policies = manifests::policies(&documents).unwrap_or_default();
     let unnamed = manifests::namespace_of_unnamed(&documents);
-    for document in documents.iter().filter(|document| text(&document.value, "/kind") != "Secret") {
+    for document in documents.iter().filter(|document| document.value.kind() != "Secret") {
         inventory.add(document.namespace(unnamed), document.value.clone());
     }
     Ok(scan::scan(&inventory, today(), false))
@@ -44,8 +43,8 @@ pub(crate) async fn of_cluster(cluster: &Cluster, namespace: Option<&str>, asks_
         deployments => deployments?,
     };
     let databases = sets.iter().chain(deployments.iter().filter(|deployment| scan::may_run_database(deployment)));
-    let namespaces: BTreeSet<String> = databases.map(|set| text(set, "/metadata/namespace").to_owned()).collect();
-    deployments.retain(|deployment| namespaces.contains(text(deployment, "/metadata/namespace")));
+    let namespaces: BTreeSet<String> = databases.map(|set| set.namespace().to_owned()).collect();
+    deployments.retain(|deployment| namespaces.contains(deployment.namespace()));
     reader.add(sets);
     reader.add(deployments);
     let each = |kind| namespaces.iter().map(move |namespace| (kind, Some(namespace.as_str())));
@@ -54,7 +53,7 @@ pub(crate) async fn of_cluster(cluster: &Cluster, namespace: Option<&str>, asks_
     let nearby = Kind::ANYWHERE.into_iter().filter(|kind| refused.contains(kind));
     reader.read(Kind::BESIDE.into_iter().chain(nearby).flat_map(each).collect()).await?;
     let mut report = scan::scan(&reader.inventory, today(), asks_pods);
-    report.cluster = Some(cluster.name.clone());
+    report.cluster = Some(cluster.name.to_string());
     if asks_pods {
         report.add_answers(ask::pods(cluster, &reader.inventory, &report.databases).await);
     }
@@ -62,7 +61,7 @@ pub(crate) async fn of_cluster(cluster: &Cluster, namespace: Option<&str>, asks_
 }
 
 fn today() -> Date {
-    super::now().to_zoned(TimeZone::UTC).date()
+    crate::plumbing::now().to_zoned(TimeZone::UTC).date()
 }
 
 struct Reader<'c> {
@@ -71,15 +70,15 @@ struct Reader<'c> {
 }
 
 impl Reader<'_> {
-    fn add(&mut self, objects: Vec<Value>) {
+    fn add(&mut self, objects: Vec<Object>) {
         for object in objects {
-            let namespace = text(&object, "/metadata/namespace").to_owned();
+            let namespace = object.namespace().to_owned();
             self.inventory.add(&namespace, object);
         }
     }
 
     /// The StatefulSets or the Deployments. Without the permission for the whole cluster, each namespace is tried, or else the current one.
-    async fn workloads(&mut self, kind: Kind, namespace: Option<&str>) -> Result<Vec<Value>, Failure> {
+    async fn workloads(&mut self, kind: Kind, namespace: Option<&str>) -> Result<Vec<Object>, Failure> {
         let cluster = self.cluster;
         let refusal = match cluster.objects(kind, namespace).await {
             Err(error) if error.code() == Some(403) && namespace.is_none() => error,
@@ -87,7 +86,7 @@ impl Reader<'_> {
         };
         let namespaces = cluster.namespace_names().await.unwrap_or_else(|_| vec![cluster.namespace_or_default(None)]);
         let lists = stream::iter(&namespaces).map(|namespace| cluster.objects(kind, Some(namespace))).buffered(AT_ONCE);
-        let readable: Vec<Vec<Value>> = lists.collect::<Vec<_>>().await.into_iter().flatten().collect();
+        let readable: Vec<Vec<Object>> = lists.collect::<Vec<_>>().await.into_iter().flatten().collect();
         if readable.is_empty() && kind == Kind::STATEFUL_SET {
             return Err(format!("{refusal}. Name a namespace that you may read with -n").into());
         }

@@ -3,16 +3,15 @@
 use std::time::Duration;
 
 use guardian_core::names;
+use guardian_objects::Pod;
 use jiff::Timestamp;
-use k8s_openapi::api::core::v1::Pod;
-use kube::ResourceExt as _;
 use kube::api::{Patch, PatchParams};
 use serde_json::json;
 
-use super::cluster::{Cluster, call};
-use super::failure::Failure;
-use super::now;
-use super::wait::Wait;
+use crate::plumbing::cluster::{Cluster, call};
+use crate::plumbing::failure::Failure;
+use crate::plumbing::now;
+use crate::plumbing::wait::Wait;
 
 /// Time limit for the controller to follow the request. It usually takes a tenth of a second.
 const FOLLOWS: Duration = Duration::from_secs(10);
@@ -31,8 +30,8 @@ impl Shed<'_> {
     /// Annotates the pod, and waits until the controller has changed its label. Returns the time at which the pod serves again.
     pub(crate) async fn request(&self, cluster: &Cluster) -> Result<Option<Timestamp>, Failure> {
         let Self { namespace, pod: name, .. } = *self;
-        let pod: Pod = cluster.find(namespace, name).await?.ok_or_else(|| format!("there is no pod {name} in {namespace}"))?;
-        if !pod.labels().contains_key(names::SERVING) {
+        let pod: Pod = cluster.read(namespace, name).await?.ok_or_else(|| format!("there is no pod {name} in {namespace}"))?;
+        if pod.label(names::SERVING).is_none() {
             let why = "its policy has no `traffic`, or the pod is older than that (see `guardian status`)";
             return Err(format!("pod {name} has no label {}: {why}", names::SERVING).into());
         }
@@ -43,7 +42,8 @@ impl Shed<'_> {
         };
         let request = until.map(|until| format!("{until} {}", self.because).trim_end().to_owned());
         let patch = Patch::Merge(json!({"metadata": {"uid": pod.uid(), "annotations": {(names::SHED): request}}}));
-        let (pods, params) = (cluster.api::<Pod>(namespace), PatchParams { dry_run: self.dry_run, ..PatchParams::default() });
+        let pods = cluster.api_for::<Pod>(namespace);
+        let params = PatchParams { dry_run: self.dry_run, ..PatchParams::default() };
         call(format!("annotate the pod {name} in {namespace}"), pods.patch_metadata(name, &params, &patch)).await?;
         if self.dry_run || self.is_followed(cluster).await? {
             return Ok(until);
@@ -59,8 +59,8 @@ impl Shed<'_> {
     async fn is_followed(&self, cluster: &Cluster) -> Result<bool, Failure> {
         let wanted = self.time.is_none().to_string();
         let is_labelled = async || {
-            let pod: Option<Pod> = cluster.find(self.namespace, self.pod).await?;
-            Ok(pod.is_some_and(|pod| pod.labels().get(names::SERVING) == Some(&wanted)))
+            let pod: Option<Pod> = cluster.read(self.namespace, self.pod).await?;
+            Ok(pod.is_some_and(|pod| pod.label(names::SERVING) == Some(&wanted)))
         };
         Wait::within(FOLLOWS).every(POLL).is_met(is_labelled).await
     }

@@ -4,9 +4,9 @@ use guardian_core::ledger::{Ledger, Snapshot};
 use guardian_core::lifecycle::snapshot::cuts;
 use guardian_core::request::snapshot;
 
-use super::failure::Failure;
-use super::set::Set;
-use super::wait::{self, Found};
+use crate::plumbing::failure::Failure;
+use crate::plumbing::set::Set;
+use crate::plumbing::wait::{self, Found};
 
 /// A snapshot that can be requested.
 pub(crate) struct Plan {

@@ -6,18 +6,20 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use guardian_core::finding::Severity;
+use guardian_core::ledger;
 use guardian_core::policy::Approvals;
-use guardian_core::{kubernetes, ledger};
-use k8s_openapi::api::core::v1::{ConfigMap, Pod};
+use guardian_objects::Pod;
+use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt as _;
 use kube::api::LogParams;
 use tokio::time::timeout;
 
-use super::cluster::Cluster;
-use super::failure::Failure;
-use super::messages::Progress;
-use super::{check, now, schedules};
-use crate::known::{self, Namespace, Set, StoredLedger};
+use super::check;
+use crate::known::{self, Namespace, SetSummary, StoredLedger};
+use crate::plumbing::cluster::Cluster;
+use crate::plumbing::failure::Failure;
+use crate::plumbing::messages::Progress;
+use crate::plumbing::{now, schedules};
 
 /// The logs of this many pods of a StatefulSet are read. A node that is down does not answer.
 const MOST_LOGS: usize = 3;
@@ -25,7 +27,7 @@ const LOG_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// StatefulSets, and the problems that concern more than one of them.
 pub(crate) struct Status {
-    pub(crate) sets: Vec<Set>,
+    pub(crate) sets: Vec<SetSummary>,
     pub(crate) problems: Vec<String>,
 }
 
@@ -77,8 +79,8 @@ pub(crate) async fn unseen_installation(cluster: &Cluster) -> Option<String> {
 }
 
 /// The last lines of the containers that have crashed, by pod, as far as the caller may read them.
-async fn last_logs(cluster: &Cluster, set: &Set) -> BTreeMap<String, String> {
-    let pods = &cluster.api::<Pod>(&set.namespace.name);
+async fn last_logs(cluster: &Cluster, set: &SetSummary) -> BTreeMap<String, String> {
+    let pods = &cluster.api_for::<Pod>(&set.namespace.name);
     let logs = set.crashes(now()).take(MOST_LOGS).map(async |(pod, crash)| {
         let container = Some(crash.container.clone());
         let end = LogParams {
@@ -96,13 +98,13 @@ async fn last_logs(cluster: &Cluster, set: &Set) -> BTreeMap<String, String> {
 }
 
 /// One StatefulSet, assuming that its policy is approved. `None` if it does not exist, or the caller may not read enough.
-pub(crate) async fn of_set(cluster: &Cluster, namespace: &str, set: &str) -> Option<Set> {
+pub(crate) async fn of_set(cluster: &Cluster, namespace: &str, set: &str) -> Option<SetSummary> {
     let namespace = cluster.namespace(namespace).await.ok()?;
     of_namespace(cluster, &namespace, Some(set), (None, None)).await.ok()?.sets.pop()
 }
 
 /// Reads the StatefulSets of a namespace, or one of them, given the approvals and the image of the installation, if they are known.
-pub(super) async fn of_namespace(
+pub(crate) async fn of_namespace(
     cluster: &Cluster,
     namespace: &Namespace,
     set: Option<&str>,
@@ -118,18 +120,19 @@ pub(super) async fn of_namespace(
     let pods = known::by_set(&pods, &complaints);
     let ledgers: BTreeMap<String, ConfigMap> =
         cluster.ledgers(&namespace.name).await?.into_iter().map(|map| (map.name_any(), map)).collect();
-    let (mut here, mut problems) = (Vec::new(), Vec::new());
+    let mut here = Vec::new();
+    let mut problems = Vec::new();
     for set in &sets {
         problems.extend(policies.shadowed(&namespace.name, set));
         let guard = known::guard(set, namespace, &policies, image);
-        let ledger = ledgers.get(&ledger::name_for(kubernetes::name(set))).map(|map| Arc::new(StoredLedger::read(map)));
-        let set = Set::of(namespace, set, guard, &policies, &pods, ledger);
+        let ledger = ledgers.get(&ledger::name_for(set.name())).map(|map| Arc::new(StoredLedger::read(map)));
+        let set = SetSummary::of(namespace, set, guard, &policies, &pods, ledger);
         problems.extend(set.ledger_error().cloned());
         here.push(set);
     }
-    if here.iter().any(Set::lacks_pods) {
+    if here.iter().any(SetSummary::lacks_pods) {
         let mut refusals = cluster.refusals(&namespace.name).await;
-        here.iter_mut().for_each(|set| set.refused = refusals.remove(&set.object.name));
+        here.iter_mut().for_each(|set| set.refused = refusals.remove(set.name()));
     }
     problems.extend(policies.corrections(&namespace.name));
     problems.extend(policies.problems);
@@ -175,13 +178,11 @@ mod tests {
             let answer = answer(request.uri().path());
             async { Ok::<_, Infallible>(answer) }
         });
-        let (name, installation) = ("test".to_owned(), "stateful-guardian".to_owned());
+        let name = crate::plumbing::cluster::ClusterTitle::Context("test".to_owned());
+        let installation = "stateful-guardian".to_owned();
         let cluster = Cluster { client: Client::new(service, "default"), name, installation };
         let Status { sets, problems } = read(&cluster, None, None, "stateful-guardian").await.unwrap();
-        assert_eq!(
-            sets.iter().map(|set| (set.namespace.name.as_str(), set.object.name.as_str())).collect::<Vec<_>>(),
-            [("shop", "redis")]
-        );
+        assert_eq!(sets.iter().map(|set| (set.namespace.name.as_str(), set.name())).collect::<Vec<_>>(), [("shop", "redis")]);
         let named = |namespace: &str| problems.iter().any(|problem| problem.contains(&format!(" in {namespace}")));
         assert!(named("bank") && !named("old"), "{problems:#?}");
     }

@@ -3,28 +3,27 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use guardian_core::kubernetes::{self, text};
+use guardian_cluster::managers;
+use guardian_cluster::revision::{REVISION, template};
 use guardian_core::request::update::{self, Decision, Revision};
-use k8s_openapi::api::apps::v1::{ControllerRevision, StatefulSet};
-use k8s_openapi::apimachinery::pkg::apis::meta::v1::{ManagedFieldsEntry, OwnerReference};
+use guardian_objects::{PodTemplate, StatefulSet};
+use k8s_openapi::api::apps::v1::ControllerRevision;
+use kube::ResourceExt as _;
 use kube::api::{ListParams, Patch, PatchParams};
-use kube::{Api, ResourceExt as _};
-use serde_json::{Value, json};
+use serde_json::json;
 
-use super::cluster::call;
-use super::failure::Failure;
-use super::set::Set;
 use super::status;
-use crate::cluster::revision::{REVISION, template};
-use crate::managers;
+use crate::plumbing::cluster::call;
+use crate::plumbing::failure::Failure;
+use crate::plumbing::set::Set;
 
 /// Records the decision, and returns what becomes of the update, such as `is paused`.
 pub(crate) async fn decide(set: &Set, decision: Decision<'_>) -> Result<String, Failure> {
     if matches!(decision, Decision::Pause) {
         require_guarded_update(set).await?;
     }
-    let (facts, by) = (set.facts(), set.requester().await);
-    Ok(set.change_ledger(|ledger| Ok(update::decide(ledger, &facts, decision, &by)?)).await?.1)
+    let by = set.requester().await;
+    Ok(set.change_ledger(|ledger| Ok(update::decide(ledger, &set.object, decision, &by)?)).await?.1)
 }
 
 /// Waits until all pods are updated, for at most `within`.
@@ -57,13 +56,13 @@ pub(crate) async fn roll_back(set: &Set) -> Result<String, Failure> {
     let by = set.requester().await;
     let (_, result) = set.change_ledger(|ledger| Ok(update::roll_back(ledger, &revision, &by))).await?;
     replace_template(set, &template).await?;
-    let before = set.facts();
+    let before = &set.object;
     set.note(|ledger| {
         ledger.state.resume_update();
-        ledger.state.update.get_or_insert_default().rolled_back_at = Some(before.generation + 1);
+        ledger.state.update.get_or_insert_default().rolled_back_at = Some(before.generation() + 1);
     })
     .await?;
-    set.require_lasting(|now| update::undone(&before, now)).await?;
+    set.require_lasting(|now| update::undone(before, now)).await?;
     Ok(result)
 }
 
@@ -80,11 +79,12 @@ async fn require_guarded_update(set: &Set) -> Result<(), Failure> {
     Err(format!("Kubernetes updates StatefulSet {name}, not the guardian: {instead}").into())
 }
 
-async fn replace_template(set: &Set, template: &Value) -> Result<(), Failure> {
-    let (namespace, name) = (&set.namespace, set.name());
-    let sets: Api<StatefulSet> = set.cluster.api(namespace);
+async fn replace_template(set: &Set, template: &PodTemplate) -> Result<(), Failure> {
+    let namespace = &set.namespace;
+    let name = set.name();
+    let sets = set.cluster.api_for::<StatefulSet>(namespace);
     let operations = json!([
-        {"op": "test", "path": "/metadata/generation", "value": set.object.pointer("/metadata/generation")},
+        {"op": "test", "path": "/metadata/generation", "value": set.object.generation()},
         {"op": "replace", "path": "/spec/template", "value": template},
     ]);
     let patch = Patch::<()>::Json(serde_json::from_value(operations)?);
@@ -92,7 +92,7 @@ async fn replace_template(set: &Set, template: &Value) -> Result<(), Failure> {
     let changed =
         call(format!("change the template of StatefulSet {name} in {namespace}"), sets.patch(name, &params, &patch)).await?;
     // Otherwise the author's next server-side apply, with a correction, would be refused.
-    let before: Vec<ManagedFieldsEntry> = kubernetes::read(&set.object, "/metadata/managedFields").unwrap_or_default();
+    let before = set.object.object_meta().managed_fields.unwrap_or_default();
     let restored = managers::restore(&sets, &changed.metadata, before);
     if !set.is_dry_run
         && let Err(error) = call(format!("give the fields of StatefulSet {name} back"), restored).await
@@ -103,25 +103,13 @@ async fn replace_template(set: &Set, template: &Value) -> Result<(), Failure> {
 }
 
 /// The revision to which the update is taken back, with its template.
-async fn earlier_template(set: &Set) -> Result<(String, Value), Failure> {
-    let is_own = |owners: &[OwnerReference]| owners.iter().any(|owner| owner.uid == set.uid());
+async fn earlier_template(set: &Set) -> Result<(String, PodTemplate), Failure> {
     let pods = set.cluster.pods(&set.namespace).await?;
-    let of_pods: BTreeSet<&str> = pods
-        .iter()
-        .filter(|pod| is_own(pod.owner_references()))
-        .filter_map(|pod| Some(pod.labels().get(REVISION)?.as_str()))
-        .collect();
+    let own_pods = pods.iter().filter(|pod| pod.owners().iter().any(|owner| owner.uid() == set.uid()));
+    let of_pods: BTreeSet<&str> = own_pods.filter_map(|pod| pod.label(REVISION)).collect();
     // With `OnDelete`, Kubernetes may never advance this field.
-    let complete = Some(text(&set.object, "/status/currentRevision"))
-        .filter(|_| text(&set.object, "/spec/updateStrategy/type") != "OnDelete");
-    let mut stored: Vec<ControllerRevision> = Vec::new();
-    for name in of_pods.iter().filter(|name| **name != set.facts().revision) {
-        stored.extend(set.cluster.find(&set.namespace, name).await?);
-    }
-    if stored.is_empty() {
-        stored = set.cluster.list("ControllerRevisions", &set.namespace, &ListParams::default()).await?;
-        stored.retain(|revision| is_own(revision.owner_references()));
-    }
+    let complete = (set.object.strategy_type() != "OnDelete").then(|| set.object.current_revision());
+    let stored = stored_revisions(set, &of_pods).await?;
     let revisions = stored.iter().map(|revision| {
         let name = revision.metadata.name.as_deref().unwrap_or_default();
         Revision {
@@ -132,8 +120,21 @@ async fn earlier_template(set: &Set) -> Result<(String, Value), Failure> {
             was_complete: complete == Some(name),
         }
     });
-    let name = update::way_back(&set.facts(), &set.ledger().await?, &revisions.collect::<Vec<_>>())?.to_owned();
+    let name = update::way_back(&set.object, &set.ledger().await?, &revisions.collect::<Vec<_>>())?.to_owned();
     let found = stored.into_iter().find(|revision| revision.name_any() == name).and_then(|revision| template(revision.data?.0));
     let found = found.ok_or_else(|| format!("ControllerRevision {name} has no pod template"))?;
     Ok((name, found))
+}
+
+/// The earlier revisions that pods still have, or else all revisions of the StatefulSet.
+async fn stored_revisions(set: &Set, of_pods: &BTreeSet<&str>) -> Result<Vec<ControllerRevision>, Failure> {
+    let mut stored: Vec<ControllerRevision> = Vec::new();
+    for name in of_pods.iter().filter(|name| **name != set.object.update_revision()) {
+        stored.extend(set.cluster.find(&set.namespace, name).await?);
+    }
+    if stored.is_empty() {
+        stored = set.cluster.list("ControllerRevisions", &set.namespace, &ListParams::default()).await?;
+        stored.retain(|revision| revision.owner_references().iter().any(|owner| owner.uid == set.uid()));
+    }
+    Ok(stored)
 }

@@ -27,10 +27,10 @@ fn every_reason_of_the_audit_trail_and_every_verdict_is_documented() {
     let page = read("docs/commands.md");
     let row = page.lines().find(|line| line.starts_with("| `reason` |")).expect("the row of the reasons");
     let reasons: BTreeSet<String> = row.split('`').skip(3).step_by(2).map(str::to_owned).collect();
-    assert_eq!(reasons, variants("core/src/admission/verdict.rs", "Reason"));
+    assert_eq!(reasons, variants("crates/core/src/admission/verdict.rs", "Reason"));
     let section = page.split("\n## ").find(|section| section.starts_with("Verdicts")).expect("the section");
     let rows = section.lines().filter_map(|line| line.strip_prefix("| `")?.split('`').next());
-    assert_eq!(rows.map(str::to_owned).collect::<BTreeSet<_>>(), variants("core/src/ledger/history.rs", "Verdict"));
+    assert_eq!(rows.map(str::to_owned).collect::<BTreeSet<_>>(), variants("crates/core/src/ledger/history.rs", "Verdict"));
 }
 
 /// Every page, by its path in the repository.

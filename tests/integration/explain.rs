@@ -27,7 +27,7 @@ fn each_field_is_told_with_its_reason_and_as_a_diff() {
 fn the_changes_of_its_document_make_what_inject_prints() {
     let told = guardian(&["explain", "-f", "examples/redis", "-o", "json"], "");
     let told: Value = serde_json::from_str(&told.stdout).expect("JSON");
-    let set = told.pointer("/sets/0").expect("one set");
+    let set = told["sets"].get(0).expect("one set");
     assert_eq!(set["state"], "Unguarded");
     assert_eq!(set["appliesAt"], "creation");
     let patch = guardian(&["inject", "-f", "examples/redis", "-o", "patch"], "");

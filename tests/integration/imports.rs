@@ -6,6 +6,17 @@ use std::path::{Path, PathBuf};
 use syn::visit::{self, Visit};
 use syn::{Attribute, Item, ItemUse, UseTree};
 
+/// The sources of the guardian and of its runner.
+pub(super) const PRODUCT: &[&str] = &[
+    "crates/cluster/src",
+    "crates/controller/src",
+    "crates/core/src",
+    "crates/hook/src",
+    "crates/objects/src",
+    "crates/webhook/src",
+    "src",
+];
+
 /// A module's path, such as `lifecycle::start`.
 type Module = Vec<String>;
 
@@ -160,7 +171,7 @@ impl<'ast> Visit<'ast> for Named {
 #[test]
 fn no_file_or_folder_imports_one_that_imports_it_back() {
     let of_crate = |src| circles(&Crate::read(src).imports()).into_iter().map(move |import| format!("{src}: {import}"));
-    let found: Vec<String> = ["core/src", "hook/src", "src", "webhook-certs/src"].into_iter().flat_map(of_crate).collect();
+    let found: Vec<String> = PRODUCT.iter().copied().chain(["webhook-certs/src"]).flat_map(of_crate).collect();
     assert!(found.is_empty(), "move what these share into a module below them:\n{}", found.join("\n"));
 }
 
@@ -182,5 +193,47 @@ fn no_command_imports_another_one() {
 fn the_command_line_makes_no_request_and_the_operations_have_no_flags() {
     let product = Crate::read("src");
     assert_eq!(product.users_of("cli", &["kube", "k8s_openapi", "http", "tokio"]), [""; 0], "move that work into `ops`");
-    assert_eq!(product.users_of("ops", &["clap"]), [""; 0], "move those flags into `cli`");
+    for module in ["ops", "plumbing", "servers"] {
+        assert_eq!(product.users_of(module, &["clap"]), [""; 0], "move those flags into `cli`");
+    }
+}
+
+#[test]
+fn the_plumbing_imports_no_command() {
+    let leads_up = |(from, to): &&(Module, Module)| from[0] == "plumbing" && to[0] != "plumbing" && to[0] != "known";
+    let found: Vec<String> = Crate::read("src").imports().iter().filter(leads_up).map(shown).collect();
+    assert!(found.is_empty(), "move what they need into `plumbing`:\n{}", found.join("\n"));
+}
+
+#[test]
+fn only_the_servers_and_their_flags_import_the_webhook_or_the_controller() {
+    let product = Crate::read("src");
+    let users_in = |module| product.users_of(module, &["guardian_controller", "guardian_webhook"]);
+    let users = ["cli", "dashboard", "known", "ops", "plumbing"].map(users_in).concat();
+    assert_eq!(users, ["cli::webhook"], "move what they need into `guardian-cluster`");
+}
+
+/// All packages that this one or its tests need, directly or through others.
+fn dependencies(package: &str) -> BTreeSet<&'static str> {
+    let entries = include_str!("../../Cargo.lock").split("[[package]]\n");
+    let mut found = BTreeSet::new();
+    let mut unread = vec![package];
+    while let Some(package) = unread.pop() {
+        let heading = format!("name = \"{package}\"");
+        let lines = entries.clone().filter(|entry| entry.starts_with(&heading)).flat_map(str::lines);
+        for name in lines.filter_map(|line| line.strip_prefix(" \"")?.split(['"', ' ']).next()) {
+            if found.insert(name) {
+                unread.push(name);
+            }
+        }
+    }
+    found
+}
+
+#[test]
+fn the_webhook_and_the_controller_do_not_depend_on_each_other() {
+    for (one, other) in [("guardian-webhook", "guardian-controller"), ("guardian-controller", "guardian-webhook")] {
+        let needed = dependencies(one);
+        assert!(needed.contains("guardian-cluster") && !needed.contains(other), "{one} needs {needed:?}");
+    }
 }

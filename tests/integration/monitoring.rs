@@ -85,9 +85,9 @@ fn sources(folder: &Path) -> Vec<PathBuf> {
 
 /// The metrics that the code exports. A histogram has three series.
 fn exported() -> BTreeSet<String> {
-    // `guardian dashboard` only reads metrics.
-    let files = ["src", "core/src", "hook/src"].into_iter().flat_map(|folder| sources(&path(folder)));
-    let files = files.filter(|file| !file.starts_with(path("src/dashboard")));
+    // `guardian dashboard` only reads metrics, and the filter of the log names crates.
+    let files = super::imports::PRODUCT.iter().flat_map(|folder| sources(&path(folder)));
+    let files = files.filter(|file| !file.starts_with(path("src/dashboard")) && !file.ends_with("servers/log_filter.rs"));
     let mut all = BTreeSet::new();
     for file in files {
         let source = std::fs::read_to_string(file).expect("a source");

@@ -258,7 +258,7 @@ fn unused(names: &str, sources: impl IntoIterator<Item = String>) -> Vec<&str> {
 #[test]
 fn every_name_is_still_used() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
-    let files = ["src", "core/src", "hook/src"].into_iter().flat_map(|folder| super::docs::sources(&root.join(folder)));
+    let files = super::imports::PRODUCT.iter().flat_map(|folder| super::docs::sources(&root.join(folder)));
     let is_product =
         |file: &PathBuf| !file.strip_prefix(root).expect("a file of the project").to_string_lossy().contains("tests");
     let sources = files.filter(is_product).map(|file| std::fs::read_to_string(file).expect("a source"));

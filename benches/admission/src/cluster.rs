@@ -3,9 +3,9 @@
 use std::path::{Path, PathBuf};
 
 use guardian_bench_core::{INSTALLATION, PRIORITY_CLASSES, approvals, policies};
+use guardian_cluster::clock::Clock;
 use guardian_testing::{Api, Served};
 use serde_json::{Value, json};
-use stateful_guardian::controller::Clock;
 use tokio::task::block_in_place;
 
 use crate::BenchError;
@@ -20,7 +20,7 @@ impl Cluster {
     pub(crate) fn start() -> Result<Self, BenchError> {
         let api = Api::new(Clock::system());
         for map in policies()?.into_iter().chain([approvals()?]) {
-            let text = |pointer| map.pointer(pointer).and_then(Value::as_str).unwrap_or_default();
+            let text = |pointer| guardian_test_json::at(&map, pointer).and_then(Value::as_str).unwrap_or_default();
             api.put("v1", "configmaps", text("/metadata/namespace"), text("/metadata/name"), &map);
         }
         for class in PRIORITY_CLASSES {

@@ -41,14 +41,14 @@ pub(crate) fn rewrite(review: &str, answer: &[u8]) -> Result<(), BenchError> {
     let review: Value = serde_json::from_str(review)?;
     let answer_value: Value = serde_json::from_slice(answer)?;
     let response = answer_value.get("response").unwrap_or(&Value::Null);
-    if response.get("uid") != review.pointer("/request/uid") || response.get("allowed") != Some(&json!(true)) {
+    if response.get("uid") != guardian_test_json::at(&review, "/request/uid") || response.get("allowed") != Some(&json!(true)) {
         return Err(wrong("not allowed, or of another uid"));
     }
     let patch = response.get("patch").and_then(Value::as_str).ok_or_else(|| wrong("no patch"))?;
     let patch: Patch = serde_json::from_slice(&STANDARD.decode(patch).map_err(|_invalid| wrong("no base64"))?)?;
-    let mut object = review.pointer("/request/object").cloned().unwrap_or_default();
+    let mut object = guardian_test_json::at(&review, "/request/object").cloned().unwrap_or_default();
     json_patch::patch(&mut object, &patch).map_err(|error| wrong(&error.to_string()))?;
-    let template = object.pointer("/spec/template").unwrap_or(&Value::Null);
+    let template = guardian_test_json::at(&object, "/spec/template").unwrap_or(&Value::Null);
     match missing(template) {
         None => Ok(()),
         Some(part) => Err(wrong(&format!("the rewritten template lacks {part}"))),
@@ -56,20 +56,23 @@ pub(crate) fn rewrite(review: &str, answer: &[u8]) -> Result<(), BenchError> {
 }
 
 fn missing(template: &Value) -> Option<&'static str> {
-    let is = |pointer: &str, value: Value| template.pointer(pointer) == Some(&value);
-    let has = |pointer: &str| template.pointer(pointer).is_some_and(|value| !value.is_null());
+    let is = |pointer: &str, value: Value| guardian_test_json::at(template, pointer) == Some(&value);
+    let has = |pointer: &str| guardian_test_json::at(template, pointer).is_some_and(|value| !value.is_null());
     let mounted = |container: &Value| {
         let mounts = container.get("volumeMounts").and_then(Value::as_array);
         mounts.is_some_and(|mounts| mounts.iter().any(|mount| mount.get("name") == Some(&json!("guardian"))))
     };
-    let containers = template.pointer("/spec/containers").and_then(Value::as_array);
+    let containers = guardian_test_json::at(template, "/spec/containers").and_then(Value::as_array);
     let parts = [
         ("guardian-init", is("/spec/initContainers/0/name", json!("guardian-init"))),
         ("guardian-init-hook", is("/spec/initContainers/1/name", json!("guardian-init-hook"))),
         ("the volume", is("/spec/volumes/0/name", json!("guardian"))),
         ("a mount", containers.is_some_and(|containers| containers.iter().all(mounted))),
         ("preStop", is("/spec/containers/0/lifecycle/preStop/exec/command", json!(["/guardian/guardian-hook", "stop"]))),
-        ("the grace period", template.pointer("/spec/terminationGracePeriodSeconds").and_then(Value::as_i64) > Some(30)),
+        (
+            "the grace period",
+            guardian_test_json::at(template, "/spec/terminationGracePeriodSeconds").and_then(Value::as_i64) > Some(30),
+        ),
         ("the PriorityClass", is("/spec/priorityClassName", json!("stateful-critical"))),
         ("the label", is("/metadata/labels/stateful-guardian.io~1guarded", json!("true"))),
         ("the record", has("/metadata/annotations/stateful-guardian.io~1injected")),

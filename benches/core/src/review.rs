@@ -70,7 +70,7 @@ fn create(set: &Value) -> Value {
 
 fn update(old: &Value) -> Value {
     let mut new = old.clone();
-    if let Some(metadata) = new.pointer_mut("/spec/template/metadata").and_then(Value::as_object_mut) {
+    if let Some(metadata) = guardian_test_json::at_mut(&mut new, "/spec/template/metadata").and_then(Value::as_object_mut) {
         metadata.insert("annotations".to_owned(), json!({"kubectl.kubernetes.io/restartedAt": "2026-05-04T08:00:00Z"}));
     }
     review("UPDATE", &new, old)

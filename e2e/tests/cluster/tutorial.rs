@@ -253,5 +253,5 @@ async fn volume(ns: &Namespace, claim: &str) -> Outcome<Option<String>> {
 }
 
 fn at(object: &Value, path: &str) -> Value {
-    object.pointer(path).cloned().unwrap_or_default()
+    guardian_test_json::at(object, path).cloned().unwrap_or_default()
 }

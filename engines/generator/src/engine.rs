@@ -11,7 +11,7 @@ use crate::card::{Card, Manifest};
 use crate::error::{Error, read, write};
 use crate::manifest::{self, POLICY_KEY};
 use crate::script::IncludedComments;
-use crate::{programs, script, shared};
+use crate::{programs, script, shared, trim};
 
 /// The line of `policy.yaml` that lets a policy store its shared functions once.
 const SHARES_FUNCTIONS: &str = "sharedFunctions: true";
@@ -136,10 +136,10 @@ impl Engine {
             let key = file_name(file);
             let mut text = script::assemble(&self.sources.join(file), comments)?;
             if !keeps_unused_functions {
-                text = script::without_unused_functions(&text);
+                text = trim::without_unused_functions(&text);
             }
             if *omits_comments {
-                text = script::only_code(&text);
+                text = trim::only_code(&text);
             }
             if let Some(on_fault) = checks_programs_in.and_then(|scripts| scripts.on_fault(&key)) {
                 text = programs::checked(&text, on_fault);

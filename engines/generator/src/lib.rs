@@ -1,17 +1,13 @@
 //! Generates the built-in policies from their sources in `engines/`, which `engines/README.md` describes.
 //!
-//! The core's build script generates and packs the policies with [`Engine`]. At run time, the core reads them back with [`manifest`],
-//! [`shared`], [`programs`] and [`functions`], which touch no file.
+//! The core's build script generates and packs the policies with [`Engine`]. At run time, the core reads them back with
+//! [`guardian_policy_text`].
 
 mod card;
 mod engine;
 mod error;
-pub mod functions;
 pub mod listings;
-pub mod manifest;
-pub mod programs;
 mod script;
-pub mod shared;
 #[cfg(test)]
 mod tests;
 
@@ -20,11 +16,13 @@ use std::path::{Path, PathBuf};
 
 pub use engine::Engine;
 pub use error::Error;
+use guardian_policy_text::trim;
+pub use guardian_policy_text::{functions, manifest, programs, shared};
 pub use script::standalone_script;
 
-/// The repository, for a program or test whose package is two folders below it. Cargo sets the variable for each run, so checkouts that
-/// share a target directory each get their own policies.
+/// The repository that has the package of the running program or test. Cargo sets the variable for each run, so checkouts that share a
+/// target directory each get their own policies.
 pub fn repository() -> PathBuf {
     let package = env::var_os("CARGO_MANIFEST_DIR").unwrap_or_default();
-    Path::new(&package).ancestors().nth(2).map(Path::to_owned).unwrap_or_default()
+    Path::new(&package).ancestors().find(|folder| folder.join("Cargo.lock").exists()).map(Path::to_owned).unwrap_or_default()
 }

@@ -35,7 +35,7 @@ fn all(repository: &Path, engines: &[Engine]) -> Result<Vec<Listing>, Error> {
     let file = |path: &str, text| Listing { path: repository.join(path), text };
     Ok(vec![
         file(".ci/engine-stages.sh", stages(engines)),
-        file("testing/scripts/tests/scripts/engines.rs", script_tests(engines)),
+        file("crates/testing/scripts/tests/scripts/engines.rs", script_tests(engines)),
         file("e2e/tests/cluster/charts/fixtures.rs", fixtures(engines)),
         between_marks(&repository.join("docs/databases.md"), &table(engines))?,
     ])
@@ -59,7 +59,7 @@ fn stages(engines: &[Engine]) -> String {
 fn script_tests(engines: &[Engine]) -> String {
     let mut text = format!("//! {GENERATED}\n\n");
     for Engine { name, .. } in engines.iter().filter(|engine| engine.sources.join("tests/scripts.rs").exists()) {
-        let _ = writeln!(text, "#[path = \"../../../../engines/{name}/tests/scripts.rs\"]\nmod {};", identifier(name));
+        let _ = writeln!(text, "#[path = \"../../../../../engines/{name}/tests/scripts.rs\"]\nmod {};", identifier(name));
     }
     text
 }

@@ -4,7 +4,7 @@ use std::process::Command;
 
 use tempfile::TempDir;
 
-use crate::{Engine, functions, listings, manifest, repository, script, shared};
+use crate::{Engine, functions, listings, manifest, repository, script, shared, trim};
 
 #[test]
 fn the_committed_listings_are_what_the_cards_give() {
@@ -171,7 +171,7 @@ fn a_folder_brings_its_stages_its_tests_and_its_row_in_the_manual() {
     listings::outdated(repository.0.path()).unwrap().iter().for_each(|listing| listing.write().unwrap());
     for (file, lines) in [
         (".ci/engine-stages.sh", "\ndumps db 5 request db-2\ncharts db 90 -\n"),
-        ("testing/scripts/tests/scripts/engines.rs", "engines/db/tests/scripts.rs\"]\nmod db;\n"),
+        ("crates/testing/scripts/tests/scripts/engines.rs", "engines/db/tests/scripts.rs\"]\nmod db;\n"),
         ("e2e/tests/cluster/charts/fixtures.rs", " db: example, two_sets;\n"),
         ("docs/databases.md", "\n| [Our DB](databases/db.md) | `db` | |\n"),
     ] {
@@ -184,7 +184,7 @@ fn a_script_loses_the_functions_that_it_never_calls() {
     let kept = "#!/bin/sh\n# Runs a query.\nsql() {\n  connect\n}\n\nconnect() (\n  port=1\n)\nclean() { :; }\n\n";
     let unused = "# Calls port.\nrole() {\n  port\n}\n\nport() { role; } # a circle\n";
     let main = "# This comment names role.\ntrap 'clean' EXIT\necho \"$(sql $port)\"\n";
-    assert_eq!(script::without_unused_functions(&format!("{kept}{unused}{main}")), format!("{kept}{main}"));
+    assert_eq!(trim::without_unused_functions(&format!("{kept}{unused}{main}")), format!("{kept}{main}"));
 }
 
 /// A here-document with a line that begins with `}` would end a function too early, and only a part of it would be removed.

@@ -89,7 +89,7 @@ fn only_a_primary_with_secondaries_steps_down() {
 fn a_primary_waits_for_fresh_heartbeats_before_it_steps_down() {
     let script = script("step-down.sh", "switchover", &[member(true, 1), member(false, 1)])
         .tool("node")
-        .file("/tmp/mongosh.js", include_str!("../../../testing/scripts/stubs/mongosh.js"))
+        .file("/tmp/mongosh.js", include_str!("../../../crates/testing/scripts/stubs/mongosh.js"))
         .stub("mongosh", r#"exec node /tmp/mongosh.js "$@""#)
         .file("/tmp/members", "mongodb-basic-0:27017\nmongodb-basic-1:27017")
         .file("/tmp/primary", "mongodb-basic-1")

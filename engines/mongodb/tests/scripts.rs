@@ -1,4 +1,4 @@
-//! Tests of MongoDB's scripts. Node.js runs their JavaScript against the replica set of `testing/scripts/stubs/mongosh.js`.
+//! Tests of MongoDB's scripts. Node.js runs their JavaScript against the replica set of `crates/testing/scripts/stubs/mongosh.js`.
 
 use guardian_script_tests::Script;
 
@@ -21,7 +21,7 @@ fn script(policy: &str, name: &str, hook: &str) -> Script {
         .env("MONGO_INITDB_ROOT_USERNAME", "root")
         .env("MONGO_INITDB_ROOT_PASSWORD", "secret")
         .tool("node")
-        .file("/tmp/mongosh.js", include_str!("../../../testing/scripts/stubs/mongosh.js"))
+        .file("/tmp/mongosh.js", include_str!("../../../crates/testing/scripts/stubs/mongosh.js"))
         .stub("mongosh", r#"exec node /tmp/mongosh.js "$@""#)
 }
 

@@ -1,4 +1,4 @@
-//! Describes the servers that `testing/scripts/stubs/redis-cli.sh` simulates. Both Redis policies use it.
+//! Describes the servers that `crates/testing/scripts/stubs/redis-cli.sh` simulates. Both Redis policies use it.
 
 use guardian_script_tests::Script;
 
@@ -19,7 +19,7 @@ pub(crate) fn host(ordinal: u32) -> String {
 
 /// A script in redis-sts-1, while no server runs.
 pub(crate) fn script(policy: &str, name: &str, hook: &str) -> Script {
-    let redis_cli = include_str!("../../../testing/scripts/stubs/redis-cli.sh");
+    let redis_cli = include_str!("../../../crates/testing/scripts/stubs/redis-cli.sh");
     Script::of(policy, name, hook)
         .set("redis-sts", "redis-service")
         .folder("/data")

@@ -2,9 +2,9 @@
 
 use crate::cli::flags::target::Target;
 use crate::ops::backup;
-use crate::ops::connection::Connection;
-use crate::ops::failure::Failure;
-use crate::ops::messages::printable;
+use crate::plumbing::connection::Connection;
+use crate::plumbing::failure::Failure;
+use crate::plumbing::messages::printable;
 
 /// Accept the present data after the guardian has reported a loss
 #[derive(Debug, clap::Subcommand)]

@@ -9,7 +9,6 @@ use guardian_core::backup::inventory::in_units;
 use guardian_core::backup::postgres::{Archive, History};
 use guardian_core::backup::rights::Rights;
 use guardian_core::backup::stored::{self, Backup, Hosts, Snapshot};
-use guardian_core::kubernetes::text;
 use guardian_core::ledger::{Fingerprint, Window};
 use serde_json::{Value, json};
 
@@ -20,10 +19,10 @@ use crate::cli::output::table::{self, or_dash};
 use crate::known;
 use crate::ops::backup::remote;
 use crate::ops::backup::restic::Restic;
-use crate::ops::cluster::Cluster;
-use crate::ops::connection::{Connection, runtime};
-use crate::ops::failure::Failure;
-use crate::ops::messages::printable;
+use crate::plumbing::cluster::Cluster;
+use crate::plumbing::connection::{Connection, runtime};
+use crate::plumbing::failure::Failure;
+use crate::plumbing::messages::printable;
 
 /// List the backups of a StatefulSet, with their size, their origin, and whether they were proven
 ///
@@ -136,7 +135,7 @@ impl Args {
     async fn locate(&self, cluster: &Cluster, set: &str) -> (String, String) {
         let namespace = cluster.namespace_or_default(self.namespace.as_deref());
         let set = cluster.set(&namespace, set).await.unwrap_or_default();
-        (namespace, text(&set, "/metadata/uid").to_owned())
+        (namespace, set.uid().to_owned())
     }
 
     async fn run_as_job(&self, cluster: &Cluster) -> Result<(), Failure> {

@@ -1,14 +1,13 @@
 //! `guardian backup schedule`: prints the manifests of the CronJobs that make and prove backups.
 
 use guardian_core::backup::steps::{BACKUP, PROOF};
-use guardian_core::kubernetes::text;
-use serde_json::Value;
+use guardian_objects::Object;
 
 use crate::cli::flags::schedule::ScheduleFlags;
 use crate::cli::flags::target::Target;
 use crate::cli::output::print_manifests;
-use crate::ops::connection::Connection;
-use crate::ops::failure::Failure;
+use crate::plumbing::connection::Connection;
+use crate::plumbing::failure::Failure;
 
 /// Write the CronJobs that make backups and prove that they restore
 ///
@@ -47,11 +46,11 @@ pub(super) fn run(args: &Args, connection: &Connection) -> Result<(), Failure> {
         let schedule = args.flags.schedule(&set).await?;
         let policy = set.policy(&set.observe().await?).await?;
         let is_own = |namespace: &str| namespace == set.namespace || namespace == schedule.home;
-        let part = |object: &Value| if is_own(text(object, "/metadata/namespace")) { Part::Team } else { Part::Admin };
+        let part = |object: &Object| if is_own(object.namespace()) { Part::Team } else { Part::Admin };
         let mut manifests = schedule.manifests(&set, &policy).await?;
         manifests.retain(|object| args.only.is_none_or(|only| only == part(object)));
         print_manifests(&manifests)?;
-        match (args.only, set.facts().gitops) {
+        match (args.only, set.object.gitops()) {
             (Some(Part::Admin), _) => return Ok(()),
             (Some(Part::Team), _) => {
                 say!("Note: the CronJobs fail until an administrator has applied the output of --only admin");

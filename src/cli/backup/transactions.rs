@@ -14,11 +14,11 @@ use crate::cli::output::{Output, table};
 use crate::ops::backup::postgres::source::Source;
 use crate::ops::backup::postgres::transactions;
 use crate::ops::backup::remote;
-use crate::ops::cluster::Cluster;
-use crate::ops::connection::Connection;
-use crate::ops::failure::Failure;
-use crate::ops::messages::printable;
-use crate::ops::now;
+use crate::plumbing::cluster::Cluster;
+use crate::plumbing::connection::Connection;
+use crate::plumbing::failure::Failure;
+use crate::plumbing::messages::printable;
+use crate::plumbing::now;
 
 /// How many changes of one transaction the table shows.
 const SHOWN: usize = 5;

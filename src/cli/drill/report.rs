@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 
 use crate::cli::output::records;
 use crate::cli::output::table::{self, or_dash};
-use crate::ops::messages::printable;
+use crate::plumbing::messages::printable;
 
 /// The most lost numbers that a document lists for one member.
 const LISTED: usize = 100;

@@ -6,9 +6,9 @@ use guardian_core::{policy, yaml};
 use serde_json::json;
 
 use super::Args;
-use crate::ops::connection::Connection;
 use crate::ops::explain;
-use crate::ops::failure::Failure;
+use crate::plumbing::connection::Connection;
+use crate::plumbing::failure::Failure;
 
 pub(super) fn print(args: &Args, connection: &Connection) -> Result<(), Failure> {
     let maps = match &args.set {

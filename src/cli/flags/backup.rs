@@ -12,7 +12,7 @@ use crate::cli::flags::duration;
 use crate::cli::flags::target::{WithoutVolumes, new_name};
 use crate::ops::backup::prove::Proof;
 use crate::ops::backup::step::Settings;
-use crate::ops::cluster::Cluster;
+use crate::plumbing::cluster::{Cluster, ClusterTitle};
 
 /// The longest time that a flag takes, in hours.
 const YEAR: u64 = 8760;
@@ -99,10 +99,11 @@ pub(in crate::cli) struct ClusterName {
 
 impl ClusterName {
     pub(in crate::cli) fn of(&self, cluster: &Cluster) -> Option<String> {
-        self.cluster_name
-            .clone()
-            .or_else(|| cluster.name.strip_prefix("context ").map(str::to_owned))
-            .filter(|name| !name.is_empty())
+        let context = match &cluster.name {
+            ClusterTitle::Context(name) => Some(name),
+            ClusterTitle::Address(_) => None,
+        };
+        self.cluster_name.as_ref().or(context).filter(|name| !name.is_empty()).cloned()
     }
 }
 

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use clap::ValueHint;
 
-use crate::ops::connection::Connection;
+use crate::plumbing::connection::Connection;
 
 #[derive(Debug, clap::Args)]
 pub(in crate::cli) struct ClusterFlags {

@@ -7,8 +7,8 @@ use guardian_core::quantity;
 
 use crate::cli::output::print_manifests;
 use crate::ops::backup::remote;
-use crate::ops::cluster::Cluster;
-use crate::ops::failure::Failure;
+use crate::plumbing::cluster::Cluster;
+use crate::plumbing::failure::Failure;
 
 /// The namespace and the name of a Secret.
 pub(in crate::cli) type Secret = (String, String);

@@ -4,8 +4,8 @@ use std::net::SocketAddr;
 
 use tracing_subscriber::filter::LevelFilter;
 
-use crate::ops::connection::Connection;
-use crate::ops::process::Process;
+use crate::plumbing::connection::Connection;
+use crate::servers::Process;
 
 #[derive(Debug, clap::Args)]
 pub(in crate::cli) struct ProcessFlags {

@@ -12,8 +12,8 @@ use super::backup::{Bounds, ClusterName, ProofFlags, RateLimit};
 use super::job::{self, Pod, Secret};
 use super::target::{self, new_name};
 use crate::ops::backup::schedule::{self, Entry, Schedule};
-use crate::ops::failure::Failure;
-use crate::ops::set::Set;
+use crate::plumbing::failure::Failure;
+use crate::plumbing::set::Set;
 
 const UTC: &str = "UTC";
 /// The minutes between two runs that store the write-ahead log. A run has the fifth minute to start and to end.
@@ -180,7 +180,7 @@ mod tests {
                 arguments,
                 switches: if cron == "weekly" { &[WEEKLY] } else { &[] },
             };
-            serde_json::json!(worker.cron_job(cron, "Asia/Tokyo", 0, LOG_TIMEOUT))
+            guardian_objects::CronJob::from_json(serde_json::json!(worker.cron_job(cron, "Asia/Tokyo", 0, LOG_TIMEOUT)))
         };
         let all = [
             cron_job("1 2 * * *", "backup create SET --timeout=99s --expect-backups=x --cluster-name=east --rate-limit=2000000"),

@@ -1,11 +1,9 @@
 //! The flags of `shutdown` and `start`, which name several StatefulSets.
 
-use guardian_core::kubernetes::name;
-
 use super::set_name;
-use crate::ops::cluster::Cluster;
-use crate::ops::failure::Failure;
-use crate::ops::set::Set;
+use crate::plumbing::cluster::Cluster;
+use crate::plumbing::failure::Failure;
+use crate::plumbing::set::Set;
 
 /// StatefulSets of one namespace.
 #[derive(Debug, clap::Args)]
@@ -32,7 +30,7 @@ impl Selection {
     pub(in crate::cli) async fn open(&self, cluster: &Cluster) -> Result<Vec<Set>, Failure> {
         let (namespace, mut names) = (cluster.namespace_or_default(self.namespace.as_deref()), self.sets.clone());
         if self.all {
-            names = cluster.sets(&namespace).await?.iter().map(|set| name(set).to_owned()).collect();
+            names = cluster.sets(&namespace).await?.iter().map(|set| set.name().to_owned()).collect();
         }
         let mut sets = Vec::new();
         for name in names {

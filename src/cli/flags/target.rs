@@ -1,9 +1,9 @@
 //! The flags that name one StatefulSet in a cluster.
 
 use super::set_name;
-use crate::ops::connection::Connection;
-use crate::ops::failure::Failure;
-use crate::ops::set::Set;
+use crate::plumbing::connection::Connection;
+use crate::plumbing::failure::Failure;
+use crate::plumbing::set::Set;
 
 #[derive(Debug, clap::Args)]
 pub(in crate::cli) struct Target {

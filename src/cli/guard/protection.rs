@@ -1,7 +1,6 @@
 //! The part of the plan that names what the guardian will do without being asked.
 
 use guardian_core::finding::RESERVE;
-use guardian_core::kubernetes::SetView;
 use guardian_core::policy::Policy;
 use guardian_core::quantity;
 
@@ -19,8 +18,8 @@ pub(super) fn show(member: &Member) {
     if policy.reserve.is_some() {
         show_reserve(member);
     }
-    let has_own_class = SetView(&set.object).pod().priority_class().is_some();
-    if let Some(class) = policy.protect.priority_class_name.as_ref().filter(|_| !has_own_class) {
+    let has_own_class = set.object.pod_spec().priority_class().is_some();
+    if !has_own_class && let Some(class) = &policy.protect.priority_class_name {
         anstream::println!("    Its pods get the PriorityClass {class}, if the cluster and its quotas allow that.");
     }
     anstream::println!("  - From then on, do this without being asked. docs/costs.md has the keys that turn it off.");

@@ -2,9 +2,9 @@
 
 use guardian_core::policy::Program;
 
-use crate::ops::approve::{Approval, Stored};
-use crate::ops::failure::Failure;
-use crate::ops::messages::dry;
+use crate::plumbing::approve::{Approval, Stored};
+use crate::plumbing::failure::Failure;
+use crate::plumbing::messages::dry;
 
 /// Maximum number of characters shown of a command.
 const SHOWN: usize = 80;

@@ -2,8 +2,8 @@
 
 use std::io::{self, BufRead as _, IsTerminal as _, Write as _};
 
-use crate::ops::cluster::Cluster;
-use crate::ops::failure::Failure;
+use crate::plumbing::cluster::Cluster;
+use crate::plumbing::failure::Failure;
 
 /// Lists the affected objects and the consequence, and continues only after a yes. `danger` is the reason for the question, for the error
 /// without a terminal.

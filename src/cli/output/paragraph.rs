@@ -1,6 +1,6 @@
 //! Paragraphs that fit a terminal.
 
-use crate::ops::messages::printable;
+use crate::plumbing::messages::printable;
 
 /// The width of text for people.
 pub(super) const WIDTH: usize = 120;

@@ -3,7 +3,7 @@
 use std::io::{self, Write};
 
 use super::paragraph::{self, WIDTH};
-use crate::ops::messages::printable;
+use crate::plumbing::messages::printable;
 
 /// A cell that may be empty.
 pub(in crate::cli) fn or_dash(text: Option<impl ToString>) -> String {

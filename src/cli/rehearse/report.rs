@@ -8,7 +8,7 @@ use guardian_core::rehearse::{Ended, Replayed, Report};
 use serde_json::{Value, json};
 
 use crate::cli::output::table::{self, or_dash};
-use crate::ops::messages::printable;
+use crate::plumbing::messages::printable;
 
 const HEADINGS: [&str; 3] = ["AFTER", "POD", "WHAT"];
 

@@ -10,11 +10,11 @@ use crate::cli::output::confirm::confirm;
 use crate::ops::backup::beside::{self, EmptyCopy};
 use crate::ops::backup::remote;
 use crate::ops::backup::restore::{Chosen, Request, Scope};
-use crate::ops::connection::Connection;
-use crate::ops::failure::Failure;
-use crate::ops::messages::printable;
-use crate::ops::runner::Runner;
-use crate::ops::set::Set;
+use crate::plumbing::connection::Connection;
+use crate::plumbing::failure::Failure;
+use crate::plumbing::messages::printable;
+use crate::plumbing::runner::Runner;
+use crate::plumbing::set::Set;
 
 /// Load a dump into an empty database, in place of its data, or into a copy beside it
 ///

@@ -6,7 +6,7 @@ use super::{Source, dump, snapshot, time};
 use crate::cli::flags::job::AsRestoreJob;
 use crate::cli::flags::target::{Target, WithoutVolumes, new_name};
 use crate::ops::backup::postgres::restore::Until;
-use crate::ops::failure::Failure;
+use crate::plumbing::failure::Failure;
 
 /// Restore a dump, a moment of PostgreSQL, or a volume snapshot
 ///

@@ -2,9 +2,9 @@
 
 use crate::cli::flags::target::{Target, WithoutVolumes, new_name};
 use crate::cli::output::print_manifests;
-use crate::ops::connection::Connection;
-use crate::ops::copy;
-use crate::ops::failure::Failure;
+use crate::plumbing::connection::Connection;
+use crate::plumbing::copy;
+use crate::plumbing::failure::Failure;
 
 /// Print the manifests of a copy with the data of a volume snapshot. The original is not touched
 ///

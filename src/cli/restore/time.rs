@@ -9,10 +9,10 @@ use crate::cli::flags::target::{Target, new_name};
 use crate::cli::output::confirm::confirm;
 use crate::ops::backup::postgres::restore::{Request, Until};
 use crate::ops::backup::postgres::source::Source;
-use crate::ops::cluster::Cluster;
-use crate::ops::connection::Connection;
 use crate::ops::exchange::restore::{self as replace, Replacement};
-use crate::ops::failure::Failure;
+use crate::plumbing::cluster::Cluster;
+use crate::plumbing::connection::Connection;
+use crate::plumbing::failure::Failure;
 
 /// Restore PostgreSQL to a moment, from a base backup and the write-ahead log. The present data is always kept
 ///

@@ -2,13 +2,13 @@
 
 use std::io::{self, Write as _};
 
+use guardian_cluster::runner::Order;
 use guardian_core::lifecycle::in_words;
 use guardian_hook::protocol::{Program, RunResult};
 use serde_json::{Value, json};
 
 use super::Args;
 use crate::cli::output::{Output, stdout};
-use crate::controller::Order;
 use crate::ops::run::{Done, End, Run};
 
 /// Prints what the command's own output does not say.

@@ -29,7 +29,7 @@ pub(super) fn page(report: &Report) -> Markup {
                 @for (name, why, found) in others(report) { section { h2 { (name) " " small { (why) } } (risks(found)) } }
                 h2 { "Not checked" }
                 ul { @for limit in limits(report) { li { (limit) } } }
-                footer { "Made by guardian scan " (env!("CARGO_PKG_VERSION")) " on " (crate::ops::now().strftime("%Y-%m-%d at %H:%M UTC")) "." }
+                footer { "Made by guardian scan " (env!("CARGO_PKG_VERSION")) " on " (crate::plumbing::now().strftime("%Y-%m-%d at %H:%M UTC")) "." }
             }
         }
     }

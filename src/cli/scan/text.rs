@@ -7,7 +7,7 @@ use guardian_core::scan::{HIGH, MEDIUM, Report, Risk, word};
 
 use super::{description, facts, limits, others, summary};
 use crate::cli::output::paragraph::wrapped;
-use crate::ops::messages::printable;
+use crate::plumbing::messages::printable;
 
 const BOLD: Style = Style::new().bold();
 /// The column in which the text of a risk begins.

@@ -10,7 +10,7 @@ use super::start;
 use super::table::{Cell, cell, classed, name, section, table};
 use super::words::{self, Tone};
 use crate::dashboard::view::Message;
-use crate::known::{self, Member, Operation, Run, Set, Task};
+use crate::known::{self, Member, Operation, Run, SetSummary, Task};
 
 /// The fragments after the head and the notices, in order.
 pub(super) const PARTS: [&str; 8] = ["doing", "pods", "snapshot", "tasks", "timeline", "plots", "told", "history"];
@@ -21,10 +21,10 @@ const MAX_HISTORY_ROWS: usize = 30;
 const VALUE: usize = 120;
 
 /// Its name, its state, what is done with it as a whole, and what its next template change will write.
-pub(super) fn head(set: &Set, now: Timestamp) -> Markup {
+pub(super) fn head(set: &SetSummary, now: Timestamp) -> Markup {
     let because = set.because();
     html! {
-        div.title { h1 { (set.object.name) } (words::state(set)) @if set.hold().is_some() { (words::badge(Tone::Wait, "on hold")) } }
+        div.title { h1 { (set.name()) } (words::state(set)) @if set.hold().is_some() { (words::badge(Tone::Wait, "on hold")) } }
         @for operation in set.operations() { (whole(&operation)) }
         @if !because.is_empty() { p.because { (words::prose(&because)) } }
         @for trouble in set.troubles(now) { p.because { (words::mark(Tone::Bad)) " " (trouble) } }
@@ -84,7 +84,7 @@ fn item(change: &Change) -> Markup {
 }
 
 /// Operations in progress, operations that were given up, and what is due but waits.
-pub(super) fn doing(set: &Set) -> Markup {
+pub(super) fn doing(set: &SetSummary) -> Markup {
     let Some(ledger) = set.ledger() else { return html! {} };
     let operations = set.operations();
     let (open, holds) = (&ledger.state.episodes, set.other_holds(&operations));
@@ -125,7 +125,7 @@ fn going_on(id: &str, episode: &Episode, state: &State) -> [Cell; 6] {
 }
 
 /// Its pods.
-pub(super) fn pods(set: &Set) -> Markup {
+pub(super) fn pods(set: &SetSummary) -> Markup {
     let members = set.members(&set.operations());
     let columns = ["Pod", "Ready", "Role", "Restarts", "Node", "Revision", "In progress"];
     let content = html! {
@@ -135,7 +135,7 @@ pub(super) fn pods(set: &Set) -> Markup {
     html! { (section("pods-h", "Pods", &content)) (capacity(set)) }
 }
 
-fn capacity(set: &Set) -> Markup {
+fn capacity(set: &SetSummary) -> Markup {
     let rows = set.capacity_rows();
     if rows.is_empty() {
         return html! {};
@@ -166,7 +166,7 @@ fn pod_row(member: &Member<'_>) -> [Cell; 7] {
 }
 
 /// The latest snapshot of its volumes, if there is one.
-pub(super) fn snapshot(set: &Set) -> Markup {
+pub(super) fn snapshot(set: &SetSummary) -> Markup {
     let Some(snapshot) = set.snapshot() else { return html! {} };
     let [volumes, frozen, problems] = known::of_snapshot(snapshot);
     let row = [
@@ -181,7 +181,7 @@ pub(super) fn snapshot(set: &Set) -> Markup {
 }
 
 /// Its backups and its tasks on a schedule, if it has any.
-pub(super) fn tasks(set: &Set, now: Timestamp) -> Markup {
+pub(super) fn tasks(set: &SetSummary, now: Timestamp) -> Markup {
     let (backups, tasks) = (set.backups(now), set.tasks(now));
     let columns = |first| [first, "Next run", "Last success", "Last run", "Result"];
     let of_backups = html! {
@@ -237,7 +237,7 @@ fn kind(event: &Message) -> Markup {
 }
 
 /// The records of its ledger, newest first.
-pub(super) fn history(set: &Set) -> Markup {
+pub(super) fn history(set: &SetSummary) -> Markup {
     let records = set.ledger().map(|ledger| ledger.records.as_slice()).unwrap_or_default();
     let columns = ["Time", "Pod", "Reason", "Hook", "Attempt", "Verdict", "Message"];
     let content = html! {

@@ -9,7 +9,7 @@ use super::table::{self, Cell, cell, name};
 use super::words::{self, Tone};
 use crate::dashboard::config::Scope;
 use crate::dashboard::view::View;
-use crate::known::{self, Phase, Set};
+use crate::known::{self, Phase, SetSummary};
 
 /// Maximum number of rows. A row has about 1.5 kB, and after a change the whole table is sent to each viewer: 750 kB.
 const ROWS: usize = 500;
@@ -22,9 +22,9 @@ const EPISODES: usize = 3;
 pub(super) fn summary(view: &View) -> Markup {
     let mut states: BTreeMap<String, usize> = BTreeMap::new();
     view.sets.iter().for_each(|set| *states.entry(format!("{:?}", set.guard.state)).or_default() += 1);
-    let count = |is: fn(&Set) -> bool| view.sets.iter().filter(|set| is(set)).count();
+    let count = |is: fn(&SetSummary) -> bool| view.sets.iter().filter(|set| is(set)).count();
     let rest = [
-        ("not fully ready", count(|set| set.object.ready < set.object.replicas())),
+        ("not fully ready", count(|set| set.object.ready_replicas() < set.object.replicas())),
         ("with operations in progress", count(is_busy)),
         ("on hold", count(|set| set.hold().is_some())),
     ];
@@ -39,7 +39,7 @@ pub(super) fn summary(view: &View) -> Markup {
     }
 }
 
-fn is_busy(set: &Set) -> bool {
+fn is_busy(set: &SetSummary) -> bool {
     let has_episodes = set.ledger().is_some_and(|ledger| !ledger.state.episodes.is_empty());
     has_episodes || set.operations().iter().any(|operation| operation.phase != Phase::Done)
 }
@@ -62,10 +62,10 @@ pub(super) fn sets(view: &View, base: &str) -> Markup {
     }
 }
 
-fn row(set: &Set, all: bool, base: &str) -> [Cell; 8] {
-    let address = format!("{base}sets/{}/{}", set.namespace.name, set.object.name);
+fn row(set: &SetSummary, all: bool, base: &str) -> [Cell; 8] {
+    let address = format!("{base}sets/{}/{}", set.namespace.name, set.name());
     [
-        name(html! { @if all { span.muted { (set.namespace.name) "/" } } a href=(address) { (set.object.name) } }),
+        name(html! { @if all { span.muted { (set.namespace.name) "/" } } a href=(address) { (set.name()) } }),
         cell(state(set)),
         cell(words::ready(set)),
         cell(chips(set)),
@@ -77,7 +77,7 @@ fn row(set: &Set, all: bool, base: &str) -> [Cell; 8] {
 }
 
 /// The state, and whether the StatefulSet is on hold.
-fn state(set: &Set) -> Markup {
+fn state(set: &SetSummary) -> Markup {
     html! {
         div.badges {
             (words::state(set))
@@ -89,7 +89,7 @@ fn state(set: &Set) -> Markup {
     }
 }
 
-fn chips(set: &Set) -> Markup {
+fn chips(set: &SetSummary) -> Markup {
     html! {
         @if set.pods.is_empty() { span.muted { "-" } } @else {
             span.chips {
@@ -101,7 +101,7 @@ fn chips(set: &Set) -> Markup {
 }
 
 /// The policy's name and revision. Two revisions if the one in force is not the one that was written.
-pub(super) fn policy(set: &Set) -> Markup {
+pub(super) fn policy(set: &SetSummary) -> Markup {
     html! {
         @match set.policy() {
             None => span.muted { "-" },
@@ -122,7 +122,7 @@ pub(super) fn policy(set: &Set) -> Markup {
 }
 
 /// When a backup was last restored in a proof.
-fn proven_backup(set: &Set) -> Markup {
+fn proven_backup(set: &SetSummary) -> Markup {
     html! {
         @match set.proof() {
             None => span.muted { "-" },
@@ -137,7 +137,7 @@ fn proven_backup(set: &Set) -> Markup {
     }
 }
 
-fn last_failure(set: &Set) -> Markup {
+fn last_failure(set: &SetSummary) -> Markup {
     html! {
         @match set.last_failure() {
             None => span.muted { "-" },
@@ -149,7 +149,7 @@ fn last_failure(set: &Set) -> Markup {
     }
 }
 
-fn going_on(set: &Set) -> Markup {
+fn going_on(set: &SetSummary) -> Markup {
     let operations = set.operations();
     let open = set.ledger().into_iter().flat_map(|ledger| ledger.state.episodes.values());
     let open: Vec<&Episode> =

@@ -2,6 +2,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use guardian_core::ledger::Verdict;
+use guardian_objects::StatefulSet;
 use k8s_openapi::api::core::v1::ConfigMap;
 use serde_json::{Value, json};
 
@@ -9,7 +10,7 @@ use super::*;
 use crate::dashboard::exposition::Family;
 use crate::dashboard::samples::{Plot, Scrape};
 use crate::dashboard::view::Message;
-use crate::known::{self, Namespace, Pod, Policies, Set, StoredLedger};
+use crate::known::{self, Namespace, PodSummary, Policies, SetSummary, StoredLedger};
 
 const BASE: &str = "/secret/";
 const HOSTILE: &str = "<script>alert('1')</script> & \"quoted\" \r\0 </title></style>";
@@ -18,10 +19,10 @@ fn now() -> Timestamp {
     "2026-11-21T12:00:00Z".parse().expect("a time")
 }
 
-fn pod(name: &str, ready: bool, role: Option<&str>) -> Arc<Pod> {
+fn pod(name: &str, ready: bool, role: Option<&str>) -> Arc<PodSummary> {
     let role = role.map(str::to_owned);
     let (node, revision) = (Some("node-1".to_owned()), Some("db-6d5f7c".to_owned()));
-    Arc::new(Pod {
+    Arc::new(PodSummary {
         crash: None,
         name: name.to_owned(),
         uid: format!("{name}-uid"),
@@ -50,20 +51,20 @@ fn record(at: &str, verdict: Verdict, message: &str) -> Value {
     })
 }
 
-fn set(name: &str, ledger: Option<Arc<Result<StoredLedger, String>>>) -> Set {
+fn set(name: &str, ledger: Option<Arc<Result<StoredLedger, String>>>) -> SetSummary {
     let namespace = Namespace { name: "shop".to_owned(), enabled: true, hold: None, gitops: None, labels: BTreeMap::new() };
     let policies = Policies::of("shop", &[], None, None);
-    let object = json!({
+    let object = StatefulSet::from_json(json!({
         "apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": {"name": name, "uid": "s"},
         "spec": {"replicas": 2, "template": {"metadata": {}, "spec": {"containers": [{"name": "c", "image": "c"}]}}},
         "status": {"readyReplicas": 1},
-    });
+    }));
     let guard = known::guard(&object, &namespace, &policies, None);
     let pods = BTreeMap::from([("s".to_owned(), vec![pod("db-0", true, Some("primary")), pod("db-1", false, None)])]);
-    Set::of(&namespace, &object, guard, &policies, &pods, ledger)
+    SetSummary::of(&namespace, &object, guard, &policies, &pods, ledger)
 }
 
-fn view(sets: Vec<Set>) -> View {
+fn view(sets: Vec<SetSummary>) -> View {
     View { settled: true, at: now(), sets, ..View::empty(&Scope::Namespace("shop".to_owned())) }
 }
 

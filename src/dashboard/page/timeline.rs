@@ -8,7 +8,7 @@ use jiff::{SignedDuration, Timestamp};
 use maud::{Markup, html};
 
 use super::{table, words};
-use crate::known::{Set, StoredLedger};
+use crate::known::{SetSummary, StoredLedger};
 
 /// The possible periods, as text and in minutes.
 const SPANS: [(&str, i64); 6] =
@@ -21,7 +21,7 @@ const LANES: usize = 24;
 const STEP: i64 = 60;
 
 /// The section of the page.
-pub(super) fn section(set: &Set, now: Timestamp) -> Markup {
+pub(super) fn section(set: &SetSummary, now: Timestamp) -> Markup {
     let Some(ledger) = set.ledger().filter(|ledger| !(ledger.records.is_empty() && ledger.state.episodes.is_empty())) else {
         return html! {};
     };

@@ -5,7 +5,7 @@ use guardian_core::ledger::Verdict;
 use jiff::Timestamp;
 use maud::{Markup, html};
 
-use crate::known::{self, Phase, Pod, Set};
+use crate::known::{self, Phase, PodSummary, SetSummary};
 
 /// How good or bad something is, least important first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -53,7 +53,7 @@ pub(super) fn badge(tone: Tone, word: &str) -> Markup {
 }
 
 /// The state of a StatefulSet.
-pub(super) fn state(set: &Set) -> Markup {
+pub(super) fn state(set: &SetSummary) -> Markup {
     let tone = match set.guard.state {
         State::Guarded => Tone::Good,
         State::Pending | State::Unguarded | State::AwaitsApproval | State::Leaving => Tone::Wait,
@@ -83,14 +83,15 @@ pub(super) const fn phase(phase: Phase) -> Tone {
 }
 
 /// The number of ready pods and replicas, highlighted if some are not ready.
-pub(super) fn ready(set: &Set) -> Markup {
-    let (ready, replicas) = (set.object.ready, set.object.replicas());
+pub(super) fn ready(set: &SetSummary) -> Markup {
+    let ready = set.object.ready_replicas();
+    let replicas = set.object.replicas();
     let class = if ready >= replicas { "num" } else { "num lacking" };
     html! { span class=(class) { (ready) "/" (replicas) } @if ready < replicas { span.hidden { " not all are ready" } } }
 }
 
 /// A pod with its ordinal and its role.
-pub(super) fn chip(pod: &Pod) -> Markup {
+pub(super) fn chip(pod: &PodSummary) -> Markup {
     let word = match (pod.stopping, pod.ready) {
         (true, _) => "stopping",
         (_, true) => "ready",

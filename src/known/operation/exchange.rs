@@ -6,9 +6,9 @@ use guardian_core::ledger::{Exchange, ExchangeStage};
 use guardian_core::reason;
 
 use super::{Operation, Phase};
-use crate::known::set::Set;
+use crate::known::set::SetSummary;
 
-impl Set {
+impl SetSummary {
     pub(super) fn exchange(&self) -> Option<Operation> {
         let all = &self.ledger()?.state.exchanges;
         let last = all.last()?;
@@ -18,7 +18,7 @@ impl Set {
             ExchangeStage::Filling if last.failure.is_some() => Phase::Stopped,
             _ => Phase::Going,
         };
-        let has_primary = last.side(last.side_on_volumes()).primary() == self.object.name;
+        let has_primary = last.side(last.side_on_volumes()).primary() == self.name();
         let is_down = last.is_open() && (has_primary || last.parks()) && self.pods.iter().all(|pod| !pod.ready);
         let down = is_down.then(|| "the database is down".to_owned());
         let which = if all.len() > 1 { "as for the last of these, " } else { "" };

@@ -8,12 +8,12 @@ use guardian_core::lifecycle::OUT_OF_SERVICE;
 use guardian_core::{names, reason};
 
 use super::{Operation, Phase};
-use crate::known::pod::Pod;
-use crate::known::set::Set;
+use crate::known::pod::PodSummary;
+use crate::known::set::SetSummary;
 
 const FAILOVER: &str = "failover";
 
-impl Set {
+impl SetSummary {
     pub(super) fn failover(&self) -> Option<Operation> {
         let outage = &self.ledger()?.state.outage;
         let operation = Operation {
@@ -35,8 +35,9 @@ impl Set {
     /// What a person can do: say that the primary has stopped, or keep the guardian from replacing it.
     fn way_out(&self, phase: Phase) -> String {
         let state = self.ledger().map(|ledger| &ledger.state);
-        let is_primary =
-            |pod: &&Arc<Pod>| state.is_some_and(|it| it.holders.values().any(|role| self.pod_name(role.ordinal) == pod.name));
+        let is_primary = |pod: &&Arc<PodSummary>| {
+            state.is_some_and(|it| it.holders.values().any(|role| self.pod_name(role.ordinal) == pod.name))
+        };
         let stops = self.pods.iter().filter(is_primary).find(|pod| pod.stopping);
         match stops.and_then(|pod| pod.node.as_ref()) {
             Some(node) => format!("if you know that its machine is off, run `kubectl taint node {node} {OUT_OF_SERVICE}`"),

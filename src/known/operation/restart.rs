@@ -4,10 +4,11 @@ use std::collections::BTreeMap;
 
 use guardian_core::ledger::{Answer, Episode, LetIn, State};
 use guardian_core::reason;
+use guardian_core::stored_sentences::{reported_position, why_pod_is_missing};
 use jiff::Timestamp;
 
 use super::{Operation, Phase};
-use crate::known::set::Set;
+use crate::known::set::SetSummary;
 
 const RESTART: &str = "restart";
 
@@ -27,16 +28,16 @@ enum Part {
     Missing(String),
 }
 
-impl Set {
+impl SetSummary {
     /// The restart in progress. The sentence of the controller is not used where the ledger has the same facts, because it is cut if there are many pods.
     pub(super) fn restart(&self) -> Option<Operation> {
         let state = &self.ledger()?.state;
-        let (hold, episode) = (self.hold_of(RESTART), self.episode_of(RESTART));
-        if state.restart.is_none() && hold.is_none() && episode.is_none() {
+        let hold = self.hold_of(RESTART);
+        if state.restart.is_none() && hold.is_none() && self.episode_of(RESTART).is_none() {
             return None;
         }
         let scaled_in = state.restart.iter().flat_map(|restart| restart.scaled_in.iter().copied());
-        let all = self.object.ordinals.clone().chain(scaled_in);
+        let all = self.object.ordinals().chain(scaled_in);
         let parts: BTreeMap<u32, Part> = all.filter_map(|ordinal| Some((ordinal, self.part(state, ordinal)?))).collect();
         let named = |is_meant: fn(&Part) -> bool| -> Vec<String> {
             parts.iter().filter(|(_, part)| is_meant(part)).map(|(ordinal, _)| self.pod_name(*ordinal)).collect()
@@ -92,7 +93,8 @@ impl Set {
 
     fn part(&self, state: &State, ordinal: u32) -> Option<Part> {
         let restart = state.restart.as_ref();
-        let (name, pod) = (self.pod_name(ordinal), self.pods.iter().find(|pod| pod.ordinal() == ordinal));
+        let name = self.pod_name(ordinal);
+        let pod = self.pods.iter().find(|pod| pod.ordinal() == ordinal);
         if restart.is_some_and(|restart| restart.without.contains(&ordinal)) {
             return Some(Part::LeftOut);
         }
@@ -111,21 +113,20 @@ impl Set {
         if let Some(answer) = answer.filter(|answer| waits.is_some_and(|waits| waits.container_id == answer.container_id)) {
             return Some(Part::Answered(in_words(answer)));
         }
-        // The controller names each pod that it misses, with the reason in parentheses.
-        let why = self.hold_of(RESTART).and_then(|hold| hold.why.split_once(&format!("{name} ("))?.1.split_once(')'));
-        let why = why.map(|(why, _)| why.to_owned());
+        let why = self.hold_of(RESTART).and_then(|hold| why_pod_is_missing(hold, &name));
         let is_member = why.is_some() || answer.is_some() || state.answered.contains_key(&ordinal);
-        let unknown = || if pod.is_some() { "has not answered yet" } else { "has no pod" }.to_owned();
-        is_member.then(|| Part::Missing(why.unwrap_or_else(unknown)))
+        let unknown = if pod.is_some() { "has not answered yet" } else { "has no pod" };
+        is_member.then(|| Part::Missing(why.unwrap_or(unknown).to_owned()))
     }
 
     /// The last restart that is over: when, the pod that started the cluster, and how new its data was.
     pub(crate) fn last_restart(&self) -> Option<(Timestamp, &str, &str)> {
-        let chosen = self.last_success(RESTART, None).filter(|_| self.restart().is_none())?;
-        // Its record ends with what it has printed: "and reports the position `LINEAGE INTEGER`".
-        let position = self.last_success("position", Some(&chosen.pod));
-        let data = position.and_then(|record| record.message.rsplit('`').nth(1));
-        Some((chosen.at, &chosen.pod, data.unwrap_or("-")))
+        let chosen = self.last_success(RESTART, None)?;
+        if self.restart().is_some() {
+            return None;
+        }
+        let position = self.last_success("position", Some(&chosen.pod)).and_then(reported_position);
+        Some((chosen.at, &chosen.pod, position.unwrap_or("-")))
     }
 }
 

@@ -6,23 +6,23 @@ use guardian_core::quantity::counted;
 use guardian_core::reason;
 
 use super::{Operation, Phase};
-use crate::known::set::Set;
+use crate::known::set::SetSummary;
 
 const SHUTDOWN: &str = "shutdown";
 
-impl Set {
+impl SetSummary {
     pub(super) fn shutdown(&self) -> Option<Operation> {
         let state = &self.ledger()?.state;
         let shutdown = state.shutdown.as_ref();
         // It may have been scaled to zero while no hook could run before that.
         let before = shutdown.and_then(|shutdown| u32::try_from(shutdown.replicas).ok());
-        let before = before.or_else(|| state.replicas?.checked_sub(self.object.ordinals.start)).filter(|before| *before > 0)?;
-        let start = match self.object.gitops {
+        let before = before.or_else(|| state.replicas?.checked_sub(self.object.first_ordinal())).filter(|before| *before > 0)?;
+        let start = match self.gitops {
             Some(_) => format!("a commit with `replicas: {before}`"),
             None => self.command("start", ""),
         };
         let back = format!("{} cancels the shutdown", self.advice().cancel(before, &self.command("start", "")));
-        let (phase, says, then) = match (self.object.replicas(), self.object.created, self.episode_of(SHUTDOWN)) {
+        let (phase, says, then) = match (self.object.replicas(), self.object.existing_replicas(), self.episode_of(SHUTDOWN)) {
             (0, 0, _) => (
                 Phase::Done,
                 format!("it is shut down, and had {}", counted(before, "replica")),

@@ -2,12 +2,13 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use guardian_core::names;
+use guardian_objects::{Pod, StatefulSet};
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1 as core;
 use serde_json::{Value, json};
 
 use super::{Operation, Phase};
-use crate::known::{self, Namespace, Policies, Set, StoredLedger};
+use crate::known::{self, Namespace, Policies, SetSummary, StoredLedger};
 
 const POLICY: &str = "apiVersion: stateful-guardian.io/v1alpha1\nkind: GuardianPolicy\nselector: {}\nupdate: {strategy: guarded}\n\
                       hooks: {preStop: {command: [stop], timeout: 60s}}\n";
@@ -30,16 +31,16 @@ fn pod(ordinal: u32, waits: Option<&str>, revision: &str, role: &str) -> Value {
     })
 }
 
-fn set(replicas: u32, pods: &[Value], state: &Value, records: &[Value]) -> Set {
+fn set(replicas: u32, pods: &[Value], state: &Value, records: &[Value]) -> SetSummary {
     let namespace = Namespace { name: "shop".to_owned(), enabled: true, hold: None, gitops: None, labels: BTreeMap::new() };
     let policy = json!({"metadata": {"name": "p", "labels": {(names::POLICY): "true"}}, "data": {(names::POLICY_KEY): POLICY}});
     let policies = Policies::of("shop", &[serde_json::from_value(policy).unwrap()], None, None);
-    let object = json!({
+    let object = StatefulSet::from_json(json!({
         "apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": {"name": "db", "uid": "s"},
         "spec": {"replicas": replicas, "template": {"metadata": {}, "spec": {"containers": [{"name": "c", "image": "c"}]}}},
         "status": {"replicas": pods.len(), "updateRevision": "new"},
-    });
-    let pods: Vec<core::Pod> = pods.iter().map(|pod| serde_json::from_value(pod.clone()).unwrap()).collect();
+    }));
+    let pods = pods.iter().map(Pod::from_json_ref);
     let start = |n: u32| json!({"podUid": format!("u{n}"), "containerId": "c", "container": "c", "restarts": 0, "created": "2026-11-01T00:00:00Z"});
     let answered: BTreeMap<u32, Value> = (0..3).map(|n| (n, start(n))).collect();
     let mut whole = json!({"format": 1, "setUid": "s", "answered": answered});
@@ -49,14 +50,14 @@ fn set(replicas: u32, pods: &[Value], state: &Value, records: &[Value]) -> Set {
     let ledger = StoredLedger::read(&core::ConfigMap { data: Some(data), ..core::ConfigMap::default() });
     assert!(ledger.is_ok(), "{ledger:?}");
     let guard = known::guard(&object, &namespace, &policies, None);
-    Set::of(&namespace, &object, guard, &policies, &known::by_set(&pods, &BTreeMap::new()), Some(Arc::new(ledger)))
+    SetSummary::of(&namespace, &object, guard, &policies, &known::by_set(pods, &BTreeMap::new()), Some(Arc::new(ledger)))
 }
 
 fn hold(scenario: &str, why: &str) -> Value {
     json!([{"scenario": scenario, "reason": "R", "why": why, "since": "2026-11-21T02:20:00Z"}])
 }
 
-fn only(set: &Set) -> Operation {
+fn only(set: &SetSummary) -> Operation {
     let mut operations = set.operations();
     assert_eq!(operations.len(), 1, "{operations:?}");
     operations.remove(0)
@@ -200,10 +201,11 @@ fn an_update_tells_who_is_done_who_is_next_and_why_it_has_stopped() {
     assert_eq!(only(&set(4, &pods, &state, &[])).phase, Phase::Held, "nothing is wrong");
     assert!(set(1, &pods[3..], &json!({}), &[]).operations().is_empty());
     let mut partitioned = set(3, &pods[1..], &json!({}), &[]);
-    (partitioned.object.ordinals.start, partitioned.object.partition) = (1, 2);
+    partitioned.object.first_ordinal_mut().set(1);
+    partitioned.object.partition_mut().set(2);
     assert!(partitioned.operations().is_empty(), "the first two pods keep their revision");
     let mut half = set(4, &pods, &json!({}), &[]);
-    half.object.partition = 1;
+    half.object.partition_mut().set(1);
     let operation = only(&half);
     assert!(operation.says.starts_with("updating: 1 of 3 pods are done"), "{}", operation.says);
     assert_eq!(words(&operation)[0], "keeps its revision");

@@ -13,8 +13,8 @@ use kube::Api;
 use kube::api::LogParams;
 
 use super::entry::{self, Entry, Filter, Read};
-use crate::ops::cluster::{self, Cluster};
-use crate::ops::failure::Failure;
+use crate::plumbing::cluster::{self, Cluster};
+use crate::plumbing::failure::Failure;
 
 /// Maximum length of a line in bytes. An audit line is shorter than 8 KiB: names of at most 253 bytes, a user of some hundred, and at most a
 /// dozen warnings of 200 bytes each. So a longer line is not one.
@@ -194,7 +194,7 @@ mod tests {
     use super::*;
 
     fn next(source: &mut Source) -> Option<Entry> {
-        crate::ops::connection::runtime().unwrap().block_on(source.next(&Filter::default())).unwrap()
+        crate::plumbing::connection::runtime().unwrap().block_on(source.next(&Filter::default())).unwrap()
     }
 
     fn source(text: impl Into<Vec<u8>>) -> Source {

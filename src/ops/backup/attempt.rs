@@ -9,14 +9,15 @@ use guardian_core::lifecycle::command::Command;
 use guardian_core::names;
 use tokio_util::io::InspectWriter;
 
-use super::dump::{self, NoDump};
+use super::dump;
+use super::no_dump::NoDump;
 use super::restic::Restic;
 use super::source::{self, Accepted, Examined};
 use super::step::unless_stopped;
 use super::{fingerprint, task};
-use crate::ops::failure::Failure;
-use crate::ops::messages::printable;
-use crate::ops::runner::Runner;
+use crate::plumbing::failure::Failure;
+use crate::plumbing::messages::printable;
+use crate::plumbing::runner::Runner;
 
 /// The tasks that make a backup, and where it is stored.
 pub(super) struct Maker<'a> {

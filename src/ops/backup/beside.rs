@@ -7,11 +7,12 @@ use guardian_core::guard_status;
 
 use super::restore::{Request, Scope};
 use super::task;
-use crate::ops::failure::Failure;
-use crate::ops::runner::Runner;
-use crate::ops::sandbox::{Sandbox, Usage};
-use crate::ops::set::Set;
-use crate::ops::{self, isolation};
+use crate::plumbing;
+use crate::plumbing::failure::Failure;
+use crate::plumbing::isolation;
+use crate::plumbing::runner::Runner;
+use crate::plumbing::sandbox::{Sandbox, Usage};
+use crate::plumbing::set::Set;
 
 /// The restore into a copy. Where `load` can, it replaces the rows that init scripts have written there.
 pub(crate) fn request(original: &Runner, asked: Request) -> Result<Request, Failure> {
@@ -67,10 +68,10 @@ impl EmptyCopy<'_> {
             without_volumes: self.without_volumes,
             storage_class: self.storage_class,
             class_remedy: copy::OTHER_CLASS,
-            seed: &ops::copy::new_seed(),
+            seed: &plumbing::copy::new_seed(),
             isolation_test: None,
         };
-        ops::copy::plan(set, &request).await.inspect(ops::copy::tell)
+        plumbing::copy::plan(set, &request).await.inspect(plumbing::copy::tell)
     }
 
     async fn install(&self, sandbox: &Sandbox, plan: &Plan, set: &str) -> Result<Runner, Failure> {

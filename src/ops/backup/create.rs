@@ -14,14 +14,16 @@ use guardian_core::lifecycle::command::{self, Command, Refused};
 use guardian_core::policy::Policy;
 
 use super::attempt::Maker;
-use super::dump::{self, NoDump};
+use super::damage;
+use super::dump;
+use super::no_dump::NoDump;
 use super::restic::Restic;
 use super::step::{Settings, unless_stopped};
 use super::{maintain, source, task};
-use crate::ops::failure::Failure;
-use crate::ops::runner::{Runner, refused};
-use crate::ops::set::Set;
-use crate::ops::wait::{self, Found};
+use crate::plumbing::failure::Failure;
+use crate::plumbing::runner::{Runner, refused};
+use crate::plumbing::set::Set;
+use crate::plumbing::wait::{self, Found};
 
 /// After this many failed dumps, the other replicas are skipped, so that time is left for the primary.
 const TRIED_REPLICAS: usize = 2;
@@ -67,7 +69,7 @@ pub(crate) async fn create(set: &Set, settings: &Settings, cluster: Option<&str>
         let described = restic
             .note(&hosts, backup, Note::Description { is_suspect: state.content.suspicion.is_some() }, &inventory.to_string())
             .await;
-        described.map_err(|error| format!("{backup} is stored, but its inventory is not: {error}"))?;
+        described.map_err(|error| damage::quoting(&error, format!("{backup} is stored, but its inventory is not: {error}")))?;
         Ok(summary(backup, &inventory))
     });
     let summary = summary.await?;

@@ -6,6 +6,8 @@ use std::pin::pin;
 use std::task::Poll;
 use std::time::Duration;
 
+use guardian_cluster::mutex::Mutex;
+use guardian_cluster::runner::Order;
 use guardian_core::backup::loading::REPLACE_VARIABLE;
 use guardian_core::ledger::State;
 use guardian_core::lifecycle::command::{Command, DECLINED, Refused};
@@ -14,39 +16,15 @@ use tokio::io::{AsyncWrite, AsyncWriteExt as _};
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
+use super::no_dump::NoDump;
 use super::step::unless_stopped;
 use super::task::Transcript;
-use crate::controller::Order;
-use crate::mutex::Mutex;
-use crate::ops::failure::Failure;
-use crate::ops::runner::Runner;
-use crate::ops::wait::{self, Found};
+use crate::plumbing::failure::Failure;
+use crate::plumbing::runner::Runner;
+use crate::plumbing::wait::{self, Found};
 
 /// How long a dump waits for a pod that is busy. The limit of the whole backup usually ends the wait sooner.
 const BUSY: Duration = Duration::from_hours(24);
-
-/// Why there is no dump.
-pub(super) enum NoDump {
-    /// The pod has left the dump to another one.
-    Declined(Failure),
-    /// The dump has failed in this pod, and may succeed in another.
-    Failed(Failure),
-    /// No pod would do better.
-    Final(Failure),
-}
-
-impl NoDump {
-    pub(super) fn into_failure(self) -> Failure {
-        let (Self::Declined(failure) | Self::Failed(failure) | Self::Final(failure)) = self;
-        failure
-    }
-}
-
-impl From<Failure> for NoDump {
-    fn from(failure: Failure) -> Self {
-        Self::Final(failure)
-    }
-}
 
 /// Whether a refusal ends by itself, so that it is worth waiting.
 pub(super) const fn is_passing(refused: &Refused) -> bool {

@@ -6,6 +6,7 @@
 use std::time::Duration;
 
 use futures::future::BoxFuture;
+use guardian_cluster::runner::Order;
 use guardian_core::names;
 use guardian_core::policy::Policy;
 use guardian_hook::protocol::Program;
@@ -14,10 +15,9 @@ use tokio::time::timeout;
 
 use super::restic::Download;
 use super::upload::Upload;
-use crate::controller::Order;
-use crate::ops::failure::Failure;
-use crate::ops::messages::Progress;
-use crate::ops::runner::Runner;
+use crate::plumbing::failure::Failure;
+use crate::plumbing::messages::Progress;
+use crate::plumbing::runner::Runner;
 
 /// Creates the pipe `$0`, says so, and fills it. What the command leaves unread is read too, so that restic checks the whole backup.
 const WRITER: &str = r#"PATH=$PATH${1:+:$1}; mkfifo -m 600 "$0" && echo && { cat > "$0" 2> /dev/null; cat > /dev/null; }"#;

@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use guardian_cluster::mutex::Mutex;
+use guardian_cluster::runner::Order;
 use guardian_core::backup::inventory::{Inventory, in_units};
 use guardian_core::backup::loading::{BEGUN, DATABASE_VARIABLE, LoadEnd, REPLACE_VARIABLE};
 use guardian_core::backup::stored::Backup;
@@ -12,22 +14,19 @@ use guardian_core::names;
 use guardian_core::policy::Policy;
 use guardian_core::policy::Program;
 use guardian_hook::protocol::{Outcome, RunResult};
-use kube::ResourceExt as _;
 
 use super::restic::{Download, Restic};
 use super::step::unless_stopped;
 use super::task::{self, Transcript};
 use super::{fingerprint, input};
-use crate::controller::Order;
-use crate::mutex::Mutex;
-use crate::ops::exec::Direct;
-use crate::ops::failure::Failure;
-use crate::ops::isolation;
-use crate::ops::messages::printable;
-use crate::ops::runner::{Runner, not_started};
-use crate::ops::set::Set;
-use crate::ops::settled::{View, has_condition};
-use crate::ops::wait::{self, Found};
+use crate::plumbing::exec::Direct;
+use crate::plumbing::failure::Failure;
+use crate::plumbing::isolation;
+use crate::plumbing::messages::printable;
+use crate::plumbing::runner::{Runner, not_started};
+use crate::plumbing::set::Set;
+use crate::plumbing::settled::View;
+use crate::plumbing::wait::{self, Found};
 
 /// How long the pods may take to start, or to catch up after `load`.
 const START: Duration = Duration::from_hours(1);
@@ -172,9 +171,9 @@ impl<'a> Loader<'a> {
 /// Verifies a database that starts with its data. It may consist of replicas only, so it need not have a primary.
 pub(super) async fn verify(runner: &Runner) -> Result<String, Failure> {
     let unready = |view: &View| {
-        let is_ready = |ordinal: &u32| view.pods.get(ordinal).is_some_and(|pod| has_condition(pod, "Ready", "True"));
-        let ordinal = view.set.ordinals.clone().find(|ordinal| !is_ready(ordinal))?;
-        Some(format!("{} is not ready", names::pod(&view.set.name, ordinal)))
+        let is_ready = |ordinal: &u32| view.pods.get(ordinal).is_some_and(guardian_objects::Pod::is_ready);
+        let ordinal = view.set.ordinals().find(|ordinal| !is_ready(ordinal))?;
+        Some(format!("{} is not ready", names::pod(view.set.name(), ordinal)))
     };
     let verify = task::own(&runner.policy, VERIFY)?;
     Ok(one_line(&task::read(runner, wait_for(runner, unready).await?, &verify).await?))
@@ -207,7 +206,7 @@ fn one_line(output: &str) -> String {
 
 fn without_role(view: &View, policy: &Policy) -> Option<String> {
     let pod = view.pods.values().find(|pod| !pod.labels().contains_key(names::ROLE))?;
-    (policy.role.is_some() && view.pods.len() > 1).then(|| format!("{} has no role", pod.name_any()))
+    (policy.role.is_some() && view.pods.len() > 1).then(|| format!("{} has no role", pod.name()))
 }
 
 /// Waits until there is no obstacle. Returns the ordinal of the primary, or else the first one.
@@ -215,7 +214,7 @@ async fn wait_for(Runner { set, policy, .. }: &Runner, obstacle: impl Fn(&View) 
     wait::until(&set.full_name(), START, async || {
         let view = set.view().await?;
         view.pods.values().try_for_each(isolation::require_passed)?;
-        let primary = || Found::Done(view.labelled_primaries(policy).first().copied().unwrap_or(view.set.ordinals.start));
+        let primary = || Found::Done(view.labelled_primaries(policy).first().copied().unwrap_or(view.set.first_ordinal()));
         Ok(obstacle(&view).map_or_else(primary, Found::Pending))
     })
     .await

@@ -7,9 +7,9 @@ use guardian_core::quantity::counted;
 
 use super::restic::Restic;
 use super::step::Settings;
-use crate::ops::failure::Failure;
-use crate::ops::now;
-use crate::ops::set::Set;
+use crate::plumbing::failure::Failure;
+use crate::plumbing::now;
+use crate::plumbing::set::Set;
 
 /// Runs `restic check` once a week, and after damage.
 pub(super) async fn check_if_due(set: &Set, settings: &Settings) -> Result<(), Failure> {

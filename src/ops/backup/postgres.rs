@@ -37,6 +37,9 @@ mod sparse;
 pub(crate) mod store;
 pub(crate) mod transactions;
 
+use super::damage::Damage;
+use crate::plumbing::failure::Failure;
+
 /// The size of the pipes through which files pass.
 const BUFFER: usize = 256 << 10;
 
@@ -44,3 +47,13 @@ const BUFFER: usize = 256 << 10;
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
 struct Unrestorable(String);
+
+impl Unrestorable {
+    /// What is wrong with the archive, if that has caused a failure. A damaged file counts, too.
+    fn reason_for(error: &Failure) -> Option<&str> {
+        match error.cause() {
+            Some(Damage::InArchive(why)) => Some(why),
+            _ => error.cause().map(|Self(why)| why.as_str()),
+        }
+    }
+}

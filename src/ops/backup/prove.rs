@@ -14,18 +14,19 @@ use jiff::Timestamp;
 use k8s_openapi::api::core::v1::Container;
 use kube::ResourceExt as _;
 use kube::api::DynamicObject;
+use serde::Deserialize;
 
 use super::load::{self, Loader, Scope};
 use super::restic::Restic;
 use super::site::ProofSite;
 use super::step::{Settings, unless_stopped};
-use super::{maintain, postgres, task};
-use crate::ops::copy;
-use crate::ops::failure::Failure;
-use crate::ops::isolation;
-use crate::ops::now;
-use crate::ops::runner::Runner;
-use crate::ops::set::Set;
+use super::{damage, maintain, postgres, task};
+use crate::plumbing::copy;
+use crate::plumbing::failure::Failure;
+use crate::plumbing::isolation;
+use crate::plumbing::now;
+use crate::plumbing::runner::Runner;
+use crate::plumbing::set::Set;
 
 /// What is proven, and where.
 #[derive(Clone, Debug)]
@@ -178,18 +179,31 @@ impl Proof {
 }
 
 /// This message is shown in the status of the original, whose pods may have the same names as those of the copy.
-fn failed_in_copy(what: &str, site: &ProofSite<'_>, error: &Failure) -> String {
-    format!(
+fn failed_in_copy(what: &str, site: &ProofSite<'_>, error: &Failure) -> Failure {
+    let message = format!(
         "{what} is not proven. The database itself was not touched. In its temporary copy {}/{}, {error}",
         site.namespace, site.set
-    )
+    );
+    damage::quoting(error, message)
+}
+
+/// What a proof reads of this custom resource.
+#[derive(Deserialize)]
+struct VolumeSnapshot {
+    status: VolumeSnapshotStatus,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct VolumeSnapshotStatus {
+    ready_to_use: bool,
 }
 
 /// The time and name of the newest snapshot that has succeeded, and whose volumes are all still ready to use.
 async fn newest_snapshot(set: &Set) -> Result<(Timestamp, String), Failure> {
     let mut snapshots: BTreeMap<String, Vec<DynamicObject>> = BTreeMap::new();
     for volume in copy::volume_snapshots_of(set).await? {
-        let is_ready = volume.data.pointer("/status/readyToUse").is_some_and(|is| is == true);
+        let is_ready = VolumeSnapshot::deserialize(&volume.data).is_ok_and(|volume| volume.status.ready_to_use);
         if is_ready && volume.metadata.deletion_timestamp.is_none() {
             let name = volume.labels().get(names::SNAPSHOT).cloned().unwrap_or_default();
             snapshots.entry(name).or_default().push(volume);

@@ -5,19 +5,18 @@ use std::time::Duration;
 use futures::{AsyncBufReadExt as _, StreamExt as _};
 use guardian_core::backup::jobs::{RESTIC, Worker};
 use guardian_core::backup::rights::{Original, Rights};
-use guardian_core::kubernetes::metadata;
+use guardian_objects::{ContainerStatus, Object, Pod, Refusal, metadata};
 use k8s_openapi::api::batch::v1::{CronJob, Job, JobSpec};
-use k8s_openapi::api::core::v1::{ContainerState, Pod, PodSpec};
+use k8s_openapi::api::core::v1::{self, PodSpec};
 use kube::ResourceExt as _;
 use kube::api::{ListParams, LogParams, ObjectMeta, PostParams};
-use serde_json::{Value, json};
+use serde_json::json;
 
-use crate::ops::cluster::{Cluster, call};
-use crate::ops::failure::Failure;
-use crate::ops::messages::printable;
-use crate::ops::set::Set;
-use crate::ops::settled::container_status;
-use crate::ops::wait::{self, Found};
+use crate::plumbing::cluster::{Cluster, call};
+use crate::plumbing::failure::Failure;
+use crate::plumbing::messages::printable;
+use crate::plumbing::set::Set;
+use crate::plumbing::wait::{self, Found};
 
 /// How long the Job's pod may take to start.
 const START: Duration = Duration::from_mins(10);
@@ -29,8 +28,8 @@ pub(crate) fn original(set: &Set) -> Original<'_> {
 }
 
 /// The Job, after its ServiceAccount and Roles.
-pub(crate) fn manifests(worker: &Worker, rights: &Rights) -> Vec<Value> {
-    [rights.manifests(&worker.namespace, &worker.name), vec![json!(worker.job())]].concat()
+pub(crate) fn manifests(worker: &Worker, rights: &Rights) -> Vec<Object> {
+    [rights.manifests(&worker.namespace, &worker.name), vec![Object::from_json(json!(worker.job()))]].concat()
 }
 
 /// What is wrong with running this pod in its namespace, as far as the caller may find out.
@@ -47,17 +46,19 @@ async fn refusal(cluster: &Cluster, worker: &Worker) -> Option<String> {
     // Its own ServiceAccount does not exist yet.
     let spec = PodSpec { service_account_name: None, ..worker.pod() };
     let metadata = ObjectMeta { generate_name: Some("guardian-".to_owned()), ..ObjectMeta::default() };
-    let pod = Pod { metadata, spec: Some(spec), status: None };
-    let (pods, dry_run) = (cluster.api::<Pod>(&worker.namespace), PostParams { dry_run: true, ..PostParams::default() });
+    let pod = v1::Pod { metadata, spec: Some(spec), status: None };
+    let pods = cluster.api_for::<Pod>(&worker.namespace);
+    let dry_run = PostParams { dry_run: true, ..PostParams::default() };
     let error = call(format!("create the pod in {}", worker.namespace), pods.create(&dry_run, &pod)).await.err()?;
-    let is_about_the_caller = ["cannot create resource", "serviceaccount"].iter().any(|words| error.to_string().contains(words));
+    let is_about_the_caller = Refusal::is_about_an_account(&error.to_string());
     (matches!(error.code(), Some(400 | 403 | 422)) && !is_about_the_caller)
         .then(|| format!("{error}. --cpu and --memory set the pod's limits"))
 }
 
 /// Creates the Job, passes on each line of its log, and deletes it with its permissions when it has ended.
 pub(crate) async fn run(cluster: &Cluster, worker: &Worker, rights: &Rights, print: impl Fn(&str)) -> Result<(), Failure> {
-    let (Worker { namespace, name, .. }, objects) = (worker, manifests(worker, rights));
+    let Worker { namespace, name, .. } = worker;
+    let objects = manifests(worker, rights);
     if let Some(refusal) = refusal(cluster, worker).await {
         return Err(refusal.into());
     }
@@ -67,7 +68,7 @@ pub(crate) async fn run(cluster: &Cluster, worker: &Worker, rights: &Rights, pri
             let delete = format!("kubectl delete job -n {namespace} {name}");
             return Err(format!("the Job {name} is still running: follow it with `{logs}`, or end it with `{delete}`").into());
         }
-        cluster.delete(&json!(worker.job())).await?;
+        cluster.delete(&Object::from_json(json!(worker.job()))).await?;
     }
     let ended = async {
         for object in &objects {
@@ -92,10 +93,11 @@ pub(crate) async fn run(cluster: &Cluster, worker: &Worker, rights: &Rights, pri
 
 /// Runs a CronJob now, without retries, and passes on each line of the log. If an earlier call's Job still runs, it follows that one.
 pub(crate) async fn run_now(cluster: &Cluster, cron_job: CronJob, print: impl Fn(&str)) -> Result<(), Failure> {
-    let (namespace, name) = (&cron_job.namespace().unwrap_or_default(), &format!("{}-first", cron_job.name_any()));
+    let namespace = &cron_job.namespace().unwrap_or_default();
+    let name = &format!("{}-first", cron_job.name_any());
     let spec = cron_job.spec.and_then(|spec| spec.job_template.spec).unwrap_or_default();
     let spec = JobSpec { backoff_limit: Some(0), ttl_seconds_after_finished: Some(24 * 3600), ..spec };
-    let job = json!(Job { metadata: metadata(Some(namespace), name), spec: Some(spec), status: None });
+    let job = Object::from_json(json!(Job { metadata: metadata(Some(namespace), name), spec: Some(spec), status: None }));
     let exists = async || Ok::<_, Failure>(cluster.find::<Job>(namespace, name).await?.map(|job| result(&job).is_none()));
     if exists().await? != Some(true) {
         cluster.delete(&job).await?;
@@ -117,19 +119,15 @@ fn result(job: &Job) -> Option<bool> {
 async fn pod_of(cluster: &Cluster, namespace: &str, name: &str) -> Result<Found<String>, Failure> {
     let job: Job = cluster.find(namespace, name).await?.ok_or_else(|| format!("the Job {name} was deleted"))?;
     let own = ListParams::default().labels(&format!("batch.kubernetes.io/controller-uid={}", job.uid().unwrap_or_default()));
-    let pods: Vec<Pod> = cluster.list("pods", namespace, &own).await?;
-    let state = pods.first().and_then(|pod| Some((pod, container_status(pod, RESTIC)?.state.as_ref()?)));
-    match state {
-        Some((pod, ContainerState { waiting: None, .. })) => Ok(Found::Done(pod.name_any())),
+    let pods: Vec<Pod> = cluster.read_all("pods", namespace, &own).await?;
+    let pod = pods.first().unwrap_or(Pod::absent());
+    match pod.status_of(RESTIC) {
+        Some(status) if status.waiting().is_none() => Ok(Found::Done(pod.name().to_owned())),
         _ if result(&job).is_some() => Err(format!("the pod of the Job {name} has failed before its command started").into()),
-        Some((pod, _)) => {
-            let all = pod
-                .status
-                .iter()
-                .flat_map(|status| status.init_container_statuses.iter().chain(&status.container_statuses))
-                .flatten();
-            let why = all.filter_map(|status| status.state.as_ref()?.waiting.as_ref()?.message.clone()).next();
-            Ok(Found::Pending(why.unwrap_or_else(|| "it is starting".to_owned())))
+        Some(_) => {
+            let statuses = pod.init_statuses().iter().chain(pod.statuses());
+            let why = statuses.map(ContainerStatus::waiting_message).find(|message| !message.is_empty());
+            Ok(Found::Pending(why.unwrap_or("it is starting").to_owned()))
         }
         None => Ok(Found::Pending("it is starting".to_owned())),
     }
@@ -137,7 +135,8 @@ async fn pod_of(cluster: &Cluster, namespace: &str, name: &str) -> Result<Found<
 
 /// Passes on the pod's log, also across lost connections. Returns whether the Job has succeeded.
 async fn follow(cluster: &Cluster, namespace: &str, name: &str, pod: &str, print: impl Fn(&str)) -> Result<bool, Failure> {
-    let (pods, mut printed) = (cluster.api::<Pod>(namespace), 0);
+    let pods = cluster.api_for::<Pod>(namespace);
+    let mut printed = 0;
     let whole_log = LogParams { container: Some(RESTIC.to_owned()), follow: true, ..LogParams::default() };
     wait::until("the Job", LONGEST, async || {
         let job: Job = cluster.find(namespace, name).await?.ok_or_else(|| format!("the Job {name} was deleted"))?;

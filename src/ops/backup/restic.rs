@@ -19,17 +19,16 @@ use guardian_core::backup::inventory::Inventory;
 use guardian_core::backup::postgres::{self, Archive};
 use guardian_core::backup::repository::Omission;
 use guardian_core::backup::stored::{self, Backup, DUMP_FILE, Hosts, NOTE_FILE, Note, Snapshot};
-use guardian_core::kubernetes::text;
+use process::{Problem, ResticError};
+use relay::Relay;
 use serde_json::Value;
 use tokio::io::{self, AsyncBufReadExt as _, AsyncWrite, AsyncWriteExt as _, BufReader, DuplexStream};
 use tokio::net::UnixStream;
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
-use super::dump::NoDump;
-use crate::ops::failure::Failure;
-use process::{Problem, ResticError};
-use relay::Relay;
+use super::no_dump::NoDump;
+use crate::plumbing::failure::Failure;
 
 /// How long a command waits for a locked repository. restic takes a lock for stale after 30 minutes.
 const LOCKED: Duration = Duration::from_hours(1);
@@ -322,6 +321,6 @@ pub(super) fn is_damage(error: &Failure) -> bool {
 
 fn snapshot_id(output: &[u8]) -> Result<String, Failure> {
     let events = output.split(|byte| *byte == b'\n').flat_map(serde_json::from_slice::<Value>);
-    let id = events.map(|event| text(&event, "/snapshot_id").to_owned()).rfind(|id| !id.is_empty());
+    let id = events.filter_map(|event| event.get("snapshot_id")?.as_str().map(str::to_owned)).rfind(|id| !id.is_empty());
     id.ok_or_else(|| "restic has succeeded, but has named no snapshot".into())
 }

@@ -13,11 +13,11 @@ use guardian_core::reason;
 use super::load::Loader;
 pub(crate) use super::load::Scope;
 use super::restic::Restic;
-use super::{create, fingerprint, soundness, step, task};
-use crate::ops::failure::Failure;
-use crate::ops::ledger;
-use crate::ops::messages::printable;
-use crate::ops::runner::Runner;
+use super::{create, damage, fingerprint, soundness, step, task};
+use crate::plumbing::failure::Failure;
+use crate::plumbing::ledger;
+use crate::plumbing::messages::printable;
+use crate::plumbing::runner::Runner;
 
 const RESTORE: &str = "restore";
 /// The tasks have their own timeouts, which end a restore sooner.
@@ -114,7 +114,7 @@ impl Request {
         let record = step::record(RESTORE, reason::Start::Requested, &ended);
         let recorded = set
             .note(|ledger| {
-                ledger.state.note_damage(&record.message, record.at);
+                damage::note(&mut ledger.state, &ended, record.at);
                 ledger.record(&record);
             })
             .await;
@@ -153,11 +153,12 @@ impl Request {
             say!("Reading {backup}, so that nothing is replaced if it is damaged or incomplete.");
         }
         let checked = soundness::require_sound(restic, &runner.policy, &backup, &inventory, &at_stake).await;
-        checked.map_err(|error| format!("nothing was replaced: {error}"))?;
+        checked.map_err(|error| damage::quoting(&error, format!("nothing was replaced: {error}")))?;
         if at_stake.replaces {
             let saved = create::of_replaced_data(runner, restic, primary).await;
-            let saved = saved
-                .map_err(|error| format!("nothing was replaced, because the present data could not be backed up: {error}"))?;
+            let saved = saved.map_err(|error| {
+                damage::quoting(&error, format!("nothing was replaced, because the present data could not be backed up: {error}"))
+            })?;
             say!("The present data is in {saved}. Retention never deletes it.");
             begins = format!("{begins}, in place of the data that is now in {saved}");
         }

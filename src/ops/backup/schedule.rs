@@ -9,23 +9,23 @@ use guardian_core::backup::steps::{self, BACKUP, LOG, PROOF};
 use guardian_core::backup::{DUMP, rescheduling};
 use guardian_core::copy::earlier_proofs::Proven;
 use guardian_core::copy::{Snapshot, secrets};
-use guardian_core::kubernetes::{SetView, entries, metadata};
 use guardian_core::names;
 use guardian_core::policy::Policy;
+use guardian_objects::{CronJob, Object, entries, metadata};
 use k8s_openapi::api::core::v1::{ConfigMap, Namespace};
 use kube::{Api, ResourceExt as _};
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::prove::Proof;
 use super::site::{PROOF_OF, ProofSite};
 use super::{postgres, remote, task};
-use crate::ops::cluster::{Cluster, call};
-use crate::ops::copy::storage_classes;
-use crate::ops::failure::Failure;
-use crate::ops::namespace::controller_binding;
-use crate::ops::runner::Runner;
-use crate::ops::schedules;
-use crate::ops::set::Set;
+use crate::plumbing::cluster::{Cluster, call};
+use crate::plumbing::copy::storage_classes;
+use crate::plumbing::failure::Failure;
+use crate::plumbing::namespace::controller_binding;
+use crate::plumbing::runner::Runner;
+use crate::plumbing::schedules;
+use crate::plumbing::set::Set;
 
 const POD_SECURITY: &str = "pod-security.kubernetes.io/enforce";
 /// How often a failed backup is tried again, as when the bucket was away. A proof is tried again once.
@@ -72,7 +72,7 @@ pub(crate) async fn announcements(set: &Set) -> Result<Vec<String>, Failure> {
 }
 
 /// The CronJobs for the backups of a StatefulSet, which need not exist.
-pub(crate) async fn cron_jobs(cluster: &Cluster, namespace: &str, set: &str) -> Result<Vec<Value>, Failure> {
+pub(crate) async fn cron_jobs(cluster: &Cluster, namespace: &str, set: &str) -> Result<Vec<CronJob>, Failure> {
     let mut found = schedules::cron_jobs_for(cluster, namespace).await?;
     found.retain(|job| rescheduling::is_for(job, namespace, set));
     Ok(found)
@@ -80,7 +80,7 @@ pub(crate) async fn cron_jobs(cluster: &Cluster, namespace: &str, set: &str) -> 
 
 impl Schedule {
     /// Applies the manifests, and then deletes the CronJobs whose place they take.
-    pub(crate) async fn replace(&self, set: &Set, earlier: &[Value]) -> Result<(), Failure> {
+    pub(crate) async fn replace(&self, set: &Set, earlier: &[CronJob]) -> Result<(), Failure> {
         for object in self.manifests(set, &*set.policy(&set.observe().await?).await?).await? {
             set.cluster.apply(&object).await?;
         }
@@ -91,17 +91,16 @@ impl Schedule {
     }
 
     /// What would fail every backup or proof is refused here already.
-    pub(crate) async fn manifests(&self, set: &Set, policy: &Policy) -> Result<Vec<Value>, Failure> {
-        let (mut all, mut announcement) =
-            (Vec::new(), Announcement { generation: steps::generation(), ..Announcement::default() });
+    pub(crate) async fn manifests(&self, set: &Set, policy: &Policy) -> Result<Vec<Object>, Failure> {
+        let mut all = Vec::new();
+        let mut announcement = Announcement { generation: steps::generation(), ..Announcement::default() };
         let mut add = |name: &str, step: Option<&str>, entry: &Entry, rights: Rights, retries| {
             let worker = Worker { switches: entry.switches, ..self.worker(name, entry.arguments.clone()) };
             announcement.schedules.extend(step.map(|step| (step.to_owned(), format!("{} {}", entry.cron, self.time_zone))));
-            [
-                rights.manifests(&self.home, &worker.name),
-                vec![json!(worker.cron_job(&entry.cron, &self.time_zone, retries, entry.deadline))],
-            ]
-            .concat()
+            let cron_job = worker.cron_job(&entry.cron, &self.time_zone, retries, entry.deadline);
+            let mut objects = rights.manifests(&self.home, &worker.name);
+            objects.push(Object::from_json(json!(cron_job)));
+            objects
         };
         if let Some(entry) = &self.backups {
             task::own(policy, DUMP)?;
@@ -115,7 +114,8 @@ impl Schedule {
         }
         if let Some((entry, proof)) = &self.proofs {
             refuse_second_proof(set, proof).await?;
-            let (site, secrets) = (proof.site(set), Vec::from_iter(secrets(&set.object)));
+            let site = proof.site(set);
+            let secrets = Vec::from_iter(secrets(&set.object));
             all.extend(site_manifests(&site, policy, proof).await?);
             if site.is_beside_original() {
                 say!(
@@ -158,14 +158,14 @@ impl Schedule {
 /// The CronJob's image may be older than this command. Where its proof would delete the original, it gets a flag that it refuses.
 async fn barred_to_earlier_versions(set: &Set, proof: &Entry) -> Entry {
     let claims = &set.cluster.claims(&set.namespace).await.unwrap_or_default();
-    let proven = Proven { set: SetView(&set.object), claims, cluster: &storage_classes(&set.cluster).await };
+    let proven = Proven { set: &set.object, claims, cluster: &storage_classes(&set.cluster).await };
     let mut barred = proof.clone();
     barred.arguments.extend(proven.shared_folder(&proof.arguments).map(|_| rescheduling::OWN_FOLDERS.to_owned()));
     barred
 }
 
 /// What has to exist before a proof can create its copy.
-async fn site_manifests(site: &ProofSite<'_>, policy: &Policy, proof: &Proof) -> Result<Vec<Value>, Failure> {
+async fn site_manifests(site: &ProofSite<'_>, policy: &Policy, proof: &Proof) -> Result<Vec<Object>, Failure> {
     let without = if proof.of_snapshot { "" } else { "\nWith --no-proof, backups are made but not proven." };
     let copy = proof.plan(policy, site, &Snapshot::default(), None).await.map_err(|error| format!("{error}{without}"))?;
     if proof.storage_class.is_none() {
@@ -176,7 +176,7 @@ async fn site_manifests(site: &ProofSite<'_>, policy: &Policy, proof: &Proof) ->
 }
 
 /// Kubernetes would keep the disks of each proof, with the real data on them.
-async fn refuse_retained_volumes(set: &Set, objects: &[Value]) -> Result<(), Failure> {
+async fn refuse_retained_volumes(set: &Set, objects: &[Object]) -> Result<(), Failure> {
     let cluster = storage_classes(&set.cluster).await;
     let Some(class) = objects.iter().flat_map(|object| cluster.retaining(object)).next() else { return Ok(()) };
     Err(format!(
@@ -203,9 +203,11 @@ async fn refuse_second_proof(set: &Set, proof: &Proof) -> Result<(), Failure> {
 }
 
 /// An enabled namespace. Its Pod Security Standard limits what the permission to create StatefulSets there can be used for.
-async fn namespace_for_copies(site: &ProofSite<'_>) -> Result<[Value; 2], Failure> {
-    let (Set { cluster, namespace, .. }, name) = (site.original, &site.namespace);
-    let (namespaces, original) = (Api::<Namespace>::all(cluster.client.clone()), site.original.full_name());
+async fn namespace_for_copies(site: &ProofSite<'_>) -> Result<[Object; 2], Failure> {
+    let Set { cluster, namespace, .. } = site.original;
+    let name = &site.namespace;
+    let original = site.original.full_name();
+    let namespaces = Api::<Namespace>::all(cluster.client.clone());
     let existing = call(format!("read the namespace {name}"), namespaces.get_opt(name)).await?;
     if existing.is_some_and(|existing| existing.annotations().get(PROOF_OF) != Some(&original)) {
         return Err(format!("the namespace {name} exists, and is not for proofs of {original}: choose another --name").into());
@@ -218,5 +220,5 @@ async fn namespace_for_copies(site: &ProofSite<'_>) -> Result<[Value; 2], Failur
     copies.annotations_mut().extend(entries([(PROOF_OF, &original), (names::ALLOW_DELETION, "true")]));
     let mut binding = controller_binding(&cluster.installation);
     binding.metadata.namespace = Some(name.clone());
-    Ok([json!(copies), json!(binding)])
+    Ok([json!(copies), json!(binding)].map(Object::from_json))
 }

@@ -7,26 +7,25 @@
 use std::cell::OnceCell;
 use std::time::Duration;
 
+use guardian_cluster::if_unchanged;
 use guardian_core::copy::first_look::LookingPod;
 use guardian_core::copy::{OTHER_CLASS_FOR_PROOFS, possible_claims};
-use guardian_core::kubernetes::{ClaimView, SetView, entries, metadata};
 use guardian_core::{guard_status, names};
+use guardian_objects::{Claim, Object, StatefulSet, entries, metadata, named};
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::ConfigMap;
 use k8s_openapi::api::networking::v1::NetworkPolicy;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use kube::api::{DeleteParams, PostParams, PropagationPolicy};
 use kube::{Resource as _, ResourceExt as _};
-use serde_json::{Value, json};
+use serde_json::json;
 
-use crate::cluster::if_unchanged;
-use crate::ops::cluster::call;
-use crate::ops::failure::Failure;
-use crate::ops::manifests::is_set;
-use crate::ops::new_claims::NewClaims;
-use crate::ops::now;
-use crate::ops::set::Set;
-use crate::ops::wait::{self, Found};
+use crate::plumbing::cluster::call;
+use crate::plumbing::failure::Failure;
+use crate::plumbing::new_claims::NewClaims;
+use crate::plumbing::now;
+use crate::plumbing::set::Set;
+use crate::plumbing::wait::{self, Found};
 
 /// The annotation of the NetworkPolicy and of the namespace for a copy, with the name of the original.
 pub(super) const PROOF_OF: &str = "stateful-guardian.io/proof-of";
@@ -75,14 +74,15 @@ impl<'d> ProofSite<'d> {
     }
 
     /// Marks a NetworkPolicy as that of this proof.
-    pub(super) fn marked(&self, mut network_policy: Value) -> Value {
-        json_patch::merge(&mut network_policy, &json!({"metadata": {"annotations": {PROOF_OF: self.original.full_name()}}}));
+    pub(super) fn marked(&self, mut network_policy: Object) -> Object {
+        network_policy.annotations_mut().insert(PROOF_OF, &self.original.full_name());
         network_policy
     }
 
     /// Creates the copy for at most this time.
-    pub(super) async fn install(&self, mut objects: Vec<Value>, time: Duration) -> Result<Set, Failure> {
-        let (Self { namespace, .. }, Set { cluster, .. }) = (self, self.original);
+    pub(super) async fn install(&self, mut objects: Vec<Object>, time: Duration) -> Result<Set, Failure> {
+        let namespace = &self.namespace;
+        let cluster = &self.original.cluster;
         let isolation: Option<NetworkPolicy> = cluster.find(namespace, &self.name()).await?;
         if isolation.is_none_or(|policy| policy.annotations().get(PROOF_OF) != Some(&self.original.full_name())) {
             return Err(
@@ -93,10 +93,10 @@ impl<'d> ProofSite<'d> {
         let owner = self.create_owner(time).await?;
         self.check_before_creating(&possible_claims(&objects, &[])).await?;
         for object in &mut objects {
-            json_patch::merge(object, &json!({"metadata": {"ownerReferences": [owner]}}));
-            if is_set(object) {
-                let spec = json!({"persistentVolumeClaimRetentionPolicy": {"whenDeleted": "Delete"}});
-                json_patch::merge(object, &json!({"metadata": {"annotations": {(names::ALLOW_DELETION): "true"}}, "spec": spec}));
+            object.owners_mut().set([&owner]);
+            if let Some(set) = object.as_kind_mut::<StatefulSet>() {
+                set.annotations_mut().insert(names::ALLOW_DELETION, "true");
+                set.retention_when_deleted_mut().set("Delete");
             }
         }
         if self.is_beside_original() {
@@ -152,32 +152,32 @@ impl<'d> ProofSite<'d> {
             return Ok(());
         }
         let stored = self.original.cluster.claims(&self.namespace).await?;
-        let like_originals = possible_claims([&self.original.object], &stored);
-        let is_earlier = |claim: &ClaimView<'_>| claim.is_usable() && ClaimView::find(&like_originals, claim.name()).is_some();
-        let Some(claim) = stored.iter().map(ClaimView).find(is_earlier) else { return Ok(()) };
+        let like_originals = possible_claims([&*self.original.object], &stored);
+        let is_earlier = |claim: &&Claim| claim.is_usable() && named(&like_originals, claim.name()).is_some();
+        let Some(claim) = stored.iter().find(is_earlier) else { return Ok(()) };
         let warning = self.new_claims().warning(claim);
         Err(format!("the copy of an earlier guardian's proof is still there, and its PVCs were not seen empty. {warning}").into())
     }
 
     /// Fails if these PVCs would only be left behind: for lack of rights, or because an earlier proof has found files with their class.
-    pub(super) async fn check_before_creating(&self, planned: &[Value]) -> Result<(), Failure> {
+    pub(super) async fn check_before_creating(&self, planned: &[Claim]) -> Result<(), Failure> {
         let claims = self.new_claims();
         if !planned.is_empty() && !self.is_beside_original() && claims.lacks_rights().await {
             let advice = "If an earlier guardian has written its Role, repeat `guardian backup schedule`, and apply the output";
             return Err(format!("the proof may not change PVCs in {}. {advice}", self.namespace).into());
         }
-        let is_planned = |class| planned.iter().any(|claim| ClaimView(claim).class().is_none_or(|own| Some(own) == class));
+        let is_planned = |class| planned.iter().any(|claim| claim.class().is_none_or(|own| Some(own) == class));
         let unchecked = claims.unchecked().await?;
-        let kept = unchecked.iter().map(ClaimView).find(|claim| claim.has_foreign_files() && is_planned(claim.class()));
+        let kept = unchecked.iter().find(|claim| claim.has_foreign_files() && is_planned(claim.class()));
         kept.map_or(Ok(()), |claim| Err(claims.refusal(claim)))
     }
 
     /// Deletes the PVCs that a proof has left before it could look into them, if they are empty.
     async fn remove_unchecked_claims(&self) {
         if !self.is_beside_original() {
-            let mut model = LookingPod::like(SetView(&self.original.object).pod());
+            let mut model = LookingPod::like(self.original.object.pod_spec());
             // The copy's own ServiceAccount may be gone.
-            json_patch::merge(&mut model.model, &json!({"spec": {"serviceAccountName": null}}));
+            model.model.spec_mut().or_create().service_account_name_mut().remove();
             self.new_claims().abandon(&model, |_| true).await;
         }
     }

@@ -9,8 +9,8 @@ use guardian_core::policy::Policy;
 
 use super::load::Scope;
 use super::restic::Restic;
-use crate::ops::failure::Failure;
-use crate::ops::messages::printable;
+use crate::plumbing::failure::Failure;
+use crate::plumbing::messages::printable;
 
 /// A dump without any database is smaller than this. A larger one is read twice only if it replaces data. In an empty database, `load`
 /// and the comparison with the inventory find what it lacks.

@@ -10,9 +10,9 @@ use guardian_core::names;
 use tokio::time::sleep;
 
 use super::task;
-use crate::ops::failure::Failure;
-use crate::ops::messages::printable;
-use crate::ops::runner::Runner;
+use crate::plumbing::failure::Failure;
+use crate::plumbing::messages::printable;
+use crate::plumbing::runner::Runner;
 
 /// The pauses before a pod that lacks something is read again. The built-in dumps also give a replica 15 s.
 const CATCH_UP: [Duration; 2] = [Duration::from_secs(3), Duration::from_secs(12)];

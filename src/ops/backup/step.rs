@@ -11,11 +11,12 @@ use guardian_core::reason;
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
-use crate::ops::failure::Failure;
-use crate::ops::runner::Runner;
-use crate::ops::set::Set;
-use crate::ops::signals::Signals;
-use crate::ops::{ledger, now};
+use super::damage;
+use crate::plumbing::failure::Failure;
+use crate::plumbing::runner::Runner;
+use crate::plumbing::set::Set;
+use crate::plumbing::signals::Signals;
+use crate::plumbing::{ledger, now};
 
 /// How long interrupted work may take to end its dump and to remove its lock. Kubernetes kills a pod after 30 s.
 const CLEAN_UP: Duration = Duration::from_secs(22);
@@ -65,7 +66,7 @@ impl Settings {
         let record = record(step, self.reason(), &ended);
         let recorded = set.note(|ledger| {
             ledger.state.end_step(step, began, ended.is_ok());
-            ledger.state.note_damage(&record.message, began);
+            damage::note(&mut ledger.state, &ended, began);
             ledger.record(&record);
         });
         match (recorded.await, ended) {

@@ -1,5 +1,7 @@
 //! Finds the tasks of a backup in the policy, and keeps what they print.
 
+use guardian_cluster::mutex::Mutex;
+use guardian_cluster::runner::Order;
 use guardian_core::backup::built_in::with_watched_programs;
 use guardian_core::backup::inventory::Inventory;
 use guardian_core::backup::loading::{BEGUN, UNCHANGED};
@@ -8,12 +10,10 @@ use guardian_core::lifecycle::in_words;
 use guardian_core::policy::{Hook, Policy};
 use guardian_hook::protocol::{Outcome, RunResult, Streamed};
 
-use crate::controller::Order;
-use crate::mutex::Mutex;
-use crate::ops::exec::WARNING;
-use crate::ops::failure::Failure;
-use crate::ops::messages::{Excerpt, printable};
-use crate::ops::runner::{Listener, Runner};
+use crate::plumbing::exec::WARNING;
+use crate::plumbing::failure::Failure;
+use crate::plumbing::messages::{Excerpt, printable};
+use crate::plumbing::runner::{Listener, Runner};
 
 const MOST_WARNINGS: usize = 100;
 /// The most bytes of standard output that are kept. An inventory of 200,000 objects takes a third of this.

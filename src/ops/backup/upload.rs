@@ -2,14 +2,14 @@
 
 use futures::FutureExt as _;
 use futures::future::BoxFuture;
+use guardian_cluster::exec::Usage;
+use guardian_cluster::exec::mark::Stdin;
+use guardian_cluster::exec::marked::{Command, End, Marked};
 use tokio::io::DuplexStream;
 
-use crate::cluster::exec::Usage;
-use crate::cluster::exec::mark::Stdin;
-use crate::cluster::exec::marked::{Command, End, Marked};
-use crate::ops::cluster::{Cluster, call};
-use crate::ops::exec::named_shell;
-use crate::ops::failure::Failure;
+use crate::plumbing::cluster::{Cluster, call};
+use crate::plumbing::exec::named_shell;
+use crate::plumbing::failure::Failure;
 
 /// A command that runs in a pod with a shell. Output that is not wanted has to be dropped.
 pub(crate) struct Upload {

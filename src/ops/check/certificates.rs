@@ -8,7 +8,7 @@ use x509_parser::parse_x509_certificate;
 
 use super::configurations::{Configuration, Configurations, Webhook};
 use super::result::{APPLY, unread};
-use crate::ops::failure::Failure;
+use crate::plumbing::failure::Failure;
 
 /// A CA that has not been replaced this long before it expires (or a twelfth of its lifetime, if that is shorter) was probably not renewed.
 const LATE: SignedDuration = SignedDuration::from_hours(24);
@@ -99,12 +99,12 @@ fn last_authority(bundle: &[u8], now: Timestamp) -> Option<Authority> {
 
 #[cfg(test)]
 mod tests {
+    use guardian_core::finding::Severity;
     use k8s_openapi::ByteString;
     use rcgen::{CertificateParams, KeyPair};
     use serde_json::json;
 
     use super::*;
-    use guardian_core::finding::Severity;
 
     fn bundle(year: i32) -> ByteString {
         let mut parameters = CertificateParams::new(vec!["ca".to_owned()]).unwrap();

@@ -5,22 +5,21 @@ use std::collections::BTreeMap;
 use std::fmt::Debug;
 
 use guardian_core::finding::Finding;
-use guardian_core::kubernetes::text;
 use guardian_core::names;
+use guardian_core::names::POLICY_WEBHOOK;
 use guardian_core::policy::Selector;
+use guardian_objects::{LabelSelector, Object};
 use k8s_openapi::api::admissionregistration::v1::{
     MutatingWebhookConfiguration, RuleWithOperations, ValidatingWebhookConfiguration, WebhookClientConfig,
 };
 use kube::{Api, Resource};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
 
 use super::result::APPLY;
 use crate::known::Namespace;
-use crate::ops::cluster::{Cluster, call};
-use crate::ops::failure::Failure;
-use crate::webhook::configured::POLICIES;
+use crate::plumbing::cluster::{Cluster, call};
+use crate::plumbing::failure::Failure;
 
 const SHIPPED: &str = include_str!("../../../manifests/base/webhook-configurations.yaml");
 /// With this annotation, cert-manager writes the caBundle.
@@ -38,7 +37,7 @@ const REQUESTS: [(&str, &str); 9] = [
     ("services.stateful-guardian.io", "changes of Services"),
     ("volumes.stateful-guardian.io", "new PVCs of StatefulSets"),
     ("namespaces.stateful-guardian.io", "changes and deletions of namespaces"),
-    (POLICIES, "policies"),
+    (POLICY_WEBHOOK, "policies"),
 ];
 
 /// The two configurations of an installation.
@@ -82,9 +81,9 @@ pub(super) struct Webhook {
     #[serde(default)]
     rules: Vec<RuleWithOperations>,
     #[serde(default)]
-    namespace_selector: Value,
+    namespace_selector: LabelSelector,
     #[serde(default)]
-    object_selector: Value,
+    object_selector: LabelSelector,
     #[serde(default)]
     match_conditions: Vec<Named>,
 }
@@ -127,11 +126,11 @@ impl Configurations {
 
     /// A failed check for each difference that matters.
     pub(super) fn check(&self, namespaces: &[Namespace]) -> Vec<Finding> {
-        let shipped: Vec<Value> = serde_saphyr::from_multiple(SHIPPED).unwrap_or_default();
+        let shipped: Vec<Object> = serde_saphyr::from_multiple(SHIPPED).unwrap_or_default();
         let both = [("MutatingWebhookConfiguration", &self.mutating), ("ValidatingWebhookConfiguration", &self.validating)];
         let of_kind = |(kind, found): (&str, &Found)| {
-            let ours = shipped.iter().find(|object| text(object, "/kind") == kind);
-            let ours = ours.and_then(|ours| serde_json::from_value::<Configuration>(ours.clone()).ok());
+            let ours = shipped.iter().find(|object| object.kind() == kind);
+            let ours = ours.and_then(|ours| Configuration::deserialize(ours.as_json()).ok());
             let stored = found.as_ref().ok().and_then(Option::as_ref).map(|found| found.webhooks.as_slice()).unwrap_or_default();
             let pairs = ours.iter().flat_map(|ours| &ours.webhooks);
             let pairs = pairs.filter_map(|ours| Some((stored.iter().find(|webhook| webhook.name == ours.name)?, ours)));
@@ -194,7 +193,7 @@ fn differences(stored: &Webhook, ours: &Webhook, namespaces: &[Namespace]) -> Ve
     all.extend(missing.map(|[.., resource, operation]| {
         format!("the rules of {name} lack {operation} of {resource}, so such requests pass it by")
     }));
-    let selector = |selector: &Value| Selector::read(selector).unwrap_or_default();
+    let selector = |selector: &LabelSelector| Selector::read(selector).unwrap_or_default();
     if selector(&stored.object_selector) != selector(&ours.object_selector) {
         all.push(format!("the objectSelector of {name} was changed, so it is not called for the right objects"));
     }
@@ -259,13 +258,13 @@ fn covers(rule: &RuleWithOperations, [group, version, resource, operation]: &[St
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
+    use serde_json::{Value, json};
 
     use super::*;
 
     fn shipped(kind: &str) -> Value {
-        let all: Vec<Value> = serde_saphyr::from_multiple(SHIPPED).unwrap();
-        all.into_iter().find(|object| text(object, "/kind") == kind).unwrap()
+        let all: Vec<Object> = serde_saphyr::from_multiple(SHIPPED).unwrap();
+        all.into_iter().find(|object| object.kind() == kind).unwrap().into_json()
     }
 
     /// The configurations of the manifests, after a field of the first webhook of one was changed.

@@ -9,8 +9,8 @@ use guardian_core::names::POD_NAME;
 use guardian_core::policy::Policy;
 use guardian_core::role::Claim;
 
-use crate::ops::exec::{ExecError, Obstacle};
-use crate::ops::messages::printable;
+use crate::plumbing::exec::{ExecError, Obstacle};
+use crate::plumbing::messages::printable;
 
 /// The result for a StatefulSet that the policy selects, and in which nothing was run. `misfit` says why its hooks cannot work there.
 pub(super) fn also_selected(policy: &Policy, set: &str, misfit: Option<String>) -> Finding {

@@ -1,6 +1,8 @@
 //! Checks the Deployments, and the endpoints of the webhook's Service.
 
+use guardian_cluster::lease::holder;
 use guardian_core::finding::Finding;
+use guardian_core::names::LEASE;
 use guardian_core::policy::Policy;
 use guardian_core::request::controller_version;
 use k8s_openapi::api::apps::v1::Deployment;
@@ -11,10 +13,8 @@ use kube::{Api, ResourceExt as _};
 
 use super::configurations::Configurations;
 use super::result::{APPLY, unread};
-use crate::cluster::lease::holder;
-use crate::controller::LEASE;
-use crate::ops::cluster::{Cluster, call};
-use crate::ops::outage;
+use crate::plumbing::cluster::{Cluster, call};
+use crate::plumbing::outage;
 
 /// This Deployment does not exist if cert-manager creates the certificates, because only one of them may write the caBundle.
 const CERTS: (&str, &str) = ("guardian-certs", "certificates are not renewed");

@@ -1,16 +1,18 @@
 //! Checks the enabled namespaces: the controller's permissions, and whether the API server calls the webhook.
 
 use guardian_core::finding::Finding;
+use guardian_core::names::POLICY_WEBHOOK;
+use guardian_objects::WebhookRefusal;
 use k8s_openapi::api::rbac::v1::RoleBinding;
 use kube::Api;
 
 use super::result::{APPLY, unread};
 use crate::known::Namespace;
-use crate::ops::approve::submit_invalid_policy;
-use crate::ops::cluster::{Cluster, POLICY_WEBHOOK, call};
-use crate::ops::failure::Failure;
-use crate::ops::messages::Progress;
-use crate::ops::namespace::{CONTROLLER, is_for};
+use crate::plumbing::approve::submit_invalid_policy;
+use crate::plumbing::cluster::{Cluster, call};
+use crate::plumbing::failure::Failure;
+use crate::plumbing::messages::Progress;
+use crate::plumbing::namespace::{CONTROLLER, is_for};
 
 pub(super) async fn check(cluster: &Cluster, installation: &str, namespaces: &[Namespace]) -> Vec<Finding> {
     let mut checks = Vec::new();
@@ -116,16 +118,16 @@ fn asked(answer: Result<(), Failure>, namespace: &str, installation: &str) -> Fi
         return Finding::error(name, namespace, message, remedy);
     };
     let text = without_secret(&error.to_string());
-    if text.contains("failed calling webhook") || text.contains("failed to call webhook") {
-        let remedy = format!(
-            "check whether the webhook's pods are ready and reachable: kubectl -n {installation} get pods,endpointslices"
-        );
-        return Finding::error(name, namespace, text, remedy);
+    match WebhookRefusal::of(&text, POLICY_WEBHOOK) {
+        Some(WebhookRefusal::Unreachable) => {
+            let remedy = format!(
+                "check whether the webhook's pods are ready and reachable: kubectl -n {installation} get pods,endpointslices"
+            );
+            Finding::error(name, namespace, text, remedy)
+        }
+        Some(WebhookRefusal::Denied) => Finding::ok(name, namespace, "it rejected an invalid policy, as it should"),
+        None => unread(name, namespace, &error),
     }
-    if text.contains(POLICY_WEBHOOK) {
-        return Finding::ok(name, namespace, "it rejected an invalid policy, as it should");
-    }
-    unread(name, namespace, &error)
 }
 
 /// The API server's message contains the URL of the webhook, with its secret path.
@@ -137,11 +139,11 @@ fn without_secret(message: &str) -> String {
 
 #[cfg(test)]
 mod tests {
+    use guardian_cluster::ApiError;
+    use guardian_core::finding::Severity;
     use kube::core::Status;
 
     use super::*;
-    use crate::cluster::ApiError;
-    use guardian_core::finding::Severity;
 
     fn refused(code: u16, message: &str) -> Failure {
         let status = Status { code, message: message.to_owned(), ..Status::default() };

@@ -6,14 +6,13 @@ use std::time::Duration;
 use guardian_core::finding::Finding;
 use guardian_core::image_programs::{BusyBox, CHECK, Faults, Needs};
 use guardian_core::policy::Policy;
-use k8s_openapi::api::core::v1::Pod;
-use kube::ResourceExt as _;
+use guardian_objects::Pod;
 
 use super::findings;
-use crate::ops::emptied::container;
-use crate::ops::exec::{self, Direct, Obstacle};
-use crate::ops::failure::Failure;
-use crate::ops::set::Set;
+use crate::plumbing::emptied::container;
+use crate::plumbing::exec::{self, Direct, Obstacle};
+use crate::plumbing::failure::Failure;
+use crate::plumbing::set::Set;
 
 /// The probe starts about forty programs, perhaps in a container with little CPU.
 const TIMEOUT: Duration = Duration::from_secs(60);
@@ -37,9 +36,9 @@ pub(super) async fn check(set: &Set, policy: &Policy, pods: &[Pod]) -> Probed {
         };
         match probe(set, policy, &needs, pod).await {
             Ok(faults) => {
-                probed.findings.extend(needs.findings(&pod.name_any(), &faults, busybox));
+                probed.findings.extend(needs.findings(pod.name(), &faults, busybox));
                 if busybox == BusyBox::Pending && faults.need_busybox() {
-                    probed.waiting_for_busybox.push(pod.name_any());
+                    probed.waiting_for_busybox.push(pod.name().to_owned());
                 }
             }
             Err(finding) => probed.findings.push(finding),
@@ -52,7 +51,7 @@ pub(super) async fn check(set: &Set, policy: &Policy, pods: &[Pod]) -> Probed {
 pub(crate) async fn needs_busybox(set: &Set, policy: &Policy) -> Result<bool, Failure> {
     let Some(needs) = Needs::of_policy(policy) else { return Ok(false) };
     for name in set.pod_names() {
-        let Some(pod) = set.cluster.find::<Pod>(&set.namespace, &name).await? else { continue };
+        let Some(pod) = set.cluster.read::<Pod>(&set.namespace, &name).await? else { continue };
         // The BusyBox of an earlier policy would hide what the image lacks.
         if exec::tools(&pod).is_some() || probe(set, policy, &needs, &pod).await.is_ok_and(|faults| faults.need_busybox()) {
             return Ok(true);
@@ -62,14 +61,14 @@ pub(crate) async fn needs_busybox(set: &Set, policy: &Policy) -> Result<bool, Fa
 }
 
 async fn probe(set: &Set, policy: &Policy, needs: &Needs, pod: &Pod) -> Result<Faults, Finding> {
-    let name = pod.name_any();
+    let name = pod.name();
     let container = container(set, policy, None);
     let command = Direct { name: CHECK, program: &needs.probe(), container, env: &BTreeMap::new(), timeout: TIMEOUT };
-    match command.run(set, &name, exec::tools(pod)).await {
+    match command.run(set, name, exec::tools(pod)).await {
         Ok(output) => {
             needs.faults_in(&output).ok_or_else(|| Finding::error(CHECK, name, "its answer is incomplete", "check again"))
         }
         Err(error) if matches!(error.obstacle, Some(Obstacle::NoShell | Obstacle::NoProgram)) => Ok(needs.faults_without_shell()),
-        Err(error) => Err(findings::not_run(CHECK, &name, &error, false)),
+        Err(error) => Err(findings::not_run(CHECK, name, &error, false)),
     }
 }

@@ -3,7 +3,7 @@
 use guardian_core::finding::{Finding, Severity};
 use serde::Serialize;
 
-use crate::ops::failure::Failure;
+use crate::plumbing::failure::Failure;
 
 /// The remedy if the installation lacks a part, as it also does when it is older than this command.
 pub(super) const APPLY: &str = "apply the manifests of this version with Helm, your overlay, or \

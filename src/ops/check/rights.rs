@@ -1,21 +1,20 @@
 //! Checks the permissions of the caller and of the guardian's ServiceAccounts.
 
 use guardian_core::finding::Finding;
-use guardian_core::kubernetes::{name, text};
 use k8s_openapi::api::admissionregistration::v1::{ValidatingAdmissionPolicy, ValidatingAdmissionPolicyBinding};
 use k8s_openapi::api::authorization::v1::{
     ResourceAttributes, SelfSubjectAccessReview, SelfSubjectAccessReviewSpec, SubjectAccessReview, SubjectAccessReviewSpec,
 };
 use k8s_openapi::api::rbac::v1::PolicyRule;
 use kube::Api;
-use kube::api::PostParams;
-use serde_json::Value;
+use kube::api::{ObjectMeta, PostParams};
+use serde::Deserialize;
 
 use super::result::{APPLY, unread};
 use crate::known::Namespace;
-use crate::ops::cluster::{Cluster, call};
-use crate::ops::failure::Failure;
-use crate::ops::messages::Progress;
+use crate::plumbing::cluster::{Cluster, call};
+use crate::plumbing::failure::Failure;
+use crate::plumbing::messages::Progress;
 
 /// The manifests with the roles of the controller and of the webhook.
 const CONTROLLER: &str = include_str!("../../../manifests/base/controller-rights.yaml");
@@ -83,14 +82,23 @@ async fn admission_policy(cluster: &Cluster, policy: &AdmissionPolicy) -> Findin
     }
 }
 
+/// An object of the manifests. Only a Role or a ClusterRole has rules.
+#[derive(Deserialize)]
+struct Shipped {
+    kind: String,
+    metadata: ObjectMeta,
+    #[serde(default)]
+    rules: Vec<PolicyRule>,
+}
+
 /// What a role in these manifests allows, in a namespace or in the whole cluster.
 fn granted(manifests: &str, kind: &str, role: &str, namespace: Option<&str>) -> Vec<ResourceAttributes> {
-    let objects: Vec<Value> = serde_saphyr::from_multiple(manifests).unwrap_or_default();
-    let mut objects = objects.into_iter().filter(|object| text(object, "/kind") == kind && name(object) == role);
-    let rules = objects.next().and_then(|mut role| role.get_mut("rules").map(Value::take));
-    let rules: Vec<PolicyRule> = rules.and_then(|rules| serde_json::from_value(rules).ok()).unwrap_or_default();
+    let objects: Vec<Shipped> = serde_saphyr::from_multiple(manifests).unwrap_or_default();
+    let role = objects.into_iter().find(|object| object.kind == kind && object.metadata.name.as_deref() == Some(role));
+    let rules = role.map(|role| role.rules).unwrap_or_default();
     let of_rule = |rule: PolicyRule| {
-        let (groups, resources) = (rule.api_groups.unwrap_or_default(), rule.resources.unwrap_or_default());
+        let groups = rule.api_groups.unwrap_or_default();
+        let resources = rule.resources.unwrap_or_default();
         let names: Vec<Option<String>> = rule.resource_names.map_or(vec![None], |names| names.into_iter().map(Some).collect());
         let mut rights = Vec::new();
         for (group, resource) in groups.iter().flat_map(|group| resources.iter().map(move |resource| (group, resource))) {

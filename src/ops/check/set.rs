@@ -8,32 +8,37 @@ use std::time::Duration;
 
 use guardian_core::finding::Finding;
 use guardian_core::image_programs::AFTER_RESTART;
-use guardian_core::kubernetes::{self, list, name_of, sends_to, texts};
 use guardian_core::lint;
 use guardian_core::policy::Policy;
+use guardian_core::request::restart_order::ReportedRole;
 use guardian_core::role::Claim;
-use k8s_openapi::api::core::v1::{Pod, Service};
-use kube::ResourceExt as _;
+use guardian_objects::{Container, Object, Pod, Service, StatefulSet, of_kind, sends_to};
 use kube::api::ListParams;
-use serde_json::Value;
 
 use super::findings::{self, Endpoints};
 use super::programs;
 use super::result::{Check, unread};
-use crate::ops::cluster::Cluster;
-use crate::ops::exec::{self, Direct};
-use crate::ops::failure::Failure;
-use crate::ops::manifests::{self, is_set};
 use crate::ops::new::stored;
-use crate::ops::preflight;
-use crate::ops::schedules;
-use crate::ops::set::Set;
+use crate::plumbing::cluster::Cluster;
+use crate::plumbing::exec::{self, Direct};
+use crate::plumbing::failure::Failure;
+use crate::plumbing::manifests;
+use crate::plumbing::preflight;
+use crate::plumbing::schedules;
+use crate::plumbing::set::Set;
 
 /// The task that tests a policy's assumptions.
 const PREFLIGHT: &str = "preflight";
 
 /// The first connection of an exec takes longer than the timeout of a role that a failover relies on.
 const CONNECTING: Duration = Duration::from_secs(10);
+
+/// What the commands of a policy have found in the pods of a StatefulSet.
+pub(crate) struct Examination {
+    pub(crate) checks: Vec<Check>,
+    /// The role of each pod that has reported one, in the order of the ordinals.
+    pub(crate) roles: Vec<ReportedRole>,
+}
 
 /// A running StatefulSet, and the policy that is checked against it.
 struct Subject<'a> {
@@ -57,24 +62,24 @@ pub(crate) async fn check(
         manifests::policies(&manifests::read(files)?)?
     };
     let objects = stored::objects(cluster, namespace).await?;
-    let sets = || objects.iter().filter(|object| is_set(object));
-    let guarded = || sets().filter_map(|set| Some((set, Policy::choose_for(&policies, set)?.0)));
-    let names: Vec<&str> = name.map_or_else(|| guarded().map(|(set, _)| kubernetes::name(set)).collect(), |name| vec![name]);
+    let guarded = || of_kind::<StatefulSet>(&objects).filter_map(|set| Some((set, Policy::choose_for(&policies, set)?.0)));
+    let names: Vec<&str> = name.map_or_else(|| guarded().map(|(set, _)| set.name()).collect(), |name| vec![name]);
     if names.is_empty() {
         return Err(format!("no policy in the files selects a StatefulSet in {namespace}: `guardian new` writes one").into());
     }
-    let (mut checks, around): (Vec<Check>, Vec<&Value>) = (Vec::new(), objects.iter().collect());
+    let around: Vec<&Object> = objects.iter().collect();
+    let mut checks: Vec<Check> = Vec::new();
     for own in &names {
         let set = Set::open(cluster, namespace, own).await?;
         let policy =
             if files.is_empty() { approved_policy(&set, &policies)? } else { manifests::policy_among(&set.object, &policies)? };
         let selected = guarded().filter(|(_, other)| other.name == policy.name).map(|(set, _)| set);
-        for other in selected.filter(|other| !names.contains(&kubernetes::name(other))) {
-            checks.push(findings::also_selected(policy, kubernetes::name(other), lint::misfit(other, policy, &around)).into());
+        for other in selected.filter(|other| !names.contains(&other.name())) {
+            checks.push(findings::also_selected(policy, other.name(), lint::misfit(other, policy, &around)).into());
         }
-        match lint::misfit(&set.object, policy, &around).filter(|_| name.is_none()) {
-            Some(why) => checks.push(findings::also_selected(policy, own, Some(why)).into()),
-            None => checks.extend(against(&set, policy).await?),
+        match lint::misfit(&set.object, policy, &around) {
+            Some(why) if name.is_none() => checks.push(findings::also_selected(policy, own, Some(why)).into()),
+            _ => checks.extend(against(&set, policy).await?),
         }
     }
     checks.extend(schedules::harmful_proofs(cluster, &[namespace], name).await.into_iter().map(Check::from));
@@ -83,7 +88,12 @@ pub(crate) async fn check(
 
 /// Checks one StatefulSet against a policy.
 pub(crate) async fn against(set: &Set, policy: &Policy) -> Result<Vec<Check>, Failure> {
-    Ok(Subject { set, policy, waiting_for_busybox: &[] }.check().await?.into_iter().map(Check::from).collect())
+    Ok(examine(set, policy).await?.checks)
+}
+
+/// Like [`against`], and also tells the roles of the pods.
+pub(crate) async fn examine(set: &Set, policy: &Policy) -> Result<Examination, Failure> {
+    Subject { set, policy, waiting_for_busybox: &[] }.examine().await
 }
 
 /// The policy's commands run with the caller's permissions, so a policy that nobody has approved must not count.
@@ -100,16 +110,22 @@ fn approved_policy<'p>(set: &Set, policies: &'p [Policy]) -> Result<&'p Policy, 
 }
 
 impl Subject<'_> {
-    async fn check(&self) -> Result<Vec<Finding>, Failure> {
+    async fn examine(&self) -> Result<Examination, Failure> {
         let (mut checks, pods) = self.running_pods().await?;
         let probed = programs::check(self.set, self.policy, &pods).await;
         checks.extend(probed.findings);
         let subject = Subject { waiting_for_busybox: &probed.waiting_for_busybox, ..*self };
-        checks.extend(subject.run_commands(&pods).await);
-        Ok(findings::merged(checks))
+        let (mut roles, of_commands) = subject.run_commands(&pods).await;
+        checks.extend(of_commands);
+        let in_order = pods.iter().filter_map(|pod| roles.remove_entry(pod.name()));
+        Ok(Examination {
+            checks: findings::merged(checks).into_iter().map(Check::from).collect(),
+            roles: in_order.map(|(pod, role)| ReportedRole { pod, role }).collect(),
+        })
     }
 
-    async fn run_commands(&self, pods: &[Pod]) -> Vec<Finding> {
+    /// The role that each pod prints, and the results of all commands.
+    async fn run_commands(&self, pods: &[Pod]) -> (BTreeMap<String, String>, Vec<Finding>) {
         let (roles, mut checks) = self.roles(pods).await;
         checks.extend(self.services(pods, &roles).await);
         checks.extend(self.preflight(pods).await);
@@ -121,15 +137,16 @@ impl Subject<'_> {
         {
             checks.iter_mut().for_each(findings::await_tools);
         }
-        checks
+        (roles, checks)
     }
 
     /// The pods that run, and a result for each one that does not.
     async fn running_pods(&self) -> Result<(Vec<Finding>, Vec<Pod>), Failure> {
-        let (mut checks, mut pods) = (Vec::new(), Vec::new());
+        let mut checks = Vec::new();
+        let mut pods = Vec::new();
         for name in self.set.pod_names() {
-            let found = self.set.cluster.find::<Pod>(&self.set.namespace, &name).await?;
-            match found.filter(|pod| pod.status.as_ref().and_then(|status| status.phase.as_deref()) == Some("Running")) {
+            let found = self.set.cluster.read::<Pod>(&self.set.namespace, &name).await?;
+            match found.filter(|pod| pod.phase() == "Running") {
                 Some(pod) => pods.push(pod),
                 None => checks.push(Finding::note("pod", name, "it is not running", "check again when it runs")),
             }
@@ -142,17 +159,18 @@ impl Subject<'_> {
 
     /// The role that each pod prints, and the results of asking.
     async fn roles(&self, pods: &[Pod]) -> (BTreeMap<String, String>, Vec<Finding>) {
-        let (mut roles, mut checks) = (BTreeMap::new(), Vec::new());
+        let mut roles = BTreeMap::new();
+        let mut checks = Vec::new();
         let Some(role) = &self.policy.role else { return (roles, checks) };
-        let (probe, env) = (&role.probe, &role.env);
+        let probe = &role.probe;
         let timeout = probe.timeout + CONNECTING;
-        let command =
-            Direct { name: "role", program: &probe.program, container: self.container(probe.container.as_ref()), env, timeout };
+        let container = self.container(probe.container.as_ref());
+        let command = Direct { name: "role", program: &probe.program, container, env: &role.env, timeout };
         for pod in pods {
             match self.run("role", pod, &command).await {
                 Ok(output) => {
-                    checks.push(findings::role(&pod.name_any(), &output));
-                    roles.extend(Claim::parse(&output).map(|claim| (pod.name_any(), claim.role)));
+                    checks.push(findings::role(pod.name(), &output));
+                    roles.extend(Claim::parse(&output).map(|claim| (pod.name().to_owned(), claim.role)));
                 }
                 Err(check) => checks.push(check),
             }
@@ -162,19 +180,23 @@ impl Subject<'_> {
 
     /// Whether the Services that select a single pod lead to the primary.
     async fn services(&self, pods: &[Pod], roles: &BTreeMap<String, String>) -> Vec<Finding> {
-        let services: Vec<Service> = match self.set.cluster.list("Services", &self.set.namespace, &ListParams::default()).await {
-            Ok(services) => services,
-            Err(error) => return vec![unread("service", "", &error)],
-        };
-        let template = texts(&self.set.object, "/spec/template/metadata/labels");
-        let of_this_set = services.into_iter().filter_map(|service| {
-            let (name, selector) = (service.name_any(), service.spec?.selector?);
-            let selects = |pod: &&Pod| selector.iter().all(|(key, value)| pod.labels().get(key) == Some(value));
-            let pods: Vec<String> = pods.iter().filter(selects).map(Pod::name_any).collect();
-            (!pods.is_empty() || sends_to(&selector, &template)).then_some(Endpoints { service: name, selector, pods })
-        });
+        let services: Vec<Service> =
+            match self.set.cluster.read_all("Services", &self.set.namespace, &ListParams::default()).await {
+                Ok(services) => services,
+                Err(error) => return vec![unread("service", "", &error)],
+            };
+        let template = self.set.object.pod_labels();
+        let mut of_this_set = Vec::new();
+        for service in services.iter().filter(|service| !service.selector().is_empty()) {
+            let selector = service.selector();
+            let is_selected = |pod: &&Pod| selector.iter().all(|(key, value)| pod.label(key) == Some(value));
+            let selected: Vec<String> = pods.iter().filter(is_selected).map(|pod| pod.name().to_owned()).collect();
+            if !selected.is_empty() || sends_to(&selector, &template) {
+                of_this_set.push(Endpoints { service: service.name().to_owned(), selector, pods: selected });
+            }
+        }
         let primaries: Vec<&String> = roles.iter().filter(|(_, role)| self.policy.is_primary(role)).map(|(pod, _)| pod).collect();
-        findings::services(self.policy, &of_this_set.collect::<Vec<_>>(), &primaries)
+        findings::services(self.policy, &of_this_set, &primaries)
     }
 
     async fn preflight(&self, pods: &[Pod]) -> Vec<Finding> {
@@ -182,15 +204,15 @@ impl Subject<'_> {
             let message = format!("policy {} has no task `{PREFLIGHT}`", self.policy.name);
             return vec![Finding::note(PREFLIGHT, "", message, "`guardian drill` tests the whole policy on a copy")];
         };
-        let (program, container, env) = (&hook.program, self.container(hook.container.as_ref()), &hook.env);
-        let command = Direct { name: PREFLIGHT, program, container, env, timeout: hook.timeout };
+        let container = self.container(hook.container.as_ref());
+        let command = Direct { name: PREFLIGHT, program: &hook.program, container, env: &hook.env, timeout: hook.timeout };
         let mut checks = Vec::new();
         for pod in pods {
             match preflight::run(self.set, pod, self.policy, &command).await {
                 Err(error) if self.waits_for_busybox(pod, &error) => checks.push(cannot_run_yet(PREFLIGHT, pod)),
-                Ok(output) => checks.extend(findings::preflight(&pod.name_any(), &output)),
+                Ok(output) => checks.extend(findings::preflight(pod.name(), &output)),
                 Err(error) => {
-                    checks.push(findings::not_run(PREFLIGHT, &pod.name_any(), &error, self.policy.inject.shell.is_some()));
+                    checks.push(findings::not_run(PREFLIGHT, pod.name(), &error, self.policy.inject.shell.is_some()));
                 }
             }
         }
@@ -199,28 +221,28 @@ impl Subject<'_> {
 
     /// The container in which a command runs that names `own`.
     fn container<'s>(&'s self, own: Option<&'s String>) -> &'s str {
-        let first = list(&self.set.object, "/spec/template/spec/containers").first().map(name_of).unwrap_or_default();
+        let first = self.set.object.pod_spec().containers().first().map(Container::name).unwrap_or_default();
         own.or(self.policy.container.as_ref()).map_or(first, String::as_str)
     }
 
     /// Runs a command in a pod, and returns its output.
     async fn run(&self, check: &'static str, pod: &Pod, command: &Direct<'_>) -> Result<String, Finding> {
-        let name = pod.name_any();
-        let output = command.run(self.set, &name, exec::tools(pod)).await;
+        let name = pod.name();
+        let output = command.run(self.set, name, exec::tools(pod)).await;
         output.map_err(|error| {
             if self.waits_for_busybox(pod, &error) {
                 return cannot_run_yet(check, pod);
             }
-            findings::not_run(check, &name, &error, self.policy.inject.shell.is_some())
+            findings::not_run(check, name, &error, self.policy.inject.shell.is_some())
         })
     }
 
     /// Whether a script has failed in a pod that lacks programs until its restart.
     fn waits_for_busybox(&self, pod: &Pod, error: &exec::ExecError) -> bool {
-        error.obstacle.is_none() && !error.is_unknown && self.waiting_for_busybox.contains(&pod.name_any())
+        error.obstacle.is_none() && !error.is_unknown && self.waiting_for_busybox.iter().any(|waiting| waiting == pod.name())
     }
 }
 
 fn cannot_run_yet(check: &'static str, pod: &Pod) -> Finding {
-    Finding::note(check, pod.name_any(), "its script cannot run yet", AFTER_RESTART)
+    Finding::note(check, pod.name(), "its script cannot run yet", AFTER_RESTART)
 }

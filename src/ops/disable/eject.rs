@@ -2,23 +2,21 @@
 
 use std::time::Duration;
 
+use guardian_cluster::managers;
 use guardian_core::admission::{self, Patch};
-use guardian_core::kubernetes;
 use guardian_core::policy::Policy;
 use guardian_core::request::first_restart;
+use guardian_objects::StatefulSet;
 use http::Request;
-use k8s_openapi::api::apps::v1::StatefulSet;
-use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use serde_json::{Value, json};
 
-use crate::managers;
-use crate::ops::cluster::{Cluster, call};
-use crate::ops::emptied::{self, Outlook};
-use crate::ops::failure::Failure;
 use crate::ops::new::stored;
-use crate::ops::set::Set;
-use crate::ops::wait::{Found, Wait};
 use crate::ops::{check, guard};
+use crate::plumbing::cluster::{Cluster, call};
+use crate::plumbing::emptied::{self, Outlook};
+use crate::plumbing::failure::Failure;
+use crate::plumbing::set::Set;
+use crate::plumbing::wait::{Found, Wait};
 
 /// Each API server notices only after a moment that a namespace is disabled: usually milliseconds, sometimes seconds. Until then, the webhook
 /// restores what is removed.
@@ -27,14 +25,14 @@ const NOTICED: Wait = Wait::within(Duration::from_secs(30)).every(Duration::from
 const ATTEMPTS: usize = 5;
 
 /// The StatefulSets of a namespace that contain something of the guardian, if only the partition of an unfinished first restart.
-pub(crate) async fn guarded_sets(cluster: &Cluster, namespace: &str) -> Result<Vec<Value>, Failure> {
+pub(crate) async fn guarded_sets(cluster: &Cluster, namespace: &str) -> Result<Vec<StatefulSet>, Failure> {
     let mut sets = cluster.sets(namespace).await?;
     sets.retain(|set| !admission::eject(set).is_empty() || first_restart::unfinished(set).is_some());
     Ok(sets)
 }
 
 /// What the restarts do to the data of these StatefulSets.
-pub(crate) async fn outlooks(cluster: &Cluster, namespace: &str, sets: &[Value]) -> Result<Vec<Outlook>, Failure> {
+pub(crate) async fn outlooks(cluster: &Cluster, namespace: &str, sets: &[StatefulSet]) -> Result<Vec<Outlook>, Failure> {
     let mut all = Vec::new();
     if sets.is_empty() {
         return Ok(all);
@@ -52,18 +50,20 @@ pub(crate) async fn outlooks(cluster: &Cluster, namespace: &str, sets: &[Value])
 }
 
 /// Restores the user's template, and then the user's partition. In the other order, pods would first restart with the guardian's part.
-pub(crate) async fn eject(cluster: &Cluster, namespace: &str, set: &Value) -> Result<(), Failure> {
+pub(crate) async fn eject(cluster: &Cluster, namespace: &str, set: &StatefulSet) -> Result<(), Failure> {
     restore_template(cluster, namespace, set.clone()).await?;
     let end_restart = async || {
-        let set = Set::open(cluster, namespace, kubernetes::name(set)).await?;
+        let set = Set::open(cluster, namespace, set.name()).await?;
         if guard::has_begun(&set) { guard::end_restart(&set, &set.object).await } else { Ok(Found::Done(())) }
     };
     let changing = "another writer keeps changing it, so the partition of its first restart stays: try again";
     NOTICED.poll(|_| (), end_restart).await?.or_fail(|_| changing.to_owned())
 }
 
-async fn restore_template(cluster: &Cluster, namespace: &str, mut set: Value) -> Result<(), Failure> {
-    let (name, mut before, mut conflicts) = (kubernetes::name(&set).to_owned(), metadata(&set), 0);
+async fn restore_template(cluster: &Cluster, namespace: &str, mut set: StatefulSet) -> Result<(), Failure> {
+    let name = set.name().to_owned();
+    let mut before = set.object_meta();
+    let mut conflicts = 0;
     // The result is whether this process has changed the StatefulSet.
     let attempt = async || {
         let patch = admission::eject(&set);
@@ -76,7 +76,7 @@ async fn restore_template(cluster: &Cluster, namespace: &str, mut set: Value) ->
             Err(error) if matches!(error.code(), Some(409 | 422)) && conflicts < ATTEMPTS => {
                 conflicts += 1;
                 set = cluster.set(namespace, &name).await?;
-                before = metadata(&set);
+                before = set.object_meta();
                 return Ok(Found::Pending(error.to_string()));
             }
             Err(error) if error.code() == Some(409) => {
@@ -93,23 +93,20 @@ async fn restore_template(cluster: &Cluster, namespace: &str, mut set: Value) ->
         return Ok(());
     }
     // The user's values are in place again, so their managers are those from before.
-    let (sets, stored) = (cluster.api::<StatefulSet>(namespace), metadata(&set));
+    let sets = cluster.api_for::<StatefulSet>(namespace);
+    let stored = set.object_meta();
     let restored = managers::restore(&sets, &stored, before.managed_fields.unwrap_or_default());
     call(format!("give the fields of the StatefulSet {name} back"), restored).await
 }
 
 /// Applies the patch to the version that was read, because positions in lists are valid only there.
-async fn apply(cluster: &Cluster, namespace: &str, set: &Value, patch: &Patch) -> Result<Value, Failure> {
-    let (name, version) = (kubernetes::name(set), set.pointer("/metadata/resourceVersion"));
-    let mut operations = vec![json!({"op": "test", "path": "/metadata/resourceVersion", "value": version})];
+async fn apply(cluster: &Cluster, namespace: &str, set: &StatefulSet, patch: &Patch) -> Result<StatefulSet, Failure> {
+    let name = set.name();
+    let mut operations = vec![json!({"op": "test", "path": "/metadata/resourceVersion", "value": set.resource_version()})];
     operations.extend(serde_json::from_str::<Vec<Value>>(patch.json())?);
     let path = format!("/apis/apps/v1/namespaces/{namespace}/statefulsets/{name}?fieldManager=guardian");
     let request = Request::patch(path).header("content-type", "application/json-patch+json");
     let request = request.body(Value::from(operations).to_string().into_bytes());
     let changed = async { cluster.client.request(request.map_err(kube::Error::HttpError)?).await };
     call(format!("change the StatefulSet {name}"), changed).await
-}
-
-fn metadata(set: &Value) -> ObjectMeta {
-    kubernetes::read(set, "/metadata").unwrap_or_default()
 }

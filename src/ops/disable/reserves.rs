@@ -2,15 +2,15 @@
 
 use std::sync::Arc;
 
+use guardian_core::guard_status;
 use guardian_core::ledger::Reserve;
 use guardian_core::policy::Policy;
-use guardian_core::{guard_status, kubernetes};
 
-use crate::ops::cluster::Cluster;
-use crate::ops::emptied::container;
-use crate::ops::exec::{self, Direct};
-use crate::ops::failure::Failure;
-use crate::ops::set::Set;
+use crate::plumbing::cluster::Cluster;
+use crate::plumbing::emptied::container;
+use crate::plumbing::exec::{self, Direct};
+use crate::plumbing::failure::Failure;
+use crate::plumbing::set::Set;
 
 /// The StatefulSets with a reserve, and their policies.
 pub(crate) struct Reserves(Vec<(Set, Arc<Policy>)>);
@@ -21,7 +21,7 @@ impl Reserves {
         let mut found = Vec::new();
         let sets = cluster.sets(namespace).await.unwrap_or_default();
         for guarded in sets.iter().filter(|set| guard_status::record(set).is_some()) {
-            let Ok(set) = Set::open(cluster, namespace, kubernetes::name(guarded)).await else { continue };
+            let Ok(set) = Set::open(cluster, namespace, guarded.name()).await else { continue };
             if set.ledger().await.is_ok_and(|ledger| ledger.state.capacity.has_reserve()) {
                 match async { set.policy(&set.observe().await?).await }.await {
                     Ok(policy) => found.push((set, policy)),

@@ -2,21 +2,19 @@
 
 use std::time::Duration;
 
-use guardian_core::kubernetes::{self, sends_to, texts};
 use guardian_core::names;
 use guardian_core::pinned::{self, Pin, Selector};
 use guardian_core::switching::{Switch, usual_selector};
-use k8s_openapi::api::core::v1::{Pod, Service};
-use kube::ResourceExt as _;
+use guardian_objects::{Pod, Service, StatefulSet, sends_to};
 use kube::api::ListParams;
 use serde_json::Value;
 
-use crate::ops::cluster::Cluster;
-use crate::ops::failure::Failure;
-use crate::ops::messages::dry;
-use crate::ops::runner::Runner;
-use crate::ops::set::Set;
-use crate::ops::wait::Wait;
+use crate::plumbing::cluster::Cluster;
+use crate::plumbing::failure::Failure;
+use crate::plumbing::messages::dry;
+use crate::plumbing::runner::Runner;
+use crate::plumbing::set::Set;
+use crate::plumbing::wait::Wait;
 
 /// How long the first pod may take to get its role label after a switchover.
 const LABELLED: Wait = Wait::within(Duration::from_secs(30)).every(Duration::from_millis(500));
@@ -25,26 +23,22 @@ const SWITCHOVERS: u32 = 2;
 
 /// The merge patch that restores a Service. `None` if the guardian has not moved it.
 pub(super) fn moved_back(service: &Service) -> Option<Value> {
-    Some(pinned::to_pod(&selector(service), service.annotations().get(names::PINNED)?))
+    Some(pinned::to_pod(&selector(service), service.annotation(names::PINNED)?))
 }
 
 /// The merge patch that ends a switchover during which the Service selects the new primary by name.
 pub(super) fn switch_ended(service: &Service) -> Option<Value> {
-    Some(Switch::of(service.annotations())?.end(&stored_selector(service)))
+    Some(Switch::of(&service.annotations())?.end(&service.selector()))
 }
 
 fn selector(service: &Service) -> Selector {
-    usual_selector(Switch::of(service.annotations()).as_ref(), stored_selector(service))
-}
-
-fn stored_selector(service: &Service) -> Selector {
-    service.spec.as_ref().and_then(|spec| spec.selector.clone()).unwrap_or_default()
+    usual_selector(Switch::of(&service.annotations()).as_ref(), service.selector())
 }
 
 /// Runs `switchover` where a restored Service would lead to a replica. If the first pod does not become the primary, that is an
 /// error, or a warning with `yes`.
 pub(crate) async fn hand_back(cluster: &Cluster, namespace: &str, dry_run: bool, yes: bool) -> Result<(), Failure> {
-    let services: Vec<Service> = cluster.list("Services", namespace, &ListParams::default()).await?;
+    let services: Vec<Service> = cluster.read_all("Services", namespace, &ListParams::default()).await?;
     if services.iter().all(|service| moved_back(service).is_none()) {
         return Ok(());
     }
@@ -82,11 +76,12 @@ struct Moved {
 }
 
 impl Moved {
-    fn of(service: &Service, sets: &[Value]) -> Option<Self> {
-        let (pin, selector) = (Pin::parse(service.annotations().get(names::PINNED)?)?, selector(service));
-        let set = kubernetes::name(sets.iter().find(|set| sends_to(&selector, &texts(set, "/spec/template/metadata/labels")))?);
+    fn of(service: &Service, sets: &[StatefulSet]) -> Option<Self> {
+        let pin = Pin::parse(service.annotation(names::PINNED)?)?;
+        let selector = selector(service);
+        let set = sets.iter().find(|set| sends_to(&selector, &set.pod_labels()))?.name();
         Some(Self {
-            service: service.name_any(),
+            service: service.name().to_owned(),
             set: set.to_owned(),
             pod: pin.pod(set),
             role: selector.get(names::ROLE)?.clone(),
@@ -110,7 +105,7 @@ impl Moved {
     }
 
     async fn has_role(&self, cluster: &Cluster, namespace: &str) -> Result<bool, Failure> {
-        let pod: Option<Pod> = cluster.find(namespace, &self.pod).await?;
-        Ok(pod.is_some_and(|pod| pod.labels().get(names::ROLE) == Some(&self.role)))
+        let pod: Option<Pod> = cluster.read(namespace, &self.pod).await?;
+        Ok(pod.is_some_and(|pod| pod.label(names::ROLE) == Some(&self.role)))
     }
 }

@@ -8,10 +8,8 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use guardian_core::drill::incident::{FRESH_MEGABYTES, Fault, Incident, Target};
-use guardian_core::kubernetes::{list, text};
 use guardian_core::names;
-use k8s_openapi::api::apps::v1::StatefulSet;
-use k8s_openapi::api::core::v1::{PersistentVolumeClaim, Pod};
+use guardian_objects::{Claim, Pod, StatefulSet};
 use kube::api::{DeleteParams, EvictParams, Patch, PatchParams};
 use serde_json::{Value, json};
 use tokio::sync::oneshot;
@@ -20,13 +18,13 @@ use tokio::time::{Instant, sleep};
 use super::Drill;
 use super::copy::Copy;
 use super::members::Members;
-use crate::ops::cluster::call;
-use crate::ops::failure::Failure;
-use crate::ops::now;
-use crate::ops::runner::Runner;
-use crate::ops::sandbox::Sandbox;
-use crate::ops::settled::{View, container_id};
-use crate::ops::wait::{Found, Wait};
+use crate::plumbing::cluster::call;
+use crate::plumbing::failure::Failure;
+use crate::plumbing::now;
+use crate::plumbing::runner::Runner;
+use crate::plumbing::sandbox::Sandbox;
+use crate::plumbing::settled::{View, container_id};
+use crate::plumbing::wait::{Found, Wait};
 
 /// How long a server hangs, after the time for which a failover waits.
 const HANG: Duration = Duration::from_secs(30);
@@ -97,10 +95,12 @@ impl Cause<'_> {
 
     fn does_not_apply(&self, fault: Fault) -> Option<String> {
         const SINGLE: &str = "the StatefulSet has a single pod";
-        let (policy, replicas, is_guarded) = (&self.copy.policy, self.view.set.replicas(), self.view.is_guarded());
+        let policy = &self.copy.policy;
+        let replicas = self.view.set.replicas();
+        let is_guarded = self.view.is_guarded();
         let can_fill = self.copy.commands.as_ref().is_some_and(|commands| commands.fill.is_some());
-        let fewest = policy.protect.min_replicas.filter(|_| is_guarded).unwrap_or(1);
-        let is_by_hand = text(&self.view.stored, "/spec/updateStrategy/type") == "OnDelete" || self.view.set.partition > 0;
+        let fewest = if is_guarded { policy.protect.min_replicas.unwrap_or(1) } else { 1 };
+        let is_by_hand = self.view.set.strategy_type() == "OnDelete" || self.view.set.partition() > 0;
         let why = match (fault, fault.target()) {
             (_, Some(Target::Replica)) if self.replica.is_none() => SINGLE,
             (_, Some(target)) if self.ordinals(target).is_empty() => "no pod has this ordinal",
@@ -151,11 +151,11 @@ impl Cause<'_> {
             Fault::Manual => self.wait_for_user().await?,
             Fault::Eject => self.eject().await?,
         }
-        let id = |ordinal: &u32| container_id(self.view.pods.get(ordinal)?, &self.copy.container).cloned();
-        Ok(ordinals
-            .iter()
-            .filter_map(|ordinal| Some(Awaited::End { ordinal: *ordinal, container_id: id(ordinal)?, wake }))
-            .collect())
+        let end_of_server = |ordinal: u32| {
+            let id = container_id(self.view.pods.get(&ordinal)?, &self.copy.container)?;
+            Some(Awaited::End { ordinal, container_id: id.to_owned(), wake })
+        };
+        Ok(ordinals.into_iter().filter_map(end_of_server).collect())
     }
 
     pub(super) fn pod(&self, ordinal: u32) -> String {
@@ -196,12 +196,12 @@ impl Cause<'_> {
     }
 
     fn claims(&self, ordinal: u32) -> Vec<String> {
-        let templates = list(&self.view.stored, "/spec/volumeClaimTemplates").iter();
-        templates.map(|template| format!("{}-{}", text(template, "/metadata/name"), self.pod(ordinal))).collect()
+        let templates = self.view.set.claim_templates().iter();
+        templates.map(|template| format!("{}-{}", template.name(), self.pod(ordinal))).collect()
     }
 
     async fn delete_claims(&self, ordinals: &[u32]) -> Result<(), Failure> {
-        let claims = self.sandbox.api::<PersistentVolumeClaim>();
+        let claims = self.sandbox.api::<Claim>();
         for claim in ordinals.iter().flat_map(|ordinal| self.claims(*ordinal)) {
             say!("  deleting the PersistentVolumeClaim {claim}");
             call(format!("delete the PersistentVolumeClaim {claim}"), claims.delete(&claim, &DeleteParams::default())).await?;

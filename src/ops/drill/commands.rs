@@ -5,11 +5,12 @@ use std::path::Path;
 
 use guardian_core::admission::shell_container;
 use guardian_core::drill::writes::Client;
-use guardian_core::kubernetes::{list, metadata, name_of, text};
 use guardian_core::names;
 use guardian_core::policy::{Drill, Policy, Probe, Program};
-use k8s_openapi::api::core::v1::{ConfigMap, ConfigMapVolumeSource, EmptyDirVolumeSource, EnvVar, Volume, VolumeMount};
-use serde_json::{Map, Value, json};
+use guardian_objects::pod_template::with_only;
+use guardian_objects::{Container, EnvVar, Mount, Object, Pod, PodSpec, StatefulSet, Volume, metadata};
+use k8s_openapi::api::core::v1::ConfigMap;
+use serde_json::json;
 
 /// The name of the ConfigMap with the files, of its volume, of the client's pod and of the NetworkPolicy.
 pub(super) const NAME: &str = "guardian-drill";
@@ -84,7 +85,7 @@ pub(super) fn program(name: &str, arguments: &[&str]) -> Program {
 }
 
 /// The ConfigMap with one executable file for each command.
-pub(super) fn files(policy: &Policy, commands: Option<&Drill>) -> Value {
+pub(super) fn files(policy: &Policy, commands: Option<&Drill>) -> Object {
     let mut data = BTreeMap::from([
         ("client", include_str!("client.sh").to_owned()),
         ("signal", include_str!("signal.sh").to_owned()),
@@ -109,7 +110,7 @@ pub(super) fn files(policy: &Policy, commands: Option<&Drill>) -> Value {
         }
     }
     let data = data.into_iter().map(|(name, text)| (name.to_owned(), text)).collect();
-    json!(ConfigMap { metadata: metadata(None, NAME), data: Some(data), ..ConfigMap::default() })
+    Object::from_json(json!(ConfigMap { metadata: metadata(None, NAME), data: Some(data), ..ConfigMap::default() }))
 }
 
 fn as_file(probe: &Probe) -> String {
@@ -122,69 +123,61 @@ fn as_file(probe: &Probe) -> String {
     }
 }
 
-pub(super) fn volume() -> Value {
-    let files = ConfigMapVolumeSource { name: NAME.to_owned(), default_mode: Some(0o555), ..ConfigMapVolumeSource::default() };
-    json!(Volume { name: NAME.to_owned(), config_map: Some(files), ..Volume::default() })
+pub(super) fn volume() -> Volume {
+    Volume::from_json(json!({"name": NAME, "configMap": {"name": NAME, "defaultMode": 0o555}}))
 }
 
-fn empty_volume(name: &str) -> Value {
-    json!(Volume { name: name.to_owned(), empty_dir: Some(EmptyDirVolumeSource::default()), ..Volume::default() })
+fn empty_volume(name: &str) -> Volume {
+    Volume::from_json(json!({"name": name, "emptyDir": {}}))
 }
 
-fn mount_of(name: &str, path: &str) -> VolumeMount {
-    VolumeMount { name: name.to_owned(), mount_path: path.to_owned(), ..VolumeMount::default() }
+fn mount_of(name: &str, path: &str) -> Mount {
+    Mount::from_json(json!({"name": name, "mountPath": path}))
 }
 
-pub(super) fn mount() -> Value {
-    json!(VolumeMount { read_only: Some(true), ..mount_of(NAME, FOLDER) })
+pub(super) fn mount() -> Mount {
+    let mut mount = mount_of(NAME, FOLDER);
+    mount.is_read_only_mut().set(true);
+    mount
 }
 
 /// The volume and the mount of the directory in which scripts keep temporary files. A guarded pod gets them from the webhook.
-pub(super) fn scratch() -> [Value; 2] {
-    [empty_volume(names::VOLUME), json!(mount_of(names::VOLUME, names::MOUNT_PATH))]
+pub(super) fn scratch() -> (Volume, Mount) {
+    (empty_volume(names::VOLUME), mount_of(names::VOLUME, names::MOUNT_PATH))
 }
 
 /// The init container that installs the shell of `image` for a container of this pod, its volume, and the mount for that container.
-pub(super) fn shell(image: &str, pod: &Value, container: &Value) -> [Value; 3] {
-    let security = |of: &Value| of.get("securityContext").cloned().unwrap_or_default();
-    let mount = json!(mount_of(SHELL, &format!("/{SHELL}")));
-    let mut init = shell_container(image, &format!("/{SHELL}"), &security(pod), &security(container));
-    json_patch::merge(&mut init, &json!({"name": SHELL, "volumeMounts": [mount], "resources": container.get("resources")}));
-    [init, empty_volume(SHELL), mount]
+pub(super) fn shell(image: &str, pod: &PodSpec, container: &Container) -> (Container, Volume, Mount) {
+    let mount = mount_of(SHELL, &format!("/{SHELL}"));
+    let mut init = shell_container(image, mount.path(), pod.security_context(), container.security_context());
+    init.merge(&json!({"name": SHELL, "volumeMounts": [mount], "resources": container.resources()}));
+    (init, empty_volume(SHELL), mount)
 }
 
 /// The pod that writes to `set`, which has the volume with the files already. No Service selects it, because it has no labels.
-pub(super) fn client(set: &Value, container: &str, commands: &Drill, variables: &Variables, node: Option<&str>) -> Value {
-    let template = set.pointer("/spec/template/spec").unwrap_or(&Value::Null);
-    let database = list(template, "/containers").iter().find(|other| name_of(other) == container).unwrap_or(&Value::Null);
-    let mounted: BTreeMap<&str, Value> = list(database, "/volumeMounts")
-        .iter()
-        .map(name_of)
-        .chain([names::VOLUME])
-        .map(|name| {
-            let is_shared =
-                |volume: &&Value| name_of(volume) == name && SHARED_VOLUMES.iter().any(|key| volume.get(key).is_some());
-            (name, list(template, "/volumes").iter().find(is_shared).cloned().unwrap_or_else(|| empty_volume(name)))
-        })
-        .collect();
-    let mut mounts = list(database, "/volumeMounts").to_vec();
+pub(super) fn client(set: &StatefulSet, container: &str, commands: &Drill, variables: &Variables, node: Option<&str>) -> Pod {
+    let template = set.pod_spec();
+    let database = template.container(container);
+    let volume_names = database.mounts().iter().map(Mount::volume).chain([names::VOLUME]);
+    let mounted: BTreeMap<&str, Volume> = volume_names.map(|name| (name, client_volume(template, name))).collect();
+    let mut mounts = database.mounts().to_vec();
     // No init container writes files into the empty volumes here. The kubelet would mount a directory in place of such a file.
-    mounts.retain(|mount| !is_file(mount) || mounted.get(name_of(mount)).is_some_and(|volume| volume.get("emptyDir").is_none()));
-    let [_, scratch] = scratch();
+    mounts.retain(|mount| !is_file(mount) || mounted.get(mount.volume()).is_some_and(|volume| volume.empty_dir().is_none()));
+    let (_, scratch) = scratch();
     if !mounts.contains(&scratch) {
         mounts.push(scratch);
     }
-    let mut own = picked(database, &OF_CONTAINER);
+    let mut own = with_only(database, &OF_CONTAINER);
     let settings = json!({
         "command": [format!("{FOLDER}/client")],
-        "env": ([list(database, "/env"), &client_variables(commands, variables)].concat()),
+        "env": ([database.env(), &client_variables(commands, variables)].concat()),
         "volumeMounts": mounts,
         "resources": {"requests": {"cpu": "50m", "memory": "32Mi"}},
     });
-    json_patch::merge(&mut own, &settings);
-    let mut spec = picked(template, &OF_POD);
+    own.merge(&settings);
+    let mut spec = with_only(template, &OF_POD);
     let settings = json!({
-        "initContainers": list(template, "/initContainers").iter().filter(|init| name_of(init) == SHELL).collect::<Vec<_>>(),
+        "initContainers": template.init_containers().iter().filter(|init| init.name() == SHELL).collect::<Vec<_>>(),
         "containers": [own],
         "volumes": mounted.into_values().collect::<Vec<_>>(),
         "nodeName": node,
@@ -193,21 +186,25 @@ pub(super) fn client(set: &Value, container: &str, commands: &Drill, variables: 
         "activeDeadlineSeconds": CLIENT_SECONDS,
         "terminationGracePeriodSeconds": 1,
     });
-    json_patch::merge(&mut spec, &settings);
-    json!({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": NAME}, "spec": spec})
+    spec.merge(&settings);
+    Pod::from_json(json!({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": NAME}, "spec": spec}))
+}
+
+/// The database's volume with this name if the client may share it, and otherwise an empty one.
+fn client_volume(template: &PodSpec, name: &str) -> Volume {
+    let is_shared = |volume: &&Volume| volume.name() == name && volume.kinds().any(|kind| SHARED_VOLUMES.contains(&kind));
+    template.volumes().iter().find(is_shared).cloned().unwrap_or_else(|| empty_volume(name))
 }
 
 /// Whether a mount is of a single file, as far as its name shows.
-fn is_file(mount: &Value) -> bool {
-    mount.get("subPath").is_some() && Path::new(text(mount, "/mountPath")).extension().is_some_and(|extension| extension != "d")
+fn is_file(mount: &Mount) -> bool {
+    mount.sub_path_as_written().is_some() && Path::new(mount.path()).extension().is_some_and(|extension| extension != "d")
 }
 
-fn client_variables(commands: &Drill, variables: &Variables) -> Vec<Value> {
+fn client_variables(commands: &Drill, variables: &Variables) -> Vec<EnvVar> {
     // Kubernetes would expand `$(NAME)` in a value.
-    let variable = |name: &str, value: &str| {
-        json!(EnvVar { name: name.to_owned(), value: Some(value.replace('$', "$$")), value_from: None })
-    };
-    let mut all: Vec<Value> = variables.all().map(|(name, value)| variable(name, value)).collect();
+    let variable = |name: &str, value: &str| EnvVar::new(name, &value.replace('$', "$$"));
+    let mut all: Vec<EnvVar> = variables.all().map(|(name, value)| variable(name, value)).collect();
     for (client, probe) in Client::all_of(commands) {
         let name = client.name().to_uppercase();
         all.push(variable(&format!("{name}_FIRST"), &client.first().to_string()));
@@ -216,14 +213,12 @@ fn client_variables(commands: &Drill, variables: &Variables) -> Vec<Value> {
     all
 }
 
-fn picked(object: &Value, keys: &[&str]) -> Value {
-    keys.iter().filter_map(|key| Some(((*key).to_owned(), object.get(key)?.clone()))).collect::<Map<_, _>>().into()
-}
-
 #[cfg(test)]
 mod tests {
     use std::process::Command;
     use std::time::Duration;
+
+    use guardian_test_json::{list, text};
 
     use super::super::original::example;
     use super::*;
@@ -259,7 +254,7 @@ mod tests {
             of_role: [].into(),
             has_shell: false,
         };
-        let pod = client(&set, "db", &example("", "").commands.unwrap(), &variables, None);
+        let pod = client(&StatefulSet::from_json(set), "db", &example("", "").commands.unwrap(), &variables, None).into_json();
         let empty = |name| json!({"name": name, "emptyDir": {}});
         assert_eq!(pod["spec"]["volumes"], json!([empty("data"), empty("guardian"), tls]));
         assert_eq!(pod["metadata"], json!({"name": NAME}));

@@ -1,22 +1,20 @@
 //! The objects that a drill creates: the user's manifests in another namespace, without what could disturb the rest of the cluster.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::time::Duration;
 
-use guardian_core::copy::{self, ClusterInfo, Destination, Object, Plan, Purpose, Request, pod_spec};
-use guardian_core::kubernetes::{self, StatefulSet, name_of, sends_to, text, texts};
+use guardian_core::copy::{self, ClusterInfo, Destination, Plan, Purpose, Request};
 use guardian_core::names::{self, POD_NAME};
 use guardian_core::policy::{Drill, Loss, Policy};
-use serde_json::{Value, json};
+use guardian_objects::{Object, Pod, PodSpec, Service, StatefulSet, of_kind};
+use serde_json::json;
 
 use super::commands::{self, Variables};
 use super::original::{Original, Partner};
-use crate::ops::copy::planned;
-use crate::ops::failure::Failure;
-use crate::ops::manifests::is_set;
-
-/// Words in the names of Services that are not for writers.
-const NOT_FOR_WRITERS: [&str; 7] = ["read", "readonly", "ro", "replica", "replicas", "metrics", "exporter"];
+use super::writers::service_for_writers;
+use crate::plumbing::copy::planned;
+use crate::plumbing::failure::Failure;
+use crate::plumbing::manifests::is_set;
 
 /// How the copy differs from the manifests.
 pub(super) struct Changes<'a> {
@@ -59,9 +57,9 @@ impl Changes<'_> {
 /// The copy of a StatefulSet, with everything that it needs.
 pub(super) struct Copy {
     /// The objects, in the order in which they are created.
-    pub(super) objects: Vec<Value>,
+    pub(super) objects: Vec<Object>,
     /// The pod that writes, if the policy has commands for that.
-    pub(super) client: Option<Value>,
+    pub(super) client: Option<Pod>,
     /// Sentences about what differs from the manifests.
     pub(super) notes: Vec<String>,
     /// Whether the guardian is needed at the start. Even without it, the policy has to create a database that nothing else creates.
@@ -84,8 +82,8 @@ impl Copy {
             !changes.without_guardian || original.policy.prepares_data() || original.policy.hooks.bootstrap.is_some();
         let variables = Variables {
             namespace: changes.namespace.to_owned(),
-            set: kubernetes::name(original.source.stateful_set()).to_owned(),
-            governing: text(original.source.stateful_set(), "/spec/serviceName").to_owned(),
+            set: original.source.stateful_set().name().to_owned(),
+            governing: original.source.stateful_set().service_name().to_owned(),
             host: service_for_writers(&original, changes.service)?,
             own: original.commands.iter().flat_map(|commands| commands.env.clone()).collect(),
             of_role: original.policy.role.iter().flat_map(|role| role.env.clone()).collect(),
@@ -96,12 +94,10 @@ impl Copy {
         let mut editor =
             Editor { original: &original, changes, starts_guarded, notes: notes.into_iter().chain(warnings).collect() };
         let mut objects = vec![network_policy, files];
-        for object in
-            planned.into_iter().filter(|object| starts_guarded || !texts(object, "/metadata/labels").contains_key(names::POLICY))
-        {
+        for object in planned.into_iter().filter(|object| starts_guarded || object.label(names::POLICY).is_none()) {
             objects.push(editor.edited(object)?);
         }
-        let set = objects.iter().find(|object| is_set(object) && kubernetes::name(object) == variables.set);
+        let set = of_kind::<StatefulSet>(&objects).find(|set| is_set(set) && set.name() == variables.set);
         let client = set
             .zip(original.commands.as_ref())
             .map(|(set, commands)| commands::client(set, &original.container, commands, &variables, changes.client_node));
@@ -113,7 +109,8 @@ impl Copy {
     }
 
     fn of_partner(partner: &Partner, original: &Original, variables: &Variables, starts_guarded: bool) -> Self {
-        let (set, governing) = (kubernetes::name(&partner.set).to_owned(), text(&partner.set, "/spec/serviceName").to_owned());
+        let set = partner.set.name().to_owned();
+        let governing = partner.set.service_name().to_owned();
         Self {
             objects: Vec::new(),
             client: None,
@@ -122,7 +119,7 @@ impl Copy {
             variables: Variables { set, governing, ..variables.clone() },
             container: partner.container.clone(),
             policy: partner.policy.clone(),
-            commands: original.commands.clone().filter(|_| has_same_servers(partner, original)),
+            commands: if has_same_servers(partner, original) { original.commands.clone() } else { None },
             partners: Vec::new(),
         }
     }
@@ -152,51 +149,6 @@ fn has_same_servers(partner: &Partner, original: &Original) -> bool {
         .is_some_and(|(theirs, ours)| theirs.list.program == ours.list.program)
 }
 
-/// The Service through which an application writes. Of those that select the pods, it is the one that is most likely meant for that.
-fn service_for_writers(original: &Original, chosen: Option<&str>) -> Result<String, Failure> {
-    if let Some(name) = chosen {
-        let is_there = original.source.of_kind("Service").any(|service| service.name() == name);
-        return if is_there {
-            Ok(name.to_owned())
-        } else {
-            Err(Failure::usage(format!("there is no Service {name} among the manifests")))
-        };
-    }
-    let pods = texts(original.source.stateful_set(), "/spec/template/metadata/labels");
-    let in_policy: Vec<&String> = original.policy.origin.iter().flat_map(|origin| origin.with.values()).collect();
-    // A program in the pods, such as Patroni, can give the primary a label of its own, which counts like that of the guardian.
-    let selector_of = |service: &Object| -> BTreeMap<String, String> {
-        let is_role = |key: &str, value: &str| {
-            key.contains("role") && guardian_core::role::USUAL_PRIMARY.contains(&value) && !pods.contains_key(key)
-        };
-        let label = |(key, value): (String, String)| {
-            if key != names::ROLE && is_role(&key, &value) {
-                (names::ROLE.to_owned(), "primary".to_owned())
-            } else {
-                (key, value)
-            }
-        };
-        texts(&service.value, "/spec/selector").into_iter().map(label).collect()
-    };
-    let rank = |service: &&Object| {
-        let selector = selector_of(service);
-        let role = selector.get(names::ROLE).map(|role| original.policy.is_primary(role));
-        (
-            role != Some(true),
-            !in_policy.iter().any(|name| *name == service.name()),
-            role == Some(false) || service.name().rsplit('-').next().is_some_and(|word| NOT_FOR_WRITERS.contains(&word)),
-            text(&service.value, "/spec/clusterIP") == "None",
-            !selector.contains_key(POD_NAME),
-        )
-    };
-    let services = original.source.of_kind("Service").filter(|service| sends_to(&selector_of(service), &pods));
-    match services.min_by_key(rank) {
-        Some(service) => Ok(service.name().to_owned()),
-        None if original.commands.is_none() => Ok(String::new()),
-        None => Err("no Service among the manifests selects the pods, so no client could write: add it with -f".into()),
-    }
-}
-
 struct Editor<'a> {
     original: &'a Original,
     changes: &'a Changes<'a>,
@@ -205,84 +157,86 @@ struct Editor<'a> {
 }
 
 impl Editor<'_> {
-    fn edited(&mut self, mut value: Value) -> Result<Value, Failure> {
-        let name = kubernetes::name(&value).to_owned();
-        let original = self.original;
-        let partner = original
-            .partners
-            .iter()
-            .find(|partner| kubernetes::name(&partner.set) == name && has_same_servers(partner, original));
-        let container =
-            partner.map(|partner| &partner.container).or((name == original.source.set).then_some(&original.container));
-        let container = container.filter(|_| is_set(&value));
-        if let Some((pod, container)) = pod_spec(&value).and_then(|path| value.pointer_mut(path)).zip(container) {
-            self.prepare_for_incidents(pod, container);
+    fn edited(&mut self, mut object: Object) -> Result<Object, Failure> {
+        if let Some(set) = object.as_kind_mut::<StatefulSet>().filter(|set| is_set(set)) {
+            self.edit_set(set);
         }
-        // With `OnDelete`, a guarded update waits for a person's approval, and an unguarded one never happens.
-        if is_set(&value) && text(&value, "/spec/updateStrategy/type") == "OnDelete" {
-            self.notes.insert(format!("StatefulSet {name} gets RollingUpdate, so that its update needs no approval"));
-            json_patch::merge(&mut value, &json!({"spec": {"updateStrategy": {"type": "RollingUpdate"}}}));
-        }
-        if text(&value, "/kind") == "Service" {
-            self.edit_service(&mut value);
+        if let Some(service) = object.as_kind_mut() {
+            self.edit_service(service);
         }
         // A Service that was moved to the role label would lead nowhere once the guardian has been removed.
-        if self.changes.without_guardian && name == self.original.policy.name && self.original.policy.moves_pinned_services() {
-            copy::edit_policy(&mut value, |policy| json_patch::merge(policy, &json!({"role": {"pinned": "report"}})))?;
+        let policy = &self.original.policy;
+        if self.changes.without_guardian && object.name() == policy.name && policy.moves_pinned_services() {
+            copy::edit_policy(&mut object, |policy| json_patch::merge(policy, &json!({"role": {"pinned": "report"}})))?;
         }
-        Ok(value)
+        Ok(object)
     }
 
-    fn prepare_for_incidents(&self, pod: &mut Value, server: &str) {
+    fn edit_set(&mut self, set: &mut StatefulSet) {
+        if let Some(server) = self.server_in(set.name())
+            && let Some(pod) = set.pod_spec_mut().get()
+        {
+            self.prepare_for_incidents(pod, server);
+        }
+        // With `OnDelete`, a guarded update waits for a person's approval, and an unguarded one never happens.
+        if set.strategy_type() == "OnDelete" {
+            self.notes.insert(format!("StatefulSet {} gets RollingUpdate, so that its update needs no approval", set.name()));
+            set.strategy_type_mut().set("RollingUpdate");
+        }
+    }
+
+    /// The name of the server's container, if this StatefulSet runs the database of the drill.
+    fn server_in(&self, set: &str) -> Option<&str> {
+        let original = self.original;
+        match original.partners.iter().find(|partner| partner.set.name() == set && has_same_servers(partner, original)) {
+            Some(partner) => Some(&partner.container),
+            None if set == original.source.set => Some(&original.container),
+            None => None,
+        }
+    }
+
+    fn prepare_for_incidents(&self, pod: &mut PodSpec, server: &str) {
         if self.changes.sends_signals {
             // The server is then not process 1, so an ordinary exec can kill and stop it.
-            json_patch::merge(pod, &json!({"shareProcessNamespace": true}));
+            pod.shares_processes_mut().set(true);
         }
-        push(pod, "volumes", commands::volume());
+        pod.add_volume(commands::volume());
         let mut mounts = vec![commands::mount()];
         if !self.starts_guarded {
-            let [volume, mount] = commands::scratch();
-            push(pod, "volumes", volume);
+            let (volume, mount) = commands::scratch();
+            pod.add_volume(volume);
             mounts.push(mount);
         }
-        let database = kubernetes::list(pod, "/containers").iter().find(|container| name_of(container) == server);
-        if let Some((image, database)) = self.original.policy.inject.shell.as_ref().zip(database) {
-            let [init, volume, mount] = commands::shell(image, pod, database);
-            push(pod, "initContainers", init);
-            push(pod, "volumes", volume);
+        if let Some(image) = &self.original.policy.inject.shell
+            && let Some(database) = pod.find_container(server)
+        {
+            let (init, volume, mount) = commands::shell(image, pod, database);
+            pod.add_init_container(init);
+            pod.add_volume(volume);
             mounts.push(mount);
         }
-        let containers = pod.get_mut("containers").and_then(Value::as_array_mut).into_iter().flatten();
-        for container in containers.filter(|container| name_of(container) == server) {
-            mounts.iter().for_each(|mount| push(container, "volumeMounts", mount.clone()));
+        for container in pod.containers_mut().items().filter(|container| container.name() == server) {
+            mounts.iter().for_each(|mount| container.add_mount(mount.clone()));
         }
     }
 
-    fn edit_service(&mut self, service: &mut Value) {
-        if self.changes.without_guardian && texts(service, "/spec/selector").contains_key(names::ROLE) {
-            let first = names::pod(
-                kubernetes::name(self.original.source.stateful_set()),
-                StatefulSet::of(self.original.source.stateful_set()).ordinals.start,
-            );
-            self.notes.insert(format!(
-                "Service {} selects {first}, because only the guardian labels pods with roles",
-                kubernetes::name(service)
-            ));
-            json_patch::merge(service, &json!({"spec": {"selector": {(names::ROLE): null, (POD_NAME): first}}}));
+    fn edit_service(&mut self, service: &mut Service) {
+        if self.changes.without_guardian && service.selector().contains_key(names::ROLE) {
+            let set = self.original.source.stateful_set();
+            let first = names::pod(set.name(), set.first_ordinal());
+            let name = service.name();
+            self.notes.insert(format!("Service {name} selects {first}, because only the guardian labels pods with roles"));
+            service.selector_mut().retain(|key| key != names::ROLE);
+            service.selector_mut().insert(POD_NAME, &first);
         }
-    }
-}
-
-fn push(object: &mut Value, key: &str, item: Value) {
-    let list = object.as_object_mut().map(|fields| fields.entry(key).or_insert_with(|| json!([])));
-    if let Some(Value::Array(items)) = list {
-        items.push(item);
     }
 }
 
 #[cfg(test)]
 mod tests {
     use guardian_core::policy::{self, Engine};
+    use guardian_test_json::{list, text, texts};
+    use serde_json::Value;
 
     use super::super::original::{example, parsed};
     use super::*;
@@ -309,7 +263,7 @@ mod tests {
     }
 
     fn find<'c>(copy: &'c Copy, kind: &str, name: &str) -> Option<&'c Value> {
-        copy.objects.iter().find(|object| object["kind"] == kind && object["metadata"]["name"] == name)
+        copy.objects.iter().map(Object::as_json).find(|object| object["kind"] == kind && object["metadata"]["name"] == name)
     }
 
     fn built_in(name: &str) -> Original {
@@ -329,7 +283,7 @@ mod tests {
         let copy = copied(example("initContainers: [{name: a, args: [db-0.db.shop.svc]}]", others), false);
         let kinds: Vec<&str> = copy.objects.iter().map(|object| text(object, "/kind")).collect();
         assert_eq!(kinds, ["NetworkPolicy", "ConfigMap", "ConfigMap", "Service", "Service", "StatefulSet"]);
-        assert_eq!(copy.objects[0]["spec"]["podSelector"], json!({}));
+        assert_eq!(copy.objects[0].as_json()["spec"]["podSelector"], json!({}));
         let all = json!([copy.objects, copy.client]).to_string();
         assert!(
             all.contains("db-0.db.drill.svc") && !["shop", "db.example", "\"uid\""].iter().any(|word| all.contains(word)),
@@ -342,7 +296,7 @@ mod tests {
         for (flag, seconds) in [(None, "5"), (Some(Duration::from_secs(2)), "2")] {
             let client = copied_with(built_in("postgres"), false, flag).client.unwrap();
             for name in ["WRITE_TIMEOUT", "SESSION_TIMEOUT"] {
-                assert!(kubernetes::list(&client, "/spec/containers/0/env").contains(&json!({"name": name, "value": seconds})));
+                assert!(list(&client, "/spec/containers/0/env").contains(&json!({"name": name, "value": seconds})));
             }
         }
     }
@@ -408,7 +362,7 @@ mod tests {
         for (engine, without_guardian) in Engine::all().iter().flat_map(|engine| [(engine.name, false), (engine.name, true)]) {
             let copy = copied(built_in(engine), without_guardian);
             assert_eq!(count(find(&copy, "StatefulSet", copy.set()).unwrap()), usize::from(!copy.starts_guarded), "{engine}");
-            assert_eq!(count(&copy.client.unwrap()), 1, "{engine}");
+            assert_eq!(count(copy.client.unwrap().as_json()), 1, "{engine}");
         }
     }
 

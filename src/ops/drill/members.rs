@@ -6,14 +6,13 @@ use std::time::Duration;
 use futures::future::join_all;
 use guardian_core::policy::{Drill, Probe};
 use guardian_core::role::Claim;
-use kube::ResourceExt as _;
 
 use super::commands;
 use super::copy::Copy;
-use crate::ops::exec::{Direct, ExecError};
-use crate::ops::sandbox::Sandbox;
-use crate::ops::set::Set;
-use crate::ops::settled::View;
+use crate::plumbing::exec::{Direct, ExecError};
+use crate::plumbing::sandbox::Sandbox;
+use crate::plumbing::set::Set;
+use crate::plumbing::settled::View;
 
 /// What `list` prints in a member that is not meant to have the numbers.
 const HAS_NO_REPLICA: &str = "none";
@@ -55,20 +54,17 @@ impl<'a> Members<'a> {
     /// The ordinal of the primary. Without the guardian's labels, the pods are asked. If none has that role, it is the first one.
     pub(super) async fn primary(&self) -> u32 {
         let Self { copy, view, .. } = self;
-        let claims = async |ordinal: u32, pod: String| {
-            let output = self.run(&pod, "role", SHORT).await.ok()?;
+        let claims = async |ordinal: u32, pod: &str| {
+            let output = self.run(pod, "role", SHORT).await.ok()?;
             Claim::parse(&output).is_ok_and(|claim| copy.policy.is_primary(&claim.role)).then_some(ordinal)
         };
         let primaries = if view.is_guarded() || copy.policy.role.is_none() {
             view.labelled_primaries(&copy.policy)
         } else {
-            join_all(view.pods.iter().map(|(ordinal, pod)| claims(*ordinal, pod.name_any())))
-                .await
-                .into_iter()
-                .flatten()
-                .collect()
+            let answers = join_all(view.pods.iter().map(|(ordinal, pod)| claims(*ordinal, pod.name()))).await;
+            answers.into_iter().flatten().collect()
         };
-        primaries.first().copied().unwrap_or(view.set.ordinals.start)
+        primaries.first().copied().unwrap_or(view.set.first_ordinal())
     }
 
     /// Sends a signal to the server of a pod. A command that kills its container ends with it.
@@ -93,8 +89,9 @@ impl<'a> Members<'a> {
 
     /// Says how the database's own list of members differs from the number of its pods.
     pub(super) async fn miscounted(&self, commands: &Drill, pods: usize) -> Option<String> {
-        let (probe, pod) = (commands.members.as_ref()?, self.view.pods.values().next()?.name_any());
-        match self.run(&pod, "drill.members", probe.timeout).await {
+        let probe = commands.members.as_ref()?;
+        let pod = self.view.pods.values().next()?.name();
+        match self.run(pod, "drill.members", probe.timeout).await {
             Err(error) => Some(format!("drill.members fails in {pod}: {error}")),
             Ok(output) => {
                 let members: Vec<&str> = output.lines().map(str::trim).filter(|line| !line.is_empty()).collect();

@@ -2,14 +2,13 @@
 
 use std::path::{Path, PathBuf};
 
-use guardian_core::copy::{Object, Source};
-use guardian_core::kubernetes::{self, list, name_of, text};
+use guardian_core::copy::{Manifest, Source};
 use guardian_core::policy::{Drill, Policy};
 use guardian_core::recognition;
-use serde_json::Value;
+use guardian_objects::{Container, Object, StatefulSet};
 
-use crate::ops::failure::Failure;
-use crate::ops::manifests::{self, Document, is_set, stored, the_set};
+use crate::plumbing::failure::Failure;
+use crate::plumbing::manifests::{self, Document, is_set, stored, the_set};
 
 /// The manifests from which a copy is made.
 pub(crate) struct Original {
@@ -24,7 +23,7 @@ pub(crate) struct Original {
 
 /// Another StatefulSet of the same database.
 pub(super) struct Partner {
-    pub(super) set: Value,
+    pub(super) set: StatefulSet,
     pub(super) container: String,
     pub(super) policy: Policy,
 }
@@ -51,44 +50,45 @@ impl Original {
             return Err(format!("{} changes the other manifests: {instead}", kustomization.file()).into());
         }
         let policies = manifests::policies(documents)?;
-        let sets = documents.iter().map(|document| &document.value).filter(|object| is_set(object));
-        let guarded: Vec<(&Value, &Policy)> = sets.filter_map(|set| Some((set, Policy::choose_for(&policies, set)?.0))).collect();
+        let sets = documents.iter().filter_map(|document| document.value.as_kind::<StatefulSet>()).filter(|set| is_set(set));
+        let guarded: Vec<(&StatefulSet, &Policy)> =
+            sets.filter_map(|set| Some((set, Policy::choose_for(&policies, set)?.0))).collect();
         let set_document = the_set(set.or_else(|| main_set(&guarded, documents)), documents)?;
         let unnamed = manifests::namespace_of_unnamed(documents);
-        let set = stored(&set_document.value);
+        let set = stored(set_document.value.as_workload());
         let policy = manifests::policy_among(&set, &policies)?.clone();
         let container = container_of(&set, &policy)?;
-        let others = guarded
-            .into_iter()
-            .filter(|(other, own)| kubernetes::name(other) != kubernetes::name(&set) && own.shares_group(&policy));
-        let partner = |(set, policy): (&Value, &Policy)| {
+        let others = guarded.into_iter().filter(|(other, own)| other.name() != set.name() && own.shares_group(&policy));
+        let partner = |(set, policy): (&StatefulSet, &Policy)| {
             Ok(Partner { set: stored(set), container: container_of(set, policy)?, policy: policy.clone() })
         };
         let partners = others.map(partner).collect::<Result<_, Failure>>()?;
-        let documents = documents.iter().filter(|document| text(&document.value, "/kind") != "Kustomization");
+        let documents = documents.iter().filter(|document| document.value.kind() != "Kustomization");
         let objects =
-            documents.map(|document| Object { value: stored(&document.value), location: document.file_and_line() }).collect();
-        let source =
-            Source::of_manifests(namespace.unwrap_or_else(|| set_document.namespace(unnamed)), kubernetes::name(&set), objects);
+            documents.map(|document| Manifest { object: stored(&document.value), location: document.file_and_line() }).collect();
+        let source = Source::of_manifests(namespace.unwrap_or_else(|| set_document.namespace(unnamed)), set.name(), objects);
         Ok(Self { source, container, commands: policy.drill_commands(), policy, partners })
     }
 }
 
 /// The StatefulSet through which the clients write, if all that have a policy are one database.
-fn main_set<'d>(guarded: &[(&'d Value, &Policy)], documents: &[Document]) -> Option<&'d str> {
+fn main_set<'d>(guarded: &[(&'d StatefulSet, &Policy)], documents: &[Document]) -> Option<&'d str> {
     let ((_, first), others) = guarded.split_first()?;
-    let objects: Vec<&Value> = documents.iter().map(|document| &document.value).collect();
-    let has_only_replicas = |set| recognition::recognise(set, &objects).is_ok_and(|found| found.has_only_replicas());
+    if !others.iter().all(|(_, policy)| policy.shares_group(first)) {
+        return None;
+    }
+    let objects: Vec<&Object> = documents.iter().map(|document| &document.value).collect();
+    let has_only_replicas =
+        |set: &StatefulSet| recognition::recognise(set, &objects).is_ok_and(|found| found.has_only_replicas());
     let main = guarded.iter().min_by_key(|(set, policy)| (policy.drill_commands().is_none(), has_only_replicas(set)));
-    main.filter(|_| others.iter().all(|(_, policy)| policy.shares_group(first))).map(|(set, _)| kubernetes::name(set))
+    main.map(|(set, _)| set.name())
 }
 
-fn container_of(set: &Value, policy: &Policy) -> Result<String, Failure> {
-    let mut containers = list(set, "/spec/template/spec/containers").iter().map(name_of);
+fn container_of(set: &StatefulSet, policy: &Policy) -> Result<String, Failure> {
+    let mut containers = set.pod_spec().containers().iter().map(Container::name);
     let container = containers.find(|name| policy.container.as_deref().is_none_or(|own| own == *name));
     container.map(str::to_owned).ok_or_else(|| {
-        format!("StatefulSet {} lacks the container in which policy {} runs its commands", kubernetes::name(set), policy.name)
-            .into()
+        format!("StatefulSet {} lacks the container in which policy {} runs its commands", set.name(), policy.name).into()
     })
 }
 

@@ -11,9 +11,9 @@ use crate::ops::backup::postgres::replay::{Replayer, Target};
 use crate::ops::backup::postgres::repository::{InRestic, Repository as _};
 use crate::ops::backup::postgres::store;
 use crate::ops::backup::restic::Restic;
-use crate::ops::failure::Failure;
-use crate::ops::runner::Runner;
-use crate::ops::set::Set;
+use crate::plumbing::failure::Failure;
+use crate::plumbing::runner::Runner;
+use crate::plumbing::set::Set;
 
 /// The archive of a drill, in a temporary repository on this machine.
 pub(super) struct Archive {

@@ -2,18 +2,18 @@
 
 use guardian_core::drill::incident::Right;
 use guardian_core::guard_status;
+use guardian_objects::Pod;
 use k8s_openapi::api::authorization::v1::{ResourceAttributes, SelfSubjectAccessReview, SelfSubjectAccessReviewSpec};
-use k8s_openapi::api::core::v1::Pod;
 use kube::Api;
 use kube::api::{DeleteParams, PostParams};
 
 use super::commands;
 use super::copy::Copy;
-use crate::ops::cluster::call;
-use crate::ops::failure::Failure;
-use crate::ops::sandbox::Sandbox;
-use crate::ops::set::Set;
-use crate::ops::settled::View;
+use crate::plumbing::cluster::call;
+use crate::plumbing::failure::Failure;
+use crate::plumbing::sandbox::Sandbox;
+use crate::plumbing::set::Set;
+use crate::plumbing::settled::View;
 
 impl Sandbox {
     /// Creates the objects of the copy, and its client.
@@ -38,7 +38,7 @@ impl Sandbox {
 
     /// The StatefulSet as a view has shown it.
     pub(super) fn handle(&self, view: &View) -> Set {
-        Set { cluster: self.cluster.clone(), namespace: self.namespace.clone(), object: view.stored.clone(), is_dry_run: false }
+        Set { cluster: self.cluster.clone(), namespace: self.namespace.clone(), object: view.set.clone(), is_dry_run: false }
     }
 
     pub(super) async fn view(&self, copy: &Copy) -> Result<View, Failure> {

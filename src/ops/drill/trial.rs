@@ -11,9 +11,9 @@ use guardian_core::drill::writes::{Client, Mark, Writes};
 use guardian_core::ledger::{Ledger, Record};
 use guardian_core::names;
 use guardian_core::request::outage::bypass;
-use k8s_openapi::api::core::v1::Pod;
-use kube::ResourceExt as _;
+use guardian_objects::Pod;
 use kube::api::LogParams;
+use serde_json::json;
 use tokio::time::{Instant, sleep};
 
 use super::Drill;
@@ -22,13 +22,14 @@ use super::commands;
 use super::copy::Copy;
 use super::members::{Answers, Members};
 use super::point_in_time::Archive;
-use crate::ops::cluster::call;
-use crate::ops::failure::Failure;
-use crate::ops::messages::printable;
-use crate::ops::sandbox::Sandbox;
-use crate::ops::settled::{View, container_id, container_status, has_condition};
-use crate::ops::wait::{self, Found, Wait};
-use crate::ops::{outage, status};
+use crate::ops::status;
+use crate::plumbing::cluster::call;
+use crate::plumbing::failure::Failure;
+use crate::plumbing::messages::printable;
+use crate::plumbing::outage;
+use crate::plumbing::sandbox::Sandbox;
+use crate::plumbing::settled::{View, container_id};
+use crate::plumbing::wait::{self, Found, Wait};
 
 /// The first start gets at least this time, because it may have to pull images and to provision volumes.
 const FIRST_START: Duration = Duration::from_mins(5);
@@ -212,7 +213,7 @@ impl<'a> Trials<'a> {
             }
             match *fault {
                 Fault::Manual => trial.began = Instant::now(),
-                Fault::ScaleOut(count) => trial.added = cause.view.set.ordinals.end..cause.view.set.ordinals.end + count,
+                Fault::ScaleOut(count) => trial.added = cause.view.set.ordinals().end..cause.view.set.ordinals().end + count,
                 _ => {}
             }
         }
@@ -264,10 +265,10 @@ impl<'a> Trials<'a> {
         let Some((_, view)) = views.iter().find(|(copy, _)| copy.set() == trial.subject.set()) else { return Ok(None) };
         self.read_writes().await.map_err(Stop::Error)?;
         let mut added = view.pods.iter().filter(|(ordinal, _)| trial.added.contains(ordinal)).map(|(_, pod)| pod);
-        if let Some(pod) = added.find(|pod| has_condition(pod, "PodScheduled", "False"))
+        if let Some(pod) = added.find(|pod| pod.condition("PodScheduled").is_some_and(|scheduled| scheduled.status() == "False"))
             && began.elapsed() >= self.options.timeout / SCHEDULING_SHARE
         {
-            return Err(Stop::Skipped(format!("no node has room for {}", pod.name_any())));
+            return Err(Stop::Skipped(format!("no node has room for {}", pod.name())));
         }
         let pending = self.pending(trial.subject, view, awaited).await;
         if view.set.replicas() == 0 && view.pods.is_empty() && pending.is_none() {
@@ -319,9 +320,9 @@ impl<'a> Trials<'a> {
             return Ok(());
         }
         let pods = self.sandbox.api::<Pod>();
-        let pod = call("read the pod of the clients", pods.get(commands::NAME)).await?;
-        let state = container_status(&pod, &self.copy.container).and_then(|status| status.state.as_ref());
-        if state.is_none_or(|state| state.waiting.is_some()) {
+        let pod = Pod::from_json(json!(call("read the pod of the clients", pods.get(commands::NAME)).await?));
+        let Some(status) = pod.status_of(&self.copy.container) else { return Ok(()) };
+        if status.waiting().is_some() {
             return Ok(());
         }
         // The API server drops the fraction of a second, so some lines are read again.
@@ -333,8 +334,8 @@ impl<'a> Trials<'a> {
             ..LogParams::default()
         };
         let log = call("read the log of the clients", pods.logs(commands::NAME, &options)).await?;
-        if let Some(end) = state.and_then(|state| state.terminated.as_ref()) {
-            let why = printable(end.message.as_deref().or(log.lines().last()).unwrap_or_default());
+        if let Some(end) = status.termination() {
+            let why = printable(if end.message().is_empty() { log.lines().last().unwrap_or_default() } else { end.message() });
             return Err(format!("the pod of the clients has ended. It needs a shell in the database's image: {why}").into());
         }
         self.writes.read(&log);
@@ -391,7 +392,7 @@ impl<'a> Trials<'a> {
         let mut now = None;
         if !self.has_recovered {
             trial.row.recovered_after = None;
-            now = crate::ops::now().checked_add(self.sandbox.cluster.ahead().await).ok();
+            now = crate::plumbing::now().checked_add(self.sandbox.cluster.ahead().await).ok();
             if self.copy.commands.is_some() {
                 let (goal, numbers) = (self.writes.mark(), self.numbers(&self.views().await?).await);
                 self.note_lost(&mut trial, &goal, &numbers);
@@ -422,17 +423,17 @@ impl<'a> Trials<'a> {
         if view.is_guarded()
             && let Some(known) = status::of_set(cluster, namespace, self.copy.set()).await
         {
-            details.extend(known.troubles(crate::ops::now()));
+            details.extend(known.troubles(crate::plumbing::now()));
             let holds: Vec<String> =
                 known.holds().iter().map(|hold| hold.why.clone()).filter(|why| !details.contains(why)).collect();
             details.extend(holds);
         }
-        for pod in view.pods.values().filter(|pod| !has_condition(pod, "Ready", "True")) {
-            let name = pod.name_any();
+        for pod in view.pods.values().filter(|pod| !pod.is_ready()) {
+            let name = pod.name();
             for container in [names::INIT_HOOK, &self.copy.container] {
                 let options =
                     LogParams { container: Some(container.to_owned()), tail_lines: Some(LOG_LINES), ..LogParams::default() };
-                let log = call("read a log", self.sandbox.api::<Pod>().logs(&name, &options)).await.unwrap_or_default();
+                let log = call("read a log", self.sandbox.api::<Pod>().logs(name, &options)).await.unwrap_or_default();
                 details.extend(log.lines().map(|line| format!("{name}/{container}: {line}")));
             }
         }

@@ -11,9 +11,9 @@ use crate::ops::backup::postgres::source::LONGEST;
 use crate::ops::backup::postgres::store;
 use crate::ops::backup::step::Settings;
 use crate::ops::backup::{remote, schedule};
-use crate::ops::failure::Failure;
-use crate::ops::set::Set;
-use crate::ops::wait::Wait;
+use crate::plumbing::failure::Failure;
+use crate::plumbing::set::Set;
+use crate::plumbing::wait::Wait;
 
 /// How long the controller may take to label a primary that has started.
 const LABELLING: Wait = Wait::within(Duration::from_mins(10));
@@ -82,7 +82,7 @@ async fn run(driver: &Driver, set: &str, step: Step) -> Result<(), Failure> {
     };
     let cron_jobs = schedule::cron_jobs(cluster, namespace, set).await.unwrap_or_default();
     if let Some(cron_job) = cron_jobs.iter().find_map(|cron_job| rescheduling::unconditional(cron_job, subcommand)) {
-        match remote::run_now(cluster, serde_json::from_value(cron_job)?, |line| say!("{line}")).await {
+        match remote::run_now(cluster, serde_json::from_value(cron_job.into_json())?, |line| say!("{line}")).await {
             Err(error) if error.code() == Some(403) => {}
             ended => return ended,
         }

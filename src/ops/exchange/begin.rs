@@ -3,18 +3,16 @@
 use std::sync::Arc;
 
 use guardian_core::exchange::{self, Server, VolumeChoices};
-use guardian_core::kubernetes::{ContainerView, SetView};
 use guardian_core::ledger::{Exchange, SideName};
 use guardian_core::policy::Policy;
 use guardian_core::{guard_status, names, recognition};
-use k8s_openapi::api::core::v1::{ConfigMap, Service};
+use guardian_objects::{ConfigMap, Container, Object, Pod, Service, StatefulSet};
 use kube::api::ListParams;
-use serde_json::{Value, json};
 
 use super::random_id;
-use crate::ops::failure::Failure;
-use crate::ops::now;
-use crate::ops::set::Set;
+use crate::plumbing::failure::Failure;
+use crate::plumbing::now;
+use crate::plumbing::set::Set;
 
 /// A guarded StatefulSet of the running database.
 pub(crate) struct Member {
@@ -23,8 +21,8 @@ pub(crate) struct Member {
 }
 
 /// The container of the server.
-pub(crate) fn container<'a>(set: &'a Value, policy: &'a Policy) -> &'a str {
-    let first = SetView(set).pod().containers().next().map(ContainerView::name).unwrap_or_default();
+pub(crate) fn container<'a>(set: &'a StatefulSet, policy: &'a Policy) -> &'a str {
+    let first = set.pod_spec().containers().first().map(Container::name).unwrap_or_default();
     policy.container.as_deref().unwrap_or(first)
 }
 
@@ -34,21 +32,17 @@ pub(crate) async fn members(primary: &Set) -> Result<Vec<Member>, Failure> {
     let all = ListParams::default();
     let (sets, services, maps) = tokio::try_join!(
         cluster.sets(namespace),
-        cluster.list::<Service>("Services", namespace, &all),
-        cluster.list::<ConfigMap>("ConfigMaps", namespace, &all)
+        cluster.read_all::<Service>("Services", namespace, &all),
+        cluster.read_all::<ConfigMap>("ConfigMaps", namespace, &all)
     )?;
-    let with_kind = |mut set: Value| {
-        json_patch::merge(&mut set, &json!({"apiVersion": "apps/v1", "kind": "StatefulSet"}));
-        set
-    };
-    let others = services.iter().map(|service| json!(service)).chain(maps.iter().map(|map| json!(map)));
-    let objects: Vec<Value> = sets.into_iter().map(with_kind).chain(others).collect();
+    let mut objects: Vec<Object> = sets.into_iter().map(Object::from).collect();
+    objects.extend(services.into_iter().map(Object::from));
+    objects.extend(maps.into_iter().map(Object::from));
     let group = recognition::group(&primary.object, &Vec::from_iter(&objects));
     let mut members = Vec::new();
     for name in [primary.name()].into_iter().chain(group.into_iter().filter(|name| *name != primary.name())) {
         let set = Set::open(cluster, namespace, name).await?;
-        let is_guarded =
-            |pod: &k8s_openapi::api::core::v1::Pod| pod.metadata.labels.iter().any(|labels| labels.contains_key(names::GUARDED));
+        let is_guarded = |pod: &Pod| pod.label(names::GUARDED).is_some();
         let view = set.view().await?;
         if guard_status::record(&set.object).is_none() || !view.pods.values().all(is_guarded) {
             return Err(format!("StatefulSet {name} is not guarded: run `guardian guard -n {namespace} {name}` first").into());
@@ -76,7 +70,7 @@ pub(super) fn planned(members: &[Member], folders: &[String], choices: VolumeCho
 pub(super) fn add_side<'s>(
     exchange: &mut Exchange,
     side: SideName,
-    sets: impl Iterator<Item = (&'s Value, &'s Policy)>,
+    sets: impl Iterator<Item = (&'s StatefulSet, &'s Policy)>,
     folders: &[String],
     choices: VolumeChoices<'_>,
 ) -> Result<(), Failure> {

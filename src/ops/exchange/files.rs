@@ -4,10 +4,9 @@ use std::slice;
 use std::time::Duration;
 
 use guardian_core::exchange::{self, Swap, VolumeFiles, VolumeStep, removal};
-use guardian_core::kubernetes::ClaimView;
 use guardian_core::ledger::{Exchange, SideName};
 use guardian_core::names;
-use k8s_openapi::api::core::v1::PersistentVolumeClaim;
+use guardian_objects::{Claim, named};
 use kube::api::{DeleteParams, Patch, PatchParams};
 use serde_json::json;
 use tokio::time::timeout;
@@ -16,9 +15,9 @@ use super::templates::Templates;
 use super::volumes::PodVolumes;
 use super::worker::Worker;
 use super::{Driver, archive, deadline, pods};
-use crate::ops::cluster::call;
-use crate::ops::failure::Failure;
-use crate::ops::now;
+use crate::plumbing::cluster::call;
+use crate::plumbing::failure::Failure;
+use crate::plumbing::now;
 
 /// How long a pod may take to start beside the running database.
 const START_BESIDE: Duration = Duration::from_mins(2);
@@ -77,7 +76,7 @@ impl Driver {
     /// The volume of a replica is empty after the swap, so it must not claim to have a member's data.
     async fn unmark_replicas(&self, all: &[PodVolumes]) -> Result<(), Failure> {
         let change = Patch::Merge(json!({"metadata": {"annotations": {(names::MEMBER): null, (names::MEMBER_CLAIM): null}}}));
-        let api = self.cluster.api::<PersistentVolumeClaim>(&self.namespace);
+        let api = self.cluster.api_for::<Claim>(&self.namespace);
         for mount in all.iter().filter(|volumes| volumes.pod != self.exchange.new.first_pod()).flat_map(|volumes| &volumes.mounts)
         {
             call(format!("change the PVC {}", mount.claim), api.patch_metadata(&mount.claim, &PatchParams::default(), &change))
@@ -114,7 +113,7 @@ impl Driver {
                 Err(error) if volumes.server.is_some() => return Err(error),
                 // Its server does not run, which may be the reason for the undo.
                 Err(error) => {
-                    for claim in volumes.mounts.iter().filter_map(|mount| ClaimView::find(&claims, &mount.claim)) {
+                    for claim in volumes.mounts.iter().filter_map(|mount| named(&claims, &mount.claim)) {
                         self.exchange.require_original_claim(&volumes.pod, claim)?;
                     }
                     say!("Warning: the old files of {} are checked only after its stop: {error}", volumes.pod);
@@ -205,7 +204,7 @@ impl Driver {
     }
 
     async fn require_deletable(&self, claim: &str) -> Result<(), Failure> {
-        let api = self.cluster.api::<PersistentVolumeClaim>(&self.namespace);
+        let api = self.cluster.api_for::<Claim>(&self.namespace);
         call(format!("delete the PVC {claim}"), api.delete(claim, &DeleteParams::default().dry_run())).await.map(drop)
     }
 }

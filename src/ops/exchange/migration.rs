@@ -19,20 +19,20 @@ mod start;
 
 use std::time::Duration;
 
+use database::Database;
 use guardian_core::exchange::VolumeChoices;
 use guardian_core::exchange::migration::Report;
 use guardian_core::guard_status;
-
-use super::Driver;
-use crate::ops::failure::Failure;
-use crate::ops::isolation;
-use crate::ops::manifests::Document;
-use crate::ops::sandbox::{Sandbox, Usage};
-use crate::ops::set::Set;
-use crate::ops::signals::Signals;
-use database::Database;
 use plan::Plan;
 pub(crate) use prepare::Prepared;
+
+use super::Driver;
+use crate::plumbing::failure::Failure;
+use crate::plumbing::isolation;
+use crate::plumbing::manifests::Document;
+use crate::plumbing::sandbox::{Sandbox, Usage};
+use crate::plumbing::set::Set;
+use crate::plumbing::signals::Signals;
 
 /// Where the data is to go.
 pub(crate) enum Change<'a> {

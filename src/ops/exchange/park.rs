@@ -1,35 +1,29 @@
 //! Keeps the pods of a StatefulSet from running without a change of the StatefulSet: a stopped pod with a finalizer keeps its name taken,
 //! and a placeholder takes a name that is free.
 
+use guardian_cluster::if_unchanged;
 use guardian_core::exchange::{PodState, placeholder};
-use guardian_core::kubernetes::{self, PodView};
 use guardian_core::names;
-use k8s_openapi::api::apps::v1::StatefulSet;
-use k8s_openapi::api::core::v1::Pod;
+use guardian_objects::{Pod, StatefulSet, named};
 use kube::api::{DeleteParams, Patch, PatchParams};
 use serde_json::{Value, json};
 
 use super::Driver;
-use crate::cluster::if_unchanged;
-use crate::ops::cluster::call;
-use crate::ops::failure::Failure;
-use crate::ops::now;
+use crate::plumbing::cluster::call;
+use crate::plumbing::failure::Failure;
+use crate::plumbing::now;
 
 /// Takes a conflict for a success, because the next look shows what has changed.
 fn unless_outdated(result: Result<(), Failure>) -> Result<(), Failure> {
     result.or_else(|error| if matches!(error.code(), Some(404 | 409)) { Ok(()) } else { Err(error) })
 }
 
-fn named<'p>(names: &'p [String], pods: &'p [Value]) -> impl Iterator<Item = (&'p str, Option<&'p Value>)> {
-    names.iter().map(|name| (name.as_str(), pods.iter().find(|pod| kubernetes::name(pod) == name)))
-}
-
 impl Driver {
-    pub(super) async fn hold(&self, names: &[String], pods: &[Value]) -> Result<(), Failure> {
-        for (name, pod) in named(names, pods) {
-            unless_outdated(match pod {
+    pub(super) async fn hold(&self, names: &[String], pods: &[Pod]) -> Result<(), Failure> {
+        for name in names {
+            unless_outdated(match named(pods, name) {
                 Some(pod) => {
-                    let finalizers = Vec::from_iter(PodView(pod).finalizers().chain([names::PARKED]));
+                    let finalizers = Vec::from_iter(pod.finalizers().into_iter().chain([names::PARKED]));
                     self.change(pod, json!({"finalizers": finalizers})).await
                 }
                 None => self.create_placeholder(name).await,
@@ -41,19 +35,18 @@ impl Driver {
     /// Each attempt of Kubernetes to create a pod whose name is taken is charged to the quota. That is counted anew when a pod is
     /// deleted, or gets a deadline. The second needs no room, but works only once for each pod.
     pub(super) async fn recount_quota(&self) -> Result<(), Failure> {
-        let api = self.cluster.api::<Pod>(&self.namespace);
+        let api = self.cluster.api_for::<Pod>(&self.namespace);
         let name = self.pod_name("recount");
         if self.create_placeholder(&name).await.is_ok() {
             return unless_outdated(call("delete a placeholder", api.delete(&name, &DeleteParams::default())).await.map(drop));
         }
         let pods = super::pods(&self.cluster, &self.namespace).await?;
-        let is_placeholder =
-            |pod: &&Value| self.exchange.has_pod(kubernetes::name(pod)) && PodState::of(pod) == PodState::Placeholder;
-        let has_stopped = |pod: &&Value| self.exchange.has_pod(kubernetes::name(pod)) && PodView(pod).has_ended();
+        let is_placeholder = |pod: &&Pod| self.exchange.has_pod(pod.name()) && PodState::of(pod) == PodState::Placeholder;
+        let has_stopped = |pod: &&Pod| self.exchange.has_pod(pod.name()) && pod.has_ended();
         let mut idle = pods.iter().filter(|pod| is_placeholder(pod) || has_stopped(pod));
-        if let Some(pod) = idle.find(|pod| pod.pointer("/spec/activeDeadlineSeconds").is_none()) {
+        if let Some(pod) = idle.find(|pod| pod.spec().active_deadline_seconds().is_none()) {
             let never = Patch::Merge(json!({"spec": {"activeDeadlineSeconds": i32::MAX}}));
-            drop(call("change a stopped pod", api.patch(kubernetes::name(pod), &PatchParams::default(), &never)).await);
+            drop(call("change a stopped pod", api.patch(pod.name(), &PatchParams::default(), &never)).await);
             tokio::time::sleep(super::SLOWLY).await;
         }
         Ok(())
@@ -64,11 +57,11 @@ impl Driver {
     }
 
     /// The mark changes the pod, so a release that the controller has decided on before fails.
-    pub(super) async fn stop(&self, names: &[String], pods: &[Value]) -> Result<(), Failure> {
-        for pod in named(names, pods).filter_map(|(_, pod)| pod) {
+    pub(super) async fn stop(&self, names: &[String], pods: &[Pod]) -> Result<(), Failure> {
+        for pod in names.iter().filter_map(|name| named(pods, name)) {
             // Argo CD deletes a StatefulSet in the foreground. That would wait for this pod, so no rollback could create it again.
-            let mut owners = PodView(pod).owners().to_vec();
-            owners.iter_mut().for_each(|owner| json_patch::merge(owner, &json!({"blockOwnerDeletion": false})));
+            let mut owners = pod.owners().to_vec();
+            owners.iter_mut().for_each(|owner| owner.merge(&json!({"blockOwnerDeletion": false})));
             let mark = json!({"annotations": {(names::PARKED): self.exchange.id}, "ownerReferences": owners});
             match self.change(pod, mark).await {
                 Ok(()) => self.delete(pod, None).await?,
@@ -78,9 +71,9 @@ impl Driver {
         Ok(())
     }
 
-    pub(super) async fn release(&self, names: &[String], pods: &[Value]) -> Result<(), Failure> {
-        for pod in named(names, pods).filter_map(|(_, pod)| pod) {
-            let others = Vec::from_iter(PodView(pod).finalizers().filter(|finalizer| *finalizer != names::PARKED));
+    pub(super) async fn release(&self, names: &[String], pods: &[Pod]) -> Result<(), Failure> {
+        for pod in names.iter().filter_map(|name| named(pods, name)) {
+            let others = Vec::from_iter(pod.finalizers().into_iter().filter(|finalizer| *finalizer != names::PARKED));
             unless_outdated(match PodState::of(pod) {
                 PodState::Placeholder => self.delete(pod, None).await,
                 _ => self.change(pod, json!({"finalizers": others, "annotations": {(names::PARKED): null}})).await,
@@ -91,7 +84,8 @@ impl Driver {
 
     /// Kubernetes tries ever more rarely to create a pod whose name is taken. A change of the StatefulSet makes it try at once.
     pub(super) async fn wake_sets(&self) -> Result<(), Failure> {
-        let (sets, params) = (self.cluster.api::<StatefulSet>(&self.namespace), PatchParams::default());
+        let sets = self.cluster.api_for::<StatefulSet>(&self.namespace);
+        let params = PatchParams::default();
         for name in self.exchange.side(self.exchange.target).sets.iter().map(|layout| &layout.name) {
             for value in [json!(now()), Value::Null] {
                 let change = Patch::Merge(json!({"metadata": {"annotations": {(names::EXCHANGE): value}}}));
@@ -102,20 +96,20 @@ impl Driver {
     }
 
     /// Changes the metadata of a pod, unless it has changed since it was read.
-    async fn change(&self, pod: &Value, mut metadata: Value) -> Result<(), Failure> {
-        json_patch::merge(&mut metadata, &json!({"resourceVersion": PodView(pod).resource_version()}));
+    async fn change(&self, pod: &Pod, mut metadata: Value) -> Result<(), Failure> {
+        json_patch::merge(&mut metadata, &json!({"resourceVersion": pod.resource_version()}));
         let change = json!({"metadata": metadata});
-        let api = self.cluster.api::<Pod>(&self.namespace);
-        let name = kubernetes::name(pod);
+        let api = self.cluster.api_for::<Pod>(&self.namespace);
+        let name = pod.name();
         call(format!("change the pod {name}"), api.patch_metadata(name, &PatchParams::default(), &Patch::Merge(change)))
             .await
             .map(drop)
     }
 
-    pub(super) async fn delete(&self, pod: &Value, grace_period_seconds: Option<u32>) -> Result<(), Failure> {
-        let api = self.cluster.api::<Pod>(&self.namespace);
-        let name = kubernetes::name(pod);
-        let only_this = DeleteParams { grace_period_seconds, ..if_unchanged(Some(PodView(pod).uid().to_owned()), None) };
+    pub(super) async fn delete(&self, pod: &Pod, grace_period_seconds: Option<u32>) -> Result<(), Failure> {
+        let api = self.cluster.api_for::<Pod>(&self.namespace);
+        let name = pod.name();
+        let only_this = DeleteParams { grace_period_seconds, ..if_unchanged(Some(pod.uid().to_owned()), None) };
         unless_outdated(call(format!("delete the pod {name}"), api.delete(name, &only_this)).await.map(drop))
     }
 }

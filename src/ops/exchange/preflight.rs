@@ -3,20 +3,20 @@
 use std::time::Duration;
 
 use guardian_core::exchange::{self, Demand, Placement, Surroundings};
-use guardian_core::kubernetes::{self, ClaimView, NamespaceLimits, PodView, Refusal, SetView};
 use guardian_core::names;
 use guardian_core::scan::Kind;
+use guardian_objects::{Claim, NamespaceLimits, Object, PersistentVolume, Pod, Refusal, StatefulSet, named};
 use k8s_openapi::api::authorization::v1::SelfSubjectAccessReview;
-use k8s_openapi::api::core::v1::{PersistentVolume, Pod};
+use k8s_openapi::api::core::v1;
 use kube::Api;
 use kube::api::{ListParams, PostParams};
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::templates::Templates;
-use super::{Driver, pods, refusal};
-use crate::ops::cluster::{Cluster, call};
-use crate::ops::failure::Failure;
-use crate::ops::wait::{self, Found};
+use super::{Driver, all_of_kind, pods};
+use crate::plumbing::cluster::{Cluster, call};
+use crate::plumbing::failure::Failure;
+use crate::plumbing::wait::{self, Found};
 
 /// How long a StorageClass may take to create a volume.
 const PROVISIONING: Duration = Duration::from_mins(3);
@@ -49,8 +49,8 @@ fn dry_run() -> PostParams {
 
 /// Reads the ResourceQuotas and LimitRanges of a namespace, if the caller may.
 pub(super) async fn limits(cluster: &Cluster, namespace: &str) -> Result<NamespaceLimits, Failure> {
-    let quotas = cluster.objects(kind("v1", "ResourceQuota", "resourcequotas"), Some(namespace));
-    let ranges = cluster.objects(kind("v1", "LimitRange", "limitranges"), Some(namespace));
+    let quotas = all_of_kind(cluster, kind("v1", "ResourceQuota", "resourcequotas"), Some(namespace));
+    let ranges = all_of_kind(cluster, kind("v1", "LimitRange", "limitranges"), Some(namespace));
     match tokio::try_join!(quotas, ranges) {
         Ok((quotas, ranges)) => {
             let limits = NamespaceLimits { quotas, ranges, ..NamespaceLimits::default() };
@@ -67,12 +67,12 @@ pub(super) async fn limits(cluster: &Cluster, namespace: &str) -> Result<Namespa
 /// Whether an admission policy refuses a pod without a CPU limit, as a dry run shows.
 async fn refuses_unlimited_pod(cluster: &Cluster, namespace: &str, limits: &NamespaceLimits) -> Result<bool, Failure> {
     let mut pod = exchange::placeholder("probe", "guardian-probe", limits);
-    if let Some(container) = pod.pointer_mut("/spec/containers/0") {
-        json_patch::merge(container, &json!({"resources": {"limits": {"cpu": null}}}));
+    for container in pod.spec_mut().or_create().containers_mut().items() {
+        container.merge(&json!({"resources": {"limits": {"cpu": null}}}));
     }
     let api = cluster.api_of(namespace, &pod);
-    let answer = call("try a pod without a CPU limit", api.create(&dry_run(), &serde_json::from_value(pod)?)).await;
-    Ok(answer.is_err_and(|error| refusal(&error).is_none()))
+    let answer = call("try a pod without a CPU limit", api.create(&dry_run(), &serde_json::from_value(pod.into_json())?)).await;
+    Ok(answer.is_err_and(|error| error.refusal().is_none()))
 }
 
 impl Driver {
@@ -81,25 +81,26 @@ impl Driver {
     pub(super) async fn check_namespace(
         &self,
         templates: &Templates,
-        servers: Vec<Value>,
-        objects: Vec<Value>,
+        servers: Vec<Pod>,
+        objects: Vec<Object>,
     ) -> Result<(), Failure> {
         let Self { cluster, namespace, exchange, limits } = self;
         let (mut stopped, swaps, ()) =
             tokio::try_join!(pods(cluster, namespace), self.swap_pods(templates, exchange.target, false), self.require_rights())?;
         exchange::refuse_shared(exchange, &stopped)?;
-        stopped.retain(|pod| exchange.has_pod(kubernetes::name(pod)) && !PodView(pod).has_ended());
+        stopped.retain(|pod| exchange.has_pod(pod.name()) && !pod.has_ended());
         let mut demand =
             Demand { objects, stopped, workers: servers.into_iter().map(|pod| vec![pod]).collect(), ..Demand::default() };
         demand.workers.push(swaps.into_iter().map(|swap| swap.manifest).collect());
         for server in templates.servers(exchange, exchange.target) {
-            let sized = exchange::sized_like(exchange::placeholder(&exchange.id, "guardian-probe", limits), server.set.pod());
+            let sized =
+                exchange::sized_like(exchange::placeholder(&exchange.id, "guardian-probe", limits), server.set.pod_spec());
             self.require_admitted(&sized)
                 .await
                 .map_err(|error| format!("StatefulSet {} could not start: {error}", server.set.name()))?;
             for name in server.set.ordinals().map(|ordinal| names::pod(server.set.name(), ordinal)) {
-                demand.started.push(json!({"kind": "Pod", "spec": server.set.pod().0}));
-                if demand.stopped.iter().all(|pod| kubernetes::name(pod) != name) {
+                demand.started.push(Pod::from_json(json!({"kind": "Pod", "spec": server.set.pod_spec()})));
+                if named(&demand.stopped, &name).is_none() {
                     demand.placeholders.push(exchange::placeholder(&exchange.id, &name, limits));
                 }
             }
@@ -136,30 +137,30 @@ impl Driver {
     }
 
     /// Fails if the API server would refuse a pod, as for a Pod Security Standard. The present pods may use up the quota, so that does not count.
-    async fn require_admitted(&self, pod: &Value) -> Result<(), Failure> {
+    async fn require_admitted(&self, pod: &Pod) -> Result<(), Failure> {
         // The new release may bring its ServiceAccount, and the API server would check nothing else without it.
         let mut pod = pod.clone();
         let api = self.cluster.api_of(&self.namespace, &pod);
         let what = format!("create the pods of the {}", self.exchange.noun());
-        let mut answer = call(what.clone(), api.create(&dry_run(), &serde_json::from_value(pod.clone())?)).await;
-        if answer.as_ref().is_err_and(|error| refusal(error) == Some(Refusal::ServiceAccount)) {
-            json_patch::merge(&mut pod, &json!({"spec": {"serviceAccountName": null, "serviceAccount": null}}));
-            answer = call(what, api.create(&dry_run(), &serde_json::from_value(pod)?)).await;
+        let mut answer = call(what.clone(), api.create(&dry_run(), &serde_json::from_value(pod.as_json().clone())?)).await;
+        if answer.as_ref().is_err_and(|error| error.refusal() == Some(Refusal::ServiceAccount)) {
+            pod.use_default_account();
+            answer = call(what, api.create(&dry_run(), &serde_json::from_value(pod.into_json())?)).await;
         }
         match answer {
-            Err(error) if refusal(&error).is_none() => Err(error),
+            Err(error) if error.refusal().is_none() => Err(error),
             _ => Ok(()),
         }
     }
 
     /// Fails if Kubernetes or a webhook would refuse a StatefulSet of the new release, even after the stored one was deleted.
-    pub(super) async fn require_accepted(&self, stored: Option<SetView<'_>>, wanted: SetView<'_>) -> Result<(), Failure> {
-        let mut set = wanted.0.clone();
+    pub(super) async fn require_accepted(&self, stored: Option<&StatefulSet>, wanted: &StatefulSet) -> Result<(), Failure> {
+        let mut set = wanted.clone();
         let anew = json!({"apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": {"resourceVersion": null, "uid": null}});
-        json_patch::merge(&mut set, &anew);
+        set.merge(&anew);
         let api = self.cluster.api_of(&self.namespace, &set);
         let what = format!("apply the new StatefulSet {}, as a dry run shows", wanted.name());
-        let object = serde_json::from_value(set)?;
+        let object = serde_json::from_value(set.into_json())?;
         let is_update = stored.is_some_and(|stored| stored.fixed_fields_changed_in(wanted).is_empty());
         let verb = if is_update { "update" } else { "create" };
         if !self.is_allowed("apps", "statefulsets", verb).await? {
@@ -173,16 +174,17 @@ impl Driver {
         };
         match answer {
             // The API server looks at the quota and for the name only after it has found the object valid.
-            Err(error) if refusal(&error).is_none() || stored.is_none() && refusal(&error) == Some(Refusal::Quota) => Err(error),
+            Err(error) if error.refusal().is_none() || stored.is_none() && error.refusal() == Some(Refusal::Quota) => Err(error),
             _ => Ok(()),
         }
     }
 
     /// Fails if no node could take the pod that mounts these PVCs, or the first pod afterwards. `rendered` has those that a release brings.
-    pub(super) async fn check_nodes(&self, templates: &Templates, mounted: &[String], rendered: &[Value]) -> Result<(), Failure> {
+    pub(super) async fn check_nodes(&self, templates: &Templates, mounted: &[String], rendered: &[Claim]) -> Result<(), Failure> {
         let Self { cluster, namespace, exchange, limits } = self;
-        let old = json!(cluster.find::<Pod>(namespace, &exchange.side(exchange.side_on_volumes()).first_pod()).await?);
-        let (around, mut claims) = match self.surroundings(PodView(&old), mounted).await {
+        let old =
+            cluster.read::<Pod>(namespace, &exchange.side(exchange.side_on_volumes()).first_pod()).await?.unwrap_or_default();
+        let (around, mut claims) = match self.surroundings(&old, mounted).await {
             Err(error) if error.code() == Some(403) => {
                 say!("Note: the zones of the volumes and the room on the node are not checked: {error}");
                 return Ok(());
@@ -190,41 +192,43 @@ impl Driver {
             found => found?,
         };
         claims.extend_from_slice(rendered);
-        let claims: Vec<_> = mounted.iter().filter_map(|name| ClaimView::find(&claims, name)).collect();
-        let placement = Placement { old: PodView(&old), new: templates.server(exchange, exchange.target, 0)?.set.pod(), claims };
+        let claims: Vec<_> = mounted.iter().filter_map(|name| named(&claims, name)).collect();
+        let placement = Placement { old: &old, new: templates.server(exchange, exchange.target, 0)?.set.pod_spec(), claims };
         placement.check(&around, limits)?.iter().for_each(|warning| say!("Warning: {warning}"));
         // The minimum of a LimitRange can make this pod larger than the server's.
         if let Some(swap) = self.swap_pods(templates, exchange.target, false).await?.first() {
-            Placement { new: PodView(&swap.manifest).spec(), ..placement }.check(&around, limits)?;
+            Placement { new: swap.manifest.spec(), ..placement }.check(&around, limits)?;
         }
         Ok(())
     }
 
     /// Also returns the PVCs of the namespace, once those have their volumes that get them without a pod.
-    async fn surroundings(&self, old: PodView<'_>, mounted: &[String]) -> Result<(Surroundings, Vec<Value>), Failure> {
+    async fn surroundings(&self, old: &Pod, mounted: &[String]) -> Result<(Surroundings, Vec<Claim>), Failure> {
         let Self { cluster, namespace, .. } = self;
         let (nodes, classes) = tokio::try_join!(
-            cluster.objects(kind("v1", "Node", "nodes"), None),
-            cluster.objects(kind("storage.k8s.io/v1", "StorageClass", "storageclasses"), None)
+            all_of_kind(cluster, kind("v1", "Node", "nodes"), None),
+            all_of_kind(cluster, kind("storage.k8s.io/v1", "StorageClass", "storageclasses"), None)
         )?;
         let mut around = Surroundings { nodes, classes, ..Surroundings::default() };
         let claims = wait::until("the new PVCs", PROVISIONING, async || {
             let claims = cluster.claims(namespace).await?;
-            let mut own = mounted.iter().filter_map(|name| ClaimView::find(&claims, name));
+            let mut own = mounted.iter().filter_map(|name| named(&claims, name));
             let pending = own
-                .find(|claim| !claim.is_usable() && around.binds_at_once(*claim))
+                .find(|claim| !claim.is_usable() && around.binds_at_once(claim))
                 .map(|claim| format!("{} has no volume", claim.name()));
             Ok(pending.map_or(Found::Done(claims), Found::Pending))
         })
         .await?;
-        let volumes: Api<PersistentVolume> = Api::all(cluster.client.clone());
-        for claim in mounted.iter().filter_map(|name| ClaimView::find(&claims, name)).filter(|claim| claim.is_usable()) {
-            around.volumes.push(json!(call("read a PersistentVolume", volumes.get(claim.volume())).await?));
+        let volumes: Api<v1::PersistentVolume> = Api::all(cluster.client.clone());
+        for claim in mounted.iter().filter_map(|name| named(&claims, name)).filter(|claim| claim.is_usable()) {
+            let volume = call("read a PersistentVolume", volumes.get(claim.volume())).await?;
+            around.volumes.push(PersistentVolume::from_json(json!(volume)));
         }
-        let pods: Api<Pod> = Api::all(cluster.client.clone());
+        let pods: Api<v1::Pod> = Api::all(cluster.client.clone());
         for node in old.node().into_iter().chain([""]) {
             let on_node = ListParams::default().fields(&format!("spec.nodeName={node}"));
-            around.pods.extend(call("list the pods of the cluster", pods.list(&on_node)).await?.iter().map(|pod| json!(pod)));
+            let found = call("list the pods of the cluster", pods.list(&on_node)).await?;
+            around.pods.extend(found.iter().map(|pod| Pod::from_json(json!(pod))));
         }
         Ok((around, claims))
     }

@@ -2,15 +2,15 @@
 
 use std::time::Duration;
 
-use guardian_core::kubernetes;
 use guardian_core::ledger::{Exchange, ExchangeStage as Stage, Ledger, State, Verdict};
 use guardian_core::reason;
+use guardian_objects::named;
 
 use super::{Driver, preflight, random_id};
-use crate::ops::cluster::Cluster;
-use crate::ops::failure::Failure;
-use crate::ops::ledger;
-use crate::ops::wait::{self, Found};
+use crate::plumbing::cluster::Cluster;
+use crate::plumbing::failure::Failure;
+use crate::plumbing::ledger;
+use crate::plumbing::wait::{self, Found};
 
 /// For how long a write is repeated while the API server does not answer.
 const WRITING: Duration = Duration::from_mins(10);
@@ -75,7 +75,7 @@ impl Driver {
         };
         let record = ledger::decision("exchange", &reason::Start::Requested, Verdict::Noted, message);
         for name in next.sets() {
-            let set = sets.iter().find(|set| kubernetes::name(set) == name);
+            let set = named(&sets, name);
             let store = |ledger: &mut Ledger| {
                 ledger.state.store_exchange(next, set, &claims)?;
                 if is_news {
@@ -83,8 +83,7 @@ impl Driver {
                 }
                 Ok(())
             };
-            ledger::change(cluster, (namespace, name, set.map_or("", |set| kubernetes::SetView(set).uid())), false, store)
-                .await?;
+            ledger::change(cluster, (namespace, name, set.map_or("", |set| set.uid())), false, store).await?;
         }
         Ok(())
     }

@@ -2,9 +2,9 @@
 
 use guardian_core::copy::{self, FirstPod, Purpose, REPLAY_CONTAINER};
 use guardian_core::exchange::{self, HiddenPod, RestoreRequest, Server, VolumeChoices, VolumeFiles};
-use guardian_core::kubernetes::ClaimView;
 use guardian_core::ledger::{Exchange, Replay, SideName};
 use guardian_core::names;
+use guardian_objects::named;
 use jiff::Timestamp;
 
 use super::worker::Worker;
@@ -18,10 +18,10 @@ use crate::ops::backup::postgres::restore::{Request, Until};
 use crate::ops::backup::postgres::source::{LONGEST, Source};
 use crate::ops::backup::step::interruptible;
 use crate::ops::backup::upload::Upload;
-use crate::ops::cluster::Cluster;
-use crate::ops::failure::Failure;
-use crate::ops::set::Set;
-use crate::ops::wait::Found;
+use crate::plumbing::cluster::Cluster;
+use crate::plumbing::failure::Failure;
+use crate::plumbing::set::Set;
+use crate::plumbing::wait::Found;
 
 /// A restore that is checked, and has not changed anything yet.
 pub(crate) struct Replacement {
@@ -42,7 +42,7 @@ impl Replacement {
         let set = Set::open(cluster, namespace, source.set).await?;
         let first = FirstPod::of(&set.object)?;
         first.require_unmanaged()?;
-        if set.facts().replicas() == 0 {
+        if set.object.replicas() == 0 {
             return Err(format!(
                 "StatefulSet {} has 0 replicas, and --replace is for one that runs: {}",
                 set.name(),
@@ -113,7 +113,9 @@ async fn check(driver: &mut Driver, set: &Set, target: &Target, needed: u64) -> 
         tokio::try_join!(driver.templates(), set.cluster.claims(&set.namespace), driver.look_at_running_pods())?;
     for VolumeFiles { mount, usage, .. } in &found {
         usage.require_movable(mount)?;
-        ClaimView::find(&claims, &mount.claim).map_or(Ok(()), |claim| claim.require_room(usage.free, needed, &set.namespace))?;
+        if let Some(claim) = named(&claims, &mount.claim) {
+            exchange::require_room(claim, usage.free, needed, &set.namespace)?;
+        }
     }
     driver.exchange.note_files_in_place(&found);
     driver.check_namespace(&templates, vec![pod(driver, set, target).await?.manifest], Vec::new()).await?;
@@ -203,8 +205,8 @@ impl Filling for Replaying {
     }
 
     async fn confirm(&self, exchange: &Exchange, set: &Set) -> Result<Found<()>, Failure> {
-        let (first, container) =
-            (names::pod(set.name(), set.facts().ordinals.start), FirstPod::of(&set.object)?.container().to_owned());
+        let first = names::pod(set.name(), set.object.first_ordinal());
+        let container = FirstPod::of(&set.object)?.container().to_owned();
         let Some((folder, mark)) = in_place::started(&set.cluster, (&set.namespace, &first, &container)).await else {
             return Ok(Found::Pending(format!("the database is down until {first} has started")));
         };

@@ -4,19 +4,19 @@
 use std::collections::BTreeMap;
 
 use guardian_core::exchange::{self, Allowance, Server};
-use guardian_core::kubernetes::{ClaimView, SetView, text};
 use guardian_core::ledger::{Exchange, SideName};
 use guardian_core::pod_template::rename_references;
 use guardian_core::{guard_status, names};
-use k8s_openapi::api::core::v1::{ConfigMap, Secret};
+use guardian_objects::{Claim, ConfigMap, Object, Secret, StatefulSet, named};
+use k8s_openapi::api::core::v1;
 use k8s_openapi::api::networking::v1::NetworkPolicy;
 use kube::api::{DeleteParams, ListParams};
 use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::Driver;
-use crate::ops::cluster::{Namespaced, call};
-use crate::ops::failure::Failure;
+use crate::plumbing::cluster::{Namespaced, call};
+use crate::plumbing::failure::Failure;
 
 /// The key of the Secret that has the templates. Their variables may have passwords.
 const KEY: &str = "templates";
@@ -24,8 +24,8 @@ const KEY: &str = "templates";
 /// The StatefulSets of both sides without the guardian's additions, in the order of the exchange.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Templates {
-    pub(crate) old: Vec<Value>,
-    pub(crate) new: Vec<Value>,
+    pub(crate) old: Vec<StatefulSet>,
+    pub(crate) new: Vec<StatefulSet>,
 }
 
 impl Templates {
@@ -43,11 +43,19 @@ impl Templates {
 }
 
 /// A stored StatefulSet as its owner has written it.
-pub(crate) fn plain(set: &Value) -> Result<Value, Failure> {
+pub(crate) fn plain(set: &StatefulSet) -> Result<StatefulSet, Failure> {
     let mut set = guard_status::ejected(set)?;
     let last_applied = json!({"kubectl.kubernetes.io/last-applied-configuration": null});
-    json_patch::merge(&mut set, &json!({"status": null, "metadata": {"managedFields": null, "annotations": last_applied}}));
+    set.merge(&json!({"status": null, "metadata": {"managedFields": null, "annotations": last_applied}}));
     Ok(set)
+}
+
+/// The kubelet pulls images only with a Secret of the right type. No other copy needs its type.
+fn opaque_unless_for_pulls(mut secret: Secret) -> Secret {
+    if !secret.secret_type().contains("docker") {
+        secret.secret_type_mut().remove();
+    }
+    secret
 }
 
 impl Driver {
@@ -61,61 +69,59 @@ impl Driver {
             }
             return Ok(Templates { old: sets.clone(), new: sets });
         }
-        let (name, secret) = (self.object_name(), cluster.find::<Secret>(namespace, &self.object_name()).await?);
+        let name = self.object_name();
+        let secret = cluster.find::<v1::Secret>(namespace, &name).await?;
         let stored = secret.and_then(|secret| secret.data?.remove(KEY)).and_then(|text| serde_json::from_slice(&text.0).ok());
         Ok(stored.ok_or_else(|| format!("the Secret {name} with the pod templates of the migration is missing or damaged"))?)
     }
 
     /// What the pods may ask for that stand in for a stopped one. They get the PriorityClass that the database has among `sets`.
-    pub(super) fn allowance<'a>(&'a self, stopped: Server<'a>, sets: &'a [Value]) -> Allowance<'a> {
+    pub(super) fn allowance<'a>(&'a self, stopped: Server<'a>, sets: &'a [StatefulSet]) -> Allowance<'a> {
         let sides = [self.exchange.target, self.exchange.target.other()];
-        let live = sides.into_iter().find_map(|side| SetView::find(sets, self.exchange.side(side).primary()));
-        Allowance { limits: &self.limits, stopped, priority_class: live.and_then(|set| set.pod().priority_class()) }
+        let live = sides.into_iter().find_map(|side| named(sets, self.exchange.side(side).primary()));
+        Allowance { limits: &self.limits, stopped, priority_class: live.and_then(|set| set.pod_spec().priority_class()) }
     }
 
     /// The objects that keep the templates. That of the old primary then refers to copies of its Secrets and ConfigMaps.
-    pub(crate) async fn template_objects(&self, mut templates: Templates) -> Result<Vec<Value>, Failure> {
+    pub(crate) async fn template_objects(&self, mut templates: Templates) -> Result<Vec<Object>, Failure> {
         let Self { cluster, namespace, exchange, .. } = self;
         let mut copies = BTreeMap::new();
         let mut rename = |kind: &'static str, name: &mut String| {
             let next = format!("{}-{}", self.object_name(), copies.len());
             *name = copies.entry((kind, name.clone())).or_insert(next).clone();
         };
-        templates
-            .old
-            .iter_mut()
-            .take(1)
-            .filter_map(|set| set.pointer_mut("/spec/template/spec"))
-            .for_each(|pod| rename_references(pod, &mut rename));
-        let mut objects = Vec::new();
+        if let Some(pod) = templates.old.first_mut().and_then(|set| set.pod_spec_mut().get()) {
+            rename_references(pod, &mut rename);
+        }
+        let mut objects: Vec<Object> = Vec::new();
         let labels = json!({(names::EXCHANGE): exchange.id});
         for ((kind, name), copy) in copies {
             let found = match kind {
-                "Secret" => cluster.find::<Secret>(namespace, &name).await?.map(|secret| json!(secret)),
-                _ => cluster.find::<ConfigMap>(namespace, &name).await?.map(|map| json!(map)),
+                "Secret" => cluster.read(namespace, &name).await?.map(opaque_unless_for_pulls).map(Object::from),
+                _ => cluster.read::<ConfigMap>(namespace, &name).await?.map(Object::from),
             };
             // An optional one stays missing.
             let Some(mut object) = found else { continue };
-            let of_pulls = Some(text(&object, "/type").to_owned()).filter(|kind| kind.contains("docker"));
-            json_patch::merge(&mut object, &json!({"metadata": null, "type": of_pulls}));
-            json_patch::merge(&mut object, &json!({"metadata": {"name": copy, "labels": labels}}));
+            object.metadata_mut().set(json!({"name": copy, "labels": labels}));
             objects.push(object);
         }
         let mut isolation = exchange::network_policy(&exchange.id, &self.object_name());
-        json_patch::merge(&mut isolation, &json!({"metadata": {"labels": labels}}));
-        objects.push(isolation);
+        isolation.labels_mut().set(labels);
+        objects.push(isolation.into());
         let data = json!({KEY: json!(templates).to_string()});
-        objects.push(json!({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": self.object_name()}, "stringData": data}));
+        let secret = json!({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": self.object_name()}, "stringData": data});
+        objects.push(Object::from_json(secret));
         Ok(objects)
     }
 
     /// Deletes a PVC, unless it may have the folder of another one.
     pub(super) async fn delete_claim(&self, name: &str) -> Result<(), Failure> {
-        if ClaimView::find(&self.cluster.claims(&self.namespace).await?, name).is_some_and(ClaimView::is_unchecked) {
+        if named(&self.cluster.claims(&self.namespace).await?, name).is_some_and(Claim::is_unchecked) {
             return Ok(());
         }
         let metadata = json!({"namespace": self.namespace, "name": name});
-        self.cluster.delete(&json!({"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": metadata})).await
+        let object = Object::from_json(json!({"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": metadata}));
+        self.cluster.delete(&object).await
     }
 
     /// Deletes what only the hidden servers have needed.
@@ -126,7 +132,7 @@ impl Driver {
         if let Some(claim) = &self.exchange.dump_claim {
             self.delete_claim(claim).await?;
         }
-        tokio::try_join!(self.remove_all::<Secret>(), self.remove_all::<ConfigMap>(), self.remove_all::<NetworkPolicy>())
+        tokio::try_join!(self.remove_all::<v1::Secret>(), self.remove_all::<v1::ConfigMap>(), self.remove_all::<NetworkPolicy>())
             .map(drop)
     }
 
@@ -141,7 +147,8 @@ impl Driver {
             }
         }
         let metadata = json!({"namespace": self.namespace, "name": self.object_name()});
-        self.cluster.delete(&json!({"apiVersion": "v1", "kind": "Secret", "metadata": metadata})).await
+        let object = Object::from_json(json!({"apiVersion": "v1", "kind": "Secret", "metadata": metadata}));
+        self.cluster.delete(&object).await
     }
 
     async fn remove_all<K: Namespaced>(&self) -> Result<(), Failure> {

@@ -2,15 +2,14 @@
 
 use futures::future::try_join_all;
 use guardian_core::exchange::{DataMount, HiddenPod, Server, SwapPod, VolumeFiles, VolumeStep};
-use guardian_core::kubernetes::{self, PodView, SetView};
 use guardian_core::ledger::SideName;
 use guardian_core::names;
-use serde_json::Value;
+use guardian_objects::{Pod, named};
 
 use super::templates::Templates;
 use super::worker::{self, Worker};
 use super::{Driver, pods};
-use crate::ops::failure::Failure;
+use crate::plumbing::failure::Failure;
 
 /// The data mounts of one pod of the database, and the ways to reach them.
 pub(super) struct PodVolumes {
@@ -18,7 +17,7 @@ pub(super) struct PodVolumes {
     pub(super) pod: String,
     pub(super) mounts: Vec<DataMount>,
     /// The pod of the exchange that mounts them.
-    pub(super) manifest: Value,
+    pub(super) manifest: Pod,
     /// Its containers that run as the old and as the new server's user.
     containers: [&'static str; 2],
     /// The server that has them mounted. While this is set, the steps run there.
@@ -57,17 +56,18 @@ impl Driver {
         let mut all = Vec::new();
         for (set_index, stored) in templates.servers(exchange, owner).into_iter().enumerate() {
             // The present image and pull secrets may be the only ones that still exist.
-            let layout = exchange.side(image_side).sets.get(set_index).filter(|_| release_matches);
-            let live =
-                layout.and_then(|layout| Some(Server { set: SetView::find(&sets, &layout.name)?, container: &layout.container }));
-            let server_of =
-                |side| live.filter(|_| side == image_side).map_or_else(|| templates.server(exchange, side, set_index), Ok);
+            let layout = if release_matches { exchange.side(image_side).sets.get(set_index) } else { None };
+            let live = layout.and_then(|layout| Some(Server { set: named(&sets, &layout.name)?, container: &layout.container }));
+            let server_of = |side| match live {
+                Some(live) if side == image_side => Ok(live),
+                _ => templates.server(exchange, side, set_index),
+            };
             let allowance = self.allowance(server_of(exchange.side_on_volumes())?, &sets);
             for (ordinal, mounts) in exchange.data_mounts_by_pod(stored, &claims) {
                 let uses_them =
-                    |pod: &PodView<'_>| exchange.has_pod(pod.name()) && mounts.iter().any(|mount| pod.uses_claim(&mount.claim));
-                let user = pods.iter().map(PodView).find(uses_them).filter(|_| is_beside);
-                let beside = user.and_then(PodView::node);
+                    |pod: &&Pod| exchange.has_pod(pod.name()) && mounts.iter().any(|mount| pod.uses_claim(&mount.claim));
+                let user = if is_beside { pods.iter().find(uses_them) } else { None };
+                let beside = user.and_then(Pod::node);
                 let planned =
                     SwapPod { old: server_of(SideName::Old)?, new: server_of(SideName::New)?, image_side, beside, allowance };
                 all.push(PodVolumes {
@@ -108,7 +108,7 @@ impl Driver {
         let (pod, container, mounts) = match &volumes.server {
             Some(server) => (server.pod.as_str(), server.container.as_str(), server.mounts.clone()),
             None => (
-                kubernetes::name(&volumes.manifest),
+                volumes.manifest.name(),
                 if side == SideName::Old { of_old } else { of_new },
                 HiddenPod::own_mounts(&volumes.mounts),
             ),
@@ -171,7 +171,7 @@ impl Driver {
 }
 
 impl RunningServer {
-    fn of(pod: PodView<'_>, container: &str, mounts: &[DataMount]) -> Option<Self> {
+    fn of(pod: &Pod, container: &str, mounts: &[DataMount]) -> Option<Self> {
         let mounts = mounts.iter().map(|mount| mount.as_seen_by(pod, container)).collect::<Option<_>>()?;
         Some(Self { pod: pod.name().to_owned(), container: container.to_owned(), mounts })
     }

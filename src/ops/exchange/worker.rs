@@ -5,21 +5,19 @@ use std::time::Duration;
 
 use guardian_core::exchange::migration::{self, StartFailure};
 use guardian_core::exchange::{DiskUsage, idle_grace_seconds};
-use guardian_core::kubernetes::{self, ContainerStatus, PodView, Refusal};
 use guardian_core::policy::Program;
-use k8s_openapi::api::core::v1::Pod;
+use guardian_objects::{ContainerStatus, Pod, Refusal, StatefulSet};
 use kube::api::LogParams;
-use serde_json::{Value, json};
 
 use super::templates::Templates;
-use super::{Driver, QUICKLY, pods, refusal};
-use crate::ops::cluster::{Cluster, call};
-use crate::ops::exec::{Direct, ExecError, has_unknown_outcome};
-use crate::ops::failure::Failure;
-use crate::ops::messages::{Excerpt, printable};
-use crate::ops::set::Set;
-use crate::ops::settled::View;
-use crate::ops::wait::{Found, Wait};
+use super::{Driver, QUICKLY, pods};
+use crate::plumbing::cluster::{Cluster, call};
+use crate::plumbing::exec::{Direct, ExecError, has_unknown_outcome};
+use crate::plumbing::failure::Failure;
+use crate::plumbing::messages::{Excerpt, printable};
+use crate::plumbing::set::Set;
+use crate::plumbing::settled::View;
+use crate::plumbing::wait::{Found, Wait};
 
 /// How long a pod may take to start, or to go.
 const START: Wait = Wait::within(Duration::from_mins(30)).every(QUICKLY);
@@ -43,7 +41,7 @@ pub(super) fn is_worth_new_pods(error: &Failure) -> bool {
 /// A running pod of an exchange.
 pub(crate) struct Worker<'d> {
     pub(crate) driver: &'d Driver,
-    pub(crate) manifest: Value,
+    pub(crate) manifest: Pod,
 }
 
 impl Driver {
@@ -64,8 +62,8 @@ impl Driver {
     }
 
     /// Creates a pod, and waits until its containers run.
-    pub(crate) async fn start(&self, mut manifest: Value) -> Result<Worker<'_>, Failure> {
-        let name = kubernetes::name(&manifest).to_owned();
+    pub(crate) async fn start(&self, mut manifest: Pod) -> Result<Worker<'_>, Failure> {
+        let name = manifest.name().to_owned();
         self.until(&format!("room for the pod {name}"), async || self.create(&mut manifest).await).await?;
         // A command that has taken over before this moment has not seen the pod.
         let worker = Worker { driver: self, manifest };
@@ -76,12 +74,12 @@ impl Driver {
         Ok(worker)
     }
 
-    async fn create(&self, manifest: &mut Value) -> Result<Found<()>, Failure> {
+    async fn create(&self, manifest: &mut Pod) -> Result<Found<()>, Failure> {
         let Err(error) = self.cluster.create(&self.namespace, manifest).await else { return Ok(Found::Done(())) };
-        let refusal = refusal(&error);
+        let refusal = error.refusal();
         if refusal == Some(Refusal::ServiceAccount) {
             // The upgrade has deleted that of the old release.
-            json_patch::merge(manifest, &json!({"spec": {"serviceAccountName": null, "serviceAccount": null}}));
+            manifest.use_default_account();
             return Ok(Found::when(false));
         }
         if refusal == Some(Refusal::Quota) {
@@ -98,11 +96,11 @@ impl Driver {
         let prefix = format!("{}-", self.object_name());
         self.until("the end of the hidden pods", async || {
             let mut all = pods(&self.cluster, &self.namespace).await?;
-            all.retain(|pod| kubernetes::name(pod).starts_with(&prefix));
+            all.retain(|pod| pod.name().starts_with(&prefix));
             self.require_own().await?;
-            for pod in all.iter().filter(|pod| !PodView(pod).is_deleted()) {
+            for pod in all.iter().filter(|pod| !pod.is_deleted()) {
                 // Its files are of no use any more, and the script of a first start may ignore the signal to stop.
-                let is_abandoned = kubernetes::name(pod).ends_with(&format!("-{NEW_SERVER}-0"));
+                let is_abandoned = pod.name().ends_with(&format!("-{NEW_SERVER}-0"));
                 self.delete(pod, is_abandoned.then_some(1)).await?;
             }
             Ok(Found::when(all.is_empty()))
@@ -113,48 +111,48 @@ impl Driver {
 
 impl Worker<'_> {
     pub(crate) fn name(&self) -> &str {
-        kubernetes::name(&self.manifest)
+        self.manifest.name()
     }
 
     /// Whether all its containers run. It fails if they never will.
     pub(crate) async fn look(&self) -> Result<Found<()>, Failure> {
         let pod = self.undisturbed().await?;
-        let pod = PodView(&pod);
-        let failed_init = pod.init_statuses().find(|status| status.exit_code().is_some_and(|code| code != 0));
-        if let Some(status) = pod.statuses().find(|status| status.exit_code().is_some()).or(failed_init) {
+        let failed_init = pod.init_statuses().iter().find(|status| status.exit_code().is_some_and(|code| code != 0));
+        if let Some(status) = pod.statuses().iter().find(|status| status.exit_code().is_some()).or(failed_init) {
             return Err(self.ended(status).await);
         }
-        let waiting = pod.init_statuses().chain(pod.statuses()).map(ContainerStatus::waiting_message);
+        let waiting = pod.init_statuses().iter().chain(pod.statuses()).map(ContainerStatus::waiting_message);
         let why = waiting.chain(pod.why_unschedulable()).find(|why| !why.is_empty()).unwrap_or_default();
-        let runs = pod.spec().containers().all(|container| pod.runs(container.name()));
+        let runs = pod.spec().containers().iter().all(|container| pod.runs(container.name()));
         Ok(if runs { Found::Done(()) } else { Found::Pending(printable(why)) })
     }
 
     /// Whether a container has ended. It fails if it has done so with an error.
     pub(crate) async fn has_succeeded(&self, container: &str) -> Result<bool, Failure> {
         let pod = self.undisturbed().await?;
-        match PodView(&pod).statuses().find(|status| status.name() == container && status.exit_code().is_some()) {
+        match pod.statuses().iter().find(|status| status.name() == container && status.exit_code().is_some()) {
             Some(status) if status.exit_code() != Some(0) => Err(self.ended(status).await),
             ended => Ok(ended.is_some()),
         }
     }
 
-    async fn ended(&self, status: ContainerStatus<'_>) -> Failure {
+    async fn ended(&self, status: &ContainerStatus) -> Failure {
         let container = status.name();
         format!("container {container} of {} has ended ({}): {}", self.name(), status.end_reason(), self.log(container).await)
             .into()
     }
 
-    async fn undisturbed(&self) -> Result<Value, Failure> {
+    async fn undisturbed(&self) -> Result<Pod, Failure> {
         let Driver { cluster, namespace, .. } = self.driver;
-        let pod = cluster.find::<Pod>(namespace, self.name()).await?.map(|pod| json!(pod));
-        let pod = pod.filter(|pod| !PodView(pod).is_deleted() && !PodView(pod).is_evicted());
+        let pod = cluster.read::<Pod>(namespace, self.name()).await?;
+        let pod = pod.filter(|pod| !pod.is_deleted() && !pod.is_evicted());
         Ok(pod.ok_or_else(|| Disturbed(format!("the pod {} was deleted or evicted", self.name())))?)
     }
 
     async fn log(&self, container: &str) -> String {
         let last_lines = LogParams { container: Some(container.to_owned()), tail_lines: Some(LOG_LINES), ..LogParams::default() };
-        let (pods, mut excerpt) = (self.driver.cluster.api::<Pod>(&self.driver.namespace), Excerpt::default());
+        let pods = self.driver.cluster.api_for::<Pod>(&self.driver.namespace);
+        let mut excerpt = Excerpt::default();
         let log = call("read the log of a hidden pod", pods.logs(self.name(), &last_lines)).await.unwrap_or_default();
         log.lines().for_each(|line| excerpt.push(&printable(line.trim())));
         excerpt.to_string()
@@ -173,7 +171,7 @@ impl Worker<'_> {
 
     /// Deletes a pod in which no server runs, and does not wait for its end.
     pub(crate) async fn stop(&self) -> Result<(), Failure> {
-        self.delete(|pod| PodView(pod).has_only_ended_containers()).await
+        self.delete(Pod::has_only_ended_containers).await
     }
 
     /// Deletes a pod whose containers only sleep, after the last command in it has ended.
@@ -181,10 +179,9 @@ impl Worker<'_> {
         self.delete(|_| true).await
     }
 
-    async fn delete(&self, is_idle: impl Fn(&Value) -> bool) -> Result<(), Failure> {
+    async fn delete(&self, is_idle: impl Fn(&Pod) -> bool) -> Result<(), Failure> {
         let Driver { cluster, namespace, .. } = self.driver;
-        let Some(pod) = cluster.find::<Pod>(namespace, self.name()).await? else { return Ok(()) };
-        let pod = json!(pod);
+        let Some(pod) = cluster.read::<Pod>(namespace, self.name()).await? else { return Ok(()) };
         let grace_seconds = if is_idle(&pod) {
             let Templates { old, new } = self.driver.templates().await?;
             idle_grace_seconds(&[old, new].concat())
@@ -201,7 +198,8 @@ pub(crate) async fn on_volumes(
     (namespace, pod, container): (&str, &str, &str),
     words: Vec<String>,
 ) -> Result<Vec<DiskUsage>, ExecError> {
-    let set = Set { cluster: cluster.clone(), namespace: namespace.to_owned(), object: Value::Null, is_dry_run: false };
+    let set =
+        Set { cluster: cluster.clone(), namespace: namespace.to_owned(), object: StatefulSet::default(), is_dry_run: false };
     let command = Direct { name: "exchange", program: &Program::Command(words), container, env: &BTreeMap::new(), timeout: STEP };
     Ok(DiskUsage::parse(&command.run(&set, pod, None).await?))
 }
@@ -209,9 +207,9 @@ pub(crate) async fn on_volumes(
 /// Fails if the first pod of a primary's StatefulSet keeps crashing. A replica may do that until its primary runs.
 pub(super) fn require_starting(view: &View, namespace: &str) -> Result<(), Failure> {
     let first = view.pods.values().next();
-    match first.and_then(|pod| migration::start_failure(&json!(pod))) {
+    match first.and_then(migration::start_failure) {
         Some(StartFailure::Crashes(why, container)) => {
-            let pod = guardian_core::names::pod(&view.set.name, view.set.ordinals.start);
+            let pod = guardian_core::names::pod(view.set.name(), view.set.first_ordinal());
             Err(format!("{why}. `kubectl logs -n {namespace} {pod} -c {container}` says why").into())
         }
         _ => Ok(()),

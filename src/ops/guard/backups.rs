@@ -2,16 +2,16 @@
 
 use guardian_core::backup::steps::{BACKUP, PROOF};
 use guardian_core::backup::{DUMP, rescheduling};
+use guardian_objects::Object;
 use k8s_openapi::api::batch::v1::CronJob;
 use k8s_openapi::api::core::v1::Secret;
-use serde_json::Value;
 
-use super::Member;
+use super::member::Member;
 use crate::ops::backup::remote;
 use crate::ops::backup::schedule::{self, Schedule};
-use crate::ops::cluster::call;
-use crate::ops::failure::Failure;
-use crate::ops::set::Set;
+use crate::plumbing::cluster::call;
+use crate::plumbing::failure::Failure;
+use crate::plumbing::set::Set;
 
 const OTHER_FLAGS: &str = ". To change the schedule, apply the output of `guardian backup schedule`";
 
@@ -20,12 +20,12 @@ pub(crate) struct Backups {
     pub(crate) set: Set,
     pub(crate) schedule: Schedule,
     /// Empty if the StatefulSet has a schedule that is left as it is.
-    pub(crate) manifests: Vec<Value>,
+    pub(crate) manifests: Vec<Object>,
 }
 
 impl Backups {
     /// The StatefulSet of which backups are made: of those that can be dumped, the last in the order of updates, which has the primary.
-    pub(crate) fn source<'m>(named: &Set, members: &'m [Member]) -> Result<&'m Member, Failure> {
+    pub(super) fn source<'m>(named: &Set, members: &'m [Member]) -> Result<&'m Member, Failure> {
         let dumped = members.iter().filter(|member| member.policy.tasks.contains_key(DUMP));
         let rank = |member: &&Member| (member.policy.group.as_ref().map(|group| group.order), member.set.name() == named.name());
         let why = || format!("the policy of {} has no task `{DUMP}`, so leave out --backup-secret", named.name());
@@ -33,7 +33,7 @@ impl Backups {
     }
 
     /// Changes nothing, and fails for what would fail every backup or proof.
-    pub(crate) async fn plan(member: &Member, schedule: Schedule) -> Result<Self, Failure> {
+    pub(super) async fn plan(member: &Member, schedule: Schedule) -> Result<Self, Failure> {
         let Member { set, policy, .. } = member;
         let is_scheduled = !schedule::announcements(set).await?.is_empty();
         let manifests =
@@ -42,7 +42,7 @@ impl Backups {
     }
 
     /// Fails if the Secret does not exist. It reads only the metadata, and passes if the caller may not read that.
-    pub(crate) async fn require_secret(&self) -> Result<(), Failure> {
+    pub(super) async fn require_secret(&self) -> Result<(), Failure> {
         let (home, Some(restic)) = (&self.schedule.home, &self.schedule.restic) else { return Ok(()) };
         let (secrets, name) = (self.set.cluster.api::<Secret>(home), &restic.secret);
         if matches!(call(format!("find the Secret {name}"), secrets.get_metadata_opt(name)).await, Ok(None)) {
@@ -55,7 +55,7 @@ impl Backups {
     }
 
     /// Applies the manifests, and runs each step that has never succeeded. It can be repeated.
-    pub(crate) async fn carry_out(&self, report: impl Fn(&str)) -> Result<(), Failure> {
+    pub(super) async fn carry_out(&self, report: impl Fn(&str)) -> Result<(), Failure> {
         let (cluster, home) = (&self.set.cluster, &self.schedule.home);
         for object in &self.manifests {
             cluster.apply(object).await?;
@@ -83,7 +83,7 @@ async fn has_succeeded(set: &Set, step: &str) -> Result<bool, Failure> {
 }
 
 /// The manifests that replace a schedule of an earlier `guard` which has never worked. Any other schedule stays.
-async fn corrections(Member { set, policy, .. }: &Member, wanted: &Schedule) -> Result<Vec<Value>, Failure> {
+async fn corrections(Member { set, policy, .. }: &Member, wanted: &Schedule) -> Result<Vec<Object>, Failure> {
     // A caller who may not list the CronJobs keeps them.
     let stored = schedule::cron_jobs(&set.cluster, &set.namespace, set.name()).await.unwrap_or_default();
     let secret = wanted.restic.as_ref().map(|restic| format!("{}/{}", wanted.home, restic.secret));

@@ -2,25 +2,23 @@
 
 use std::time::Duration;
 
+use guardian_cluster::managers;
+use guardian_cluster::revision::REVISION;
 use guardian_core::guard_status;
 use guardian_core::names;
 use guardian_core::request::first_restart::{self, Step};
+use guardian_objects::{Pod, StatefulSet};
 use jiff::SignedDuration;
-use k8s_openapi::api::apps::v1::StatefulSet;
-use k8s_openapi::api::core::v1::Pod;
 use kube::api::{DeleteParams, Patch, PatchParams, Preconditions};
-use kube::{Api, ResourceExt as _};
-use serde_json::Value;
+use serde_json::{Value, json};
 
-use super::Member;
-use crate::cluster::revision::REVISION;
-use crate::managers;
-use crate::ops::cluster::call;
-use crate::ops::failure::Failure;
-use crate::ops::now;
-use crate::ops::set::Set;
-use crate::ops::settled::{View, has_condition};
-use crate::ops::wait::{self, Found, Wait};
+use super::member::Member;
+use crate::plumbing::cluster::call;
+use crate::plumbing::failure::Failure;
+use crate::plumbing::now;
+use crate::plumbing::set::Set;
+use crate::plumbing::settled::View;
+use crate::plumbing::wait::{self, Found, Wait};
 
 /// How long the webhook may take to learn of a new policy.
 const POLICY_KNOWN: Wait = Wait::within(Duration::from_secs(30));
@@ -38,7 +36,7 @@ pub(crate) fn has_begun(set: &Set) -> bool {
 /// Whether this pod still has to restart.
 pub(super) fn is_left(set: &Set, ordinal: u32, pod: &Pod) -> bool {
     let is_written = guard_status::record(&set.object).is_some();
-    let is_done = is_written && set.facts().present_revision().is_some_and(|latest| pod.labels().get(REVISION) == Some(latest));
+    let is_done = is_written && set.object.present_revision().is_some_and(|latest| pod.label(REVISION) == Some(latest));
     is_needed(set) && !is_done && first_restart::reaches(&set.object, ordinal)
 }
 
@@ -65,7 +63,7 @@ async fn begin(set: &Set) -> Result<Found<()>, Failure> {
     }
     let change = first_restart::begin(&set.object, &now().to_string());
     for is_dry_run in [true, false] {
-        let changed = patch(&set, &change, is_dry_run).await?.map(serde_json::to_value).transpose()?;
+        let changed = patch(&set, &change, is_dry_run).await?;
         if changed.is_none_or(|changed| guard_status::record(&changed).is_none()) {
             return Ok(Found::when(false));
         }
@@ -74,60 +72,64 @@ async fn begin(set: &Set) -> Result<Found<()>, Failure> {
 }
 
 async fn step(member: &Member) -> Result<Found<()>, Failure> {
-    let (set, view) = (&member.set, member.set.view().await?);
+    let set = &member.set;
+    let view = member.set.view().await?;
     let name = |ordinal| names::pod(set.name(), ordinal);
     let pods = view.pods.iter().map(|(ordinal, pod)| (*ordinal, facts(member, &view, *ordinal, pod))).collect();
-    match first_restart::next(&view.stored, &pods) {
+    match first_restart::next(&view.set, &pods) {
         Step::Wait(why) => Ok(Found::Pending(why)),
         Step::Lower { partition, .. } => {
-            patch(set, &first_restart::with_partition(&view.stored, partition), false).await.map(|_| Found::when(false))
+            patch(set, &first_restart::with_partition(&view.set, partition), false).await.map(|_| Found::when(false))
         }
         Step::Delete(ordinal) => {
-            let preconditions = Preconditions { uid: view.pods.get(&ordinal).and_then(Pod::uid), resource_version: None };
-            let (api, params) = (set.cluster.api::<Pod>(&set.namespace), DeleteParams::default().preconditions(preconditions));
+            let uid = view.pods.get(&ordinal).map(|pod| pod.uid().to_owned());
+            let preconditions = Preconditions { uid, resource_version: None };
+            let api = set.cluster.api_for::<Pod>(&set.namespace);
+            let params = DeleteParams::default().preconditions(preconditions);
             call(format!("delete the pod {}", name(ordinal)), api.delete(&name(ordinal), &params))
                 .await
                 .map(|_| Found::when(false))
         }
-        Step::End => end(set, &view.stored).await,
+        Step::End => end(set, &view.set).await,
     }
 }
 
 /// Restores the user's partition, unless the StatefulSet has changed since it was `stored` like this.
-pub(in crate::ops) async fn end(set: &Set, stored: &Value) -> Result<Found<()>, Failure> {
+pub(in crate::ops) async fn end(set: &Set, stored: &StatefulSet) -> Result<Found<()>, Failure> {
     let Some(changed) = patch(set, &first_restart::end(stored), false).await? else { return Ok(Found::when(false)) };
     // Otherwise a server-side apply that changes the partition would be refused.
-    let api: Api<StatefulSet> = set.cluster.api(&set.namespace);
-    let restored = managers::restore(&api, &changed.metadata, managers::others(&changed.metadata));
+    let api = set.cluster.api_for::<StatefulSet>(&set.namespace);
+    let metadata = changed.object_meta();
+    let restored = managers::restore(&api, &metadata, managers::others(&metadata));
     call(format!("give the fields of StatefulSet {} back", set.name()), restored).await.map(Found::Done)
 }
 
 fn facts(member: &Member, view: &View, ordinal: u32, pod: &Pod) -> first_restart::Pod {
-    let is_updated = pod.labels().get(REVISION) == Some(&view.set.revision);
-    let unsettled = if pod.metadata.deletion_timestamp.is_some() {
+    let is_updated = pod.label(REVISION) == Some(view.set.update_revision());
+    let unsettled = if pod.is_deleted() {
         Some("is stopping".to_owned())
-    } else if has_condition(pod, "Ready", "True") {
+    } else if pod.is_ready() {
         is_updated.then(|| view.start_unfinished(ordinal, pod)).flatten()
     } else {
         Some("is not ready".to_owned())
     };
-    first_restart::Pod { is_updated, is_primary: member.primaries().contains(&pod.name_any().as_str()), unsettled }
+    first_restart::Pod { is_updated, is_primary: member.primaries().contains(&pod.name()), unsettled }
 }
 
 /// Returns `None` if the StatefulSet has changed since it was read.
 async fn patch(set: &Set, change: &Value, dry_run: bool) -> Result<Option<StatefulSet>, Failure> {
-    let (api, params) = (set.cluster.api::<StatefulSet>(&set.namespace), PatchParams { dry_run, ..PatchParams::default() });
+    let api = set.cluster.api_for::<StatefulSet>(&set.namespace);
+    let params = PatchParams { dry_run, ..PatchParams::default() };
     match call(format!("change StatefulSet {}", set.name()), api.patch(set.name(), &params, &Patch::Merge(change))).await {
         Err(error) if error.code() == Some(409) => Ok(None),
-        changed => changed.map(Some),
+        changed => changed.map(|changed| Some(StatefulSet::from_json(json!(changed)))),
     }
 }
 
 /// How long a pod took from its creation until it was ready, if it has been ready ever since.
-pub(crate) async fn last_start(set: &Set, pod: &str) -> Option<SignedDuration> {
-    let pod: Pod = set.cluster.find(&set.namespace, pod).await.ok()??;
-    let conditions = pod.status.as_ref()?.conditions.as_ref()?;
-    let ready = conditions.iter().find(|condition| condition.type_ == "Ready" && condition.status == "True")?;
-    let took = ready.last_transition_time.as_ref()?.0.duration_since(pod.creation_timestamp()?.0);
+pub(super) async fn last_start(set: &Set, pod: &str) -> Option<SignedDuration> {
+    let pod: Pod = set.cluster.read(&set.namespace, pod).await.ok()??;
+    let ready = pod.condition("Ready").filter(|ready| ready.is_true())?;
+    let took = ready.last_transition_time()?.duration_since(pod.created()?);
     (took < SignedDuration::from_mins(15)).then_some(took)
 }

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use guardian_core::names;
 use serde_json::Value;
 
-use crate::ops::manifests;
+use crate::plumbing::manifests;
 
 /// The files that are no objects of their own.
 #[derive(Default)]
@@ -35,7 +35,7 @@ impl Kustomize {
         for file in files.iter().filter(is_one) {
             let folder = file.parent().unwrap_or(Path::new("."));
             for document in manifests::read_file(file).unwrap_or_default() {
-                all.add(folder, &document.value);
+                all.add(folder, document.value.as_json());
             }
         }
         all
@@ -81,6 +81,7 @@ impl Kustomize {
 }
 
 /// Whether the policy label is among those of the generator, of all generators, or of all objects.
+#[expect(clippy::disallowed_methods, reason = "a kustomization is a resource of another program")]
 fn has_label(kustomization: &Value, generator: &Value) -> bool {
     let of_all = kustomization.get("labels").and_then(Value::as_array).into_iter().flatten().map(|labels| labels.get("pairs"));
     let labels = [

@@ -3,14 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
-use guardian_core::kubernetes;
 use guardian_core::lint::{Rule, rule};
 use guardian_core::names;
 use guardian_core::policy::{self, Policy, PolicyError};
-use serde_json::Value;
+use guardian_objects::ConfigMap;
 
 use super::kustomize::Kustomize;
-use crate::ops::manifests::{self, Document, Found, ManifestError, Wrong};
+use crate::plumbing::manifests::{self, Document, Found, ManifestError, Wrong};
 
 /// All objects that were read.
 pub(super) struct Manifests {
@@ -86,7 +85,7 @@ pub(super) fn manifests(paths: &[PathBuf], policy: &[PathBuf]) -> Result<Manifes
 impl Manifests {
     /// Whether any document is an object of Kubernetes.
     pub(super) fn has_objects(&self) -> bool {
-        self.items.iter().any(|item| item.document.value.get("kind").is_some())
+        self.items.iter().any(|item| item.document.value.kind_as_written().is_some())
     }
 
     /// Reports objects that are defined several times, and keeps only the last, as the cluster does.
@@ -94,9 +93,9 @@ impl Manifests {
         let unnamed = manifests::namespace_of_unnamed(self.items.iter().map(|item| &item.document));
         let mut last = BTreeMap::new();
         let mut replaced = BTreeSet::new();
-        for (at, item) in self.items.iter().enumerate().filter(|(_, item)| !kubernetes::name(&item.document.value).is_empty()) {
-            let key =
-                (item.document.value.get("apiVersion").map(Value::to_string), item.document.namespace(unnamed), item.object());
+        for (at, item) in self.items.iter().enumerate().filter(|(_, item)| !item.document.value.name().is_empty()) {
+            let version = item.document.value.api_version_as_written().map(ToString::to_string);
+            let key = (version, item.document.namespace(unnamed), item.object());
             if let Some((before, first)) = last.insert(key, (at, item)) {
                 let message = format!("{} is already defined at {}", item.object(), first.document.file_and_line());
                 self.found.push(item.locate(rule::DEFINED_TWICE, &[], message));
@@ -110,13 +109,13 @@ impl Manifests {
     fn add(&mut self, mut document: Document, kustomize: &Kustomize) {
         document.value = manifests::stored(&document.value);
         let mut item = Item { policy: None, document };
-        let name = kubernetes::name(&item.document.value);
+        let name = item.document.value.name();
         if let Some((kind, right)) = item.document.misspelt_kind() {
             let message = format!("the kind {kind} does not exist: write {right}");
             self.found.push(item.locate(rule::MISSPELT_KIND, &["kind".to_owned()], message));
         }
         for (path, set) in item.document.inner_sets() {
-            let kind = kubernetes::text(&item.document.value, "/kind");
+            let kind = item.document.value.kind();
             self.found.push(item.locate(
                 rule::INNER_STATEFUL_SET,
                 &path,
@@ -176,7 +175,7 @@ impl Item {
     /// What its policy says, but can hardly mean.
     pub(super) fn doubts(&self) -> impl Iterator<Item = Located> {
         // kustomize puts the policy into a ConfigMap.
-        let is_bare = kubernetes::text(&self.document.value, "/kind") == policy::KIND;
+        let is_bare = self.document.value.kind() == policy::KIND;
         self.policy.iter().flat_map(|policy| &policy.doubts).map(move |doubt| {
             let found = if is_bare { self.locate_in_file(doubt) } else { self.locate_in_policy(doubt) };
             Located { rule: rule::DOUBTFUL_POLICY, ..found }
@@ -193,7 +192,7 @@ impl Item {
         let key = ["data".to_owned(), names::POLICY_KEY.to_owned()];
         let found = self.locate(rule::INVALID_POLICY, &key, error.to_string());
         let path = format!("{}: {}", names::POLICY_KEY, error.path);
-        let text = self.document.value.get("data").and_then(|data| data.get(names::POLICY_KEY)).and_then(Value::as_str);
+        let text = self.document.value.as_kind::<ConfigMap>().and_then(|map| map.value(names::POLICY_KEY));
         let place = error.place.and_then(|place| self.document.place_in_block(&key, text.unwrap_or_default(), place));
         match place {
             Some((line, column)) => Located { line, column: Some(column), path, ..found },
@@ -210,6 +209,6 @@ impl Item {
 
     /// Kind and name, as written by `kubectl`.
     fn object(&self) -> String {
-        format!("{}/{}", kubernetes::text(&self.document.value, "/kind"), kubernetes::name(&self.document.value))
+        format!("{}/{}", self.document.value.kind(), self.document.value.name())
     }
 }

@@ -10,7 +10,7 @@ use guardian_core::lint::rule::SCRIPT_SYNTAX;
 use guardian_core::names;
 
 use super::read::{Item, Located};
-use crate::ops::messages::printable;
+use crate::plumbing::messages::printable;
 
 pub(super) fn check(item: &Item) -> Vec<Located> {
     let Some(policy) = &item.policy else { return Vec::new() };

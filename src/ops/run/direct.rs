@@ -4,18 +4,16 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use guardian_core::authoring::{Format, Reading};
-use guardian_core::kubernetes::{ContainerView, SetView};
 use guardian_core::lifecycle::command;
 use guardian_core::policy::{Policy, Probe};
 use guardian_core::{guard_status, names};
-use k8s_openapi::api::core::v1::Pod;
-use kube::ResourceExt as _;
+use guardian_objects::{Container, Pod};
 
-use crate::ops::exec::{self, Captured, Direct};
-use crate::ops::failure::Failure;
-use crate::ops::preflight;
-use crate::ops::runner::{Runner, refused};
-use crate::ops::set::Set;
+use crate::plumbing::exec::{self, Captured, Direct};
+use crate::plumbing::failure::Failure;
+use crate::plumbing::preflight;
+use crate::plumbing::runner::{Runner, refused};
+use crate::plumbing::set::Set;
 
 /// A command, and the pod in which it runs.
 pub(crate) struct DirectRun<'r> {
@@ -41,7 +39,7 @@ impl<'r> DirectRun<'r> {
             return Ok(None);
         }
         let command::Command { name, hook } = command::find(policy, name).map_err(refused)?;
-        if pod.is_none() && set.facts().replicas() > 1 {
+        if pod.is_none() && set.object.replicas() > 1 {
             return Err(Failure::usage(format!(
                 "StatefulSet {} is not guarded yet, so name the pod for {name} with --pod",
                 set.name()
@@ -49,24 +47,27 @@ impl<'r> DirectRun<'r> {
         }
         let pod = choose_pod(set, pod, None).await?;
         let mut env = hook.env;
-        env.extend([("GUARDIAN_REASON".to_owned(), "Requested".to_owned()), ("GUARDIAN_ABOUT".to_owned(), pod.name_any())]);
+        env.extend([
+            ("GUARDIAN_REASON".to_owned(), "Requested".to_owned()),
+            ("GUARDIAN_ABOUT".to_owned(), pod.name().to_owned()),
+        ]);
         let probe = Probe { program: hook.program, container: hook.container, timeout: hook.timeout };
         Ok(Some(Self { runner, name, pod, probe, env, format: None }))
     }
 
     pub(crate) fn pod_name(&self) -> String {
-        self.pod.name_any()
+        self.pod.name().to_owned()
     }
 
     pub(crate) async fn carry_out(&self, timeout: Option<Duration>) -> Result<Captured, Failure> {
         let Runner { set, policy, .. } = self.runner;
-        let first = || SetView(&set.object).pod().containers().next().map(ContainerView::name);
+        let first = || set.object.pod_spec().containers().first().map(Container::name);
         let container = self.probe.container.as_deref().or(policy.container.as_deref()).or_else(first).unwrap_or_default();
         let timeout = timeout.unwrap_or(self.probe.timeout);
         let env = &preflight::with_volumes(&self.env, &self.pod, container);
         let command = Direct { name: &self.name, program: &self.probe.program, container, env, timeout };
-        let pod = self.pod.name_any();
-        let ended = command.capture(set, &pod, exec::tools(&self.pod)).await;
+        let pod = self.pod.name();
+        let ended = command.capture(set, pod, exec::tools(&self.pod)).await;
         ended.map_err(|error| format!("{} in pod {pod}: {error}", self.name).into())
     }
 }
@@ -79,7 +80,7 @@ fn check_named<'p>(policy: &'p Policy, name: &str) -> Option<Reading<'p>> {
 
 /// The named pod, or else the first one with the role, or else the first one.
 async fn choose_pod(set: &Set, named: Option<&str>, role: Option<&String>) -> Result<Pod, Failure> {
-    let candidates = set.view().await?.pods.into_values().filter(|pod| named.is_none_or(|name| pod.name_any() == name));
-    let chosen = candidates.min_by_key(|pod| role.is_some() && pod.labels().get(names::ROLE) != role);
+    let candidates = set.view().await?.pods.into_values().filter(|pod| named.is_none_or(|name| pod.name() == name));
+    let chosen = candidates.min_by_key(|pod| role.is_some_and(|role| pod.label(names::ROLE) != Some(role)));
     chosen.ok_or_else(|| format!("StatefulSet {} has no pod {}", set.name(), named.unwrap_or("at all")).into())
 }

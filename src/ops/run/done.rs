@@ -1,11 +1,11 @@
 //! How a run has ended, and the exit code for that.
 
+use guardian_cluster::runner::Order;
 use guardian_core::lifecycle::command::DECLINED;
 use guardian_core::names;
 use guardian_hook::protocol::{EMPTY_COMMAND, Outcome, RunResult};
 
-use crate::controller::Order;
-use crate::ops::failure::Failure;
+use crate::plumbing::failure::Failure;
 
 /// A run and how it ended.
 pub(crate) struct Done {

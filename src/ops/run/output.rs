@@ -3,15 +3,15 @@
 use std::io::{self, Write};
 use std::time::Instant;
 
+use guardian_cluster::runner::Order;
 use guardian_core::backup::contents::Scanner;
 use guardian_core::backup::inventory::Inventory;
 use guardian_core::lifecycle::command::DUMP;
 use guardian_hook::protocol::{Outcome, RunResult, Streamed, Tail};
 
 use super::done::End;
-use crate::controller::Order;
-use crate::ops::messages::{Progress, printable};
-use crate::ops::runner::Listener;
+use crate::plumbing::messages::{Progress, printable};
+use crate::plumbing::runner::Listener;
 
 /// Passes on the output of one run.
 pub(super) struct Relay {

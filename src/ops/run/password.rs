@@ -9,11 +9,11 @@ use guardian_core::policy::Program;
 use guardian_core::request::password::{self, Place, STORE_PASSWORD, Secrets, Template};
 use k8s_openapi::api::core::v1::Secret;
 
-use crate::ops::exec::{self, Direct};
-use crate::ops::failure::Failure;
-use crate::ops::runner::Runner;
-use crate::ops::set::Set;
-use crate::ops::wait::{self, Found};
+use crate::plumbing::exec::{self, Direct};
+use crate::plumbing::failure::Failure;
+use crate::plumbing::runner::Runner;
+use crate::plumbing::set::Set;
+use crate::plumbing::wait::{self, Found};
 
 const TIMEOUT: Duration = Duration::from_secs(30);
 /// A `rejoin` that cannot log in gives up after two minutes.
@@ -25,7 +25,7 @@ fn is_the_task(command: &Command) -> bool {
 
 /// The pod for the task if there is only one. A server that rejects the login of the hooks reports no role, so the task's target finds none.
 pub(super) fn only_pod(set: &Set, command: &Command) -> Option<String> {
-    set.pod_names().next().filter(|_| is_the_task(command) && set.facts().replicas() == 1)
+    if is_the_task(command) && set.object.replicas() == 1 { set.pod_names().next() } else { None }
 }
 
 /// Does nothing for any other command. The passwords pass only through this process, and are never printed.

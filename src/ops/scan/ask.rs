@@ -5,14 +5,14 @@ use std::time::Duration;
 
 use futures::{StreamExt as _, stream};
 use guardian_core::policy::Program;
-use guardian_core::scan::{Answer, Database, Inventory, Kind, Questions};
-use k8s_openapi::api::core::v1::Pod;
+use guardian_core::scan::{Answer, Database, Inventory, Questions};
+use guardian_objects::{Pod, StatefulSet};
 
-use crate::ops::cluster::Cluster;
-use crate::ops::exec::{Direct, ExecError, Obstacle};
-use crate::ops::messages::Progress;
-use crate::ops::preflight;
-use crate::ops::set::Set;
+use crate::plumbing::cluster::Cluster;
+use crate::plumbing::exec::{Direct, ExecError, Obstacle};
+use crate::plumbing::messages::Progress;
+use crate::plumbing::preflight;
+use crate::plumbing::set::Set;
 
 /// How many pods are asked at a time. One that hangs keeps only its own place.
 const AT_ONCE: usize = 16;
@@ -22,7 +22,7 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 /// The answers of the pods of each database, in the order of the databases.
 pub(super) async fn pods(cluster: &Cluster, inventory: &Inventory, databases: &[Database]) -> Vec<Vec<Answer>> {
     let handle = |database: &Database| {
-        let object = inventory.find(Kind::STATEFUL_SET, &database.namespace, &database.set)?.clone();
+        let object = inventory.get::<StatefulSet>(&database.namespace, &database.set)?.clone();
         Some(Set { cluster: cluster.clone(), namespace: database.namespace.clone(), object, is_dry_run: false })
     };
     let sets: Vec<(usize, Set, &Questions)> = databases
@@ -60,7 +60,7 @@ async fn ask(set: &Set, questions: &Questions, pod: &str, shell: Option<&str>) -
             timeout: TIMEOUT,
         };
         // The caller may be allowed only to list pods.
-        let output = match set.cluster.find::<Pod>(&set.namespace, pod).await {
+        let output = match set.cluster.read::<Pod>(&set.namespace, pod).await {
             Ok(Some(stored)) => preflight::run(set, &stored, policy, &task).await,
             _ => task.run(set, pod, shell).await,
         };

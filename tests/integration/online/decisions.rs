@@ -1,6 +1,7 @@
 //! The commands that write somebody's decision to the ledger, which the controller writes too.
 
 use guardian_core::names;
+use guardian_test_json::at;
 use guardian_testing::Fault;
 use guardian_testing::sim::Resource;
 use serde_json::{Value, json};
@@ -27,7 +28,7 @@ fn a_decision_holds_even_if_the_controller_writes_the_ledger_at_the_same_moment(
         world.api.fail_next("PUT configmaps", Fault::Status(409));
         let done = world.guardian(command);
         assert_eq!((done.code, done.stderr.as_str()), (Some(0), ""), "{command:?}");
-        assert_eq!(*world.ledger_state().pointer(field).unwrap_or(&Value::Null), after, "{command:?}");
+        assert_eq!(*at(&world.ledger_state(), field).unwrap_or(&Value::Null), after, "{command:?}");
         let history = world.guardian(&["history", "db"]).stdout;
         assert_eq!(history.matches(says).count(), 1, "{command:?}: {history}");
     }

@@ -1,6 +1,7 @@
 //! What `guardian status` says about StatefulSets with problems.
 
 use guardian_core::names;
+use guardian_test_json::at_mut;
 use guardian_testing::sim::Resource;
 use serde_json::{Value, json};
 
@@ -161,7 +162,7 @@ fn status_reports_an_allowed_change_of_the_data_once_it_is_done() {
         let world = World::new();
         world.guarded("db");
         let mut set = world.stored("db");
-        set.pointer_mut(place).expect("the place")["metadata"]["annotations"][names::ALLOW_DATA_CHANGE] = json!(tag);
+        at_mut(&mut set, place).expect("the place")["metadata"]["annotations"][names::ALLOW_DATA_CHANGE] = json!(tag);
         set["status"] = json!({"observedGeneration": 99, "replicas": 1, "readyReplicas": 1, "updatedReplicas": updated});
         world.put("apps/v1", "statefulsets", "shop", "db", set);
         assert_eq!(shown(&world).1.contains(names::ALLOW_DATA_CHANGE), is_reported, "{place} {tag} {updated}");

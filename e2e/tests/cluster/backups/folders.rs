@@ -68,7 +68,7 @@ async fn kept_claims(ns: &Namespace) -> Outcome<Vec<[String; 3]>> {
     let all = ns.kubectl.run(&["get", "pvc", "-A", "-l", names::UNCHECKED, "-o", "json"]).await?.json()?;
     let own = all["items"].as_array().into_iter().flatten().filter(|claim| claim["spec"]["storageClassName"] == *ns.name);
     let fields = ["/metadata/namespace", "/metadata/name", "/spec/volumeName"];
-    Ok(own.map(|claim| fields.map(|field| guardian_core::kubernetes::text(claim, field).to_owned())).collect())
+    Ok(own.map(|claim| fields.map(|field| guardian_test_json::text(claim, field).to_owned())).collect())
 }
 
 /// Follows the manual's steps for each such PVC.

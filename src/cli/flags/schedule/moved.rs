@@ -2,14 +2,13 @@
 
 use clap::{Args as _, FromArgMatches as _};
 use guardian_core::backup::rescheduling;
-use guardian_core::kubernetes::{name, text};
 
 use super::ScheduleFlags;
 use crate::ops::backup::schedule;
-use crate::ops::cluster::Cluster;
 use crate::ops::exchange::{Driver, archive};
-use crate::ops::failure::Failure;
-use crate::ops::set::Set;
+use crate::plumbing::cluster::Cluster;
+use crate::plumbing::failure::Failure;
+use crate::plumbing::set::Set;
 
 /// Replaces the CronJobs after an exchange has ended, or says how to. The data is in place, so a failure is only a warning.
 pub(in crate::cli) async fn follow(driver: &Driver) {
@@ -32,8 +31,7 @@ async fn reschedule(cluster: &Cluster, namespace: &str, from: &str, to: &str) ->
     }
     let flags = rescheduling::flags(&cron_jobs);
     let quoted = Vec::from_iter(flags.iter().map(|flag| format!("'{}'", flag.replace('\'', r"'\''")))).join(" ");
-    let old =
-        Vec::from_iter(cron_jobs.iter().map(|job| format!("{}/{}", text(job, "/metadata/namespace"), name(job)))).join(", ");
+    let old = Vec::from_iter(cron_jobs.iter().map(|job| format!("{}/{}", job.namespace(), job.name()))).join(", ");
     let by_hand = format!(
         "Replace the manifests with the CronJobs {old} by the output of: guardian backup schedule -n {namespace} {to} {quoted}"
     );

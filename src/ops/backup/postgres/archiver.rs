@@ -10,7 +10,7 @@ use super::repository::{Repository, send_log};
 use super::server::{Server, Step};
 use super::{BUFFER, Unrestorable};
 use crate::ops::backup::step::unless_stopped;
-use crate::ops::failure::Failure;
+use crate::plumbing::failure::Failure;
 
 /// A primary, and the archive of its StatefulSet.
 pub(crate) struct Archiver<'a, R, S> {
@@ -29,8 +29,8 @@ impl<R: Repository, S: Server> Archiver<'_, R, S> {
     /// repository does not answer, and the kept log lasts longer.
     pub(crate) async fn log(&self, archive: &mut Archive) -> Result<Log, Failure> {
         let stored = self.store_log(archive, self.mark(archive).await?).await;
-        match stored.as_ref().err().and_then(Failure::cause) {
-            Some(Unrestorable(why)) => self.store_log(archive, self.mark(archive).await?.after_gap(why.clone())).await,
+        match stored.as_ref().err().and_then(Unrestorable::reason_for) {
+            Some(why) => self.store_log(archive, self.mark(archive).await?.after_gap(why.to_owned())).await,
             None => stored,
         }
     }

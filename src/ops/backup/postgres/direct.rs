@@ -18,22 +18,21 @@ use std::future::pending;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket};
 use std::time::Duration;
 
+use channel::Identity;
 use futures::FutureExt as _;
-use k8s_openapi::api::core::v1::Pod;
+use guardian_objects::Pod;
+pub(crate) use receiver::receive;
 use tokio::io::{self, AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _, BufReader, DuplexStream};
 use tokio::net::TcpListener;
 use tokio::time::timeout;
 
-pub(crate) use receiver::receive;
-
 use super::BUFFER;
 use super::replay::Shell;
 use crate::ops::backup::upload::Upload;
-use crate::ops::cluster::Cluster;
-use crate::ops::exec::{ExecError, has_unknown_outcome};
-use crate::ops::failure::Failure;
-use crate::ops::messages::printable;
-use channel::Identity;
+use crate::plumbing::cluster::Cluster;
+use crate::plumbing::exec::{ExecError, has_unknown_outcome};
+use crate::plumbing::failure::Failure;
+use crate::plumbing::messages::printable;
 
 /// Where the pod gets this program. Its scratch directory is an `emptyDir`.
 const PROGRAM: &str = "/guardian-restore/guardian";
@@ -83,8 +82,8 @@ impl<'a, S: Shell> DirectPath<'a, S> {
         if !cfg!(target_os = "linux") {
             return Err("this program does not run on Linux. A Job, as with --secret, is faster".into());
         }
-        let pod: Option<Pod> = self.cluster.find(self.namespace, self.name()).await?;
-        let pod: IpAddr = pod.and_then(|pod| pod.status?.pod_ip?.parse().ok()).ok_or("the pod has no IP address")?;
+        let pod: Option<Pod> = self.cluster.read(self.namespace, self.name()).await?;
+        let pod: IpAddr = pod.and_then(|pod| pod.ip()?.parse().ok()).ok_or("the pod has no IP address")?;
         let any: IpAddr = if pod.is_ipv4() { Ipv4Addr::UNSPECIFIED.into() } else { Ipv6Addr::UNSPECIFIED.into() };
         // Connecting a UDP socket sends nothing, and only chooses the route.
         let route = UdpSocket::bind((any, 0)).and_then(|socket| socket.connect((pod, 1)).and_then(|()| socket.local_addr()));

@@ -3,16 +3,16 @@
 
 use guardian_core::copy::first_look::FirstLook;
 use guardian_core::copy::{ClaimsIn, possible_claims};
-use guardian_core::kubernetes::{ClaimView, name};
+use guardian_objects::{Claim, named};
 use jiff::Timestamp;
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::pod::ReplayPod;
 use super::source::Source;
-use crate::ops::copy::storage_classes;
-use crate::ops::failure::Failure;
-use crate::ops::new_claims::NewClaims;
-use crate::ops::set::Set;
+use crate::plumbing::copy::storage_classes;
+use crate::plumbing::failure::Failure;
+use crate::plumbing::new_claims::NewClaims;
+use crate::plumbing::set::Set;
 
 const REMEDY: &str = "Scale this StatefulSet to 0, and keep its PVCs and its namespace. Restore into another one whose `storageClassName` \
     gives each PVC its own folder, or beside it with --to NAME";
@@ -32,10 +32,10 @@ pub(super) async fn refuse_shared_folder(source: Source<'_>, set: &Set) -> Resul
     let Source { cluster, namespace, .. } = source;
     let Some((home, original)) = other_original(source) else { return Ok(()) };
     let Ok((original, stored)) = tokio::try_join!(cluster.set(home, original), cluster.claims(home)) else { return Ok(()) };
-    let claims = &possible_claims([&set.object], &[]);
-    let mut originals = possible_claims([&original], &stored);
+    let claims = &possible_claims([&*set.object], &[]);
+    let mut originals = possible_claims([&*original], &stored);
     // A restore is also the way to move to another share, whose class may have the same pattern.
-    originals.retain(|original| claims.iter().any(|claim| ClaimView(claim).class() == ClaimView(original).class()));
+    originals.retain(|original| claims.iter().any(|claim| claim.class() == original.class()));
     match storage_classes(cluster)
         .await
         .shared_folder(ClaimsIn { namespace, claims }, ClaimsIn { namespace: home, claims: &originals })
@@ -46,10 +46,10 @@ pub(super) async fn refuse_shared_folder(source: Source<'_>, set: &Set) -> Resul
 }
 
 /// Creates the missing PVCs, and fails unless those are empty that are new `since` the restore has begun. The StatefulSet creates them, too.
-pub(super) async fn create_empty(pod: &ReplayPod<'_>, mut claims: Vec<Value>, since: Option<Timestamp>) -> Result<(), Failure> {
+pub(super) async fn create_empty(pod: &ReplayPod<'_>, mut claims: Vec<Claim>, since: Option<Timestamp>) -> Result<(), Failure> {
     let new = NewClaims { remedy: REMEDY, ..pod.new_claims() };
     let stored = new.cluster.claims(new.namespace).await?;
-    claims.retain(|claim| ClaimView::find(&stored, name(claim)).is_none_or(|own| own.is_unchecked() || own.created() >= since));
+    claims.retain(|claim| named(&stored, claim.name()).is_none_or(|own| own.is_unchecked() || own.created() >= since));
     let look = FirstLook::with_one_pod(claims, pod.looking_pod());
     for claim in pod.within_quota(async || Box::pin(new.create(&look)).await).await? {
         new.release(&claim, json!({})).await?;

@@ -15,13 +15,13 @@ use std::fs;
 
 use guardian_core::backup::postgres::{Archive, Log};
 use jiff::Timestamp;
+use local::{Directory, Postgres, RESTORED, Volume, shell};
 
 use super::archiver::Archiver;
 use super::replay::{Replayer, Target};
 use super::repository::Repository as _;
 use super::rescue;
-use crate::ops::failure::Failure;
-use local::{Directory, Postgres, RESTORED, Volume, shell};
+use crate::plumbing::failure::Failure;
 
 const INSTALLATION: &str = "installation";
 /// Prints the name and a digest of the rows of each table.

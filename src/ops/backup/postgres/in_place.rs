@@ -9,13 +9,9 @@ use guardian_core::backup::jobs::Limits;
 use guardian_core::backup::postgres::Facts;
 use guardian_core::backup::postgres::placeholder::{PLACEHOLDER, Restoring, placeholder};
 use guardian_core::copy::{FirstPod, Purpose};
-use guardian_core::kubernetes::{self, ClaimView, text};
 use guardian_core::ledger::Verdict;
 use guardian_core::{names, quantity, reason};
-use jiff::Timestamp;
-use k8s_openapi::api::apps::v1::StatefulSet;
-use k8s_openapi::api::core::v1::{PersistentVolumeClaim, Pod};
-use kube::ResourceExt as _;
+use guardian_objects::{Claim, Pod, StatefulSet, named};
 use kube::api::{Patch, PatchParams};
 use serde_json::{Value, json};
 use tokio::io::AsyncReadExt as _;
@@ -28,15 +24,16 @@ use super::first_claims::{self, NotSeenEmpty};
 use super::pod::{self, ReplayPod, START};
 use super::replay::{Replayer, Target};
 use super::source::{LONGEST, Source};
+use crate::ops::backup::damage;
 use crate::ops::backup::step::{interruptible, unless_stopped};
 use crate::ops::backup::upload::Upload;
-use crate::ops::cluster::{Cluster, call};
-use crate::ops::failure::Failure;
-use crate::ops::ledger;
-use crate::ops::messages::printable;
-use crate::ops::runner::Runner;
-use crate::ops::set::Set;
-use crate::ops::wait::{self, Found};
+use crate::plumbing::cluster::{Cluster, call};
+use crate::plumbing::failure::Failure;
+use crate::plumbing::ledger;
+use crate::plumbing::messages::printable;
+use crate::plumbing::runner::Runner;
+use crate::plumbing::set::Set;
+use crate::plumbing::wait::{self, Found};
 
 const STARTED: &str = guardian_core::backup::postgres::scripts::STARTED;
 /// The annotation of a StatefulSet with the moment to which it was restored.
@@ -44,7 +41,7 @@ const RESTORED_TO: &str = "stateful-guardian.io/restored-to";
 /// How long a volume may take to grow, before the restore is tried on what there is.
 const GROWTH: Duration = Duration::from_mins(10);
 /// After so many restarts of a container, the first pod is not expected to start any more.
-const MOST_RESTARTS: i32 = 3;
+const MOST_RESTARTS: u64 = 3;
 
 pub(super) struct InPlace<'a> {
     pub(super) source: Source<'a>,
@@ -54,15 +51,16 @@ pub(super) struct InPlace<'a> {
 
 impl InPlace<'_> {
     pub(super) async fn run(&self) -> Result<String, Failure> {
-        let (Source { cluster, namespace, set: name, .. }, moment) = (self.source, self.target.recovery.moment);
+        let Source { cluster, namespace, set: name, .. } = self.source;
+        let moment = self.target.recovery.moment;
         let set = self.source.find_set().await?;
-        let first = names::pod(name, set.as_ref().map_or(0, |set| set.facts().ordinals.start));
+        let first = names::pod(name, set.as_ref().map_or(0, |set| set.object.first_ordinal()));
         let is_starting = set.as_ref().is_some_and(|set| Restoring::of(&set.object) == Some(Restoring::Starting(moment)));
-        let is_released = cluster.find::<Pod>(namespace, &first).await?.is_some_and(|pod| !pod::is_for(&pod, PLACEHOLDER));
+        let is_released = cluster.read::<Pod>(namespace, &first).await?.is_some_and(|pod| !pod::is_for(&pod, PLACEHOLDER));
         if !(is_starting && is_released) {
             let placeholder = self.hold_first_pod(set.as_ref(), &first).await?;
             let filled = interruptible("restore", LONGEST, async |stop| self.fill_volume(&placeholder, stop).await).await;
-            filled.map_err(|error| self.with_advice(&error, &first))?;
+            filled.map_err(|error| damage::quoting(&error, self.with_advice(&error, &first)))?;
         }
         interruptible("restore", LONGEST, async |stop| unless_stopped(stop, self.start(&first, is_released)).await).await
     }
@@ -70,7 +68,7 @@ impl InPlace<'_> {
     /// Returns the placeholder, which an earlier command may have created.
     async fn hold_first_pod(&self, set: Option<&Set>, name: &str) -> Result<Pod, Failure> {
         let Source { cluster, namespace, .. } = self.source;
-        if cluster.find::<Pod>(namespace, name).await?.is_none() {
+        if cluster.read::<Pod>(namespace, name).await?.is_none() {
             set.into_iter().try_for_each(|set| FirstPod::of(&set.object)?.require_unmanaged())?;
             let image = cluster.image().await.unwrap_or_else(|| PLACEHOLDER.to_owned());
             // A LimitRange may refuse a pod that takes nothing.
@@ -78,7 +76,7 @@ impl InPlace<'_> {
                 pod::create(cluster, namespace, &placeholder(name, &image, Limits::SMALL)).await?;
             }
         }
-        let pod: Option<Pod> = cluster.find(namespace, name).await?;
+        let pod: Option<Pod> = cluster.read(namespace, name).await?;
         pod.filter(|pod| pod::is_for(pod, PLACEHOLDER)).ok_or_else(|| {
             let in_git = set.map(Set::advice).filter(|advice| advice.gitops.is_some());
             let stop = in_git.map_or_else(|| "scale the StatefulSet to 0".to_owned(), |advice| advice.scale(0));
@@ -98,7 +96,7 @@ impl InPlace<'_> {
         if error.cause::<NotSeenEmpty>().is_some() {
             return format!("{error}\nThe placeholder {first} keeps the database from starting on these PVCs.");
         }
-        let remedy = match error.cause::<Unrestorable>() {
+        let remedy = match Unrestorable::reason_for(error) {
             Some(_) => "The cause is in the archive, so repeat this command only with another moment",
             None => "When the cause is gone, repeat this command",
         };
@@ -110,19 +108,20 @@ impl InPlace<'_> {
     }
 
     async fn fill_volume(&self, placeholder: &Pod, stop: &CancellationToken) -> Result<(), Failure> {
-        let (Source { namespace, set: name, .. }, recovery) = (self.source, &self.target.recovery);
+        let Source { namespace, set: name, .. } = self.source;
+        let recovery = &self.target.recovery;
         let install = format!("Now install StatefulSet {name} in {namespace} as usual. It starts when the restore has ended.");
         let look = async || Ok(self.source.find_set().await?.map_or_else(|| Found::Pending(install.clone()), Found::Done));
         let set = unless_stopped(stop, wait::follow(|why| say!("{why}"), look)).await?;
         let first = FirstPod::of(&set.object)?;
-        if first.name() != placeholder.name_any() {
+        if first.name() != placeholder.name() {
             return Err("the ordinals of the StatefulSet do not start at 0: install it with 0 replicas, and then restore".into());
         }
         let pod = ReplayPod::plan(&set, Purpose::Recovery, (namespace, &format!("{name}-restore")), recovery, None).await?;
         // An unfinished restore has its own files on the volume.
         if first_claims::other_original(self.source).is_some() && Restoring::of(&set.object).is_none() {
             first_claims::refuse_shared_folder(self.source, &set).await?;
-            let since = placeholder.creation_timestamp().map(|time| time.0);
+            let since = placeholder.created();
             let created = unless_stopped(stop, Box::pin(first_claims::create_empty(&pod, first.claims(), since))).await;
             created.map_err(|error| NotSeenEmpty(error.to_string()))?;
         }
@@ -133,7 +132,8 @@ impl InPlace<'_> {
         if let Err(error) = unless_stopped(stop, self.grow_volume(&first)).await {
             say!("Warning: the volume is smaller than that of the original, and may be too small: {error}");
         }
-        let (repository, keeps_subscriptions) = (&self.source.repository(stop), self.keeps_subscriptions);
+        let repository = &self.source.repository(stop);
+        let keeps_subscriptions = self.keeps_subscriptions;
         let shell = &DirectPath::to(&pod, self.source.cluster, namespace);
         let installed = match (Replayer { repository, shell, target: self.target, keeps_subscriptions }).install().await {
             Err(error) => Err(pod.explain(error).await),
@@ -145,14 +145,15 @@ impl InPlace<'_> {
     }
 
     async fn create_claims(&self, first: &FirstPod<'_>, placeholder: &Pod) -> Result<(), Failure> {
-        let (Source { cluster, namespace, .. }, since) = (self.source, placeholder.creation_timestamp().map(|time| time.0));
-        let is_old = |claim| text(claim, "/metadata/creationTimestamp").parse::<Timestamp>().ok() < since;
+        let Source { cluster, namespace, .. } = self.source;
+        let since = placeholder.created();
+        let is_old = |claim: &Claim| claim.created() < since;
         let claims = cluster.claims(namespace).await?;
-        if let Some(old) = claims.iter().find(|claim| first.is_of_replica(kubernetes::name(claim)) && is_old(claim)) {
+        if let Some(old) = claims.iter().find(|claim| first.is_of_replica(claim.name()) && is_old(claim)) {
             let why = "is older than this restore, so its replica could not follow. Delete it, if you no longer need it";
-            return Err(format!("the PVC {} {why}", kubernetes::name(old)).into());
+            return Err(format!("the PVC {} {why}", old.name()).into());
         }
-        for claim in first.claims().into_iter().filter(|claim| ClaimView::find(&claims, kubernetes::name(claim)).is_none()) {
+        for claim in first.claims().into_iter().filter(|claim| named(&claims, claim.name()).is_none()) {
             let created = cluster.create(namespace, &claim).await;
             created.or_else(|error| if error.code() == Some(409) { Ok(()) } else { Err(error) })?;
         }
@@ -161,19 +162,21 @@ impl InPlace<'_> {
 
     /// The release has the size with which the original was installed. Only a PVC that is bound can grow, so the pod has to run first.
     async fn grow_volume(&self, first: &FirstPod<'_>) -> Result<(), Failure> {
-        let (Source { cluster, namespace, .. }, needs) = (self.source, self.target.recovery.needs);
+        let Source { cluster, namespace, .. } = self.source;
+        let needs = self.target.recovery.needs;
         let claims = cluster.claims(namespace).await?;
         let Some((claim, requested)) = first.largest(&claims) else { return Ok(()) };
-        let capacity = |claim: &Value| quantity::parse_bytes(text(claim, "/status/capacity/storage")).unwrap_or(requested);
-        let (name, Some(wanted)) = (kubernetes::name(claim), needs.growth_of(capacity(claim))) else { return Ok(()) };
+        let capacity = |claim: &Claim| quantity::parse_bytes(claim.capacity()).unwrap_or(requested);
+        let Some(wanted) = needs.growth_of(capacity(claim)) else { return Ok(()) };
+        let name = claim.name();
         let size = quantity::size(wanted.max(requested));
         say!("Growing the PVC {name} to {size}, as the original's had grown. The PVCs of replicas need that size, too.");
         let change = Patch::Merge(json!({"spec": {"resources": {"requests": {"storage": size}}}}));
-        let api = cluster.api::<PersistentVolumeClaim>(namespace);
+        let api = cluster.api_for::<Claim>(namespace);
         call(format!("expand the PVC {name}"), api.patch(name, &PatchParams::default(), &change)).await?;
         wait::until("the volume to grow", GROWTH, async || {
             let claims = cluster.claims(namespace).await?;
-            Ok(Found::when(claims.iter().any(|claim| kubernetes::name(claim) == name && capacity(claim) >= wanted)))
+            Ok(Found::when(claims.iter().any(|claim| claim.name() == name && capacity(claim) >= wanted)))
         })
         .await
     }
@@ -193,14 +196,15 @@ impl InPlace<'_> {
 
     /// Lets the first pod start, and checks on which data it runs.
     async fn start(&self, first: &str, is_released: bool) -> Result<String, Failure> {
-        let (Source { cluster, namespace, set: name, .. }, data) = (self.source, self.target.data());
+        let Source { cluster, namespace, set: name, .. } = self.source;
+        let data = self.target.data();
         if !is_released {
             pod::delete(cluster, namespace, first, PLACEHOLDER).await?;
         }
         // Kubernetes tries ever more rarely to create a pod whose name is taken. A change of the StatefulSet makes it try at once.
         self.annotate(json!({RESTORED_TO: self.target.recovery.moment})).await?;
         let set = Set::open(cluster, namespace, name).await?;
-        let result = if set.facts().replicas() == 0 {
+        let result = if set.object.replicas() == 0 {
             let is_watched = Runner::of(set.clone()).await.is_ok_and(|runner| runner.policy.identity.is_some());
             let check = if is_watched {
                 "`guardian status` reports it if the first pod starts on other data"
@@ -225,14 +229,12 @@ impl InPlace<'_> {
 
     async fn look_at(&self, name: &str, container: &str) -> Result<Found<()>, Failure> {
         let Source { cluster, namespace, .. } = self.source;
-        let Some(pod) = cluster.find::<Pod>(namespace, name).await?.filter(|pod| !pod::is_for(pod, PLACEHOLDER)) else {
+        let Some(pod) = cluster.read::<Pod>(namespace, name).await?.filter(|pod| !pod::is_for(pod, PLACEHOLDER)) else {
             return Ok(Found::when(false));
         };
-        let status = pod.status.unwrap_or_default();
-        let is_ready = status.conditions.iter().flatten().any(|one| one.type_ == "Ready" && one.status == "True");
-        let mut containers = status.init_container_statuses.iter().chain(&status.container_statuses).flatten();
-        if let Some(failing) = containers.find(|one| one.restart_count >= MOST_RESTARTS && !one.ready) {
-            let logs = format!("kubectl logs -n {namespace} {name} -c {}", failing.name);
+        let mut statuses = pod.init_statuses().iter().chain(pod.statuses());
+        if let Some(failing) = statuses.find(|status| status.restarts() >= MOST_RESTARTS && !status.is_ready()) {
+            let logs = format!("kubectl logs -n {namespace} {name} -c {}", failing.name());
             return Err(format!(
                 "the data is restored, but {name} does not start on it. `{logs}` says why. Then repeat this command"
             )
@@ -250,13 +252,18 @@ impl InPlace<'_> {
             )
             .into());
         }
-        Ok(if is_ready { Found::Done(()) } else { Found::Pending("it has the restored data, and is not ready yet".to_owned()) })
+        Ok(if pod.is_ready() {
+            Found::Done(())
+        } else {
+            Found::Pending("it has the restored data, and is not ready yet".to_owned())
+        })
     }
 
     async fn annotate(&self, annotations: Value) -> Result<(), Failure> {
-        let (Source { cluster, namespace, set, .. }, params) = (self.source, PatchParams::default());
-        let (sets, change) =
-            (cluster.api::<StatefulSet>(namespace), Patch::Merge(json!({"metadata": {"annotations": annotations}})));
+        let Source { cluster, namespace, set, .. } = self.source;
+        let params = PatchParams::default();
+        let sets = cluster.api_for::<StatefulSet>(namespace);
+        let change = Patch::Merge(json!({"metadata": {"annotations": annotations}}));
         call(format!("annotate StatefulSet {set}"), sets.patch(set, &params, &change)).await.map(drop)
     }
 }

@@ -2,28 +2,25 @@
 
 use std::time::Duration;
 
+use guardian_cluster::if_unchanged;
 use guardian_core::backup::jobs::Limits;
 use guardian_core::backup::postgres::Recovery;
 use guardian_core::backup::postgres::placeholder::{PLACEHOLDER, placeholder};
 use guardian_core::copy::first_look::{FirstLook, LookingPod};
 use guardian_core::copy::{self, Purpose, REPLAY, REPLAY_CONTAINER, Replay, Request, Running, Source};
-use guardian_core::kubernetes::{ClaimView, PodView, name, name_of};
 use guardian_core::names;
-use k8s_openapi::api::core::v1::Pod;
-use kube::{Resource as _, ResourceExt as _};
-use serde_json::{Value, json};
+use guardian_objects::{Claim, Condition, ContainerStatus, Object, Pod, Refusal, named};
+use serde_json::json;
 use tokio::time::Instant;
 
 use super::replay::Shell;
-use crate::cluster::if_unchanged;
 use crate::ops::backup::upload::Upload;
-use crate::ops::cluster::{Cluster, call};
-use crate::ops::copy::{new_seed, planned, storage_classes};
-use crate::ops::failure::Failure;
-use crate::ops::new_claims::NewClaims;
-use crate::ops::set::Set;
-use crate::ops::settled::container_status;
-use crate::ops::wait::{self, Found};
+use crate::plumbing::cluster::{Cluster, call};
+use crate::plumbing::copy::{new_seed, planned, storage_classes};
+use crate::plumbing::failure::Failure;
+use crate::plumbing::new_claims::NewClaims;
+use crate::plumbing::set::Set;
+use crate::plumbing::wait::{self, Found};
 
 /// How long a pod may take to start, or to go.
 pub(super) const START: Duration = Duration::from_mins(30);
@@ -37,9 +34,9 @@ pub(crate) struct ReplayPod<'a> {
     cluster: &'a Cluster,
     namespace: &'a str,
     purpose: Purpose,
-    pub(crate) manifest: Value,
+    pub(crate) manifest: Pod,
     /// Its own PVC, unless it mounts those of the original.
-    pub(super) claim: Option<Value>,
+    pub(super) claim: Option<Claim>,
     class_remedy: String,
 }
 
@@ -62,19 +59,18 @@ impl<'a> ReplayPod<'a> {
         let classes =
             if request.purpose == Purpose::Recovery { copy::ClusterInfo::default() } else { storage_classes(&set.cluster).await };
         let mut plan = planned(&Source::of_running(&set.namespace, running), request, &classes)?;
-        let manifest = plan.objects.pop().unwrap_or_default();
+        let manifest = plan.objects.pop().and_then(Object::into_kind).unwrap_or_default();
+        let claim = plan.objects.pop().and_then(Object::into_kind);
         let class_remedy = request.class_remedy.to_owned();
-        Ok(Self { cluster: &set.cluster, namespace, purpose: request.purpose, manifest, claim: plan.objects.pop(), class_remedy })
+        Ok(Self { cluster: &set.cluster, namespace, purpose: request.purpose, manifest, claim, class_remedy })
     }
 
     pub(super) fn use_image(&mut self, image: &str) {
-        for containers in ["/spec/initContainers", "/spec/containers"] {
-            for container in self.manifest.pointer_mut(containers).and_then(Value::as_array_mut).into_iter().flatten() {
-                if name_of(container) != names::INIT_SHELL {
-                    json_patch::merge(container, &json!({"image": image}));
-                }
+        self.manifest.spec_mut().or_create().edit_all_containers(|container| {
+            if container.name() != names::INIT_SHELL {
+                container.image_mut().set(image);
             }
-        }
+        });
     }
 
     /// Creates the pod, and waits until it runs.
@@ -82,7 +78,7 @@ impl<'a> ReplayPod<'a> {
         if let Some(claim) = &self.claim {
             let created = Box::pin(self.create_on(claim)).await;
             if created.is_err() {
-                self.new_claims().abandon(&self.looking_pod(), |other| other == name(claim)).await;
+                self.new_claims().abandon(&self.looking_pod(), |other| other == claim.name()).await;
             }
             created?;
         } else {
@@ -92,10 +88,10 @@ impl<'a> ReplayPod<'a> {
     }
 
     /// Creates a PVC, and the pod if that is empty. The PVC then ends with the pod.
-    async fn create_on(&self, claim: &Value) -> Result<(), Failure> {
+    async fn create_on(&self, claim: &Claim) -> Result<(), Failure> {
         let Self { cluster, namespace, .. } = *self;
         wait::until("the end of an earlier restore's PVC", RECOUNT, async || {
-            Ok(match ClaimView::find(&cluster.claims(namespace).await?, name(claim)) {
+            Ok(match named(&cluster.claims(namespace).await?, claim.name()) {
                 Some(earlier) if earlier.has_foreign_files() => return Err(self.new_claims().refusal(earlier)),
                 Some(earlier) if earlier.is_deleted() || !earlier.is_unchecked() => {
                     Found::Pending(format!("{} exists", earlier.name()))
@@ -106,9 +102,10 @@ impl<'a> ReplayPod<'a> {
         .await?;
         let empty = self.new_claims().create(&FirstLook::with_one_pod(vec![claim.clone()], self.looking_pod())).await?;
         create(cluster, namespace, &self.manifest).await?;
-        let pod: Pod = cluster.find(namespace, self.name()).await?.ok_or("the pod of the restore was deleted")?;
+        let pod: Pod = cluster.read(namespace, self.name()).await?.ok_or("the pod of the restore was deleted")?;
+        let owner = json!({"apiVersion": "v1", "kind": "Pod", "name": pod.name(), "uid": pod.uid()});
         for claim in &empty {
-            self.new_claims().release(claim, json!({"ownerReferences": [pod.owner_ref(&())]})).await?;
+            self.new_claims().release(claim, json!({"ownerReferences": [owner]})).await?;
         }
         Ok(())
     }
@@ -118,23 +115,29 @@ impl<'a> ReplayPod<'a> {
     }
 
     pub(super) fn looking_pod(&self) -> LookingPod {
-        LookingPod::like(PodView(&self.manifest).spec())
+        LookingPod::like(self.manifest.spec())
     }
 
     pub(super) async fn until_it_runs(&self, within: Duration) -> Result<(), Failure> {
-        let (began, name) = (Instant::now(), self.name());
+        let began = Instant::now();
+        let name = self.name();
         wait::until(&format!("the pod {name}"), within, async || {
-            let pod: Pod = self.cluster.find(self.namespace, name).await?.ok_or("the pod of the restore was deleted")?;
-            let state = container_status(&pod, REPLAY_CONTAINER).and_then(|status| status.state.clone()).unwrap_or_default();
-            let status = pod.status.unwrap_or_default();
-            if state.terminated.is_some() || status.phase.as_deref() == Some("Failed") {
-                let why = status.message.as_deref().unwrap_or("Its image needs sh and sleep");
+            let pod: Pod = self.cluster.read(self.namespace, name).await?.ok_or("the pod of the restore was deleted")?;
+            let status = pod.status_of(REPLAY_CONTAINER).unwrap_or(ContainerStatus::absent());
+            if status.termination().is_some() || pod.phase() == "Failed" {
+                let why = pod.status_message().unwrap_or("Its image needs sh and sleep");
                 return Err(format!("the pod {name} has ended. {why}").into());
             }
-            let unscheduled = status.conditions.into_iter().flatten().find(|one| one.type_ == "PodScheduled");
-            let unscheduled = unscheduled.and_then(|one| one.message).filter(|_| began.elapsed() > USUAL_START);
-            let why = state.waiting.and_then(|waiting| waiting.message).or(unscheduled).unwrap_or_default();
-            Ok(state.running.map_or(Found::Pending(why), |_| Found::Done(())))
+            if status.is_running() {
+                return Ok(Found::Done(()));
+            }
+            let why = match status.waiting_message() {
+                "" if began.elapsed() > USUAL_START => {
+                    pod.condition("PodScheduled").and_then(Condition::message).unwrap_or_default()
+                }
+                of_kubelet => of_kubelet,
+            };
+            Ok(Found::Pending(why.to_owned()))
         })
         .await
     }
@@ -149,7 +152,7 @@ impl<'a> ReplayPod<'a> {
     async fn recount_if_refused<T>(&self, attempt: Result<T, Failure>) -> Result<Found<T>, Failure> {
         let Self { cluster, namespace, .. } = *self;
         match attempt {
-            Err(error) if self.purpose == Purpose::Recovery && error.to_string().contains("exceeded quota") => {
+            Err(error) if self.purpose == Purpose::Recovery && exceeds_quota(&error) => {
                 let name = format!("{}-recount", self.name());
                 drop(cluster.create(namespace, &placeholder(&name, PLACEHOLDER, Limits::NOTHING)).await);
                 delete(cluster, namespace, &name, PLACEHOLDER).await?;
@@ -166,8 +169,8 @@ impl<'a> ReplayPod<'a> {
 
     /// A step that was killed with its pod prints nothing, so this names the cause.
     pub(super) async fn explain(&self, error: Failure) -> Failure {
-        let is_stopping = |pod: Pod| pod.metadata.deletion_timestamp.is_some();
-        match self.cluster.find::<Pod>(self.namespace, self.name()).await.map(|pod| pod.is_none_or(is_stopping)) {
+        let is_stopping = |pod: Pod| pod.is_deleted();
+        match self.cluster.read::<Pod>(self.namespace, self.name()).await.map(|pod| pod.is_none_or(is_stopping)) {
             Ok(true) => format!("the pod {} was deleted during the restore", self.name()).into(),
             _ => error,
         }
@@ -176,7 +179,7 @@ impl<'a> ReplayPod<'a> {
 
 impl Shell for ReplayPod<'_> {
     fn name(&self) -> &str {
-        name(&self.manifest)
+        self.manifest.name()
     }
 
     fn volumes(&self) -> Vec<&str> {
@@ -188,10 +191,15 @@ impl Shell for ReplayPod<'_> {
     }
 }
 
+/// A conflict in writing the status of a quota does not count, because it does not show that the quota is used up.
+fn exceeds_quota(error: &Failure) -> bool {
+    error.refusal() == Some(Refusal::Quota) && error.code() != Some(409)
+}
+
 /// Kubernetes refuses pods until their ServiceAccount exists.
-pub(super) async fn create(cluster: &Cluster, namespace: &str, pod: &Value) -> Result<(), Failure> {
+pub(super) async fn create(cluster: &Cluster, namespace: &str, pod: &Pod) -> Result<(), Failure> {
     wait::until("the pod's ServiceAccount", Duration::from_mins(2), async || match cluster.create(namespace, pod).await {
-        Err(error) if error.to_string().contains("serviceaccount \"") => Ok(Found::Pending(error.to_string())),
+        Err(error) if error.refusal() == Some(Refusal::ServiceAccount) => Ok(Found::Pending(error.to_string())),
         created => created.map(Found::Done),
     })
     .await
@@ -199,16 +207,17 @@ pub(super) async fn create(cluster: &Cluster, namespace: &str, pod: &Value) -> R
 
 /// Whether a pod belongs to a restore, and has this purpose there.
 pub(super) fn is_for(pod: &Pod, purpose: &str) -> bool {
-    pod.labels().get(names::RESTORE).is_some_and(|label| label == purpose)
+    pod.label(names::RESTORE) == Some(purpose)
 }
 
 /// Deletes a pod of a restore that has this purpose, and no other pod. It is done once the pod is gone.
 pub(super) async fn delete(cluster: &Cluster, namespace: &str, name: &str, purpose: &str) -> Result<Found<()>, Failure> {
-    let Some(pod) = cluster.find::<Pod>(namespace, name).await? else { return Ok(Found::Done(())) };
+    let Some(pod) = cluster.read::<Pod>(namespace, name).await? else { return Ok(Found::Done(())) };
     if !is_for(&pod, purpose) {
         return Err(format!("the pod {name} in {namespace} does not belong to a restore, and is left alone").into());
     }
-    let (api, only_this) = (cluster.api::<Pod>(namespace), if_unchanged(pod.uid(), None));
+    let api = cluster.api_for::<Pod>(namespace);
+    let only_this = if_unchanged(Some(pod.uid().to_owned()), None);
     match call(format!("delete the pod {name}"), api.delete(name, &only_this)).await {
         Err(error) if !matches!(error.code(), Some(404 | 409)) => Err(error),
         _ => Ok(Found::when(false)),

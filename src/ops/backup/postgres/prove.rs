@@ -11,10 +11,11 @@ use super::Unrestorable;
 use super::pod::ReplayPod;
 use super::replay::{Replayer, Target};
 use super::repository::{InRestic, Repository as _};
+use crate::ops::backup::damage;
 use crate::ops::backup::site::ProofSite;
 use crate::ops::backup::step::{Settings, unless_stopped};
-use crate::ops::failure::Failure;
-use crate::ops::set::Set;
+use crate::plumbing::failure::Failure;
+use crate::plumbing::set::Set;
 
 /// Restores to the moment between the two transactions of the last mark. Returns a sentence about the result.
 pub(in crate::ops::backup) async fn run(
@@ -28,19 +29,14 @@ pub(in crate::ops::backup) async fn run(
     let proven = settings.run(set, REPLAY, async |stop| {
         let repository = InRestic::new(set.full_name(), stop);
         let last_proof = set.ledger().await?.state.backups.get(REPLAY).and_then(|run| run.succeeded);
-        let recovery = repository.archive().await?.proof(set.uid(), last_proof)?;
+        let planned = repository.archive().await?.proof(set.uid(), last_proof);
+        let recovery = planned.map_err(|why| damage::quoting_stored(&why, why.clone()))?;
         let pod = ReplayPod::plan(set, Purpose::Proof, (&site.namespace, &site.name()), &recovery, class).await?;
         site.check_before_creating(pod.claim.as_slice()).await?;
         pod.remove().await?;
         let checked = match check(&repository, &pod, recovery.clone()).await {
             Ok(()) => Ok(()),
-            Err(error) => {
-                let consequence = match error.cause() {
-                    Some(Unrestorable(why)) => shrink_window(set, &repository, &recovery, why).await,
-                    None => String::new(),
-                };
-                Err(format!("{} cannot be restored: {error}{consequence}", recovery.moment).into())
-            }
+            Err(error) => Err(draw_consequence(set, &repository, &recovery, &error).await),
         };
         checked.and(pod.remove().await)?;
         let Mark { time, before, after, .. } = recovery.mark;
@@ -50,19 +46,24 @@ pub(in crate::ops::backup) async fn run(
     proven.await
 }
 
-/// Takes the log of a replay out of the window, which also makes a base backup due. Returns a sentence about that.
-async fn shrink_window(set: &Set, repository: &InRestic, recovery: &Recovery, why: &str) -> String {
-    let shrink = async {
-        repository
-            .store(&recovery.failed(), async |sink: &mut UnixStream, _: &_| Ok(sink.write_all(why.as_bytes()).await?))
-            .await?;
-        let window = repository.archive().await?.last_window(set.uid());
-        set.note(|ledger| ledger.state.restorable.clone_from(&window)).await
+/// Shrinks the window if a replay has failed because of the archive. Returns the failure of the proof, which says so.
+async fn draw_consequence(set: &Set, repository: &InRestic, recovery: &Recovery, error: &Failure) -> Failure {
+    let message = format!("{} cannot be restored: {error}", recovery.moment);
+    let Some(why) = Unrestorable::reason_for(error) else { return damage::quoting(error, message) };
+    let shrunk = shrink_window(set, repository, recovery, why).await;
+    let is_damaged = damage::has_caused(error) || shrunk.as_ref().is_err_and(damage::has_caused);
+    let consequence = match shrunk {
+        Ok(()) => format!("The moments from {:.0} to the next base backup no longer count as restorable.", recovery.base.time),
+        Err(error) => format!("The window still has these moments, because the failure could not be recorded: {error}"),
     };
-    match shrink.await {
-        Ok(_) => format!("\nThe moments from {:.0} to the next base backup no longer count as restorable.", recovery.base.time),
-        Err(error) => format!("\nThe window still has these moments, because the failure could not be recorded: {error}"),
-    }
+    damage::failure(is_damaged, format!("{message}\n{consequence}"))
+}
+
+/// Takes the log of a replay out of the window, which also makes a base backup due.
+async fn shrink_window(set: &Set, repository: &InRestic, recovery: &Recovery, why: &str) -> Result<(), Failure> {
+    repository.store(&recovery.failed(), async |sink: &mut UnixStream, _: &_| Ok(sink.write_all(why.as_bytes()).await?)).await?;
+    let window = repository.archive().await?.last_window(set.uid());
+    set.note(|ledger| ledger.state.restorable.clone_from(&window)).await.map(drop)
 }
 
 async fn check(repository: &InRestic, pod: &ReplayPod<'_>, recovery: Recovery) -> Result<(), Failure> {

@@ -16,9 +16,9 @@ use super::repository::{Repository, find_in_log, send_log};
 use super::{Unrestorable, sparse};
 use crate::ops::backup::step::unless_stopped;
 use crate::ops::backup::upload::Upload;
-use crate::ops::exec::{ExecError, has_unknown_outcome};
-use crate::ops::failure::Failure;
-use crate::ops::messages::{Excerpt, printable};
+use crate::plumbing::exec::{ExecError, has_unknown_outcome};
+use crate::plumbing::failure::Failure;
+use crate::plumbing::messages::{Excerpt, printable};
 
 const SCRIPT: &str = guardian_core::backup::postgres::scripts::REPLAY;
 /// The line with which a step says that it needs no more input.

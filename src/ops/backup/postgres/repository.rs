@@ -8,8 +8,9 @@ use tokio_util::sync::CancellationToken;
 
 use super::files::{self, Framing};
 use super::{BUFFER, Unrestorable};
+use crate::ops::backup::damage::Damage;
 use crate::ops::backup::restic::{self, Restic};
-use crate::ops::failure::Failure;
+use crate::plumbing::failure::Failure;
 
 /// The snapshots of one archive.
 pub(crate) trait Repository {
@@ -85,7 +86,7 @@ impl Repository for InRestic {
 }
 
 fn blaming_the_archive(error: Failure) -> Failure {
-    if restic::is_damage(&error) { Unrestorable(error.to_string()).into() } else { error }
+    if restic::is_damage(&error) { Damage::InArchive(error.to_string()).into() } else { error }
 }
 
 /// Writes segments in their order. If a merge has replaced a snapshot meanwhile, it reads the rest from the new ones.

@@ -9,6 +9,7 @@ use tokio::io::{self, AsyncBufReadExt as _, AsyncReadExt as _, BufReader, Duplex
 use tokio::net::UnixStream;
 use tokio_util::io::{InspectReader, InspectWriter};
 use tokio_util::sync::CancellationToken;
+pub(super) use volumes::from_volumes;
 
 use super::BUFFER;
 use super::files::{self, Framing};
@@ -16,9 +17,8 @@ use super::replay::Shell;
 use super::repository::{Repository, send_log};
 use crate::ops::backup::step::unless_stopped;
 use crate::ops::backup::upload::Upload;
-use crate::ops::failure::Failure;
-use crate::ops::messages::printable;
-pub(super) use volumes::from_volumes;
+use crate::plumbing::failure::Failure;
+use crate::plumbing::messages::printable;
 
 /// So many segments are read with one command.
 const AT_ONCE: usize = 4;

@@ -3,9 +3,9 @@
 use guardian_core::backup::postgres::placeholder::Restoring;
 use guardian_core::backup::postgres::{Archive, Recovery};
 use guardian_core::copy::{self, FirstPod, Purpose, Replay};
-use guardian_core::kubernetes::Refusal;
+use guardian_objects::{Pod, Refusal};
 use jiff::Timestamp;
-use k8s_openapi::api::core::v1::{Namespace, Pod};
+use k8s_openapi::api::core::v1::Namespace;
 use kube::Api;
 
 use super::direct::DirectPath;
@@ -15,11 +15,12 @@ use super::pod::ReplayPod;
 use super::replay::{Replayer, Target};
 use super::repository::{InRestic, Repository as _};
 use super::source::{LONGEST, Source, moment_before};
+use crate::ops::backup::damage;
 use crate::ops::backup::step::{interruptible, unless_stopped};
-use crate::ops::cluster::call;
-use crate::ops::failure::Failure;
-use crate::ops::messages::printable;
-use crate::ops::set::Set;
+use crate::plumbing::cluster::call;
+use crate::plumbing::failure::Failure;
+use crate::plumbing::messages::printable;
+use crate::plumbing::set::Set;
 
 /// Where a restore stops.
 #[derive(Clone, Copy, Debug)]
@@ -64,7 +65,7 @@ impl Request<'_> {
     /// Restores into a new pod that has a volume of its own. `image` replaces that of the server. Returns a sentence about the result.
     pub(crate) async fn beside(&self, name: &str, image: Option<&str>, class: Option<&str>) -> Result<String, Failure> {
         let Source { cluster, namespace, set, .. } = self.source;
-        if cluster.find::<Pod>(namespace, name).await?.is_some() {
+        if cluster.read::<Pod>(namespace, name).await?.is_some() {
             return Err(format!("there is already a pod {name} in {namespace}: choose another name with --to").into());
         }
         let (recovery, set) = (self.recovery().await?, Set::open(cluster, namespace, set).await?);
@@ -92,8 +93,8 @@ impl Request<'_> {
         let delete =
             format!("To delete the pod and its volume, run: kubectl delete pod -n {namespace} {name} --ignore-not-found");
         let restored = restored.await;
-        let lacks_pod = matches!(cluster.find::<Pod>(namespace, name).await, Ok(None));
-        let data = restored.map_err(|error| match Refusal::of(error.code(), &error.to_string()) {
+        let lacks_pod = matches!(cluster.read::<Pod>(namespace, name).await, Ok(None));
+        let with_advice = |error: &Failure| match error.refusal() {
             Some(Refusal::Quota) => format!(
                 "{error}\nRaise the quota for one pod and its PVC. Or apply the StatefulSet with 0 replicas in another namespace, \
                  and restore there with --of {}",
@@ -101,7 +102,8 @@ impl Request<'_> {
             ),
             _ if lacks_pod => error.to_string(),
             _ => format!("{error}\n{delete}"),
-        })?;
+        };
+        let data = restored.map_err(|error| damage::quoting(&error, with_advice(&error)))?;
         let fetch = format!(
             "To fetch a table, run: kubectl exec -n {namespace} {name} -- psql -d DATABASE -c 'copy (table TABLE) to stdout'"
         );
@@ -159,10 +161,8 @@ impl Request<'_> {
         let moment = self.find_in(&archive, |archive| archive.latest(self.source.installation))?;
         self.find_in(&archive, |archive| archive.recovery(moment, self.source.installation))?;
         if let Some(error) = lack {
-            return Err(format!(
-                "{error}\nLater writes may be only on the volumes. To restore without them, use --to-time {moment}"
-            )
-            .into());
+            let advice = format!("Later writes may be only on the volumes. To restore without them, use --to-time {moment}");
+            return Err(damage::quoting(&error, format!("{error}\n{advice}")));
         }
         say!("The log goes as far as {moment}.");
         Ok((archive, moment))

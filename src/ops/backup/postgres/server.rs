@@ -12,9 +12,9 @@ use tokio::io::DuplexStream;
 use tokio_util::sync::CancellationToken;
 
 use crate::ops::backup::{dump, task};
-use crate::ops::failure::Failure;
-use crate::ops::runner::{Runner, refused};
-use crate::ops::wait::Wait;
+use crate::plumbing::failure::Failure;
+use crate::plumbing::runner::{Runner, refused};
+use crate::plumbing::wait::Wait;
 
 pub(super) const SCRIPT: &str = postgres::scripts::SERVER;
 /// How long a step may take that copies nothing.
@@ -105,7 +105,7 @@ impl Server for InPod<'_> {
 async fn servers(runner: &Runner) -> Result<Vec<(InPod<'_>, Result<keep::Server, Failure>)>, Failure> {
     postgres::require_postgres(&runner.policy)?;
     let describe = async |pod: InPod<'_>| Ok(keep::Server::read(&pod.ask(Step::new("describe")).await?)?);
-    let pods = runner.set.facts().ordinals.map(|ordinal| InPod { runner, ordinal });
+    let pods = runner.set.object.ordinals().map(|ordinal| InPod { runner, ordinal });
     Ok(futures::future::join_all(pods.map(async |pod| (pod, describe(pod).await))).await)
 }
 

@@ -3,21 +3,21 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use guardian_core::backup::damage;
 use guardian_core::backup::postgres::Archive;
 use guardian_core::backup::postgres::transactions::whole_id;
 use guardian_core::backup::postgres::wal::{Event, Record};
+use guardian_objects::StatefulSet;
 use jiff::{SignedDuration, Timestamp};
-use k8s_openapi::api::apps::v1::StatefulSet;
 use tokio_util::sync::CancellationToken;
 
 use super::repository::{InRestic, Repository, find_in_log};
 use super::{rescue, store};
+use crate::ops::backup::damage;
 use crate::ops::backup::step::Settings;
-use crate::ops::cluster::Cluster;
-use crate::ops::failure::Failure;
-use crate::ops::now;
-use crate::ops::set::Set;
+use crate::plumbing::cluster::Cluster;
+use crate::plumbing::failure::Failure;
+use crate::plumbing::now;
+use crate::plumbing::set::Set;
 
 /// A restore has no time limit of its own.
 pub(crate) const LONGEST: Duration = Duration::from_hours(30 * 24);
@@ -40,7 +40,7 @@ impl Source<'_> {
     }
 
     pub(super) async fn find_set(&self) -> Result<Option<Set>, Failure> {
-        match self.cluster.find::<StatefulSet>(self.namespace, self.set).await? {
+        match self.cluster.read::<StatefulSet>(self.namespace, self.set).await? {
             Some(_) => Set::open(self.cluster, self.namespace, self.set).await.map(Some),
             None => Ok(None),
         }
@@ -95,11 +95,10 @@ impl Source<'_> {
 
     /// Has `guardian status` report it if a command has failed for a damaged repository.
     pub(crate) async fn report_damage(&self, error: &Failure) {
-        let message = error.to_string();
-        if damage::is_told_by(&message)
+        if damage::has_caused(error)
             && let Ok(Some(set)) = self.original(&self.repository(&CancellationToken::new())).await
         {
-            drop(set.note(|ledger| ledger.state.note_damage(&message, now())).await);
+            drop(set.note(|ledger| ledger.state.note_damage(now())).await);
         }
     }
 }

@@ -9,12 +9,13 @@ use guardian_core::quantity::counted;
 use super::archiver::{self, Archiver};
 use super::repository::{InRestic, Repository as _};
 use super::server::{self, InPod};
+use crate::ops::backup::damage;
 use crate::ops::backup::restic::Restic;
 use crate::ops::backup::step::{self, Settings, unless_stopped};
-use crate::ops::failure::Failure;
-use crate::ops::now;
-use crate::ops::runner::Runner;
-use crate::ops::set::Set;
+use crate::plumbing::failure::Failure;
+use crate::plumbing::now;
+use crate::plumbing::runner::Runner;
+use crate::plumbing::set::Set;
 
 /// Stores the log that the repository lacks, and records the window. It fails unless that window has grown.
 pub(crate) async fn log(set: &Set, settings: &Settings) -> Result<String, Failure> {
@@ -24,7 +25,8 @@ pub(crate) async fn log(set: &Set, settings: &Settings) -> Result<String, Failur
         let (archiver, mut archive) = begin(&runner, &repository).await?;
         let log = archiver.log(&mut archive).await?;
         window = Some(archive.last_window(set.uid()));
-        let grown = archive.growing_window(set.uid()).map_err(|why| format!("the log is stored, but {why}"))?;
+        let explain = |why: String| damage::quoting_stored(&why, format!("the log is stored, but {why}"));
+        let grown = archive.growing_window(set.uid()).map_err(explain)?;
         Ok(format!("stored {}: the database can be restored {grown}", counted(log.names().len(), "segment")))
     });
     let ended = ended.await;
@@ -32,6 +34,7 @@ pub(crate) async fn log(set: &Set, settings: &Settings) -> Result<String, Failur
     let recorded = set.note(|ledger| {
         settings.schedules.iter().for_each(|(step, at)| ledger.state.expect_step(step, at, steps::generation(), began));
         ledger.end_log(began, window.clone(), &record);
+        damage::note(&mut ledger.state, &ended, began);
     });
     recorded.await.and(ended)
 }
@@ -52,7 +55,8 @@ pub(crate) async fn base(set: &Set, settings: &Settings, schedule: Option<BaseSc
         let (runner, repository) = (settings.runner(set).await?, InRestic::new(set.full_name(), stop));
         let (archiver, before) = begin(&runner, &repository).await?;
         archive = archiver.base(before).await?;
-        let window = archive.growing_window(set.uid()).map_err(|why| format!("the base backup is useless, because {why}"))?;
+        let explain = |why: String| damage::quoting_stored(&why, format!("the base backup is useless, because {why}"));
+        let window = archive.growing_window(set.uid()).map_err(explain)?;
         set.note(|ledger| ledger.state.restorable = Some(window.clone())).await?;
         Ok(format!("stored a base backup: the database can be restored {window}"))
     });

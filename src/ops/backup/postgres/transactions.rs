@@ -13,8 +13,8 @@ use super::repository::{InRestic, Repository, find_in_log};
 use super::server::{InPod, Server as _, Step};
 use super::source::{LONGEST, Source};
 use crate::ops::backup::step::{interruptible, unless_stopped};
-use crate::ops::failure::Failure;
-use crate::ops::runner::Runner;
+use crate::plumbing::failure::Failure;
+use crate::plumbing::runner::Runner;
 
 /// The transactions by their time, and sentences about what is not among them.
 #[derive(Serialize)]

@@ -9,10 +9,10 @@ use tokio_util::io::InspectWriter;
 
 use super::Restic;
 use super::process::{Problem, ResticError};
-use crate::ops::backup::dump::NoDump;
-use crate::ops::failure::Failure;
-use crate::ops::now;
-use crate::ops::set::Set;
+use crate::ops::backup::no_dump::NoDump;
+use crate::plumbing::failure::Failure;
+use crate::plumbing::now;
+use crate::plumbing::set::Set;
 
 impl Restic {
     /// Shares what is known about damage between the repository and a ledger. A restore with credentials that can only read tells

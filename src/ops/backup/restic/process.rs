@@ -8,7 +8,6 @@ use std::time::Duration;
 
 use guardian_core::backup::damage;
 use guardian_core::backup::repository::{Omission, Requests, tells_of_damage};
-use guardian_core::kubernetes::text;
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 use tokio::io::{self, AsyncBufReadExt as _, AsyncWrite, BufReader, Split};
@@ -17,7 +16,7 @@ use tokio::time::{Instant, sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
 use crate::ops::backup::pipe;
-use crate::ops::messages::{Excerpt, printable};
+use crate::plumbing::messages::{Excerpt, printable};
 
 /// How long restic may take to remove its lock.
 const GRACE: Duration = Duration::from_secs(10);
@@ -66,6 +65,12 @@ impl Display for ResticError {
         };
         write!(f, "`restic {}` has failed ({why}): {}", self.verb, self.messages)
     }
+}
+
+/// The text of a line of `--json`. restic has it at the top, or within `error`.
+fn message_of(event: &Value) -> String {
+    let places = [event].into_iter().chain(event.get("error"));
+    places.filter_map(|place| place.get("message")?.as_str()).collect()
 }
 
 /// Runs restic with these arguments, of which the first is its command. `local` is a temporary repository.
@@ -168,7 +173,7 @@ fn is_retry(line: &str) -> bool {
 async fn listen(lines: &mut Split<BufReader<ChildStderr>>, began: Instant, log: &RefCell<Log>) -> io::Result<()> {
     while let Some(line) = lines.next_segment().await? {
         let line = printable(&match serde_json::from_slice(&line) {
-            Ok(event @ Value::Object(_)) => [text(&event, "/message"), text(&event, "/error/message")].concat(),
+            Ok(event @ Value::Object(_)) => message_of(&event),
             _ => String::from_utf8_lossy(&line).into_owned(),
         });
         if is_retry(&line) {

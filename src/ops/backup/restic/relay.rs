@@ -11,7 +11,7 @@ use tempfile::TempDir;
 use tokio::io::AsyncWriteExt as _;
 use tokio::net::{UnixListener, UnixStream};
 
-use crate::ops::failure::Failure;
+use crate::plumbing::failure::Failure;
 
 const SOCKET: &str = "socket";
 const COMPLETE: &str = "complete";

@@ -4,33 +4,30 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use guardian_core::authoring::{Format, Reading, Source};
 use guardian_core::finding::{Finding, Severity};
-use guardian_core::kubernetes::PodView;
 use guardian_core::lifecycle::Inspected;
 use guardian_core::names;
 use guardian_core::persistence::Volumes;
 use guardian_core::policy::{Condition, Program};
-use k8s_openapi::api::core::v1::Pod;
-use kube::ResourceExt as _;
+use guardian_objects::Pod;
 
 use super::{CONNECTING, Subject};
 use crate::ops::check::findings::{self, shown};
-use crate::ops::exec::{self, Direct, Obstacle};
-use crate::ops::settled::{container_status, has_condition};
+use crate::plumbing::exec::{self, Direct, Obstacle};
 
 const SYNTAX: &str = "syntax";
 const COMMAND: &str = "command";
 
 impl Subject<'_> {
     pub(super) async fn own_commands(&self, pods: &[Pod], roles: &BTreeMap<String, String>) -> Vec<Finding> {
-        let primary = pods.iter().find(|pod| roles.get(&pod.name_any()).is_some_and(|role| self.policy.is_primary(role)));
+        let primary = pods.iter().find(|pod| roles.get(pod.name()).is_some_and(|role| self.policy.is_primary(role)));
         let Some(one) = primary.or(pods.first()) else { return Vec::new() };
         let mut checks = self.syntax(one).await;
         for reading in Reading::all(self.policy).iter().filter(|reading| self.policy.is_own(reading.program)) {
             let runs_in = |pod: &&Pod| match reading.format {
                 Format::Role => false,
                 Format::Inventory | Format::Numbers | Format::Members => *pod == one,
-                Format::Identity if !has_condition(pod, "Ready", "True") => false,
-                _ => reading.on.is_none() || reading.on == roles.get(&pod.name_any()),
+                Format::Identity if !pod.is_ready() => false,
+                _ => reading.on.is_none() || reading.on == roles.get(pod.name()),
             };
             for pod in pods.iter().filter(runs_in) {
                 let finding = self.read(pod, reading).await;
@@ -52,29 +49,33 @@ impl Subject<'_> {
         let output = match self.run(COMMAND, pod, &command).await {
             Ok(output) => output,
             Err(failed) => {
-                return match self.excuse(pod, reading).filter(|_| failed.remedy.is_empty()) {
-                    Some(excuse) => Finding { severity: Severity::Warning, remedy: excuse.to_owned(), ..failed },
-                    None => failed,
+                return match self.excuse(pod, reading) {
+                    Some(excuse) if failed.remedy.is_empty() => {
+                        Finding { severity: Severity::Warning, remedy: excuse.to_owned(), ..failed }
+                    }
+                    _ => failed,
                 };
             }
         };
-        if let Some(outside) =
-            self.folder_outside(pod, command.container, &output).filter(|_| reading.format == Format::Inspection)
+        if reading.format == Format::Inspection
+            && let Some(outside) = self.folder_outside(pod, command.container, &output)
         {
-            return Finding { severity: Severity::Warning, ..Finding::ok(COMMAND, pod.name_any(), shown(&outside)) };
+            return Finding { severity: Severity::Warning, ..Finding::ok(COMMAND, pod.name(), shown(&outside)) };
         }
         match reading.format.fault(&output) {
-            Some(fault) => Finding::error(COMMAND, pod.name_any(), shown(&fault), ""),
+            Some(fault) => Finding::error(COMMAND, pod.name(), shown(&fault), ""),
             None if output.trim().is_empty() && reading.format != Format::Numbers => {
-                Finding { severity: Severity::Warning, ..Finding::ok(COMMAND, pod.name_any(), "it printed nothing") }
+                Finding { severity: Severity::Warning, ..Finding::ok(COMMAND, pod.name(), "it printed nothing") }
             }
-            None => Finding::ok(COMMAND, pod.name_any(), "its output is valid"),
+            None => Finding::ok(COMMAND, pod.name(), "its output is valid"),
         }
     }
 
     fn folder_outside(&self, pod: &Pod, container: &str, output: &str) -> Option<String> {
-        let stored = serde_json::to_value(pod).ok().filter(|_| !self.policy.cache && Inspected::fault(output).is_none())?;
-        Volumes::of(PodView(&stored).spec()).folder_outside(container, Inspected::parse(output)?.server.folders())
+        if self.policy.cache || Inspected::fault(output).is_some() {
+            return None;
+        }
+        Volumes::of(pod.spec()).folder_outside(container, Inspected::parse(output)?.server.folders())
     }
 
     /// Why a correct command may fail here.
@@ -89,7 +90,7 @@ impl Subject<'_> {
         match reading.format {
             Format::Numbers | Format::Members => Some("it may need what only a drill provides"),
             Format::Metric(metric) if is_awaited(&metric.name) => Some("this triggers the rule with `absent`"),
-            _ if needs_runner && !pod.labels().contains_key(names::GUARDED) => {
+            _ if needs_runner && pod.label(names::GUARDED).is_none() => {
                 Some("check again when the pod is guarded, and has /guardian")
             }
             _ => None,
@@ -102,7 +103,7 @@ impl Subject<'_> {
         for (path, program, container) in self.policy.own_programs() {
             let container = self.container(container);
             let Some(source) = Source::of(program).filter(|source| tested.insert((container, *source))) else { continue };
-            if container_status(pod, container).is_some() {
+            if pod.status_of(container).is_some() {
                 checks.push(self.parse(pod, container, source.key.unwrap_or(&path), source).await);
             }
         }
@@ -110,8 +111,8 @@ impl Subject<'_> {
     }
 
     async fn parse(&self, pod: &Pod, container: &str, name: &str, source: Source<'_>) -> Finding {
-        let pod_name = pod.name_any();
-        let mut result = exec::test_syntax(self.set, &pod_name, container, source).await;
+        let pod_name = pod.name();
+        let mut result = exec::test_syntax(self.set, pod_name, container, source).await;
         let is_missing = result.as_ref().is_err_and(|error| error.obstacle == Some(Obstacle::NoShell));
         // The runner starts a script in BusyBox, but a command only finds `sh` in its PATH.
         let takes_busybox = source.shell().is_some() && (source.key.is_some() || ["sh", "ash"].contains(&source.interpreter));
@@ -120,9 +121,9 @@ impl Subject<'_> {
                 "use a program of the image, or add `inject: {shell: busybox:1.37-musl}` to the policy, which provides `sh`";
             return Finding::error(SYNTAX, name, format!("the container {container} has no {}", source.interpreter), remedy);
         }
-        if let Some(tools) = exec::tools(pod).filter(|_| is_missing) {
+        if is_missing && let Some(tools) = exec::tools(pod) {
             let interpreter = &format!("{tools}/sh");
-            result = exec::test_syntax(self.set, &pod_name, container, Source { interpreter, ..source }).await;
+            result = exec::test_syntax(self.set, pod_name, container, Source { interpreter, ..source }).await;
         }
         match result {
             Ok(Some(complaint)) => Finding::error(SYNTAX, name, shown(&complaint), ""),

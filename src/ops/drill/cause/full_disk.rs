@@ -2,15 +2,14 @@
 
 use std::time::Duration;
 
-use guardian_core::kubernetes::{list, name_of, text};
 use guardian_core::quantity;
-use k8s_openapi::api::core::v1::PersistentVolumeClaim;
+use guardian_objects::Claim;
 use serde_json::json;
 use tokio::time::sleep;
 
 use super::{Cause, Stop};
-use crate::ops::cluster::call;
-use crate::ops::wait::{Found, Wait};
+use crate::plumbing::cluster::call;
+use crate::plumbing::wait::{Found, Wait};
 
 /// How long a volume stays full. A database with a reserve has to answer reads by then.
 const FULL_FOR: Duration = Duration::from_secs(60);
@@ -34,10 +33,11 @@ pub(super) async fn cause(cause: &Cause<'_>, ordinals: &[u32]) -> Result<(), Sto
 }
 
 async fn keep_full(cause: &Cause<'_>, pods: &[String], volume: &str, folder: &str) -> Result<(), Stop> {
-    let claims = cause.sandbox.api::<PersistentVolumeClaim>();
+    let claims = cause.sandbox.api::<Claim>();
     for pod in pods {
-        let claim = json!(call("read a PersistentVolumeClaim", claims.get(&format!("{volume}-{pod}"))).await?);
-        let kibibytes = quantity::parse_bytes(text(&claim, "/status/capacity/storage")).unwrap_or_default() / 1024;
+        let stored = call("read a PersistentVolumeClaim", claims.get(&format!("{volume}-{pod}"))).await?;
+        let claim = Claim::from_json(json!(stored));
+        let kibibytes = quantity::parse_bytes(claim.capacity()).unwrap_or_default() / 1024;
         match cause.members.disk(pod, &["fill", folder, &kibibytes.to_string()], cause.options.timeout).await {
             Err(error) if error.is_unknown || !error.was_cut_off => {
                 return Err(Stop::Skipped(format!("{pod} is not filled: {error}")));
@@ -58,10 +58,9 @@ async fn keep_full(cause: &Cause<'_>, pods: &[String], volume: &str, folder: &st
 
 /// The name of the server's first volume, and where it is mounted.
 fn data_volume<'a>(cause: &Cause<'a>) -> Option<(&'a str, &'a str)> {
-    let set = &cause.view.stored;
-    let server =
-        list(set, "/spec/template/spec/containers").iter().find(|container| name_of(container) == cause.copy.container)?;
-    let mount_of = |name: &str| list(server, "/volumeMounts").iter().find(|mount| name_of(mount) == name);
-    let mount = list(set, "/spec/volumeClaimTemplates").iter().find_map(|template| mount_of(text(template, "/metadata/name")))?;
-    Some((name_of(mount), text(mount, "/mountPath")))
+    let set = &cause.view.set;
+    let server = set.pod_spec().find_container(&cause.copy.container)?;
+    let mount_of = |template: &Claim| server.mounts().iter().find(|mount| mount.volume() == template.name());
+    let mount = set.claim_templates().iter().find_map(mount_of)?;
+    Some((mount.volume(), mount.path()))
 }

@@ -12,15 +12,14 @@ use guardian_core::exchange::{DiskUsage, VolumeStep, migration};
 use guardian_core::ledger::{Exchange, SideName};
 use guardian_core::names;
 use guardian_core::policy::{Hook, Policy, Program};
-use k8s_openapi::api::core::v1::Pod;
-use serde_json::{Value, json};
+use guardian_objects::Pod;
 use tokio::io::{AsyncRead, AsyncWrite};
 
 use crate::ops::exchange::begin::container;
 use crate::ops::exchange::worker;
-use crate::ops::exec::{Direct, ExecError};
-use crate::ops::failure::Failure;
-use crate::ops::set::Set;
+use crate::plumbing::exec::{Direct, ExecError};
+use crate::plumbing::failure::Failure;
+use crate::plumbing::set::Set;
 
 /// How long a short question to a pod may take, including the connection.
 const QUESTION: Duration = Duration::from_mins(1);
@@ -159,8 +158,8 @@ impl Database {
         output.split_whitespace().next()?.parse::<u64>().ok().map(|kib| kib.saturating_mul(1024))
     }
 
-    pub(super) async fn pod(&self, name: &str) -> Result<Value, Failure> {
-        Ok(json!(self.set.cluster.find::<Pod>(&self.set.namespace, name).await?))
+    pub(super) async fn pod(&self, name: &str) -> Result<Pod, Failure> {
+        Ok(self.set.cluster.read::<Pod>(&self.set.namespace, name).await?.unwrap_or_default())
     }
 
     async fn shell(&self, pod: &str, script: &str, arguments: Vec<String>, timeout: Duration) -> Result<String, ExecError> {

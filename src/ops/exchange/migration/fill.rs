@@ -8,12 +8,11 @@ use guardian_core::backup::{DUMP, LOAD};
 use guardian_core::copy::first_look::{FirstLook, LookingPod};
 use guardian_core::exchange::migration;
 use guardian_core::exchange::{HiddenPod, Server, VolumeStep};
-use guardian_core::kubernetes::{self, ClaimView};
 use guardian_core::ledger::{Exchange, SideName};
 use guardian_core::policy::Policy;
 use guardian_core::quantity::counted;
-use k8s_openapi::api::core::v1::Pod;
-use serde_json::{Value, json};
+use guardian_objects::{Claim, ContainerStatus, Pod, StatefulSet, named};
+use serde_json::json;
 use tokio::time::{Instant, sleep};
 
 use super::database::Database;
@@ -22,12 +21,12 @@ use crate::ops::check;
 use crate::ops::exchange::templates::plain;
 use crate::ops::exchange::worker::{self, Worker};
 use crate::ops::exchange::{DOWN, Driver, Filling};
-use crate::ops::failure::Failure;
-use crate::ops::messages::{Progress, printable};
 use crate::ops::new::stored;
-use crate::ops::new_claims::NewClaims;
-use crate::ops::set::Set;
-use crate::ops::wait::{Found, Wait};
+use crate::plumbing::failure::Failure;
+use crate::plumbing::messages::{Progress, printable};
+use crate::plumbing::new_claims::NewClaims;
+use crate::plumbing::set::Set;
+use crate::plumbing::wait::{Found, Wait};
 
 /// How often the size of the dump or of the new data is shown.
 const PROGRESS: Duration = Duration::from_secs(10);
@@ -46,11 +45,11 @@ struct HiddenServer<'d> {
 }
 
 /// A StatefulSet with the policy that has its tasks. It has no replicas, so no script looks for peers.
-async fn database(set: &Set, mut object: Value) -> Result<Database, Failure> {
+async fn database(set: &Set, mut object: StatefulSet) -> Result<Database, Failure> {
     let live = stored::objects(&set.cluster, &set.namespace).await?;
     let approved = check::approved_policies(&set.cluster, &set.namespace).await.unwrap_or_default();
     let policy = policy_for(&object, &Vec::from_iter(&live), &[&approved])?;
-    json_patch::merge(&mut object, &json!({"spec": {"replicas": 0}}));
+    object.declared_replicas_mut().set(0);
     Ok(Database { set: Set { object, ..set.clone() }, policy, is_hidden: true })
 }
 
@@ -59,14 +58,16 @@ pub(super) fn hidden_pods(
     driver: &Driver,
     [old, new]: [Server<'_>; 2],
     [old_policy, new_policy]: [&Policy; 2],
-    sets: &[Value],
+    sets: &[StatefulSet],
 ) -> [HiddenPod; 2] {
     let exchange = &driver.exchange;
     let mounts = exchange.first_data_mounts(new);
-    let dumping = HiddenPod::of_server(old, &exchange.id, &driver.pod_name("old")).scheduled_like(new.set.pod());
+    let dumping = HiddenPod::of_server(old, &exchange.id, &driver.pod_name("old")).scheduled_like(new.set.pod_spec());
     let mut loading = HiddenPod::of_server(new, &exchange.id, &driver.pod_name(worker::NEW_SERVER));
-    if let Some(hook) = new_policy.hooks.init.as_ref().filter(|_| new_policy.prepares_data()) {
-        loading = loading.creating(new.set.0, hook);
+    if new_policy.prepares_data()
+        && let Some(hook) = &new_policy.hooks.init
+    {
+        loading = loading.creating(new.set, hook);
     }
     let loading = loading.without_further_claims(&mounts).on_new_data(&mounts);
     let pods = [dumping.with_programs_for(old_policy), loading.with_programs_for(new_policy)];
@@ -74,9 +75,9 @@ pub(super) fn hidden_pods(
 }
 
 /// The PVCs of a server's pod that Kubernetes has yet to create. A quota would refuse even one that exists.
-pub(super) fn missing_claims(server: Server<'_>, ordinal: u32, existing: &[Value]) -> Vec<Value> {
+pub(super) fn missing_claims(server: Server<'_>, ordinal: u32, existing: &[Claim]) -> Vec<Claim> {
     let mut claims = server.set.new_claims(ordinal);
-    claims.retain(|claim| ClaimView::find(existing, kubernetes::name(claim)).is_none());
+    claims.retain(|claim| named(existing, claim.name()).is_none());
     claims
 }
 
@@ -85,13 +86,13 @@ pub(super) const REMEDY: &str = "Give the new release a `storageClassName` that 
     own if the database's volume has room for it";
 
 /// Creates the PVCs of the new server again that have gone since the migration began. Their class was checked then.
-async fn recreate_claims(driver: &Driver, server: Server<'_>, mut existing: Vec<Value>) -> Result<(), Failure> {
+async fn recreate_claims(driver: &Driver, server: Server<'_>, mut existing: Vec<Claim>) -> Result<(), Failure> {
     let Driver { cluster, namespace, exchange, .. } = driver;
-    existing.retain(|claim| !ClaimView(claim).is_unchecked());
-    let missing = missing_claims(server, server.set.ordinals().start, &existing);
+    existing.retain(|claim| !claim.is_unchecked());
+    let missing = missing_claims(server, server.set.first_ordinal(), &existing);
     let old_pod = format!("-{}", exchange.old.first_pod());
     let nearby_claims = exchange.old.claims.iter().filter(|claim| claim.ends_with(&old_pod)).cloned().collect();
-    let pod = LookingPod { nearby_claims, ..LookingPod::like(server.set.pod()) };
+    let pod = LookingPod { nearby_claims, ..LookingPod::like(server.set.pod_spec()) };
     let claims = NewClaims { cluster, namespace, name: &driver.object_name(), remedy: REMEDY };
     claims.create_unchecked(&missing).await?;
     for claim in claims.create(&FirstLook::with_one_pod(missing, pod)).await? {
@@ -111,7 +112,7 @@ impl Filling for Dumping {
         let new_set = plain(&live.object)?;
         let old_server = templates.server(exchange, SideName::Old, 0)?;
         let new_server = Server::of(&new_set, templates.server(exchange, SideName::New, 0)?.container);
-        let (old, new) = tokio::try_join!(database(&live, old_server.set.0.clone()), database(&live, new_set.clone()))?;
+        let (old, new) = tokio::try_join!(database(&live, old_server.set.clone()), database(&live, new_set.clone()))?;
         Box::pin(recreate_claims(driver, new_server, claims)).await?;
         let [old_pod, new_pod] =
             hidden_pods(driver, [old_server, new_server], [&old.policy, &new.policy], std::slice::from_ref(&live.object));
@@ -125,9 +126,9 @@ impl Filling for Dumping {
     }
 
     async fn confirm(&self, exchange: &Exchange, set: &Set) -> Result<Found<()>, Failure> {
-        let first = json!(set.cluster.find::<Pod>(&set.namespace, &exchange.side(exchange.target).first_pod()).await?);
-        let first = kubernetes::PodView(&first);
-        if !first.statuses().any(kubernetes::ContainerStatus::is_running) {
+        let first =
+            set.cluster.read::<Pod>(&set.namespace, &exchange.side(exchange.target).first_pod()).await?.unwrap_or_default();
+        if !first.statuses().iter().any(ContainerStatus::is_running) {
             let why = first.why_unschedulable().map(|why| format!(". {why}")).unwrap_or_default();
             return Ok(Found::Pending(format!("the database is down until its pod has started{why}")));
         }

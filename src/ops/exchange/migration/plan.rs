@@ -7,20 +7,19 @@ use guardian_core::backup::{DUMP, LOAD, VERIFY};
 use guardian_core::copy::{Destination, OTHER_CLASS, Purpose, Request, Source};
 use guardian_core::draft::{self, Objects, Wishes};
 use guardian_core::exchange::{migration, recreation_steps};
-use guardian_core::kubernetes::{self, SetView, text, texts};
 use guardian_core::policy::{self, Policy};
-use k8s_openapi::api::core::v1::{ConfigMap, Secret};
-use serde_json::Value;
+use guardian_objects::{ConfigMap, Object, Secret, StatefulSet, named, of_kind};
 
 use super::database::{Database, require_task};
 use super::{Change, Migration};
+use crate::ops::check;
 use crate::ops::exchange::begin::container;
 use crate::ops::exchange::preflight;
-use crate::ops::failure::Failure;
-use crate::ops::manifests::{self, Document};
 use crate::ops::new::stored;
-use crate::ops::set::Set;
-use crate::ops::{check, copy};
+use crate::plumbing::copy;
+use crate::plumbing::failure::Failure;
+use crate::plumbing::manifests::{self, Document};
+use crate::plumbing::set::Set;
 
 /// The name of the copy's NetworkPolicy.
 const NETWORK_POLICY: &str = "guardian-rehearsal";
@@ -36,14 +35,14 @@ pub(super) struct Plan {
     /// The policy whose tasks run in the new StatefulSet.
     pub(super) policy: Policy,
     /// The objects of the new release. There are none if only the image changes.
-    pub(super) release: Vec<Value>,
+    pub(super) release: Vec<Object>,
     /// The Secrets and ConfigMaps that the new primary needs, from the release or else from the namespace.
-    pub(super) needed: Vec<Value>,
+    pub(super) needed: Vec<Object>,
     /// The policies of the namespace after the upgrade.
     pub(super) policies: Vec<Policy>,
-    pub(super) network_policy: Value,
+    pub(super) network_policy: Object,
     /// The other objects of the copy, in the order in which they are created.
-    pub(super) objects: Vec<Value>,
+    pub(super) objects: Vec<Object>,
 }
 
 impl Plan {
@@ -62,16 +61,12 @@ impl Plan {
                 (migration::with_image(&old.set.object, old.container(), image), old.policy.clone(), Vec::new())
             }
             Change::Release(documents, name) => {
-                let release: Vec<Value> = documents.iter().map(|document| manifests::stored(&document.value)).collect();
+                let release: Vec<Object> = documents.iter().map(|document| manifests::stored(&document.value)).collect();
                 let object = new_set(&old.set, documents, *name)?;
                 // Of the old release, only ConfigMaps can still configure the new database.
-                let is_replaced = |map: &Value| {
-                    release
-                        .iter()
-                        .any(|newer| text(newer, "/kind") == "ConfigMap" && kubernetes::name(newer) == kubernetes::name(map))
-                };
-                let kept = live.iter().filter(|object| text(object, "/kind") == "ConfigMap" && !is_replaced(object));
-                let around: Vec<&Value> = release.iter().chain(kept).collect();
+                let is_replaced = |map: &Object| named(of_kind::<ConfigMap>(&release), map.name()).is_some();
+                let kept = live.iter().filter(|object| object.kind() == "ConfigMap" && !is_replaced(object));
+                let around: Vec<&Object> = release.iter().chain(kept).collect();
                 let newer = manifests::policies(documents)?;
                 let policy = policy_for(&object, &around, &[&newer, &approved])?;
                 policies.retain(|old| newer.iter().all(|new| new.name != old.name));
@@ -84,19 +79,20 @@ impl Plan {
         let new = Set { object, ..old.set.clone() };
         let mut remarks = Vec::new();
         if new.name() == old.set.name() {
-            let steps = recreation_steps(SetView(&old.set.object), SetView(&new.object));
+            let steps = recreation_steps(&old.set.object, &new.object);
             remarks.extend(steps.map(|steps| format!("{steps} Wait with that until --execute asks for the upgrade.")));
         }
         let mut kept_passwords = BTreeMap::new();
-        for secret in release.iter_mut().filter(|object| text(object, "/kind") == "Secret") {
-            let stored = copy::find::<Secret>(&new, &[], kubernetes::name(secret)).await?;
-            let remark = stored.and_then(|stored| migration::keep_present_passwords(secret, &stored, SetView(&new.object)));
-            kept_passwords.extend(remark.map(|remark| (kubernetes::name(secret).to_owned(), remark)));
+        for secret in release.iter_mut().filter_map(Object::as_kind_mut::<Secret>) {
+            let stored = copy::find::<Secret>(&new, &[], secret.name()).await?;
+            let remark = stored.and_then(|stored| migration::keep_present_passwords(secret, &stored, &new.object));
+            kept_passwords.extend(remark.map(|remark| (secret.name().to_owned(), remark)));
         }
         let mut running = copy::running(&new, false, &release).await?;
-        remarks.extend(running.secrets.iter().filter_map(|secret| kept_passwords.remove(kubernetes::name(secret))));
-        let needed = running.secrets.iter().chain(&running.config_maps).cloned().collect();
-        if policy.prepares_data() && !running.config_maps.iter().any(|map| kubernetes::name(map) == policy.name) {
+        remarks.extend(running.secrets.iter().filter_map(|secret| kept_passwords.remove(secret.name())));
+        let mut needed: Vec<Object> = running.secrets.iter().cloned().map(Object::from).collect();
+        needed.extend(running.config_maps.iter().cloned().map(Object::from));
+        if policy.prepares_data() && named(&running.config_maps, &policy.name).is_none() {
             running.config_maps.extend(copy::find::<ConfigMap>(&new, &release, &policy.name).await?);
         }
         let request = Request {
@@ -130,32 +126,33 @@ impl Plan {
 }
 
 /// The StatefulSet of the new release that takes the data.
-fn new_set(old: &Set, documents: &[Document], named: Option<&str>) -> Result<Value, Failure> {
-    let release: Vec<&Value> = documents.iter().map(|document| &document.value).collect();
-    let document = manifests::the_set(named.or_else(|| migration::new_set(&old.object, &release)), documents);
+fn new_set(old: &Set, documents: &[Document], name: Option<&str>) -> Result<StatefulSet, Failure> {
+    let release: Vec<&Object> = documents.iter().map(|document| &document.value).collect();
+    let document = manifests::the_set(name.or_else(|| migration::new_set(&old.object, &release)), documents);
     let document = document.map_err(|error| Failure::usage(format!("{error} (--to names the new StatefulSet)")))?;
-    let rendered_for = text(&document.value, "/metadata/namespace");
+    let rendered_for = document.value.namespace();
     if !["", &old.namespace].contains(&rendered_for) {
-        let (place, wanted) = (document.file_and_line(), &old.namespace);
+        let place = document.file_and_line();
+        let wanted = &old.namespace;
         let why =
             format!("{place}: the new release is rendered for the namespace {rendered_for}. Render it with --namespace {wanted}");
         return Err(Failure::usage(why));
     }
-    Ok(manifests::stored(&document.value))
+    Ok(manifests::stored(&document.value).into_kind().unwrap_or_default())
 }
 
 /// The policy that selects a StatefulSet in the first of the `sources` that has one, or else the one that `guardian new` would write.
-pub(super) fn policy_for(set: &Value, around: &[&Value], sources: &[&[Policy]]) -> Result<Policy, Failure> {
+pub(super) fn policy_for(set: &StatefulSet, around: &[&Object], sources: &[&[Policy]]) -> Result<Policy, Failure> {
     migration::require_unmanaged(set, around)?;
-    let has_its_container = |policy: &&Policy| SetView(set).pod().containers().any(|one| one.name() == container(set, policy));
+    let has_its_container = |policy: &&Policy| set.pod_spec().find_container(container(set, policy)).is_some();
     let mut selecting = sources.iter().filter_map(|policies| Some(Policy::choose_for(*policies, set)?.0));
     if let Some(policy) = selecting.find(has_its_container) {
         return Ok(policy.clone());
     }
-    let map: Value = serde_saphyr::from_str(&draft::write(&Objects::new(set, around.to_vec()), Wishes::default())?.manifest)?;
-    let policy = policy::parse(kubernetes::name(&map), &texts(&map, "/data")).map_err(|invalid| invalid.to_string())?;
+    let map: ConfigMap = serde_saphyr::from_str(&draft::write(&Objects::new(set, around.to_vec()), Wishes::default())?.manifest)?;
+    let policy = policy::parse(map.name(), &map.data()).map_err(|invalid| invalid.to_string())?;
     if policy.prepares_data() {
-        let name = kubernetes::name(set);
+        let name = set.name();
         return Err(format!("StatefulSet {name} needs a policy that creates its cluster: `guardian new` writes it").into());
     }
     Ok(policy)

@@ -1,28 +1,28 @@
 //! Prepares the real migration while the database still serves, and refuses what would fail after its pods have stopped.
 
+use std::ops::Deref;
 use std::time::Duration;
 
 use guardian_core::copy::first_look::{FirstLook, LookingPod};
 use guardian_core::copy::{ClaimsIn, possible_claims};
 use guardian_core::exchange::migration::{self, Report};
 use guardian_core::exchange::{self, Server, VolumeChoices, VolumeFiles};
-use guardian_core::kubernetes::{self, ClaimView, PodView, text};
 use guardian_core::ledger::{Exchange, SideName};
 use guardian_core::policy::Policy;
 use guardian_core::recognition;
-use k8s_openapi::api::core::v1::Pod;
-use serde_json::{Value, json};
+use guardian_objects::{Claim, Object, Pod, StatefulSet, named, of_kind};
+use serde_json::json;
 
 use super::fill::{REMEDY, hidden_pods, missing_claims};
 use super::plan::Plan;
 use super::{Change, Migration};
-use crate::ops::copy::storage_classes;
 use crate::ops::exchange::begin::{self, Member, container};
 use crate::ops::exchange::templates::{Templates, plain};
 use crate::ops::exchange::{Driver, deadline};
-use crate::ops::failure::Failure;
-use crate::ops::new_claims::NewClaims;
-use crate::ops::set::Set;
+use crate::plumbing::copy::storage_classes;
+use crate::plumbing::failure::Failure;
+use crate::plumbing::new_claims::NewClaims;
+use crate::plumbing::set::Set;
 
 /// A migration that nothing speaks against so far.
 pub(crate) struct Prepared {
@@ -34,7 +34,7 @@ pub(crate) struct Prepared {
     /// The policy of each new StatefulSet.
     new_policies: Vec<Policy>,
     /// The rendered objects, unless only the image changes.
-    release: Option<Vec<Value>>,
+    release: Option<Vec<Object>>,
 }
 
 impl Prepared {
@@ -43,7 +43,7 @@ impl Prepared {
         let set @ Set { cluster, namespace, .. } = &plan.old.set;
         let members = begin::members(set).await?;
         require_at_rest(plan, &members).await?;
-        let old: Vec<Value> = members.iter().map(|member| plain(&member.set.object)).collect::<Result<_, _>>()?;
+        let old: Vec<StatefulSet> = members.iter().map(|member| plain(&member.set.object)).collect::<Result<_, _>>()?;
         let new = new_sets(plan, &options.change, &members, &old)?;
         let new_policies = new.iter().map(|set| policy_of(set, &plan.policies, namespace).cloned()).collect::<Result<_, _>>()?;
         let mut old_side = begin::planned(&members, &plan.inventory.survey.folders, options.volumes)?;
@@ -79,18 +79,17 @@ impl Prepared {
     }
 
     /// The PVCs that the new release adds: its own, and those that Kubernetes creates for its pods.
-    fn added_claims(&self, exchange: &Exchange, existing: &[Value]) -> Vec<Value> {
-        let is_new_claim = |object: &&Value| {
-            text(object, "/kind") == "PersistentVolumeClaim" && ClaimView::find(existing, kubernetes::name(object)).is_none()
-        };
+    fn added_claims(&self, exchange: &Exchange, existing: &[Claim]) -> Vec<Claim> {
+        let rendered = of_kind::<Claim>(self.release.as_deref().unwrap_or_default());
+        let of_release = rendered.filter(|claim| named(existing, claim.name()).is_none());
         let servers = self.templates.servers(exchange, SideName::New).into_iter();
         let of_pods =
             servers.flat_map(|server| server.set.ordinals().flat_map(move |ordinal| missing_claims(server, ordinal, existing)));
-        self.release.iter().flatten().filter(is_new_claim).cloned().chain(of_pods).collect()
+        of_release.cloned().chain(of_pods).collect()
     }
 
     /// Checks the release and the namespace.
-    async fn check(&self, driver: &Driver, dump_claim: Option<Value>) -> Result<(), Failure> {
+    async fn check(&self, driver: &Driver, dump_claim: Option<Claim>) -> Result<(), Failure> {
         let Driver { cluster, namespace, exchange, .. } = driver;
         let (claims, mut objects) = tokio::try_join!(cluster.claims(namespace), driver.template_objects(self.templates.clone()))?;
         let new_policy = self.new_policies.first().unwrap_or(&self.old_policy);
@@ -102,11 +101,11 @@ impl Prepared {
             self.release.as_deref(),
         )?;
         let added = Vec::from_iter(self.added_claims(exchange, &claims).into_iter().chain(dump_claim));
-        let originals = ClaimsIn { namespace, claims: &possible_claims(&self.templates.old, &claims) };
+        let originals = ClaimsIn { namespace, claims: &possible_claims(self.templates.old.iter().map(Deref::deref), &claims) };
         if let Some(why) = storage_classes(cluster).await.shared_folder(ClaimsIn { namespace, claims: &added }, originals) {
             return Err(format!("{why}. {REMEDY}").into());
         }
-        objects.extend(added);
+        objects.extend(added.into_iter().map(Object::from));
         let servers = hidden_pods(
             driver,
             self.primaries(exchange)?,
@@ -150,7 +149,7 @@ impl Prepared {
     }
 
     /// Checks the room, the owners and the modes, and then the namespace. Returns a PVC for the dump, if that needs one of its own.
-    async fn check_volumes(&self, driver: &mut Driver, report: &Report, found: &[VolumeFiles]) -> Result<Option<Value>, Failure> {
+    async fn check_volumes(&self, driver: &mut Driver, report: &Report, found: &[VolumeFiles]) -> Result<Option<Claim>, Failure> {
         let Set { cluster, namespace, .. } = &self.set;
         let mut claims = cluster.claims(namespace).await?;
         driver.exchange.note_existing_claims(&claims);
@@ -159,7 +158,7 @@ impl Prepared {
         let spill = driver.exchange.plan_room(new, report.room, found, &claims, namespace)?;
         self.check(driver, None).await?;
         if let Some(spill) = &spill {
-            driver.exchange.dump_claim = Some(kubernetes::name(&spill.claim).to_owned());
+            driver.exchange.dump_claim = Some(spill.claim.name().to_owned());
             let instead = |error| format!("{}. A temporary PVC for the dump would also do, but {error}", spill.lack);
             self.check(driver, Some(spill.claim.clone())).await.map_err(instead)?;
         }
@@ -170,21 +169,21 @@ impl Prepared {
     }
 
     /// Creates the PVCs that the hidden servers need, and checks that they are empty, and that a node can mount them beside the old ones.
-    async fn create_claims(&self, driver: &mut Driver, dump_claim: Option<Value>) -> Result<(), Failure> {
+    async fn create_claims(&self, driver: &mut Driver, dump_claim: Option<Claim>) -> Result<(), Failure> {
         let Set { cluster, namespace, .. } = &self.set;
         let exchange = driver.exchange.clone();
         let servers @ [_, new] = self.primaries(&exchange)?;
         let mut existing = cluster.claims(namespace).await?;
         // What an earlier attempt has not seen empty is still new.
-        existing.retain(|claim| !ClaimView(claim).is_unchecked());
-        let wanted = Vec::from_iter(missing_claims(new, new.set.ordinals().start, &existing).into_iter().chain(dump_claim));
+        existing.retain(|claim| !claim.is_unchecked());
+        let wanted = Vec::from_iter(missing_claims(new, new.set.first_ordinal(), &existing).into_iter().chain(dump_claim));
         let mounts = servers.into_iter().flat_map(|server| exchange.first_data_mounts(server));
         let mut mounted: Vec<String> = mounts.map(|mount| mount.claim).chain(exchange.dump_claim.clone()).collect();
         mounted.dedup();
-        let server = json!(cluster.find::<Pod>(namespace, &exchange.old.first_pod()).await?);
-        let look = FirstLook::with_one_pod(wanted.clone(), LookingPod::beside(PodView(&server), new.set.pod(), &existing));
+        let server = cluster.read::<Pod>(namespace, &exchange.old.first_pod()).await?.unwrap_or_default();
+        let look = FirstLook::with_one_pod(wanted.clone(), LookingPod::beside(&server, new.set.pod_spec(), &existing));
         let claims = NewClaims { cluster, namespace, name: &format!("{}-migration", self.set.name()), remedy: REMEDY };
-        driver.exchange.created_claims.extend(wanted.iter().map(|claim| kubernetes::name(claim).to_owned()));
+        driver.exchange.created_claims.extend(wanted.iter().map(|claim| claim.name().to_owned()));
         let create = async {
             claims.create_unchecked(&wanted).await?;
             driver.check_nodes(&self.templates, &mounted, &self.added_claims(&exchange, &existing)).await?;
@@ -195,7 +194,7 @@ impl Prepared {
         };
         let created: Result<(), Failure> = Box::pin(create).await;
         if created.is_err() {
-            claims.abandon(&LookingPod::like(PodView(&server).spec()), |name| ClaimView::find(&wanted, name).is_some()).await;
+            claims.abandon(&LookingPod::like(server.spec()), |name| named(&wanted, name).is_some()).await;
         }
         created
     }
@@ -220,7 +219,7 @@ async fn require_at_rest(plan: &Plan, members: &[Member]) -> Result<(), Failure>
 }
 
 /// The StatefulSets of the new side. That of the primary comes first.
-fn new_sets(plan: &Plan, change: &Change<'_>, members: &[Member], old: &[Value]) -> Result<Vec<Value>, Failure> {
+fn new_sets(plan: &Plan, change: &Change<'_>, members: &[Member], old: &[StatefulSet]) -> Result<Vec<StatefulSet>, Failure> {
     if let Change::Image(image) = change {
         return Ok(old
             .iter()
@@ -229,20 +228,18 @@ fn new_sets(plan: &Plan, change: &Change<'_>, members: &[Member], old: &[Value])
             .collect());
     }
     let release = Vec::from_iter(&plan.release);
-    let find = |name: &str| {
-        release.iter().copied().find(|object| text(object, "/kind") == "StatefulSet" && kubernetes::name(object) == name)
-    };
+    let find = |name: &str| named(of_kind::<StatefulSet>(&plan.release), name);
     let primary = find(&plan.set).ok_or("the release lacks the new StatefulSet")?;
     let replicas = recognition::group(primary, &release).into_iter().filter(|name| *name != plan.set).filter_map(find);
     Ok([primary].into_iter().chain(replicas).cloned().collect())
 }
 
 /// The policy that will guard a new StatefulSet.
-fn policy_of<'p>(set: &Value, policies: &'p [Policy], namespace: &str) -> Result<&'p Policy, Failure> {
+fn policy_of<'p>(set: &StatefulSet, policies: &'p [Policy], namespace: &str) -> Result<&'p Policy, Failure> {
     let (policy, _) = Policy::choose_for(policies, set).ok_or_else(|| {
         format!(
             "no policy would guard the new StatefulSet {}. Run `guardian new -f RELEASE | kubectl apply -n {namespace} -f -`, or add that policy to the release",
-            kubernetes::name(set)
+            set.name()
         )
     })?;
     Ok(policy)

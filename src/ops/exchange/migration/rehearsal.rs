@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use guardian_cluster::exec::Usage;
 use guardian_core::backup::inventory::in_units;
 use guardian_core::backup::{DUMP, LOAD, VERIFY};
 use guardian_core::exchange::DiskUsage;
@@ -12,11 +13,10 @@ use tokio_util::io::InspectReader;
 
 use super::database::{Database, Task};
 use super::{Migration, start};
-use crate::cluster::exec::Usage;
 use crate::ops::check::{self, Check, State};
-use crate::ops::exec::ExecError;
-use crate::ops::failure::Failure;
-use crate::ops::messages::{Progress, printable};
+use crate::plumbing::exec::ExecError;
+use crate::plumbing::failure::Failure;
+use crate::plumbing::messages::{Progress, printable};
 
 /// The least time that a check gets. The copy is still busy with what it has loaded.
 const CHECKING: Duration = Duration::from_mins(5);

@@ -4,17 +4,14 @@ use std::time::Duration;
 
 use guardian_core::exchange::migration::{self, StartFailure};
 use guardian_core::exchange::pulling_pod;
-use guardian_core::kubernetes::{self, PodView, SetView};
-use k8s_openapi::api::core::v1::Pod;
-use kube::ResourceExt as _;
+use guardian_objects::Pod;
 use kube::api::LogParams;
-use serde_json::json;
 
 use super::database::Database;
-use crate::ops::cluster::call;
-use crate::ops::failure::Failure;
-use crate::ops::messages::{Excerpt, printable};
-use crate::ops::wait::{self, Found};
+use crate::plumbing::cluster::call;
+use crate::plumbing::failure::Failure;
+use crate::plumbing::messages::{Excerpt, printable};
+use crate::plumbing::wait::{self, Found};
 
 /// How many lines of the log of a crashing container are shown.
 const LOG_LINES: i64 = 8;
@@ -24,7 +21,7 @@ pub(super) async fn primary(new: &Database, within: Duration) -> Result<Result<S
     wait::until("the new database", within, async || {
         let view = new.set.view().await?;
         for pod in view.pods.values() {
-            match migration::start_failure(&json!(pod)) {
+            match migration::start_failure(pod) {
                 Some(StartFailure::NotCreated(why)) => return Err(format!("in the copy, {}", printable(&why)).into()),
                 Some(StartFailure::Crashes(why, container)) => {
                     return Ok(Found::Done(Err(explain(new, pod, container, &why).await)));
@@ -48,8 +45,8 @@ pub(super) async fn primary(new: &Database, within: Duration) -> Result<Result<S
 async fn explain(new: &Database, pod: &Pod, container: String, why: &str) -> String {
     let why = format!("The new database does not start: {why}.");
     let last_lines = LogParams { container: Some(container), tail_lines: Some(LOG_LINES), ..LogParams::default() };
-    let pods = new.set.cluster.api::<Pod>(&new.set.namespace);
-    let Ok(log) = call("read the log of the new database", pods.logs(&pod.name_any(), &last_lines)).await else { return why };
+    let pods = new.set.cluster.api_for::<Pod>(&new.set.namespace);
+    let Ok(log) = call("read the log of the new database", pods.logs(pod.name(), &last_lines)).await else { return why };
     let mut excerpt = Excerpt::default();
     log.lines().for_each(|line| excerpt.push(&printable(line.trim())));
     format!("{why} Its log ends with: {excerpt}")
@@ -59,13 +56,13 @@ async fn explain(new: &Database, pod: &Pod, container: String, why: &str) -> Str
 pub(super) async fn pull_images(old: &Database, new: &Database, within: Duration) {
     let pull = async {
         let primary = old.pod(&old.set.pod_names().next().unwrap_or_default()).await?;
-        let pod = pulling_pod(SetView(&new.set.object).pod(), PodView(&primary).node().unwrap_or_default());
+        let pod = pulling_pod(new.set.object.pod_spec(), primary.node().unwrap_or_default());
         new.set.cluster.create(&new.set.namespace, &pod).await?;
         wait::until("the download of the new images", within, async || {
-            let pod = new.pod(kubernetes::name(&pod)).await?;
+            let pod = new.pod(pod.name()).await?;
             match migration::start_failure(&pod) {
                 Some(StartFailure::NotCreated(why)) => Err(why.into()),
-                _ => Ok(Found::when(PodView(&pod).has_ended())),
+                _ => Ok(Found::when(pod.has_ended())),
             }
         })
         .await

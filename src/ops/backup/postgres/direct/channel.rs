@@ -22,7 +22,7 @@ use tokio::time::timeout;
 use tokio_rustls::{TlsAcceptor, TlsConnector, client, server};
 
 use super::BUFFER;
-use crate::ops::failure::Failure;
+use crate::plumbing::failure::Failure;
 
 /// The name in both certificates. Only their keys tell them from others.
 const NAME: &str = "restore.invalid";

@@ -9,7 +9,7 @@ use tokio::process::Command;
 use super::BUFFER;
 use super::channel::Identity;
 use crate::ops::backup::pipe;
-use crate::ops::failure::Failure;
+use crate::plumbing::failure::Failure;
 
 /// Prints its certificate, connects to the sender, and runs a step with what that sends as its input.
 pub(crate) async fn receive(address: SocketAddr, sender: &str, step: &[String]) -> Result<(), Failure> {

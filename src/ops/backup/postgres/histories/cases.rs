@@ -80,7 +80,7 @@ async fn installed_data_has_the_settings_that_changed_during_the_base_backup_and
     assert_eq!(world.data(), data);
     assert_eq!(world.server.sql("postgres", "show work_mem; select subenabled from pg_subscription"), "128MB\nf\n");
     let refused = world.replayer(&target).install().await.unwrap_err();
-    assert!(refused.to_string().contains("already has files") && refused.cause::<Unrestorable>().is_none(), "{refused}");
+    assert!(refused.to_string().contains("already has files") && Unrestorable::reason_for(&refused).is_none(), "{refused}");
     assert_eq!(world.data(), data);
 }
 
@@ -138,7 +138,7 @@ async fn a_replay_that_the_archive_makes_fail_says_so_and_leaves_the_volume_empt
     world.base().await;
     let target = world.target(world.log().await.unwrap().mark.time).await;
     let error = world.replayer(&target).install().await.unwrap_err();
-    assert!(error.cause::<Unrestorable>().is_some() && fs::read_dir(RESTORED).unwrap().count() == 0, "{error}");
+    assert!(Unrestorable::reason_for(&error).is_some() && fs::read_dir(RESTORED).unwrap().count() == 0, "{error}");
 }
 
 #[tokio::test]

@@ -19,7 +19,7 @@ use super::super::replay::Shell;
 use super::super::repository::Repository;
 use super::super::server::{SCRIPT, Server, Step};
 use crate::ops::backup::upload::Upload;
-use crate::ops::failure::Failure;
+use crate::plumbing::failure::Failure;
 
 pub(super) const LIVE: &str = "/data/live";
 pub(super) const RESTORED: &str = "/data/restored";

@@ -5,20 +5,19 @@ use std::time::Duration;
 use guardian_core::backup::jobs::Limits;
 use guardian_core::backup::postgres::rescue::{as_reader, pod_name};
 use guardian_core::copy::{FirstPod, Purpose, REPLAY, Replay, Request};
-use guardian_core::kubernetes::text;
 use guardian_core::names;
+use guardian_objects::Pod;
 use jiff::Timestamp;
-use k8s_openapi::api::core::v1::Pod;
 use kube::api::DeleteParams;
-use serde_json::json;
 
+use crate::ops::backup::damage;
 use crate::ops::backup::postgres::pod::{self, ReplayPod};
 use crate::ops::backup::postgres::replay::Shell as _;
 use crate::ops::backup::postgres::repository::Repository;
 use crate::ops::backup::step::unless_stopped;
-use crate::ops::cluster::call;
-use crate::ops::failure::Failure;
-use crate::ops::set::Set;
+use crate::plumbing::cluster::call;
+use crate::plumbing::failure::Failure;
+use crate::plumbing::set::Set;
 
 /// How long the pod may take to start. On a node that is down, it never does.
 const START: Duration = Duration::from_mins(2);
@@ -26,29 +25,33 @@ const START: Duration = Duration::from_mins(2);
 /// Fails if a volume could not be read, after it has tried all of them.
 pub(in crate::ops::backup::postgres) async fn from_volumes(set: &Set, repository: &impl Repository) -> Result<(), Failure> {
     let mut claims = set.cluster.claims(&set.namespace).await?;
-    claims.retain(|claim| text(claim, "/status/phase") == "Bound");
+    claims.retain(|claim| claim.phase() == "Bound");
     let pods = set.view().await?.pods;
-    let ordinals = set.facts().ordinals;
+    let ordinals = set.object.ordinals();
     let mut seen = Vec::new();
     let mut failures = Vec::new();
+    let mut is_damaged = false;
     // A StatefulSet that was scaled to 0 still has its volumes.
     for ordinal in ordinals.start.. {
         let mut member = set.clone();
-        json_patch::merge(&mut member.object, &json!({"spec": {"ordinals": {"start": ordinal}}}));
+        member.object.first_ordinal_mut().set(ordinal);
         match FirstPod::of(&member.object)?.largest(&claims).filter(|claim| !seen.contains(claim)) {
             Some(claim) => seen.push(claim),
             None if ordinals.contains(&ordinal) => continue,
             None => break,
         }
         let name = names::pod(set.name(), ordinal);
-        let node = pods.get(&ordinal).and_then(|pod| pod.spec.as_ref()?.node_name.as_deref());
+        let node = pods.get(&ordinal).and_then(Pod::node);
         match Box::pin(from_first_pod(&member, node, repository)).await {
             Ok(Some(time)) => say!("The log on the volume of {name} is saved, up to its last commit at {time}."),
             Ok(None) => say!("The volume of {name} has no further commit that continues the archive."),
-            Err(error) => failures.push(format!("the log on the volume of {name} is not saved completely: {error}")),
+            Err(error) => {
+                is_damaged |= damage::has_caused(&error);
+                failures.push(format!("the log on the volume of {name} is not saved completely: {error}"));
+            }
         }
     }
-    if failures.is_empty() { Ok(()) } else { Err(failures.join("; ").into()) }
+    if failures.is_empty() { Ok(()) } else { Err(damage::failure(is_damaged, failures.join("; "))) }
 }
 
 async fn from_first_pod(set: &Set, node: Option<&str>, repository: &impl Repository) -> Result<Option<Timestamp>, Failure> {
@@ -79,9 +82,9 @@ async fn from_first_pod(set: &Set, node: Option<&str>, repository: &impl Reposit
 
 /// The pod writes nothing, so its deletion need not wait for a node that may be down.
 async fn remove(set: &Set, pod: &ReplayPod<'_>) -> Result<(), Failure> {
-    let found: Option<Pod> = set.cluster.find(&set.namespace, pod.name()).await?;
+    let found: Option<Pod> = set.cluster.read(&set.namespace, pod.name()).await?;
     if found.is_some_and(|found| pod::is_for(&found, REPLAY)) {
-        let pods = set.cluster.api::<Pod>(&set.namespace);
+        let pods = set.cluster.api_for::<Pod>(&set.namespace);
         call(format!("delete the pod {}", pod.name()), pods.delete(pod.name(), &DeleteParams::default().grace_period(0))).await?;
     }
     pod.remove().await

@@ -1,0 +1,87 @@
+//! Keeps the home of each guarded database in its ledger, and notices a StatefulSet that has taken the place of another one without its data.
+//!
+//! This runs before each pass, because that clears the ledger of an earlier StatefulSet with the same name. It also runs for a StatefulSet that
+//! no policy selects, which gets a ledger for the purpose.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use guardian_cluster::observed::StatefulSet;
+use guardian_cluster::set_key::SetKey;
+use guardian_core::ledger::State;
+use guardian_core::succession::{self, Surroundings};
+
+use super::Context;
+use super::ledger::StoreError;
+
+/// Pause after a ledger could not be read, and while a loss lasts, because nothing else tells that the predecessor is back.
+const LOOK_AGAIN: Duration = Duration::from_secs(15);
+
+/// Returns when to look again. It costs no request unless a ledger is unknown or has to change.
+pub(super) async fn notice(key: &SetKey, set: &StatefulSet, context: &Context) -> Result<Option<Duration>, StoreError> {
+    let (Context { cluster, ledgers, suspects, .. }, footprint) = (context, set.footprint());
+    if footprint.database.is_none() || set.metadata.deletion_timestamp.is_some() || !cluster.is_looked_after(set) {
+        return Ok(None);
+    }
+    let names = ledgers.beside(key);
+    let own = if set.is_written() || names.contains(&key.name) {
+        // The pass says why it cannot be read.
+        let Ok(own) = ledgers.state(key, &footprint.uid).await else { return Ok(Some(LOOK_AGAIN)) };
+        own
+    } else {
+        Arc::new(State::new(&footprint.uid))
+    };
+    let guard = cluster.guard(set);
+    let is_cache = guard.policy().is_some_and(|policy| policy.cache);
+    let is_recreated = own.set_uid != footprint.uid;
+    let has_orphan = names.iter().any(|name| cluster.set(&key.named(name)).is_none());
+    let mut around = Surroundings::default();
+    if !is_cache && (is_recreated || has_orphan || own.data.succession.is_some()) {
+        around = cluster.namespace_of(key);
+        let mut others = around.ledgers_for(footprint, names.iter().map(String::as_str));
+        others.retain(|name| *name != key.name);
+        for name in others {
+            match ledgers.state(&key.named(name), "").await {
+                Ok(state) => drop(around.ledgers.insert(name.to_owned(), state)),
+                Err(StoreError::Ledger(_)) => {}
+                Err(StoreError::Api(_)) => return Ok(Some(LOOK_AGAIN)),
+            }
+        }
+    }
+
+    let now = context.clock.now();
+    let mut changed = |before: &Arc<State>| {
+        let mut state = State::clone(before);
+        around.ledgers.insert(key.name.clone(), Arc::clone(before));
+        if !is_cache {
+            succession::notice(&key.namespace, footprint, &around, &mut state, now);
+        }
+        if set.is_written() && (set.has_ready_pod() || state.data.home.is_some()) {
+            succession::remember(footprint, |name| cluster.claim(key, name), &mut state, now);
+        }
+        state.data
+    };
+    let data = changed(&own);
+    if own.data.loss.is_some() || data.loss.is_none() || is_recreated {
+        suspects.forget(key);
+    } else if let Some(rest) = suspects.wait(key) {
+        return Ok(Some(rest));
+    }
+    let again = (data.loss.is_some() && data.succession.is_some()).then_some(LOOK_AGAIN);
+    if data == own.data {
+        return Ok(again);
+    }
+    let mut stored = ledgers.load(key, &footprint.uid).await?;
+    let data = changed(&Arc::new(stored.ledger.state.clone()));
+    if data == stored.ledger.state.data {
+        return Ok(again);
+    }
+    let record = data.record_since(&stored.ledger.state.data, now);
+    record.iter().for_each(|record| stored.ledger.record(record));
+    stored.ledger.state.data = data;
+    ledgers.save(key, stored).await?;
+    if let Some((record, observed)) = record.zip(cluster.look(set, &context.runs)) {
+        context.recorder.written(key, &observed, &record);
+    }
+    Ok(again)
+}

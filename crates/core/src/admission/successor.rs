@@ -1,0 +1,59 @@
+//! Denies a new StatefulSet that would start empty beside the PVCs of its predecessor, and warns while that still exists.
+
+use guardian_objects::StatefulSet;
+
+use super::facts::ClusterFacts;
+use super::review::Review;
+use super::verdict::{Question, Reason, Verdict};
+use crate::names;
+use crate::recognition::Footprint;
+use crate::succession::{Predecessor, predecessors};
+
+/// The footprint of the StatefulSet that a request creates.
+#[must_use]
+pub fn footprint(review: &Review<'_>) -> Option<Footprint> {
+    // The API server has already set the time of its creation.
+    Some(Footprint::of(&review.parsed::<StatefulSet>("object").ok()??).unstored())
+}
+
+/// Decides whether a StatefulSet may be created. Without the facts, it may.
+pub(super) fn judge(review: &Review<'_>, facts: &ClusterFacts) -> Verdict {
+    let (allowed, namespace) = (Verdict::untouched(Reason::NothingToGuard), review.namespace.as_ref());
+    let Some(around) = &facts.surroundings else { return Verdict { question: Some(Question::Surroundings), ..allowed } };
+    let (Some(set), Ok(Some(object))) = (footprint(review), review.set()) else { return Verdict::untouched(Reason::Unreadable) };
+    let known = object.known();
+    if facts.choose(namespace, &set.name, &known.labels, &known.annotations).is_some_and(|(policy, _)| policy.cache) {
+        return allowed;
+    }
+    let (overridden, others): (Vec<_>, Vec<_>) =
+        predecessors(&set, around).into_iter().partition(|old| set.allowed.contains(old.name));
+    let gone: Vec<&Predecessor<'_>> = others.iter().filter(|old| !old.exists).collect();
+    let Some(old) = gone.first() else {
+        return match others.first() {
+            Some(old) => allowed.warn(format!(
+                "this StatefulSet starts empty. If it replaces {}, the data stays behind on {}: see docs/data.md",
+                old.name,
+                old.claims()
+            )),
+            None if overridden.is_empty() => allowed,
+            None => Verdict { changes: vec!["allow-empty-start"], ..Verdict::untouched(Reason::SwitchChanged) },
+        };
+    };
+    let all: Vec<&str> = gone.iter().copied().chain(&overridden).map(|old| old.name).collect();
+    let message = format!(
+        "StatefulSet {} would start empty, while the data of the deleted StatefulSet {} is still on {}. To keep that data, go back to the \
+         previous names of the StatefulSet and its volumeClaimTemplates, or mount the old PVC, as many charts do with `existingClaim`. `guardian migrate` moves the data \
+         while the old StatefulSet runs. To start empty, for example before a restore, give the new StatefulSet or its pod template the annotation {}={}. docs/data.md explains these ways",
+        set.name,
+        old.name,
+        old.claims(),
+        names::ALLOW_EMPTY_START,
+        all.join(",")
+    );
+    if names::is_held(&known.annotations) || facts.is_held(namespace) {
+        return Verdict::untouched(Reason::Held).warn(format!("on hold; otherwise denied: {message}"));
+    }
+    // The policy that calls it a cache may have been applied a moment ago.
+    let question = if facts.namespaces.contains_key(namespace) { Question::Policies } else { Question::Namespace };
+    Verdict { question: Some(question), ..Verdict::deny(Reason::EmptySuccessor, 403, message) }
+}

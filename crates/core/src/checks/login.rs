@@ -1,0 +1,27 @@
+//! Pods in which the hooks of a built-in policy can find no password.
+
+use guardian_objects::{Container, Mount, StatefulSet, Volume};
+
+use crate::recognition::Settings;
+
+/// Whether the default user of Redis or Valkey has a password of which the server's container knows only the hash.
+pub(super) fn has_only_password_hashes(set: &StatefulSet, container: &Container, settings: &Settings) -> bool {
+    let has_rule = |user: &str, start: char| {
+        let is_rule = |word: &str| word.strip_prefix(start).is_some_and(|rest| !rest.is_empty() && !rest.starts_with(['>', '/']));
+        settings.after(user).iter().any(|rules| rules.split(' ').any(is_rule))
+    };
+    let is_password = |variable: &String| ["PASS", "PASSWORD", "PASSWORD_FILE", "AUTH"].iter().any(|end| variable.ends_with(end));
+    // In an ACL rule, `#` precedes a hash and `>` a password.
+    has_rule("user default ", '#')
+        && !has_rule(" on ", '>')
+        && !settings.variables().keys().any(is_password)
+        && !mounts_another_secret(set, container, settings)
+}
+
+/// Whether the container mounts a Secret other than the one with its TLS key. That may have the password.
+fn mounts_another_secret(set: &StatefulSet, container: &Container, settings: &Settings) -> bool {
+    let may_be_secret = |volume: &&Volume| volume.kinds().any(|kind| ["secret", "projected", "csi"].contains(&kind));
+    let secrets: Vec<&str> = set.pod_spec().volumes().iter().filter(may_be_secret).map(Volume::name).collect();
+    let has_tls_key = |mount: &Mount| settings.says(&format!("tls-key-file {}/", mount.path().trim_end_matches('/')));
+    container.mounts().iter().any(|mount| secrets.contains(&mount.volume()) && !has_tls_key(mount))
+}

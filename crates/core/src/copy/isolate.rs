@@ -1,0 +1,110 @@
+//! Keeps a copy's pods from reaching anything but each other.
+
+use std::net::SocketAddr;
+
+use guardian_objects::{Container, NetworkPolicy, Object, RoleBinding, StatefulSet, entries, metadata, of_kind};
+use k8s_openapi::api::networking::v1::{
+    self, IPBlock, NetworkPolicyEgressRule, NetworkPolicyIngressRule, NetworkPolicyPeer, NetworkPolicyPort, NetworkPolicySpec,
+};
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::{LabelSelector, ObjectMeta};
+use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
+use serde_json::json;
+
+use super::beside::INSTANCE;
+use super::detach::edit_policy;
+use super::source::{ClusterInfo, Source, policy_in};
+use super::{Destination, Request};
+use crate::policy::{InitOrder, Selector};
+
+/// The name of the init container that tests the isolation.
+pub const TEST_CONTAINER: &str = "isolation-test";
+
+/// The warning about a copy whose isolation is not tested.
+pub const UNTESTED: &str = "only a NetworkPolicy isolates the copy, and that is not tested. If this cluster enforces none, the copy can reach \
+    every address in its configuration, with the original's Secrets";
+
+/// Where DNS listens: its Service, and its pods, whose port counts where a network looks behind the Service. That is 53 in most clusters, 5353 in OpenShift and
+/// 8053 in Gardener.
+const DNS: [u16; 3] = [53, 5353, 8053];
+
+pub(super) fn network_policy(source: &Source, request: &Request<'_>, cluster: &ClusterInfo) -> Object {
+    let rules = request.purpose.rules();
+    let name = request.network_policy;
+    let metadata = match request.destination {
+        Destination::Namespace(namespace) => metadata(Some(namespace), name),
+        Destination::Beside { name: copy, .. } => {
+            ObjectMeta { labels: Some(entries([(INSTANCE, copy)])), ..metadata(Some(&source.namespace), name) }
+        }
+        Destination::Replay(_) => return Object::default(),
+    };
+    let pods = LabelSelector { match_labels: metadata.labels.clone(), match_expressions: None };
+    let own = NetworkPolicyPeer { pod_selector: Some(pods.clone()), ..NetworkPolicyPeer::default() };
+    let dns = DNS.iter().flat_map(|number| ["UDP", "TCP"].map(|protocol| port(*number, protocol))).collect();
+    let mut egress = vec![
+        NetworkPolicyEgressRule { to: Some(vec![own.clone()]), ports: None },
+        NetworkPolicyEgressRule { to: None, ports: Some(dns) },
+    ];
+    // Only a pod with a RoleBinding has a reason to call the API server.
+    if rules.may_call_api_server && source.of_kind::<RoleBinding>().next().is_some() {
+        egress.extend(cluster.api_servers.iter().map(to_api_server));
+    }
+    let ingress = (!rules.accepts_clients).then(|| {
+        let name = entries([("kubernetes.io/metadata.name", request.installation)]);
+        let namespace = LabelSelector { match_labels: Some(name), match_expressions: None };
+        let guardian = NetworkPolicyPeer { namespace_selector: Some(namespace), ..NetworkPolicyPeer::default() };
+        vec![NetworkPolicyIngressRule { from: Some(vec![own, guardian]), ports: None }]
+    });
+    let types = ingress.is_some().then_some("Ingress").into_iter().chain(["Egress"]).map(str::to_owned).collect();
+    let spec = NetworkPolicySpec { pod_selector: pods.into(), policy_types: Some(types), egress: Some(egress), ingress };
+    Object::from_json(json!(v1::NetworkPolicy { metadata, spec: Some(spec) }))
+}
+
+/// The address of an API server may be that of a node, so the rule also names the port.
+fn to_api_server(server: &SocketAddr) -> NetworkPolicyEgressRule {
+    let address = IPBlock { cidr: format!("{}/{}", server.ip(), if server.is_ipv6() { 128 } else { 32 }), except: None };
+    let peer = NetworkPolicyPeer { ip_block: Some(address), ..NetworkPolicyPeer::default() };
+    NetworkPolicyEgressRule { to: Some(vec![peer]), ports: Some(vec![port(server.port(), "TCP")]) }
+}
+
+fn port(number: u16, protocol: &str) -> NetworkPolicyPort {
+    NetworkPolicyPort { port: Some(IntOrString::Int(number.into())), protocol: Some(protocol.to_owned()), end_port: None }
+}
+
+/// Makes the test the first init container of the copy, also ahead of the policy's `init` hook.
+pub(super) fn add_test(request: &Request<'_>, objects: &mut [Object]) -> Result<(), String> {
+    let Some(test) = &request.isolation_test else { return Ok(()) };
+    for object in objects {
+        if let Some(set) = object.as_kind_mut::<StatefulSet>() {
+            let mut inits = vec![Container::from_json(json!(test))];
+            inits.extend_from_slice(set.pod_spec().init_containers());
+            set.pod_spec_mut().or_create().init_containers_mut().set(inits);
+        }
+        if policy_in(object).is_some_and(|policy| policy.inject.init_order == InitOrder::First) {
+            edit_policy(object, |policy| {
+                json_patch::merge(policy, &json!({"inject": {"initOrder": format!("after:{TEST_CONTAINER}")}}));
+            })?;
+        }
+    }
+    Ok(())
+}
+
+/// How the copy may reach its original in spite of its NetworkPolicy.
+pub(super) fn warnings(request: &Request<'_>, cluster: &ClusterInfo) -> Vec<String> {
+    if request.purpose.rules().tests_isolation || matches!(request.destination, Destination::Replay(_)) {
+        return Vec::new();
+    }
+    let mut warnings = vec![UNTESTED.to_owned()];
+    if let Destination::Beside { name, .. } = request.destination {
+        // What several NetworkPolicies allow adds up.
+        let labels = entries([(INSTANCE, name)]);
+        let lets_out = |policy: &&NetworkPolicy| {
+            let selector = Selector::read(policy.pod_selector()).unwrap_or_default();
+            !policy.egress_rules().is_empty() && selector.matches(&labels)
+        };
+        let permissive = of_kind(&cluster.neighbours).filter(lets_out).map(|policy| policy.name());
+        warnings.extend(permissive.map(|policy| {
+            format!("NetworkPolicy {policy} allows the copy more than its own one does, so it may reach the original: leave its pods out there")
+        }));
+    }
+    warnings
+}

@@ -1,0 +1,58 @@
+//! The one way to exchange the data of a running database: for a restore to a moment, a major upgrade, and a move to another chart.
+//!
+//! The pods stop, and a finalizer keeps their names taken, so that `replicas` and the template stay the user's. Hidden pods create the new
+//! data in a folder of its own. Renames then set the old files aside, and put the new ones in their place. Nothing here knows a database.
+//!
+//! | module | what |
+//! |---|---|
+//! | `kind` | how a migration and a restore differ |
+//! | `steps`, `facts` | what the command does next, and what the StatefulSets and pods show of that |
+//! | `swap`, `undo` | which files are moved or deleted, and when the way back is open |
+//! | `layout` | what a pod template says about the data, and which templates the webhook admits |
+//! | `volumes`, `disk` | which files are the database's, and what `volumes.sh` finds on a volume |
+//! | `pods`, `swap_pod`, `resources` | the hidden servers, the pod that renames the files, and what they ask for |
+//! | `obstacles`, `room`, `placement` | what is refused before anything stops: for the release, for disks and quotas, and for nodes |
+//! | `state` | what the ledger learns |
+//! | `messages` | what people are told |
+//! | `migration` | the rehearsal of a migration, and the comparison of its data |
+
+mod disk;
+mod facts;
+mod kind;
+mod layout;
+mod messages;
+pub mod migration;
+#[cfg(test)]
+mod model;
+mod obstacles;
+mod placement;
+mod pods;
+mod resources;
+mod room;
+mod state;
+mod steps;
+mod swap;
+mod swap_pod;
+#[cfg(test)]
+pub(crate) mod tests;
+mod undo;
+mod volumes;
+
+pub use disk::{Account, DiskUsage, Entry, VolumeStep};
+pub use facts::{Facts, Member, PodState};
+pub use kind::{Kind, RestoreRequest};
+pub(crate) use layout::layout_text;
+pub use layout::set_layout;
+pub use messages::{recreation_steps, volume_plan};
+pub use obstacles::{
+    refuse_closed_volumes, refuse_doubted, refuse_dropped, refuse_foreign_files, refuse_migration, refuse_shared,
+};
+pub use placement::{Placement, Surroundings};
+pub use pods::{HiddenPod, idle_grace_seconds, network_policy, placeholder, pulling_pod, sized_like};
+pub use resources::Allowance;
+pub use room::{Demand, Spill, require_room};
+pub use steps::{Next, releases};
+pub use swap::{Swap, VolumeFiles, removal};
+pub use swap_pod::SwapPod;
+pub use undo::{to_discard, unused_claims};
+pub use volumes::{DataMount, Server, VolumeChoices, data_folders, with_files_of};

@@ -1,0 +1,217 @@
+//! Answers admission reviews, from bytes to bytes.
+//!
+//! | module | what |
+//! |---|---|
+//! | [`server`] | the HTTPS server, and the probe endpoints of every process |
+//! | [`paths`] | the secret paths at which the API server calls the webhook |
+//! | [`store`] | what the webhook knows about the cluster |
+//! | [`configured`] | notices that the API server does not call the webhook any more |
+//! | [`audit`] | the audit trail, one line per decision |
+//! | `notices` | Events about the guardian's own installation |
+
+pub mod audit;
+pub mod configured;
+mod denials;
+mod notices;
+pub mod paths;
+pub mod server;
+pub mod store;
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use audit::Audit;
+use denials::Denials;
+use guardian_cluster::registered::{counters, histograms};
+use guardian_core::admission::{self, ClusterFacts, Reason, Review, Settings, Verdict};
+use guardian_core::policy::Approval;
+use hyper::StatusCode;
+use hyper::body::Bytes;
+use jiff::Timestamp;
+use paths::{Kind, Paths, WebhookPath};
+use prometheus::{HistogramVec, IntCounterVec, Registry};
+use store::{POLICY_REVIEW_LIMIT, REVIEW_LIMIT, Store};
+use tokio::sync::Mutex;
+use tokio::time;
+
+use crate::server::{Answer, Handler, is_abandoned};
+
+/// Larger reviews are handled one at a time, because the parsed tree of a template and its copy can take up to 48 MiB each: 120 MiB with 16 bytes for each
+/// value of the JSON. Three other threads take 5 MiB each, and the server 56 MiB, so 191 MiB of the 256 MiB of the pod. The rest is for policies.
+const LARGE: usize = 64 << 10;
+
+/// The time between the limit of a review and the timeout of the API server.
+const MARGIN: Duration = Duration::from_millis(500);
+
+/// The handler for admission reviews.
+pub struct Webhook {
+    paths: Arc<Paths>,
+    store: Arc<Store>,
+    settings: Settings,
+    /// Held while a [`LARGE`] review is handled.
+    large: Mutex<()>,
+    denials: Denials,
+    audit: Audit,
+    clock: Box<dyn Fn() -> Timestamp + Send + Sync>,
+    requests: IntCounterVec,
+    seconds: HistogramVec,
+}
+
+/// One review that is being handled.
+struct Call<'r> {
+    kind: Kind,
+    review: &'r Review<'r>,
+    /// Whether it is larger than [`LARGE`].
+    large: bool,
+    now: Timestamp,
+    /// When the API server's answers have to be there.
+    deadline: time::Instant,
+}
+
+impl Webhook {
+    /// Creates a webhook that is called at `paths` and decides with `store`. The audit trail, approvals and waits use the time of `clock`.
+    ///
+    /// # Errors
+    /// If `registry` already contains metrics of these names.
+    pub fn new(
+        paths: Arc<Paths>,
+        store: Arc<Store>,
+        settings: Settings,
+        audit: Audit,
+        clock: impl Fn() -> Timestamp + Send + Sync + 'static,
+        registry: &Registry,
+    ) -> Result<Self, prometheus::Error> {
+        let requests = counters(
+            registry,
+            "guardian_admission_requests_total",
+            "Admission requests by decision and reason",
+            &["decision", "reason"],
+        )?;
+        // From 0.1 ms, the time of a full rewrite, to 1 s. The API server waits for 2 s.
+        let buckets = vec![0.0001, 0.0003, 0.001, 0.003, 0.01, 0.03, 0.1, 0.3, 1.0];
+        let help = "Time from a review's last byte to its decision";
+        let seconds = histograms(registry, ("guardian_admission_seconds", "decision"), help, buckets)?;
+        let (large, denials) = (Mutex::new(()), Denials::default());
+        Ok(Self { paths, store, settings, large, denials, audit, clock: Box::new(clock), requests, seconds })
+    }
+
+    /// The verdict keeps its question if that stays without an answer.
+    async fn decide(&self, call: &Call<'_>) -> Verdict {
+        let mut facts = Box::pin(self.store.facts_for(call.review, call.deadline)).await;
+        let mut asked = Vec::new();
+        if call.kind == Kind::Mutate
+            && let Some(question) = admission::foresee(call.review, &facts)
+        {
+            facts = Box::pin(self.store.ask(&question, call.review, &facts, call.deadline)).await.unwrap_or(facts);
+            asked.push(question);
+        }
+        let mut verdict = self.judge(call, &facts).await;
+        while let Some(question) = verdict.question.clone().filter(|question| !asked.contains(question)) {
+            let Some(better) = Box::pin(self.store.ask(&question, call.review, &facts, call.deadline)).await else { break };
+            facts = better;
+            verdict = self.judge(call, &facts).await;
+            asked.push(question);
+        }
+        verdict
+    }
+
+    async fn judge(&self, call: &Call<'_>, facts: &ClusterFacts) -> Verdict {
+        let _turn = if call.large { Some(self.large.lock().await) } else { None };
+        match call.kind {
+            Kind::Mutate => admission::judge(call.review, facts, &self.settings),
+            Kind::Validate => admission::validate(call.review, facts, call.now),
+        }
+    }
+
+    /// Records what a verdict depends on, before it is returned.
+    async fn keep(&self, call: &Call<'_>, mut verdict: Verdict) -> Verdict {
+        if let Some(approval) = verdict.approval.take() {
+            return Box::pin(self.approve(call, verdict, &approval)).await;
+        }
+        if let Some(scale_in) = verdict.scale_in.take().filter(|_| !call.review.dry_run) {
+            let recorded = Box::pin(self.store.record_scale_in(&scale_in, call.now, call.deadline)).await;
+            return if recorded { verdict } else { verdict.scaled_in_at_once(scale_in) };
+        }
+        let Some(wait) = verdict.wait.take().filter(|_| !call.review.dry_run) else { return verdict };
+        match Box::pin(self.store.begin(&wait, call.now, call.deadline)).await {
+            Some(true) => verdict.changes.push(wait.change),
+            Some(false) => {}
+            None => return admission::unrecorded(verdict),
+        }
+        verdict
+    }
+
+    /// Records an approval before the policy is stored. If it is not stored in the end, the approval does no harm.
+    async fn approve(&self, call: &Call<'_>, verdict: Verdict, approval: &Approval) -> Verdict {
+        let Err(error) = self.store.record(approval, call.now, call.deadline).await else { return verdict };
+        let message = format!("the approval of policy {} could not be recorded, so it is not stored: {error}", approval.policy);
+        let denied = Verdict::deny(Reason::NotRecorded, 503, message);
+        Verdict { policy: verdict.policy, ..denied }
+    }
+
+    fn record(&self, review: &Review<'_>, verdict: &Verdict, now: Timestamp, started: Instant, is_late: bool) {
+        let took = started.elapsed();
+        let decision = audit::decision(&verdict.decision);
+        self.requests.with_label_values(&[decision, &format!("{:?}", verdict.reason)]).inc();
+        self.seconds.with_label_values(&[decision]).observe(took.as_secs_f64());
+        self.audit.record(review, verdict, now, took, is_late);
+    }
+}
+
+/// Records a review that is dropped without an answer, because the API server has given up and closed the connection.
+struct Pending<'a> {
+    webhook: &'a Webhook,
+    call: &'a Call<'a>,
+    started: Instant,
+    is_answered: bool,
+}
+
+impl Drop for Pending<'_> {
+    fn drop(&mut self) {
+        if !self.is_answered {
+            self.webhook.record(self.call.review, &Verdict::untouched(Reason::TooLate), self.call.now, self.started, true);
+        }
+    }
+}
+
+impl Handler for Webhook {
+    type Route = WebhookPath;
+
+    async fn route(&self, path: &str) -> Option<WebhookPath> {
+        self.paths.find(path).await
+    }
+
+    async fn handle(&self, called: WebhookPath, body: Bytes) -> Answer {
+        let started = Instant::now();
+        // With an empty store, it would look as if there were no policies. An error makes the API server treat the webhook as
+        // unavailable, which is correct.
+        if let Err(why) = self.store.ready() {
+            return Answer::error(StatusCode::SERVICE_UNAVAILABLE, &why);
+        }
+        let Ok(body) = std::str::from_utf8(&body) else {
+            return Answer::error(StatusCode::BAD_REQUEST, "the body is not UTF-8");
+        };
+        let review = match Review::parse(body) {
+            Ok(review) => review,
+            Err(error) => return Answer::error(StatusCode::BAD_REQUEST, &error.to_string()),
+        };
+        if !called.is_for(&review) {
+            return Answer::error(StatusCode::BAD_REQUEST, "this path is for reviews of other resources");
+        }
+        let limit = if review.resource.plural == "configmaps" { POLICY_REVIEW_LIMIT } else { REVIEW_LIMIT };
+        let call = Call {
+            kind: called.kind,
+            review: &review,
+            large: body.len() > LARGE,
+            now: (self.clock)(),
+            deadline: time::Instant::now() + limit,
+        };
+        let mut pending = Pending { webhook: self, call: &call, started, is_answered: false };
+        let verdict = self.decide(&call).await;
+        // The API server has gone on without this verdict, so nothing may be stored for it.
+        let verdict = if is_abandoned() { verdict } else { self.denials.or_last(&review, self.keep(&call, verdict).await) };
+        pending.is_answered = true;
+        self.record(&review, &verdict, call.now, started, is_abandoned() || started.elapsed() >= limit + MARGIN);
+        Answer::ok(verdict.to_response(&review.uid))
+    }
+}

@@ -1,0 +1,86 @@
+//! Prints what `guardian guard` is going to do.
+
+use guardian_core::finding::NEEDS_REPLICA;
+use guardian_core::policy::Policy;
+
+use super::protection;
+use crate::ops::guard::{self, Backups, Member, Plan};
+
+pub(super) fn show_with_restart(Plan { named, members, backups }: &Plan, advice_for_git: Option<&str>) {
+    anstream::println!("\nThe plan:\n  - Enable the namespace {}.", named.namespace);
+    if let Some(advice) = advice_for_git {
+        anstream::println!("    {advice}.");
+    }
+    for member in members.iter().filter(|member| member.manifest.is_some()) {
+        show_new_policy(&member.policy);
+    }
+    for member in members.iter().filter(|member| guard::is_needed(&member.set)) {
+        protection::show(member);
+        show_restart(member);
+    }
+    members.iter().filter(|member| member.relies_on_readiness()).for_each(warn_of_readiness);
+    if let Some(backups) = backups {
+        show_backups(backups);
+    }
+}
+
+pub(super) fn show_without_restart(backups: &Backups) {
+    anstream::println!("The plan:");
+    show_backups(backups);
+}
+
+fn show_new_policy(policy: &Policy) {
+    let from = policy.engine().map_or_else(|| "without scripts".to_owned(), |(name, version)| format!("from {name}@{version}"));
+    anstream::println!("  - Store the policy {}, {from}.", policy.name);
+    if let Some(image) = &policy.inject.shell {
+        anstream::println!("    Its pods get missing programs from {image}, which their nodes must be able to pull (--shell).");
+    }
+}
+
+fn show_restart(member: &Member) {
+    let waits_for = if member.policy.has_hook_for_first_start() { "has caught up" } else { "is ready" };
+    let name = member.set.name();
+    match member.left.as_slice() {
+        [] => anstream::println!("  - Finish the restart of {name}, which has no pod left to restart."),
+        [pod] => anstream::println!("  - Restart the pod {pod}."),
+        pods => {
+            anstream::println!("  - Restart {} pods of {name}, each only after the one before it {waits_for}.", pods.len());
+        }
+    }
+    if let Some(loss) = &member.outlook.loss {
+        anstream::println!("    You have accepted that {loss}");
+    }
+    let or_elected = if member.set.object.replicas() > 1 { ", or until another pod is elected" } else { "" };
+    for primary in member.primaries_left() {
+        let took = member.last_starts.get(primary).map(|took| format!(" Its last start took {} s.", took.as_secs()));
+        anstream::println!("    Writes pause while the primary {primary} restarts{or_elected}.{}", took.unwrap_or_default());
+    }
+    if let Some(pause) = member.checks.iter().find(|check| check.name == NEEDS_REPLICA) {
+        anstream::println!("    {}", pause.message);
+    }
+}
+
+fn warn_of_readiness(Member { set, policy, .. }: &Member) {
+    let remedy = match policy.hooks.rejoin {
+        Some(_) => "write `firstStart: true` in the hook `rejoin`",
+        None => "apply a policy with a hook `rejoin`: `guardian new` writes its skeleton",
+    };
+    say!(
+        "Warning: this restart can only wait until each pod of {} is ready. If the pods form a cluster, and are ready before they have \
+         caught up, it can lose its quorum. To prevent that, first {remedy}",
+        set.name()
+    );
+}
+
+fn show_backups(Backups { set, schedule, manifests }: &Backups) {
+    if manifests.is_empty() {
+        anstream::println!("  - Keep the existing schedule of the backups of {}, with its own flags.", set.name());
+    } else {
+        anstream::println!(
+            "  - Back up {} daily with CronJobs in {}, and run the first backup and proof.",
+            set.name(),
+            schedule.home
+        );
+        anstream::println!("    No backup is ever deleted, until you set a retention with `guardian backup schedule`.");
+    }
+}

@@ -1,0 +1,89 @@
+//! One StatefulSet of the database, and what is found out about it.
+
+use std::collections::BTreeMap;
+
+use guardian_core::policy::Policy;
+use guardian_core::request::restart_order::{self, Rank, ReportedRole};
+use jiff::SignedDuration;
+
+use crate::ops::check::{self, Check, State};
+use crate::plumbing::emptied::Outlook;
+use crate::plumbing::failure::Failure;
+use crate::plumbing::set::Set;
+
+/// One StatefulSet of the database.
+pub(crate) struct Member {
+    pub(crate) set: Set,
+    pub(crate) policy: Policy,
+    /// The manifest of the policy, unless the cluster has it already.
+    pub(crate) manifest: Option<String>,
+    /// What the policy's commands have found in its pods.
+    pub(crate) checks: Vec<Check>,
+    /// The pods that still have to restart, once it is checked.
+    pub(crate) left: Vec<String>,
+    /// What their restart does to the data.
+    pub(crate) outlook: Outlook,
+    /// The messages of the failed checks that say only that a restart loses data. `outlook` decides about those.
+    explained: Vec<String>,
+    /// The roles that its pods had during the last checks.
+    roles: Vec<ReportedRole>,
+    /// How long each primary that has to restart took for its last start, as far as that is known.
+    pub(crate) last_starts: BTreeMap<String, SignedDuration>,
+}
+
+impl Member {
+    pub(super) fn new(set: Set, policy: Policy, manifest: Option<String>) -> Self {
+        Self {
+            set,
+            policy,
+            manifest,
+            checks: Vec::new(),
+            left: Vec::new(),
+            outlook: Outlook::default(),
+            explained: Vec::new(),
+            roles: Vec::new(),
+            last_starts: BTreeMap::new(),
+        }
+    }
+
+    /// Runs the policy's commands in its pods.
+    pub(super) async fn run_checks(&mut self) -> Result<(), Failure> {
+        let examination = check::examine(&self.set, &self.policy).await?;
+        self.checks = examination.checks;
+        self.roles = examination.roles;
+        Ok(())
+    }
+
+    /// Takes note of what a restart does to the data, and of the failed checks that say no more than that.
+    pub(super) fn set_outlook(&mut self, outlook: Outlook) {
+        if outlook.explains_errors {
+            let of_preflight = self.failures().filter(|check| check.name == "preflight");
+            self.explained = of_preflight.map(|check| check.message.clone()).collect();
+        }
+        self.outlook = outlook;
+    }
+
+    /// The checks that have failed, apart from those that say only that a restart loses data.
+    pub(crate) fn failures(&self) -> impl Iterator<Item = &Check> {
+        self.checks.iter().filter(|check| check.state == State::Failed && !self.explained.contains(&check.message))
+    }
+
+    /// Whether several pods restart, and no hook says when each has caught up.
+    pub(crate) fn relies_on_readiness(&self) -> bool {
+        self.left.len() > 1 && !self.policy.has_hook_for_first_start()
+    }
+
+    /// The pods that have said that they are primaries.
+    pub(super) fn primaries(&self) -> Vec<&str> {
+        restart_order::primaries(&self.policy, &self.roles)
+    }
+
+    /// The primaries that still have to restart.
+    pub(crate) fn primaries_left(&self) -> impl Iterator<Item = &str> {
+        self.primaries().into_iter().filter(|primary| self.left.iter().any(|pod| pod == primary))
+    }
+
+    pub(super) fn restart_rank(&self) -> Rank {
+        restart_order::rank(&self.policy, &self.roles)
+    }
+}

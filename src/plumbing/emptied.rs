@@ -1,0 +1,145 @@
+//! Asks the pods of a StatefulSet whether a restart would empty its database. `guardian_core::request::emptied` decides.
+
+use std::time::Duration;
+
+use futures::future::{join_all, try_join_all};
+use guardian_core::ledger::Server;
+use guardian_core::lifecycle::Inspected;
+use guardian_core::names;
+use guardian_core::policy::Policy;
+use guardian_core::request::emptied::{self, Question, Subject};
+use guardian_objects::{Container, Object, Pod};
+
+use super::exec::{self, Direct};
+use super::failure::Failure;
+use super::messages::printable;
+use super::set::Set;
+
+/// The time for the connection of an exec, in addition to that of its command.
+const CONNECTING: Duration = Duration::from_secs(10);
+
+/// What a restart would do to one StatefulSet.
+#[derive(Default)]
+pub(crate) struct Outlook {
+    /// What it would lose, in sentences.
+    pub(crate) loss: Option<String>,
+    /// Whether the errors of the policy's `preflight` say only that pods keep no data, so that `loss` has the last word on them.
+    pub(crate) explains_errors: bool,
+}
+
+/// `around` are the objects of the namespace, and `restarts` tells by its ordinal whether the command restarts a pod.
+pub(crate) async fn outlook(
+    set: &Set,
+    policy: Option<&Policy>,
+    around: &[Object],
+    restarts: impl Fn(u32) -> bool,
+) -> Result<Outlook, Failure> {
+    let mut found = Vec::new();
+    for ordinal in set.object.ordinals() {
+        let pod: Option<Pod> = set.cluster.read(&set.namespace, &names::pod(set.name(), ordinal)).await?;
+        found.extend(pod.map(|pod| (restarts(ordinal), pod)));
+    }
+    let around: Vec<&Object> = around.iter().collect();
+    let subject = Subject::new(&set.object, &around);
+    let question = subject.question(policy);
+    let basic = subject.basic_policy();
+    let with_inspect = policy.into_iter().chain(&basic).find(|it| it.inspect.is_some());
+    let mut pods = try_join_all(found.iter().map(async |(restarts, pod)| {
+        let (preflight, server) = tokio::try_join!(preflight(set, question.as_ref(), pod), server(set, with_inspect, pod))?;
+        let spec = pod.spec().clone();
+        Ok::<_, Failure>(emptied::Pod {
+            name: pod.name().to_owned(),
+            restarts: *restarts,
+            is_primary: None,
+            preflight,
+            spec,
+            server,
+        })
+    }))
+    .await?;
+    let forgets = pods.iter().any(|pod| pod.forgets().is_some());
+    let with_role = policy.into_iter().chain(question.as_ref().map(|question| &question.policy)).find(|it| it.role.is_some());
+    let may_lose = forgets || subject.forgets().is_some() || pods.iter().any(|pod| subject.misses_data_of(pod).is_some());
+    if may_lose && let Some(policy) = with_role {
+        let roles = join_all(found.iter().map(|(_, pod)| is_primary(set, policy, pod))).await;
+        pods.iter_mut().zip(roles).for_each(|(pod, is_primary)| pod.is_primary = is_primary);
+    }
+    let is_explained = |pod: &emptied::Pod| pod.preflight.is_some() && !pod.has_other_error();
+    Ok(Outlook {
+        loss: subject.loss(&pods).map(|loss| printable(&loss)),
+        explains_errors: forgets && question.is_some_and(|question| question.is_own) && pods.iter().all(is_explained),
+    })
+}
+
+/// Fails if there is a loss that the user has not accepted.
+pub(crate) fn refuse<'o>(outlooks: impl IntoIterator<Item = &'o Outlook>, is_accepted: bool) -> Result<(), Failure> {
+    let losses: Vec<&str> = outlooks.into_iter().filter_map(|outlook| outlook.loss.as_deref()).collect();
+    if losses.is_empty() || is_accepted {
+        return Ok(());
+    }
+    Err(format!(
+        "{}\nNothing was changed. Back up the data first, because a change of the template also restarts the pods. If the data may be \
+         lost, as that of a cache, add --accept-data-loss",
+        losses.join("\nAlso, ")
+    )
+    .into())
+}
+
+async fn preflight(set: &Set, question: Option<&Question>, pod: &Pod) -> Result<Option<String>, Failure> {
+    let Some(Question { policy, preflight, .. }) = question else { return Ok(None) };
+    let container = container(set, policy, preflight.container.as_ref());
+    let task =
+        Direct { name: "preflight", program: &preflight.program, container, env: &preflight.env, timeout: preflight.timeout };
+    let why = if is_running(pod) {
+        match super::preflight::run(set, pod, policy, &task).await {
+            Ok(output) => return Ok(Some(output)),
+            Err(error) if error.is_unknown => return Err(unanswered(pod)),
+            Err(error) => printable(&error.to_string()),
+        }
+    } else {
+        "it is not running".to_owned()
+    };
+    say!("Warning: only the manifests show whether {} keeps its data in a restart: {why}", pod.name());
+    Ok(None)
+}
+
+/// A pod that cannot be asked has already had its warning from `preflight`.
+async fn server(set: &Set, policy: Option<&Policy>, pod: &Pod) -> Result<Option<Server>, Failure> {
+    let Some(policy @ Policy { inspect: Some(inspect), .. }) = policy else { return Ok(None) };
+    if !is_running(pod) {
+        return Ok(None);
+    }
+    let program = &inspect.probe.program;
+    let container = container(set, policy, inspect.probe.container.as_ref());
+    let command = Direct { name: "inspect", program, container, env: &inspect.env, timeout: inspect.probe.timeout + CONNECTING };
+    match command.run(set, pod.name(), exec::tools(pod)).await {
+        Err(error) if error.is_unknown => Err(unanswered(pod)),
+        output => Ok(Inspected::parse(&output.unwrap_or_default()).map(|answer| answer.server)),
+    }
+}
+
+fn unanswered(pod: &Pod) -> Failure {
+    format!("the connection to {} has ended, so it is unknown whether a restart keeps its data. Repeat this command", pod.name())
+        .into()
+}
+
+async fn is_primary(set: &Set, policy: &Policy, pod: &Pod) -> Option<bool> {
+    if !is_running(pod) {
+        return None;
+    }
+    let role = policy.role.as_ref()?;
+    let program = &role.probe.program;
+    let container = container(set, policy, role.probe.container.as_ref());
+    let command = Direct { name: "role", program, container, env: &role.env, timeout: role.probe.timeout + CONNECTING };
+    let output = command.run(set, pod.name(), exec::tools(pod)).await.ok()?;
+    Some(policy.is_primary(output.split_whitespace().next()?))
+}
+
+pub(crate) fn container<'a>(set: &'a Set, policy: &'a Policy, own: Option<&'a String>) -> &'a str {
+    let first = set.object.pod_spec().containers().first().map(Container::name).unwrap_or_default();
+    own.or(policy.container.as_ref()).map_or(first, String::as_str)
+}
+
+fn is_running(pod: &Pod) -> bool {
+    pod.phase() == "Running"
+}

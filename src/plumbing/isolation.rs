@@ -1,0 +1,118 @@
+//! Tests that a copy cannot reach pods outside of it. Some clusters accept NetworkPolicies without enforcing them.
+
+use std::net::{IpAddr, SocketAddr};
+use std::time::Duration;
+
+use futures::future::join_all;
+use guardian_core::backup::jobs::{self, Limits};
+use guardian_core::copy::{TEST_CONTAINER, UNTESTED};
+use guardian_objects::{Container, Pod, metadata};
+use k8s_openapi::api::core::v1;
+use kube::api::DeleteParams;
+use serde_json::json;
+use tokio::net::TcpStream;
+use tokio::time::timeout;
+
+use super::cluster::call;
+use super::failure::Failure;
+use super::sandbox::Sandbox;
+use super::set::Set;
+use super::wait::{Found, Wait};
+
+const CONNECT: Duration = Duration::from_secs(3);
+/// A network plugin may need some seconds to apply a NetworkPolicy to a new pod.
+const APPLIED: Wait = Wait::within(Duration::from_secs(10));
+/// The test takes up to ten seconds, after its image was pulled.
+const ENDED: Wait = Wait::within(Duration::from_mins(1));
+const NOT_ENFORCED: &str = "this cluster does not enforce the NetworkPolicy that isolates the copy. The copy can reach every address in its \
+    configuration, with the original's Secrets";
+const ADVICE: &str = "If a copy of this database can do no harm outside of its pods, add --skip-isolation-test";
+
+/// The container that fails if it can connect to one of these pods. `None` if no ready one declares a port.
+fn container<'p>(pods: impl IntoIterator<Item = &'p Pod>, image: &str) -> Option<v1::Container> {
+    let addresses: Vec<String> = pods.into_iter().filter(|pod| pod.is_ready()).flat_map(addresses).collect();
+    if addresses.is_empty() {
+        return None;
+    }
+    let arguments = [vec!["backup".to_owned(), "unreachable".to_owned()], addresses].concat();
+    let container = jobs::container(TEST_CONTAINER, image, &arguments, Limits::SMALL);
+    Some(v1::Container { termination_message_policy: Some("FallbackToLogsOnError".to_owned()), ..container })
+}
+
+/// The init container of a proof's copy, which runs the test against the original.
+pub(crate) async fn init_container(original: &Set, image: &str) -> Result<v1::Container, Failure> {
+    container(original.view().await?.pods.values(), image).ok_or_else(|| {
+        let name = original.full_name();
+        format!("no ready pod of {name} declares a port, so the copy's isolation cannot be tested. {ADVICE}").into()
+    })
+}
+
+fn addresses(pod: &Pod) -> impl Iterator<Item = String> {
+    let ip: Option<IpAddr> = pod.ip().and_then(|ip| ip.parse().ok());
+    let ports = pod.spec().containers().iter().flat_map(Container::port_numbers);
+    ports.filter_map(move |port| Some(SocketAddr::new(ip?, port.try_into().ok()?).to_string()))
+}
+
+/// The test itself.
+pub(crate) async fn check(addresses: &[SocketAddr]) -> Result<(), Failure> {
+    let accepts = async |address: &SocketAddr| matches!(timeout(CONNECT, TcpStream::connect(address)).await, Ok(Ok(_)));
+    if APPLIED.is_met(async || Ok(!join_all(addresses.iter().map(accepts)).await.contains(&true))).await? {
+        return Ok(());
+    }
+    Err("it can reach the original, because NetworkPolicies are not enforced or another one allows that".into())
+}
+
+/// Fails if the test has failed in this pod.
+pub(crate) fn require_passed(pod: &Pod) -> Result<(), Failure> {
+    let tests = pod.init_statuses().iter().filter(|init| init.name() == TEST_CONTAINER);
+    let mut ends = tests.flat_map(|test| [test.termination(), test.last_termination()]).flatten();
+    let Some(failed) = ends.find(|end| end.exit_code().is_some_and(|code| code != 0)) else { return Ok(()) };
+    let why = match failed.message() {
+        "" => "its isolation test has failed",
+        message => message.trim().trim_start_matches("guardian: "),
+    };
+    Err(format!("the copy was not started: {why}. {ADVICE}").into())
+}
+
+/// Prints a warning unless the test shows that a sandbox is isolated.
+pub(crate) async fn warn_unless_isolated(sandbox: &Sandbox) {
+    if is_shown_to_be_open(sandbox).await {
+        say!("Warning: {NOT_ENFORCED}");
+    }
+}
+
+/// Fails if the test shows that a sandbox is not isolated. Without an installed guardian there is no test, and only a warning.
+pub(crate) async fn refuse_if_open(sandbox: &Sandbox) -> Result<(), Failure> {
+    if is_shown_to_be_open(sandbox).await { Err(format!("{NOT_ENFORCED}. {ADVICE}").into()) } else { Ok(()) }
+}
+
+/// Whether a pod in the sandbox can connect to the guardian's webhook. It warns if that cannot be tested.
+async fn is_shown_to_be_open(sandbox: &Sandbox) -> bool {
+    let pod = format!("guardian-{}-isolation-test", sandbox.usage.noun);
+    let code = exit_code(sandbox, &pod).await.ok().flatten();
+    // The user may lack the permission to read the guardian's installation, or there is none.
+    if !matches!(code, Some(0 | 1)) {
+        say!("Warning: {UNTESTED}");
+    }
+    drop(call("delete the pod of the isolation test", sandbox.api::<Pod>().delete(&pod, &DeleteParams::default())).await);
+    code == Some(1)
+}
+
+async fn exit_code(sandbox: &Sandbox, name: &str) -> Result<Option<i64>, Failure> {
+    let cluster = &sandbox.cluster;
+    let Some(test) = container(&cluster.webhook_pods().await?, &cluster.image_or(None).await?) else { return Ok(None) };
+    let spec = v1::PodSpec {
+        containers: vec![test],
+        restart_policy: Some("Never".to_owned()),
+        automount_service_account_token: Some(false),
+        ..v1::PodSpec::default()
+    };
+    let manifest = v1::Pod { metadata: metadata(None, name), spec: Some(spec), status: None };
+    sandbox.create_pod(&Pod::from_json(json!(manifest))).await?;
+    let look = async || {
+        let pod: Option<Pod> = cluster.read(&sandbox.namespace, name).await?;
+        let code = pod.and_then(|pod| pod.status_of(TEST_CONTAINER)?.exit_code());
+        Ok(code.map_or(Found::Pending(String::new()), Found::Done))
+    };
+    ENDED.poll(|_| (), look).await?.or_fail(|why| why).map(Some)
+}

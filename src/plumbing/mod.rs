@@ -1,0 +1,48 @@
+//! What several commands need. Nothing here imports a command.
+//!
+//! | module | what |
+//! |---|---|
+//! | `connection`, `cluster` | the way to the API server, and requests to it |
+//! | `set`, `ledger`, `settled` | one StatefulSet, its ledger, and whether Kubernetes and the guardian have finished with it |
+//! | `emptied`, `preflight` | whether a restart would empty a database, and the task that asks its pods |
+//! | `namespace`, `approve` | enable a namespace, and approve its policies |
+//! | `outage` | whether the controller is down |
+//! | `wait` | how to wait for something |
+//! | `runner`, `exec` | a command in a pod, with the runner and without it |
+//! | `copy`, `sandbox`, `isolation` | the facts from which the core plans a copy of a StatefulSet, its temporary namespace, and the test that it is isolated |
+//! | `new_claims` | the creation of PVCs, with a look into each |
+//! | `schedules` | the CronJobs of backups |
+//! | `manifests` | objects in files |
+//! | `failure`, `messages`, `signals` | why an operation has failed, what it says meanwhile, and Ctrl-C |
+
+#[macro_use]
+pub(crate) mod messages;
+
+pub(crate) mod approve;
+pub(crate) mod cluster;
+pub(crate) mod connection;
+pub(crate) mod copy;
+pub(crate) mod emptied;
+pub(crate) mod exec;
+pub(crate) mod failure;
+pub(crate) mod isolation;
+pub(crate) mod ledger;
+pub(crate) mod manifests;
+pub(crate) mod namespace;
+pub(crate) mod new_claims;
+pub(crate) mod outage;
+pub(crate) mod preflight;
+pub(crate) mod runner;
+pub(crate) mod sandbox;
+pub(crate) mod schedules;
+pub(crate) mod set;
+pub(crate) mod settled;
+pub(crate) mod signals;
+pub(crate) mod wait;
+
+use guardian_cluster::clock::Clock;
+
+/// The current time.
+pub(crate) fn now() -> jiff::Timestamp {
+    Clock::system().now()
+}

@@ -1,0 +1,69 @@
+//! Finds the CronJobs of backups, and those among them whose proofs would delete their original.
+
+use std::collections::BTreeSet;
+
+use guardian_core::backup::rescheduling;
+use guardian_core::copy::ClusterInfo;
+use guardian_core::copy::earlier_proofs::{CHECK, Proven};
+use guardian_core::finding::Finding;
+use guardian_objects::CronJob;
+use k8s_openapi::api::rbac::v1::RoleBinding;
+use kube::ResourceExt as _;
+use kube::api::ListParams;
+
+use super::cluster::Cluster;
+use super::copy::storage_classes;
+use super::failure::Failure;
+
+/// The CronJobs that may make backups in a namespace. Their RoleBindings tell in which namespaces they are.
+pub(crate) async fn cron_jobs_for(cluster: &Cluster, namespace: &str) -> Result<Vec<CronJob>, Failure> {
+    let all = ListParams::default();
+    let bindings: Vec<RoleBinding> = cluster.list("RoleBindings", namespace, &all).await?;
+    let home = |binding: &RoleBinding| Some(binding.name_any().strip_prefix("guardian:")?.split_once(':')?.0.to_owned());
+    let mut found = Vec::new();
+    for home in BTreeSet::from_iter(bindings.iter().filter_map(home)) {
+        found.extend(cluster.read_all::<CronJob>("CronJobs", &home, &all).await?);
+    }
+    Ok(found)
+}
+
+/// Reports the harmful proofs of one StatefulSet, or of all in these namespaces. What cannot be read becomes a note.
+pub(crate) async fn harmful_proofs(cluster: &Cluster, namespaces: &[&str], set: Option<&str>) -> Vec<Finding> {
+    let classes = storage_classes(cluster).await;
+    let mut findings = Vec::new();
+    for namespace in namespaces.iter().filter(|_| classes.has_folder_patterns() || classes.are_classes_unreadable) {
+        match harmful_proofs_in(cluster, &classes, namespace, set).await {
+            Ok(found) => findings.extend(found),
+            Err(error) => findings.push(Finding::note(
+                CHECK,
+                *namespace,
+                format!("it is not checked whether a proof shares a folder with its original: {error}"),
+                "ask somebody who may list StorageClasses, RoleBindings and CronJobs",
+            )),
+        }
+    }
+    findings
+}
+
+async fn harmful_proofs_in(
+    cluster: &Cluster,
+    classes: &ClusterInfo,
+    namespace: &str,
+    only: Option<&str>,
+) -> Result<Vec<Finding>, Failure> {
+    let cron_jobs = cron_jobs_for(cluster, namespace).await?;
+    if cron_jobs.is_empty() {
+        return Ok(Vec::new());
+    }
+    if classes.are_classes_unreadable {
+        return Err("the StorageClasses cannot be listed".into());
+    }
+    let (sets, claims) = tokio::try_join!(cluster.sets(namespace), cluster.claims(namespace))?;
+    let mut findings = Vec::new();
+    for set in sets.iter().filter(|set| only.is_none_or(|name| name == set.name())) {
+        let proven = Proven { set, claims: &claims, cluster: classes };
+        let own = cron_jobs.iter().filter(|job| rescheduling::is_for(job, namespace, set.name()));
+        findings.extend(own.filter_map(|job| proven.judge(job)));
+    }
+    Ok(findings)
+}

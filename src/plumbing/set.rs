@@ -1,0 +1,182 @@
+//! One StatefulSet in a cluster, with its pods, its policy and its ledger.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use guardian_cluster::guard::Guard;
+use guardian_cluster::set_view::SetView;
+use guardian_core::gitops::Advice;
+use guardian_core::ledger::{Ledger, State};
+use guardian_core::names;
+use guardian_core::policy::Policy;
+use guardian_core::request::{Progress, Requester};
+use guardian_objects::StatefulSet;
+
+use super::cluster::Cluster;
+use super::failure::Failure;
+use super::ledger;
+use super::settled::View;
+use super::wait::{self, Found, Wait};
+
+/// Argo CD usually restores what is in Git within a few seconds. Flux does so at its next interval, for which no command waits.
+const SELF_HEAL: Wait = Wait::within(Duration::from_secs(15));
+
+/// A StatefulSet in a cluster.
+#[derive(Clone)]
+pub(crate) struct Set {
+    pub(crate) cluster: Cluster,
+    pub(crate) namespace: String,
+    /// The StatefulSet as the API server returned it when this handle was made.
+    pub(crate) object: StatefulSet,
+    /// Whether the API server only validates the changes that are made through this handle.
+    pub(crate) is_dry_run: bool,
+}
+
+impl Set {
+    pub(crate) async fn open(cluster: &Cluster, namespace: &str, name: &str) -> Result<Self, Failure> {
+        let object = cluster.set(namespace, name).await?;
+        Ok(Self { cluster: cluster.clone(), namespace: namespace.to_owned(), object, is_dry_run: false })
+    }
+
+    pub(crate) fn with_dry_run(self, is_dry_run: bool) -> Self {
+        Self { is_dry_run, ..self }
+    }
+
+    /// Reads the StatefulSet again.
+    pub(crate) async fn reread(&self) -> Result<Self, Failure> {
+        Ok(Self::open(&self.cluster, &self.namespace, self.name()).await?.with_dry_run(self.is_dry_run))
+    }
+
+    pub(crate) fn name(&self) -> &str {
+        self.object.name()
+    }
+
+    /// `NAMESPACE/SET`.
+    pub(crate) fn full_name(&self) -> String {
+        format!("{}/{}", self.namespace, self.name())
+    }
+
+    pub(crate) fn uid(&self) -> &str {
+        self.object.uid()
+    }
+
+    /// How its owner changes it.
+    pub(crate) fn advice(&self) -> Advice<'_> {
+        Advice { gitops: self.object.gitops(), namespace: &self.namespace, set: self.name() }
+    }
+
+    /// Fails if a GitOps tool takes a change back within seconds. `undone` says why it has not lasted, given the StatefulSet as it is then.
+    pub(crate) async fn require_lasting(&self, mut undone: impl FnMut(&StatefulSet) -> Option<String>) -> Result<(), Failure> {
+        if self.is_dry_run || self.advice().gitops.is_none() {
+            return Ok(());
+        }
+        let look = async || undone(&self.reread().await?.object).map_or(Ok(false), |why| Err(why.into()));
+        SELF_HEAL.is_met(look).await.map(drop)
+    }
+
+    /// The names of the pods that it should have.
+    pub(crate) fn pod_names(&self) -> impl Iterator<Item = String> {
+        self.object.ordinals().map(|ordinal| names::pod(self.name(), ordinal))
+    }
+
+    /// The StatefulSet with its pods and its ledger, as Kubernetes has them now.
+    pub(crate) async fn view(&self) -> Result<View, Failure> {
+        View::read(&self.cluster, &self.namespace, self.name()).await
+    }
+
+    /// As [`View::with_bypass`]. The reason stays as it is if the StatefulSet cannot be read.
+    pub(crate) async fn with_bypass(&self, policy: &Policy, why: String) -> String {
+        match self.view().await {
+            Ok(view) => view.with_bypass(policy, why),
+            Err(_) => why,
+        }
+    }
+
+    /// The StatefulSet as the controller would see it now. Fails if the namespace is not enabled.
+    pub(crate) async fn observe(&self) -> Result<SetView, Failure> {
+        let Self { cluster, namespace, .. } = self;
+        let name = self.name();
+        let found = cluster.namespace(namespace).await?;
+        if !found.enabled {
+            let remedy = format!("enable it with `guardian enable {namespace}`");
+            return Err(format!("namespace {namespace} is not enabled, so nothing can be run there: {remedy}").into());
+        }
+        let set = cluster.set(namespace, name).await?;
+        let pods = cluster.guarded_pods(namespace).await?;
+        let claims = match cluster.claims(namespace).await {
+            Err(error) if error.code() == Some(403) => {
+                say!("guardian: GUARDIAN_DATA, GUARDIAN_CLUSTER and the peers are not known to the hook: {error}");
+                Vec::new()
+            }
+            claims => claims?,
+        };
+        let view = SetView::of(namespace, found.hold.as_deref(), &set, pods, claims);
+        let what = format!("the API server's response for StatefulSet {name} and its pods");
+        view.map_err(|error| format!("{what} cannot be read: {error}").into())
+    }
+
+    /// The approved policy that guards it.
+    pub(crate) async fn policy(&self, view: &SetView) -> Result<Arc<Policy>, Failure> {
+        let approvals = self.cluster.known_approvals().await?;
+        let (policies, _) = self.cluster.stored_policies(&self.namespace, approvals).await?;
+        match view.guard(&policies) {
+            Guard::Policy(policy, _) => Ok(policy),
+            Guard::NoPolicy => {
+                let set = self.name();
+                Err(format!("no policy guards StatefulSet {set}: `guardian status` shows which StatefulSets are guarded").into())
+            }
+            Guard::Held(_, why) => Err(why.into()),
+        }
+    }
+
+    /// The guardian's image: the named one, or that of the installation.
+    pub(crate) async fn image(&self, named: Option<&str>) -> Result<String, Failure> {
+        self.cluster.image_or(named).await
+    }
+
+    /// The caller, for the history.
+    pub(crate) async fn requester(&self) -> Requester {
+        Requester { name: self.cluster.whoami().await, now: super::now() }
+    }
+
+    /// Waits until `progress` says that a request has ended, and returns the StatefulSet as it is then. It gets no state if the caller may not read the ledger.
+    pub(crate) async fn follow(
+        &self,
+        report: impl FnMut(&str),
+        mut progress: impl FnMut(&StatefulSet, Option<&State>) -> Progress,
+    ) -> Result<StatefulSet, Failure> {
+        let mut latest = self.object.clone();
+        wait::follow(report, async || {
+            let set = self.reread().await?;
+            let ledger = match set.ledger().await {
+                Err(error) if error.is_passing() => return Err(error),
+                ledger => ledger.ok(),
+            };
+            latest = set.object;
+            Found::of(progress(&latest, ledger.as_ref().map(|ledger| &ledger.state)))
+        })
+        .await?;
+        Ok(latest)
+    }
+
+    pub(crate) async fn ledger(&self) -> Result<Ledger, Failure> {
+        ledger::read(&self.cluster, (&self.namespace, self.name(), self.uid())).await
+    }
+
+    /// Changes the ledger by compare-and-swap, and returns what is stored now, with the result of `change`.
+    pub(crate) async fn change_ledger<T>(
+        &self,
+        change: impl Fn(&mut Ledger) -> Result<T, Failure>,
+    ) -> Result<(Ledger, T), Failure> {
+        ledger::change(&self.cluster, (&self.namespace, self.name(), self.uid()), self.is_dry_run, change).await
+    }
+
+    /// Makes a change of the ledger that cannot be refused.
+    pub(crate) async fn note(&self, change: impl Fn(&mut Ledger)) -> Result<Ledger, Failure> {
+        let change = |ledger: &mut Ledger| {
+            change(ledger);
+            Ok(())
+        };
+        Ok(self.change_ledger(change).await?.0)
+    }
+}

@@ -1,0 +1,93 @@
+//! The Lease whose annotations keep the outbox across a change of the leader. The controller may write nothing else in its own namespace.
+
+use std::time::Duration;
+
+use guardian_core::notification::Outbox;
+use k8s_openapi::api::coordination::v1::Lease;
+use kube::ResourceExt as _;
+use kube::api::{ObjectMeta, PostParams};
+
+use crate::plumbing::cluster::{Cluster, call};
+use crate::plumbing::failure::Failure;
+use crate::plumbing::wait::{Found, Wait};
+
+const NAME: &str = "guardian-notifications";
+const OUTBOX: &str = "stateful-guardian.io/outbox";
+/// A random word, with which a command asks for a test message.
+const TEST_REQUEST: &str = "stateful-guardian.io/test-request";
+/// That word, followed by the error if there was one.
+const TEST_RESULT: &str = "stateful-guardian.io/test-result";
+const TEST: Wait = Wait::within(Duration::from_secs(90));
+/// A command and the controller may write at the same moment.
+const ATTEMPTS: u32 = 3;
+
+/// The Lease as it was when it was opened.
+pub(super) struct Store<'a> {
+    cluster: &'a Cluster,
+    lease: Lease,
+}
+
+impl<'a> Store<'a> {
+    /// Reads the Lease, or creates it.
+    pub(super) async fn open(cluster: &'a Cluster) -> Result<Self, Failure> {
+        if let Some(lease) = cluster.find(&cluster.installation, NAME).await? {
+            return Ok(Self { cluster, lease });
+        }
+        let new = Lease { metadata: ObjectMeta { name: Some(NAME.to_owned()), ..ObjectMeta::default() }, spec: None };
+        let leases = cluster.api(&cluster.installation);
+        Ok(Self { cluster, lease: call(format!("create the Lease {NAME}"), leases.create(&PostParams::default(), &new)).await? })
+    }
+
+    /// If the outbox cannot be read, the present problems are posted again.
+    pub(super) fn outbox(&self) -> Outbox {
+        self.lease.annotations().get(OUTBOX).and_then(|text| serde_json::from_str(text).ok()).unwrap_or_default()
+    }
+
+    pub(super) async fn save(&self, outbox: &Outbox) -> Result<(), Failure> {
+        if *outbox == self.outbox() {
+            return Ok(());
+        }
+        annotate(self.cluster, OUTBOX, &serde_json::to_string(outbox)?).await
+    }
+
+    /// The request for a test that has no result yet.
+    pub(super) fn test_request(&self) -> Option<&str> {
+        let request = self.lease.annotations().get(TEST_REQUEST)?;
+        self.test_result(request).is_none().then_some(request)
+    }
+
+    pub(super) async fn answer_test(&self, request: &str, result: Result<(), String>) -> Result<(), Failure> {
+        annotate(self.cluster, TEST_RESULT, &format!("{request} {}", result.err().unwrap_or_default())).await
+    }
+
+    fn test_result(&self, request: &str) -> Option<&str> {
+        self.lease.annotations().get(TEST_RESULT)?.strip_prefix(request)?.strip_prefix(' ')
+    }
+}
+
+async fn annotate(cluster: &Cluster, key: &str, value: &str) -> Result<(), Failure> {
+    let leases = cluster.api::<Lease>(&cluster.installation);
+    let mut attempt = 1;
+    loop {
+        let mut lease = Store::open(cluster).await?.lease;
+        lease.annotations_mut().insert(key.to_owned(), value.to_owned());
+        match call(format!("write the Lease {NAME}"), leases.replace(NAME, &PostParams::default(), &lease)).await {
+            Err(error) if error.code() == Some(409) && attempt < ATTEMPTS => attempt += 1,
+            written => return written.map(drop),
+        }
+    }
+}
+
+/// Has the leading controller send a test message and a heartbeat, and waits for the result.
+pub(crate) async fn request_test(cluster: &Cluster) -> Result<(), Failure> {
+    let request = format!("{:016x}", fastrand::u64(..));
+    annotate(cluster, TEST_REQUEST, &request).await?;
+    let look = async || {
+        let store = Store::open(cluster).await?;
+        Ok(store.test_result(&request).map_or(Found::Pending(String::new()), |error| Found::Done(error.to_owned())))
+    };
+    let silent = "no controller has answered. Turn notifications on with `guardian install --notify-secret NAME` or the chart's \
+                  `notifications.secret`, and see with `guardian check` whether a controller leads";
+    let error = TEST.poll(|_| (), look).await?.or_fail(|_| silent.to_owned())?;
+    if error.is_empty() { Ok(()) } else { Err(error.into()) }
+}
